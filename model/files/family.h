@@ -135,8 +135,8 @@ struct family {
     // Draft layer (model/files/draft_layer.h): prefix of its names; "" if it is numbered after the other layers; NULL:
     // there is none. And its tensors outside the layer.
     const char *hf_draft, *hf_draft_own[4];
-    const char *hf_padded;  // the model_type whose positions start after the padding token's, and which has one token
-                            // type; NULL: none
+    const char *hf_padded;  // the model_type whose positions start after the padding token's, and which uses one
+                            // token type; NULL: none
     const char *hf_prefixes[FAMILY_PREFIXES];  // prefix of names that some files omit, and another one in its place
     const char *hf_unused[FAMILY_UNUSED];      // suffixes of unused tensors: tables that can be computed
     // Keys of config.json for which only one value is supported, as JSON with numbers as reals.

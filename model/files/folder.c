@@ -26,6 +26,7 @@ struct import {
     struct shards *shards;
     struct model_config config;
     uint32_t padding;        // positions before the first token's
+    uint32_t token_types;    // with padding: rows of their table, of which only the first is ever used
     uint32_t draft_tensors;  // tensors of the layer that guesses further ahead (model/files/draft_layer.h)
     stream_writer_write *write;
     void *context;
@@ -96,10 +97,12 @@ static void find_head(struct import *in)
 static void find_padding(struct import *in)
 {
     const char *padded = families[in->config.family]->hf_padded;
-    uint64_t token = 1;
+    uint64_t token = 1, types = 1;
     if (!padded || !json_is(json_object_get(in->texts.config, "model_type"), padded)) return;
     json_whole(json_object_get(in->texts.config, "pad_token_id"), &token);
-    if (token >= in->config.context - 2) return;  // the table's size shows the error
+    json_whole(json_object_get(in->texts.config, "type_vocab_size"), &types);
+    if (token >= in->config.context - 2 || !types || types > UINT16_MAX) return;  // the table's size shows the error
+    in->token_types = (uint32_t)types;
     in->padding = (uint32_t)token + 1;
     in->config.context -= in->padding;
 }
@@ -120,7 +123,7 @@ static struct place place_at(const struct import *in, uint32_t index)
     }
     if (in->padding && p.kinds) {
         p.spread.step = 0;
-        p.spread.rows = 1;
+        p.spread.rows = in->token_types;
     }
     return p;
 }
