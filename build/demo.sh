@@ -28,7 +28,7 @@ ask() { # ask MODEL [--with FILE]: the question, and the answer; without a file 
     shift
     [ $# -gt 0 ] || set -- --no-search
     printf '\n> %s\n' "$question"
-    # no models of 970 MB for two questions, whose words are in the file
+    # no models of 710 MB for two questions, whose words are in the file
     HF_HUB_OFFLINE=1 on 1 chat --model "$model" "$@" --prompt "$question" --max-tokens 40 --temperature 0 -q | tr '\n' ' ' |
         sed 's/\([.!?]\) [^.!?]*$/\1/' | fold -s -w 78 # without the sentence that has no end
     echo

@@ -12,17 +12,18 @@ enum {
     WORDS_NEAR = 150,
     WORDS_ANSWER = 700,
     WORDS_LEAD = 2,
-    // by meaning: half of the first passage's score counts
-    LOCAL = 105,             // it exceeds the question's generality by more than this, or the model answers
-    USUAL_GENERALITY = 125,  // where that is unknown
-    ANSWER = 500,
-    BAND = 250,  // passages that are further behind the first one aren't shown
+    // by meaning
+    LOCAL = 300,  // the first passage's score exceeds the question's generality by more, or the model answers
+    USUAL_GENERALITY = 160,  // where that is unknown
+    ANSWER = 650,            // half of its score, and its lead over the next passage
+    BAND = 250,              // passages that are further behind the first one aren't shown
+    LEAD_MOST = 400,         // a greater lead, as among few passages, counts no more
     // with a cross-encoder, whose logits lie between -11 and 11
-    LOGIT = 80,
+    LOGIT = 50,
     LOGIT_MAX = 20,
-    RERANKED_ANSWER = -200,  // least that an answer gets
-    RERANKED_LEAD = 350,     // .. and its lead over the next passage
-    RERANKED_BAND = 150,
+    RERANKED_ANSWER = 650,  // a fifth of the first passage's score, and its lead
+    RERANKED_LEAST = -125,  // that the cross-encoder gives to an answer
+    RERANKED_BAND = 200,
 };
 
 static bool is_same(struct slice a, struct slice b)
@@ -80,16 +81,21 @@ static enum ranking_fit fit_by_words(const struct ranking *r)
     return r->scores[0] + WORDS_LEAD * (r->scores[0] - next) >= WORDS_ANSWER ? RANKING_ANSWER : RANKING_NEAR;
 }
 
+static int32_t lead_of(const struct ranking *r, int32_t most)
+{
+    const int32_t lead = r->candidates > 1 ? r->scores[0] - r->scores[1] : most;
+    return (lead < most ? lead : most) - r->doubt;
+}
+
 static enum ranking_fit fit_by_meaning(const struct ranking *r, int16_t generality)
 {
-    const int32_t score = r->scores[0] / 2, lead = r->candidates > 1 ? r->scores[0] - r->scores[1] : BAND;
-    if (score - (generality == SIMILARITY_UNKNOWN ? USUAL_GENERALITY : generality) <= LOCAL) return RANKING_NONE;
-    return score + lead >= ANSWER ? RANKING_ANSWER : RANKING_NEAR;
+    if (r->scores[0] - (generality == SIMILARITY_UNKNOWN ? USUAL_GENERALITY : generality) <= LOCAL) return RANKING_NONE;
+    return r->scores[0] / 2 + lead_of(r, LEAD_MOST) >= ANSWER ? RANKING_ANSWER : RANKING_NEAR;
 }
 
 void ranking_make(const struct ranking_scores *s, struct ranking *out)
 {
-    *out = (struct ranking){0};
+    *out = (struct ranking){.doubt = s->generality > 0 ? s->generality : 0};
     for (uint32_t i = 0; i < s->count; i++) {
         const int32_t words = (int32_t)s->words[i];
         const int32_t known = s->similarity && s->similarity[i] != SIMILARITY_UNKNOWN ? s->similarity[i] : 0;
@@ -112,7 +118,7 @@ void ranking_rerank(struct ranking *r, const float *scores)
         insert(r, NULL, old.passages[i], old.scores[i] + more);
         if (r->passages[0] == old.passages[i]) best = more;
     }
-    const bool leads = r->candidates == 1 || r->scores[0] - r->scores[1] >= RERANKED_LEAD;
-    r->fit = leads && best >= RERANKED_ANSWER ? RANKING_ANSWER : RANKING_NEAR;
+    const bool leads = r->scores[0] / 5 + lead_of(r, RERANKED_ANSWER) >= RERANKED_ANSWER;
+    r->fit = leads && best >= RERANKED_LEAST ? RANKING_ANSWER : RANKING_NEAR;
     show(r, RERANKED_BAND);
 }

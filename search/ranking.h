@@ -20,11 +20,12 @@ struct ranking {
     uint32_t candidates;                    // how many follow here, with these
     uint32_t passages[RANKING_CANDIDATES];  // the best first; of equal ones the lower number
     int32_t scores[RANKING_CANDIDATES];     // in thousandths
+    int32_t doubt;                          // a question that looks general needs so much more lead
 };
 
 // What is known about a question. `words`: of word_index_search, for each passage. `similarity`: of
-// packed_embeddings_compare; NULL: only the words count, as for a passage with an unknown one. `generality`: of
-// question_generality, or SIMILARITY_UNKNOWN.
+// encoder_compare; NULL: only the words count, as for a passage with an unknown one. `generality`: of
+// encoder_generality.
 struct ranking_scores {
     const uint32_t *words;
     const int16_t *similarity;

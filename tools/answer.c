@@ -200,6 +200,7 @@ int answer_print(struct call *call, const char *verb, json_t *fields, const char
                 output_note(&call->out, "round %.0f, %s tokens/s", field_number(answer, "round", 0),
                             text_count(rate, field_number(answer, "tokens_per_s", 0)));
         }
+        if (last) with_documents_answered(call, answer);
         json_decref(answer);
     }
     if (begun && status && !call->out.json) output_prose("\n");

@@ -282,7 +282,7 @@ int command_serve(struct call *call)
         json_decref(answer);
     }
     client_close(&c);
-    if (!status && !final && args_has(&call->args, "with")) with_documents_need_models(call);
+    if (!status && !final && args_has(&call->args, "with")) with_documents_prepare_served(call, name);
     return status ? status : final;
 }
 

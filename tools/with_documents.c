@@ -12,11 +12,11 @@
 #include <unistd.h>
 
 #include "core/check.h"
+#include "model/files/json.h"
 #include "model/text/documents.h"
-#include "node/models/usual_encoder.h"
+#include "node/models/usual_models.h"
 #include "tools/client.h"
 #include "tools/data/data.h"
-#include "tools/hub/hub.h"
 #include "tools/input.h"
 #include "tools/name_resolution.h"
 
@@ -144,12 +144,10 @@ static int read_all(struct call *call)
 
 // ---- its models ----
 
-static const char *const usual_models[] = {USUAL_ENCODER, USUAL_RERANKER};
-enum { USUAL_MODELS = sizeof usual_models / sizeof usual_models[0] };
-
-static void add_model(const struct call *call, const char *model)
+static void add_model(const struct call *call, const struct usual_model *model)
 {
-    const char *const words[] = {call->program, "model", "add", model, "--home", call->home, "--quiet", NULL};
+    const char *const words[] = {call->program, "model",  "add",      model->source, "--name",
+                                 model->name,   "--home", call->home, "--quiet",     NULL};
     const pid_t child = fork();
     if (child > 0) waitpid(child, NULL, 0);
     if (child) return;
@@ -159,9 +157,8 @@ static void add_model(const struct call *call, const char *model)
 
 // Downloads them in a process of its own, which goes on when this one has ended. It keeps the home's folder locked, so
 // that the next --with doesn't begin another download of the same files.
-static void fetch_models(const struct call *call)
+static void fetch_models(const struct call *call, const bool missing[USUAL_MODELS])
 {
-    char name[HUB_SHORT_SIZE];
     given.fetched_s = time(NULL);
     if (fork()) return;
     const int nothing = open("/dev/null", O_RDWR);
@@ -170,7 +167,7 @@ static void fetch_models(const struct call *call)
     if (home >= 0 && flock(home, LOCK_EX | LOCK_NB) && errno == EWOULDBLOCK) _exit(0);
     setsid();
     for (size_t i = 0; i < USUAL_MODELS; i++)
-        if (!hub_known(call, usual_models[i], name)) add_model(call, usual_models[i]);
+        if (missing[i]) add_model(call, &usual_models[i]);
     _exit(0);
 }
 
@@ -180,46 +177,38 @@ bool with_documents_may_fetch(void)
     return !offline || !*offline || strcmp(offline, "0") == 0;
 }
 
-void with_documents_need_models(struct call *call)
+// Begins the download of the models that a search lacked, and says so once. There may be no network: it is begun again
+// by later searches.
+static void need_models(struct call *call, const json_t *search)
 {
-    char name[HUB_SHORT_SIZE];
-    const bool encodes = hub_known(call, USUAL_ENCODER, name), reranks = hub_known(call, USUAL_RERANKER, name);
-    if ((encodes && reranks) || !with_documents_may_fetch()) return;
-    if (encodes)
-        output_note(&call->out, "A reranker, which reads the best passages together with your question, is being "
-                                "downloaded once: 490 MB.");
-    else
-        output_note(&call->out,
-                    "Answers are found by their words for now. Models that find them by their meaning are being "
-                    "downloaded once: %s.",
-                    reranks ? "480 MB" : "970 MB");
-    fetch_models(call);
+    bool missing[USUAL_MODELS] = {0};
+    const json_t *source;
+    unsigned mb = 0;
+    size_t at;
+    json_array_foreach(json_object_get(search, "missing"), at, source) for (size_t i = 0; i < USUAL_MODELS; i++)
+        missing[i] |= json_is(source, usual_models[i].source);
+    for (size_t i = 0; i < USUAL_MODELS; i++) mb += missing[i] ? usual_models[i].download_mb : 0;
+    if (!mb || !with_documents_may_fetch() || (given.fetched_s && time(NULL) - given.fetched_s < FETCH_AGAIN_S)) return;
+    if (!given.fetched_s)
+        output_note(&call->out, "Models that find answers by their meaning are being downloaded once: %u MB.", mb);
+    fetch_models(call, missing);
 }
 
 int with_documents_open(struct call *call)
 {
-    if (!args_has(&call->args, "with")) return 0;
-    const int status = read_all(call);
-    if (!status) with_documents_need_models(call);
-    return status;
+    return args_has(&call->args, "with") ? read_all(call) : 0;
 }
 
 // ---- with each question ----
 
 int with_documents_add(struct call *call, json_t *fields, int *file)
 {
-    char name[HUB_SHORT_SIZE];
     int status = 0;
     *file = -1;
     if (!args_has(&call->args, "with")) return 0;
     if (given.stamp != stamp_of(call) || !given.sources) status = read_all(call);
     if (status || !json_array_size(given.sources)) return status;
     check(json_object_set(fields, "documents", given.sources) == 0);
-    const bool encodes = hub_known(call, USUAL_ENCODER, name);
-    if (encodes) json_object_set_new(fields, "encoder", json_string(name));
-    if (given.fetched_s && time(NULL) - given.fetched_s >= FETCH_AGAIN_S &&
-        !(encodes && hub_known(call, USUAL_RERANKER, name)))
-        fetch_models(call);  // there may have been no network
     *file = given.file;
     return 0;
 }
@@ -229,21 +218,32 @@ int with_documents_prepare(struct call *call, const char *model)
     struct client c;
     json_t *answer = NULL, *fields;
     bool last;
-    const bool named = args_has(&call->args, "with");
-    if (!named && args_has(&call->args, "no-search")) return 0;
-    int final = 0, status = client_open(&c, call);
+    if (!args_has(&call->args, "with") && args_has(&call->args, "no-search")) return 0;
+    int final = 0, file, status = client_open(&c, call);
     if (status) return status;
     check((fields = json_pack("{s:s, s:[]}", "model", model, "messages")));
-    int file;
     if ((status = with_documents_add(call, fields, &file)))
         json_decref(fields);
     else
         status = client_send_file(&c, "chat", fields, file);
     if (!status) status = client_next(&c, -1, &answer, &last, &final);
-    if (!named && json_object_get(answer, "search")) with_documents_need_models(call);
+    need_models(call, json_object_get(answer, "search"));
     json_decref(answer);
     client_close(&c);
     return status ? status : final;
+}
+
+void with_documents_prepare_served(struct call *call, const char *model)
+{
+    json_t *fields = json_pack("{s:s, s:[]}", "model", model, "messages");
+    json_t *answer = client_ask_quietly(call->home, "chat", fields, CLIENT_PATIENCE_MS);
+    need_models(call, json_object_get(answer, "search"));
+    json_decref(answer);
+}
+
+void with_documents_answered(struct call *call, const json_t *answer)
+{
+    if (given.fetched_s || args_has(&call->args, "with")) need_models(call, json_object_get(answer, "search"));
 }
 
 // "club.csv, row 3, 12; rules.md: Keys". Passages below one heading are one source.

@@ -8,20 +8,21 @@
 
 #include "tools/call.h"
 
-// Reads them, and has the encoder downloaded in the background if it is missing. Returns 0 without --with, or the exit
-// status after printing an error.
+// Reads them. Returns 0 without --with, or the exit status after printing an error.
 int with_documents_open(struct call *call);
 // Whether models may be downloaded from Hugging Face without a question: HF_HUB_OFFLINE forbids it.
 bool with_documents_may_fetch(void);
-// Has the encoder downloaded in the background if it is missing, and says so.
-void with_documents_need_models(struct call *call);
 // Adds them to a request's fields, after reading changed ones again. `file` gets their open file, which stays this
 // unit's; -1: there are none. Returns the exit status: a question isn't asked while a document can't be read, since the
 // model would invent an answer.
 int with_documents_add(struct call *call, json_t *fields, int *file);
 // Has the peer read them, or the documents that belong to the model, and begin to encode them, before the first
-// question. Returns the exit status.
+// question. Models that the search lacks are downloaded in the background. Returns the exit status.
 int with_documents_prepare(struct call *call, const char *model);
+// The same after `serve --with`. If that takes long or fails, the peer downloads the models later.
+void with_documents_prepare_served(struct call *call, const char *model);
+// Call it with each answer's last line: begins such a download, or begins it again.
+void with_documents_answered(struct call *call, const json_t *answer);
 // Note before an answer: the other members that compute a part of the model, and so read the conversation. `readers`:
 // docs/json.md ("generate, chat"), or NULL. Told once, and again when they change.
 void with_documents_tell_readers(struct call *call, const json_t *readers);

@@ -1,12 +1,13 @@
 """Answers from documents: how many questions a model answers from texts that it never learned.
 
-The documents are those of three invented clubs in bench/figures/clubs: questions and answers in English, German and French, and some
-prose. They are asked in other words. Half of the questions choose the limits of search/ (--choose), together with those about three other
-texts in clubs/choose, and the other half counts.
-`alone` counts answers that say what was asked and nothing else, `shown` all that have its passage, also marked as uncertain, and
-`single` those of them without another passage. --no-reranker measures without the reranker.
---quote lets the model write from the passages that were found, instead of handing them out. --passages N measures a
-search in N passages instead. --samples lists counted questions that are nearly the same as a sample in search/: there must be none."""
+The documents are those of three invented clubs in bench/figures/clubs: a table of questions and answers, and a page of prose, in English,
+German and French. A language model wrote them and their questions. --choose asks about six other texts, in clubs/choose, on which the
+limits of search/ were chosen. Questions are `plain` (a row's question in other words), `indirect` (with hardly a word of it), about the
+`prose`, `unanswered` by the texts, or `general`.
+
+A cell counts answers whose first passage is the right one, then those that show it among up to three, and those marked as certain.
+`nearest question` is the simplest search: the row whose question is nearest by the wide encoder. --quote lets the model write from the
+passages instead, and counts answers with the expected words. --passages N measures a search in N passages."""
 import argparse
 import csv
 import json
@@ -16,7 +17,7 @@ import re
 import time
 from collections.abc import Iterable
 from operator import mul
-from typing import Any
+from typing import Any, NamedTuple
 
 from harness import Peer, World, until
 
@@ -33,15 +34,27 @@ from figures.server import Server
 
 CLUBS = os.path.join(ROOT, "bench", "figures", "clubs")
 LANGUAGES = ("english", "german", "french")
-ENCODER = "hf:sentence-transformers/paraphrase-multilingual-MiniLM-L12-v2:Q8_0"
+NARROW = "hf:ibm-granite/granite-embedding-107m-multilingual:Q8_0"
+WIDE = "hf:sentence-transformers/paraphrase-multilingual-MiniLM-L12-v2:Q8_0"
 RERANKER = "hf:cross-encoder/mmarco-mMiniLMv2-L12-H384-v1:Q8_0"
 WAIT_S = 1800
-SAME = 0.75  # a sample that is nearer decides alone (search/question_kind.c)
+
+
+class Question(NamedTuple):
+    text: str
+    key: str  # the words of a right answer
+
+    def is_answered_by(self, answer: str) -> bool:
+        return bool(re.search(rf"(?<!\w){re.escape(self.key)}(?!\w)", answer, re.IGNORECASE))
 
 
 def lines_of(name: str) -> list[list[str]]:
     with open(os.path.join(CLUBS, name), encoding="utf-8") as file:
         return [line.rstrip("\n").split("|") for line in file]
+
+
+def questions_of(club: str, kind: str) -> list[Question]:
+    return [Question(*row[1:]) for row in lines_of(f"{club}.questions.txt") if row[0] == kind]
 
 
 def write_table(path: str, rows: Iterable[list[str]]) -> str:
@@ -52,66 +65,73 @@ def write_table(path: str, rows: Iterable[list[str]]) -> str:
     return path
 
 
-def chat(peer: Peer, model: str, prompt: str, *words: str, tokens: int = 60) -> list[dict[str, Any]]:
-    out: str = peer.run("chat", model, *words, "--prompt", prompt, "--temperature", "0", "--max-tokens", str(tokens), "--json", guard=WAIT_S).out
-    return [json.loads(line) for line in out.splitlines()]
-
-
 class Answer:
-    """An answer's text, and what the search found."""
+    """An answer's text, the passages that it shows, and what the search found."""
 
-    def __init__(self, peer: Peer, model: str, documents: list[str], question: str, quote: bool, tokens: int = 60) -> None:
-        words = [word for path in documents for word in ("--with", path)]
-        lines = chat(peer, model, question, *words, tokens=tokens)
+    def __init__(self, peer: Peer, model: str, question: str, *words: str, tokens: int = 1) -> None:
+        out = peer.run("chat", model, *words, "--prompt", question, "--temperature", "0", "--max-tokens", str(tokens), "--json", guard=WAIT_S).out
+        lines = [json.loads(line) for line in out.splitlines()]
         self.text = "".join(line.get("text", "") for line in lines)
-        self.search = lines[-1]["search"]
-        self.fit = str(self.search["fit"])
-        if quote and self.fit != "none":
-            asked = f"These passages are from my documents:\n\n{self.text}\n\nAnswer from them: {question}"
-            lines = chat(peer, model, asked)
-            self.text = "".join(line.get("text", "") for line in lines)
-
-    def says(self, keys: str) -> bool:
-        return any(key.lower() in self.text.lower() for key in keys.split(","))
+        self.passages: list[str] = [source["quote"] for source in lines[-1].get("annotations", [])]
+        self.search: dict[str, Any] = lines[-1].get("search", {})
+        self.fit: str = self.search.get("fit", "none")
 
 
-def questions_of(language: str, choose: bool) -> tuple[list[list[str]], ...]:
-    """Questions about the table, the prose, nothing in the texts, and nothing local: each with the words of its answer, if there are any."""
-    def half(items: list[list[str]]) -> list[list[str]]:
-        return items[0 if choose else 1::2]
-
-    rows = [row[2:4] for row in lines_of(f"{language}.txt") if row[2]]
-    others = [[row[1:] for row in lines_of(f"{name}.txt") if row[0] == language] for name in ("prose", "unanswered", "general")]
-    return half(rows), *map(half, others)
+def await_encoder(peer: Peer, model: str, *words: str) -> None:
+    until(lambda: Answer(peer, model, "Where?", *words).search["by"] == "meaning", "the passages are encoded", guard=WAIT_S)
 
 
-def questions_to_choose(language: str) -> tuple[list[list[str]], ...]:
-    """The same about the text in clubs/choose, which has no prose."""
-    others = [[row[1:] for row in lines_of(f"choose/{name}.txt") if row[0] == language] for name in ("unanswered", "general")]
-    return [row[2:4] for row in lines_of(f"choose/{language}.txt")], [], *others
+def serve(peer: Peer, model: str) -> tuple[Server, str]:
+    served = peer.json("serve", model, "--listen", "127.0.0.1:0", guard=WAIT_S)
+    return Server(served["url"], peer.pid()), served["name"]
 
 
-def measure_language(peer: Peer, name: str, documents: list[str], asked: tuple[list[list[str]], ...], args: argparse.Namespace) -> None:
-    table, prose, unanswerable, others = asked
+def complete(server: Server, model: str, question: str, tokens: int = 60) -> str:
+    """The model's likeliest answer, without a search."""
+    body = {"model": model, "messages": [{"role": "user", "content": question}], "temperature": 0, "max_tokens": tokens, "document_search": "off"}
+    with server.post("/v1/chat/completions", body) as answer:
+        return str(json.load(answer)["choices"][0]["message"]["content"])
 
-    def ask(question: str, tokens: int = 60) -> Answer:
-        return Answer(peer, args.model, documents, question, args.quote, tokens)
 
-    until(lambda: ask(table[0][0]).search["by"] == "meaning", "the passages are encoded", guard=WAIT_S)
+def unit(vector: list[float]) -> list[float]:
+    length = math.hypot(*vector)
+    return [x / length for x in vector]
+
+
+def count_nearest(peer: Peer, rows: list[list[str]], questions: list[Question]) -> int:
+    server, name = serve(peer, WIDE)
+    with server.post("/v1/embeddings", {"model": name, "input": [row[0] for row in rows] + [q.text for q in questions]}) as answer:
+        vectors = [unit(item["embedding"]) for item in json.load(answer)["data"]]
+    nearest = [max(range(len(rows)), key=lambda i: sum(map(mul, vectors[i], asked))) for asked in vectors[len(rows):]]
+    return sum(question.is_answered_by(rows[i][1]) for question, i in zip(questions, nearest, strict=True))
+
+
+def count_quoted(peer: Peer, model: str, answers: list[tuple[Answer, Question]]) -> int:
+    server, name = serve(peer, model)
+    return sum(q.is_answered_by(complete(server, name, f"These passages are from my documents:\n\n{a.text}\n\nAnswer from them: {q.text}"))
+               for a, q in answers if a.passages)
+
+
+def measure_club(peer: Peer, club: str, args: argparse.Namespace) -> None:
+    rows, name = lines_of(f"{club}.txt"), os.path.basename(club)
+    words = ("--with", write_table(peer.world.path(f"{name}.csv"), rows), "--with", os.path.join(CLUBS, f"{club}.md"))
+    await_encoder(peer, args.model, *words)
     cells: list[str] = []
     times: list[float] = []
-    for questions in (table, prose):
-        answers = [(ask(question), key) for question, key in questions]
-        alone = sum(a.says(key) and (a.fit == "answer" or args.quote) for a, key in answers)
-        shown = sum(a.says(key) for a, key in answers)
-        single = sum(a.says(key) and len(a.search["sources"]) == 1 for a, key in answers)
-        wrong = sum(a.fit == "answer" and not a.says(key) for a, key in answers)
+    for kind in ("plain", "indirect", "prose"):
+        questions = questions_of(club, kind)
+        answers = [(Answer(peer, args.model, q.text, *words), q) for q in questions]
+        first = [a for a, q in answers if any(map(q.is_answered_by, a.passages[:1]))]
+        shown = sum(any(map(q.is_answered_by, a.passages)) for a, q in answers)
+        certain = sum(a.fit == "answer" for a in first)
+        wrong = sum(a.fit == "answer" for a, _ in answers) - certain
         times.extend(float(a.search["ms"]) for a, _ in answers)
-        cells += [f"{alone} alone, {wrong} wrong alone, {single} single, {shown} shown, of {len(answers)}"]
-    unanswered, general = ([ask(row[0], 1) for row in rows] for rows in (unanswerable, others))
-    cells += [f"{sum(a.fit == fit for a in unanswered)} of {len(unanswered)}" for fit in ("answer", "none")]
-    cells += [f"{sum(a.fit == 'none' for a in general)} of {len(general)}", median_and_range(times, 0, " ms")]
-    print_row(name, *cells)
+        cells.append(f"{len(first)} first, {shown} shown, {certain} certain, {wrong} certain and wrong, of {len(answers)}")
+        cells[-1] += f"; nearest question {count_nearest(peer, rows, questions)}" if kind != "prose" else ""
+        cells[-1] += f"; quoted {count_quoted(peer, args.model, answers)}" if args.quote else ""
+    unanswered, general = ([Answer(peer, args.model, q.text, *words).fit for q in questions_of(club, kind)] for kind in ("unanswered", "general"))
+    print_row(name, *cells, f"{unanswered.count('answer')} certain, {unanswered.count('none')} the model's own, of {len(unanswered)}",
+              f"{general.count('none')} of {len(general)}", median_and_range(times, 0, " ms"))
 
 
 def measure_speed(peer: Peer, args: argparse.Namespace) -> None:
@@ -121,10 +141,10 @@ def measure_speed(peer: Peer, args: argparse.Namespace) -> None:
     table = write_table(peer.world.path("many.csv"), rows)
     began = time.monotonic()
     before = peer.rss()
-    Answer(peer, args.model, [table], rows[0][0], False)
+    Answer(peer, args.model, rows[0][0], "--with", table)
     first, times = time.monotonic() - began, []
     for i in range(9):
-        answer = Answer(peer, args.model, [table], rows[i * 31][0], False)
+        answer = Answer(peer, args.model, rows[i * 31][0], "--with", table)
         times.append(float(answer.search["ms"]))
     print_head("what", "")
     print_row(f"search in {args.passages} passages, by {answer.search['by']}", median_and_range(times, 1, " ms"))
@@ -132,42 +152,18 @@ def measure_speed(peer: Peer, args: argparse.Namespace) -> None:
     print_row("memory of the peer, with the encoder", f"{(peer.rss() - before) / 1e6:.0f} MB")
 
 
-def sample_questions() -> list[str]:
-    texts: list[str] = []
-    for kind in ("general", "local"):
-        with open(os.path.join(ROOT, "search", f"{kind}_questions.c"), encoding="utf-8") as file:
-            texts += re.findall(r'^    "(.*)",$', file.read(), re.MULTILINE)
-    return texts
-
-
-def unit(vector: list[float]) -> list[float]:
-    length = math.hypot(*vector)
-    return [x / length for x in vector]
-
-
-def list_samples(peer: Peer) -> None:
-    counted = [row[0] for language in LANGUAGES for rows in questions_of(language, False) for row in rows]
-    samples = sample_questions()
-    served = peer.json("serve", ENCODER, "--listen", "127.0.0.1:0", guard=WAIT_S)
-    with Server(served["url"], peer.pid()).post("/v1/embeddings", {"model": served["name"], "input": counted + samples}) as answer:
-        vectors = [unit(item["embedding"]) for item in json.load(answer)["data"]]
-    print_head("counted question", "sample", "similarity")
-    for question, vector in zip(counted, vectors, strict=False):
-        near, sample = max((sum(map(mul, vector, other)), sample) for other, sample in zip(vectors[len(counted):], samples, strict=True))
-        if near > SAME:
-            print_row(question, sample, f"{near:.2f}")
-
-
 def word(number: int) -> str:
     """An invented word: syllables by the number's digits."""
     return "".join(["balo", "micu", "deri", "fota", "gunu", "hesi", "jaro", "kelu", "pavi", "zomi"][int(digit)] for digit in str(number % 9973))
 
 
-def open_peer(world: World, args: argparse.Namespace) -> Peer:
-    peer: Peer = world.lab(1)[0]
+def open_peer(world: World, args: argparse.Namespace, models: Iterable[str]) -> Peer:
+    """A peer with all cores, the measured model and these others. It downloads no further ones."""
+    peer: Peer = world.lab(1, cpus=len(os.sched_getaffinity(0)))[0]
     peer.run("model", "add", args.model, "--name", "measured", guard=WAIT_S)
-    for model in (ENCODER, *(() if args.no_reranker else (RERANKER,))):
+    for model in models:
         peer.run("model", "add", model, guard=WAIT_S)
+    world.env["HF_HUB_OFFLINE"] = "1"
     args.model = "measured"
     return peer
 
@@ -178,22 +174,17 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     parser.add_argument("--quote", action="store_true", help="let the model write from stored answers")
     parser.add_argument("--no-reranker", action="store_true", help="find passages by words and the encoder alone")
     parser.add_argument("--passages", type=int, default=0, help="measure a search in so many")
-    parser.add_argument("--samples", action="store_true", help="compare the samples in search/ with the counted questions")
+    parser.add_argument("--wide", action="store_true", help="use the encoder for other languages")
     parser.add_argument("--language", choices=LANGUAGES, action="append", help="only this one; repeatable")
     args = parser.parse_args(words)
     with open_world("documents", args.binary) as world:
-        peer = open_peer(world, args)
+        peer = open_peer(world, args, [WIDE, *[NARROW] * (not args.wide), *[RERANKER] * (not args.no_reranker)])
         print_machine(f", {load()}")
-        if args.samples:
-            list_samples(peer)
-            return
         if args.passages:
             measure_speed(peer, args)
             return
-        print_head("texts", "rows", "prose", "unanswered: a wrong answer", "unanswered: the model's own", "general: the model's own", "search")
-        for language in args.language or LANGUAGES:
-            table = write_table(world.path(f"{language}.csv"), lines_of(f"{language}.txt"))
-            measure_language(peer, language, [table, os.path.join(CLUBS, f"{language}.md")], questions_of(language, args.choose), args)
-            if args.choose:
-                table = write_table(world.path(f"choose-{language}.csv"), lines_of(f"choose/{language}.txt"))
-                measure_language(peer, f"{language}, clubs/choose", [table], questions_to_choose(language), args)
+        print_head("texts", "plain", "indirect", "prose", "unanswered", "general: the model's own", "search")
+        others = sorted(f"choose/{name.removesuffix('.md')}" for name in os.listdir(os.path.join(CLUBS, "choose")) if name.endswith(".md"))
+        for club in others if args.choose else LANGUAGES:
+            if any(language in club for language in args.language or LANGUAGES):
+                measure_club(peer, club, args)

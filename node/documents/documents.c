@@ -10,11 +10,22 @@
 #include "node/documents/embedding_files.h"
 #include "node/inference/loop_call.h"
 #include "node/models/models.h"
-#include "node/models/usual_encoder.h"
+#include "node/models/usual_models.h"
 #include "node/runtime.h"
 
-enum { PATIENCE_MS = 7000, KEEP_MS = 600000, RETRY_MS = 5000, RETRY_MOST_MS = 600000 };
+enum { PATIENCE_MS = 7000, KEEP_MS = 600000 };
 enum { SETS_MAX = 8, BATCH = 32, TRIMMED = 1 << 20 /* bytes */ };
+
+_Static_assert((int)ENCODER_NARROW == USUAL_NARROW_ENCODER && (int)ENCODER_WIDE == USUAL_WIDE_ENCODER, "one index");
+
+enum question_phase {
+    QUESTION_READING,
+    QUESTION_LOADING,
+    QUESTION_WAITING,
+    QUESTION_ENCODING,
+    QUESTION_RANKING,
+    QUESTION_RERANKING,
+};
 
 struct documents_question {
     struct worker_job job;  // first: reads the texts, then ranks
@@ -22,23 +33,29 @@ struct documents_question {
     struct documents *room;
     struct text_set *set;
     int file;  // -1: it is read
-    enum { QUESTION_READING, QUESTION_WAITING, QUESTION_ENCODING, QUESTION_RANKING, QUESTION_RERANKING } phase;
+    enum question_phase phase;
     bool working;    // `job` is under way
     bool cancelled;  // nobody wants the answer
     uint64_t since_ms;
     char *text;
-    char *joined;              // the text behind the question before it; NULL: it stands by itself
-    struct ranking alone;      // what the text by itself found; its `count` 0: nothing yet
-    struct core_hash encoder;  // zero: none
+    char *joined;                     // the text behind the question before it; NULL: it stands by itself
+    struct ranking alone;             // what the text by itself found; its `count` 0: nothing yet
+    char *named;                      // the encoder that the program names; NULL: a usual one
+    bool encodes;                     // it has an encoder; false: only words count
+    struct embeddings_origin origin;  // of the set's embeddings, when they are loaded or compared
     struct read_request *reading, *reranking;
     uint64_t reranking_us;             // since when
     struct packed_embeddings meaning;  // `width` 0: not encoded
-    int16_t generality;                // of search/question_kind.h
     struct documents_found found;
     struct documents_asker asker;
 };
 
 static void advance(void *context);
+
+static struct runner *runner_of(const struct text_set *t)
+{
+    return t->encoder->model.runner;
+}
 
 // ---- text sets ----
 
@@ -86,54 +103,62 @@ static struct text_set *find_set(struct documents *d, const struct documents_ord
 
 // ---- encoding ----
 
+static bool can_encode(const struct text_set *t)
+{
+    return t->encoder && !t->reading && t->embedded < t->passages.count &&
+           passage_encoder_state(t->encoder) == RUNNER_READY;
+}
+
 // The next passages of the newest set that lacks embeddings.
 static void encode_passages(struct documents *d)
 {
     struct text_set *t = d->sets;
-    while (t && (!t->ready || t->err || t->embedded == t->passages.count)) t = t->next;
-    if (!t || d->reading || passage_encoder_state(&d->encoder) != RUNNER_READY) return;
-    const uint32_t width = passage_encoder_width(&d->encoder), left = t->passages.count - t->embedded;
+    while (t && !can_encode(t)) t = t->next;
+    if (!t || d->reading) return;
+    const uint32_t width = passage_encoder_width(t->encoder), left = t->passages.count - t->embedded;
     if (!t->embeddings.width && packed_embeddings_open(&t->embeddings, t->passages.count, width)) return;
     json_t *texts = json_array();
     d->reading_count = left < BATCH ? left : BATCH;
     for (uint32_t i = 0; i < d->reading_count; i++)
         json_array_append_new(texts, text_model_passage(&t->passages.items[t->embedded + i]));
     d->reading_set = t;
-    d->reading = passage_encoder_ask(&d->encoder, texts);
+    d->reading = passage_encoder_ask(t->encoder, texts);
+}
+
+static struct embeddings_origin origin_of(const struct text_set *t)
+{
+    return (struct embeddings_origin){t->hash, t->encoder->model.model};
 }
 
 struct write_job {
     struct worker_job job;  // first
     const struct home *home;
     struct embeddings_origin origin;
-    const struct packed_embeddings *embeddings;
-    bool *writing;  // until then they stay
+    struct text_set *set;
 };
 
 static void write_embeddings(struct worker_job *job, struct worker *worker)
 {
     const struct write_job *j = (struct write_job *)job;
     (void)worker;
-    embedding_files_write(j->home, &j->origin, j->embeddings);
+    embedding_files_write(j->home, &j->origin, &j->set->embeddings);
 }
 
 static void written(struct worker_job *job)
 {
-    *((struct write_job *)job)->writing = false;
+    ((struct write_job *)job)->set->writing = false;
     free(job);
 }
 
-static void keep_embeddings(struct documents *d, const struct embeddings_origin *of, const struct packed_embeddings *e,
-                            bool *writing)
+static void keep_embeddings(struct documents *d, struct text_set *t)
 {
     struct write_job *j = calloc(1, sizeof *j);
     if (!j) return;
     *j = (struct write_job){.job = {.name = "documents", .priority = JOB_LOW, .run = write_embeddings, .done = written},
                             .home = &d->rt->home,
-                            .origin = *of,
-                            .embeddings = e,
-                            .writing = writing};
-    *writing = true;
+                            .origin = origin_of(t),
+                            .set = t};
+    t->writing = true;
     worker_submit(&d->worker, &j->job);
 }
 
@@ -141,26 +166,24 @@ static void take_passages(struct documents *d)
 {
     struct read_result made;
     struct text_set *t = d->reading_set;
-    if (!d->reading || !read_take(d->encoder.model.runner, d->reading, &made)) return;
+    if (!d->reading || !read_take(runner_of(t), d->reading, &made)) return;
     d->reading = NULL;
     const bool good = !made.why.status && made.count == d->reading_count * t->embeddings.width;
     for (uint32_t i = 0; i < d->reading_count; i++, t->embedded++)  // one that fails stays unknown
         if (good) packed_embeddings_set(&t->embeddings, t->embedded, made.numbers + (size_t)i * t->embeddings.width);
     free(made.numbers);
     free(made.reply.data);
-    const struct embeddings_origin of = {t->hash, d->encoder.model.model};
-    if (good && t->embedded == t->passages.count) keep_embeddings(d, &of, &t->embeddings, &t->writing);
+    if (good && t->embedded == t->passages.count) keep_embeddings(d, t);
 }
 
 static void take_question(struct documents_question *q)
 {
     struct read_result made;
-    if (!read_take(q->room->encoder.model.runner, q->reading, &made)) return;
+    if (!read_take(runner_of(q->set), q->reading, &made)) return;
     q->reading = NULL;
     const uint32_t width = q->set->embeddings.width;
     if (!made.why.status && made.count == width && !packed_embeddings_open(&q->meaning, 1, width))
         packed_embeddings_set(&q->meaning, 0, made.numbers);
-    q->generality = passage_encoder_generality(&q->room->encoder, &q->meaning);
     free(made.numbers);
     free(made.reply.data);
     q->phase = QUESTION_RANKING;
@@ -176,10 +199,12 @@ static void rank(struct documents_question *q)
     int16_t *similarity = q->meaning.width ? malloc((count + 1) * sizeof *similarity) : NULL;
     const struct slice text = {(const uint8_t *)q->text, strlen(q->text)};
     q->job.err = words ? word_index_search(q->set->words, text, words) : CORE_ERR_NO_MEMORY;
-    if (similarity) packed_embeddings_compare(&q->set->embeddings, &q->meaning, similarity);
+    struct ranking_scores scores = {words, similarity, count, SIMILARITY_UNKNOWN, q->set->passages.items};
     q->found.by_meaning = similarity != NULL;
-    if (similarity) q->found.encoder = q->encoder;
-    const struct ranking_scores scores = {words, similarity, count, q->generality, q->set->passages.items};
+    if (similarity) {
+        encoder_compare(q->set->encoder->kind, &q->set->embeddings, &q->meaning, similarity);
+        scores.generality = encoder_generality(q->set->encoder->kind, &q->meaning);
+    }
     if (!q->job.err) ranking_make(&scores, &q->found.ranking);
     free(words);
     free(similarity);
@@ -190,30 +215,30 @@ static void run(struct worker_job *job, struct worker *worker)
 {
     struct documents_question *q = (struct documents_question *)job;
     (void)worker;
-    if (q->phase != QUESTION_READING) {
+    struct text_set *t = q->set;
+    const struct home *home = &q->room->rt->home;
+    if (q->phase == QUESTION_RANKING) {
         rank(q);
         return;
     }
-    struct text_set *t = q->set;
-    const struct home *home = &q->room->rt->home;
-    job->err = text_set_read(t, home, q->room->store, q->file);
-    malloc_trim(0);  // reading takes more than what stays
-    const struct embeddings_origin origin = {t->hash, q->encoder};
-    if (!job->err && !hash_is_zero(&q->encoder) &&
-        embedding_files_read(home, &origin, t->passages.count, &t->embeddings))
+    if (q->phase == QUESTION_READING)
+        job->err = text_set_read(t, home, q->room->store, q->file);
+    else if (embedding_files_read(home, &q->origin, t->passages.count, &t->embeddings))
         t->embedded = t->passages.count;
+    malloc_trim(0);  // reading takes more than what stays
 }
 
 // ---- questions ----
 
 static void question_free(struct documents_question *q)
 {
-    if (q->reading) read_drop(q->room->encoder.model.runner, q->reading);
+    if (q->reading) read_drop(runner_of(q->set), q->reading);
     if (q->reranking) read_drop(q->room->reranker.runner, q->reranking);
     if (q->file >= 0) close(q->file);
     packed_embeddings_close(&q->meaning);
     free(q->text);
     free(q->joined);
+    free(q->named);
     free(q);
 }
 
@@ -221,6 +246,7 @@ static void end(struct documents_question *q, enum core_err err)
 {
     q->found.err = err;
     q->found.set = err ? NULL : q->set;
+    if (q->found.by_meaning) q->found.encoder = q->origin.encoder;
     if (!q->cancelled) q->asker.answered(q->asker.context, &q->found);
     q->cancelled = true;
 }
@@ -269,6 +295,9 @@ static void done(struct worker_job *job)
         q->set->ready = true;
         q->set->reading = false;
         join_same(q->room, q->set);
+    } else if (q->phase == QUESTION_LOADING) {
+        q->set->reading = false;
+        q->phase = QUESTION_WAITING;
     } else if (!job->err && q->text[0] && q->found.by_meaning && q->found.ranking.fit) {
         q->phase = QUESTION_RERANKING;
     } else {
@@ -284,15 +313,69 @@ static void work(struct documents_question *q)
     worker_submit(&q->room->worker, &q->job);
 }
 
+static const struct model_entry *find_usual(struct documents_question *q, unsigned usual)
+{
+    const struct model_entry *model = models_find(q->room->models, usual_models[usual].name);
+    if (!model) q->found.missing |= 1u << usual;
+    return model;
+}
+
+// Opens the question's models, and returns its encoder; NULL: it has none.
+static struct passage_encoder *open_models(struct documents_question *q)
+{
+    struct documents *d = q->room;
+    enum encoder_kind kind = q->named ? ENCODER_OTHER : q->set->suited;
+    const struct model_entry *model = q->named ? models_find(d->models, q->named) : find_usual(q, kind),
+                             *reranker = find_usual(q, USUAL_RERANKER);
+    if (!model && !q->named) {
+        kind = kind == ENCODER_WIDE ? ENCODER_NARROW : ENCODER_WIDE;
+        model = models_find(d->models, usual_models[kind].name);
+    }
+    if (!model || passage_encoder_open(&d->encoders[kind], &model->root)) return NULL;
+    // Without memory, the order stays.
+    if (reranker && !d->reranker.runner) (void)text_model_open(&d->reranker, &reranker->root);
+    return &d->encoders[kind];
+}
+
+static bool needs_embeddings(const struct documents *d, const struct text_set *t)
+{
+    for (const struct documents_question *q = d->questions; q; q = q->next)
+        if (q->set == t && (q->reading || q->meaning.width)) return true;
+    return t->writing;
+}
+
+// The set changes to the question's encoder, unless somebody needs its embeddings: then a later question does that.
+static void choose_encoder(struct documents_question *q)
+{
+    struct documents *d = q->room;
+    struct text_set *t = q->set;
+    struct passage_encoder *e = open_models(q);
+    q->encodes = e != NULL;
+    q->phase = QUESTION_WAITING;
+    if (!e || e == t->encoder || needs_embeddings(d, t)) return;
+    if (d->reading && d->reading_set == t) {
+        read_drop(runner_of(t), d->reading);
+        d->reading = NULL;
+    }
+    packed_embeddings_close(&t->embeddings);
+    t->embedded = 0;
+    t->encoder = e;
+    t->reading = true;
+    q->origin = origin_of(t);
+    q->phase = QUESTION_LOADING;
+    work(q);
+}
+
 // Only words count where the encoder is missing, or isn't ready in time. An empty question only has the texts read.
 static void choose_way(struct documents_question *q)
 {
     struct documents *d = q->room;
     const bool all = q->set->embedded == q->set->passages.count;
-    const enum runner_state state = hash_is_zero(&q->encoder) ? RUNNER_FAILED : passage_encoder_state(&d->encoder);
+    const enum runner_state state = q->encodes ? passage_encoder_state(q->set->encoder) : RUNNER_FAILED;
     if (state == RUNNER_READY && all) {
         json_t *text = json_pack("[s]", q->text);
-        q->reading = passage_encoder_ask(&d->encoder, text);
+        q->origin = origin_of(q->set);
+        q->reading = passage_encoder_ask(q->set->encoder, text);
         q->phase = q->reading ? QUESTION_ENCODING : QUESTION_RANKING;
     } else if (state == RUNNER_FAILED || !q->text[0] || d->rt->now_ms - q->since_ms > PATIENCE_MS) {
         q->phase = QUESTION_RANKING;
@@ -320,19 +403,17 @@ static void go_on(struct documents_question *q)
 {
     if (!q->working && !q->cancelled && q->phase == QUESTION_RERANKING) rerank(q);
     if (q->working || q->cancelled) return;
+    if (q->phase <= QUESTION_WAITING && q->set->reading) return;  // for another question
     if (q->phase == QUESTION_READING && !q->set->ready) {
-        if (q->set->reading) return;  // for another question
         q->set->reading = true;
         work(q);
         return;
     }
-    if (q->phase == QUESTION_READING) {
-        if (q->set->err) {
-            end(q, q->set->err);
-            return;
-        }
-        q->phase = QUESTION_WAITING;
+    if (q->phase == QUESTION_READING && q->set->err) {
+        end(q, q->set->err);
+        return;
     }
+    if (q->phase == QUESTION_READING) choose_encoder(q);
     if (q->phase == QUESTION_WAITING) choose_way(q);
     if (q->phase == QUESTION_ENCODING) take_question(q);
     if (q->phase == QUESTION_RANKING) work(q);
@@ -341,8 +422,6 @@ static void go_on(struct documents_question *q)
 static void advance(void *context)
 {
     struct documents *d = context;
-    struct passage_encoder *e = &d->encoder;
-    if (passage_encoder_advance(e)) keep_embeddings(d, &e->of, &e->samples, &e->writing);
     take_passages(d);
     for (struct documents_question *q = d->questions; q; q = q->next) go_on(q);
     for (struct documents_question **at = &d->questions, *q; (q = *at);) {
@@ -356,23 +435,9 @@ static void advance(void *context)
     encode_passages(d);
 }
 
-static void told(void *context)
+void documents_told(void *context)
 {
     loop_call(((struct documents *)context)->rt, advance, context);
-}
-
-static bool open_models(struct documents *d, const char *name, struct core_hash *out)
-{
-    const struct model_entry *model = models_find(d->models, name ? name : USUAL_ENCODER_NAME),
-                             *reranker = models_find(d->models, USUAL_RERANKER_NAME);
-    if (!model) return false;
-    d->encoder.model.told = d->reranker.told = told;
-    d->encoder.model.context = d->reranker.context = d;
-    if (reranker && !d->reranker.runner && text_model_open(&d->reranker, &reranker->root)) return false;
-    // Another encoder gives embeddings that can't be compared: it comes when the present one has closed.
-    if (d->encoder.model.runner && !hash_equal(&d->encoder.model.model, &model->root)) return false;
-    *out = model->root;
-    return passage_encoder_open(&d->encoder, &model->root) == CORE_ERR_OK;
 }
 
 struct documents_question *documents_ask(struct documents *d, const struct documents_order *order,
@@ -387,54 +452,47 @@ struct documents_question *documents_ask(struct documents *d, const struct docum
     if (q) q->text = strdup(order->question);
     // Without memory it is searched by itself.
     if (q && order->before && asprintf(&q->joined, "%s %s", order->before, order->question) < 0) q->joined = NULL;
-    if (q && q->text) q->set = find_set(d, order);
+    if (q && order->encoder) q->named = strdup(order->encoder);
+    if (q && q->text && (q->named || !order->encoder)) q->set = find_set(d, order);
     if (!q || !q->set) {
-        if (q) free(q->text);
-        if (q) free(q->joined);
-        free(q);
-        if (order->file >= 0) close(order->file);
+        if (q)
+            question_free(q);
+        else if (order->file >= 0)
+            close(order->file);
         return NULL;
     }
-    if (!open_models(d, order->encoder, &q->encoder)) q->encoder = (struct core_hash){0};
     q->set->used_ms = d->rt->now_ms;
     q->next = d->questions;
     d->questions = q;
-    told(d);
+    documents_told(d);
     return q;
 }
 
 void documents_cancel(struct documents_question *q)
 {
     q->cancelled = true;
-    told(q->room);
+    documents_told(q->room);
 }
 
-// A file that can't be read may be complete soon, or never.
-static void retry_encoder(struct documents *d)
+static bool has_sets(const struct documents *d, const struct passage_encoder *e)
 {
-    struct text_model *m = &d->encoder.model;
-    char why[CONFIG_WHY_SIZE];
-    const enum runner_state state = m->runner ? runner_state(m->runner, why) : RUNNER_LOADING;
-    if (state == RUNNER_READY) d->wait_ms = 0;
-    if (state != RUNNER_FAILED || d->rt->now_ms < d->retry_ms) return;
-    if (!d->wait_ms)
-        event_emit(&d->rt->events, "documents.no_encoder", EV_HASH("model", &m->model), EV_TEXT("why", why));
-    d->wait_ms = !d->wait_ms ? RETRY_MS : d->wait_ms < RETRY_MOST_MS / 2 ? 2 * d->wait_ms : RETRY_MOST_MS;
-    d->retry_ms = d->rt->now_ms + d->wait_ms;
-    passage_encoder_retry(&d->encoder);
+    const struct text_set *t = d->sets;
+    while (t && t->encoder != e) t = t->next;
+    return t != NULL;
 }
 
 void documents_second(struct documents *d)
 {
-    if (!d->sets && !d->encoder.model.runner) return;
     const bool failed = text_model_state(&d->reranker) == RUNNER_FAILED;
-    retry_encoder(d);
+    if (d->stopped) return;
     advance(d);
-    if (failed) text_model_close(&d->reranker);  // the next question opens it again
     forget_sets(d, SETS_MAX);
-    if (d->sets) return;
-    passage_encoder_close(&d->encoder);
-    text_model_close(&d->reranker);
+    if (failed || !d->sets) text_model_close(&d->reranker);  // the next question opens it again
+    for (struct passage_encoder *e = d->encoders; e < d->encoders + ENCODER_KINDS; e++)
+        if (has_sets(d, e))
+            passage_encoder_retry(e, d->rt);
+        else
+            passage_encoder_close(e);
 }
 
 void documents_stop(struct documents *d)
@@ -442,14 +500,14 @@ void documents_stop(struct documents *d)
     d->stopped = true;
     for (struct documents_question *q = d->questions; q; q = q->next) {
         end(q, CORE_ERR_INTERRUPTED);
-        if (q->reading) read_drop(d->encoder.model.runner, q->reading);
+        if (q->reading) read_drop(runner_of(q->set), q->reading);
         if (q->reranking) read_drop(d->reranker.runner, q->reranking);
         q->reading = q->reranking = NULL;
     }
-    if (d->reading) read_drop(d->encoder.model.runner, d->reading);
+    if (d->reading) read_drop(runner_of(d->reading_set), d->reading);
     d->reading = NULL;
     if (d->worker.started) worker_stop(&d->worker);  // its jobs still come back
-    passage_encoder_close(&d->encoder);
+    for (uint32_t i = 0; i < ENCODER_KINDS; i++) passage_encoder_close(&d->encoders[i]);
     text_model_close(&d->reranker);
 }
 
@@ -465,5 +523,4 @@ void documents_close(struct documents *d)
         d->sets = t->next;
         text_set_free(t);
     }
-    packed_embeddings_close(&d->encoder.samples);
 }

@@ -1,13 +1,15 @@
 // Search in texts of this peer's owner, from which a model answers.
 //
 //   documents_ask -> READING: the texts, unless they are in memory
+//                 -> LOADING: their embeddings, if the texts get an encoder, or another one than before
 //                 -> ENCODING: the question, if all passages have embeddings by then; PATIENCE_MS at most
 //                 -> RANKING -> RERANKING: the best passages, if they were found by meaning
 //                 -> answered, or once more from ENCODING on, together with the question before it
 //
 // Texts arrive as an open file, so that the program that names them needs the right to read them, not this peer. They
 // stay in memory for KEEP_MS after the last question, and while passages are encoded, which goes on in the background
-// for later questions; without an encoder only words count. Threads: the worker `documents` reads and ranks, the
+// for later questions. Their encoder is the one that suits their language, or the other usual one as long as that is
+// missing; without any, only words count. Threads: the worker `documents` reads and ranks, the
 // encoder's computes, and all else belongs to the loop.
 #ifndef NODE_DOCUMENTS_DOCUMENTS_H
 #define NODE_DOCUMENTS_DOCUMENTS_H
@@ -30,16 +32,14 @@ struct documents {
     struct shared_store *store;
     struct run_documents of_runs;
     struct worker worker;
-    struct passage_encoder encoder;
+    struct passage_encoder encoders[ENCODER_KINDS];  // each is open while a set has it
     struct text_model reranker;
     struct text_set *sets;
     struct documents_question *questions;
     struct read_request *reading;  // passages that are being encoded ..
     struct text_set *reading_set;  // .. of this set
     uint32_t reading_count;
-    uint64_t retry_ms;  // when an encoder that couldn't be loaded is opened again ..
-    uint64_t wait_ms;   // .. this long after the last time; 0: it hasn't failed
-    bool stopped;       // the peer is stopping: no question begins any more
+    bool stopped;  // the peer is stopping: no question begins any more
 };
 
 struct documents_order {
@@ -47,7 +47,7 @@ struct documents_order {
     const json_t *sources;  // text_set_new
     const char *question;
     const char *before;   // the question that it may follow up (search/follow_up.h); NULL: none
-    const char *encoder;  // name of an embedding model on this peer; NULL: the usual one, "": none
+    const char *encoder;  // name of an embedding model on this peer; NULL: a usual one, "": none
 };
 
 // Valid during the call.
@@ -58,6 +58,7 @@ struct documents_found {
     uint64_t took_us;            // of the search alone
     bool by_meaning;             // false: only words were compared
     struct core_hash encoder;    // .. by this model; zero: none
+    uint32_t missing;            // usual models that would help, and that this peer lacks: a bit for each
 };
 
 struct documents_asker {
@@ -71,6 +72,7 @@ struct documents_question *documents_ask(struct documents *d, const struct docum
 void documents_cancel(struct documents_question *q);  // there will be no answer
 
 // ---- for the driver ----
+void documents_told(void *documents);  // a model has results; any thread
 void documents_second(struct documents *d);
 void documents_stop(struct documents *d);   // answers all questions with INTERRUPTED
 void documents_close(struct documents *d);  // no job is under way

@@ -12,8 +12,9 @@ static void open_documents(void *own, struct work_parts *p)
                             .models = p->models,
                             .store = p->store,
                             .of_runs = {.runs = p->runs, .transfers = p->transfers},
-                            .encoder = {.model = {.room = p->inference}, .home = &p->rt->home},
-                            .reranker = {.room = p->inference}};
+                            .reranker = {.room = p->inference, .told = documents_told, .context = d}};
+    for (enum encoder_kind kind = 0; kind < ENCODER_KINDS; kind++)
+        d->encoders[kind] = (struct passage_encoder){.model = d->reranker, .kind = kind};
 }
 
 static void second(void *own)

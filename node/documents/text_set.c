@@ -176,6 +176,7 @@ enum core_err text_set_read(struct text_set *t, const struct home *home, struct 
     if (!t->passages.count) return CORE_ERR_TOO_SHORT;
     passages_trim(&t->passages);
     t->hash = hash_bytes(t->bytes, t->size);
+    t->suited = encoder_for_passages(&t->passages);
     uint64_t seed;
     random_bytes(&seed, sizeof seed);
     return word_index_open(&t->words, &t->passages, seed);

@@ -8,6 +8,7 @@
 
 #include "core/hash.h"
 #include "node/home.h"
+#include "search/encoder_profile.h"
 #include "search/packed_embeddings.h"
 #include "search/passages.h"
 #include "search/word_index.h"
@@ -15,6 +16,7 @@
 enum { TEXT_SOURCE_NAME = 128 };
 #define TEXT_SET_BYTES ((uint64_t)1 << 30)
 
+struct passage_encoder;
 struct shared_store;
 
 struct text_source {
@@ -27,10 +29,11 @@ struct text_source {
 
 struct text_set {
     struct text_set *next;
-    uint64_t used_ms;     // the last question
-    bool writing;         // its embeddings are being written to disk
-    bool reading, ready;  // text_set_read is under way; has ended, with `err`
-    struct stat file;     // of the file that it was read from, by which it is found again
+    uint64_t used_ms;  // the last question
+    bool writing;      // its embeddings are being written to disk
+    bool reading;      // its texts or its embeddings are being read from disk
+    bool ready;        // text_set_read has ended, with `err`
+    struct stat file;  // of the file that it was read from, by which it is found again
     struct text_source *sources;
     uint32_t source_count;
     enum core_err err;  // of text_set_read
@@ -39,6 +42,8 @@ struct text_set {
     struct core_hash hash;
     struct passages passages;
     struct word_index *words;
+    enum encoder_kind suited;             // to its language
+    struct passage_encoder *encoder;      // of its embeddings; NULL: none yet
     struct packed_embeddings embeddings;  // `width` 0: none yet
     uint32_t embedded;                    // passages with an embedding, from the first on
 };

@@ -10,6 +10,7 @@
 #include "model/text/utf8.h"
 #include "node/control/control_server.h"
 #include "node/documents/documents.h"
+#include "node/models/usual_models.h"
 #include "node/serve/passage_choice.h"
 #include "node/serve/served_documents.h"
 #include "node/serve/serving.h"
@@ -88,13 +89,16 @@ static json_t *source_json(const struct text_set *t, uint32_t i, int32_t score)
 json_t *document_search_json(const struct documents_found *f)
 {
     static const char *const fits[] = {"none", "near", "answer"};
-    json_t *sources = json_array();
+    json_t *sources = json_array(), *missing = json_array();
     const uint32_t count = f->ranking.fit == RANKING_ANSWER ? 1 : f->ranking.count;
     for (uint32_t i = 0; i < count; i++)
         json_array_append_new(sources, source_json(f->set, f->ranking.passages[i], f->ranking.scores[i]));
-    return json_pack("{s:s, s:s, s:f, s:I, s:I, s:o}", "fit", fits[f->ranking.fit], "by",
+    for (uint32_t i = 0; i < USUAL_MODELS; i++)
+        if (f->missing >> i & 1) json_array_append_new(missing, json_string(usual_models[i].source));
+    return json_pack("{s:s, s:s, s:f, s:I, s:I, s:o, s:o}", "fit", fits[f->ranking.fit], "by",
                      f->by_meaning ? "meaning" : "words", "ms", (double)f->took_us / 1000, "passages",
-                     (json_int_t)f->set->passages.count, "encoded", (json_int_t)f->set->embedded, "sources", sources);
+                     (json_int_t)f->set->passages.count, "encoded", (json_int_t)f->set->embedded, "sources", sources,
+                     "missing", missing);
 }
 
 // ---- the session ----

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "node/models/models.h"
-#include "node/models/usual_encoder.h"
+#include "node/models/usual_models.h"
 #include "node/runtime.h"
 #include "node/self.h"
 #include "node/serve/serving.h"
@@ -15,13 +15,15 @@
 
 enum { DAY_MIN = 1440, LAST_MIN = 16 };  // the pause between two tries doubles, from a minute to this
 
-static const char *missing(const struct serving *all)
+static const struct usual_model *missing(struct serving *all)
 {
+    struct search_models *m = &all->search_models;
     bool any = false;
     for (uint32_t i = 0; i < all->count; i++) any |= all->items[i]->with != NULL;
-    if (!any || !all->search_models.wanted) return NULL;
-    if (!models_find(all->models, USUAL_ENCODER_NAME)) return USUAL_ENCODER;
-    return models_find(all->models, USUAL_RERANKER_NAME) ? NULL : USUAL_RERANKER;
+    if (!any) m->missing = 0;
+    for (uint32_t i = 0; i < USUAL_MODELS && m->wanted; i++)
+        if (m->missing >> i & 1 && !models_find(all->models, usual_models[i].name)) return &usual_models[i];
+    return NULL;
 }
 
 static void end(struct search_models *m)
@@ -30,10 +32,11 @@ static void end(struct search_models *m)
     if (m->lock >= 0) close(m->lock);
 }
 
-static void begin(struct serving *all, const char *model)
+static void begin(struct serving *all, const struct usual_model *model)
 {
     struct search_models *m = &all->search_models;
-    const char *const words[] = {"mycel", "model", "add", model, "--home", all->rt->home.path, "--quiet", NULL};
+    const char *const words[] = {
+        "mycel", "model", "add", model->source, "--name", model->name, "--home", all->rt->home.path, "--quiet", NULL};
     const int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
     m->lock = open(all->rt->home.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     // The command line locks the folder while it downloads the same files.
@@ -41,7 +44,7 @@ static void begin(struct serving *all, const char *model)
     if (!free_now || subcommand_start(&m->pid, "/proc/self/exe", words, (const int[]){nothing, nothing, nothing}))
         end(m);
     else
-        event_emit(&all->rt->events, "serve.fetches", EV_TEXT("model", model));
+        event_emit(&all->rt->events, "serve.fetches", EV_TEXT("model", model->source));
     if (nothing >= 0) close(nothing);
 }
 
@@ -55,7 +58,7 @@ void search_models_second(struct serving *all)
         end(m);
         if (!status) m->next_ms = 0;  // there is a network: the next one at once
     }
-    const char *model = missing(all);
+    const struct usual_model *model = missing(all);
     if (!model) m->pause_ms = 0;
     if (!model || now_ms < m->next_ms) return;
     const uint64_t minute_ms = all->self->day_ms / DAY_MIN + 1;

@@ -10,9 +10,10 @@
 struct serving;
 
 struct search_models {
-    bool wanted;  // the owner allows downloads from Hugging Face
-    pid_t pid;    // the downloading process; 0: none
-    int lock;     // the home's folder, locked meanwhile
+    bool wanted;       // the owner allows downloads from Hugging Face
+    uint32_t missing;  // usual models that served texts have lacked: a bit for each
+    pid_t pid;         // the downloading process; 0: none
+    int lock;          // the home's folder, locked meanwhile
     uint64_t next_ms, pause_ms;
 };
 

@@ -220,10 +220,9 @@ void served_search_find(void *serving, const struct api_question *q)
     inbox_post(&all->rt->inbox, &w->job);
 }
 
-static void ignore(void *context, const struct documents_found *found)
+static void note_missing(void *context, const struct documents_found *found)
 {
-    (void)context;
-    (void)found;
+    ((struct serving *)context)->search_models.missing |= found->missing;
 }
 
 void served_search_second(struct serving *all)
@@ -235,7 +234,7 @@ void served_search_second(struct serving *all)
         const struct documents_order order = {.file = -1, .sources = sources, .question = ""};
         // Without memory it is tried again later.
         if (json_array_size(sources))
-            (void)documents_ask(all->documents, &order, &(struct documents_asker){ignore, NULL});
+            (void)documents_ask(all->documents, &order, &(struct documents_asker){note_missing, all});
         json_decref(sources);
     }
 }

@@ -10,6 +10,7 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 from cases_dialects import address, client_saw
+from cases_documents import NARROW
 from cases_models import add_model
 from cases_serve import request
 from harness import ROOT, Skipped, case, equal, expect, until
@@ -20,7 +21,7 @@ CACHE = os.path.join(ROOT, ".cache", "huggingface")
 def serve(peer, name):
     """Serves a model of Hugging Face, which stays in a cache for the next time: its address and its name here. Skips where it can't be had."""
     try:
-        urllib.request.urlopen(f"https://huggingface.co/api/models/{name}", timeout=20).close()
+        urllib.request.urlopen(f"https://huggingface.co/api/models/{name.partition(':')[0]}", timeout=20).close()
     except (urllib.error.URLError, TimeoutError) as gone:
         raise Skipped(f"huggingface.co can't be reached: {gone}") from gone
     peer.world.ask_hub()
@@ -91,6 +92,27 @@ def members_read_texts_too(world):
         until(lambda: cpu_s(other) > before + 0.1, "it reads", every=0)
         other.kill()
         equal(vectors.result()[2]["data"], alone, "vectors where one was lost")
+
+
+@case
+def a_real_encoder_tells_local_questions_from_general_ones(world):
+    """Questions without a word of their row find it, in three languages; the model answers general ones. The encoder's folder has two token types."""
+    peer = world.founder()
+    serve(peer, NARROW + ":Q8_0")
+    add_model(world, peer)
+    rows = {"Where can I park?": "Behind the old mill.", "How much is the yearly fee?": "It is 186 pounds.", "May I bring my dog?": "Only to the lawn."}
+    table = world.file("club.csv", "question,answer\n" + "".join(f"{question},{answer}\n" for question, answer in rows.items()))
+
+    def search(question):
+        said = peer.run("chat", "tiny", "--with", table, "--prompt", question, "--max-tokens", "1", "--json", env={"HF_HUB_OFFLINE": "1"})
+        return json.loads(said.out.splitlines()[-1])["search"]
+
+    until(lambda: search("Where?")["by"] == "meaning", "the rows are encoded")
+    for question, row in (("Is there a space for our car at the club?", 1), ("Was kostet die Mitgliedschaft pro Jahr?", 2), ("Les chiens sont-ils admis ?", 3)):
+        equal([source["row"] for source in search(question)["sources"]][:1], [row], question)
+    for question in ("What do dogs descend from?", "Wie viele Monde hat der Mars?", "Écris un poème sur un vieux moulin."):
+        equal(search(question)["fit"], "none", question)
+    expect(search("Wie viele Gramm hat ein Pfund?")["fit"] != "answer", "a general question with a row's words is certain of that row")
 
 
 @case

@@ -29,8 +29,10 @@ def write_reranker(folder: str) -> str:
             json.dump(value, file)
     pick, header, data = random.Random(7), {}, b""
     for name, shape in fixture["tensors"].items():
-        count, most = math.prod(shape), -4.0 if "out_proj" in name else 0.4
+        count, most = math.prod(shape), -8.0 if "out_proj" in name else 0.4
         numbers = [1.0 if "LayerNorm.weight" in name else pick.uniform(-most, most) for _ in range(count)]
+        if name.endswith("out_proj.bias"):
+            numbers = [24.0]  # so that its scores are in the range of real ones
         header[name] = {"dtype": "F32", "shape": shape, "data_offsets": [len(data), len(data) + 4 * count]}
         data += struct.pack(f"<{count}f", *numbers)
     head = json.dumps(header).encode()

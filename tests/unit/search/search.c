@@ -7,10 +7,10 @@
 
 #include "core/philox.h"
 #include "model/text/documents.h"
+#include "search/encoder_profile.h"
 #include "search/follow_up.h"
 #include "search/packed_embeddings.h"
 #include "search/passages.h"
-#include "search/question_kind.h"
 #include "search/ranking.h"
 #include "search/word_index.h"
 #include "search/word_reader.h"
@@ -314,30 +314,14 @@ static void a_general_question_is_the_models(void **state)
     assert_int_equal(r.count, 2);  // the third is far behind the first
     assert_int_equal(r.passages[0], 1);
     assert_int_equal(r.passages[1], 2);
-    ranking_make(&(struct ranking_scores){words, similarity, 4, 250, NULL}, &r);  // nearer to such questions
+    ranking_make(&(struct ranking_scores){words, similarity, 4, 350, NULL}, &r);  // more general
     assert_int_equal(r.fit, RANKING_NONE);
     assert_int_equal(r.count, 0);
-    similarity[2] = 400;
-    similarity[0] = 390;
+    similarity[1] = 750;
     ranking_make(&(struct ranking_scores){words, similarity, 4, -100, NULL}, &r);
     assert_int_equal(r.fit, RANKING_ANSWER);  // far before the others
-}
-
-static void a_question_is_general_or_local(void **state)
-{
-    int16_t similarity[SAMPLE_QUESTIONS];
-    for (int i = 0; i < SAMPLE_QUESTIONS; i++) similarity[i] = 50;
-    assert_int_equal(question_generality(similarity), 0);
-    for (int i = 0; i < 5; i++) similarity[GENERAL_QUESTIONS + 7 * i] = (int16_t)(200 + 50 * i);
-    assert_int_equal(question_generality(similarity), -125);  // five of the ten nearest: 300 on average
-    for (int i = 0; i < 20; i++) similarity[7 * i] = 400;
-    assert_int_equal(question_generality(similarity), 400 - 175);
-    similarity[5] = 760;
-    assert_int_equal(question_generality(similarity), GENERALITY_MAX);  // a known question
-    similarity[SAMPLE_QUESTIONS - 1] = 770;
-    assert_int_equal(question_generality(similarity), 189);  // .. unless a local one is nearer
-    assert_string_equal(sample_question(GENERAL_QUESTIONS), local_questions[0]);
-    for (uint32_t i = 0; i < SAMPLE_QUESTIONS; i++) assert_non_null(sample_question(i));
+    ranking_make(&(struct ranking_scores){words, similarity, 4, 100, NULL}, &r);
+    assert_int_equal(r.fit, RANKING_NEAR);  // .. but not far enough for a question that looks general
 }
 
 static void a_cross_encoder_orders_anew(void **state)
@@ -350,12 +334,12 @@ static void a_cross_encoder_orders_anew(void **state)
     assert_int_equal(r.candidates, RANKING_CANDIDATES);
     assert_int_equal(r.fit, RANKING_NEAR);
     assert_int_equal(r.passages[1], 2);
-    float logits[RANKING_CANDIDATES] = {-5, -1, -5};
+    float logits[RANKING_CANDIDATES] = {-6, -1, -6};
     for (int i = 3; i < RANKING_CANDIDATES; i++) logits[i] = -9;
-    ranking_rerank(&r, logits);  // 590 - 80 is far before 600 - 400
+    ranking_rerank(&r, logits);  // 590 - 50 is before 600 - 300
     assert_int_equal(r.fit, RANKING_NEAR);
     assert_int_equal(r.passages[0], 2);
-    assert_int_equal(r.scores[0], 510);
+    assert_int_equal(r.scores[0], 540);
     assert_int_equal(r.count, 1);  // the next one is too far behind to be shown
     ranking_make(&scores, &r);
     for (int i = 0; i < RANKING_CANDIDATES; i++) logits[i] = i == 1 ? -3 : -12;
@@ -363,7 +347,7 @@ static void a_cross_encoder_orders_anew(void **state)
     assert_int_equal(r.fit, RANKING_NEAR);
     assert_int_equal(r.passages[0], 2);
     ranking_make(&scores, &r);
-    logits[1] = -2;
+    logits[1] = 0;
     ranking_rerank(&r, logits);
     assert_int_equal(r.fit, RANKING_ANSWER);
     ranking_make(&scores, &r);
@@ -371,11 +355,68 @@ static void a_cross_encoder_orders_anew(void **state)
     ranking_rerank(&r, logits);
     assert_int_equal(r.passages[0], 1);  // all the same: the order before
     assert_int_equal(r.count, 3);
-    ranking_make(&(struct ranking_scores){words, similarity, 10, 1000, NULL}, &r);
+    ranking_make(&(struct ranking_scores){words, similarity, 10, GENERALITY_MAX, NULL}, &r);
     logits[0] = 10;
     ranking_rerank(&r, logits);
     assert_int_equal(r.fit, RANKING_NONE);  // a general question stays one
     assert_int_equal(r.count, 0);
+}
+
+// ---- encoders ----
+
+static enum encoder_kind encoder_for(const char *const *texts, uint32_t count)
+{
+    struct passage items[4] = {0};
+    for (uint32_t i = 0; i < count; i++) items[i].text = of(texts[i]);
+    return encoder_for_passages(&(struct passages){.items = items, .count = count});
+}
+
+static void the_language_chooses_the_encoder(void **state)
+{
+    static const char *const texts[] = {
+        "Where can I park? Behind the old mill, next to the trailers.",
+        "Wo kann ich parken? Hinter der alten Mühle, neben den Anhängern.",
+        "Où puis-je me garer ? Derrière le vieux moulin.",
+        "Var kan jag parkera? Bakom den gamla kvarnen, bredvid släpen.",
+        "Gdzie mogę zaparkować? Za starym młynem, obok przyczep na łodzie.",
+        "Waar kan ik parkeren? Achter de oude molen is er plaats.",
+        "¿Dónde puedo aparcar? Detrás del viejo molino, junto a la puerta.",
+        "Hvor kan jeg parkere? Der er plads bag den gamle mølle.",
+        "Где можно припарковаться? За старой мельницей, у ворот the Mill.",
+        "在哪里停车？老磨坊后面。",
+        "Kayak\t12\t6",
+    };
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        assert_int_equal(encoder_for(&texts[i], 1), i < 3 ? ENCODER_NARROW : ENCODER_WIDE);
+    assert_int_equal(encoder_for(texts, 4), ENCODER_NARROW);
+    assert_int_equal(encoder_for(texts + 1, 4), ENCODER_WIDE);
+    assert_int_equal(encoder_for((const char *const[]){texts[0], texts[9]}, 2), ENCODER_WIDE);
+    assert_int_equal(encoder_for((const char *const[]){texts[0], texts[10]}, 2), ENCODER_NARROW);  // no sentence
+}
+
+// That generality tells kinds of real questions apart: tests/e2e/cases_vectors.py.
+static void only_usual_encoders_have_profiles(void **state)
+{
+    const float asked[ENCODER_WIDTH + 1] = {1}, near[ENCODER_WIDTH + 1] = {1, 1};  // 45 degrees apart
+    for (uint32_t width = ENCODER_WIDTH; width <= ENCODER_WIDTH + 1; width++) {
+        struct packed_embeddings passages, question;
+        assert_int_equal(packed_embeddings_open(&passages, 2, width), CORE_ERR_OK);
+        assert_int_equal(packed_embeddings_open(&question, 1, width), CORE_ERR_OK);
+        assert_int_equal(encoder_generality(ENCODER_WIDE, &question), SIMILARITY_UNKNOWN);
+        packed_embeddings_set(&passages, 0, near);
+        packed_embeddings_set(&question, 0, asked);
+        for (enum encoder_kind kind = 0; kind < ENCODER_KINDS; kind++) {
+            const bool usual = width == ENCODER_WIDTH && kind != ENCODER_OTHER;
+            const int generality = encoder_generality(kind, &question);
+            int16_t similarity[2];
+            encoder_compare(kind, &passages, &question, similarity);
+            assert_int_equal(similarity[0], usual && kind == ENCODER_NARROW ? (707 - 535) * 3 : 707);
+            assert_int_equal(similarity[1], SIMILARITY_UNKNOWN);
+            assert_true(usual ? abs(generality) <= GENERALITY_MAX : generality == SIMILARITY_UNKNOWN);
+        }
+        packed_embeddings_close(&passages);
+        packed_embeddings_close(&question);
+    }
 }
 
 // ---- embeddings ----
@@ -454,8 +495,9 @@ int main(void)
         cmocka_unit_test(a_text_given_twice_still_answers),
         cmocka_unit_test(one_answer_has_many_questions),
         cmocka_unit_test(a_general_question_is_the_models),
-        cmocka_unit_test(a_question_is_general_or_local),
         cmocka_unit_test(a_cross_encoder_orders_anew),
+        cmocka_unit_test(the_language_chooses_the_encoder),
+        cmocka_unit_test(only_usual_encoders_have_profiles),
         cmocka_unit_test(eight_bits_are_near_the_cosine),
         cmocka_unit_test(damaged_files_are_refused),
     };

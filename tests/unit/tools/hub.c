@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "unit_test.h"
-#include "node/models/usual_encoder.h"
+#include "node/models/usual_models.h"
 #include "tools/hub/home.h"
 #include "tools/hub/listing.h"
 #include "tools/hub/name.h"
@@ -26,8 +26,6 @@ static void names_are_read(void **state)
     } good[] = {
         {"hf:gpt2", "gpt2", "", "gpt2"},
         {"hf:Qwen/Qwen3-0.6B-GGUF", "Qwen/Qwen3-0.6B-GGUF", "", "qwen3-0.6b"},
-        {USUAL_ENCODER, "sentence-transformers/paraphrase-multilingual-MiniLM-L12-v2", "Q8_0", USUAL_ENCODER_NAME},
-        {USUAL_RERANKER, "cross-encoder/mmarco-mMiniLMv2-L12-H384-v1", "Q8_0", USUAL_RERANKER_NAME},
         {"hf:a/abcdefghijklmnopqrstuvwxyz0123456789", "a/abcdefghijklmnopqrstuvwxyz0123456789", "",
          "abcdefghijklmnopqrstuvwxyz01"},
         {"hf:Qwen/Qwen3-0.6B-GGUF:q8_0", "Qwen/Qwen3-0.6B-GGUF", "Q8_0", "qwen3-0.6b"},
@@ -40,6 +38,11 @@ static void names_are_read(void **state)
         assert_string_equal(name.type, good[i].type);
         hub_name_short(name.repo, called);
         assert_string_equal(called, good[i].called);
+    }
+    for (size_t i = 0; i < USUAL_MODELS; i++) {
+        assert_true(hub_name_read(usual_models[i].source, &name));
+        hub_name_short(name.repo, called);
+        assert_string_equal(called, usual_models[i].name);
     }
 }
 
