@@ -11,6 +11,7 @@ from typing import Any
 
 from browser import Browser, find
 from cases_chat import write
+from cases_documents import model_names, search_hub
 from cases_models import add_model, teach
 from cases_page import AXE, look
 from harness import ROOT, Peer, Skipped, World, case, equal, expect, free_port, next_line, sentences, until
@@ -471,6 +472,38 @@ def nothing_said_is_lost(world):
         shown.close()
         if second:
             second.close()
+
+
+@case
+def the_page_offers_the_models_of_a_search(world):
+    """Below an answer that was found by words alone; after a question, and only as long as they are missing."""
+    peer = world.founder()
+    add_model(world, peer)
+    table = world.file("club.csv", "question,answer\nWho keeps the key of the shed?,Martha keeps it.\n")
+    offer = "[...document.querySelectorAll('#said .tools button')].find((b) => b.textContent === 'Find better answers')"
+    shown = look(world)
+    try:
+        with search_hub() as hub:
+            world.env.update(hub.environment())
+            shown.look(1440, 700)
+            shown.open(opened(world, peer.home))
+            shown.wait("document.getElementById('rooms')?.hidden === false")
+            room(shown, "talk")
+            shown.wait("document.getElementById('model').value === 'tiny'")
+            give(shown, "attach", table)
+            shown.wait("talk.attached?.name === 'club.csv'")
+            write(shown, "Who keeps the key?")
+            shown.wait(f"!talk.asking && !!{offer}")
+            shown.value(f"{offer}.click()")
+            shown.wait("document.getElementById('sure').open")
+            equal(model_names(peer), {"tiny"}, "models before the answer")
+            press(shown, "#sure-yes")
+            until(lambda: model_names(peer) == {"tiny", "granite-embedding-107m", "mmarco-mminilmv2-l12-h384-v1"}, "the models have come")
+            write(shown, "Who has the key of the shed?")
+            shown.wait("!talk.asking && talk.now.turns[1]?.answers[0].text")
+            equal(shown.value(f"!!{offer}"), False, "the offer afterwards")
+    finally:
+        shown.close()
 
 
 @case

@@ -68,6 +68,16 @@ function detach() {
   $("question").focus();
 }
 
+// Without them only a question's words are compared, or its meaning less well.
+async function fetchSearchModels() {
+  const question = "With small helper models, questions in other words find their answers, too. Download them once from Hugging Face (up to 970 MB)?";
+  if (!await sure(question, "Download")) return;
+  for (const model of talk.missing) if (!await begin("fetch", { model })) return;
+  talk.missing = [];
+  if (!talk.asking) drawTalk();
+  $("question").focus({ preventScroll: true });
+}
+
 const names = (id, turns) => turns.some((t) => t.document && t.document.id === id);
 
 // Whether one was attached that no question of this chat is about yet.

@@ -1,6 +1,6 @@
 // The chat that is open: each question with an answer by one or two models.
 const SHORT_TOKENS = 64;
-const talk = { now: { id: "", turns: [] }, asking: null, attached: null, attaching: null, reading: "", waits: false, edited: "", texts: new Map(), keeping: Promise.resolve() };
+const talk = { now: { id: "", turns: [] }, asking: null, attached: null, attaching: null, reading: "", waits: false, edited: "", texts: new Map(), missing: [], keeping: Promise.resolve() };
 
 function button(text, act, name, only) {
   const node = el("button");
@@ -80,6 +80,7 @@ function drawTurn(turn, index, turns) {
   if (index === turns.length - 1) {
     const whole = turn.document && !turn.document.text && talk.texts.get(turn.document.id);
     if (whole && turn.answers.every(staysHere)) tools.append(button("Read the whole document", () => answerAgain(turn, { document: { ...turn.document, ...whole } }), "book"));
+    if (turn.document && talk.missing.length) tools.append(button("Find better answers", fetchSearchModels, "search"));
     tools.append(button("Ask again", () => answerAgain(turn), "again"));
   }
   for (const b of tools.children) b.className = "quiet";
@@ -198,6 +199,7 @@ async function answerBy(turns, turn, which, signal) {
       const told = await answerOnce(turns, turn, which, signal);
       if (told.end === "length" && told.tokens < SHORT_TOKENS && shorten(0.7)) continue;
       answer.end = endOf(turn, answer, told);
+      if (d && told.search) talk.missing = told.search.missing || [];  // this machine's peer has searched
       answer.sources = (told.annotations || []).map((s) => ({ file: d && s.filename === d.id ? d.name : s.filename, row: s.row, heading: s.heading, quote: s.quote }));
       return;
     } catch (why) {
