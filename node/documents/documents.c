@@ -223,8 +223,8 @@ static void run(struct worker_job *job, struct worker *worker)
     }
     if (q->phase == QUESTION_READING)
         job->err = text_set_read(t, home, q->room->store, q->file);
-    else if (embedding_files_read(home, &q->origin, t->passages.count, &t->embeddings))
-        t->embedded = t->passages.count;
+    else
+        (void)embedding_files_read(home, &q->origin, t->passages.count, &t->embeddings);
     malloc_trim(0);  // reading takes more than what stays
 }
 
@@ -297,6 +297,7 @@ static void done(struct worker_job *job)
         join_same(q->room, q->set);
     } else if (q->phase == QUESTION_LOADING) {
         q->set->reading = false;
+        q->set->embedded = q->set->embeddings.count;
         q->phase = QUESTION_WAITING;
     } else if (!job->err && q->text[0] && q->found.by_meaning && q->found.ranking.fit) {
         q->phase = QUESTION_RERANKING;
