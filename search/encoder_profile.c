@@ -13,7 +13,8 @@ struct question_weights {
         int8_t direction[ENCODER_WIDTH];
     } terms[TERMS];
 };
-#include "search/question_weights.inc"
+#include "search/narrow_weights.inc"
+#include "search/wide_weights.inc"
 
 // The narrow encoder calls even unrelated texts similar. Its numbers make the same limits fit both encoders on the
 // questions of bench/figures/clubs/choose.

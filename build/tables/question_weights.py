@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Writes search/question_weights.inc: for each usual encoder, a quadratic function from a question's embedding to its
+"""Writes search/*_weights.inc: for each usual encoder, a quadratic function from a question's embedding to its
 generality (search/encoder_profile.h). It is a support vector machine, cut down to its strongest directions; a linear one
 takes twice as many local questions for general ones. Needs PyPI's scikit-learn.
 
     mycel serve ENCODER                  for both encoders of node/models/usual_models.h
-    build/tables/question_weights.py http://127.0.0.1:PORT/v1 search/question_weights.inc
+    build/tables/question_weights.py http://127.0.0.1:PORT/v1
 
 The samples in questions/ were written and labelled by a language model. Those that are nearly the same as a question of
 bench/figures/clubs are left out, so that the figures measured there hold for new questions.
@@ -19,7 +19,8 @@ import numpy as np
 from sklearn.svm import SVC
 
 HERE = pathlib.Path(__file__).resolve().parent
-CLUBS = HERE.parent.parent / "bench" / "figures" / "clubs"
+ROOT = HERE.parent.parent
+CLUBS = ROOT / "bench" / "figures" / "clubs"
 ENCODERS = {"narrow": "granite-embedding-107m", "wide": "paraphrase-multilingual"}
 SAME = 0.9  # similarity by the wide encoder
 MARGIN = 230  # generality at the machine's margin
@@ -67,16 +68,17 @@ def table(name: str, bias: float, terms: list[tuple[Any, float, float]]) -> str:
 
 
 def main() -> None:
-    if len(sys.argv) != 3:
+    if len(sys.argv) != 2:
         sys.exit(__doc__)
-    url, out = sys.argv[1], pathlib.Path(sys.argv[2])
+    url = sys.argv[1]
     general, local = ((HERE / "questions" / f"{kind}.txt").read_text("utf-8").splitlines() for kind in ("general", "local"))
     asked = [line.split("|")[1] for path in sorted(CLUBS.rglob("*.questions.txt")) for line in path.read_text("utf-8").splitlines()]
     vectors = {name: embed(url, model, general + local) for name, model in ENCODERS.items()}
     new = (vectors["wide"] @ embed(url, ENCODERS["wide"], asked).T).max(axis=1) < SAME
     labels = np.arange(len(new)) < len(general)
-    tables = "".join(table(name, *fit(vectors[name][new], labels[new])) for name in ENCODERS)
-    out.write_text(f"// Written by build/tables/question_weights.py, from {new.sum()} sample questions.\n{tables}")
+    for name in ENCODERS:
+        head = f"// Written by build/tables/question_weights.py, from {new.sum()} sample questions.\n"
+        (ROOT / "search" / f"{name}_weights.inc").write_text(head + table(name, *fit(vectors[name][new], labels[new])))
 
 
 if __name__ == "__main__":
