@@ -4,9 +4,10 @@
 #define ANSWERED 60.0
 #define LEAST    2.5
 #define MOST     15.0
-// A text with few wordings takes each member so many tokens, or is read this many times if it is longer.
+// A text with few wordings takes each member so many tokens, or is read this many times if it is longer: after four
+// times, a model still makes up the numbers in its answers.
 #define TOKENS 15360.0
-#define FEW    4.0
+#define FEW    7.0
 
 enum { ROUNDS_MAX = 200 };
 

@@ -13,10 +13,10 @@ static int times_of(uint64_t tokens, double wordings, uint32_t members)
 
 static void few_wordings_are_read_often(void **state)
 {
-    // A page, a table of 55 rows, and one of 550, each answer with one wording.
+    // A page, a table of 55 rows, and one of 400, each answer with one wording.
     assert_in_range(times_of(640, 1, 1), 1400, 1600);
-    assert_in_range(times_of(3840, 1, 1), 380, 420);
-    assert_in_range(times_of(38400, 1, 1), 390, 410);
+    assert_in_range(times_of(3840, 1, 1), 680, 720);
+    assert_in_range(times_of(28160, 1, 1), 690, 710);
 }
 
 static void many_wordings_are_read_less(void **state)
@@ -28,7 +28,7 @@ static void many_wordings_are_read_less(void **state)
 static void members_share_the_text(void **state)
 {
     assert_in_range(times_of(7680, 1, 4), 750, 850);  // 15,360 tokens of each
-    assert_in_range(times_of(38400, 1, 4), 390, 410);
+    assert_in_range(times_of(38400, 1, 4), 690, 710);
     assert_in_range(times_of(100, 1, 16), 20480, 20480);  // one round at least
 }
 
