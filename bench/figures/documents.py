@@ -139,17 +139,15 @@ def measure_speed(peer: Peer, args: argparse.Namespace) -> None:
     rows = [[f"Where is the {word(i)} {word(i * 7 + 3)} of the {word(i // 9)}?", f"It lies in room {i}, behind the {word(i * 5)}."]
             for i in range(args.passages)]
     table = write_table(peer.world.path("many.csv"), rows)
-    began = time.monotonic()
-    before = peer.rss()
-    Answer(peer, args.model, rows[0][0], "--with", table)
-    first, times = time.monotonic() - began, []
-    for i in range(9):
-        answer = Answer(peer, args.model, rows[i * 31][0], "--with", table)
-        times.append(float(answer.search["ms"]))
+    began, before = time.monotonic(), peer.rss()
     print_head("what", "")
-    print_row(f"search in {args.passages} passages, by {answer.search['by']}", median_and_range(times, 1, " ms"))
-    print_row("first answer", f"{first:.1f} s")
-    print_row("memory of the peer, with the encoder", f"{(peer.rss() - before) / 1e6:.0f} MB")
+    Answer(peer, args.model, rows[0][0], "--with", table)
+    print_row("first answer", f"{time.monotonic() - began:.1f} s")
+    until(lambda: Answer(peer, args.model, rows[0][0], "--with", table).search["by"] == "meaning", "the passages are encoded", guard=WAIT_S, every=20)
+    print_row("all are encoded", f"{time.monotonic() - began:.0f} s")
+    times = [float(Answer(peer, args.model, rows[i * 31 % len(rows)][0], "--with", table).search["ms"]) for i in range(9)]
+    print_row(f"search in {args.passages} passages", median_and_range(times, 1, " ms"))
+    print_row("memory of the peer, with the models", f"{(peer.rss() - before) / 1e6:.0f} MB")
 
 
 def word(number: int) -> str:

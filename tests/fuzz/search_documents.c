@@ -1,6 +1,7 @@
 // Any bytes as documents: refused, or cut into passages that lie within them and can be searched. The same bytes are
 // also read as stored embeddings.
 #include "core/check.h"
+#include "search/encoder_profile.h"
 #include "search/packed_embeddings.h"
 #include "search/ranking.h"
 #include "search/word_index.h"
@@ -34,6 +35,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check(text && passage_text(&p.items[i], text, room) <= room);
         free(text);
     }
+    check(encoder_for_passages(&p) < ENCODER_OTHER);
     if (good && !word_index_open(&index, &p, size)) {
         uint32_t *scores = malloc((p.count + 1) * sizeof *scores);
         check(scores && !word_index_search(index, (struct slice){data + size / 2, size - size / 2}, scores));
