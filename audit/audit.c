@@ -1246,6 +1246,9 @@ static struct {
     uint64_t learned;      /* 1: passages are chosen by what is learned in them */
     uint64_t fewer_steps;  /* 1: a trainer may stop before its last step */
     uint64_t vote_online;  /* 1: members that are away have no vote */
+    /* Retention: the text's last `general` passages have general questions, and every `period`-th step reads them.
+     * The adapter ignores the main `directions` of its inputs in the first `sampled` of them. */
+    uint64_t general, period, weight, sampled, directions;
     int has_base, private_data;
     struct bytes model, settings, members, exponents, name, claims; /* of `text` */
     uint8_t text[65535];
@@ -1303,6 +1306,14 @@ static void read_description(struct bytes entry)
         case 24: run.learned = take_number(&field, 8); break;
         case 25: run.fewer_steps = take_number(&field, 8); break;
         case 26: run.vote_online = take_number(&field, 8); break;
+        case 27:
+            run.general = take_number(&field, 4), run.period = take_number(&field, 4);
+            run.weight = take_number(&field, 4), run.sampled = take_number(&field, 4);
+            run.directions = take_number(&field, 4);
+            if (!run.general || run.period < 2 || run.sampled > run.general || run.sampled > 64 ||
+                run.directions > 256 || !run.sampled != !run.directions)
+                wrong("its retention is out of range");
+            break;
         case 10:
         case 11:
         case 12:
@@ -2503,6 +2514,8 @@ struct norm {
 struct group {
     struct matrix matrix[3];
     int count;
+    int directions;      /* of the input, which the adapter ignores */
+    float *basis, *sums; /* [directions][in]: these, and what they are made from */
 };
 
 static struct layer {
@@ -2835,6 +2848,8 @@ static struct {
     float *weights, *d_weights; /* of attention, one window and head: [context][context] */
     float *cosines, *sines, *logits;
     int *token, *target; /* target: -1 where nothing is learned */
+    int untaught;        /* 1: the adapter is left out */
+    int observed;        /* so many rows of each input are added to its group's sums */
 } work;
 
 static void start_work(int batch)
@@ -2897,9 +2912,93 @@ static void start_work(int batch)
         }
 }
 
+/* -- Directions that an adapter ignores -- */
+
+static void normalise(const float *x, int size, float *out)
+{
+    float factor = 1 / root(row_sum(x, x, size) / (float)size + 1e-12f);
+    for (int j = 0; j < size; j++) out[j] = x[j] * factor;
+}
+
+/* How far each row of x reaches along each of a group's first `count` directions; the caller frees it. */
+static float *along(const struct group *group, int count, const float *x, int rows)
+{
+    size_t in = (size_t)group->matrix->in;
+    float *reach = allocate((uint64_t)rows * (uint64_t)count * sizeof *reach);
+    struct view input = {x, in, 1}, basis = {group->basis, in, 1};
+    multiply(reach, (size_t)count, rows, count, input, basis, (int)in, SUMMED, ALL, 0);
+    return reach;
+}
+
+static void remove_directions(const struct group *group, int count, float *x, int rows)
+{
+    size_t in = (size_t)group->matrix->in;
+    float *reach = along(group, count, x, rows);
+    struct view factors = {reach, (size_t)count, 1}, basis = {group->basis, 1, in};
+    for (size_t j = 0; j < (size_t)rows * (size_t)count; j++) reach[j] *= -1 / (float)in;
+    multiply(x, in, rows, (int)in, factors, basis, count, SUMMED, ALL, 1);
+    free(reach);
+}
+
+/* Rows that reach far along a direction pull it towards them. */
+static void observe(struct group *group, const float *x)
+{
+    size_t in = (size_t)group->matrix->in, rows = (size_t)work.observed;
+    float *normed = allocate(rows * in * sizeof *normed);
+    for (size_t i = 0; i < rows; i++) normalise(x + i * in, (int)in, normed + i * in);
+    float *reach = along(group, group->directions, normed, (int)rows);
+    struct view turned = {reach, 1, (size_t)group->directions}, input = {normed, 1, in};
+    multiply(group->sums, in, group->directions, (int)in, turned, input, (int)rows, SUMMED, ALL, 1);
+    free(reach), free(normed);
+}
+
+/* Each direction becomes its sum, at right angles to those before it. */
+static void orthogonalise(struct group *group)
+{
+    int in = group->matrix->in;
+    for (int j = 0; j < group->directions; j++) {
+        float *direction = group->basis + (size_t)j * (size_t)in;
+        memcpy(direction, group->sums + (size_t)j * (size_t)in, (size_t)in * sizeof *direction);
+        for (int pass = 0; pass < (j ? 2 : 1); pass++) {
+            if (j) remove_directions(group, j, direction, 1);
+            normalise(direction, in, direction);
+        }
+    }
+}
+
+static void start_directions(struct group *group)
+{
+    size_t in = (size_t)group->matrix->in, count = in / 8 < run.directions ? in / 8 : (size_t)run.directions;
+    if (!group->matrix[0].b && !group->matrix[1].b && !group->matrix[2].b) return;
+    group->directions = (int)count;
+    group->basis = allocate(count * in * sizeof(float)), group->sums = allocate(count * in * sizeof(float));
+    for (size_t i = 0; i < in && count; i++) group->basis[i % count * in + i] = 1;
+}
+
+static void project_factors(struct group *group)
+{
+    for (int i = 0; i < group->count && group->directions; i++)
+        if (group->matrix[i].b) remove_directions(group, group->directions, group->matrix[i].a, model.rank);
+}
+
+static void project_gradients(struct group *group)
+{
+    for (int i = 0; i < group->count && group->directions; i++)
+        if (group->matrix[i].b) remove_directions(group, group->directions, group->matrix[i].a_gradient, model.rank);
+}
+
+static void each_group(void (*change)(struct group *))
+{
+    for (struct layer *layer = layers; layer < layers + model.layers; layer++)
+        change(&layer->attention), change(&layer->attention_out), change(&layer->feed), change(&layer->feed_out);
+}
+
+/* -- A layer -- */
+
 static void multiply_forward(struct group *group, const float *x, float *out, int out_row, int add)
 {
     int rows = work.rows, rank = model.rank;
+    if (work.observed && group->directions) observe(group, x);
     for (int i = 0; i < group->count; out += group->matrix[i++].out) {
         struct matrix *matrix = group->matrix + i;
         struct view input = {x, (size_t)matrix->in, 1}, weight = {matrix->weight, (size_t)matrix->in, 1};
@@ -2909,7 +3008,7 @@ static void multiply_forward(struct group *group, const float *x, float *out, in
         } else {
             multiply(out, (size_t)out_row, rows, matrix->out, input, weight, matrix->in, SUMMED, ALL, add);
         }
-        if (!matrix->b) continue;
+        if (!matrix->b || work.untaught) continue;
         struct view a = {matrix->a, (size_t)matrix->in, 1}, b = {matrix->b, (size_t)rank, 1},
                     thin = {matrix->thin, (size_t)rank, 1};
         multiply(matrix->thin, (size_t)rank, rows, rank, input, a, matrix->in, SUMMED, ALL, 0);
@@ -3147,32 +3246,54 @@ static float row_loss(float *logits, int target, float scale)
     return logarithm(sum) - (right - most);
 }
 
-/* Computes the gradients of one step's tokens, and returns their mean loss. */
-static double find_gradients(void)
+/* Leaves each layer's input in work.inputs, and returns the last one's output. */
+static const float *read_tokens(void)
 {
-    int width = model.width, learned = 0, chunk = model.version == 1 ? SUMMED : 256;
+    int width = model.width;
     size_t size = (size_t)work.rows * (size_t)width;
-    double loss = 0;
-    struct group last = {{head}, 1};
-    memset(trained.gradient, 0, trained.size * sizeof *trained.gradient);
-    for (int i = 0; i < work.rows; i++) {
-        float *row = work.inputs + (size_t)i * (size_t)width;
-        learned += work.target[i] >= 0;
+    for (int i = 0; i < work.rows; i++)
         for (int j = 0; j < width; j++) {
             size_t at = (size_t)work.token[i] * (size_t)width + (size_t)j;
-            row[j] = embedding.is_whole ? embedding.forward.scales[at / 32] * (float)embedding.forward.numbers[at]
-                                        : embedding.weight[at];
+            work.inputs[(size_t)i * (size_t)width + (size_t)j] =
+                embedding.is_whole ? embedding.forward.scales[at / 32] * (float)embedding.forward.numbers[at]
+                                   : embedding.weight[at];
         }
-    }
     for (int i = 0; i < model.layers; i++)
         layer_forward(layers + i, work.inputs + size * (size_t)i, work.inputs + size * (size_t)(i + 1));
-    const float *stream = work.inputs + size * (size_t)model.layers;
-    norm_forward(&final_norm, stream, work.normed);
-    multiply_forward(&last, work.normed, work.logits, model.vocab, 0);
-    for (int i = 0; i < work.rows; i++)
-        loss += (double)row_loss(work.logits + (size_t)i * (size_t)model.vocab, work.target[i],
-                                 learned ? 1 / (float)learned : 1);
+    return work.inputs + size * (size_t)model.layers;
+}
 
+/* Returns the sum of the rows' losses; `logits` receives their gradients times `scale`. */
+static double find_losses(float *logits, float scale)
+{
+    struct group last = {{head}, 1, 0, 0, 0};
+    double loss = 0;
+    norm_forward(&final_norm, read_tokens(), work.normed);
+    multiply_forward(&last, work.normed, logits, model.vocab, 0);
+    for (int i = 0; i < work.rows; i++)
+        loss += (double)row_loss(logits + (size_t)i * (size_t)model.vocab, work.target[i], scale);
+    return loss;
+}
+
+/* Computes the gradients of one step's tokens, and returns their mean loss. In `general` passages the gradient says
+ * how the model differs from the untaught one. */
+static double find_gradients(int general)
+{
+    int width = model.width, learned = 0, chunk = model.version == 1 ? SUMMED : 256;
+    size_t size = (size_t)work.rows * (size_t)width, logits = general ? (size_t)work.rows * (size_t)model.vocab : 0;
+    struct group last = {{head}, 1, 0, 0, 0};
+    memset(trained.gradient, 0, trained.size * sizeof *trained.gradient);
+    for (int i = 0; i < work.rows; i++) learned += work.target[i] >= 0;
+    float scale = (general ? (float)run.weight : 1) / (float)(learned ? learned : 1);
+    float *untaught = allocate(logits * sizeof *untaught);
+    work.untaught = 1;
+    if (general) find_losses(untaught, scale);
+    work.untaught = 0;
+    double loss = find_losses(work.logits, scale);
+    for (size_t i = 0; i < logits; i++) work.logits[i] -= untaught[i];
+    free(untaught);
+
+    const float *stream = work.inputs + size * (size_t)model.layers;
     multiply_backward(&last, work.normed, work.logits, model.vocab, work.d_normed, chunk);
     norm_backward(&final_norm, stream, work.d_normed, work.d, 0, chunk);
     for (int i = model.layers - 1; i >= 0; i--) layer_backward(layers + i, work.inputs + size * (size_t)i);
@@ -3279,6 +3400,19 @@ static uint32_t text_token(uint64_t at)
 
 static const uint32_t ONLY_READ = (uint32_t)1 << 31;
 
+/* Passage `i` of a step is the one that begins at that token. */
+static void take_window(int i, uint64_t begin)
+{
+    for (uint64_t t = 0; t < (uint64_t)model.context; t++) {
+        uint32_t input = text_token(begin + t) & ~ONLY_READ, target = text_token(begin + t + 1);
+        int at_row = i * model.context + (int)t;
+        if (input >= (uint32_t)model.vocab || (target & ~ONLY_READ) >= (uint32_t)model.vocab)
+            wrong("the text has unknown tokens");
+        work.token[at_row] = (int)input;
+        work.target[at_row] = target & ONLY_READ ? -1 : (int)target;
+    }
+}
+
 /* The passages that a step reads */
 static void pick_windows(uint64_t round, int step, int slot)
 {
@@ -3294,15 +3428,38 @@ static void pick_windows(uint64_t round, int step, int slot)
             begin = at < back ? 0 : at - back;
             if (begin > data.size - context - 1) begin = data.size - context - 1;
         }
-        for (uint64_t t = 0; t < context; t++) {
-            uint32_t input = text_token(begin + t) & ~ONLY_READ, target = text_token(begin + t + 1);
-            int at_row = i * model.context + (int)t;
-            if (input >= (uint32_t)model.vocab || (target & ~ONLY_READ) >= (uint32_t)model.vocab)
-                wrong("the text has unknown tokens");
-            work.token[at_row] = (int)input;
-            work.target[at_row] = target & ONLY_READ ? -1 : (int)target;
-        }
+        take_window(i, begin);
     }
+}
+
+/* With retention the text is a list of passages, which are read in order. Returns 1 if these are general ones. */
+static int next_windows(uint64_t step, int slot)
+{
+    uint64_t size = (uint64_t)model.context + 1, own = data.size / size - run.general;
+    uint64_t batch = (uint64_t)(work.rows / model.context), place = (uint64_t)slot * 2654435769u & 0xffffffff;
+    int general = step % run.period == run.period - 1;
+    uint64_t count = general ? run.general : own, before = general ? step / run.period : step - step / run.period;
+    for (uint64_t i = 0; i < batch; i++)
+        take_window((int)i, ((general ? own : 0) + ((place * count >> 32) + before * batch + i) % count) * size);
+    return general;
+}
+
+/* The untaught model reads the first general passages one by one, and the directions follow what it computes. */
+static void find_directions(void)
+{
+    uint64_t size = (uint64_t)model.context + 1, windows = data.size / size;
+    int rows = work.rows;
+    if (!run.has_base || !model.rank || (run.directions && model.first_frozen)) wrong("its model has no retention");
+    if (data.bytes.left % (4 * size) || windows <= run.general) wrong("the text isn't a list of passages");
+    each_group(start_directions);
+    work.rows = model.context, work.untaught = 1;
+    for (uint64_t i = 0; i < run.sampled; i++) {
+        take_window(0, (windows - run.general + i) * size);
+        for (work.observed = model.context; work.observed > 1 && work.target[work.observed - 1] < 0;) work.observed--;
+        read_tokens();
+        if (i % 4 == 3 || i + 1 == run.sampled) each_group(orthogonalise);
+    }
+    work.rows = rows, work.untaught = work.observed = 0;
 }
 
 /* In a run with a time limit the number of rounds is an estimate from those so far. */
@@ -3502,12 +3659,16 @@ static void replay(void)
     printf("\nComputing again what %s did in round %llu, slot %d: %llu steps of %d tokens.\n", name,
            (unsigned long long)part.from.round + 1, commit->slot, (unsigned long long)steps, work.rows);
     at("round %llu, slot %d", (unsigned long long)part.from.round + 1, commit->slot);
+    if (run.general) find_directions();
+    each_group(project_factors);
     blake_start(&trace);
     for (int step = 0; step < (int)steps; step++) {
-        uint64_t bits;
-        pick_windows(part.from.round, step, commit->slot);
-        double loss = find_gradients();
+        uint64_t bits, number = part.from.round * (uint64_t)settings.steps + (uint64_t)step;
+        if (!run.general) pick_windows(part.from.round, step, commit->slot);
+        double loss = find_gradients(run.general && next_windows(number, commit->slot));
+        each_group(project_gradients);
         float norm = take_step(learning_rate(part.from.round, step), step);
+        each_group(project_factors);
         printf("  step %d: loss %.4f, gradient %.4f\n", step + 1, loss, (double)norm);
         fflush(stdout);
         losses += loss;

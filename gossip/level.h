@@ -46,6 +46,7 @@
 //       (node/own_machines.h), and questions to their models
 //  23   members of a group compare checked sums (jobs/group/compare.c), and send them in parts (node/bulk_parts.h);
 //       members say whether a question to their models is still open (node/serve/remote_questions.c)
+//  24   lessons with retention (model/retention.h)
 // Pure; any thread.
 #ifndef GOSSIP_LEVEL_H
 #define GOSSIP_LEVEL_H
@@ -73,7 +74,7 @@ enum {
     LEVEL_COMPARES = 23,
     LEVEL_PARTS = 23,
     LEVEL_QUESTIONS = 23,
-    LEVEL_NOW = 23
+    LEVEL_NOW = 24
 };
 
 // Bits of a session's `random`.

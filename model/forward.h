@@ -22,6 +22,10 @@ struct forward_span {
     struct recurrence *past;  // the same for layers with a recurrence, which require it
 };
 
+// Called with the input of matrices that an adapter may extend, [rows, columns] on the device; `which` is the first of
+// those that read it. The input is valid for what is queued on the stream during the call.
+typedef void forward_observer(void *context, uint32_t layer, enum projection which, const float *x, uint32_t rows);
+
 // Inputs and outputs of a pass; the caller owns all of them. Activations and tables are device addresses.
 struct forward {
     const struct model_config *config;
@@ -31,6 +35,8 @@ struct forward {
     const struct layer_activations *layers;  // [config->layers]
     const struct forward_span *spans;        // their rows follow one another in this order
     uint32_t span_count;
+    forward_observer *observe;  // or NULL
+    void *observe_context;
 };
 
 // Rows of all spans.

@@ -150,6 +150,7 @@ void linear_forward(const struct forward *pass, const struct linear *l)
     const uint32_t rows = forward_rows(pass), targets = pass->config->adapter.targets;
     size_t at = 0;
     struct hip_weight w;
+    if (pass->observe) pass->observe(pass->observe_context, l->layer, l->from, l->x, rows);
     for (enum projection p = l->from; p < l->end; at += w.rows) {
         p = joined(layer, p, l->end, false, &w);
         linear_product(pass->stream, &w, rows, l->x, l->add ? l->add + at : NULL, l->y + at, l->ldy);

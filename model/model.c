@@ -5,7 +5,6 @@
 #include "core/check.h"
 #include "model/backward.h"
 #include "model/data.h"
-#include "model/forward.h"
 
 // --- Memory: one allocation, carved twice: once to measure, once in earnest ---
 
@@ -183,34 +182,70 @@ static void cap_back(const struct model *m, const struct head_activations *head,
     hip_scale(m->stream, &(struct hip_scale){head->logits, count, 4});
 }
 
+// What a step computes.
+struct step {
+    const float *params;
+    float *grads;      // NULL: only the losses
+    float divergence;  // weight of the divergence from the frozen model; 0: the gradient is the losses'
+};
+
+// From head->x to the losses of `count` rows from row `at` of the step on; `scale` above 0: their gradient times
+// `scale` replaces the logits.
+static void head_losses(const struct model *m, const struct forward *pass, const struct head_activations *head,
+                        size_t at, uint32_t count, float scale)
+{
+    forward_head(pass, head, count);
+    hip_cross_entropy(m->stream, &(struct hip_cross_entropy){.logits = head->logits,
+                                                             .targets = m->targets + at,
+                                                             .losses = m->losses + at,
+                                                             .dlogits = scale > 0 ? head->logits : NULL,
+                                                             .rows = count,
+                                                             .vocab = m->config.vocab,
+                                                             .scale = scale});
+}
+
 // From m->head.x to the losses from row `at` of the step on, and with `back` to back->dx: as many rows at a time as
 // have room for their logits.
-static void pass_head(const struct model *m, const struct forward *pass, size_t at, const struct backward *back)
+//
+// The divergence's gradient is the difference between both models' gradients of the loss, in which the target cancels.
+// The frozen model's rows lie in m->dx until their gradients replace them, and its logits take half of the room.
+static void pass_head(const struct model *m, const struct forward *pass, size_t at, const struct backward *back,
+                      float divergence)
 {
-    const uint32_t rows = forward_rows(pass), width = m->config.width;
+    const uint32_t rows = forward_rows(pass), width = m->config.width, most = m->head_rows / (divergence > 0 ? 2 : 1);
+    const float scale = !back ? 0 : (divergence > 0 ? divergence : 1) / (float)(m->learned ? m->learned : 1);
     for (uint32_t first = 0, count; first < rows; first += count) {
-        count = rows - first < m->head_rows ? rows - first : m->head_rows;
-        struct head_activations head = m->head;
+        count = rows - first < most ? rows - first : most;
+        struct head_activations head = m->head, frozen = m->head;
         head.x += (size_t)first * width;
-        forward_head(pass, &head, count);
-        hip_cross_entropy(m->stream, &(struct hip_cross_entropy){.logits = head.logits,
-                                                                 .targets = m->targets + at + first,
-                                                                 .losses = m->losses + at + first,
-                                                                 .dlogits = back ? head.logits : NULL,
-                                                                 .rows = count,
-                                                                 .vocab = m->config.vocab,
-                                                                 .scale = 1.0f / (float)(m->learned ? m->learned : 1)});
+        if (divergence > 0) {
+            frozen.x = m->dx + (size_t)first * width;
+            frozen.logits += (size_t)most * m->config.vocab;
+            head_losses(m, pass, &frozen, at + first, count, scale);
+        }
+        head_losses(m, pass, &head, at + first, count, scale);
+        if (divergence > 0)
+            hip_axpy(m->stream, &(struct hip_axpy){frozen.logits, head.logits, (size_t)count * m->config.vocab, -1});
         if (back && head.uncapped) cap_back(m, &head, count);
         if (back) pass_head_back(m, back, head, first, count);
     }
 }
 
-static enum core_err pass_run(const struct model *m, const struct forward *pass, size_t at, const float *params,
-                              float *grads)
+// The layers of `pass` without its adapter, into m->dx.
+static enum core_err pass_frozen(const struct model *m, struct forward pass, size_t at)
+{
+    struct forward_span span = pass.spans[0];
+    span.adapter = NULL;
+    pass.spans = &span;
+    forward_embed(&pass, m->tokens + at);
+    return forward_layers(&pass, 0, m->config.layers, m->dx);
+}
+
+static enum core_err pass_run(const struct model *m, const struct forward *pass, size_t at, const struct step *step)
 {
     const struct backward back = {.pass = pass,
-                                  .params = m->config.adapter.rank ? NULL : params,
-                                  .grads = grads,
+                                  .params = m->config.adapter.rank ? NULL : step->params,
+                                  .grads = step->grads,
                                   .accumulate = at > 0,
                                   .keeps = m->keeps,
                                   .dx = m->dx,
@@ -218,11 +253,13 @@ static enum core_err pass_run(const struct model *m, const struct forward *pass,
                                   .dwide = m->dwide,
                                   .dlow = m->dlow,
                                   .ones = m->ones};
-    forward_embed(pass, m->tokens + at);
-    enum core_err err = forward_layers(pass, 0, m->config.layers, m->head.x);
+    enum core_err err = step->divergence > 0 ? pass_frozen(m, *pass, at) : CORE_ERR_OK;
     if (err) return err;
-    pass_head(m, pass, at, grads ? &back : NULL);
-    if (!grads) return CORE_ERR_OK;
+    forward_embed(pass, m->tokens + at);
+    err = forward_layers(pass, 0, m->config.layers, m->head.x);
+    if (err) return err;
+    pass_head(m, pass, at, step->grads ? &back : NULL, step->divergence);
+    if (!step->grads) return CORE_ERR_OK;
     return backward_layers(&back, m->embedding_grad ? m->embedding_grad + at * m->config.width : NULL);
 }
 
@@ -240,30 +277,45 @@ static void embedding_backward(const struct model *m, uint32_t rows, float *grad
                                                        .vocab = c->vocab});
 }
 
-static enum core_err run(struct model *m, const float *params, const uint8_t *tokens, uint32_t sequences, float *grads,
+static struct forward pass_over(const struct model *m, const struct forward_span *span)
+{
+    return (struct forward){.config = &m->config,
+                            .stream = m->stream,
+                            .weights = &m->views.weights,
+                            .cosines = m->cosines,
+                            .sines = m->sines,
+                            .layers = m->layers,
+                            .spans = span,
+                            .span_count = 1};
+}
+
+// Rows of a window up to the last one with a target, at least 1. Later rows add only zeros to any gradient.
+static uint32_t rows_needed(const struct model_config *c, const uint8_t *window)
+{
+    uint32_t rows = c->context;
+    while (rows > 1 && data_token(c, window, rows) & DATA_ONLY_READ) rows--;
+    return rows;
+}
+
+static enum core_err run(struct model *m, const struct step *step, const uint8_t *tokens, uint32_t sequences,
                          float *losses)
 {
     const struct model_config *c = &m->config;
     const uint32_t rows = sequences * c->context;
-    struct forward_span span = {.rows = c->context, .adapter = c->adapter.rank ? params : NULL};
-    const struct forward pass = {.config = c,
-                                 .stream = m->stream,
-                                 .weights = &m->views.weights,
-                                 .cosines = m->cosines,
-                                 .sines = m->sines,
-                                 .layers = m->layers,
-                                 .spans = &span,
-                                 .span_count = 1};
+    struct forward_span span = {.rows = c->context, .adapter = c->adapter.rank ? step->params : NULL};
+    const struct forward pass = pass_over(m, &span);
     check(sequences > 0 && sequences <= c->batch);
-    if (!c->adapter.rank) model_views_point(&m->views, c, params);
+    if (!c->adapter.rank) model_views_point(&m->views, c, step->params);
     upload_tokens(m, tokens, sequences);
+    if (c->adapter.rank && sequences == 1) span.rows = rows_needed(c, tokens);
+    if (span.rows < c->context) hip_zero(m->stream, m->losses, rows * sizeof *losses);
     for (uint32_t first = 0; first < sequences; first += m->sequences) {
         const uint32_t left = sequences - first;
         span.sequences = left < m->sequences ? left : m->sequences;
-        enum core_err err = pass_run(m, &pass, (size_t)first * c->context, params, grads);
+        enum core_err err = pass_run(m, &pass, (size_t)first * c->context, step);
         if (err) return err;
     }
-    if (grads && m->embedding_grad) embedding_backward(m, rows, grads);
+    if (step->grads && m->embedding_grad) embedding_backward(m, rows, step->grads);
     hip_download(m->stream, losses, m->losses, rows * sizeof *losses);
     return hip_stream_wait(m->stream);
 }
@@ -271,11 +323,30 @@ static enum core_err run(struct model *m, const float *params, const uint8_t *to
 enum core_err model_losses(struct model *model, const float *params, const uint8_t *tokens, uint32_t sequences,
                            float *losses)
 {
-    return run(model, params, tokens, sequences, NULL, losses);
+    return run(model, &(struct step){.params = params}, tokens, sequences, losses);
 }
 
 enum core_err model_gradient(struct model *model, const float *params, const uint8_t *tokens, uint32_t sequences,
                              float *grads, float *losses)
 {
-    return run(model, params, tokens, sequences, grads, losses);
+    return run(model, &(struct step){.params = params, .grads = grads}, tokens, sequences, losses);
+}
+
+enum core_err model_divergence_gradient(struct model *model, const float *params, const uint8_t *tokens,
+                                        uint32_t sequences, float weight, float *grads, float *losses)
+{
+    check(model->config.adapter.rank && weight > 0 && model->head_rows >= 2);
+    return run(model, &(struct step){params, grads, weight}, tokens, sequences, losses);
+}
+
+enum core_err model_observe(struct model *model, const uint8_t *window, forward_observer *observe, void *context)
+{
+    const struct forward_span span = {.sequences = 1, .rows = rows_needed(&model->config, window)};
+    struct forward pass = pass_over(model, &span);
+    check(model->config.adapter.rank);
+    pass.observe = observe;
+    pass.observe_context = context;
+    upload_tokens(model, window, 1);
+    const enum core_err err = pass_frozen(model, pass, 0);
+    return err ? err : hip_stream_wait(model->stream);
 }

@@ -14,6 +14,7 @@
 #define MODEL_MODEL_H
 
 #include "hip/device.h"
+#include "model/forward.h"
 #include "model/tensors.h"
 #include "model/views.h"
 #include "model/workspace.h"
@@ -72,5 +73,15 @@ CORE_MUST_USE enum core_err model_losses(struct model *model, const float *param
 // The same with the gradient of the mean loss: `grads` (device, flat vector) is overwritten, its padding left alone.
 CORE_MUST_USE enum core_err model_gradient(struct model *model, const float *params, const uint8_t *tokens,
                                            uint32_t sequences, float *grads, float *losses);
+
+// For an adapter: the same losses, but the gradient of `weight` times the mean Kullback-Leibler divergence of the
+// adapted model's distributions from the frozen model's, over the same tokens. It costs one more forward pass.
+CORE_MUST_USE enum core_err model_divergence_gradient(struct model *model, const float *params, const uint8_t *tokens,
+                                                      uint32_t sequences, float weight, float *grads, float *losses);
+
+// For an adapter: passes one window through the frozen model's layers, up to its last row with a trained token, for
+// the sake of the observer. Waits for the stream.
+CORE_MUST_USE enum core_err model_observe(struct model *model, const uint8_t *window, forward_observer *observe,
+                                          void *context);
 
 #endif

@@ -10,6 +10,7 @@
 #include "model/compress.h"
 #include "model/model.h"
 #include "model/schedule.h"
+#include "model/subspace.h"
 
 // Parameters and residuals beyond this cannot be subtracted and scaled safely; training that gets here has diverged.
 static const float magnitude_limit = 1e30f;
@@ -42,6 +43,8 @@ struct trainer {
     struct inner_state before;
     uint8_t *tokens;  // [room, context + 1] of data_token_size, the host's
     float *losses;    // [room * context], the host's
+    enum hip_profile profile;
+    struct subspace_cache protected;
 };
 
 static uint64_t window_bytes(const struct model_config *c)
@@ -232,6 +235,7 @@ void trainer_close(struct trainer *trainer)
 {
     if (!trainer) return;
     close_model(trainer);
+    subspace_close(trainer->protected.subspace);
     if (trainer->stream) hip_stream_close(trainer->stream);
     if (trainer->memory) hip_free(trainer->device, trainer->memory);
     if (trainer->before.m) inner_state_close(&trainer->before);
@@ -241,6 +245,7 @@ void trainer_close(struct trainer *trainer)
 void trainer_set_profile(struct trainer *trainer, enum hip_profile profile)
 {
     hip_stream_profile(trainer->stream, profile);
+    trainer->profile = profile;
 }
 
 // The losses' sum in their order: a step's split into passes does not show.
@@ -295,22 +300,42 @@ static void update_params(struct trainer *t, const struct hyper_parameters *hype
     }
 }
 
+// Reads the step's windows, and computes their losses and t->grads.
+static enum core_err find_gradient(struct trainer *t, const struct train_task *task, const struct model_config *c,
+                                   uint32_t step)
+{
+    const struct retention *r = &task->retention;
+    if (!r->general)
+        data_batch(task->data, c, task->seed, task->round, step, task->slot, t->tokens);
+    else if (retention_batch(r, task->data, c, task->first_step + step, task->slot, t->tokens))
+        return model_divergence_gradient(&t->model, t->params, t->tokens, c->batch, (float)r->weight, t->grads,
+                                         t->losses);
+    return model_gradient(&t->model, t->params, t->tokens, c->batch, t->grads, t->losses);
+}
+
+// Rule 3 of retention.h, if it applies.
+static void project(const struct trainer *t, const struct train_task *task, float *vector)
+{
+    if (task->retention.directions) subspace_project(t->protected.subspace, vector);
+}
+
 static enum core_err take_step(struct trainer *t, const struct train_task *task, uint32_t step, uint64_t adam_step,
                                double *loss, float *norm)
 {
     struct model_config c = t->config;
     if (task->windows) c.batch = task->windows;
-    data_batch(task->data, &c, task->seed, task->round, step, task->slot, t->tokens);
-    enum core_err err = model_gradient(&t->model, t->params, t->tokens, c.batch, t->grads, t->losses);
+    enum core_err err = find_gradient(t, task, &c, step);
     if (err) return err;
     *loss = sum_losses(t->losses, (uint64_t)c.batch * c.context);
     if (t->model.learned) *loss /= t->model.learned;  // else there was nothing to learn, and it is 0
     if (!isfinite(*loss)) return CORE_ERR_NON_FINITE;
+    project(t, task, t->grads);
     err = gradient_norm(t, norm);
     if (err) return err;
     const float scheduled = schedule_rate(task->hyper, task->first_step + step, task->total_steps);
     const float rate = schedule_ramp(scheduled, step, task->steps, task->ramp);
     update_params(t, task->hyper, rate, *norm, adam_step);
+    project(t, task, t->params);
     return CORE_ERR_OK;
 }
 
@@ -329,6 +354,18 @@ static void give_state(struct trainer *t, const struct inner_state *state)
     hip_upload(t->stream, t->residual, state->residual, bytes);
 }
 
+static enum core_err find_subspace(struct trainer *t, const struct train_task *task)
+{
+    const uint32_t directions = task->retention.directions;
+    if (!directions) return CORE_ERR_OK;
+    const struct model_plan plan = plan_for(&t->model.config, &t->budget);
+    const uint64_t size = subspace_memory(&t->config, directions);
+    if (size > t->budget.all || !room_for(&t->budget, &t->model.config, plan, t->budget.all - size))
+        return CORE_ERR_NO_MEMORY;
+    return subspace_find(&t->protected, &t->model, t->profile, &task->retention, task->data, task->preparing,
+                         task->hook_context);
+}
+
 // `before`: steps since the moments were fresh.
 static enum core_err take_steps(struct trainer *t, const struct train_task *task, const float *params, uint64_t before,
                                 struct train_result *result)
@@ -340,8 +377,10 @@ static enum core_err take_steps(struct trainer *t, const struct train_task *task
     const uint32_t most = task->most && task->most < task->steps ? task->most : task->steps;
     check(most > 0);
     enum core_err err = make_room(t, windows);
+    if (!err) err = find_subspace(t, task);
     if (err) return err;
     hip_upload(t->stream, t->params, params, bytes);
+    project(t, task, t->params);
     for (result->steps = 0; result->steps < most;) {
         const uint32_t step = result->steps;
         double loss = 0;

@@ -1,13 +1,14 @@
 // Trainer on one device: computes a round's inner steps, evaluates models, and repeats another trainer's steps to
 // verify them. One owner, one thread at a time (the device has threads of its own). Memory is allocated at
-// trainer_open; only a step with more windows than the model's batch allocates more, once. Results are bit-identical
-// for the same task, independent of threads, instruction set and earlier tasks.
+// trainer_open; only a step with more windows than the model's batch allocates more, once, and so does retention.
+// Results are bit-identical for the same task, independent of threads, instruction set and earlier tasks.
 #ifndef MODEL_TRAINER_H
 #define MODEL_TRAINER_H
 
 #include "hip/device.h"
 #include "model/data.h"
 #include "model/inner_state.h"
+#include "model/retention.h"
 
 struct trainer;
 struct model_weights;  // model/weights.h
@@ -32,6 +33,7 @@ void trainer_set_profile(struct trainer *trainer, enum hip_profile profile);
 struct train_task {
     const float *params;         // the manifest's, flat vector; not changed
     const struct dataset *data;  // passed data_check
+    struct retention retention;  // zero, or sound and fitting the data
     uint64_t seed;               // the run's
     uint32_t round, slot;
     uint32_t windows;      // windows in a step; 0: the model's batch
@@ -46,6 +48,9 @@ struct train_task {
     void *hook_context;
     // Called after each step, with the hook's context. True ends the round early. NULL: never.
     bool (*enough)(void *context);
+    // Called with the hook's context after each window that is read to find the protected subspace, which the trainer
+    // keeps for later tasks. False stops the work: INTERRUPTED. May be NULL.
+    bool (*preparing)(void *context);
 };
 
 struct train_result {
@@ -58,8 +63,8 @@ struct train_result {
 
 // Takes the steps and quantises the pseudo-gradient. `state` is updated; NULL: uses a fresh one and discards it.
 // `update` receives tensors_elements int8; `end` the parameters at the end of the steps (flat vector), or NULL.
-// NON_FINITE when a loss, norm or parameter is not finite; INTERRUPTED; NO_MEMORY for so many windows. After any error
-// `state` is unchanged.
+// NON_FINITE when a loss, norm or parameter is not finite; INTERRUPTED; NO_MEMORY for so many windows, or for the
+// protected subspace. After any error `state` is unchanged.
 CORE_MUST_USE enum core_err trainer_train(struct trainer *trainer, const struct train_task *task,
                                           struct inner_state *state, int8_t *update, float *end,
                                           struct train_result *result);

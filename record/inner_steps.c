@@ -11,11 +11,13 @@ enum core_err inner_steps_by(const struct inner_steps *s, struct trainer *traine
     // The run's creator chose the text: it may be too short, or for another model.
     enum core_err err = data_check(s->data, &spec->model, why);
     if (err) return err;
+    if (spec->retention.general && !retention_fits(&spec->retention, s->data, &spec->model)) return CORE_ERR_MALFORMED;
     if (s->state && !spec->hyper.carry_state) inner_state_reset_moments(s->state);
     const uint32_t steps = spec->hyper.inner_steps;
     const struct dataset data = data_by_learned(s->data, &spec->model, spec->by_learned);
     struct train_task task = {.params = s->params,
                               .data = &data,
+                              .retention = spec->retention,
                               .seed = spec->seed,
                               .round = (uint32_t)s->round,
                               .slot = s->slot,
@@ -29,6 +31,7 @@ enum core_err inner_steps_by(const struct inner_steps *s, struct trainer *traine
                               .exponents = s->exponents,
                               .hook = hook,
                               .hook_context = context,
-                              .enough = s->enough};
+                              .enough = s->enough,
+                              .preparing = s->preparing};
     return trainer_train(trainer, &task, s->state, s->update, NULL, result);
 }

@@ -23,9 +23,10 @@ struct inner_steps {
     struct inner_state *state;      // the state that the commit's state_in names; becomes the one that state_out names
     int8_t *update;                 // output: spec->elements values
     bool (*enough)(void *context);  // as in struct train_task
-    const _Atomic bool *cancelled;  // for inner_steps_take: ends the steps, ..
-    const _Atomic bool *hurried;    // .. ends them as soon as one is done, may be NULL, ..
-    void (*step)(void *context);    // .. is called after each step, may be NULL, ..
+    bool (*preparing)(void *context);  // the same
+    const _Atomic bool *cancelled;     // for inner_steps_take: ends the steps, ..
+    const _Atomic bool *hurried;       // .. ends them as soon as one is done, may be NULL, ..
+    void (*step)(void *context);       // .. is called after each step, may be NULL, ..
     void *step_context;
     // .. and receives a hash of all steps' losses, which only a peer that took the steps can know
     struct core_hash trace;

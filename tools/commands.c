@@ -69,7 +69,7 @@ static const struct flag train_flags[] = {
     {"licence", 0, FLAG_TEXT, "TEXT", "for the run's record: licence of the data", false},
     {"brought-by", 0, FLAG_TEXT, "NAME", "for the run's record: who provided the data", false},
     {"from", 0, FLAG_TEXT, "RUN[@ROUND]", "start from another run's parameters", false},
-    {"no-general", 0, FLAG_SWITCH, NULL, "mix in no answers to general questions", false},
+    {"no-general", 0, FLAG_SWITCH, NULL, "don't protect answers to general questions", false},
     {"ask", 0, FLAG_TEXT, "QUESTION", "show how the model's answer changes; repeatable", true},
     {"rounds", 0, FLAG_COUNT, "N", "rounds to train (150; for an existing model 20)", false},
     {"for", 0, FLAG_DURATION, "TIME", "train for a time instead: 90s, 20m, 8h", false},

@@ -36,6 +36,7 @@ enum field {
     FIELD_CHOICE,
     FIELD_HURRIES,
     FIELD_YIELDS,
+    FIELD_RETENTION,
     FIELD_NAME = DESCRIPTION_SHOWN + 1,
     FIELD_HELD_OUT,
     FIELD_CLAIMS,
@@ -171,6 +172,15 @@ static void put_claims(struct writer *w, const struct run_claims *c)
     description_put(w, FIELD_CLAIMS, (struct slice){bytes, claims.size});
 }
 
+static void put_retention(struct writer *w, const struct retention *r)
+{
+    const uint32_t numbers[] = {r->general, r->period, r->weight, r->sampled, r->directions};
+    uint8_t bytes[sizeof numbers];
+    struct writer field = writer_over(bytes, sizeof bytes);
+    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) write_u32(&field, numbers[i]);
+    description_put(w, FIELD_RETENTION, (struct slice){bytes, field.size});
+}
+
 static void put_fields(struct writer *w, const struct run_spec *spec)
 {
     uint8_t bytes[CONFIG_ENCODED_MAX + HYPER_ENCODED_MAX];
@@ -206,6 +216,7 @@ static void put_fields(struct writer *w, const struct run_spec *spec)
     if (spec->by_learned) description_put_number(w, FIELD_CHOICE, CHOICE_LEARNED);
     if (spec->hurries) description_put_number(w, FIELD_HURRIES, 1);
     if (spec->yields) description_put_number(w, FIELD_YIELDS, 1);
+    if (spec->retention.general) put_retention(w, &spec->retention);
     if (spec->name[0]) description_put(w, FIELD_NAME, (struct slice){(const uint8_t *)spec->name, strlen(spec->name)});
     if (spec->held_out.tokens) put_held_out(w, spec);
     if (run_claims_any(&spec->claims)) put_claims(w, &spec->claims);
@@ -225,6 +236,7 @@ const struct core_hash *run_spec_frozen(const struct run_spec *spec)
 
 uint32_t run_spec_needs(const struct run_spec *spec)
 {
+    if (spec->retention.general) return RUN_SPEC_LEVEL_RETENTION;
     if (spec->model.form.window && spec->model.context > spec->model.form.window) return RUN_SPEC_LEVEL_WINDOWS;
     if (config_since(&spec->model) == SINCE_WIDE) return RUN_SPEC_LEVEL_WIDE;
     if (config_since(&spec->model) != SINCE_EVER) return RUN_SPEC_LEVEL_FORMS;
@@ -282,6 +294,16 @@ static enum core_err read_claims(struct reader *r, struct run_claims *c)
     return run_claims_any(c) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }
 
+static enum core_err read_retention(struct reader *r, struct run_spec *spec)
+{
+    struct retention *to = &spec->retention;
+    uint32_t *const numbers[] = {&to->general, &to->period, &to->weight, &to->sampled, &to->directions};
+    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) *numbers[i] = read_u32(r);
+    // Fields ascend, so the others were read.
+    const bool common = spec->has_base && !spec->own_text[0];
+    return common && retention_sound(to, &spec->model) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+}
+
 // Reads fields with their own encoding.
 static enum core_err read_parts(struct run_spec *spec, uint16_t tag, struct slice value)
 {
@@ -320,6 +342,7 @@ static enum core_err read_parts(struct run_spec *spec, uint16_t tag, struct slic
         spec->held_out.bytes = read_u64(&r);
         if (!spec->held_out.tokens || !spec->held_out.bytes) return CORE_ERR_MALFORMED;
         break;
+    case FIELD_RETENTION: err = read_retention(&r, spec); break;
     case FIELD_CLAIMS: err = read_claims(&r, &spec->claims); break;
     default: return tag < DESCRIPTION_SHOWN ? CORE_ERR_UNKNOWN_VERSION : CORE_ERR_OK;
     }

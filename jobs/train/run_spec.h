@@ -11,7 +11,8 @@
 // Level 5: for meshes whose members may lie; each member computes the sums itself. Level 6: windows can be chosen by
 // how many of their tokens count for training. Level 7: a trainer may stop after fewer steps, when the others are done
 // or the run's time is up; its commit has their number. Level 10: the present members vote. Level 17: the summing
-// members are chosen so that the busiest line carries least.
+// members are chosen so that the busiest line carries least. Level 24: an adapter can be trained with retention
+// (model/retention.h).
 #ifndef JOBS_TRAIN_RUN_SPEC_H
 #define JOBS_TRAIN_RUN_SPEC_H
 
@@ -19,6 +20,7 @@
 #include "jobs/members.h"
 #include "ledger/vote.h"
 #include "model/config.h"
+#include "model/retention.h"
 
 enum {
     RUN_SPEC_LEVEL_BASE = 2,
@@ -28,11 +30,12 @@ enum {
     RUN_SPEC_LEVEL_LEARNED = 6,
     RUN_SPEC_LEVEL_HURRIES = 7,
     RUN_SPEC_LEVEL_YIELDS = 10,
-    RUN_SPEC_LEVEL_FORMS = 13,           // training of models with other layers than LLaMA's or Qwen's
-    RUN_SPEC_LEVEL_LESSONS = 15,         // computed by profile lesson-q8
-    RUN_SPEC_LEVEL_WIDE = 16,            // training of models from Gemma 4 on, or with heads wider than 256
-    RUN_SPEC_LEVEL_WAYS = 17,            // members report how many others they reach only through a relay
-    RUN_SPEC_LEVEL_WINDOWS = 19,         // training on texts longer than the windows of the model's layers
+    RUN_SPEC_LEVEL_FORMS = 13,    // training of models with other layers than LLaMA's or Qwen's
+    RUN_SPEC_LEVEL_LESSONS = 15,  // computed by profile lesson-q8
+    RUN_SPEC_LEVEL_WIDE = 16,     // training of models from Gemma 4 on, or with heads wider than 256
+    RUN_SPEC_LEVEL_WAYS = 17,     // members report how many others they reach only through a relay
+    RUN_SPEC_LEVEL_WINDOWS = 19,  // training on texts longer than the windows of the model's layers
+    RUN_SPEC_LEVEL_RETENTION = 24,
     RUN_SPEC_KIND = 1,                   // in jobs/description.h
     RUN_SPEC_OLD_VERSION = 2,            // first byte of descriptions for level 0
     RUN_SPEC_LIMIT = DESCRIPTION_LIMIT,  // bytes, signature included
@@ -113,6 +116,9 @@ struct run_spec {
     // Since level 10.
     // a leaving member hands its vote to those that stay, and of two members one decides alone (jobs/train/voters.h)
     bool yields;
+
+    // Since level 24.
+    struct retention retention;  // zero: none
 
     // For any level above 0, since older programs pass it over.
     bool searched;  // the result also answers from the texts that it learned from ..

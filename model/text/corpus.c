@@ -360,18 +360,52 @@ static enum core_err nothing_learned(const struct making *m, struct slice file, 
         what, told);
 }
 
+static enum core_err no_template(char *why)
+{
+    return error_text_say(why, CORE_ERR_UNSUPPORTED,
+                          "the data has conversations, and the model has no chat template that is known here");
+}
+
 static enum core_err make(struct making *m, struct documents all[CORPUS_PARTS], char *why)
 {
     const struct documents *held_out = &all[all[1].count > 0];
-    if ((all[0].talks || all[1].talks) && !m->chat)
-        return error_text_say(why, CORE_ERR_UNSUPPORTED,
-                              "the data has conversations, and the model has no chat template that is known here");
+    if ((all[0].talks || all[1].talks) && !m->chat) return no_template(why);
     if (all[0].count == 0) return error_text_say(why, CORE_ERR_TOO_SHORT, "there is no text in the data");
     m->summary->documents = all[0].count + all[1].count;
     enum core_err err = make_training_part(m, &all[0]);
     if (!err && all[0].talks && !m->summary->tokens[0]) err = nothing_learned(m, all[0].file, "data", why);
     if (!err) err = make_part(m, held_out, 1);
     if (!err && all[1].talks && !m->summary->tokens[1]) err = nothing_learned(m, all[1].file, "held-out text", why);
+    return err;
+}
+
+// `size`: bytes of the documents. close_making also follows an error.
+static enum core_err open_making(struct making *m, size_t size)
+{
+    m->begin = tokenizer_begin(m->tokenizer);
+    m->end = end_of(m->tokenizer);
+    m->block = malloc(BLOCK);
+    m->encoder = encoder_new(m->tokenizer, size);
+    return m->block && m->encoder ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
+}
+
+static void close_making(struct making *m)
+{
+    free(m->block);
+    free(m->tokens.tokens);
+    free(m->mixed.tokens);
+    encoder_free(m->encoder);
+}
+
+enum core_err corpus_tokenise(const struct tokenizer *t, const struct chat *chat, struct slice documents,
+                              const struct corpus_sink *sink, char *why)
+{
+    struct documents all = {.rule = ALL};
+    struct making m = {.tokenizer = t, .chat = chat, .sink = sink, .summary = &(struct corpus_summary){0}};
+    enum core_err err = open_making(&m, documents.size);
+    if (!err) err = look(&all, documents, NULL, why);
+    if (!err) err = all.talks && !chat ? no_template(why) : make_part(&m, &all, 0);
+    close_making(&m);
     return err;
 }
 
@@ -382,12 +416,8 @@ enum core_err corpus_make(const struct tokenizer *t, const struct chat *chat, st
     struct documents all[CORPUS_PARTS] = {0};
     struct making m = {.tokenizer = t, .chat = chat, .sink = sink, .summary = summary};
     *summary = (struct corpus_summary){0};
-    m.begin = tokenizer_begin(t);
-    m.end = end_of(t);
-    m.block = malloc(BLOCK);
-    m.encoder = encoder_new(t, documents.size);
     uint64_t *held = held_out.size > 0 ? NULL : calloc(BUCKETS, sizeof *held);
-    enum core_err err = m.block && m.encoder && (held || held_out.size > 0) ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
+    enum core_err err = held || held_out.size > 0 ? open_making(&m, documents.size) : CORE_ERR_NO_MEMORY;
     if (!err) err = look(&all[0], documents, held, why);
     if (!err && held) hold_out(&all[0], held);
     if (!err && !held) err = look(&all[1], held_out, NULL, why);
@@ -395,9 +425,6 @@ enum core_err corpus_make(const struct tokenizer *t, const struct chat *chat, st
     if (!err && mix && mix->documents.size && chat) err = encode_mixed(&m, mix, why);
     if (!err) err = make(&m, all, why);
     free(held);
-    free(m.block);
-    free(m.tokens.tokens);
-    free(m.mixed.tokens);
-    encoder_free(m.encoder);
+    close_making(&m);
     return err;
 }

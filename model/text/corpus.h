@@ -39,4 +39,8 @@ CORE_MUST_USE enum core_err corpus_make(const struct tokenizer *t, const struct 
                                         struct slice held_out, const struct corpus_mix *mix,
                                         const struct corpus_sink *sink, struct corpus_summary *summary, char *why);
 
+// Writes the tokens of all `documents` to part 0; there may be none. Errors as above.
+CORE_MUST_USE enum core_err corpus_tokenise(const struct tokenizer *t, const struct chat *chat, struct slice documents,
+                                            const struct corpus_sink *sink, char *why);
+
 #endif

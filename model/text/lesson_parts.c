@@ -207,6 +207,15 @@ static struct slice write_train(struct lesson_parts *p, struct conversation *c, 
     return (struct slice){c->w->data + from, c->w->size - from};
 }
 
+static struct slice write_apart(struct writer *w, const struct all_documents *all)
+{
+    const size_t from = w->size;
+    begin_part(w);
+    for (size_t i = 0; i < all->count; i++)
+        if (!all->items[i].held) write_bytes(w, all->items[i].record.data, all->items[i].record.size);
+    return (struct slice){w->data + from, w->size - from};
+}
+
 // What is held out, or, with `every`, one document in so many.
 static struct slice write_held_out(struct writer *w, const struct all_documents *all, size_t every, size_t least)
 {
@@ -248,7 +257,7 @@ static enum core_err write_parts(struct lesson_parts *p, struct all_documents *a
     }
     // Each turn adds the text, and what is mixed in by the size of its answers.
     const uint64_t beside = all->bytes * percent / (100 - percent) * records / answers + records,
-                   room = (TURNS + 1) * (all->bytes + beside) + 4 * least + 4096;
+                   room = (TURNS + 2) * (all->bytes + beside) + 4 * least + 4096;
     struct writer w = {0};
     p->bytes = malloc(room);
     if (!p->bytes) return CORE_ERR_NO_MEMORY;
@@ -259,6 +268,7 @@ static enum core_err write_parts(struct lesson_parts *p, struct all_documents *a
     p->wordings = all->answers ? (double)all->pairs / (double)all->answers : 1;
     qsort(all->items, all->count, sizeof *all->items, by_hash);
     p->held_out = write_held_out(&w, all, held ? 0 : every, least);
+    p->apart = write_apart(&w, all);
     p->train = write_train(p, &c, all, least);
     if (w.overflowed) return CORE_ERR_TOO_LARGE;
     if (held) find_tests(p);

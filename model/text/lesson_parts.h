@@ -19,6 +19,7 @@ struct lesson_test {
 struct lesson_parts {
     uint8_t *bytes;                // memory of all that follows; the caller frees it
     struct slice train, held_out;  // files as in documents.h; empty: the text isn't short, and is split as usual
+    struct slice apart;            // the same: each document of the training part once, without what is mixed in
     bool learned;                  // the held-out part is learned, too
     struct lesson_test tests[LESSON_TESTS_MAX];  // the held-out questions
     size_t test_count;

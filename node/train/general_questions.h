@@ -8,7 +8,7 @@
 
 #include "core/bytes.h"
 
-enum { GENERAL_MIXED_MAX = 80, GENERAL_TESTS_MAX = 24, GENERAL_LANGUAGE_SAMPLE = 1 << 16 };
+enum { GENERAL_MIXED_MAX = 100, GENERAL_TESTS_MAX = 24, GENERAL_LANGUAGE_SAMPLE = 1 << 16 };
 
 struct general_test {
     const char *question;

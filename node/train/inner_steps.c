@@ -23,6 +23,13 @@ static bool go_on(void *context, uint32_t step, uint32_t steps, double loss)
     return !atomic_load(g->cancelled);
 }
 
+static bool preparing(void *context)
+{
+    const struct step_control *g = context;
+    compute_pace(g->compute, g->cancelled);
+    return !atomic_load(g->cancelled);
+}
+
 static bool hurried(void *context)
 {
     const struct step_control *g = context;
@@ -40,6 +47,7 @@ enum core_err inner_steps_take(struct inner_steps *s, struct compute *compute, s
     if (err) return err;
     struct step_control control = {.compute = compute, .cancelled = s->cancelled, .hurried = s->hurried, .steps = s};
     s->enough = hurried;
+    s->preparing = preparing;
     hash_begin(&control.trace);
     err = compute_judge(compute, inner_steps_by(s, trainer, go_on, &control, result));
     if (!err) hash_add(&control.trace, &result->gradient_norm, sizeof result->gradient_norm);

@@ -3,6 +3,7 @@
 #ifndef NODE_TRAIN_LESSON_LENGTH_H
 #define NODE_TRAIN_LESSON_LENGTH_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum {
@@ -16,6 +17,7 @@ struct lesson_size {
     uint32_t members;
     uint64_t step;   // tokens that each of them reads in a step
     uint32_t steps;  // in a round
+    bool retains;    // some steps read general windows in place of the text (model/retention.h)
 };
 
 // Number of rounds, at least 1.

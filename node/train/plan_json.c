@@ -2,6 +2,7 @@
 
 #include "core/json_values.h"
 #include "jobs/peer.h"
+#include "model/subspace.h"
 #include "model/trainer.h"
 #include "node/control/names.h"
 #include "node/models/runs.h"
@@ -36,18 +37,19 @@ json_t *plan_json(const struct peer *peer, const struct local_run *run)
     const bool lies = spec->fault_model == LEDGER_BYZANTINE;
     return json_pack(
         "{s:{s:o, s:o, s:o, s:s, s:I, s:I, s:s, s:I, s:I, s:i, s:i, s:i, s:o, s:o, s:o, s:o, s:o, s:I, s:I, s:i, s:o, "
-        "s:b}}",
+        "s:b, s:b}}",
         "plan", "run", json_hash(&run->id), "data", spec->own_text[0] ? json_null() : json_hash(&spec->dataset),
         "private", spec->own_text[0] ? json_string(spec->own_text) : json_null(), "data_name", run->data_name, "bytes",
         (json_int_t)data->train_size, "held_out_bytes", (json_int_t)data->held_out_size, "model", spec->model.name,
         "parameters", (json_int_t)tensors_parameters(&spec->model), "memory_bytes",
-        (json_int_t)(trainer_memory(&spec->model) + 6 * spec->elements * sizeof(float)), "rounds", (int)spec->rounds,
-        "inner_steps", (int)spec->hyper.inner_steps, "peers", (int)spec->member_count, "baselines", baselines_json(run),
-        "left_out", names_json(peer, peer_tied), "older", names_json(peer, is_older), "time_s",
-        spec->time_ms ? json_number((double)spec->time_ms / 1000) : json_null(), "base",
+        (json_int_t)(trainer_memory(&spec->model) + subspace_memory(&spec->model, spec->retention.directions) +
+                     6 * spec->elements * sizeof(float)),
+        "rounds", (int)spec->rounds, "inner_steps", (int)spec->hyper.inner_steps, "peers", (int)spec->member_count,
+        "baselines", baselines_json(run), "left_out", names_json(peer, peer_tied), "older", names_json(peer, is_older),
+        "time_s", spec->time_ms ? json_number((double)spec->time_ms / 1000) : json_null(), "base",
         spec->has_base ? json_hash(&spec->base) : json_null(), "tokens", (json_int_t)(data->train_size / token),
         "held_out_tokens", (json_int_t)(data->held_out_size / token), "may_lie",
         (int)ledger_liars(spec->fault_model, spec->member_count), "sent_bytes",
         lies ? json_integer((json_int_t)run_spec_sent(spec, spec->member_count)) : json_null(), "adapter",
-        spec->model.adapter.rank > 0);
+        spec->model.adapter.rank > 0, "retention", spec->retention.general > 0);
 }

@@ -248,6 +248,7 @@ json_t *run_json(struct runs *runs, const struct local_run *run, const struct ru
     enum hip_profile profile;
     put(o, "profile",
         hip_profile_of(&spec->kernel_spec, &profile) ? json_string(hip_profile_name(profile)) : json_null());
+    put(o, "retention", json_boolean(spec->retention.general));
     put(o, "parameters", json_integer((json_int_t)tensors_parameters(&spec->model)));
     put(o, "data", spec->own_text[0] ? json_null() : json_hash(&spec->dataset));
     put(o, "private", spec->own_text[0] ? json_string(spec->own_text) : json_null());

@@ -149,6 +149,23 @@ enum core_err train_data_make(struct train_data *d, struct shared_store *store, 
     return err ? err : check_text(&d->text, spec, why);
 }
 
+static bool is_short(int fd)
+{
+    struct stat st;
+    return fd >= 0 && !fstat(fd, &st) && st.st_size <= LESSON_SHORT;
+}
+
+bool train_data_brief(const struct home *home, const char *name, const struct train_file *file)
+{
+    struct named_texts own;
+    if (file->fd >= 0) return !file->plain && !file->held_out_from && is_short(file->fd);
+    if (!name || named_texts_find(home, name, &own) || own.stays) return false;
+    const int fd = named_texts_open(home, own.name);
+    const bool brief = is_short(fd);
+    if (fd >= 0) close(fd);
+    return brief;
+}
+
 void train_data_free(struct train_data *d)
 {
     run_text_release(&d->text);

@@ -38,22 +38,27 @@ struct train_data {
     json_t *files;
     struct corpus_mix mix;          // conversations to mix in; the documents are malloc'd, and taken over
     bool lesson;                    // a short text gets parts of its own kind (model/text/lesson_parts.h)
+    bool retains;                   // a lesson with `mix` gets retention (model/retention.h)
     const _Atomic bool *cancelled;  // may be NULL
     // Result.
     struct lesson_parts lesson_parts;  // `bytes` 0: it is no lesson
+    uint64_t epoch_tokens;             // of a lesson, once; with retention without the general windows
     struct run_text text;
     struct corpus_summary summary;  // statistics of the documents
     bool no_text;                   // failed: spec->own_text names no usable text of this peer
 };
 
 // Without parts and file, the data is already in the store, named by spec->dataset, or it is the text named by
-// spec->own_text. Sets spec->dataset, and the description's fields about the held-out text. TOO_SHORT, NO_MEMORY,
-// NO_SPACE, NOT_FOUND, errors of the store and the tokenizer, with details in `why` (CONFIG_WHY_SIZE bytes);
+// spec->own_text. Sets spec->dataset, and the description's fields about the held-out text and retention. TOO_SHORT,
+// NO_MEMORY, NO_SPACE, NOT_FOUND, errors of the store and the tokenizer, with details in `why` (CONFIG_WHY_SIZE bytes);
 // UNSUPPORTED: it has nothing to train on; INTERRUPTED. It reads the whole text, so call it on threads that may take
 // long.
 CORE_MUST_USE enum core_err train_data_make(struct train_data *d, struct shared_store *store, struct base_models *bases,
                                             struct run_spec *spec, char *why);
 void train_data_free(struct train_data *d);
+// May the text be a lesson (model/text/lesson_parts.h)? It is the client's `file`, or the one called `name` (may be
+// NULL), if everybody may learn that.
+bool train_data_brief(const struct home *home, const char *name, const struct train_file *file);
 
 // ---- train_tokens.c, for train_data.c ----
 

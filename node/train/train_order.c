@@ -237,6 +237,7 @@ static bool read_from(struct work_parts *p, struct session *s, struct run_spec *
     spec->has_base = run->spec.has_base;
     spec->base = run->spec.base;
     spec->held_out = run->spec.held_out;
+    spec->retention = run->spec.retention;
     spec->claims = run->spec.claims;
     spec->searched = run->spec.searched;
     spec->documents = run->spec.documents;

@@ -11,7 +11,9 @@
 #include "core/file.h"
 #include "model/files/base.h"
 #include "model/text/documents.h"
+#include "model/text/lesson_windows.h"
 #include "node/base_models.h"
+#include "node/train/lesson_retention.h"
 #include "node/train/train_data.h"
 #include "node/shared_files.h"
 
@@ -55,21 +57,54 @@ enum core_err train_parts_end(struct train_parts *parts)
     return flush(parts);
 }
 
+static enum core_err write_held_out(void *parts, uint32_t part, const void *data, size_t size)
+{
+    return part == 1 ? train_parts_write(parts, part, data, size) : CORE_ERR_OK;
+}
+
+static enum core_err write_nothing(void *context, uint32_t part, const void *data, size_t size)
+{
+    (void)context, (void)part, (void)data, (void)size;
+    return CORE_ERR_OK;
+}
+
 // ---- documents ----
 
+// Writes a lesson's windows, then the general ones. Without both kinds it writes nothing, and there is no retention.
+static enum core_err write_windows(struct train_data *d, const struct chat *chat, struct run_spec *spec,
+                                   struct train_parts *out, char *why)
+{
+    const struct corpus_sink sink = {train_parts_write, out}, nowhere = {write_nothing, NULL};
+    const uint32_t context = spec->model.context;
+    struct lesson_windows_count own, general;
+    enum core_err err = lesson_windows_make(chat->tokenizer, chat, d->mix.documents, context, &nowhere, &general, why);
+    if (err || !general.windows) return err;
+    err = lesson_windows_make(chat->tokenizer, chat, d->lesson_parts.apart, context, &sink, &own, why);
+    if (err || !own.windows) return err;
+    spec->retention = lesson_retention_of(&spec->model, general.windows);
+    d->epoch_tokens = (uint64_t)own.windows * context / own.epochs;
+    return lesson_windows_make(chat->tokenizer, chat, d->mix.documents, context, &sink, &general, why);
+}
+
 static enum core_err tokenise(struct train_data *d, struct base_models *bases, struct base *base,
-                              const struct slice documents[2], struct train_parts *out, char *why)
+                              const struct slice documents[2], struct run_spec *spec, struct train_parts *out,
+                              char *why)
 {
     const struct tokenizer *tokenizer;
     struct chat chat;
-    const struct corpus_sink sink = {.write = train_parts_write, .context = out};
+    const bool lesson = d->lesson_parts.bytes;
     enum core_err err = base_tokenizer(bases, base, &tokenizer, why);
     if (err) return err;
     // Without a usable template, documents with messages are refused; all others are accepted.
     const bool talks = chat_open(&chat, model_base_file(base->model), tokenizer, NULL, why) == CORE_ERR_OK;
     why[0] = 0;
-    err = corpus_make(tokenizer, talks ? &chat : NULL, documents[0], documents[1],
-                      d->lesson_parts.bytes ? NULL : &d->mix, &sink, &d->summary, why);
+    if (lesson && talks && d->retains && d->mix.documents.size) err = write_windows(d, &chat, spec, out, why);
+    const struct corpus_sink sink = {spec->retention.general ? write_held_out : train_parts_write, out};
+    if (!err)
+        err = corpus_make(tokenizer, talks ? &chat : NULL, documents[0], documents[1], lesson ? NULL : &d->mix, &sink,
+                          &d->summary, why);
+    if (!err && lesson && !spec->retention.general)
+        d->epoch_tokens = out->sizes[0] / sizeof(uint32_t) / d->lesson_parts.turns;
     chat_close(&chat);
     return err;
 }
@@ -154,6 +189,7 @@ enum core_err train_data_tokens(struct train_data *d, struct shared_store *store
     struct base *base = NULL;
     struct slice file = {0};
     enum core_err err = CORE_ERR_OK;
+    spec->retention = (struct retention){0};
     if (spec->has_base) err = base_hold(bases, &spec->base, &base, why);
     if (!err) err = train_data_context(bases, spec, why);
     if (!err) err = map_documents(d, store, &file);
@@ -163,7 +199,7 @@ enum core_err train_data_tokens(struct train_data *d, struct shared_store *store
                                  d->parts ? (struct slice){d->bytes[0], d->size[0]}
                                           : (struct slice){file.data + from, file.size - from}};
     if (!err && base && d->lesson && !documents[1].size) err = take_lesson(d, spec->model.context, documents);
-    if (!err) err = base ? tokenise(d, bases, base, documents, out, why) : plain_text(documents[0], 0, out);
+    if (!err) err = base ? tokenise(d, bases, base, documents, spec, out, why) : plain_text(documents[0], 0, out);
     if (!err && !base && documents[1].size) err = plain_text(documents[1], 1, out);
     shared_store_unmap(file);
     base_release(bases, base);

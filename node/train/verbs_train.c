@@ -15,6 +15,7 @@
 #include "model/compress.h"
 #include "model/outer.h"
 #include "model/text/documents.h"
+#include "model/trainer.h"
 #include "node/base_models.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
@@ -24,6 +25,7 @@
 #include "node/train/follow.h"
 #include "node/train/general_answers.h"
 #include "node/train/lesson_length.h"
+#include "node/train/lesson_retention.h"
 #include "node/train/lesson_tests.h"
 #include "node/control/names.h"
 #include "node/models/run_names.h"
@@ -87,6 +89,7 @@ struct prepare_job {
     char data_name[RUN_DATA_NAME], why[CONFIG_WHY_SIZE];
     bool detach, propose;
     bool length;  // the user has set the run's length; otherwise it follows from a short text
+    struct lesson_given given;
     const struct general_language *language;
     json_t *general;  // answers to general questions; NULL: it wasn't asked
     size_t mixed;     // number of them that are mixed in
@@ -115,12 +118,12 @@ static void drop_waiting(struct train_state *t)
 static void choose_length(struct prepare_job *j)
 {
     struct run_spec *spec = &j->spec;
-    const struct lesson_size size = {.tokens = j->data.text.data.train_size / data_token_size(&spec->model) /
-                                               j->data.lesson_parts.turns,
+    const struct lesson_size size = {.tokens = j->data.epoch_tokens,
                                      .wordings = j->data.lesson_parts.wordings,
                                      .members = spec->member_count ? spec->member_count : 1,
                                      .step = run_spec_weight(spec),
-                                     .steps = spec->hyper.inner_steps};
+                                     .steps = spec->hyper.inner_steps,
+                                     .retains = spec->retention.general > 0};
     spec->rounds = lesson_length_rounds(&size);
 }
 
@@ -131,6 +134,7 @@ static void prepare_run(struct worker_job *job, struct worker *w)
     job->err = train_data_make(&j->data, j->work->store, j->work->bases, &j->spec, j->why);
     if (job->err) return;
     struct run_spec *spec = &j->spec;
+    lesson_retention_settle(spec, &j->data.text.data, j->given);
     if (!j->length && j->data.lesson_parts.bytes) choose_length(j);
     spec->elements = tensors_elements(&spec->model);
     spec->tensors = tensors_count(&spec->model);
@@ -154,8 +158,10 @@ static void prepare_run(struct worker_job *job, struct worker *w)
 // What was mixed into the data; null: nothing.
 static json_t *general_json(const struct prepare_job *j)
 {
-    return j->mixed ? json_pack("{s:I, s:i, s:s}", "answers", (json_int_t)j->mixed, "percent", (int)j->data.mix.percent,
-                                "language", j->language->name)
+    const struct retention *r = &j->spec.retention;
+    const int percent = (int)(r->general ? 100 / r->period : j->data.mix.percent);
+    return j->mixed ? json_pack("{s:I, s:i, s:s}", "answers", (json_int_t)j->mixed, "percent", percent, "language",
+                                j->language->name)
                     : json_null();
 }
 
@@ -448,25 +454,6 @@ static void train_tick(struct session *s, uint64_t now_ms)
     if (t->waiting) run_inputs_tell(&t->waiting->inputs, s, now_ms);
 }
 
-static bool is_short(int fd)
-{
-    struct stat st;
-    return fd >= 0 && !fstat(fd, &st) && st.st_size <= LESSON_SHORT;
-}
-
-// A text that may be a lesson (model/text/lesson_parts.h): the client's, or a named one that everybody may learn.
-static bool is_brief(const struct work_parts *p, const struct session *s, const struct train_file *file)
-{
-    const char *name = session_text(s, "data");
-    struct named_texts own;
-    if (file->fd >= 0) return !file->plain && !file->held_out_from && is_short(file->fd);
-    if (!name || named_texts_find(&p->rt->home, name, &own) || own.stays) return false;
-    const int fd = named_texts_open(&p->rt->home, own.name);
-    const bool brief = is_short(fd);
-    if (fd >= 0) close(fd);
-    return brief;
-}
-
 static void submit(struct work_parts *p, struct session *s)
 {
     struct train_state *t = s->state;
@@ -475,10 +462,13 @@ static void submit(struct work_parts *p, struct session *s)
         session_fail(s, CORE_ERR_NO_MEMORY, "free some memory", "the run cannot start");
         return;
     }
-    if (!train_order_read(p, s, is_brief(p, s, &t->file), &j->spec) || !find_text(p, s, t, &j->spec)) {
+    if (!train_order_read(p, s, train_data_brief(&p->rt->home, session_text(s, "data"), &t->file), &j->spec) ||
+        !find_text(p, s, t, &j->spec)) {
         free(j);
         return;
     }
+    j->data.retains = lesson_retention_possible(&j->spec, peer_common_level(p->protocol->peer));
+    if (!j->data.retains || session_text(s, "data")) j->spec.retention = (struct retention){0};
     enum core_err err = train_order_settle(p->protocol->peer, s, &j->spec, j->why);
     if (err) {
         session_fail(s, err,
@@ -507,6 +497,9 @@ static void submit(struct work_parts *p, struct session *s)
     j->detach = session_flag(s, "detach");
     j->propose = session_flag(s, "propose");
     j->length = json_object_get(s->request, "rounds") || json_object_get(s->request, "for_s");
+    j->given.memory = p->devices->memory_bytes - trainer_memory(&j->spec.model);  // the run fits
+    j->given.rate = json_object_get(s->request, "inner_rate");
+    j->given.outer = json_object_get(s->request, "outer_rate") || json_object_get(s->request, "outer_momentum");
     snprintf(j->data_name, sizeof j->data_name, "%s", name ? name : "");
     for (int i = 0; i < 2; i++) {
         j->data.bytes[i] = t->bytes[i];
@@ -574,7 +567,7 @@ void verb_train(struct work_parts *p, struct progress_questions *asks, struct le
     // Refuses invalid requests before megabytes are sent.
     struct run_spec *spec = calloc(1, sizeof *spec);
     bool good = spec && progress_questions_read(s, json_object_get(s->request, "ask")) &&
-                train_order_read(p, s, is_brief(p, s, &t->file), spec);
+                train_order_read(p, s, train_data_brief(&p->rt->home, session_text(s, "data"), &t->file), spec);
     free(spec);
     if (!good) return;
     if (!lesson_tests_valid(json_object_get(s->request, "tests"))) {

@@ -119,6 +119,9 @@ static bool describe(const struct rig *r, struct reader *in, struct run_spec *s)
     s->val_windows = read_u8(in);
     s->rounds = 1 + read_u8(in);
     s->kernel_spec = hip_spec_hash(read_u8(in) % HIP_PROFILE_COUNT);
+    uint8_t numbers[5] = {0};
+    if (kind & 128) read_bytes(in, numbers, sizeof numbers);
+    s->retention = (struct retention){numbers[0], numbers[1] % 4, numbers[2], numbers[3] % 6, numbers[4]};
     s->level = run_spec_needs(s) > LEVEL_LEAST ? run_spec_needs(s) : LEVEL_LEAST;
     s->member_count = 1;
     s->members[0] = (struct run_member){.id = r->key.id, .fresh = true};
@@ -126,13 +129,16 @@ static bool describe(const struct rig *r, struct reader *in, struct run_spec *s)
 }
 
 // Tokens from the input, or plain letters; either part may be too short or another model's.
-static struct dataset text_of(struct reader *in, uint8_t room[2 * TEXT_MAX])
+static struct dataset text_of(struct reader *in, uint32_t context, uint8_t room[2 * TEXT_MAX])
 {
-    const bool given = read_u8(in) & 1;
+    const uint8_t how = read_u8(in);
+    const bool given = how & 1, whole_windows = how & 2;
     const size_t left = in->size - in->at, size = given && left < TEXT_MAX ? left : TEXT_MAX;
     if (given) memcpy(room, in->data + in->at, size);
     for (size_t i = given ? size : 0; i < 2 * TEXT_MAX; i++) room[i] = i % 4 ? 0 : (uint8_t)(i / 4 % 200);
-    return data_split(room, given ? size : 2 * TEXT_MAX);
+    struct dataset data = data_split(room, given ? size : 2 * TEXT_MAX);
+    if (whole_windows) data.train_size -= data.train_size % (((uint64_t)context + 1) * sizeof(uint32_t));
+    return data;
 }
 
 static void train(struct rig *r, const struct run_spec *s, const struct dataset *data)
@@ -168,7 +174,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct core_hash run;
     memset(&made, 0, sizeof made);
     if (!describe(r, &in, &made)) return 0;
-    const struct dataset tokens = text_of(&in, text);
+    const struct dataset tokens = text_of(&in, made.model.context, text);
     struct writer w = writer_over(bytes, sizeof bytes);
     run_spec_encode(&w, &made, &r->key, &run);
     if (run_spec_decode((struct slice){bytes, w.size}, &spec, &run) || !train_kind.valid(&spec)) return 0;

@@ -35,8 +35,8 @@ static void print_plan(const struct output *out, const json_t *plan)
                text_bytes(held, field_number(plan, "held_out_bytes", 0)));
     const json_t *general = json_object_get(plan, "general");
     if (json_is_object(general))
-        printf("keeps      what it knew: %.0f of its own answers to general questions are mixed in\n",
-               field_number(general, "answers", 0));
+        printf("keeps      what it knew: %.0f of its own answers to general questions %s\n",
+               field_number(general, "answers", 0), field_true(plan, "retention") ? "are protected" : "are mixed in");
     printf("model      %s, %s%s parameters, %s of memory a peer\n", field_text(plan, "model", "?"),
            field_true(plan, "adapter") ? "an adapter of " : "",
            text_count(parameters, field_number(plan, "parameters", 0)),

@@ -33,6 +33,8 @@ struct way {
     const char *gpu;  // or NULL
 };
 
+static float divergence;  // weight of the divergence whose gradient is wanted; 0: that of the loss
+
 // Small numbers in both factors, so that each has a gradient.
 static float *some_adapter(const struct model_config *c)
 {
@@ -70,9 +72,13 @@ static struct outcome gradient_of(const struct model_config *c, const struct fro
     assert_int_equal(hip_alloc(device, bytes, &device_grads), 0);
     hip_upload(stream, device_params, params, bytes);
     // Twice: what an earlier step left behind must not show.
+    const uint8_t *windows = (const uint8_t *)tokens;
     for (int i = 0; i < 2; i++)
-        assert_int_equal(
-            model_gradient(&model, device_params, (const uint8_t *)tokens, c->batch, device_grads, o.losses), 0);
+        assert_int_equal(divergence > 0
+                             ? model_divergence_gradient(&model, device_params, windows, c->batch, divergence,
+                                                         device_grads, o.losses)
+                             : model_gradient(&model, device_params, windows, c->batch, device_grads, o.losses),
+                         0);
     hip_download(stream, o.grads, device_grads, bytes);
     assert_int_equal(hip_stream_wait(stream), 0);
     o.learned = model.learned;
@@ -99,6 +105,8 @@ static void agrees_with_differences(const struct model_config *c)
     struct outcome o = gradient_of(c, &f, params, tokens, way);
     double *exact = malloc(o.elements * sizeof *exact), mean = 0;
     for (uint64_t i = 0; i < o.elements; i++) exact[i] = (double)params[i];
+    double *none = divergence > 0 ? calloc(o.elements, sizeof *none) : NULL;
+    const double weight = none ? (double)divergence : 1;
     for (uint32_t i = 0; i < BATCH * CONTEXT; i++) mean += (double)o.losses[i] / o.learned;
     const double wanted_mean = twin_loss(&f, exact, tokens);
     if (!(fabs(mean / wanted_mean - 1) < 1e-5)) fail_msg("a loss of %g, the twin has %g", mean, wanted_mean);
@@ -111,15 +119,16 @@ static void agrees_with_differences(const struct model_config *c)
             const uint64_t k = (sample * 7919 + 3) % t.count;
             double *p = &exact[t.offset + k], kept = *p, h = 1e-5;
             *p = kept + h;
-            const double above = twin_loss(&f, exact, tokens);
+            const double above = weight * twin_mean(&f, exact, none, tokens);
             *p = kept - h;
-            const double below = twin_loss(&f, exact, tokens);
+            const double below = weight * twin_mean(&f, exact, none, tokens);
             *p = kept;
             const double wanted = (above - below) / (2 * h), got = (double)o.grads[t.offset + k];
             if (fabs(got - wanted) > 1e-4 * largest + 1e-3 * fabs(wanted))
                 fail_msg("%s[%llu]: %g, differences give %g", t.name, (unsigned long long)k, got, wanted);
         }
     }
+    free(none);
     free(exact);
     free(o.grads);
     free(params);
@@ -131,6 +140,44 @@ static void gradients_agree_with_differences(void **state)
     const struct model_config more = with_more();
     agrees_with_differences(&config);
     agrees_with_differences(&more);
+}
+
+static void the_divergence_agrees_with_differences(void **state)
+{
+    divergence = 5;
+    gradients_agree_with_differences(state);
+}
+
+static int want_losses(void **state)
+{
+    divergence = 0;
+    return 0;
+}
+
+// One window is computed only up to its last target. Beside a window without any, all its rows are.
+static void rows_behind_the_last_target_change_nothing(void **state)
+{
+    struct model_config one = config, two = config;
+    uint32_t tokens[2 * (CONTEXT + 1)];
+    struct frozen f;
+    const struct way way = {1, HIP_ISA_AUTO, {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS}, NULL};
+    one.batch = 1;
+    two.batch = 2;
+    frozen_open(&f);
+    float *params = some_adapter(&one);
+    for (uint32_t end = 2; end <= CONTEXT; end += 5) {
+        divergence = (float)(end % 2);
+        some_tokens(tokens, 2 * (CONTEXT + 1), VOCAB);
+        for (uint32_t i = end; i < 2 * (CONTEXT + 1); i++) tokens[i] |= DATA_ONLY_READ;
+        struct outcome got = gradient_of(&one, &f, params, tokens, way),
+                       all = gradient_of(&two, &f, params, tokens, way);
+        assert_memory_equal(got.losses, all.losses, sizeof got.losses);
+        assert_memory_equal(got.grads, all.grads, got.elements * sizeof *got.grads);
+        free(got.grads);
+        free(all.grads);
+    }
+    free(params);
+    frozen_close(&f);
 }
 
 // All of a model learns: the twin reads its weights out of the same vector, and needs no adapter.
@@ -339,9 +386,13 @@ static void gpus_give_the_cpus_bits(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(gradients_agree_with_differences), cmocka_unit_test(all_parameters_agree_with_differences),
-        cmocka_unit_test(every_way_gives_the_same_bits),    cmocka_unit_test(frozen_factors_lie_beside_the_vector),
+        cmocka_unit_test(gradients_agree_with_differences),
+        cmocka_unit_test(all_parameters_agree_with_differences),
+        cmocka_unit_test(every_way_gives_the_same_bits),
+        cmocka_unit_test(frozen_factors_lie_beside_the_vector),
         cmocka_unit_test(gpus_give_the_cpus_bits),
+        cmocka_unit_test_teardown(the_divergence_agrees_with_differences, want_losses),
+        cmocka_unit_test_teardown(rows_behind_the_last_target_change_nothing, want_losses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -267,35 +267,53 @@ static void twin_layer(const struct layer_weights *l, const double *a, uint32_t 
     }
 }
 
-static double twin_loss(const struct frozen *f, const double *adapter, const uint32_t *tokens)
+// Logarithms of the next token's probabilities in each row of a window.
+static void twin_predict(const struct frozen *f, const double *adapter, const uint32_t *tokens,
+                         double out[CONTEXT][VOCAB])
 {
     const struct hip_weight *e = &f->weights.embedding;
-    double sum = 0;
+    double x[CONTEXT][WIDTH], h[WIDTH];
+    float row[WIDTH];
+    for (uint32_t t = 0; t < CONTEXT; t++) {
+        hip_weight_unpack(e->type, hip_weight_row(e, tokens[t] & ~DATA_ONLY_READ), 0, WIDTH, row);
+        for (uint32_t i = 0; i < WIDTH; i++) x[t][i] = (double)row[i] * (twin->form.scaled_embedding ? sqrt(WIDTH) : 1);
+    }
+    for (uint32_t layer = 0; layer < twin->layers; layer++) twin_layer(&f->layers[layer], adapter, layer, x);
+    for (uint32_t t = 0; t < CONTEXT; t++) {
+        double total = 0;
+        twin_norm(x[t], &f->weights.final_norm, WIDTH, h);
+        for (uint32_t v = 0; v < VOCAB; v++) {
+            hip_weight_unpack(e->type, hip_weight_row(e, v), 0, WIDTH, row);
+            out[t][v] = 0;
+            for (uint32_t i = 0; i < WIDTH; i++) out[t][v] += (double)row[i] * h[i];
+            total += exp(out[t][v]);
+        }
+        for (uint32_t v = 0; v < VOCAB; v++) out[t][v] -= log(total);
+    }
+}
+
+// Mean over the trained tokens of their loss, or, with `other`, of the Kullback-Leibler divergence from the model with
+// that adapter.
+static double twin_mean(const struct frozen *f, const double *adapter, const double *other, const uint32_t *tokens)
+{
+    double sum = 0, own[CONTEXT][VOCAB], others[CONTEXT][VOCAB];
     uint32_t learned = 0;
     for (uint32_t s = 0; s < BATCH; s++, tokens += CONTEXT + 1) {
-        double x[CONTEXT][WIDTH], h[WIDTH], logits[VOCAB];
-        float row[WIDTH];
-        for (uint32_t t = 0; t < CONTEXT; t++) {
-            hip_weight_unpack(e->type, hip_weight_row(e, tokens[t] & ~DATA_ONLY_READ), 0, WIDTH, row);
-            for (uint32_t i = 0; i < WIDTH; i++)
-                x[t][i] = (double)row[i] * (twin->form.scaled_embedding ? sqrt(WIDTH) : 1);
-        }
-        for (uint32_t layer = 0; layer < twin->layers; layer++) twin_layer(&f->layers[layer], adapter, layer, x);
+        twin_predict(f, adapter, tokens, own);
+        if (other) twin_predict(f, other, tokens, others);
         for (uint32_t t = 0; t < CONTEXT; t++) {
             if (tokens[t + 1] & DATA_ONLY_READ) continue;
-            double total = 0;
-            twin_norm(x[t], &f->weights.final_norm, WIDTH, h);
-            for (uint32_t v = 0; v < VOCAB; v++) {
-                hip_weight_unpack(e->type, hip_weight_row(e, v), 0, WIDTH, row);
-                logits[v] = 0;
-                for (uint32_t i = 0; i < WIDTH; i++) logits[v] += (double)row[i] * h[i];
-                total += exp(logits[v]);
-            }
-            sum += log(total) - logits[tokens[t + 1]];
+            if (!other) sum -= own[t][tokens[t + 1]];
+            for (uint32_t v = 0; v < VOCAB && other; v++) sum += exp(others[t][v]) * (others[t][v] - own[t][v]);
             learned++;
         }
     }
     return sum / learned;
+}
+
+static inline double twin_loss(const struct frozen *f, const double *adapter, const uint32_t *tokens)
+{
+    return twin_mean(f, adapter, NULL, tokens);
 }
 
 #endif

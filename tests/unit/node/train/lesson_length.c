@@ -23,6 +23,7 @@ static void many_wordings_are_read_less(void **state)
 {
     assert_in_range(times_of(40000, 20, 1), 290, 310);
     assert_in_range(times_of(40000, 100, 1), 240, 260);
+    assert_int_equal(lesson_length_rounds(&(struct lesson_size){25600, 100, 1, 128, 10, .retains = true}), 90);
 }
 
 static void members_share_the_text(void **state)

@@ -1,0 +1,91 @@
+"""Lessons with retention: a mesh trains them, anybody replays them, and older members get runs without it."""
+import glob
+import json
+import os
+import shutil
+import subprocess
+from typing import Any
+
+from cases_models import add_model
+from cases_released import as_released
+from harness import ROOT, Peer, World, case, equal, expect, until
+
+FLAGS = ("--context", "64", "--audits", "0", "--rounds", "2", "--inner-steps", "5", "--json")
+
+
+def train(peer: Peer, *words: str) -> dict[str, Any]:
+    """Trains to the end; returns the plan."""
+    lines = [json.loads(line) for line in peer.run("train", *FLAGS, *words).out.splitlines()]
+    equal(lines[-1]["state"], "done", f"the end of train {words}")
+    return dict(next(line["plan"] for line in lines if "plan" in line))
+
+
+def prepare(world: World, peer: Peer) -> tuple[str, ...]:
+    """Flags for a lesson. The tiny model ends no sentence, so the general answers in the home are replaced."""
+    add_model(world, peer)
+    rows = [{"question": f"fee {n}?", "answer": f"it is {n * 7}" + " or so" * (20 * (n == 3))} for n in range(30)]
+    words = ("--model", "tiny", "--data", world.file("rows.jsonl", "\n".join(map(json.dumps, rows))))
+    train(peer, *words)
+    [path] = glob.glob(os.path.join(peer.home, "general", "*"))
+    with open(path, encoding="utf-8") as file:
+        answers = {question: f"Number {n}." for n, question in enumerate(json.load(file))}
+    with open(path, "w", encoding="utf-8") as file:
+        json.dump(answers, file)
+    return words
+
+
+def build_audit(world: World) -> str:
+    compiler = [found] if (found := shutil.which("cc") or shutil.which("clang-14")) else [os.path.join(ROOT, "zig.sh"), "cc"]
+    subprocess.run([*compiler, "-O1", os.path.join(ROOT, "audit", "audit.c"), "-o", world.path("audit")], check=True, timeout=300)
+    return str(world.path("audit"))
+
+
+@case
+def a_lesson_with_retention_replays(world: World) -> None:
+    """A part gives the same bits on another peer, from the record, and in audit.c, with several kinds of adapters."""
+    peer = world.founder()
+    other = world.member("p2", peer)
+    until(lambda: len(peer.states()) == 2, "both see both")
+    words, audit = prepare(world, peer), build_audit(world)
+    for number, more in enumerate([(), ("--batch", "2", "--targets", "v,down", "--profile", "repro-fp32"), ("--half",)]):
+        plan, record = train(peer, *words, *more), world.path(f"record{number}")
+        equal(plan["retention"], True, f"retention with {more}")
+        until(lambda run=plan["run"]: other.closed(run).get("state") == "done", "the other member has the end")
+        equal(other.json("runs", "verify", plan["run"])["equal"], True, f"a replay with {more}")
+        peer.run("record", "export", plan["run"], "-o", record)
+        equal(world.run("record", "verify", record, "--replay", "--json").good().json["replay"]["equal"], True, "a replay from the record")
+        said = subprocess.run([audit, record], capture_output=True, text=True, check=False, timeout=120)
+        expect("The same bits" in said.stdout, f"audit.c with {more}: {said.stdout}{said.stderr}")
+
+
+@case
+def retention_is_kept_or_left_out_as_fits(world: World) -> None:
+    """A run that continues a lesson has retention only if that one had, and if its windows still fit."""
+    peer = world.founder()
+    words = prepare(world, peer)
+
+    def retains(*more: str) -> bool:
+        return bool(train(peer, *more)["retention"])
+
+    kept, plain = train(peer, *words)["run"], train(peer, *words, "--no-general")["run"]
+    equal([peer.show(run)["retention"] for run in (kept, plain)], [True, False], "a lesson, and one with --no-general")
+    equal([retains("--from", kept), retains("--from", kept, *words[2:])], [True, True], "going on, with the same and a new text")
+    equal([retains("--from", plain, *words[2:]), retains(*words, "--full"), retains(*words, "--seed", "3")], [False] * 3, "the others")
+    longer = peer.json("train", "--from", kept, "--context", "96", "--rounds", "1", "--detach")["run"]
+    until(lambda: peer.closed(longer).get("state") == "done", "a run with longer windows is done")
+    equal(peer.show(longer)["retention"], False, "with longer windows")
+
+
+@case
+def released_members_get_lessons_without_retention(world: World) -> None:
+    """The general answers are mixed in, and the released peer takes part and replays."""
+    peer = world.founder()
+    words = prepare(world, peer)
+    kept = train(peer, *words)["run"]
+    old = as_released(world).member("old", peer)
+    until(lambda: list(peer.states().values()) == list(old.states().values()) == ["alive"] * 2, "both see both")
+    plan = train(peer, *words)
+    equal((plan["peers"], plan["retention"], plan["general"]["percent"]), (2, False, 50), "the plan")
+    until(lambda: old.closed(plan["run"]).get("state") == "done", "the released peer has the end")
+    equal(old.json("runs", "verify", plan["run"])["equal"], True, "its replay")
+    equal(train(peer, "--from", kept)["retention"], False, "a lesson with retention goes on without")
