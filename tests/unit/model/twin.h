@@ -47,7 +47,7 @@ static const struct model_config config = {.name = "frozen",
 
 // Everything that other families have besides: norms behind the parts, too, GELU, windows with rotations of their own,
 // scaled embeddings, and a layer without positions.
-static struct model_config with_more(void)
+static inline struct model_config with_more(void)
 {
     struct model_config c = config;
     c.form = (struct model_form){.activation = ACTIVATION_GELU,
@@ -134,7 +134,7 @@ static void frozen_open(struct frozen *f)
 }
 
 // What with_more() has besides.
-static void frozen_more(struct frozen *f)
+static inline void frozen_more(struct frozen *f)
 {
     for (struct layer_weights *l = f->layers; l < f->layers + MORE_LAYERS; l++) {
         l->attention_after = vector(f, WIDTH, 0.6f);
