@@ -1,6 +1,6 @@
 // Training part of a lesson as whole windows, for runs with retention (model/retention.h). Questions with answers are
 // packed into conversations that begin with their window, as a user's conversation begins with the model's context; a
-// window that begins anywhere cuts a third of the answers off their questions. Other documents, and answers that no
+// window that begins anywhere cuts some answers off their questions. Other documents, and answers that no
 // window has room for, are cut into overlapping windows. Pure: the same documents and tokenizer give the same bytes.
 #ifndef MODEL_TEXT_LESSON_WINDOWS_H
 #define MODEL_TEXT_LESSON_WINDOWS_H
