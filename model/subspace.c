@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "core/check.h"
+#include "model/linear.h"
 #include "model/matrices.h"
 #include "model/tensors.h"
 #include "model/workspace.h"
@@ -133,37 +134,20 @@ void subspace_close(struct subspace *s)
     free(s);
 }
 
-// s->products [rows, count] = x [rows, width] times the first `count` directions.
-static void multiply(const struct subspace *s, const struct basis *b, uint32_t count, const float *x, uint32_t rows)
+// The first `count` directions as a matrix.
+static struct hip_weight first_of(const struct basis *b, uint32_t count)
 {
-    hip_gemm(s->stream, &(struct hip_gemm){.m = rows,
-                                           .n = count,
-                                           .k = b->width,
-                                           .transpose_b = true,
-                                           .a = x,
-                                           .b = b->directions,
-                                           .c = s->products,
-                                           .lda = b->width,
-                                           .ldb = b->width,
-                                           .ldc = count});
+    return (struct hip_weight){.data = b->directions, .type = HIP_WEIGHT_F32, .rows = count, .columns = b->width};
 }
 
 // y = x without its parts along the first `count` directions; y may be x.
 static void remove_directions(const struct subspace *s, const struct basis *b, uint32_t count, const float *x,
                               uint32_t rows, float *y)
 {
-    multiply(s, b, count, x, rows);
+    const struct hip_weight first = first_of(b, count);
+    linear_product(s->stream, &first, rows, x, NULL, s->products, count);
     hip_scale(s->stream, &(struct hip_scale){s->products, (size_t)rows * count, -1.0f / (float)b->width});
-    hip_gemm(s->stream, &(struct hip_gemm){.m = rows,
-                                           .n = b->width,
-                                           .k = count,
-                                           .a = s->products,
-                                           .b = b->directions,
-                                           .add = x,
-                                           .c = y,
-                                           .lda = count,
-                                           .ldb = b->width,
-                                           .ldc = b->width});
+    linear_product_back(s->stream, &first, rows, s->products, count, x, y);
 }
 
 static void normalise(const struct subspace *s, const float *x, uint32_t rows, uint32_t width, float *y)
@@ -179,18 +163,9 @@ static void observe(void *subspace, uint32_t layer, enum projection which, const
     check(s->finding && rows <= s->config.context);
     if (!b->count) return;
     normalise(s, x, rows, b->width, s->normed);
-    multiply(s, b, b->count, s->normed, rows);
-    hip_gemm(s->stream, &(struct hip_gemm){.m = b->count,
-                                           .n = b->width,
-                                           .k = rows,
-                                           .transpose_a = true,
-                                           .a = s->products,
-                                           .b = s->normed,
-                                           .add = b->sums,
-                                           .c = b->sums,
-                                           .lda = b->count,
-                                           .ldb = b->width,
-                                           .ldc = b->width});
+    const struct hip_weight all = first_of(b, b->count);
+    linear_product(s->stream, &all, rows, s->normed, NULL, s->products, b->count);
+    linear_weight_grad(s->stream, rows, s->products, b->count, b->count, s->normed, b->width, b->sums, true);
 }
 
 // Gram-Schmidt, twice for each direction: the first result may consist of rounding errors.

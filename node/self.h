@@ -31,8 +31,8 @@ struct self {
     bool fault_update;           // its training results are wrong
     bool fault_sum;              // its sums are wrong
     bool fault_slow;             // its steps take 3 s longer
-    bool fault_older;            // it announces level 0 (gossip/level.h)
     bool fault_begun;            // it ends once a group's operation has begun
+    uint32_t levels_behind;      // it announces a level that is so much lower (gossip/level.h)
     uint64_t certificate_ttl_s;  // lifetime of certificates that it issues; 0: unlimited
 
     uint16_t port;

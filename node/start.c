@@ -211,7 +211,7 @@ static enum core_err open_peer(struct node *n, struct node_failure *why)
     struct peer_options options = {
         .gossip = {.key = n->self.key,
                    .helper = n->self.helper,
-                   .levels_behind = n->self.fault_older ? LEVEL_NOW : 0,
+                   .levels_behind = n->self.levels_behind,
                    .seed = seed,
                    .name = {(const uint8_t *)n->self.own.name, strlen(n->self.own.name)},
                    .certificate = {n->self.certificate, n->self.certificate_size},
@@ -457,7 +457,8 @@ static void set_faults(struct self *self)
     self->fault_update = fault && !strcmp(fault, "update");
     self->fault_sum = fault && !strcmp(fault, "sum");
     self->fault_slow = fault && !strcmp(fault, "slow");
-    self->fault_older = fault && !strcmp(fault, "older");
+    if (fault && !strcmp(fault, "older")) self->levels_behind = LEVEL_NOW;
+    if (fault && !strcmp(fault, "level19")) self->levels_behind = LEVEL_NOW - 19;
     self->fault_begun = fault && !strcmp(fault, "begun");
     if (fault && !strcmp(fault, "brief")) self->certificate_ttl_s = BRIEF_S;
     self->day_ms = fault && !strcmp(fault, "hasty") ? HASTY_MS : DAY_MS;

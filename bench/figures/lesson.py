@@ -3,8 +3,9 @@
 The model learns the table of each of three invented clubs (bench/figures/clubs), in a run of its own. It is then asked each row's
 question, the same in other words, and 20 general questions (examples/otter/questions.csv) that are in no list of mycel's. An answer is right if
 it has the expected words. `with its text` is how `chat` answers by default: the right answer is the first passage, or is marked as
-certain; the untaught model answers from the same text for comparison. --plain also teaches without the mixed-in general answers.
-The same table and model give the same lesson, so --full repeats each cell three times, each time without another row of the table."""
+certain; the untaught model answers from the same text for comparison.
+The same table and model give the same lesson, so --full repeats each cell three times, each time without another row of the table.
+--others teaches the first table in two more ways: with --no-general, and with --seed, which has the defaults of release d9a4245d."""
 import argparse
 import csv
 import os
@@ -19,6 +20,7 @@ from figures.documents import LANGUAGES, NARROW, RERANKER, Answer, Question, awa
 
 WAIT_S = 14400
 TOKENS, AT_ONCE = 40, 8
+OTHER_WAYS = [["--no-general"], ["--seed", "1"]]
 
 
 def general_questions() -> list[list[Question]]:
@@ -47,23 +49,22 @@ def measure_lesson(peer: Peer, language: str, number: int, args: argparse.Namesp
         del rows[number], own[number]
     table = write_table(peer.world.path(f"{language}.csv"), rows)
     learned = [[Question(row[0], q.key)] for row, q in zip(rows, own, strict=True)]
-    if number == 0:
-        print_row(f"{language}, untaught", "", count_right(peer, "measured", [[q] for q in own]), with_text(peer, "measured", own, "--with", table),
-                  count_right(peer, "measured", general), "")
-    for plain in [False, True] if args.plain else [False]:
-        name = f"{language}{number}{'-plain' if plain else ''}"
+    reworded, first = [[q] for q in own], number == 0
+    print_row(f"{language}, untaught", count_right(peer, "measured", learned) if first else "", "", with_text(peer, "measured", own, "--with", table),
+              count_right(peer, "measured", general) if first else "", "")
+    for way, flags in enumerate([[], *(OTHER_WAYS if args.others and first else [])]):
+        name = f"{language}{number}-{way}"
         began, busy = time.monotonic(), processor_s(peer.pid())
-        peer.run("train", "--model", "measured", "--data", table, "--name", name, "--audits", "0", *(["--no-general"] if plain else []), *args.more,
-                 guard=WAIT_S)
+        peer.run("train", "--model", "measured", "--data", table, "--name", name, "--audits", "0", *flags, *args.more, guard=WAIT_S)
         took = f"{processor_s(peer.pid()) - busy:.0f} s, {time.monotonic() - began:.0f} s"
-        print_row(f"{language}, taught{' without general answers' if plain else ''}", count_right(peer, name, learned), count_right(peer, name, [[q] for q in own]),
-                  with_text(peer, name, own), count_right(peer, name, general), took)
+        print_row(" ".join([f"{language}, taught", *flags]), count_right(peer, name, learned), count_right(peer, name, reworded),
+                  "" if flags else with_text(peer, name, own), count_right(peer, name, general), took)
 
 
 def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     parser.add_argument("--model", default="hf:HuggingFaceTB/SmolLM2-135M-Instruct")
     parser.add_argument("--language", choices=LANGUAGES, action="append", help="only this one; repeatable")
-    parser.add_argument("--plain", action="store_true", help="teach also without general answers")
+    parser.add_argument("--others", action="store_true", help="teach also without general answers, and with the released defaults")
     parser.add_argument("--full", action="store_true", help="three runs a cell")
     parser.add_argument("more", nargs="*", help="flags for `mycel train`, after --")
     args = parser.parse_args(words)

@@ -138,7 +138,7 @@ enum core_err chat_write(const struct chat *c, const struct chat_talk *talk, str
 
 // ---- tokens ----
 
-static enum core_err put(struct chat_tokens *out, const uint32_t *tokens, size_t count, bool learned)
+enum core_err chat_tokens_append(struct chat_tokens *out, const uint32_t *tokens, size_t count, bool learned)
 {
     if (out->count + count > out->capacity) {
         const size_t capacity = 2 * (out->count + count) + 256;
@@ -168,7 +168,7 @@ static enum core_err put_text(struct tokenising *t, size_t from, size_t to, bool
     t->goes_on = true;
     const enum core_err err =
         encoder_encode(t->encoder, (struct slice){t->text->text + from, to - from}, false, &tokens, &count);
-    return err ? err : put(t->out, tokens, count, learned);
+    return err ? err : chat_tokens_append(t->out, tokens, count, learned);
 }
 
 // Control tokens are found where the template itself speaks.
@@ -185,7 +185,7 @@ static enum core_err put_part(struct tokenising *t, size_t from, size_t to, bool
         if (token == TOKEN_NONE) size = 1;
         if (token == TOKEN_NONE || !tokenizer_is_control(t->chat->tokenizer, token)) continue;
         err = put_text(t, from, at, learned);
-        if (!err) err = put(t->out, &token, 1, learned);
+        if (!err) err = chat_tokens_append(t->out, &token, 1, learned);
         t->goes_on = false;
         from = at + size;
     }
@@ -243,6 +243,6 @@ enum core_err chat_encode_why(const struct chat *c, const struct chat_message *m
     const uint32_t last = out->count ? out->tokens[out->count - 1] : TOKEN_NONE, closes = c->habits.closes;
     if (!err && open && closes != TOKEN_NONE && last != closes && !chat_stops(c, last) &&
         last != tokenizer_end(c->tokenizer))
-        err = put(out, &closes, 1, true);
+        err = chat_tokens_append(out, &closes, 1, true);
     return err;
 }

@@ -69,6 +69,9 @@ struct chat_tokens {
     uint32_t *tokens;  // to be freed; DATA_ONLY_READ on all tokens outside the assistant's answers
     size_t count, capacity;
 };
+// Appends tokens: as they are if `learned`, else with DATA_ONLY_READ. NO_MEMORY.
+CORE_MUST_USE enum core_err chat_tokens_append(struct chat_tokens *out, const uint32_t *tokens, size_t count,
+                                               bool learned);
 
 // `name`: a built-in template (chat_names), or NULL for the file's own, whose bytes must outlive the chat. UNSUPPORTED,
 // with `why`: there is none, or it can't be run.

@@ -38,19 +38,7 @@ static bool is(struct slice text, const char *other)
 
 static void put(struct telling *t, uint32_t token)
 {
-    struct chat_tokens *out = t->out;
-    if (t->err || token == TOKEN_NONE) return;
-    if (out->count == out->capacity) {
-        const size_t capacity = out->capacity ? 2 * out->capacity : 256;
-        uint32_t *grown = realloc(out->tokens, capacity * sizeof *grown);
-        if (!grown) {
-            t->err = CORE_ERR_NO_MEMORY;
-            return;
-        }
-        out->tokens = grown;
-        out->capacity = capacity;
-    }
-    out->tokens[out->count++] = token | (t->learned ? 0 : DATA_ONLY_READ);
+    if (!t->err && token != TOKEN_NONE) t->err = chat_tokens_append(t->out, &token, 1, t->learned);
 }
 
 static void flush(struct telling *t)

@@ -41,3 +41,9 @@ bool documents_next(struct reader *r, struct document_piece *piece)
     if (!r->failed) piece->text = (struct slice){inner.data + inner.at, inner.size - inner.at};
     return !r->failed;
 }
+
+bool documents_has_role(const struct document_piece *piece, const char *role)
+{
+    return piece->kind == DOCUMENT_MESSAGE && piece->role.size == strlen(role) &&
+           memcmp(piece->role.data, role, piece->role.size) == 0;
+}

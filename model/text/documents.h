@@ -30,5 +30,7 @@ void documents_head(uint8_t out[DOCUMENT_HEAD], enum document_kind kind, uint32_
 CORE_MUST_USE enum core_err documents_open(struct reader *r, struct slice file);
 // The next piece; false at the end, or for invalid bytes (r->failed).
 bool documents_next(struct reader *r, struct document_piece *piece);
+// Is the piece a message of this role?
+bool documents_has_role(const struct document_piece *piece, const char *role);
 
 #endif

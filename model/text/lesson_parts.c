@@ -31,11 +31,6 @@ struct all_documents {
     size_t bytes;   // of the file
 };
 
-static bool is_text(struct slice a, const char *text)
-{
-    return a.size == strlen(text) && memcmp(a.data, text, a.size) == 0;
-}
-
 static bool same(struct slice a, struct slice b)
 {
     return a.size == b.size && memcmp(a.data, b.data, a.size) == 0;
@@ -50,8 +45,8 @@ static enum core_err read_all(struct all_documents *all, struct slice file)
     struct one_document one = {0};
     while (!err && documents_next(&r, &p)) {
         all->size += p.text.size;
-        if (p.kind == DOCUMENT_MESSAGE && messages++ == 0 && is_text(p.role, "user")) one.question = p.text;
-        if (p.kind == DOCUMENT_MESSAGE && messages == 2 && is_text(p.role, "assistant")) one.answer = p.text;
+        if (p.kind == DOCUMENT_MESSAGE && messages++ == 0 && documents_has_role(&p, "user")) one.question = p.text;
+        if (messages == 2 && documents_has_role(&p, "assistant")) one.answer = p.text;
         if (p.kind != DOCUMENT_END) continue;
         one.pair = messages == 2 && one.question.size && one.answer.size;
         one.record = (struct slice){file.data + from, r.at - from};
@@ -240,7 +235,7 @@ static void find_tests(struct lesson_parts *p)
             for (size_t i = 0; i < p->test_count; i++)
                 if (same(p->tests[i].question, t->question)) return;  // the part is repeated
             p->test_count++;
-        } else if (is_text(piece.role, "user"))
+        } else if (documents_has_role(&piece, "user"))
             t->question = piece.text;
         else
             t->answer = piece.text;

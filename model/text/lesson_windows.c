@@ -30,32 +30,12 @@ struct packing {
     uint64_t draws;
 };
 
-static enum core_err append_tokens(struct chat_tokens *to, const void *tokens, size_t count)
-{
-    if (to->count + count > to->capacity) {
-        const size_t capacity = 2 * (to->count + count);
-        uint32_t *grown = realloc(to->tokens, capacity * sizeof *grown);
-        if (!grown) return CORE_ERR_NO_MEMORY;
-        to->tokens = grown;
-        to->capacity = capacity;
-    }
-    if (count) memcpy(to->tokens + to->count, tokens, count * sizeof *to->tokens);
-    to->count += count;
-    return CORE_ERR_OK;
-}
-
 static size_t draw_below(struct packing *p, size_t limit)
 {
     return (size_t)((uint64_t)stream_block(0, STREAM_PACKING, p->draws++, 0).word[0] * limit >> 32);
 }
 
 // ---- reading ----
-
-static bool has_role(const struct document_piece *piece, const char *role)
-{
-    return piece->kind == DOCUMENT_MESSAGE && piece->role.size == strlen(role) &&
-           memcmp(piece->role.data, role, piece->role.size) == 0;
-}
 
 // Encodes pairs as one conversation into p->talk. UNSUPPORTED: the template refuses them.
 static enum core_err encode_pairs(struct packing *p, const struct exchange *pairs, size_t count)
@@ -74,10 +54,10 @@ static enum core_err read_document(struct packing *p, struct reader *r, struct e
     size_t count = 0, fitting = 0;
     *out = (struct exchange){0};
     for (; documents_next(r, &piece) && piece.kind != DOCUMENT_END; count++)
-        if (count < 2 && has_role(&piece, roles[count]))
+        if (count < 2 && documents_has_role(&piece, roles[count]))
             out->messages[fitting++] = (struct chat_message){piece.role, piece.text};
     if (r->failed) return CORE_ERR_MALFORMED;
-    if (count != 2 || fitting != 2 || !p->chat) return CORE_ERR_OK;
+    if (count != 2 || fitting != 2) return CORE_ERR_OK;
     const enum core_err err = encode_pairs(p, out, 1);
     if (!err && p->talk.count <= p->window) out->tokens = p->talk.count;
     return err == CORE_ERR_UNSUPPORTED ? CORE_ERR_OK : err;
@@ -86,11 +66,11 @@ static enum core_err read_document(struct packing *p, struct reader *r, struct e
 static enum core_err write_stream(void *packing, uint32_t part, const void *data, size_t size)
 {
     (void)part;
-    return append_tokens(&((struct packing *)packing)->stream, data, size / sizeof(uint32_t));
+    return chat_tokens_append(&((struct packing *)packing)->stream, data, size / sizeof(uint32_t), true);
 }
 
 // Fills p->pairs and p->stream.
-static enum core_err read_documents(struct packing *p, const struct tokenizer *t, struct slice documents, char *why)
+static enum core_err read_documents(struct packing *p, struct slice documents, char *why)
 {
     struct reader r;
     enum core_err err = documents_open(&r, documents);
@@ -109,7 +89,7 @@ static enum core_err read_documents(struct packing *p, const struct tokenizer *t
             write_bytes(&others, documents.data + from, r.at - from);
     }
     const struct corpus_sink sink = {write_stream, p};
-    if (!err) err = corpus_tokenise(t, p->chat, (struct slice){bytes, others.size}, &sink, why);
+    if (!err) err = corpus_tokenise(p->chat->tokenizer, p->chat, (struct slice){bytes, others.size}, &sink, why);
     free(bytes);
     return err;
 }
@@ -135,9 +115,9 @@ static size_t next_learned(const uint32_t *tokens, size_t count, size_t from)
 static enum core_err add_window(struct packing *p, const uint32_t *tokens, size_t count)
 {
     if (next_learned(tokens, count, 1) == count) return CORE_ERR_OK;
-    enum core_err err = append_tokens(&p->epoch, tokens, count);
-    for (const uint32_t filler = DATA_ONLY_READ; count < p->window && !err; count++)
-        err = append_tokens(&p->epoch, &filler, 1);
+    enum core_err err = chat_tokens_append(&p->epoch, tokens, count, true);
+    for (const uint32_t filler = 0; count < p->window && !err; count++)
+        err = chat_tokens_append(&p->epoch, &filler, 1, false);
     return err;
 }
 
@@ -205,13 +185,12 @@ static enum core_err write_epoch(struct packing *p, const struct corpus_sink *si
     return err;
 }
 
-enum core_err lesson_windows_make(const struct tokenizer *t, const struct chat *chat, struct slice documents,
-                                  uint32_t context, const struct corpus_sink *sink, struct lesson_windows_count *count,
-                                  char *why)
+enum core_err lesson_windows_make(const struct chat *chat, struct slice documents, uint32_t context,
+                                  const struct corpus_sink *sink, struct lesson_windows_count *count, char *why)
 {
     struct packing p = {.chat = chat, .window = (size_t)context + 1};
     *count = (struct lesson_windows_count){.epochs = EPOCHS};
-    enum core_err err = read_documents(&p, t, documents, why);
+    enum core_err err = read_documents(&p, documents, why);
     if (!err) err = measure_shared(&p);
     for (int i = 0; i < EPOCHS && !err; i++) {
         err = pack_pairs(&p);

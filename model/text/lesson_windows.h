@@ -13,9 +13,8 @@ struct lesson_windows_count {
 };
 
 // Writes windows of context + 1 tokens to part 0 of the sink; each has a trained token, and is filled up with context
-// tokens. `documents` as in documents.h; `chat` may be NULL if they have no conversations. Errors as of corpus_make.
-CORE_MUST_USE enum core_err lesson_windows_make(const struct tokenizer *t, const struct chat *chat,
-                                                struct slice documents, uint32_t context,
+// tokens. `documents` as in documents.h. Errors as of corpus_make.
+CORE_MUST_USE enum core_err lesson_windows_make(const struct chat *chat, struct slice documents, uint32_t context,
                                                 const struct corpus_sink *sink, struct lesson_windows_count *count,
                                                 char *why);
 

@@ -1,6 +1,7 @@
 #include "node/train/lesson_retention.h"
 
 #include "model/subspace.h"
+#include "model/trainer.h"
 
 // More directions, more sampled tokens or a larger weight kept no more answers of SmolLM2-135M.
 enum {
@@ -28,12 +29,13 @@ struct retention lesson_retention_of(const struct model_config *config, uint32_t
     return r;
 }
 
-void lesson_retention_settle(struct run_spec *spec, const struct dataset *data, struct lesson_given given)
+void lesson_retention_settle(struct run_spec *spec, const struct dataset *data, struct lesson_given given,
+                             uint64_t budget)
 {
     if (spec->retention.general && !retention_fits(&spec->retention, data, &spec->model))
         spec->retention = (struct retention){0};
     if (!spec->retention.general) return;
-    if (subspace_memory(&spec->model, spec->retention.directions) > given.memory)
+    if (trainer_memory(&spec->model) + subspace_memory(&spec->model, spec->retention.directions) > budget)
         spec->retention.directions = spec->retention.sampled = 0;
     if (spec->level < RUN_SPEC_LEVEL_RETENTION) spec->level = RUN_SPEC_LEVEL_RETENTION;
     if (!given.rate && spec->member_count == 1 && spec->hyper.inner_rate > RATE_ALONE)

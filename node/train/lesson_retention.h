@@ -10,13 +10,13 @@
 bool lesson_retention_possible(const struct run_spec *spec, uint32_t level);
 // For a training part that ends with `general` general windows, at least one. Pure.
 struct retention lesson_retention_of(const struct model_config *config, uint32_t general);
-// Settings that the user has chosen, and the room.
+// Settings that the user has chosen.
 struct lesson_given {
     bool rate, outer;
-    uint64_t memory;  // bytes that this peer's budget has beside the trainer
 };
 // When the data is known: drops a retention that doesn't fit it, and a subspace without room; else raises the
-// description's level and sets the rates that weren't given. Pure.
-void lesson_retention_settle(struct run_spec *spec, const struct dataset *data, struct lesson_given given);
+// description's level and sets the rates that weren't given. `budget`: this peer's bytes for training. Pure.
+void lesson_retention_settle(struct run_spec *spec, const struct dataset *data, struct lesson_given given,
+                             uint64_t budget);
 
 #endif

@@ -62,10 +62,10 @@ static enum core_err write_held_out(void *parts, uint32_t part, const void *data
     return part == 1 ? train_parts_write(parts, part, data, size) : CORE_ERR_OK;
 }
 
-static enum core_err write_nothing(void *context, uint32_t part, const void *data, size_t size)
+static enum core_err write_to_memory(void *tokens, uint32_t part, const void *data, size_t size)
 {
-    (void)context, (void)part, (void)data, (void)size;
-    return CORE_ERR_OK;
+    (void)part;
+    return chat_tokens_append(tokens, data, size / sizeof(uint32_t), true);
 }
 
 // ---- documents ----
@@ -74,16 +74,19 @@ static enum core_err write_nothing(void *context, uint32_t part, const void *dat
 static enum core_err write_windows(struct train_data *d, const struct chat *chat, struct run_spec *spec,
                                    struct train_parts *out, char *why)
 {
-    const struct corpus_sink sink = {train_parts_write, out}, nowhere = {write_nothing, NULL};
+    struct chat_tokens kept = {0};
+    const struct corpus_sink sink = {train_parts_write, out}, memory = {write_to_memory, &kept};
     const uint32_t context = spec->model.context;
-    struct lesson_windows_count own, general;
-    enum core_err err = lesson_windows_make(chat->tokenizer, chat, d->mix.documents, context, &nowhere, &general, why);
-    if (err || !general.windows) return err;
-    err = lesson_windows_make(chat->tokenizer, chat, d->lesson_parts.apart, context, &sink, &own, why);
-    if (err || !own.windows) return err;
-    spec->retention = lesson_retention_of(&spec->model, general.windows);
-    d->epoch_tokens = (uint64_t)own.windows * context / own.epochs;
-    return lesson_windows_make(chat->tokenizer, chat, d->mix.documents, context, &sink, &general, why);
+    struct lesson_windows_count own = {0}, general;
+    enum core_err err = lesson_windows_make(chat, d->mix.documents, context, &memory, &general, why);
+    if (!err && general.windows) err = lesson_windows_make(chat, d->lesson_parts.apart, context, &sink, &own, why);
+    if (!err && own.windows) {
+        spec->retention = lesson_retention_of(&spec->model, general.windows);
+        d->epoch_tokens = (uint64_t)own.windows * context / own.epochs;
+        err = train_parts_write(out, 0, kept.tokens, kept.count * sizeof *kept.tokens);
+    }
+    free(kept.tokens);
+    return err;
 }
 
 static enum core_err tokenise(struct train_data *d, struct base_models *bases, struct base *base,

@@ -15,7 +15,6 @@
 #include "model/compress.h"
 #include "model/outer.h"
 #include "model/text/documents.h"
-#include "model/trainer.h"
 #include "node/base_models.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
@@ -90,6 +89,7 @@ struct prepare_job {
     bool detach, propose;
     bool length;  // the user has set the run's length; otherwise it follows from a short text
     struct lesson_given given;
+    uint64_t memory_bytes;  // this peer's budget
     const struct general_language *language;
     json_t *general;  // answers to general questions; NULL: it wasn't asked
     size_t mixed;     // number of them that are mixed in
@@ -134,7 +134,7 @@ static void prepare_run(struct worker_job *job, struct worker *w)
     job->err = train_data_make(&j->data, j->work->store, j->work->bases, &j->spec, j->why);
     if (job->err) return;
     struct run_spec *spec = &j->spec;
-    lesson_retention_settle(spec, &j->data.text.data, j->given);
+    lesson_retention_settle(spec, &j->data.text.data, j->given, j->memory_bytes);
     if (!j->length && j->data.lesson_parts.bytes) choose_length(j);
     spec->elements = tensors_elements(&spec->model);
     spec->tensors = tensors_count(&spec->model);
@@ -497,7 +497,7 @@ static void submit(struct work_parts *p, struct session *s)
     j->detach = session_flag(s, "detach");
     j->propose = session_flag(s, "propose");
     j->length = json_object_get(s->request, "rounds") || json_object_get(s->request, "for_s");
-    j->given.memory = p->devices->memory_bytes - trainer_memory(&j->spec.model);  // the run fits
+    j->memory_bytes = p->devices->memory_bytes;
     j->given.rate = json_object_get(s->request, "inner_rate");
     j->given.outer = json_object_get(s->request, "outer_rate") || json_object_get(s->request, "outer_momentum");
     snprintf(j->data_name, sizeof j->data_name, "%s", name ? name : "");

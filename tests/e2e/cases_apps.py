@@ -2,11 +2,10 @@
 import glob
 import os
 import re
-import shutil
 import subprocess
 import sys
 
-from harness import GUARD, ROOT, Peer, Skipped, World, case, equal, expect, until
+from harness import GUARD, ROOT, Peer, Skipped, World, c_compiler, case, equal, expect, until
 
 PREFIX = """
 import sys, mycel
@@ -45,8 +44,7 @@ def programs_of_the_manual(world: World) -> None:
     with open(os.path.join(ROOT, "docs", "c.md"), encoding="utf-8") as page:
         source = world.file("members.c", re.search(r"```c\n(.*?)```", page.read(), re.S)[1])
     program = world.path("members")
-    compiler = [found] if (found := shutil.which("cc") or shutil.which("clang-14")) else [os.path.join(ROOT, "zig.sh"), "cc"]
-    made = subprocess.run([*compiler, source, f"-I{prefix}/include", f"{prefix}/lib/libmycel.a", "-lpthread", "-o", program],
+    made = subprocess.run([*c_compiler(), source, f"-I{prefix}/include", f"{prefix}/lib/libmycel.a", "-lpthread", "-o", program],
                           capture_output=True, text=True, cwd=ROOT, timeout=3 * GUARD)
     equal(made.returncode, 0, f"the compiler's exit status ({made.stderr[-500:]})")
     listed = subprocess.run([program], env=environment(world, peer), capture_output=True, text=True, timeout=GUARD)

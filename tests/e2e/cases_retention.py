@@ -2,13 +2,11 @@
 import glob
 import json
 import os
-import shutil
 import subprocess
 from typing import Any
 
 from cases_models import add_model
-from cases_released import as_released
-from harness import ROOT, Peer, World, case, equal, expect, until
+from harness import ROOT, Peer, World, c_compiler, case, equal, expect, until
 
 FLAGS = ("--context", "64", "--audits", "0", "--rounds", "2", "--inner-steps", "5", "--json")
 
@@ -35,8 +33,7 @@ def prepare(world: World, peer: Peer) -> tuple[str, ...]:
 
 
 def build_audit(world: World) -> str:
-    compiler = [found] if (found := shutil.which("cc") or shutil.which("clang-14")) else [os.path.join(ROOT, "zig.sh"), "cc"]
-    subprocess.run([*compiler, "-O1", os.path.join(ROOT, "audit", "audit.c"), "-o", world.path("audit")], check=True, timeout=300)
+    subprocess.run([*c_compiler(), "-O1", os.path.join(ROOT, "audit", "audit.c"), "-o", world.path("audit")], check=True, timeout=300)
     return str(world.path("audit"))
 
 
@@ -77,15 +74,15 @@ def retention_is_kept_or_left_out_as_fits(world: World) -> None:
 
 
 @case
-def released_members_get_lessons_without_retention(world: World) -> None:
-    """The general answers are mixed in, and the released peer takes part and replays."""
+def older_members_get_lessons_without_retention(world: World) -> None:
+    """The general answers are mixed in, and a peer of the released level takes part and replays."""
     peer = world.founder()
     words = prepare(world, peer)
     kept = train(peer, *words)["run"]
-    old = as_released(world).member("old", peer)
+    old = world.member("old", peer, env={"MYCEL_FAULT": "level19"})
     until(lambda: list(peer.states().values()) == list(old.states().values()) == ["alive"] * 2, "both see both")
     plan = train(peer, *words)
     equal((plan["peers"], plan["retention"], plan["general"]["percent"]), (2, False, 50), "the plan")
-    until(lambda: old.closed(plan["run"]).get("state") == "done", "the released peer has the end")
+    until(lambda: old.closed(plan["run"]).get("state") == "done", "the older peer has the end")
     equal(old.json("runs", "verify", plan["run"])["equal"], True, "its replay")
     equal(train(peer, "--from", kept)["retention"], False, "a lesson with retention goes on without")

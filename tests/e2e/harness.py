@@ -369,6 +369,12 @@ class World:
         shutil.rmtree(self.folder, ignore_errors=True)
 
 
+def c_compiler() -> list[str]:
+    """The command of this machine's C compiler, or else of Zig's."""
+    found = shutil.which("cc") or shutil.which("clang-14")
+    return [found] if found else [os.path.join(ROOT, "zig.sh"), "cc"]
+
+
 def before_libc(world, name, code):
     """A library of this C code that a peer loads before libc: the environment that says so (no package brings one here)."""
     source = world.file(f"{name}.c", code)
