@@ -35,6 +35,7 @@ static void take_shared(struct workspace *w, struct model *m)
     m->tokens = workspace_take(w, all);
     m->targets = workspace_take(w, all);
     m->losses = workspace_take(w, all);
+    if (adapter) m->target_rows = workspace_take(w, c->context);
     if (!adapter) m->embedding_grad = workspace_take(w, all * c->width);
     m->cosines = workspace_take(w, forward_table_elements(c));
     m->sines = workspace_take(w, forward_table_elements(c));
@@ -88,7 +89,7 @@ static enum core_err take_memory(struct model *m)
 {
     const struct model_config *c = &m->config;
     m->layers = calloc(c->layers, sizeof *m->layers);
-    m->host_tokens = calloc(2 * (size_t)c->batch * c->context, sizeof *m->host_tokens);
+    m->host_tokens = calloc(2 * ((size_t)c->batch + 1) * c->context, sizeof *m->host_tokens);
     if (!m->layers || !m->host_tokens) return CORE_ERR_NO_MEMORY;
     const uint64_t size = device_memory(*m);
     enum core_err err = hip_alloc(m->device, size, &m->memory);
@@ -146,6 +147,30 @@ static void upload_tokens(struct model *m, const uint8_t *tokens, uint32_t seque
     hip_upload(m->stream, m->targets, targets, rows * sizeof *targets);
 }
 
+// After upload_tokens of one window: lists its m->learned rows with a target, and keeps only their targets. Returns the
+// host's list.
+static const int32_t *upload_target_rows(const struct model *m)
+{
+    const uint32_t context = m->config.context;
+    const int32_t *all = m->host_tokens + context;
+    int32_t *rows = m->host_tokens + 2 * (size_t)context, *targets = rows + context;
+    for (uint32_t row = 0, count = 0; row < context; row++) {
+        if (all[row] < 0) continue;
+        rows[count] = (int32_t)row;
+        targets[count++] = all[row];
+    }
+    hip_upload(m->stream, m->target_rows, rows, m->learned * sizeof *rows);
+    hip_upload(m->stream, m->targets, targets, m->learned * sizeof *targets);
+    return rows;
+}
+
+// Moves the losses of the listed rows, which stand first, to their places; the others become 0.
+static void spread_losses(float *losses, uint32_t context, const int32_t *rows, uint32_t count)
+{
+    for (uint32_t row = context; row-- > 0;)
+        losses[row] = count && rows[count - 1] == (int32_t)row ? losses[--count] : 0;
+}
+
 // From the gradients of `count` logits' rows to back->dx from row `first` on. A head of a model that exists joins those
 // of MODEL_HEAD_ROWS rows at a time.
 static void pass_head_back(const struct model *m, const struct backward *back, struct head_activations head,
@@ -187,6 +212,7 @@ struct step {
     const float *params;
     float *grads;      // NULL: only the losses
     float divergence;  // weight of the divergence from the frozen model; 0: the gradient is the losses'
+    bool sparse;       // the head computes only m->target_rows; the others would add only zeros to any gradient
 };
 
 // From head->x to the losses of `count` rows from row `at` of the step on; `scale` above 0: their gradient times
@@ -204,22 +230,22 @@ static void head_losses(const struct model *m, const struct forward *pass, const
                                                              .scale = scale});
 }
 
-// From m->head.x to the losses from row `at` of the step on, and with `back` to back->dx: as many rows at a time as
-// have room for their logits.
+// From `rows` rows of `x` to the losses from row `at` of the step on, and with `back` to back->dx: as many rows at a
+// time as have room for their logits.
 //
 // The divergence's gradient is the difference between both models' gradients of the loss, in which the target cancels.
-// The frozen model's rows lie in m->dx until their gradients replace them, and its logits take half of the room.
-static void pass_head(const struct model *m, const struct forward *pass, size_t at, const struct backward *back,
-                      float divergence)
+// The frozen model's rows lie in back->dx until their gradients replace them, and its logits take half of the room.
+static void pass_head(const struct model *m, const struct forward *pass, float *x, uint32_t rows, size_t at,
+                      const struct backward *back, float divergence)
 {
-    const uint32_t rows = forward_rows(pass), width = m->config.width, most = m->head_rows / (divergence > 0 ? 2 : 1);
+    const uint32_t width = m->config.width, most = m->head_rows / (divergence > 0 ? 2 : 1);
     const float scale = !back ? 0 : (divergence > 0 ? divergence : 1) / (float)(m->learned ? m->learned : 1);
     for (uint32_t first = 0, count; first < rows; first += count) {
         count = rows - first < most ? rows - first : most;
         struct head_activations head = m->head, frozen = m->head;
-        head.x += (size_t)first * width;
-        if (divergence > 0) {
-            frozen.x = m->dx + (size_t)first * width;
+        head.x = x + (size_t)first * width;
+        if (back && divergence > 0) {
+            frozen.x = back->dx + (size_t)first * width;
             frozen.logits += (size_t)most * m->config.vocab;
             head_losses(m, pass, &frozen, at + first, count, scale);
         }
@@ -229,6 +255,22 @@ static void pass_head(const struct model *m, const struct forward *pass, size_t 
         if (back && head.uncapped) cap_back(m, &head, count);
         if (back) pass_head_back(m, back, head, first, count);
     }
+}
+
+// pass_head for m->target_rows alone. They are gathered in m->dwide; their gradients, and before these the frozen
+// model's rows, in m->head.x.
+static void pass_head_sparse(const struct model *m, const struct backward *back, const struct step *step)
+{
+    const uint32_t rows = forward_rows(back->pass), width = m->config.width, count = m->learned;
+    struct backward gathered = *back;
+    gathered.dx = m->head.x;
+    hip_embed(m->stream, &(struct hip_embed){m->target_rows, m->head.x, m->dwide, count, width, rows});
+    if (step->divergence > 0)
+        hip_embed(m->stream, &(struct hip_embed){m->target_rows, back->dx, gathered.dx, count, width, rows});
+    pass_head(m, back->pass, m->dwide, count, 0, step->grads ? &gathered : NULL, step->divergence);
+    if (!step->grads) return;
+    hip_zero(m->stream, back->dx, (size_t)rows * width * sizeof *back->dx);
+    hip_embed_grad(m->stream, &(struct hip_embed_grad){m->target_rows, gathered.dx, back->dx, count, width, rows});
 }
 
 // The layers of `pass` without its adapter, into m->dx.
@@ -258,7 +300,10 @@ static enum core_err pass_run(const struct model *m, const struct forward *pass,
     forward_embed(pass, m->tokens + at);
     err = forward_layers(pass, 0, m->config.layers, m->head.x);
     if (err) return err;
-    pass_head(m, pass, at, step->grads ? &back : NULL, step->divergence);
+    if (step->sparse)
+        pass_head_sparse(m, &back, step);
+    else
+        pass_head(m, pass, m->head.x, forward_rows(pass), at, step->grads ? &back : NULL, step->divergence);
     if (!step->grads) return CORE_ERR_OK;
     return backward_layers(&back, m->embedding_grad ? m->embedding_grad + at * m->config.width : NULL);
 }
@@ -297,46 +342,48 @@ static uint32_t rows_needed(const struct model_config *c, const uint8_t *window)
     return rows;
 }
 
-static enum core_err run(struct model *m, const struct step *step, const uint8_t *tokens, uint32_t sequences,
-                         float *losses)
+static enum core_err run(struct model *m, struct step step, const uint8_t *tokens, uint32_t sequences, float *losses)
 {
     const struct model_config *c = &m->config;
     const uint32_t rows = sequences * c->context;
-    struct forward_span span = {.rows = c->context, .adapter = c->adapter.rank ? step->params : NULL};
+    struct forward_span span = {.rows = c->context, .adapter = c->adapter.rank ? step.params : NULL};
     const struct forward pass = pass_over(m, &span);
     check(sequences > 0 && sequences <= c->batch);
-    if (!c->adapter.rank) model_views_point(&m->views, c, step->params);
+    if (!c->adapter.rank) model_views_point(&m->views, c, step.params);
     upload_tokens(m, tokens, sequences);
-    if (c->adapter.rank && sequences == 1) span.rows = rows_needed(c, tokens);
-    if (span.rows < c->context) hip_zero(m->stream, m->losses, rows * sizeof *losses);
+    step.sparse = c->adapter.rank && sequences == 1 && m->learned > 0 && m->learned < c->context;
+    const int32_t *target_rows = step.sparse ? upload_target_rows(m) : NULL;
+    if (step.sparse) span.rows = rows_needed(c, tokens);
     for (uint32_t first = 0; first < sequences; first += m->sequences) {
         const uint32_t left = sequences - first;
         span.sequences = left < m->sequences ? left : m->sequences;
-        enum core_err err = pass_run(m, &pass, (size_t)first * c->context, step);
+        const enum core_err err = pass_run(m, &pass, (size_t)first * c->context, &step);
         if (err) return err;
     }
-    if (step->grads && m->embedding_grad) embedding_backward(m, rows, step->grads);
-    hip_download(m->stream, losses, m->losses, rows * sizeof *losses);
-    return hip_stream_wait(m->stream);
+    if (step.grads && m->embedding_grad) embedding_backward(m, rows, step.grads);
+    hip_download(m->stream, losses, m->losses, (step.sparse ? m->learned : rows) * sizeof *losses);
+    const enum core_err err = hip_stream_wait(m->stream);
+    if (!err && step.sparse) spread_losses(losses, rows, target_rows, m->learned);
+    return err;
 }
 
 enum core_err model_losses(struct model *model, const float *params, const uint8_t *tokens, uint32_t sequences,
                            float *losses)
 {
-    return run(model, &(struct step){.params = params}, tokens, sequences, losses);
+    return run(model, (struct step){.params = params}, tokens, sequences, losses);
 }
 
 enum core_err model_gradient(struct model *model, const float *params, const uint8_t *tokens, uint32_t sequences,
                              float *grads, float *losses)
 {
-    return run(model, &(struct step){.params = params, .grads = grads}, tokens, sequences, losses);
+    return run(model, (struct step){.params = params, .grads = grads}, tokens, sequences, losses);
 }
 
 enum core_err model_divergence_gradient(struct model *model, const float *params, const uint8_t *tokens,
                                         uint32_t sequences, float weight, float *grads, float *losses)
 {
     check(model->config.adapter.rank && weight > 0 && model->head_rows >= 2);
-    return run(model, &(struct step){params, grads, weight}, tokens, sequences, losses);
+    return run(model, (struct step){.params = params, .grads = grads, .divergence = weight}, tokens, sequences, losses);
 }
 
 enum core_err model_observe(struct model *model, const uint8_t *window, forward_observer *observe, void *context)

@@ -46,12 +46,13 @@ struct model {
     struct layer_activations common, *layers;
     struct head_activations head;        // its logits are overwritten by their gradient
     int32_t *tokens, *targets;           // [batch * context]
+    int32_t *target_rows;                // [context]; NULL without an adapter
     float *losses;                       // [batch * context]
     float *embedding_grad;               // [batch * context, width]; NULL where it is frozen
     float *cosines, *sines;              // forward_tables
     float *ones;                         // for struct backward; NULL if no biases are trained
     float *dx, *dnarrow, *dwide, *dlow;  // scratch of struct backward
-    int32_t *host_tokens;                // 2 * [batch * context]
+    int32_t *host_tokens;                // 2 * [batch * context], then 2 * [context]
     uint32_t learned;                    // tokens of the last step that count for the loss
 };
 

@@ -5,11 +5,13 @@ question, the same in other words, and 20 general questions (examples/otter/ques
 it has the expected words. `with its text` is how `chat` answers by default: the right answer is the first passage, or is marked as
 certain; the untaught model answers from the same text for comparison.
 The same table and model give the same lesson, so --full repeats each cell three times, each time without another row of the table.
---others teaches the first table in two more ways: with --no-general, and with --seed, which has the defaults of release d9a4245d."""
+--others teaches the first table in two more ways: with --no-general, and with --seed, which has the defaults of release d9a4245d. Each
+way has a new peer, and all learn at the same time, so that their processor times can be compared on a machine whose speed varies."""
 import argparse
+import contextlib
+import copy
 import csv
 import os
-import time
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import Peer
@@ -42,23 +44,29 @@ def with_text(peer: Peer, model: str, questions: list[Question], *words: str) ->
     return f"{len(right)} first, {sum(a.fit == 'answer' for a in right)} certain"
 
 
+def teach(peer: Peer, name: str, table: str, flags: list[str]) -> str:
+    """Returns the processor time."""
+    busy = processor_s(peer.pid())
+    peer.run("train", "--model", "measured", "--data", table, "--name", name, "--audits", "0", *flags, guard=WAIT_S)
+    return f"{processor_s(peer.pid()) - busy:.0f} s"
+
+
 def measure_lesson(peer: Peer, language: str, number: int, args: argparse.Namespace) -> None:
     own, general = questions_of(language, "plain"), general_questions()
     rows = lines_of(f"{language}.txt")
     if args.full:
         del rows[number], own[number]
-    table = write_table(peer.world.path(f"{language}.csv"), rows)
-    learned = [[Question(row[0], q.key)] for row, q in zip(rows, own, strict=True)]
-    reworded, first = [[q] for q in own], number == 0
-    print_row(f"{language}, untaught", count_right(peer, "measured", learned) if first else "", "", with_text(peer, "measured", own, "--with", table),
-              count_right(peer, "measured", general) if first else "", "")
-    for way, flags in enumerate([[], *(OTHER_WAYS if args.others and first else [])]):
-        name = f"{language}{number}-{way}"
-        began, busy = time.monotonic(), processor_s(peer.pid())
-        peer.run("train", "--model", "measured", "--data", table, "--name", name, "--audits", "0", *flags, *args.more, guard=WAIT_S)
-        took = f"{processor_s(peer.pid()) - busy:.0f} s, {time.monotonic() - began:.0f} s"
-        print_row(" ".join([f"{language}, taught", *flags]), count_right(peer, name, learned), count_right(peer, name, reworded),
-                  "" if flags else with_text(peer, name, own), count_right(peer, name, general), took)
+    name, table = f"{language}{number}", write_table(peer.world.path(f"{language}.csv"), rows)
+    learned, reworded = [[Question(row[0], q.key)] for row, q in zip(rows, own, strict=True)], [[q] for q in own]
+    print_row(f"{language}, untaught", count_right(peer, "measured", learned) if number == 0 else "", "", with_text(peer, "measured", own, "--with", table),
+              count_right(peer, "measured", general) if number == 0 else "", "")
+    ways = [[], *(OTHER_WAYS if args.others and number == 0 else [])]
+    with contextlib.ExitStack() as stack, ThreadPoolExecutor(len(ways)) as pool:
+        peers = [peer, *(open_peer(stack.enter_context(open_world("lesson", args.binary)), copy.copy(args), ()) for _ in ways[1:])]
+        times = list(pool.map(lambda one, flags: teach(one, name, table, [*flags, *args.more]), peers, ways))
+        for one, flags, took in zip(peers, ways, times, strict=True):
+            print_row(" ".join([f"{language}, taught", *flags]), count_right(one, name, learned), count_right(one, name, reworded),
+                      "" if flags else with_text(one, name, own), count_right(one, name, general), took)
 
 
 def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
@@ -69,9 +77,9 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     parser.add_argument("more", nargs="*", help="flags for `mycel train`, after --")
     args = parser.parse_args(words)
     with open_world("lesson", args.binary) as world:
-        peer = open_peer(world, args, (NARROW, RERANKER))
+        peer = open_peer(world, copy.copy(args), (NARROW, RERANKER))
         print_machine(f", {load()}")
-        print_head("subject", "right about its rows", "in other words", "with its text", "right about other things", "processor time, time")
+        print_head("subject", "right about its rows", "in other words", "with its text", "right about other things", "processor time")
         for number in range(3 if args.full else 1):
             for language in args.language or LANGUAGES:
                 measure_lesson(peer, language, number, args)

@@ -312,7 +312,8 @@ static void consider(struct lesson_test_run *t, const struct run_status *status)
     const uint64_t now_ms = t->all->parts->rt->now_ms, round = status->head->round;
     const enum run_state state = status->head->state;
     const bool over = state == RUN_DONE || (state == RUN_CANCELLED && t->run->learned_enough);
-    const bool newer = round > t->choice.round && round < t->run->spec.rounds;  // the last round has the last pass
+    // The last round gets the last pass, and only own questions show progress on the way.
+    const bool newer = round > t->choice.round && round < t->run->spec.rounds && json_array_size(own_of(t));
     t->finished = state == RUN_CANCELLED && !over;
     t->before = !was_asked(t);
     t->last = over && !t->before;

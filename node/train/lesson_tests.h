@@ -1,7 +1,8 @@
 // Test questions of a run, for figures that people understand: how many learned answers the model gives to questions in
 // other words, and how many general questions (general_questions.h) it still answers as before. The peer that started
-// the run asks the model before the first round, a few times on the way, and after the last one, and judges by
-// right_answer.h; HOME/runs/RUN/tests continues it after a restart. The result is local_run.tested. Loop's thread.
+// the run asks the model before the first round, a few times on the way if there are own questions, and after the last
+// one, and judges by right_answer.h; HOME/runs/RUN/tests continues it after a restart. The result is local_run.tested.
+// Loop's thread.
 //
 //   begin -> the own questions, asked to the untaught model -> all questions, when the passes so far and the next one
 //         take at most a tenth of the run's time -> .. -> all questions, with the parameters that `chat` takes -> over

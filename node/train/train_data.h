@@ -42,7 +42,7 @@ struct train_data {
     const _Atomic bool *cancelled;  // may be NULL
     // Result.
     struct lesson_parts lesson_parts;  // `bytes` 0: it is no lesson
-    uint64_t epoch_tokens;             // of a lesson, once; with retention without the general windows
+    uint64_t epoch_tokens;             // of a lesson, once; with general answers only if they are mixed in
     struct run_text text;
     struct corpus_summary summary;  // statistics of the documents
     bool no_text;                   // failed: spec->own_text names no usable text of this peer

@@ -70,19 +70,21 @@ static enum core_err write_to_memory(void *tokens, uint32_t part, const void *da
 
 // ---- documents ----
 
-// Writes a lesson's windows, then the general ones. Without both kinds it writes nothing, and there is no retention.
-static enum core_err write_windows(struct train_data *d, const struct chat *chat, struct run_spec *spec,
-                                   struct train_parts *out, char *why)
+// Packs a lesson into windows, from which its length follows with or without retention. If there are general windows,
+// too, it has retention, and both kinds are written.
+static enum core_err pack_lesson(struct train_data *d, const struct chat *chat, struct run_spec *spec,
+                                 struct train_parts *out, char *why)
 {
     struct chat_tokens kept = {0};
-    const struct corpus_sink sink = {train_parts_write, out}, memory = {write_to_memory, &kept};
+    const struct corpus_sink memory = {write_to_memory, &kept};
     const uint32_t context = spec->model.context;
-    struct lesson_windows_count own = {0}, general;
-    enum core_err err = lesson_windows_make(chat, d->mix.documents, context, &memory, &general, why);
-    if (!err && general.windows) err = lesson_windows_make(chat, d->lesson_parts.apart, context, &sink, &own, why);
-    if (!err && own.windows) {
+    struct lesson_windows_count own, general = {0};
+    enum core_err err = lesson_windows_make(chat, d->lesson_parts.apart, context, &memory, &own, why);
+    if (!err && own.windows && d->mix.documents.size)
+        err = lesson_windows_make(chat, d->mix.documents, context, &memory, &general, why);
+    if (!err) d->epoch_tokens = (uint64_t)own.windows * context / own.epochs;
+    if (!err && general.windows) {
         spec->retention = lesson_retention_of(&spec->model, general.windows);
-        d->epoch_tokens = (uint64_t)own.windows * context / own.epochs;
         err = train_parts_write(out, 0, kept.tokens, kept.count * sizeof *kept.tokens);
     }
     free(kept.tokens);
@@ -101,13 +103,12 @@ static enum core_err tokenise(struct train_data *d, struct base_models *bases, s
     // Without a usable template, documents with messages are refused; all others are accepted.
     const bool talks = chat_open(&chat, model_base_file(base->model), tokenizer, NULL, why) == CORE_ERR_OK;
     why[0] = 0;
-    if (lesson && talks && d->retains && d->mix.documents.size) err = write_windows(d, &chat, spec, out, why);
+    if (lesson && talks && (d->retains || !d->mix.documents.size)) err = pack_lesson(d, &chat, spec, out, why);
     const struct corpus_sink sink = {spec->retention.general ? write_held_out : train_parts_write, out};
     if (!err)
         err = corpus_make(tokenizer, talks ? &chat : NULL, documents[0], documents[1], lesson ? NULL : &d->mix, &sink,
                           &d->summary, why);
-    if (!err && lesson && !spec->retention.general)
-        d->epoch_tokens = out->sizes[0] / sizeof(uint32_t) / d->lesson_parts.turns;
+    if (!err && lesson && !d->epoch_tokens) d->epoch_tokens = out->sizes[0] / sizeof(uint32_t) / d->lesson_parts.turns;
     chat_close(&chat);
     return err;
 }

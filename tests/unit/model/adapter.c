@@ -154,8 +154,9 @@ static int want_losses(void **state)
     return 0;
 }
 
-// One window is computed only up to its last target. Beside a window without any, all its rows are.
-static void rows_behind_the_last_target_change_nothing(void **state)
+// One window is computed only up to its last target, and its head only for rows with one. Beside a window without any,
+// all its rows are.
+static void rows_without_a_target_change_nothing(void **state)
 {
     struct model_config one = config, two = config;
     uint32_t tokens[2 * (CONTEXT + 1)];
@@ -168,7 +169,8 @@ static void rows_behind_the_last_target_change_nothing(void **state)
     for (uint32_t end = 2; end <= CONTEXT; end += 5) {
         divergence = (float)(end % 2);
         some_tokens(tokens, 2 * (CONTEXT + 1), VOCAB);
-        for (uint32_t i = end; i < 2 * (CONTEXT + 1); i++) tokens[i] |= DATA_ONLY_READ;
+        for (uint32_t i = 0; i < 2 * (CONTEXT + 1); i++)
+            tokens[i] = i >= end || i % 4 == 2 ? tokens[i] | DATA_ONLY_READ : tokens[i] & ~DATA_ONLY_READ;
         struct outcome got = gradient_of(&one, &f, params, tokens, way),
                        all = gradient_of(&two, &f, params, tokens, way);
         assert_memory_equal(got.losses, all.losses, sizeof got.losses);
@@ -392,7 +394,7 @@ int main(void)
         cmocka_unit_test(frozen_factors_lie_beside_the_vector),
         cmocka_unit_test(gpus_give_the_cpus_bits),
         cmocka_unit_test_teardown(the_divergence_agrees_with_differences, want_losses),
-        cmocka_unit_test_teardown(rows_behind_the_last_target_change_nothing, want_losses),
+        cmocka_unit_test_teardown(rows_without_a_target_change_nothing, want_losses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -70,6 +70,12 @@ static inline struct work_result made_up_result(const struct asked_work *job)
         result.round = work->round;
         result.attempt = work->attempt;
         result.apply.params_hash = params_of(work->round + 1);
+    } else if (job->kind == WORK_MEASURE) {
+        const struct work_measure *work = (const void *)job->bytes;
+        result.run = work->run;
+        result.round = work->round;
+        result.measure.windows = work->windows;
+        result.measure.loss = 2;
     } else {
         const struct work_fetch *work = (const void *)job->bytes;
         result.run = work->run;

@@ -19,6 +19,7 @@ struct rig {
         size_t size;
     } journal[RECORDS];
     uint32_t records, trained, persists_failing;
+    uint32_t level;  // of the runs that it makes
     bool full;
     struct asked_work jobs[JOBS];
     uint32_t job_count;
@@ -40,6 +41,11 @@ static void make_spec(struct rig *rig, uint32_t members, uint32_t rounds, uint64
     struct run_spec s = {.created_ms = created_ms, .seed = created_ms, .rounds = rounds, .deadline_ms = 1000};
     s.model = *config_preset("small");
     s.hyper = hyper_defaults();
+    if ((s.level = rig->level)) {
+        s.hyper.carry_state = false;
+        s.hyper.residual_decay = 0;
+        s.val_windows = s.val_every = 1;
+    }
     s.params = params_of(0);
     s.elements = ELEMENTS;
     s.tensors = TENSORS;
@@ -178,6 +184,21 @@ static void one_peer_trains_alone(void **state)
         assert_true(cut == (round ? 2 * round - 1 : 0));
         assert_true(m.members[0].fresh == (round == 0));
     }
+    teardown(&rig);
+}
+
+// From level 1 on a decision of its own ends a run, which a single member makes within the step that offers it.
+static void nothing_is_trained_after_the_last_round(void **state)
+{
+    struct rig rig;
+    setup(&rig);
+    rig.level = 1;
+    make_spec(&rig, 1, 5, 1);
+    begin(&rig);
+    start_run(&rig);
+    pass(&rig, 5000);
+    assert_int_equal(status_of(&rig).head->state, RUN_DONE);
+    assert_int_equal(rig.trained, 5);
     teardown(&rig);
 }
 
@@ -497,6 +518,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_peer_trains_alone),
+        cmocka_unit_test(nothing_is_trained_after_the_last_round),
         cmocka_unit_test(it_comes_back_from_its_journal),
         cmocka_unit_test(a_full_disk_stops_it_and_space_lets_it_go_on),
         cmocka_unit_test(without_a_quorum_it_names_who_is_missing),

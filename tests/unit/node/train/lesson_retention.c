@@ -15,9 +15,22 @@ static struct core_key maker(void)
 static struct run_spec lesson(void)
 {
     struct run_spec s = {.rounds = 5, .deadline_ms = 60000, .val_every = 1, .val_windows = 8, .has_base = true};
-    s.model = *config_preset("small");
-    s.model.adapter = (struct adapter){.rank = 8, .alpha = 16, .targets = (1 << PROJECTIONS) - 1};
-    s.hyper = hyper_defaults();
+    s.model = (struct model_config){.name = "frozen",
+                                    .layers = 2,
+                                    .width = 64,
+                                    .heads = 2,
+                                    .inner = 96,
+                                    .vocab = 300,
+                                    .context = 32,
+                                    .batch = 1,
+                                    .tied = true,
+                                    .rope_base = 100,
+                                    .norm_epsilon = 1e-5f,
+                                    .family = FAMILY_LLAMA,
+                                    .kv_heads = 2,
+                                    .head_width = 32,
+                                    .adapter = {8, 16, PROJECTIONS_ALL, false}};
+    s.hyper = hyper_of_adapter();
     s.hyper.inner_rate = 0.01f;
     s.hyper.outer_momentum = 0.5f;
     s.elements = tensors_elements(&s.model);
