@@ -68,7 +68,8 @@ static void read_document(struct slice bytes)
     static struct talks talks;
     static const struct columns_choice choice;
     struct sheet_totals totals = {0};
-    struct document d = {.talks = &talks, .choice = &choice, .totals = &totals};
+    struct left_out left_out = {0};
+    struct document d = {.talks = &talks, .choice = &choice, .totals = &totals, .left_out = &left_out};
     const int fd = memfd_create("fuzz", MFD_CLOEXEC);
     check(fd >= 0 && write(fd, bytes.data, bytes.size) == (ssize_t)bytes.size && lseek(fd, 0, SEEK_SET) == 0);
     check(written_open(&out, false, memfd_create("out", MFD_CLOEXEC)) == CORE_ERR_OK);

@@ -52,6 +52,15 @@ static bool is_text_name(const char *name)
     return false;
 }
 
+// Adds what was left out of a file in which no text remains, since that may be the cause.
+static void add_left_out(const struct reading *r, const struct left_out *before, char why[SOURCE_WHY])
+{
+    char parts[SOURCE_WHY];
+    const size_t used = strlen(why);
+    left_out_tell(&r->summary.left_out, before, parts, sizeof parts);
+    if (parts[0]) snprintf(why + used, SOURCE_WHY - used, "; left out: %s", parts);
+}
+
 static int read_file(struct reading *r, const char *path, const char *name, bool of_folder)
 {
     char why[SOURCE_WHY];
@@ -67,6 +76,7 @@ static int read_file(struct reading *r, const char *path, const char *name, bool
     // A folder may contain files that aren't text; a file named directly must be text.
     const bool its_own = err == CORE_ERR_UNSUPPORTED || err == CORE_ERR_MALFORMED || err == CORE_ERR_TOO_SHORT ||
                          err == CORE_ERR_TRUNCATED;
+    if (its_own) add_left_out(r, &before.left_out, why);
     if (!of_folder || !its_own) return fail(r, err, path, why);
     written_back(&r->out, mark);
     r->talks.documents = documents;
@@ -161,7 +171,7 @@ static void tell_forms(const struct reading *r, struct data_summary *t)
 
 static void tell(const struct reading *r, struct data_summary *t)
 {
-    char size[TEXT_SIZE];
+    char size[TEXT_SIZE], parts[SOURCE_WHY];
     const struct source_summary *s = &r->summary;
     bool some = false;
     *t = (struct data_summary){.files = s->files, .documents = s->documents, .bytes = s->bytes};
@@ -170,11 +180,9 @@ static void tell(const struct reading *r, struct data_summary *t)
     tell_forms(r, t);
     left_out(t, &some, s->broken, "broken line", "", s->first);
     left_out(t, &some, s->sheets.broken, "row", "", s->sheets.first);
-    left_out(t, &some, s->sheets.hidden_sheets, "hidden sheet", "", "");
-    left_out(t, &some, s->sheets.hidden_rows, "hidden row", "", "");
-    left_out(t, &some, s->sheets.hidden_columns, "hidden column", "", "");
-    left_out(t, &some, s->sheets.hidden_texts, "hidden text", "", "");
-    left_out(t, &some, s->sheets.uncomputed, "formula", " without a value (open and save the file in its program)", "");
+    left_out_tell(&s->left_out, NULL, parts, sizeof parts);
+    if (parts[0]) add(t, "%s%s", some ? ", " : "; left out: ", parts);
+    some |= parts[0] != 0;
     left_out(t, &some, s->without, "line", " without 'text' or 'messages'", "");
     left_out(t, &some, r->talks.without, "conversation", " without an answer", "");
     left_out(t, &some, r->left_out, "file", "", r->first);

@@ -35,7 +35,7 @@ static enum core_err read_text(struct document *d, struct archive *a, const char
     struct written *out = malloc(sizeof *out);
     check(out);
     enum core_err err = written_open(out, true, -1);
-    if (!err) err = path ? docx_read(a, path, out, &d->totals->hidden_texts) : open_text_read(a, out);
+    if (!err) err = path ? docx_read(a, path, out, &d->left_out->counts[LEFT_OUT_HIDDEN_TEXT]) : open_text_read(a, out);
     if (!err && (d->text = written_take(out)) < 0) {
         err = out->err;
         errno = out->number;
@@ -57,7 +57,7 @@ static enum core_err read_package(struct document *d, struct archive *a)
     else if (ends(path, ".bin"))
         err = refuse(d, "it is a binary Excel file (.xlsb); save it as .xlsx");
     else if (begins(path, "xl/"))
-        err = excel_read(a, path, d->talks, d->choice, d->totals);
+        err = excel_read(a, path, d);
     else if (begins(path, "word/"))
         err = read_text(d, a, path);
     else
@@ -95,7 +95,7 @@ static enum core_err read_open_document(struct document *d, struct archive *a)
     enum core_err err = archive_read(a, "mimetype", take_start, &type);
     if (err) return err;
     if (has_password(a)) return refuse(d, "it is password-protected; save it without a password");
-    if (strstr(type.bytes, "opendocument.spreadsheet")) return open_sheet_read(a, d->talks, d->choice, d->totals);
+    if (strstr(type.bytes, "opendocument.spreadsheet")) return open_sheet_read(a, d);
     if (strstr(type.bytes, "opendocument.text")) return read_text(d, a, NULL);
     return refuse(d, strstr(type.bytes, "epub") ? "it is an e-book; save it as plain text or HTML"
                                                 : "it is an OpenDocument file of another kind; save it as PDF or "

@@ -11,6 +11,7 @@ struct document {
     struct talks *talks;
     const struct columns_choice *choice;
     struct sheet_totals *totals;
+    struct left_out *left_out;
     int text;  // file with the plain text, which the caller closes; -1: it had sheets
     char why[DOCUMENT_WHY];
 };

@@ -20,7 +20,8 @@ struct excel {
     struct archive *archive;
     const struct workbook *workbook;
     struct sheet sheet;
-    struct sheet_totals *totals;
+    const struct document *document;
+    uint64_t *left_out;  // counts
     // Cells that are merged with some below, by row and column.
     struct excel_merge *merges;
     size_t merge_count;
@@ -151,7 +152,7 @@ static void end_cell(struct excel *e)
 {
     char out[NUMBER_TEXT];
     const bool known = e->column >= 0 && e->column < SHEET_COLUMNS;
-    e->totals->uncomputed += e->formula && e->size == 0 && e->type == 'n';
+    e->left_out[LEFT_OUT_FORMULA] += e->formula && e->size == 0 && e->type == 'n';
     if (e->size == 0 || !known) return;
     if (is_hidden(e, e->column)) {
         e->dropped[e->column / 8] |= (uint8_t)(1 << e->column % 8);
@@ -221,8 +222,10 @@ static void end_sheet(void *context, const char *name)
         e->phonetic = false;
     else if (strcmp(name, "c") == 0)
         end_cell(e);
+    else if (strcmp(name, "row") == 0 && e->row_hidden)
+        e->left_out[LEFT_OUT_HIDDEN_ROW] += sheet_row_drop(&e->sheet);
     else if (strcmp(name, "row") == 0)
-        markup_spend(e->archive, sheet_row(&e->sheet, e->row, e->row_hidden));
+        markup_spend(e->archive, sheet_row(&e->sheet, e->row));
 }
 
 static void text_sheet(void *context, struct slice text)
@@ -234,8 +237,7 @@ static void text_sheet(void *context, struct slice text)
 
 // ---- sheets ----
 
-static enum core_err read_sheet(struct excel *e, const struct workbook_sheet *sheet, struct talks *talks,
-                                const struct columns_choice *choice)
+static enum core_err read_sheet(struct excel *e, const struct workbook_sheet *sheet)
 {
     static const struct markup_reader merges = {.start = start_merges};
     static const struct markup_reader cells = {start_sheet, end_sheet, text_sheet};
@@ -247,28 +249,28 @@ static enum core_err read_sheet(struct excel *e, const struct workbook_sheet *sh
     if (err) return err == CORE_ERR_NOT_FOUND ? CORE_ERR_OK : err;
     e->archive->left = left;  // it is read twice, and counts once
     if (e->merge_count > 0) qsort(e->merges, e->merge_count, sizeof *e->merges, by_place);
-    sheet_open(&e->sheet, talks, choice, e->totals, (struct slice){(const uint8_t *)sheet->name, strlen(sheet->name)});
+    sheet_open(&e->sheet, e->document->talks, e->document->choice, e->document->totals,
+               (struct slice){(const uint8_t *)sheet->name, strlen(sheet->name)});
     err = markup_read(e->archive, sheet->path, &cells, e);
     sheet_close(&e->sheet);
-    for (size_t i = 0; i < SHEET_COLUMNS; i++) e->totals->hidden_columns += e->dropped[i / 8] >> i % 8 & 1;
+    for (size_t i = 0; i < SHEET_COLUMNS; i++) e->left_out[LEFT_OUT_HIDDEN_COLUMN] += e->dropped[i / 8] >> i % 8 & 1;
     return err;
 }
 
-enum core_err excel_read(struct archive *a, const char *path, struct talks *talks, const struct columns_choice *choice,
-                         struct sheet_totals *totals)
+enum core_err excel_read(struct archive *a, const char *path, const struct document *d)
 {
     struct workbook w;
     struct excel *e = calloc(1, sizeof *e);
     check(e);
-    *e = (struct excel){.archive = a, .workbook = &w, .totals = totals, .capacity = 64};
+    *e = (struct excel){.archive = a, .workbook = &w, .document = d, .left_out = d->left_out->counts, .capacity = 64};
     e->text = malloc(e->capacity + 1);
     check(e->text);
     enum core_err err = workbook_open(&w, a, path);
     for (size_t i = 0; !err && i < w.sheet_count; i++) {
         if (w.sheets[i].hidden)
-            totals->hidden_sheets++;
+            e->left_out[LEFT_OUT_HIDDEN_SHEET]++;
         else
-            err = read_sheet(e, &w.sheets[i], talks, choice);
+            err = read_sheet(e, &w.sheets[i]);
     }
     workbook_close(&w);
     free(e->merges);

@@ -4,10 +4,9 @@
 #define TOOLS_DATA_EXCEL_H
 
 #include "tools/data/archive.h"
-#include "tools/data/sheet.h"
+#include "tools/data/document.h"
 
 // `path`: the workbook's part. The errors of markup_read.
-CORE_MUST_USE enum core_err excel_read(struct archive *a, const char *path, struct talks *talks,
-                                       const struct columns_choice *choice, struct sheet_totals *totals);
+CORE_MUST_USE enum core_err excel_read(struct archive *a, const char *path, const struct document *d);
 
 #endif

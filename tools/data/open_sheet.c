@@ -12,15 +12,14 @@ enum { STYLES_MOST = 256, HIDDEN_MOST = 256, CELL_MOST = 1 << 20, CELLS_MOST = 1
 
 struct open_sheet {
     struct archive *archive;
-    struct talks *talks;
-    const struct columns_choice *choice;
-    struct sheet_totals *totals;
+    const struct document *document;
+    uint64_t *left_out;  // counts
     struct sheet sheet;
     bool open;                  // a visible sheet is being read
     char *style;                // that is being read
     char *styles[STYLES_MOST];  // of hidden sheets
     size_t style_count;
-    unsigned left_out, tables;  // elements that are open
+    unsigned skipped, tables;  // elements that are open
     struct {
         int from, to;
     } hidden[HIDDEN_MOST];  // columns
@@ -87,14 +86,14 @@ static void start_table(struct open_sheet *s, const char **attributes)
     if (s->tables++ > 0) return;
     for (size_t i = 0; style && i < s->style_count; i++) {
         if (strcmp(style, s->styles[i]) != 0) continue;
-        s->totals->hidden_sheets++;
+        s->left_out[LEFT_OUT_HIDDEN_SHEET]++;
         return;
     }
     s->open = true;
     s->row = s->hidden_count = 0;
     s->columns = 0;
     memset(s->dropped, 0, sizeof s->dropped);
-    sheet_open(&s->sheet, s->talks, s->choice, s->totals,
+    sheet_open(&s->sheet, s->document->talks, s->document->choice, s->document->totals,
                (struct slice){(const uint8_t *)name, name ? strlen(name) : 0});
 }
 
@@ -102,7 +101,7 @@ static void end_table(struct open_sheet *s)
 {
     if (--s->tables > 0 || !s->open) return;
     sheet_close(&s->sheet);
-    for (size_t i = 0; i < SHEET_COLUMNS; i++) s->totals->hidden_columns += s->dropped[i / 8] >> i % 8 & 1;
+    for (size_t i = 0; i < SHEET_COLUMNS; i++) s->left_out[LEFT_OUT_HIDDEN_COLUMN] += s->dropped[i / 8] >> i % 8 & 1;
     s->open = false;
 }
 
@@ -144,7 +143,7 @@ static void end_cell(struct open_sheet *s)
 {
     const int first = s->column;
     s->column = first + s->wide < SHEET_COLUMNS ? first + s->wide : SHEET_COLUMNS;
-    s->totals->uncomputed += s->size == s->from && strcmp(s->value, "=") == 0;
+    s->left_out[LEFT_OUT_FORMULA] += s->size == s->from && strcmp(s->value, "=") == 0;
     if (s->size == s->from && s->value[0] && s->value[0] != '=')  // some programs write the value alone
         markup_keep(&s->text, &s->size, &s->capacity, (struct slice){(const uint8_t *)s->value, strlen(s->value)});
     if (s->covered) s->size = s->from;
@@ -170,7 +169,8 @@ static void end_row(struct open_sheet *s)
             sheet_cell(&s->sheet, c->column, (struct slice){s->text + c->at, c->size},
                        c->rows > 1 ? s->row + k + c->rows : 0);
         }
-        markup_spend(s->archive, sheet_row(&s->sheet, s->row + k + 1, s->row_hidden));
+        if (s->row_hidden) s->left_out[LEFT_OUT_HIDDEN_ROW] += sheet_row_drop(&s->sheet);
+        markup_spend(s->archive, sheet_row(&s->sheet, s->row + k + 1));
     }
     s->row += s->repeated;
     s->cell_count = s->size = 0;
@@ -182,8 +182,8 @@ static void on_start(void *context, const char *name, const char **attributes)
 {
     struct open_sheet *s = context;
     size_t count;
-    s->left_out += is_left_out(name);
-    if (s->left_out > 0) return;
+    s->skipped += is_left_out(name);
+    if (s->skipped > 0) return;
     read_style(s, name, attributes);
     if (strcmp(name, "table:table") == 0) start_table(s, attributes);
     if (!s->open) return;
@@ -209,8 +209,8 @@ static void on_start(void *context, const char *name, const char **attributes)
 static void on_end(void *context, const char *name)
 {
     struct open_sheet *s = context;
-    const bool left_out = s->left_out > 0;
-    s->left_out -= is_left_out(name);
+    const bool left_out = s->skipped > 0;
+    s->skipped -= is_left_out(name);
     if (left_out) return;
     if (strcmp(name, "text:p") == 0)
         s->within = false;
@@ -225,20 +225,18 @@ static void on_end(void *context, const char *name)
 static void on_text(void *context, struct slice text)
 {
     struct open_sheet *s = context;
-    if (s->open && s->within && s->left_out == 0 && s->size - s->from + text.size <= CELL_MOST)
+    if (s->open && s->within && s->skipped == 0 && s->size - s->from + text.size <= CELL_MOST)
         markup_keep(&s->text, &s->size, &s->capacity, text);
 }
 
-enum core_err open_sheet_read(struct archive *a, struct talks *talks, const struct columns_choice *choice,
-                              struct sheet_totals *totals)
+enum core_err open_sheet_read(struct archive *a, const struct document *d)
 {
     static const struct markup_reader reader = {on_start, on_end, on_text};
     struct open_sheet *s = calloc(1, sizeof *s);
     check(s);
     s->archive = a;
-    s->talks = talks;
-    s->choice = choice;
-    s->totals = totals;
+    s->document = d;
+    s->left_out = d->left_out->counts;
     const enum core_err err = markup_read(a, "content.xml", &reader, s);
     if (s->open) sheet_close(&s->sheet);
     for (size_t i = 0; i < s->style_count; i++) free(s->styles[i]);

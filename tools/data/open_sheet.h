@@ -4,10 +4,9 @@
 #define TOOLS_DATA_OPEN_SHEET_H
 
 #include "tools/data/archive.h"
-#include "tools/data/sheet.h"
+#include "tools/data/document.h"
 
 // The errors of markup_read.
-CORE_MUST_USE enum core_err open_sheet_read(struct archive *a, struct talks *talks, const struct columns_choice *choice,
-                                            struct sheet_totals *totals);
+CORE_MUST_USE enum core_err open_sheet_read(struct archive *a, const struct document *d);
 
 #endif

@@ -182,17 +182,25 @@ static uint64_t add_merged(struct sheet *s, uint64_t number, size_t first)
     return s->size - size;
 }
 
-uint64_t sheet_row(struct sheet *s, uint64_t number, bool hidden)
+static size_t first_of_row(const struct sheet *s)
 {
     const struct sheet_row *last = s->row_count > 0 ? &s->rows[s->row_count - 1] : NULL;
-    const size_t first = last ? last->first + last->count : 0;
+    return last ? last->first + last->count : 0;
+}
+
+bool sheet_row_drop(struct sheet *s)
+{
+    const size_t first = first_of_row(s);
+    if (s->cell_count == first) return false;
+    s->size = s->cells[first].at;
+    s->cell_count = first;
+    return true;
+}
+
+uint64_t sheet_row(struct sheet *s, uint64_t number)
+{
+    const size_t first = first_of_row(s);
     if (s->cell_count == first) return 0;
-    if (hidden) {
-        s->totals->hidden_rows++;
-        s->size = s->cells[first].at;
-        s->cell_count = first;
-        return 0;
-    }
     const uint64_t repeated = add_merged(s, number, first);
     s->rows[s->row_count++] = (struct sheet_row){number, first, s->cell_count - first};
     if (!s->decided && s->row_count < SHEET_KEPT && s->size < KEPT_BYTES) return repeated;

@@ -5,15 +5,13 @@
 #define TOOLS_DATA_SHEET_H
 
 #include "tools/data/columns.h"
+#include "tools/data/left_out.h"
 #include "tools/data/talk.h"
 
 enum { SHEET_KEPT = 64 /* rows that are looked at */, SHEET_NAME = 64, SHEET_COLUMNS = 1 << 14 };
 
 // Totals for all sheets of all files.
 struct sheet_totals {
-    uint64_t hidden_sheets, hidden_rows, hidden_columns;
-    uint64_t hidden_texts;         // of text documents
-    uint64_t uncomputed;           // formulas without a value
     uint64_t broken;               // rows with a question and no answer, or the other way round
     char first[160];               // description of the first of them
     uint64_t chosen;               // sheets that had the chosen columns
@@ -58,9 +56,10 @@ void sheet_open(struct sheet *s, struct talks *talks, const struct columns_choic
                 struct slice name);
 // A cell of the current row, from left to right. `until`: last row of the cells that it is merged with, or 0.
 void sheet_cell(struct sheet *s, int column, struct slice text, uint64_t until);
-// Ends the row of that number, from 1. A hidden row's cells are forgotten. Returns the bytes of merged cells above that
-// the row repeats.
-uint64_t sheet_row(struct sheet *s, uint64_t number, bool hidden);
+// Ends the row of that number, from 1. Returns the bytes of merged cells above that the row repeats.
+uint64_t sheet_row(struct sheet *s, uint64_t number);
+// Forgets the cells of the current row, a hidden one. False: it had none.
+bool sheet_row_drop(struct sheet *s);
 void sheet_close(struct sheet *s);
 
 #endif

@@ -485,6 +485,7 @@ static enum core_err read_document(struct source *s, struct slice head)
 {
     struct sheet_totals *totals = &s->summary->sheets;
     struct document d = {.talks = s->talks, .choice = &s->options->columns, .totals = totals, .text = -1};
+    d.left_out = &s->summary->left_out;
     const uint64_t chosen = totals->chosen;
     const bool pdf = kind_document(head) == KIND_PDF;
     enum core_err err;

@@ -30,6 +30,7 @@ struct source_summary {
     char guessed[COLUMNS_WHY];     // the columns of the first table that were guessed
     struct columns_named columns;  // of the first table
     struct sheet_totals sheets;
+    struct left_out left_out;
 };
 
 // Reads `fd`, named `name`, into the file of `talks`; after an error, `why` gets the reason and a remedy. TOO_SHORT: it

@@ -273,7 +273,7 @@ static void read_record(struct data_table *t, struct talks *talks)
         if (count < CELLS_MOST) cells[count] = field;
     }
     if (t->sheet) {
-        sheet_row(t->sheet, t->began, false);
+        sheet_row(t->sheet, t->began);
         return;
     }
     for (size_t i = 0; i < COLUMNS; i++)

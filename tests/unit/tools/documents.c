@@ -32,6 +32,13 @@ static void gives(const char *const parts[][2], const char *expected)
     assert_string_equal(read_as, expected);
 }
 
+static void leaves_out(const char *expected)
+{
+    char told[SOURCE_WHY];
+    left_out_tell(&summary.left_out, NULL, told, sizeof told);
+    assert_string_equal(told, expected);
+}
+
 // ---- Excel ----
 
 static const char root[] = LINKS(LINK("r1", "officeDocument", "xl/workbook.xml"));
@@ -76,7 +83,8 @@ static void sheets_are_read_as_they_show(void **state)
         "user: Open\nnow & then?_x-001_|assistant: 2.00 EUR|\nuser: Since?|assistant: 2024-05-01|\nuser: "
         "True?|assistant: TRUE|\n");
     const struct sheet_totals *t = &summary.sheets;
-    assert_true(t->hidden_sheets == 1 && t->hidden_rows == 1 && t->hidden_columns == 1 && t->uncomputed == 1);
+    leaves_out("1 hidden sheet, 1 hidden row, 1 hidden column, 1 formula without a value (open and save the file in "
+               "its program)");
     assert_true(t->broken == 1);
     assert_string_equal(t->first, "row 9 of 'FAQ': it has no answer");
 }
@@ -118,7 +126,7 @@ static void word_documents_are_lines(void **state)
          "<w:t>box</w:t></w:r></w:p></mc:Fallback></mc:AlternateContent></w:body></w:document>"},
         {NULL, NULL}};
     gives(parts, "Before\n\nPool\n\nOpen daily\nat 9\na b\tc\nbox\nA note.\n\n");
-    assert_int_equal(summary.sheets.hidden_texts, 1);
+    leaves_out("1 hidden text");
 }
 
 // As people write them in Word.
@@ -163,8 +171,7 @@ static void open_documents(void **state)
          "</table:table></o:document-content>"},
         {NULL, NULL}};
     gives(sheets, "a  b c\t\t2.5\na  b c\t\td\td\n\t\td\td\n\n");
-    const struct sheet_totals *t = &summary.sheets;
-    assert_true(t->hidden_sheets == 1 && t->hidden_rows == 1 && t->hidden_columns == 1);
+    leaves_out("1 hidden sheet, 1 hidden row, 1 hidden column");
     static const char *const text[][2] = {
         {"mimetype", "application/vnd.oasis.opendocument.text"},
         {"content.xml",
