@@ -129,7 +129,9 @@ __attribute__((noreturn)) static void child(const char *tag, struct hosts_state 
     setsid();
     prctl(PR_SET_NAME, "mycel-relay");
     prctl(PR_SET_TIMERSLACK, 1000);
-    (void)setpriority(PRIO_PROCESS, 0, -20);  // a wire does not wait for the processor, as far as that can be had
+    // A wire does not wait for the processor: peers take a late packet for a full queue, and send at half the rate.
+    if (sched_setscheduler(0, SCHED_FIFO, &(struct sched_param){.sched_priority = 1}))
+        (void)setpriority(PRIO_PROCESS, 0, -20);
     signal(SIGINT, SIG_IGN);
     int network = hosts_open(tag, 0), lock = lock_file(tag, O_RDWR | O_CREAT);
     if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) != 0)
