@@ -46,7 +46,7 @@ pub const modules = [_]Module{
         .sees = &.{ "core", "hip" },
         .libs = &.{ "m", "jansson" },
     },
-    .{ .name = "search", .sees = &.{ "core", "model" } }, // in users' documents
+    .{ .name = "search", .sees = &.{ "core", "model" }, .libs = &.{"stemmer"} }, // in users' documents
     .{ .name = "api", .light = true, .sees = &.{ "core", "model" }, .libs = &.{ "m", "jansson" } },
     .{ .name = "jobs", .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain" } },
     .{

@@ -24,6 +24,7 @@ hwloc          2.9.0-1           680eca8eb1fa245f90089ac11bb22d7ae1d3b3e3b114cca
 libseccomp     2.5.4-1+deb12u1   0ab1448c7206ee928f97a24d04300cfd3bb26babb4238c82fb71f507b5148595
 libmicrohttpd  0.9.75-6          c0f8a9cd77c41285d2d48fc68bbee2e460a55042fcd5d3f6b9946c017d4b6846
 expat          2.5.0-1+deb12u2   6fc87dbd01f49999ed368cfb37c08d35e41348dda2281d60642f3aa14cb77e32
+snowball       2.2.0-2           eb649a11e8d3a16d3e4ede21552b7ec59292e01db89ea84278457a701d9cca3d
 libzip         1.7.3-1           2b905c3e6277bb4ae62c4464c5c7bbbd6661715d5b3c0f94523c34df6d1f4d1e
 ncurses        6.4-4             a35710b02a3de6ab8f9da7fa2e3726a609cc26c936ad85b2094ef91aa996fc94
 curl           7.88.1-10+deb12u15 2744f12e3aef161c0361743fa1b318296b122e566e47f381e4a63320fbcc23f4
@@ -129,6 +130,13 @@ build_libzstd() {
 build_expat() {
     cd expat
     cmaked -DEXPAT_DTD=OFF -DEXPAT_SHARED_LIBS=OFF -DEXPAT_BUILD_TOOLS=OFF -DEXPAT_BUILD_EXAMPLES=OFF -DEXPAT_BUILD_TESTS=OFF -DEXPAT_BUILD_DOCS=OFF
+}
+# Its compiler runs here, and writes the stemmers. search/languages.c knows this release by its stems.
+build_snowball() {
+    quiet make -j"$(nproc)" snowball CC=here-cc CFLAGS=-O0 CPPFLAGS= LDFLAGS=
+    quiet make -j"$(nproc)" libstemmer.a CFLAGS="$CFLAGS"
+    cp libstemmer.a "$out/$lib/"
+    cp include/libstemmer.h "$out/usr/include/"
 }
 # Office programs pack by deflate alone, and encrypt whole files in other ways than zip's.
 build_libzip() {
