@@ -5,7 +5,7 @@
 
 #include "core/check.h"
 
-enum { VERSION = 1, LARGEST = 127 };
+enum { VERSION = 2, LARGEST = 127 };
 static const char magic[9] = "myclsrch";
 
 enum core_err packed_embeddings_open(struct packed_embeddings *e, uint32_t count, uint32_t width)

@@ -26,7 +26,7 @@ void packed_embeddings_compare(const struct packed_embeddings *e, const struct p
 
 // ---- as a file ----
 //
-//   "myclsrch", u32 version (1), the hash of the documents, the hash of the encoder's file, u32 count, u32 width,
+//   "myclsrch", u32 version (2), the hash of the documents, the hash of the encoder's file, u32 count, u32 width,
 //   the numbers, and the hash of all bytes before it
 //
 // A reader refuses everything else: MALFORMED, or NOT_FOUND for other documents or another encoder.

@@ -7,21 +7,27 @@
 
 // Scores are in thousandths. An answer must be clearly better than the next passage.
 enum {
-    WORD_SHARE = 5,  // a fifth of the words' score joins the similarity
+    SAME_TITLE = 700,  // from here on the question is the passage's own, and each further thousandth counts twice
     // by words alone
     WORDS_NEAR = 150,
-    WORDS_ANSWER = 700,
-    WORDS_LEAD = 2,
+    WORDS_NEAR_PERSONAL = 60,
+    WORDS_ANSWER = 1000,        // the first passage's score and its weighted lead
+    WORDS_ANSWER_ASKED = 1200,  // .. of a row with a question, which people ask in other words
+    LEAD = 500,                 // weight of the lead ..
+    LEAD_PER_WORD = 700,        // .. and what each rare word of the question adds to it
     // by meaning
-    LOCAL = 300,  // the first passage's score exceeds the question's generality by more, or the model answers
-    USUAL_GENERALITY = 160,  // where that is unknown
-    ANSWER = 650,            // half of its score, and its lead over the next passage
-    BAND = 250,              // passages that are further behind the first one aren't shown
-    LEAD_MOST = 400,         // a greater lead, as among few passages, counts no more
+    WORD_SHARE = 400,  // of the words' score, which joins the similarity
+    KEY = 250,         // for a number or a name that identifies the passage, which encoders hardly see
+    LOCAL =
+        430,  // the first passage's score, with its words twice, exceeds the generality by more, or the model answers
+    USUAL_GENERALITY = 60,  // where that is unknown
+    ANSWER = 700,           // half of its score, and its lead over the next passage
+    BAND = 250,             // passages that are further behind the first one aren't shown
+    LEAD_MOST = 400,        // a greater lead, as among few passages, counts no more
     // with a cross-encoder, whose logits lie between -11 and 11
     LOGIT = 50,
     LOGIT_MAX = 20,
-    RERANKED_ANSWER = 650,  // a fifth of the first passage's score, and its lead
+    RERANKED_ANSWER = 650,  // a tenth of the first passage's score, and its lead
     RERANKED_LEAST = -125,  // that the cross-encoder gives to an answer
     RERANKED_BAND = 200,
 };
@@ -75,35 +81,54 @@ static void show(struct ranking *r, int32_t band)
     while (r->scores[r->count - 1] < r->scores[0] - band) r->count--;
 }
 
-static enum ranking_fit fit_by_words(const struct ranking *r)
+static enum ranking_fit fit_by_words(const struct ranking *r, const struct ranking_scores *s)
 {
-    const int32_t next = r->candidates > 1 ? r->scores[1] : WORDS_NEAR;
-    return r->scores[0] + WORDS_LEAD * (r->scores[0] - next) >= WORDS_ANSWER ? RANKING_ANSWER : RANKING_NEAR;
+    if (r->scores[0] < (s->question.personal ? WORDS_NEAR_PERSONAL : WORDS_NEAR)) return RANKING_NONE;
+    const int64_t lead = r->scores[0] - (r->candidates > 1 ? r->scores[1] : 0);
+    const int64_t weight = LEAD + (int64_t)LEAD_PER_WORD * s->question.weight / 1000;
+    const bool asked = s->passages && s->passages[r->passages[0]].question.size;
+    return r->scores[0] + lead * weight / 1000 >= (asked ? WORDS_ANSWER_ASKED : WORDS_ANSWER) ? RANKING_ANSWER
+                                                                                              : RANKING_NEAR;
 }
 
 static int32_t lead_of(const struct ranking *r, int32_t most)
 {
     const int32_t lead = r->candidates > 1 ? r->scores[0] - r->scores[1] : most;
-    return (lead < most ? lead : most) - r->doubt;
+    return lead < most ? lead : most;
 }
 
-static enum ranking_fit fit_by_meaning(const struct ranking *r, int16_t generality)
+// Questions about a textbook look general, too: so that look counts half, and words that stand in a passage twice.
+static enum ranking_fit fit_by_meaning(const struct ranking *r, const struct ranking_scores *s, int32_t words)
 {
-    if (r->scores[0] - (generality == SIMILARITY_UNKNOWN ? USUAL_GENERALITY : generality) <= LOCAL) return RANKING_NONE;
-    return r->scores[0] / 2 + lead_of(r, LEAD_MOST) >= ANSWER ? RANKING_ANSWER : RANKING_NEAR;
+    const int32_t generality = s->generality == SIMILARITY_UNKNOWN ? USUAL_GENERALITY : s->generality;
+    if (r->scores[0] + words * WORD_SHARE / 1000 - (generality > 0 ? generality / 2 : generality) <= LOCAL)
+        return RANKING_NONE;
+    const int32_t doubt = s->generality > 0 ? s->generality : 0;
+    return r->scores[0] / 2 + lead_of(r, LEAD_MOST) - doubt >= ANSWER ? RANKING_ANSWER : RANKING_NEAR;
+}
+
+static int32_t score_of(const struct ranking_scores *s, uint32_t i)
+{
+    const struct word_match *m = &s->words[i];
+    const int32_t own = m->title > SAME_TITLE ? 2 * (m->title - SAME_TITLE) : 0;
+    if (!s->similarity) return m->score + own;
+    const int32_t known = s->similarity[i] != SIMILARITY_UNKNOWN ? s->similarity[i] : 0;
+    return known + m->score * WORD_SHARE / 1000 + (m->key ? KEY : 0) + own;
 }
 
 void ranking_make(const struct ranking_scores *s, struct ranking *out)
 {
-    *out = (struct ranking){.doubt = s->generality > 0 ? s->generality : 0};
+    int32_t words = 0;
+    *out = (struct ranking){0};
     for (uint32_t i = 0; i < s->count; i++) {
-        const int32_t words = (int32_t)s->words[i];
-        const int32_t known = s->similarity && s->similarity[i] != SIMILARITY_UNKNOWN ? s->similarity[i] : 0;
-        if (s->similarity || words >= WORDS_NEAR)
-            insert(out, s->passages, i, s->similarity ? known + words / WORD_SHARE : words);
+        // A section's beginning answers its own question.
+        if (s->words[i].title >= SAME_TITLE && s->passages && s->passages[i].continues) continue;
+        if (s->similarity || s->words[i].score) insert(out, s->passages, i, score_of(s, i));
+        if (s->words[i].score > words) words = s->words[i].score;
     }
-    if (out->candidates) out->fit = s->similarity ? fit_by_meaning(out, s->generality) : fit_by_words(out);
-    if (out->fit) show(out, s->similarity ? BAND : INT32_MAX);
+    for (uint32_t i = 0; i < out->candidates; i++) out->named[i] = s->words[out->passages[i]].named;
+    if (out->candidates) out->fit = s->similarity ? fit_by_meaning(out, s, words) : fit_by_words(out, s);
+    if (out->fit) show(out, s->similarity ? BAND : out->scores[0] * 2 / 3);
 }
 
 void ranking_rerank(struct ranking *r, const float *scores)
@@ -118,7 +143,7 @@ void ranking_rerank(struct ranking *r, const float *scores)
         insert(r, NULL, old.passages[i], old.scores[i] + more);
         if (r->passages[0] == old.passages[i]) best = more;
     }
-    const bool leads = r->scores[0] / 5 + lead_of(r, RERANKED_ANSWER) >= RERANKED_ANSWER;
+    const bool leads = r->scores[0] / 10 + lead_of(r, RERANKED_ANSWER) >= RERANKED_ANSWER;
     r->fit = leads && best >= RERANKED_LEAST ? RANKING_ANSWER : RANKING_NEAR;
     show(r, RERANKED_BAND);
 }

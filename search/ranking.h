@@ -4,7 +4,7 @@
 #ifndef SEARCH_RANKING_H
 #define SEARCH_RANKING_H
 
-#include "search/passages.h"
+#include "search/word_index.h"
 
 enum { RANKING_MAX = 3, RANKING_CANDIDATES = 8 };  // shown; for a cross-encoder
 
@@ -20,18 +20,19 @@ struct ranking {
     uint32_t candidates;                    // how many follow here, with these
     uint32_t passages[RANKING_CANDIDATES];  // the best first; of equal ones the lower number
     int32_t scores[RANKING_CANDIDATES];     // in thousandths
-    int32_t doubt;                          // a question that looks general needs so much more lead
+    bool named[RANKING_CANDIDATES];         // before ranking_rerank: the question has a word of its file's name
 };
 
-// What is known about a question. `words`: of word_index_search, for each passage. `similarity`: of
+// What is known about a question. `words` and `question`: of word_index_search. `similarity`: of
 // encoder_compare; NULL: only the words count, as for a passage with an unknown one. `generality`: of
 // encoder_generality.
 struct ranking_scores {
-    const uint32_t *words;
+    const struct word_match *words;
     const int16_t *similarity;
     uint32_t count;
     int16_t generality;
     const struct passage *passages;  // those that say the same count once; NULL: all differ
+    struct word_question question;
 };
 void ranking_make(const struct ranking_scores *s, struct ranking *out);
 // Adds a cross-encoder's scores (logits) of the candidates of a ranking by meaning, and decides again.

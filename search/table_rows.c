@@ -31,17 +31,38 @@ static size_t digits_of(struct slice text)
     return count;
 }
 
+static bool is_year(struct slice cell)
+{
+    return cell.size == 4 && digits_of(cell) == 4;
+}
+
 // Names have no numbers except years, and the row below has one. Two columns need no names.
 bool table_row_names(struct slice line, struct slice next)
 {
     unsigned cells = 0;
     while (line.size) {
         const struct slice cell = next_cell(&line);
-        const size_t digits = digits_of(cell);
-        if (digits && (digits != 4 || cell.size != 4)) return false;
+        if (digits_of(cell) && !is_year(cell)) return false;
         cells++;
     }
     return cells > 2 && table_row_begins(next) && digits_of(next);
+}
+
+// Names such as "Q1" and "Price 2026" have numbers, but only a year begins with one.
+bool table_row_heads(struct slice line, struct slice header)
+{
+    int more = 0;
+    for (; line.size; more++) {
+        const struct slice cell = next_cell(&line);
+        if (cell.size && digits_of((struct slice){cell.data, 1}) && !is_year(cell)) return false;
+    }
+    for (; header.size; more--) next_cell(&header);
+    return more > 0;
+}
+
+struct slice table_row_first(struct slice line)
+{
+    return next_cell(&line);
 }
 
 struct text {

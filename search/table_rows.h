@@ -11,6 +11,9 @@
 bool table_row_begins(struct slice line);
 // Are these the names of a table's columns? `next`: the line behind them.
 bool table_row_names(struct slice line, struct slice next);
+// May this line have such names? It has more cells than `header`, an earlier such line or empty, and they are words.
+bool table_row_heads(struct slice line, struct slice header);
+struct slice table_row_first(struct slice line);  // its first cell
 // Writes "name: column cell; column cell" into `room` bytes at most, cut between two characters. `names`: line with the
 // columns' names, or empty. Returns the size.
 size_t table_row_write(struct slice names, struct slice row, uint8_t *out, size_t room);

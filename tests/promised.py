@@ -48,6 +48,13 @@ PHRASES = {
 UNSEEN = {
     "word .scope", "word .service",  # they only recognised the names of systemd's control groups
     "word lives",  # a word inside an error message
+    # function words and endings of the search by words
+    *(f"word {word}" for word in (
+        "al alle als am an ar auch auf aus aux avec bei beim bis can ce ces cet cette ci combien could da dans das dass de dem den der des die do dos "
+        "du ed ein eine einem einen einer eines elle em er es est etre ez fait faut fur gibt hab haben hat ich ihr il im ing ist its ja je kann "
+        "konnen la les leur may me mein meine ment mes mich mit mon muss my nach nous our par pas peut peux pour puis qu quand que quel quell quelle "
+        "qui sa se ses should sich sie sind so son sont sur that the their they um un une uns unser vom vos votre vous wan wann was wen wenn wer werd "
+        "werden which wie will wir wird wiviel wo would you your zu zum zur").split()),
 }
 
 

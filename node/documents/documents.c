@@ -12,6 +12,8 @@
 #include "node/models/models.h"
 #include "node/models/usual_models.h"
 #include "node/runtime.h"
+#include "search/follow_up.h"
+#include "search/languages.h"
 
 enum { PATIENCE_MS = 7000, KEEP_MS = 600000 };
 enum { SETS_MAX = 8, BATCH = 32, TRIMMED = 1 << 20 /* bytes */ };
@@ -38,7 +40,9 @@ struct documents_question {
     bool cancelled;  // nobody wants the answer
     uint64_t since_ms;
     char *text;
-    char *joined;                     // the text behind the question before it; NULL: it stands by itself
+    char *before;                     // the questions that it may follow up; NULL: none, or they are joined
+    struct follow_up joined;          // its `text` NULL: there is none to search next
+    bool fragment;                    // only the joined text counts
     struct ranking alone;             // what the text by itself found; its `count` 0: nothing yet
     char *named;                      // the encoder that the program names; NULL: a usual one
     bool encodes;                     // it has an encoder; false: only words count
@@ -89,7 +93,7 @@ static struct text_set *find_set(struct documents *d, const struct documents_ord
 {
     struct stat file = {0};
     if (o->file >= 0 && fstat(o->file, &file)) return NULL;
-    struct text_set *made = text_set_new(&d->rt->home, o->sources, &file);
+    struct text_set *made = text_set_new(&d->rt->home, o->sources, &file, o->cutting ? o->cutting : CUTTING_NEWEST);
     for (struct text_set *t = d->sets; made && t; t = t->next) {
         if (t->err || !text_set_same_files(t, made)) continue;
         text_set_free(made);
@@ -119,8 +123,11 @@ static void encode_passages(struct documents *d)
     if (!t->embeddings.width && packed_embeddings_open(&t->embeddings, t->passages.count, width)) return;
     json_t *texts = json_array();
     d->reading_count = left < BATCH ? left : BATCH;
-    for (uint32_t i = 0; i < d->reading_count; i++)
-        json_array_append_new(texts, text_model_passage(&t->passages.items[t->embedded + i]));
+    for (uint32_t i = 0; i < d->reading_count; i++) {
+        uint8_t text[PASSAGE_SUBJECT];
+        const size_t size = passage_subject(&t->passages.items[t->embedded + i], text);
+        json_array_append_new(texts, text_model_passage(text, size));
+    }
     d->reading_set = t;
     d->reading = passage_encoder_ask(t->encoder, texts);
 }
@@ -195,11 +202,12 @@ static void rank(struct documents_question *q)
 {
     const uint32_t count = q->set->passages.count;
     const uint64_t began_us = node_clock_us();
-    uint32_t *words = malloc((count + 1) * sizeof *words);
+    struct word_match *words = malloc((count + 1) * sizeof *words);
     int16_t *similarity = q->meaning.width ? malloc((count + 1) * sizeof *similarity) : NULL;
     const struct slice text = {(const uint8_t *)q->text, strlen(q->text)};
-    q->job.err = words ? word_index_search(q->set->words, text, words) : CORE_ERR_NO_MEMORY;
-    struct ranking_scores scores = {words, similarity, count, SIMILARITY_UNKNOWN, q->set->passages.items};
+    struct ranking_scores scores = {words, similarity, count, SIMILARITY_UNKNOWN, q->set->passages.items, {0}};
+    q->job.err = words ? word_index_search(q->set->words, text, words, &scores.question) : CORE_ERR_NO_MEMORY;
+    if (!q->job.err && q->before) q->job.err = follow_up_join(q->set->words, count, q->before, q->text, &q->joined);
     q->found.by_meaning = similarity != NULL;
     if (similarity) {
         encoder_compare(q->set->encoder->kind, &q->set->embeddings, &q->meaning, similarity);
@@ -237,7 +245,8 @@ static void question_free(struct documents_question *q)
     if (q->file >= 0) close(q->file);
     packed_embeddings_close(&q->meaning);
     free(q->text);
-    free(q->joined);
+    free(q->before);
+    free(q->joined.text);
     free(q->named);
     free(q);
 }
@@ -264,20 +273,23 @@ static void join_same(struct documents *d, struct text_set *made)
     made->err = CORE_ERR_EXISTS;  // it is forgotten next
 }
 
-// A follow-up question that has no clear answer by itself is searched again with the question before it.
+// A follow-up question that has no clear answer by itself is searched again, joined to those before it. The last
+// answer once more is no clear one.
 static bool ask_again(struct documents_question *q)
 {
     struct ranking *r = &q->found.ranking;
-    if (q->joined && !q->job.err && r->fit != RANKING_ANSWER) {
-        q->alone = *r;
+    if (q->joined.text && !q->job.err && (q->fragment || r->fit != RANKING_ANSWER)) {
+        if (!q->fragment) q->alone = *r;
         free(q->text);
-        q->text = q->joined;
-        q->joined = NULL;
+        free(q->before);
+        q->text = q->joined.text;
+        q->joined.text = q->before = NULL;
         packed_embeddings_close(&q->meaning);
         q->phase = QUESTION_WAITING;
         return true;
     }
     if (r->fit < q->alone.fit) *r = q->alone;
+    if (r->fit == RANKING_ANSWER && !q->before && r->passages[0] == q->joined.repeated) r->fit = RANKING_NEAR;
     return false;
 }
 
@@ -299,7 +311,7 @@ static void done(struct worker_job *job)
         q->set->reading = false;
         q->set->embedded = q->set->embeddings.count;
         q->phase = QUESTION_WAITING;
-    } else if (!job->err && q->text[0] && q->found.by_meaning && q->found.ranking.fit) {
+    } else if (!job->err && q->text[0] && q->found.by_meaning && q->found.ranking.fit && !(q->fragment && q->before)) {
         q->phase = QUESTION_RERANKING;
     } else {
         finish(q);
@@ -391,7 +403,7 @@ static void rerank(struct documents_question *q)
     const enum runner_state state = passage_reranker_state(&d->reranker);
     if (!q->reranking && state == RUNNER_LOADING && d->rt->now_ms - q->since_ms <= PATIENCE_MS) return;
     if (!q->reranking && state == RUNNER_READY) {
-        q->reranking = passage_reranker_ask(&d->reranker, q->text, r, q->set->passages.items);
+        q->reranking = passage_reranker_ask(&d->reranker, q->text, r, q->set);
         q->reranking_us = node_clock_us();
     }
     if (q->reranking && !passage_reranker_take(&d->reranker, q->reranking, r)) return;
@@ -441,6 +453,14 @@ void documents_told(void *context)
     loop_call(((struct documents *)context)->rt, advance, context);
 }
 
+// Without memory the question is searched by itself.
+static void follow_up(struct documents_question *q, const struct documents_order *order)
+{
+    q->joined.repeated = UINT32_MAX;
+    q->before = order->before ? strdup(order->before) : NULL;
+    q->fragment = follow_up_is_fragment((struct slice){(const uint8_t *)order->question, strlen(order->question)});
+}
+
 struct documents_question *documents_ask(struct documents *d, const struct documents_order *order,
                                          const struct documents_asker *asker)
 {
@@ -451,8 +471,7 @@ struct documents_question *documents_ask(struct documents *d, const struct docum
         q = NULL;
     }
     if (q) q->text = strdup(order->question);
-    // Without memory it is searched by itself.
-    if (q && order->before && asprintf(&q->joined, "%s %s", order->before, order->question) < 0) q->joined = NULL;
+    if (q) follow_up(q, order);
     if (q && order->encoder) q->named = strdup(order->encoder);
     if (q && q->text && (q->named || !order->encoder)) q->set = find_set(d, order);
     if (!q || !q->set) {
@@ -462,6 +481,9 @@ struct documents_question *documents_ask(struct documents *d, const struct docum
             close(order->file);
         return NULL;
     }
+    if (!d->stems_checked && !stemmers_are_usual())
+        event_emit(&d->rt->events, "documents.other_stems", EV_TEXT("why", "libstemmer isn't Snowball 2.2"));
+    d->stems_checked = true;
     q->set->used_ms = d->rt->now_ms;
     q->next = d->questions;
     d->questions = q;

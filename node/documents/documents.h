@@ -4,7 +4,7 @@
 //                 -> LOADING: their embeddings, if the texts get an encoder, or another one than before
 //                 -> ENCODING: the question, if all passages have embeddings by then; PATIENCE_MS at most
 //                 -> RANKING -> RERANKING: the best passages, if they were found by meaning
-//                 -> answered, or once more from ENCODING on, together with the question before it
+//                 -> answered, or once more from ENCODING on, joined to the questions before it
 //
 // Texts arrive as an open file, so that the program that names them needs the right to read them, not this peer. They
 // stay in memory for KEEP_MS after the last question, and while passages are encoded, which goes on in the background
@@ -39,6 +39,7 @@ struct documents {
     struct read_request *reading;  // passages that are being encoded ..
     struct text_set *reading_set;  // .. of this set
     uint32_t reading_count;
+    bool stems_checked;
     bool stopped;  // the peer is stopping: no question begins any more
 };
 
@@ -46,8 +47,9 @@ struct documents_order {
     int file;               // open file in the format of model/text/documents.h; -1: named texts alone; taken over
     const json_t *sources;  // text_set_new
     const char *question;
-    const char *before;   // the question that it may follow up (search/follow_up.h); NULL: none
-    const char *encoder;  // name of an embedding model on this peer; NULL: a usual one, "": none
+    const char *before;            // the questions that it may follow up (follow_up_join); NULL: none
+    const char *encoder;           // name of an embedding model on this peer; NULL: a usual one, "": none
+    enum passage_cutting cutting;  // 0: the newest
 };
 
 // Valid during the call.

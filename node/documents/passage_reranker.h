@@ -4,13 +4,14 @@
 #define NODE_DOCUMENTS_PASSAGE_RERANKER_H
 
 #include "node/documents/text_model.h"
+#include "node/documents/text_set.h"
 #include "search/ranking.h"
 
 // FAILED also if the model is no cross-encoder.
 enum runner_state passage_reranker_state(const struct text_model *m);
-// NULL: no memory. `all`: the passages that the ranking numbers.
+// NULL: no memory. A passage is read with its file's name if the question has a word of that.
 struct read_request *passage_reranker_ask(struct text_model *m, const char *question, const struct ranking *r,
-                                          const struct passage *all);
+                                          const struct text_set *t);
 // False: it hasn't ended. After an error the ranking stays as it is.
 bool passage_reranker_take(struct text_model *m, struct read_request *asked, struct ranking *r);
 

@@ -3,7 +3,6 @@
 #include "model/text/utf8.h"
 #include "node/base_models.h"
 #include "node/compute/devices.h"
-#include "search/passages.h"
 
 enum core_err text_model_open(struct text_model *m, const struct core_hash *model)
 {
@@ -43,9 +42,8 @@ enum runner_state text_model_state(const struct text_model *m)
     return m->runner ? runner_state(m->runner, why) : RUNNER_FAILED;
 }
 
-json_t *text_model_passage(const struct passage *p)
+json_t *text_model_passage(const uint8_t text[PASSAGE_SUBJECT], size_t size)
 {
-    uint8_t text[PASSAGE_SUBJECT], good[UTF8_GROWTH * PASSAGE_SUBJECT];
-    const size_t size = utf8_repair((struct slice){text, passage_subject(p, text)}, good);
-    return json_stringn((const char *)good, size);
+    uint8_t good[UTF8_GROWTH * PASSAGE_SUBJECT];
+    return json_stringn((const char *)good, utf8_repair((struct slice){text, size}, good));
 }

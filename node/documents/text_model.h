@@ -6,8 +6,7 @@
 
 #include "node/inference/inference.h"
 #include "node/inference/read_requests.h"
-
-struct passage;
+#include "search/passages.h"
 
 struct text_model {
     struct inference *room;
@@ -22,7 +21,7 @@ struct text_model {
 CORE_MUST_USE enum core_err text_model_open(struct text_model *m, const struct core_hash *model);
 void text_model_close(struct text_model *m);
 enum runner_state text_model_state(const struct text_model *m);
-// A passage as models read it. NULL: no memory.
-json_t *text_model_passage(const struct passage *p);
+// A passage's text for a model (search/passages.h) as JSON. NULL: no memory.
+json_t *text_model_passage(const uint8_t text[PASSAGE_SUBJECT], size_t size);
 
 #endif

@@ -1,6 +1,7 @@
 #include "node/documents/text_set.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -11,14 +12,27 @@
 #include "node/documents/named_texts.h"
 #include "node/store/shared_files.h"
 
-// A name without folders and control characters, whatever the program sent.
+// Without control characters, whatever the program sent.
+static void copy_text(char out[TEXT_SOURCE_NAME], const char *text)
+{
+    size_t size = 0;
+    for (const char *c = text; *c && size + 1 < TEXT_SOURCE_NAME; c++)
+        if ((unsigned char)*c >= ' ' && *c != 127) out[size++] = *c;
+    out[utf8_whole((struct slice){(const uint8_t *)out, size})] = 0;
+}
+
 static void copy_name(char out[TEXT_SOURCE_NAME], const char *name)
 {
     const char *slash = strrchr(name, '/');
-    size_t size = 0;
-    for (const char *c = slash ? slash + 1 : name; *c && size + 1 < TEXT_SOURCE_NAME; c++)
-        if ((unsigned char)*c >= ' ' && *c != 127) out[size++] = *c;
-    out[utf8_whole((struct slice){(const uint8_t *)out, size})] = 0;
+    copy_text(out, slash ? slash + 1 : name);
+}
+
+struct slice text_source_label(const struct text_source *s, char out[TEXT_SOURCE_LABEL])
+{
+    const char *dot = strrchr(s->name, '.');
+    const int stem = (int)(dot && dot > s->name && !s->named ? (size_t)(dot - s->name) : strlen(s->name));
+    const int size = snprintf(out, TEXT_SOURCE_LABEL, "%s%s%.*s", s->folder, s->folder[0] ? "/" : "", stem, s->name);
+    return (struct slice){(const uint8_t *)out, (size_t)size};
 }
 
 static bool open_named(const struct home *home, struct text_source *s, const char *name, int *file)
@@ -39,6 +53,7 @@ static bool read_source(const struct home *home, const json_t *source, struct te
     const char *text = json_string_value(json_object_get(source, "text"));
     const char *name = json_string_value(json_object_get(source, "name"));
     const char *object = json_string_value(json_object_get(source, "object"));
+    const char *folder = json_string_value(json_object_get(source, "folder"));
     const json_int_t bytes = json_integer_value(json_object_get(source, "bytes"));
     int file = -1;
     if (text) {
@@ -48,16 +63,19 @@ static bool read_source(const struct home *home, const json_t *source, struct te
     }
     if (!name || bytes <= 0) return false;
     copy_name(s->name, name);
+    if (folder && !object) copy_text(s->folder, folder);
     s->bytes = (uint64_t)bytes;
     return !object || hex_decode(s->object.bytes, CORE_HASH_SIZE, object);
 }
 
-struct text_set *text_set_new(const struct home *home, const json_t *sources, const struct stat *file)
+struct text_set *text_set_new(const struct home *home, const json_t *sources, const struct stat *file,
+                              enum passage_cutting cutting)
 {
     const size_t count = json_array_size(sources);
     struct text_set *t = count && count <= DOCUMENT_FILES_MAX ? calloc(1, sizeof *t) : NULL;
     if (!t) return NULL;
     t->file = *file;
+    t->cutting = cutting;
     t->sources = calloc(count, sizeof *t->sources);
     while (t->sources && t->source_count < count &&
            read_source(home, json_array_get(sources, t->source_count), &t->sources[t->source_count]))
@@ -83,19 +101,22 @@ static bool same_time(struct timespec a, struct timespec b)
     return a.tv_sec == b.tv_sec && a.tv_nsec == b.tv_nsec;
 }
 
+static bool same_sources(const struct text_set *a, const struct text_set *b)
+{
+    return a->cutting == b->cutting && a->source_count == b->source_count &&
+           memcmp(a->sources, b->sources, a->source_count * sizeof *a->sources) == 0;
+}
+
 bool text_set_same_files(const struct text_set *a, const struct text_set *b)
 {
     const struct stat *x = &a->file, *y = &b->file;
     return x->st_dev == y->st_dev && x->st_ino == y->st_ino && x->st_size == y->st_size &&
-           same_time(x->st_mtim, y->st_mtim) && same_time(x->st_ctim, y->st_ctim) &&
-           a->source_count == b->source_count &&
-           memcmp(a->sources, b->sources, a->source_count * sizeof *a->sources) == 0;
+           same_time(x->st_mtim, y->st_mtim) && same_time(x->st_ctim, y->st_ctim) && same_sources(a, b);
 }
 
 bool text_set_equal(const struct text_set *a, const struct text_set *b)
 {
-    return hash_equal(&a->hash, &b->hash) && a->source_count == b->source_count &&
-           memcmp(a->sources, b->sources, a->source_count * sizeof *a->sources) == 0;
+    return hash_equal(&a->hash, &b->hash) && same_sources(a, b);
 }
 
 static enum core_err copy_file(struct text_set *t, uint64_t from, int file, uint64_t size)
@@ -160,6 +181,19 @@ static enum core_err copy_all(struct text_set *t, const struct home *home, struc
     return err;
 }
 
+static enum core_err index_words(struct text_set *t)
+{
+    char(*labels)[TEXT_SOURCE_LABEL] = malloc(t->source_count * sizeof *labels);
+    struct slice *names = labels ? malloc(t->source_count * sizeof *names) : NULL;
+    uint64_t seed;
+    random_bytes(&seed, sizeof seed);
+    for (uint32_t i = 0; names && i < t->source_count; i++) names[i] = text_source_label(&t->sources[i], labels[i]);
+    const enum core_err err = names ? word_index_open(&t->words, &t->passages, names, seed) : CORE_ERR_NO_MEMORY;
+    free(names);
+    free(labels);
+    return err;
+}
+
 enum core_err text_set_read(struct text_set *t, const struct home *home, struct shared_store *store, int file)
 {
     enum core_err err = copy_all(t, home, store, file);
@@ -168,7 +202,7 @@ enum core_err text_set_read(struct text_set *t, const struct home *home, struct 
         const struct text_source *s = &t->sources[i];
         uint64_t *from = is_apart(s) ? &apart : &at;
         if (s->bytes > (is_apart(s) ? t->size : (uint64_t)t->file.st_size) - *from) return CORE_ERR_MALFORMED;
-        err = passages_add(&t->passages, (struct slice){t->bytes + *from, s->bytes}, i);
+        err = passages_add(&t->passages, (struct slice){t->bytes + *from, s->bytes}, i, t->cutting);
         *from += s->bytes;
     }
     if (err) return err;
@@ -177,7 +211,5 @@ enum core_err text_set_read(struct text_set *t, const struct home *home, struct 
     passages_trim(&t->passages);
     t->hash = hash_bytes(t->bytes, t->size);
     t->suited = encoder_for_passages(&t->passages);
-    uint64_t seed;
-    random_bytes(&seed, sizeof seed);
-    return word_index_open(&t->words, &t->passages, seed);
+    return index_words(t);
 }

@@ -13,14 +13,15 @@
 #include "search/passages.h"
 #include "search/word_index.h"
 
-enum { TEXT_SOURCE_NAME = 128 };
+enum { TEXT_SOURCE_NAME = 128, TEXT_SOURCE_LABEL = 2 * TEXT_SOURCE_NAME };
 #define TEXT_SET_BYTES ((uint64_t)1 << 30)
 
 struct passage_encoder;
 struct shared_store;
 
 struct text_source {
-    char name[TEXT_SOURCE_NAME];  // of the document; never a path
+    char name[TEXT_SOURCE_NAME];    // of the document; never a path
+    char folder[TEXT_SOURCE_NAME];  // that tells it from the others, such as "bills/2024"; only of the program's file
     uint64_t bytes;
     bool named;               // a text of named_texts.h, not a part of the program's file
     struct core_hash object;  // .. or a part of this object (run_documents.h), of the same one as others; zero: neither
@@ -40,6 +41,7 @@ struct text_set {
     uint8_t *bytes;
     uint64_t size;
     struct core_hash hash;
+    enum passage_cutting cutting;
     struct passages passages;
     struct word_index *words;
     enum encoder_kind suited;             // to its language
@@ -48,11 +50,15 @@ struct text_set {
     uint32_t embedded;                    // passages with an embedding, from the first on
 };
 
-// Reads `sources`: {"name", "bytes"} in the order of the file, the same with "object", and {"text": NAME} for named
-// texts. `file` is zeroed if there is none. NULL: they are malformed, a text is missing, or there is no memory.
-struct text_set *text_set_new(const struct home *home, const json_t *sources, const struct stat *file);
+// Reads `sources`: {"name", "folder" if any, "bytes"} in the order of the file, {"name", "bytes", "object"}, and
+// {"text": NAME} for named texts. `file` is zeroed if there is none. NULL: they are malformed, a text is missing, or
+// there is no memory.
+struct text_set *text_set_new(const struct home *home, const json_t *sources, const struct stat *file,
+                              enum passage_cutting cutting);
 void text_set_free(struct text_set *t);  // accepts NULL
-// Was it read from the same files, and have they not changed?
+// The words by which a source is found: its folders, and its name without the ending. Points into `out`.
+struct slice text_source_label(const struct text_source *s, char out[TEXT_SOURCE_LABEL]);
+// Was it read from the same files and cut in the same way, and have they not changed?
 bool text_set_same_files(const struct text_set *a, const struct text_set *b);
 // Do two read sets have the same texts and names?
 bool text_set_equal(const struct text_set *a, const struct text_set *b);

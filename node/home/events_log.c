@@ -32,6 +32,7 @@ static const char *const told[] = {
     "consensus.equivocation",
     "device.",
     "documents.no_encoder",
+    "documents.other_stems",
     "store.spoilt",
     "store.mended",
     "store.recalled",

@@ -23,7 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct passages p = {0};
     struct word_index *index;
     struct ranking r;
-    const bool good = !passages_add(&p, (struct slice){data, size}, 0);
+    const bool good = !passages_add(&p, (struct slice){data, size}, 0, size % 4 ? CUTTING_NEWEST : CUTTING_1_0);
     for (uint32_t i = 0; i < p.count; i++) {
         const size_t room = passage_text_size(&p.items[i]);
         uint8_t subject[PASSAGE_SUBJECT], *text = malloc(room + 1);
@@ -31,15 +31,20 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check_within(p.items[i].heading, data, size);
         check_within(p.items[i].text, data, size);
         check_within(p.items[i].columns, data, size);
+        check_within(p.items[i].header, data, size);
+        check(passage_statement(&p.items[i], p.items[i].text, subject) <= sizeof subject);
         check(passage_subject(&p.items[i], subject) <= sizeof subject);
         check(text && passage_text(&p.items[i], text, room) <= room);
         free(text);
     }
     check(encoder_for_passages(&p) < ENCODER_OTHER);
-    if (good && !word_index_open(&index, &p, size)) {
-        uint32_t *scores = malloc((p.count + 1) * sizeof *scores);
-        check(scores && !word_index_search(index, (struct slice){data + size / 2, size - size / 2}, scores));
-        ranking_make(&(struct ranking_scores){scores, NULL, p.count, 0, NULL}, &r);
+    if (good && !word_index_open(&index, &p, &(struct slice){data, size < 20 ? size : 20}, size)) {
+        struct word_match *scores = malloc((p.count + 1) * sizeof *scores);
+        struct ranking_scores all = {.words = scores, .count = p.count, .passages = p.items};
+        check(scores &&
+              !word_index_search(index, (struct slice){data + size / 2, size - size / 2}, scores, &all.question));
+        for (uint32_t i = 0; i < p.count; i++) check(scores[i].score <= WORD_SCORE && scores[i].title <= WORD_SCORE);
+        ranking_make(&all, &r);
         for (uint32_t i = 0; i < r.count; i++) check(r.passages[i] < p.count);
         free(scores);
         word_index_close(index);

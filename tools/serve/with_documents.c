@@ -60,15 +60,44 @@ static uint64_t stamp_of(const struct call *call)
     return stamp;
 }
 
-static void add_source(void *context, const char *path, uint64_t end)
+static const char *base_of(const char *path)
 {
     const char *slash = strrchr(path, '/');
-    (void)context;
+    return slash && slash[1] ? slash + 1 : path;
+}
+
+// Where the folders begin that tell a file from the others: below the folder of --with, or with that one if there are
+// several. A file that is named itself has none, unless another one has its name: then from where they differ.
+static const char *folders_of(const struct data_order *order, const char *path)
+{
+    const char *from = base_of(path);
+    for (size_t i = 0; i < order->count; i++) {
+        const char *word = order->paths[i];
+        size_t size = strlen(word);
+        while (size && word[size - 1] == '/') size--;
+        if (strncmp(word, path, size) == 0 && path[size] == '/') {
+            const char *slash = memrchr(path, '/', size);
+            from = order->count == 1 ? path + size : slash ? slash : path;
+            break;
+        }
+        size_t same = 0;
+        while (word[same] && word[same] == path[same]) same++;
+        while (same && path[same - 1] != '/') same--;
+        if (strcmp(base_of(word), base_of(path)) == 0 && path + same < from) from = path + same;
+    }
+    for (size_t dots; from[dots = strspn(from, ".")] == '/';) from += dots + 1;
+    return from;
+}
+
+static void add_source(void *context, const char *path, uint64_t end)
+{
+    const char *base = base_of(path), *folders = folders_of(context, path);
     if (end == given.read) return;  // such as a page of pictures
-    json_t *name = json_string(slash && slash[1] ? slash + 1 : path);
+    json_t *name = json_string(base),
+           *folder = folders < base ? json_stringn(folders, (size_t)(base - 1 - folders)) : NULL;
     if (!name) name = json_string("document");  // its name isn't UTF-8
-    json_array_append_new(given.sources,
-                          json_pack("{s:o, s:I}", "name", name, "bytes", (json_int_t)(end - given.read)));
+    json_array_append_new(given.sources, json_pack("{s:o, s:o*, s:I}", "name", name, "folder", folder, "bytes",
+                                                   (json_int_t)(end - given.read)));
     given.read = end;
 }
 
@@ -127,8 +156,8 @@ static int read_all(struct call *call)
         }
         if (!named) paths[count++] = word;
     }
-    const struct data_order order = {
-        .paths = paths, .count = count, .quoted = true, .what = "document", .read = add_source};
+    struct data_order order = {
+        .paths = paths, .count = count, .quoted = true, .what = "document", .read = add_source, .context = &order};
     if (!status && count) {
         status = data_read(call, &order, &given.file, &summary);
         if (!status) output_note(&call->out, "%s", summary.text);
@@ -250,12 +279,14 @@ void with_documents_answered(struct call *call, const json_t *answer)
 static void list_sources(const json_t *sources, char *text, size_t size)
 {
     const json_t *source;
-    const char *last = "", *below = NULL;
+    const char *below = NULL;
+    char document[512], last[512] = "";
     size_t i, used = 0;
     text[0] = 0;
     json_array_foreach(sources, i, source)
     {
-        const char *document = field_text(source, "document", ""), *heading = field_text(source, "heading", NULL);
+        const char *folder = field_text(source, "folder", ""), *heading = field_text(source, "heading", NULL);
+        snprintf(document, sizeof document, "%s%s%s", folder, folder[0] ? "/" : "", field_text(source, "document", ""));
         const double row = field_number(source, "row", 0);
         const bool same = i && strcmp(document, last) == 0, rows = row > 1 || field_text(source, "question", NULL);
         char number[TEXT_SIZE] = "";
@@ -266,7 +297,7 @@ static void list_sources(const json_t *sources, char *text, size_t size)
                                   listed ? "" : document, heading ? ": " : "", heading ? heading : "", number);
         used += more > 0 ? (size_t)more : 0;
         if (used >= size) return;  // cut
-        last = document;
+        memcpy(last, document, sizeof last);
         below = heading;
     }
 }

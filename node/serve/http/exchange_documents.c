@@ -30,17 +30,18 @@ void exchange_search(struct exchange *x)
     struct api *a = x->api;
     const struct slice asked = passages_question(&x->request);
     if (!asked.size || !x->model || x->model->answerer) return;
-    char run[API_RUN_SIZE];
+    char run[API_RUN_SIZE], before[FOLLOW_UP_BEFORE];
     (void)exchange_model(x, x->request.model, run);
     const bool owns = run[0] && x->client && client_is_owner(x);
     if (!x->model->documents && !owns) return;
     x->searching = SEARCH_WANTED;
-    a->search.find(a->search.context, &(struct api_question){.exchange = x->serial,
-                                                             .model = x->model->name,
-                                                             .run = owns ? run : NULL,
-                                                             .text = asked,
-                                                             .before = document_search_before(x->request.conversation),
-                                                             .quote = x->request.documents == DOCUMENTS_QUOTE});
+    a->search.find(a->search.context,
+                   &(struct api_question){.exchange = x->serial,
+                                          .model = x->model->name,
+                                          .run = owns ? run : NULL,
+                                          .text = asked,
+                                          .before = document_search_before(x->request.conversation, before),
+                                          .quote = x->request.documents == DOCUMENTS_QUOTE});
 }
 
 void exchange_find_passages(struct exchange *x)

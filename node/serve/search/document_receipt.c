@@ -35,7 +35,8 @@ json_t *document_receipt_make(const struct documents_found *found, const json_t 
             passages, json_pack("{s:O, s:o}", "number", json_object_get(source, "passage"), "hash", json_hash(&hash)));
     }
     json_t *way = quoted ? json_string("quote") : json_incref(json_object_get(json, "fit"));
-    return json_pack("{s:o, s:o, s:o, s:o, s:b}", "root", json_hash(&found->set->hash), "encoder",
+    return json_pack("{s:i, s:o, s:o, s:o, s:o, s:b}", "cutting", (int)found->set->cutting, "root",
+                     json_hash(&found->set->hash), "encoder",
                      hash_is_zero(&found->encoder) ? json_null() : json_hash(&found->encoder), "way", way, "passages",
                      passages, "private", is_private(found->set));
 }
@@ -51,6 +52,13 @@ bool document_receipt_quotes(const json_t *receipt)
 {
     const char *way = json_string_value(json_object_get(json_object_get(receipt, "documents"), "way"));
     return way && strcmp(way, "quote") == 0;
+}
+
+enum passage_cutting document_receipt_cutting(const json_t *receipt)
+{
+    const json_t *named = json_object_get(json_object_get(receipt, "documents"), "cutting");
+    const json_int_t cutting = named ? json_integer_value(named) : CUTTING_1_0;
+    return cutting >= CUTTING_1_0 && cutting <= CUTTING_NEWEST ? (enum passage_cutting)cutting : 0;
 }
 
 bool document_receipt_find(const json_t *receipt, struct documents_found *found)
@@ -71,7 +79,6 @@ bool document_receipt_find(const json_t *receipt, struct documents_found *found)
         if (number < 0 || number >= (json_int_t)found->set->passages.count) return false;
         found->ranking.passages[i] = (uint32_t)number;
     }
-    // The same texts, but cut in another way by another program.
     json_t *json = document_search_json(found);
     bool same = json_array_size(json_object_get(json, "sources")) == count;
     for (i = 0; i < count && same; i++) {

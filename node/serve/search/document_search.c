@@ -14,7 +14,6 @@
 #include "node/serve/search/passage_choice.h"
 #include "node/serve/search/served_documents.h"
 #include "node/serve/serving.h"
-#include "search/follow_up.h"
 
 enum { BEFORE_MOST = 200 };  // bytes, of 128 tokens
 
@@ -80,10 +79,12 @@ static json_t *source_json(const struct text_set *t, uint32_t i, int32_t score)
     const struct passage *p = &t->passages.items[i];
     json_t *question = p->question.size ? text_of(p->question) : json_null();
     json_t *heading = p->heading.size ? text_of(p->heading) : json_null();
-    return json_pack("{s:I, s:s, s:I, s:o, s:o, s:o, s:I, s:i, s:b, s:b}", "passage", (json_int_t)i, "document",
-                     t->sources[p->source].name, "row", (json_int_t)p->row, "question", question, "heading", heading,
-                     "text", passage_json(p), "score", (json_int_t)score, "same", (int)same_before(t, p->source),
-                     "rows", has_row(t, p), "private", hash_is_zero(&t->sources[p->source].object));
+    const char *folder = t->sources[p->source].folder;
+    return json_pack("{s:I, s:s, s:s?, s:I, s:o, s:o, s:o, s:I, s:i, s:b, s:b}", "passage", (json_int_t)i, "document",
+                     t->sources[p->source].name, "folder", folder[0] ? folder : NULL, "row", (json_int_t)p->row,
+                     "question", question, "heading", heading, "text", passage_json(p), "score", (json_int_t)score,
+                     "same", (int)same_before(t, p->source), "rows", has_row(t, p), "private",
+                     hash_is_zero(&t->sources[p->source].object));
 }
 
 json_t *document_search_json(const struct documents_found *f)
@@ -153,19 +154,24 @@ static void answered(void *context, const struct documents_found *found)
         go_on(q, json);
 }
 
-const char *document_search_before(const json_t *messages)
+const char *document_search_before(const json_t *messages, char out[FOLLOW_UP_BEFORE])
 {
-    size_t questions = 0;
+    size_t questions = 0, at = FOLLOW_UP_BEFORE;  // `out` is filled from its end
     for (size_t i = json_array_size(messages); i--;) {
         const json_t *message = json_array_get(messages, i), *content = json_object_get(message, "content");
         const struct slice text = {(const uint8_t *)json_string_value(content), json_string_length(content)};
         const char *role = json_string_value(json_object_get(message, "role"));
         if (!role || strcmp(role, "user") != 0) continue;
         const bool follows = text.size && follow_up_is(text);
-        if (!questions++ && !follows) return NULL;
-        if (!follows) return text.size && text.size <= BEFORE_MOST ? json_string_value(content) : NULL;
+        if (!text.size || text.size > BEFORE_MOST || (!questions && !follows)) break;
+        // Of a long chain the latest ones stay, and room for its first question.
+        if (!questions++ || (follows && text.size + 1 + BEFORE_MOST >= at)) continue;
+        out[at - 1] = at == FOLLOW_UP_BEFORE ? 0 : '\n';
+        at -= text.size + 1;
+        for (size_t k = 0; k < text.size; k++) out[at + k] = (char)(text.data[k] < ' ' ? ' ' : text.data[k]);
+        if (!follows) break;
     }
-    return NULL;
+    return at < FOLLOW_UP_BEFORE ? out + at : NULL;
 }
 
 bool document_search_start(struct serving *all, struct session *s, const char *question, document_search_next next)
@@ -196,10 +202,12 @@ bool document_search_start(struct serving *all, struct session *s, const char *q
                          .taught = taught,
                          .certain = !given && (!asks || (taught && quotes)),
                          .text = question};
+    char before[FOLLOW_UP_BEFORE];
     const struct documents_order order = {.file = file,
                                           .sources = sources,
                                           .question = question,
-                                          .before = document_search_before(json_object_get(s->request, "messages")),
+                                          .before =
+                                              document_search_before(json_object_get(s->request, "messages"), before),
                                           .encoder = session_text(s, "encoder")};
     q->question = documents_ask(all->documents, &order, &(struct documents_asker){answered, q});
     json_decref(sources);
@@ -229,6 +237,23 @@ const char *document_search_title(const json_t *source)
     return question ? question : heading ? heading : field(source, "document");
 }
 
+// Its title, which a file in a folder has behind its path.
+static void add_title(struct text *out, const json_t *source)
+{
+    const char *folder = field(source, "folder"), *document = field(source, "document");
+    const char *title = document_search_title(source);
+    const char *const parts[] = {folder, "/", document, ": "};
+    for (size_t i = 0; folder && i < (title == document ? 2 : 4); i++) text_add(out, parts[i], strlen(parts[i]));
+    text_add(out, title, strlen(title));
+}
+
+static bool same_title(const json_t *a, const json_t *b)
+{
+    return strcmp(document_search_title(a), document_search_title(b)) == 0 &&
+           json_equal(json_object_get(a, "folder"), json_object_get(b, "folder")) &&
+           (!field(a, "folder") || strcmp(field(a, "document"), field(b, "document")) == 0);
+}
+
 char *document_search_answer(const json_t *found)
 {
     const json_t *sources = json_object_get(found, "sources"), *source;
@@ -238,10 +263,10 @@ char *document_search_answer(const json_t *found)
     if (strcmp(field(found, "fit"), "answer") == 0) return strdup(field(json_array_get(sources, 0), "text"));
     json_array_foreach(sources, i, source)
     {
-        const char *title = document_search_title(source), *text = field(source, "text");
-        const bool same = i && strcmp(title, document_search_title(json_array_get(sources, i - 1))) == 0;
+        const char *text = field(source, "text");
+        const bool same = i && same_title(source, json_array_get(sources, i - 1));
         if (i) text_add(&out, "\n", 1);
-        if (!same) text_add(&out, title, strlen(title));
+        if (!same) add_title(&out, source);
         text_add(&out, same ? "  " : "\n  ", same ? 2 : 3);
         text_add(&out, text, strlen(text));
     }

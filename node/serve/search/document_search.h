@@ -7,6 +7,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "search/follow_up.h"
+
 struct documents_found;
 struct serving;
 struct session;
@@ -16,8 +18,9 @@ enum { DOCUMENT_SEARCH_QUOTED = 2 };  // passages that a small model can read
 // Continues the verb with the result, in the form of docs/json.md ("search"), which it owns.
 typedef void (*document_search_next)(struct serving *all, struct session *s, json_t *found);
 
-// The question before the last one, if that may follow it up; NULL: it doesn't. `messages`: {"role", "content"}.
-const char *document_search_before(const json_t *messages);
+// The questions that the last one may follow up, in `out`, as follow_up_join takes them; NULL: it follows up none.
+// `messages`: {"role", "content"}.
+const char *document_search_before(const json_t *messages, char out[FOLLOW_UP_BEFORE]);
 // True: the request has documents, and `next` is called later, unless the session fails or ends before.
 bool document_search_start(struct serving *all, struct session *s, const char *question, document_search_next next);
 // The result as JSON, with the passages' texts.

@@ -123,7 +123,9 @@ static void miss(struct wanted *w)
     struct core_id id = {0};
     char text[256];
     const bool own = hex && hex_decode(id.bytes, CORE_ID_SIZE, hex) && id_equal(&id, &w->all->self->key.id);
-    if (own)
+    if (!document_receipt_cutting(w->receipt))
+        snprintf(text, sizeof text, "a newer mycel cut the documents that the answer comes from: upgrade to check it");
+    else if (own)
         snprintf(text, sizeof text, "the documents that the answer comes from have changed, or are gone");
     else if (json_is_true(json_object_get(documents, "private")))
         snprintf(text, sizeof text, "the answer comes from documents that only %.63s has, so only %.63s can check it",
@@ -153,9 +155,11 @@ static void looked_up(void *context, const struct documents_found *texts)
 
 static void look_up(struct wanted *w)
 {
-    for (; w->texts < TEXTS_END; w->texts++) {
+    const enum passage_cutting cutting = document_receipt_cutting(w->receipt);
+    for (; cutting && w->texts < TEXTS_END; w->texts++) {
         json_t *sources = texts_of(w);
-        const struct documents_order order = {.file = -1, .sources = sources, .question = ""};
+        const struct documents_order order = {
+            .file = -1, .sources = sources, .question = "", .encoder = "", .cutting = cutting};
         const bool asked = json_array_size(sources) &&
                            documents_ask(w->all->documents, &order, &(struct documents_asker){looked_up, w});
         json_decref(sources);

@@ -1,5 +1,6 @@
-// Search in documents: words meet in all spellings, passages are cut where they should be, and the best one comes
-// first. Speed and memory of 50,000 passages: python3 bench/figures documents.
+// Search in documents: passages are cut where they should be, and the best one comes
+// first (by words: words.c). Speed and memory of 50,000 passages: python3 bench/figures documents.
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,46 +9,13 @@
 #include "core/philox.h"
 #include "model/text/documents.h"
 #include "search/encoder_profile.h"
-#include "search/follow_up.h"
 #include "search/packed_embeddings.h"
 #include "search/passages.h"
 #include "search/ranking.h"
-#include "search/word_index.h"
-#include "search/word_reader.h"
 
 static struct slice of(const char *text)
 {
     return (struct slice){(const uint8_t *)text, strlen(text)};
-}
-
-// ---- words ----
-
-static void assert_words(const struct unicode *u, const char *text, const char *expected)
-{
-    struct word_reader r = {.unicode = u, .text = of(text)};
-    char word[WORD_MAX], all[512] = "";
-    size_t used = 0;
-    for (size_t size; (size = word_next(&r, word));) {
-        memcpy(all + used, word, size);
-        used += size;
-        all[used++] = ' ';
-    }
-    assert_string_equal(all, expected);
-}
-
-static void a_word_is_the_same_in_all_spellings(void **state)
-{
-    struct unicode *u = unicode_new();
-    assert_non_null(u);
-    static const char *const opening[] = {"\u00d6ffnungszeiten", "oeffnungszeiten", "O\u0308FFNUNGSZEITEN",
-                                          "Offnungszeiten"};
-    for (size_t i = 0; i < 4; i++) assert_words(u, opening[i], "offnungszeit ");
-    assert_words(u, "Stra\u00dfe STRASSE", "strass strass ");
-    assert_words(u, "l'entra\u00eeneur, d\u2019un entraineur", "entraineur entraineur ");
-    assert_words(u, "What is the question? Quelle question ?", "questio questio ");
-    assert_words(u, "don't pay \xff 42\xc3", "don pay 42 ");
-    assert_words(u, "\u4f1a\u8d39", "\u4f1a \u8d39 ");
-    unicode_free(u);
 }
 
 // ---- passages ----
@@ -87,7 +55,7 @@ static struct passages read_back(const struct writer *w)
 {
     struct passages p = {0};
     assert_false(w->overflowed);
-    assert_int_equal(passages_add(&p, (struct slice){file_bytes, w->size}, 7), CORE_ERR_OK);
+    assert_int_equal(passages_add(&p, (struct slice){file_bytes, w->size}, 7, CUTTING_NEWEST), CORE_ERR_OK);
     return p;
 }
 
@@ -108,7 +76,7 @@ static void a_row_is_one_passage(void **state)
 
 static void prose_is_cut_below_its_headings(void **state)
 {
-    char text[2000] = "# Rules\n\nBe kind.\n\n## Keys\n\nAsk Ann.\n\nOr Bo.\n\nOpening hours\n\n";
+    char text[2000] = "# Rules\n\nBe kind.\n\n## Keys\n\nAsk Ann.\n\nOr Bo.\n\n## Opening hours\n\n";
     static const char sentence[] = "We open at nine \u00e9. ";
     for (size_t i = 0, used = strlen(text); i < 60; i++, used += strlen(sentence))
         memcpy(text + used, sentence, sizeof sentence);
@@ -197,77 +165,86 @@ static void a_list_of_short_lines_is_found(void **state)
     passages_free(&p);
 }
 
-// ---- ranking ----
-
-static const char *const rows[][2] = {
-    {"How much is the yearly fee?", "186 pounds."},
-    {"Where is the boathouse?", "Heron Lane."},
-    {"Wie hoch ist der Mitgliedsbeitrag?", "132 Euro."},
-    {"When do you open?", "At nine."},
-    {"Who is the coach?", "Ann."},
-};
-
-static uint32_t best_of(const struct word_index *index, const char *question, struct ranking *r)
+static void passages_end_with_a_sentence_in_every_script(void **state)
 {
-    uint32_t scores[5];
-    assert_int_equal(word_index_search(index, of(question), scores), CORE_ERR_OK);
-    ranking_make(&(struct ranking_scores){scores, NULL, 5, SIMILARITY_UNKNOWN, NULL}, r);
-    return r->count ? r->passages[0] : UINT32_MAX;
+    static const char *const sentences[] = {"会员每年一月缴纳会费，学生减半。",
+                                            "彼は「明日来ます。」",
+                                            "सदस्य हर साल जनवरी में शुल्क देते हैं। ",
+                                            "هل يدفع الأعضاء الرسوم كل سنة؟ ",
+                                            "Am 19. Mai sagte Dr. Roth z. B. „Wir öffnen bald.“ ",
+                                            "It is short, but it ends here and not later. After it comes one that goes "
+                                            "on and on, and on and on, and on and on, and on "
+                                            "and on, and on and on, and on and on, and on and on, and on and on, and "
+                                            "on and on, and on and on, and on and on, and on "
+                                            "and on, and on and on, and on and on, and on and on, and on and on, and "
+                                            "on and on, and on and on, until it is not later. "};
+    for (size_t i = 0; i < sizeof sentences / sizeof *sentences; i++) {
+        char text[2000] = "";
+        const size_t size = strlen(sentences[i]), end = size - (sentences[i][size - 1] == ' ');
+        for (size_t used = 0; used < 1000; used += size) memcpy(text + used, sentences[i], size + 1);
+        struct passages p = prose(text);
+        assert_true(p.count >= 3);
+        for (const struct passage *at = p.items; at < p.items + p.count; at++) {
+            assert_true(at->text.size <= PASSAGE_PROSE);
+            assert_memory_equal(at->text.data + at->text.size - 6, sentences[i] + end - 6, 6);
+        }
+        passages_free(&p);
+    }
 }
 
-static void words_find_their_passage(void **state)
+static void marked_headings_are_the_only_ones(void **state)
 {
-    struct writer w;
-    struct ranking r;
-    struct word_index *index;
-    begin(&w);
-    for (size_t i = 0; i < 5; i++) row(&w, rows[i][0], rows[i][1]);
-    struct passages p = read_back(&w);
-    uint32_t scores[5], others[5];
-    assert_int_equal(word_index_open(&index, &p, 1), CORE_ERR_OK);
-    assert_int_equal(word_index_search(index, of("When do you open on Sundays?"), others), CORE_ERR_OK);
-    word_index_close(index);
-    assert_int_equal(word_index_open(&index, &p, 2), CORE_ERR_OK);
-    assert_int_equal(word_index_search(index, of("When do you open on Sundays?"), scores), CORE_ERR_OK);
-    assert_memory_equal(scores, others, sizeof scores);
-    assert_int_equal(best_of(index, "the YEARLY fees", &r), 0);
-    assert_int_equal(r.fit, RANKING_ANSWER);
-    assert_int_equal(best_of(index, "Was kostet der Beitrag?", &r), 2);  // a part of a German word
-    assert_int_equal(best_of(index, "coach", &r), 4);
-    assert_int_equal(best_of(index, "What is the capital of France?", &r), UINT32_MAX);
-    assert_int_equal(r.fit, RANKING_NONE);
-    assert_int_equal(best_of(index, "", &r), UINT32_MAX);
-    word_index_close(index);
+    static const char heading[] =
+        "2.4 How do I take the saddle off, which spanner do I need for it, and where do I put the "
+        "bolt while it is off?";
+    static const char body[] = "For example:\n\n    # apt update\n\n```\n# a comment\n```\n\nDone.";
+    char text[400];
+    snprintf(text, sizeof text, "# Bell\n\nRing it.\n\n# %s\n\n%s", heading, body);
+    struct passages p = prose(text);
+    assert_int_equal(p.count, 2);
+    assert_text(&p.items[1], heading, body);
     passages_free(&p);
 }
 
-static void short_questions_and_those_with_and_may_follow_up(void **state)
+static void a_long_table_keeps_its_columns(void **state)
 {
-    static const char *const follow[] = {" And on Sundays?", "und was kostet das für Kinder?", "Et le dimanche ?",
-                                         "how much?", "А в воскресенье?"};
-    static const char *const stand[] = {"When do you open on Sundays?",
-                                        "Name a planet.",
-                                        "Thank you",
-                                        "En quelle année le club a-t-il été fondé ?",
-                                        "Y a-t-il un parking ?",
-                                        "Andrea has lost her key, what now?",
-                                        "What is new?\xe4\xbd\xa0\xe4\xbd\xa0\xe4\xbd\xa0\xe4\xbd\xa0\xe4\xbd\xa0",
-                                        "",
-                                        "?"};
-    for (size_t i = 0; i < sizeof follow / sizeof *follow; i++) assert_true(follow_up_is(of(follow[i])));
-    for (size_t i = 0; i < sizeof stand / sizeof *stand; i++) assert_false(follow_up_is(of(stand[i])));
+    struct writer w;
+    uint8_t said[PASSAGE_SUBJECT];
+    begin(&w);
+    record(&w, DOCUMENT_TEXT, NULL, "order\tcustomer\ttown\n1\tAnn\tLeeds\n");
+    record(&w, DOCUMENT_TEXT, NULL, "2\tBo\tYork\n");
+    struct passages p = read_back(&w);
+    assert_int_equal(p.count, 2);
+    assert_slice((struct slice){said, passage_statement(&p.items[1], of("2024/orders"), said)},
+                 "2024/orders: order 2: customer Bo; town York");
+    passages_free(&p);
+    p = prose("Name\tTown\tRoom\nAnn\tLeeds\tattic\nBo\tYork\t12\n");  // Ann's row has no names
+    assert_text(&p.items[p.count - 2], "", "Ann: Leeds; attic");
+    passages_free(&p);
+}
+
+// ---- ranking ----
+
+// A question of two rare words.
+static struct ranking ranked(const uint16_t *words, const int16_t *similarity, uint32_t count, int16_t generality,
+                             const struct passage *passages)
+{
+    struct word_match matches[10] = {0};
+    struct ranking r;
+    for (uint32_t i = 0; words && i < count; i++) matches[i].score = words[i];
+    ranking_make(&(struct ranking_scores){matches, similarity, count, generality, passages, {.weight = 2000}}, &r);
+    return r;
 }
 
 static void equal_scores_come_in_the_order_of_passages(void **state)
 {
-    const uint32_t words[] = {0, 500, 900, 500, 500, 900};
-    struct ranking r;
-    ranking_make(&(struct ranking_scores){words, NULL, 6, SIMILARITY_UNKNOWN, NULL}, &r);
+    const uint16_t words[] = {0, 500, 900, 500, 500, 900};
+    struct ranking r = ranked(words, NULL, 6, SIMILARITY_UNKNOWN, NULL);
     assert_int_equal(r.count, 3);
     assert_int_equal(r.passages[0], 2);
     assert_int_equal(r.passages[1], 5);
     assert_int_equal(r.passages[2], 1);
-    assert_int_equal(r.fit, RANKING_ANSWER);
+    assert_int_equal(r.fit, RANKING_NEAR);
 }
 
 static void a_text_given_twice_still_answers(void **state)
@@ -276,15 +253,14 @@ static void a_text_given_twice_still_answers(void **state)
                                        {.question = of("When?"), .text = of("At nine.")},
                                        {.question = of("Who?"), .text = of("Ann.")},
                                        {.question = of("Who?"), .text = of("Bo.")}};
-    uint32_t words[] = {500, 300, 500, 200};
-    struct ranking r;
-    ranking_make(&(struct ranking_scores){words, NULL, 4, SIMILARITY_UNKNOWN, passages}, &r);
+    uint16_t words[] = {700, 300, 700, 250};
+    struct ranking r = ranked(words, NULL, 4, SIMILARITY_UNKNOWN, passages);
     assert_int_equal(r.fit, RANKING_ANSWER);
     assert_int_equal(r.count, 3);
     assert_int_equal(r.passages[0], 0);
     assert_int_equal(r.passages[1], 1);
-    words[3] = 500;  // another answer
-    ranking_make(&(struct ranking_scores){words, NULL, 4, SIMILARITY_UNKNOWN, passages}, &r);
+    words[3] = 700;  // another answer
+    r = ranked(words, NULL, 4, SIMILARITY_UNKNOWN, passages);
     assert_int_equal(r.fit, RANKING_NEAR);
 }
 
@@ -294,9 +270,8 @@ static void one_answer_has_many_questions(void **state)
                                        {.question = of("Cats?"), .text = of("Book ahead.")},
                                        {.question = of("May my dog come in?"), .text = of("Welcome.")},
                                        {.question = of("Otters?"), .text = of("Never.")}};
-    const uint32_t words[] = {480, 200, 500, 300};
-    struct ranking r;
-    ranking_make(&(struct ranking_scores){words, NULL, 4, SIMILARITY_UNKNOWN, passages}, &r);
+    const uint16_t words[] = {680, 250, 700, 300};
+    struct ranking r = ranked(words, NULL, 4, SIMILARITY_UNKNOWN, passages);
     assert_int_equal(r.fit, RANKING_ANSWER);
     assert_int_equal(r.count, 3);
     assert_int_equal(r.passages[0], 2);  // the nearest wording, and no other one of this answer
@@ -306,31 +281,26 @@ static void one_answer_has_many_questions(void **state)
 
 static void a_general_question_is_the_models(void **state)
 {
-    const uint32_t words[4] = {0};
     int16_t similarity[] = {300, 610, 420, SIMILARITY_UNKNOWN};
-    struct ranking r;
-    ranking_make(&(struct ranking_scores){words, similarity, 4, 100, NULL}, &r);
+    struct ranking r = ranked(NULL, similarity, 4, 100, NULL);
     assert_int_equal(r.fit, RANKING_NEAR);
     assert_int_equal(r.count, 2);  // the third is far behind the first
     assert_int_equal(r.passages[0], 1);
     assert_int_equal(r.passages[1], 2);
-    ranking_make(&(struct ranking_scores){words, similarity, 4, 350, NULL}, &r);  // more general
+    r = ranked(NULL, similarity, 4, 380, NULL);  // more general
     assert_int_equal(r.fit, RANKING_NONE);
     assert_int_equal(r.count, 0);
-    similarity[1] = 750;
-    ranking_make(&(struct ranking_scores){words, similarity, 4, -100, NULL}, &r);
+    similarity[1] = 780;
+    r = ranked(NULL, similarity, 4, -100, NULL);
     assert_int_equal(r.fit, RANKING_ANSWER);  // far before the others
-    ranking_make(&(struct ranking_scores){words, similarity, 4, 100, NULL}, &r);
+    r = ranked(NULL, similarity, 4, 100, NULL);
     assert_int_equal(r.fit, RANKING_NEAR);  // .. but not far enough for a question that looks general
 }
 
 static void a_cross_encoder_orders_anew(void **state)
 {
-    const uint32_t words[10] = {0};
     const int16_t similarity[10] = {500, 600, 590, 100, 580, 100, 100, 100, 100, 100};
-    const struct ranking_scores scores = {words, similarity, 10, 0, NULL};
-    struct ranking r;
-    ranking_make(&scores, &r);
+    struct ranking r = ranked(NULL, similarity, 10, 0, NULL);
     assert_int_equal(r.candidates, RANKING_CANDIDATES);
     assert_int_equal(r.fit, RANKING_NEAR);
     assert_int_equal(r.passages[1], 2);
@@ -341,21 +311,21 @@ static void a_cross_encoder_orders_anew(void **state)
     assert_int_equal(r.passages[0], 2);
     assert_int_equal(r.scores[0], 540);
     assert_int_equal(r.count, 1);  // the next one is too far behind to be shown
-    ranking_make(&scores, &r);
+    r = ranked(NULL, similarity, 10, 0, NULL);
     for (int i = 0; i < RANKING_CANDIDATES; i++) logits[i] = i == 1 ? -3 : -12;
     ranking_rerank(&r, logits);  // far before the others, and yet no answer
     assert_int_equal(r.fit, RANKING_NEAR);
     assert_int_equal(r.passages[0], 2);
-    ranking_make(&scores, &r);
-    logits[1] = 0;
+    r = ranked(NULL, similarity, 10, 0, NULL);
+    logits[1] = 1;
     ranking_rerank(&r, logits);
     assert_int_equal(r.fit, RANKING_ANSWER);
-    ranking_make(&scores, &r);
+    r = ranked(NULL, similarity, 10, 0, NULL);
     for (int i = 0; i < RANKING_CANDIDATES; i++) logits[i] = -1e30f;
     ranking_rerank(&r, logits);
     assert_int_equal(r.passages[0], 1);  // all the same: the order before
     assert_int_equal(r.count, 3);
-    ranking_make(&(struct ranking_scores){words, similarity, 10, GENERALITY_MAX, NULL}, &r);
+    r = ranked(NULL, similarity, 10, GENERALITY_MAX, NULL);
     logits[0] = 10;
     ranking_rerank(&r, logits);
     assert_int_equal(r.fit, RANKING_NONE);  // a general question stays one
@@ -483,14 +453,14 @@ static void damaged_files_are_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_word_is_the_same_in_all_spellings),
         cmocka_unit_test(a_row_is_one_passage),
         cmocka_unit_test(prose_is_cut_below_its_headings),
         cmocka_unit_test(a_tables_rows_have_their_columns_names),
         cmocka_unit_test(a_question_is_the_heading_of_its_answer),
         cmocka_unit_test(a_list_of_short_lines_is_found),
-        cmocka_unit_test(words_find_their_passage),
-        cmocka_unit_test(short_questions_and_those_with_and_may_follow_up),
+        cmocka_unit_test(passages_end_with_a_sentence_in_every_script),
+        cmocka_unit_test(marked_headings_are_the_only_ones),
+        cmocka_unit_test(a_long_table_keeps_its_columns),
         cmocka_unit_test(equal_scores_come_in_the_order_of_passages),
         cmocka_unit_test(a_text_given_twice_still_answers),
         cmocka_unit_test(one_answer_has_many_questions),

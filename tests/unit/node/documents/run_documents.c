@@ -64,7 +64,7 @@ static void a_runs_files_are_searched(void **state)
     json_t *sources = run_documents_sources(&f->home, &f->store, &spec);
     assert_int_equal(json_array_size(sources), 2);
     assert_string_equal(json_string_value(json_object_get(json_array_get(sources, 0), "name")), "hens.md");
-    struct text_set *t = text_set_new(&f->home, sources, &(struct stat){0});
+    struct text_set *t = text_set_new(&f->home, sources, &(struct stat){0}, CUTTING_NEWEST);
     assert_non_null(t);
     assert_int_equal(text_set_read(t, &f->home, &f->store, -1), CORE_ERR_OK);
     assert_int_equal(t->passages.count, 2);

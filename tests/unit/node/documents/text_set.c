@@ -11,7 +11,7 @@ static void assert_named(const char *sent, const char *expected)
     const struct home home = {0};
     json_t *sources = json_pack("[{s:s, s:i}]", "name", sent, "bytes", 1);
     assert_non_null(sources);
-    struct text_set *t = text_set_new(&home, sources, &(struct stat){0});
+    struct text_set *t = text_set_new(&home, sources, &(struct stat){0}, CUTTING_NEWEST);
     assert_non_null(t);
     assert_string_equal(t->sources[0].name, expected);
     text_set_free(t);
@@ -44,7 +44,7 @@ static void sizes_that_overflow_are_too_large(void **state)
     json_t *sources = json_array();
     for (size_t i = 0; i < 3; i++)
         json_array_append_new(sources, json_pack("{s:s, s:I, s:s}", "name", "a", "bytes", sizes[i], "object", object));
-    struct text_set *t = text_set_new(&home, sources, &(struct stat){0});
+    struct text_set *t = text_set_new(&home, sources, &(struct stat){0}, CUTTING_NEWEST);
     assert_non_null(t);
     assert_int_equal(text_set_read(t, &home, NULL, -1), CORE_ERR_TOO_LARGE);
     text_set_free(t);
