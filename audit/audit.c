@@ -1270,10 +1270,19 @@ static struct {
     /* Retention: the text's last `general` passages have general questions, and every `period`-th step reads them.
      * The adapter ignores the main `directions` of its inputs in the first `sampled` of them. */
     uint64_t general, period, weight, sampled, directions;
+    uint64_t packed;                /* 1: the text may be a list of passages with several rows each */
+    uint64_t epochs, epoch_windows; /* each of the text's passages is read so many times; 0: they are drawn */
     int has_base, private_data;
     struct bytes model, settings, members, exponents, name, claims; /* of `text` */
     uint8_t text[65535];
 } run;
+
+/* In a run with epochs, positions number the passages of all epochs. This is a set of them. */
+enum { RANGES = 256 };
+struct ranges {
+    int count;
+    uint64_t from[RANGES], end[RANGES];
+};
 
 struct manifest {
     uint8_t bytes[65535], hash[32], before[32], cut[32], params[32], outer[32];
@@ -1283,6 +1292,7 @@ struct manifest {
     int state, count, version;
     struct member member[MEMBERS];
     size_t exponents; /* where they begin in `bytes` */
+    struct ranges unread;
 };
 
 enum { RUNNING = 1, PAUSED = 2, DONE = 3, CANCELLED = 4 };
@@ -1335,6 +1345,12 @@ static void read_description(struct bytes entry)
                 run.directions > 256 || !run.sampled != !run.directions)
                 wrong("its retention is out of range");
             break;
+        case 30: run.packed = take_number(&field, 8); break;
+        case 31:
+            run.epochs = take_number(&field, 4), run.epoch_windows = take_number(&field, 4);
+            if (!run.epochs || !run.epoch_windows || run.epochs * run.epoch_windows >> 32)
+                wrong("its epochs are out of range");
+            break;
         case 10:
         case 11:
         case 12:
@@ -1366,7 +1382,7 @@ static void read_manifest(struct manifest *manifest, struct bytes from)
     memcpy(manifest->bytes, from.at, manifest->size = from.left);
     from.at = manifest->bytes;
     blake(manifest->hash, from.at, from.left);
-    manifest->version = (int)take_number(&from, 1);
+    manifest->version = (int)take_number(&from, 1) - (run.epochs ? 16 : 0);
     if (manifest->version != (run.most_windows ? 4 : 3)) wrong("it is a manifest of version %d", manifest->version);
     take(&from, 1);
     if (memcmp(take(&from, 32), run.id, 32)) wrong("it is of another run");
@@ -1405,6 +1421,11 @@ static void read_manifest(struct manifest *manifest, struct bytes from)
     take(&from, 8); /* who measured the held-out loss */
     for (int i = 0; i < manifest->count; i++)
         manifest->member[i].windows = run.most_windows ? take_number(&from, 2) : 0;
+    struct ranges *unread = &manifest->unread;
+    unread->count = run.epochs ? (int)take_number(&from, 2) : 0;
+    if (unread->count > RANGES) wrong("it has %d ranges of unread passages", unread->count);
+    for (int i = 0; i < unread->count; i++)
+        unread->from[i] = take_number(&from, 4), unread->end[i] = take_number(&from, 4);
     take_end(&from);
     name_object(manifest->params);
 }
@@ -1425,6 +1446,10 @@ static void make_first_manifest(struct manifest *first)
     write_little(end, run.exponents.left, 4), end += 4;
     memcpy(end, run.exponents.at, run.exponents.left), end += run.exponents.left;
     end += 8 + 8 + (run.most_windows ? 2 * run.members.at[0] : 0);
+    if (run.epochs) { /* one range, with all positions */
+        bytes[0] += 16;
+        write_little(end, 1, 2), write_little(end + 6, run.epochs * run.epoch_windows, 4), end += 10;
+    }
     struct bytes all = {bytes, (size_t)(end - bytes)};
     read_manifest(first, all);
 }
@@ -1869,7 +1894,7 @@ static void read_cut(struct bytes entry, uint64_t height)
         *commit = read_commit(take_slice(&from), &now);
         if (commit->attempt != cut.collecting) wrong("a commit in it is for another attempt");
         if (i && commit->slot <= commit[-1].slot) wrong("its commits' slots don't ascend");
-        if (run.most_windows && commit->weight != windows_of(commit->slot) * (uint64_t)model.context)
+        if ((run.most_windows || run.epochs) && commit->weight != windows_of(commit->slot) * (uint64_t)model.context)
             wrong("a commit in it weighs more or less than its trainer was given");
         slots |= (uint64_t)1 << commit->slot;
     }
@@ -1924,6 +1949,67 @@ static void check_windows(const struct manifest *next)
     }
 }
 
+/* Epochs: a round deals the first unread positions to its members, by the windows that each reads in a step. */
+struct deal {
+    uint64_t unread, windows;                   /* positions; windows of all members in a step */
+    uint64_t each[MEMBERS], begin[MEMBERS + 1]; /* of each member: its windows; its first among the unread positions */
+};
+
+static struct deal deal_positions(const struct manifest *from)
+{
+    struct deal deal = {0};
+    uint64_t steps = (uint64_t)settings.steps;
+    int settled = 0;
+    for (int i = 0; i < from->unread.count; i++) deal.unread += from->unread.end[i] - from->unread.from[i];
+    for (int i = 0; i < from->count; i++) {
+        deal.windows += deal.each[i] = from->member[i].windows ? from->member[i].windows : (uint64_t)model.batch;
+        settled |= !(from->member[i].flags & FRESH);
+    }
+    int without_fresh = settled && deal.unread < steps * deal.windows;
+    for (int i = 0; i < from->count; i++)
+        deal.begin[i + 1] = deal.begin[i] + (without_fresh && from->member[i].flags & FRESH ? 0 : deal.each[i]);
+    uint64_t windows = deal.begin[from->count], dealt = deal.unread < steps * windows ? deal.unread : steps * windows;
+    for (int i = 1; i <= from->count; i++) deal.begin[i] = dealt * deal.begin[i] / windows;
+    return deal;
+}
+
+/* Adds the positions of `all` from its `first` to before its `last` one. A full set loses its first range. */
+static void add_positions(struct ranges *to, const struct ranges *all, uint64_t first, uint64_t last)
+{
+    uint64_t before = 0;
+    for (int i = 0; i < all->count; before += all->end[i] - all->from[i], i++) {
+        uint64_t after = before + all->end[i] - all->from[i];
+        uint64_t low = first > before ? first : before, high = last < after ? last : after;
+        if (low >= high) continue;
+        if (!to->count || to->end[to->count - 1] != all->from[i] + low - before) {
+            if (to->count == RANGES) {
+                memmove(to->from, to->from + 1, (size_t)--to->count * sizeof *to->from);
+                memmove(to->end, to->end + 1, (size_t)to->count * sizeof *to->end);
+            }
+            to->from[to->count++] = all->from[i] + low - before;
+        }
+        to->end[to->count - 1] = all->from[i] + high - before;
+    }
+}
+
+/* What the cut's updates haven't read of their shares stays unread. */
+static void check_unread(const struct manifest *next)
+{
+    struct deal deal = deal_positions(&now);
+    struct ranges left = {0};
+    for (int i = 0; i < now.count; i++) {
+        uint64_t read = 0;
+        for (int j = 0; j < cut.count; j++)
+            if (cut.commit[j].slot == now.member[i].slot) read = cut.commit[j].tokens / cut.commit[j].weight;
+        add_positions(&left, &now.unread, deal.begin[i] + read * deal.each[i], deal.begin[i + 1]);
+    }
+    add_positions(&left, &now.unread, deal.begin[now.count], deal.unread);
+    size_t size = (size_t)left.count * sizeof *left.from;
+    if (left.count != next->unread.count || memcmp(left.from, next->unread.from, size) ||
+        memcmp(left.end, next->unread.end, size))
+        wrong("it leaves other passages unread than its cut does");
+}
+
 /* A manifest that closes a round: what it says of the cut has to be so, and its members sit where they sat. */
 static void close_round(const struct manifest *next)
 {
@@ -1949,6 +2035,7 @@ static void close_round(const struct manifest *next)
                 wrong("%s sits in another's slot", find_person(member->id)->name);
     }
     if (run.most_windows) check_windows(next);
+    if (run.epochs) check_unread(next);
 }
 
 /* A manifest of the same round may only change the run's state, and say what the held-out loss is. */
@@ -2871,6 +2958,9 @@ static struct {
     int *token, *target; /* target: -1 where nothing is learned */
     int untaught;        /* 1: the adapter is left out */
     int observed;        /* so many rows of each input are added to its group's sums */
+    /* Packed rows: the tokens form a tree, and each attends to those on the way to it. Else `parent` is 0. */
+    int *parent, *position; /* parent: -1 for a first token */
+    int *path_end, paths;   /* each packed row's last token */
 } work;
 
 static void start_work(int batch)
@@ -3056,7 +3146,7 @@ static void multiply_backward(struct group *group, const float *x, const float *
         }
         if (!matrix->gradient) continue;
         struct view turned = {d, 1, (size_t)out_row}, input = {x, 1, in};
-        multiply(matrix->gradient, in, matrix->out, matrix->in, turned, input, rows, chunk, ALL, 0);
+        multiply(matrix->gradient, in, matrix->out, matrix->in, turned, input, rows, chunk, ALL, 1);
     }
     d = d_out;
     for (int i = 0; i < group->count; d += group->matrix[i++].out) {
@@ -3067,11 +3157,11 @@ static void multiply_backward(struct group *group, const float *x, const float *
         struct view gradient = {d, (size_t)out_row, 1}, turned = {d, 1, (size_t)out_row}, input = {x, 1, in};
         struct view thin = {matrix->thin, 1, thin_row}, a = {matrix->a, 1, in}, b = {matrix->b, 1, thin_row};
         struct view down = {d_thin, thin_row, 1}, down_turned = {d_thin, 1, thin_row};
-        multiply(matrix->b_gradient, thin_row, matrix->out, rank, turned, thin, rows, SUMMED, ALL, 0);
+        multiply(matrix->b_gradient, thin_row, matrix->out, rank, turned, thin, rows, SUMMED, ALL, 1);
         multiply(d_thin, thin_row, rows, rank, gradient, b, matrix->out, SUMMED, ALL, 0);
         for (size_t j = 0; j < (size_t)rows * thin_row; j++) d_thin[j] *= model.alpha / (float)rank;
         if (matrix->a_gradient)
-            multiply(matrix->a_gradient, in, rank, matrix->in, down_turned, input, rows, SUMMED, ALL, 0);
+            multiply(matrix->a_gradient, in, rank, matrix->in, down_turned, input, rows, SUMMED, ALL, 1);
         multiply(d_x, in, rows, matrix->in, down, a, rank, SUMMED, ALL, 1);
         free(d_thin);
     }
@@ -3107,7 +3197,7 @@ static void norm_backward(const struct norm *norm, const float *x, const float *
             for (int j = 0; j < width; j++) scaled[j] = row[j] * factor, d[j] = d_row[j];
             for (int j = 0; j < room; j += LANES) fuse_lanes(sum + j, d + j, 1, scaled + j, LANES);
             if ((i + 1) % chunk == 0 || i + 1 == work.rows)
-                for (int j = 0; j < width; j++) norm->gradient[j] = i < chunk ? sum[j] : norm->gradient[j] + sum[j];
+                for (int j = 0; j < width; j++) norm->gradient[j] += sum[j];
         }
         for (int j = 0; j < width; j++) {
             float gradient = fuse(row[j], -pull, t[j] * factor);
@@ -3126,8 +3216,8 @@ static void rotate(float *qkv, float way)
             for (int j = 0; j < half; j++) {
                 float *a = qkv + (size_t)i * (size_t)work.row + h * model.head + j, *b = a + half, first = *a,
                       second = *b;
-                float c = work.cosines[i % model.context * half + j],
-                      s = way * work.sines[i % model.context * half + j];
+                int position = work.parent ? work.position[i] : i % model.context;
+                float c = work.cosines[position * half + j], s = way * work.sines[position * half + j];
                 *a = fuse(first, c, -(second * s));
                 *b = fuse(second, c, first * s);
             }
@@ -3205,6 +3295,37 @@ static void attention_backward(void)
         }
 }
 
+/* Attention for packed rows: each path is a passage of its own, whose gradients are added to its tokens'. A token's
+ * result belongs to the first path that has it. */
+static void attend_paths(int back)
+{
+    float *qkv = work.qkv, *mixed = work.mixed, *d_qkv = work.d_qkv, *d_mixed = work.d_mixed;
+    size_t row = (size_t)work.row, mixed_row = (size_t)(model.heads * model.head);
+    int rows = work.rows, context = model.context;
+    work.qkv = allocate((size_t)context * (2 * row + mixed_row) * sizeof *qkv);
+    work.d_qkv = work.qkv + (size_t)context * row, work.mixed = work.d_mixed = work.d_qkv + (size_t)context * row;
+    if (back) memset(d_qkv, 0, (size_t)rows * row * sizeof *d_qkv);
+    for (int p = 0, owned = 0; p < work.paths; owned = work.path_end[p++] + 1) {
+        work.rows = model.context = work.position[work.path_end[p]] + 1;
+        for (int i = work.path_end[p]; i >= 0; i = work.parent[i]) {
+            size_t t = (size_t)work.position[i];
+            memcpy(work.qkv + t * row, qkv + (size_t)i * row, row * sizeof *qkv);
+            for (size_t j = 0; j < mixed_row && back; j++)
+                work.d_mixed[t * mixed_row + j] = i >= owned ? d_mixed[(size_t)i * mixed_row + j] : 0;
+        }
+        back ? attention_backward() : attention_forward();
+        for (int i = work.path_end[p]; i >= 0; i = work.parent[i]) {
+            size_t t = (size_t)work.position[i];
+            for (size_t j = 0; j < row && back; j++) d_qkv[(size_t)i * row + j] += work.d_qkv[t * row + j];
+            if (!back && i >= owned)
+                memcpy(mixed + (size_t)i * mixed_row, work.mixed + t * mixed_row, mixed_row * sizeof *mixed);
+        }
+    }
+    free(work.qkv);
+    work.qkv = qkv, work.mixed = mixed, work.d_qkv = d_qkv, work.d_mixed = d_mixed;
+    work.rows = rows, model.context = context;
+}
+
 static void layer_forward(struct layer *layer, const float *x, float *out)
 {
     int inner = model.inner;
@@ -3212,7 +3333,7 @@ static void layer_forward(struct layer *layer, const float *x, float *out)
     norm_forward(&layer->attention_norm, x, work.normed);
     multiply_forward(&layer->attention, work.normed, work.qkv, work.row, 0);
     rotate(work.qkv, 1);
-    attention_forward();
+    work.parent ? attend_paths(0) : attention_forward();
     memcpy(work.middle, x, size);
     multiply_forward(&layer->attention_out, work.mixed, work.middle, model.width, 1);
 
@@ -3246,7 +3367,7 @@ static void layer_backward(struct layer *layer, const float *x)
     norm_backward(&layer->feed_norm, work.middle, work.d_normed, work.d, 1, SUMMED);
 
     multiply_backward(&layer->attention_out, work.mixed, work.d, model.width, work.d_mixed, SUMMED);
-    attention_backward();
+    work.parent ? attend_paths(1) : attention_backward();
     rotate(work.d_qkv, -1);
     multiply_backward(&layer->attention, work.normed, work.d_qkv, work.row, work.d_normed, SUMMED);
     norm_backward(&layer->attention_norm, x, work.d_normed, work.d, 1, SUMMED);
@@ -3296,6 +3417,15 @@ static double find_losses(float *logits, float scale)
     return loss;
 }
 
+/* From work.d, the gradient of the last layer's output, to the embedding's */
+static void layers_backward(void)
+{
+    size_t width = (size_t)model.width, size = (size_t)work.rows * width;
+    for (int i = model.layers - 1; i >= 0; i--) layer_backward(layers + i, work.inputs + size * (size_t)i);
+    for (size_t i = 0; i < (size_t)work.rows && embedding.gradient; i++)
+        for (size_t j = 0; j < width; j++) embedding.gradient[(size_t)work.token[i] * width + j] += work.d[i * width + j];
+}
+
 /* Computes the gradients of one step's tokens, and returns their mean loss. In `general` passages the gradient says
  * how the model differs from the untaught one. */
 static double find_gradients(int general)
@@ -3317,12 +3447,35 @@ static double find_gradients(int general)
     const float *stream = work.inputs + size * (size_t)model.layers;
     multiply_backward(&last, work.normed, work.logits, model.vocab, work.d_normed, chunk);
     norm_backward(&final_norm, stream, work.d_normed, work.d, 0, chunk);
-    for (int i = model.layers - 1; i >= 0; i--) layer_backward(layers + i, work.inputs + size * (size_t)i);
-    for (int i = 0; i < work.rows && embedding.gradient; i++) {
-        float *row = embedding.gradient + (size_t)work.token[i] * (size_t)width;
-        for (int j = 0; j < width; j++) row[j] += work.d[(size_t)i * (size_t)width + (size_t)j];
-    }
+    layers_backward();
     return learned ? loss / learned : loss;
+}
+
+/* Adds the gradients of one tree of packed rows, and its losses to `loss`. The head reads only rows with a target. */
+static double add_tree_gradients(double loss, float scale)
+{
+    size_t width = (size_t)model.width, size = width * sizeof(float);
+    int rows = work.rows, count = 0;
+    struct group last = {{head}, 1, 0, 0, 0};
+    const float *stream = read_tokens();
+    float *x = allocate(2 * (size_t)rows * size), *d_x = x + (size_t)rows * width;
+    for (int i = 0; i < rows; i++)
+        if (work.target[i] >= 0) memcpy(x + (size_t)count++ * width, stream + (size_t)i * width, size);
+    work.rows = count;
+    norm_forward(&final_norm, x, work.normed);
+    multiply_forward(&last, work.normed, work.logits, model.vocab, 0);
+    for (int i = 0, k = 0; i < rows; i++)
+        if (work.target[i] >= 0)
+            loss += (double)row_loss(work.logits + (size_t)k++ * (size_t)model.vocab, work.target[i], scale);
+    multiply_backward(&last, work.normed, work.logits, model.vocab, work.d_normed, 256);
+    norm_backward(&final_norm, x, work.d_normed, d_x, 0, 256);
+    work.rows = rows;
+    memset(work.d, 0, (size_t)rows * size);
+    for (int i = 0, k = 0; i < rows; i++)
+        if (work.target[i] >= 0) memcpy(work.d + (size_t)i * width, d_x + (size_t)k++ * width, size);
+    free(x);
+    layers_backward();
+    return loss;
 }
 
 /* ---- 13  A trainer's part of a round --------------------------------------------------------------------------------
@@ -3411,6 +3564,8 @@ static uint64_t share(uint64_t a, uint64_t b)
 static struct {
     struct bytes bytes;
     uint64_t size, learned; /* tokens; those that the model learns, the first one aside */
+    int packed;
+    uint64_t begin[4096]; /* of a step's passages, unless the run has retention */
 } data;
 
 /* A token; its highest bit says that it is only read, not learned. */
@@ -3420,6 +3575,8 @@ static uint32_t text_token(uint64_t at)
 }
 
 static const uint32_t ONLY_READ = (uint32_t)1 << 31;
+/* Marks in a packed text: on the first token of a row, and of a passage */
+static const uint32_t ROW = (uint32_t)1 << 30, PASSAGE = (uint32_t)1 << 29;
 
 /* Passage `i` of a step is the one that begins at that token. */
 static void take_window(int i, uint64_t begin)
@@ -3434,23 +3591,115 @@ static void take_window(int i, uint64_t begin)
     }
 }
 
-/* The passages that a step reads */
-static void pick_windows(uint64_t round, int step, int slot)
+/* Adds a token to the tree, unless that has it in the same place, and neither has a target. Returns its number. */
+static int add_token(int parent, uint32_t token, uint32_t target)
+{
+    int id = (int)(token & (PASSAGE - 1)), wanted = target & ONLY_READ ? -1 : (int)(target & (PASSAGE - 1));
+    if (id >= model.vocab || wanted >= model.vocab) wrong("the text has unknown tokens");
+    for (int i = parent + 1; i < work.rows && wanted < 0; i++)
+        if (work.parent[i] == parent && work.token[i] == id && work.target[i] < 0) return i;
+    work.token[work.rows] = id, work.target[work.rows] = wanted;
+    work.parent[work.rows] = parent, work.position[work.rows] = parent < 0 ? 0 : work.position[parent] + 1;
+    return work.rows++;
+}
+
+/* A packed passage has an opening, then rows. Each row is added behind the opening, up to its last target. */
+static void add_rows(uint64_t begin)
+{
+    uint64_t end = begin + (uint64_t)model.context + 1, opening = begin;
+    while (opening < end && !(text_token(opening) & ROW)) opening++;
+    for (uint64_t from = opening, next; from < end; from = next) {
+        uint64_t last = from;
+        int parent = -1;
+        for (next = from + 1; next < end && !(text_token(next) & ROW); next++)
+            if (!(text_token(next) & ONLY_READ)) last = next;
+        if (last == from) continue;
+        for (uint64_t t = begin; t < opening; t++) parent = add_token(parent, text_token(t), ONLY_READ);
+        for (uint64_t t = from; t < last; t++) parent = add_token(parent, text_token(t), text_token(t + 1));
+        work.path_end[work.paths++] = parent;
+    }
+}
+
+/* As find_gradients, for `count` packed passages. Those of up to 512 tokens together form a tree. */
+static double find_packed_gradients(int count)
+{
+    int together = model.context < 512 ? 512 / model.context : 1, learned = 0;
+    double loss = 0;
+    memset(trained.gradient, 0, trained.size * sizeof *trained.gradient);
+    for (int counted = 0; counted < 2; counted++)
+        for (int first = 0; first < count; first += together) {
+            work.rows = work.paths = 0;
+            for (int i = first; i < first + together && i < count; i++) add_rows(data.begin[i]);
+            for (int i = 0; i < work.rows && !counted; i++) learned += work.target[i] >= 0;
+            if (counted && work.rows) loss = add_tree_gradients(loss, 1 / (float)learned);
+        }
+    return learned ? loss / learned : loss;
+}
+
+/* The gradients of the `count` passages of data.begin, which may be none. Returns their mean loss. */
+static double read_windows(int count)
+{
+    if (data.packed || !count) return find_packed_gradients(count);
+    work.rows = count * model.context;
+    for (int i = 0; i < count; i++) take_window(i, data.begin[i]);
+    return find_gradients(0);
+}
+
+/* Each epoch has the passages in another order: a Feistel network, repeated until its result is a passage's number. */
+static uint64_t window_at(uint64_t position)
+{
+    uint64_t epoch = position / run.epoch_windows, number = position % run.epoch_windows;
+    int bits = 1;
+    while ((uint64_t)1 << 2 * bits < run.epoch_windows) bits++;
+    uint64_t mask = ((uint64_t)1 << bits) - 1;
+    do {
+        for (uint64_t k = 0; k < 4; k++) {
+            uint32_t w[4];
+            philox(run.seed, number & mask, ((uint64_t)6 << 56) + (epoch << 8) + k, w);
+            number = (number & mask) << bits | (number >> bits ^ (w[0] & mask));
+        }
+    } while (number >= run.epoch_windows);
+    return number;
+}
+
+/* The passages that a step reads of its trainer's share of an epoch; returns their number. */
+static int dealt_windows(int step, int slot)
+{
+    struct deal deal = deal_positions(&part.from);
+    struct ranges positions = {0};
+    uint64_t context = (uint64_t)model.context, last = data.size - context - 1;
+    int count = 0, i = 0;
+    while (part.from.member[i].slot != slot) i++;
+    uint64_t first = deal.begin[i] + (uint64_t)step * deal.each[i], end = first + deal.each[i];
+    add_positions(&positions, &part.from.unread, first, end < deal.begin[i + 1] ? end : deal.begin[i + 1]);
+    for (int r = 0; r < positions.count; r++)
+        for (uint64_t position = positions.from[r]; position < positions.end[r]; position++) {
+            uint64_t begin = window_at(position) * (context + (uint64_t)data.packed);
+            data.begin[count++] = begin < last ? begin : last;
+        }
+    return count;
+}
+
+/* Draws the `count` passages that a step reads in other runs. */
+static int pick_windows(uint64_t round, int step, int slot, int count)
 {
     uint64_t context = (uint64_t)model.context;
-    for (int i = 0; i < work.rows / model.context; i++) {
+    for (int i = 0; i < count; i++) {
         uint32_t w[4];
         philox(run.seed, (round << 32) + (uint64_t)step, ((uint64_t)2 << 56) + ((uint64_t)slot << 16) + (uint64_t)i, w);
         uint64_t r = (uint64_t)w[1] << 32 | w[0], begin = share(r, data.size - context);
-        if (run.learned && data.learned) {
+        if (data.packed) {
+            begin = share(r, data.size / (context + 1)) * (context + 1);
+        } else if (run.learned && data.learned) {
             uint64_t skip = share(r, data.learned), at = 1, back = 1 + ((uint64_t)w[2] * context >> 32);
             for (;; at++)
                 if (!(text_token(at) & ONLY_READ) && !skip--) break;
             begin = at < back ? 0 : at - back;
             if (begin > data.size - context - 1) begin = data.size - context - 1;
         }
-        take_window(i, begin);
+        data.begin[i] = begin;
     }
+    return count;
 }
 
 /* With retention the text is a list of passages, which are read in order. Returns 1 if these are general ones. */
@@ -3499,6 +3748,11 @@ static float learning_rate(uint64_t round, int step)
 {
     uint64_t steps = (uint64_t)settings.steps, total = expected_rounds() * steps, n = round * steps + (uint64_t)step;
     uint64_t warmup = (uint64_t)settings.warmup;
+    if (run.epochs) { /* the clock counts what all members together have read */
+        struct deal deal = deal_positions(&part.from);
+        n = (run.epochs * run.epoch_windows - deal.unread) / deal.windows;
+        total = n + (deal.unread + deal.windows - 1) / deal.windows, n += (uint64_t)step;
+    }
     float last = settings.rate * settings.last_part, rate = last;
     if (n < warmup) {
         rate = settings.rate * ((float)(n + 1) / (float)warmup);
@@ -3636,6 +3890,21 @@ static void load_parameters(void)
     memcpy(trained.before, trained.now, trained.size * sizeof *trained.now);
 }
 
+static void load_text(int windows)
+{
+    uint64_t context = (uint64_t)model.context, rows = (uint64_t)windows * context;
+    data.bytes = read_part(run.dataset, 0);
+    data.size = data.bytes.left / (model.version == 1 ? 1 : 4);
+    if (data.size < context + 1) wrong("the text is shorter than a passage");
+    for (uint64_t i = 1; i < data.size && run.learned; i++) data.learned += !(text_token(i) & ONLY_READ);
+    data.packed = run.packed && !run.general && text_token(0) & PASSAGE;
+    uint64_t all = data.packed ? data.size / (context + 1) : (data.size + context - 2) / context;
+    if (run.epochs && run.epoch_windows != all) wrong("the text has another number of passages");
+    if (!data.packed) return;
+    work.parent = allocate(3 * rows * sizeof(int));
+    work.position = work.parent + rows, work.path_end = work.position + rows;
+}
+
 static void replay(void)
 {
     static const char repro[] = "393f0996bb2ee6516652b759ec32493a4a67f50be1643d9abf70f2c58361a0d1";
@@ -3662,6 +3931,7 @@ static void replay(void)
     for (int i = 0; i < part.from.count; i++)
         if (part.from.member[i].slot == commit->slot) windows = (int)part.from.member[i].windows;
     if (!windows) windows = model.batch;
+    if (windows > 4096) wrong("%s got %d windows", name, windows);
     uint64_t weight = (uint64_t)windows * (uint64_t)model.context, steps = commit->tokens / weight;
     if (commit->weight != weight || commit->tokens % weight || steps > (uint64_t)settings.steps)
         wrong("%s says that it read %llu tokens", name, (unsigned long long)commit->tokens);
@@ -3672,10 +3942,7 @@ static void replay(void)
     free((void *)base.at);
     load_parameters();
     start_work(windows);
-    data.bytes = read_part(run.dataset, 0);
-    data.size = data.bytes.left / (model.version == 1 ? 1 : 4);
-    if (data.size < (uint64_t)model.context + 1) wrong("the text is shorter than a passage");
-    for (uint64_t i = 1; i < data.size && run.learned; i++) data.learned += !(text_token(i) & ONLY_READ);
+    load_text(windows);
 
     printf("\nComputing again what %s did in round %llu, slot %d: %llu steps of %d tokens.\n", name,
            (unsigned long long)part.from.round + 1, commit->slot, (unsigned long long)steps, work.rows);
@@ -3685,8 +3952,9 @@ static void replay(void)
     blake_start(&trace);
     for (int step = 0; step < (int)steps; step++) {
         uint64_t bits, number = part.from.round * (uint64_t)settings.steps + (uint64_t)step;
-        if (!run.general) pick_windows(part.from.round, step, commit->slot);
-        double loss = find_gradients(run.general && next_windows(number, commit->slot));
+        double loss = run.general  ? find_gradients(next_windows(number, commit->slot))
+                      : run.epochs ? read_windows(dealt_windows(step, commit->slot))
+                                   : read_windows(pick_windows(part.from.round, step, commit->slot, windows));
         each_group(project_gradients);
         float norm = take_step(learning_rate(part.from.round, step), step);
         each_group(project_factors);

@@ -7,6 +7,7 @@
 #include "model/shared_kv.h"
 #include "model/linear.h"
 #include "model/matrices.h"
+#include "model/row_tree.h"
 
 float *backward_grad(const struct backward *back, const struct hip_weight *w)
 {
@@ -184,25 +185,29 @@ static void scores_backward(const struct backward *b, uint32_t layer)
     const struct model_layer form = config_layer(c, layer);
     const uint32_t head = form.head_width, kv_heads = form.kv_heads;
     const size_t ld = config_qkv_width(c), keys = (size_t)c->heads * head, values = keys + (size_t)kv_heads * head;
-    hip_attention_grad(pass->stream, &(struct hip_attention_grad){.dy = b->dnarrow,
-                                                                  .q = l->turned,
-                                                                  .k = l->turned + keys,
-                                                                  .v = l->turned + values,
-                                                                  .probs = l->probs,
-                                                                  .y = l->attended,
-                                                                  .dq = b->dwide,
-                                                                  .dk = b->dwide + keys,
-                                                                  .dv = b->dwide + values,
-                                                                  .ldq = ld,
-                                                                  .ldk = ld,
-                                                                  .batch = pass->spans->sequences,
-                                                                  .context = pass->spans->rows,
-                                                                  .heads = c->heads,
-                                                                  .kv_heads = kv_heads,
-                                                                  .head_dim = head,
-                                                                  .scale = forward_attention_scale(c),
-                                                                  .sinks = pass->weights->layers[layer].sinks.data,
-                                                                  .window = form.window});
+    const struct hip_attention_grad args = {.dy = b->dnarrow,
+                                            .q = l->turned,
+                                            .k = l->turned + keys,
+                                            .v = l->turned + values,
+                                            .probs = l->probs,
+                                            .y = l->attended,
+                                            .dq = b->dwide,
+                                            .dk = b->dwide + keys,
+                                            .dv = b->dwide + values,
+                                            .ldq = ld,
+                                            .ldk = ld,
+                                            .batch = pass->spans->sequences,
+                                            .context = pass->spans->rows,
+                                            .heads = c->heads,
+                                            .kv_heads = kv_heads,
+                                            .head_dim = head,
+                                            .scale = forward_attention_scale(c),
+                                            .sinks = pass->weights->layers[layer].sinks.data,
+                                            .window = form.window};
+    if (pass->tree)
+        row_tree_attend_back(pass->tree, pass->stream, &args);
+    else
+        hip_attention_grad(pass->stream, &args);
 }
 
 // `dx` NULL: the gradient of the layer's input isn't needed.

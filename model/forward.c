@@ -10,12 +10,18 @@
 #include "model/linear.h"
 #include "model/matrices.h"
 #include "model/places.h"
+#include "model/row_tree.h"
 
 uint32_t forward_rows(const struct forward *pass)
 {
     uint32_t rows = 0;
     for (uint32_t i = 0; i < pass->span_count; i++) rows += pass->spans[i].sequences * pass->spans[i].rows;
     return rows;
+}
+
+const int32_t *forward_positions(const struct forward *pass)
+{
+    return pass->tree ? pass->tree->device_positions : pass->places ? places_positions(pass) : NULL;
 }
 
 // --- The parts of a layer ---
@@ -99,6 +105,9 @@ static enum core_err attention(const struct forward *pass, uint32_t layer)
     if (pass->places) {
         const struct hip_attention args = attention_of(pass, layer, 0, 1, rows);
         places_attend(pass, form.keys_of, &args);
+    } else if (pass->tree) {
+        const struct hip_attention args = attention_of(pass, layer, 0, 1, rows);
+        row_tree_attend(pass->tree, pass->stream, &args);
     } else {
         const enum core_err err = attend_spans(pass, layer);
         if (err) return err;
@@ -252,10 +261,10 @@ static void add_positions(const struct forward *pass, float *y)
 {
     const size_t width = pass->config->width;
     const float *table = pass->weights->positions.data;
-    if (pass->places) {
+    if (forward_positions(pass)) {
         const uint32_t rows = forward_rows(pass);
         float *found = pass->layers[0].attention_in;
-        hip_embed(pass->stream, &(struct hip_embed){places_positions(pass), table, found, rows, pass->config->width,
+        hip_embed(pass->stream, &(struct hip_embed){forward_positions(pass), table, found, rows, pass->config->width,
                                                     pass->config->context});
         hip_axpy(pass->stream, &(struct hip_axpy){found, y, rows * width, 1});
         return;
@@ -440,7 +449,7 @@ enum core_err forward_layers(const struct forward *pass, uint32_t from, uint32_t
 {
     check(from < end && end <= pass->config->layers);
     for (const struct forward_span *s = pass->spans; s < pass->spans + pass->span_count; s++) {
-        check(s->rows > 0 && s->first + s->rows <= pass->config->context);
+        check(s->rows > 0 && (pass->tree || s->first + s->rows <= pass->config->context));
         check(s->cache ? s->sequences == 1 : s->sequences > 0 && s->first == 0);
     }
     for (uint32_t layer = from; layer < end; layer++) {

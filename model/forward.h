@@ -26,6 +26,8 @@ struct forward_span {
 // those that read it. The input is valid for what is queued on the stream during the call.
 typedef void forward_observer(void *context, uint32_t layer, enum projection which, const float *x, uint32_t rows);
 
+struct row_tree;
+
 // Inputs and outputs of a pass; the caller owns all of them. Activations and tables are device addresses.
 struct forward {
     const struct model_config *config;
@@ -40,10 +42,13 @@ struct forward {
     const struct hip_place *places;
     forward_observer *observe;  // or NULL
     void *observe_context;
+    const struct row_tree *tree;  // the rows of the only span are its nodes; NULL: spans have texts
 };
 
 // Rows of all spans.
 uint32_t forward_rows(const struct forward *pass);
+// Each row's position, on the device; NULL: the spans give them.
+const int32_t *forward_positions(const struct forward *pass);
 
 // Computes the first layer's input: one row for each token.
 void forward_embed(const struct forward *pass, const int32_t *tokens);

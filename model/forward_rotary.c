@@ -6,7 +6,6 @@
 #include "core/check.h"
 #include "hip/math.h"
 #include "model/forward.h"
-#include "model/places.h"
 
 static uint32_t pairs_of(const struct model_config *config, bool window)
 {
@@ -130,9 +129,9 @@ void forward_rotate(const struct forward *pass, uint32_t layer, float *qkv, bool
                            .head_dim = form.head_width,
                            .inverse = inverse,
                            .turned = c->form.turned};
-    if (pass->places) {
+    if (forward_positions(pass)) {
         a.rows = forward_rows(pass);
-        a.positions = places_positions(pass);
+        a.positions = forward_positions(pass);
         hip_rotate(pass->stream, &a);
         return;
     }

@@ -35,7 +35,8 @@ static void take_shared(struct workspace *w, struct model *m)
     m->tokens = workspace_take(w, all);
     m->targets = workspace_take(w, all);
     m->losses = workspace_take(w, all);
-    if (adapter) m->target_rows = workspace_take(w, c->context);
+    if (c->family != FAMILY_BYTES) m->target_rows = workspace_take(w, rows);
+    if (c->family != FAMILY_BYTES) row_tree_take(&m->tree, w, c);
     if (!adapter) m->embedding_grad = workspace_take(w, all * c->width);
     m->cosines = workspace_take(w, forward_table_elements(c));
     m->sines = workspace_take(w, forward_table_elements(c));
@@ -89,10 +90,12 @@ static enum core_err take_memory(struct model *m)
 {
     const struct model_config *c = &m->config;
     m->layers = calloc(c->layers, sizeof *m->layers);
-    m->host_tokens = calloc(2 * ((size_t)c->batch + 1) * c->context, sizeof *m->host_tokens);
+    m->host_tokens = calloc(2 * ((size_t)c->batch + m->sequences) * c->context, sizeof *m->host_tokens);
     if (!m->layers || !m->host_tokens) return CORE_ERR_NO_MEMORY;
     const uint64_t size = device_memory(*m);
-    enum core_err err = hip_alloc(m->device, size, &m->memory);
+    check(m->sequences >= row_tree_windows(c) || c->family == FAMILY_BYTES);
+    enum core_err err = c->family == FAMILY_BYTES ? CORE_ERR_OK : row_tree_open(&m->tree, c);
+    if (!err) err = hip_alloc(m->device, size, &m->memory);
     if (err) return err;
     struct workspace w = {m->memory, 0};
     take_shared(&w, m);
@@ -121,6 +124,7 @@ void model_close(struct model *model)
 {
     if (model->memory) hip_free(model->device, model->memory);
     model_views_close(&model->views);
+    row_tree_close(&model->tree);
     free(model->host_tokens);
     free(model->layers);
     *model = (struct model){0};
@@ -138,8 +142,8 @@ static void upload_tokens(struct model *m, const uint8_t *tokens, uint32_t seque
         const size_t window = (size_t)s * (context + 1);
         for (uint32_t t = 0; t < context; t++) {
             const uint32_t next = data_token(&m->config, tokens, window + t + 1);
-            inputs[(size_t)s * context + t] = (int32_t)(data_token(&m->config, tokens, window + t) & ~DATA_ONLY_READ);
-            targets[(size_t)s * context + t] = next & DATA_ONLY_READ ? -1 : (int32_t)next;
+            inputs[(size_t)s * context + t] = (int32_t)(data_token(&m->config, tokens, window + t) & DATA_ID);
+            targets[(size_t)s * context + t] = next & DATA_ONLY_READ ? -1 : (int32_t)(next & DATA_ID);
             m->learned += !(next & DATA_ONLY_READ);
         }
     }
@@ -147,28 +151,15 @@ static void upload_tokens(struct model *m, const uint8_t *tokens, uint32_t seque
     hip_upload(m->stream, m->targets, targets, rows * sizeof *targets);
 }
 
-// After upload_tokens of one window: lists its m->learned rows with a target, and keeps only their targets. Returns the
-// host's list.
-static const int32_t *upload_target_rows(const struct model *m)
+// The host's list of a pass's rows that have a target, followed by these targets.
+static int32_t *listed_rows(const struct model *m)
 {
-    const uint32_t context = m->config.context;
-    const int32_t *all = m->host_tokens + context;
-    int32_t *rows = m->host_tokens + 2 * (size_t)context, *targets = rows + context;
-    for (uint32_t row = 0, count = 0; row < context; row++) {
-        if (all[row] < 0) continue;
-        rows[count] = (int32_t)row;
-        targets[count++] = all[row];
-    }
-    hip_upload(m->stream, m->target_rows, rows, m->learned * sizeof *rows);
-    hip_upload(m->stream, m->targets, targets, m->learned * sizeof *targets);
-    return rows;
+    return m->host_tokens + 2 * (size_t)m->config.batch * m->config.context;
 }
 
-// Moves the losses of the listed rows, which stand first, to their places; the others become 0.
-static void spread_losses(float *losses, uint32_t context, const int32_t *rows, uint32_t count)
+static int32_t *listed_targets(const struct model *m)
 {
-    for (uint32_t row = context; row-- > 0;)
-        losses[row] = count && rows[count - 1] == (int32_t)row ? losses[--count] : 0;
+    return listed_rows(m) + (size_t)m->sequences * m->config.context;
 }
 
 // From the gradients of `count` logits' rows to back->dx from row `first` on. A head of a model that exists joins those
@@ -212,7 +203,9 @@ struct step {
     const float *params;
     float *grads;      // NULL: only the losses
     float divergence;  // weight of the divergence from the frozen model; 0: the gradient is the losses'
-    bool sparse;       // the head computes only m->target_rows; the others would add only zeros to any gradient
+    // The head computes only so many m->target_rows, since the others would add only zeros to any gradient; 0: all.
+    uint32_t listed;
+    bool accumulate;  // an earlier pass has written the gradient
 };
 
 // From head->x to the losses of `count` rows from row `at` of the step on; `scale` above 0: their gradient times
@@ -261,7 +254,7 @@ static void pass_head(const struct model *m, const struct forward *pass, float *
 // model's rows, in m->head.x.
 static void pass_head_sparse(const struct model *m, const struct backward *back, const struct step *step)
 {
-    const uint32_t rows = forward_rows(back->pass), width = m->config.width, count = m->learned;
+    const uint32_t rows = forward_rows(back->pass), width = m->config.width, count = step->listed;
     struct backward gathered = *back;
     gathered.dx = m->head.x;
     hip_embed(m->stream, &(struct hip_embed){m->target_rows, m->head.x, m->dwide, count, width, rows});
@@ -288,7 +281,7 @@ static enum core_err pass_run(const struct model *m, const struct forward *pass,
     const struct backward back = {.pass = pass,
                                   .params = m->config.adapter.rank ? NULL : step->params,
                                   .grads = step->grads,
-                                  .accumulate = at > 0,
+                                  .accumulate = step->accumulate,
                                   .keeps = m->keeps,
                                   .dx = m->dx,
                                   .dnarrow = m->dnarrow,
@@ -300,7 +293,7 @@ static enum core_err pass_run(const struct model *m, const struct forward *pass,
     forward_embed(pass, m->tokens + at);
     err = forward_layers(pass, 0, m->config.layers, m->head.x);
     if (err) return err;
-    if (step->sparse)
+    if (step->listed)
         pass_head_sparse(m, &back, step);
     else
         pass_head(m, pass, m->head.x, forward_rows(pass), at, step->grads ? &back : NULL, step->divergence);
@@ -308,12 +301,13 @@ static enum core_err pass_run(const struct model *m, const struct forward *pass,
     return backward_layers(&back, m->embedding_grad ? m->embedding_grad + at * m->config.width : NULL);
 }
 
-// The embedding's gradient as a table, when all passes are done.
-static void embedding_backward(const struct model *m, uint32_t rows, float *grads)
+// The embedding's gradient as a table, when all passes are done, or after each pass of packed windows.
+static void embedding_backward(const struct model *m, uint32_t rows, const struct step *step)
 {
+    float *grads = step->grads;
     const struct model_config *c = &m->config;
     // The tied head's gradient lies there already; without one the table's starts from nothing.
-    if (!c->tied) hip_zero(m->stream, grads, (size_t)c->vocab * c->width * sizeof *grads);
+    if (!c->tied && !step->accumulate) hip_zero(m->stream, grads, (size_t)c->vocab * c->width * sizeof *grads);
     hip_embed_grad(m->stream, &(struct hip_embed_grad){.tokens = m->tokens,
                                                        .dy = m->embedding_grad,
                                                        .dtable = grads,
@@ -342,29 +336,134 @@ static uint32_t rows_needed(const struct model_config *c, const uint8_t *window)
     return rows;
 }
 
+// A pass whose head computes only the listed rows, and from `at` on in m->tokens. `losses` receives those of the listed
+// rows, one after another.
+static enum core_err run_sparse_pass(const struct model *m, const struct forward *pass, size_t at,
+                                     const struct step *step, float *losses)
+{
+    hip_upload(m->stream, m->target_rows, listed_rows(m), step->listed * sizeof *m->target_rows);
+    hip_upload(m->stream, m->targets, listed_targets(m), step->listed * sizeof *m->targets);
+    const enum core_err err = pass_run(m, pass, at, step);
+    if (err) return err;
+    if (step->grads && m->embedding_grad) embedding_backward(m, forward_rows(pass), step);
+    hip_download(m->stream, losses, m->losses, step->listed * sizeof *losses);
+    return hip_stream_wait(m->stream);
+}
+
+// Moves the first `count` of `size` losses to their ascending `places`; the others become 0.
+static void spread_losses(float *losses, uint32_t size, const int32_t *places, uint32_t count)
+{
+    for (uint32_t at = size; at-- > 0;) losses[at] = count && places[count - 1] == (int32_t)at ? losses[--count] : 0;
+}
+
+// The gradient of a step without any target.
+static enum core_err zero_gradient(const struct model *m, const struct step *step)
+{
+    if (step->grads) hip_zero(m->stream, step->grads, tensors_elements(&m->config) * sizeof *step->grads);
+    return hip_stream_wait(m->stream);
+}
+
+// Lists the tree's nodes that have a target; returns their number.
+static uint32_t list_nodes(const struct model *m, const uint8_t *windows)
+{
+    const uint32_t context = m->config.context;
+    uint32_t count = 0;
+    for (uint32_t node = 0; node < m->tree.node_count; node++) {
+        if (m->tree.places[node] < 0) continue;
+        const uint32_t place = (uint32_t)m->tree.places[node];
+        listed_rows(m)[count] = (int32_t)node;
+        listed_targets(m)[count++] = (int32_t)(data_token(&m->config, windows, place + place / context + 1) & DATA_ID);
+    }
+    return count;
+}
+
+static uint32_t count_packed_targets(const struct model_config *c, const uint8_t *window)
+{
+    uint32_t count = 0;
+    for (struct data_row row = {0}; data_row_next(window, c->context + 1, &row);)
+        for (uint32_t i = row.from + 1; i < row.end; i++) count += !(data_token(c, window, i) & DATA_ONLY_READ);
+    return count;
+}
+
+static enum core_err run_packed(struct model *m, struct step step, const uint8_t *tokens, uint32_t sequences,
+                                float *losses)
+{
+    const struct model_config *c = &m->config;
+    const size_t window = ((size_t)c->context + 1) * sizeof(uint32_t);
+    struct forward_span span = {.sequences = 1, .adapter = c->adapter.rank ? step.params : NULL};
+    struct forward pass = pass_over(m, &span);
+    pass.tree = &m->tree;
+    m->learned = 0;
+    for (uint32_t i = 0; i < sequences; i++) m->learned += count_packed_targets(c, tokens + i * window);
+    for (uint32_t first = 0, count; first < sequences; first += count) {
+        float *own = losses + (size_t)first * c->context;
+        count = sequences - first < row_tree_windows(c) ? sequences - first : row_tree_windows(c);
+        row_tree_make(&m->tree, c, tokens + first * window, count);
+        span.rows = m->tree.node_count;
+        step.listed = list_nodes(m, tokens + first * window);
+        if (step.listed) {
+            row_tree_upload(&m->tree, m->stream);
+            hip_upload(m->stream, m->tokens, m->tree.tokens, span.rows * sizeof *m->tokens);
+            const enum core_err err = run_sparse_pass(m, &pass, 0, &step, own);
+            if (err) return err;
+            step.accumulate = true;
+        }
+        for (uint32_t i = 0; i < step.listed; i++) listed_rows(m)[i] = m->tree.places[listed_rows(m)[i]];
+        spread_losses(own, count * c->context, listed_rows(m), step.listed);
+    }
+    return m->learned ? CORE_ERR_OK : zero_gradient(m, &step);
+}
+
+// For an adapter, after upload_tokens. A pass without targets would add only zeros to the gradient.
+static enum core_err run_sparse(struct model *m, struct step step, const uint8_t *tokens, uint32_t sequences,
+                                float *losses)
+{
+    const uint32_t context = m->config.context;
+    const int32_t *targets = m->host_tokens + (size_t)sequences * context;
+    struct forward_span span = {.rows = sequences == 1 ? rows_needed(&m->config, tokens) : context,
+                                .adapter = step.params};
+    const struct forward pass = pass_over(m, &span);
+    for (uint32_t first = 0; first < sequences; first += span.sequences) {
+        const size_t at = (size_t)first * context;
+        span.sequences = sequences - first < m->sequences ? sequences - first : m->sequences;
+        step.listed = 0;
+        for (uint32_t row = 0; row < span.sequences * context; row++) {
+            if (targets[at + row] < 0) continue;
+            listed_rows(m)[step.listed] = (int32_t)row;
+            listed_targets(m)[step.listed++] = targets[at + row];
+        }
+        const enum core_err err = step.listed ? run_sparse_pass(m, &pass, at, &step, losses + at) : CORE_ERR_OK;
+        if (err) return err;
+        step.accumulate |= step.listed > 0;
+        spread_losses(losses + at, span.sequences * context, listed_rows(m), step.listed);
+    }
+    return CORE_ERR_OK;
+}
+
 static enum core_err run(struct model *m, struct step step, const uint8_t *tokens, uint32_t sequences, float *losses)
 {
     const struct model_config *c = &m->config;
     const uint32_t rows = sequences * c->context;
     struct forward_span span = {.rows = c->context, .adapter = c->adapter.rank ? step.params : NULL};
     const struct forward pass = pass_over(m, &span);
-    check(sequences > 0 && sequences <= c->batch);
+    check(sequences <= c->batch);
+    m->learned = 0;
+    if (!sequences) return zero_gradient(m, &step);
     if (!c->adapter.rank) model_views_point(&m->views, c, step.params);
+    if (data_token(c, tokens, 0) & DATA_WINDOW) return run_packed(m, step, tokens, sequences, losses);
     upload_tokens(m, tokens, sequences);
-    step.sparse = c->adapter.rank && sequences == 1 && m->learned > 0 && m->learned < c->context;
-    const int32_t *target_rows = step.sparse ? upload_target_rows(m) : NULL;
-    if (step.sparse) span.rows = rows_needed(c, tokens);
+    if (c->adapter.rank && m->learned > 0 && m->learned < rows) return run_sparse(m, step, tokens, sequences, losses);
     for (uint32_t first = 0; first < sequences; first += m->sequences) {
         const uint32_t left = sequences - first;
         span.sequences = left < m->sequences ? left : m->sequences;
+        step.accumulate = first > 0;
         const enum core_err err = pass_run(m, &pass, (size_t)first * c->context, &step);
         if (err) return err;
     }
-    if (step.grads && m->embedding_grad) embedding_backward(m, rows, step.grads);
-    hip_download(m->stream, losses, m->losses, (step.sparse ? m->learned : rows) * sizeof *losses);
-    const enum core_err err = hip_stream_wait(m->stream);
-    if (!err && step.sparse) spread_losses(losses, rows, target_rows, m->learned);
-    return err;
+    step.accumulate = false;
+    if (step.grads && m->embedding_grad) embedding_backward(m, rows, &step);
+    hip_download(m->stream, losses, m->losses, rows * sizeof *losses);
+    return hip_stream_wait(m->stream);
 }
 
 enum core_err model_losses(struct model *model, const float *params, const uint8_t *tokens, uint32_t sequences,

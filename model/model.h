@@ -6,6 +6,9 @@
 // result. The one step that depends on the order (the embedding's gradient, after the head's, by ascending token) waits
 // until all passes are done.
 //
+// Packed windows (model/data.h) have passes of their own kind, whose rows are the nodes of a tree (model/row_tree.h).
+// For these, and for any adapter, the head computes only the rows with a target.
+//
 // With an adapter, only its gradients are computed. The logits of a large vocabulary are computed for some rows at a
 // time, and pretrained models store fewer activations of each layer: KEEPS_ALL is for byte-level models.
 //
@@ -15,6 +18,7 @@
 
 #include "hip/device.h"
 #include "model/forward.h"
+#include "model/row_tree.h"
 #include "model/tensors.h"
 #include "model/views.h"
 #include "model/workspace.h"
@@ -46,13 +50,14 @@ struct model {
     struct layer_activations common, *layers;
     struct head_activations head;        // its logits are overwritten by their gradient
     int32_t *tokens, *targets;           // [batch * context]
-    int32_t *target_rows;                // [context]; NULL without an adapter
+    int32_t *target_rows;                // [rows of a pass]; NULL for byte-level models
     float *losses;                       // [batch * context]
     float *embedding_grad;               // [batch * context, width]; NULL where it is frozen
     float *cosines, *sines;              // forward_tables
     float *ones;                         // for struct backward; NULL if no biases are trained
     float *dx, *dnarrow, *dwide, *dlow;  // scratch of struct backward
-    int32_t *host_tokens;                // 2 * [batch * context], then 2 * [context]
+    int32_t *host_tokens;                // 2 * [batch * context], then 2 * [rows of a pass]
+    struct row_tree tree;                // not for byte-level models
     uint32_t learned;                    // tokens of the last step that count for the loss
 };
 
@@ -65,7 +70,7 @@ CORE_MUST_USE enum core_err model_open(struct model *model, struct hip_device *d
                                        struct model_plan plan);
 void model_close(struct model *model);
 
-// Losses of `sequences` (at most batch) windows: `tokens` [sequences, context + 1], as data_batch gives them, and
+// Losses of `sequences` (0 to batch) windows: `tokens` [sequences, context + 1], as data_batch gives them, and
 // `losses` [sequences * context] are the host's, `params` (a flat vector) the device's. Nats; 0 for a context token,
 // which isn't trained on. model->learned is the number of the others.
 CORE_MUST_USE enum core_err model_losses(struct model *model, const float *params, const uint8_t *tokens,

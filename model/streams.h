@@ -10,7 +10,8 @@ enum stream_purpose {
     STREAM_DATA = 2,      // data.c: low round and step, high slot and index
     STREAM_GENERATE = 3,  // answer/answer.c: low the byte's number, for byte-level models
     STREAM_ANSWER = 4,    // answer/answer.c: low the token's position
-    STREAM_PACKING = 5,   // text/lesson_windows.c: low the draw's number
+    STREAM_PACKING = 5,   // text/lesson_windows.c, text/row_packer.c: low the draw's number
+    STREAM_EPOCH = 6,     // epoch_order.c: low half of a window's number, high epoch and Feistel round
 };
 
 // The block at (low, high) of a purpose; `high` below 2^56.

@@ -11,7 +11,7 @@
 struct text_index {
     uint64_t tokens;
     uint64_t learned;  // tokens that are trained on; never the first one, which has no context
-    uint32_t largest;  // without DATA_ONLY_READ
+    uint32_t largest;  // without marks
     uint64_t largest_at;
     uint64_t *before;  // number of these before each block of TEXT_INDEX_BLOCK tokens, and in total
 };

@@ -301,12 +301,14 @@ static void update_params(struct trainer *t, const struct hyper_parameters *hype
     }
 }
 
-// Reads the step's windows, and computes their losses and t->grads.
-static enum core_err find_gradient(struct trainer *t, const struct train_task *task, const struct model_config *c,
+// Reads the step's windows, and computes their losses and t->grads. At the end of a share, c->batch shrinks.
+static enum core_err find_gradient(struct trainer *t, const struct train_task *task, struct model_config *c,
                                    uint32_t step)
 {
     const struct retention *r = &task->retention;
-    if (!r->general)
+    if (task->share)
+        c->batch = epoch_batch(task->share, task->data, c, task->seed, step, t->tokens);
+    else if (!r->general)
         data_batch(task->data, c, task->seed, task->round, step, task->slot, t->tokens);
     else if (retention_batch(r, task->data, c, task->first_step + step, task->slot, t->tokens))
         return model_divergence_gradient(&t->model, t->params, t->tokens, c->batch, (float)r->weight, t->grads,

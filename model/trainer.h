@@ -7,6 +7,7 @@
 
 #include "hip/device.h"
 #include "model/data.h"
+#include "model/epoch_order.h"
 #include "model/inner_state.h"
 #include "model/retention.h"
 
@@ -51,6 +52,7 @@ struct train_task {
     // Called with the hook's context after each window that is read to find the protected subspace, which the trainer
     // keeps for later tasks. False stops the work: INTERRUPTED. May be NULL.
     bool (*preparing)(void *context);
+    const struct epoch_share *share;  // the windows to read, without retention; NULL: they are drawn
 };
 
 struct train_result {

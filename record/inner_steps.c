@@ -12,6 +12,8 @@ enum core_err inner_steps_by(const struct inner_steps *s, struct trainer *traine
     enum core_err err = data_check(s->data, &spec->model, why);
     if (err) return err;
     if (spec->retention.general && !retention_fits(&spec->retention, s->data, &spec->model)) return CORE_ERR_MALFORMED;
+    if (data_packed(s->data, &spec->model) && !spec->packed) return CORE_ERR_MALFORMED;
+    if (spec->epochs.count && spec->epochs.windows != data_windows(s->data, &spec->model)) return CORE_ERR_MALFORMED;
     if (s->state && !spec->hyper.carry_state) inner_state_reset_moments(s->state);
     const uint32_t steps = spec->hyper.inner_steps;
     const struct dataset data = data_by_learned(s->data, &spec->model, spec->by_learned);
@@ -33,5 +35,11 @@ enum core_err inner_steps_by(const struct inner_steps *s, struct trainer *traine
                               .hook_context = context,
                               .enough = s->enough,
                               .preparing = s->preparing};
+    if (spec->epochs.count) {
+        task.share = &s->share;
+        task.first_step = s->share.first_step;
+        task.total_steps = s->share.total_steps;
+        if (!task.most || task.most > s->share.steps) task.most = s->share.steps;
+    }
     return trainer_train(trainer, &task, s->state, s->update, NULL, result);
 }

@@ -18,6 +18,7 @@ struct inner_steps {
     uint32_t slot;
     uint32_t windows;               // windows a step, from that manifest (pace_windows)
     uint32_t most;                  // number of steps to take, from the commit (commit_steps); 0: all
+    struct epoch_share share;       // from that manifest (epochs_share)
     const float *params;            // parameters of the manifest that the round starts from, ..
     const int8_t *exponents;        // .. and its scales
     struct inner_state *state;      // the state that the commit's state_in names; becomes the one that state_out names

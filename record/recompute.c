@@ -7,6 +7,7 @@
 #include "hip/device.h"
 #include "jobs/train/pace.h"
 #include "model/files/base.h"
+#include "jobs/train/epochs.h"
 #include "record/inner_steps.h"
 
 // Input and devices for computing a unit.
@@ -163,6 +164,7 @@ enum core_err record_recompute(struct record_folder *f, const struct record_unit
                                           .slot = unit->commit.slot,
                                           .windows = pace_windows(&unit->manifest, spec, unit->commit.slot),
                                           .most = commit_steps(&unit->commit),
+                                          .share = epochs_share(&unit->manifest, spec, unit->commit.slot),
                                           .params = b.params,
                                           .exponents = unit->manifest.exponents,
                                           .state = b.state.m ? &b.state : NULL,

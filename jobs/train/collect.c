@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "jobs/train/epochs.h"
 #include "jobs/train/run_parts.h"
 #include "jobs/train/voters.h"
 
@@ -26,6 +27,7 @@ struct work_train run_work_of(const struct run *r, const struct round *round, co
         .shards = round->sums.shards,
         .tensors = r->spec.tensors,
         .fresh = true,
+        .share = epochs_share(manifest, &r->spec, slot),
     };
     memcpy(work.exponents, manifest->exponents, work.tensors);
     return work;
@@ -109,10 +111,12 @@ static uint64_t hurries_at(const struct run *r, const struct round *round)
         done += committed >> m->slot & 1;
     }
     uint64_t at = UINT64_MAX;
-    if (done && done == others)
+    // What it leaves of its last share in a run with epochs takes another round, so it gets more time.
+    const bool last = r->spec.epochs.count && epochs_rounds_left(&round->manifest, &r->spec) == 1;
+    if (done && done == others && !last)
         at = 0;
     else if (done && 2 * done >= others)
-        at = round->last_commit_ms + (round->last_commit_ms - round->started_ms) / HURRY_PART;
+        at = round->last_commit_ms + (round->last_commit_ms - round->started_ms) / (last ? 1 : HURRY_PART);
     if (!r->spec.time_ms || (round->number == 0 && !r->readiness.ready_ms)) return at;
     const uint64_t left = r->spec.time_ms > r->head.elapsed_ms ? r->spec.time_ms - r->head.elapsed_ms : 0,
                    until = run_began_ms(r, round) + own + left;

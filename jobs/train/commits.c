@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "jobs/train/epochs.h"
 #include "jobs/train/run_parts.h"
 #include "jobs/train/voters.h"
 
@@ -45,15 +46,21 @@ static bool whole_steps(const struct run_spec *spec, const struct commit *c)
     return steps >= 1 && steps <= spec->hyper.inner_steps && c->tokens == c->weight * steps;
 }
 
+static bool within_share(const struct run_spec *spec, const struct manifest *m, const struct commit *c)
+{
+    const uint64_t all = epochs_share(m, spec, c->slot).steps, steps = spec->hurries ? commit_steps(c) : all;
+    return steps >= 1 && steps <= all && c->tokens == c->weight * steps;
+}
+
 bool round_commit_holds(const struct run *r, const struct round *round, const struct commit *c)
 {
     static const struct core_hash nothing;
     struct commit_text text;
     const bool audit = r->spec.audit_rate && commit_is_audit(c);
-    const bool whole = whole_steps(&r->spec, c);
+    const bool whole = r->spec.epochs.count ? within_share(&r->spec, &round->manifest, c) : whole_steps(&r->spec, c);
     if (c->apart && r->spec.level < RUN_SPEC_LEVEL_WAYS) return false;
     if (c->weight != pace_weight(&round->manifest, &r->spec, c->slot)) return false;
-    if ((r->spec.windows_most || r->spec.hurries) && !whole && !audit) return false;
+    if ((r->spec.windows_most || r->spec.hurries || r->spec.epochs.count) && !whole && !audit) return false;
     if (r->spec.own_text[0]) return c->fresh && commit_text_get(c, &text);
     if (r->spec.audit_rate) {
         const bool allowed = c->round != r->current->number || audits_allow(&r->audits, &r->current->manifest, c);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "jobs/train/epochs.h"
 #include "jobs/train/voters.h"
 
 #define SLOT(n) (UINT64_C(1) << (n))
@@ -69,6 +70,7 @@ static bool commit_belongs(const struct history *h, const struct commit *c)
 static enum core_err add_commits(struct history *h, const struct cut *cut)
 {
     double sum = 0, tokens = 0;
+    uint32_t steps[RUN_MEMBERS_MAX] = {0};
     h->tokens = 0;
     h->paces = (struct pace_reports){0};
     for (uint32_t i = 0; i < cut->count; i++) {
@@ -77,13 +79,15 @@ static enum core_err add_commits(struct history *h, const struct cut *cut)
         if (err == CORE_ERR_BAD_SIGNATURE) return wrong(h, "a commit in the cut isn't signed by its trainer");
         if (err) return wrong(h, "a commit in the cut is malformed");
         if (!commit_belongs(h, &c)) return wrong(h, "the cut holds a commit that isn't a member's for this round");
-        if (h->spec.windows_most && c.weight != pace_weight(&h->head, &h->spec, c.slot))
+        if ((h->spec.windows_most || h->spec.epochs.count) && c.weight != pace_weight(&h->head, &h->spec, c.slot))
             return wrong(h, "a commit in the cut has another weight than the manifest gives its trainer");
         sum += c.loss * (double)c.tokens;
         tokens += (double)c.tokens;
         h->tokens += c.tokens;
+        steps[c.slot] = commit_steps(&c);
         pace_add_report(&h->paces, &c);
     }
+    h->unread = epochs_unread(&h->head, &h->spec, steps);
     h->loss = tokens > 0 ? sum / tokens : 0;
     return CORE_ERR_OK;
 }
@@ -164,6 +168,9 @@ static enum core_err round_closes(struct history *h, const struct manifest *m)
             return wrong(h, "the manifest keeps a member whose work a quorum found wrong");
     if (!members_follow(&h->head, m)) return wrong(h, "the manifest changes members' slots");
     if (!windows_follow(h, m)) return wrong(h, "the manifest gives members other shares than their speed does");
+    if (m->has_epochs != h->head.has_epochs || m->unread.count != h->unread.count ||
+        memcmp(m->unread.range, h->unread.range, m->unread.count * sizeof *m->unread.range) != 0)
+        return wrong(h, "the manifest leaves other windows unread than its cut does");
     return CORE_ERR_OK;
 }
 

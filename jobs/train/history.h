@@ -26,6 +26,7 @@ struct history {
     uint64_t tokens;             // tokens of its commits
     double loss;                 // their mean, weighted by tokens
     struct pace_reports paces;   // the trainers' speeds, as the commits report them
+    struct epoch_ranges unread;  // after its updates
     char why[HISTORY_WHY_SIZE];  // after an error: its reason, as half a sentence
 };
 

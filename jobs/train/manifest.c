@@ -6,6 +6,7 @@
 #include "core/check.h"
 #include "jobs/train/commit.h"
 #include "core/signed.h"
+#include "jobs/train/epochs.h"
 
 void manifest_genesis(struct manifest *m, const struct run_spec *spec, const struct core_hash *run)
 {
@@ -17,6 +18,8 @@ void manifest_genesis(struct manifest *m, const struct run_spec *spec, const str
         .state = RUN_RUNNING,
         .tensors = spec->tensors,
         .member_count = spec->member_count,
+        .has_epochs = spec->epochs.count > 0,
+        .unread = {spec->epochs.count > 0, {{0, spec->epochs.count * spec->epochs.windows}}},
     };
     memcpy(m->members, spec->members, spec->member_count * sizeof m->members[0]);
     memcpy(m->exponents, spec->exponents, spec->tensors);
@@ -24,6 +27,7 @@ void manifest_genesis(struct manifest *m, const struct run_spec *spec, const str
 
 uint64_t manifest_rounds(const struct manifest *m, const struct run_spec *spec)
 {
+    if (spec->epochs.count) return m->round + epochs_rounds_left(m, spec);
     if (!spec->time_ms || !m->round || !m->elapsed_ms) return spec->rounds;
     // estimated from the speed so far
     const double rounds = (double)m->round * ((double)spec->time_ms / (double)m->elapsed_ms);
@@ -35,10 +39,32 @@ uint64_t manifest_rounds(const struct manifest *m, const struct run_spec *spec)
     return nearest < m->round ? m->round : nearest;
 }
 
+static void write_unread(struct writer *w, const struct epoch_ranges *unread)
+{
+    write_u16(w, (uint16_t)unread->count);
+    for (uint32_t i = 0; i < unread->count; i++) {
+        write_u32(w, unread->range[i].from);
+        write_u32(w, unread->range[i].end);
+    }
+}
+
+static bool read_unread(struct reader *r, struct epoch_ranges *unread)
+{
+    unread->count = read_u16(r);
+    if (unread->count > EPOCH_RANGES_MAX) return false;
+    for (uint32_t i = 0; i < unread->count; i++) {
+        struct epoch_range *range = &unread->range[i];
+        range->from = read_u32(r);
+        range->end = read_u32(r);
+        if (range->from >= range->end || (i && range->from <= range[-1].end)) return false;
+    }
+    return true;
+}
+
 void manifest_encode(struct writer *w, const struct manifest *m)
 {
     check(m->member_count >= 1 && m->member_count <= RUN_MEMBERS_MAX && m->tensors <= CONFIG_TENSORS_MAX);
-    write_u8(w, (uint8_t)(MANIFEST_OLD_VERSION + m->level));
+    write_u8(w, (uint8_t)(MANIFEST_OLD_VERSION + m->level + (m->has_epochs ? MANIFEST_EPOCHS : 0)));
     write_u8(w, VALUE_MANIFEST);
     write_hash(w, &m->run);
     write_u64(w, m->height);
@@ -60,6 +86,7 @@ void manifest_encode(struct writer *w, const struct manifest *m)
     write_u64(w, m->elapsed_ms);
     write_u64(w, m->val_slots);
     for (uint32_t i = 0; i < m->member_count && m->level > 1; i++) write_u16(w, m->windows[m->members[i].slot]);
+    if (m->has_epochs) write_unread(w, &m->unread);
 }
 
 enum core_err manifest_decode(struct slice bytes, struct manifest *m)
@@ -67,10 +94,12 @@ enum core_err manifest_decode(struct slice bytes, struct manifest *m)
     *m = (struct manifest){0};
     if (bytes.size < 2) return CORE_ERR_TRUNCATED;
     if (bytes.size > MANIFEST_LIMIT) return CORE_ERR_TOO_LARGE;
-    if (bytes.data[0] < MANIFEST_OLD_VERSION || bytes.data[0] > MANIFEST_PACED_VERSION) return CORE_ERR_UNKNOWN_VERSION;
+    m->has_epochs = bytes.data[0] >= MANIFEST_VERSION + MANIFEST_EPOCHS;
+    const uint32_t version = bytes.data[0] - (m->has_epochs ? MANIFEST_EPOCHS : 0);
+    if (version < MANIFEST_OLD_VERSION || version > MANIFEST_PACED_VERSION) return CORE_ERR_UNKNOWN_VERSION;
     if (bytes.data[1] != VALUE_MANIFEST) return CORE_ERR_MALFORMED;
     struct reader r = reader_over(bytes.data + 2, bytes.size - 2);
-    m->level = bytes.data[0] - MANIFEST_OLD_VERSION;
+    m->level = version - MANIFEST_OLD_VERSION;
     m->run = read_hash(&r);
     m->height = read_u64(&r);
     m->round = read_u64(&r);
@@ -98,6 +127,7 @@ enum core_err manifest_decode(struct slice bytes, struct manifest *m)
         m->val_slots = read_u64(&r);
     }
     for (uint32_t i = 0; i < m->member_count && m->level > 1; i++) m->windows[m->members[i].slot] = read_u16(&r);
+    if (m->has_epochs && !read_unread(&r, &m->unread)) return CORE_ERR_MALFORMED;
     return signed_finished(&r);
 }
 

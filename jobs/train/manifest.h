@@ -5,12 +5,14 @@
 
 #include "jobs/train/run_spec.h"
 #include "jobs/run_requests.h"
+#include "model/epoch_order.h"
 
 enum {
     MANIFEST_LIMIT = 16 * 1024,  // bytes
     MANIFEST_OLD_VERSION = 2,    // the first byte in runs of level 0
     MANIFEST_VERSION = 3,
     MANIFEST_PACED_VERSION = 4,  // in runs where trainers' shares follow their speed
+    MANIFEST_EPOCHS = 16,        // added to the version in runs with epochs
     RUN_TIME_PART = 20,          // a remaining time below this part of the run's time isn't worth a round
 };
 
@@ -41,6 +43,8 @@ struct manifest {
     uint64_t elapsed_ms;                         // duration of all rounds so far, as measured by the proposer of each
     uint64_t val_slots;                          // slots of the members whose parts val_loss is the mean of
     uint16_t windows[RUN_MEMBERS_MAX];  // by slot: windows a step in the next round; 0: the model's batch (pace.h)
+    bool has_epochs;
+    struct epoch_ranges unread;  // epochs.h
 };
 
 // The manifest of round 0.

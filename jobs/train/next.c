@@ -3,6 +3,7 @@
 
 #include "core/check.h"
 #include "jobs/membership.h"
+#include "jobs/train/epochs.h"
 #include "jobs/train/run_parts.h"
 #include "jobs/train/voters.h"
 
@@ -18,6 +19,14 @@ static void add_losses(const struct round *round, struct manifest *m)
         m->tokens += c->tokens;
     }
     m->loss = tokens > 0 ? sum / tokens : 0;
+}
+
+static struct epoch_ranges unread_after(const struct run *r)
+{
+    uint32_t steps[RUN_MEMBERS_MAX] = {0};
+    for (uint32_t slot = 0; slot < RUN_MEMBERS_MAX; slot++)
+        if (r->current->sums.set & SLOT(slot)) steps[slot] = commit_steps(&r->current->commits[slot].commit);
+    return epochs_unread(&r->head, &r->spec, steps);
 }
 
 // A proposer's duration is rejected if it is far longer than the one this peer measured; a shorter one only makes the
@@ -55,6 +64,7 @@ static void next_manifest(const struct run *r, uint64_t elapsed, struct manifest
     memcpy(m->exponents, round->exponents, m->tensors);
     add_losses(round, m);
     m->elapsed_ms += elapsed;
+    m->unread = unread_after(r);
     const bool trained = m->round >= manifest_rounds(m, &r->spec), measures = r->spec.level > 0 && r->spec.val_every;
     m->state = trained && !measures ? RUN_DONE : RUN_RUNNING;
     struct pace_reports reports = {0};

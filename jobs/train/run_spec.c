@@ -37,6 +37,8 @@ enum field {
     FIELD_HURRIES,
     FIELD_YIELDS,
     FIELD_RETENTION,
+    FIELD_PACKED = 30,
+    FIELD_EPOCHS,
     FIELD_NAME = DESCRIPTION_SHOWN + 1,
     FIELD_HELD_OUT,
     FIELD_CLAIMS,
@@ -181,6 +183,16 @@ static void put_retention(struct writer *w, const struct retention *r)
     description_put(w, FIELD_RETENTION, (struct slice){bytes, field.size});
 }
 
+static void put_rows(struct writer *w, const struct run_spec *spec)
+{
+    uint8_t bytes[8];
+    struct writer field = writer_over(bytes, sizeof bytes);
+    write_u32(&field, spec->epochs.count);
+    write_u32(&field, spec->epochs.windows);
+    if (spec->packed) description_put_number(w, FIELD_PACKED, 1);
+    if (spec->epochs.count) description_put(w, FIELD_EPOCHS, (struct slice){bytes, field.size});
+}
+
 static void put_fields(struct writer *w, const struct run_spec *spec)
 {
     uint8_t bytes[CONFIG_ENCODED_MAX + HYPER_ENCODED_MAX];
@@ -217,6 +229,7 @@ static void put_fields(struct writer *w, const struct run_spec *spec)
     if (spec->hurries) description_put_number(w, FIELD_HURRIES, 1);
     if (spec->yields) description_put_number(w, FIELD_YIELDS, 1);
     if (spec->retention.general) put_retention(w, &spec->retention);
+    put_rows(w, spec);
     if (spec->name[0]) description_put(w, FIELD_NAME, (struct slice){(const uint8_t *)spec->name, strlen(spec->name)});
     if (spec->held_out.tokens) put_held_out(w, spec);
     if (run_claims_any(&spec->claims)) put_claims(w, &spec->claims);
@@ -236,6 +249,7 @@ const struct core_hash *run_spec_frozen(const struct run_spec *spec)
 
 uint32_t run_spec_needs(const struct run_spec *spec)
 {
+    if (spec->packed || spec->epochs.count) return RUN_SPEC_LEVEL_ROWS;
     if (spec->retention.general) return RUN_SPEC_LEVEL_RETENTION;
     if (spec->model.form.window && spec->model.context > spec->model.form.window) return RUN_SPEC_LEVEL_WINDOWS;
     if (config_since(&spec->model) == SINCE_WIDE) return RUN_SPEC_LEVEL_WIDE;
@@ -304,6 +318,22 @@ static enum core_err read_retention(struct reader *r, struct run_spec *spec)
     return common && retention_sound(to, &spec->model) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }
 
+static enum core_err read_packed(struct reader *r, struct run_spec *spec)
+{
+    if (read_u64(r) != 1) return CORE_ERR_UNKNOWN_VERSION;
+    spec->packed = true;
+    return spec->has_base && !spec->retention.general ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+}
+
+static enum core_err read_epochs(struct reader *r, struct run_spec *spec)
+{
+    spec->epochs.count = read_u32(r);
+    spec->epochs.windows = read_u32(r);
+    const uint64_t all = (uint64_t)spec->epochs.count * spec->epochs.windows;
+    const bool alone = !spec->time_ms && !spec->own_text[0] && !spec->retention.general && !spec->hyper.carry_state;
+    return alone && all > 0 && all <= UINT32_MAX ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+}
+
 // Reads fields with their own encoding.
 static enum core_err read_parts(struct run_spec *spec, uint16_t tag, struct slice value)
 {
@@ -343,6 +373,8 @@ static enum core_err read_parts(struct run_spec *spec, uint16_t tag, struct slic
         if (!spec->held_out.tokens || !spec->held_out.bytes) return CORE_ERR_MALFORMED;
         break;
     case FIELD_RETENTION: err = read_retention(&r, spec); break;
+    case FIELD_PACKED: err = read_packed(&r, spec); break;
+    case FIELD_EPOCHS: err = read_epochs(&r, spec); break;
     case FIELD_CLAIMS: err = read_claims(&r, &spec->claims); break;
     default: return tag < DESCRIPTION_SHOWN ? CORE_ERR_UNKNOWN_VERSION : CORE_ERR_OK;
     }

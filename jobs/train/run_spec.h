@@ -12,7 +12,7 @@
 // how many of their tokens count for training. Level 7: a trainer may stop after fewer steps, when the others are done
 // or the run's time is up; its commit has their number. Level 10: the present members vote. Level 17: the summing
 // members are chosen so that the busiest line carries least. Level 24: an adapter can be trained with retention
-// (model/retention.h).
+// (model/retention.h). Level 25: rows can be packed (model/data.h), and a run can count epochs (jobs/train/epochs.h).
 #ifndef JOBS_TRAIN_RUN_SPEC_H
 #define JOBS_TRAIN_RUN_SPEC_H
 
@@ -37,6 +37,7 @@ enum {
     RUN_SPEC_LEVEL_WAYS = 17,     // members report how many others they reach only through a relay
     RUN_SPEC_LEVEL_WINDOWS = 19,  // training on texts longer than the windows of the model's layers
     RUN_SPEC_LEVEL_RETENTION = 24,
+    RUN_SPEC_LEVEL_ROWS = 25,
     RUN_SPEC_KIND = 1,                   // in jobs/description.h
     RUN_SPEC_OLD_VERSION = 2,            // first byte of descriptions for level 0
     RUN_SPEC_LIMIT = DESCRIPTION_LIMIT,  // bytes, signature included
@@ -50,6 +51,7 @@ enum {
     RUN_AUDIT_RATE = DEFAULT_AUDITS_PERCENT * RUN_AUDIT_UNIT / 100,
     RUN_WINDOWS_MAX = 4096,  // in a step
     RUN_WEIGHT_MAX = 16,
+    RUN_EPOCHS_MAX = 1000,
     RUN_ROUND_BYTES = 256000000,
 };
 
@@ -120,6 +122,13 @@ struct run_spec {
 
     // Since level 24.
     struct retention retention;  // zero: none
+
+    // Since level 25.
+    bool packed;  // the text may be packed
+    struct {
+        uint32_t count;    // 0: windows are drawn, and the run ends by `rounds` or `time_ms`
+        uint32_t windows;  // of one epoch (data_windows); times `count` at most UINT32_MAX
+    } epochs;
 
     // For any level above 0, since older programs pass it over.
     bool searched;  // the result also answers from the texts that it learned from ..

@@ -9,6 +9,7 @@
 
 #include "gossip/reduce/blob.h"
 #include "model/config.h"
+#include "model/epoch_order.h"
 
 // EFFECT_WORK's kind_of; WORK_REDUCE (2) is of gossip/reduce/blob.h.
 enum work_kind {
@@ -42,6 +43,7 @@ struct work_train {
     bool carries;  // the work results in an inner state for the next round
     bool audit;    // another trainer's part of an earlier round: store nothing, only report the result
     int8_t exponents[CONFIG_TENSORS_MAX];
+    struct epoch_share share;  // in a run with epochs
 };
 
 // Ends this peer's WORK_TRAIN of `round` with the steps that it has taken, but at least one.

@@ -50,6 +50,7 @@ struct mixed {
     uint64_t given;    // how many have been written, repetitions included
     uint64_t learned;  // their trained tokens
     uint32_t percent;
+    bool text_once;
 };
 
 struct making {
@@ -164,6 +165,11 @@ static enum core_err emit(struct making *m, uint32_t part, const uint32_t *token
     return count ? m->sink->write(m->sink->context, part, tokens, count * sizeof *tokens) : CORE_ERR_OK;
 }
 
+static enum core_err end_document(const struct making *m)
+{
+    return m->sink->end_document ? m->sink->end_document(m->sink->context) : CORE_ERR_OK;
+}
+
 // Tokenises as much as possible of the `size` bytes in the block, and moves the rest to its start.
 static enum core_err empty_block(struct making *m, uint32_t part, size_t *size, bool last)
 {
@@ -255,6 +261,7 @@ static enum core_err encode_mixed(struct making *m, const struct corpus_mix *mix
     size_t size = 0;
     enum core_err err = documents_open(&r, mix->documents);
     x->percent = mix->percent;
+    x->text_once = mix->text_once;
     while (!err && x->count < MIXED_MAX && next_document(&r, &one, false)) {
         struct reader talk = r;
         talk.at = one.at;
@@ -285,6 +292,7 @@ static enum core_err mix_in(struct making *m)
         const size_t i = x->given++ % x->count, from = i ? x->ends[i - 1] : 0;
         const uint64_t before = m->summary->tokens[0];
         err = emit(m, 0, x->tokens + from, x->ends[i] - from);
+        if (!err) err = end_document(m);
         x->learned += m->summary->tokens[0] - before;
     }
     return err;
@@ -305,6 +313,7 @@ static enum core_err make_part(struct making *m, const struct documents *d, uint
         struct reader text = r;
         text.at = one.at;
         err = one.talk ? make_talk(m, &text, part) : make_text(m, &text, part, from, to, to == one.size);
+        if (!err) err = end_document(m);
         if (!err && part == 0) err = mix_in(m);
     }
     return err;
@@ -314,7 +323,8 @@ static enum core_err make_part(struct making *m, const struct documents *d, uint
 static enum core_err make_training_part(struct making *m, const struct documents *d)
 {
     enum core_err err = make_part(m, d, 0);
-    for (uint32_t i = 1; !err && i < TEXT_TIMES && m->summary->tokens[0] && m->mixed.given < m->mixed.count; i++) {
+    const uint32_t times = m->mixed.text_once ? 1 : TEXT_TIMES;
+    for (uint32_t i = 1; !err && i < times && m->summary->tokens[0] && m->mixed.given < m->mixed.count; i++) {
         m->summary->left_out = 0;
         err = make_part(m, d, 0);
     }
@@ -395,6 +405,15 @@ static void close_making(struct making *m)
     free(m->tokens.tokens);
     free(m->mixed.tokens);
     encoder_free(m->encoder);
+}
+
+bool corpus_has_talks(struct slice documents)
+{
+    struct reader r;
+    struct document one = {0};
+    if (documents_open(&r, documents)) return false;
+    while (!one.talk && next_document(&r, &one, false)) continue;
+    return one.talk;
 }
 
 enum core_err corpus_tokenise(const struct tokenizer *t, const struct chat *chat, struct slice documents,

@@ -12,6 +12,7 @@ struct corpus_sink {
     // Bytes of a part, in order; part 1 comes after part 0.
     enum core_err (*write)(void *context, uint32_t part, const void *data, size_t size);
     void *context;
+    enum core_err (*end_document)(void *context);  // called after each document's tokens; may be NULL
 };
 
 // Conversations that are mixed into the training part, between its documents, so that they are `percent` of its trained
@@ -20,6 +21,7 @@ struct corpus_sink {
 struct corpus_mix {
     struct slice documents;  // a file as in documents.h; empty: none
     uint32_t percent;        // below 100
+    bool text_once;          // the text is never repeated
 };
 
 struct corpus_summary {
@@ -38,6 +40,9 @@ struct corpus_summary {
 CORE_MUST_USE enum core_err corpus_make(const struct tokenizer *t, const struct chat *chat, struct slice documents,
                                         struct slice held_out, const struct corpus_mix *mix,
                                         const struct corpus_sink *sink, struct corpus_summary *summary, char *why);
+
+// Has a file as in documents.h any conversation?
+bool corpus_has_talks(struct slice documents);
 
 // Writes the tokens of all `documents` to part 0; there may be none. Errors as above.
 CORE_MUST_USE enum core_err corpus_tokenise(const struct tokenizer *t, const struct chat *chat, struct slice documents,

@@ -88,7 +88,7 @@ static enum core_err read_documents(struct packing *p, struct slice documents, c
         else
             write_bytes(&others, documents.data + from, r.at - from);
     }
-    const struct corpus_sink sink = {write_stream, p};
+    const struct corpus_sink sink = {.write = write_stream, .context = p};
     if (!err) err = corpus_tokenise(p->chat->tokenizer, p->chat, (struct slice){bytes, others.size}, &sink, why);
     free(bytes);
     return err;

@@ -123,7 +123,7 @@ static void *open(struct slice description, struct credits *to, enum core_err *e
         r->paced = spec->windows_most > 0;
         r->operations = unit_operations(spec);
         r->weight = run_spec_weight(spec);
-        r->steps = spec->hurries ? spec->hyper.inner_steps : 0;
+        r->steps = spec->hurries || spec->epochs.count ? spec->hyper.inner_steps : 0;
     }
     if (!*err && spec->audit_rate) {
         r->audits = true;

@@ -81,6 +81,17 @@ static void tell_pace(struct session *s, struct follower *f, const struct run_st
         s, json_pack("{s:{s:i, s:f, s:f}}", "slower", "planned", (int)spec->rounds, "rounds", fit, "round_s", round_s));
 }
 
+// For a client that shows a bar. That isn't news, so it doesn't put off telling what the run waits for.
+static void tell_steps(struct session *s, struct follower *f)
+{
+    if (!json_is_true(json_object_get(s->request, "progress"))) return;
+    json_t *steps = work_train_steps_json(f->run);
+    const uint64_t told_ms = s->told_ms;
+    if (steps || f->told_steps) session_send(s, json_pack("{s:o}", "progress", steps ? steps : json_null()));
+    f->told_steps = steps != NULL;
+    s->told_ms = told_ms;
+}
+
 void follow(struct session *s, uint64_t now_ms)
 {
     struct follower *f = s->state;
@@ -123,6 +134,7 @@ void follow(struct session *s, uint64_t now_ms)
         return;
     }
     tell_pace(s, f, &status);
+    tell_steps(s, f);
     if (now_ms < s->told_ms + WAIT_TOLD_MS) return;
     json_t *waiting = status.preparing ? getting_json(f->runs, &status) : NULL;
     if (!waiting) waiting = run_held_up_json(f->runs, f->run, &status);

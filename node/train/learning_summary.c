@@ -22,7 +22,7 @@ static json_t *text_of(const struct dataset *data, const struct model_config *co
     char text[LEARNING_SUMMARY_TEXT];
     size_t size = 0;
     for (uint32_t i = 0; i < tokens && size < sizeof text; i++) {
-        const uint32_t token = data_token(config, data->held_out, place + i) & ~DATA_ONLY_READ;
+        const uint32_t token = data_token(config, data->held_out, place + i) & DATA_ID;
         if (tokenizer_is_control(t, token)) continue;
         const size_t room = sizeof text - size, piece = tokenizer_piece(t, token, (uint8_t *)text + size, room);
         size += piece < room ? piece : room;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "jobs/train/epochs.h"
 #include "jobs/train/pace.h"
 #include "node/compute/devices.h"
 #include "node/train/train_data.h"
@@ -111,6 +112,7 @@ static enum core_err take_steps(struct replay *r, struct compute *compute)
                                     .slot = r->task.commit.slot,
                                     .windows = pace_windows(&r->task.manifest, &r->spec, r->task.commit.slot),
                                     .most = commit_steps(&r->task.commit),
+                                    .share = epochs_share(&r->task.manifest, &r->spec, r->task.commit.slot),
                                     .params = params,
                                     .exponents = r->task.manifest.exponents,
                                     .state = carries ? &state : NULL,

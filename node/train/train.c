@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "core/check.h"
+#include "core/json_values.h"
 #include "gossip/reduce/tree.h"
 #include "node/blobs.h"
 #include "node/clock.h"
@@ -98,6 +99,7 @@ static enum core_err train(struct train_job *j, struct compute *compute)
                                 .slot = j->work.slot,
                                 .windows = j->work.windows,
                                 .most = j->work.most,
+                                .share = j->work.share,
                                 .params = j->from->params,
                                 .exponents = j->work.exponents,
                                 .state = j->inner ? &j->inner->state : NULL,
@@ -306,6 +308,26 @@ bool work_train_pace(const struct local_run *run, double *step_s)
     const uint64_t since_us = taken ? atomic_load(&j->last_us) : began_us, now_us = node_clock_us();
     if (since_us && now_us > since_us) *step_s = (double)(now_us - since_us) / (taken ? 1e6 : 2e6);
     return false;
+}
+
+json_t *work_train_steps_json(const struct local_run *run)
+{
+    const struct train_job *j = (const struct train_job *)run->training;
+    if (!j || !atomic_load(&j->began_us)) return NULL;
+    const struct work_train *w = &j->work;
+    const uint32_t steps = w->most ? w->most : j->spec.epochs.count ? w->share.steps : w->steps;
+    const uint32_t taken = atomic_load(&j->taken);
+    double step_s;
+    if (!work_train_pace(run, &step_s) && taken)
+        step_s = (double)(atomic_load(&j->first_us) - atomic_load(&j->began_us)) / 1e6;
+    const bool known = taken && step_s > 0;
+    const double since_s = known ? (double)(atomic_load(&j->last_us) - atomic_load(&j->began_us)) / 1e6 : 0;
+    const double running_s = (double)(node_clock_us() - atomic_load(&j->began_us)) / 1e6 - since_s;
+    const double left_s = (steps - taken) * step_s - (running_s < step_s ? running_s : step_s);
+    return json_pack("{s:I, s:b, s:i, s:i, s:o, s:o}", "round", (json_int_t)w->round + 1, "audit", w->audit, "taken",
+                     (int)taken, "all", (int)steps, "tokens_per_s",
+                     known ? json_number((double)w->windows * j->spec.model.context / step_s) : json_null(), "left_s",
+                     known ? json_number(left_s > 0 ? left_s : 0) : json_null());
 }
 
 void work_train_start(struct work_parts *p, struct local_run *run, const struct work_train *w)

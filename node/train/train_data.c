@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "core/file.h"
+#include "hip/device.h"
 #include "node/documents/named_texts.h"
 #include "node/documents/run_documents.h"
 #include "node/store/shared_files.h"
@@ -47,6 +48,11 @@ static enum core_err write_parts(struct train_data *d, struct shared_store *stor
                                  struct run_spec *spec, struct train_parts *parts, char *why)
 {
     const bool documents = d->file.fd >= 0 && !d->file.plain;
+    if (d->text.state == RUN_TEXT_READY) {  // a stored data set
+        const enum core_err err = train_data_repack(&d->text.data, &spec->model, parts);
+        run_text_release(&d->text);
+        return err ? err : train_parts_end(parts);
+    }
     if (!documents && spec->has_base) {
         snprintf(why, CONFIG_WHY_SIZE, "a language model takes documents, not plain text");
         return CORE_ERR_USAGE;
@@ -145,6 +151,9 @@ enum core_err train_data_make(struct train_data *d, struct shared_store *store, 
     if (d->file.fd >= 0 || d->parts > 0) return make(d, store, bases, spec, why);
     err = train_data_context(bases, spec, why);
     if (!err) err = run_text_open(store, &spec->dataset, &spec->model, &d->text);
+    const uint64_t window = err ? 0 : data_packed(&d->text.data, &spec->model);
+    if (window > 2 && window <= HIP_MAX_CONTEXT + 1 && window != spec->model.context + 1)
+        return make_once(d, store, bases, spec, why);
     return err ? err : check_text(&d->text, spec, why);
 }
 

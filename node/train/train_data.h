@@ -45,11 +45,13 @@ struct train_data {
     uint64_t epoch_tokens;             // of a lesson, once; with general answers only if they are mixed in
     struct run_text text;
     struct corpus_summary summary;  // statistics of the documents
+    bool talks, brief;              // they have a conversation; they are short enough for a lesson
     bool no_text;                   // failed: spec->own_text names no usable text of this peer
 };
 
 // Without parts and file, the data is already in the store, named by spec->dataset, or it is the text named by
-// spec->own_text. Sets spec->dataset, and the description's fields about the held-out text and retention. TOO_SHORT,
+// spec->own_text. With spec->packed, conversations are packed. Stored packed rows are packed again for another context.
+// Sets spec->dataset, and the description's fields about the held-out text and retention. TOO_SHORT,
 // NO_MEMORY, NO_SPACE, NOT_FOUND, errors of the store and the tokenizer, with details in `why` (CONFIG_WHY_SIZE bytes);
 // UNSUPPORTED: it has nothing to train on; INTERRUPTED. It reads the whole text, so call it on threads that may take
 // long.
@@ -75,6 +77,9 @@ struct train_parts {
 CORE_MUST_USE enum core_err train_data_tokens(struct train_data *d, struct shared_store *store,
                                               struct base_models *bases, struct run_spec *spec, struct train_parts *out,
                                               char *why);
+// Packs the rows of `data`, which is packed, into windows for the model.
+CORE_MUST_USE enum core_err train_data_repack(const struct dataset *data, const struct model_config *config,
+                                              struct train_parts *out);
 CORE_MUST_USE enum core_err train_parts_write(void *parts, uint32_t part, const void *data, size_t size);
 CORE_MUST_USE enum core_err train_parts_end(struct train_parts *parts);
 // USAGE: the run's texts are longer than the model's context.

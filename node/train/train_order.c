@@ -148,7 +148,25 @@ static double rounds_in(const struct devices *all, const struct run_spec *spec, 
 
 double train_order_expected_s(const struct devices *devices, const struct run_spec *spec)
 {
-    return spec->time_ms ? (double)spec->time_ms / 1000 : spec->rounds * round_s(devices, spec);
+    const double each = (double)spec->member_count * spec->model.batch * spec->hyper.inner_steps;
+    const double rounds =
+        spec->epochs.windows ? (double)spec->epochs.count * spec->epochs.windows / each : spec->rounds;
+    return spec->time_ms ? (double)spec->time_ms / 1000 : rounds * round_s(devices, spec);
+}
+
+static bool read_epochs(struct session *s, const struct train_request *r, struct run_spec *spec)
+{
+    if (!train_given(r->epochs)) return true;
+    if (train_given(r->rounds) || train_given(r->for_s)) {
+        session_fail(s, CORE_ERR_USAGE, "give one of them", "--epochs, --rounds and --for are mutually exclusive");
+        return false;
+    }
+    if (r->epochs < 1 || r->epochs > RUN_EPOCHS_MAX || r->epochs != floor(r->epochs)) {
+        session_fail(s, CORE_ERR_USAGE, "give 1 to 1000", "the number of epochs is out of range");
+        return false;
+    }
+    spec->epochs.count = (uint32_t)r->epochs;
+    return true;
 }
 
 static bool read_length(struct work_parts *p, struct session *s, const struct train_request *r, struct run_spec *spec)
@@ -281,7 +299,7 @@ bool train_order_read(struct work_parts *p, struct session *s, const struct trai
     if (!train_order_claims(s, r, &claims)) return false;
     const bool good = r->from ? read_from(p, s, r, spec) : read_model(p, s, r, spec, why);
     if (!good || !members_can_send(p, s, spec) || !fits_memory(p, s, spec) || !read_hyper(s, r, brief, spec) ||
-        !read_length(p, s, r, spec))
+        !read_epochs(s, r, spec) || !read_length(p, s, r, spec))
         return false;
     if (run_claims_any(&claims)) spec->claims = claims;
     const char *named = r->profile;
@@ -320,7 +338,7 @@ enum core_err train_order_members(const struct work_parts *p, struct run_spec *s
     return CORE_ERR_TOO_LARGE;
 }
 
-static void name_older(const struct peer *peer, uint32_t level, const char *cannot, char *why)
+void train_order_name_older(const struct peer *peer, uint32_t level, const char *cannot, char *why)
 {
     const struct gossip *g = peer_gossip(peer);
     size_t size = 0;
@@ -343,7 +361,7 @@ bool train_order_plan(const struct peer *peer, struct session *s, const struct t
     char older[CONFIG_WHY_SIZE];
     const enum core_err err = train_plan_make(plan, r, peer_common_level(peer), has_file, spec);
     if (!err) return true;
-    if (plan->lacks) name_older(peer, plan->lacks, plan->why, older);
+    if (plan->lacks) train_order_name_older(peer, plan->lacks, plan->why, older);
     session_fail(s, err, plan->remedy, "the run cannot start: %s", plan->lacks ? older : plan->why);
     return false;
 }

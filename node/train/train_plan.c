@@ -1,12 +1,14 @@
 #include "node/train/train_plan.h"
 
+#include <math.h>
+
 #include "core/defaults.h"
 #include "hip/device.h"
 #include "jobs/train/budget.h"
 #include "jobs/train/pace.h"
 #include "model/schedule.h"
-#include "model/text/lesson_parts.h"
 #include "node/train/lesson/lesson_length.h"
+#include "node/train/train_data.h"
 
 enum { VAL_EVERY_DEFAULT = 10, BASE_VAL_EVERY = 2 };
 
@@ -34,10 +36,11 @@ struct hyper_parameters train_plan_hyper(const struct train_request *r, const st
     h.inner_steps = DEFAULT_TUNING_STEPS;
     if (run_spec_whole(spec)) {
         h.inner_rate = (float)DEFAULT_FULL_RATE;
-    } else if (brief && !r->seed_given) {
+    } else if (brief && !r->old_method) {
         h.inner_steps = spec->member_count > 1 ? LESSON_STEPS : LESSON_STEPS_ALONE;
         h.inner_rate = (float)DEFAULT_LESSON_RATE;
     }
+    if (train_given(r->epochs)) h.inner_steps = spec->member_count > 1 ? LESSON_STEPS : LESSON_STEPS_ALONE;
     return h;
 }
 
@@ -55,10 +58,11 @@ static enum core_err no_plan(const struct planning *p, enum core_err err, uint32
     p->plan->why = why;
     p->plan->lacks = lacks;
     p->plan->remedy = !spec->level && spec->fault_model == LEDGER_BYZANTINE ? "upgrade them"
-                      : p->r->audits > 0                                    ? "leave --audits out, or upgrade them"
-                      : spec->has_base                                      ? "upgrade them"
-                      : spec->continues ? "upgrade them, or train from the beginning"
-                                        : "upgrade them, or leave out --source, --licence and --brought-by";
+                      : lacks && spec->epochs.count ? "upgrade them, or give --rounds in place of --epochs"
+                      : p->r->audits > 0            ? "leave --audits out, or upgrade them"
+                      : spec->has_base              ? "upgrade them"
+                      : spec->continues             ? "upgrade them, or train from the beginning"
+                                                    : "upgrade them, or leave out --source, --licence and --brought-by";
     return err;
 }
 
@@ -68,7 +72,9 @@ static enum core_err plan_profile(const struct planning *p)
     struct run_spec *spec = p->spec;
     enum hip_profile profile;
     if (!p->r->profile) {
-        const bool integers = grants(p, trains_adapter(spec) && !p->r->seed_given, RUN_SPEC_LEVEL_LESSONS);
+        const bool integers = grants(p, trains_adapter(spec) && !p->r->old_method, RUN_SPEC_LEVEL_LESSONS);
+        if (!integers && trains_adapter(spec) && p->level >= RUN_SPEC_LEVEL_LESSONS)
+            p->plan->seed_off |= SEED_OFF_PROFILE;
         spec->kernel_spec = hip_spec_hash(integers ? HIP_PROFILE_LESSON_Q8 : HIP_PROFILE_REPRO_FP32);
     }
     if (!hip_profile_of(&spec->kernel_spec, &profile) || profile != HIP_PROFILE_LESSON_Q8) return CORE_ERR_OK;
@@ -97,6 +103,21 @@ static enum core_err plan_audits(const struct planning *p)
     return CORE_ERR_OK;
 }
 
+static struct budget most_measures(const struct run_spec *spec)
+{
+    return spec->has_base ? (struct budget){TRAIN_BASE_VAL_WINDOWS, BASE_VAL_EVERY}
+                          : (struct budget){RUN_VAL_WINDOWS, VAL_EVERY_DEFAULT};
+}
+
+// The epochs are divided among the members, so n of them take an n-th of one's steps. The mean of their updates has
+// less noise than one update, and momentum carries it further: sqrt(n) times as far, but at most twice, since beyond
+// that the step overshoots where a round's steps have already converged. One member's update is taken as it is.
+static void plan_epochs_outer(struct run_spec *spec)
+{
+    spec->hyper.outer_rate = 1;
+    spec->hyper.outer_momentum = 1 - 1 / sqrtf((float)(spec->member_count < 4 ? spec->member_count : 4));
+}
+
 static void plan_rounds(const struct planning *p, struct budget most)
 {
     const struct train_request *r = p->r;
@@ -105,9 +126,10 @@ static void plan_rounds(const struct planning *p, struct budget most)
     spec->hyper.residual_decay = 0;
     // The mesh's own momentum, which all members have, replaces the effect of inner moments.
     if (!outer_given(r)) hyper_outer_carries(&spec->hyper);
+    if (!outer_given(r) && spec->epochs.count) plan_epochs_outer(spec);
     spec->ramp = schedule_ramp_steps(spec->hyper.inner_steps);
     // The held-out loss is measured as often as a tenth of the time allows.
-    const struct budget looks = budget_plan(spec, json_array_size(r->ask) > 0, most);
+    const struct budget looks = budget_plan(spec, p->plan->asks, most);
     spec->val_windows = looks.windows;
     spec->val_every = train_count(r->val_every, looks.every);
     // If most tokens of a text don't count for training, as with letters and their answers, most windows would have
@@ -133,7 +155,8 @@ static enum core_err plan_oldest(const struct planning *p, uint32_t needs)
     spec->time_ms = 0;  // it ends after the expected number of rounds
     if (!spec->continues && !needs && !run_claims_any(&spec->claims) && !audits) return CORE_ERR_OK;
     return no_plan(p, CORE_ERR_UNSUPPORTED, needs ? needs : 1,
-                   needs == RUN_SPEC_LEVEL_LIARS     ? "sum for itself, as it must where members may lie"
+                   spec->epochs.count                ? "count epochs"
+                   : needs == RUN_SPEC_LEVEL_LIARS   ? "sum for itself, as it must where members may lie"
                    : needs == RUN_SPEC_LEVEL_WINDOWS ? "train on texts longer than the model's attention windows"
                    : spec->own_text[0]               ? "train on private data"
                    : spec->has_base                  ? "fine-tune a pretrained model"
@@ -146,17 +169,29 @@ enum core_err train_plan_make(struct train_plan *plan, const struct train_reques
                               struct run_spec *spec)
 {
     const struct planning p = {plan, r, spec, level};
-    const struct budget most = spec->has_base ? (struct budget){TRAIN_BASE_VAL_WINDOWS, BASE_VAL_EVERY}
-                                              : (struct budget){RUN_VAL_WINDOWS, VAL_EVERY_DEFAULT};
-    const bool own_length = !train_given(r->rounds) && !train_given(r->for_s);
+    const struct budget most = most_measures(spec);
+    const bool own_length = !train_given(r->rounds) && !train_given(r->for_s) && !spec->epochs.count;
     // Each member makes the tokens of its private text again whenever it needs them, always by the same rule.
-    const bool lesson = !r->seed_given && !spec->own_text[0];
+    const bool lesson = !r->old_method && !spec->own_text[0];
+    const bool general = !spec->own_text[0] && spec->has_base && has_file && !r->no_general;
+    const bool packable = spec->has_base && level >= RUN_SPEC_LEVEL_ROWS;
     *plan = (struct train_plan){.lesson = lesson,
-                                .retains = lesson_retention_possible(spec, level),
-                                .asks_general = lesson && spec->has_base && has_file && !r->no_general,
+                                .retains = lesson_retention_possible(spec, level) && !spec->epochs.count,
+                                .asks_general = lesson && general,
+                                .asks = json_array_size(r->ask) > 0,
+                                .own_measures = !train_given(r->val_every),
+                                .packs = packable && (!r->old_method || spec->epochs.count),
                                 .own_length = own_length,
                                 .ends_early = own_length && !r->seed_given,
                                 .given = {.rate = train_given(r->inner_rate), .outer = outer_given(r)}};
+    if (r->seed_given) plan->seed_off = SEED_OFF_TIMING | (general && !lesson ? SEED_OFF_GENERAL : 0);
+    if (packable && !plan->packs) plan->seed_off |= SEED_OFF_PACKING;
+    if (r->old_method && spec->has_base && !spec->own_text[0]) plan->seed_off |= SEED_OFF_LESSON;
+    if (spec->epochs.count && spec->own_text[0]) {
+        plan->why = "--epochs needs one text that the members share, and private texts differ in length";
+        plan->remedy = "give --rounds or --for";
+        return CORE_ERR_USAGE;
+    }
     if (!plan->retains || r->data) spec->retention = (struct retention){0};
     spec->by_learned = spec->hurries = spec->yields = false;
     spec->level = spec->audit_rate = spec->windows_most = 0;
@@ -171,16 +206,37 @@ enum core_err train_plan_make(struct train_plan *plan, const struct train_reques
     return plan_audits(&p);
 }
 
-void train_plan_fit(const struct train_plan *plan, const struct dataset *data, const struct lesson_parts *parts,
-                    uint64_t tokens, uint64_t budget, struct run_spec *spec)
+static enum core_err fit_epochs(const struct train_plan *plan, uint64_t windows, struct run_spec *spec)
 {
+    const uint64_t all = windows * spec->epochs.count;
+    const uint64_t each = (uint64_t)spec->member_count * spec->model.batch * spec->hyper.inner_steps;
+    if (all > UINT32_MAX || all / each >= RUN_ROUNDS_MAX) return CORE_ERR_LIMIT;
+    spec->epochs.windows = (uint32_t)windows;
+    spec->rounds = (uint32_t)((all + each - 1) / each);
+    const struct budget looks = budget_plan(spec, plan->asks, most_measures(spec));
+    spec->val_windows = looks.windows;
+    if (plan->own_measures && spec->val_every) spec->val_every = looks.every;
+    return CORE_ERR_OK;
+}
+
+enum core_err train_plan_fit(struct train_plan *plan, const struct train_data *text, uint64_t budget,
+                             struct run_spec *spec)
+{
+    const struct dataset *data = &text->text.data;
+    // Other members' private texts may have conversations, whatever this one has.
+    if (!spec->own_text[0]) spec->packed = data_packed(data, &spec->model);
+    if (spec->packed && spec->level < RUN_SPEC_LEVEL_ROWS) spec->level = RUN_SPEC_LEVEL_ROWS;
+    if (!text->brief || text->lesson_parts.bytes) plan->seed_off &= ~(uint32_t)SEED_OFF_LESSON;
+    if (!text->talks || text->brief) plan->seed_off &= ~(uint32_t)SEED_OFF_PACKING;
     lesson_retention_settle(spec, data, plan->given, budget);
-    if (!plan->own_length || !parts->bytes) return;
-    const struct lesson_size size = {.tokens = tokens,
-                                     .wordings = parts->wordings,
+    if (spec->epochs.count) return fit_epochs(plan, data_windows(data, &spec->model), spec);
+    if (!plan->own_length || !text->lesson_parts.bytes) return CORE_ERR_OK;
+    const struct lesson_size size = {.tokens = text->epoch_tokens,
+                                     .wordings = text->lesson_parts.wordings,
                                      .members = spec->member_count ? spec->member_count : 1,
                                      .step = run_spec_weight(spec),
                                      .steps = spec->hyper.inner_steps,
                                      .retains = spec->retention.general > 0};
     spec->rounds = lesson_length_rounds(&size);
+    return CORE_ERR_OK;
 }

@@ -3,8 +3,9 @@
 //   train_plan_hyper (defaults) -> train_order.h (model and length) -> train_plan_make -> tokens -> train_plan_fit
 //
 // A user who sets a seed expects the same parameters as from every release. So a seed rules out whatever depends on the
-// machines' speed (audits, batch sizes by speed, fewer steps, an early end), and the methods for lessons (their steps
-// and rate, tokens, profile and general answers).
+// machines' speed (audits, batch sizes by speed, fewer steps, an early end). Unless the user asks to keep the defaults,
+// it also rules out the methods of later releases: lessons (their steps, rate and tokens), general answers, packed rows
+// and the profile lesson-q8.
 #ifndef NODE_TRAIN_TRAIN_PLAN_H
 #define NODE_TRAIN_TRAIN_PLAN_H
 
@@ -12,9 +13,19 @@
 #include "node/train/lesson/lesson_retention.h"
 #include "node/train/train_request.h"
 
-struct lesson_parts;
+struct train_data;
 
 enum { TRAIN_BASE_VAL_WINDOWS = 16 };  // for pretrained models, where a token costs a hundred times as much as a byte
+
+// What a seed turned off in a run that would have had it.
+enum seed_off {
+    SEED_OFF_LESSON = 1,
+    SEED_OFF_GENERAL = 2,
+    SEED_OFF_PACKING = 4,
+    SEED_OFF_PROFILE = 8,
+    SEED_OFF_TIMING = 16,
+};
+enum { SEED_OFF_KINDS = 5 };
 
 struct train_plan {
     bool lesson;        // the text's tokens are made as a lesson's (model/text/lesson_parts.h)
@@ -22,6 +33,10 @@ struct train_plan {
     bool asks_general;  // the model's answers to general questions are mixed in
     bool own_length;    // a lesson's text decides on the rounds, ..
     bool ends_early;    // .. and it may end once it is learned
+    bool asks;          // the user's questions share the time for measurements
+    bool own_measures;  // the user hasn't said how often the held-out loss is measured
+    bool packs;         // conversations are packed (model/text/row_packer.h), except in a lesson without epochs
+    uint32_t seed_off;  // set of enum seed_off
     struct lesson_given given;
     // ---- if there is no such run ----
     const char *why, *remedy;
@@ -34,9 +49,9 @@ struct hyper_parameters train_plan_hyper(const struct train_request *r, const st
 // the members. `has_file`: the text is a file of this machine. USAGE, UNSUPPORTED.
 CORE_MUST_USE enum core_err train_plan_make(struct train_plan *plan, const struct train_request *r, uint32_t level,
                                             bool has_file, struct run_spec *spec);
-// When the tokens are known: retention, and the number of rounds. `tokens`: of the text, once. `budget`: this peer's
-// bytes for training.
-void train_plan_fit(const struct train_plan *plan, const struct dataset *data, const struct lesson_parts *parts,
-                    uint64_t tokens, uint64_t budget, struct run_spec *spec);
+// When the tokens are known: packing, retention, and the number of rounds. `budget`: this peer's bytes for training.
+// LIMIT: the epochs take too many rounds.
+CORE_MUST_USE enum core_err train_plan_fit(struct train_plan *plan, const struct train_data *text, uint64_t budget,
+                                           struct run_spec *spec);
 
 #endif

@@ -49,6 +49,7 @@ struct train_request train_request_of(const json_t *json)
         .outer_momentum = number_in(json, "outer_momentum"),
         .bits = number_in(json, "bits"),
         .rounds = number_in(json, "rounds"),
+        .epochs = number_in(json, "epochs"),
         .for_s = number_in(json, "for_s"),
         .deadline_s = number_in(json, "deadline_s"),
         .weight = number_in(json, "weight"),
@@ -67,6 +68,7 @@ struct train_request train_request_of(const json_t *json)
         .held_out_from = held_out_from > 0 ? (uint64_t)held_out_from : 0,
         .seed = json_is_integer(seed) ? (uint64_t)json_integer_value(seed) : DEFAULT_SEED,
         .seed_given = seed != NULL,
+        .old_method = seed && !flag_in(json, "keep_defaults"),
         .seed_wrong = json_is_real(seed),
     };
 }

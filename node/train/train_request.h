@@ -22,9 +22,10 @@ struct train_request {
     bool plain, no_search, no_general;
     // ---- the method ----
     double inner_steps, warmup_steps, inner_rate, outer_rate, outer_momentum, bits;
-    double rounds, for_s, deadline_s, weight, val_every, audits;
+    double rounds, epochs, for_s, deadline_s, weight, val_every, audits;
     uint64_t seed;
     bool seed_given;  // the user expects the same parameters as always (train_plan.h)
+    bool old_method;  // .. and has not asked to keep the defaults
     bool seed_wrong;  // it isn't a whole number
 };
 

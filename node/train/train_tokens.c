@@ -12,6 +12,7 @@
 #include "model/files/base.h"
 #include "model/text/documents.h"
 #include "model/text/lesson_windows.h"
+#include "model/text/row_packer.h"
 #include "node/base_models.h"
 #include "node/train/lesson/lesson_retention.h"
 #include "node/train/train_data.h"
@@ -76,7 +77,7 @@ static enum core_err pack_lesson(struct train_data *d, const struct chat *chat, 
                                  struct train_parts *out, char *why)
 {
     struct chat_tokens kept = {0};
-    const struct corpus_sink memory = {write_to_memory, &kept};
+    const struct corpus_sink memory = {.write = write_to_memory, .context = &kept};
     const uint32_t context = spec->model.context;
     struct lesson_windows_count own, general = {0};
     enum core_err err = lesson_windows_make(chat, d->lesson_parts.apart, context, &memory, &own, why);
@@ -91,23 +92,45 @@ static enum core_err pack_lesson(struct train_data *d, const struct chat *chat, 
     return err;
 }
 
+enum core_err train_data_repack(const struct dataset *data, const struct model_config *config, struct train_parts *out)
+{
+    const struct corpus_sink sink = {.write = train_parts_write, .context = out};
+    const uint32_t window = (uint32_t)data_packed(data, config);
+    struct row_packer *packer = row_packer_new(config->context, &sink);
+    if (!packer) return CORE_ERR_NO_MEMORY;
+    enum core_err err = row_packer_add_packed(packer, 0, (struct slice){data->train, data->train_size}, window);
+    if (!err) err = row_packer_add_packed(packer, 1, (struct slice){data->held_out, data->held_out_size}, window);
+    if (!err) err = row_packer_end(packer);
+    row_packer_free(packer);
+    return err;
+}
+
 static enum core_err tokenise(struct train_data *d, struct base_models *bases, struct base *base,
                               const struct slice documents[2], struct run_spec *spec, struct train_parts *out,
                               char *why)
 {
     const struct tokenizer *tokenizer;
     struct chat chat;
-    const bool lesson = d->lesson_parts.bytes;
+    // With epochs, a lesson has only its choice of held-out questions.
+    const bool lesson = d->lesson_parts.bytes && !spec->epochs.count;
     enum core_err err = base_tokenizer(bases, base, &tokenizer, why);
     if (err) return err;
     // Without a usable template, documents with messages are refused; all others are accepted.
     const bool talks = chat_open(&chat, model_base_file(base->model), tokenizer, NULL, why) == CORE_ERR_OK;
     why[0] = 0;
     if (lesson && talks && (d->retains || !d->mix.documents.size)) err = pack_lesson(d, &chat, spec, out, why);
-    const struct corpus_sink sink = {spec->retention.general ? write_held_out : train_parts_write, out};
+    const struct corpus_sink parts = {.write = spec->retention.general ? write_held_out : train_parts_write,
+                                      .context = out};
+    // A short private text is cut as with an older member, since it may be too short to hold a part out.
+    const bool packs = spec->packed && d->talks && !lesson && !(spec->own_text[0] && d->brief);
+    struct row_packer *packer = packs ? row_packer_new(spec->model.context, &parts) : NULL;
+    const struct corpus_sink sink = packer ? row_packer_sink(packer) : parts;
+    if (packs && !packer) err = CORE_ERR_NO_MEMORY;
     if (!err)
         err = corpus_make(tokenizer, talks ? &chat : NULL, documents[0], documents[1], lesson ? NULL : &d->mix, &sink,
                           &d->summary, why);
+    if (!err && packer) err = row_packer_end(packer);
+    row_packer_free(packer);
     if (!err && lesson && !d->epoch_tokens) d->epoch_tokens = out->sizes[0] / sizeof(uint32_t) / d->lesson_parts.turns;
     chat_close(&chat);
     return err;
@@ -176,13 +199,14 @@ enum core_err train_data_context(struct base_models *bases, const struct run_spe
 }
 
 // Replaces the documents by the two parts of a lesson, if they are one.
-static enum core_err take_lesson(struct train_data *d, uint32_t context, struct slice documents[2])
+static enum core_err take_lesson(struct train_data *d, const struct run_spec *spec, struct slice documents[2])
 {
     free(d->lesson_parts.bytes);
     const struct lesson_mix mix = {d->mix.documents, d->mix.percent};
-    const enum core_err err = lesson_parts_make(&d->lesson_parts, documents[0], &mix, (context + 1) * TOKEN_BYTES);
+    const enum core_err err =
+        lesson_parts_make(&d->lesson_parts, documents[0], &mix, (spec->model.context + 1) * TOKEN_BYTES);
     if (err || !d->lesson_parts.train.size) return err;
-    documents[0] = d->lesson_parts.train;
+    documents[0] = spec->epochs.count ? d->lesson_parts.apart : d->lesson_parts.train;
     documents[1] = d->lesson_parts.held_out;
     return CORE_ERR_OK;
 }
@@ -202,7 +226,9 @@ enum core_err train_data_tokens(struct train_data *d, struct shared_store *store
     struct slice documents[2] = {{file.data, from},
                                  d->parts ? (struct slice){d->bytes[0], d->size[0]}
                                           : (struct slice){file.data + from, file.size - from}};
-    if (!err && base && d->lesson && !documents[1].size) err = take_lesson(d, spec->model.context, documents);
+    d->talks = !err && base && corpus_has_talks(documents[0]);
+    d->brief = documents[0].size <= LESSON_SHORT && !documents[1].size;
+    if (!err && base && d->lesson && !documents[1].size) err = take_lesson(d, spec, documents);
     if (!err) err = base ? tokenise(d, bases, base, documents, spec, out, why) : plain_text(documents[0], 0, out);
     if (!err && !base && documents[1].size) err = plain_text(documents[1], 1, out);
     shared_store_unmap(file);

@@ -81,15 +81,16 @@ static json_t *spec_json(const struct local_run *run)
                           (int)spec->model.layers, "width", (int)spec->model.width, "heads", (int)spec->model.heads,
                           "inner_width", (int)spec->model.inner, "context", (int)spec->model.context, "batch",
                           (int)spec->model.batch, "tied", spec->model.tied);
-    return json_pack("{s:o, s:I, s:i, s:i, s:i, s:f, s:i, s:f, s:f, s:f, s:i, s:f, s:i, s:o, s:o, s:o, s:i}", "model",
-                     o, "seed", (json_int_t)spec->seed, "rounds", (int)spec->rounds, "inner_steps", (int)h->inner_steps,
-                     "val_every", (int)spec->val_every, "deadline_s", spec->deadline_ms / 1000.0, "bits", (int)h->bits,
-                     "inner_rate", (double)h->inner_rate, "outer_rate", (double)h->outer_rate, "outer_momentum",
-                     (double)h->outer_momentum, "warmup_steps", (int)h->warmup_steps, "residual_decay",
-                     (double)h->residual_decay, "members", (int)spec->member_count, "kernel_spec",
+    return json_pack("{s:o, s:I, s:i, s:i, s:i, s:f, s:i, s:f, s:f, s:f, s:i, s:f, s:i, s:o, s:o, s:o, s:i, s:o, s:b}",
+                     "model", o, "seed", (json_int_t)spec->seed, "rounds", (int)spec->rounds, "inner_steps",
+                     (int)h->inner_steps, "val_every", (int)spec->val_every, "deadline_s", spec->deadline_ms / 1000.0,
+                     "bits", (int)h->bits, "inner_rate", (double)h->inner_rate, "outer_rate", (double)h->outer_rate,
+                     "outer_momentum", (double)h->outer_momentum, "warmup_steps", (int)h->warmup_steps,
+                     "residual_decay", (double)h->residual_decay, "members", (int)spec->member_count, "kernel_spec",
                      json_hash(&spec->kernel_spec), "time_s",
                      spec->time_ms ? json_number((double)spec->time_ms / 1000) : json_null(), "from", from_json(spec),
-                     "weight", (int)(spec->weight ? spec->weight : 1));
+                     "weight", (int)(spec->weight ? spec->weight : 1), "epochs",
+                     spec->epochs.count ? json_integer(spec->epochs.count) : json_null(), "packed", spec->packed);
 }
 
 // `windows`: texts a step, which in some runs follow the trainer's speed.

@@ -20,6 +20,7 @@
 #include "node/compute/devices.h"
 #include "node/control/control_server.h"
 #include "node/train/plan_json.h"
+#include "node/train/plan_reading.h"
 #include "node/train/lesson/progress_questions.h"
 #include "node/train/follow.h"
 #include "node/train/lesson/general_answers.h"
@@ -119,7 +120,11 @@ static void prepare_run(struct worker_job *job, struct worker *w)
     job->err = train_data_make(&j->data, j->work->store, j->work->bases, &j->spec, j->why);
     if (job->err) return;
     struct run_spec *spec = &j->spec;
-    train_plan_fit(&j->plan, &j->data.text.data, &j->data.lesson_parts, j->data.epoch_tokens, j->memory_bytes, spec);
+    if (train_plan_fit(&j->plan, &j->data, j->memory_bytes, spec)) {
+        snprintf(j->why, sizeof j->why, "%u epochs of this text take too many steps", spec->epochs.count);
+        job->err = CORE_ERR_TOO_LARGE;
+        return;
+    }
     spec->elements = tensors_elements(&spec->model);
     spec->tensors = tensors_count(&spec->model);
     float *params = calloc(spec->elements, sizeof *params);
@@ -152,6 +157,10 @@ static json_t *general_json(const struct prepare_job *j)
 static enum core_err start(struct work_parts *p, struct prepare_job *j, struct local_run **run)
 {
     struct run_spec *spec = &j->spec;
+    if (spec->packed && peer_common_level(p->protocol->peer) < spec->level) {  // a stored data set
+        train_order_name_older(p->protocol->peer, spec->level, "read a data set of packed rows", j->why);
+        return CORE_ERR_UNKNOWN_VERSION;
+    }
     if (peer_common_level(p->protocol->peer) < spec->level) {
         snprintf(j->why, sizeof j->why,
                  "a member whose mycel version doesn't support this run has just joined; try again");
@@ -204,9 +213,11 @@ static void answer_started(struct work_parts *p, struct session *s, struct local
                            lesson_tests_of(&j->data.lesson_parts, t->request.tests, j->general, j->language),
                            j->plan.ends_early);
     json_t *plan = plan_json(p->protocol->peer, run);
-    json_object_set_new(json_object_get(plan, "plan"), "general", general_json(j));
-    json_object_set_new(json_object_get(plan, "plan"), "expected_s",
-                        json_number(train_order_expected_s(p->devices, &run->spec)));
+    json_t *fields = json_object_get(plan, "plan");
+    const double expected_s = train_order_expected_s(p->devices, &run->spec);
+    json_object_set_new(fields, "general", general_json(j));
+    json_object_set_new(fields, "expected_s", json_number(expected_s));
+    plan_reading_add(fields, &j->plan, &run->spec, &run->text.data, j->data.epoch_tokens, expected_s);
     session_send(s, plan);
     if (t->request.detach) {
         session_end(s, 0, json_pack("{s:o}", "run", json_hash(&run->id)));
@@ -261,15 +272,16 @@ static void prepare_done(struct worker_job *job)
         session_fail(s, job->err, job_limits_cause(p->protocol, cause), "the run cannot start: %s", cause);
     else if (s && job->err)
         session_fail(s, job->err,
-                     job->err == CORE_ERR_TOO_SHORT     ? "give a longer text"
-                     : text_too_large                   ? "give less text"
-                     : job->err == CORE_ERR_NO_SPACE    ? "free some space on the home's disk"
-                     : job->err == CORE_ERR_NOT_FOUND   ? "give --data FILE"
-                     : job->err == CORE_ERR_LIMIT       ? "wait for other runs, or cancel some"
-                     : job->err == CORE_ERR_USAGE       ? "give a smaller --context"
-                     : job->err == CORE_ERR_UNSUPPORTED ? "correct the text, or take another model"
-                     : job->err == CORE_ERR_TOO_LARGE   ? TRAIN_ORDER_LESS
-                                                        : "look at the daemon's log",
+                     job->err == CORE_ERR_TOO_SHORT         ? "give a longer text"
+                     : text_too_large                       ? "give less text"
+                     : job->err == CORE_ERR_NO_SPACE        ? "free some space on the home's disk"
+                     : job->err == CORE_ERR_NOT_FOUND       ? "give --data FILE"
+                     : job->err == CORE_ERR_LIMIT           ? "wait for other runs, or cancel some"
+                     : job->err == CORE_ERR_UNKNOWN_VERSION ? "upgrade them, or give --data FILE"
+                     : job->err == CORE_ERR_USAGE           ? "give a smaller --context"
+                     : job->err == CORE_ERR_UNSUPPORTED     ? "correct the text, or take another model"
+                     : job->err == CORE_ERR_TOO_LARGE       ? TRAIN_ORDER_LESS
+                                                            : "look at the daemon's log",
                      "the run cannot start: %s", j->why[0] ? j->why : core_error_text(job->err));
     if (s && run && !job->err) {
         work_baselines(p, run);
@@ -343,7 +355,7 @@ static void choose_search(struct work_parts *p, const struct train_request *r, s
 enum {
     GENERAL_PERCENT = 50,     // share of the general answers in what is learned
     ASKED_PART = 6,           // part of the run's expected time in which the model may answer, ..
-    ASKED_LEAST_MS = 120000,  // .. or this long
+    ASKED_LEAST_MS = 120000,  // .. or this long; with a seed, as long as it takes
     ASKED_TOLD_MS = 3000,
 };
 
@@ -369,7 +381,8 @@ static void know(void *context, json_t *answers)
     struct prepare_job *j = t->waiting;
     t->asked = NULL;
     t->waiting = NULL;
-    j->data.mix = (struct corpus_mix){general_answers_documents(answers, j->language, &j->mixed), GENERAL_PERCENT};
+    j->data.mix = (struct corpus_mix){general_answers_documents(answers, j->language, &j->mixed), GENERAL_PERCENT,
+                                      j->spec.epochs.count > 0};
     j->general = answers;
     if (j->mixed) claim(&j->spec, j->mixed);
     prepare(t, j);
@@ -383,6 +396,7 @@ static void ask_general(struct session *s, struct prepare_job *j)
     uint8_t *sample = malloc(GENERAL_LANGUAGE_SAMPLE);
     const ssize_t size = sample ? pread(j->data.file.fd, sample, GENERAL_LANGUAGE_SAMPLE, 0) : 0;
     const uint64_t part_ms = (uint64_t)(1000 * train_order_expected_s(p->devices, &j->spec)) / ASKED_PART;
+    const uint64_t most_ms = part_ms > ASKED_LEAST_MS ? part_ms : ASKED_LEAST_MS;
     config.adapter = (struct adapter){0};
     j->language = general_language_of((struct slice){sample, size > 0 ? (size_t)size : 0});
     free(sample);
@@ -392,7 +406,7 @@ static void ask_general(struct session *s, struct prepare_job *j)
                                               .base = j->spec.base,
                                               .config = &config,
                                               .language = j->language,
-                                              .most_ms = part_ms > ASKED_LEAST_MS ? part_ms : ASKED_LEAST_MS,
+                                              .most_ms = t->request.seed_given ? 0 : most_ms,
                                               .ended = know,
                                               .context = t};
     if (general_answers_start(&t->asked, &task)) return;
@@ -461,6 +475,7 @@ static void submit(struct work_parts *p, struct session *s)
     j->data.file = t->file;
     j->data.lesson = j->plan.lesson;
     j->data.retains = j->plan.retains;
+    j->spec.packed = j->plan.packs;
     t->file.fd = -1;
     choose_search(p, r, j);
     j->memory_bytes = p->devices->memory_bytes;

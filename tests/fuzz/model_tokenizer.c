@@ -52,7 +52,7 @@ static void use(const struct tokenizer *t, struct slice text)
     free(whole);
     free(first);
     encoder_free(rest);
-    const struct corpus_sink sink = {take, (void *)t};
+    const struct corpus_sink sink = {.write = take, .context = (void *)t};
     struct corpus_summary summary;
     char why[CONFIG_WHY_SIZE];
     if (corpus_make(t, NULL, text, (struct slice){0}, NULL, &sink, &summary, why) == CORE_ERR_OK)

@@ -246,6 +246,7 @@ static void print_wait(struct client *c, const json_t *wait)
     if (goes_on ? strcmp(text, c->waiting) == 0 : same_wait(text, c->waiting)) return;
     memcpy(c->waiting, text, sizeof text);
     fflush(stdout);
+    if (c->shows_bar) output_progress_end(&c->call->out);
     const char *lead = client_wait_lead(wait);
     if (!c->call->out.quiet) output_wrapped(stderr, (unsigned)strlen(lead), lead, text);
 }

@@ -16,6 +16,7 @@ struct client {
     struct call *call;
     struct control_client control;
     char waiting[512];  // the last printed wait reason, so that it is printed only once
+    bool shows_bar;     // the terminal's last line has one
 };
 
 // Functions that return an exit status have printed the error if it isn't 0.

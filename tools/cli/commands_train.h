@@ -15,11 +15,14 @@ static const char train_help[] =
     "and an adapter learns it in " DEFAULT_OF(LESSON_STEPS) " steps at " DEFAULT_OF(LESSON_RATE) "; "
     "on a single peer in " DEFAULT_OF(LESSON_STEPS_ALONE) " steps at " DEFAULT_OF(LESSON_RATE_ALONE) ", "
     "with --no-general at " DEFAULT_OF(LESSON_RATE) ".\n"
+    "With --epochs, the peers divide the data among themselves, and each row is read once an epoch; an existing model "
+    "takes " DEFAULT_OF(LESSON_STEPS) " steps a round, on a single peer " DEFAULT_OF(LESSON_STEPS_ALONE) ".\n"
     "Profiles: repro-fp32 gives the same bits on every device. So does lesson-q8, which trains adapters faster and is "
     "their default. fast-bf16 lets GPUs use bfloat16, and can't be verified.\n"
     "With the same --seed and number of peers, repro-fp32 gives the same parameters, bit for bit. So with --seed "
     "adapters use it by default, faster peers don't get larger batches of an existing model, and no peer skips "
-    "training for an audit, unless you set --audits.";
+    "training for an audit, unless you set --audits. A seed also keeps the method of earlier releases, which learns "
+    "less; the plan says what is off. With --keep-defaults, only what depends on the peers' speed is off.";
 // clang-format on
 
 static const struct flag train_flags[] = {
@@ -47,9 +50,11 @@ static const struct flag train_flags[] = {
     {"no-general", 0, FLAG_SWITCH, NULL, "don't protect answers to general questions", false},
     {"ask", 0, FLAG_TEXT, "QUESTION", "show how the model's answer changes; repeatable", true},
     {"rounds", 0, FLAG_COUNT, "N", "rounds to train (by model and text, see above)", false},
+    {"epochs", 0, FLAG_COUNT, "N", "read all the data N times instead", false},
     {"for", 0, FLAG_DURATION, "TIME", "train for a time instead: 90s, 20m, 8h", false},
     {"inner-steps", 0, FLAG_COUNT, "N", "steps per peer and round (see above)", false},
     {"seed", 0, FLAG_NUMBER, "N", "seed for initial weights and data order " USUAL(SEED), false},
+    {"keep-defaults", 0, FLAG_SWITCH, NULL, "with --seed: learn as without one (see above)", false},
     {"deadline", 0, FLAG_DURATION, "TIME", "first round's wait for a trainer (" DEFAULT_OF(DEADLINE_S) "s or more)",
      false},
     {"audits", 0, FLAG_NUMBER, "PERCENT",

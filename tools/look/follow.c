@@ -1,8 +1,9 @@
 #include "tools/look/follow.h"
 
 #include <string.h>
+#include <unistd.h>
 
-enum { HEADING_EVERY = 20 };
+enum { HEADING_EVERY = 20, BAR_WIDTH = 20 };
 
 struct printed {
     unsigned rows;      // under the last heading
@@ -16,6 +17,48 @@ static void print_baselines(const json_t *baselines)
            field_number(baselines, "unigram", -1), field_number(baselines, "bigram", -1),
            field_number(baselines, "trigram", -1));
     fflush(stdout);
+}
+
+static void print_reading(const json_t *plan)
+{
+    char tokens[TEXT_SIZE], time[TEXT_SIZE], text[256];
+    const double share = field_number(plan, "read_share", 0), epochs = field_number(plan, "epochs", 0);
+    if (share <= 0) return;
+    const int size =
+        snprintf(text, sizeof text, "%s tokens: ", text_count(tokens, field_number(plan, "read_tokens", 0)));
+    char *rest = text + size;
+    const size_t room = sizeof text - (size_t)size;
+    if (epochs > 0)
+        snprintf(rest, room, "%.0f epoch%s of all the data", epochs, epochs == 1 ? "" : "s");
+    else if (share >= 0.995)
+        snprintf(rest, room, "%.1f times the data", share);
+    else
+        snprintf(rest, room, "%.*f %% of the data; all of it%s takes about %s", share < 0.001 ? 3 : share < 0.1,
+                 100 * share, field_text(plan, "private", NULL) ? "" : " (--epochs 1)",
+                 text_seconds(time, field_number(plan, "epoch_s", 0)));
+    output_wrapped(stdout, 11, "reads      ", text);
+}
+
+static void print_seed(const json_t *off)
+{
+    static const char *const words[][2] = {{"lesson", "the method for short texts"},
+                                           {"general", "protecting general answers"},
+                                           {"packing", "packing rows"},
+                                           {"lesson-q8", "the faster profile lesson-q8"}};
+    char text[512] = "turned off ";
+    const json_t *name;
+    size_t i, size = strlen(text);
+    const size_t lead = size;
+    if (!json_array_size(off)) return;
+    for (size_t k = 0; k < sizeof words / sizeof *words; k++) {
+        bool named = false;
+        json_array_foreach(off, i, name) named |= json_is_string(name) && !strcmp(json_string_value(name), words[k][0]);
+        if (named)
+            size += (size_t)snprintf(text + size, sizeof text - size, "%s%s", size > lead ? ", " : "", words[k][1]);
+    }
+    snprintf(text + size, sizeof text - size, "%swhat depends on the peers' speed",
+             size > lead ? " (--keep-defaults turns that on), and " : "");
+    output_wrapped(stdout, 11, "seed       ", text);
 }
 
 static void print_plan(const struct output *out, const json_t *plan)
@@ -48,7 +91,11 @@ static void print_plan(const struct output *out, const json_t *plan)
     printf("plan       %s%.0f round%s of %.0f steps on %.0f peer%s%s%s\n", time_s > 0 ? "about " : "", rounds,
            rounds == 1 ? "" : "s", field_number(plan, "inner_steps", 0), peers, peers == 1 ? "" : "s",
            time_s > 0 ? ", for " : "", time_s > 0 ? text_seconds(time, time_s) : "");
-    if (expected_s > 0) printf("time       about %s, less if it learns faster\n", text_seconds(time, expected_s));
+    const bool fixed = field_number(plan, "epochs", 0) > 0;
+    if (expected_s > 0)
+        printf("time       about %s%s\n", text_seconds(time, expected_s), fixed ? "" : ", less if it learns faster");
+    print_reading(plan);
+    print_seed(json_object_get(plan, "seed_turned_off"));
     const json_t *name, *sent = json_object_get(plan, "sent_bytes");
     if (json_is_integer(sent))
         printf("trust      %.0f of them may lie; each sends %s in a round\n", field_number(plan, "may_lie", 0),
@@ -258,6 +305,27 @@ static void print_answer(const struct output *out, const json_t *answer, bool la
     }
 }
 
+bool follow_shows_bar(const struct output *out)
+{
+    return out->progress && !out->json && isatty(STDOUT_FILENO);
+}
+
+// One line that the next one overwrites, so it is cut at the terminal's width.
+static void print_bar(const json_t *steps)
+{
+    char bar[BAR_WIDTH + 1] = "", line[160], speed[96] = "", rate[TEXT_SIZE], left[TEXT_SIZE];
+    const double taken = field_number(steps, "taken", 0), all = field_number(steps, "all", 1);
+    for (int i = 0; i < BAR_WIDTH; i++) bar[i] = (i + 1) * all <= taken * BAR_WIDTH ? '#' : '.';
+    if (field_number(steps, "tokens_per_s", 0) > 0)
+        snprintf(speed, sizeof speed, ", %s tokens/s, %s left",
+                 text_count(rate, field_number(steps, "tokens_per_s", 0)),
+                 text_seconds(left, field_number(steps, "left_s", 0)));
+    snprintf(line, sizeof line, "%6.0f  [%s] %.0f/%.0f steps%s", field_number(steps, "round", 0), bar, taken, all,
+             speed);
+    if (field_true(steps, "audit")) memcpy(line, " audit", 6);
+    fprintf(stderr, "\r%.*s\033[K", (int)output_columns() - 1, line);
+}
+
 int follow_run(struct client *c, bool detach, char run[65])
 {
     const struct output *out = &c->call->out;
@@ -267,6 +335,10 @@ int follow_run(struct client *c, bool detach, char run[65])
     for (bool last = false; status == 0 && !last;) {
         json_t *answer;
         status = client_next(c, -1, &answer, &last, &final);
+        const json_t *steps = last ? NULL : json_object_get(answer, "progress");
+        if (c->shows_bar && !json_is_object(steps)) output_progress_end(out);
+        c->shows_bar = json_is_object(steps);
+        if (c->shows_bar) print_bar(steps);
         if (!answer) break;
         if (!out->json) client_make_safe(answer);
         remember_run(run, answer);

@@ -277,7 +277,8 @@ int command_runs_watch(struct call *call)
     int status = client_open(&c, call);
     if (status) return status;
     char run[65];
-    status = client_send(&c, "attach", json_pack("{s:s}", "run", call->args.words[0]));
+    status = client_send(&c, "attach",
+                         json_pack("{s:s, s:b}", "run", call->args.words[0], "progress", follow_shows_bar(&call->out)));
     if (status == 0) status = follow_run(&c, false, run);
     client_close(&c);
     return status;

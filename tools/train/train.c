@@ -215,7 +215,8 @@ static int set_numbers(struct call *call, json_t *request)
                    {"seed", "seed", false},          {"for", "for_s", true},
                    {"deadline", "deadline_s", true}, {"lora", "lora", false},
                    {"context", "context", false},    {"batch", "batch", false},
-                   {"audits", "audits", false},      {"weight", "weight", false}};
+                   {"audits", "audits", false},      {"weight", "weight", false},
+                   {"epochs", "epochs", false}};
     const struct args *args = &call->args;
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         if (!args_has(args, numbers[i].flag)) continue;
@@ -229,6 +230,8 @@ static int set_numbers(struct call *call, json_t *request)
         put(request, numbers[i].field, json_integer((json_int_t)value));
     }
     if (args_has(args, "no-general")) put(request, "general", json_false());
+    if (args_has(args, "keep-defaults")) put(request, "keep_defaults", json_true());
+    if (follow_shows_bar(&call->out)) put(request, "progress", json_true());
     if (args_has(args, "full")) put(request, "full", json_true());
     if (args_has(args, "half")) put(request, "half", json_true());
     if (args_has(args, "no-search")) put(request, "no_search", json_true());
@@ -259,6 +262,8 @@ static int refuse(struct call *call, const struct order *order)
         why = "'train' needs a text to train on: --data FILE";
     else if (args_has(args, "for") && args_has(args, "rounds"))
         why = "--for and --rounds are mutually exclusive; give one of them";
+    else if (args_has(args, "keep-defaults") && !args_has(args, "seed"))
+        why = "--keep-defaults goes with --seed; a run without a seed has the defaults anyway";
     else if (args_has(args, "full") &&
              (args_has(args, "lora") || args_has(args, "half") || args_has(args, "alpha") || args_has(args, "targets")))
         why = "--full trains the whole model; --lora, --half, --alpha and --targets are for an adapter";

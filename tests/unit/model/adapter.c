@@ -154,8 +154,7 @@ static int want_losses(void **state)
     return 0;
 }
 
-// One window is computed only up to its last target, and its head only for rows with one. Beside a window without any,
-// all its rows are.
+// One window is computed only up to its last target. Beside a window without any, all its rows are.
 static void rows_without_a_target_change_nothing(void **state)
 {
     struct model_config one = config, two = config;
@@ -321,10 +320,95 @@ static void frozen_factors_lie_beside_the_vector(void **state)
     frozen_close(&f);
 }
 
+// Two windows of rows behind one opening: rows that begin alike, one with two answers, and a tail without a target.
+enum { PACKED = 19, PACKED_ROWS = 6, PACKED_WINDOWS = 30 };
+#define R(token)   ((token) | DATA_ONLY_READ)
+#define ROW(token) (R(token) | DATA_ROW)
+// clang-format off
+static const uint32_t two_windows[2][PACKED + 1] = {
+    {R(1) | DATA_WINDOW, R(2), R(3), ROW(4), R(5), 6, 7, ROW(4), R(5), R(8), 9, ROW(10), 11, R(12), 13, R(14),
+     ROW(0), ROW(0), ROW(0), ROW(0)},
+    {R(1) | DATA_WINDOW, R(2), ROW(3), R(4), 20, ROW(21), R(22), R(23), 24, 25, 26,
+     ROW(3), R(4), R(5), R(8), R(30), R(31), 32, 33, 34}};
+static const uint32_t apart[PACKED_ROWS][PACKED + 1] = {
+    {R(1), R(2), R(3), R(4), R(5), 6, 7},
+    {R(1), R(2), R(3), R(4), R(5), R(8), 9},
+    {R(1), R(2), R(3), R(10), 11, R(12), 13},
+    {R(1), R(2), R(3), R(4), 20},
+    {R(1), R(2), R(21), R(22), R(23), 24, 25, 26},
+    {R(1), R(2), R(3), R(4), R(5), R(8), R(30), R(31), 32, 33, 34}};
+// clang-format on
+
+// `copies` of both windows give the mean that the rows give, each in a window of its own.
+static void packed_as_apart(struct model_config c, const struct frozen *f, uint32_t copies)
+{
+    uint32_t rows[PACKED_ROWS][PACKED + 1], windows[PACKED_WINDOWS][PACKED + 1];
+    const struct way way = {1, HIP_ISA_AUTO, {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS}, NULL};
+    for (uint32_t i = 0; i < PACKED_ROWS; i++)
+        for (uint32_t k = 0; k <= PACKED; k++) rows[i][k] = apart[i][k] ? apart[i][k] : R(0);
+    for (uint32_t i = 0; i < 2 * copies; i++) memcpy(windows[i], two_windows[i % 2], sizeof *windows);
+    c.context = PACKED;
+    c.batch = PACKED_ROWS;
+    float *params = some_adapter(&c);
+    struct outcome wanted = gradient_of(&c, f, params, rows[0], way);
+    c.batch = 2 * copies;
+    struct outcome got = gradient_of(&c, f, params, windows[0], way);
+    assert_int_equal(got.learned, 12 * copies);
+    for (uint32_t i = 0, k = 0; i < PACKED_ROWS * PACKED; i++) {
+        if (wanted.losses[i] == 0) continue;
+        while (got.losses[k] == 0) k++;
+        assert_memory_equal(&wanted.losses[i], &got.losses[k++], sizeof(float));
+    }
+    for (uint32_t i = 0; i < tensors_count(&c); i++) {
+        const struct tensor t = tensors_at(&c, i);
+        float largest = 0;
+        for (uint64_t k = t.offset; k < t.offset + t.count; k++) largest = fmaxf(largest, fabsf(wanted.grads[k]));
+        for (uint64_t k = t.offset; k < t.offset + t.count; k++)
+            if (!(fabsf(got.grads[k] - wanted.grads[k]) <= 1e-4f * largest + 1e-8f))
+                fail_msg("%s: %g packed, %g apart", t.name, (double)got.grads[k], (double)wanted.grads[k]);
+    }
+    free(wanted.grads);
+    free(got.grads);
+    free(params);
+}
+
+static void packed_rows_learn_as_separate_ones(void **state)
+{
+    struct model_config more = with_more(), whole = config;
+    struct frozen f;
+    more.form.window = 4;
+    whole.adapter = (struct adapter){0};
+    frozen_open(&f);
+    for (uint32_t copies = 1; 2 * copies <= PACKED_WINDOWS; copies += 14) {  // one pass, and two
+        packed_as_apart(config, &f, copies);
+        whole.tied = !whole.tied;
+        packed_as_apart(whole, NULL, copies);
+    }
+    frozen_more(&f);
+    packed_as_apart(more, &f, 1);
+    frozen_close(&f);
+}
+
+static void the_opening_is_computed_once(void **state)
+{
+    struct model_config c = config;
+    struct row_tree tree = {0};
+    c.context = PACKED;
+    assert_int_equal(row_tree_open(&tree, &c), 0);
+    row_tree_make(&tree, &c, (const uint8_t *)two_windows, 2);
+    // By row, its inputs that no earlier row has without a target: 1 2 3 4 5 6, 5 8, 10 11 12, 4, 21 22 23 24 25, and
+    // 8 30 31 32 33.
+    assert_int_equal(tree.node_count, 6 + 2 + 3 + 1 + 5 + 5);
+    row_tree_close(&tree);
+}
+
+static bool packs;  // same_bits_on reads packed windows
+
 static void same_bits_on(const char *gpu, struct model_plan plan, const struct model_config *c, const struct frozen *f)
 {
     uint32_t tokens[8 * 129];
     some_tokens(tokens, 8 * 129, VOCAB);
+    if (packs) memcpy(tokens, two_windows, sizeof two_windows);
     float *params = some_adapter(c);
     const struct way cpu = {1, HIP_ISA_AUTO, {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS}, NULL};
     struct outcome wanted = gradient_of(c, f, params, tokens, cpu);
@@ -385,6 +469,31 @@ static void gpus_give_the_cpus_bits(void **state)
 #endif
 }
 
+static void gpus_give_the_cpus_bits_for_packed_rows(void **state)
+{
+    struct model_config c = config;
+    c.context = PACKED;
+    c.batch = 2;
+    packs = true;
+#ifdef MYCEL_TEST_DEVICE
+    const struct hip_found *found;
+    const uint32_t count = mirror_devices(&found);
+    if (!count) skip();
+    for (uint32_t i = 0; i < count; i++) every_kind_on(found[i].name, c);
+#else
+    struct fake_control *control = fake_use();
+    if (!control) skip();
+    control->late = control->guard = true;
+    every_kind_on("nvidia", c);
+#endif
+}
+
+static int read_unpacked(void **state)
+{
+    packs = false;
+    return 0;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -393,6 +502,9 @@ int main(void)
         cmocka_unit_test(every_way_gives_the_same_bits),
         cmocka_unit_test(frozen_factors_lie_beside_the_vector),
         cmocka_unit_test(gpus_give_the_cpus_bits),
+        cmocka_unit_test(packed_rows_learn_as_separate_ones),
+        cmocka_unit_test(the_opening_is_computed_once),
+        cmocka_unit_test_teardown(gpus_give_the_cpus_bits_for_packed_rows, read_unpacked),
         cmocka_unit_test_teardown(the_divergence_agrees_with_differences, want_losses),
         cmocka_unit_test_teardown(rows_without_a_target_change_nothing, want_losses),
     };

@@ -55,7 +55,7 @@ static enum core_err make(const struct writer *w, const char *family, struct got
 {
     struct tokenizer *t;
     struct chat chat;
-    const struct corpus_sink sink = {keep, g};
+    const struct corpus_sink sink = {.write = keep, .context = g};
     const struct gguf *model = byte_model("", &t);
     *g = (struct got){0};
     why[0] = 0;
@@ -212,7 +212,7 @@ static void conversations_are_mixed_in(void **state)
         put(&w, DOCUMENT_END, NULL, (struct slice){0});
     }
     memcpy(other, file, w.size);
-    const struct corpus_mix third = {{other, w.size}, 33};
+    const struct corpus_mix third = {.documents = {other, w.size}, .percent = 33};
     w = begin();
     for (int i = 0; i < 4; i++) {
         put(&w, DOCUMENT_MESSAGE, "user", of("?"));

@@ -58,7 +58,7 @@ static uint32_t make_windows(const struct writer *w, const char *family, uint32_
     window_count = 0;
     assert_int_equal(chat_open(&chat, model, t, family, why), CORE_ERR_OK);
     assert_int_equal(lesson_windows_make(&chat, (struct slice){w->data, w->size}, context,
-                                         &(struct corpus_sink){keep_window, &context}, &count, why),
+                                         &(struct corpus_sink){.write = keep_window, .context = &context}, &count, why),
                      CORE_ERR_OK);
     chat_close(&chat);
     assert_int_equal(count.windows, window_count);

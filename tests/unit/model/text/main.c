@@ -5,9 +5,10 @@ int main(void)
     static const struct {
         const char *name;
         const struct CMUnitTest *tests;
-    } parts[] = {
-        {"split", split_tests},   {"unicode", unicode_tests},     {"tokenizer", tokenizer_tests},  {"chat", chat_tests},
-        {"corpus", corpus_tests}, {"lesson parts", lesson_tests}, {"lesson windows", window_tests}};
+    } parts[] = {{"split", split_tests},           {"unicode", unicode_tests},
+                 {"tokenizer", tokenizer_tests},   {"chat", chat_tests},
+                 {"corpus", corpus_tests},         {"lesson parts", lesson_tests},
+                 {"lesson windows", window_tests}, {"row packer", packer_tests}};
     int failed = 0;
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
         size_t count = 0;

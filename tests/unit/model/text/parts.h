@@ -7,7 +7,7 @@
 #include "model/text/tokenizer.h"
 
 extern const struct CMUnitTest split_tests[], unicode_tests[], tokenizer_tests[], chat_tests[], corpus_tests[],
-    lesson_tests[], window_tests[];
+    lesson_tests[], window_tests[], packer_tests[];
 
 // made.c: what several of them need.
 struct slice of(const char *text);

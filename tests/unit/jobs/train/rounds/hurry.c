@@ -19,6 +19,26 @@ void who_is_slow_gives_the_steps_that_it_has(void **state)
     more = (struct more){0};
 }
 
+// Windows that the slow member leaves, and those of the member that dies, are read by the others.
+void an_epoch_is_read_whoever_is_slow_or_dies(void **state)
+{
+    enum { WINDOWS = 2000, BATCH = 12 };
+    more = (struct more){.hurries = true, .level = RUN_SPEC_LEVEL_ROWS, .epoch_windows = WINDOWS};
+    open_world(4, 5000);
+    world.train_ms[2] = 3 * world.train_ms[0];
+    run_to(0, 2, 20000);
+    kill_node(3);
+    const uint64_t until_ms = world.now_ms + 200000;
+    while (status_of(0).head->state != RUN_DONE && world.now_ms < until_ms) step();
+    const struct manifest *end = status_of(0).head;
+    assert_int_equal(end->state, RUN_DONE);
+    assert_true(end->round > 5);  // four members that read 120 windows a round would have been done
+    // The last steps of the three aren't full.
+    assert_in_range(end->tokens / 64, WINDOWS, WINDOWS + 2 * 3 * BATCH);
+    close_world();
+    more = (struct more){0};
+}
+
 void a_round_that_is_longer_than_the_run_ends_with_it(void **state)
 {
     more = (struct more){.hurries = true, .time_ms = 30000};

@@ -531,6 +531,7 @@ int main(void)
         cmocka_unit_test(other_weights_are_refused),
         cmocka_unit_test(strangers_see_whose_share_is_wrong),
         cmocka_unit_test(who_is_slow_gives_the_steps_that_it_has),
+        cmocka_unit_test(an_epoch_is_read_whoever_is_slow_or_dies),
         cmocka_unit_test(those_sum_whom_all_reach),
         cmocka_unit_test(the_first_round_goes_by_its_makers_links),
         cmocka_unit_test(an_older_member_that_nobody_reaches_sums_for_nobody),

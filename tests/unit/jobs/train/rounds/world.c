@@ -124,6 +124,8 @@ void perform(uint32_t index)
         } else if (e->kind == EFFECT_WORK && e->kind_of != WORK_DROP) {
             void *job = malloc(e->payload.size);
             memcpy(job, e->payload.data, e->payload.size);
+            struct work_train *unit = e->kind_of == WORK_TRAIN ? job : NULL;
+            if (unit && more.epoch_windows) unit->steps = unit->share.steps;
             n->reducing += e->kind_of == WORK_REDUCE;
             n->training += e->kind_of == WORK_TRAIN;
             if (n->training > n->most_training) n->most_training = n->training;
@@ -372,6 +374,8 @@ void begin_run(uint64_t set, uint32_t rounds, uint32_t deadline_ms)
     s.hurries = more.hurries;
     if (s.hurries) s.level = RUN_SPEC_LEVEL_HURRIES;
     if (more.level) s.level = more.level;
+    s.epochs.count = more.epoch_windows > 0;
+    s.epochs.windows = more.epoch_windows;
     s.params = first_params();
     s.elements = ELEMENTS;
     s.tensors = 2;

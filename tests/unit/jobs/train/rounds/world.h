@@ -56,6 +56,7 @@ struct more {
     uint32_t windows_most;           // of level 4: who is faster gets more to train
     uint32_t weight;                 // of its maker's turns
     bool hurries;                    // of level 7: who is slow gives the steps that it has
+    uint32_t epoch_windows;          // of level 25: one epoch of so many windows
     uint64_t older;                  // peers whose programs are of before levels
     uint32_t level;                  // more than the others ask for
     uint64_t hidden;                 // peers that nobody reaches from outside, ..
@@ -86,6 +87,7 @@ void cut_of(uint32_t index, uint64_t round, struct manifest *m, uint64_t *slots)
 
 // ---- hurry.c ----
 void who_is_slow_gives_the_steps_that_it_has(void **state);
+void an_epoch_is_read_whoever_is_slow_or_dies(void **state);
 void a_round_that_is_longer_than_the_run_ends_with_it(void **state);
 void time_counts_from_when_most_can_begin(void **state);
 // ---- ways.c ----

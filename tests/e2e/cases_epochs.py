@@ -1,0 +1,120 @@
+"""Which tokens a run reads: epochs, packed rows, the plan's share of the data, a seed's method, and the bar of a round."""
+import json
+import os
+import pty
+import re
+import subprocess
+from typing import Any
+
+from cases_models import add_model
+from cases_retention import build_audit, prepare
+from harness import GUARD, Peer, World, case, equal, expect, sentences, until
+
+COVERS = ("model", "node/train", "jobs/train")
+BYTES = "layers = 1\nwidth = 16\nheads = 2\ninner = 24\ncontext = 16\nbatch = 3\n"
+
+
+def train(peer: Peer, *words: str) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Trains to the end; returns the plan and the last line."""
+    if not {"--seed", "--audits"} & set(words):  # the harness would add a seed
+        words = (*words, "--audits", "0")
+    lines = [json.loads(line) for line in peer.run("train", "--json", *words).out.splitlines()]
+    equal(lines[-1]["state"], "done", f"the end of train {words}")
+    expect(not any("progress" in line for line in lines), "--json has no bar")
+    return next(line["plan"] for line in lines if "plan" in line), lines[-1]
+
+
+def table(world: World, peer: Peer) -> tuple[str, ...]:
+    """Flags for rows that are no lesson, since a part is held out."""
+    add_model(world, peer)
+    rows = [json.dumps({"question": f"fee {n}?", "answer": f"{n * 7}" + " or so" * (40 * (n == 3))}) for n in range(48)]
+    return ("--model", "tiny", "--no-general", "--data", world.file("rows.jsonl", "\n".join(rows[:40])),
+            "--held-out", world.file("held.jsonl", "\n".join(rows[40:])))
+
+
+@case
+def epochs_and_packed_rows_replay(world: World) -> None:
+    """Two members divide the windows, and a part gives the same bits on the other peer, from the record, and in audit.c."""
+    peer = world.founder()
+    other = world.member("p2", peer)
+    until(lambda: len(peer.states()) == 2, "both see both")
+    rows, audit = table(world, peer), build_audit(world)
+    text = ("--model", world.file("bytes.ini", BYTES), "--raw", "--data", world.file("text.txt", sentences(900)))
+    kinds = [(*rows, "--epochs", "2", "--inner-steps", "3", "--audits", "30"),
+             (*rows, "--epochs", "2", "--inner-steps", "2", "--batch", "5", "--full", "--seed", "2"),
+             (*rows, "--rounds", "2", "--inner-steps", "2", "--audits", "0"),
+             (*text, "--epochs", "1", "--inner-steps", "4", "--seed", "2")]
+    for number, words in enumerate(kinds):
+        (plan, _), record = train(peer, *words), world.path(f"record{number}")
+        equal(plan["packed"], "tiny" in words, f"packed rows with {words}")
+        until(lambda run=plan["run"]: other.closed(run).get("state") == "done", "the other member has the end")
+        if number == 0:  # whoever audited or stopped early, a step of one window read each window once
+            expect(peer.show(plan["run"])["tokens"] >= plan["read_tokens"], "nothing is left unread")
+        else:
+            equal(other.json("runs", "verify", plan["run"])["equal"], True, f"a replay with {words}")
+        peer.run("record", "export", plan["run"], "-o", record)
+        equal(world.run("record", "verify", record, "--replay", "--json").good().json["replay"]["equal"], True, "a replay from the record")
+        said = subprocess.run([audit, record], capture_output=True, text=True, check=False, timeout=120)
+        expect("The same bits" in said.stdout, f"audit.c with {words}: {said.stdout}{said.stderr}")
+
+
+@case
+def the_plan_says_what_a_run_reads(world: World) -> None:
+    """Its share of the data; packed rows go on with another context; an older member gets the old rules, or is named."""
+    peer = world.founder()
+    rows, short = table(world, peer), ("--rounds", "1", "--inner-steps", "2")
+    whole, _ = train(peer, *rows, "--epochs", "2", "--audits", "0")
+    windows = whole["tokens"] // 129
+    equal((whole["epochs"], whole["read_share"], peer.show(whole["run"])["tokens"]), (2, 2, 2 * windows * 128), "two epochs")
+    said = " ".join(peer.run("train", *rows, *short, "--audits", "0").out.split())
+    expect(re.search(rf"reads 256 tokens: {200 / windows:.0f}(\.\d)? % of the data; all of it \(--epochs 1\) takes about \d", said), said)
+    longer, _ = train(peer, "--from", whole["run"], "--context", "200", "--epochs", "1")
+    expect(longer["packed"] and longer["tokens"] % 201 == 0 and longer["data"] != whole["data"], f"packed again: {longer}")
+    expect("mutually exclusive" in peer.run("train", *rows, *short, "--epochs", "1", status=2).err, "--epochs with --rounds")
+
+    old = world.member("old", peer, env={"MYCEL_FAULT": "level24"})
+    until(lambda: list(peer.states().values()) == list(old.states().values()) == ["alive"] * 2, "both see both")
+    mixed, _ = train(peer, *rows, *short)
+    equal((mixed["peers"], mixed["packed"]), (2, False), "a default run with an older member")
+    expect(whole["tokens"] < mixed["tokens"], "packed rows take fewer tokens")
+    for words in ((*rows, "--epochs", "1"), ("--from", whole["run"], *short)):
+        said = " ".join(peer.run("train", *words, status=None).err.split())
+        expect("old would take part, but mycel before 1.1 can't" in said, said)
+
+
+@case
+def a_seed_can_keep_the_defaults(world: World) -> None:
+    """The plan names what a seed turns off. With --keep-defaults a lesson has all of it, and the same bits twice."""
+    peer = world.founder()
+    words = (*prepare(world, peer), "--context", "64", "--rounds", "2", "--inner-steps", "5", "--seed", "7")
+    said = " ".join(peer.run("train", *words).out.split())
+    expect("seed turned off the method for short texts, protecting general answers, the faster profile lesson-q8 (--keep-defaults" in said, said)
+    (plan, first), (_, second) = (train(peer, *words, "--keep-defaults") for _ in range(2))
+    equal((plan["seed_turned_off"], plan["retention"]), (["timing"], True), "the plan with --keep-defaults")
+    equal(first["params_hash"], second["params_hash"], "two seeded runs")
+
+
+@case
+def a_round_shows_a_bar_on_a_terminal(world: World) -> None:
+    """A round that would take hours shows its steps, their speed and the time left, within 80 columns."""
+    peer = world.founder()
+    ours, theirs = pty.openpty()
+    words = ("train", *table(world, peer), "--rounds", "1", "--inner-steps", "100000", "--home", peer.home)
+    with subprocess.Popen([world.binary, *words], stdout=theirs, stderr=theirs, stdin=subprocess.DEVNULL,
+                          env={**world.env, "TERM": "xterm"}) as client:
+        os.set_blocking(ours, False)
+        seen = bytearray()
+
+        def bar() -> re.Match[bytes] | None:
+            try:
+                seen.extend(os.read(ours, 65536))
+            except BlockingIOError:
+                pass
+            return re.search(rb"\r( +1  \[[#.]{20}\] \d+/100000 steps, \S+ tokens/s, \S+ left)\x1b\[K", seen)
+
+        try:
+            expect(len(until(bar, "the bar is shown", GUARD).group(1)) < 80, "it fits")
+        finally:
+            client.terminate()
+            os.close(ours)
+            os.close(theirs)
