@@ -18,6 +18,7 @@
 
 enum {
     WAIT_TOLD_MS = 5000,
+    STEPS_TOLD_MS = 1000,
     REASON_MS = 500,  // the reason for a cancellation may arrive after the cancellation
 };
 
@@ -82,13 +83,13 @@ static void tell_pace(struct session *s, struct follower *f, const struct run_st
 }
 
 // For a client that shows a bar. That isn't news, so it doesn't put off telling what the run waits for.
-static void tell_steps(struct session *s, struct follower *f)
+static void tell_steps(struct session *s, struct follower *f, uint64_t now_ms)
 {
-    if (!json_is_true(json_object_get(s->request, "progress"))) return;
+    if (!json_is_true(json_object_get(s->request, "progress")) || now_ms < f->told_steps_ms + STEPS_TOLD_MS) return;
     json_t *steps = work_train_steps_json(f->run);
     const uint64_t told_ms = s->told_ms;
-    if (steps || f->told_steps) session_send(s, json_pack("{s:o}", "progress", steps ? steps : json_null()));
-    f->told_steps = steps != NULL;
+    if (steps || f->told_steps_ms) session_send(s, json_pack("{s:o}", "progress", steps ? steps : json_null()));
+    f->told_steps_ms = steps ? now_ms : 0;
     s->told_ms = told_ms;
 }
 
@@ -134,7 +135,7 @@ void follow(struct session *s, uint64_t now_ms)
         return;
     }
     tell_pace(s, f, &status);
-    tell_steps(s, f);
+    tell_steps(s, f, now_ms);
     if (now_ms < s->told_ms + WAIT_TOLD_MS) return;
     json_t *waiting = status.preparing ? getting_json(f->runs, &status) : NULL;
     if (!waiting) waiting = run_held_up_json(f->runs, f->run, &status);

@@ -83,6 +83,36 @@ def the_plan_says_what_a_run_reads(world: World) -> None:
 
 
 @case
+def epochs_go_on_after_a_crash(world: World) -> None:
+    """What is unread is in the manifests, so a peer that is killed ends with the parameters of one that isn't."""
+    peer = world.founder()
+    words = (*table(world, peer), "--epochs", "3", "--inner-steps", "2", "--seed", "4")
+    _, wanted = train(peer, *words)
+    run = peer.json("train", *words, "--detach")["run"]
+    until(lambda: peer.round(run) >= 2, "two rounds are closed", every=0.005)
+    peer.kill()
+    peer.up()
+    until(lambda: peer.closed(run).get("state") == "done", "the run is done")
+    equal(peer.show(run)["params_hash"], wanted["params_hash"], "the parameters")
+
+
+@case
+def a_long_private_text_is_packed(world: World) -> None:
+    """Its owner packs it again to replay a part. Epochs are refused, since members' texts differ in length."""
+    peer = world.founder()
+    add_model(world, peer)
+    rows = (json.dumps({"question": f"what is the fee of account {n}?", "answer": f"{n * 7} a year"}) for n in range(4000))
+    peer.run("data", "add", world.file("rows.jsonl", "\n".join(rows)), "--name", "fees", "--private")
+    words = ("--model", "tiny", "--data", "fees")
+    plan, _ = train(peer, *words, "--rounds", "1", "--inner-steps", "2")
+    equal(plan["packed"], True, "packed rows")
+    peer.run("down")
+    peer.up()
+    equal(peer.json("runs", "verify", plan["run"])["equal"], True, "the replay")
+    expect("private texts differ in length" in " ".join(peer.run("train", *words, "--epochs", "1", status=2).err.split()), "--epochs")
+
+
+@case
 def a_seed_can_keep_the_defaults(world: World) -> None:
     """The plan names what a seed turns off. With --keep-defaults a lesson has all of it, and the same bits twice."""
     peer = world.founder()

@@ -141,6 +141,7 @@ static int gone(struct client *c, enum core_err err, int patience_ms)
 {
     struct call *call = c->call;
     int pid = home_holder(call->home);
+    if (c->shows_bar) output_progress_end(&call->out);
     if (err == CORE_ERR_INTERRUPTED) return core_error_exit(err);
     const char state = holders_state(call->home);
     if (err == CORE_ERR_TIMED_OUT && state == 'T')
@@ -294,7 +295,7 @@ int client_next_items(struct client *c, int patience_ms, const char *key, struct
             json_decref(object);
             continue;
         }
-        c->waiting[0] = '\0';
+        if (!json_object_get(object, "progress")) c->waiting[0] = '\0';  // a bar goes on beside a wait
         if (exit_field) {
             *last = true;
             *status = (int)json_integer_value(exit_field);
