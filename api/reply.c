@@ -44,8 +44,9 @@ json_t *reply_citation(const struct reply_passage *p)
     const struct core_hash name = hash_end(&h);
     hex_encode(hex, name.bytes, REPLY_SERIAL_SIZE);
     snprintf(id, sizeof id, "file-%s", hex);
-    return json_pack("{s:s, s:i, s:s, s:s, s:o, s:o, s:s}", "type", "file_citation", "index", (int)p->number, "file_id",
-                     id, "filename", p->file, "row", p->row ? json_integer(p->row) : json_null(), "heading",
+    return json_pack("{s:s, s:i, s:s, s:s, s:o, s:o, s:o, s:s}", "type", "file_citation", "index", (int)p->number,
+                     "file_id", id, "filename", p->file, "row", p->row ? json_integer(p->row) : json_null(), "page",
+                     p->page ? json_integer(p->page) : json_null(), "heading",
                      p->heading ? json_string(p->heading) : json_null(), "quote", p->text);
 }
 

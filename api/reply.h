@@ -71,6 +71,7 @@ struct reply_passage {
     uint32_t same;               // documents of that name before it
     uint32_t row;                // in a table, from 1; 0: it has no rows
     const char *text;
+    uint32_t page;  // of a PDF, from 1; 0: none
 };
 
 // A citation as clients show it, with the fields of docs/serve.md: a new reference.

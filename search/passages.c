@@ -257,6 +257,7 @@ enum core_err passages_add(struct passages *p, struct slice documents, uint32_t 
     struct reader r;
     struct document_piece piece;
     struct place at = {.source = source, .row = 1, .old = cutting == CUTTING_1_0};
+    uint32_t paged = p->count;
     enum core_err err = CORE_ERR_OK;
     // Only the first of several files that were written together begins with the format's name.
     if (documents.size && documents.data[0] > DOCUMENT_END)
@@ -265,6 +266,7 @@ enum core_err passages_add(struct passages *p, struct slice documents, uint32_t 
         r = reader_over(documents.data, documents.size);
     while (!err && documents_next(&r, &piece)) {
         if (piece.kind == DOCUMENT_END) {
+            for (; paged < p->count; paged++) p->items[paged].page = documents_page(&piece, p->items[paged].text.data);
             at = (struct place){.source = source, .row = at.row + 1, .old = at.old};
         } else if (piece.kind == DOCUMENT_TEXT) {
             err = add_prose(p, &at, without_end(piece.text));

@@ -25,6 +25,7 @@ struct passage {
     struct slice text;      // the answer, prose, or a table's row (table_rows.h)
     struct slice columns;   // of a table's row: the line with their names; empty: none
     struct slice header;    // .. or a line that may have them, and is a passage itself; empty: none
+    uint32_t page;          // of a PDF, from 1; 0: none
     bool continues;         // it is a later piece of the prose below its heading
     bool cells;             // `text` is a table's row
     uint32_t source;        // number of the file

@@ -29,10 +29,14 @@ bool documents_next(struct reader *r, struct document_piece *piece)
     if (r->failed || r->at == r->size) return false;
     piece->kind = read_u8(r);
     piece->text = read_slice(r, DOCUMENT_PIECE_MAX);
-    piece->role = (struct slice){0};
+    piece->role = piece->pages = (struct slice){0};
     if (r->failed || piece->kind < DOCUMENT_TEXT || piece->kind > DOCUMENT_END) {
         r->failed = true;
         return false;
+    }
+    if (piece->kind == DOCUMENT_END) {
+        piece->pages = piece->text;
+        piece->text.size = 0;
     }
     if (piece->kind != DOCUMENT_MESSAGE) return true;
     struct reader inner = reader_over(piece->text.data, piece->text.size);
@@ -40,6 +44,27 @@ bool documents_next(struct reader *r, struct document_piece *piece)
     r->failed = inner.failed;
     if (!r->failed) piece->text = (struct slice){inner.data + inner.at, inner.size - inner.at};
     return !r->failed;
+}
+
+static uint32_t number_at(struct slice numbers, size_t i)
+{
+    struct reader r = reader_over(numbers.data + sizeof(uint32_t) * i, sizeof(uint32_t));
+    return read_u32(&r);
+}
+
+uint32_t documents_page(const struct document_piece *end, const uint8_t *at)
+{
+    size_t page = 0, behind = end->pages.size / sizeof(uint32_t);
+    if (!behind) return 0;
+    const size_t distance = (size_t)(end->pages.data - DOCUMENT_HEAD - at);
+    while (behind - page > 1) {
+        const size_t middle = page + (behind - page) / 2;
+        if (number_at(end->pages, middle) >= distance)
+            page = middle;
+        else
+            behind = middle;
+    }
+    return number_at(end->pages, 0) + (uint32_t)page;
 }
 
 bool documents_has_role(const struct document_piece *piece, const char *role)

@@ -1,8 +1,9 @@
 // Container format for documents that are to be tokenised, independent of their original format. A document is a text
 // in pieces, or the messages of a conversation.
 //
-//   "mycldocs", then records: u8 kind, u32 size, the bytes (little-endian). DOCUMENT_END has none and closes a
-//   document; a message's bytes are its role's size as u32, the role, and the text.
+//   "mycldocs", then records: u8 kind, u32 size, the bytes (little-endian). A message's bytes are its role's size
+//   as u32, the role, and the text. DOCUMENT_END closes a document. It has bytes only if the document has pages: the
+//   number of its first page, and for each further page its distance in bytes before this record, each as u32.
 //
 // The reader treats input as untrusted. Pure; any thread.
 #ifndef MODEL_TEXT_DOCUMENTS_H
@@ -19,6 +20,7 @@ struct document_piece {
     enum document_kind kind;
     struct slice role;  // role of a message
     struct slice text;
+    struct slice pages;  // of DOCUMENT_END
 };
 
 // The first bytes of the file.
@@ -30,6 +32,8 @@ void documents_head(uint8_t out[DOCUMENT_HEAD], enum document_kind kind, uint32_
 CORE_MUST_USE enum core_err documents_open(struct reader *r, struct slice file);
 // The next piece; false at the end, or for invalid bytes (r->failed).
 bool documents_next(struct reader *r, struct document_piece *piece);
+// The page, from 1, of a byte of the document that `end` closes; 0: it has no pages.
+uint32_t documents_page(const struct document_piece *end, const uint8_t *at);
 // Is the piece a message of this role?
 bool documents_has_role(const struct document_piece *piece, const char *role);
 

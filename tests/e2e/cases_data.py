@@ -77,10 +77,9 @@ def documents_as_people_have_them(world):
     refused = world.run("data", "show", forms[0], "--question", "Thema")
     expect(refused.status and "no column 'Thema'" in refused.err, f"exit {refused.status}, {refused.err}")
     os.mkdir(world.path("programs"))
-    os.chmod(world.file("programs/pdftotext", '#!/bin/sh\ncase "$*" in *-layout*) exit 1;; esac\n'
-                        f'exec {shutil.which("pdftotext")} "$@"\n'), 0o755)
-    plain = world.run("data", "show", forms[4], "--json", env={"PATH": f"{world.path('programs')}:{os.environ['PATH']}"})
-    equal(json.loads(plain.out)["documents"], len(pairs), f"questions of a PDF file without places: {plain.err}")
+    os.symlink(shutil.which("pdftotext"), world.path("programs/pdftotext"))
+    plain = world.run("data", "show", forms[4], "--json", env={"PATH": world.path("programs")})
+    equal(json.loads(plain.out)["documents"], len(pairs), f"questions of a PDF file without its fonts: {plain.err}")
     without = world.run("data", "show", forms[4], env={"PATH": world.path("nowhere")})
     expect(without.status == 2 and "apt-get install poppler-utils" in without.err, f"exit {without.status}, {without.err}")
 

@@ -27,7 +27,6 @@
 
 enum {
     BLOCK = 1 << 16,
-    DOCUMENT_MOST = INT32_MAX,
     SURE = 16,  // characters beyond ASCII that say: this is UTF-8, whatever else is in it
 };
 
@@ -57,6 +56,8 @@ struct source {
     bool plain;          // .. which this is
     struct labelled labelled;
     struct page page;
+    struct pdf_text pdf;
+    uint32_t pdf_read, pdf_page;  // its bytes that were read as lines, and the page there
     // Unused rest: an incomplete character or line.
     uint8_t *rest;
     size_t size, capacity;
@@ -159,7 +160,10 @@ static enum core_err read_line(struct source *s, struct slice line)
     uint8_t *made;
     enum core_err err = repair_text(s, &line, &made);
     if (err) return err;
-    s->line++;
+    const uint64_t documents = s->talks->documents;
+    while (s->pdf_page < s->pdf.pages && s->pdf.starts[s->pdf_page] <= s->pdf_read) s->pdf_page++;
+    s->pdf_read += (uint32_t)line.size + 1;
+    if (s->line++ == 0 || s->form == FORM_TABLE) s->out->page = s->pdf_page;
     if (s->form == FORM_WHATSAPP) {
         whatsapp_line(&s->whatsapp, line, s->talks);
     } else if (s->form == FORM_LABELLED) {
@@ -170,6 +174,7 @@ static enum core_err read_line(struct source *s, struct slice line)
         data_table_line(&s->table, line, s->talks);
         count_broken(s, s->table.broken, s->table.broken_line, s->table.why);
     }
+    if (s->talks->documents > documents) s->out->page = s->pdf_page;  // the line that ends one begins the next
     free(made);
     return CORE_ERR_OK;
 }
@@ -261,7 +266,7 @@ static enum core_err read_text(struct source *s, struct slice text)
     if (!err && s->form == FORM_PAGE)
         page_read(&s->page, lines);
     else if (!err)
-        written_text(s->out, lines);
+        written_more(s->out, lines);
     memmove(s->rest, s->rest + whole, s->size - whole);
     s->size -= whole;
     return err;
@@ -322,7 +327,7 @@ static enum core_err end_text(struct source *s)
     if (s->form == FORM_PAGE)
         page_end(&s->page);
     else
-        written_text(s->out, (struct slice){s->rest, s->size});
+        written_more(s->out, (struct slice){s->rest, s->size});
     s->talks->documents += s->out->open;
     written_end(s->out, false);
     return CORE_ERR_OK;
@@ -457,27 +462,16 @@ static enum core_err read_block(struct source *s, struct slice block, bool first
 
 // ---- documents ----
 
-// The whole file, unpacked, in an unnamed one that can be read at any position; -1 with *err.
-static int copy_whole(struct source *s, struct slice head, enum core_err *err)
+// Reads a PDF into s->pdf, and its text into an unnamed file too.
+static enum core_err read_pdf(struct source *s, int fd, struct document *d)
 {
-    uint8_t block[BLOCK];
-    uint64_t size = head.size;
-    const int fd = written_file();
-    *err = fd < 0 ? core_error_from_errno(errno) : CORE_ERR_OK;
-    while (!*err && head.size > 0) {
-        const ssize_t done = write(fd, head.data, head.size);
-        if (done < 0 && errno != EINTR) *err = core_error_from_errno(errno);
-        if (done > 0) head = (struct slice){head.data + done, head.size - (size_t)done};
-        if (*err || head.size > 0) continue;
-        if (client_interrupted()) *err = CORE_ERR_INTERRUPTED;
-        head.data = block;
-        if (!*err) *err = unpack_read(s->packed, block, BLOCK, &head.size);
-        size += head.size;
-        if (!*err && size > DOCUMENT_MOST) *err = say(s, CORE_ERR_TOO_LARGE, "it has over 2 GB%s", "");
-    }
-    if (!*err || fd < 0) return fd;
+    enum core_err err = pdf_read(fd, &s->pdf, d->left_out, d->why);
     close(fd);
-    return -1;
+    if (!err) d->text = unpack_whole(NULL, (struct slice){s->pdf.bytes, s->pdf.size}, &err);
+    s->out->page = 1;
+    s->out->starts = s->pdf.starts ? s->pdf.starts + 1 : NULL;
+    s->out->further = s->pdf.pages ? s->pdf.pages - 1 : 0;
+    return err;
 }
 
 // Reads an office document or a PDF. Its text takes the file's place; sheets are written at once.
@@ -489,10 +483,9 @@ static enum core_err read_document(struct source *s, struct slice head)
     const uint64_t chosen = totals->chosen;
     const bool pdf = kind_document(head) == KIND_PDF;
     enum core_err err;
-    const int fd = copy_whole(s, head, &err);
-    if (err) return err;
-    err = pdf ? pdf_read(fd, &d.text, d.why) : document_read(&d, fd);
-    if (pdf) close(fd);
+    const int fd = unpack_whole(s->packed, head, &err);
+    if (err) return err == CORE_ERR_TOO_LARGE ? say(s, err, "it has over 2 GB%s", "") : err;
+    err = pdf ? read_pdf(s, fd, &d) : document_read(&d, fd);
     if (err) return say(s, err, "%s", d.why);
     if (d.text < 0) {
         s->form = FORM_SHEET;
@@ -566,21 +559,15 @@ enum core_err source_read(int fd, const char *name, const struct source_options 
     if (s.text >= 0) close(s.text);
     declared_close(&s.declared);
     free(s.rest);
+    free(s.pdf.bytes);
+    free(s.pdf.starts);
+    out->page = out->further = 0;
     json_pieces_close(&s.pieces);
     whatsapp_close(&s.whatsapp);
     data_table_close(&s.table);
     labelled_close(&s.labelled);
     talks_drop(talks);
-    if (err && !why[0])
-        snprintf(why, SOURCE_WHY, "%s",
-                 err == CORE_ERR_TRUNCATED   ? "the compressed file is truncated; fetch it again"
-                 : err == CORE_ERR_MALFORMED ? "the compressed file is corrupt; fetch it again"
-                 : err == CORE_ERR_NO_MEMORY ? "decompressing it takes more memory than this machine has free, up to 2 "
-                                               "GB after 'zstd --long=31'; free some "
-                                               "memory, or decompress it on another machine"
-                 : err == CORE_ERR_NO_SPACE  ? "no space left for its text in $TMPDIR, /var/tmp or /tmp"
-                 : err == CORE_ERR_IO        ? strerror(number)
-                                             : core_error_text(err));
+    if (err && !why[0]) snprintf(why, SOURCE_WHY, "%s", unpack_why(err, number));
     if (err) return err;
     summary->files++;
     summary->documents += talks->documents - documents;

@@ -10,6 +10,9 @@
 #include <zstd.h>
 #include <zstd_errors.h>
 
+#include "tools/cli/client.h"
+#include "tools/data/written.h"
+
 // A zstd file has the size of its window (`zstd --long`): all programs allow 2^27 bytes, the maximum is 2^31.
 enum { INPUT = 1 << 17, WINDOW_USUAL = 27, WINDOW_MOST = 31 };
 enum packing { PLAIN, GZIP, ZSTD };
@@ -140,4 +143,39 @@ enum core_err unpack_read(struct unpack *u, uint8_t *out, size_t size, size_t *g
         if (err || *got > 0) return err;
         if (ended) return u->within ? CORE_ERR_TRUNCATED : CORE_ERR_OK;
     }
+}
+
+int unpack_whole(struct unpack *u, struct slice head, enum core_err *err)
+{
+    uint8_t block[1 << 16];
+    uint64_t size = head.size;
+    const int fd = written_file();
+    *err = fd < 0 ? core_error_from_errno(errno) : CORE_ERR_OK;
+    while (!*err && head.size > 0) {
+        const ssize_t done = write(fd, head.data, head.size);
+        if (done < 0 && errno != EINTR) *err = core_error_from_errno(errno);
+        if (done > 0) head = (struct slice){head.data + done, head.size - (size_t)done};
+        if (*err || head.size > 0 || !u) continue;
+        if (client_interrupted()) *err = CORE_ERR_INTERRUPTED;
+        head.data = block;
+        if (!*err) *err = unpack_read(u, block, sizeof block, &head.size);
+        size += head.size;
+        if (!*err && size > INT32_MAX) *err = CORE_ERR_TOO_LARGE;
+    }
+    if (!*err && lseek(fd, 0, SEEK_SET) < 0) *err = CORE_ERR_IO;
+    if (!*err || fd < 0) return fd;
+    close(fd);
+    return -1;
+}
+
+const char *unpack_why(enum core_err err, int number)
+{
+    return err == CORE_ERR_TRUNCATED   ? "the compressed file is truncated; fetch it again"
+           : err == CORE_ERR_MALFORMED ? "the compressed file is corrupt; fetch it again"
+           : err == CORE_ERR_NO_MEMORY ? "decompressing it takes more memory than this machine has free, up to 2 "
+                                         "GB after 'zstd --long=31'; free some "
+                                         "memory, or decompress it on another machine"
+           : err == CORE_ERR_NO_SPACE  ? "no space left for its text in $TMPDIR, /var/tmp or /tmp"
+           : err == CORE_ERR_IO        ? strerror(number)
+                                       : core_error_text(err);
 }

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "core/bytes.h"
 #include "core/error.h"
 
 struct unpack;
@@ -17,5 +18,10 @@ void unpack_close(struct unpack *u);
 // Up to `size` bytes; *got 0 at the end. IO with errno; TRUNCATED, MALFORMED: the compressed data is corrupt;
 // NO_MEMORY: decompression needs more than the machine's free memory.
 CORE_MUST_USE enum core_err unpack_read(struct unpack *u, uint8_t *out, size_t size, size_t *got);
+
+// Copies `head` and the rest of `u`, which may be NULL, to an unnamed file. -1 with *err, which is TOO_LARGE over 2 GB.
+int unpack_whole(struct unpack *u, struct slice head, enum core_err *err);
+// The reason and a remedy for an error of these functions. `number`: its errno.
+const char *unpack_why(enum core_err err, int number);
 
 #endif

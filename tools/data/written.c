@@ -32,7 +32,8 @@ enum core_err written_open(struct written *w, bool plain, int onto)
     const off_t held = onto < 0 ? 0 : lseek(onto, 0, SEEK_END);
     w->fd = onto < 0 ? written_file() : onto;
     w->plain = plain;
-    w->size = w->used = 0;
+    w->size = w->used = w->piece = 0;
+    w->page = w->further = 0;
     w->open = false;
     w->last = '\n';
     w->err = CORE_ERR_OK;
@@ -85,6 +86,7 @@ static void head(struct written *w, enum document_kind kind, size_t size)
 {
     uint8_t bytes[DOCUMENT_HEAD];
     documents_head(bytes, kind, (uint32_t)size);
+    w->piece = 0;
     put(w, bytes, sizeof bytes);
 }
 
@@ -105,6 +107,43 @@ void written_text(struct written *w, struct slice text)
     }
 }
 
+void written_more(struct written *w, struct slice text)
+{
+    const uint64_t size = w->size - w->piece - DOCUMENT_HEAD + text.size;
+    if (text.size == 0) return;
+    if (!w->piece || size > DOCUMENT_PIECE_MAX) {
+        const uint64_t begin = w->size;
+        written_text(w, text);
+        if (!w->plain && text.size <= DOCUMENT_PIECE_MAX) w->piece = begin;
+        return;
+    }
+    uint8_t bytes[DOCUMENT_HEAD];
+    documents_head(bytes, DOCUMENT_TEXT, (uint32_t)size);
+    put(w, text.data, text.size);
+    flush(w);
+    if (!w->err && pwrite(w->fd, bytes, sizeof bytes, (off_t)w->piece) != sizeof bytes) {
+        w->number = errno;
+        w->err = CORE_ERR_IO;
+    }
+}
+
+static void put_number(struct written *w, uint32_t value)
+{
+    uint8_t bytes[4];
+    struct writer number = writer_over(bytes, sizeof bytes);
+    write_u32(&number, value);
+    put(w, bytes, sizeof bytes);
+}
+
+static void put_end(struct written *w)
+{
+    const uint32_t further = w->piece ? w->further : 0, size = (uint32_t)(w->size - w->piece - DOCUMENT_HEAD);
+    head(w, DOCUMENT_END, w->page ? sizeof(uint32_t) * (1 + further) : 0);
+    if (!w->page) return;
+    put_number(w, w->page);
+    for (uint32_t i = 0; i < further; i++) put_number(w, size > w->starts[i] ? size - w->starts[i] : 0);
+}
+
 void written_message(struct written *w, struct slice role, struct slice text)
 {
     if (w->plain) {  // what is said, a line each
@@ -112,12 +151,9 @@ void written_message(struct written *w, struct slice role, struct slice text)
         if (w->last != '\n') written_text(w, (struct slice){(const uint8_t *)"\n", 1});
         return;
     }
-    uint8_t size[4];
-    struct writer number = writer_over(size, sizeof size);
-    write_u32(&number, (uint32_t)role.size);
     w->open = true;
-    head(w, DOCUMENT_MESSAGE, sizeof size + role.size + text.size);
-    put(w, size, sizeof size);
+    head(w, DOCUMENT_MESSAGE, sizeof(uint32_t) + role.size + text.size);
+    put_number(w, (uint32_t)role.size);
     put(w, role.data, role.size);
     put(w, text.data, text.size);
 }
@@ -126,7 +162,7 @@ void written_end(struct written *w, bool line)
 {
     if (!w->open) return;
     if (!w->plain)
-        head(w, DOCUMENT_END, 0);
+        put_end(w);
     else if (line && w->last != '\n')
         written_text(w, (struct slice){(const uint8_t *)"\n", 1});
     w->open = false;
@@ -145,6 +181,7 @@ void written_back(struct written *w, struct written_mark mark)
         w->err = CORE_ERR_IO;
     }
     w->size = mark.size;
+    w->piece = 0;
     w->last = mark.last;
     w->open = false;
 }

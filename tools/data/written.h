@@ -14,6 +14,10 @@ struct written {
     uint8_t last;       // last byte of plain text
     enum core_err err;  // first error, with errno in `number`
     int number;
+    uint64_t piece;  // position of the record that written_more extends; 0: none
+    // The pages of the next document that ends: the first one, from 1, or 0; and where in its text further ones begin.
+    uint32_t page, further;
+    const uint32_t *starts;
     size_t used;
     uint8_t buffer[WRITTEN_BUFFER];
 };
@@ -30,6 +34,8 @@ int written_file(void);
 // errno.
 CORE_MUST_USE enum core_err written_open(struct written *w, bool plain, int onto);
 void written_text(struct written *w, struct slice text);
+// The same within one piece, which the search can cut where it likes.
+void written_more(struct written *w, struct slice text);
 void written_message(struct written *w, struct slice role, struct slice text);
 // Ends a document. `line`: adds a newline to plain text without one.
 void written_end(struct written *w, bool line);

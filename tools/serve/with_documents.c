@@ -275,30 +275,34 @@ void with_documents_answered(struct call *call, const json_t *answer)
     if (given.fetched_s || args_has(&call->args, "with")) need_models(call, json_object_get(answer, "search"));
 }
 
-// "club.csv, row 3, 12; rules.md: Keys". Passages below one heading are one source.
+// "club.csv, row 3, 12; rules.pdf, page 4: Keys". Passages of a page below one heading are one source.
 static void list_sources(const json_t *sources, char *text, size_t size)
 {
     const json_t *source;
     const char *below = NULL;
     char document[512], last[512] = "";
     size_t i, used = 0;
+    double last_page = 0;
     text[0] = 0;
     json_array_foreach(sources, i, source)
     {
         const char *folder = field_text(source, "folder", ""), *heading = field_text(source, "heading", NULL);
         snprintf(document, sizeof document, "%s%s%s", folder, folder[0] ? "/" : "", field_text(source, "document", ""));
-        const double row = field_number(source, "row", 0);
-        const bool same = i && strcmp(document, last) == 0, rows = row > 1 || field_text(source, "question", NULL);
+        const double row = field_number(source, "row", 0), page = field_number(source, "page", 0);
+        const bool same = i && strcmp(document, last) == 0 && page == last_page;
+        const bool rows = !page && (row > 1 || field_text(source, "question", NULL));
         char number[TEXT_SIZE] = "";
+        if (page) snprintf(number, sizeof number, ", page %.0f", page);
         if (same && (heading ? below && strcmp(heading, below) == 0 : !rows)) continue;
         if (!heading && rows) snprintf(number, sizeof number, "%s%.0f", same && !below ? ", " : ", row ", row);
         const bool listed = same && !heading && !below;  // another row of the same table
         const int more = snprintf(text + used, size - used, "%s%s%s%s%s", i && !listed ? "; " : "",
-                                  listed ? "" : document, heading ? ": " : "", heading ? heading : "", number);
+                                  listed ? "" : document, number, heading ? ": " : "", heading ? heading : "");
         used += more > 0 ? (size_t)more : 0;
         if (used >= size) return;  // cut
         memcpy(last, document, sizeof last);
         below = heading;
+        last_page = page;
     }
 }
 
