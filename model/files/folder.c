@@ -1,3 +1,4 @@
+#include "core/json_text.h"
 #include "model/files/folder.h"
 
 #include <stdio.h>
@@ -21,8 +22,8 @@
 struct import {
     const struct folder_files *files;
     struct hf_tokenizer texts;
-    json_t *sampling_defaults;                // generation_config.json
-    json_t *sentence_transformers, *pooling;  // of models that only read: sentence-transformers' files
+    json_t *sampling_defaults;                          // generation_config.json
+    json_t *sentence_transformers, *pooling, *modules;  // of models that only read: sentence-transformers' files
     struct shards *shards;
     struct model_config config;
     uint32_t padding;        // positions before the first token's
@@ -45,6 +46,16 @@ static enum core_err open_json(struct import *in, const char *name, bool needed,
     if (err == CORE_ERR_NOT_FOUND)
         return error_text_say(why, err, "the folder has no %s, which a Hugging Face model needs", name);
     return error_text_say(why, err, "%s: %s", name, core_error_text(err));
+}
+
+// The only file that is a list.
+static enum core_err open_modules(struct import *in, char *why)
+{
+    struct slice bytes;
+    if (in->files->map(in->files->context, "modules.json", &bytes)) return CORE_ERR_OK;
+    in->modules = json_from_text(bytes, 0, &(json_error_t){0});
+    if (json_is_array(in->modules)) return CORE_ERR_OK;
+    return error_text_say(why, CORE_ERR_MALFORMED, "modules.json isn't a valid JSON list");
 }
 
 // In the config of a multimodal model: first the text part, then the whole model.
@@ -333,6 +344,7 @@ static enum core_err convert(struct import *in, struct gguf_writer *out, char *w
     if (!err && in->config.form.reads)
         err = open_json(in, "sentence_bert_config.json", false, &in->sentence_transformers, why);
     if (!err && in->config.form.reads) err = open_json(in, "1_Pooling/config.json", false, &in->pooling, why);
+    if (!err && in->config.form.reads) err = open_modules(in, why);
     static const char template[] = "chat_template.jinja";
     if (err || in->files->map(in->files->context, template, &in->texts.chat_template))
         in->texts.chat_template = (struct slice){NULL, 0};
@@ -353,9 +365,10 @@ static enum core_err convert(struct import *in, struct gguf_writer *out, char *w
     describe_put_type(embedding.type, out);
     sampling_defaults_put(in->sampling_defaults, in->config.context, out);
     if (in->config.form.reads)
-        err = sentence_transformers_put(
-            &(struct sentence_transformers_files){in->texts.config, in->sentence_transformers, in->pooling},
-            &in->config, out, why);
+        err = sentence_transformers_put(&(struct sentence_transformers_files){in->texts.config,
+                                                                              in->sentence_transformers, in->pooling,
+                                                                              in->modules, in->texts.settings},
+                                        &in->config, out, why);
     if (!err) err = hf_tokenizer_read(&in->texts, in->config.vocab, out, why);
     describe_put_factors(&in->config, out);
     if (!err) err = check_tensors(in, out, why);
@@ -376,6 +389,7 @@ enum core_err folder_import(const struct folder_files *files, stream_writer_writ
     json_decref(in.sampling_defaults);
     json_decref(in.sentence_transformers);
     json_decref(in.pooling);
+    json_decref(in.modules);
     shards_close(in.shards);
     gguf_writer_free(&out);
     return err;

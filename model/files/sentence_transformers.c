@@ -79,22 +79,58 @@ static bool is_squashed(const json_t *config)
     return !said || !strstr(said, "Identity");
 }
 
+// Any other module would change the vectors, such as a Dense layer behind the pooling.
+static enum core_err check_modules(const json_t *modules, char *why)
+{
+    const json_t *module;
+    size_t i;
+    json_array_foreach(modules, i, module)
+    {
+        const char *type = json_string_value(json_object_get(module, "type"));
+        const json_t *path = json_object_get(module, "path");
+        const char *dot = type ? strrchr(type, '.') : NULL, *name = dot ? dot + 1 : type ? type : "";
+        if (strcmp(name, "Transformer") == 0 || strcmp(name, "Normalize") == 0) continue;
+        if (strcmp(name, "Pooling") == 0 && json_is(path, "1_Pooling")) continue;
+        return error_text_say(
+            why, CORE_ERR_UNSUPPORTED,
+            "modules.json: unsupported module '%.40s'; expected Transformer, Pooling in 1_Pooling, and Normalize",
+            error_text_name((struct slice){(const uint8_t *)name, strlen(name)}).text);
+    }
+    return CORE_ERR_OK;
+}
+
+// MEAN or FIRST; 0: another mode, or several. Version 6 writes a word or a list of words, earlier ones a flag for each.
+static uint32_t pooling_of(const json_t *pooling)
+{
+    static const char *const others[] = {"pooling_mode_max_tokens", "pooling_mode_mean_sqrt_len_tokens",
+                                         "pooling_mode_weightedmean_tokens", "pooling_mode_lasttoken"};
+    const json_t *mode = json_object_get(pooling, "pooling_mode");
+    if (json_array_size(mode) == 1) mode = json_array_get(mode, 0);
+    if (mode && !json_is_null(mode)) return json_is(mode, "mean") ? MEAN : json_is(mode, "cls") ? FIRST : 0;
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        if (json_is_true(json_object_get(pooling, others[i]))) return 0;
+    if (!json_is_true(json_object_get(pooling, "pooling_mode_cls_token"))) return MEAN;
+    return json_is_true(json_object_get(pooling, "pooling_mode_mean_tokens")) ? 0 : FIRST;
+}
+
 enum core_err sentence_transformers_put(const struct sentence_transformers_files *files,
                                         const struct model_config *config, struct gguf_writer *out, char *why)
 {
     char room[KEY];
     uint64_t longest;
-    const bool first = json_is_true(json_object_get(files->pooling, "pooling_mode_cls_token")),
-               mean = json_is_true(json_object_get(files->pooling, "pooling_mode_mean_tokens"));
+    const uint32_t pooling = pooling_of(files->pooling);
     const struct judge *judge = judge_of(files->config);
-    if (files->pooling && first == mean)
+    const enum core_err err = check_modules(files->modules, why);
+    if (err) return err;
+    if (!pooling)
         return error_text_say(why, CORE_ERR_UNSUPPORTED,
                               "1_Pooling/config.json: unsupported pooling mode; expected mean or CLS");
-    gguf_put_whole(out, key_of(config, pooling_key, room), judge ? JUDGE : first ? FIRST : MEAN);
+    gguf_put_whole(out, key_of(config, pooling_key, room), judge ? JUDGE : pooling);
     if (judge) gguf_put_flag(out, key_of(config, squashed_key, room), is_squashed(files->config));
     if (judge && judge->separated) gguf_put_flag(out, separated_key, true);
-    if (json_whole(json_object_get(files->settings, "max_seq_length"), &longest) && longest >= 2 &&
-        longest < config->context)
+    const bool limited = json_whole(json_object_get(files->settings, "max_seq_length"), &longest) ||
+                         json_whole(json_object_get(files->tokenizer, "model_max_length"), &longest);
+    if (limited && longest >= 2 && longest < config->context)
         gguf_put_whole(out, key_of(config, longest_key, room), (uint32_t)longest);
     return CORE_ERR_OK;
 }

@@ -27,7 +27,7 @@ CORE_MUST_USE enum core_err sentence_transformers_of(const struct gguf *file, co
 
 // Files of a folder; NULL: it has no such file.
 struct sentence_transformers_files {
-    const json_t *config, *settings, *pooling;
+    const json_t *config, *settings, *pooling, *modules, *tokenizer;  // the last: tokenizer_config.json
 };
 CORE_MUST_USE enum core_err sentence_transformers_put(const struct sentence_transformers_files *files,
                                                       const struct model_config *config, struct gguf_writer *out,

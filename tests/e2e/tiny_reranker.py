@@ -12,9 +12,10 @@ from harness import ROOT
 MARKS = ["<s>", "<pad>", "</s>", "<unk>"]
 
 
-def write_reranker(folder: str) -> str:
+def write_reranker(folder: str, family: str = "xlm_roberta_judge") -> str:
+    """With the family xlm_roberta, an encoder."""
     os.makedirs(folder)
-    with open(os.path.join(ROOT, "tests", "fixtures", "families", "xlm_roberta_judge.json"), encoding="utf-8") as file:
+    with open(os.path.join(ROOT, "tests", "fixtures", "families", f"{family}.json"), encoding="utf-8") as file:
         fixture = json.load(file)
     pieces = [*MARKS, "\u2581", *string.ascii_lowercase, *"?.,0123"]
     pieces += [f"\u2581{letter}" for letter in string.ascii_lowercase][:fixture["config"]["vocab_size"] - len(pieces)]
