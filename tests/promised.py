@@ -55,6 +55,7 @@ UNSEEN = {
         "konnen la les leur may me mein meine ment mes mich mit mon muss my nach nous our par pas peut peux pour puis qu quand que quel quell quelle "
         "qui sa se ses should sich sie sind so son sont sur that the their they um un une uns unser vom vos votre vous wan wann was wen wenn wer werd "
         "werden which wie will wir wird wiviel wo would you your zu zum zur").split()),
+    "word -layout",  # an option of pdftotext
 }
 
 

@@ -1,10 +1,10 @@
-#include "core/json_text.h"
 #include "model/files/folder.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/json_text.h"
 #include "model/files/card.h"
 #include "model/files/describe.h"
 #include "model/files/family.h"

@@ -2,9 +2,11 @@
 import gzip
 import json
 import os
+import pathlib
 import shutil
+from typing import Any
 
-from harness import ROOT, TINY_MODEL, case, equal, expect, sentences, until
+from harness import ROOT, TINY_MODEL, World, case, equal, expect, sentences, until
 from tiny_model import tiny_gguf
 
 COVERS = ("tools/data", "model/text")
@@ -160,3 +162,48 @@ def a_record_called_like_a_run(world):
     refused = peer.run("record", "show", "songs", status=2)
     expect("./songs" in refused.err and "name:songs" in refused.err, refused.err)
     equal([peer.json("record", "show", word)["run"] for word in ("./songs", "name:songs")], [runs["verses"], runs["songs"]], "each by its form")
+
+
+def learned(world: World, *words: str) -> tuple[list[Any], str]:
+    """All documents, and what the command said of them."""
+    out = pathlib.Path(world.path("learned.jsonl"))
+    out.unlink(missing_ok=True)
+    result = world.run("data", "show", *words, "-o", str(out))
+    expect(result.status == 0, f"{words}: exit {result.status}, {result.err}")
+    return [json.loads(line) for line in out.read_text(encoding="utf-8").splitlines()], result.out + result.err
+
+
+@case
+def a_project_is_read_without_what_git_ignores(world: World) -> None:
+    """Notes of all kinds count. Ignored folders don't, and for a search no ignored files; a folder of ignored files alone is read."""
+    kept = ["README.md", "a/build/x.md", "a/keep.log.txt", "a/ops.rst", "b/only-a.md", "out/wanted/x.adoc", "todo.org"]
+    files = ["a/only-a.md", "a/x.log.txt", "with space.txt"]
+    folders = ["a/b/node_modules/p/README.md", "build/x.md", "docs/v1/en/made/x.md", "node_modules/p/README.md", "out/other/x.md"]
+    for name in kept + files + folders:
+        os.makedirs(os.path.dirname(world.path("shop", name)), exist_ok=True)
+        world.file(f"shop/{name}", name)
+    world.file("shop/.gitignore", "# README.md\r\nnode_modules/\r\n/build\n*.log.txt\ndocs/**/made\nout/*\n!out/wanted\nwith space.txt  \ntodo.org/\n")
+    world.file("shop/a/.gitignore", "only-a.md\n!keep.*")
+    for folder in ("shop", "shop/"):
+        documents, said = learned(world, folder)
+        equal([d["text"] for d in documents], sorted(kept + files), f"learned from {folder}")
+        expect("5 files or folders in .gitignore" in said, said)
+    peer = world.founder()
+    added = peer.run("data", "add", world.path("shop"), "--name", "shop", "--private", "--quoted")
+    expect(f"{len(kept)} files" in added.out + added.err and "8 files or folders in .gitignore" in added.out + added.err, added.out + added.err)
+    world.file("shop/docs/.gitignore", "*")
+    equal(len(learned(world, "shop/docs")[0]), 1, "all is ignored")
+
+
+@case
+def answers_may_come_on_the_next_day(world: World) -> None:
+    """A day without an answer, or with an open question, goes on; one that was complete doesn't, and no named conversation does."""
+    rows = [(1, "Anna", "I am off."), (2, "Ben", "Enjoy it."), (3, "Anna", "Back."), (3, "Ben", "Good."), (3, "Anna", "Lunch?"), (4, "Ben", "Yes."),
+            (4, "Anna", "Bye."), (9, "Ben", "News.")]
+    table = world.file("chat.csv", "date,from,text\n" + "".join(f"2024-03-{day:02},{who},{text}\n" for day, who, text in rows))
+    export = world.file("_chat.txt", "".join(f"[{day:02}.03.24, 09:01:02] {who}: {text}\n" for day, who, text in rows))
+    for chat in (table, export):
+        equal([[m["content"] for m in d["messages"]] for d in learned(world, chat, "--speaker", "Ben")[0]],
+              [["I am off.", "Enjoy it."], ["Back.", "Good.", "Lunch?", "Yes.", "Bye."]], chat)
+    refused = world.run("data", "show", world.file("apart.csv", "conversation,from,text\n1,Anna,Lunch?\n2,Ben,Yes.\n"), "--speaker", "Ben")
+    expect(refused.status and "does the speaker answer" in refused.err, f"exit {refused.status}, {refused.err}")

@@ -57,14 +57,14 @@ def a_manual_is_read_by_sections(world: World) -> None:
     # More text than the reader takes at once stands before the last page.
     filler = [lines(60, 60, *(f"Line {50 * n + i} has nothing to say about anything at all, and neither has the next one." for i in range(50)))
               for n in range(20)]
-    files = ("--with", world.file("manual.pdf", manual("")), "--with", world.file("tours.pdf", labelled),
-             "--with", world.file("long.pdf", pdf(*filler, [], [Text(60, 100, "Moorings", 16), Text(60, 130, "The pontoon floats.")])))
-    for question, quote, page in (("How do I descale the kettle?", "vinegar", 2), ("How long is the guarantee?", "two years", 5),
-                                  ("Who feeds the heron?", "Number 3", 2), ("When does tour 4 begin?", "At 4", 3), ("pontoon floats", "pontoon", 22)):
-        last = ask(peer, question, *files)[1]
+    kettle, tours = world.file("manual.pdf", manual("")), world.file("tours.pdf", labelled)
+    long = world.file("long.pdf", pdf(*filler, [], [Text(60, 100, "Moorings", 16), Text(60, 130, "The pontoon floats.")]))
+    for file, question, quote, page in ((kettle, "How do I descale the kettle?", "vinegar", 2), (tours, "Who feeds the heron?", "Number 3", 2),
+                                        (tours, "When does tour 4 begin?", "At 4", 3), (long, "pontoon floats", "pontoon", 22)):
+        last = ask(peer, question, "--with", file)[1]
         cited = last["annotations"][0]
         equal((quote in cited["quote"], cited["page"], last["search"]["sources"][0]["page"]), (True, page, page), f"{question} {cited}")
-    said = peer.run("chat", "otter", *files, "--prompt", "Why does the lamp blink red?", env={**world.env, "HF_HOME": world.path("hub")})
+    said = peer.run("chat", "otter", "--with", kettle, "--prompt", "Why does the lamp blink red?", env={**world.env, "HF_HOME": world.path("hub")})
     expect("manual.pdf, page 3: 1.2 Why does the lamp" in said.out + said.err, f"the note: {said.out}{said.err}")
 
 

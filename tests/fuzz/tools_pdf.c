@@ -41,10 +41,11 @@ static void read_pages(struct slice in)
         const int font = b[3] & 3, x = 2 * b[1], y = 3 * b[2], width = 5 << (b[0] >> 5), height = heights[font];
         if (b[3] >= 0xf0) w = stpcpy(w, "</page>\n"), f = stpcpy(stpcpy(f, "</page>\n"), head);
         if (b[3] & 12) w = stpcpy(w, "<line >\n");
-        w += sprintf(w, "<word xMin=\"%d\" yMin=\"%d\" xMax=\"%d\" yMax=\"%d\">%s</word>\n", x, y, x + width,
-                     y + height, texts[b[0] & 31]);
-        f += sprintf(f, "<text top=\"%d\" left=\"%d\" width=\"%d\" height=\"%d\" font=\"%d\">a</text>\n", 3 * y, 3 * x,
-                     3 * width, 3 * height, font);
+        w += snprintf(w, LINE_MOST / 4, "<word xMin=\"%d\" yMin=\"%d\" xMax=\"%d\" yMax=\"%d\">%s</word>\n", x, y,
+                      x + width, y + height, texts[b[0] & 31]);
+        f +=
+            snprintf(f, LINE_MOST / 4, "<text top=\"%d\" left=\"%d\" width=\"%d\" height=\"%d\" font=\"%d\">a</text>\n",
+                     3 * y, 3 * x, 3 * width, 3 * height, font);
     }
     w = stpcpy(w, "</page>\n");
     f = stpcpy(f, "</page>\n");

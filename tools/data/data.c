@@ -11,6 +11,7 @@
 #include "core/check.h"
 #include "tools/cli/input.h"
 #include "tools/data/choices.h"
+#include "tools/data/ignored.h"
 #include "tools/data/source.h"
 
 struct reading {
@@ -23,6 +24,7 @@ struct reading {
     uint64_t other;     // files of folders that aren't called like texts
     uint64_t left_out;  // files of folders that should be texts and aren't
     char first[160];    // of those
+    struct ignored ignored;
 };
 
 static int fail(struct reading *r, enum core_err err, const char *path, const char *why)
@@ -38,7 +40,8 @@ static int fail(struct reading *r, enum core_err err, const char *path, const ch
 static bool is_text_name(const char *name)
 {
     static const char *const endings[] = {".txt",  ".md",  ".markdown", ".jsonl", ".ndjson", ".html", ".htm",
-                                          ".docx", ".odt", ".pdf",      ".xlsx",  ".ods",    ".csv",  ".tsv"};
+                                          ".docx", ".odt", ".pdf",      ".xlsx",  ".ods",    ".csv",  ".tsv",
+                                          ".rst",  ".org", ".adoc",     ".tex",   ".text"};
     size_t size = strlen(name);
     if (strcmp(name, "result.json") == 0) return true;  // Telegram's
     if (size > 3 && strcasecmp(name + size - 3, ".gz") == 0)
@@ -90,17 +93,31 @@ static int by_name(const FTSENT **a, const FTSENT **b)
     return strcmp((*a)->fts_name, (*b)->fts_name);
 }
 
+// Data sets are often files that git ignores, so training skips only such folders.
+static bool is_ignored(const struct reading *r, const FTSENT *e)
+{
+    const bool folder = e->fts_info == FTS_D || e->fts_info == FTS_DNR;
+    const bool text = e->fts_info == FTS_F && r->order->quoted && is_text_name(e->fts_name);
+    return e->fts_level > 0 && (folder || text) && ignored_has(&r->ignored, e->fts_path, folder);
+}
+
 // All texts below a folder, by name, so that the same folder gives the same data. Hidden files aren't looked at.
-static int read_folder(struct reading *r, const char *path)
+static int walk_folder(struct reading *r, const char *path, bool with_rules)
 {
     char *const paths[] = {(char *)path, NULL};
     FTS *walk = fts_open(paths, FTS_LOGICAL | FTS_NOCHDIR, by_name);
     if (!walk) return fail(r, CORE_ERR_IO, path, strerror(errno));
-    const uint64_t before = r->summary.files + r->left_out;
     int status = 0;
+    r->ignored.count = 0;
     for (FTSENT *e; status == 0 && (e = fts_read(walk)) != NULL;) {
-        if (e->fts_level > 0 && e->fts_name[0] == '.') {
+        const bool hidden = e->fts_level > 0 && e->fts_name[0] == '.';
+        if (e->fts_info == FTS_DP) {
+            ignored_leave(&r->ignored, e->fts_path);
+        } else if (hidden || is_ignored(r, e)) {
+            r->summary.left_out.counts[LEFT_OUT_IGNORED] += !hidden;
             if (e->fts_info == FTS_D) fts_set(walk, e, FTS_SKIP);
+        } else if (e->fts_info == FTS_D) {
+            if (with_rules) ignored_enter(&r->ignored, e->fts_path);
         } else if (e->fts_info == FTS_DNR || e->fts_info == FTS_ERR) {
             status = fail(r, core_error_from_errno(e->fts_errno), e->fts_path, strerror(e->fts_errno));
         } else if (e->fts_info == FTS_F) {
@@ -111,9 +128,21 @@ static int read_folder(struct reading *r, const char *path)
         }
     }
     fts_close(walk);
-    if (status == 0 && r->summary.files + r->left_out == before)
-        return fail(r, CORE_ERR_NOT_FOUND, path, "the folder holds no texts, tables or documents");
     return status;
+}
+
+// Whoever names a folder whose texts are all ignored means these.
+static int read_folder(struct reading *r, const char *path)
+{
+    const uint64_t before = r->summary.files + r->left_out, other = r->other;
+    const struct left_out parts = r->summary.left_out;
+    for (int with_rules = 1; with_rules >= 0; with_rules--) {
+        r->other = other;
+        r->summary.left_out = parts;
+        const int status = walk_folder(r, path, with_rules);
+        if (status || r->summary.files + r->left_out > before) return status;
+    }
+    return fail(r, CORE_ERR_NOT_FOUND, path, "the folder holds no texts, tables or documents");
 }
 
 static int read_standard(struct reading *r)
@@ -231,7 +260,9 @@ int data_read(struct call *call, const struct data_order *order, int *fd, struct
         status =
             fail(r, CORE_ERR_NOT_FOUND, order->paths[0], "it isn't a table, so --question and --answer don't apply");
     if (status == 0 && r->summary.documents == 0)
-        status = fail(r, CORE_ERR_TOO_SHORT, order->paths[0], "there is no text in it");
+        status = fail(r, CORE_ERR_TOO_SHORT, order->paths[0],
+                      r->talks.without ? "in none of its conversations does the speaker answer somebody"
+                                       : "there is no text in it");
     if (status == 0 && (*fd = written_take(&r->out)) < 0)
         status = fail(r, r->out.err, order->paths[0], strerror(r->out.number));
     if (status == 0) tell(r, summary);

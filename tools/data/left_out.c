@@ -19,6 +19,7 @@ static const struct {
     [LEFT_OUT_HEADER] = {"page header or footer", "page headers or footers", NULL},
     [LEFT_OUT_CONTENTS] = {"table of contents", "tables of contents", NULL},
     [LEFT_OUT_EMPTY_PAGE] = {"page without text", "pages without text", "scans need OCR, for example by ocrmypdf"},
+    [LEFT_OUT_IGNORED] = {"file or folder in .gitignore", "files or folders in .gitignore", "name one to read it"},
 };
 
 void left_out_tell(const struct left_out *now, const struct left_out *before, char *out, size_t size)

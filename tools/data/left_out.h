@@ -20,6 +20,7 @@ enum left_out_kind {
     LEFT_OUT_HEADER,
     LEFT_OUT_CONTENTS,
     LEFT_OUT_EMPTY_PAGE,
+    LEFT_OUT_IGNORED,
     LEFT_OUT_KINDS
 };
 

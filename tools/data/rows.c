@@ -67,7 +67,7 @@ static bool write_pair(const struct columns *c, const struct slice cells[COLUMNS
         snprintf(why, COLUMNS_WHY, "it has no %s", answer.size == 0 ? "answer" : "question");
         return false;
     }
-    if (has(c, COLUMN_GROUP)) talks_day(talks, cells[COLUMN_GROUP]);
+    if (has(c, COLUMN_GROUP)) talks_group(talks, cells[COLUMN_GROUP]);
     talks_pair(talks, question, cells[COLUMN_MORE], answer);
     if (!has(c, COLUMN_GROUP)) talks_end(talks);
     return true;
@@ -81,7 +81,10 @@ bool row_write(const struct columns *c, struct columns_row row, struct talks *ta
         if (c->at[i] >= 0 && c->at[i] < row.count) cells[i] = label_trimmed(row.cells[c->at[i]]);
     if (has(c, COLUMN_QUESTION) && has(c, COLUMN_ANSWER)) return write_pair(c, cells, talks, why);
     if (cells[COLUMN_MESSAGE].size == 0) return true;
-    talks_day(talks, has(c, COLUMN_GROUP) ? cells[COLUMN_GROUP] : day_of(cells[COLUMN_DAY], day));
+    if (has(c, COLUMN_GROUP))
+        talks_group(talks, cells[COLUMN_GROUP]);
+    else
+        talks_day(talks, day_of(cells[COLUMN_DAY], day));
     talks_say(talks, cells[COLUMN_SPEAKER], cells[COLUMN_MESSAGE]);
     return true;
 }

@@ -46,6 +46,7 @@ void talks_drop(struct talks *t)
 {
     t->count = t->size = 0;
     t->day[0] = 0;
+    t->next_day = false;
     t->people = false;
 }
 
@@ -66,10 +67,14 @@ static void grow(uint8_t **bytes, size_t *room, size_t wanted)
     check(*bytes);
 }
 
+static bool awaits(const struct talks *t, struct slice speaker);
+
 void talks_say(struct talks *t, struct slice speaker, struct slice text)
 {
     uint8_t made[UNICODE_GROWTH * TALK_NAME];
     speaker = composed(t, speaker, made);
+    if (t->next_day && !awaits(t, speaker)) talks_end(t);
+    t->next_day = false;
     if (t->day[0] && (t->count >= MESSAGES_MOST || t->size > BYTES_MOST)) talks_end(t);
     if (t->count == t->room) {
         t->room = 2 * t->room + 16;
@@ -89,9 +94,15 @@ void talks_day(struct talks *t, struct slice day)
 {
     const size_t size = day.size < TALK_DAY ? day.size : TALK_DAY - 1;
     if (strlen(t->day) == size && (size == 0 || memcmp(t->day, day.data, size) == 0)) return;
-    talks_end(t);
+    t->next_day = true;
     if (size > 0) memcpy(t->day, day.data, size);
     t->day[size] = 0;
+}
+
+void talks_group(struct talks *t, struct slice name)
+{
+    talks_day(t, name);
+    if (t->next_day) talks_end(t);
 }
 
 // ---- who is who ----
@@ -160,6 +171,16 @@ static struct seen look(const struct talks *t)
     }
     s.roles = !t->people && (all || assistant);
     return s;
+}
+
+// Is a message of this speaker the answer that the conversation lacks, or one to the question that ends it?
+static bool awaits(const struct talks *t, struct slice speaker)
+{
+    if (!t->speaker || !is(speaker, t->speaker) || !t->count) return false;
+    const struct talk_message last = t->messages[t->count - 1];
+    const uint8_t *text = t->bytes + t->size - last.text;
+    if (is((struct slice){text - last.speaker, last.speaker}, t->speaker)) return false;
+    return !look(t).answered || memchr(text, '?', last.text);
 }
 
 static void count_names(struct talks *t)

@@ -34,6 +34,7 @@ struct talks {
     size_t name_count;
     // The current conversation.
     char day[TALK_DAY];
+    bool next_day;  // has begun since its last message
     struct talk_message *messages;
     size_t count, room;
     uint8_t *bytes;
@@ -48,9 +49,11 @@ void talks_say(struct talks *t, struct slice speaker, struct slice text);
 // A question, what may follow it, and its answer.
 void talks_pair(struct talks *t, struct slice question, struct slice more, struct slice answer);
 // Ends the conversation. `talks_day` does so if `day`, in any notation, differs from that of the previous messages: a
-// chat over years becomes one conversation for each day.
+// chat over years becomes one conversation for each day. But it goes on if the next day begins with the speaker's
+// answer. `talks_group` ends it whenever `name` changes.
 void talks_end(struct talks *t);
 void talks_day(struct talks *t, struct slice day);
+void talks_group(struct talks *t, struct slice name);
 // Discards an unfinished conversation.
 void talks_drop(struct talks *t);
 
