@@ -61,7 +61,7 @@ def main() -> int:
         node = shown.call("Runtime.evaluate", expression="document.getElementById('attach')")["result"]["objectId"]
         table = world.file("club.csv", "question,answer\n" + "".join(f'{q},"{a}"\n' for q, a in CLUB.items()))
         shown.call("DOM.setFileInputFiles", files=[table], objectId=node)
-        shown.wait("talk.attached")
+        shown.wait("talk.attached.length")
         for question in ("When do we meet?", "Who has the key?"):
             ask(shown, question)
         shown.value("document.querySelector('#said li:last-child .source').open = true")

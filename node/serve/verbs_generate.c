@@ -7,6 +7,7 @@
 #include "core/check.h"
 #include "core/defaults.h"
 #include "core/json_values.h"
+#include "model/files/json.h"
 #include "model/files/sampling_defaults.h"
 #include "model/text/utf8.h"
 #include "node/store/catalog.h"
@@ -15,6 +16,7 @@
 #include "node/control/control_server.h"
 #include "node/control/digits.h"
 #include "node/models/run_names.h"
+#include "node/serve/search/answer_way.h"
 #include "node/serve/search/document_search.h"
 #include "node/serve/search/passage_readers.h"
 #include "node/serve/serving.h"
@@ -30,6 +32,7 @@
 enum { PROMPT_MAX = 32768, MESSAGES_MAX = 1 << 20, TOKENS_MAX = 1 << 20 };
 
 struct answer {
+    struct serving *all;
     struct session *session;
     struct generation *generation;  // NULL: none is running
     struct core_hash run, params_hash;
@@ -37,7 +40,10 @@ struct answer {
     uint8_t held[4];  // the beginning of an incomplete character
     size_t held_size;
     json_t *found;  // of document_search.h; NULL: nothing was searched
+    bool notes;     // the text is a note on a part of a document (answer_way.h), and no answer
 };
+
+static void chat(struct serving *all, struct session *s, json_t *found);
 
 void verb_answer_end(struct session *s, const struct verb_answer_end *e)
 {
@@ -91,7 +97,11 @@ static bool progress(void *context, struct slice bytes, bool last)
 {
     struct answer *a = context;
     char text[3 * (GENERATE_TEXT + sizeof a->held) + 1];
-    if (to_utf8(a, bytes, last, text)) session_send(a->session, json_pack("{s:s}", "text", text));
+    if (!to_utf8(a, bytes, last, text)) return true;
+    if (a->notes)
+        answer_way_note(a->found, text);
+    else
+        session_send(a->session, json_pack("{s:s}", "text", text));
     return true;
 }
 
@@ -99,6 +109,15 @@ static bool progress(void *context, struct slice bytes, bool last)
 static const char *name_of(enum question_end end)
 {
     return end == QUESTION_REPEATS ? "repetition" : end == QUESTION_CUT ? "length" : "stop";
+}
+
+static void read_on(struct answer *a)
+{
+    const struct answer was = *a;
+    was.session->state = NULL;
+    was.session->hooks = (struct session_hooks){0};
+    free(a);
+    chat(was.all, was.session, was.found);
 }
 
 static void ended(void *context, enum core_err err, const char *why, const struct generated *what)
@@ -112,6 +131,10 @@ static void ended(void *context, enum core_err err, const char *why, const struc
                      : err == CORE_ERR_UNSUPPORTED ? "use `mycel generate` for text completion"
                                                    : "try again when the run has closed a round",
                      "no text can be generated: %s", why[0] ? why : core_error_text(err));
+        return;
+    }
+    if (a->notes) {
+        read_on(a);
         return;
     }
     const struct verb_answer_end end = {.run = hash_is_zero(&a->run) ? NULL : &a->run,
@@ -238,15 +261,15 @@ static bool find_partner(const struct serving *all, struct session *s, struct mo
 }
 
 // `found`: the result of a search, or NULL; taken over.
-static void start(const struct serving *all, struct session *s, const struct model_choice *choice,
-                  struct generate_task *task, json_t *found)
+static void start(struct serving *all, struct session *s, const struct model_choice *choice, struct generate_task *task,
+                  json_t *found, bool notes)
 {
     struct answer *a = calloc(1, sizeof *a);
     if (!a) {
         json_decref(found);
         return;
     }
-    a->found = found;
+    *a = (struct answer){.all = all, .found = found, .notes = notes};
     task->config = choice->config;
     task->base = choice->base;
     if (choice->run) {
@@ -277,11 +300,13 @@ static void start(const struct serving *all, struct session *s, const struct mod
 
 // ---- answers from documents ----
 
-// Sends the answer that stands in the documents. False: there is none, and the model writes.
-static bool answer_from_documents(struct session *s, json_t *found)
+// Sends the answer that stands in the documents, or was computed from them. False: there is none, and the model writes.
+static bool answer_from_documents(struct session *s, json_t *found, enum answer_way way)
 {
-    const char *way = session_text(s, "way");
-    char *text = found && (!way || strcmp(way, "quote")) ? document_search_answer(found) : NULL;
+    const bool quotes = json_is(json_object_get(s->request, "way"), "quote");
+    char *text = way == ANSWER_WAY_COMPUTED || way == ANSWER_WAY_DECLINED   ? answer_way_text(found)
+                 : way == ANSWER_WAY_PASSAGES || (!way && found && !quotes) ? document_search_answer(found)
+                                                                            : NULL;
     if (!text) return false;
     session_send(s, json_pack("{s:s}", "text", text));
     verb_answer_end(s, &(struct verb_answer_end){
@@ -325,8 +350,10 @@ static const char *text_at(const json_t *message, const char *key)
     return json_string_value(json_object_get(message, key));
 }
 
-// Passages stand in the user's last message, as that user's text. False: the session has failed.
-static bool write_messages(struct session *s, const struct served *spread, json_t *found, struct writer *w)
+// Passages stand in the user's last message, as that user's text, or `asked` replaces it. False: the session has
+// failed.
+static bool write_messages(struct session *s, const struct served *spread, json_t *found, const char *asked,
+                           struct writer *w)
 {
     json_t *all = json_object_get(s->request, "messages"), *item;
     json_t *list = serving_readers_named(spread) ? json_incref(all) : passage_readers_messages(all);
@@ -336,7 +363,8 @@ static bool write_messages(struct session *s, const struct served *spread, json_
     {
         const char *role = text_at(item, "role"), *content = text_at(item, "content");
         char *quoted = NULL;
-        if (item == last && content) passage_readers_quote(spread, found, content, &quoted);
+        if (item == last && asked) content = asked;
+        if (item == last && content && !asked) passage_readers_quote(spread, found, content, &quoted);
         if (!role || !content) w->overflowed = true;
         if (role && content) add_message(w, role, quoted ? quoted : content);
         free(quoted);
@@ -348,7 +376,8 @@ static bool write_messages(struct session *s, const struct served *spread, json_
 }
 
 // The model's prompt, to be freed; NULL: the session has failed.
-static uint8_t *write_prompt(struct session *s, const struct served *spread, json_t *found, struct generate_task *task)
+static uint8_t *write_prompt(struct session *s, const struct served *spread, json_t *found,
+                             const struct answer_way_prompt *asked, struct generate_task *task)
 {
     const char *prompt = session_text(s, "prompt") ? session_text(s, "prompt") : "";
     char *text = NULL;
@@ -361,7 +390,9 @@ static uint8_t *write_prompt(struct session *s, const struct served *spread, jso
         return NULL;
     }
     struct writer w = writer_over((uint8_t *)text, MESSAGES_MAX);
-    if (task->chat && !write_messages(s, spread, found, &w)) {
+    if (asked->part) {
+        add_message(&w, "user", asked->text);
+    } else if (task->chat && !write_messages(s, spread, found, asked->text, &w)) {
         free(text);
         return NULL;
     }
@@ -369,20 +400,64 @@ static uint8_t *write_prompt(struct session *s, const struct served *spread, jso
     return (uint8_t *)text;
 }
 
+static const char *question_of(const struct session *s)
+{
+    const json_t *list = json_object_get(s->request, "messages");
+    return text_at(json_array_get(list, json_array_size(list) - 1), "content");
+}
+
+// False: the session has failed.
+static bool choose_way(struct serving *all, struct session *s, json_t *found, enum answer_way *way)
+{
+    bool may_read = false;
+    struct model_choice choice;
+    if (found && answer_way_needs_model(found, s->request) && !is_elsewhere(all, s)) {
+        if (!find_partner(all, s, &choice)) return false;
+        may_read = serving_readers_named(passage_readers_find(all, &choice.base));
+    }
+    *way = answer_way_choose(found, s->request, may_read);
+    return true;
+}
+
+// What the model reads of the documents. It writes its most probable words, unless the request has a temperature.
+static bool ask_about_documents(const struct serving *all, struct session *s, json_t *found, struct generate_task *task,
+                                struct answer_way_prompt *asked)
+{
+    const struct served *served = session_text(s, "model") ? serving_find(all, session_text(s, "model")) : NULL;
+    *asked = answer_way_prompt(found, question_of(s), served ? served->context : 0);
+    if (!asked->text) {
+        session_fail(s, CORE_ERR_NO_MEMORY, "free some memory", "the documents can't be read");
+        return false;
+    }
+    if (!json_object_get(s->request, "temperature")) task->sampling.temperature = 0;
+    if (!asked->part) return true;
+    task->max_tokens = asked->note_tokens;
+    task->stops = (struct stops){0};
+    session_send(s, json_pack("{s:s, s:{s:i, s:i}}", "text", "", "reading", "part", (int)asked->part, "parts",
+                              (int)asked->parts));
+    return true;
+}
+
 // The documents answer, or another machine, or a model here. `found`: the result of a search, or NULL; taken over.
 static void answer_question(struct serving *all, struct session *s, json_t *found, bool chats)
 {
     struct generate_task task = {.chat = chats};
+    struct answer_way_prompt asked = {0};
+    enum answer_way way = ANSWER_WAY_NONE;
     struct model_choice choice;
-    if (answer_from_documents(s, found) || ask_elsewhere(all, s, found)) return;
-    const bool good = read_numbers(s, &task) && read_stops(s, &task.stops) &&
-                      (chats ? find_partner(all, s, &choice) : find_author(all->runs, s, &choice));
-    uint8_t *prompt = good ? write_prompt(s, passage_readers_find(all, &choice.base), found, &task) : NULL;
+    bool good = !chats || choose_way(all, s, found, &way);
+    if (good && (answer_from_documents(s, found, way) || ask_elsewhere(all, s, found))) return;
+    good = good && read_numbers(s, &task) && read_stops(s, &task.stops) &&
+           (chats ? find_partner(all, s, &choice) : find_author(all->runs, s, &choice));
+    if (good && (way == ANSWER_WAY_WRITTEN || way == ANSWER_WAY_SUMMARY))
+        good = ask_about_documents(all, s, found, &task, &asked);
+    uint8_t *prompt = good ? write_prompt(s, passage_readers_find(all, &choice.base), found, &asked, &task) : NULL;
     if (prompt)
-        start(all, s, &choice, &task, found);
+        start(all, s, &choice, &task, found, asked.part > 0);
     else
         json_decref(found);
     free(prompt);
+    free(asked.text);
 }
 
 static void generate(struct serving *all, struct session *s, json_t *found)
@@ -416,8 +491,10 @@ void verb_chat(struct serving *all, struct session *s)
     if (!json_object_get(s->request, "documents") && ask_elsewhere(all, s, NULL)) return;
     const json_t *list = json_object_get(s->request, "messages");
     const size_t count = json_array_size(list);
-    const char *question = count ? text_at(json_array_get(list, count - 1), "content") : NULL;
-    if (json_is_array(list) && !count) {  // there must be messages
+    const char *question = question_of(s);
+    if (!answer_way_is_valid(s->request)) {
+        session_fail(s, CORE_ERR_USAGE, "give passages or model", "invalid `answer_by`");
+    } else if (json_is_array(list) && !count) {  // there must be messages
         struct model_choice choice = {0};
         if (!is_elsewhere(all, s) && !find_partner(all, s, &choice)) return;
         const struct served *spread = passage_readers_find(all, &choice.base);

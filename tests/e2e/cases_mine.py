@@ -463,14 +463,14 @@ def models_of_two_machines_answer_at_the_same_time(world: World) -> None:
             shown.wait(f"!talk.asking && {last}.length === 2 && {last}.every((a) => a.text)")
             equal(shown.value("window.most"), at_once, f"models that write at the same time: {models}")
         shown.value("chooseModels(['tiny'])")
-        shown.value("attachSoon(new File(['question,answer\\nWhere is the shed?,Behind the oak.\\n'], 'shed.csv'))")
+        shown.value("attachSoon([new File(['question,answer\\nWhere is the shed?,Behind the oak.\\n'], 'shed.csv')])")
         say_to(shown, "Where is the shed?")
         shown.wait(f"!talk.asking && {last}[0].text === 'Behind the oak.'")
         whole = "[...document.querySelectorAll('#said button')].filter((b) => /whole document/.test(b.textContent)).length"
         equal(shown.value(whole), 0, "ways to send the document to anna")
-        shown.value("Object.assign(talk.now.turns.at(-1).document, { text: 'Behind the oak.' })")  # as a model of this machine reads it
+        shown.value("Object.assign(talk.now.turns.at(-1).documents[0], { text: 'Behind the oak.' })")  # as a model of this machine reads it
         equal(shown.value("messagesOf(talk.now.turns, 0).at(-1).content"), "Where is the shed?", "what anna would get")
-        shown.value("delete talk.now.turns.at(-1).document.text")
+        shown.value("delete talk.now.turns.at(-1).documents[0].text")
         spread = "[undefined, {named: true}, {named: false}].map((readers) => staysHere({model: 'first', readers}))"
         equal(shown.value(spread), [True, True, False], "whether a document may be read by a model whose parts others compute")
         say_to(shown, "Name a planet")

@@ -34,8 +34,8 @@ TEMPLATE = """{%- if tools %}{{- '<|im_start|>system\\n<tools>' }}
     {{- '<|im_end|>\\n' }}
     {%- if message.role == 'tool' %}
         {%- set seen.results = seen.results + 1 %}
-        {%- set seen.text = seen.text ~ message.content %}
     {%- endif %}
+    {%- if message.role == HEARS %}{%- set seen.text = seen.text ~ message.content %}{%- endif %}
 {%- endfor %}
 {%- set answers = ANSWERS %}
 {%- set say = namespace(text=answers[seen.results] if tools and seen.results < answers | length else UNTOLD) %}
@@ -55,11 +55,11 @@ def call(name: str, **arguments: Any) -> str:
     return f'<tool_call>\n{{"name": "{name}", "arguments": {given}}}\n</tool_call>'
 
 
-def template(answers: list[str], words: list[str], untold: str) -> str:
+def template(answers: list[str], words: list[str], untold: str, hears: str = "tool") -> str:
     """`answers` in ASCII, without a space before a letter."""
     dots = DISTANCE - (len(OPENING) - len("<|im_start|>") + 1)  # so many tokens are the answer and what fills the room behind it
     filled = {"ANSWERS": json.dumps(answers), "WORDS": json.dumps(words), "UNTOLD": json.dumps(untold), "DOTS": json.dumps("." * dots),
-              "OPENING": OPENING.replace("\n", "\\n")}
+              "HEARS": json.dumps(hears), "OPENING": OPENING.replace("\n", "\\n")}
     whole = TEMPLATE
     for name, value in filled.items():
         whole = whole.replace(name, value)
@@ -79,8 +79,10 @@ def rows_of(wanted: list[dict[int, float]], columns: int) -> bytes:
     return bytes(data)
 
 
-def steered_gguf(answers: list[str], words: list[str], context: int = 2 * DISTANCE, untold: str = "Fine.", vocabulary: tuple[str, ...] = ("the",)) -> bytes:
-    """The model's file. `vocabulary`: words that are one token each behind a space, so that long texts are soon read."""
+def steered_gguf(answers: list[str], words: list[str], context: int = 2 * DISTANCE, untold: str = "Fine.", vocabulary: tuple[str, ...] = ("the",),
+                 hears: str = "tool") -> bytes:
+    """The model's file. `vocabulary`: words that are one token each behind a space, so that long texts are soon read. `hears`: the role
+    whose messages count as results for `words`."""
     pick = random.Random(1)
     merges, tokens = [], SPECIALS + byte_letters()
     known = set(tokens)
@@ -100,7 +102,7 @@ def steered_gguf(answers: list[str], words: list[str], context: int = 2 * DISTAN
         key("tokenizer.ggml.pre", TEXT, "smollm"), key("tokenizer.ggml.tokens", TEXT, tokens),
         key("tokenizer.ggml.token_type", I32, [3] * len(SPECIALS) + [1] * (len(tokens) - len(SPECIALS))),
         key("tokenizer.ggml.merges", TEXT, merges), key("tokenizer.ggml.bos_token_id", U32, 1), key("tokenizer.ggml.eos_token_id", U32, 2),
-        key("tokenizer.ggml.add_bos_token", FLAG, False), key("tokenizer.chat_template", TEXT, template(answers, words, untold)),
+        key("tokenizer.ggml.add_bos_token", FLAG, False), key("tokenizer.chat_template", TEXT, template(answers, words, untold, hears)),
     ]
     one = struct.pack("<e", 1 / 127)
     codes = b"".join(one + bytes(pick.choice((127, 129)) if n < MARK else 127 for n in range(at, at + BLOCK))

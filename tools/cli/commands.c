@@ -105,6 +105,7 @@ static const struct flag chat_flags[] = {
     {"prompt", 0, FLAG_TEXT, "TEXT", "ask this one question and exit; - is stdin", false},
     {"system", 0, FLAG_TEXT, "TEXT", "system prompt", false},
     {"with", 0, FLAG_FILE, "FILE|TEXT", "answer from a file, folder or text; repeatable", true},
+    {"answer-by", 0, FLAG_CHOICE, "passages|model", "the model may write from them (passages)", false},
     {"no-search", 0, FLAG_SWITCH, NULL, "don't answer from the model's documents", false},
     {"max-tokens", 0, FLAG_COUNT, "N", "maximum length of an answer " USUAL(CHAT_TOKENS), false},
     {"seed", 0, FLAG_NUMBER, "N", "the same seed gives the same answers " USUAL(SEED), false},

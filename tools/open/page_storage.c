@@ -195,8 +195,13 @@ static bool talk_names(const struct page_storage *d, const char *id, const char 
     bool found = false;
     path_of(d, "talks", id, path);
     json_t *talk = json_load_file(path, JSON_ALLOW_NUL, NULL);
-    json_array_foreach(json_object_get(talk, "turns"), i, turn) found |=
-        strcmp(text_of(json_object_get(turn, "document"), "id"), document) == 0;
+    json_array_foreach(json_object_get(talk, "turns"), i, turn)
+    {
+        const json_t *documents = json_object_get(turn, "documents");
+        found |= strcmp(text_of(json_object_get(turn, "document"), "id"), document) == 0;  // as mycel 1.0 saves it
+        for (size_t k = 0; k < json_array_size(documents); k++)
+            found |= strcmp(text_of(json_array_get(documents, k), "id"), document) == 0;
+    }
     json_decref(talk);
     return found;
 }

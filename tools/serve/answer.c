@@ -185,6 +185,7 @@ int answer_print(struct call *call, const char *verb, json_t *fields, const char
         if (call->out.json) {
             output_json(json_incref(answer));
         } else {
+            with_documents_tell_reading(call, json_object_get(answer, "reading"));
             tell_slow(call, json_object_get(answer, "memory"));
             with_documents_tell_readers(call, json_object_get(answer, "readers"));
             if (!begun) output_prose(lead);

@@ -37,6 +37,7 @@ static int ask_model(struct chat_session *t, const char *question)
     }
     json_t *fields = answer_fields(t->call, t->model);
     json_object_set(fields, "messages", t->messages);
+    with_documents_choose_way(t->call, fields);
     int status = answer_print(t->call, "chat", fields, "", &answer);
     const bool stopped = status == core_error_exit(CORE_ERR_INTERRUPTED);
     if (stopped && t->person && !answer) fputc('\n', stderr);  // behind the terminal's ^C

@@ -27,7 +27,8 @@ static struct {
     json_t *sources;  // [{"name", "bytes"}]
     uint64_t stamp;   // of the files when they were read
     uint64_t read;    // bytes of the files before
-    bool told_words;
+    bool told_words, told_way;
+    bool shows_part;  // the terminal's last line says which part is being read
     char told_readers[512];
     time_t fetched_s;  // when the models' download was last begun; 0: it wasn't
 } given = {.file = -1};
@@ -242,6 +243,12 @@ int with_documents_add(struct call *call, json_t *fields, int *file)
     return 0;
 }
 
+void with_documents_choose_way(const struct call *call, json_t *fields)
+{
+    const char *by = args_text(&call->args, "answer-by", call->out.json ? NULL : "passages");
+    if (by) check(json_object_set_new(fields, "answer_by", json_string(by)) == 0);
+}
+
 int with_documents_prepare(struct call *call, const char *model)
 {
     struct client c;
@@ -327,26 +334,56 @@ void with_documents_tell_readers(struct call *call, const json_t *readers)
 
 bool with_documents_said(const json_t *answer)
 {
-    return json_array_size(json_object_get(answer, "annotations")) && !field_number(answer, "tokens", 0);
+    return json_array_size(json_object_get(answer, "annotations")) ||
+           json_object_get(json_object_get(answer, "search"), "way");
+}
+
+void with_documents_tell_reading(struct call *call, const json_t *reading)
+{
+    const double part = field_number(reading, "part", 0), parts = field_number(reading, "parts", 0);
+    if (given.shows_part) fputs("\r\033[K", stderr);
+    given.shows_part = reading && call->out.progress && !call->out.quiet;
+    if (given.shows_part)
+        fprintf(stderr, "Reading part %.0f of %.0f", part, parts);
+    else if (part == 1)
+        output_note(&call->out, "(Reading %.0f parts.)", parts);
+}
+
+static void tell_passages(struct call *call, const json_t *search)
+{
+    const bool certain = strcmp(field_text(search, "fit", ""), "answer") == 0;
+    char sources[512];
+    list_sources(json_object_get(search, "sources"), sources, sizeof sources);
+    if (json_is(json_object_get(search, "way"), "written"))
+        output_note(&call->out,
+                    certain ? "(The model wrote this from %s)"
+                            : "(Not certain. The model wrote this from the nearest: %s)",
+                    sources);
+    else
+        output_note(&call->out, certain ? "(From %s)" : "(Not certain. Nearest: %s)", sources);
+    if (field_text(search, "declined", NULL)) output_note(&call->out, "(%s)", field_text(search, "declined", ""));
+    if (field_true(search, "withheld"))
+        output_note(&call->out, "(Other machines compute this model, so it gets no documents to write from.)");
+    if (given.told_way || !json_object_get(search, "way") || args_has(&call->args, "answer-by") ||
+        !isatty(STDOUT_FILENO))
+        return;
+    given.told_way = true;
+    output_note(&call->out, "(Passages are shown as they stand, since small models get fewer answers right. "
+                            "'--answer-by model' has the model write from them.)");
 }
 
 void with_documents_tell(struct call *call, const json_t *answer)
 {
-    const json_t *search = json_object_get(answer, "search");
-    const char *fit = field_text(search, "fit", "");
-    char sources[512];
-    if (!search) return;
-    list_sources(json_object_get(search, "sources"), sources, sizeof sources);
-    if (field_true(search, "withheld"))
-        output_note(&call->out,
-                    "(Without your documents: other members compute a part of this model, and could read them. "
-                    "'mycel serve MODEL --only PEER' names those who may.)");
-    else if (strcmp(fit, "none") == 0 && !args_has(&call->args, "with"))
-        return;  // nobody asked for a search
-    else if (strcmp(fit, "none") == 0)
-        output_note(&call->out, "(Your documents have nothing about this: the model's own words.)");
+    const json_t *search = json_object_get(answer, "search"), *way = json_object_get(search, "way");
+    const bool found = json_array_size(json_object_get(search, "sources")) > 0;
+    if (json_is(way, "summary"))
+        output_note(&call->out, "(The model wrote this summary from the whole text, and can be wrong.)");
+    if (json_is(way, "computed")) output_note(&call->out, "(Computed by mycel, without the model.)");
+    if (!search || (!found && (way || !args_has(&call->args, "with")))) return;  // the search played no part
+    if (found)
+        tell_passages(call, search);
     else
-        output_note(&call->out, strcmp(fit, "answer") == 0 ? "(From %s)" : "(Not certain. Nearest: %s)", sources);
+        output_note(&call->out, "(Your documents have nothing about this: the model's own words.)");
     const bool words = strcmp(field_text(search, "by", ""), "words") == 0;
     const double encoded = field_number(search, "encoded", 0), passages = field_number(search, "passages", 0);
     if (words && !given.told_words && encoded == passages)

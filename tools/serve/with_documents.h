@@ -16,6 +16,8 @@ bool with_documents_may_fetch(void);
 // unit's; -1: there are none. Returns the exit status: a question isn't asked while a document can't be read, since the
 // model would invent an answer.
 int with_documents_add(struct call *call, json_t *fields, int *file);
+// Adds to the fields of `chat` how documents answer. With --json and without --answer-by, only passages do.
+void with_documents_choose_way(const struct call *call, json_t *fields);
 // Has the peer read them, or the documents that belong to the model, and begin to encode them, before the first
 // question. Models that the search lacks are downloaded in the background. Returns the exit status.
 int with_documents_prepare(struct call *call, const char *model);
@@ -26,9 +28,11 @@ void with_documents_answered(struct call *call, const json_t *answer);
 // Note before an answer: the other members that compute a part of the model, and so read the conversation. `readers`:
 // docs/json.md ("generate, chat"), or NULL. Told once, and again when they change.
 void with_documents_tell_readers(struct call *call, const json_t *readers);
-// Does the text of this answer stand in documents, as it is?
+// Does the text of this answer come from documents?
 bool with_documents_said(const json_t *answer);
-// Notes after an answer: its sources, and whether words alone were compared.
+// Note while the model reads a long document. `reading`: docs/json.md ("generate, chat"); NULL: it doesn't any more.
+void with_documents_tell_reading(struct call *call, const json_t *reading);
+// Notes after an answer: who wrote it, its sources, and whether words alone were compared.
 void with_documents_tell(struct call *call, const json_t *answer);
 
 #endif

@@ -328,8 +328,8 @@ static const struct api_route routes[] = {
     {"GET", "/v1", NULL, http_client_page},  // the base URL for programs, opened in a browser
     {"GET", "/metrics", NULL, answer_metrics},
 };
-static const struct api_route one_model = {"GET", "/v1/models/", NULL, answer_model},
-                              question = {"POST", NULL, NULL, answer_question};
+static const struct api_route one_model = {"GET", "/v1/models/", NULL, answer_model};
+static const struct api_route question = {"POST", NULL, NULL, answer_question};
 
 // ---- requests ----
 

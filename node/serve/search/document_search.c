@@ -11,6 +11,7 @@
 #include "node/control/control_server.h"
 #include "node/documents/documents.h"
 #include "node/models/usual_models.h"
+#include "node/serve/search/answer_way.h"
 #include "node/serve/search/passage_choice.h"
 #include "node/serve/search/served_documents.h"
 #include "node/serve/serving.h"
@@ -147,6 +148,11 @@ static void answered(void *context, const struct documents_found *found)
         return;
     }
     json_t *json = found->err ? NULL : document_search_json(found);
+    if (json && !answer_way_look(json, s->request, q->text, found->set)) {
+        json_decref(json);
+        session_fail(s, CORE_ERR_NO_MEMORY, "free some memory", "the documents can't be read as a whole");
+        return;
+    }
     const char *taught = q->taught ? session_text(s, "model") : NULL;
     if (json) q->choice = passage_choice_narrow(q->all, taught, q->text, q->certain, json, chosen, q);
     if (q->choice)
@@ -328,5 +334,6 @@ json_t *document_search_told(json_t *found)
         json_object_del(source, "rows");
         json_object_del(source, "private");
     }
+    json_object_del(found, "whole");
     return found;
 }

@@ -1,6 +1,6 @@
 // Search in the documents that came with a request to `chat` or `generate`, or that belong to its model, and the two
 // ways to use what it finds: hand out the passages, or quote them to the model in the user's turn. The first is the
-// default: the document's own words can't be got wrong by a small model. Loop's thread.
+// default: the document's own words can't be got wrong by a small model. answer_way.h has more ways. Loop's thread.
 #ifndef NODE_SERVE_SEARCH_DOCUMENT_SEARCH_H
 #define NODE_SERVE_SEARCH_DOCUMENT_SEARCH_H
 

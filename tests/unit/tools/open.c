@@ -121,9 +121,11 @@ static void talks_stay_and_files_go(void **state)
     assert_int_equal(page_storage_talk_write(&d, "0123456789abcdef", text("no JSON")), CORE_ERR_MALFORMED);
     assert_int_equal(page_storage_talk_write(&d, "00000000000000aa",
                                              text("{\"title\":\"chat-2\",\"turns\":[{\"question\":\"chat-2\"},"
-                                                  "{\"document\":{\"id\":\"chat-1\"}},{\"document\":null}]}")),
+                                                  "{\"document\":{\"id\":\"chat-1\"}},{\"document\":null},"
+                                                  "{\"documents\":[{\"id\":\"chat-3\"},{\"id\":\"chat-4\"}]}]}")),
                      CORE_ERR_OK);
     assert_true(page_storage_talks_name(&d, "chat-1"));
+    assert_true(page_storage_talks_name(&d, "chat-4"));
     assert_false(page_storage_talks_name(&d, "chat-2"));
     assert_int_equal(page_storage_talk_forget(&d, "00000000000000aa"), CORE_ERR_OK);
     assert_false(page_storage_talks_name(&d, "chat-1"));

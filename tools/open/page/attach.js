@@ -3,11 +3,23 @@
 // that name it, and goes with the last one: the page's server refuses to remove it earlier.
 const CONTEXT_BYTES = 64000;
 
-function attached(document) {
-  talk.attached = document && document.id ? { name: document.name, id: document.id, bytes: document.bytes } : document;
-  talk.reading = "";
-  say($("attached"), document ? document.name : "");
-  $("document").hidden = !document;
+function chipOf({ id, name }, state) {
+  const node = el("li"), remove = button(`Remove ${name}`, () => detach(id), "close", true);
+  remove.className = "quiet";
+  node.append(icon("book"), el("bdi", state ? `${name}: ${state}` : name), remove);
+  return node;
+}
+
+function drawAttached() {
+  const chips = [...talk.attached.map((d) => [d]), ...[...talk.reading.values()].map((d) => [d, d.state])];
+  renew($("attached"), chips.map(([d, state]) => [d.id, d.name, state]), () => chips.map((chip) => chipOf(...chip)));
+  $("documents").hidden = !chips.length;
+}
+
+// Without the text that a model has read as a whole. Chats of mycel 0.3 have documents that are nothing else.
+function attached(documents) {
+  talk.attached = documents.map((d) => (d.id ? { name: d.name, id: d.id, bytes: d.bytes } : d));
+  drawAttached();
 }
 
 // Plain text, or null.
@@ -20,52 +32,71 @@ async function plainText(file) {
   }
 }
 
-// True once it is attached, in place of the one before. It can be taken away while it is read.
-async function attach(file) {
-  const id = `chat-${drawnId()}`, text = await plainText(file), before = talk.attached;
-  const said = (what) => {
-    if (talk.reading !== id) return;
-    say($("attached"), `${file.name}: ${what}`);
-    $("document").hidden = false;
+// True once it is attached, in place of one with its name. It can be taken away while it is read.
+async function attach(file, id) {
+  const said = (state) => {
+    if (talk.reading.has(id)) talk.reading.set(id, { id, name: file.name, state });
+    drawAttached();
   };
-  talk.reading = id;
-  trouble("");
+  if (!talk.reading.has(id)) return false;
   said("reading");
-  try {
-    const dropped = await upload(file, (part) => said(`${Math.round(100 * part)}%`));
-    said("reading");
-    await run("keep", { file: dropped, name: id });
-    if (talk.reading !== id) {
-      forgetDocument(id);
-      return false;
-    }
-    if (text) talk.texts.set(id, text);
-    attached({ name: file.name, id, bytes: file.size });
-    if (before) forgetDocument(before.id);
-    $("question").focus();
-    return true;
-  } catch (why) {
-    if (talk.reading === id) attached(before);
-    trouble(`${file.name}: ${why.message.split(`/${file.name}: `).at(-1)}`);
+  const text = await plainText(file), dropped = await upload(file, (part) => said(`${Math.round(100 * part)}%`));
+  said("reading");
+  await run("keep", { file: dropped, name: id });
+  if (!talk.reading.delete(id)) {
+    forgetDocument(id);
+    return false;
   }
+  const before = talk.attached.filter((d) => d.name === file.name || !d.id);
+  if (text) talk.texts.set(id, text);
+  attached([...talk.attached.filter((d) => !before.includes(d)), { name: file.name, id, bytes: file.size }]);
+  for (const d of before) forgetDocument(d.id);
+  return true;
+}
+
+// One after the other; a question waits for them. `faults`: what is wrong with other files that were dropped with them.
+function attachSoon(files, faults = []) {
+  trouble(faults.join(" "));
+  for (const file of files) {
+    const id = `chat-${drawnId()}`, refused = (why) => {
+      talk.reading.delete(id);
+      drawAttached();
+      faults.push(`${file.name}: ${why.message.split(`/${file.name}: `).at(-1).replace(/\.?$/, ".")}`);
+      trouble(faults.join(" "));
+      return false;
+    };
+    const attaching = Promise.resolve(talk.attaching || true).then(async (good) => {
+      const own = await attach(file, id).catch(refused);
+      if (talk.attaching === attaching) talk.attaching = null;
+      return good && own;
+    });
+    talk.reading.set(id, { id, name: file.name, state: "waiting" });
+    talk.attaching = attaching;
+  }
+  drawAttached();
   $("question").focus();
-  return false;
 }
 
-// One after the other; a question waits for them.
-function attachSoon(file) {
-  const attaching = Promise.resolve(talk.attaching).then(() => attach(file)).catch((why) => trouble(why.message)).then((good) => {
-    if (talk.attaching === attaching) talk.attaching = null;
-    return good;
-  });
-  talk.attaching = attaching;
-}
-
-function detach() {
-  const { id } = talk.attached || {};
-  attached(null);
+function detach(id) {
+  talk.reading.delete(id);
+  attached(talk.attached.filter((d) => d.id !== id));
   forgetDocument(id);
   $("question").focus();
+}
+
+// Files that are dropped anywhere: texts to train on in that room, and else documents of the chat.
+async function takeDropped({ files, items }) {
+  const folders = [...items].map((item) => item.webkitGetAsEntry()).filter((entry) => entry && entry.isDirectory).map((entry) => entry.name);
+  const taken = [...files].filter((file) => !folders.includes(file.name) && !/\.gguf$/i.test(file.name));
+  const faults = [...files].filter((file) => !taken.includes(file))
+    .map(({ name }) => (folders.includes(name) ? `${name} is a folder: open it, and drop its files.` : `${name} is a model: add it under Models.`));
+  if (now.room === "teach") {
+    trouble(faults.join(" "));
+    for (const file of taken) await takeText(file);
+    return;
+  }
+  if (taken.length && now.room !== "talk") go("talk");
+  attachSoon(taken, faults);
 }
 
 // Without them only a question's words are compared, or its meaning less well.
@@ -78,14 +109,17 @@ async function fetchSearchModels() {
   $("question").focus({ preventScroll: true });
 }
 
-const names = (id, turns) => turns.some((t) => t.document && t.document.id === id);
+const names = (id, turns) => turns.some((t) => t.documents.some((d) => d.id === id));
+
+// The questions of a saved chat. Up to mycel 1.0 each had one document at most.
+const turnsOf = (kept) => (kept.turns || []).map(({ document, ...t }) => ({ documents: document ? [document] : [], ...t }));
 
 // Whether one was attached that no question of this chat is about yet.
-const documentWaits = () => talk.reading || (talk.attached && !names(talk.attached.id, talk.now.turns));
+const documentWaits = () => talk.reading.size || talk.attached.some((d) => !names(d.id, talk.now.turns));
 
 // Unless this page still needs it: here, or for a chat that can be brought back.
 async function forgetDocument(id, leaving = false) {
-  if (!id || names(id, [...talk.now.turns, { document: talk.attached }]) || (chats.gone && names(id, JSON.parse(chats.gone.text).turns))) return;
+  if (!id || names(id, [...talk.now.turns, { documents: talk.attached }]) || (chats.gone && names(id, turnsOf(JSON.parse(chats.gone.text))))) return;
   talk.texts.delete(id);
   await call("/do", "POST", JSON.stringify({ act: "unkeep", name: id }), undefined, leaving).catch(() => {});
 }
@@ -96,6 +130,6 @@ function forgetDocuments(leaving = false) {
   chats.gone = null;
   if (!leaving) sessionStorage.removeItem("gone");
   if (!gone) return Promise.resolve();
-  const ids = new Set(JSON.parse(gone.text).turns.map((t) => t.document && t.document.id).filter(Boolean));
+  const ids = new Set(turnsOf(JSON.parse(gone.text)).flatMap((t) => t.documents.map((d) => d.id)));
   return Promise.all([...ids].map((id) => forgetDocument(id, leaving)));
 }

@@ -67,7 +67,7 @@ function show(t) {
 async function write(t) {
   if (!t.turns.length || t.forgotten) return;
   const stamp = drawnId(), title = [...t.turns[0].question].slice(0, 60).join("");
-  const turns = t.turns.map(({ question, document, answers }) => ({ question, document, answers: answers.map(({ model, text, end, read, sources }) => ({ model, text, end, read, sources })) }));
+  const turns = t.turns.map(({ question, documents, answers }) => ({ question, documents, answers: answers.map(({ model, text, end, read, sources, way }) => ({ model, text, end, read, sources, way })) }));
   for (;;) {
     t.id = t.id || drawnId();
     try {
@@ -90,15 +90,15 @@ function keepTalk(t) {
   return talk.keeping;
 }
 
-// Its last document is attached again, unless another one waits for a question.
+// Its last documents are attached again, unless another one waits for a question.
 async function openTalk(id) {
   if (id && id === talk.now.id && talk.asking) return;  // it is open, with more than was saved
   stopAsking();
-  const kept = id ? await (await call(`/talks/${id}`)).json() : {}, turns = kept.turns || [], last = turns.at(-1);
+  const kept = id ? await (await call(`/talks/${id}`)).json() : {}, turns = turnsOf(kept), last = turns.at(-1);
   const waits = documentWaits();
   if (id) chats.stamps.set(id, kept.stamp || "");
   show({ id, turns });
-  if (!waits) attached(last && last.document && last.document.id ? last.document : null);
+  if (!waits) attached(last ? last.documents.filter((d) => d.id) : []);
   if (last) chooseModels(last.answers.map((a) => a.model));
   await showTalks();
 }
@@ -122,7 +122,7 @@ async function forgetTalk(id) {
   }
   chats.gone = { id, text };
   if (open && t === talk.now) {
-    if (talk.attached && names(talk.attached.id, t.turns)) attached(null);
+    attached(talk.attached.filter((d) => !names(d.id, t.turns)));
     show({ id: "", turns: [] });
   }
   sessionStorage.setItem("gone", JSON.stringify(chats.gone));

@@ -175,11 +175,13 @@ $("question").addEventListener("keydown", (event) => {
   if (!talk.asking) $("ask").requestSubmit();
 });
 $("question").addEventListener("input", fitQuestion);
-$("attach").addEventListener("change", (event) => { if (event.target.files[0]) attachSoon(event.target.files[0]); event.target.value = ""; });
-$("detach").addEventListener("click", detach);
-for (const kind of ["dragover", "drop"]) $("ask").addEventListener(kind, (event) => {
-  event.preventDefault();
-  if (kind === "drop" && event.dataTransfer.files[0]) attachSoon(event.dataTransfer.files[0]);
+$("attach").addEventListener("change", (event) => { attachSoon([...event.target.files]); event.target.value = ""; });
+for (const kind of ["dragover", "dragleave", "drop"]) addEventListener(kind, (event) => {
+  const { types } = event.dataTransfer;
+  if (types.length && !types.includes("Files")) return;  // words that are dragged into a field
+  event.preventDefault();  // the browser would leave the page to show the file
+  document.body.classList.toggle("dropping", kind === "dragover");
+  if (kind === "drop" && now.status) takeDropped(event.dataTransfer).catch((why) => trouble(why.message));
 });
 $("find").addEventListener("input", () => findChats().catch((why) => trouble(why.message)));
 $("new-talk").addEventListener("click", newTalk);
@@ -189,11 +191,6 @@ matchMedia("(max-width: 62rem)").addEventListener("change", () => showPast(false
 document.addEventListener("pointerdown", (event) => { if (!$("past").contains(event.target)) showPast(false); });
 for (const id of ["model", "second"]) $(id).addEventListener("change", () => { keepModels(); widen(); });
 $("texts").addEventListener("change", async (event) => { for (const file of [...event.target.files]) await takeText(file); event.target.value = ""; });
-for (const kind of ["dragenter", "dragover", "dragleave", "drop"]) $("drop").addEventListener(kind, async (event) => {
-  event.preventDefault();
-  $("drop").classList.toggle("over", kind === "dragenter" || kind === "dragover");
-  if (kind === "drop") for (const file of [...event.dataTransfer.files]) await takeText(file);
-});
 document.addEventListener("click", (event) => {
   const to = event.target.closest("[data-room]");
   if (to) go(to.dataset.room);
@@ -207,7 +204,7 @@ addEventListener("popstate", (event) => { if (event.state) go(event.state, true,
 document.addEventListener("visibilitychange", () => { if (!document.hidden) look(); });
 
 // What was typed and not yet sent comes back after a reload.
-const TYPED = ["question", "questions", "lesson-name", "time", "model-name", "mesh-name", "found-name", "join-name"];
+const TYPED = ["question", "questions", "lesson-name", "time", "model-name", "mesh-name", "found-name", "join-name", "answer-by"];
 addEventListener("pagehide", () => {
   sessionStorage.setItem("typed", JSON.stringify([talk.attached, ...TYPED.map((id) => $(id).value)]));
   sessionStorage.setItem("place", scrollY);
@@ -216,14 +213,15 @@ addEventListener("pagehide", () => {
 history.scrollRestoration = "manual";  // the chat isn't there yet when the browser would scroll
 
 async function comeBack() {
-  const [document, ...typed] = JSON.parse(sessionStorage.getItem("typed") || "[]");
+  const [documents, ...typed] = JSON.parse(sessionStorage.getItem("typed") || "[]");
   typed.forEach((text, i) => { $(TYPED[i]).value = text; });
-  attached(document || null);
+  const waiting = [documents || []].flat();
+  attached(waiting);
   keepTexts(JSON.parse(sessionStorage.getItem("texts") || "[]"));
   fitQuestion();
   const place = Number(sessionStorage.getItem("place")), { models } = choice;
   await openTalk(sessionStorage.getItem("talk") || "").catch(() => openTalk(""));
-  if (!document) attached(null);
+  attached(talk.attached.filter((d) => waiting.some(({ id }) => id === d.id) || !names(d.id, talk.now.turns)));  // without those that were taken away
   forgetDocuments();
   if (models.length) chooseModels(models);
   now.place = place;

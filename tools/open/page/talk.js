@@ -1,6 +1,6 @@
 // The chat that is open: each question with an answer by one or two models.
-const SHORT_TOKENS = 64;
-const talk = { now: { id: "", turns: [] }, asking: null, attached: null, attaching: null, reading: "", waits: false, edited: "", texts: new Map(), missing: [], keeping: Promise.resolve() };
+const SHORT_TOKENS = 64, NAMED = 4;
+const talk = { now: { id: "", turns: [] }, asking: null, attached: [], attaching: null, reading: new Map(), waits: false, edited: "", texts: new Map(), missing: [], keeping: Promise.resolve() };
 
 function button(text, act, name, only) {
   const node = el("button");
@@ -36,13 +36,31 @@ function fitQuestion() {
 
 // ---- drawn ----
 
-// Passages that an answer comes from, opened in place.
-function drawSource(s, i) {
-  const node = el("details", null, "source"), place = s.heading || (s.row ? `row ${s.row}` : "");
-  const title = el("summary");
-  title.append(el("span", `${i + 1}`, "number-of"), el("bdi", [s.file, place].filter(Boolean).join(", ")));
-  node.append(title, el("blockquote", s.quote));
+function titled(node, s, i) {
+  const place = [s.file, s.page && `page ${s.page}`, s.heading || (s.row && `row ${s.row}`)];
+  node.append(el("span", `${i + 1}`, "number-of"), el("bdi", place.filter(Boolean).join(", ")));
   return node;
+}
+
+// A passage that an answer comes from, opened in place.
+function drawSource(s, i) {
+  const node = el("details", null, "source");
+  node.append(titled(el("summary"), s, i), el("blockquote", s.quote));
+  return node;
+}
+
+// One of several that are the answer.
+function drawPassage(s, i) {
+  const node = el("figure", null, "passage");
+  node.append(titled(el("figcaption"), s, i), el("blockquote", s.quote, "verbatim"));
+  return node;
+}
+
+// Only what a model wrote is Markdown: a document's text stands as it is.
+function drawWords(answer) {
+  if (answer.way === "near") answer.body.replaceChildren(...answer.sources.map(drawPassage));
+  else if (["passages", "computed", "declined"].includes(answer.way)) answer.body.replaceChildren(el("p", answer.text, "verbatim"));
+  else render(answer.body, answer.text);
 }
 
 function drawAnswer(answer, alone) {
@@ -53,22 +71,24 @@ function drawAnswer(answer, alone) {
   answer.under = node.appendChild(el("p", null, "under"));
   answer.node = node;
   answer.text = answer.text || "";  // it was never asked for
-  render(answer.body, answer.text);
   finish(answer);
   return node;
 }
 
 function finish(answer) {
-  answer.cited.replaceChildren(...(answer.sources || []).map(drawSource));
+  drawWords(answer);
+  answer.cited.replaceChildren(...(answer.way === "near" ? [] : answer.sources || []).map(drawSource));
   say(answer.under, answer.end || "");
 }
+
+const namesOf = ({ documents }) => (documents.length > NAMED ? `${documents.length} documents` : inWords(documents.map((d) => d.name)));
 
 function drawTurn(turn, index, turns) {
   const node = el("li"), asked = el("div", null, "asked"), answers = el("div", null, "answers"), tools = el("p", null, "tools"), head = el("div", null, "asked-row");
   asked.append(el("span", "You asked: ", "hidden"), turn.question);
-  if (turn.document) {
+  if (turn.documents.length) {
     const chip = el("p", null, "with");
-    chip.append(icon("book"), el("bdi", turn.document.name));
+    chip.append(icon("book"), el("bdi", namesOf(turn)));
     asked.append(chip);
   }
   const edit = button("Edit the question", () => editTurn(index), "edit", true);
@@ -78,9 +98,9 @@ function drawTurn(turn, index, turns) {
   const copy = button("Copy", () => copyBy(copy.lastChild, turn.answers.map((a) => a.text).join("\n\n")), "copy");
   tools.append(copy);
   if (index === turns.length - 1) {
-    const whole = turn.document && !turn.document.text && talk.texts.get(turn.document.id);
-    if (whole && turn.answers.every(staysHere)) tools.append(button("Read the whole document", () => answerAgain(turn, { document: { ...turn.document, ...whole } }), "book"));
-    if (turn.document && talk.missing.length) tools.append(button("Find better answers", fetchSearchModels, "search"));
+    const [d] = turn.documents, whole = turn.documents.length === 1 && !d.text && talk.texts.get(d.id);
+    if (whole && turn.answers.every(staysHere)) tools.append(button("Read the whole document", () => answerAgain(turn, { documents: [{ ...d, ...whole }] }), "book"));
+    if (d && talk.missing.length) tools.append(button("Find better answers", fetchSearchModels, "search"));
     tools.append(button("Ask again", () => answerAgain(turn), "again"));
   }
   for (const b of tools.children) b.className = "quiet";
@@ -109,9 +129,9 @@ function editTurn(index) {
   stopAsking();
   trouble("");
   $("question").value = talk.edited = turn.question;
-  if (typed.trim() || !documentWaits()) attached(turn.document || null);  // a new document stays, to be asked about
-  show({ id: last ? id : "", turns: turns.slice(0, index), left: last && turn.document ? turn.document.id : "" });
-  if (before) forgetDocument(before.id);
+  if (typed.trim() || !documentWaits()) attached(turn.documents);  // a new document stays, to be asked about
+  show({ id: last ? id : "", turns: turns.slice(0, index), left: last ? turn.documents : [] });
+  for (const d of before) forgetDocument(d.id);
   fitQuestion();
   $("question").focus();
 }
@@ -128,20 +148,31 @@ const staysHere = ({ model, readers }) => !placeOf(model) && (!readers || reader
 function messagesOf(turns, which) {
   const { model } = turns.at(-1).answers[which];
   const answerOf = (t) => (t.answers[which] && t.answers[which].text ? t.answers[which] : t.answers[0]);
-  const full = ({ question, document: d, answers }) => (readsWhole(d, model) ? `${question}\n\nThis is ${d.name}:\n\n${d.text.slice(0, (answers[which] || answers[0]).read)}` : question);
-  return turns.flatMap((t, i) => [{ role: "user", content: full(t) }, ...(i < turns.length - 1 ? [{ role: "assistant", content: answerOf(t).text, documents: !!(answerOf(t).sources || []).length }] : [])]);
+  const full = ({ question, documents: [d], answers }) => (readsWhole(d, model) ? `${question}\n\nThis is ${d.name}:\n\n${d.text.slice(0, (answers[which] || answers[0]).read)}` : question);
+  return turns.flatMap((t, i) => [{ role: "user", content: full(t) }, ...(i < turns.length - 1 ? [{ role: "assistant", content: answerOf(t).text, documents: !!(answerOf(t).way || (answerOf(t).sources || []).length) }] : [])]);
 }
 
 const ENDS = { length: "The answer reached its maximum length: ask the model to continue.", repetition: "The model began to repeat itself here, and was stopped. Other words may help." };
-const FITS = { none: (d) => `Nothing in ${d.name} answers this clearly: these are the model's own words.`, near: () => "Not certain: these passages are the nearest." };
+
+// Where an answer comes from, and how sure that is.
+function originOf(turn, search) {
+  const { way, fit } = search;
+  if (!way) return [turn.documents.length && `Nothing in ${namesOf(turn)} answers this clearly: these are the model's own words.`];
+  return [search.declined, search.withheld && "Other machines compute this model, so it gets no documents.",
+    { passages: fit === "near" ? "Not certain: these passages are the nearest." : "As it stands in the document.",
+      written: `${fit === "near" ? "Not certain: the model wrote this from the nearest passages" : "The model wrote this from the passage"}, and can be wrong.`,
+      summary: "The model wrote this summary from the whole text, and can be wrong.", computed: "Computed by mycel, without the model." }[way]];
+}
+
+const wordsAlone = ({ by, way }) => by === "words" && [undefined, "passages", "written"].includes(way) && "Only words were compared, not their meaning.";
 
 // Other members that compute a part of the model.
 const readersOf = (r) => `${r.names.join(", ")} can read this chat${r.named ? "" : ", but no answers from your documents"}: the model is spread over several machines.`;
 
 // What it didn't read, and why it ended.
 function endOf(turn, answer, told) {
-  const d = turn.document, read = readsWhole(d, answer.model), fit = told.search && FITS[told.search.fit];
-  return [answer.readers && readersOf(answer.readers), d && !read && fit && fit(d), ENDS[told.end], answer.goesOn && "This model doesn't answer questions; it continues your text.",
+  const [d] = turn.documents, read = readsWhole(d, answer.model), search = !read && told.search && (d || told.search.way) && told.search;
+  return [answer.readers && readersOf(answer.readers), ...(search ? [...originOf(turn, search), wordsAlone(search)] : []), ENDS[told.end], answer.goesOn && "This model doesn't answer questions; it continues your text.",
     read && (answer.read || d.cut) && `The model read the first ${bytes(new Blob([d.text.slice(0, answer.read)]).size)} of ${bytes(d.bytes)} of ${d.name}.`,
     told.left_out && `Without the first ${told.left_out} messages: the chat is longer than the model's context.`].filter(Boolean).join(" ");
 }
@@ -155,7 +186,7 @@ function grow(answer) {
   answer.drawing = requestAnimationFrame(() => {
     const follows = atEnd();
     answer.drawing = 0;
-    render(answer.body, answer.text);
+    drawWords(answer);
     if (follows) toEnd();
   });
 }
@@ -168,13 +199,16 @@ function goesOn(answer) {
 }
 
 async function answerOnce(turns, turn, which, signal) {
-  const answer = turn.answers[which], messages = messagesOf(turns, which), d = turn.document;
-  const wish = answer.goesOn ? { verb: "generate", prompt: messages.at(-1).content } : { verb: "chat", messages, ...(d && d.id && !readsWhole(d, answer.model) ? { documents: [{ text: d.id }] } : {}) };
+  const answer = turn.answers[which], messages = messagesOf(turns, which);
+  const documents = turn.documents.filter((d) => d.id && !readsWhole(d, answer.model)).map((d) => ({ text: d.id, title: d.name }));
+  const searched = documents.length ? { documents, answer_by: $("answer-by").value } : { answer_by: "passages" };
+  const wish = answer.goesOn ? { verb: "generate", prompt: messages.at(-1).content } : { verb: "chat", messages, ...searched };
   let cut = false;
   const told = await lines("/ask", { ...wish, model: answer.model, repeat_penalty: penaltyOf(answer.model) }, (piece) => {
     if (piece.waiting) say(answer.under, piece.waiting.cause || "Waiting");
     if (piece.error) throw new Refused(piece);
     if (piece.readers) say(answer.under, readersOf(answer.readers = piece.readers));
+    if (piece.reading) say(answer.under, `Reading part ${piece.reading.part} of ${piece.reading.parts}`);
     if (!piece.text) return true;
     if (!answer.text) say(answer.under, "");
     answer.text += piece.text;
@@ -187,20 +221,22 @@ async function answerOnce(turns, turn, which, signal) {
 
 // A document that is longer than the model reads is cut until it fits, and leaves room for an answer.
 async function answerBy(turns, turn, which, signal) {
-  const answer = turn.answers[which], { document: d } = turn, shorten = (to) => {
+  const answer = turn.answers[which], [d] = turn.documents, shorten = (to) => {
     if (!readsWhole(d, answer.model)) return false;
     answer.read = Math.floor((answer.read || d.text.length) * to);
     return answer.read > 0;
   };
   for (;;) {
     answer.text = "";
-    say(answer.under, d ? `Reading ${d.name}` : "Reading the question");
+    say(answer.under, d ? `Reading ${namesOf(turn)}` : "Reading the question");
     try {
       const told = await answerOnce(turns, turn, which, signal);
       if (told.end === "length" && told.tokens < SHORT_TOKENS && shorten(0.7)) continue;
       answer.end = endOf(turn, answer, told);
       if (d && told.search) talk.missing = told.search.missing || [];  // this machine's peer has searched
-      answer.sources = (told.annotations || []).map((s) => ({ file: d && s.filename === d.id ? d.name : s.filename, row: s.row, heading: s.heading, quote: s.quote }));
+      const nameOf = (file) => (turn.documents.find(({ id }) => id === file) || { name: file }).name, { way, fit } = told.search || {};
+      answer.sources = (told.annotations || []).map((s) => ({ file: nameOf(s.filename), page: s.page, row: s.row, heading: s.heading, quote: s.quote }));
+      answer.way = way === "passages" && fit === "near" ? "near" : way;
       return;
     } catch (why) {
       const is = (why.told || {}).error, [, has, reads] = /has (\d+) tokens, and the model reads (\d+)/.exec(why.message) || [0, 3, 2];
@@ -235,7 +271,6 @@ async function answerAll(t, turn, signal) {
         if (why.name !== "AbortError") answer.end = why.message;
       }
       answer.node.classList.remove("writing");
-      render(answer.body, answer.text);
       finish(answer);
     }));
   });
@@ -246,7 +281,7 @@ async function answerAll(t, turn, signal) {
 async function answerTurn(t, turn) {
   if (talk.asking) return;
   const way = new AbortController(), keeper = setInterval(() => keepTalk(t), KEEP_MS);
-  for (const answer of turn.answers) Object.assign(answer, { text: "", end: "Interrupted", sources: [] });
+  for (const answer of turn.answers) Object.assign(answer, { text: "", end: "Interrupted", sources: [], way: undefined });
   if (t === talk.now) drawTalk();
   if (document.activeElement === document.body) $("question").focus({ preventScroll: true });  // the button that was pressed is gone
   toEnd();
@@ -263,7 +298,7 @@ async function answerTurn(t, turn) {
     if (follows) toEnd();
   }
   await keepTalk(t);
-  forgetDocument(t.left);  // of the question as it was before
+  for (const d of t.left || []) forgetDocument(d.id);  // of the question as it was before
   await showTalks();
 }
 
@@ -298,10 +333,10 @@ async function ask() {
   $("question").focus({ preventScroll: true });
   fitQuestion();
   keepModels();
-  const turn = { question, document: talk.attached, answers: models.map((model) => ({ model })) };
+  const turn = { question, documents: talk.attached, answers: models.map((model) => ({ model })) };
   trouble("");
   notice("");
-  if (talk.attached && !talk.attached.id) attached(null);
+  attached(talk.attached.filter((d) => d.id));
   talk.now.turns.push(turn);
   await answerTurn(talk.now, turn);
 }
