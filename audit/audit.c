@@ -1267,6 +1267,7 @@ static struct {
     uint64_t learned;      /* 1: passages are chosen by what is learned in them */
     uint64_t fewer_steps;  /* 1: a trainer may stop before its last step */
     uint64_t vote_online;  /* 1: members that are away have no vote */
+    uint64_t most_steps;   /* rounds get more steps on slow lines, up to about so many; 0: all have the same */
     /* Retention: the text's last `general` passages have general questions, and every `period`-th step reads them.
      * The adapter ignores the main `directions` of its inputs in the first `sampled` of them. */
     uint64_t general, period, weight, sampled, directions;
@@ -1288,6 +1289,7 @@ struct manifest {
     uint8_t bytes[65535], hash[32], before[32], cut[32], params[32], outer[32];
     size_t size;
     uint64_t height, round, attempt, tokens, measured, duration;
+    uint64_t steps_done, send_time, step_time; /* of all rounds so far; ms to send, and microseconds for a step */
     double loss, held_out;
     int state, count, version;
     struct member member[MEMBERS];
@@ -1345,6 +1347,10 @@ static void read_description(struct bytes entry)
                 run.directions > 256 || !run.sampled != !run.directions)
                 wrong("its retention is out of range");
             break;
+        case 28:
+            run.most_steps = take_number(&field, 8);
+            if (!run.most_steps || run.most_steps > 100000) wrong("its limit for a round's steps is out of range");
+            break;
         case 30: run.packed = take_number(&field, 8); break;
         case 31:
             run.epochs = take_number(&field, 4), run.epoch_windows = take_number(&field, 4);
@@ -1377,13 +1383,18 @@ static void read_description(struct bytes entry)
 /* Where a manifest's fields begin, for the two places that treat it as bytes. */
 enum { HEIGHT = 34, BEFORE = 54, LOSS = 190, MEASURED = 198, STATE = 214, FIRST_MEMBER = 216, MEMBER_SIZE = 89 };
 
+static int manifest_version(void)
+{
+    return run.most_steps ? 5 : run.most_windows ? 4 : 3;
+}
+
 static void read_manifest(struct manifest *manifest, struct bytes from)
 {
     memcpy(manifest->bytes, from.at, manifest->size = from.left);
     from.at = manifest->bytes;
     blake(manifest->hash, from.at, from.left);
     manifest->version = (int)take_number(&from, 1) - (run.epochs ? 16 : 0);
-    if (manifest->version != (run.most_windows ? 4 : 3)) wrong("it is a manifest of version %d", manifest->version);
+    if (manifest->version != manifest_version()) wrong("it is a manifest of version %d", manifest->version);
     take(&from, 1);
     if (memcmp(take(&from, 32), run.id, 32)) wrong("it is of another run");
     manifest->height = take_number(&from, 8);
@@ -1420,7 +1431,11 @@ static void read_manifest(struct manifest *manifest, struct bytes from)
     manifest->duration = take_number(&from, 8);
     take(&from, 8); /* who measured the held-out loss */
     for (int i = 0; i < manifest->count; i++)
-        manifest->member[i].windows = run.most_windows ? take_number(&from, 2) : 0;
+        manifest->member[i].windows = manifest_version() > 3 ? take_number(&from, 2) : 0;
+    if (run.most_steps) {
+        manifest->steps_done = take_number(&from, 8);
+        manifest->send_time = take_number(&from, 4), manifest->step_time = take_number(&from, 4);
+    }
     struct ranges *unread = &manifest->unread;
     unread->count = run.epochs ? (int)take_number(&from, 2) : 0;
     if (unread->count > RANGES) wrong("it has %d ranges of unread passages", unread->count);
@@ -1435,7 +1450,7 @@ static void make_first_manifest(struct manifest *first)
 {
     static uint8_t bytes[65535];
     uint8_t *end = bytes + FIRST_MEMBER - 1;
-    bytes[0] = run.most_windows ? 4 : 3, bytes[1] = 2;
+    bytes[0] = (uint8_t)manifest_version(), bytes[1] = 2;
     memcpy(bytes + 2, run.id, 32);
     memcpy(bytes + 118, run.params, 32);
     memcpy(bytes + 150, run.outer, 32);
@@ -1445,7 +1460,7 @@ static void make_first_manifest(struct manifest *first)
     memcpy(end, run.members.at, run.members.left), end += run.members.left;
     write_little(end, run.exponents.left, 4), end += 4;
     memcpy(end, run.exponents.at, run.exponents.left), end += run.exponents.left;
-    end += 8 + 8 + (run.most_windows ? 2 * run.members.at[0] : 0);
+    end += 8 + 8 + (manifest_version() > 3 ? 2 * run.members.at[0] : 0) + (run.most_steps ? 16 : 0);
     if (run.epochs) { /* one range, with all positions */
         bytes[0] += 16;
         write_little(end, 1, 2), write_little(end + 6, run.epochs * run.epoch_windows, 4), end += 10;
@@ -1912,18 +1927,124 @@ static int compare_numbers(const void *a, const void *b)
     return (first > second) - (first < second);
 }
 
+/* In a run with a time limit the number of rounds is an estimate from those so far. */
+static uint64_t expected_rounds(const struct manifest *from)
+{
+    if (!run.time || !from->round || !from->duration) return run.rounds;
+    double estimate = (double)from->round * ((double)run.time / (double)from->duration) + 0.5;
+    uint64_t rounds = estimate < 16777216 ? (uint64_t)estimate : 16777216;
+    if (run.fewer_steps && from->duration < run.time - run.time / 20 && rounds <= from->round) return from->round + 1;
+    return rounds > from->round ? rounds : from->round;
+}
+
+/* The steps of a round: the run's before it and in all, its own, and those of them that are smaller at its begin */
+struct steps {
+    uint64_t before, total, count, ramp;
+};
+
+/* In some runs a round has so many steps that they take four times as long as its sending. */
+static struct steps steps_after(const struct manifest *from)
+{
+    uint64_t usual = (uint64_t)settings.steps, wanted = usual, planned = run.rounds * usual;
+    struct steps steps = {from->round * usual, expected_rounds(from) * usual, usual, run.ramp};
+    if (run.epochs) { /* the clock counts what all members together have read */
+        uint64_t unread = 0, windows = 0;
+        for (int i = 0; i < from->unread.count; i++) unread += from->unread.end[i] - from->unread.from[i];
+        for (int i = 0; i < from->count; i++)
+            windows += from->member[i].windows ? from->member[i].windows : (uint64_t)model.batch;
+        steps.before = (run.epochs * run.epoch_windows - unread) / windows;
+        steps.total = steps.before + (unread + windows - 1) / windows;
+    }
+    if (!run.most_steps) return steps;
+    if (from->step_time) wanted = (4000 * from->send_time + from->step_time - 1) / from->step_time;
+    if (wanted > run.most_steps) wanted = run.most_steps;
+    if (wanted < usual) wanted = usual;
+    uint64_t left = planned > from->steps_done ? planned - from->steps_done : 0;
+    if (run.time && from->round && from->duration) {
+        uint64_t time = run.time > from->duration ? run.time - from->duration : 0;
+        double rounds = (double)from->steps_done * ((double)time / (double)from->duration) / (double)wanted + 0.5;
+        left = wanted * (rounds < 1 ? time > run.time / 20 : rounds < 16777216 ? (uint64_t)rounds : 16777216);
+    }
+    if (run.epochs)
+        left = steps.total - steps.before;
+    else
+        steps.before = from->steps_done, steps.total = from->steps_done + left;
+    uint64_t rounds = wanted == usual || left < wanted ? (left + wanted - 1) / wanted : left / wanted;
+    if (rounds) steps.count = (left + rounds - 1) / rounds;
+    steps.ramp = steps.count < 10 ? steps.count * 4 / 5 : 8;
+    return steps;
+}
+
+/* How long a trainer says that its steps took, in 128ths of a millisecond */
+static uint64_t time_of(const struct commit *commit)
+{
+    return (uint64_t)(128 + (commit->speed >> 4 & (run.most_steps ? 120 : 127))) << (commit->speed >> 11);
+}
+
+/* The bytes of an update that weighs 1, or of a sum of updates that weigh so much together */
+static uint64_t bytes_of(uint64_t weight)
+{
+    uint64_t bits = (uint64_t)settings.bits;
+    while ((uint64_t)1 << (bits - (uint64_t)settings.bits) < weight) bits++;
+    return run.elements / 8 * (bits > 16 ? 24 : bits);
+}
+
+/* What the cut's updates weigh together, in the smallest whole numbers, each at most 63 */
+static uint64_t weight_of_cut(void)
+{
+    uint64_t factor = 0, largest = 0, total = 0;
+    for (int i = 0; i < cut.count; i++) {
+        uint64_t other = cut.commit[i].tokens ? windows_of(cut.commit[i].slot) : 0;
+        if (other > largest) largest = other;
+        for (uint64_t rest; other; factor = other, other = rest) rest = factor % other;
+    }
+    for (int i = 0; i < cut.count; i++) {
+        if (!cut.commit[i].tokens) continue;
+        uint64_t weight = windows_of(cut.commit[i].slot) / factor, most = largest / factor;
+        if (most > 63) weight = (126 * weight + most) / (2 * most);
+        total += weight ? weight : 1;
+    }
+    return total;
+}
+
+/* Both times follow from what the commits say: a step's is the median, and sending is one update on the slowest line,
+ * then the sum to everybody on the lines of those that sum. */
+static void check_times(const struct manifest *next)
+{
+    uint64_t times[MEMBERS], slowest = 0, summing = 0, send = 0, members = (uint64_t)cut.count;
+    uint64_t steps = steps_after(&now).count;
+    size_t count = 0;
+    for (const struct commit *commit = cut.commit; commit < cut.commit + cut.count; commit++) {
+        int power = commit->speed & 15;
+        uint64_t rate = power ? (uint64_t)(64 + 8 * (commit->speed >> 4 & 7)) << (power - 1) : 0; /* bytes a ms */
+        if (commit->tokens) times[count++] = time_of(commit);
+        if (rate && (!slowest || rate < slowest)) slowest = rate;
+        for (int i = 0; i < now.count; i++)
+            if (now.member[i].slot == commit->slot && now.member[i].flags & SUMS) summing += rate;
+    }
+    if (!count) wrong("it closes a round without updates");
+    qsort(times, count, sizeof *times, compare_numbers);
+    uint64_t step = times[(count - 1) / 2] * 1000 / 128 / steps;
+    if (members > 1 && slowest && run.byzantine) send = members * bytes_of(1) / slowest;
+    if (members > 1 && slowest && !run.byzantine)
+        send = bytes_of(1) / slowest + (members - 1) * bytes_of(weight_of_cut()) / (summing ? summing : members * slowest);
+    if (next->steps_done != now.steps_done + steps) wrong("its steps aren't the sum of its rounds' steps");
+    if (next->send_time != (send < UINT32_MAX ? send : UINT32_MAX) ||
+        next->step_time != (step < 1 ? 1 : step < UINT32_MAX ? step : UINT32_MAX))
+        wrong("its times for sending and for a step aren't those that the commits give");
+}
+
 /* In some runs a faster member gets more windows in the next round, so that all are done at about the same time. Its
  * pace is the time that it took for one, in 128ths of a millisecond. */
 static void check_windows(const struct manifest *next)
 {
-    uint64_t pace[MEMBERS] = {0}, sorted[MEMBERS], steps = run.fewer_steps ? (uint64_t)settings.steps : 1;
+    uint64_t pace[MEMBERS] = {0}, sorted[MEMBERS], steps = run.fewer_steps ? steps_after(&now).count : 1;
     int paces = 0, in_cut[MEMBERS] = {0};
     for (int i = 0; i < cut.count; i++) {
         const struct commit *commit = cut.commit + i;
         in_cut[commit->slot] = 1;
         if (!commit->tokens) continue;
-        uint64_t time = (uint64_t)(128 + (commit->speed >> 4 & 127)) << (commit->speed >> 11);
-        pace[commit->slot] = sorted[paces++] = time / windows_of(commit->slot) + 1;
+        pace[commit->slot] = sorted[paces++] = time_of(commit) / windows_of(commit->slot) + 1;
     }
     if (!paces) return;
     qsort(sorted, (size_t)paces, sizeof *sorted, compare_numbers);
@@ -1958,7 +2079,7 @@ struct deal {
 static struct deal deal_positions(const struct manifest *from)
 {
     struct deal deal = {0};
-    uint64_t steps = (uint64_t)settings.steps;
+    uint64_t steps = steps_after(from).count;
     int settled = 0;
     for (int i = 0; i < from->unread.count; i++) deal.unread += from->unread.end[i] - from->unread.from[i];
     for (int i = 0; i < from->count; i++) {
@@ -2036,6 +2157,7 @@ static void close_round(const struct manifest *next)
     }
     if (run.most_windows) check_windows(next);
     if (run.epochs) check_unread(next);
+    if (run.most_steps) check_times(next);
 }
 
 /* A manifest of the same round may only change the run's state, and say what the held-out loss is. */
@@ -3732,27 +3854,10 @@ static void find_directions(void)
     work.rows = rows, work.untaught = work.observed = 0;
 }
 
-/* In a run with a time limit the number of rounds is an estimate from those so far. */
-static uint64_t expected_rounds(void)
-{
-    const struct manifest *from = &part.from;
-    if (!run.time || !from->round || !from->duration) return run.rounds;
-    double estimate = (double)from->round * ((double)run.time / (double)from->duration) + 0.5;
-    uint64_t rounds = estimate < 16777216 ? (uint64_t)estimate : 16777216;
-    if (run.fewer_steps && from->duration < run.time - run.time / 20 && rounds <= from->round) return from->round + 1;
-    return rounds > from->round ? rounds : from->round;
-}
-
 /* How far step `step` of this round goes: slowly at the run's begin, then along half a cosine. */
-static float learning_rate(uint64_t round, int step)
+static float learning_rate(struct steps round, int step)
 {
-    uint64_t steps = (uint64_t)settings.steps, total = expected_rounds() * steps, n = round * steps + (uint64_t)step;
-    uint64_t warmup = (uint64_t)settings.warmup;
-    if (run.epochs) { /* the clock counts what all members together have read */
-        struct deal deal = deal_positions(&part.from);
-        n = (run.epochs * run.epoch_windows - deal.unread) / deal.windows;
-        total = n + (deal.unread + deal.windows - 1) / deal.windows, n += (uint64_t)step;
-    }
+    uint64_t total = round.total, n = round.before + (uint64_t)step, warmup = (uint64_t)settings.warmup;
     float last = settings.rate * settings.last_part, rate = last;
     if (n < warmup) {
         rate = settings.rate * ((float)(n + 1) / (float)warmup);
@@ -3762,9 +3867,9 @@ static float learning_rate(uint64_t round, int step)
     } else if (total <= warmup) {
         rate = settings.rate;
     }
-    if (run.ramp >= 2) {
-        double part_of = (double)(step + 1) / (double)run.ramp, twice = 2 * (double)steps;
-        rate *= (float)((part_of < 1 ? part_of : 1) * (twice / (twice - ((double)run.ramp - 1))));
+    if (round.ramp >= 2) {
+        double part_of = (double)(step + 1) / (double)round.ramp, twice = 2 * (double)round.count;
+        rate *= (float)((part_of < 1 ? part_of : 1) * (twice / (twice - ((double)round.ramp - 1))));
     }
     return rate;
 }
@@ -3911,6 +4016,7 @@ static void replay(void)
     static const char lesson[] = "2ec03f4e98a83b42b9926229b9ae3e269ec8f4076fd3b06d5192a4b251653ccd";
     const struct commit *commit = &part.commit;
     const char *name = find_person(commit->trainer)->name;
+    const struct steps round = steps_after(&part.from);
     struct bytes base = {0, 0};
     struct blake trace;
     uint8_t digest[32], bytes[8];
@@ -3933,7 +4039,7 @@ static void replay(void)
     if (!windows) windows = model.batch;
     if (windows > 4096) wrong("%s got %d windows", name, windows);
     uint64_t weight = (uint64_t)windows * (uint64_t)model.context, steps = commit->tokens / weight;
-    if (commit->weight != weight || commit->tokens % weight || steps > (uint64_t)settings.steps)
+    if (commit->weight != weight || commit->tokens % weight || steps > round.count)
         wrong("%s says that it read %llu tokens", name, (unsigned long long)commit->tokens);
     if (run.has_base && model.rank) base = read_part(run.base, 0);
     uint64_t stored = object_size(part.from.params) / 4;
@@ -3951,12 +4057,12 @@ static void replay(void)
     each_group(project_factors);
     blake_start(&trace);
     for (int step = 0; step < (int)steps; step++) {
-        uint64_t bits, number = part.from.round * (uint64_t)settings.steps + (uint64_t)step;
+        uint64_t bits, number = round.before + (uint64_t)step;
         double loss = run.general  ? find_gradients(next_windows(number, commit->slot))
                       : run.epochs ? read_windows(dealt_windows(step, commit->slot))
                                    : read_windows(pick_windows(part.from.round, step, commit->slot, windows));
         each_group(project_gradients);
-        float norm = take_step(learning_rate(part.from.round, step), step);
+        float norm = take_step(learning_rate(round, step), step);
         each_group(project_factors);
         printf("  step %d: loss %.4f, gradient %.4f\n", step + 1, loss, (double)norm);
         fflush(stdout);
@@ -4289,8 +4395,10 @@ static void tell_story(void)
                    : proposals[i].act == END ? "end it"
                                              : "change it",
                    proposals[i].yes, proposals[i].voters.count);
-    printf("  A quorum agreed on each of %s, up to round %llu of %llu. %s\n", plural(history.size - 1, "decision"),
-           (unsigned long long)now.round, (unsigned long long)run.rounds, ends[now.state]);
+    printf("  A quorum agreed on each of %s, up to round %llu", plural(history.size - 1, "decision"),
+           (unsigned long long)now.round);
+    if (!run.most_steps) printf(" of %llu", (unsigned long long)run.rounds);
+    printf(". %s\n", ends[now.state]);
     printf("  The parameters have the hash %s.\n", hex(now.params, 8));
 
     printf("\nOnly claimed:\n");

@@ -8,6 +8,7 @@
 #include "gossip/reduce/sum.h"
 #include "gossip/reduce/tree.h"
 #include "hip/device.h"
+#include "jobs/train/line.h"
 #include "model/compress.h"
 #include "model/ngram.h"
 #include "model/outer.h"
@@ -31,6 +32,7 @@ struct contest {
     const struct model_weights *frozen;  // its weights, or NULL
     struct hip_device *device;
     struct hip_stream *stream;
+    enum hip_profile profile;  // of the mesh
     uint32_t rounds;
     uint64_t elements;
 };
@@ -179,7 +181,14 @@ static enum core_err mesh_round(struct mesh *m, const struct contest *c, struct 
                                     .weight = PEERS,
                                     .exponents = m->exponents};
     enum core_err err = outer_apply(&step, m->sums, 0, c->elements, m->params, m->momentum, largest);
-    compress_next_exponents(&c->config, c->hyper.bits, m->exponents, largest, PEERS, m->exponents);
+    const bool packed = hyper->bits == LINE_FEW_BITS;
+    const uint32_t steps = task->steps;
+    const uint64_t middle = task->first_step + steps / 2;
+    compress_next_exponents(&c->config, hyper->bits, packed, m->exponents, largest, PEERS, m->exponents);
+    if (packed)
+        compress_follow_steps((struct compress_round){steps, schedule_rate(hyper, middle, task->total_steps)},
+                              (struct compress_round){steps, schedule_rate(hyper, middle + steps, task->total_steps)},
+                              m->exponents, tensors_count(&c->config));
     return err;
 }
 
@@ -196,6 +205,7 @@ static bool train_mesh(const struct contest *c, uint64_t seed, bool carry, doubl
     struct train_task task = task_of(c, seed, &hyper);
     enum core_err err = mesh_open(&m, c, why);
     if (!err) {
+        trainer_set_profile(m.trainer, c->profile);
         tensors_init(&c->config, seed, m.params);
         compress_first_exponents(&c->config, &c->hyper, task.total_steps, m.exponents);
         task.ramp = carry ? 0 : schedule_ramp_steps(hyper.inner_steps);
@@ -370,6 +380,22 @@ static bool run_base(struct contest *c)
     return report_bytes(c);
 }
 
+// Four trainers teach an adapter twice, from the same windows: with updates of 8 bits, and of 4.
+static bool run_bits(struct contest *c)
+{
+    const uint64_t seed = bench_seed(c->bench) ? bench_seed(c->bench) : 1;
+    double eight = 0, four = 0;
+    c->rounds = 5;
+    c->hyper.inner_steps = bench_full(c->bench) ? 36 : 12;
+    c->profile = HIP_PROFILE_LESSON_Q8;
+    if (!train_mesh(c, seed, false, &eight)) return false;
+    report(c, "mesh of 4, updates of 8 bits", (uint32_t)seed, eight, 0);
+    c->hyper.bits = LINE_FEW_BITS;
+    if (!train_mesh(c, seed, false, &four)) return false;
+    report(c, "mesh of 4, updates of 4 bits", (uint32_t)seed, four, 0);
+    return true;
+}
+
 int bench_learn(struct bench *b)
 {
     struct contest c = {.bench = b, .config = *config_preset("small"), .hyper = hyper_defaults()};
@@ -390,7 +416,10 @@ int bench_learn(struct bench *b)
     if (fine) {
         bench_device(bench_threads(b) ? bench_threads(b) : 2, &c.device, &c.stream);
         uint32_t seed = bench_seed(b);
-        fine = exists ? run_base(&c) : run_contest(&c, seed ? seed : 1, bench_full(b) && !seed ? SEEDS_MAX : 1);
+        if (exists)
+            fine = bench_compare(b) ? run_bits(&c) : run_base(&c);
+        else
+            fine = run_contest(&c, seed ? seed : 1, bench_full(b) && !seed ? SEEDS_MAX : 1);
         hip_stream_close(c.stream);
         hip_device_close(c.device);
     }

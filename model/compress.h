@@ -9,7 +9,7 @@
 
 #include "model/tensors.h"
 
-enum { COMPRESS_EXPONENT_MIN = -60, COMPRESS_EXPONENT_MAX = 20 };
+enum { COMPRESS_EXPONENT_MIN = -60, COMPRESS_EXPONENT_MAX = 20, COMPRESS_TIGHT_BITS = 4 };
 
 // 2^(bits-1) - 1: the largest element of an update.
 int32_t compress_limit(uint8_t bits);
@@ -20,8 +20,17 @@ void compress_first_exponents(const struct model_config *config, const struct hy
 
 // Exponents after an aggregate: the range becomes twice its largest mean, rounded up to a power of two (the maximum
 // alone could lock in saturation). `largest[t]` is the largest |sum| in tensor t, `weight` the aggregate's total
-// weight.
-void compress_next_exponents(const struct model_config *config, uint8_t bits, const int8_t *exponents,
+// weight. `packed`: up to COMPRESS_TIGHT_BITS have no bit to spare, so the range is just above that mean.
+void compress_next_exponents(const struct model_config *config, uint8_t bits, bool packed, const int8_t *exponents,
                              const int64_t *largest, uint64_t weight, int8_t *next);
+
+struct compress_round {
+    uint32_t steps;
+    float rate;  // of its middle step
+};
+// Fits exponents that were found in one round to the next, whose updates are larger or smaller: by its rate, and by
+// the power 3/4 of its steps, between a random walk and a straight line.
+void compress_follow_steps(struct compress_round before, struct compress_round next, int8_t *exponents,
+                           uint32_t tensors);
 
 #endif

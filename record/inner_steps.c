@@ -15,7 +15,6 @@ enum core_err inner_steps_by(const struct inner_steps *s, struct trainer *traine
     if (data_packed(s->data, &spec->model) && !spec->packed) return CORE_ERR_MALFORMED;
     if (spec->epochs.count && spec->epochs.windows != data_windows(s->data, &spec->model)) return CORE_ERR_MALFORMED;
     if (s->state && !spec->hyper.carry_state) inner_state_reset_moments(s->state);
-    const uint32_t steps = spec->hyper.inner_steps;
     const struct dataset data = data_by_learned(s->data, &spec->model, spec->by_learned);
     struct train_task task = {.params = s->params,
                               .data = &data,
@@ -24,11 +23,11 @@ enum core_err inner_steps_by(const struct inner_steps *s, struct trainer *traine
                               .round = (uint32_t)s->round,
                               .slot = s->slot,
                               .windows = s->windows,
-                              .steps = steps,
+                              .steps = s->steps.count,
                               .most = s->most,
-                              .first_step = s->round * steps,
-                              .total_steps = s->total_steps,
-                              .ramp = spec->ramp,
+                              .first_step = s->steps.first,
+                              .total_steps = s->steps.total,
+                              .ramp = s->steps.ramp,
                               .hyper = &spec->hyper,
                               .exponents = s->exponents,
                               .hook = hook,

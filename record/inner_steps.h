@@ -7,14 +7,14 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-#include "jobs/train/run_spec.h"
+#include "jobs/train/manifest.h"
 #include "model/trainer.h"
 
 struct inner_steps {
     const struct run_spec *spec;
     const struct dataset *data;
     uint64_t round;
-    uint64_t total_steps;  // of the whole run, as far as the round's manifest tells (manifest_rounds)
+    struct round_steps steps;  // from the round's manifest (manifest_steps)
     uint32_t slot;
     uint32_t windows;               // windows a step, from that manifest (pace_windows)
     uint32_t most;                  // number of steps to take, from the commit (commit_steps); 0: all

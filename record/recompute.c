@@ -159,8 +159,7 @@ enum core_err record_recompute(struct record_folder *f, const struct record_unit
         const struct inner_steps steps = {.spec = spec,
                                           .data = &b.data,
                                           .round = unit->commit.round,
-                                          .total_steps =
-                                              manifest_rounds(&unit->manifest, spec) * spec->hyper.inner_steps,
+                                          .steps = manifest_steps(&unit->manifest, spec),
                                           .slot = unit->commit.slot,
                                           .windows = pace_windows(&unit->manifest, spec, unit->commit.slot),
                                           .most = commit_steps(&unit->commit),

@@ -14,7 +14,7 @@
 // A blob's kind: message.data.kind, data_pull.kind, data_ack.kind.
 enum blob_kind {
     BLOB_CONTRIBUTION =
-        1,  // shard `shard` of slot `slot`'s vector, int8; `attempt` is the one it was made for; level and group are 0
+        1,  // shard `shard` of slot `slot`'s vector; `attempt` is the one it was made for; level and group are 0
     BLOB_PARTIAL =
         2,  // the sum (level, group, shard) for an attempt's set; that of the last level is the result; slot is 0
     // Of groups only (jobs/group/group_job.h):
@@ -54,7 +54,7 @@ struct blob_expected {
     uint32_t bits;          // bits of an element
 };
 // EFFECT_WORK with kind_of WORK_REDUCE: out = sum of weight * input over the inputs, under `key` at `bits`
-// (gossip/reduce/sum.h). An input: `weight` 1 and its own bits for a partial sum, the contribution's weight and 8 bits
+// (gossip/reduce/sum.h). An input: `weight` 1 and its own bits for a partial sum, the contribution's weight and bits
 // otherwise. The same work can be requested again, and gives the same bits.
 enum { WORK_REDUCE = 2, WORK_INPUTS_MAX = 64 };
 

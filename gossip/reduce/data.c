@@ -20,7 +20,7 @@ void reduce_send_data(struct reduce *r, const struct blob_key *key, const struct
         .group = key->group,
         .shard = key->shard,
         .slot = key->slot,
-        .bits = 8,
+        .bits = reduce_own_bits(r),
     };
     if (key->kind == BLOB_CONTRIBUTION) {
         m.data.proof = r->contributions[key->slot].proof;
@@ -168,7 +168,7 @@ static enum blob_wanted wanted_contribution(struct reduce *r, const struct core_
                                             struct blob_expected *expected, struct outbox *out)
 {
     const struct blob_key *key = &expected->key;
-    if (m->bits != 8 || key->shard >= r->shards) return BLOB_REFUSED;
+    if (m->bits != reduce_own_bits(r) || key->shard >= r->shards) return BLOB_REFUSED;
     if (key->attempt != r->collecting || !reduce_member(r, key->slot) || !may_hold(r, key->slot, key->shard))
         return BLOB_UNWANTED;
     uint32_t slot = UINT32_MAX;
@@ -177,9 +177,9 @@ static enum blob_wanted wanted_contribution(struct reduce *r, const struct core_
     // Differs from the contribution of that slot that is known here: not the sender's fault.
     const struct contribution *c = &r->contributions[key->slot];
     if (!c->here || err || slot != key->slot) return BLOB_UNWANTED;
-    expected->bits = 8;
+    expected->bits = reduce_own_bits(r);
     expected->hash = c->hashes[key->shard];
-    expected->size = reduce_shard_bytes(r, key->shard, 8);
+    expected->size = reduce_shard_bytes(r, key->shard, expected->bits);
     if (c->holds & 1u << key->shard) {
         send_ack(key, from, true, out);  // the ack was lost
         return BLOB_UNWANTED;
@@ -191,7 +191,8 @@ static enum blob_wanted wanted_sum(struct reduce *r, const struct message_data *
 {
     const struct blob_key *key = &expected->key;
     uint64_t set;
-    if (!read_set(m, &set) || !sum_bits_valid((uint32_t)m->bits) || m->bits > 64) return BLOB_REFUSED;
+    const bool width = sum_bits_valid((uint32_t)m->bits) || (r->options.packed && sum_bits_packed((uint32_t)m->bits));
+    if (!read_set(m, &set) || !width || m->bits > 64) return BLOB_REFUSED;
     const uint32_t attempt = r->decided ? r->attempt : 0;
     if (key->attempt != attempt || !r->plan_made || r->self == UINT32_MAX) return BLOB_UNWANTED;
     if (!tree_plan_has(&r->plan, key->level, key->group, key->shard)) return BLOB_REFUSED;

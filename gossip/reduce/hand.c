@@ -59,7 +59,9 @@ bool reduce_hand_over(struct reduce *r, uint64_t now_ms, struct outbox *out)
             if (m) reduce_send_data(r, &key, &m->id, out);
             retry->slot = m ? m->place.slot : r->self;
             if (retry->tries) r->options.counts->resent++;
-            const uint64_t way_ms = reduce_way_ms(r, reduce_shard_bytes(r, shard, 8), r->options.elements);
+            const uint32_t bits = reduce_own_bits(r);
+            const uint64_t way_ms =
+                reduce_way_ms(r, reduce_shard_bytes(r, shard, bits), sum_bytes(bits, r->options.elements));
             retry->next_ms = now_ms + reduce_backoff(r, retry->tries++, way_ms);
         }
         reduce_wake(r, retry->next_ms);
@@ -70,7 +72,7 @@ bool reduce_hand_over(struct reduce *r, uint64_t now_ms, struct outbox *out)
 uint64_t reduce_rate(const struct reduce *r, uint64_t now_ms)
 {
     uint64_t bytes = 0;
-    for (uint32_t shard = 0; shard < r->shards; shard++) bytes += reduce_shard_bytes(r, shard, 8);
+    for (uint32_t shard = 0; shard < r->shards; shard++) bytes += reduce_shard_bytes(r, shard, reduce_own_bits(r));
     if (bytes < REDUCE_RATE_BYTES || now_ms < r->handed_ms + REDUCE_RATE_MS) return 0;
     return bytes / (now_ms - r->handed_ms);
 }

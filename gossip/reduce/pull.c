@@ -49,8 +49,9 @@ static void pull(struct reduce *r, struct retry *retry, const struct slots *list
 // Data that arrives together with a requested shard: those of all members, if this peer computes all sums.
 static uint64_t bytes_awaited(const struct reduce *r, uint32_t shard)
 {
-    const uint64_t all = (uint64_t)__builtin_popcountll(r->set) * r->options.elements;
-    return r->sums_locally ? all : reduce_shard_bytes(r, shard, 8);
+    const uint32_t bits = reduce_own_bits(r);
+    const uint64_t all = (uint64_t)__builtin_popcountll(r->set) * sum_bytes(bits, r->options.elements);
+    return r->sums_locally ? all : reduce_shard_bytes(r, shard, bits);
 }
 
 // No member that could answer has it: all others said so or have been absent for a while, or there was no answer for

@@ -62,6 +62,11 @@ uint64_t reduce_shard_bytes(const struct reduce *r, uint32_t shard, uint32_t bit
     return sum_bytes(bits, reduce_shard_elements(r, shard));
 }
 
+uint32_t reduce_own_bits(const struct reduce *r)
+{
+    return sum_bits_of(r->options.packed, 1);
+}
+
 void reduce_line_set(struct reduce *r, uint64_t rate)
 {
     r->line = rate;
@@ -255,7 +260,7 @@ static void set_sums(struct reduce *r, uint64_t now_ms)
     for (uint32_t level = 0; level < r->plan.levels; level++) {
         for (uint32_t group = 0; group < r->plan.group_count[level]; group++) {
             const uint64_t set = set_below(r, level, group);
-            const uint32_t bits = sum_bits(weight_of(r, set));
+            const uint32_t bits = sum_bits_of(r->options.packed, weight_of(r, set));
             for (uint32_t shard = 0; shard < r->shards; shard++) {
                 struct partial_sum *sum = reduce_sum(r, level, group, shard);
                 sum->set = set;

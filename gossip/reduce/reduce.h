@@ -49,6 +49,7 @@ struct reduce_options {
     struct core_hash run;
     struct core_id self;
     uint64_t elements;
+    uint32_t packed;  // bits of a contribution's element if all data is packed (sum.h); 0: it travels in whole bytes
     uint32_t resend_ms, bytes_per_ms;
     bool each_alone;  // every member computes all sums itself
     struct reduce_callbacks job;

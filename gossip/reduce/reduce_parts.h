@@ -18,6 +18,7 @@ void reduce_wake(struct reduce *r, uint64_t when_ms);
 // Asks the job which members are absent. Call it first in every public function that depends on it.
 void reduce_look(struct reduce *r);
 bool reduce_slot_gone(const struct reduce *r, uint32_t slot);  // true for an unused slot
+uint32_t reduce_own_bits(const struct reduce *r);              // of a contribution's element
 uint64_t reduce_shard_bytes(const struct reduce *r, uint32_t shard, uint32_t bits);
 // Transfer time of `bytes` in ms, while this peer's line carries `all` bytes in total.
 uint64_t reduce_way_ms(const struct reduce *r, uint64_t bytes, uint64_t all);

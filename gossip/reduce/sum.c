@@ -52,15 +52,32 @@ uint32_t sum_bits(uint64_t total_weight)
     return 64;
 }
 
+uint32_t sum_bits_of(uint32_t packed, uint64_t total_weight)
+{
+    uint32_t bits = packed;
+    while (packed && bits <= 16 && (uint64_t)1 << (bits - packed) < total_weight) bits++;
+    return packed && bits <= 16 ? bits : sum_bits(total_weight);
+}
+
+bool sum_bits_packed(uint32_t bits)
+{
+    return bits >= 2 && bits < 16 && bits != 8;
+}
+
 bool sum_bits_valid(uint32_t bits)
 {
     return bits == 8 || bits == 16 || bits == 24 || bits == 32 || bits == 64;
 }
 
+static bool is_width(uint32_t bits)
+{
+    return sum_bits_valid(bits) || sum_bits_packed(bits);
+}
+
 size_t sum_bytes(uint32_t bits, size_t elements)
 {
-    if (!sum_bits_valid(bits) || elements > SIZE_MAX / 8) return 0;
-    return elements * (bits / 8);
+    if (!is_width(bits) || elements > SIZE_MAX / 8) return 0;
+    return elements / 8 * bits + (elements % 8 * bits + 7) / 8;
 }
 
 // Bytes put together one by one: the compiler makes a single load of it on a little-endian machine.
@@ -316,12 +333,77 @@ static enum width width_for(const struct sum_input *inputs, size_t count, bool *
     return bound < (uint64_t)1 << 31 ? MIDDLE : WIDE;
 }
 
+// ---- packed widths: eight elements fill whole bytes, so each block begins at one ----
+
+static void unpack_bits(int16_t *restrict out, const uint8_t *restrict data, uint32_t bits, size_t n)
+{
+    uint32_t held = 0, count = 0;
+    for (size_t i = 0; i < n; i++, held >>= bits, count -= bits) {
+        for (; count < bits; count += 8) held |= (uint32_t)*data++ << count;
+        out[i] = (int16_t)((int32_t)(held << (32 - bits)) >> (32 - bits));
+    }
+}
+
+// False if a value does not fit.
+static bool pack_bits(uint8_t *restrict out, uint32_t bits, const int64_t *restrict values, size_t n)
+{
+    const uint64_t half = (uint64_t)1 << (bits - 1);
+    uint32_t held = 0, count = 0;
+    uint64_t bad = 0;
+    for (size_t i = 0; i < n; i++) {
+        bad |= ((uint64_t)values[i] + half) >> bits;
+        held |= (uint32_t)((uint64_t)values[i] & (2 * half - 1)) << count;
+        for (count += bits; count >= 8; count -= 8, held >>= 8) *out++ = (uint8_t)held;
+    }
+    if (count) *out = (uint8_t)held;
+    return bad == 0;
+}
+
+static bool reduce_packed(uint8_t *out, uint32_t out_bits, const struct sum_input *inputs, size_t count, size_t at,
+                          size_t n)
+{
+    int64_t acc[BLOCK] = {0};
+    int16_t values[BLOCK];
+    bool ok = true;
+    for (const struct sum_input *in = inputs; in < inputs + count; in++) {
+        const uint8_t *data = in->data + sum_bytes(in->bits, at);
+        if (sum_bits_valid(in->bits)) {
+            ok &= add_64(acc, data, in->bits, in->weight, n);
+            continue;
+        }
+        unpack_bits(values, data, in->bits, n);
+        for (size_t i = 0; i < n; i++) acc[i] += values[i] * (int32_t)in->weight;
+    }
+    uint8_t *to = out + sum_bytes(out_bits, at);
+    return ok && (sum_bits_valid(out_bits) ? put_64(to, out_bits, acc, n) : pack_bits(to, out_bits, acc, n));
+}
+
+void sum_pack(uint8_t *out, uint32_t bits, const int8_t *values, size_t elements)
+{
+    int64_t wide[BLOCK];
+    check(bits >= 2 && bits <= 8);
+    if (bits == 8 && elements) memcpy(out, values, elements);
+    for (size_t at = 0; at < elements && bits < 8; at += BLOCK) {
+        const size_t n = elements - at < BLOCK ? elements - at : BLOCK;
+        for (size_t i = 0; i < n; i++) wide[i] = (int64_t)values[at + i];
+        const bool fits = pack_bits(out + sum_bytes(bits, at), bits, wide, n);
+        check(fits);
+    }
+}
+
 enum core_err sum_reduce(uint8_t *out, uint32_t out_bits, const struct sum_input *inputs, size_t count, size_t elements)
 {
-    if (!sum_bits_valid(out_bits) || count > SUM_INPUTS_MAX) return CORE_ERR_MALFORMED;
-    for (size_t k = 0; k < count; k++)
-        if (!sum_bits_valid(inputs[k].bits) || inputs[k].weight == 0 || inputs[k].weight > SUM_WEIGHT_MAX)
+    if (!is_width(out_bits) || count > SUM_INPUTS_MAX) return CORE_ERR_MALFORMED;
+    bool packed = sum_bits_packed(out_bits);
+    for (size_t k = 0; k < count; k++) {
+        if (!is_width(inputs[k].bits) || inputs[k].weight == 0 || inputs[k].weight > SUM_WEIGHT_MAX)
             return CORE_ERR_MALFORMED;
+        packed |= sum_bits_packed(inputs[k].bits);
+    }
+    for (size_t at = 0; at < elements && packed; at += BLOCK)
+        if (!reduce_packed(out, out_bits, inputs, count, at, elements - at < BLOCK ? elements - at : BLOCK))
+            return CORE_ERR_TOO_LARGE;
+    if (packed) return CORE_ERR_OK;
 
     bool bytes, words = out_bits == 32 && count > 0;
     for (size_t k = 0; k < count; k++) words &= inputs[k].bits == 32 && inputs[k].weight == 1;
@@ -368,7 +450,14 @@ static int64_t load_any(const uint8_t *data, uint32_t bits, size_t i)
 
 enum core_err sum_unpack(int64_t *out, const uint8_t *data, uint32_t bits, size_t elements)
 {
-    if (!sum_bits_valid(bits)) return CORE_ERR_MALFORMED;
-    for (size_t i = 0; i < elements; i++) out[i] = load_any(data, bits, i);
+    int16_t values[BLOCK];
+    if (!is_width(bits)) return CORE_ERR_MALFORMED;
+    const bool packed = sum_bits_packed(bits);
+    for (size_t i = 0; i < elements && !packed; i++) out[i] = load_any(data, bits, i);
+    for (size_t at = 0; at < elements && packed; at += BLOCK) {
+        const size_t n = elements - at < BLOCK ? elements - at : BLOCK;
+        unpack_bits(values, data + sum_bytes(bits, at), bits, n);
+        for (size_t i = 0; i < n; i++) out[at + i] = values[i];
+    }
     return CORE_ERR_OK;
 }

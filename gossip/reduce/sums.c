@@ -113,7 +113,7 @@ static void ask_work(struct reduce *r, uint32_t level, uint32_t group, uint32_t 
             if (!(sum->set & SLOT(slot))) continue;
             work.inputs[work.count++] = (struct work_input){
                 .key = reduce_contribution_key(r, slot, shard),
-                .bits = 8,
+                .bits = reduce_own_bits(r),
                 .weight = r->weights[slot],
             };
         }
@@ -177,7 +177,7 @@ bool reduce_complete(const struct reduce *r)
 
 uint64_t reduce_result_bytes(const struct reduce *r)
 {
-    return sum_bytes(sum_bits(r->weight), r->options.elements);
+    return sum_bytes(sum_bits_of(r->options.packed, r->weight), r->options.elements);
 }
 
 void reduce_advance(struct reduce *r, uint64_t now_ms, struct outbox *out)

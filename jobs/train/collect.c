@@ -5,6 +5,7 @@
 
 #include "core/check.h"
 #include "jobs/train/epochs.h"
+#include "jobs/train/line.h"
 #include "jobs/train/run_parts.h"
 #include "jobs/train/voters.h"
 
@@ -18,12 +19,10 @@ struct work_train run_work_of(const struct run *r, const struct round *round, co
         .params_hash = manifest->params,
         .round = manifest->round,
         .elements = r->spec.elements,
-        .first_step = manifest->round * r->spec.hyper.inner_steps,
-        .total_steps = manifest_rounds(manifest, &r->spec) * r->spec.hyper.inner_steps,
+        .steps = manifest_steps(manifest, &r->spec),
         .slot = slot,
         .windows = pace_windows(manifest, &r->spec, slot),
         .attempt = round->sums.collecting,
-        .steps = r->spec.hyper.inner_steps,
         .shards = round->sums.shards,
         .tensors = r->spec.tensors,
         .fresh = true,
@@ -106,6 +105,9 @@ static uint64_t hurries_at(const struct run *r, const struct round *round)
     for (uint32_t i = 0; i < round->manifest.member_count; i++) {
         const struct run_member *m = &round->manifest.members[i];
         if (m->slot == round->sums.self || run_gone(r, &m->id) || run_requests_idle(&r->job->requests, &m->id))
+            continue;
+        // An audit takes the steps of an earlier round, which may have been far shorter.
+        if (r->spec.steps_most && committed >> m->slot & 1 && commit_is_audit(&round->commits[m->slot].commit))
             continue;
         others++;
         done += committed >> m->slot & 1;
@@ -225,7 +227,6 @@ static uint32_t count_apart(const struct run *r, const struct round *round)
 
 struct commit run_commit_of(const struct run *r, struct round *round, const struct work_result *result)
 {
-    const uint32_t class = run_line_class(*r->job->options->line);
     struct commit c = {
         .run = r->job->run,
         .round = round->number,
@@ -240,7 +241,7 @@ struct commit run_commit_of(const struct run *r, struct round *round, const stru
         .state_in = result->train.state_in,
         .state_out = result->train.state_out,
         .update_root = result->train.update_root,
-        .bandwidth = r->spec.windows_most ? pace_encode(class, round->took_ms) : class,
+        .bandwidth = pace_report(&r->spec, *r->job->options->line, round->took_ms),
         .shard_count = round->sums.shards,
         .phase = COMMIT_ANNOUNCED,
     };
@@ -304,7 +305,8 @@ void run_trained(struct run *r, const struct work_result *result, uint64_t now_m
     }
     const uint64_t steps = result->train.weight ? result->train.tokens / result->train.weight : 0;
     if (!audit && !round->took_ms) round->took_ms = now_ms - round->train_ms;
-    if (!audit && steps) round->took_ms = round->took_ms * r->spec.hyper.inner_steps / steps;  // as if for all steps
+    // As if for all steps.
+    if (!audit && steps) round->took_ms = round->took_ms * manifest_steps(&round->manifest, &r->spec).count / steps;
     const struct commit c = run_commit_of(r, round, result);
     // If its inner state isn't the one that its last commit names, the peer trains again from a fresh one.
     if (!round_commit_holds(r, round, &c)) {
@@ -369,14 +371,18 @@ uint64_t run_patience(const struct run *r, uint64_t ms)
 // runs are active, whose units come in between.
 static uint64_t deadline(const struct run *r, bool quorum)
 {
-    const uint64_t most = r->spec.deadline_ms;
+    const uint64_t most = line_deadline_ms(&r->head, &r->spec);
     if (!quorum) return run_patience(r, most ? most : RUN_DEADLINE_MS);
     if (!most) return UINT64_MAX;
     if (r->job->concurrent_runs) return run_patience(r, most);
     const uint32_t count = r->duration_count < RUN_HISTORY ? r->duration_count : RUN_HISTORY;
     if (r->head.round < RUN_DEADLINE_FROM || count < RUN_DEADLINE_FROM) return most;
     uint64_t values[RUN_HISTORY];
-    memcpy(values, r->durations, count * sizeof values[0]);
+    // Rounds with fewer steps count as if they had this round's.
+    const uint32_t steps = manifest_steps(&r->head, &r->spec).count;
+    for (uint32_t i = 0; i < count; i++)
+        values[i] =
+            r->durations[i].steps < steps ? r->durations[i].ms * steps / r->durations[i].steps : r->durations[i].ms;
     const uint64_t middle = median(values, count);
     for (uint32_t i = 0; i < count; i++) values[i] = values[i] > middle ? values[i] - middle : middle - values[i];
     const uint64_t spread = RUN_MAD_FACTOR * median(values, count);

@@ -39,11 +39,11 @@ static bool replaces(const struct round *round, const struct signed_commit *w, c
     return !decided && c->phase == COMMIT_ACKNOWLEDGED && w->commit.phase == COMMIT_ANNOUNCED;
 }
 
-// Did the trainer take all steps of the description, or in runs that allow it some of them?
-static bool whole_steps(const struct run_spec *spec, const struct commit *c)
+// Did the trainer take all steps of the round, or in runs that allow it some of them?
+static bool whole_steps(const struct run_spec *spec, const struct manifest *opened, const struct commit *c)
 {
-    const uint64_t steps = spec->hurries ? commit_steps(c) : spec->hyper.inner_steps;
-    return steps >= 1 && steps <= spec->hyper.inner_steps && c->tokens == c->weight * steps;
+    const uint64_t all = manifest_steps(opened, spec).count, steps = spec->hurries ? commit_steps(c) : all;
+    return steps >= 1 && steps <= all && c->tokens == c->weight * steps;
 }
 
 static bool within_share(const struct run_spec *spec, const struct manifest *m, const struct commit *c)
@@ -57,7 +57,8 @@ bool round_commit_holds(const struct run *r, const struct round *round, const st
     static const struct core_hash nothing;
     struct commit_text text;
     const bool audit = r->spec.audit_rate && commit_is_audit(c);
-    const bool whole = r->spec.epochs.count ? within_share(&r->spec, &round->manifest, c) : whole_steps(&r->spec, c);
+    const bool whole =
+        r->spec.epochs.count ? within_share(&r->spec, &round->manifest, c) : whole_steps(&r->spec, &round->manifest, c);
     if (c->apart && r->spec.level < RUN_SPEC_LEVEL_WAYS) return false;
     if (c->weight != pace_weight(&round->manifest, &r->spec, c->slot)) return false;
     if ((r->spec.windows_most || r->spec.hurries || r->spec.epochs.count) && !whole && !audit) return false;

@@ -46,8 +46,9 @@ static void note_duration(struct run *r)
     if (round->was_concurrent || !round->valid || !round->sums.decided || !round->last_commit_ms ||
         !round->acknowledged)
         return;
-    r->durations[r->duration_count++ % RUN_HISTORY] =
-        round->last_commit_ms > round->started_ms ? round->last_commit_ms - round->started_ms : 0;
+    r->durations[r->duration_count++ % RUN_HISTORY] = (struct round_duration){
+        .ms = round->last_commit_ms > round->started_ms ? round->last_commit_ms - round->started_ms : 0,
+        .steps = manifest_steps(&round->manifest, &r->spec).count};
 }
 
 static void note_carried(struct run *r)

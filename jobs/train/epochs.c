@@ -1,6 +1,6 @@
 #include "jobs/train/epochs.h"
 
-#include "jobs/train/pace.h"
+#include "jobs/train/line.h"
 
 // The division of a round's positions among its members.
 struct deal {
@@ -10,8 +10,7 @@ struct deal {
 
 static uint64_t round_steps(const struct manifest *m, const struct run_spec *spec)
 {
-    (void)m;
-    return spec->hyper.inner_steps;
+    return manifest_steps(m, spec).count;
 }
 
 static uint64_t divide_up(uint64_t a, uint64_t b)
@@ -40,17 +39,25 @@ static struct deal deal_of(const struct manifest *m, const struct run_spec *spec
     return d;
 }
 
+void epochs_clock(const struct manifest *m, const struct run_spec *spec, uint64_t *first, uint64_t *total)
+{
+    const uint64_t unread = epoch_ranges_size(&m->unread);
+    uint64_t windows = 0;
+    for (uint32_t i = 0; i < m->member_count; i++) windows += pace_windows(m, spec, m->members[i].slot);
+    *first = ((uint64_t)spec->epochs.count * spec->epochs.windows - unread) / windows;
+    *total = *first + divide_up(unread, windows);
+}
+
 struct epoch_share epochs_share(const struct manifest *m, const struct run_spec *spec, uint32_t slot)
 {
     struct epoch_share share = {0};
     const uint32_t i = run_members_slot(m->members, m->member_count, slot);
     if (!spec->epochs.count || i == UINT32_MAX) return share;
     const struct deal d = deal_of(m, spec);
-    const uint64_t size = d.before[i + 1] - d.before[i], all = (uint64_t)spec->epochs.count * spec->epochs.windows;
+    const uint64_t size = d.before[i + 1] - d.before[i];
     epoch_ranges_append(&share.positions, &m->unread, d.before[i], size);
     share.steps = size ? (uint32_t)divide_up(size, pace_windows(m, spec, slot)) : 1;
-    share.first_step = (all - d.unread) / d.windows;
-    share.total_steps = share.first_step + divide_up(d.unread, d.windows);
+    epochs_clock(m, spec, &share.first_step, &share.total_steps);
     return share;
 }
 

@@ -13,6 +13,8 @@
 
 #include "jobs/train/manifest.h"
 
+// The schedule's clock: steps in which all members of `m` together would have read what is read, and all positions.
+void epochs_clock(const struct manifest *m, const struct run_spec *spec, uint64_t *first, uint64_t *total);
 // The share of that slot's member in the round that `m` opens. All zero in a run without epochs.
 struct epoch_share epochs_share(const struct manifest *m, const struct run_spec *spec, uint32_t slot);
 // Rounds that the unread positions take if all members of `m` read their shares.

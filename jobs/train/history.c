@@ -5,6 +5,7 @@
 
 #include "core/check.h"
 #include "jobs/train/epochs.h"
+#include "jobs/train/line.h"
 #include "jobs/train/voters.h"
 
 #define SLOT(n) (UINT64_C(1) << (n))
@@ -155,6 +156,13 @@ static bool state_changes(const struct history *h, const struct manifest *m)
     return v.size == w.size && memcmp(a, b, v.size) == 0;
 }
 
+static bool times_follow(const struct history *h, const struct manifest *m)
+{
+    struct manifest next = *m;
+    line_next(&h->paces, &h->spec, &h->head, &next);
+    return m->first_step == next.first_step && m->send_ms == next.send_ms && m->step_us == next.step_us;
+}
+
 static enum core_err round_closes(struct history *h, const struct manifest *m)
 {
     if (!h->decided || !hash_equal(&m->cut, &h->cut_hash) || m->attempt != h->attempt)
@@ -168,6 +176,7 @@ static enum core_err round_closes(struct history *h, const struct manifest *m)
             return wrong(h, "the manifest keeps a member whose work a quorum found wrong");
     if (!members_follow(&h->head, m)) return wrong(h, "the manifest changes members' slots");
     if (!windows_follow(h, m)) return wrong(h, "the manifest gives members other shares than their speed does");
+    if (!times_follow(h, m)) return wrong(h, "the manifest has other steps or times than its cut gives");
     if (m->has_epochs != h->head.has_epochs || m->unread.count != h->unread.count ||
         memcmp(m->unread.range, h->unread.range, m->unread.count * sizeof *m->unread.range) != 0)
         return wrong(h, "the manifest leaves other windows unread than its cut does");

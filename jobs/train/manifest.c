@@ -7,11 +7,15 @@
 #include "jobs/train/commit.h"
 #include "core/signed.h"
 #include "jobs/train/epochs.h"
+#include "jobs/train/line.h"
+#include "model/schedule.h"
 
 void manifest_genesis(struct manifest *m, const struct run_spec *spec, const struct core_hash *run)
 {
     *m = (struct manifest){
-        .level = spec->windows_most ? 2 : spec->level > 0,
+        .level = spec->steps_most     ? 3
+                 : spec->windows_most ? 2
+                                      : spec->level > 0,
         .run = *run,
         .params = spec->params,
         .outer = spec->outer,
@@ -25,9 +29,39 @@ void manifest_genesis(struct manifest *m, const struct run_spec *spec, const str
     memcpy(m->exponents, spec->exponents, spec->tensors);
 }
 
+// Steps to go in a run whose rounds follow the line. With a time limit that is an estimate, in whole rounds.
+static uint64_t steps_left(const struct manifest *m, const struct run_spec *spec)
+{
+    const uint64_t planned = (uint64_t)spec->rounds * spec->hyper.inner_steps, wanted = line_wanted(m, spec);
+    if (!spec->time_ms || !m->round || !m->elapsed_ms) return planned > m->first_step ? planned - m->first_step : 0;
+    const uint64_t left_ms = spec->time_ms > m->elapsed_ms ? spec->time_ms - m->elapsed_ms : 0;
+    const double rounds = (double)m->first_step * ((double)left_ms / (double)m->elapsed_ms) / (double)wanted + 0.5;
+    if (rounds < 1) return left_ms > spec->time_ms / RUN_TIME_PART ? wanted : 0;
+    return (rounds < RUN_ROUNDS_MAX ? (uint64_t)rounds : RUN_ROUNDS_MAX) * wanted;
+}
+
+struct round_steps manifest_steps(const struct manifest *m, const struct run_spec *spec)
+{
+    struct round_steps s = {.count = spec->hyper.inner_steps, .ramp = spec->ramp};
+    if (spec->epochs.count) {
+        epochs_clock(m, spec, &s.first, &s.total);
+    } else if (spec->steps_most) {
+        s.first = m->first_step;
+        s.total = m->first_step + steps_left(m, spec);
+    } else {
+        s.first = m->round * s.count;
+        s.total = manifest_rounds(m, spec) * s.count;
+    }
+    if (!spec->steps_most) return s;
+    if (s.total > s.first) s.count = line_steps(m, spec, s.total - s.first);
+    s.ramp = schedule_ramp_steps(s.count);
+    return s;
+}
+
 uint64_t manifest_rounds(const struct manifest *m, const struct run_spec *spec)
 {
     if (spec->epochs.count) return m->round + epochs_rounds_left(m, spec);
+    if (spec->steps_most) return m->round + line_rounds(m, spec, steps_left(m, spec));
     if (!spec->time_ms || !m->round || !m->elapsed_ms) return spec->rounds;
     // estimated from the speed so far
     const double rounds = (double)m->round * ((double)spec->time_ms / (double)m->elapsed_ms);
@@ -86,6 +120,11 @@ void manifest_encode(struct writer *w, const struct manifest *m)
     write_u64(w, m->elapsed_ms);
     write_u64(w, m->val_slots);
     for (uint32_t i = 0; i < m->member_count && m->level > 1; i++) write_u16(w, m->windows[m->members[i].slot]);
+    if (m->level > 2) {
+        write_u64(w, m->first_step);
+        write_u32(w, m->send_ms);
+        write_u32(w, m->step_us);
+    }
     if (m->has_epochs) write_unread(w, &m->unread);
 }
 
@@ -96,7 +135,7 @@ enum core_err manifest_decode(struct slice bytes, struct manifest *m)
     if (bytes.size > MANIFEST_LIMIT) return CORE_ERR_TOO_LARGE;
     m->has_epochs = bytes.data[0] >= MANIFEST_VERSION + MANIFEST_EPOCHS;
     const uint32_t version = bytes.data[0] - (m->has_epochs ? MANIFEST_EPOCHS : 0);
-    if (version < MANIFEST_OLD_VERSION || version > MANIFEST_PACED_VERSION) return CORE_ERR_UNKNOWN_VERSION;
+    if (version < MANIFEST_OLD_VERSION || version > MANIFEST_LINE_VERSION) return CORE_ERR_UNKNOWN_VERSION;
     if (bytes.data[1] != VALUE_MANIFEST) return CORE_ERR_MALFORMED;
     struct reader r = reader_over(bytes.data + 2, bytes.size - 2);
     m->level = version - MANIFEST_OLD_VERSION;
@@ -127,6 +166,11 @@ enum core_err manifest_decode(struct slice bytes, struct manifest *m)
         m->val_slots = read_u64(&r);
     }
     for (uint32_t i = 0; i < m->member_count && m->level > 1; i++) m->windows[m->members[i].slot] = read_u16(&r);
+    if (m->level > 2) {
+        m->first_step = read_u64(&r);
+        m->send_ms = read_u32(&r);
+        m->step_us = read_u32(&r);
+    }
     if (m->has_epochs && !read_unread(&r, &m->unread)) return CORE_ERR_MALFORMED;
     return signed_finished(&r);
 }

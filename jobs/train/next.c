@@ -4,6 +4,7 @@
 #include "core/check.h"
 #include "jobs/membership.h"
 #include "jobs/train/epochs.h"
+#include "jobs/train/line.h"
 #include "jobs/train/run_parts.h"
 #include "jobs/train/voters.h"
 
@@ -65,8 +66,6 @@ static void next_manifest(const struct run *r, uint64_t elapsed, struct manifest
     add_losses(round, m);
     m->elapsed_ms += elapsed;
     m->unread = unread_after(r);
-    const bool trained = m->round >= manifest_rounds(m, &r->spec), measures = r->spec.level > 0 && r->spec.val_every;
-    m->state = trained && !measures ? RUN_DONE : RUN_RUNNING;
     struct pace_reports reports = {0};
     uint32_t apart[RUN_MEMBERS_MAX], kept = 0;
     const struct core_id *alone = run_alone(r);
@@ -94,6 +93,9 @@ static void next_manifest(const struct run *r, uint64_t elapsed, struct manifest
     m->member_count = kept;  // at least the members in the cut
     if (r->spec.level >= RUN_SPEC_LEVEL_WAYS) run_members_choose(m->members, apart, kept);
     pace_next(&reports, &r->spec, &r->head, m);
+    line_next(&reports, &r->spec, &r->head, m);
+    const bool trained = m->round >= manifest_rounds(m, &r->spec), measures = r->spec.level > 0 && r->spec.val_every;
+    m->state = trained && !measures ? RUN_DONE : RUN_RUNNING;
 }
 
 static void state_manifest(const struct run *r, enum run_state state, struct manifest *m)

@@ -30,6 +30,10 @@ uint32_t pace_spread(const struct manifest *m, const struct run_spec *spec);
 
 // Encodes a commit's `bandwidth` in such a run: that class and a time in milliseconds, each as exactly as possible.
 uint32_t pace_encode(uint32_t class, uint64_t ms);
+// The commit's `bandwidth` in any run, for an upload rate in bytes a millisecond (0: unknown) and that time.
+uint32_t pace_report(const struct run_spec *spec, uint64_t rate, uint64_t ms);
+// The rate in such a `bandwidth`, in a run whose rounds follow the line.
+uint64_t pace_rate(uint32_t code);
 uint32_t pace_class(const struct run_spec *spec, const struct commit *c);
 
 // The speeds reported by the commits of a cut.
@@ -38,6 +42,8 @@ struct pace_reports {
     uint32_t codes[RUN_MEMBERS_MAX];
 };
 void pace_add_report(struct pace_reports *reports, const struct commit *c);
+// The median trainer's time for all its steps; of two in the middle the shorter one.
+uint64_t pace_median_us(const struct pace_reports *reports, const struct run_spec *spec);
 // Writes the resulting batch sizes into `next`; `words` are of the round that `m` opened. Does nothing in other runs.
 void pace_next(const struct pace_reports *reports, const struct run_spec *spec, const struct manifest *opened,
                struct manifest *next);

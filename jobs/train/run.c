@@ -100,6 +100,7 @@ static enum core_err open_round(struct round **out, struct run *r)
         .run = r->job->run,
         .self = o->key->id,
         .elements = r->spec.elements,
+        .packed = run_spec_wire_bits(&r->spec),
         .resend_ms = o->resend_ms,
         .bytes_per_ms = o->bytes_per_ms,
         .each_alone = r->spec.fault_model == LEDGER_BYZANTINE,

@@ -199,7 +199,10 @@ struct run {
     uint32_t disputes;
     bool distrusts_sums;  // others' sums were once false: this peer uses none of them any more
     uint64_t rate;        // smoothed rate of handing over shards in bytes a millisecond; 0: not measured
-    uint64_t durations[RUN_HISTORY];
+    struct round_duration {
+        uint64_t ms;
+        uint32_t steps;
+    } durations[RUN_HISTORY];
     uint32_t duration_count;
     uint64_t kept_bytes;         // memory kept from round to round
     uint64_t clear_ms;           // after the end: when blobs are deleted

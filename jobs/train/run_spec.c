@@ -37,6 +37,7 @@ enum field {
     FIELD_HURRIES,
     FIELD_YIELDS,
     FIELD_RETENTION,
+    FIELD_LINE,
     FIELD_PACKED = 30,
     FIELD_EPOCHS,
     FIELD_NAME = DESCRIPTION_SHOWN + 1,
@@ -95,6 +96,11 @@ uint64_t run_spec_weight(const struct run_spec *spec)
 uint64_t run_spec_sent(const struct run_spec *spec, uint32_t members)
 {
     return (uint64_t)(members - 1) * spec->elements;
+}
+
+uint32_t run_spec_wire_bits(const struct run_spec *spec)
+{
+    return spec->steps_most ? spec->hyper.bits : 0;
 }
 
 uint32_t run_spec_places(const struct run_spec *spec)
@@ -229,6 +235,7 @@ static void put_fields(struct writer *w, const struct run_spec *spec)
     if (spec->hurries) description_put_number(w, FIELD_HURRIES, 1);
     if (spec->yields) description_put_number(w, FIELD_YIELDS, 1);
     if (spec->retention.general) put_retention(w, &spec->retention);
+    if (spec->steps_most) description_put_number(w, FIELD_LINE, spec->steps_most);
     put_rows(w, spec);
     if (spec->name[0]) description_put(w, FIELD_NAME, (struct slice){(const uint8_t *)spec->name, strlen(spec->name)});
     if (spec->held_out.tokens) put_held_out(w, spec);
@@ -249,6 +256,7 @@ const struct core_hash *run_spec_frozen(const struct run_spec *spec)
 
 uint32_t run_spec_needs(const struct run_spec *spec)
 {
+    if (spec->steps_most) return RUN_SPEC_LEVEL_LINE;
     if (spec->packed || spec->epochs.count) return RUN_SPEC_LEVEL_ROWS;
     if (spec->retention.general) return RUN_SPEC_LEVEL_RETENTION;
     if (spec->model.form.window && spec->model.context > spec->model.form.window) return RUN_SPEC_LEVEL_WINDOWS;
@@ -427,6 +435,12 @@ static enum core_err read_field(struct description *d, struct run_spec *spec, ui
     case FIELD_YIELDS:
         if (description_number(d, value) != 1) return CORE_ERR_UNKNOWN_VERSION;
         spec->yields = true;
+        break;
+    case FIELD_LINE:
+        spec->steps_most = number_of(d, value);
+        // Fields ascend, so the others were read.
+        if (!spec->hurries || spec->steps_most < spec->hyper.inner_steps || spec->steps_most > RUN_STEPS_MAX)
+            return CORE_ERR_MALFORMED;
         break;
     case FIELD_TIME: spec->time_ms = description_number(d, value); break;
     default: return read_parts(spec, tag, value);

@@ -12,7 +12,8 @@
 // how many of their tokens count for training. Level 7: a trainer may stop after fewer steps, when the others are done
 // or the run's time is up; its commit has their number. Level 10: the present members vote. Level 17: the summing
 // members are chosen so that the busiest line carries least. Level 24: an adapter can be trained with retention
-// (model/retention.h). Level 25: rows can be packed (model/data.h), and a run can count epochs (jobs/train/epochs.h).
+// (model/retention.h). Level 25: rows can be packed (model/data.h), a run can count epochs (jobs/train/epochs.h),
+// and its rounds can follow the line (jobs/train/line.h).
 #ifndef JOBS_TRAIN_RUN_SPEC_H
 #define JOBS_TRAIN_RUN_SPEC_H
 
@@ -38,6 +39,7 @@ enum {
     RUN_SPEC_LEVEL_WINDOWS = 19,  // training on texts longer than the windows of the model's layers
     RUN_SPEC_LEVEL_RETENTION = 24,
     RUN_SPEC_LEVEL_ROWS = 25,
+    RUN_SPEC_LEVEL_LINE = 25,
     RUN_SPEC_KIND = 1,                   // in jobs/description.h
     RUN_SPEC_OLD_VERSION = 2,            // first byte of descriptions for level 0
     RUN_SPEC_LIMIT = DESCRIPTION_LIMIT,  // bytes, signature included
@@ -50,6 +52,7 @@ enum {
     RUN_AUDIT_UNIT = 10000,
     RUN_AUDIT_RATE = DEFAULT_AUDITS_PERCENT * RUN_AUDIT_UNIT / 100,
     RUN_WINDOWS_MAX = 4096,  // in a step
+    RUN_STEPS_MAX = 100000,  // in a round
     RUN_WEIGHT_MAX = 16,
     RUN_EPOCHS_MAX = 1000,
     RUN_ROUND_BYTES = 256000000,
@@ -124,6 +127,8 @@ struct run_spec {
     struct retention retention;  // zero: none
 
     // Since level 25.
+    // limit for the steps that a round wants, which follow the line (jobs/train/line.h); 0: each has `inner_steps`
+    uint32_t steps_most;
     bool packed;  // the text may be packed
     struct {
         uint32_t count;    // 0: windows are drawn, and the run ends by `rounds` or `time_ms`
@@ -148,6 +153,9 @@ const struct core_hash *run_spec_frozen(const struct run_spec *spec);
 uint32_t run_spec_needs(const struct run_spec *spec);
 // Bytes that each member sends and receives a round where members may lie: each sends its update to all the others.
 uint64_t run_spec_sent(const struct run_spec *spec, uint32_t members);
+// Bits of an update's element in runs whose updates and sums travel bit-packed (gossip/reduce/sum.h); 0: in whole
+// bytes.
+uint32_t run_spec_wire_bits(const struct run_spec *spec);
 // Maximum number of members; where members may lie, as many as keep that traffic within RUN_ROUND_BYTES.
 uint32_t run_spec_places(const struct run_spec *spec);
 // Are these scales valid for tensors? Members refuse others.

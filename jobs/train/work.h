@@ -8,8 +8,7 @@
 #define JOBS_TRAIN_WORK_H
 
 #include "gossip/reduce/blob.h"
-#include "model/config.h"
-#include "model/epoch_order.h"
+#include "jobs/train/manifest.h"
 
 // EFFECT_WORK's kind_of; WORK_REDUCE (2) is of gossip/reduce/blob.h.
 enum work_kind {
@@ -23,20 +22,18 @@ enum work_kind {
 
 // Takes the round's inner steps from the parameters of manifest `round`. Afterwards the blob store has each shard s of
 // the update under (run, round, attempt, BLOB_CONTRIBUTION, 0, 0, s, slot): elements tree_shard_range(elements,
-// shards, s), int8. The new inner state is pending: it is stored separately, by round, until WORK_APPLY says whether it
-// counts.
+// shards, s), as sum_pack writes them. The new inner state is pending: it is stored separately, by round, until
+// WORK_APPLY says whether it counts.
 struct work_train {
     struct core_hash run;
     struct core_hash params_hash;
     uint64_t round;
     uint64_t elements;
-    uint64_t first_step;   // counted from the run's start: round * steps
-    uint64_t total_steps;  // of the whole run
+    struct round_steps steps;
     uint32_t slot;
     uint32_t windows;  // windows a step, from the round's manifest
     uint32_t attempt;  // the round's collecting attempt; the bits don't depend on it
-    uint32_t steps;
-    uint32_t most;  // number of steps to take, if it was announced before; 0: all
+    uint32_t most;     // number of steps to take, if it was announced before; 0: all
     uint32_t shards;
     uint32_t tensors;
     bool fresh;    // start from a fresh inner state; else from the one stored for `round`

@@ -121,8 +121,8 @@ static enum core_err apply(struct apply_job *j, struct compute *compute)
     }
     j->result.apply.params_hash = j->to->params_hash;
     j->result.apply.outer_hash = j->to->outer_hash;
-    compress_next_exponents(&j->spec.model, j->spec.hyper.bits, w->exponents, largest, w->weight,
-                            j->result.apply.exponents);
+    compress_next_exponents(&j->spec.model, j->spec.hyper.bits, run_spec_wire_bits(&j->spec), w->exponents, largest,
+                            w->weight, j->result.apply.exponents);
     err = snapshot_save_end(&file, j->to);
     if (!err && w->evaluate) err = evaluate(j, compute);
     return err;

@@ -28,6 +28,7 @@ struct counting {
     unsigned __int128 operations;  // operations of all steps, for each token that a step reads
     uint64_t weight;               // tokens of a step, if all units have the same size
     uint32_t steps;                // steps of a round, if a trainer may take fewer; 0: all trainers take all
+    bool rounds_vary;              // in their steps, so an audit counts as much as the audited unit
     uint64_t round;
     uint32_t count;  // number of trainers in the last cut
     struct core_id workers[RUN_MEMBERS_MAX];
@@ -89,7 +90,10 @@ static void read_cut(struct counting *r, struct slice value)
         const uint64_t weight = r->paced ? commit.weight : r->weight;
         unsigned __int128 operations = r->operations * weight;
         if (r->steps && !audit) operations = wide_divide(operations, r->steps) * commit_steps(&commit);
-        const uint64_t unit = (uint64_t)wide_divide(operations, CREDIT_OPERATIONS);
+        uint64_t unit = (uint64_t)wide_divide(operations, CREDIT_OPERATIONS);
+        struct audit_unit of;
+        if (audit && r->rounds_vary && commit_audited(&commit, &of))
+            unit = r->looks->units[(cut->round - 1 - of.late) % (AUDIT_LATE + 2)][of.slot];
         if (r->looks && !audit) r->looks->units[cut->round % (AUDIT_LATE + 2)][commit.slot] = unit;
         if (audit && hash_is_zero(&commit.update_root)) continue;  // the auditor skipped the audit
         r->units[r->count] = unit;
@@ -120,6 +124,7 @@ static void *open(struct slice description, struct credits *to, enum core_err *e
     if (!*err) {
         r->maker = spec->creator;
         r->kind = run_spec_frozen(spec) ? CREDIT_ADAPTERS : CREDIT_TRAINING;
+        r->rounds_vary = spec->steps_most > 0;
         r->paced = spec->windows_most > 0;
         r->operations = unit_operations(spec);
         r->weight = run_spec_weight(spec);

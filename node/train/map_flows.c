@@ -73,13 +73,14 @@ static void add(struct flows *f, uint32_t from, uint32_t to, uint32_t level, uin
     s->flows[s->flow_count++] = flow;
 }
 
-// A contribution has 8 bits an element, and a partial sum as many as its weight needs.
+// A partial sum has as many bits an element as its weight needs.
 static uint32_t input_bits(const struct flows *f, uint32_t level, uint32_t child)
 {
+    const uint32_t packed = run_spec_wire_bits(f->status->spec);
     uint64_t weight = 0;
     for (uint32_t i = 0; level && i < tree_plan_slot_count(f->plan, level - 1, child); i++)
         weight += pace_weight(f->status->head, f->status->spec, tree_plan_slot_at(f->plan, level - 1, child, i));
-    return sum_bits(weight);
+    return sum_bits_of(packed, packed ? weight / run_spec_weight(f->status->spec) : weight);
 }
 
 static void add_group(struct flows *f, uint32_t level, uint32_t group)

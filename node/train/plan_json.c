@@ -2,6 +2,7 @@
 
 #include "core/json_values.h"
 #include "jobs/peer.h"
+#include "jobs/train/line.h"
 #include "model/subspace.h"
 #include "model/trainer.h"
 #include "node/control/names.h"
@@ -29,6 +30,13 @@ static json_t *names_json(const struct peer *peer, bool (*which)(const struct pe
     return list ? list : json_null();
 }
 
+json_t *plan_line_json(const struct run_spec *spec)
+{
+    if (!spec->steps_most) return json_null();
+    return json_pack("{s:i, s:i, s:I}", "steps_most", (int)spec->steps_most, "bits", (int)spec->hyper.bits,
+                     "round_bytes", (json_int_t)line_sent(spec, spec->member_count));
+}
+
 json_t *plan_json(const struct peer *peer, const struct local_run *run)
 {
     const struct run_spec *spec = &run->spec;
@@ -50,6 +58,6 @@ json_t *plan_json(const struct peer *peer, const struct local_run *run)
         spec->has_base ? json_hash(&spec->base) : json_null(), "tokens", (json_int_t)(data->train_size / token),
         "held_out_tokens", (json_int_t)(data->held_out_size / token), "may_lie",
         (int)ledger_liars(spec->fault_model, spec->member_count), "sent_bytes",
-        lies ? json_integer((json_int_t)run_spec_sent(spec, spec->member_count)) : json_null(), "adapter",
+        lies ? json_integer((json_int_t)line_sent(spec, spec->member_count)) : json_null(), "adapter",
         spec->model.adapter.rank > 0, "retention", spec->retention.general > 0);
 }

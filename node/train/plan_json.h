@@ -6,8 +6,11 @@
 
 struct local_run;
 struct peer;
+struct run_spec;
 
 // {plan: {..}}, without what only the request tells.
 json_t *plan_json(const struct peer *peer, const struct local_run *run);
+// Limits of a run whose rounds follow the line; null for other runs.
+json_t *plan_line_json(const struct run_spec *spec);
 
 #endif

@@ -107,8 +107,7 @@ static enum core_err take_steps(struct replay *r, struct compute *compute)
         struct inner_steps steps = {.spec = &r->spec,
                                     .data = &r->text.data,
                                     .round = r->task.commit.round,
-                                    .total_steps =
-                                        manifest_rounds(&r->task.manifest, &r->spec) * r->spec.hyper.inner_steps,
+                                    .steps = manifest_steps(&r->task.manifest, &r->spec),
                                     .slot = r->task.commit.slot,
                                     .windows = pace_windows(&r->task.manifest, &r->spec, r->task.commit.slot),
                                     .most = commit_steps(&r->task.commit),
@@ -213,7 +212,7 @@ static void submit(struct replay *r)
     r->job = (struct device_job){.job = {.name = "replay"},
                                  .kind = SCHED_CLASS_OTHER,
                                  .subject = r->run,
-                                 .gflop = compute_gflop(&r->spec.model, r->spec.hyper.inner_steps),
+                                 .gflop = compute_gflop(&r->spec.model, commit_steps(&r->task.commit)),
                                  .memory_bytes = work_memory(r->parts->bases, &r->spec, windows),
                                  .aside = true,
                                  .run = steps_run,

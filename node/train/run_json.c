@@ -311,6 +311,19 @@ static json_t *late_json(struct runs *runs, const struct local_run *run, uint64_
     return list;
 }
 
+// The steps of the round that `m` closes and of the next one, and the times that set the latter.
+static void put_steps(json_t *o, const struct runs *runs, const struct local_run *run, const struct manifest *m)
+{
+    struct manifest opened;
+    uint64_t height;
+    const bool known = m->round && peer_run_manifest(runs->protocol->peer, &run->id, m->round - 1, &opened, &height);
+    const bool goes_on = m->round < manifest_rounds(m, &run->spec);
+    put(o, "steps", known ? json_integer(manifest_steps(&opened, &run->spec).count) : json_null());
+    put(o, "next_steps", goes_on ? json_integer(manifest_steps(m, &run->spec).count) : json_null());
+    put(o, "send_s", m->send_ms ? json_number(m->send_ms / 1e3) : json_null());
+    put(o, "step_s", m->step_us ? json_number(m->step_us / 1e6) : json_null());
+}
+
 json_t *round_json(struct runs *runs, const struct local_run *run, const struct run_status *status, uint64_t round)
 {
     struct manifest m;
@@ -333,6 +346,7 @@ json_t *round_json(struct runs *runs, const struct local_run *run, const struct 
     double seconds = note && before ? (double)(note->closed_ms - before->closed_ms) / 1000.0 : 0;
     put(o, "tokens_per_s", seconds > 0 ? json_number((double)(note->tokens - before->tokens) / seconds) : json_null());
     put(o, "peers", json_integer(contributed));
+    put_steps(o, runs, run, &m);
     const uint64_t rested = note ? note->rested : 0;
     put(o, "late", contributed ? late_json(runs, run, round, &cut, rested) : json_array());
     put(o, "resting", names_json(runs, run->resters, run->rester_count, rested));
@@ -345,6 +359,9 @@ json_t *round_json(struct runs *runs, const struct local_run *run, const struct 
     put(o, "seconds", seconds > 0 ? json_number(seconds) : json_null());
     double pace = seconds_a_round(run);
     uint64_t left = status->rounds > round ? status->rounds - round : 0;
+    // Earlier rounds may have had fewer steps.
+    const double next_s = (m.send_ms + manifest_steps(&m, &run->spec).count * (m.step_us / 1e3)) / 1e3;
+    if (next_s > pace) pace = next_s;
     put(o, "eta_s", pace > 0 || left == 0 ? json_number(pace * (double)left) : json_null());
     put(o, "rounds", json_integer((json_int_t)status->rounds));
     return o;

@@ -7,6 +7,7 @@
 
 #include "core/check.h"
 #include "core/json_values.h"
+#include "gossip/reduce/sum.h"
 #include "gossip/reduce/tree.h"
 #include "node/blobs.h"
 #include "node/clock.h"
@@ -57,12 +58,13 @@ static enum core_err begin_inner(struct train_job *j)
 
 static enum core_err cut_shards(struct train_job *j)
 {
+    const uint32_t bits = sum_bits_of(run_spec_wire_bits(&j->spec), 1);
     for (uint32_t s = 0; s < j->work.shards; s++) {
         uint64_t first, count = tree_shard_range(j->work.elements, j->work.shards, s, &first);
-        j->shards[s] = blob_new(count, j->slabs);
+        j->shards[s] = blob_new(sum_bytes(bits, count), j->slabs);
         if (!j->shards[s]) return CORE_ERR_NO_MEMORY;
-        memcpy(j->shards[s]->data, j->update + first, count);
-        j->result.train.shards[s] = hash_bytes(j->shards[s]->data, count);
+        sum_pack(j->shards[s]->data, bits, j->update + first, count);
+        j->result.train.shards[s] = hash_bytes(j->shards[s]->data, sum_bytes(bits, count));
     }
     return CORE_ERR_OK;
 }
@@ -95,7 +97,7 @@ static enum core_err train(struct train_job *j, struct compute *compute)
     struct inner_steps steps = {.spec = &j->spec,
                                 .data = &j->text.data,
                                 .round = j->work.round,
-                                .total_steps = j->work.total_steps,
+                                .steps = j->work.steps,
                                 .slot = j->work.slot,
                                 .windows = j->work.windows,
                                 .most = j->work.most,
@@ -315,7 +317,7 @@ json_t *work_train_steps_json(const struct local_run *run)
     const struct train_job *j = (const struct train_job *)run->training;
     if (!j || !atomic_load(&j->began_us)) return NULL;
     const struct work_train *w = &j->work;
-    const uint32_t steps = w->most ? w->most : j->spec.epochs.count ? w->share.steps : w->steps;
+    const uint32_t steps = w->most ? w->most : j->spec.epochs.count ? w->share.steps : w->steps.count;
     const uint32_t taken = atomic_load(&j->taken);
     double step_s;
     if (!work_train_pace(run, &step_s) && taken)
@@ -333,7 +335,7 @@ json_t *work_train_steps_json(const struct local_run *run)
 void work_train_start(struct work_parts *p, struct local_run *run, const struct work_train *w)
 {
     check(w->shards <= TREE_SHARD_MAX && w->elements == run->spec.elements);
-    check(w->steps == run->spec.hyper.inner_steps);
+    check(w->steps.count > 0);
     if (answered_before(p, run, w)) {
         work_done(p->protocol, &run->train_result);
         return;
@@ -368,17 +370,17 @@ void work_train_start(struct work_parts *p, struct local_run *run, const struct 
         work_done(p->protocol, &failed);
         return;
     }
-    j->device_job =
-        (struct device_job){.job = {.name = "train"},
-                            .kind = SCHED_CLASS_TRAINING,
-                            .subject = run->id,
-                            .for_others = !id_equal(&run->spec.creator, &p->self->key.id),
-                            .gflop = compute_gflop(&run->spec.model, w->steps) * w->windows / run->spec.model.batch,
-                            .memory_bytes = work_memory(p->bases, &run->spec, w->windows),
-                            .near = run->device,
-                            .run = train_run,
-                            .undo = train_undo,
-                            .finished = train_done};
+    j->device_job = (struct device_job){.job = {.name = "train"},
+                                        .kind = SCHED_CLASS_TRAINING,
+                                        .subject = run->id,
+                                        .for_others = !id_equal(&run->spec.creator, &p->self->key.id),
+                                        .gflop = compute_gflop(&run->spec.model, w->steps.count) * w->windows /
+                                                 run->spec.model.batch,
+                                        .memory_bytes = work_memory(p->bases, &run->spec, w->windows),
+                                        .near = run->device,
+                                        .run = train_run,
+                                        .undo = train_undo,
+                                        .finished = train_done};
     j->parts = p;
     j->work = *w;
     j->slabs = p->devices->peers > 1 ? blobs_slabs(p->blobs) : NULL;

@@ -5,7 +5,7 @@
 #include "core/defaults.h"
 #include "hip/device.h"
 #include "jobs/train/budget.h"
-#include "jobs/train/pace.h"
+#include "jobs/train/line.h"
 #include "model/schedule.h"
 #include "node/train/lesson/lesson_length.h"
 #include "node/train/train_data.h"
@@ -141,6 +141,8 @@ static void plan_rounds(const struct planning *p, struct budget most)
     if (grants(p, spec->has_base && !r->seed_given && !(context & (context - 1)), RUN_SPEC_LEVEL_AUDITS))
         spec->windows_most = windows < RUN_WINDOWS_MAX ? windows : RUN_WINDOWS_MAX;
     spec->hurries = grants(p, !r->seed_given, RUN_SPEC_LEVEL_HURRIES);
+    p->plan->follows_line =
+        grants(p, spec->hurries && !train_given(r->rounds) && !train_given(r->inner_steps), RUN_SPEC_LEVEL_LINE);
     // If members may lie, no member decides alone.
     spec->yields = grants(p, spec->fault_model == LEDGER_TRUSTED, RUN_SPEC_LEVEL_YIELDS);
     // Homes with links to each other also sum, not only members that can be reached from outside.
@@ -194,7 +196,7 @@ enum core_err train_plan_make(struct train_plan *plan, const struct train_reques
     }
     if (!plan->retains || r->data) spec->retention = (struct retention){0};
     spec->by_learned = spec->hurries = spec->yields = false;
-    spec->level = spec->audit_rate = spec->windows_most = 0;
+    spec->level = spec->audit_rate = spec->windows_most = spec->steps_most = 0;
     spec->val_every = train_count(r->val_every, most.every);
     uint32_t needs = run_spec_needs(spec);
     if (spec->fault_model == LEDGER_BYZANTINE && needs < RUN_SPEC_LEVEL_LIARS) needs = RUN_SPEC_LEVEL_LIARS;

@@ -37,6 +37,7 @@ struct train_plan {
     bool own_measures;  // the user hasn't said how often the held-out loss is measured
     bool packs;         // conversations are packed (model/text/row_packer.h), except in a lesson without epochs
     uint32_t seed_off;  // set of enum seed_off
+    bool follows_line;  // its rounds' steps follow the members' bandwidth (jobs/train/line.h)
     struct lesson_given given;
     // ---- if there is no such run ----
     const char *why, *remedy;

@@ -12,6 +12,7 @@
 
 #include "core/check.h"
 #include "core/json_values.h"
+#include "jobs/train/line.h"
 #include "model/compress.h"
 #include "model/outer.h"
 #include "model/text/documents.h"
@@ -125,6 +126,7 @@ static void prepare_run(struct worker_job *job, struct worker *w)
         job->err = CORE_ERR_TOO_LARGE;
         return;
     }
+    if (j->plan.follows_line) line_plan(spec);
     spec->elements = tensors_elements(&spec->model);
     spec->tensors = tensors_count(&spec->model);
     float *params = calloc(spec->elements, sizeof *params);
@@ -215,6 +217,7 @@ static void answer_started(struct work_parts *p, struct session *s, struct local
     json_t *plan = plan_json(p->protocol->peer, run);
     json_t *fields = json_object_get(plan, "plan");
     const double expected_s = train_order_expected_s(p->devices, &run->spec);
+    json_object_set_new(fields, "line", plan_line_json(&run->spec));
     json_object_set_new(fields, "general", general_json(j));
     json_object_set_new(fields, "expected_s", json_number(expected_s));
     plan_reading_add(fields, &j->plan, &run->spec, &run->text.data, j->data.epoch_tokens, expected_s);

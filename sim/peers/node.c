@@ -167,6 +167,7 @@ void node_boot(struct node *n)
         .observe = n->index == w->hostile,
         .availability = nights_here(n),
         .copied = n->copied && w->options.broken != BREAK_COPIED,
+        .line = w->options.slow_lines ? RUN_LINE_UNIT << n->index % 2 : 0,
         .runs_max = 4,
     };
     enum core_err err = peer_open(&n->peer, &options, node_ms(n));

@@ -30,7 +30,7 @@ void toy_train(const struct work_train *work, uint64_t state, int8_t *update, ui
     hash_add(&s, &state, sizeof state);
     // Not where they are a batch: seeds that failed once keep their histories.
     if (work->windows != config_preset("small")->batch) hash_add(&s, &work->windows, sizeof work->windows);
-    hash_add(&s, &work->steps, sizeof work->steps);
+    hash_add(&s, &work->steps.count, sizeof work->steps.count);
     hash_add(&s, work->exponents, work->tensors);
     const struct core_hash h = hash_end(&s);
     struct rng rng = rng_from(low64(&h), 2);

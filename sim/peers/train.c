@@ -5,8 +5,22 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "jobs/train/line.h"
 #include "jobs/train/pace.h"
 #include "sim/peers/toy.h"
+
+// An update of 4 bits takes about 0.1 s on these lines, and the steps of a short round 0.04 s.
+static void follow_line(const struct world *w, struct run_spec *s)
+{
+    s->level = RUN_SPEC_LEVEL_LINE;
+    s->hurries = true;
+    s->hyper.carry_state = false;
+    s->hyper.inner_steps = 2;
+    s->hyper.bits = w->options.wrong || s->seed % 3 == 0 ? 8 : LINE_FEW_BITS;
+    s->steps_most = 6;
+    s->rounds = 3 * w->options.rounds;
+    s->elements *= 8;
+}
 
 static void open_run(struct world *w)
 {
@@ -45,6 +59,7 @@ static void open_run(struct world *w)
     s->elements = 64 * (uint64_t)(4 + sim_chance(&w->sim, 24));
     s->tensors = 5;
     s->rounds = w->options.rounds;
+    if (w->options.slow_lines) follow_line(w, s);
     s->deadline_ms = 20000;
     s->val_every = 4;
     s->fault_model = w->options.byzantine ? LEDGER_BYZANTINE : LEDGER_TRUSTED;

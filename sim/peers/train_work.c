@@ -24,6 +24,7 @@ static uint64_t unit_us(struct node *n, const struct work_train *work, uint64_t 
 {
     const uint32_t batch = train_spec_of(n->world)->model.batch, faster = n->index ? 0 : n->world->options.faster;
     const uint32_t slower = n->index ? 0 : n->world->options.slower;
+    if (n->world->options.slow_lines) batch_us = batch_us * work->steps.count / DEFAULT_STEPS;
     const uint64_t us = batch_us * work->windows / batch / (faster ? faster : 1) * (slower ? slower : 1);
     if (!work->audit) train_kept_of(n->world)->took_us[n->index] = us;
     return us;
@@ -60,7 +61,7 @@ static void hurry(struct node *n, const struct work_hurry *work)
     struct work_train less = kept->training[n->index];
     if (less.round != work->round || less.most) world_fail(n->world, "peer %u hurries what it doesn't train", n->index);
     if (is_hurried(n, &less)) return;  // it was asked for again meanwhile, and ends already
-    less.most = 1 + sim_chance(&n->world->sim, less.steps);
+    less.most = 1 + sim_chance(&n->world->sim, less.steps.count);
     const uint64_t at = less.round % HURRIED_ROUNDS;
     kept->hurried[n->index][at].here = true;
     kept->hurried[n->index][at].round = less.round;
@@ -119,13 +120,14 @@ static void take_steps(const struct world *w, const struct work_train *work, uin
                        uint64_t *next_state, struct work_result *result)
 {
     struct work_train taken = *work;
-    if (work->most && work->most < work->steps) taken.steps = work->most;
+    if (work->most && work->most < work->steps.count) taken.steps.count = work->most;
     toy_train(&taken, state, update, next_state);
+    for (uint64_t i = 0; i < work->elements && train_spec_of(w)->hyper.bits < 8; i++) update[i] %= 8;
     result->train.update_root = hash_bytes(update, work->elements);
     result->train.trace = hash_bytes(result->train.update_root.bytes, sizeof result->train.update_root.bytes);
     result->train.loss = 1.0 + result->train.update_root.bytes[0] / 256.0;
     result->train.weight = (uint64_t)work->windows * train_spec_of(w)->model.context;
-    result->train.tokens = result->train.weight * taken.steps;
+    result->train.tokens = result->train.weight * taken.steps.count;
 }
 
 // The work of a member that does it wrong: another unit than it was asked for.
@@ -137,7 +139,7 @@ static struct work_train other_work(const struct world *w, const struct work_tra
         if (other.most == 1)
             other.exponents[0]++;
         else
-            other.most = (other.most ? other.most : other.steps) - 1;
+            other.most = (other.most ? other.most : other.steps.count) - 1;
         break;
     case WRONG_SLOT: other.slot += RUN_MEMBERS_MAX; break;
     case WRONG_RATE: other.exponents[0]++; break;
@@ -154,7 +156,7 @@ static void spoil(const struct world *w, const struct work_train *work, int8_t *
     if (w->options.wrong == WRONG_BIT) update[work->elements / 2] ^= 16;
     if (w->options.wrong == WRONG_LOSS) result->train.loss /= 2;
     result->train.update_root = hash_bytes(update, work->elements);
-    result->train.tokens = result->train.weight * (work->most ? work->most : work->steps);
+    result->train.tokens = result->train.weight * (work->most ? work->most : work->steps.count);
 }
 
 static bool does_wrong(const struct node *n)
@@ -209,6 +211,19 @@ static void audit(struct node *n, const struct work_train *work)
     done(n, &result);
 }
 
+static struct core_hash put_shard(struct node *n, const struct blob_key *key, const int8_t *values, uint64_t count)
+{
+    const uint32_t bits = sum_bits_of(run_spec_wire_bits(train_spec_of(n->world)), 1);
+    uint8_t *bytes = malloc(count + 1);
+    check(bytes);
+    sum_pack(bytes, bits, values, count);
+    disk_put(&n->disk, key, bytes, sum_bytes(bits, count));
+    train_stored(n, key);
+    const struct core_hash hash = hash_bytes(bytes, sum_bytes(bits, count));
+    free(bytes);
+    return hash;
+}
+
 static void train(struct node *n, const struct work_train *work)
 {
     struct world *w = n->world;
@@ -255,9 +270,7 @@ static void train(struct node *n, const struct work_train *work)
                                      .kind = BLOB_CONTRIBUTION,
                                      .shard = shard,
                                      .slot = work->slot};
-        disk_put(&n->disk, &key, update + first, count);
-        train_stored(n, &key);
-        result.train.shards[shard] = hash_bytes(update + first, count);
+        result.train.shards[shard] = put_shard(n, &key, update + first, count);
     }
     train_trained(n, work, update);
     if (work->carries) {

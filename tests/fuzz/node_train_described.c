@@ -149,7 +149,7 @@ static void train(struct rig *r, const struct run_spec *s, const struct dataset 
     struct train_result result;
     struct inner_steps steps = {.spec = s,
                                 .data = data,
-                                .total_steps = (uint64_t)s->rounds * s->hyper.inner_steps,
+                                .steps = manifest_steps(&(struct manifest){0}, s),
                                 .params = params,
                                 .exponents = s->exponents,
                                 .update = (int8_t *)update,

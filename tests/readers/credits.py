@@ -106,6 +106,7 @@ class Run:
         self.operations = model.operations() * Bytes(found[2][1:]).number(4)  # of all steps, for each token that one reads
         self.weight = None if 23 in found else model.batch * model.context  # of a step; None: commits tell it
         self.steps = Bytes(found[2][1:]).number(4) if 25 in found else 0  # of a round, where a trainer may take fewer
+        self.rounds_vary = 28 in found  # in their steps, so an audit counts as much as the audited unit
         self.units: dict[tuple[int, int], int] = {}  # operations in millions, by round and slot
         self.audits, self.byzantine = any(found.get(22, b"")), any(found[13])
         self.members = {0: members(Bytes(found[14]))}  # by round
@@ -127,7 +128,7 @@ class Run:
             operations = self.operations * (self.weight or weight)
             if self.steps and not audit:
                 operations = operations // self.steps * (tokens // weight)
-            unit = operations // MILLION
+            unit = self.units.get((now - 1 - commit[224], commit[223]), 0) if audit and self.rounds_vary else operations // MILLION
             if not audit:
                 units[slot] = (loss, root, trace)
                 self.units[now, slot] = unit

@@ -61,6 +61,18 @@ static void print_seed(const json_t *off)
     output_wrapped(stdout, 11, "seed       ", text);
 }
 
+static void print_line(const json_t *plan)
+{
+    char bytes[TEXT_SIZE];
+    const json_t *line = json_object_get(plan, "line");
+    if (!json_is_object(line) || field_number(plan, "peers", 1) < 2) return;
+    printf("sends      %s a peer and round, updates in %.0f bits\n",
+           text_bytes(bytes, field_number(line, "round_bytes", 0)), field_number(line, "bits", 0));
+    if (field_number(line, "steps_most", 0) > field_number(plan, "inner_steps", 0))
+        printf("           on slow lines fewer rounds, of up to about %.0f steps\n",
+               field_number(line, "steps_most", 0));
+}
+
 static void print_plan(const struct output *out, const json_t *plan)
 {
     char bytes[TEXT_SIZE], held[TEXT_SIZE], parameters[TEXT_SIZE], memory[TEXT_SIZE];
@@ -95,6 +107,7 @@ static void print_plan(const struct output *out, const json_t *plan)
     if (expected_s > 0)
         printf("time       about %s%s\n", text_seconds(time, expected_s), fixed ? "" : ", less if it learns faster");
     print_reading(plan);
+    print_line(plan);
     print_seed(json_object_get(plan, "seed_turned_off"));
     const json_t *name, *sent = json_object_get(plan, "sent_bytes");
     if (json_is_integer(sent))
@@ -141,6 +154,16 @@ static void print_resting(const json_t *round, struct printed *printed)
     output_wrapped(stdout, 8, "        ", line);
 }
 
+// Said when the next round has a quarter more or fewer steps.
+static void print_steps(const json_t *round)
+{
+    const double steps = field_number(round, "steps", 0), next = field_number(round, "next_steps", 0);
+    const double send_s = field_number(round, "send_s", 0), step_s = field_number(round, "step_s", 0);
+    if (steps <= 0 || next <= 0 || send_s <= 0 || (4 * next < 5 * steps && 4 * next > 3 * steps)) return;
+    printf("%6s  %.0f steps a round from here: a step takes %.2f s, sending %.1f s (%.0f %%)\n", "", next, step_s,
+           send_s, 100 * send_s / (send_s + next * step_s));
+}
+
 static void print_round(const struct output *out, const json_t *round, struct printed *printed)
 {
     char loss[TEXT_SIZE], val_loss[TEXT_SIZE], tokens[TEXT_SIZE], rate[TEXT_SIZE], sent[TEXT_SIZE], eta[TEXT_SIZE];
@@ -163,6 +186,7 @@ static void print_round(const struct output *out, const json_t *round, struct pr
     size_t i;
     json_array_foreach(json_object_get(round, "late"), i, name) printf(
         "%6s  %s's update was not there when the round closed, and doesn't count\n", "", json_string_value(name));
+    print_steps(round);
     print_resting(round, printed);
     fflush(stdout);
 }

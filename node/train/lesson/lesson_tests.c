@@ -313,7 +313,7 @@ static void consider(struct lesson_test_run *t, const struct run_status *status)
     const enum run_state state = status->head->state;
     const bool over = state == RUN_DONE || (state == RUN_CANCELLED && t->run->learned_enough);
     // The last round gets the last pass, and only own questions show progress on the way.
-    const bool newer = round > t->choice.round && round < t->run->spec.rounds && json_array_size(own_of(t));
+    const bool newer = round > t->choice.round && round < status->rounds && json_array_size(own_of(t));
     t->finished = state == RUN_CANCELLED && !over;
     t->before = !was_asked(t);
     t->last = over && !t->before;

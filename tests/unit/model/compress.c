@@ -25,7 +25,7 @@ static void scales_cover_twice_the_last_maximum(void **state)
                 exponents[i] = (int8_t)(-20 + (int)i);
                 largest[i] = (int64_t)(weight * (uint64_t)compress_limit(bits)) >> (i % 8);
             }
-            compress_next_exponents(config, bits, exponents, largest, weight, next);
+            compress_next_exponents(config, bits, bits > 4, exponents, largest, weight, next);
             for (uint32_t i = 0; i < count; i++) {
                 double most = (double)largest[i] / (double)weight * exp2(exponents[i]);
                 double range = compress_limit(bits) * exp2(next[i]);
@@ -37,8 +37,18 @@ static void scales_cover_twice_the_last_maximum(void **state)
         }
     }
     memset(exponents, COMPRESS_EXPONENT_MAX, sizeof exponents);
-    compress_next_exponents(config, 8, exponents, largest, 1, next);
+    compress_next_exponents(config, 8, false, exponents, largest, 1, next);
     assert_int_equal(next[0], COMPRESS_EXPONENT_MAX);
+}
+
+// Four updates of 4 bits sum to 28 at most.
+static void few_bits_get_tight_scales(void **state)
+{
+    const int8_t exponents[CONFIG_TENSORS_MAX] = {0}, expected[] = {1, 0, 0, -1, -2};
+    const int64_t largest[CONFIG_TENSORS_MAX] = {28, 27, 14, 13, 6};
+    int8_t next[CONFIG_TENSORS_MAX];
+    compress_next_exponents(config_preset("small"), 4, true, exponents, largest, 4, next);
+    assert_memory_equal(next, expected, sizeof expected);
 }
 
 static void first_scales_come_from_the_warm_up(void **state)
@@ -178,6 +188,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_gentle_beginning_keeps_the_mean_rate),
         cmocka_unit_test(scales_cover_twice_the_last_maximum),
+        cmocka_unit_test(few_bits_get_tight_scales),
         cmocka_unit_test(first_scales_come_from_the_warm_up),
         cmocka_unit_test(the_schedule_warms_up_and_cools_down),
         cmocka_unit_test(the_outer_step_is_an_average),

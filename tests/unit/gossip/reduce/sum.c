@@ -19,9 +19,9 @@ static void fill(uint8_t *data, size_t size, uint64_t seed)
 static int64_t element(const uint8_t *data, uint32_t bits, size_t i)
 {
     __int128 value = 0, scale = 1;
-    for (uint32_t b = 0; b < bits / 8; b++) {
-        value += scale * data[i * (bits / 8) + b];
-        scale *= 256;
+    for (size_t b = i * bits; b < (i + 1) * bits; b++) {
+        value += scale * (data[b / 8] >> b % 8 & 1);
+        scale *= 2;
     }
     return (int64_t)(value >= scale / 2 ? value - scale : value);
 }
@@ -137,17 +137,43 @@ static void hostile_inputs_are_refused(void **state)
 {
     uint8_t data[16], out[16];
     memset(data, 0x7f, sizeof data);
-    const struct sum_input widths[] = {{data, 0, 1}, {data, 12, 1}, {data, 40, 1}, {data, 8, 0}, {data, 8, 64}};
+    const struct sum_input widths[] = {{data, 0, 1}, {data, 17, 1}, {data, 40, 1}, {data, 8, 0}, {data, 8, 64}};
     for (size_t i = 0; i < sizeof widths / sizeof widths[0]; i++)
         assert_int_equal(sum_reduce(out, 64, &widths[i], 1, 2), CORE_ERR_MALFORMED);
     const struct sum_input huge[2] = {{data, 64, 1}, {data, 64, 1}};
     assert_int_equal(sum_reduce(out, 64, huge, 2, 2), CORE_ERR_TOO_LARGE);
-    assert_int_equal(sum_reduce(out, 12, huge, 0, 2), CORE_ERR_MALFORMED);
+    assert_int_equal(sum_reduce(out, 1, huge, 0, 2), CORE_ERR_MALFORMED);
     assert_int_equal(sum_reduce(out, 8, huge, 0, 2), CORE_ERR_OK);
     assert_true(out[0] == 0 && out[1] == 0);
-    assert_int_equal(sum_bytes(12, 8), 0);
+    assert_int_equal(sum_bytes(17, 8), 0);
     assert_int_equal(sum_bytes(24, 8), 24);
     assert_int_equal(sum_bytes(8, SIZE_MAX), 0);
+}
+
+static void packed_sums_are_exact_and_narrow(void **state)
+{
+    static uint8_t data[INPUTS][ELEMENTS], out[3 * ELEMENTS], again[ELEMENTS];
+    static int64_t wide[ELEMENTS];
+    static int8_t values[ELEMENTS];
+    for (uint32_t bits = 2; bits <= 8; bits++) {
+        for (uint32_t weight = 1; weight <= SUM_WEIGHT_MAX; weight = 2 * weight + 1) {
+            struct sum_input in[INPUTS];
+            for (size_t k = 0; k < INPUTS; k++) {
+                fill(data[k], ELEMENTS, bits + 8 * k);
+                data[k][0] = (uint8_t)(1u << (bits - 1));  // the lowest value
+                in[k] = (struct sum_input){data[k], bits, weight};
+            }
+            const uint32_t width = sum_bits_of(bits, INPUTS * weight);
+            if (width <= 16) assert_int_equal(sum_reduce(out, width - 1, in, INPUTS, ELEMENTS), CORE_ERR_TOO_LARGE);
+            assert_int_equal(sum_reduce(out, width, in, INPUTS, ELEMENTS), CORE_ERR_OK);
+            assert_sum(out, width, in, INPUTS, ELEMENTS);
+            assert_int_equal(sum_unpack(wide, out, width, ELEMENTS), CORE_ERR_OK);
+            for (size_t i = 0; i < ELEMENTS; i++) assert_true(wide[i] == element(out, width, i));
+        }
+        for (size_t i = 0; i < ELEMENTS; i++) values[i] = (int8_t)element(data[0], bits, i);
+        sum_pack(again, bits, values, ELEMENTS);
+        assert_memory_equal(again, data[0], ELEMENTS * bits / 8);
+    }
 }
 
 static void every_width_unpacks(void **state)
@@ -188,6 +214,7 @@ int main(void)
         cmocka_unit_test(order_and_shape_do_not_matter),
         cmocka_unit_test(hostile_inputs_are_refused),
         cmocka_unit_test(sums_of_words_are_exact),
+        cmocka_unit_test(packed_sums_are_exact_and_narrow),
         cmocka_unit_test(every_width_unpacks),
         cmocka_unit_test(weights_are_small_and_in_proportion),
     };

@@ -57,7 +57,7 @@ static inline struct work_result made_up_result(const struct asked_work *job)
         result.train.update_root = hash_bytes(&work->round, sizeof work->round);
         result.train.loss = 2;
         result.train.weight = 768;
-        result.train.tokens = 768 * work->steps;
+        result.train.tokens = 768 * work->steps.count;
     } else if (job->kind == WORK_REDUCE) {
         const struct work_reduce *work = (const void *)job->bytes;
         result.run = work->key.run;

@@ -5,7 +5,7 @@
 #include "hip/device.h"
 
 // The levels of the releases: docs/wire-format.md.
-enum { OF_0_1 = 0, OF_0_2 = 5, OF_0_3 = 19, OF_1_0 = 24 };
+enum { OF_0_1 = 0, OF_0_2 = 5, OF_0_3 = 19, OF_1_0 = 24, OF_1_1 = 25 };
 
 static struct run_spec adapter(void)
 {
@@ -66,6 +66,21 @@ static void older_members_get_what_they_know(void **state)
     assert_true(plan.lacks > OF_0_1 && plan.lacks <= OF_0_2);
 }
 
+static void rounds_follow_the_line_unless_they_are_given(void **state)
+{
+    static const char *const requests[] = {"{}", "{\"for_s\": 60}", "{\"seed\": 1}", "{\"rounds\": 9}",
+                                           "{\"inner_steps\": 9}"};
+    for (size_t i = 0; i < sizeof requests / sizeof *requests; i++) {
+        for (uint32_t level = OF_1_0; level <= OF_1_1; level++) {
+            struct train_plan plan;
+            struct run_spec s = adapter();
+            assert_int_equal(plan_of(requests[i], level, &s, &plan), CORE_ERR_OK);
+            assert_int_equal(plan.follows_line, i < 2 && level == OF_1_1);
+            if (plan.follows_line) assert_int_equal(s.level, OF_1_1);
+        }
+    }
+}
+
 // run_spec_encode ends the program where a description has a lower level than it needs.
 static void a_description_has_the_level_that_it_needs(void **state)
 {
@@ -88,6 +103,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_seed_rules_out_what_varies),
         cmocka_unit_test(older_members_get_what_they_know),
+        cmocka_unit_test(rounds_follow_the_line_unless_they_are_given),
         cmocka_unit_test(a_description_has_the_level_that_it_needs),
     };
     if (sign_start() != CORE_ERR_OK) return 1;

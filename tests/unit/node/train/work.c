@@ -168,7 +168,7 @@ static struct core_hash train(struct fixture *f, uint32_t windows)
     inner_state_reset(&inner);
     struct inner_steps steps = {.spec = spec,
                                 .data = &f->run.text.data,
-                                .total_steps = (uint64_t)spec->rounds * spec->hyper.inner_steps,
+                                .steps = manifest_steps(&(struct manifest){0}, spec),
                                 .slot = SLOT,
                                 .windows = windows,
                                 .params = f->state->params,

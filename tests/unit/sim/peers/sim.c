@@ -183,6 +183,27 @@ static void paced_runs_hold_under_all_faults(void **state)
                                     .faster = 4});
 }
 
+// Of 24 planned rounds with 2 steps, the first measures, and the others get up to 6 steps, or the last one up to 11.
+static void rounds_follow_slow_lines_under_all_faults(void **state)
+{
+    for (uint64_t seed = 1; seed <= 6; seed++) {
+        const struct sim_options options = {.nodes = 2 + (uint32_t)seed,
+                                            .hosts = seed == 6 ? 2 : 0,
+                                            .rounds = 8,
+                                            .seed = seed,
+                                            .faults = seed == 1   ? 0
+                                                      : seed == 4 ? FAULT_HOSTILE
+                                                                  : FAULT_ALL,
+                                            .audits = seed > 2 ? 30 : 0,
+                                            .byzantine = seed == 2,
+                                            .paced = seed == 5,
+                                            .slow_lines = true};
+        struct sim_report report;
+        if (!sim_run(&options, &report)) fail_msg("seed %u: %s", (unsigned)seed, report.what);
+        if (!report.cancelled) assert_in_range(report.rounds, 8, seed == 1 ? 8 : 23);
+    }
+}
+
 // Homes behind routers, and one peer that all reach: what they ask and vote goes over that one.
 static void homes_that_know_one_peer_train(void **state)
 {
@@ -455,6 +476,7 @@ int main(void)
         cmocka_unit_test(who_is_faster_trains_more),
         cmocka_unit_test(who_is_slower_commands_nobody),
         cmocka_unit_test(paced_runs_hold_under_all_faults),
+        cmocka_unit_test(rounds_follow_slow_lines_under_all_faults),
         cmocka_unit_test(homes_that_know_one_peer_train),
         cmocka_unit_test(who_rests_is_borne),
         cmocka_unit_test(a_night_without_rounds_is_caught),

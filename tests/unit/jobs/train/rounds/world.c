@@ -95,12 +95,12 @@ static void hurry(uint32_t index, const struct work_hurry *hurry)
         struct work_train *work = e->data;
         if (e->kind != SIM_OWN || e->node != index || e->number != WORK_TRAIN || !work) continue;
         if (work->round != hurry->round || work->most) continue;
-        const uint64_t step = train_ms(index, work) / work->steps, left = t->keys[i].at / 1000 - world.now_ms;
-        work->most = work->steps - (uint32_t)(left / step);
+        const uint64_t step = train_ms(index, work) / work->steps.count, left = t->keys[i].at / 1000 - world.now_ms;
+        work->most = work->steps.count - (uint32_t)(left / step);
         if (!work->most) work->most = 1;
         const struct sim_event sooner = *e;
         e->data = NULL;
-        sim_push(&world.sim, sooner, 1000 * (left - (work->steps - work->most) * step));
+        sim_push(&world.sim, sooner, 1000 * (left - (work->steps.count - work->most) * step));
     }
 }
 
@@ -165,7 +165,7 @@ static void do_train(struct node *n, const struct work_train *work, struct work_
     result->train.loss = 2;
     result->train.weight = work->windows * (uint64_t)64;
     result->train.tokens = result->train.weight * (work->most                          ? work->most
-                                                   : more.windows_most || more.hurries ? work->steps
+                                                   : more.windows_most || more.hurries ? work->steps.count
                                                                                        : 1);
 }
 
