@@ -56,6 +56,9 @@ UNSEEN = {
         "qui sa se ses should sich sie sind so son sont sur that the their they um un une uns unser vom vos votre vous wan wann was wen wenn wer werd "
         "werden which wie will wir wird wiviel wo would you your zu zum zur").split()),
     "word -layout",  # an option of pdftotext
+    # Names within the documents that are read.
+    *(f"word {name}" for name in ("_x article blockquote dd div dl dt figcaption figure h1 h2 h3 h4 h5 h6 hr main nav option "
+                                  "ppt/ section table:shapes word/ xl/ ymdhsYMDHS").split()),
 }
 
 

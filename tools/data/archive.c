@@ -1,7 +1,9 @@
 #include "tools/data/archive.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -67,6 +69,54 @@ static uint64_t directory_size(int fd)
     return most;
 }
 
+struct archive_entry {
+    const char *name;
+    zip_uint64_t index;
+};
+
+static int next_letter(const char **name)
+{
+    int c = (uint8_t) * (*name)++;
+    if (c == '%' && isxdigit((uint8_t)(*name)[0]) && isxdigit((uint8_t)(*name)[1])) {
+        c = (int)strtol((const char[]){(*name)[0], (*name)[1], 0}, NULL, 16);
+        *name += 2;
+    }
+    return c == '\\' ? '/' : c >= 'A' && c <= 'Z' ? c | 0x20 : c;
+}
+
+static int by_name(const void *a, const void *b)
+{
+    const char *x = ((const struct archive_entry *)a)->name, *y = ((const struct archive_entry *)b)->name;
+    x += strspn(x, "/\\");
+    y += strspn(y, "/\\");
+    for (;;) {
+        const int one = next_letter(&x), other = next_letter(&y);
+        if (one != other || one == 0) return one - other;
+    }
+}
+
+static enum core_err list_entries(struct archive *a)
+{
+    const zip_uint64_t count = (zip_uint64_t)zip_get_num_entries(a->zip, 0);
+    a->entries = calloc(count + 1, sizeof *a->entries);
+    if (!a->entries) return CORE_ERR_NO_MEMORY;
+    for (zip_uint64_t i = 0; i < count; i++) {
+        const char *name = zip_get_name(a->zip, i, ZIP_FL_ENC_RAW);
+        if (name) a->entries[a->entry_count++] = (struct archive_entry){name, i};
+    }
+    qsort(a->entries, a->entry_count, sizeof *a->entries, by_name);
+    return CORE_ERR_OK;
+}
+
+// -1: there is none.
+static zip_int64_t locate(const struct archive *a, const char *name)
+{
+    const zip_int64_t exact = zip_name_locate(a->zip, name, ZIP_FL_ENC_RAW);
+    const struct archive_entry key = {name, 0};
+    const struct archive_entry *found = bsearch(&key, a->entries, a->entry_count, sizeof key, by_name);
+    return exact < 0 && found ? (zip_int64_t)found->index : exact;
+}
+
 enum core_err archive_open(struct archive *a, int fd)
 {
     int number = 0;
@@ -82,18 +132,20 @@ enum core_err archive_open(struct archive *a, int fd)
     if (!a->zip) return fail(a, CORE_ERR_MALFORMED, "it is damaged or truncated; fetch or save it again");
     if (zip_get_num_entries(a->zip, 0) > ENTRIES_MAX)
         return fail(a, CORE_ERR_TOO_LARGE, "it has more parts than an office document");
-    return CORE_ERR_OK;
+    return list_entries(a);
 }
 
 void archive_close(struct archive *a)
 {
     if (a->zip) zip_discard(a->zip);
+    free(a->entries);
     a->zip = NULL;
+    a->entries = NULL;
 }
 
 bool archive_holds(const struct archive *a, const char *name)
 {
-    return zip_name_locate(a->zip, name, ZIP_FL_ENC_RAW) >= 0;
+    return locate(a, name) >= 0;
 }
 
 enum core_err archive_spend(struct archive *a, uint64_t size)
@@ -125,7 +177,7 @@ static enum core_err read_entry(struct archive *a, zip_file_t *entry, uint64_t s
 enum core_err archive_read(struct archive *a, const char *name, archive_take take, void *context)
 {
     zip_stat_t stat;
-    const zip_int64_t at = zip_name_locate(a->zip, name, ZIP_FL_ENC_RAW);
+    const zip_int64_t at = locate(a, name);
     if (at < 0) return CORE_ERR_NOT_FOUND;
     uint64_t size = UINT64_MAX;
     if (zip_stat_index(a->zip, (zip_uint64_t)at, 0, &stat) == 0) {

@@ -16,6 +16,8 @@ enum {
 
 struct archive {
     struct zip *zip;
+    struct archive_entry *entries;  // by name
+    size_t entry_count;
     uint64_t left;       // bytes that may still be unpacked
     uint64_t until;      // the monotonic clock's second at which reading ends
     enum core_err stop;  // error of the reader of its entries (markup_stop)
@@ -29,6 +31,7 @@ typedef enum core_err (*archive_take)(void *context, struct slice bytes);
 // `why`.
 CORE_MUST_USE enum core_err archive_open(struct archive *a, int fd);
 void archive_close(struct archive *a);
+// Names are compared as Office does: in any case, with either slash, and with or without %20 for a space.
 bool archive_holds(const struct archive *a, const char *name);
 // NOT_FOUND; TOO_LARGE, TIMED_OUT, MALFORMED with `why`; INTERRUPTED; or the error of `take`.
 CORE_MUST_USE enum core_err archive_read(struct archive *a, const char *name, archive_take take, void *context);

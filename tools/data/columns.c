@@ -5,8 +5,9 @@
 #include <strings.h>
 
 #include "tools/data/labels.h"
+#include "tools/data/talk.h"
 
-enum { NAME = 32, NAMES_TOLD = 6 };
+enum { NAME = 32, NAMES_TOLD = 6, LIST_LEAST = 3 /* rows */ };
 
 static const struct {
     const char *name;
@@ -135,6 +136,46 @@ static bool asks(struct slice cell)
 static struct slice cell_at(struct columns_row row, int column)
 {
     return column < row.count ? label_trimmed(row.cells[column]) : (struct slice){0};
+}
+
+static bool is_called(struct columns_row header, int column, const char *name)
+{
+    return label_same(cell_at(header, column), (struct slice){(const uint8_t *)name, strlen(name)});
+}
+
+static bool has_letters(struct slice cell)
+{
+    for (size_t i = 0; i < cell.size; i++)
+        if (cell.data[i] >= 'A') return true;
+    return false;
+}
+
+// In a chat people speak again, and in words.
+bool columns_are_values(const struct columns_row *rows, size_t count, const struct columns *c)
+{
+    const int speaker = c->at[COLUMN_SPEAKER], message = c->at[COLUMN_MESSAGE];
+    bool again = false, words = false;
+    if (speaker < 0 || message < 0 || (c->at[COLUMN_QUESTION] >= 0 && c->at[COLUMN_ANSWER] >= 0)) return false;
+    if (!is_called(rows[0], message, "value") && !(is_called(rows[0], speaker, "name") && count > LIST_LEAST))
+        return false;
+    size_t roles = 0;
+    for (size_t i = 1; i < count; i++) {
+        const struct slice name = cell_at(rows[i], speaker);
+        roles += talk_role(name) != NULL;
+        words |= has_letters(cell_at(rows[i], message));
+        for (size_t k = 1; k < i && name.size > 0; k++) again |= label_same(name, cell_at(rows[k], speaker));
+    }
+    return roles < count - 1 && !(again && words);
+}
+
+unsigned columns_unused(struct columns_row header, const struct columns *c)
+{
+    unsigned unused = 0;
+    if (c->at[COLUMN_QUESTION] < 0 || c->at[COLUMN_ANSWER] < 0) return 0;
+    for (int i = 0; i < header.count; i++)
+        unused += cell_at(header, i).size > 0 && i != c->at[COLUMN_QUESTION] && i != c->at[COLUMN_ANSWER] &&
+                  i != c->at[COLUMN_MORE] && i != c->at[COLUMN_GROUP];
+    return unused;
 }
 
 // Whether the column's cells are questions, but for the first rows, which *header gets.

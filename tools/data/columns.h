@@ -46,6 +46,10 @@ struct columns_named {
 // True if the cells name columns for speaker and message, or for question and answer. False with `why` if two of them
 // could have the same meaning.
 bool columns_of_header(struct columns_row row, struct columns *c, char why[COLUMNS_WHY]);
+// Whether a table whose header, the first row, names speakers and messages is a list instead, as "Name | Value" may be.
+bool columns_are_values(const struct columns_row *rows, size_t count, const struct columns *c);
+// Number of a header's named columns that aren't read with its questions and answers.
+unsigned columns_unused(struct columns_row header, const struct columns *c);
 // Whether the header's name of a column is known.
 bool columns_known(struct slice name);
 // Finds the chosen columns in a table's first rows; *header: rows up to the header's end, 0 without one. False with

@@ -8,6 +8,7 @@
 #include "core/check.h"
 #include "tools/data/archive.h"
 #include "tools/data/excel.h"
+#include "tools/data/markup.h"
 #include "tools/data/open_sheet.h"
 #include "tools/data/open_text.h"
 #include "tools/data/package.h"
@@ -19,11 +20,6 @@ static enum core_err refuse(struct document *d, const char *why)
     return CORE_ERR_UNSUPPORTED;
 }
 
-static bool begins(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
-
 static bool ends(const char *text, const char *end)
 {
     return strlen(text) >= strlen(end) && strcmp(text + strlen(text) - strlen(end), end) == 0;
@@ -32,17 +28,37 @@ static bool ends(const char *text, const char *end)
 // Reads a text document, of Word if `path` names its part.
 static enum core_err read_text(struct document *d, struct archive *a, const char *path)
 {
+    const uint64_t before = d->talks->documents;
     struct written *out = malloc(sizeof *out);
     check(out);
     enum core_err err = written_open(out, true, -1);
-    if (!err) err = path ? docx_read(a, path, out, &d->left_out->counts[LEFT_OUT_HIDDEN_TEXT]) : open_text_read(a, out);
-    if (!err && (d->text = written_take(out)) < 0) {
+    if (!err) {
+        struct lines *lines = lines_open(d, out);
+        err = path ? docx_read(a, path, lines, d->left_out) : open_text_read(a, lines, d->left_out);
+        lines_close(lines);
+    }
+    const bool written = out->size == 0 && d->talks->documents > before;
+    if (!err && !written && (d->text = written_take(out)) < 0) {
         err = out->err;
         errno = out->number;
     }
     written_close(out);
     free(out);
     return err;
+}
+
+// The main part's outermost element says what the document is, wherever that part lies.
+static enum core_err read_main_part(struct document *d, struct archive *a, const char *path)
+{
+    char root[MARKUP_ROOT] = "";
+    const enum core_err err = markup_root(a, path, root);
+    if (err) return err;
+    d->sheets = strcmp(root, "workbook") == 0;
+    if (d->sheets) return excel_read(a, path, d);
+    if (strcmp(root, "document") == 0) return read_text(d, a, path);
+    return refuse(d, strcmp(root, "presentation") == 0
+                         ? "it is a PowerPoint file; save it as PDF or plain text"
+                         : "it is an Office file of another kind; save it as PDF or plain text");
 }
 
 static enum core_err read_package(struct document *d, struct archive *a)
@@ -56,13 +72,8 @@ static enum core_err read_package(struct document *d, struct archive *a)
         err = refuse(d, "it is a zip archive; unpack it and name the folder");
     else if (ends(path, ".bin"))
         err = refuse(d, "it is a binary Excel file (.xlsb); save it as .xlsx");
-    else if (begins(path, "xl/"))
-        err = excel_read(a, path, d);
-    else if (begins(path, "word/"))
-        err = read_text(d, a, path);
     else
-        err = refuse(d, begins(path, "ppt/") ? "it is a PowerPoint file; save it as PDF or plain text"
-                                             : "it is an Office file of another kind; save it as PDF or plain text");
+        err = read_main_part(d, a, path);
     package_close(&links);
     return err;
 }
@@ -95,7 +106,8 @@ static enum core_err read_open_document(struct document *d, struct archive *a)
     enum core_err err = archive_read(a, "mimetype", take_start, &type);
     if (err) return err;
     if (has_password(a)) return refuse(d, "it is password-protected; save it without a password");
-    if (strstr(type.bytes, "opendocument.spreadsheet")) return open_sheet_read(a, d);
+    d->sheets = strstr(type.bytes, "opendocument.spreadsheet") != NULL;
+    if (d->sheets) return open_sheet_read(a, d);
     if (strstr(type.bytes, "opendocument.text")) return read_text(d, a, NULL);
     return refuse(d, strstr(type.bytes, "epub") ? "it is an e-book; save it as plain text or HTML"
                                                 : "it is an OpenDocument file of another kind; save it as PDF or "

@@ -1,8 +1,9 @@
-// Reads office documents and PDF. Text documents become plain text, which the caller reads on as any other; sheets are
-// written at once. One thread.
+// Reads office documents and PDF. Text documents become plain text, which the caller reads on as any other; sheets, and
+// tables of questions and answers, are written at once. One thread.
 #ifndef TOOLS_DATA_DOCUMENT_H
 #define TOOLS_DATA_DOCUMENT_H
 
+#include "tools/data/labelled.h"
 #include "tools/data/sheet.h"
 
 enum { DOCUMENT_WHY = 320 };
@@ -12,7 +13,9 @@ struct document {
     const struct columns_choice *choice;
     struct sheet_totals *totals;
     struct left_out *left_out;
-    int text;  // file with the plain text, which the caller closes; -1: it had sheets
+    int text;                           // file with the plain text, which the caller closes; -1: all is written already
+    bool sheets;                        // it is a spreadsheet
+    struct labelled_headings headings;  // of the text, which the caller frees
     char why[DOCUMENT_WHY];
 };
 

@@ -6,7 +6,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { FORMAT_PARTS = 96, FORMAT_SECTIONS = 4 };
+#include "tools/data/region.h"
+
+enum { FORMAT_PARTS = 96, FORMAT_SECTIONS = 4, NUMBER_TEXT = 256 };
 
 enum format_part_kind {
     PART_TEXT,
@@ -17,10 +19,12 @@ enum format_part_kind {
     PART_EXPONENT,
     PART_SLASH,  // of a fraction
     PART_GENERAL,
-    PART_HALF,      // AM/PM
-    PART_DATE,      // `letter`: y m d h s, and i for minutes
-    PART_ELAPSED,   // [h] [m] [s]
-    PART_SUBSECOND  // digits behind seconds
+    PART_CELL_TEXT,  // @
+    PART_HALF,       // AM/PM
+    PART_DATE,       // `letter`: y m d h s; i for minutes, a for the weekday, e and g for year and name of an era,
+                     // b for the Buddhist year, q for the quarter, w for the week
+    PART_ELAPSED,    // [h] [m] [s]
+    PART_SUBSECOND   // digits behind seconds
 };
 
 struct format_part {
@@ -34,13 +38,25 @@ struct format_part {
 struct format_section {
     struct format_part parts[FORMAT_PARTS];
     size_t count;
-    bool date;
-    char compares;  // '<', '>', '=', 'l' and 'g' with equality, '!' for unequal; 0: no condition
+    bool date, text;  // `text`: it has a place for a cell's text
+    char compares;    // '<', '>', '=', 'l' and 'g' with equality, '!' for unequal; 0: no condition
     double with;
-    unsigned lcid;  // 0: none
+    bool pointed;                   // its country writes a decimal point, whatever its language
+    const struct region *language;  // NULL: none, or an unknown one
+    enum { SYSTEM_NONE, SYSTEM_LONG_DATE, SYSTEM_TIME } system;  // the system's format takes the place of its parts
+    enum { CALENDAR_GREGORIAN, CALENDAR_JAPAN, CALENDAR_TAIWAN, CALENDAR_BUDDHIST } calendar;
 };
 
 // Reads the next section and its semicolon. False at the end, or if it has too many parts.
 bool format_section_next(const char **code, struct format_section *s);
+
+// What a cell shows so far: a text of NUMBER_TEXT bytes at most, with its zero.
+struct formatted {
+    char *text;
+    size_t size;
+};
+
+void formatted_put(struct formatted *o, const void *text, size_t size);
+void formatted_text(struct formatted *o, const char *text);
 
 #endif

@@ -76,10 +76,23 @@ enum label label_of_letter(struct slice word, struct slice after)
     return LABEL_NONE;
 }
 
+// Bytes of the white space at the text's beginning or end, which may be a no-break space as French has before a colon.
+static size_t space_at(struct slice text, bool end)
+{
+    static const char *const wide[] = {"\u00a0", "\u202f"};
+    if (text.size == 0) return 0;
+    const uint8_t c = text.data[end ? text.size - 1 : 0];
+    if (c < 0x80) return c == ' ' || c == '\t' || c == '\r' || c == '\n';
+    for (size_t i = 0; i < sizeof wide / sizeof *wide; i++) {
+        const size_t size = strlen(wide[i]);
+        if (text.size >= size && memcmp(text.data + (end ? text.size - size : 0), wide[i], size) == 0) return size;
+    }
+    return 0;
+}
+
 struct slice label_trimmed(struct slice text)
 {
-    while (text.size > 0 && strchr(" \t\r\n", text.data[text.size - 1]) && text.data[text.size - 1]) text.size--;
-    while (text.size > 0 && strchr(" \t\r\n", text.data[0]) && text.data[0])
-        text = (struct slice){text.data + 1, text.size - 1};
+    for (size_t size; (size = space_at(text, true)) > 0;) text.size -= size;
+    for (size_t size; (size = space_at(text, false)) > 0;) text = (struct slice){text.data + size, text.size - size};
     return text;
 }

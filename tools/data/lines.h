@@ -1,40 +1,54 @@
-// Lines of a text document: one for each paragraph, headings between empty ones, and one for each row of a table, with
-// tabs between its cells. A table with the header "Question | Answer", in any language, becomes labelled questions and
-// answers (labelled.h). One thread.
+// Lines of a text document, whichever format it has: one for each paragraph, headings between empty ones, and one for
+// each row of a table, with tabs between its cells; then the notes. The rows of a table whose header names questions
+// and answers become conversations. One thread.
+//
+// Text goes to the innermost flow: the document, a table's cell, a text box or a note. A flow that ends becomes a part
+// of the one around it. Calls may come in any order, as broken files have it.
 #ifndef TOOLS_DATA_LINES_H
 #define TOOLS_DATA_LINES_H
 
-#include "tools/data/written.h"
+#include "tools/data/document.h"
+#include "tools/data/look.h"
 
-enum { LINES_HEADER = 256 };
+enum { LINES_ROWS_OPEN = 0 /* a merged cell whose continuations say so themselves */ };
 
-struct lines {
-    struct written *out;
-    unsigned rows;  // of tables that are open, one in another
-    bool heading;   // the current paragraph is one
-    bool any;       // there is text in the document
-    bool used;      // there is text in the line
-    bool space;     // a space or a tab comes before the line's next text
-    bool tab;
-    bool empty;  // an empty line comes before the next line
-    // The current table.
-    bool first;              // its first row is read into `header`
-    bool pairs;              // its rows are questions and answers
-    unsigned column, label;  // number of the current cell, and the same until it has text
-    size_t header_size;
-    uint8_t header[LINES_HEADER];
-};
+struct lines;
 
-void lines_text(struct lines *l, struct slice text);
-void lines_heading(struct lines *l);
-// A line break within a paragraph; the paragraph's end.
-void lines_break(struct lines *l);
+// Text goes to `out`, conversations to the document's talks, which may write to the same file. If they don't, the
+// document gets the lines of its headings.
+struct lines *lines_open(struct document *d, struct written *out);
+// Writes the rest and the notes.
+void lines_close(struct lines *l);
+
+// `look` NULL: none.
+void lines_text(struct lines *l, const struct look *look, struct slice text);
+// The same for a format in which any run of white space is one space.
+void lines_words(struct lines *l, const struct look *look, struct slice text);
+// The paragraph is a heading of that rank; it has a list's label before its text.
+void lines_heading(struct lines *l, unsigned rank);
+void lines_label(struct lines *l, const char *label);
+// At least so many line ends come before the next text.
+void lines_break(struct lines *l, unsigned count);
+// Ends the paragraph.
 void lines_end(struct lines *l);
-// Begin and end of a table, of a row, and the beginning of a cell.
+// Takes the paragraph's text back.
+void lines_hide(struct lines *l);
+
+// A text box, which follows its paragraph; or a note, which follows the document.
+void lines_aside(struct lines *l);
+void lines_aside_end(struct lines *l, bool note);
+
+// A cell ends the open one, a row its cell, and a table its row. `times`: the file repeats it.
 void lines_table(struct lines *l);
 void lines_table_end(struct lines *l);
-void lines_row(struct lines *l);
+// Declares the table's next column.
+void lines_column(struct lines *l, bool narrow);
 void lines_cell(struct lines *l);
-void lines_row_end(struct lines *l);
+void lines_cell_end(struct lines *l, unsigned times);
+void lines_row_end(struct lines *l, unsigned times);
+// The open cell is merged with those to its right; with those below it; it continues the cell above it.
+void lines_cell_columns(struct lines *l, unsigned columns);
+void lines_cell_rows(struct lines *l, unsigned rows);
+void lines_cell_continues(struct lines *l);
 
 #endif

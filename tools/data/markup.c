@@ -6,8 +6,6 @@
 
 #include <expat.h>
 
-#include "core/check.h"
-
 struct markup {
     struct archive *archive;
     const struct markup_reader *reader;
@@ -36,15 +34,17 @@ bool markup_true(const char *value)
     return value && (strcmp(value, "1") == 0 || strcmp(value, "true") == 0 || strcmp(value, "on") == 0);
 }
 
-void markup_keep(uint8_t **text, size_t *size, size_t *capacity, struct slice more)
+unsigned markup_number(const char *value, unsigned least, unsigned most)
 {
-    if (*size + more.size > *capacity || !*text) {
-        *capacity = 2 * (*size + more.size);
-        *text = realloc(*text, *capacity + 1);
-        check(*text);
-    }
-    if (more.size > 0) memcpy(*text + *size, more.data, more.size);
-    *size += more.size;
+    const long long number = value ? strtoll(value, NULL, 10) : 0;
+    return number < least ? least : number > most ? most : (unsigned)number;
+}
+
+bool markup_is_any(const char *name, const char *const *names, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(name, names[i]) == 0) return true;
+    return false;
 }
 
 void markup_stop(struct archive *a, enum core_err err)
@@ -56,6 +56,12 @@ void markup_spend(struct archive *a, uint64_t size)
 {
     const enum core_err err = archive_spend(a, size);
     if (err) markup_stop(a, err);
+}
+
+void markup_limit(struct archive *a, struct name_map *map)
+{
+    markup_spend(a, map->bytes);
+    map->bytes = 0;
 }
 
 static void refuse(struct markup *m, enum core_err err, const char *why)
@@ -134,9 +140,9 @@ static enum core_err take(void *context, struct slice bytes)
 
 enum core_err markup_read(struct archive *a, const char *entry, const struct markup_reader *reader, void *context)
 {
+    if (a->stop) return a->stop;
     struct markup m = {.archive = a, .reader = reader, .context = context, .parser = XML_ParserCreate(NULL)};
     if (!m.parser) return CORE_ERR_NO_MEMORY;
-    a->stop = CORE_ERR_OK;
     XML_SetUserData(m.parser, &m);
     XML_SetElementHandler(m.parser, on_start, on_end);
     XML_SetCharacterDataHandler(m.parser, on_text);
@@ -145,4 +151,53 @@ enum core_err markup_read(struct archive *a, const char *entry, const struct mar
     if (!err) err = parse(&m, (struct slice){0}, true);
     XML_ParserFree(m.parser);
     return err;
+}
+
+enum core_err markup_read_optional(struct archive *a, const char *entry, const struct markup_reader *reader,
+                                   void *context)
+{
+    return entry && archive_holds(a, entry) ? markup_read(a, entry, reader, context) : CORE_ERR_OK;
+}
+
+struct counting {
+    const char *local;
+    uint64_t *count;
+};
+
+static void count_element(void *context, const char *name, const char **attributes)
+{
+    const struct counting *c = context;
+    (void)attributes;
+    *c->count += strcmp(markup_local(name), c->local) == 0;
+}
+
+enum core_err markup_count(struct archive *a, const char *entry, const char *local, uint64_t *count)
+{
+    static const struct markup_reader reader = {.start = count_element};
+    const enum core_err err = markup_read_optional(a, entry, &reader, &(struct counting){local, count});
+    if (err != CORE_ERR_MALFORMED) return err;
+    a->why[0] = 0;
+    return CORE_ERR_OK;
+}
+
+struct root {
+    struct archive *archive;
+    char *name;
+};
+
+static void take_root(void *context, const char *name, const char **attributes)
+{
+    const struct root *r = context;
+    (void)attributes;
+    snprintf(r->name, MARKUP_ROOT, "%s", markup_local(name));
+    markup_stop(r->archive, CORE_ERR_INTERRUPTED);
+}
+
+enum core_err markup_root(struct archive *a, const char *entry, char name[MARKUP_ROOT])
+{
+    static const struct markup_reader reader = {.start = take_root};
+    const enum core_err err = markup_read(a, entry, &reader, &(struct root){a, name});
+    const bool found = a->stop != CORE_ERR_OK;
+    a->stop = CORE_ERR_OK;
+    return found ? CORE_ERR_OK : err;
 }

@@ -5,38 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/data/format_parts.h"
+#include "tools/data/format_date.h"
 
-enum { DIGITS = 15, DAYS_1904 = 1462, DAY = 86400 };
+enum { DIGITS = 15, FRACTION_DIGITS = 5 };
 
 // A positive number's decimal digits: value = 0.DIGITS * 10^point.
 struct decimal {
     char digits[DIGITS + 1];
     int count, point;
 };
-
-struct formatted {
-    char *text;
-    size_t size;
-};
-
-static void put(struct formatted *o, const void *text, size_t size)
-{
-    if (o->size + size >= NUMBER_TEXT) size = NUMBER_TEXT - 1 - o->size;
-    memcpy(o->text + o->size, text, size);
-    o->size += size;
-    o->text[o->size] = 0;
-}
-
-static void put_text(struct formatted *o, const char *text)
-{
-    put(o, text, strlen(text));
-}
-
-static void put_slice(struct formatted *o, struct slice text)
-{
-    put(o, text.data, text.size);
-}
 
 // ---- digits ----
 
@@ -84,16 +61,19 @@ static bool is_zero(const struct decimal *d)
     return true;
 }
 
-// As cells without a format show numbers: up to ten digits and no needless zeros.
+// As cells without a format show numbers: ten digits, or two places, and no needless zeros.
 static void put_general(struct formatted *o, double value, const struct region *region)
 {
     char text[64];
     const double size = fabs(value);
     if (size >= 1e15 || (size > 0 && size < 1e-9)) {
         snprintf(text, sizeof text, "%.5E", value);
+        char *exponent = strchr(text, 'E'), *end = exponent;
+        while (end[-1] == '0') end--;
+        memmove(end - (end[-1] == '.'), exponent, strlen(exponent) + 1);
     } else {
         struct decimal d = decimal_of(size);
-        const int whole = d.point > 1 ? d.point : 1, places = whole < 10 ? 10 - whole : 0;
+        const int whole = d.point > 1 ? d.point : 1, places = whole < 8 ? 10 - whole : 2;
         round_to(&d, places);
         int last = places;
         while (last > 0 && digit_at(&d, -last) == '0') last--;
@@ -107,9 +87,9 @@ static void put_general(struct formatted *o, double value, const struct region *
     }
     char *point = strchr(text, '.');
     if (point) *point = 0;
-    put_text(o, text);
-    if (point) put_text(o, region->point);
-    if (point) put_text(o, point + 1);
+    formatted_text(o, text);
+    if (point) formatted_text(o, region->point);
+    if (point) formatted_text(o, point + 1);
 }
 
 // ---- numbers ----
@@ -153,8 +133,8 @@ static void put_whole(struct formatted *o, const struct decimal *d, const struct
         const bool missing = power >= d->point;
         if (missing && part->letter == '#') continue;
         const char digit = missing && part->letter == '?' ? ' ' : digit_at(d, power);
-        put(o, &digit, 1);
-        if (shape->grouped && power > 0 && power % 3 == 0) put_text(o, region->thousands);
+        formatted_put(o, &digit, 1);
+        if (shape->grouped && power > 0 && power % 3 == 0) formatted_text(o, region->thousands);
     }
 }
 
@@ -170,10 +150,11 @@ static void put_place(struct formatted *o, const struct decimal *d, const struct
     bool more = part->letter == '0';
     for (int i = place; !more && d->point - 1 + i < d->count; i++) more = digit_at(d, -i) != '0';
     const char digit = digit_at(d, -place);
-    if (more) put(o, &digit, 1);
+    if (more) formatted_put(o, &digit, 1);
 }
 
-static void put_number(struct formatted *o, const struct format_section *s, double value, const struct region *region)
+// Returns false if it shows a zero.
+static bool put_number(struct formatted *o, const struct format_section *s, double value, const struct region *region)
 {
     const struct shape shape = shape_of(s);
     int exponent = 0, whole = shape.whole, place = 0;
@@ -182,39 +163,42 @@ static void put_number(struct formatted *o, const struct format_section *s, doub
     if (is_zero(&d)) d.point = 0;
     if (shape.exponent && !is_zero(&d)) {
         // "##0.0E+0": by thousands
-        const int step = shape.whole > 1 ? shape.whole : 1, over = ((d.point - 1) % step + step) % step;
-        exponent = d.point - 1 - over;
-        d.point = 1 + over;
+        const int step = shape.whole > 1 ? shape.whole : 1;
+        const int kept = shape.whole > 0 ? 1 + ((d.point - 1) % step + step) % step : 0;
+        exponent = d.point - kept;
+        d.point = kept;
     }
     const int before = d.point;
     round_to(&d, shape.places);
     if (shape.exponent && d.point > before && d.point > shape.whole) {
         exponent += shape.whole > 1 ? shape.whole : 1;
-        d.point = 1;
+        d.point = shape.whole > 0;
     }
     if (is_zero(&d)) d.point = 0;
     bool point = false, power = false;
     for (size_t i = 0; i < s->count; i++) {
         const struct format_part *part = &s->parts[i];
         if (part->kind == PART_TEXT) {
-            put(o, part->text, part->size);
+            formatted_put(o, part->text, part->size);
         } else if (part->kind == PART_PERCENT) {
-            put_text(o, "%");
+            formatted_text(o, "%");
         } else if (part->kind == PART_POINT) {
+            if (!point && shape.whole == 0)
+                put_whole(o, &d, &(struct format_part){.letter = '#'}, 0, 1, &shape, region);
             // For "0.##", spreadsheets show the point of "2." too; nobody wants to learn that.
-            if (!point && (s->parts[i + (i + 1 < s->count)].letter == '0' || has_places(&d)))
-                put_text(o, region->point);
+            if (point || s->parts[i + (i + 1 < s->count)].letter == '0' || has_places(&d))
+                formatted_text(o, region->point);
             point = true;
         } else if (part->kind == PART_EXPONENT) {
             char text[16];
             size_t digits = 0;
             while (i + 1 + digits < s->count && s->parts[i + 1 + digits].kind == PART_DIGIT) digits++;
-            snprintf(text, sizeof text, "E%s%0*d",
+            snprintf(text, sizeof text, "%c%s%0*d", part->text[0],
                      exponent < 0          ? "-"
                      : part->letter == '+' ? "+"
                                            : "",
                      digits < 4 ? (int)digits : 4, abs(exponent));
-            put_text(o, text);
+            formatted_text(o, text);
             power = true;
         } else if (part->kind == PART_DIGIT && !power) {
             if (point)
@@ -223,139 +207,81 @@ static void put_number(struct formatted *o, const struct format_section *s, doub
                 put_whole(o, &d, part, --whole, shape.whole, &shape, region);
         }
     }
+    return !is_zero(&d);
 }
 
-// "1 1/2", as recipes have it: the nearest fraction with as many digits below the line as the format has, or with its
-// own number there.
-static void put_fraction(struct formatted *o, const struct format_section *s, double value)
+// ---- fractions ----
+
+static bool is_numeral(const struct format_part *part)
+{
+    return part->kind == PART_DIGIT ||
+           (part->kind == PART_TEXT && part->size == 1 && *part->text >= '1' && *part->text <= '9');
+}
+
+// Of the nearest fraction with a denominator up to `most`, by continued fractions.
+static double nearest_denominator(double value, double most)
+{
+    double before = 0, below = 1;
+    for (double rest = value - floor(value); rest > 1e-9;) {
+        const double whole = floor(1 / rest), next = whole * below + before;
+        if (next > most) {
+            const double last = floor((most - before) / below) * below + before;
+            return last > 0 &&
+                           fabs(round(value * last) / last - value) + 1e-12 < fabs(round(value * below) / below - value)
+                       ? last
+                       : below;
+        }
+        rest = 1 / rest - whole;
+        before = below;
+        below = next;
+    }
+    return below;
+}
+
+// The denominator that the parts behind the slash ask for: their own number, or one with as many digits. *end: behind
+// them.
+static double denominator_of(const struct format_section *s, size_t slash, double value, size_t *end)
+{
+    double fixed = 0, most = 0;
+    for (*end = slash + 1; *end < s->count && is_numeral(&s->parts[*end]); ++*end) {
+        const char digit = *s->parts[*end].text;
+        if (*end - slash > FRACTION_DIGITS) continue;
+        if (digit >= '0' && digit <= '9') fixed = 10 * fixed + (digit - '0');
+        most = 10 * most + 9;
+    }
+    return fixed > 0 ? fixed : nearest_denominator(value, most > 0 ? most : 9);
+}
+
+static void put_texts(struct formatted *o, const struct format_section *s, size_t from, size_t end)
+{
+    for (size_t i = from; i < end; i++)
+        if (s->parts[i].kind == PART_TEXT || s->parts[i].kind == PART_PERCENT)
+            formatted_put(o, s->parts[i].text, s->parts[i].size);
+}
+
+// "1 1/2", as recipes have it. Returns false if it shows a zero.
+static bool put_fraction(struct formatted *o, const struct format_section *s, double value, const struct region *region)
 {
     char text[64];
-    size_t slash = 0, digits = 0, fixed = 0;
-    bool apart = false;  // whole numbers stand before the fraction
+    size_t slash = 0, end;
     while (s->parts[slash].kind != PART_SLASH) slash++;
-    for (size_t i = slash + 1; i < s->count; i++) {
-        digits += s->parts[i].kind == PART_DIGIT;
-        if (s->parts[i].kind == PART_TEXT && s->parts[i].size == 1 && *s->parts[i].text >= '0' &&
-            *s->parts[i].text <= '9' && fixed < 1000)
-            fixed = 10 * fixed + (size_t)(*s->parts[i].text - '0');
+    // The parts: those of the whole number up to `whole.count`, texts, and the numerator's from `top` on.
+    struct format_section whole = *s;
+    size_t top = slash;
+    while (top > 0 && s->parts[top - 1].kind == PART_DIGIT) top--;
+    for (whole.count = top; whole.count > 0 && s->parts[whole.count - 1].kind != PART_DIGIT;) whole.count--;
+    const double below = denominator_of(s, slash, value, &end), parts = round(value * below);
+    const double number = whole.count > 0 ? floor(parts / below) : 0, above = parts - number * below;
+    if (whole.count > 0 && above == 0) whole.parts[whole.count - 1].letter = '0';
+    put_number(o, &whole, number, region);
+    if (whole.count == 0 || above > 0) {
+        if (whole.count == 0 || number > 0 || whole.parts[whole.count - 1].letter == '0')
+            put_texts(o, s, whole.count, top);
+        snprintf(text, sizeof text, "%.0f/%.0f", above, below);
+        formatted_text(o, text);
     }
-    for (size_t i = 0, seen = 0; i < slash; i++) {
-        seen |= s->parts[i].kind == PART_DIGIT;
-        apart |= seen && s->parts[i].kind == PART_TEXT;
-    }
-    const unsigned long long whole = apart && value < 1e15 ? (unsigned long long)value : 0;
-    const double rest = value - (double)whole;
-    const size_t most = fixed ? fixed : digits > 2 ? 999 : digits == 2 ? 99 : 9;
-    size_t best = fixed ? fixed : 1;
-    for (size_t below = 1; !fixed && below <= most; below++)
-        if (fabs(round(rest * (double)below) / (double)below - rest) + 1e-12 <
-            fabs(round(rest * (double)best) / (double)best - rest))
-            best = below;
-    const unsigned long long above = rest < 1e15 ? (unsigned long long)round(rest * (double)best) : 0;
-    if (above == 0 || (apart && above == best))
-        snprintf(text, sizeof text, "%llu", whole + (above > 0));
-    else if (whole > 0)
-        snprintf(text, sizeof text, "%llu %llu/%zu", whole, above, best);
-    else
-        snprintf(text, sizeof text, "%llu/%zu", above, best);
-    put_text(o, text);
-}
-
-// ---- dates ----
-
-struct moment {
-    int year, month, day, weekday;  // from 1; from 0, Sunday
-    long long seconds;              // since the file's first day
-    int second, fraction;           // of the day; of the second, in thousandths
-};
-
-// By the algorithm of Howard Hinnant's "chrono-compatible low-level date algorithms". Day 60 of 1900 is 29 February,
-// which spreadsheets have since Lotus 1-2-3 and calendars haven't.
-static struct moment moment_of(double value, bool since_1904, bool fraction)
-{
-    const long long steps = llround(value * DAY * (fraction ? 1000 : 1));
-    struct moment m = {.seconds = fraction ? steps / 1000 : steps, .fraction = fraction ? (int)(steps % 1000) : 0};
-    long long day = m.seconds / DAY + (since_1904 ? DAYS_1904 : 0);
-    m.second = (int)(m.seconds % DAY);
-    m.weekday = (int)((day + 6) % 7);
-    if (day == 60) {
-        m.year = 1900, m.month = 2, m.day = 29;
-        return m;
-    }
-    if (day < 60) day++;
-    const long long since = day - 25569 + 719468;  // 0000-03-01
-    const long long era = since / 146097, of_era = since % 146097;
-    const long long year = (of_era - of_era / 1460 + of_era / 36524 - of_era / 146096) / 365;
-    const long long of_year = of_era - (365 * year + year / 4 - year / 100), month = (5 * of_year + 2) / 153;
-    m.day = (int)(of_year - (153 * month + 2) / 5 + 1);
-    m.month = (int)(month < 10 ? month + 3 : month - 9);
-    m.year = (int)(year + era * 400 + (m.month <= 2));
-    return m;
-}
-
-static void put_date_part(struct formatted *o, const struct format_part *part, const struct moment *m, bool half,
-                          const struct region *region)
-{
-    char text[24];
-    const int hour = m->second / 3600, wide = part->count > 1 ? 2 : 1;
-    int number = 0;
-    switch (part->letter) {
-    case 'y':
-        snprintf(text, sizeof text, "%0*d", part->count > 2 ? 4 : 2, part->count > 2 ? m->year : m->year % 100);
-        put_text(o, text);
-        return;
-    case 'm':
-        if (part->count > 2) {
-            const struct slice name =
-                region_name(part->count == 3 ? region->short_months : region->months, (unsigned)m->month - 1);
-            put(o, name.data, part->count == 5 ? 1 : name.size);
-            return;
-        }
-        number = m->month;
-        break;
-    case 'd':
-        if (part->count > 2) {
-            put_slice(o, region_name(part->count == 3 ? region->short_days : region->days, (unsigned)m->weekday));
-            return;
-        }
-        number = m->day;
-        break;
-    case 'h': number = half ? (hour + 11) % 12 + 1 : hour; break;
-    case 'i': number = m->second / 60 % 60; break;
-    default: number = m->second % 60; break;
-    }
-    snprintf(text, sizeof text, "%0*d", wide, number);
-    put_text(o, text);
-}
-
-static void put_date(struct formatted *o, const struct format_section *s, double value, bool since_1904,
-                     const struct region *region)
-{
-    bool half = false, fraction = false;
-    char text[32];
-    for (size_t i = 0; i < s->count; i++) {
-        half |= s->parts[i].kind == PART_HALF;
-        fraction |= s->parts[i].kind == PART_SUBSECOND;
-    }
-    const struct moment m = moment_of(value, since_1904, fraction);
-    for (size_t i = 0; i < s->count; i++) {
-        const struct format_part *part = &s->parts[i];
-        const long long unit = part->letter == 'h' ? 3600 : part->letter == 'm' ? 60 : 1;
-        switch (part->kind) {
-        case PART_DATE: put_date_part(o, part, &m, half, region); break;
-        case PART_HALF: put_text(o, m.second / 3600 < 12 ? "AM" : "PM"); break;
-        case PART_ELAPSED:
-            snprintf(text, sizeof text, "%0*lld", part->count > 1 ? 2 : 1, m.seconds / unit);
-            put_text(o, text);
-            break;
-        case PART_SUBSECOND:
-            snprintf(text, sizeof text, "%03d", m.fraction);
-            put_text(o, region->point);
-            put(o, text, part->count < 3 ? part->count : 3);
-            break;
-        default: put(o, part->text, part->size); break;
-        }
-    }
+    put_texts(o, s, end, s->count);
+    return parts > 0;
 }
 
 // ---- the whole ----
@@ -373,25 +299,35 @@ static bool fits(const struct format_section *s, double value)
     }
 }
 
-// The section for a value. *minus: the sign isn't the section's own. False: the code can't be read.
-static bool choose_section(const char *code, double value, struct format_section *s, bool *minus)
+// Returns the number of sections; 0: the code can't be read.
+static size_t read_sections(const char *code, struct format_section all[FORMAT_SECTIONS])
 {
-    struct format_section all[FORMAT_SECTIONS];
-    size_t count = 0, chosen = 0;
+    size_t count = 0;
     for (; code && count < FORMAT_SECTIONS; count++)
-        if (!format_section_next(&code, &all[count])) return false;
-    if (count == FORMAT_SECTIONS) count--;  // the last one is for texts
+        if (!format_section_next(&code, &all[count])) return 0;
+    return count;
+}
+
+// The section for a value; NULL: none. *minus: the sign isn't the section's own.
+static const struct format_section *choose_section(const struct format_section *all, size_t count, double value,
+                                                   bool *minus)
+{
+    if (count == FORMAT_SECTIONS || (count > 0 && all[count - 1].text)) count--;  // that of texts
     *minus = value < 0;
-    if (all[0].compares) {
-        while (chosen + 1 < count && !fits(&all[chosen], value)) chosen++;
-    } else if (value < 0 && count > 1) {
-        chosen = 1;
-        *minus = false;
-    } else if (value == 0 && count > 2) {
-        chosen = 2;
+    for (size_t i = 0; i < count; i++) {
+        const struct format_section *s = &all[i];
+        // Without a condition the first of several is for positive numbers, and the second of three for negative ones.
+        const bool chosen = s->compares      ? fits(s, value)
+                            : i + 1 == count ? true
+                            : i == 0         ? value > 0 || (value == 0 && count == 2)
+                                             : value < 0;
+        if (!chosen) continue;
+        const bool behind_positive = !all[0].compares || (strchr(">g", all[0].compares) && all[0].with == 0);
+        if (s->compares ? s->compares == '<' && s->with <= 0 : i == 1 && (count == 3 || behind_positive))
+            *minus = false;
+        return s;
     }
-    *s = all[chosen];
-    return true;
+    return NULL;
 }
 
 static void trim(struct formatted *o)
@@ -410,43 +346,65 @@ static bool shows_number(const struct format_section *s)
     return false;
 }
 
-static bool has_value(const char *text)
+// A section without digits. Returns false if it shows no number but zero.
+static bool put_words(struct formatted *o, const struct format_section *s, double value, const struct region *region)
 {
-    return strpbrk(text, "123456789") != NULL;
+    bool number = false;
+    for (size_t i = 0; i < s->count; i++) {
+        number |= s->parts[i].kind == PART_GENERAL;
+        if (s->parts[i].kind == PART_GENERAL)
+            put_general(o, value, region);
+        else
+            formatted_put(o, s->parts[i].text, s->parts[i].size);
+    }
+    return number && value > 0;
 }
 
 void number_format(const char *code, double value, bool since_1904, const struct region *region, char out[NUMBER_TEXT])
 {
-    struct format_section s;
+    struct format_section all[FORMAT_SECTIONS];
     struct formatted o = {out, 0};
-    bool minus = value < 0;
+    bool minus;
     out[0] = 0;
-    const bool read = code && isfinite(value) && choose_section(code, value, &s, &minus);
-    if (!region && read && s.lcid) region = region_of_lcid(s.lcid);
-    if (!region) region = region_unknown();
-    const bool outside = read && s.date && (value < 0 || value >= 2958466);  // until the year 9999
-    if (!read || outside || (shape_of(&s).fraction && fabs(value) >= 1e15)) {
-        if (isfinite(value)) put_general(&o, value, region);
+    if (!isfinite(value)) return;
+    if (code && strcmp(code, "BOOLEAN") == 0) code = "\"TRUE\";\"TRUE\";\"FALSE\"";  // LibreOffice's
+    const struct format_section *s = choose_section(all, read_sections(code, all), value, &minus);
+    if (!region) region = s && s->language && !s->pointed ? s->language : region_unknown();
+    if (s && s->date && format_date(&o, s, minus ? value : fabs(value), since_1904, region)) {
+        minus = false;
+    } else if (!s || s->date || (shape_of(s).fraction && fabs(value) >= 1e10)) {
+        put_general(&o, value, region);
         return;
-    }
-    if (s.date) {
-        put_date(&o, &s, value, since_1904, region);
-    } else if (shape_of(&s).fraction) {
-        put_fraction(&o, &s, fabs(value));
-    } else if (shows_number(&s)) {
-        put_number(&o, &s, fabs(value), region);
     } else {
-        for (size_t i = 0; i < s.count; i++) {
-            if (s.parts[i].kind == PART_GENERAL)
-                put_general(&o, fabs(value), region);
-            else if (s.parts[i].kind == PART_TEXT)
-                put(&o, s.parts[i].text, s.parts[i].size);
-        }
+        minus &= shape_of(s).fraction ? put_fraction(&o, s, fabs(value), region)
+                 : shows_number(s)    ? put_number(&o, s, fabs(value), region)
+                                      : put_words(&o, s, fabs(value), region);
     }
     trim(&o);
-    if (!minus || !has_value(out) || o.size + 1 >= NUMBER_TEXT) return;
+    if (!minus || strlen(out) + 2 > NUMBER_TEXT) return;
     memmove(out + 1, out, strlen(out) + 1);
     out[0] = '-';
+}
+
+bool number_format_text(const char *code, struct text_buffer *text)
+{
+    struct format_section all[FORMAT_SECTIONS];
+    const size_t count = read_sections(code, all);
+    if (count == 0 || (count < FORMAT_SECTIONS && !all[count - 1].text)) return true;
+    const struct format_section *s = &all[count - 1];
+    size_t before = 0;  // bytes before the text, until its place has come
+    bool placed = false;
+    for (size_t i = 0; i < s->count; i++)
+        if (s->parts[i].kind == PART_GENERAL) return true;
+    if (!s->text) text->size = 0;
+    for (size_t i = 0; i < s->count; i++) {
+        const struct format_part *part = &s->parts[i];
+        placed |= part->kind == PART_CELL_TEXT;
+        if (part->kind == PART_CELL_TEXT) continue;
+        text_buffer_insert(text, placed ? text->size : before, (struct slice){(const uint8_t *)part->text, part->size});
+        before += part->size;
+    }
+    return s->text;
 }
 
 const char *number_format_code(unsigned id)
@@ -456,10 +414,10 @@ const char *number_format_code(unsigned id)
         [2] = "0.00",
         [3] = "#,##0",
         [4] = "#,##0.00",
-        [5] = "\"$\"#,##0;\\-\"$\"#,##0",
-        [6] = "\"$\"#,##0;\\-\"$\"#,##0",
-        [7] = "\"$\"#,##0.00;\\-\"$\"#,##0.00",
-        [8] = "\"$\"#,##0.00;\\-\"$\"#,##0.00",
+        [5] = "\"$\"#,##0;(\"$\"#,##0)",
+        [6] = "\"$\"#,##0;(\"$\"#,##0)",
+        [7] = "\"$\"#,##0.00;(\"$\"#,##0.00)",
+        [8] = "\"$\"#,##0.00;(\"$\"#,##0.00)",
         [9] = "0%",
         [10] = "0.00%",
         [11] = "0.00E+00",
@@ -476,14 +434,18 @@ const char *number_format_code(unsigned id)
         [38] = "#,##0;(#,##0)",
         [39] = "#,##0.00;(#,##0.00)",
         [40] = "#,##0.00;(#,##0.00)",
-        [41] = "#,##0;\\-#,##0",
-        [42] = "\"$\"#,##0;\\-\"$\"#,##0",
-        [43] = "#,##0.00;\\-#,##0.00",
-        [44] = "\"$\"#,##0.00;\\-\"$\"#,##0.00",
+        [41] = "#,##0;(#,##0);-",
+        [42] = "$#,##0;$(#,##0);$-",
+        [43] = "#,##0.00;(#,##0.00);-",
+        [44] = "$#,##0.00;$(#,##0.00);$-",
         [45] = "mm:ss",
         [46] = "[h]:mm:ss",
         [47] = "mm:ss.0",
         [48] = "##0.0E+0",
     };
+    // Thailand's repeat the others, and East Asia's are times.
+    static const uint8_t thai[] = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 12, 13, 14, 14, 15, 16, 17, 20, 21, 22, 45, 46, 47};
+    if (id >= 59 && id < 59 + sizeof thai) id = thai[id - 59];
+    if (id >= 32 && id <= 35) id = 21;
     return id < 50 ? codes[id] : NULL;
 }

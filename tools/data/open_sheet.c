@@ -1,31 +1,29 @@
 #include "tools/data/open_sheet.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/check.h"
 #include "tools/data/markup.h"
-#include "tools/data/open_text.h"
+#include "tools/data/open_styles.h"
+#include "tools/data/styled.h"
 
-enum { STYLES_MOST = 256, HIDDEN_MOST = 256, CELL_MOST = 1 << 20, CELLS_MOST = 1 << 14, ROWS_MOST = 1 << 20 };
+enum { ROWS_MOST = 1 << 20 };
 
 struct open_sheet {
     struct archive *archive;
     const struct document *document;
     uint64_t *left_out;  // counts
+    struct open_styles styles;
     struct sheet sheet;
-    bool open;                  // a visible sheet is being read
-    char *style;                // that is being read
-    char *styles[STYLES_MOST];  // of hidden sheets
-    size_t style_count;
-    unsigned skipped, tables;  // elements that are open
-    struct {
-        int from, to;
-    } hidden[HIDDEN_MOST];  // columns
-    size_t hidden_count;
-    int columns;                         // that were declared
-    uint8_t dropped[SHEET_COLUMNS / 8];  // hidden columns with text
+    struct look looks[MARKUP_DEPTH_MAX + 1];  // of the open elements
+    // Depths of open elements; 0: none is.
+    unsigned depth, skipped, table, cell, paragraph;
+    struct open_column {
+        struct look look;
+        bool hidden, dropped;  // `dropped`: it is hidden and has text
+    } columns[SHEET_COLUMNS];
+    int declared;  // columns
     // The current row, which may be repeated.
     uint64_t row, repeated;
     bool row_hidden;
@@ -34,126 +32,120 @@ struct open_sheet {
         int column;
         size_t at, size;
         uint64_t rows;  // that it spans
-    } cells[CELLS_MOST];
+    } cells[SHEET_COLUMNS];
     size_t cell_count;
-    uint8_t *text;
-    size_t size, capacity;
+    struct styled text;
     // The current cell.
-    bool within, covered, any;
+    bool any, formula, typed, error;  // it has a paragraph; .. a type of value
     size_t from;
     int wide;  // columns that have this cell
     uint64_t rows;
-    char value[64];
+    struct text_buffer value;
 };
 
-static uint64_t number_of(const char **attributes, const char *name, uint64_t most)
+static bool is(const char *a, const char *b)
 {
-    const char *text = markup_attribute(attributes, name);
-    const uint64_t number = text ? strtoull(text, NULL, 10) : 1;
-    return number < 1 ? 1 : number < most ? number : most;
+    return a && strcmp(a, b) == 0;
 }
 
 static bool is_hidden(const char **attributes)
 {
     const char *text = markup_attribute(attributes, "visibility");
-    return text && strcmp(text, "visible") != 0;
-}
-
-static bool is_left_out(const char *name)
-{
-    return strcmp(name, "office:annotation") == 0 || strcmp(name, "table:shapes") == 0 ||
-           strcmp(name, "table:tracked-changes") == 0 || strcmp(name, "draw:frame") == 0;
+    return text && !is(text, "visible");
 }
 
 // ---- sheets ----
 
-static void read_style(struct open_sheet *s, const char *name, const char **attributes)
-{
-    const char *called = markup_attribute(attributes, "name"), *display = markup_attribute(attributes, "display");
-    if (strcmp(name, "style:style") == 0) {
-        free(s->style);
-        s->style = called ? strdup(called) : NULL;
-    } else if (strcmp(name, "style:table-properties") == 0 && display && !markup_true(display) && s->style &&
-               s->style_count < STYLES_MOST) {
-        s->styles[s->style_count++] = s->style;
-        s->style = NULL;
-    }
-}
-
 static void start_table(struct open_sheet *s, const char **attributes)
 {
-    const char *style = markup_attribute(attributes, "style-name"), *name = markup_attribute(attributes, "name");
-    if (s->tables++ > 0) return;
-    for (size_t i = 0; style && i < s->style_count; i++) {
-        if (strcmp(style, s->styles[i]) != 0) continue;
+    const struct document *d = s->document;
+    const char *name = markup_attribute(attributes, "name");
+    if (open_styles_look(&s->styles, OPEN_TABLE, markup_attribute(attributes, "style-name")).hidden == LOOK_ON) {
         s->left_out[LEFT_OUT_HIDDEN_SHEET]++;
+        s->skipped = s->depth;
         return;
     }
-    s->open = true;
-    s->row = s->hidden_count = 0;
-    s->columns = 0;
-    memset(s->dropped, 0, sizeof s->dropped);
-    sheet_open(&s->sheet, s->document->talks, s->document->choice, s->document->totals,
-               (struct slice){(const uint8_t *)name, name ? strlen(name) : 0});
+    s->table = s->depth;
+    s->row = s->cell_count = 0;
+    s->declared = s->column = 0;
+    markup_spend(s->archive, SHEET_COLUMNS);
+    memset(s->columns, 0, sizeof s->columns);
+    sheet_open(&s->sheet, d->talks, d->choice, d->totals, text_slice(name ? name : ""));
 }
 
 static void end_table(struct open_sheet *s)
 {
-    if (--s->tables > 0 || !s->open) return;
-    sheet_close(&s->sheet);
-    for (size_t i = 0; i < SHEET_COLUMNS; i++) s->left_out[LEFT_OUT_HIDDEN_COLUMN] += s->dropped[i / 8] >> i % 8 & 1;
-    s->open = false;
+    s->left_out[LEFT_OUT_OTHER_COLUMN] += sheet_close(&s->sheet);
+    for (size_t i = 0; i < SHEET_COLUMNS; i++) s->left_out[LEFT_OUT_HIDDEN_COLUMN] += s->columns[i].dropped;
+    s->table = 0;
 }
 
 static void start_column(struct open_sheet *s, const char **attributes)
 {
-    const int count = (int)number_of(attributes, "number-columns-repeated", SHEET_COLUMNS);
-    if (is_hidden(attributes) && s->hidden_count < HIDDEN_MOST) {
-        s->hidden[s->hidden_count].from = s->columns;
-        s->hidden[s->hidden_count++].to = s->columns + count - 1;
-    }
-    s->columns = s->columns < SHEET_COLUMNS ? s->columns + count : s->columns;
+    const struct open_column column = {
+        open_styles_look(&s->styles, OPEN_CELL, markup_attribute(attributes, "default-cell-style-name")),
+        is_hidden(attributes), false};
+    unsigned count = markup_number(markup_attribute(attributes, "number-columns-repeated"), 1, SHEET_COLUMNS);
+    for (; count > 0 && s->declared < SHEET_COLUMNS; count--) s->columns[s->declared++] = column;
 }
 
 // ---- cells ----
 
-static void start_cell(struct open_sheet *s, const char *name, const char **attributes)
+static void start_cell(struct open_sheet *s, bool covered, const char **attributes)
 {
-    const char *value = markup_attribute(attributes, "value");
-    if (!value) value = markup_attribute(attributes, "date-value");
-    if (!value) value = markup_attribute(attributes, "time-value");
-    if (!value) value = markup_attribute(attributes, "boolean-value");
-    if (!value) value = markup_attribute(attributes, "string-value");
-    s->covered = strcmp(name, "table:covered-table-cell") == 0;
-    s->wide = (int)number_of(attributes, "number-columns-repeated", SHEET_COLUMNS);
-    s->rows = number_of(attributes, "number-rows-spanned", ROWS_MOST);
-    s->from = s->size;
-    s->any = false;
-    s->value[0] = 0;
-    if (value) snprintf(s->value, sizeof s->value, "%s", value);
-    if (!value && markup_attribute(attributes, "formula")) s->value[0] = '=';
+    static const char *const values[] = {"value", "date-value", "time-value", "boolean-value", "string-value"};
+    const char *style = markup_attribute(attributes, "style-name");
+    struct look *look = &s->looks[s->depth];
+    *look = s->column < SHEET_COLUMNS ? s->columns[s->column].look : (struct look){0};
+    if (style) *look = open_styles_look(&s->styles, OPEN_CELL, style);
+    look->hidden = covered ? LOOK_ON : 0;
+    s->cell = s->depth;
+    s->wide = (int)markup_number(markup_attribute(attributes, "number-columns-repeated"), 1, SHEET_COLUMNS);
+    s->rows = markup_number(markup_attribute(attributes, "number-rows-spanned"), 1, ROWS_MOST);
+    s->from = s->text.text.size;
+    s->formula = markup_attribute(attributes, "formula") != NULL;
+    s->any = s->typed = s->error = s->text.skipping = false;
+    s->value.size = 0;
+    for (size_t i = 0; i < sizeof values / sizeof *values && s->value.size == 0; i++) {
+        const char *value = markup_attribute(attributes, values[i]);
+        if (value) text_buffer_add(&s->value, text_slice(value));
+    }
+    for (; *attributes; attributes += 2) {  // LibreOffice has a type of its own beside the standard's
+        s->typed |= is(markup_local(attributes[0]), "value-type");
+        s->error |= is(markup_local(attributes[0]), "value-type") && is(attributes[1], "error");
+    }
 }
 
-static void drop_column(struct open_sheet *s, int column)
+// Files without LibreOffice's type have only the error's text.
+static bool is_error(struct open_sheet *s)
 {
-    if (column < SHEET_COLUMNS) s->dropped[column / 8] |= (uint8_t)(1 << column % 8);
+    static const char *const errors[] = {"#N/A", "#DIV/0!", "#VALUE!", "#REF!", "#NAME?", "#NUM!", "#NULL!"};
+    const char *text = text_buffer_string(&s->text.text) + s->from;
+    return s->error || (s->formula && markup_is_any(text, errors, sizeof errors / sizeof *errors));
 }
 
 static void end_cell(struct open_sheet *s)
 {
     const int first = s->column;
     s->column = first + s->wide < SHEET_COLUMNS ? first + s->wide : SHEET_COLUMNS;
-    s->left_out[LEFT_OUT_FORMULA] += s->size == s->from && strcmp(s->value, "=") == 0;
-    if (s->size == s->from && s->value[0] && s->value[0] != '=')  // some programs write the value alone
-        markup_keep(&s->text, &s->size, &s->capacity, (struct slice){(const uint8_t *)s->value, strlen(s->value)});
-    if (s->covered) s->size = s->from;
-    for (int column = first; s->size > s->from && column < s->column && s->cell_count < CELLS_MOST; column++) {
-        bool hidden = false;
-        for (size_t i = 0; i < s->hidden_count; i++) hidden |= column >= s->hidden[i].from && column <= s->hidden[i].to;
-        if (hidden)
-            drop_column(s, column);
-        else
-            s->cells[s->cell_count++] = (struct open_cell){column, s->from, s->size - s->from, s->rows};
+    // Some programs write the value alone. An empty paragraph beside it is a format that hides it.
+    if (!s->any) styled_add(&s->text, &s->looks[s->cell], text_buffer_from(&s->value, 0), s->document->left_out);
+    styled_settle(&s->text);
+    s->cell = 0;
+    const bool empty = s->text.text.size == s->from && !s->text.skipping;
+    if (is_error(s)) {
+        s->left_out[LEFT_OUT_ERROR] += (uint64_t)s->wide;
+        s->text.text.size = s->from;
+    } else if (empty && s->value.size > 0) {
+        s->left_out[LEFT_OUT_HIDDEN_TEXT] += !is(text_buffer_string(&s->value), "0");
+    } else if (empty) {
+        s->left_out[LEFT_OUT_FORMULA] += s->formula && !s->any && !s->typed;
+    }
+    const size_t size = s->text.text.size - s->from;
+    if (size > 0) markup_spend(s->archive, (uint64_t)s->wide);
+    for (int column = first; size > 0 && column < s->column && s->cell_count < SHEET_COLUMNS; column++) {
+        s->columns[column].dropped = s->columns[column].hidden;
+        if (!s->columns[column].hidden) s->cells[s->cell_count++] = (struct open_cell){column, s->from, size, s->rows};
     }
 }
 
@@ -166,67 +158,91 @@ static void end_row(struct open_sheet *s)
     for (uint64_t k = 0; !s->archive->stop && k < times; k++) {
         for (size_t i = 0; i < s->cell_count; i++) {
             const struct open_cell *c = &s->cells[i];
-            sheet_cell(&s->sheet, c->column, (struct slice){s->text + c->at, c->size},
+            sheet_cell(&s->sheet, c->column, (struct slice){s->text.text.data + c->at, c->size},
                        c->rows > 1 ? s->row + k + c->rows : 0);
         }
         if (s->row_hidden) s->left_out[LEFT_OUT_HIDDEN_ROW] += sheet_row_drop(&s->sheet);
         markup_spend(s->archive, sheet_row(&s->sheet, s->row + k + 1));
     }
     s->row += s->repeated;
-    s->cell_count = s->size = 0;
+    s->cell_count = s->text.text.size = 0;
 }
 
 // ---- elements ----
 
+// A cell's text is that of its own paragraphs. Comments, shapes and tables may be anchored in it.
+static void start_in_cell(struct open_sheet *s, const char *name, const char **attributes)
+{
+    struct look *look = &s->looks[s->depth];
+    size_t count;
+    const char *space = open_styles_space(name, attributes, &count);
+    if (s->depth == s->cell + 1 && (is(name, "text:p") || is(name, "text:h"))) {
+        if (s->text.text.size > s->from) styled_put(&s->text, text_slice("\n"));
+        s->paragraph = s->depth;
+        s->any = true;
+    } else if (!s->paragraph || strncmp(name, "text:", 5) != 0 || is(name, "text:ruby-text")) {
+        s->skipped = s->depth;
+    } else if (is(name, "text:span") && look->hidden != LOOK_ON) {
+        *look = look_over(*look, open_styles_look(&s->styles, OPEN_TEXT, markup_attribute(attributes, "style-name")));
+    } else if (space && look_is_shown(look)) {
+        markup_spend(s->archive, count);
+        for (size_t i = 0; i < count; i++) styled_put(&s->text, text_slice(space));
+    }
+}
+
+static void start_in_table(struct open_sheet *s, const char *name, const char **attributes)
+{
+    if (is(name, "table:table-column")) {
+        start_column(s, attributes);
+    } else if (is(name, "table:table-row")) {
+        s->repeated = markup_number(markup_attribute(attributes, "number-rows-repeated"), 1, ROWS_MOST);
+        s->row_hidden = is_hidden(attributes);
+        s->column = 0;
+    } else if (is(name, "table:table-cell") || is(name, "table:covered-table-cell")) {
+        start_cell(s, is(name, "table:covered-table-cell"), attributes);
+    }
+}
+
 static void on_start(void *context, const char *name, const char **attributes)
 {
     struct open_sheet *s = context;
-    size_t count;
-    s->skipped += is_left_out(name);
-    if (s->skipped > 0) return;
-    read_style(s, name, attributes);
-    if (strcmp(name, "table:table") == 0) start_table(s, attributes);
-    if (!s->open) return;
-    if (strcmp(name, "table:table-column") == 0) {
-        start_column(s, attributes);
-    } else if (strcmp(name, "table:table-row") == 0) {
-        s->repeated = number_of(attributes, "number-rows-repeated", ROWS_MOST);
-        s->row_hidden = is_hidden(attributes);
-        s->column = 0;
-    } else if (strcmp(name, "table:table-cell") == 0 || strcmp(name, "table:covered-table-cell") == 0) {
-        start_cell(s, name, attributes);
-    } else if (strcmp(name, "text:p") == 0) {
-        if (s->any) markup_keep(&s->text, &s->size, &s->capacity, (struct slice){(const uint8_t *)"\n", 1});
-        s->within = s->any = true;
-    } else if (s->within) {
-        const char *space = open_text_space(name, attributes, &count);
-        if (space) markup_spend(s->archive, count);
-        for (size_t i = 0; space && i < count; i++)
-            markup_keep(&s->text, &s->size, &s->capacity, (struct slice){(const uint8_t *)space, 1});
-    }
+    if (++s->depth > s->skipped && s->skipped) return;
+    const bool shape = strncmp(name, "draw:", 5) == 0 && s->table;
+    s->looks[s->depth] = s->looks[s->depth - 1];
+    s->left_out[LEFT_OUT_COMMENT] += is(name, "office:annotation");
+    s->left_out[LEFT_OUT_PICTURE] += shape;
+    if (shape || is(name, "table:tracked-changes") || is(name, "table:dde-links"))
+        s->skipped = s->depth;
+    else if (s->cell)
+        start_in_cell(s, name, attributes);
+    else if (s->table)
+        start_in_table(s, name, attributes);
+    else if (is(name, "table:table"))
+        start_table(s, attributes);
+    else
+        open_styles_element(&s->styles, name, attributes);
 }
 
 static void on_end(void *context, const char *name)
 {
     struct open_sheet *s = context;
-    const bool left_out = s->skipped > 0;
-    s->skipped -= is_left_out(name);
-    if (left_out) return;
-    if (strcmp(name, "text:p") == 0)
-        s->within = false;
-    else if (s->open && (strcmp(name, "table:table-cell") == 0 || strcmp(name, "table:covered-table-cell") == 0))
+    if (s->depth == s->skipped)
+        s->skipped = 0;
+    else if (s->depth == s->paragraph)
+        s->paragraph = 0;
+    else if (s->depth == s->cell)
         end_cell(s);
-    else if (s->open && strcmp(name, "table:table-row") == 0)
-        end_row(s);
-    else if (strcmp(name, "table:table") == 0)
+    else if (s->depth == s->table)
         end_table(s);
+    else if (!s->skipped && s->table && is(name, "table:table-row"))
+        end_row(s);
+    s->depth--;
 }
 
 static void on_text(void *context, struct slice text)
 {
     struct open_sheet *s = context;
-    if (s->open && s->within && s->skipped == 0 && s->size - s->from + text.size <= CELL_MOST)
-        markup_keep(&s->text, &s->size, &s->capacity, text);
+    if (s->paragraph && !s->skipped) styled_add(&s->text, &s->looks[s->depth], text, s->document->left_out);
 }
 
 enum core_err open_sheet_read(struct archive *a, const struct document *d)
@@ -237,11 +253,12 @@ enum core_err open_sheet_read(struct archive *a, const struct document *d)
     s->archive = a;
     s->document = d;
     s->left_out = d->left_out->counts;
-    const enum core_err err = markup_read(a, "content.xml", &reader, s);
-    if (s->open) sheet_close(&s->sheet);
-    for (size_t i = 0; i < s->style_count; i++) free(s->styles[i]);
-    free(s->style);
-    free(s->text);
+    enum core_err err = open_styles_read(&s->styles, a, NULL);
+    if (!err) err = markup_read(a, "content.xml", &reader, s);
+    if (s->table) end_table(s);
+    name_map_free(&s->styles.names);
+    text_buffer_free(&s->text.text);
+    text_buffer_free(&s->value);
     free(s);
     return err;
 }

@@ -25,7 +25,10 @@ static char *copy_of(const char *text)
 // "../media/a.png" of "xl/worksheets/sheet1.xml" as a path in the archive.
 static char *path_of(const char *part, const char *target)
 {
-    char path[PATH] = "";
+    char path[PATH] = "", slashed[PATH];
+    snprintf(slashed, sizeof slashed, "%s", target);
+    for (char *at = slashed; (at = strchr(at, '\\')) != NULL;) *at = '/';
+    target = slashed;
     const char *slash = strrchr(part, '/');
     if (target[0] == '/') return copy_of(target + 1);
     if (slash) snprintf(path, sizeof path, "%.*s", (int)(slash - part), part);
@@ -35,7 +38,7 @@ static char *path_of(const char *part, const char *target)
         target += target[1] == '.' ? 3 : 2;
     }
     const size_t used = strlen(path);
-    snprintf(path + used, sizeof path - used, "%s%s", used > 0 ? "/" : "", target);
+    snprintf(path + used, sizeof path - used, "%s%.*s", used > 0 ? "/" : "", PATH / 2, target);
     return copy_of(path);
 }
 
@@ -68,8 +71,7 @@ enum core_err package_read(struct archive *a, const char *part, struct package_l
     const int folder = slash ? (int)(slash - part) + 1 : 0;
     *links = (struct package_links){0};
     snprintf(path, sizeof path, "%.*s_rels/%s.rels", folder, part, part + folder);
-    const enum core_err err = markup_read(a, path, &reader, &r);
-    return err == CORE_ERR_NOT_FOUND ? CORE_ERR_OK : err;
+    return markup_read_optional(a, path, &reader, &r);
 }
 
 void package_close(struct package_links *links)

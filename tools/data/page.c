@@ -6,6 +6,9 @@
 #include <strings.h>
 
 #include "model/text/utf8.h"
+#include "tools/data/markup.h"
+
+enum { ATTRIBUTES_MOST = 32, STYLE_MOST = 1 << 20 };
 
 bool page_begins(struct slice head)
 {
@@ -17,43 +20,24 @@ bool page_begins(struct slice head)
     return false;
 }
 
-static bool is_any(const char *word, const char *const *words)
+static void add_text(struct page *p, const void *bytes, size_t size)
 {
-    for (; *words; words++)
-        if (strcmp(word, *words) == 0) return true;
-    return false;
-}
-
-static void put(struct page *p, const void *data, size_t size)
-{
-    if (p->used + size > PAGE_MADE) {
-        written_text(p->out, (struct slice){p->made, p->used});
-        p->used = 0;
-    }
-    memcpy(p->made + p->used, data, size);
-    p->used += size;
-}
-
-static void letter(struct page *p, const uint8_t *bytes, size_t size)
-{
-    char before[4] = "\n\n";
-    const bool blank = size == 1 && strchr(" \t\r\n", bytes[0]) && bytes[0];
-    if (p->skip[0]) return;
-    if (blank && !p->pre) {
-        p->space = true;
-        return;
-    }
-    if (p->any && p->lines)
-        put(p, before, p->lines);
-    else if (p->any && p->space)
-        put(p, " ", 1);
-    p->any = true;
-    p->space = false;
-    p->lines = 0;
-    put(p, bytes, size);
+    if (!p->skip[0])
+        html_text(p->html, (struct slice){bytes, size});
+    else if (strcmp(p->skip, "style") == 0 && p->style.size + size < STYLE_MOST)
+        text_buffer_add(&p->style, (struct slice){bytes, size});
 }
 
 // ---- letters by name ----
+
+// `names`: of the characters from `first` on, each before a space.
+static uint32_t in_row(const char *name, const char *names, uint32_t first)
+{
+    const size_t size = strlen(name);
+    for (const char *at = names; *at; at += strcspn(at, " ") + 1, first++)
+        if (strncmp(at, name, size) == 0 && at[size] == ' ') return first;
+    return 0;
+}
 
 static uint32_t named(const char *name)
 {
@@ -66,6 +50,12 @@ static uint32_t named(const char *name)
         "Oslash Ugrave Uacute Ucirc Uuml Yacute THORN szlig agrave aacute acirc atilde auml aring aelig ccedil egrave "
         "eacute ecirc euml igrave iacute icirc iuml eth ntilde ograve oacute ocirc otilde ouml divide oslash ugrave "
         "uacute ucirc uuml yacute thorn yuml ";
+    static const char greek[] =
+        "alpha beta gamma delta epsilon zeta eta theta iota kappa lambda mu nu xi omicron pi rho "
+        "sigmaf sigma tau upsilon phi chi psi omega ";
+    static const char capital_greek[] =
+        "Alpha Beta Gamma Delta Epsilon Zeta Eta Theta Iota Kappa Lambda Mu Nu Xi Omicron "
+        "Pi Rho < Sigma Tau Upsilon Phi Chi Psi Omega ";
     static const struct {
         const char *name;
         uint32_t point;
@@ -75,14 +65,14 @@ static uint32_t named(const char *name)
                   {"euro", 0x20ac},   {"trade", 0x2122},  {"rarr", 0x2192},   {"larr", 0x2190},  {"minus", 0x2212},
                   {"OElig", 0x152},   {"oelig", 0x153},   {"Scaron", 0x160},  {"scaron", 0x161}, {"thinsp", 0x2009},
                   {"ensp", 0x2002},   {"emsp", 0x2003},   {"zwj", 0x200d},    {"zwnj", 0x200c},  {"lsaquo", 0x2039},
-                  {"rsaquo", 0x203a}, {"dagger", 0x2020}, {"permil", 0x2030}, {"prime", 0x2032}};
+                  {"rsaquo", 0x203a}, {"dagger", 0x2020}, {"permil", 0x2030}, {"prime", 0x2032}, {"le", 0x2264},
+                  {"ge", 0x2265},     {"ne", 0x2260},     {"asymp", 0x2248},  {"infin", 0x221e}, {"radic", 0x221a},
+                  {"frasl", 0x2044},  {"check", 0x2713}};
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         if (strcmp(name, others[i].name) == 0) return others[i].point;
-    const size_t size = strlen(name);
-    uint32_t point = 160;
-    for (const char *at = latin; *at; at += strcspn(at, " ") + 1, point++)
-        if (strncmp(at, name, size) == 0 && at[size] == ' ') return point;
-    return 0;
+    uint32_t point = in_row(name, latin, 160);
+    if (!point) point = in_row(name, greek, 0x3b1);
+    return point ? point : in_row(name, capital_greek, 0x391);
 }
 
 static uint32_t entity(const char *name)
@@ -102,44 +92,67 @@ static void end_entity(struct page *p, bool closed)
     const uint32_t point = closed ? entity(p->word) : 0;
     p->state = PAGE_TEXT;
     if (point == 0xa0) {
-        letter(p, (const uint8_t *)" ", 1);
+        add_text(p, " ", 1);
     } else if (point) {
-        letter(p, bytes, utf8_write(bytes, point));
+        add_text(p, bytes, utf8_write(bytes, point));
     } else {
-        letter(p, (const uint8_t *)"&", 1);
-        for (size_t i = 0; i < p->size; i++) letter(p, (const uint8_t *)p->word + i, 1);
-        if (closed) letter(p, (const uint8_t *)";", 1);
+        add_text(p, "&", 1);
+        add_text(p, p->word, p->size);
+        if (closed) add_text(p, ";", 1);
     }
 }
 
 // ---- tags ----
 
+// Splits the attributes in place into names and values.
+static void split_attributes(char *at, const char *list[2 * ATTRIBUTES_MOST + 1])
+{
+    static const char spaces[] = " \t\r\n/";
+    size_t count = 0;
+    for (at += strspn(at, spaces); *at && count < 2 * ATTRIBUTES_MOST; at += strspn(at, spaces)) {
+        list[count++] = at;
+        for (; *at && *at != '=' && !strchr(spaces, *at); at++)
+            if (*at >= 'A' && *at <= 'Z') *at |= 0x20;
+        char *end = at;
+        at += strspn(at, spaces);
+        list[count++] = "";
+        if (*at != '=') {
+            *end = 0;
+            continue;
+        }
+        *end = 0;
+        at += 1 + strspn(at + 1, " \t\r\n");
+        const char quote[] = {*at == '"' || *at == '\'' ? *at++ : 0, 0};
+        list[count - 1] = at;
+        at += strcspn(at, quote[0] ? quote : " \t\r\n");
+        if (*at) *at++ = 0;
+    }
+    list[count] = NULL;
+}
+
 static void end_tag(struct page *p)
 {
-    static const char *const silent[] = {"script", "style", "title", "template", "svg", NULL};
-    static const char *const apart[] = {"p",  "h1",  "h2", "h3", "h4",         "h5",      "h6",      "table", "ul",
-                                        "ol", "pre", "dl", "hr", "blockquote", "section", "article", NULL};
-    static const char *const lines[] = {"br",     "li",  "tr",   "div",    "dt",    "dd",         "header", "footer",
-                                        "option", "nav", "main", "figure", "aside", "figcaption", NULL};
-    const bool closing = p->word[0] == '/';
-    const char *name = p->word + closing;
-    p->word[p->size] = 0;
+    static const char *const silent[] = {"script", "style", "title", "template", "svg"};
+    const char *attributes[2 * ATTRIBUTES_MOST + 1];
+    p->word[p->size] = p->attributes[p->used] = 0;
     p->state = PAGE_TEXT;
     p->named = false;
+    const bool closing = p->word[0] == '/', empty = p->last == '/';
+    const char *name = p->word + closing;
     if (p->skip[0]) {
-        if (closing && strcmp(name, p->skip) == 0) p->skip[0] = 0;
-        return;
+        if (!closing || strcmp(name, p->skip) != 0) return;
+        html_style(p->html, text_buffer_string(&p->style));
+        p->style.size = 0;
+        p->skip[0] = 0;
+    } else if (closing) {
+        html_end(p->html, name);
+    } else if (markup_is_any(name, silent, sizeof silent / sizeof *silent)) {
+        if (!empty) snprintf(p->skip, sizeof p->skip, "%.9s", name);
+    } else if (name[0] != '!' && name[0] != '?') {
+        split_attributes(p->attributes, attributes);
+        html_start(p->html, name, attributes);
+        if (empty) html_end(p->html, name);
     }
-    if (!closing && is_any(name, silent)) {
-        snprintf(p->skip, sizeof p->skip, "%s", name);
-    } else if (is_any(name, apart)) {
-        p->lines = 2;
-    } else if (is_any(name, lines)) {
-        if (p->lines == 0) p->lines = 1;
-    } else if (strcmp(name, "td") == 0 || strcmp(name, "th") == 0) {
-        p->space = true;
-    }
-    if (strcmp(name, "pre") == 0) p->pre = !closing;
 }
 
 static void in_tag(struct page *p, uint8_t byte)
@@ -152,9 +165,12 @@ static void in_tag(struct page *p, uint8_t byte)
     const bool letters = (byte | 0x20) >= 'a' && (byte | 0x20) <= 'z';
     if (p->size == 0 && !letters && byte != '/' && byte != '!' && byte != '?') {  // "a < b"
         p->state = PAGE_TEXT;
-        letter(p, (const uint8_t *)"<", 1);
+        add_text(p, "<", 1);
         page_read(p, (struct slice){&byte, 1});
-    } else if (p->quote) {
+        return;
+    }
+    if (p->named && (byte != '>' || p->quote) && p->used < PAGE_ATTRIBUTES - 1) p->attributes[p->used++] = (char)byte;
+    if (p->quote) {
         if (byte == p->quote) p->quote = 0;
     } else if (byte == '>') {
         end_tag(p);
@@ -165,10 +181,12 @@ static void in_tag(struct page *p, uint8_t byte)
     } else if (p->size < PAGE_WORD - 1) {
         p->word[p->size++] = (char)(byte >= 'A' && byte <= 'Z' ? byte | 0x20 : byte);
         if (p->size == 3 && memcmp(p->word, "!--", 3) == 0) {
-            p->state = PAGE_COMMENT;
+            // Word puts its style sheets into comments, for old browsers.
+            p->state = strcmp(p->skip, "style") == 0 ? PAGE_TEXT : PAGE_COMMENT;
             p->dashes = 2;
         }
     }
+    p->last = byte;
 }
 
 void page_read(struct page *p, struct slice text)
@@ -189,11 +207,13 @@ void page_read(struct page *p, struct slice text)
             if (p->state == PAGE_ENTITY) end_entity(p, false);
             if (byte == '<' || (byte == '&' && !p->skip[0])) {
                 p->state = byte == '<' ? PAGE_TAG : PAGE_ENTITY;
-                p->size = 0;
+                p->size = p->used = 0;
                 p->quote = 0;
                 p->named = false;
             } else {
-                letter(p, &byte, 1);
+                const size_t from = i;
+                while (i + 1 < text.size && text.data[i + 1] != '<' && text.data[i + 1] != '&') i++;
+                add_text(p, text.data + from, i + 1 - from);
             }
         }
     }
@@ -201,8 +221,9 @@ void page_read(struct page *p, struct slice text)
 
 void page_end(struct page *p)
 {
+    if (!p->html) return;
     if (p->state == PAGE_ENTITY) end_entity(p, false);
-    if (p->any) put(p, "\n", 1);
-    written_text(p->out, (struct slice){p->made, p->used});
-    p->used = 0;
+    html_close(p->html);
+    text_buffer_free(&p->style);
+    p->html = NULL;
 }

@@ -8,7 +8,7 @@
 #include "tools/data/labels.h"
 #include "tools/data/rows.h"
 
-enum { KEPT_BYTES = 1 << 20, LINES_BYTES = 1 << 16, GAP_MOST = 8 /* tabs for empty cells */ };
+enum { KEPT_BYTES = 1 << 20, LINES_BYTES = 1 << 16, GAP_MOST = 256 /* tabs for empty cells */ };
 
 void sheet_open(struct sheet *s, struct talks *talks, const struct columns_choice *choice, struct sheet_totals *totals,
                 struct slice name)
@@ -96,7 +96,7 @@ static void write_line(struct sheet *s, const struct sheet_row *row)
     for (size_t i = row->first; i < row->first + row->count; i++) {
         const struct sheet_cell *cell = &s->cells[i];
         const int gap = before < 0 ? cell->column > s->left ? cell->column - s->left : 0 : cell->column - before;
-        add_line(s, "\t\t\t\t\t\t\t\t", gap < 0 ? 1 : gap < GAP_MOST ? (size_t)gap : GAP_MOST);
+        for (int k = gap < 0 ? 1 : gap < GAP_MOST ? gap : GAP_MOST; k > 0; k--) add_line(s, "\t", 1);
         uint8_t *text = s->bytes + cell->at;
         for (size_t k = 0; k < cell->size; k++)
             if (text[k] == '\n' || text[k] == '\r' || text[k] == '\t') text[k] = ' ';
@@ -134,7 +134,8 @@ static bool find_columns(struct sheet *s, const struct columns_row *rows, size_t
     }
     for (size_t i = 0; i < s->row_count && i < COLUMNS_HEADER_ROWS; i++) {
         *header = i + 1;
-        if (columns_of_header(rows[i], &s->columns, why)) return true;
+        if (!columns_of_header(rows[i], &s->columns, why)) continue;
+        if (s->talks->speaker || !columns_are_values(rows + i, s->row_count - i, &s->columns)) return true;
     }
     if (!columns_guess(rows, s->row_count, &s->columns, header, told)) return false;
     if (!s->totals->guessed[0]) memcpy(s->totals->guessed, told, sizeof told);
@@ -154,6 +155,7 @@ static void decide(struct sheet *s)
     s->table = s->row_count > 0 && find_columns(s, rows, &header);
     if (s->row_count > 0 && s->totals->columns.count == 0)
         columns_name(rows, s->row_count, s->table ? header : 1, s->table ? &s->columns : NULL, &s->totals->columns);
+    if (s->table) s->unused = columns_unused(rows[header > 0 ? header - 1 : 0], &s->columns);
     s->decided = true;
     free(cells);
     for (size_t i = s->table ? header : 0; i < s->row_count; i++) write_row(s, &s->rows[i]);
@@ -182,6 +184,17 @@ static uint64_t add_merged(struct sheet *s, uint64_t number, size_t first)
     return s->size - size;
 }
 
+// The tabs for the empty cells within the row.
+static uint64_t count_tabs(const struct sheet *s, size_t first)
+{
+    uint64_t tabs = 0;
+    for (size_t i = first; i < s->cell_count; i++) {
+        const int gap = s->cells[i].column - (i > first ? s->cells[i - 1].column + 1 : 0);
+        tabs += gap < 0 ? 0 : gap < GAP_MOST ? (uint64_t)gap : GAP_MOST;
+    }
+    return tabs;
+}
+
 static size_t first_of_row(const struct sheet *s)
 {
     const struct sheet_row *last = s->row_count > 0 ? &s->rows[s->row_count - 1] : NULL;
@@ -201,7 +214,7 @@ uint64_t sheet_row(struct sheet *s, uint64_t number)
 {
     const size_t first = first_of_row(s);
     if (s->cell_count == first) return 0;
-    const uint64_t repeated = add_merged(s, number, first);
+    const uint64_t repeated = add_merged(s, number, first) + count_tabs(s, first);
     s->rows[s->row_count++] = (struct sheet_row){number, first, s->cell_count - first};
     if (!s->decided && s->row_count < SHEET_KEPT && s->size < KEPT_BYTES) return repeated;
     if (!s->decided) {
@@ -213,7 +226,7 @@ uint64_t sheet_row(struct sheet *s, uint64_t number)
     return repeated;
 }
 
-void sheet_close(struct sheet *s)
+unsigned sheet_close(struct sheet *s)
 {
     if (!s->decided) decide(s);
     flush_lines(s);
@@ -224,5 +237,7 @@ void sheet_close(struct sheet *s)
     free(s->cells);
     free(s->bytes);
     free(s->lines);
+    const unsigned unused = s->unused;
     *s = (struct sheet){0};
+    return unused;
 }

@@ -27,7 +27,8 @@ struct sheet {
     char name[SHEET_NAME];
     bool decided, table;  // the columns are known; there are some
     struct columns columns;
-    int left;  // first column that has cells
+    unsigned unused;  // columns
+    int left;         // first column that has cells
     // Rows that aren't written yet, the current one last.
     struct sheet_row {
         uint64_t number;
@@ -56,10 +57,12 @@ void sheet_open(struct sheet *s, struct talks *talks, const struct columns_choic
                 struct slice name);
 // A cell of the current row, from left to right. `until`: last row of the cells that it is merged with, or 0.
 void sheet_cell(struct sheet *s, int column, struct slice text, uint64_t until);
-// Ends the row of that number, from 1. Returns the bytes of merged cells above that the row repeats.
+// Ends the row of that number, from 1. Returns the bytes that it has beyond its own cells' texts: those of merged cells
+// above, and tabs for empty ones.
 uint64_t sheet_row(struct sheet *s, uint64_t number);
 // Forgets the cells of the current row, a hidden one. False: it had none.
 bool sheet_row_drop(struct sheet *s);
-void sheet_close(struct sheet *s);
+// Returns the number of columns that were left out beside questions and answers.
+unsigned sheet_close(struct sheet *s);
 
 #endif

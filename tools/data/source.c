@@ -275,8 +275,9 @@ static enum core_err read_text(struct source *s, struct slice text)
 // Why there is no document in it.
 static enum core_err say_nothing_read(struct source *s)
 {
-    if (s->broken > s->without) {
-        snprintf(s->why, SOURCE_WHY, "nothing in it can be read; %s", s->first);
+    const bool rows = s->form == FORM_SHEET && s->summary->sheets.broken > 0 && s->summary->files == 0;
+    if (s->broken > s->without || rows) {
+        snprintf(s->why, SOURCE_WHY, "nothing in it can be read; %s", rows ? s->summary->sheets.first : s->first);
         return CORE_ERR_MALFORMED;
     }
     return say(s, CORE_ERR_MALFORMED, "%s",
@@ -374,7 +375,8 @@ static bool choose_table(struct source *s, struct slice head, bool asked, char w
         if (asked) snprintf(why, SOURCE_WHY, "%s", reason);
         return false;
     }
-    if (asked ? data_table_begins(head, &s->table, reason) : data_table_within(head, &s->table)) return true;
+    if (asked ? data_table_begins(head, &s->table, reason) : data_table_within(head, &s->table))
+        return s->talks->speaker || !data_table_lists_values(head, &s->table);
     if (reason[0]) snprintf(why, SOURCE_WHY, "in its header %s", reason);
     if (reason[0] || !(asked || data_table_resembled(head))) return false;
     if (data_table_choose(head, choice, &s->table, reason, told)) {
@@ -406,7 +408,11 @@ static bool choose_form(struct source *s, struct slice head)
     }
     if (s->form == FORM_TEXT && form_named(s->name, ".json")) s->summary->objects++;
     s->talks->people = s->form == FORM_WHATSAPP;
-    s->page.out = s->out;
+    if (s->form == FORM_PAGE)
+        s->page.html = html_open(&(struct document){.talks = s->talks,
+                                                    .choice = &s->options->columns,
+                                                    .totals = &s->summary->sheets,
+                                                    .left_out = &s->summary->left_out});
     return !s->why[0];
 }
 
@@ -486,9 +492,10 @@ static enum core_err read_document(struct source *s, struct slice head)
     const int fd = unpack_whole(s->packed, head, &err);
     if (err) return err == CORE_ERR_TOO_LARGE ? say(s, err, "it has over 2 GB%s", "") : err;
     err = pdf ? read_pdf(s, fd, &d) : document_read(&d, fd);
+    s->labelled.headings = d.headings;
     if (err) return say(s, err, "%s", d.why);
     if (d.text < 0) {
-        s->form = FORM_SHEET;
+        s->form = d.sheets ? FORM_SHEET : FORM_LABELLED;
         if ((d.choice->question || d.choice->answer) && totals->chosen == chosen)
             return say(s, CORE_ERR_UNSUPPORTED, "%s", totals->missing);
         return CORE_ERR_OK;
@@ -520,7 +527,7 @@ static enum core_err read_all(struct source *s)
     enum core_err err = read_head(s, block, &size, &got);
     if (!err && !s->raw && kind_document((struct slice){block, size})) {
         err = read_document(s, (struct slice){block, size});
-        if (!err && s->form == FORM_SHEET) return end_form(s, before, without);
+        if (!err && s->text < 0) return end_form(s, before, without);
         if (!err) err = read_head(s, block, &size, &got);
     }
     if (!err) err = begin(s, (struct slice){block, size});
@@ -566,6 +573,7 @@ enum core_err source_read(int fd, const char *name, const struct source_options 
     whatsapp_close(&s.whatsapp);
     data_table_close(&s.table);
     labelled_close(&s.labelled);
+    page_end(&s.page);
     talks_drop(talks);
     if (err && !why[0]) snprintf(why, SOURCE_WHY, "%s", unpack_why(err, number));
     if (err) return err;

@@ -158,6 +158,23 @@ bool data_table_choose(struct slice head, const struct columns_choice *choice, s
     return found;
 }
 
+bool data_table_lists_values(struct slice head, struct data_table *t)
+{
+    struct first_records *f = malloc(sizeof *f);
+    size_t header = 0;
+    check(f);
+    f->copy = malloc(head.size + 1);
+    check(f->copy);
+    const bool read = read_first(f, head, t->delimiter, false);
+    while (header < f->count && f->ends[header] < t->skip) header++;
+    const bool values =
+        read && header < f->count && columns_are_values(f->rows + header, f->count - header, &t->columns);
+    free(f->copy);
+    free(f);
+    if (values) *t = (struct data_table){0};
+    return values;
+}
+
 // Do most records have the same number of cells, as the one in the middle?
 static bool are_alike(const struct first_records *f)
 {

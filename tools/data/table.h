@@ -34,6 +34,8 @@ bool data_table_choose(struct slice head, const struct columns_choice *choice, s
 // The same for a file whose name doesn't suggest a table, such as Excel's "Unicode Text (*.txt)": it must have
 // tab-separated cells from the first line on, or a first line with only such column names.
 bool data_table_within(struct slice head, struct data_table *t);
+// Whether the header's speakers and messages are names and their values (columns_are_values). Then `t` is reset.
+bool data_table_lists_values(struct slice head, struct data_table *t);
 // Whether its first lines have the same number of cells, with any column names.
 bool data_table_resembled(struct slice head);
 // Whether most of its first records have the same number of cells, two or more. Then `t` reads them as rows of that

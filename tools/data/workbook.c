@@ -21,8 +21,8 @@ enum {
 struct reading_workbook {
     struct workbook *workbook;
     const struct package_links *links;
-    bool text, phonetic, styles, headings;
-    char word[WORD];  // of the headings
+    bool formats, fonts, styles, headings;  // elements that are open
+    char word[WORD];                        // of the headings
     size_t word_size;
 };
 
@@ -58,11 +58,13 @@ static void start_workbook(void *context, const char *name, const char **attribu
     const struct reading_workbook *r = context;
     struct workbook *w = r->workbook;
     if (is(name, "workbookPr")) w->since_1904 = markup_true(markup_attribute(attributes, "date1904"));
+    if (is(name, "calcPr")) w->stale = markup_true(markup_attribute(attributes, "fullCalcOnLoad"));
     if (!is(name, "sheet")) return;
     const char *id = markup_attribute(attributes, "id"), *called = markup_attribute(attributes, "name");
     const char *state = markup_attribute(attributes, "state");
     const struct package_link *link = id ? package_by_id(r->links, id) : NULL;
-    if (!link || strcmp(link->type, "worksheet") != 0) return;  // a sheet that is a chart
+    w->charts += link && strcmp(link->type, "chartsheet") == 0;
+    if (!link || strcmp(link->type, "worksheet") != 0) return;
     void *room = grown(w, w->sheets, w->sheet_count, sizeof *w->sheets, SHEETS_MOST);
     if (!room) return;
     w->sheets = room;
@@ -76,38 +78,34 @@ static void start_strings(void *context, const char *name, const char **attribut
 {
     struct reading_workbook *r = context;
     struct workbook *w = r->workbook;
-    (void)attributes;
-    if (is(name, "t")) r->text = true;
-    if (is(name, "rPh")) r->phonetic = true;  // how to pronounce it
+    excel_text_start(&w->texts, markup_local(name), attributes);
     if (!is(name, "si")) return;
     if (w->start_count == w->start_room) {
         w->start_room = 2 * w->start_room + STEP;
         w->starts = realloc(w->starts, w->start_room * sizeof *w->starts);
         check(w->starts);
     }
-    w->starts[w->start_count++] = w->text_size;
+    w->starts[w->start_count++] = w->texts.stored.size;
 }
 
 static void end_strings(void *context, const char *name)
 {
-    struct reading_workbook *r = context;
-    if (is(name, "t")) r->text = false;
-    if (is(name, "rPh")) r->phonetic = false;
+    const struct reading_workbook *r = context;
+    excel_text_end(&r->workbook->texts, markup_local(name));
 }
 
 static void text_strings(void *context, struct slice text)
 {
     const struct reading_workbook *r = context;
-    struct workbook *w = r->workbook;
-    if (!r->text || r->phonetic || w->start_count == 0) return;
-    markup_keep(&w->text, &w->text_size, &w->text_room, text);
+    excel_text_add(&r->workbook->texts, text);
 }
 
 struct slice workbook_text(const struct workbook *w, size_t number)
 {
-    if (number >= w->start_count || !w->text) return (struct slice){0};
-    const size_t end = number + 1 < w->start_count ? w->starts[number + 1] : w->text_size;
-    return (struct slice){w->text + w->starts[number], end - w->starts[number]};
+    if (number >= w->start_count) return (struct slice){0};
+    struct slice text = text_buffer_from(&w->texts.stored, w->starts[number]);
+    if (number + 1 < w->start_count) text.size = w->starts[number + 1] - w->starts[number];
+    return text;
 }
 
 // ---- formats ----
@@ -117,8 +115,17 @@ static void start_styles(void *context, const char *name, const char **attribute
     struct reading_workbook *r = context;
     struct workbook *w = r->workbook;
     const char *id = markup_attribute(attributes, "numFmtId"), *code = markup_attribute(attributes, "formatCode");
-    if (is(name, "cellXfs")) r->styles = true;
-    if (is(name, "numFmt") && id && code && strlen(code) < CODE_MOST) {
+    r->formats |= is(name, "numFmts");  // conditional formats have codes and fonts, too
+    r->fonts |= is(name, "fonts");
+    r->styles |= is(name, "cellXfs");
+    if (r->fonts && is(name, "font")) {
+        void *room = grown(w, w->fonts, w->font_count, sizeof *w->fonts, STYLES_MOST);
+        if (!room) return;
+        w->fonts = room;
+        w->fonts[w->font_count++] = (struct look){0};
+    } else if (r->fonts && w->font_count > 0) {
+        excel_text_font(&w->fonts[w->font_count - 1], markup_local(name), attributes);
+    } else if (r->formats && is(name, "numFmt") && id && code && strlen(code) < CODE_MOST) {
         void *room = grown(w, w->formats, w->format_count, sizeof *w->formats, FORMATS_MOST);
         if (!room) return;
         w->formats = room;
@@ -127,36 +134,41 @@ static void start_styles(void *context, const char *name, const char **attribute
         void *room = grown(w, w->styles, w->style_count, sizeof *w->styles, STYLES_MOST);
         if (!room) return;
         w->styles = room;
-        w->styles[w->style_count++] = id ? (unsigned)strtoul(id, NULL, 10) : 0;
+        const unsigned font = markup_number(markup_attribute(attributes, "fontId"), 0, INT32_MAX);
+        w->styles[w->style_count++] =
+            (struct workbook_style){.format = markup_number(id, 0, INT32_MAX),
+                                    .look = font < w->font_count ? w->fonts[font] : (struct look){0}};
     }
 }
 
 static void end_styles(void *context, const char *name)
 {
     struct reading_workbook *r = context;
-    if (is(name, "cellXfs")) r->styles = false;
+    r->formats &= !is(name, "numFmts");
+    r->fonts &= !is(name, "fonts");
+    r->styles &= !is(name, "cellXfs");
 }
 
 static const char *code_of(const struct workbook *w, unsigned id)
 {
     for (size_t i = 0; i < w->format_count; i++)
         if (w->formats[i].id == id) return w->formats[i].code;
-    // Those of East Asia are dates, too.
-    if (id == 14 || (id >= 27 && id <= 31) || id == 36 || (id >= 50 && id <= 58)) return w->date;
-    return id == 22 ? w->moment : number_format_code(id);
+    // Those of East Asia and Thailand are dates, too.
+    if (id == 14 || (id >= 27 && id <= 31) || id == 36 || (id >= 50 && id <= 58) || id == 71 || id == 72)
+        return w->date;
+    return id == 22 || id == 78 ? w->moment : number_format_code(id);
 }
 
 // Once for each style, since a sheet may have millions of cells.
 static void find_codes(struct workbook *w)
 {
-    w->codes = calloc(w->style_count + 1, sizeof *w->codes);
-    check(w->codes);
-    for (size_t i = 0; i < w->style_count; i++) w->codes[i] = code_of(w, w->styles[i]);
+    for (size_t i = 0; i < w->style_count; i++) w->styles[i].code = code_of(w, w->styles[i].format);
 }
 
-const char *workbook_code(const struct workbook *w, size_t style)
+const struct workbook_style *workbook_style(const struct workbook *w, size_t number)
 {
-    return style < w->style_count ? w->codes[style] : NULL;
+    static const struct workbook_style none;
+    return number < w->style_count ? &w->styles[number] : &none;
 }
 
 // ---- the program's language ----
@@ -188,13 +200,6 @@ static void text_headings(void *context, struct slice text)
 
 // ---- the whole ----
 
-// A workbook may lack any part but its own.
-static enum core_err read_part(struct reading_workbook *r, const char *path, const struct markup_reader *reader)
-{
-    const enum core_err err = path ? markup_read(r->workbook->archive, path, reader, r) : CORE_ERR_OK;
-    return err == CORE_ERR_NOT_FOUND ? CORE_ERR_OK : err;
-}
-
 enum core_err workbook_open(struct workbook *w, struct archive *a, const char *path)
 {
     static const struct markup_reader sheets = {.start = start_workbook};
@@ -206,9 +211,9 @@ enum core_err workbook_open(struct workbook *w, struct archive *a, const char *p
     *w = (struct workbook){.archive = a};
     enum core_err err = package_read(a, path, &links);
     if (!err) err = markup_read(a, path, &sheets, &r);
-    if (!err) err = read_part(&r, package_by_type(&links, "sharedStrings"), &strings);
-    if (!err) err = read_part(&r, package_by_type(&links, "styles"), &styles);
-    if (!err) err = read_part(&r, "docProps/app.xml", &headings);
+    if (!err) err = markup_read_optional(a, package_by_type(&links, "sharedStrings"), &strings, &r);
+    if (!err) err = markup_read_optional(a, package_by_type(&links, "styles"), &styles, &r);
+    if (!err) err = markup_read_optional(a, "docProps/app.xml", &headings, &r);
     const struct region *region = w->region ? w->region : region_unknown();
     snprintf(w->date, sizeof w->date, "%s", region->date);
     snprintf(w->moment, sizeof w->moment, "%s hh:mm", region->date);
@@ -225,10 +230,10 @@ void workbook_close(struct workbook *w)
     }
     for (size_t i = 0; i < w->format_count; i++) free(w->formats[i].code);
     free(w->sheets);
-    free(w->text);
+    text_buffer_free(&w->texts.stored);
     free(w->starts);
     free(w->formats);
     free(w->styles);
-    free(w->codes);
+    free(w->fonts);
     *w = (struct workbook){0};
 }

@@ -4,20 +4,21 @@
 #define TOOLS_DATA_WORKBOOK_H
 
 #include "tools/data/archive.h"
+#include "tools/data/excel_text.h"
 #include "tools/data/region.h"
 
 struct workbook {
     struct archive *archive;
     bool since_1904;
+    bool stale;                   // its formulas are to be computed when it is opened
     const struct region *region;  // NULL: unknown
     struct workbook_sheet {
         char *name, *path;
         bool hidden;
     } * sheets;
-    size_t sheet_count;
+    size_t sheet_count, charts;  // `charts`: sheets that are one
     // Texts, one after the other; a text's end is where the next one starts.
-    uint8_t *text;
-    size_t text_size, text_room;
+    struct excel_text texts;
     size_t *starts, start_count, start_room;
     // Formats by their number in the file, and a cell's style to one of them.
     struct workbook_format {
@@ -25,8 +26,13 @@ struct workbook {
         char *code;
     } * formats;
     size_t format_count;
-    unsigned *styles;
-    const char **codes;  // of the styles' formats; NULL: none
+    struct look *fonts;
+    size_t font_count;
+    struct workbook_style {
+        unsigned format;
+        const char *code;  // of that format; NULL: none
+        struct look look;
+    } * styles;
     size_t style_count;
     char date[32], moment[48];  // formats of short dates
 };
@@ -34,8 +40,8 @@ struct workbook {
 // `path`: the workbook's part. The errors of markup_read.
 CORE_MUST_USE enum core_err workbook_open(struct workbook *w, struct archive *a, const char *path);
 void workbook_close(struct workbook *w);
+// A stored text (excel_text.h); empty if there is none of that number.
 struct slice workbook_text(const struct workbook *w, size_t number);
-// The format's code of a cell's style; NULL: none.
-const char *workbook_code(const struct workbook *w, size_t style);
+const struct workbook_style *workbook_style(const struct workbook *w, size_t number);
 
 #endif

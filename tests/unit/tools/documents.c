@@ -2,42 +2,7 @@
 // end is refused at once. The documents have the parts that Excel, Word and LibreOffice write, and little else.
 #include "tsan_start.h"
 
-#include "unit/tools/read_as.h"
-#include "unit/tools/zipped.h"
-
-#define OFFICE                 "http://schemas.openxmlformats.org/officeDocument/2006/relationships/"
-#define LINKS(inner)           "<Relationships>" inner "</Relationships>"
-#define LINK(id, type, target) "<Relationship Id='" id "' Type='" OFFICE type "' Target='" target "'/>"
-
-static struct source_summary summary;
-static char why[SOURCE_WHY];
-
-static enum core_err read_parts(const char *const parts[][2], const struct columns_choice *choice)
-{
-    struct zipped_part all[16];
-    size_t count = 0;
-    for (; parts[count][0]; count++) all[count] = (struct zipped_part){parts[count][0], slice_of(parts[count][1])};
-    const struct slice bytes = zipped(all, count, true);
-    const struct source_options options = {.columns = choice ? *choice : (struct columns_choice){0}};
-    const enum core_err err = read_bytes_as("a", bytes, NULL, &options, &summary, why);
-    free((void *)bytes.data);
-    return err;
-}
-
-static void gives(const char *const parts[][2], const char *expected)
-{
-    const enum core_err err = read_parts(parts, NULL);
-    assert_string_equal(why, "");
-    assert_int_equal(err, CORE_ERR_OK);
-    assert_string_equal(read_as, expected);
-}
-
-static void leaves_out(const char *expected)
-{
-    char told[SOURCE_WHY];
-    left_out_tell(&summary.left_out, NULL, told, sizeof told);
-    assert_string_equal(told, expected);
-}
+#include "unit/tools/office.h"
 
 // ---- Excel ----
 
@@ -110,10 +75,12 @@ static void word_documents_are_lines(void **state)
         {"word/styles.xml",
          "<w:styles xmlns:w='w'><w:style w:styleId='berschrift1'><w:name w:val='heading 1'/></w:style>"
          "</w:styles>"},
-        {"word/notes.xml", "<w:footnotes xmlns:w='w'><w:p><w:r><w:t>A note.</w:t></w:r></w:p></w:footnotes>"},
+        {"word/notes.xml",
+         "<w:footnotes xmlns:w='w'><w:footnote w:id='2'><w:p><w:r><w:t>A note.</w:t></w:r></w:p></w:footnote>"
+         "<w:footnote w:id='3'><w:p><w:r><w:t>Of deleted text.</w:t></w:r></w:p></w:footnote></w:footnotes>"},
         {"word/document.xml",
          "<w:document xmlns:w='w' xmlns:mc='m'><w:body>"
-         "<w:p><w:r><w:t>Before</w:t></w:r></w:p>"
+         "<w:p><w:r><w:t>Before</w:t><w:footnoteReference w:id='2'/></w:r></w:p>"
          "<w:p><w:pPr><w:pStyle w:val='berschrift1'/><w:tabs><w:tab w:val='left'/></w:tabs></w:pPr><w:r><w:t>Pool"
          "</w:t></w:r></w:p>"
          "<w:p><w:r><w:t xml:space='preserve'>Open </w:t></w:r><w:ins><w:r><w:t>daily</w:t></w:r></w:ins><w:del><w:r>"
@@ -125,8 +92,8 @@ static void word_documents_are_lines(void **state)
          "<mc:AlternateContent><mc:Choice><w:p><w:r><w:t>box</w:t></w:r></w:p></mc:Choice><mc:Fallback><w:p><w:r>"
          "<w:t>box</w:t></w:r></w:p></mc:Fallback></mc:AlternateContent></w:body></w:document>"},
         {NULL, NULL}};
-    gives(parts, "Before\n\nPool\n\nOpen daily\nat 9\na b\tc\nbox\nA note.\n\n");
-    leaves_out("1 hidden text");
+    gives(parts, "Before[1]\n\nPool\n\nOpen daily\nat 9\na b\tc\nbox\n\n[1] A note.\n\n");
+    leaves_out("1 hidden text, 1 deleted or struck-out text");
 }
 
 // As people write them in Word.
@@ -145,7 +112,7 @@ static void a_table_in_a_text_has_questions(void **state)
                                                                    "No") "</table:table-row></table:table><text:p>The "
                                                                          "end.</text:p></o>"},
         {NULL, NULL}};
-    gives(parts, "Pool\nuser: Open|assistant: Daily\nat 9|\nuser: Dogs|assistant: No|\nThe end.\n");
+    gives(parts, "user: Open|assistant: Daily\nat 9|\nuser: Dogs|assistant: No|\nPool\n\nThe end.\n\n");
 }
 
 // ---- OpenDocument ----
@@ -171,7 +138,7 @@ static void open_documents(void **state)
          "</table:table></o:document-content>"},
         {NULL, NULL}};
     gives(sheets, "a  b c\t\t2.5\na  b c\t\td\td\n\t\td\td\n\n");
-    leaves_out("1 hidden sheet, 1 hidden row, 1 hidden column");
+    leaves_out("1 hidden sheet, 1 hidden row, 1 hidden column, 1 comment");
     static const char *const text[][2] = {
         {"mimetype", "application/vnd.oasis.opendocument.text"},
         {"content.xml",
@@ -179,7 +146,7 @@ static void open_documents(void **state)
          "</text:tracked-changes><text:h>Pool</text:h><text:p>Open<text:note><text:note-citation>1</text:note-citation>"
          "<text:note-body><text:p>Not in May.</text:p></text:note-body></text:note><text:tab/>daily</text:p></o>"},
         {NULL, NULL}};
-    gives(text, "Pool\n\nOpen\tdaily\nNot in May.\n\n");
+    gives(text, "Pool\n\nOpen[1]\tdaily\n\n[1] Not in May.\n\n");
 }
 
 // ---- refusals ----
