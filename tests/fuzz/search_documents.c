@@ -4,6 +4,7 @@
 #include "search/encoder_profile.h"
 #include "search/packed_embeddings.h"
 #include "search/ranking.h"
+#include "search/whole_question.h"
 #include "search/word_index.h"
 
 #include <stdlib.h>
@@ -13,6 +14,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void check_within(struct slice part, const uint8_t *data, size_t size)
 {
     check(!part.size || (part.data >= data && part.data + part.size <= data + size));
+}
+
+static void ask_whole(const struct passages *p)
+{
+    static const char *const questions[] = {"Summarise this", "How many rows have a?", "The sum of b with c 1"};
+    for (size_t i = 0; i < sizeof questions / sizeof *questions; i++) {
+        struct whole_answer a;
+        check(whole_question_answer(questions[i], p, (const char *const[]){"file"}, &a));
+        free(a.text);
+    }
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -49,6 +60,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         free(scores);
         word_index_close(index);
     }
+    ask_whole(&p);
     passages_free(&p);
     return 0;
 }

@@ -175,8 +175,10 @@ static bool write_part(json_t *whole, const char *question, size_t most, struct 
     struct slice rest = rest_of(whole);
     const size_t at = number(whole, "at"), size = whole_question_part(rest, most);
     const bool last = !at && size == rest.size;
-    fprintf(out, "Text:\n%.*s\n\n%s", (int)size, (const char *)rest.data,
-            last ? question : "Summarise the text above in three sentences.");
+    // Asked only "Summarise this", a small model copies a short text.
+    fprintf(out, "Text:\n%.*s\n\n%s%s", (int)size, (const char *)rest.data, last ? question : "",
+            last ? "\nAnswer with a summary of the whole text, in a few sentences."
+                 : "Summarise the text above in three sentences.");
     if (last) return true;
     if (!at) json_object_set_new(whole, "notes", json_array());
     json_t *notes = json_object_get(whole, "notes");
