@@ -2,6 +2,7 @@
 import json
 import shlex
 import subprocess
+from typing import Any
 
 from cases_chat import write
 from cases_open import accessible, opened, quiet
@@ -30,7 +31,7 @@ def ask(peer: Peer, path: str, question: str, *words: str, model: str = "otter")
     return result
 
 
-def lines_of(result: Result) -> list[dict]:
+def lines_of(result: Result) -> list[dict[str, Any]]:
     return [json.loads(line) for line in result.out.splitlines()]
 
 
