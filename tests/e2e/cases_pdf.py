@@ -78,11 +78,22 @@ def headings_of_a_pdf(world: World) -> None:
                           Text(60, 410, "Never ride at night.", font="bold"), Text(60, 450, "# oil chain", font="code")])
     equal(got, ["# Care of the bicycle", body, "# Brakes", body, "# 2.4 How do I take the saddle off and which spanner do I need?", body,
                 "2.5 The rider pays for any damage.", "2.5 kg of grease", "Never ride at night.", "    # oil chain"], "by their looks")
+    poster = ["Summer fair", "12 June at the lake", "Entry 3 €"]
+    equal(text_of(world, [Text(60, 200 + 90 * i, text, 11 if i else 30, "bold") for i, text in enumerate(poster)] + [Text(60, 100, 3 * body, 5)])[1:],
+          poster, "with nothing below them")
     titles = ("Bell", "Lamp", "Chain")
     page = [t for i, title in enumerate(titles) for t in (Text(60, 200 + 120 * i, title), Text(60, 230 + 120 * i, "Note", font="bold"),
                                                           Text(60, 260 + 120 * i, body))]
     equal(text_of(world, page, bookmarks=tuple((1, title) for title in titles)), [x for title in titles for x in (f"# {title}", "Note", body)],
           "by bookmarks")
+
+
+@case
+def running_heads_that_change(world: World) -> None:
+    """A head that names chapter and section differs on each page, and the page's number may stand elsewhere."""
+    pages = [[Text(60, 40, f"CHAPTER {1 + n // 3}. {'BOATS' if n < 3 else 'OARS'}"), Text(400, 40, word.upper()), Text(60, 90, f"Mind the {word}."),
+              Text(290, 800, str(n + 41))] for n, word in enumerate(("keel", "bow", "stern", "blade", "grip"))]
+    equal(text_of(world, *pages), [page[2].text for page in pages], "the text")
 
 
 @case

@@ -2,10 +2,11 @@
 
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "tools/data/pdf_markup.h"
 
-enum { ZOOM = 3, FONTS_MOST = 1 << 16, SPANS_MOST = 1 << 16, TRIED_MOST = 256, TITLE_MOST = 1024 };
+enum { ZOOM = 3, FONTS_MOST = 1 << 16, SPANS_MOST = 1 << 16, TRIED_MOST = 256, TITLE_MOST = 1024, NUMBER_MOST = 8 };
 
 static bool has_any(struct slice name, const char *const *parts)
 {
@@ -95,6 +96,12 @@ void pdf_fonts_end(struct pdf_fonts *f, struct pdf_pages *d)
         const struct slice text = {title, pdf_markup_text(pdf_markup_content(line), title)};
         if (page < 1) continue;
         pdf_pages_note(d, pdf_key(PDF_BOOKMARK + (uint32_t)page - 1, text));
+        // Also without a number such as "III-A", which the page may write otherwise.
+        size_t word = 0;
+        while (word < text.size && word < NUMBER_MOST && title[word] != ' ') word++;
+        if (word < NUMBER_MOST && (memchr(title, '-', word) || memchr(title, '.', word)))
+            pdf_pages_note(d,
+                           pdf_key(PDF_BOOKMARK + (uint32_t)page - 1, (struct slice){title + word, text.size - word}));
         count++;
     }
     d->outlined = count > 2;

@@ -11,9 +11,11 @@ enum {
     ROWS = 3,       // of a header or footer
     ROW_CELLS = 6,  // of such a row
     CELL_BYTES = 400,
-    SURE = 4,     // matches at a place that are no chance
-    NEAR = 2,     // pages: left and right ones may differ
-    PLACES = 512  // distances from the edge, in points
+    CHAPTER_BYTES = 20,
+    OUTERMOST = 14,  // the part of a page's height in which no text begins
+    SURE = 4,        // matches at a place that are no chance
+    NEAR = 2,        // pages: left and right ones may differ
+    PLACES = 512     // distances from the edge, in points
 };
 
 struct row {
@@ -103,9 +105,19 @@ static int64_t lone_number(const struct pdf_pages *d, const struct row *r, const
     return pdf_page_number(pdf_cell_text(d, c));
 }
 
+// Do two texts name the same chapter?
+static bool begin_alike(struct slice a, struct slice b)
+{
+    const size_t size = a.size < CHAPTER_BYTES ? a.size : CHAPTER_BYTES;
+    return size > CHAPTER_BYTES / 3 && (b.size == size || (b.size > size && size == CHAPTER_BYTES)) &&
+           memcmp(a.data, b.data, size) == 0;
+}
+
 static void compare(const struct pdf_pages *d, struct row *r, uint32_t page, const struct row *other, uint32_t its)
 {
+    const bool outermost = (float)r->place < d->pages[page].height / OUTERMOST;
     uint32_t equal = 0;
+    bool alike = false;
     for (const struct pdf_cell *c = d->cells + r->first; c < d->cells + r->first + r->count; c++) {
         const struct slice text = pdf_cell_text(d, c);
         const int64_t number = lone_number(d, r, c);
@@ -113,6 +125,7 @@ static void compare(const struct pdf_pages *d, struct row *r, uint32_t page, con
         for (const struct pdf_cell *o = d->cells + other->first; o < d->cells + other->first + other->count; o++) {
             const int64_t second = lone_number(d, other, o);
             same |= o->size == c->size && memcmp(d->text + o->at, text.data, text.size) == 0;
+            alike |= outermost && begin_alike(text, pdf_cell_text(d, o));
             if (number && second)
                 r->numbered |= number - second == (int64_t)page - its;
             else if (!pdf_page_number(text) && c->style.size < PDF_LARGER * d->body.size)
@@ -120,7 +133,7 @@ static void compare(const struct pdf_pages *d, struct row *r, uint32_t page, con
         }
         equal += same;
     }
-    r->repeated |= equal == r->count && abs((int)r->place - (int)other->place) <= 1;
+    r->repeated |= (equal == r->count || alike) && abs((int)r->place - (int)other->place) <= 1;
 }
 
 static void compare_with_near(const struct pdf_pages *d, struct margin *margins, uint32_t page, struct row *r)

@@ -257,8 +257,10 @@ static uint32_t heading_lines(const struct writing *w, uint32_t line)
     uint32_t count = 1, bytes = 0;
     if (!is_one_text(d, l) || d->cells[l->first].aside || (!apart && !(bold && numbered))) return 0;
     while (count <= HEADING_LINES && line + count < d->line_count && goes_on_heading(w, l + count, large)) count++;
-    for (uint32_t n = count; n > 0 && d->outlined && (large || bold || numbered || count == 1); n--)
-        if (n <= HEADING_LINES && is_bookmarked(d, l, n) && (large || !is_wrapped(w, line + n))) return n;
+    for (uint32_t n = count; n > 0 && d->outlined; n--)
+        if (n <= HEADING_LINES && is_bookmarked(d, l, n) && (large || !is_wrapped(w, line + n)) &&
+            (large || bold || pdf_last_point(last_cell(d, l + n - 1)) != '.'))
+            return n;
     if (!large && !bold && ends_sentence(pdf_last_point(last_cell(d, l + count - 1))) &&
         (pdf_last_point(last_cell(d, l + count - 1)) != '?' || count > HEADING_LINES))
         count = 1;  // its text follows at once
@@ -269,6 +271,16 @@ static uint32_t heading_lines(const struct writing *w, uint32_t line)
     if (large || (bold && (numbered || last == '?' || !d->outlined))) return count;
     const bool listed = line + count < d->line_count && is_below(w, l + count) && is_numbered(d, l + count);
     return numbered && !listed && !d->outlined && !l->style.fixed ? count : 0;
+}
+
+// A search shows what stands below headings. So large or bold lines with nothing below them, as on a title page or a
+// poster, are text. A chapter's title is followed by a smaller one.
+static bool heads_nothing(const struct writing *w, uint32_t line, uint32_t count)
+{
+    const struct pdf_line *l = &w->d->lines[line], *next = l + count;
+    if (is_numbered(w->d, l) || is_bookmarked(w->d, l, count)) return false;
+    if (line + count == w->d->line_count) return true;
+    return heading_lines(w, line + count) && (l->page == 0 || same_size(l, next));
 }
 
 // ---- writing ----
@@ -374,7 +386,7 @@ static uint32_t put_part(struct writing *w, uint32_t line)
     if (heading) {
         end_line(w, 2);
         begin_page(w, l->page);
-        put(w, "# ", 2);
+        if (!heads_nothing(w, line, heading)) put(w, "# ", 2);
         for (uint32_t i = 0; i < heading; i++) put_line(w, l + i, i > 0);
         end_line(w, 2);
         return line + heading;

@@ -243,7 +243,8 @@ static uint32_t add_cell(struct reading *r, uint32_t first, enum direction page)
     }
     c.style.bold &= bold;
     c.size = d->text_size - c.at;
-    if (!c.size) return i;
+    const uint32_t point = c.size ? pdf_first_point(pdf_cell_text(d, &c)) : 0;
+    if (!c.size || (c.size == 2 && point >= 0x300 && point < 0x370)) return i;  // or an accent without a letter
     put_in_order(d->text + c.at, c.size);
     d->cells = pdf_pages_grow(d->cells, &d->cell_room, d->cell_count + 1, sizeof *d->cells);
     d->cells[d->cell_count++] = c;
