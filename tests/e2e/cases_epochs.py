@@ -39,9 +39,10 @@ def epochs_and_packed_rows_replay(world: World) -> None:
     other = world.member("p2", peer)
     until(lambda: len(peer.states()) == 2, "both see both")
     rows, audit = table(world, peer), build_audit(world)
-    text = ("--model", world.file("bytes.ini", BYTES), "--raw", "--data", world.file("text.txt", sentences(900)))
+    # 49 windows, 24 a round: the last round has one for the second member, and none for the first.
+    text = ("--model", world.file("bytes.ini", BYTES), "--raw", "--data", world.file("text.txt", sentences(900)[:866]))
     kinds = [(*rows, "--epochs", "2", "--inner-steps", "3", "--audits", "30"),
-             (*rows, "--epochs", "2", "--inner-steps", "2", "--batch", "5", "--full", "--seed", "2"),
+             (*rows, "--epochs", "3", "--inner-steps", "2", "--batch", "5", "--full", "--seed", "2"),
              (*rows, "--rounds", "2", "--inner-steps", "2", "--audits", "0"),
              (*text, "--epochs", "1", "--inner-steps", "4", "--seed", "2")]
     for number, words in enumerate(kinds):
@@ -56,6 +57,8 @@ def epochs_and_packed_rows_replay(world: World) -> None:
         equal(world.run("record", "verify", record, "--replay", "--json").good().json["replay"]["equal"], True, "a replay from the record")
         said = subprocess.run([audit, record], capture_output=True, text=True, check=False, timeout=120)
         expect("The same bits" in said.stdout, f"audit.c with {words}: {said.stdout}{said.stderr}")
+    said = subprocess.run([audit, record, "3/1"], capture_output=True, text=True, check=False, timeout=120)
+    expect("The same bits" in said.stdout, f"audit.c with a step that isn't full: {said.stdout}{said.stderr}")
 
 
 @case
