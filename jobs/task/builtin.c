@@ -7,10 +7,9 @@
 static const struct {
     const char *word, *name;
 } builtins[TASK_BUILTINS] = {
-    [TASK_BUILTIN_HASH] = {"mycel:hash", "hash"},
-    [TASK_BUILTIN_EVALUATE] = {"mycel:evaluate", "evaluate"},
-    [TASK_BUILTIN_EMBED] = {"mycel:embed", "embed"},
-    [TASK_BUILTIN_NOTHING] = {"mycel:nothing", "nothing"},
+    [TASK_BUILTIN_HASH] = {"mycel:hash", "hash"},    [TASK_BUILTIN_EVALUATE] = {"mycel:evaluate", "evaluate"},
+    [TASK_BUILTIN_EMBED] = {"mycel:embed", "embed"}, [TASK_BUILTIN_NOTHING] = {"mycel:nothing", "nothing"},
+    [TASK_BUILTIN_SCORE] = {"mycel:score", "score"},
 };
 
 enum task_builtin task_builtin_of(struct slice program)
@@ -49,6 +48,11 @@ bool task_builtin_is_light(enum task_builtin what)
     return what == TASK_BUILTIN_NOTHING || what == TASK_BUILTIN_HASH;
 }
 
+bool task_builtin_has_model(enum task_builtin what)
+{
+    return what == TASK_BUILTIN_EVALUATE || what == TASK_BUILTIN_EMBED || what == TASK_BUILTIN_SCORE;
+}
+
 const char *task_builtin_fault_text(uint32_t code)
 {
     static const char *const texts[] = {
@@ -56,6 +60,7 @@ const char *task_builtin_fault_text(uint32_t code)
         [TASK_FAULT_SHORT] = "it is too short for this model",
         [TASK_FAULT_NOT_FINITE] = "its loss isn't finite",
         [TASK_FAULT_TEXT] = "its text can't be tokenized for this model",
+        [TASK_FAULT_NO_ROWS] = "it has no questions with answers",
     };
     return code && code < sizeof texts / sizeof *texts ? texts[code] : "it failed";
 }
@@ -69,7 +74,8 @@ struct core_hash task_sum_object(enum task_builtin what, const struct task_sum *
     if (what == TASK_BUILTIN_HASH) return sum->hash;
     struct writer w = writer_over(object.bytes, sizeof object.bytes);
     memcpy(&bits, &sum->loss, sizeof bits);
-    write_u64(&w, bits);
+    write_u64(&w, what == TASK_BUILTIN_SCORE ? sum->right : bits);
+    write_u64(&w, sum->unfit);
     return object;
 }
 
@@ -83,7 +89,15 @@ struct task_sum task_sum_read(enum task_builtin what, const struct task_part_res
     }
     struct reader in = reader_over(r->object.bytes, sizeof r->object.bytes);
     const uint64_t bits = read_u64(&in);
-    memcpy(&sum.loss, &bits, sizeof bits);
+    if (what != TASK_BUILTIN_SCORE) {
+        memcpy(&sum.loss, &bits, sizeof bits);
+        return sum;
+    }
+    // Whatever a member says, no total overflows or has more right rows than rows.
+    const uint64_t unfit = read_u64(&in);
+    if (sum.size > UINT32_MAX) sum.size = UINT32_MAX;
+    sum.right = bits < sum.size ? bits : sum.size;
+    sum.unfit = unfit < sum.size - sum.right ? unfit : sum.size - sum.right;
     return sum;
 }
 
@@ -97,8 +111,11 @@ struct task_sum task_sum_tree(enum task_builtin what, uint32_t first, uint32_t c
     const struct task_sum left = task_sum_tree(what, first, half, at, context),
                           right = task_sum_tree(what, first + half, count - half, at, context);
     if (!left.parts || !right.parts) return left.parts ? left : right;
-    struct task_sum sum = {
-        .parts = left.parts + right.parts, .size = left.size + right.size, .loss = left.loss + right.loss};
+    struct task_sum sum = {.parts = left.parts + right.parts,
+                           .size = left.size + right.size,
+                           .loss = left.loss + right.loss,
+                           .right = left.right + right.right,
+                           .unfit = left.unfit + right.unfit};
     if (what == TASK_BUILTIN_HASH) sum.hash = hash_node(&left.hash, &right.hash);
     return sum;
 }

@@ -6,11 +6,13 @@
 //   mycel:hash {}              BLAKE2b-256 of a file
 //   mycel:evaluate MODEL {}    loss of a model over a file; the model is sent along (node/task/model_sent.h)
 //   mycel:embed MODEL {}       vector of a text, by a model
+//   mycel:score MODEL {}       right answers of a model to test rows (model/answer/exact_match.h); from version 1.1 on
 //
 // A vector is stored like a program's output. The other results fit into `size` and `object`, and nothing is stored for
 // them:
 //   hash       bytes read; the hash
 //   evaluate   tokens that count for the loss; the sum of their losses in nats, an IEEE double, and 24 bytes of 0
+//   score      rows; u64 those answered rightly, u64 those that don't fit the model, and 16 bytes of 0
 // If a part failed, `code` has the reason. Pure; any thread.
 #ifndef JOBS_TASK_BUILTIN_H
 #define JOBS_TASK_BUILTIN_H
@@ -25,6 +27,7 @@ enum task_builtin {
     TASK_BUILTIN_EVALUATE,
     TASK_BUILTIN_EMBED,
     TASK_BUILTIN_NOTHING,
+    TASK_BUILTIN_SCORE,
     TASK_BUILTINS
 };
 
@@ -37,11 +40,19 @@ const char *task_builtin_word(enum task_builtin what);
 const char *task_builtin_name(enum task_builtin what);
 // Does a part end sooner than other peers hear of it? Then the peer that gives the task begins at once.
 bool task_builtin_is_light(enum task_builtin what);
+// Is a model sent along?
+bool task_builtin_has_model(enum task_builtin what);
 // The built-in with this name, or NONE.
 enum task_builtin task_builtin_named(const char *name);
 
 // Errors that would occur on every peer, as a part's exit status.
-enum task_builtin_fault { TASK_FAULT_NO_FILE = 1, TASK_FAULT_SHORT, TASK_FAULT_NOT_FINITE, TASK_FAULT_TEXT };
+enum task_builtin_fault {
+    TASK_FAULT_NO_FILE = 1,
+    TASK_FAULT_SHORT,
+    TASK_FAULT_NOT_FINITE,
+    TASK_FAULT_TEXT,
+    TASK_FAULT_NO_ROWS
+};
 const char *task_builtin_fault_text(uint32_t code);
 
 // Combined result of some parts.
@@ -49,7 +60,8 @@ struct task_sum {
     uint32_t parts;  // number of parts included; if 0, all other fields are 0
     uint64_t size;
     struct core_hash hash;
-    double loss;  // sum over the tokens
+    double loss;            // sum over the tokens
+    uint64_t right, unfit;  // of `size` rows
 };
 
 // Converts one part's result to a result's `object`, and back; a failed part has `parts` 0.

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "gossip/level.h"
+#include "jobs/task/builtin.h"
 
 enum {
     FIELD_PARTS = 1,
@@ -38,7 +39,8 @@ bool task_spec_has_needs(const struct task_spec *spec)
 
 uint32_t task_spec_level(const struct task_spec *spec)
 {
-    return spec->reduce ? LEVEL_1_1 : task_spec_has_needs(spec) ? LEVEL_TASK_NEEDS : TASK_LEVEL;
+    const bool scores = spec->program.size && task_builtin_of(spec->program) == TASK_BUILTIN_SCORE;
+    return spec->reduce || scores ? LEVEL_1_1 : task_spec_has_needs(spec) ? LEVEL_TASK_NEEDS : TASK_LEVEL;
 }
 
 uint32_t task_spec_distinct(const struct task_spec *spec)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "core/bytes.h"
+#include "model/text/test_rows.h"
 
 enum {
     WORDS_MAX = 160,
@@ -118,9 +119,29 @@ static bool carries(const struct word *x)
     return x->number || x->name || x->letters >= CARRIES;
 }
 
+// One word whose parts are joined by '_', or by '-' in lower case. Labels share their parts, so those say nothing.
+static bool is_label(const char *text)
+{
+    static const char space[] = " \t\r\n";
+    text += strspn(text, space);
+    const size_t size = strcspn(text, space);
+    if (text[size + strspn(text + size, space)]) return false;
+    return memchr(text, '_', size) || (memchr(text, '-', size) && strspn(text, "abcdefghijklmnopqrstuvwxyz-") == size);
+}
+
+static bool equal_but_space(const char *a, const char *b)
+{
+    for (;; a++, b++) {
+        while (test_rows_is_space((uint8_t)*a)) a++;
+        while (test_rows_is_space((uint8_t)*b)) b++;
+        if (*a != *b || !*a) return *a == *b;
+    }
+}
+
 bool right_answer(const char *question, const char *expected, const char *answer)
 {
     struct words q, e, a;
+    if (is_label(expected)) return equal_but_space(expected, answer);
     split(&q, question);
     split(&e, expected);
     split(&a, answer);

@@ -4,6 +4,7 @@
 //   - of the expected names (capitalised within a sentence) one at least is there, and no other name instead of one;
 //   - half of the expected words that carry meaning and aren't in the question are there, too, or a third if it says
 //     nothing else.
+// An expected label, such as pending_top_up or card-arrival, must be the whole answer, white space apart.
 // tests/unit/node/inference/answers.txt has answers with verdicts, which show what the rule can't see. Pure; any
 // thread.
 #ifndef NODE_INFERENCE_RIGHT_ANSWER_H

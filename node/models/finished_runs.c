@@ -391,6 +391,7 @@ static void look_at(struct runs *runs, const struct run_status *status, uint32_t
     if (!r && now_ms >= status->round_since_ms + FINISHED_RUNS_ASKED_MS)
         (void)!peer_rest(runs->protocol->peer, &status->run, &kept);  // a member's message had woken it
     if (!r || !r->has_spec || !runs_idle(r) || now_ms < r->used_ms + FINISHED_RUNS_ASKED_MS) return;
+    if (run_test_pending(&r->test)) return;
     if (now_ms >= status->round_since_ms + FINISHED_RUNS_ASKED_MS) shrink(r);
     if (woken)
         (void)!let_go(runs, r);

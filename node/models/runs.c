@@ -41,6 +41,7 @@ struct local_run *runs_add(struct runs *runs, const struct core_hash *run)
     if (!r) return NULL;
     r->id = *run;
     r->journal.fd = -1;
+    r->test = run_test_load(&runs->rt->home, run);
     runs->items[runs->count++] = r;
     return r;
 }

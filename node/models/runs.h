@@ -16,6 +16,7 @@
 #include "node/home/journal.h"
 #include "node/home/old_decisions.h"
 #include "node/protocol.h"
+#include "node/models/run_test.h"
 #include "node/models/run_text.h"
 #include "node/store/shared_store.h"
 #include "node/models/snapshot.h"
@@ -91,6 +92,7 @@ struct local_run {
     uint32_t tested_count;  // number of updates of that
     bool tests;             // there will be another one
     bool learned_enough;    // this peer, its creator, has ended it, since it didn't help any more
+    struct run_test test;
 
     struct best_round best;
     bool has_baselines, baselines_asked;

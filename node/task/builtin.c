@@ -20,6 +20,7 @@
 #include "node/models/peer_model_cache.h"
 #include "node/store/shared_store.h"
 #include "model/answer/embedding.h"
+#include "model/answer/exact_match.h"
 #include "model/answer/score.h"
 #include "node/task/evaluator.h"
 #include "node/task/model_sent.h"
@@ -108,7 +109,7 @@ static void hash_done(struct worker_job *job)
     report_outcome(p, job->err, &(struct outcome){.sum = {.parts = 1, .size = p->size, .hash = p->object}});
 }
 
-// ---- a model's loss over it ----
+// ---- a model's loss over it, or its right answers ----
 
 struct evaluation {
     struct device_job job;  // first
@@ -135,6 +136,15 @@ static enum core_err read_file(const struct evaluation *e, struct slice *out)
     return err;
 }
 
+// 0: every other peer might succeed.
+static enum task_builtin_fault fault_of(enum core_err err, enum task_builtin_fault too_short)
+{
+    return err == CORE_ERR_TOO_SHORT    ? too_short
+           : err == CORE_ERR_NON_FINITE ? TASK_FAULT_NOT_FINITE
+           : err == CORE_ERR_MALFORMED  ? TASK_FAULT_TEXT
+                                        : 0;
+}
+
 static void evaluate_run(struct device_job *job, struct compute *compute)
 {
     struct evaluation *e = (struct evaluation *)job;
@@ -146,14 +156,28 @@ static void evaluate_run(struct device_job *job, struct compute *compute)
     for (uint32_t i = 0; e->score.states && i < t->model->spec.model.width; i++) e->score.states[i] = 0;
     if (!err) err = evaluator_read(compute, &task, text, &e->score, &tokens);
     free((void *)(uintptr_t)text.data);
-    e->outcome.fault = err == CORE_ERR_TOO_SHORT    ? TASK_FAULT_SHORT
-                       : err == CORE_ERR_NON_FINITE ? TASK_FAULT_NOT_FINITE
-                       : err == CORE_ERR_MALFORMED  ? TASK_FAULT_TEXT
-                                                    : 0;
+    e->outcome.fault = fault_of(err, TASK_FAULT_SHORT);
     // All peers report the mean times the number of tokens, whose last bits can differ from the sum.
     const double mean = e->score.loss / (double)tokens;
     e->outcome.sum = (struct task_sum){0};
     if (!err) e->outcome.sum = (struct task_sum){.parts = 1, .size = tokens, .loss = mean * (double)tokens};
+    job->job.err = e->outcome.fault ? CORE_ERR_OK : err;
+}
+
+static void score_run(struct device_job *job, struct compute *compute)
+{
+    struct evaluation *e = (struct evaluation *)job;
+    const struct task *t = e->part->task;
+    const struct evaluator_task task = {t->run, t->model, t->all->bases, &job->job.cancelled};
+    struct slice rows = {0};
+    struct exact_match_counts counts;
+    enum core_err err = read_file(e, &rows);
+    if (!err) err = evaluator_match(compute, &task, rows, &counts);
+    free((void *)(uintptr_t)rows.data);
+    e->outcome = (struct outcome){.fault = fault_of(err, TASK_FAULT_NO_ROWS)};
+    if (!err)
+        e->outcome.sum =
+            (struct task_sum){.parts = 1, .size = counts.rows, .right = counts.right, .unfit = counts.unfit};
     job->job.err = e->outcome.fault ? CORE_ERR_OK : err;
 }
 
@@ -254,7 +278,7 @@ void builtin_start(struct task_part *p)
                                  .memory_bytes = evaluator_memory(p->task->model, base),
                                  .aside = true,
                                  .infers = true,
-                                 .run = evaluate_run,
+                                 .run = p->task->builtin == TASK_BUILTIN_SCORE ? score_run : evaluate_run,
                                  .undo = evaluate_undo,
                                  .finished = evaluate_done};
     p->on_device = &e->job.job;

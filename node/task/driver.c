@@ -10,6 +10,7 @@
 #include "node/driver.h"
 #include "node/look/metrics.h"
 #include "node/task/map_tree.h"
+#include "node/task/run_scores.h"
 #include "node/task/tasks.h"
 #include "node/task/verbs_task.h"
 #include "node/parts.h"
@@ -31,7 +32,11 @@ static void film_frame(void *own, struct session *s) { verb_film_frame(*((struct
 
 static void start(void *own) { tasks_open(own); }
 static void stop(void *own) { tasks_stop(own); }
-static void shut(void *own) { tasks_close(own); }
+static void shut(void *own)
+{
+    run_scores_close(own);
+    tasks_close(own);
+}
 static void work(void *own, uint32_t what, struct slice payload) { tasks_work(own, what, payload); }
 static void ready(void *own) { warm_ready(own); }
 static void gone(void *own, const struct core_id *peer) { warm_gone(own, peer); }
@@ -39,6 +44,7 @@ static void second(void *own)
 {
     tasks_second(own);
     tasks_sweep(own);
+    run_scores_second(own);
 }
 static bool news(void *own) { return tasks_have_news(own); }
 static void lending(void *own) { tasks_lent_anew(own); }

@@ -3,8 +3,10 @@
 #include <stdlib.h>
 
 #include "api/prompt.h"
+#include "model/answer/exact_match.h"
 #include "model/data.h"
 #include "model/tensors.h"
+#include "model/text/test_rows.h"
 #include "node/compute/compute.h"
 #include "node/inference/loaded.h"
 #include "node/task/model_sent.h"
@@ -17,7 +19,8 @@ struct evaluator_job {
     const struct model_sent *model;
     struct loaded_model loaded;
     struct weights_copy weights;  // on the device
-    struct scorer *scorer;
+    struct scorer *scorer;        // or ..
+    struct exact_match *matcher;
 };
 
 static struct answer_options options_of(const struct model_config *config, bool gpu)
@@ -37,12 +40,37 @@ static void close_job(void *left)
 {
     struct evaluator_job *j = left;
     scorer_close(j->scorer);
+    exact_match_close(j->matcher);
     weights_copy_close(&j->weights);
     loaded_close(&j->loaded);
     free(j);
 }
 
-static enum core_err open_scorer(struct evaluator_job *j, struct base_models *bases, struct compute *c)
+static bool is_zero(const float *params, uint64_t count)
+{
+    for (uint64_t i = 0; i < count; i++)
+        if (params[i] != 0) return false;
+    return true;
+}
+
+// Rows may be as long as the model's own context, whatever its run trained on. A pretrained model answers without the
+// adapter that was sent for form's sake.
+static enum core_err open_matcher(struct evaluator_job *j, struct hip_device *device, struct answer_options options)
+{
+    const struct model_config *sent = options.config;
+    struct model_config config = j->loaded.config;
+    const bool adapter = sent->adapter.rank > 0 && !is_zero(j->model->params, tensors_elements(sent));
+    if (config.form.reads) return CORE_ERR_MALFORMED;
+    if (adapter) config.adapter = sent->adapter;
+    options.config = &config;
+    options.context = ANSWER_CONTEXT;
+    if (j->loaded.tokenizer) options.profile = HIP_PROFILE_ANSWER_Q8;  // as `chat` computes
+    const struct exact_match_model model = {options, adapter ? j->model->params : NULL, j->loaded.tokenizer,
+                                            loaded_chat(&j->loaded)};
+    return exact_match_open(&j->matcher, device, &model);
+}
+
+static enum core_err open_job(struct evaluator_job *j, struct base_models *bases, struct compute *c, bool matches)
 {
     const struct run_spec *spec = &j->model->spec;
     const struct model_config *config = &spec->model;
@@ -63,10 +91,11 @@ static enum core_err open_scorer(struct evaluator_job *j, struct base_models *ba
     if (!err && adapter && !loaded_fits(&j->loaded, config, why)) err = CORE_ERR_MALFORMED;
     if (!err) err = weights_copy_open(&j->weights, device, j->loaded.weights, config, config_whole(config));
     options.weights = &j->weights.weights;
-    return err ? err : scorer_open(&j->scorer, device, &options, &trained);
+    return err ? err : matches ? open_matcher(j, device, options) : scorer_open(&j->scorer, device, &options, &trained);
 }
 
-static enum core_err find_job(struct compute *c, const struct evaluator_task *task, struct evaluator_job **out)
+static enum core_err find_job(struct compute *c, const struct evaluator_task *task, bool matches,
+                              struct evaluator_job **out)
 {
     struct evaluator_job *j = *out = compute_left(c, close_job);
     if (j && hash_equal(&j->task, &task->task) && j->model == task->model) return CORE_ERR_OK;
@@ -74,7 +103,7 @@ static enum core_err find_job(struct compute *c, const struct evaluator_task *ta
     j = *out = calloc(1, sizeof *j);
     if (!j) return CORE_ERR_NO_MEMORY;
     *j = (struct evaluator_job){.task = task->task, .model = task->model};
-    const enum core_err err = open_scorer(j, task->bases, c);
+    const enum core_err err = open_job(j, task->bases, c, matches);
     if (err)
         close_job(j);
     else
@@ -108,7 +137,7 @@ enum core_err evaluator_read(struct compute *c, const struct evaluator_task *tas
     struct evaluator_job *j;
     uint32_t *own = NULL;
     size_t count = text.size;
-    enum core_err err = find_job(c, task, &j);
+    enum core_err err = find_job(c, task, false, &j);
     const struct tokenizer *tokenizer = err ? NULL : j->loaded.tokenizer;
     if (!err && tokenizer) err = prompt_text(tokenizer, text, &own, &count);
     if (!err && j->loaded.encodes.judges) err = CORE_ERR_MALFORMED;  // a reranker needs a question with each text
@@ -120,5 +149,17 @@ enum core_err evaluator_read(struct compute *c, const struct evaluator_task *tas
     compute_steps(c);
     if (!err) err = scorer_read(j->scorer, own ? (const uint8_t *)own : text.data, *tokens, goes_on, &control, score);
     free(own);
+    return compute_judge(c, err);
+}
+
+enum core_err evaluator_match(struct compute *c, const struct evaluator_task *task, struct slice rows,
+                              struct exact_match_counts *counts)
+{
+    struct evaluator_job *j;
+    struct evaluator_control control = {c, task->cancelled};
+    if (!test_rows_count(rows)) return CORE_ERR_TOO_SHORT;
+    enum core_err err = find_job(c, task, true, &j);
+    compute_steps(c);
+    if (!err) err = exact_match_read(j->matcher, rows, goes_on, &control, counts);
     return compute_judge(c, err);
 }

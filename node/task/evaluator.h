@@ -1,5 +1,5 @@
-// A task's model, opened on a device for its parts: it measures how well the model predicts a text, or computes the
-// text's vector. The device's thread.
+// A task's model, opened on a device for its parts: it measures how well the model predicts a text, computes the
+// text's vector, or counts right answers. The device's thread.
 #ifndef NODE_TASK_EVALUATOR_H
 #define NODE_TASK_EVALUATOR_H
 
@@ -8,6 +8,7 @@
 
 struct base_models;
 struct compute;
+struct exact_match_counts;
 struct model_sent;
 struct score;
 struct slice;
@@ -27,5 +28,8 @@ uint64_t evaluator_memory(const struct model_sent *model, uint64_t base);
 // doesn't know the model's numerics profile; errors of scorer_read and of the device.
 CORE_MUST_USE enum core_err evaluator_read(struct compute *c, const struct evaluator_task *task, struct slice text,
                                            struct score *score, uint64_t *tokens);
+// The same for test rows (model/text/test_rows.h). TOO_SHORT: there are none; errors of exact_match_read.
+CORE_MUST_USE enum core_err evaluator_match(struct compute *c, const struct evaluator_task *task, struct slice rows,
+                                            struct exact_match_counts *counts);
 
 #endif

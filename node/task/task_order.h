@@ -7,6 +7,7 @@
 #include "node/models/model_choice.h"
 #include "node/task/inputs.h"
 
+struct model_sent;
 struct session;
 struct tasks;
 
@@ -20,6 +21,12 @@ struct task_order {
 
 // Fails the session if the order isn't possible.
 bool task_order_read(struct tasks *all, struct session *s, struct task_order *o);
+// The order `mycel score NAME {}`. `run`: the one in whose folder the model's parameters are, if it has any.
+void task_order_score(struct task_order *o, const struct model_choice *model, const struct core_hash *run,
+                      const char *name);
+// The order's model as its workers would read it; free it also after an error. NO_MEMORY, errors of snapshot_load. Any
+// thread.
+CORE_MUST_USE enum core_err task_order_load(struct tasks *all, const struct task_order *o, struct model_sent **out);
 // Call it when the files are known: adds those that built-in code needs. USAGE: it can't process these files; errors of
 // the store. Any thread.
 CORE_MUST_USE enum core_err task_order_finish(struct tasks *all, const struct task_order *o,

@@ -114,6 +114,7 @@ struct tasks {
     struct task *first;
     struct blender_session *films;  // their Blender processes; at most one isn't LEFT
     struct kernel_session *launchers;
+    struct run_scoring *scorings;  // run_scores.h
     struct warm warm;
     struct slot_scheduler turns;  // decides which part gets the next thread
     uint32_t folders;             // number of folders created

@@ -136,6 +136,9 @@ json_t *task_sum_json(enum task_builtin what, const struct task_sum *sum)
     if (!what || !sum->parts) return json_null();
     if (what == TASK_BUILTIN_HASH)
         return json_pack("{s:o, s:I}", "hash", json_hash(&sum->hash), "bytes", (json_int_t)sum->size);
+    if (what == TASK_BUILTIN_SCORE)
+        return json_pack("{s:I, s:I, s:I}", "rows", (json_int_t)sum->size, "right", (json_int_t)sum->right, "unfit",
+                         (json_int_t)sum->unfit);
     return json_pack("{s:o, s:I}", "loss", json_number(sum->loss / (double)sum->size), "tokens", (json_int_t)sum->size);
 }
 

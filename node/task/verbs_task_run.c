@@ -12,21 +12,18 @@
 #include "core/check.h"
 #include "gossip/gossip.h"
 #include "gossip/level.h"
-#include "node/clock.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
-#include "node/task/task_order.h"
+#include "node/task/task_draft.h"
 #include "node/task/verbs_task.h"
-#include "node/store/keeper.h"
 #include "node/job_limits.h"
 #include "node/protocol.h"
 #include "node/models/runs.h"
 #include "node/runtime.h"
 #include "node/home/self.h"
 #include "node/store/shared_files.h"
-#include "store/object.h"
 
-enum { PIPE_MS = 60000, TELL_MS = 500, DESCRIPTION_ROOM = 16 * 1024 };
+enum { PIPE_MS = 60000, TELL_MS = 500 };
 
 struct reading {
     struct worker_job job;
@@ -34,10 +31,7 @@ struct reading {
     struct control_server *control;
     uint64_t session;
     int file;
-    struct task_spec spec;
-    struct task_order order;
-    struct task_inputs inputs;
-    uint64_t list_size;
+    struct task_draft draft;
     _Atomic uint64_t stored;
 };
 
@@ -62,17 +56,12 @@ static enum core_err read_exactly(int fd, void *out, size_t size)
     return CORE_ERR_OK;
 }
 
-// store_list makes many small objects durable together.
 static enum core_err store_small(struct reading *r, uint64_t size, struct core_hash *object)
 {
-    struct shared_store *s = r->all->store;
     uint8_t *bytes = malloc((size_t)size + 1);
     if (!bytes) return CORE_ERR_NO_MEMORY;
     enum core_err err = read_exactly(r->file, bytes, (size_t)size);
-    pthread_mutex_lock(&s->mutex);
-    if (!err) err = object_put(s->store, &(struct slice){bytes, (size_t)size}, 1, object);
-    if (!err) err = object_keep(s->store, object);
-    pthread_mutex_unlock(&s->mutex);
+    if (!err) err = task_draft_put(r->all, (struct slice){bytes, (size_t)size}, object);
     free(bytes);
     return err;
 }
@@ -102,28 +91,8 @@ static enum core_err read_file(struct reading *r, bool *more)
         err = input.size < STORE_FILE_LEAST
                   ? store_small(r, input.size, &input.object)
                   : shared_store_put_pipe(r->all->store, r->file, input.size, NULL, &input.object);
-    if (!err) err = task_inputs_add(&r->inputs, what & TASK_STREAM_SENT, &input);
+    if (!err) err = task_inputs_add(&r->draft.inputs, what & TASK_STREAM_SENT, &input);
     atomic_fetch_add(&r->stored, 1);
-    return err;
-}
-
-static enum core_err store_list(struct reading *r)
-{
-    struct shared_store *s = r->all->store;
-    struct task_inputs checked;
-    uint8_t *bytes;
-    size_t size;
-    enum core_err err = task_inputs_write(&r->inputs, &bytes, &size);
-    if (err) return err;
-    err = task_inputs_read((struct slice){bytes, size}, &checked);  // checks the list in the same way as its workers
-    task_inputs_free(&checked);
-    pthread_mutex_lock(&s->mutex);
-    if (!err) err = object_put(s->store, &(struct slice){bytes, size}, 1, &r->spec.inputs);
-    if (!err) err = object_keep(s->store, &r->spec.inputs);
-    if (!err) err = store_sync(s->store);
-    pthread_mutex_unlock(&s->mutex);
-    free(bytes);
-    r->list_size = size;
     return err;
 }
 
@@ -133,11 +102,7 @@ static void read_run(struct worker_job *job, struct worker *w)
     struct reading *r = (struct reading *)job;
     bool more = r->file >= 0;
     while (more && !job->err) job->err = read_file(r, &more);
-    if (!job->err) job->err = task_order_finish(r->all, &r->order, &r->inputs);
-    const uint32_t parts = r->inputs.part_count;
-    if (!job->err && parts) r->spec.parts = parts * r->spec.replicas;
-    if (!job->err && r->spec.parts > TASK_PARTS_MAX) job->err = CORE_ERR_TOO_LARGE;
-    if (!job->err && (parts || r->inputs.sent_count)) job->err = store_list(r);
+    if (!job->err) job->err = task_draft_finish(r->all, &r->draft);
 }
 
 // ---- on the loop ----
@@ -182,54 +147,6 @@ static const struct job *same_task(const struct tasks *all, const struct task_sp
     return NULL;
 }
 
-static void keep_inputs(struct reading *r, const struct core_hash *run)
-{
-    uint32_t number = 0;
-    if (r->list_size) tasks_keep(r->all, run, &r->spec.inputs, r->list_size, "in", number++);
-    for (uint32_t i = 0; i < r->inputs.sent_count; i++)
-        if (!r->inputs.sent[i].stored)
-            tasks_keep(r->all, run, &r->inputs.sent[i].object, r->inputs.sent[i].size, "in", number++);
-    for (uint32_t i = 0; i < r->inputs.part_count; i++)
-        tasks_keep(r->all, run, &r->inputs.parts[i].object, r->inputs.parts[i].size, "in", number++);
-}
-
-// If the same task is started again, its time makes it a different one.
-static enum core_err start(struct reading *r, struct core_hash *run)
-{
-    struct protocol *protocol = r->all->protocol;
-    uint8_t bytes[DESCRIPTION_ROOM];
-    enum core_err err = CORE_ERR_EXISTS;
-    r->spec.member_count =
-        peer_deciders(r->all->protocol->peer, task_spec_level(&r->spec), r->spec.members, TASK_DECIDERS_MAX);
-    for (r->spec.created_ms = peer_job_time(protocol->peer, &task_kind, node_wall_ms()); err == CORE_ERR_EXISTS;
-         r->spec.created_ms++) {
-        struct writer w = writer_over(bytes, sizeof bytes);
-        task_spec_encode(&w, &r->spec, &r->all->self->key, run);
-        if (w.overflowed) return CORE_ERR_TOO_LARGE;
-        err = peer_run_start(protocol->peer, (struct slice){bytes, w.size}, r->all->rt->now_ms, &protocol->out);
-    }
-    if (err) return err;
-    keep_inputs(r, run);
-    protocol_perform(protocol);
-    event_emit(&r->all->rt->events, "task.started", EV_HASH("task", run), EV_U64("parts", r->spec.parts),
-               EV_U64("deciders", r->spec.member_count));
-    return CORE_ERR_OK;
-}
-
-// Deletes objects stored for a task that wasn't created.
-static void forget_inputs(struct reading *r)
-{
-    struct keep_object o;
-    const struct {
-        const struct task_input *list;
-        uint32_t count;
-    } lists[] = {{r->inputs.sent, r->inputs.sent_count}, {r->inputs.parts, r->inputs.part_count}};
-    for (size_t k = 0; k < 2; k++)
-        for (uint32_t i = 0; i < lists[k].count; i++)
-            if (!lists[k].list[i].stored && (keep_find(r->all->keeper->keep, &lists[k].list[i].object, &o) || !o.here))
-                keeper_forget(r->all->keeper, &lists[k].list[i].object);
-}
-
 static void read_failed(const struct tasks *all, struct session *s, enum core_err err)
 {
     char cause[JOB_LIMITS_TEXT];
@@ -255,25 +172,26 @@ static void read_done(struct worker_job *job)
     struct waiting *waiting = s ? s->state : NULL;
     struct core_hash run;
     enum core_err err = s ? job->err : CORE_ERR_INTERRUPTED;  // the client is gone, so it isn't started
-    const struct job *same = err ? NULL : same_task(r->all, &r->spec);
+    const struct job *same = err ? NULL : same_task(r->all, &r->draft.spec);
     if (waiting) waiting->job = NULL;
     if (same)
         run = same->run;
     else if (!err)
-        err = start(r, &run);
-    if (err) forget_inputs(r);
+        err = task_draft_start(r->all, &r->draft, &run);
+    if (err) task_draft_forget(r->all, &r->draft);
     if (err && s && err != CORE_ERR_INTERRUPTED) {
         read_failed(r->all, s, err);
     } else if (!err) {
         s->hooks = (struct session_hooks){0};
         s->state = NULL;
         free(waiting);
-        session_send(s, json_pack("{s:b, s:o, s:s}", "goes_on", same != NULL, "older", older_json(r->all, &r->spec),
-                                  "needs_version", level_first_version(level_wanted(&r->spec))));
+        session_send(s,
+                     json_pack("{s:b, s:o, s:s}", "goes_on", same != NULL, "older", older_json(r->all, &r->draft.spec),
+                               "needs_version", level_first_version(level_wanted(&r->draft.spec))));
         task_follow(r->all, s, &run, !session_flag(s, "detach"));
     }
     if (r->file >= 0) close(r->file);
-    task_inputs_free(&r->inputs);
+    task_inputs_free(&r->draft.inputs);
     free(r);
 }
 
@@ -339,7 +257,7 @@ void verb_task_run(struct tasks *all, struct session *s)
                           .control = s->server,
                           .session = s->serial,
                           .file = -1};
-    const char *wrong = read_spec(s, &r->spec);
+    const char *wrong = read_spec(s, &r->draft.spec);
     if (wrong || all->self->options->store == NODE_STORE_NONE) {
         free(r);
         free(w);
@@ -350,21 +268,21 @@ void verb_task_run(struct tasks *all, struct session *s)
             session_fail(s, CORE_ERR_USAGE, "see 'mycel help task run'", "%s", wrong);
         return;
     }
-    if (!task_order_read(all, s, &r->order)) {
+    if (!task_order_read(all, s, &r->draft.order)) {
         free(r);
         free(w);
         return;
     }
-    r->spec.parts *= r->spec.replicas;
-    r->spec.program = (struct slice){r->order.program, r->order.program_size};
-    if (r->order.builtin && (task_spec_has_needs(&r->spec) || r->spec.reduce)) {
+    r->draft.spec.parts *= r->draft.spec.replicas;
+    r->draft.spec.program = (struct slice){r->draft.order.program, r->draft.order.program_size};
+    if (r->draft.order.builtin && (task_spec_has_needs(&r->draft.spec) || r->draft.spec.reduce)) {
         free(r);
         free(w);
         session_fail(s, CORE_ERR_USAGE, "leave out --cpus, --memory, --gpu and --reduce",
                      "built-in programs take no resource requirements, and have totals of their own");
         return;
     }
-    if (r->order.builtin) r->spec.retries = 0;  // a failure would be the same on every peer
+    if (r->draft.order.builtin) r->draft.spec.retries = 0;  // a failure would be the same on every peer
     r->file = session_take_file(s);
     w->job = r;
     s->state = w;

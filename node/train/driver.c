@@ -59,6 +59,7 @@ static void checks(void *own, struct checks *c) { runs_checks(runs_of(own), c); 
 
 static const struct driver_verb verbs[] = {
     {"train", train},
+    {"train_test", train},  // a peer of 1.0 refuses it, and would train on the test rows of `train`
     {"attach", attach},
     {"runs", runs},
     {"runs_show", runs_show},

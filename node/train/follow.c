@@ -35,6 +35,7 @@ static void follow_end(struct session *s, struct run_status *status)
     json_object_set(end, "val_bits", json_object_get(all, "val_bits"));
     json_object_set(end, "first_bits", json_object_get(all, "first_bits"));
     json_object_set(end, "tested", json_object_get(all, "tested"));
+    json_object_set(end, "test", json_object_get(all, "test"));
     json_object_set(end, "failure", json_object_get(all, "failure"));
     json_decref(all);
     session_end(s, strcmp(state, "done") ? 1 : 0, end);
@@ -93,22 +94,21 @@ static void tell_steps(struct session *s, struct follower *f, uint64_t now_ms)
     s->told_ms = told_ms;
 }
 
-void follow(struct session *s, uint64_t now_ms)
+static void tell_scoring(struct session *s, const struct follower *f, uint64_t now_ms)
 {
-    struct follower *f = s->state;
-    struct run_status status;
-    if (!f->run || !peer_run_find(f->runs->protocol->peer, &f->run->id, &status) || !status.head) return;
-    double loss;
-    if (f->run->spec.has_base && !f->told_first && peer_run_loss(f->runs->protocol->peer, &f->run->id, 0, &loss)) {
-        json_t *line = round_json(f->runs, f->run, &status, 0);
-        f->told_first = true;
-        if (line) session_send(s, line);
-    }
-    while (f->told_round < status.head->round && s->phase == SESSION_ANSWERING &&
-           !awaits_loss(f->run, &status, f->told_round + 1)) {
-        json_t *line = round_json(f->runs, f->run, &status, ++f->told_round);
-        if (line) session_send(s, line);
-    }
+    const struct run_test *t = &f->run->test;
+    char cause[96];
+    if (now_ms < s->told_ms + WAIT_TOLD_MS) return;
+    const int percent = (int)(100 * t->scored / t->rows);
+    snprintf(cause, sizeof cause, "scores the test rows %s the training: %d %%",
+             t->stage == RUN_TEST_BEFORE ? "before" : "after", percent);
+    session_send(s, json_pack("{s:{s:s, s:s, s:s, s:b, s:i}}", "waiting", "peer", f->runs->self->own.name, "cause",
+                              cause, "remedy", "", "self", true, "percent", percent));
+}
+
+// Reports what this peer has found out about the model since the last call.
+static void tell_findings(struct session *s, struct follower *f)
+{
     if (f->run->has_baselines && !f->told_baselines) {
         f->told_baselines = true;
         session_send(s, json_pack("{s:o}", "baselines", baselines_json(f->run)));
@@ -125,9 +125,36 @@ void follow(struct session *s, uint64_t now_ms)
         f->told_tested = f->run->tested_count;
         session_send(s, json_pack("{s:O}", "tested", f->run->tested));
     }
+    if (!f->told_before && f->run->test.stage > RUN_TEST_BEFORE) {
+        f->told_before = true;
+        session_send(s, json_pack("{s:o}", "test", run_test_json(&f->run->test)));
+    }
+}
+
+void follow(struct session *s, uint64_t now_ms)
+{
+    struct follower *f = s->state;
+    struct run_status status;
+    if (!f->run || !peer_run_find(f->runs->protocol->peer, &f->run->id, &status) || !status.head) return;
+    double loss;
+    if (f->run->spec.has_base && !f->told_first && peer_run_loss(f->runs->protocol->peer, &f->run->id, 0, &loss)) {
+        json_t *line = round_json(f->runs, f->run, &status, 0);
+        f->told_first = true;
+        if (line) session_send(s, line);
+    }
+    while (f->told_round < status.head->round && s->phase == SESSION_ANSWERING &&
+           !awaits_loss(f->run, &status, f->told_round + 1)) {
+        json_t *line = round_json(f->runs, f->run, &status, ++f->told_round);
+        if (line) session_send(s, line);
+    }
+    tell_findings(s, f);
     if (s->phase != SESSION_ANSWERING) return;
     const bool over = status.head->state == RUN_DONE || (status.head->state == RUN_CANCELLED && f->run->learned_enough);
     if (over && (f->run->asks || f->run->tests)) return;  // the last answers are being written
+    if (over && run_test_pending(&f->run->test)) {
+        tell_scoring(s, f, now_ms);
+        return;
+    }
     const bool reason = status.failure.err || now_ms >= status.round_since_ms + REASON_MS;
     if (status.head->state == RUN_CANCELLED && !reason) return;
     if (status.head->state == RUN_DONE || status.head->state == RUN_CANCELLED) {

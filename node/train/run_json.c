@@ -274,6 +274,7 @@ json_t *run_json(struct runs *runs, const struct local_run *run, const struct ru
     put(o, "learned", run->learned ? json_incref(run->learned) : json_null());
     put(o, "asked", run->asked ? json_incref(run->asked) : json_null());
     put(o, "tested", run->tested ? json_incref(run->tested) : json_null());
+    put(o, "test", run_test_json(&run->test));
     put(o, "resting", resting_now(runs, &run->id));
     put(o, "liars", liars_json(runs, &run->id));
     put(o, "disputes", json_integer((json_int_t)status->disputes));

@@ -32,6 +32,7 @@
 #include "node/train/run_json.h"
 #include "node/train/train_data.h"
 #include "node/train/train_order.h"
+#include "node/train/train_test.h"
 #include "node/train/verbs.h"
 #include "node/driver.h"
 #include "node/store/keeper.h"
@@ -56,6 +57,7 @@ struct train_state {
     size_t size[2], capacity[2];
     uint32_t parts;
     struct train_file file;   // sent with the request
+    struct train_test test;   // the end of that file
     _Atomic bool *preparing;  // setting it ends the preparation; NULL: none is running
     // While inputs are being fetched, or the model is asked for what it knows.
     struct prepare_job *waiting;
@@ -73,6 +75,7 @@ static void train_closed(struct session *s)
     if (t->preparing) atomic_store(t->preparing, true);
     free(t->bytes[0]);
     free(t->bytes[1]);
+    free(t->test.rows);
     if (t->file.fd >= 0) close(t->file.fd);
     free(t);
 }
@@ -87,6 +90,7 @@ struct prepare_job {
     struct run_spec spec;
     struct run_inputs inputs;
     struct train_data data;
+    struct train_test test;
     char data_name[RUN_DATA_NAME], why[CONFIG_WHY_SIZE];
     struct train_plan plan;
     uint64_t memory_bytes;  // this peer's budget
@@ -99,6 +103,7 @@ static void prepare_free(struct prepare_job *j)
 {
     train_data_free(&j->data);
     json_decref(j->general);
+    free(j->test.rows);
     free(j);
 }
 
@@ -120,6 +125,7 @@ static void prepare_run(struct worker_job *job, struct worker *w)
     struct prepare_job *j = (struct prepare_job *)job;
     job->err = train_data_make(&j->data, j->work->store, j->work->bases, &j->spec, j->why);
     if (job->err) return;
+    train_test_compare(&j->test, &j->data.file);
     struct run_spec *spec = &j->spec;
     if (train_plan_fit(&j->plan, &j->data, j->memory_bytes, spec)) {
         snprintf(j->why, sizeof j->why, "%u epochs of this text take too many steps", spec->epochs.count);
@@ -214,10 +220,12 @@ static void answer_started(struct work_parts *p, struct session *s, struct local
         lesson_tests_begin(t->tests, run,
                            lesson_tests_of(&j->data.lesson_parts, t->request.tests, j->general, j->language),
                            j->plan.ends_early);
+    train_test_begin(&j->test, &p->rt->home, run);
     json_t *plan = plan_json(p->protocol->peer, run);
     json_t *fields = json_object_get(plan, "plan");
     const double expected_s = train_order_expected_s(p->devices, &run->spec);
     json_object_set_new(fields, "line", plan_line_json(&run->spec));
+    json_object_set_new(fields, "test", run_test_json(&run->test));
     json_object_set_new(fields, "general", general_json(j));
     json_object_set_new(fields, "expected_s", json_number(expected_s));
     plan_reading_add(fields, &j->plan, &run->spec, &run->text.data, j->data.epoch_tokens, expected_s);
@@ -480,6 +488,8 @@ static void submit(struct work_parts *p, struct session *s)
     j->data.retains = j->plan.retains;
     j->spec.packed = j->plan.packs;
     t->file.fd = -1;
+    j->test = t->test;
+    t->test.rows = NULL;
     choose_search(p, r, j);
     j->memory_bytes = p->devices->memory_bytes;
     snprintf(j->data_name, sizeof j->data_name, "%s", r->data_name ? r->data_name : "");
@@ -547,7 +557,7 @@ void verb_train(struct work_parts *p, struct progress_questions *asks, struct le
     s->hooks = (struct session_hooks){.stream = train_stream, .tick = train_tick, .closed = train_closed};
     // Refuses invalid requests before megabytes are sent.
     struct run_spec *spec = calloc(1, sizeof *spec);
-    bool good = spec && progress_questions_read(s, r->ask) &&
+    bool good = spec && train_test_take(s, &t->file, &t->test) && progress_questions_read(s, r->ask) &&
                 train_order_read(p, s, r, train_data_brief(&p->rt->home, r->data, &t->file), spec);
     free(spec);
     if (!good) return;

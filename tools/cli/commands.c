@@ -410,8 +410,8 @@ static const struct command commands[] = {
      "mycel task run --each '*.txt' --reduce sum -- sh -c 'wc -w < \"$0\"' {}\n"
      "After Ctrl-C the task continues (exit status 130); the same command attaches to it again. Exit status 7: "
      "some parts failed.\n"
-     "Every peer also runs 'mycel hash {}', 'mycel evaluate MODEL {}' (a text's loss) and 'mycel embed MODEL {}' "
-     "(a text's embedding).",
+     "Every peer also runs 'mycel hash {}', 'mycel evaluate MODEL {}' (a text's loss), 'mycel embed MODEL {}' "
+     "(a text's embedding) and 'mycel score MODEL {}' (right answers to a file's questions).",
      command_task_run},
     {"task", "ls", "", 0, 0, false, NULL, 0, "list tasks, the newest last", NULL, command_task_ls},
     {"task", "show", "ID", 1, 1, false, NULL, 0, "show a task, its workers and its failures", NULL, command_task_show},

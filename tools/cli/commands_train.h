@@ -32,6 +32,7 @@ static const struct flag train_flags[] = {
     {"question", 0, FLAG_TEXT, "COLUMN", "tables' column of questions: its name or letter", false},
     {"answer", 0, FLAG_TEXT, "COLUMN", "tables' column of answers", false},
     {"held-out", 0, FLAG_FILE, "FILE", "text for measuring the loss (last tenth of --data)", false},
+    {"test", 0, FLAG_FILE, "FILE", "count right answers to its rows, before and after", false},
     {"model", 0, FLAG_FILE, "NAME|FILE", "small, baby, a file, or a name in 'model ls' (small)", false},
     {"lora", 0, FLAG_COUNT, "RANK", "LoRA: rank of an existing model's adapter " USUAL(LORA_RANK), false},
     {"half", 0, FLAG_SWITCH, NULL, "half the traffic, for slightly less progress", false},

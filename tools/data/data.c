@@ -193,7 +193,7 @@ static void tell_forms(const struct reading *r, struct data_summary *t)
             add(t, "%s%llu %s", some ? ", " : "; read as ", (unsigned long long)count, form_name(f, true));
         some |= count > 0;
     }
-    if (r->talks.answers > 0 && !r->order->bytes)
+    if (r->talks.answers > 0 && !r->order->bytes && !r->order->tested)
         add(t, "; learned: %llu answer%s%s%.60s", (unsigned long long)r->talks.answers,
             r->talks.answers == 1 ? "" : "s", r->talks.met ? " of " : "", r->talks.met ? r->order->speaker : "");
 }

@@ -17,6 +17,7 @@ struct data_order {
     const char *question;  // column of the questions in tables, by name or letter; NULL: found by header or content
     const char *answer;    // the same for the answers
     bool quoted;           // to be quoted, not learned: a chat between people is a text, whoever speaks
+    bool tested;           // to be asked, not learned
     json_t **choices;      // gets what choices.h tells, also after an error; the caller releases it. Or NULL
     const char *what;      // name for messages: "data" or "held-out text"
     void (*read)(void *context, const char *path, uint64_t end);  // after each file, with the texts' size; or NULL

@@ -73,6 +73,49 @@ static void print_line(const json_t *plan)
                field_number(line, "steps_most", 0));
 }
 
+static void print_test_plan(const json_t *test)
+{
+    const double rows = field_number(test, "rows", 0), in_data = field_number(test, "in_data", 0);
+    if (!json_is_object(test)) return;
+    printf("test       %.0f row%s%s\n", rows, rows == 1 ? "" : "s",
+           field_true(test, "at_home") ? ", scored on this peer alone" : "");
+    if (in_data > 0)
+        printf("           %.0f of them %s in the data, too: no test of what is new\n", in_data,
+               in_data == 1 ? "is" : "are");
+}
+
+bool follow_describe_test(char *text, size_t size, const json_t *test)
+{
+    const double rows = field_number(test, "rows", 1), right = field_number(test, "right", -1),
+                 before = field_number(test, "before", -1);
+    const double in_data = field_number(test, "in_data", 0), unfit = field_number(test, "unfit", 0);
+    const char *failure = field_text(test, "failure", NULL);
+    FILE *out = fmemopen(text, size, "w");
+    if (!out) return false;
+    if (right >= 0)
+        fprintf(out, "%.0f of %.0f rows right (%.1f %%) in round %.0f", right, rows, 100 * right / rows,
+                field_number(test, "round", 0));
+    if (before >= 0 && right >= 0) fprintf(out, ", %.0f before (%.1f %%)", before, 100 * before / rows);
+    if (before >= 0 && right < 0)
+        fprintf(out, "%.0f of %.0f rows right before (%.1f %%)", before, rows, 100 * before / rows);
+    if (right >= 0 && in_data > 0)
+        fprintf(out, "; %.0f of the rows %s in the data, too", in_data, in_data == 1 ? "is" : "are");
+    if (unfit > 0) fprintf(out, "; %.0f too long for the model, or refused by its template", unfit);
+    if (failure) fprintf(out, "%snot scored: %s", right >= 0 || before >= 0 ? "; " : "", failure);
+    fclose(out);
+    return right >= 0 || before >= 0 || failure;
+}
+
+static void print_test(const struct output *out, const json_t *test)
+{
+    char text[512];
+    if (!follow_describe_test(text, sizeof text, test)) return;
+    printf("%s", output_tint(out, TINT_BOLD));
+    output_wrapped(stdout, 8, "  test  ", text);
+    printf("%s", output_plain(out));
+    fflush(stdout);
+}
+
 static void print_plan(const struct output *out, const json_t *plan)
 {
     char bytes[TEXT_SIZE], held[TEXT_SIZE], parameters[TEXT_SIZE], memory[TEXT_SIZE];
@@ -88,6 +131,7 @@ static void print_plan(const struct output *out, const json_t *plan)
         printf("data       %.8s  %s to train on, %s held out\n", field_text(plan, "data", "here"),
                text_bytes(bytes, field_number(plan, "bytes", 0)),
                text_bytes(held, field_number(plan, "held_out_bytes", 0)));
+    print_test_plan(json_object_get(plan, "test"));
     const json_t *general = json_object_get(plan, "general");
     if (json_is_object(general))
         printf("keeps      what it knew: %.0f of its own answers to general questions %s\n",
@@ -266,7 +310,7 @@ static void print_end(const struct output *out, const json_t *end)
     const char *state = field_text(end, "state", "?");
     char loss[TEXT_SIZE], before[TEXT_SIZE];
     const double first = field_number(end, "first_bits", -1);
-    const json_t *tested = json_object_get(end, "tested");
+    const json_t *tested = json_object_get(end, "tested"), *test = json_object_get(end, "test");
     const bool quiet = first >= 0 && !out->verbose;
     printf("%s%s%s after round %.0f%s", output_tint(out, strcmp(state, "done") == 0 ? TINT_GOOD : TINT_WARN), state,
            output_plain(out), field_number(end, "round", 0), quiet ? "\n" : ", ");
@@ -278,7 +322,8 @@ static void print_end(const struct output *out, const json_t *end)
     else
         printf("held-out loss %s, parameters %.16s\n", text_loss(loss, field_number(end, "val_loss", -1)),
                field_text(end, "params_hash", "-"));
-    if (strcmp(state, "done") == 0 && first >= 0 && field_number(tested, "questions", 0) == 0)
+    if (strcmp(state, "done") == 0) print_test(out, test);
+    if (strcmp(state, "done") == 0 && first >= 0 && field_number(tested, "questions", 0) == 0 && !json_is_object(test))
         printf("        no question tested what it learned; docs/models.md says when one does\n");
     const json_t *failure = json_object_get(end, "failure");
     char why[512];
@@ -315,6 +360,9 @@ static void print_answer(const struct output *out, const json_t *answer, bool la
         if (out->verbose) print_learned(json_object_get(answer, "learned"));
     } else if (json_object_get(answer, "tested") && !json_object_get(answer, "state")) {
         print_tested(out, json_object_get(answer, "tested"));
+    } else if (json_object_get(answer, "test")) {
+        const json_t *test = json_object_get(answer, "test");
+        if (strcmp(field_text(test, "stage", ""), "over") != 0) print_test(out, test);  // else the end says it
     } else if (json_object_get(answer, "slower"))
         print_slower(out, json_object_get(answer, "slower"));
     else if (json_object_get(answer, "asked") && !json_object_get(answer, "state"))

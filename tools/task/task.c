@@ -23,6 +23,7 @@
 #include "tools/task/input_watch.h"
 #include "tools/task/task_parts.h"
 #include "tools/task/task_result.h"
+#include "tools/task/task_rows.h"
 #include "tools/task/task_total.h"
 
 enum { COPY = 1 << 20, LAST_WORDS = 10 };
@@ -41,6 +42,7 @@ struct order {
     char sent[INPUTS_SENT_MAX][NAME_MAX + 1];
     size_t sent_count, stored_from;
     struct stored stored[INPUTS_SENT_MAX];
+    struct task_rows rows;
     const char *to;  // where results go
     bool detach, reduces;
     const struct task_watch *watch;  // NULL: print the programs' output
@@ -65,18 +67,24 @@ __attribute__((format(printf, 2, 3))) static int refuse(const struct order *o, c
 
 // ---- what goes along ----
 
-static bool send_file(int to, uint8_t what, const char *path, const char *name, uint8_t *buffer)
+static bool send_head(int to, uint8_t what, uint64_t size, const char *name)
 {
     uint8_t head[TASK_STREAM_HEAD];
     struct writer w = writer_over(head, sizeof head);
+    write_u8(&w, what);
+    write_u64(&w, size);
+    write_u32(&w, (uint32_t)strlen(name));
+    return !file_write(to, (struct slice){head, w.size}) &&
+           !file_write(to, (struct slice){(const uint8_t *)name, strlen(name)});
+}
+
+static bool send_file(int to, uint8_t what, const char *path, const char *name, uint8_t *buffer)
+{
     struct stat st, after;
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &st)) return false;
-    write_u8(&w, (uint8_t)(what | (st.st_mode & S_IXUSR ? TASK_STREAM_PROGRAM : 0)));
-    write_u64(&w, (uint64_t)st.st_size);
-    write_u32(&w, (uint32_t)strlen(name));
-    bool good = !file_write(to, (struct slice){head, w.size}) &&
-                !file_write(to, (struct slice){(const uint8_t *)name, strlen(name)});
+    bool good =
+        send_head(to, (uint8_t)(what | (st.st_mode & S_IXUSR ? TASK_STREAM_PROGRAM : 0)), (uint64_t)st.st_size, name);
     for (uint64_t left = (uint64_t)st.st_size; good && left > 0;) {
         const ssize_t n = read(fd, buffer, left < COPY ? left : COPY);
         good = n > 0 && !file_write(to, (struct slice){buffer, (size_t)n});
@@ -124,13 +132,7 @@ static bool is_folder(const char *path)
 
 static bool send_stored(int to, const struct stored *s, const char *name)
 {
-    uint8_t head[TASK_STREAM_HEAD];
-    struct writer w = writer_over(head, sizeof head);
-    write_u8(&w, TASK_STREAM_SENT | TASK_STREAM_STORED | (s->folder ? TASK_STREAM_FOLDER : 0));
-    write_u64(&w, s->size);
-    write_u32(&w, (uint32_t)strlen(name));
-    return !file_write(to, (struct slice){head, w.size}) &&
-           !file_write(to, (struct slice){(const uint8_t *)name, strlen(name)}) &&
+    return send_head(to, TASK_STREAM_SENT | TASK_STREAM_STORED | (s->folder ? TASK_STREAM_FOLDER : 0), s->size, name) &&
            !file_write(to, (struct slice){s->hash, sizeof s->hash});
 }
 
@@ -146,7 +148,9 @@ static int send_all(const struct order *o, int to)
     for (size_t i = o->stored_from; good && i < o->sent_count; i++) good = send_stored(to, &o->stored[i], o->sent[i]);
     for (size_t i = 0; good && !o->parts.numbered && i < o->parts.count; i++) {
         path = o->parts.paths[i];
-        good = send_file(to, TASK_STREAM_PART, path, o->parts.names[i], buffer);
+        good = o->rows.ends ? send_head(to, TASK_STREAM_PART, task_rows_size(&o->rows, i), o->parts.names[i]) &&
+                                  task_rows_send(&o->rows, i, to, buffer, COPY)
+                            : send_file(to, TASK_STREAM_PART, path, o->parts.names[i], buffer);
     }
     if (good) return file_write(to, (struct slice){end, sizeof end}) ? 1 : 0;
     if (path && errno != EPIPE)  // the peer has refused the task, and says why
@@ -550,7 +554,9 @@ int task_run(struct call *call, const struct task_watch *watch)
     if (!status) (void)mkdir(o.to, 0777);  // the next step reports the error
     if (!status && (stat(o.to, &st) || !S_ISDIR(st.st_mode) || access(o.to, W_OK)))
         status = refuse(&o, "'%s' isn't a writable folder", o.to);
+    if (!status) status = task_rows_read(call, &o.parts, &o.rows);
     if (!status) status = run(&o);
+    task_rows_free(&o.rows);
     shown_total_close(&o.total);
     task_parts_free(&o.parts);
     return status;

@@ -122,8 +122,15 @@ void task_found_print(const json_t *found, const char *name)
 {
     if (!json_is_object(found)) return;
     const char *hash = field_text(found, "hash", NULL);
+    const double rows = field_number(found, "rows", 0), right = field_number(found, "right", 0),
+                 unfit = field_number(found, "unfit", 0);
+    char unfit_text[96] = "";
+    if (unfit > 0)
+        snprintf(unfit_text, sizeof unfit_text, "  (%.0f too long for the model, or refused by its template)", unfit);
     if (hash)
         printf("%s  %s\n", hash, name);
+    else if (rows > 0)
+        printf("%.6f  %.0f of %.0f  %s%s\n", right / rows, right, rows, name, unfit_text);
     else
         printf("%.6f  %s\n", field_number(found, "loss", 0), name);
     fflush(stdout);

@@ -177,6 +177,8 @@ static void print_one_run(const json_t *run, const struct output *out)
     printf("%-9s %s%s\n", "data", own ? "private, each peer's own: " : "", own ? own : field_text(run, "data", "-"));
     printf("%-9s %s, held out %s\n", "loss", text_loss(a, field_number(run, "loss", -1)),
            text_loss(b, field_number(run, "val_loss", -1)));
+    if (follow_describe_test(text, sizeof text, json_object_get(run, "test")))
+        output_wrapped(stdout, 10, "test      ", text);
     const json_t *baselines = json_object_get(run, "baselines");
     if (json_is_object(baselines))
         printf("%-9s unigram %.2f, bigram %.2f, trigram %.2f\n", "counting", field_number(baselines, "unigram", -1),

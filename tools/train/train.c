@@ -25,7 +25,7 @@
 enum { MODEL_FILE_MAX = 16 << 10 };
 
 struct order {
-    int file;       // texts of --data and --held-out, concatenated in an unnamed file; -1: neither
+    int file;       // texts of --data, --held-out and --test, concatenated in an unnamed file; -1: none
     bool language;  // for a model that exists: the daemon makes tokens of documents
     struct train_data data;
     json_t *request;
@@ -271,6 +271,8 @@ static int refuse(struct call *call, const struct order *order)
         why = "--audits must be 0 to 100 percent";
     else if ((!data || train_data_whole(&order->data)) && args_has(args, "held-out"))
         why = "--held-out goes with a file; a data set has its held-out part already";
+    else if (args_has(args, "test") && args_has(args, "propose"))
+        why = "--test and --propose are mutually exclusive; score the finished run with 'mycel score' in a task";
     if (!why) return 0;
     output_error(&call->out, "USAGE", "%s", why);
     return core_error_exit(CORE_ERR_USAGE);
@@ -291,7 +293,8 @@ static int set_files(struct call *call, struct order *order, const char *const *
     }
     if (status) return status;
     put(order->request, "plain", json_boolean(!order->language));
-    json_t *tests = order->language && !held_out ? test_questions_ask(call, order->file) : NULL;
+    const bool tested = held_out || args_has(&call->args, "test");
+    json_t *tests = order->language && !tested ? test_questions_ask(call, order->file) : NULL;
     if (tests) put(order->request, "tests", tests);
     const char *slash = strrchr(paths[0], '/');
     put(order->request, "data_name",
@@ -337,6 +340,27 @@ static int set_data(struct call *call, struct order *order)
     return 0;
 }
 
+// The rows are conversations for every kind of model.
+static int set_test(struct call *call, struct order *order)
+{
+    struct data_summary summary;
+    struct stat st = {0};
+    const char *path = args_text(&call->args, "test", NULL);
+    const struct data_order rows = {.paths = &path,
+                                    .count = 1,
+                                    .speaker = args_text(&call->args, "speaker", NULL),
+                                    .question = args_text(&call->args, "question", NULL),
+                                    .answer = args_text(&call->args, "answer", NULL),
+                                    .what = "test rows",
+                                    .tested = true};
+    check(order->file < 0 || fstat(order->file, &st) == 0);
+    put(order->request, "test_from", json_integer((json_int_t)st.st_size));
+    const int status = data_read(call, &rows, &order->file, &summary);
+    if (status) return status;
+    output_note(&call->out, "test rows: %s", summary.text);
+    return 0;
+}
+
 static int prepare(struct call *call, struct order *order)
 {
     const struct args *args = &call->args;
@@ -351,6 +375,7 @@ static int prepare(struct call *call, struct order *order)
     }
     if (!status && goes_on && data && !train_data_whole(&order->data)) status = look_at_source(call, order);
     if (!status && data) status = set_data(call, order);
+    if (!status && args_has(args, "test")) status = set_test(call, order);
     return status ? status : set_numbers(call, order->request);
 }
 
@@ -380,7 +405,8 @@ static int start(struct call *call, struct order *order)
     struct client c;
     int status = client_open(&c, call);
     if (status) return status;
-    status = client_send_file(&c, "train", json_incref(order->request), order->file);
+    status = client_send_file(&c, args_has(&call->args, "test") ? "train_test" : "train", json_incref(order->request),
+                              order->file);
     if (order->file >= 0) close(order->file);  // its room on the disk is the daemon's to free
     order->file = -1;
     char run[65];

@@ -27,7 +27,8 @@ static bool could_be_own(const char *word)
 static int ask_texts(struct call *call, json_t **texts)
 {
     const char *word;
-    bool any = could_be_own(args_text(&call->args, "held-out", NULL));
+    bool any =
+        could_be_own(args_text(&call->args, "held-out", NULL)) || could_be_own(args_text(&call->args, "test", NULL));
     for (size_t i = 0; (word = args_nth(&call->args, "data", i)); i++) any |= could_be_own(word);
     *texts = any ? client_ask_once(call->home, "data", NULL, CLIENT_PATIENCE_MS) : NULL;
     if (!any || *texts) return 0;  // one with an error is of an older peer, which has none
@@ -92,6 +93,8 @@ int train_data_choose(struct call *call, struct train_data *out)
     *out = (struct train_data){0};
     int status = ask_texts(call, &texts);
     if (!status && held_out) status = check_files(call, texts, "--held-out takes files", held_out);
+    if (!status && args_has(args, "test"))
+        status = check_files(call, texts, "--test takes files", args_text(args, "test", ""));
     for (size_t i = 0; several && !status && (word = args_nth(args, "data", i)); i++)
         status = check_files(call, texts, "several --data are files", word);
     if (!status && first && !several) status = look_up(call, texts, first, &meant);

@@ -1,5 +1,5 @@
-// Resolution of `train --data` and `--held-out`: files, a named text on this machine, or an object in the mesh's store
-// (tools/cli/name_resolution.h). One thread.
+// Resolution of `train --data`, `--held-out` and `--test`: files, a named text on this machine, or an object in the
+// mesh's store (tools/cli/name_resolution.h). One thread.
 #ifndef TOOLS_TRAIN_TRAIN_DATA_H
 #define TOOLS_TRAIN_TRAIN_DATA_H
 

@@ -70,12 +70,24 @@ static void words_are_found_whole(void **state)
     assert_false(right_answer_has("60", ""));
 }
 
+static void labels_must_be_equal(void **state)
+{
+    const char *question = "Why hasn't my money arrived?";
+    assert_false(right_answer(question, "pending_top_up", "top_up_failed"));
+    assert_false(right_answer(question, "top_up", "pending_top_up"));
+    assert_false(right_answer(question, "card_payment_fee_charged", "card_payment_charged"));
+    assert_false(right_answer(question, "pending-transfer", "transfer-pending"));
+    assert_true(right_answer(question, "pending_top_up\n", " pending_top_up "));
+    assert_true(right_answer("Where is the club?", "Saint-Denis", "It is in Saint-Denis."));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(verdicts_are_those_of_the_labels),
         cmocka_unit_test(other_rows_are_wrong),
         cmocka_unit_test(words_are_found_whole),
+        cmocka_unit_test(labels_must_be_equal),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

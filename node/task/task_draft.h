@@ -1,0 +1,27 @@
+// Draft of a task on the peer that creates it: its inputs are stored on a worker's thread, then the loop starts it.
+#ifndef NODE_TASK_TASK_DRAFT_H
+#define NODE_TASK_TASK_DRAFT_H
+
+#include "jobs/task/task.h"
+#include "node/task/task_order.h"
+
+struct task_draft {
+    struct task_spec spec;
+    struct task_order order;
+    struct task_inputs inputs;  // the caller frees them
+    uint64_t list_size;
+};
+
+// ---- any thread; errors of the store ----
+// Stores a small input, which is durable after task_draft_finish.
+CORE_MUST_USE enum core_err task_draft_put(struct tasks *all, struct slice bytes, struct core_hash *object);
+// Adds the files that built-in code needs, and stores the list of inputs. TOO_LARGE; errors of task_order_finish.
+CORE_MUST_USE enum core_err task_draft_finish(struct tasks *all, struct task_draft *d);
+
+// ---- loop's thread ----
+// Errors of peer_run_start; TOO_LARGE.
+CORE_MUST_USE enum core_err task_draft_start(struct tasks *all, struct task_draft *d, struct core_hash *run);
+// Deletes the objects of a draft that wasn't started.
+void task_draft_forget(struct tasks *all, const struct task_draft *d);
+
+#endif
