@@ -190,22 +190,19 @@ static void add_value(struct plan *p, struct value added)
     if (p->value_count < VALUES_MAX) p->values[p->value_count++] = added;
 }
 
-// False: a row has more cells than the header, or its columns are uncertain, since sheets shorten long gaps.
+// False: a row has more cells than the header.
 static bool find_values(const struct table_question *q, struct plan *p)
 {
-    static const char gap[] = "\t\t\t\t\t\t\t\t";
     bool regular = true;
     for (struct slice rest = p->rows; rest.size;) {
         struct slice row = take_until(&rest, '\n');
-        size_t column = 0;
         if (is_total(row)) continue;
-        const bool has_gap = memmem(row.data, row.size, gap, strlen(gap)) != NULL;
-        for (; row.size && column < p->columns; column++) {
+        for (size_t column = 0; row.size && column < p->columns; column++) {
             const struct slice cell = next_cell(&row);
             const struct wording_span span = find_value(q, p, column, cell);
             if (span.size) add_value(p, (struct value){column, cell, span});
         }
-        regular &= !p->header.size || (!trimmed(row).size && (!has_gap || column == p->columns));
+        regular &= !p->header.size || !trimmed(row).size;
     }
     return regular;
 }
