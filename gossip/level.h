@@ -24,7 +24,8 @@
 //       (jobs/group/gather.c); reduced tasks (jobs/task/reduction.h) and kernels (jobs/task/pace.c); groups sum floats
 //       exactly (GROUP_EXACT in jobs/group/group_job.h); ephemeral members, and notices that forget members
 //       (gossip/forget.h); warm workers (node/task/warm.h)
-//       runs with packed rows, epochs, or rounds that follow the line (jobs/train/run_spec.h)
+//       runs with packed rows, epochs, or rounds that follow the line (jobs/train/run_spec.h);
+//       tasks of `mycel score` (jobs/task/builtin.h)
 // Pure; any thread.
 #ifndef GOSSIP_LEVEL_H
 #define GOSSIP_LEVEL_H

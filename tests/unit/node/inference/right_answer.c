@@ -72,7 +72,7 @@ static void words_are_found_whole(void **state)
 
 static void labels_must_be_equal(void **state)
 {
-    const char *question = "Why hasn't my money arrived?";
+    const char *question = "Why is my money still pending?";
     assert_false(right_answer(question, "pending_top_up", "top_up_failed"));
     assert_false(right_answer(question, "top_up", "pending_top_up"));
     assert_false(right_answer(question, "card_payment_fee_charged", "card_payment_charged"));
