@@ -11,10 +11,9 @@ enum {
     // by words alone
     WORDS_NEAR = 150,
     WORDS_NEAR_PERSONAL = 60,
-    WORDS_ANSWER = 1000,        // the first passage's score and its weighted lead
-    WORDS_ANSWER_ASKED = 1200,  // .. of a row with a question, which people ask in other words
-    LEAD = 500,                 // weight of the lead ..
-    LEAD_PER_WORD = 700,        // .. and what each rare word of the question adds to it
+    WORDS_ANSWER = 1100,  // the first passage's score and its weighted lead
+    LEAD = 500,           // weight of the lead ..
+    LEAD_PER_WORD = 700,  // .. and what each rare word of the question adds to it
     // by meaning
     WORD_SHARE = 400,  // of the words' score, which joins the similarity
     KEY = 250,         // for a number or a name that identifies the passage, which encoders hardly see
@@ -25,11 +24,11 @@ enum {
     BAND = 250,             // passages that are further behind the first one aren't shown
     LEAD_MOST = 400,        // a greater lead, as among few passages, counts no more
     // with a cross-encoder, whose logits lie between -11 and 11
-    LOGIT = 50,
+    LOGIT = 70,
     LOGIT_MAX = 20,
-    RERANKED_ANSWER = 650,  // a tenth of the first passage's score, and its lead
-    RERANKED_LEAST = -125,  // that the cross-encoder gives to an answer
-    RERANKED_BAND = 200,
+    RERANKED_ANSWER = 720,  // a tenth of the first passage's score, and its lead
+    RERANKED_LEAST = -280,  // that the cross-encoder gives to an answer
+    RERANKED_BAND = 280,
 };
 
 static bool is_same(struct slice a, struct slice b)
@@ -86,9 +85,7 @@ static enum ranking_fit fit_by_words(const struct ranking *r, const struct ranki
     if (r->scores[0] < (s->question.personal ? WORDS_NEAR_PERSONAL : WORDS_NEAR)) return RANKING_NONE;
     const int64_t lead = r->scores[0] - (r->candidates > 1 ? r->scores[1] : 0);
     const int64_t weight = LEAD + (int64_t)LEAD_PER_WORD * s->question.weight / 1000;
-    const bool asked = s->passages && s->passages[r->passages[0]].question.size;
-    return r->scores[0] + lead * weight / 1000 >= (asked ? WORDS_ANSWER_ASKED : WORDS_ANSWER) ? RANKING_ANSWER
-                                                                                              : RANKING_NEAR;
+    return r->scores[0] + lead * weight / 1000 >= WORDS_ANSWER ? RANKING_ANSWER : RANKING_NEAR;
 }
 
 static int32_t lead_of(const struct ranking *r, int32_t most)

@@ -25,7 +25,8 @@ enum {
     IN_ANSWER = 700,
     OTHER_ENDING = 850,
     PART = 600,
-    FUNCTION_WORD = 150,
+    IN_PIECE_BEFORE = 350,  // of the same paragraph, which often names the subject
+    FUNCTION_WORD = 250,
 };
 
 enum field { FIELD_TITLE, FIELD_TEXT, FIELD_COLUMNS, FIELD_NAME };
@@ -49,6 +50,7 @@ struct indexed {
     uint16_t text, title;  // words, without function words
     uint16_t weight;       // title_weight of the title's words
     bool answer : 1, cells : 1, continues : 1;
+    bool follows : 1;  // the passage before it is a piece of the same paragraph
 };
 
 struct word_index {
@@ -63,8 +65,8 @@ struct word_index {
     uint32_t term_count, term_capacity;
     uint32_t *slots, slot_count;  // hash table: number of a term + 1
     struct posting *postings;
-    struct indexed *passages;
-    uint32_t count, titles;  // passages, and those with a title
+    struct indexed *passages;  // and a zeroed one behind them
+    uint32_t count, titles;    // passages, and those with a title
     uint64_t text_words, title_words;
 };
 
@@ -214,6 +216,10 @@ static bool add_passage(struct word_index *w, struct building *b, const struct p
     struct indexed *made = &w->passages[b->passage];
     const struct slice texts[] = {p->question.size ? p->question : p->heading, p->text};
     *made = (struct indexed){.answer = p->question.size > 0, .cells = p->cells, .continues = p->continues};
+    if (p->continues) {
+        const uint8_t *gap = p[-1].text.data + p[-1].text.size;
+        made->follows = p->text.data - gap < 2;
+    }
     b->language = language_of_texts(&w->function_words, w->unicode, texts, 2, w->language, 2);
     const bool good = add_words(w, b, texts[0], FIELD_TITLE) && add_words(w, b, texts[1], FIELD_TEXT) &&
                       add_words(w, b, p->header, FIELD_COLUMNS) && add_words(w, b, name, FIELD_NAME);
@@ -451,6 +457,11 @@ static void count_word(struct search *s, const struct word *word, bool function)
     s->rarities += rarity;
     s->weight += word->unspaced ? rarity / UNSPACED : rarity;
     s->title += title_weight(word, function);
+    for (uint32_t i = 0; i < s->touched_count && !function; i++) {
+        struct tally *t = &s->tallies[s->touched[i]];
+        if (w->passages[s->touched[i] + 1].follows && !t[1].word.value)
+            t[1].sum += (t->word.whole ? rarity : as_part) * t->word.value * IN_PIECE_BEFORE / 1000;
+    }
     for (uint32_t i = 0; i < s->touched_count; i++) {
         const uint32_t passage = s->touched[i];
         struct tally *t = &s->tallies[passage];

@@ -13,9 +13,9 @@
 #include "core/json_values.h"
 #include "core/sign.h"
 
-enum { ABOUT_LIMIT = 4096, COPY_SIZE = 1 << 20, FILE_NAME = RUN_OWN_SIZE + 16 };
+enum { ABOUT_LIMIT = 4096, LIST_LIMIT = 2 << 20, COPY_SIZE = 1 << 20, FILE_NAME = RUN_OWN_SIZE + 16 };
 
-static const char about[] = "json", documents[] = "docs";
+static const char about[] = "json", documents[] = "docs", listed[] = "list";
 
 static void file_of(char out[FILE_NAME], const char *name, const char *what)
 {
@@ -118,7 +118,7 @@ static enum core_err write_about(const struct home *home, const struct named_tex
     return err;
 }
 
-enum core_err named_texts_add(const struct home *home, struct named_texts *data, int from)
+enum core_err named_texts_add(const struct home *home, struct named_texts *data, int from, const char *files)
 {
     char file[FILE_NAME];
     struct stat st;
@@ -133,6 +133,8 @@ enum core_err named_texts_add(const struct home *home, struct named_texts *data,
     if (err) return err;
     err = home_make_end(&making, copy(&making, from, (uint64_t)st.st_size));
     random_bytes(data->salt.bytes, sizeof data->salt.bytes);
+    file_of(file, data->name, listed);
+    if (!err && files) err = home_write(home, file, (struct slice){(const uint8_t *)files, strlen(files)});
     if (!err) err = write_about(home, data);
     if (err) named_texts_remove(home, data->name);
     return err;
@@ -146,6 +148,32 @@ void named_texts_remove(const struct home *home, const char *name)
     home_remove(home, file);
     file_of(file, name, documents);
     home_remove(home, file);
+    file_of(file, name, listed);
+    home_remove(home, file);
+}
+
+// An older program may have replaced the text, and left the list.
+json_t *named_texts_files(const struct home *home, const char *name, uint64_t size)
+{
+    char file[FILE_NAME];
+    uint8_t *bytes;
+    size_t length, i;
+    const json_t *entry;
+    if (!run_own_valid(name)) return NULL;
+    file_of(file, name, listed);
+    if (home_read(home, file, LIST_LIMIT, &bytes, &length)) return NULL;
+    json_t *files = json_loadb((const char *)bytes, length, 0, NULL);
+    bool good = json_array_size(files) > 0;
+    free(bytes);
+    json_array_foreach(files, i, entry)
+    {
+        const json_int_t part = json_integer_value(json_object_get(entry, "bytes"));
+        good = good && json_is_string(json_object_get(entry, "name")) && part > 0 && (uint64_t)part <= size;
+        size -= good ? (uint64_t)part : 0;
+    }
+    if (good && !size) return files;
+    json_decref(files);
+    return NULL;
 }
 
 // ---- for runs ----

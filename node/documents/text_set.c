@@ -30,42 +30,65 @@ static void copy_name(char out[TEXT_SOURCE_NAME], const char *name)
 struct slice text_source_label(const struct text_source *s, char out[TEXT_SOURCE_LABEL])
 {
     const char *dot = strrchr(s->name, '.');
-    const int stem = (int)(dot && dot > s->name && !s->named ? (size_t)(dot - s->name) : strlen(s->name));
+    const int stem = (int)(dot && dot > s->name ? (size_t)(dot - s->name) : strlen(s->name));
     const int size = snprintf(out, TEXT_SOURCE_LABEL, "%s%s%.*s", s->folder, s->folder[0] ? "/" : "", stem, s->name);
     return (struct slice){(const uint8_t *)out, (size_t)size};
 }
 
-static bool open_named(const struct home *home, struct text_source *s, const char *name, int *file)
+// {"name", "folder", "bytes"}
+static bool read_file(const json_t *file, struct text_source *s)
 {
-    struct stat about;
-    *file = named_texts_open(home, name);
-    if (*file < 0) return false;
+    const char *name = json_string_value(json_object_get(file, "name"));
+    const char *folder = json_string_value(json_object_get(file, "folder"));
+    const json_int_t bytes = json_integer_value(json_object_get(file, "bytes"));
+    if (!name || bytes <= 0) return false;
     copy_name(s->name, name);
-    s->named = true;
-    if (fstat(*file, &about)) return false;
-    s->bytes = (uint64_t)about.st_size;
-    s->time = about.st_mtim;
+    if (folder) copy_text(s->folder, folder);
+    s->bytes = (uint64_t)bytes;
     return true;
 }
 
-static bool read_source(const struct home *home, const json_t *source, struct text_source *s)
+// Adds zeroed sources. NULL: no memory.
+static struct text_source *add_sources(struct text_set *t, size_t count)
+{
+    struct text_source *grown = realloc(t->sources, (t->source_count + count) * sizeof *grown);
+    if (!grown) return NULL;
+    t->sources = grown;
+    t->source_count += (uint32_t)count;
+    return memset(grown + t->source_count - count, 0, count * sizeof *grown);
+}
+
+// Adds a source for each file of a named text, or one for all of them where `room` is too small.
+static bool add_named(struct text_set *t, const struct home *home, const char *name, const char *title, size_t room)
+{
+    struct stat about;
+    const int file = named_texts_open(home, name);
+    const bool found = file >= 0 && !fstat(file, &about);
+    if (file >= 0) close(file);
+    if (!found) return false;
+    json_t *files = named_texts_files(home, name, (uint64_t)about.st_size);
+    const size_t count = files && json_array_size(files) <= room ? json_array_size(files) : 1;
+    struct text_source *s = add_sources(t, count);
+    for (size_t i = 0; s && i < count; i++) {
+        if (count == 1 || !read_file(json_array_get(files, i), &s[i])) {
+            copy_name(s[i].name, title ? title : name);
+            s[i].bytes = (uint64_t)about.st_size;
+        }
+        memcpy(s[i].named, name, strlen(name) + 1);
+        s[i].from = i ? s[i - 1].from + s[i - 1].bytes : 0;
+        s[i].time = about.st_mtim;
+    }
+    json_decref(files);
+    return s != NULL;
+}
+
+static bool add_source(struct text_set *t, const struct home *home, const json_t *source, size_t room)
 {
     const char *text = json_string_value(json_object_get(source, "text"));
-    const char *name = json_string_value(json_object_get(source, "name"));
     const char *object = json_string_value(json_object_get(source, "object"));
-    const char *folder = json_string_value(json_object_get(source, "folder"));
-    const json_int_t bytes = json_integer_value(json_object_get(source, "bytes"));
-    int file = -1;
-    if (text) {
-        const bool good = open_named(home, s, text, &file);
-        if (file >= 0) close(file);
-        return good;
-    }
-    if (!name || bytes <= 0) return false;
-    copy_name(s->name, name);
-    if (folder && !object) copy_text(s->folder, folder);
-    s->bytes = (uint64_t)bytes;
-    return !object || hex_decode(s->object.bytes, CORE_HASH_SIZE, object);
+    if (text) return add_named(t, home, text, json_string_value(json_object_get(source, "title")), room);
+    struct text_source *s = add_sources(t, 1);
+    return s && read_file(source, s) && (!object || hex_decode(s->object.bytes, CORE_HASH_SIZE, object));
 }
 
 struct text_set *text_set_new(const struct home *home, const json_t *sources, const struct stat *file,
@@ -76,13 +99,14 @@ struct text_set *text_set_new(const struct home *home, const json_t *sources, co
     if (!t) return NULL;
     t->file = *file;
     t->cutting = cutting;
-    t->sources = calloc(count, sizeof *t->sources);
-    while (t->sources && t->source_count < count &&
-           read_source(home, json_array_get(sources, t->source_count), &t->sources[t->source_count]))
-        t->source_count++;
-    if (t->source_count == count) return t;
-    text_set_free(t);
-    return NULL;
+    for (size_t i = 0; i < count; i++) {
+        // mycel 1.0 took a named text as one document.
+        const size_t room = cutting == CUTTING_1_0 ? 1 : DOCUMENT_FILES_MAX - t->source_count - (count - 1 - i);
+        if (add_source(t, home, json_array_get(sources, i), room)) continue;
+        text_set_free(t);
+        return NULL;
+    }
+    return t;
 }
 
 void text_set_free(struct text_set *t)
@@ -119,10 +143,10 @@ bool text_set_equal(const struct text_set *a, const struct text_set *b)
     return hash_equal(&a->hash, &b->hash) && same_sources(a, b);
 }
 
-static enum core_err copy_file(struct text_set *t, uint64_t from, int file, uint64_t size)
+static enum core_err copy_file(struct text_set *t, uint64_t from, int file, uint64_t begin, uint64_t size)
 {
     for (uint64_t at = 0; at < size;) {
-        const ssize_t n = pread(file, t->bytes + from + at, size - at, (off_t)at);
+        const ssize_t n = pread(file, t->bytes + from + at, size - at, (off_t)(begin + at));
         if (n < 0 && errno == EINTR) continue;
         if (n <= 0) return CORE_ERR_IO;
         at += (uint64_t)n;
@@ -133,7 +157,7 @@ static enum core_err copy_file(struct text_set *t, uint64_t from, int file, uint
 // Is it behind the program's file?
 static bool is_apart(const struct text_source *s)
 {
-    return s->named || !hash_is_zero(&s->object);
+    return s->named[0] || !hash_is_zero(&s->object);
 }
 
 // Copies the sources of an object, which are next to each other. Returns their number; 0: an error.
@@ -163,18 +187,18 @@ static enum core_err copy_all(struct text_set *t, const struct home *home, struc
     }
     if (t->size > TEXT_SET_BYTES) return CORE_ERR_TOO_LARGE;
     if (!(t->bytes = malloc(t->size + 1))) return CORE_ERR_NO_MEMORY;
-    enum core_err err = file >= 0 ? copy_file(t, 0, file, at) : CORE_ERR_OK;
+    enum core_err err = file >= 0 ? copy_file(t, 0, file, 0, at) : CORE_ERR_OK;
     for (uint32_t i = 0; !err && i < t->source_count; i++) {
         const struct text_source *s = &t->sources[i];
-        const int named = s->named ? named_texts_open(home, s->name) : -1;
+        const int named = s->named[0] ? named_texts_open(home, s->named) : -1;
         if (!hash_is_zero(&s->object)) {
             const uint32_t count = copy_object(t, at, store, i);
             if (!count) return CORE_ERR_NOT_FOUND;
             for (uint32_t k = 0; k < count; k++) at += t->sources[i + k].bytes;
             i += count - 1;
         }
-        if (!s->named) continue;
-        err = named >= 0 ? copy_file(t, at, named, s->bytes) : CORE_ERR_NOT_FOUND;
+        if (!s->named[0]) continue;
+        err = named >= 0 ? copy_file(t, at, named, s->from, s->bytes) : CORE_ERR_NOT_FOUND;
         if (named >= 0) close(named);
         at += s->bytes;
     }

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "core/hash.h"
+#include "jobs/train/run_spec.h"
 #include "node/home/home.h"
 #include "search/encoder_profile.h"
 #include "search/packed_embeddings.h"
@@ -21,11 +22,12 @@ struct shared_store;
 
 struct text_source {
     char name[TEXT_SOURCE_NAME];    // of the document; never a path
-    char folder[TEXT_SOURCE_NAME];  // that tells it from the others, such as "bills/2024"; only of the program's file
+    char folder[TEXT_SOURCE_NAME];  // that tells it from the others, such as "bills/2024"; never of a run's
     uint64_t bytes;
-    bool named;               // a text of named_texts.h, not a part of the program's file
+    char named[RUN_OWN_SIZE];  // a text of named_texts.h that it is a part of; "": it is one of the program's file ..
+    uint64_t from;             // its place in the named text
     struct core_hash object;  // .. or a part of this object (run_documents.h), of the same one as others; zero: neither
-    struct timespec time;     // when that one was added
+    struct timespec time;     // when the named text was added
 };
 
 struct text_set {
@@ -51,8 +53,8 @@ struct text_set {
 };
 
 // Reads `sources`: {"name", "folder" if any, "bytes"} in the order of the file, {"name", "bytes", "object"}, and
-// {"text": NAME} for named texts. `file` is zeroed if there is none. NULL: they are malformed, a text is missing, or
-// there is no memory.
+// {"text": NAME, "title" if any} for named texts. `file` is zeroed if there is none. NULL: they are malformed, a text
+// is missing, or there is no memory.
 struct text_set *text_set_new(const struct home *home, const json_t *sources, const struct stat *file,
                               enum passage_cutting cutting);
 void text_set_free(struct text_set *t);  // accepts NULL

@@ -21,13 +21,14 @@ struct add_job {
     uint64_t session;
     int file;
     struct named_texts data;
+    char *files;  // their list; NULL: none
 };
 
 static void add_run(struct worker_job *job, struct worker *w)
 {
     (void)w;
     struct add_job *j = (struct add_job *)job;
-    job->err = named_texts_add(j->home, &j->data, j->file);
+    job->err = named_texts_add(j->home, &j->data, j->file, j->files);
 }
 
 static void add_done(struct worker_job *job)
@@ -40,6 +41,7 @@ static void add_done(struct worker_job *job)
     else if (s)
         session_end(s, 0, named_texts_json(&j->data));
     close(j->file);
+    free(j->files);
     free(j);
 }
 
@@ -89,6 +91,7 @@ void verb_data_add(struct work_parts *p, struct session *s)
         session_fail(s, CORE_ERR_USAGE, "update the command line", "no file came with the request");
         return;
     }
+    const json_t *files = json_object_get(s->request, "files");
     struct add_job *j = calloc(1, sizeof *j);
     if (!j) {
         close(file);
@@ -100,6 +103,7 @@ void verb_data_add(struct work_parts *p, struct session *s)
                           .control = s->server,
                           .session = s->serial,
                           .file = file,
+                          .files = json_array_size(files) ? json_dumps(files, JSON_COMPACT) : NULL,
                           .data = data};
     worker_submit(&p->devices->aside.worker, &j->job);
 }

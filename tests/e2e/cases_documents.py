@@ -137,7 +137,7 @@ def a_reranker_orders_passages_anew(world):
     at = address(peer.json("serve", name, "--listen", "127.0.0.1:0")["url"])
     told = request(at, "POST", "/v1/rerank", {"model": name, "query": question, "documents": [" ".join(row) for row in ROWS.items()]})[2]
     logits = {list(ROWS)[result["index"]]: result["relevance_score"] for result in told["results"]}
-    wanted = {row: score + 50 * logits[row] for row, score in before.items()}
+    wanted = {row: score + 70 * logits[row] for row, score in before.items()}
     after = ask_encoded(peer, table, question)["sources"]
     equal(after[0]["question"], max(wanted, key=lambda row: wanted[row]), f"the best of {wanted}")
     expect(abs(after[0]["score"] - max(wanted.values())) <= 1, f"{after[0]}, not {wanted}")

@@ -1,4 +1,4 @@
-"""Finding passages: names of files and folders count and stay on this machine, a follow-up keeps its subject, and receipts name the cutting."""
+"""Finding passages: names of files and folders count, and reach others only if the owner is told, a follow-up keeps its subject, and receipts name the cutting."""
 import json
 import os
 import pathlib
@@ -6,6 +6,8 @@ import shutil
 from typing import Any
 
 from cases_dialects import address
+from cases_documents import files_with, learn
+from cases_models import add_model
 from cases_serve import request
 from harness import ROOT, Peer, World, case, equal, expect
 from steered_model import steered_gguf
@@ -41,6 +43,12 @@ def chat(at: tuple[str, int], *questions: str) -> dict[str, Any]:
     return dict(request(at, "POST", "/v1/chat/completions", {"model": "otter", "messages": messages[:-1], "max_tokens": 32})[2])
 
 
+def replay(peer: Peer, receipt: dict[str, Any], body: dict[str, Any]) -> str:
+    """The answer that a receipt leads to."""
+    held, asked = peer.world.file("receipt", json.dumps({"receipt": receipt})), peer.world.file("asked", json.dumps(body))
+    return str(peer.json("serve", "verify", held, "--request", asked)["text"])
+
+
 @case
 def folders_tell_files_apart(world: World) -> None:
     """A question finds a file by its name or its folder's, and files of one name are told apart; folders above the named ones never appear."""
@@ -55,6 +63,29 @@ def folders_tell_files_apart(world: World) -> None:
     equal(ask(peer, "window cleaning", *files)[1], [("2024", "invoice.txt"), ("2025", "invoice.txt")], "the same, each named by itself")
     told = peer.run("chat", "otter", "--with", world.path("private/bills"), "--prompt", "window cleaning").err
     expect("2024/invoice.txt; 2025/invoice.txt" in told, f"the note: {told}")
+
+
+@case
+def named_texts_keep_their_files(world: World) -> None:
+    """`data add` says that answers name files and folders, and they do, in receipts too; trainers get no folder."""
+    peer = otter(world)
+    write(world, {f"bills/{folder}/invoice.txt": f"The window cleaning costs {euros} euros.\n" * 9 for folder, euros in (("heron", 120), ("walrus", 155))})
+    told = peer.run("data", "add", world.path("bills"), "--name", "bills").err
+    expect("name its files and their folders" in told, f"the owner isn't told: {told}")
+    at = address(peer.json("serve", "otter", "--with", "bills", "--listen", "127.0.0.1:0")["url"])
+    cited = chat(at, "window cleaning walrus")["choices"][0]["message"]["annotations"][0]
+    equal((cited["filename"], "155" in cited["quote"]), ("invoice.txt", True), "a served answer, by its folder")
+    body = {"model": "otter", "messages": [{"role": "user", "content": "window cleaning"}]}
+    both = request(at, "POST", "/v1/chat/completions", body)[2]
+    said = both["choices"][0]["message"]["content"]
+    expect("heron/invoice.txt" in said and "walrus/invoice.txt" in said, f"files of one name: {said}")
+    equal(replay(peer, json.loads(peer.run("serve", "receipt", both["id"]).out)["receipt"], body), said, "the same answer by its receipt")
+    add_model(world, peer)
+    for name, data in (("named", "name:bills"), ("plain", world.path("bills"))):
+        learn((peer,), data, name)
+    equal(files_with(peer.home, "walrus"), ["bills.list"], "files of the home with a folder's name, of which trainers would get the store's")
+    told = peer.run("data", "add", world.path("bills/heron/invoice.txt"), "--name", "bills").err
+    equal(("folders" in told, files_with(peer.home, "walrus")), (False, []), "one file in their place")
 
 
 @case
@@ -78,14 +109,10 @@ def receipts_of_1_0_replay(world: World) -> None:
     peer = otter(world)
     shutil.unpack_archive(KEPT / "data.tar.xz", peer.home)
     at = address(peer.json("serve", "otter", "--with", "house", "--listen", "127.0.0.1:0")["url"])
-
-    def replay(receipt: dict[str, Any], body: dict[str, Any]) -> str:
-        return str(peer.json("serve", "verify", world.file("receipt", json.dumps({"receipt": receipt})), "--request", world.file("asked", json.dumps(body)))["text"])
-
     kept = json.loads((KEPT / "answers.json").read_text("utf-8"))
     for old in kept:
-        equal(replay(old["receipt"], old["request"]), old["text"], f"the answer to {old['request']}")
+        equal(replay(peer, old["receipt"], old["request"]), old["text"], f"the answer to {old['request']}")
     told = request(at, "POST", "/v1/chat/completions", kept[2]["request"])[2]
     said, receipt = told["choices"][0]["message"]["content"], json.loads(peer.run("serve", "receipt", told["id"]).out)["receipt"]
     equal((kept[2]["text"].endswith("。"), said.endswith("。"), receipt["documents"]["cutting"]), (False, True, 2), "ends of the old and the new answer, and the cutting")
-    equal(replay(receipt, kept[2]["request"]), said, "the new answer")
+    equal(replay(peer, receipt, kept[2]["request"]), said, "the new answer")

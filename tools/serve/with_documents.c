@@ -19,14 +19,14 @@
 #include "tools/cli/input.h"
 #include "tools/cli/name_resolution.h"
 #include "tools/data/data.h"
+#include "tools/data/file_list.h"
 
 enum { FETCH_AGAIN_S = 60 };
 
 static struct {
     int file;         // -1: nothing was read
-    json_t *sources;  // [{"name", "bytes"}]
+    json_t *sources;  // named texts, then those of file_list.h
     uint64_t stamp;   // of the files when they were read
-    uint64_t read;    // bytes of the files before
     bool told_words, told_way;
     bool shows_part;  // the terminal's last line says which part is being read
     char told_readers[512];
@@ -61,54 +61,12 @@ static uint64_t stamp_of(const struct call *call)
     return stamp;
 }
 
-static const char *base_of(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    return slash && slash[1] ? slash + 1 : path;
-}
-
-// Where the folders begin that tell a file from the others: below the folder of --with, or with that one if there are
-// several. A file that is named itself has none, unless another one has its name: then from where they differ.
-static const char *folders_of(const struct data_order *order, const char *path)
-{
-    const char *from = base_of(path);
-    for (size_t i = 0; i < order->count; i++) {
-        const char *word = order->paths[i];
-        size_t size = strlen(word);
-        while (size && word[size - 1] == '/') size--;
-        if (strncmp(word, path, size) == 0 && path[size] == '/') {
-            const char *slash = memrchr(path, '/', size);
-            from = order->count == 1 ? path + size : slash ? slash : path;
-            break;
-        }
-        size_t same = 0;
-        while (word[same] && word[same] == path[same]) same++;
-        while (same && path[same - 1] != '/') same--;
-        if (strcmp(base_of(word), base_of(path)) == 0 && path + same < from) from = path + same;
-    }
-    for (size_t dots; from[dots = strspn(from, ".")] == '/';) from += dots + 1;
-    return from;
-}
-
-static void add_source(void *context, const char *path, uint64_t end)
-{
-    const char *base = base_of(path), *folders = folders_of(context, path);
-    if (end == given.read) return;  // such as a page of pictures
-    json_t *name = json_string(base),
-           *folder = folders < base ? json_stringn(folders, (size_t)(base - 1 - folders)) : NULL;
-    if (!name) name = json_string("document");  // its name isn't UTF-8
-    json_array_append_new(given.sources, json_pack("{s:o, s:o*, s:I}", "name", name, "folder", folder, "bytes",
-                                                   (json_int_t)(end - given.read)));
-    given.read = end;
-}
-
 static void forget(void)
 {
     if (given.file >= 0) close(given.file);
     json_decref(given.sources);
     given.file = -1;
     given.sources = NULL;
-    given.read = 0;
 }
 
 // Is it a text of `data ls`? Prints an error if it is also a file. Returns the exit status.
@@ -157,8 +115,9 @@ static int read_all(struct call *call)
         }
         if (!named) paths[count++] = word;
     }
-    struct data_order order = {
-        .paths = paths, .count = count, .quoted = true, .what = "document", .read = add_source, .context = &order};
+    struct file_list list = {.files = given.sources, .paths = paths, .count = count};
+    const struct data_order order = {
+        .paths = paths, .count = count, .quoted = true, .what = "document", .read = file_list_add, .context = &list};
     if (!status && count) {
         status = data_read(call, &order, &given.file, &summary);
         if (!status) output_note(&call->out, "%s", summary.text);

@@ -306,13 +306,13 @@ static void a_cross_encoder_orders_anew(void **state)
     assert_int_equal(r.passages[1], 2);
     float logits[RANKING_CANDIDATES] = {-6, -1, -6};
     for (int i = 3; i < RANKING_CANDIDATES; i++) logits[i] = -9;
-    ranking_rerank(&r, logits);  // 590 - 50 is before 600 - 300
+    ranking_rerank(&r, logits);  // 590 - 70 is before 600 - 420
     assert_int_equal(r.fit, RANKING_NEAR);
     assert_int_equal(r.passages[0], 2);
-    assert_int_equal(r.scores[0], 540);
+    assert_int_equal(r.scores[0], 520);
     assert_int_equal(r.count, 1);  // the next one is too far behind to be shown
     r = ranked(NULL, similarity, 10, 0, NULL);
-    for (int i = 0; i < RANKING_CANDIDATES; i++) logits[i] = i == 1 ? -3 : -12;
+    for (int i = 0; i < RANKING_CANDIDATES; i++) logits[i] = i == 1 ? -5 : -20;
     ranking_rerank(&r, logits);  // far before the others, and yet no answer
     assert_int_equal(r.fit, RANKING_NEAR);
     assert_int_equal(r.passages[0], 2);

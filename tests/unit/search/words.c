@@ -192,6 +192,19 @@ static void a_section_is_found_at_its_beginning(void **state)
     assert_true(finds(l, "Is there a deposit for the kitchen?", "deposit"));
 }
 
+static void a_piece_has_the_subject_of_the_one_before(void **state)
+{
+    struct library *l = *state;
+    char text[1024] = "# Boats\n\nIt was sold.\n\n# Fleet\n\nThe Heron is our oldest.";
+    for (size_t i = 0; i < 11; i++)
+        snprintf(text + strlen(text), sizeof text - strlen(text), " Many crews have rowed in her here.");
+    snprintf(text + strlen(text), sizeof text - strlen(text), " In the end it was sold to Odile.");
+    add_file(l, "", text);
+    assert_int_equal(l->passages.count, 3);
+    (void)finds(l, "Was the Heron sold?", "");
+    assert_true(l->matches[2].score > l->matches[0].score);
+}
+
 static void a_question_with_a_passages_words_is_no_general_one(void **state)
 {
     struct library *l = *state;
@@ -267,6 +280,7 @@ int main(void)
         WITH_LIBRARY(columns_count_and_an_exact_word_wins),
         WITH_LIBRARY(names_of_files_and_folders_count),
         WITH_LIBRARY(a_section_is_found_at_its_beginning),
+        WITH_LIBRARY(a_piece_has_the_subject_of_the_one_before),
         WITH_LIBRARY(a_question_with_a_passages_words_is_no_general_one),
         cmocka_unit_test(short_questions_and_those_with_and_may_follow_up),
         WITH_LIBRARY(a_follow_up_keeps_its_subject),
