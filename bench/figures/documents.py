@@ -7,7 +7,10 @@ limits of search/ were chosen. Questions are `plain` (a row's question in other 
 
 A cell counts answers whose first passage is the right one, then those that show it among up to three, and those marked as certain.
 `nearest question` is the simplest search: the row whose question is nearest by the wide encoder. --quote lets the model write from the
-passages instead, and counts answers with the expected words. --passages N measures a search in N passages."""
+passages instead, and counts answers with the expected words. --passages N measures a search in N passages.
+
+--set FILE asks a public set's questions instead, beside BM25; bench/figures/public_sets.py has the format. Its general questions are those of
+the German club if the file's name ends with -de, and else those of the English one."""
 import argparse
 import csv
 import json
@@ -15,6 +18,7 @@ import math
 import os
 import re
 import time
+from collections import Counter
 from collections.abc import Iterable
 from operator import mul
 from typing import Any, NamedTuple
@@ -30,6 +34,7 @@ from figures.common import (
     print_machine,
     print_row,
 )
+from figures.public_sets import Bm25, Passage, PublicSet
 from figures.server import Server
 
 CLUBS = os.path.join(ROOT, "bench", "figures", "clubs")
@@ -115,7 +120,8 @@ def count_quoted(peer: Peer, model: str, answers: list[tuple[Answer, Question]])
 def measure_club(peer: Peer, club: str, args: argparse.Namespace) -> None:
     rows, name = lines_of(f"{club}.txt"), os.path.basename(club)
     words = ("--with", write_table(peer.world.path(f"{name}.csv"), rows), "--with", os.path.join(CLUBS, f"{club}.md"))
-    await_encoder(peer, args.model, *words)
+    if not args.words:
+        await_encoder(peer, args.model, *words)
     cells: list[str] = []
     times: list[float] = []
     for kind in ("plain", "indirect", "prose"):
@@ -127,11 +133,29 @@ def measure_club(peer: Peer, club: str, args: argparse.Namespace) -> None:
         wrong = sum(a.fit == "answer" for a, _ in answers) - certain
         times.extend(float(a.search["ms"]) for a, _ in answers)
         cells.append(f"{len(first)} first, {shown} shown, {certain} certain, {wrong} certain and wrong, of {len(answers)}")
-        cells[-1] += f"; nearest question {count_nearest(peer, rows, questions)}" if kind != "prose" else ""
+        cells[-1] += f"; nearest question {count_nearest(peer, rows, questions)}" if kind != "prose" and WIDE in args.models else ""
         cells[-1] += f"; quoted {count_quoted(peer, args.model, answers)}" if args.quote else ""
     unanswered, general = ([Answer(peer, args.model, q.text, *words).fit for q in questions_of(club, kind)] for kind in ("unanswered", "general"))
     print_row(name, *cells, f"{unanswered.count('answer')} certain, {unanswered.count('none')} the model's own, of {len(unanswered)}",
               f"{general.count('none')} of {len(general)}", median_and_range(times, 0, " ms"))
+
+
+def measure_set(peer: Peer, path: str, args: argparse.Namespace) -> None:
+    name = os.path.basename(path).removesuffix(".json")
+    public, words = PublicSet(path, peer.world.path(name)), ("--with", peer.world.path(name))
+    bm25, count = Bm25(public.passages), Counter[str]()
+    if not args.words:
+        await_encoder(peer, args.model, *words)
+    for question in public.answerable:
+        answer = Answer(peer, args.model, question["q"], *words)
+        found = [Passage(source["document"], source["row"], "", text) for source, text in zip(answer.search["sources"], answer.passages, strict=True)]
+        ours, theirs = ([public.is_right(question, passage) for passage in some] for some in (found, bm25.best(question["q"])))
+        count.update(first=int(any(ours[:1])), shown=int(any(ours)), their_first=int(theirs[0]), their_shown=int(any(theirs)))
+        count[answer.fit if answer.fit != "answer" else "right" if ours[0] else "wrong"] += 1
+    general = [q.text for q in questions_of("german" if name.endswith("-de") else "english", "general")]
+    others, own = ([Answer(peer, args.model, text, *words).fit for text in texts] for texts in (public.unanswerable, general))
+    print_row(name, len(public.answerable), f"{count['first']}; {count['shown']}", f"{count['their_first']}; {count['their_shown']}",
+              f"{count['right']}; {count['wrong']}", count["none"], f"{others.count('answer')} of {len(others)}", f"{own.count('none')} of {len(own)}")
 
 
 def measure_speed(peer: Peer, args: argparse.Namespace) -> None:
@@ -171,13 +195,22 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     parser.add_argument("--choose", action="store_true", help="ask the questions that choose the limits")
     parser.add_argument("--quote", action="store_true", help="let the model write from stored answers")
     parser.add_argument("--no-reranker", action="store_true", help="find passages by words and the encoder alone")
+    parser.add_argument("--words", action="store_true", help="find passages by words alone")
+    parser.add_argument("--set", action="append", metavar="FILE", help="ask this public set's questions; repeatable")
     parser.add_argument("--passages", type=int, default=0, help="measure a search in so many")
     parser.add_argument("--wide", action="store_true", help="use the encoder for other languages")
     parser.add_argument("--language", choices=LANGUAGES, action="append", help="only this one; repeatable")
     args = parser.parse_args(words)
+    args.models = [] if args.words else [*[WIDE] * (args.wide or not args.set), *[NARROW] * (not args.wide), *[RERANKER] * (not args.no_reranker)]
     with open_world("documents", args.binary) as world:
-        peer = open_peer(world, args, [WIDE, *[NARROW] * (not args.wide), *[RERANKER] * (not args.no_reranker)])
+        peer = open_peer(world, args, args.models)
         print_machine(f", {load()}")
+        if args.set:
+            print_head("set", "questions", "first; shown", "BM25: first; of three", "certain: right; wrong", "the model's own", "unanswerable: certain",
+                       "general: the model's own")
+            for path in args.set:
+                measure_set(peer, path, args)
+            return
         if args.passages:
             measure_speed(peer, args)
             return
