@@ -48,14 +48,9 @@ static json_t *text_of(char *bytes, size_t size)
     return text;
 }
 
-// A file's name as its user knows it: with its folder, or the title of a named text.
-static json_t *title_of(const struct text_source *s, const json_t *given)
+// A file's name as its user knows it: with its folder.
+static json_t *title_of(const struct text_source *s)
 {
-    for (size_t i = 0; s->named && i < json_array_size(given); i++) {
-        const json_t *text = json_array_get(given, i);
-        if (json_is(json_object_get(text, "text"), s->name) && field(text, "title"))
-            return json_string(field(text, "title"));
-    }
     return json_pack("s++", s->folder, s->folder[0] ? "/" : "", s->name);
 }
 
@@ -68,7 +63,7 @@ bool answer_way_look(json_t *found, const json_t *request, const char *question,
     struct whole_answer a = {0};
     bool good = titles != NULL;
     for (uint32_t i = 0; good && i < set->source_count; i++) {
-        good = !json_array_append_new(kept, title_of(&set->sources[i], given));
+        good = !json_array_append_new(kept, title_of(&set->sources[i]));
         titles[i] = json_string_value(json_array_get(kept, i));
     }
     good = good && whole_question_answer(question, &set->passages, titles, &a);
