@@ -9,7 +9,7 @@ from cases_dialects import address
 from cases_documents import files_with, learn
 from cases_models import add_model
 from cases_serve import request
-from harness import ROOT, Peer, World, case, equal, expect
+from harness import ROOT, Peer, World, case, equal, expect, until
 from steered_model import steered_gguf
 
 COVERS = ("search", "node/documents", "node/serve/search", "tests/fixtures/receipts")
@@ -17,11 +17,11 @@ MAIN_CASES = ("folders_tell_files_apart", "receipts_of_1_0_replay")
 KEPT = pathlib.Path(ROOT, "tests", "fixtures", "receipts", "1.0")
 
 
-def otter(world: World) -> Peer:
+def otter(world: World, model: str = "") -> Peer:
     """A peer with a model, which fetches none for the search."""
     world.env["HF_HUB_OFFLINE"] = "1"
     peer: Peer = world.founder()
-    peer.run("model", "add", world.file("otter.gguf", steered_gguf([], [], untold="I am an otter.")), "--name", "otter")
+    peer.run("model", "add", model or world.file("otter.gguf", steered_gguf([], [], untold="I am an otter.")), "--name", "otter")
     return peer
 
 
@@ -106,9 +106,11 @@ def follow_ups_keep_their_subject(world: World) -> None:
 @case
 def receipts_of_1_0_replay(world: World) -> None:
     """Answers that mycel 1.0 signed come again from its passages, while new ones have the newest cutting, and name it."""
-    peer = otter(world)
-    shutil.unpack_archive(KEPT / "data.tar.xz", peer.home)
+    shutil.unpack_archive(KEPT / "data.tar.xz", world.path("kept"))
+    peer = otter(world, world.path("kept", "otter.gguf"))
+    shutil.copytree(world.path("kept", "data"), pathlib.Path(peer.home, "data"), dirs_exist_ok=True)
     at = address(peer.json("serve", "otter", "--with", "house", "--listen", "127.0.0.1:0")["url"])
+    until(lambda: [s["state"] for s in peer.json("serve", "ls")["served"]] == ["ready"], "the model is loaded")
     kept = json.loads((KEPT / "answers.json").read_text("utf-8"))
     for old in kept:
         equal(replay(peer, old["receipt"], old["request"]), old["text"], f"the answer to {old['request']}")
