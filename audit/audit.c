@@ -2619,16 +2619,21 @@ static void multiply(float *out, size_t out_row, int rows, int columns, struct v
 
 /* Products of whole numbers, for frozen matrices that the model's file holds so (profile lesson-q8). Both sides have
  * blocks of 32 numbers with a scale each; a block's sum is exact, and joins the others by one rounding. */
+struct whole_block {
+    float scale, least; /* a weight is scale * number + least */
+    int16_t numbers[32];
+};
+
 struct whole {
-    int rows, blocks; /* blocks in a row */
-    int8_t *numbers;
-    float *scales;
+    int rows, blocks, has_least; /* blocks in a row */
+    struct whole_block *block;
 };
 
 static struct {
     int rows, room;
     int16_t *numbers; /* block by block, and in it row by row */
     float *scales;    /* the same */
+    float *sums;      /* the same: a block's scale times the sum of its numbers */
     uint64_t size;
 } coarse;
 
@@ -2650,9 +2655,10 @@ static void make_coarse(const float *x, size_t row, int rows, int columns, float
     int blocks = (columns + 31) / 32, room = (rows + LANES - 1) / LANES * LANES;
     uint64_t size = (uint64_t)room * (uint64_t)blocks;
     if (size > coarse.size) {
-        free(coarse.numbers), free(coarse.scales);
+        free(coarse.numbers), free(coarse.scales), free(coarse.sums);
         coarse.numbers = allocate(size * 32 * sizeof *coarse.numbers);
         coarse.scales = allocate(size * sizeof *coarse.scales);
+        coarse.sums = allocate(size * sizeof *coarse.sums);
         coarse.size = size;
     }
     coarse.rows = rows, coarse.room = room;
@@ -2663,38 +2669,41 @@ static void make_coarse(const float *x, size_t row, int rows, int columns, float
             const float *from = x + (size_t)i * row + 32 * block;
             float factor;
             coarse.scales[at] = block_scale(from, 1, count, limit, &factor);
+            int32_t sum = 0;
             for (int k = 0; k < 32; k++)
-                coarse.numbers[at * 32 + (size_t)k] = k < count ? (int16_t)nearest(from[k] * factor) : 0;
+                sum += coarse.numbers[at * 32 + (size_t)k] = k < count ? (int16_t)nearest(from[k] * factor) : 0;
+            coarse.sums[at] = coarse.scales[at] * (float)sum;
         }
 }
 
-static void multiply_whole(float *out, size_t out_row, const struct whole *matrix, int chunk, int add)
+/* Multiplies the rounded rows with a matrix, and frees that. */
+static void multiply_whole(float *out, size_t out_row, struct whole matrix, int chunk, int add)
 {
     size_t room = (size_t)coarse.room;
     float *sum = allocate(3 * room * sizeof *sum), *exact = sum + room, *scale = exact + room;
-    for (int o = 0; o < matrix->rows; o++)
-        for (int block = 0, first = !add; block < matrix->blocks; first = 0) {
-            int end = block + chunk < matrix->blocks ? block + chunk : matrix->blocks;
+    for (int o = 0; o < matrix.rows; o++)
+        for (int block = 0, first = !add; block < matrix.blocks; first = 0) {
+            int end = block + chunk < matrix.blocks ? block + chunk : matrix.blocks;
             memset(sum, 0, room * sizeof *sum);
             for (; block < end; block++) {
-                size_t at = (size_t)o * (size_t)matrix->blocks + (size_t)block;
+                const struct whole_block w = matrix.block[(size_t)o * (size_t)matrix.blocks + (size_t)block];
                 const int16_t *x = coarse.numbers + (size_t)block * room * 32;
-                int16_t w[32];
-                for (int k = 0; k < 32; k++) w[k] = matrix->numbers[at * 32 + (size_t)k];
                 for (size_t i = 0; i < room; i++, x += 32) {
                     int32_t total = 0;
-                    for (int k = 0; k < 32; k++) total += x[k] * w[k];
+                    for (int k = 0; k < 32; k++) total += x[k] * w.numbers[k];
                     exact[i] = (float)total;
-                    scale[i] = matrix->scales[at] * coarse.scales[(size_t)block * room + i];
+                    scale[i] = w.scale * coarse.scales[(size_t)block * room + i];
                 }
                 for (size_t i = 0; i < room; i += LANES) fuse_lanes(sum + i, scale + i, 1, exact + i, LANES);
+                for (size_t i = 0; i < room && matrix.has_least; i += LANES)
+                    fuse_lanes(sum + i, &w.least, 0, coarse.sums + (size_t)block * room + i, LANES);
             }
             for (int i = 0; i < coarse.rows; i++) {
                 float *result = out + (size_t)i * out_row + o;
                 *result = first ? sum[i] : *result + sum[i];
             }
         }
-    free(sum);
+    free(sum), free(matrix.block);
 }
 
 /* ---- 11  The model --------------------------------------------------------------------------------------------------
@@ -2729,9 +2738,10 @@ static size_t add_tensor(int rows, int columns)
 
 /* A matrix of the model: trained itself, or frozen, with or without an adapter. */
 struct matrix {
-    int out, in, is_whole;
-    float *weight, *gradient;       /* [out][in]; the gradient only if it is trained */
-    struct whole forward, backward; /* is_whole: the file's numbers, and those of the transposed matrix */
+    int out, in;
+    float *weight, *gradient; /* [out][in]; the gradient only if it is trained */
+    const uint8_t *whole;     /* in place of `weight`: its whole numbers in the file, .. */
+    int type, paired;         /* .. their type, and whether its rows lie in pairs there */
     float *a, *a_gradient, *b, *b_gradient;
     float *thin; /* x A^T of the last forward pass, [rows][rank] */
 };
@@ -2821,7 +2831,15 @@ static void open_model_file(struct bytes all)
     file.data = ((size_t)(from.at - all.at) + alignment - 1) / alignment * alignment;
 }
 
-enum { F32 = 0, F16 = 1, Q8_0 = 8, BF16 = 30 };
+enum { F32 = 0, F16 = 1, Q4_0 = 2, Q4_1 = 3, Q5_0 = 6, Q5_1 = 7, Q8_0 = 8, Q4_K = 12, Q5_K = 13, Q6_K = 14, BF16 = 30 };
+
+/* So many numbers of a type lie together, in so many bytes. */
+static const struct {
+    size_t numbers, bytes;
+} packing[BF16 + 1] = {
+    [F32] = {1, 4},    [F16] = {1, 2},    [BF16] = {1, 2},     [Q4_0] = {32, 18},   [Q4_1] = {32, 20},   [Q5_0] = {32, 22},
+    [Q5_1] = {32, 24}, [Q8_0] = {32, 34}, [Q4_K] = {256, 144}, [Q5_K] = {256, 176}, [Q6_K] = {256, 210},
+};
 
 static const uint8_t *end_of_floats; /* where the last matrix of the type F32 ended, if its rows are in order */
 
@@ -2840,14 +2858,10 @@ static const uint8_t *find_weights(const char *name, int rows, int columns, int 
         if (!is_text(found, name)) continue;
         if (size[0] != (uint64_t)columns || size[1] != (uint64_t)rows || size[2] != 1 || size[3] != 1)
             wrong("it has another size");
-        if (*type == Q8_0 && columns % 32 == 0)
-            bytes = bytes / 32 * 34;
-        else if (*type == F16 || *type == BF16)
-            bytes *= 2;
-        else if (*type == F32)
-            bytes *= 4;
-        else
+        if (*type < 0 || *type > BF16 || !packing[*type].numbers)
             unable("this program doesn't know weights of the type %d", *type);
+        if ((size_t)columns % packing[*type].numbers) wrong("its rows don't fit its type");
+        bytes = bytes / packing[*type].numbers * packing[*type].bytes;
         if (file.data > file.all.left || offset > file.all.left - file.data ||
             bytes > file.all.left - file.data - offset)
             wrong("it lies behind the file's end");
@@ -2866,20 +2880,64 @@ static float half(uint32_t bits)
     return sign ? -value : value;
 }
 
+static int has_least(int type)
+{
+    return type == Q4_1 || type == Q5_1 || type == Q4_K || type == Q5_K;
+}
+
+/* Q4_K and Q5_K: eight blocks share two scales, of which each block has its multiples in 6 bits. */
+static void read_k_block(struct whole_block *block, const uint8_t *bytes, int type, int run)
+{
+    const uint8_t *p = bytes + 4, *low = bytes + (type == Q5_K ? 48 : 16) + 32 * (run / 2);
+    int scale = run < 4 ? p[run] & 63 : (p[run + 4] & 15) + 16 * (p[run - 4] >> 6);
+    int least = run < 4 ? p[run + 4] & 63 : (p[run + 4] >> 4) + 16 * (p[run] >> 6);
+    block->scale = half((uint32_t)read_little(bytes, 2)) * (float)scale;
+    block->least = -(half((uint32_t)read_little(bytes + 2, 2)) * (float)least);
+    for (int i = 0; i < 32; i++) block->numbers[i] = low[i] >> 4 * (run % 2) & 15;
+    for (int i = 0; i < 32 && type == Q5_K; i++) block->numbers[i] += 16 * (bytes[16 + i] >> run & 1);
+}
+
+/* Block number `at` of a matrix of whole numbers */
+static void read_block(struct whole_block *block, const uint8_t *weights, int type, size_t at)
+{
+    const uint8_t *bytes = weights + 32 * at / packing[type].numbers * packing[type].bytes;
+    int run = (int)(at % 8);
+    block->least = 0;
+    if (type == Q4_K || type == Q5_K) {
+        read_k_block(block, bytes, type, run);
+    } else if (type == Q6_K) { /* eight blocks share a scale, and each 16 numbers have a multiple of it */
+        const uint8_t *low = bytes + 64 * (run / 4) + 32 * (run % 2), *high = bytes + 128 + 32 * (run / 4);
+        block->scale = half((uint32_t)read_little(bytes + 208, 2));
+        for (int i = 0; i < 32; i++) {
+            int number = (low[i] >> 4 * (run % 4 / 2) & 15) + 16 * (high[i] >> 2 * (run % 4) & 3) - 32;
+            block->numbers[i] = (int16_t)(number * (int8_t)bytes[192 + 2 * run + i / 16]);
+        }
+    } else if (type == Q8_0) {
+        block->scale = half((uint32_t)read_little(bytes, 2));
+        for (int i = 0; i < 32; i++) block->numbers[i] = (int8_t)bytes[2 + i];
+    } else { /* the last 16 bytes have two numbers each, and the four before them may have a fifth bit for all */
+        const uint8_t *low = bytes + packing[type].bytes - 16;
+        uint64_t fifth = type == Q5_0 || type == Q5_1 ? read_little(low - 4, 4) : 0;
+        int middle = type == Q4_0 ? 8 : type == Q5_0 ? 16 : 0;
+        block->scale = half((uint32_t)read_little(bytes, 2));
+        if (has_least(type)) block->least = half((uint32_t)read_little(bytes + 2, 2));
+        for (int i = 0; i < 32; i++)
+            block->numbers[i] = (int16_t)((low[i % 16] >> 4 * (i / 16) & 15) + 16 * (int)(fifth >> i & 1) - middle);
+    }
+}
+
 static void unpack_row(float *out, const uint8_t *weights, int type, int row, int columns)
 {
     size_t first = (size_t)row * (size_t)columns;
-    for (int i = 0; i < columns; i++) {
-        size_t at = first + (size_t)i;
-        if (type == F32)
-            out[i] = float_of((uint32_t)read_little(weights + 4 * at, 4));
-        else if (type == F16)
-            out[i] = half((uint32_t)read_little(weights + 2 * at, 2));
-        else if (type == BF16)
-            out[i] = float_of((uint32_t)read_little(weights + 2 * at, 2) << 16);
-        else
-            out[i] = half((uint32_t)read_little(weights + at / 32 * 34, 2)) *
-                     (float)(int8_t)weights[at / 32 * 34 + 2 + at % 32];
+    for (int i = 0; i < columns && packing[type].numbers > 1; i += 32) {
+        struct whole_block block;
+        read_block(&block, weights, type, (first + (size_t)i) / 32);
+        for (int k = 0; k < 32; k++) out[i + k] = block.scale * (float)block.numbers[k];
+        for (int k = 0; k < 32 && has_least(type); k++) out[i + k] += block.least;
+    }
+    for (int i = 0; i < columns && packing[type].numbers == 1; i++) {
+        uint32_t bits = (uint32_t)read_little(weights + packing[type].bytes * (first + (size_t)i), type == F32 ? 4 : 2);
+        out[i] = type == F16 ? half(bits) : float_of(type == BF16 ? bits << 16 : bits);
     }
 }
 
@@ -2891,28 +2949,43 @@ static int file_row(int row, int paired)
     return row - in_head + (in_head < half ? 2 * in_head : 2 * (in_head - half) + 1);
 }
 
-/* The same matrix with whole numbers for the way back: its columns become rows, and are rounded anew, 32 numbers at a
- * time. */
-static struct whole transpose(const float *weight, int rows, int columns, struct whole *into, int first_row)
-{
-    for (int k = 0; k < columns; k++)
-        for (int row = 0; row < rows; row += 32) {
-            int count = rows - row < 32 ? rows - row : 32;
-            size_t at = (size_t)k * (size_t)into->blocks + (size_t)(first_row + row) / 32;
-            const float *from = weight + (size_t)row * (size_t)columns + k;
-            float factor;
-            into->scales[at] = block_scale(from, (size_t)columns, count, 63, &factor);
-            for (int i = 0; i < count; i++)
-                into->numbers[at * 32 + (size_t)i] = (int8_t)nearest(from[(size_t)i * (size_t)columns] * factor);
-        }
-    return *into;
-}
-
 static struct whole make_whole(int rows, int columns)
 {
     struct whole whole = {rows, (columns + 31) / 32, 0, 0};
-    whole.numbers = allocate((uint64_t)rows * (uint64_t)whole.blocks * 32);
-    whole.scales = allocate((uint64_t)rows * (uint64_t)whole.blocks * sizeof *whole.scales);
+    whole.block = allocate((uint64_t)rows * (uint64_t)whole.blocks * sizeof *whole.block);
+    return whole;
+}
+
+/* A frozen matrix stays in its file, and is unpacked for each product; the caller frees its blocks. */
+static struct whole whole_forward(const struct matrix *matrix)
+{
+    struct whole whole = make_whole(matrix->out, matrix->in);
+    struct whole_block *block = whole.block;
+    whole.has_least = has_least(matrix->type);
+    for (int row = 0; row < matrix->out; row++)
+        for (size_t i = 0, blocks = (size_t)whole.blocks; i < blocks; i++)
+            read_block(block++, matrix->whole, matrix->type, (size_t)file_row(row, matrix->paired) * blocks + i);
+    return whole;
+}
+
+/* The same for the way back: its columns become rows, and are rounded anew, 32 numbers at a time. */
+static struct whole whole_backward(const struct matrix *matrix)
+{
+    struct whole whole = make_whole(matrix->in, matrix->out);
+    size_t in = (size_t)matrix->in, step = in + 8; /* rows that lie a power of two apart would crowd the cache */
+    float *band = allocate(32 * step * sizeof *band);
+    for (int row = 0; row < matrix->out; row += 32) {
+        int count = matrix->out - row < 32 ? matrix->out - row : 32;
+        for (int i = 0; i < count; i++)
+            unpack_row(band + (size_t)i * step, matrix->whole, matrix->type, file_row(row + i, matrix->paired), matrix->in);
+        for (size_t k = 0; k < in; k++) {
+            struct whole_block *block = whole.block + k * (size_t)whole.blocks + (size_t)row / 32;
+            float factor;
+            block->scale = block_scale(band + k, step, count, 63, &factor);
+            for (int i = 0; i < count; i++) block->numbers[i] = (int16_t)nearest(band[(size_t)i * step + k] * factor);
+        }
+    }
+    free(band);
     return whole;
 }
 
@@ -2928,28 +3001,13 @@ static struct matrix frozen_matrix(const char *name, int out, int in, int paired
     if (type == F32 && !paired && weights == end_of_floats)
         unable("it and its neighbour in the file count as one matrix, which this program doesn't do");
     end_of_floats = type == F32 && !paired ? weights + 4 * (size_t)out * (size_t)in : 0;
-    if (type != Q8_0 || !whole_numbers) {
-        matrix.weight = allocate((uint64_t)out * (uint64_t)in * sizeof *matrix.weight);
-        for (int row = 0; row < out; row++)
-            unpack_row(matrix.weight + (size_t)row * (size_t)in, weights, type, file_row(row, paired), in);
+    if (packing[type].numbers > 1 && whole_numbers) {
+        matrix.whole = weights, matrix.type = type, matrix.paired = paired;
         return matrix;
     }
-    matrix.is_whole = 1;
-    matrix.forward = make_whole(out, in);
-    matrix.backward = make_whole(in, out);
-    float *band = allocate(32 * (size_t)in * sizeof *band);
-    for (int row = 0; row < out; row++) {
-        int blocks = matrix.forward.blocks, from = file_row(row, paired);
-        for (int block = 0; block < blocks; block++) {
-            const uint8_t *bytes = weights + 34 * ((size_t)from * (size_t)blocks + (size_t)block);
-            size_t to = (size_t)row * (size_t)blocks + (size_t)block;
-            matrix.forward.scales[to] = half((uint32_t)read_little(bytes, 2));
-            memcpy(matrix.forward.numbers + 32 * to, bytes + 2, 32);
-        }
-        unpack_row(band + (size_t)(row % 32) * (size_t)in, weights, type, from, in);
-        if (row % 32 == 31 || row == out - 1) transpose(band, row % 32 + 1, in, &matrix.backward, row - row % 32);
-    }
-    free(band);
+    matrix.weight = allocate((uint64_t)out * (uint64_t)in * sizeof *matrix.weight);
+    for (int row = 0; row < out; row++)
+        unpack_row(matrix.weight + (size_t)row * (size_t)in, weights, type, file_row(row, paired), in);
     return matrix;
 }
 
@@ -3235,9 +3293,9 @@ static void multiply_forward(struct group *group, const float *x, float *out, in
     for (int i = 0; i < group->count; out += group->matrix[i++].out) {
         struct matrix *matrix = group->matrix + i;
         struct view input = {x, (size_t)matrix->in, 1}, weight = {matrix->weight, (size_t)matrix->in, 1};
-        if (matrix->is_whole) {
+        if (matrix->whole) {
             make_coarse(x, (size_t)matrix->in, rows, matrix->in, 63);
-            multiply_whole(out, (size_t)out_row, &matrix->forward, matrix->forward.blocks, add);
+            multiply_whole(out, (size_t)out_row, whole_forward(matrix), matrix->in / 32, add);
         } else {
             multiply(out, (size_t)out_row, rows, matrix->out, input, weight, matrix->in, SUMMED, ALL, add);
         }
@@ -3260,9 +3318,9 @@ static void multiply_backward(struct group *group, const float *x, const float *
         struct matrix *matrix = group->matrix + i;
         size_t in = (size_t)matrix->in;
         struct view gradient = {d, (size_t)out_row, 1}, weight = {matrix->weight, 1, in};
-        if (matrix->is_whole) {
+        if (matrix->whole) {
             make_coarse(d, (size_t)out_row, rows, matrix->out, 127);
-            multiply_whole(d_x, in, &matrix->backward, SUMMED / 32, i > 0);
+            multiply_whole(d_x, in, whole_backward(matrix), SUMMED / 32, i > 0);
         } else {
             multiply(d_x, in, rows, matrix->in, gradient, weight, matrix->out, SUMMED, ALL, i > 0);
         }
@@ -3515,13 +3573,13 @@ static const float *read_tokens(void)
 {
     int width = model.width;
     size_t size = (size_t)work.rows * (size_t)width;
-    for (int i = 0; i < work.rows; i++)
-        for (int j = 0; j < width; j++) {
-            size_t at = (size_t)work.token[i] * (size_t)width + (size_t)j;
-            work.inputs[(size_t)i * (size_t)width + (size_t)j] =
-                embedding.is_whole ? embedding.forward.scales[at / 32] * (float)embedding.forward.numbers[at]
-                                   : embedding.weight[at];
-        }
+    for (int i = 0; i < work.rows; i++) {
+        float *row = work.inputs + (size_t)i * (size_t)width;
+        if (embedding.whole)
+            unpack_row(row, embedding.whole, embedding.type, work.token[i], width);
+        else
+            memcpy(row, embedding.weight + (size_t)work.token[i] * (size_t)width, (size_t)width * sizeof *row);
+    }
     for (int i = 0; i < model.layers; i++)
         layer_forward(layers + i, work.inputs + size * (size_t)i, work.inputs + size * (size_t)(i + 1));
     return work.inputs + size * (size_t)model.layers;
@@ -4045,7 +4103,6 @@ static void replay(void)
     uint64_t stored = object_size(part.from.params) / 4;
     at("the run's description");
     build_model(base, stored);
-    free((void *)base.at);
     load_parameters();
     start_work(windows);
     load_text(windows);

@@ -40,7 +40,7 @@ def build_audit(world: World) -> str:
 
 @case
 def a_lesson_with_retention_replays(world: World) -> None:
-    """A part gives the same bits on another peer, from the record, and in audit.c, with several kinds of adapters."""
+    """A part gives the same bits on another peer, from the record, and in audit.c, with several kinds of adapters and weights."""
     peer = world.founder()
     other = world.member("p2", peer)
     until(lambda: len(peer.states()) == 2, "both see both")
@@ -54,6 +54,15 @@ def a_lesson_with_retention_replays(world: World) -> None:
         equal(world.run("record", "verify", record, "--replay", "--json").good().json["replay"]["equal"], True, "a replay from the record")
         said = subprocess.run([audit, record], capture_output=True, text=True, check=False, timeout=120)
         expect("The same bits" in said.stdout, f"audit.c with {more}: {said.stdout}{said.stderr}")
+
+    # Every type of whole numbers that audit.c knows. More than 512 rows make two chunks on the way back.
+    types = {"token_embd": 14, "attn_q": 12, "attn_k": 6, "attn_v": 13, "attn_output": 2, "ffn_gate": 3, "ffn_up": 7, "ffn_down": 12}
+    add_model(world, peer, "mixed", layers=1, width=256, inner=768, types=types)
+    for profile in ("lesson-q8", "repro-fp32"):
+        plan = train(peer, "--model", "mixed", *words[2:], "--no-general", "--profile", profile)
+        peer.run("record", "export", plan["run"], "-o", world.path(profile))
+        said = subprocess.run([audit, world.path(profile)], capture_output=True, text=True, check=False, timeout=120)
+        expect("The same bits" in said.stdout, f"audit.c on weights of 4 to 6 bits, by {profile}: {said.stdout}{said.stderr}")
 
 
 @case

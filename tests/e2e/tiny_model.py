@@ -7,6 +7,9 @@ from collections.abc import Iterator
 U32, I32, F32, FLAG, TEXT, ARRAY = 4, 5, 6, 7, 8, 9  # GGUF's types of values
 TENSOR_F32, TENSOR_Q8_0 = 0, 8
 ALIGNMENT, BLOCK = 32, 32
+# Types of whole numbers: numbers and bytes of a block, the offsets of its 16-bit scales, and about its largest number.
+BLOCKS = {2: (32, 18, (0,), 8), 3: (32, 20, (0, 2), 15), 6: (32, 22, (0,), 16), 7: (32, 24, (0, 2), 31), TENSOR_Q8_0: (BLOCK, 34, (0,), 127),
+          12: (256, 144, (0, 2), 15 * 63), 13: (256, 176, (0, 2), 31 * 63), 14: (256, 210, (208,), 32 * 127)}
 
 CHATML = ("{% for message in messages %}{{'<|im_start|>' + message['role'] + '\n' + message['content'] + '<|im_end|>' + '\n'}}"
           "{% endfor %}{% if add_generation_prompt %}{{ '<|im_start|>assistant\n' }}{% endif %}")
@@ -66,6 +69,14 @@ def key(name: str, kind: int, value) -> bytes:
     return text(name) + struct.pack("<I", kind) + value_of(kind, value)
 
 
+def random_blocks(pick: random.Random, kind: int, rows: int, columns: int) -> bytes:
+    """Weights with a deviation of about 1 / sqrt(columns)."""
+    numbers, size, scales, largest = BLOCKS[kind]
+    scale, first = struct.pack("<e", 1.7 / largest / columns**0.5) * len(scales), scales[0]
+    rests = (pick.randbytes(size - len(scale)) for _ in range(rows * columns // numbers))
+    return b"".join(rest[:first] + scale + rest[first:] for rest in rests)
+
+
 def tiny_gguf(**form) -> bytes:
     """The file's bytes; the same for the same arguments."""
     return b"".join(gguf_pieces(**form))
@@ -73,9 +84,10 @@ def tiny_gguf(**form) -> bytes:
 
 def gguf_pieces(seed: int = 1, layers: int = 2, width: int = 64, heads: int = 4, kv_heads: int = 2, inner: int = 128,
                 context: int = 256, family: str = "llama", tools: bool = False, template: str = CHATML,
-                repeated: bool = False, sampling: dict[str, float] | None = None, marks: tuple[str, ...] = ()) -> Iterator[bytes]:
+                repeated: bool = False, sampling: dict[str, float] | None = None, marks: tuple[str, ...] = (),
+                types: dict[str, int] | None = None) -> Iterator[bytes]:
     """The same bit by bit, for models that aren't tiny; `repeated`: all layers are alike, which is soon drawn. `marks`: more
-    control tokens, behind the others."""
+    control tokens, behind the others. `types`: of the matrices that aren't in Q8_0, by their names within a layer."""
     pick = random.Random(seed)
     specials = ["<|endoftext|>", "<|im_start|>", "<|im_end|>"]
     tokens = specials + byte_letters() + [m.replace(" ", "") for m in MERGES] + list(marks)
@@ -115,13 +127,14 @@ def gguf_pieces(seed: int = 1, layers: int = 2, width: int = 64, heads: int = 4,
             ("ffn_down", width, inner))]
         if family == "qwen3":
             shapes += [(f"blk.{n}.attn_{name}_norm", 1, width // heads) for name in "qk"]
+    type_of = {name: (types or {}).get(name.split(".")[-1], TENSOR_Q8_0) for name, _, _ in shapes}
     infos, size = b"", 0
     for name, rows, columns in shapes:
         norm = rows == 1
         infos += text(f"{name}.weight") + struct.pack("<I", 1 if norm else 2) + struct.pack("<Q", columns)
         infos += b"" if norm else struct.pack("<Q", rows)
-        infos += struct.pack("<IQ", TENSOR_F32 if norm else TENSOR_Q8_0, size)
-        size += 4 * columns if norm else rows * columns // BLOCK * (2 + BLOCK)
+        infos += struct.pack("<IQ", TENSOR_F32 if norm else type_of[name], size)
+        size += 4 * columns if norm else rows * columns // BLOCKS[type_of[name]][0] * BLOCKS[type_of[name]][1]
         size += -size % ALIGNMENT
     head = b"GGUF" + struct.pack("<IQQ", 3, len(shapes), len(keys)) + b"".join(keys) + infos
     yield head + bytes(-len(head) % ALIGNMENT)
@@ -129,9 +142,6 @@ def gguf_pieces(seed: int = 1, layers: int = 2, width: int = 64, heads: int = 4,
     for name, rows, columns in shapes:
         kind = name.split(".")[-1] if repeated else name
         if kind not in drawn:
-            # A deviation of about 1 / sqrt(columns).
-            scale = struct.pack("<e", 1.7 / 127 / columns**0.5)
-            data = (struct.pack("<f", 1.0) * columns if rows == 1 else
-                    b"".join(scale + pick.randbytes(BLOCK) for _ in range(rows * columns // BLOCK)))
+            data = struct.pack("<f", 1.0) * columns if rows == 1 else random_blocks(pick, type_of[name], rows, columns)
             drawn[kind] = data + bytes(-len(data) % ALIGNMENT)
         yield drawn[kind]
