@@ -32,11 +32,12 @@ struct trainer {
     struct model model;            // with room for a step of ..
     uint32_t room;                 // .. so many windows; 0: it is closed
     uint64_t elements;
-    void *memory;   // the device allocation that contains the following buffers
-    float *params;  // each a flat vector
-    float *start;   // the round's first parameters
-    float *grads, *m, *v, *residual;
-    float *scalar;  // one result of a reduction
+    void *memory;                   // the device allocation that contains the following buffers
+    float *params, *grads, *m, *v;  // each a flat vector
+    float *scalar;                  // one result of a reduction
+    // Only for tasks with an inner state, NULL before the first: in others these take the place of the moments.
+    float *residual;  // begins their allocation
+    float *start;     // the round's first parameters
     int8_t *update;
     // For a device that may fail during a download: copies of the data that it would overwrite.
     bool may_fail;
@@ -57,15 +58,22 @@ static uint64_t loss_bytes(const struct model_config *c)
     return (uint64_t)c->batch * c->context * sizeof(float);
 }
 
-// Six vectors of fp32, one of int8, a line for the scalar.
+// Four vectors of fp32, a line for the scalar.
 static uint64_t vector_bytes(const struct model_config *c)
 {
-    return tensors_elements(c) * (6 * sizeof(float) + 1) + 64;
+    return tensors_elements(c) * 4 * sizeof(float) + 64;
+}
+
+static uint64_t state_bytes(const struct model_config *c)
+{
+    return tensors_elements(c) * (2 * sizeof(float) + 1);
 }
 
 static uint64_t memory_with(const struct model_config *config, struct model_plan plan)
 {
-    return sizeof(struct trainer) + model_memory(config, plan) + vector_bytes(config) + window_bytes(config) +
+    // Only runs of byte models keep an inner state.
+    const uint64_t state = config->family == FAMILY_BYTES ? state_bytes(config) : 0;
+    return sizeof(struct trainer) + model_memory(config, plan) + vector_bytes(config) + state + window_bytes(config) +
            3 * loss_bytes(config);
 }
 
@@ -180,17 +188,29 @@ static enum core_err make_room(struct trainer *t, uint32_t windows)
     return err;
 }
 
+static enum core_err open_state(struct trainer *t)
+{
+    void *memory;
+    if (t->residual) return CORE_ERR_OK;
+    enum core_err err = t->may_fail && !t->before.m ? inner_state_open(&t->before, &t->config) : CORE_ERR_OK;
+    if (!err) err = hip_alloc(t->device, state_bytes(&t->config), &memory);
+    if (err) return err;
+    t->residual = memory;
+    t->start = t->residual + t->elements;
+    t->update = (int8_t *)(t->start + t->elements);
+    return CORE_ERR_OK;
+}
+
 static enum core_err open_buffers(struct trainer *t, struct model_plan plan)
 {
     const struct model_config *c = &t->config;
     enum core_err err = hip_alloc(t->device, vector_bytes(c), &t->memory);
-    if (!err && t->may_fail) err = inner_state_open(&t->before, c);
+    if (!err && c->family == FAMILY_BYTES) err = open_state(t);
     if (err) return err;
     float *at = t->memory;
-    float **vectors[] = {&t->params, &t->start, &t->grads, &t->m, &t->v, &t->residual};
+    float **vectors[] = {&t->params, &t->grads, &t->m, &t->v};
     for (size_t i = 0; i < sizeof vectors / sizeof vectors[0]; i++, at += t->elements) *vectors[i] = at;
     t->scalar = at;
-    t->update = (int8_t *)(at + 16);
     err = hip_stream_open(t->device, &t->stream);
     return err ? err : open_model(t, c, plan);
 }
@@ -239,6 +259,7 @@ void trainer_close(struct trainer *trainer)
     subspace_close(trainer->protected.subspace);
     if (trainer->stream) hip_stream_close(trainer->stream);
     if (trainer->memory) hip_free(trainer->device, trainer->memory);
+    if (trainer->residual) hip_free(trainer->device, trainer->residual);
     if (trainer->before.m) inner_state_close(&trainer->before);
     free(trainer);
 }
@@ -369,20 +390,18 @@ static enum core_err find_subspace(struct trainer *t, const struct train_task *t
                          task->hook_context);
 }
 
-// `before`: steps since the moments were fresh.
-static enum core_err take_steps(struct trainer *t, const struct train_task *task, const float *params, uint64_t before,
+// Starts from t->params. `before`: steps since the moments were fresh.
+static enum core_err take_steps(struct trainer *t, const struct train_task *task, uint64_t before,
                                 struct train_result *result)
 {
     const struct model_config *c = &t->config;
     const uint32_t windows = task->windows ? task->windows : c->batch;
-    size_t bytes = t->elements * sizeof(float);
     double sum = 0;
     const uint32_t most = task->most && task->most < task->steps ? task->most : task->steps;
     check(most > 0);
     enum core_err err = make_room(t, windows);
     if (!err) err = find_subspace(t, task);
     if (err) return err;
-    hip_upload(t->stream, t->params, params, bytes);
     project(t, task, t->params);
     for (result->steps = 0; result->steps < most;) {
         const uint32_t step = result->steps;
@@ -416,14 +435,16 @@ static enum core_err check_vector(struct trainer *t, const float *x)
     return err ? err : largest <= magnitude_limit ? CORE_ERR_OK : CORE_ERR_NON_FINITE;
 }
 
-static void quantise(struct trainer *t, const struct train_task *task, const float *start, float *residual)
+static void quantise(struct trainer *t, const struct train_task *task, const float *start, float *residual,
+                     int8_t *update)
 {
+    hip_zero(t->stream, update, t->elements);  // the gaps between tensors
     for (uint32_t i = 0; i < tensors_count(&t->config); i++) {
         struct tensor tensor = tensors_at(&t->config, i);
         hip_quantise(t->stream, &(struct hip_quantise){.before = start + tensor.offset,
                                                        .after = t->params + tensor.offset,
                                                        .residual = residual + tensor.offset,
-                                                       .q = t->update + tensor.offset,
+                                                       .q = update + tensor.offset,
                                                        .count = tensor.count,
                                                        .exponent = task->exponents[i],
                                                        .limit = compress_limit(task->hyper->bits),
@@ -454,18 +475,22 @@ enum core_err trainer_train(struct trainer *trainer, const struct train_task *ta
     struct trainer *t = trainer;
     size_t bytes = t->elements * sizeof(float);
     memset(result, 0, sizeof *result);
-    const float *start = t->may_fail ? t->start : task->params;  // a CPU reads the caller's memory
-    if (t->may_fail) hip_upload(t->stream, t->start, task->params, bytes);
+    enum core_err err = state ? open_state(t) : CORE_ERR_OK;
+    if (err) return err;
+    hip_upload(t->stream, t->params, task->params, bytes);
     give_state(t, state);
-    enum core_err err = check_vector(t, start);
+    err = check_vector(t, t->params);
     if (!err && state) err = check_vector(t, t->residual);
-    if (!err) err = take_steps(t, task, task->params, state ? state->steps : 0, result);
+    if (!err) err = take_steps(t, task, state ? state->steps : 0, result);
     if (!err) err = check_vector(t, t->params);
     if (err) return err;
     // Without a state nothing is left over from before: the gradients' room, which is free again, holds nothing.
     if (!state) hip_zero(t->stream, t->grads, bytes);
-    quantise(t, task, start, state ? t->residual : t->grads);
-    hip_download(t->stream, update, t->update, t->elements);
+    float *start = state ? t->start : t->v;
+    int8_t *quantised = state ? t->update : (int8_t *)t->m;
+    if (t->may_fail) hip_upload(t->stream, start, task->params, bytes);  // a CPU reads the caller's memory
+    quantise(t, task, t->may_fail ? start : task->params, state ? t->residual : t->grads, quantised);
+    hip_download(t->stream, update, quantised, t->elements);
     if (end) hip_download(t->stream, end, t->params, bytes);
     return state ? bring_state(t, result->steps, true, state) : hip_stream_wait(t->stream);
 }
@@ -476,8 +501,11 @@ enum core_err trainer_train_local(struct trainer *trainer, const struct train_ta
     struct trainer *t = trainer;
     size_t bytes = t->elements * sizeof(float);
     memset(result, 0, sizeof *result);
+    enum core_err err = open_state(t);
+    if (err) return err;
+    hip_upload(t->stream, t->params, params, bytes);
     give_state(t, state);
-    enum core_err err = take_steps(t, task, params, state->steps, result);
+    err = take_steps(t, task, state->steps, result);
     if (!err) err = check_vector(t, t->params);
     float *before = t->may_fail ? malloc(bytes) : NULL;
     if (!err && t->may_fail && !before) err = CORE_ERR_NO_MEMORY;

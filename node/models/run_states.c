@@ -1,5 +1,6 @@
 // Training states of a run (runs.h), in memory and as files, and their removal when rounds have passed.
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "core/check.h"
@@ -63,6 +64,11 @@ void runs_snapshot_add(struct runs *runs, struct local_run *run, struct snapshot
     if (run->states[0] && run->states[0]->round > state->round) {  // fetched for an audit: its file is enough
         snapshot_release(state);
         return;
+    }
+    if (run_spec_whole(&run->spec)) {  // only the newest parameters stay in memory; the outer step reads the file
+        runs_snapshots_release(run);
+        free(state->momentum);
+        state->momentum = NULL;
     }
     snapshot_release(run->states[RUN_STATES - 1]);
     for (int i = RUN_STATES - 1; i > 0; i--) run->states[i] = run->states[i - 1];

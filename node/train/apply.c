@@ -43,9 +43,11 @@ static enum core_err step_block(struct apply_job *j, const struct outer_step *ou
 {
     const struct snapshot *from = j->from;
     const size_t bytes = b->count * sizeof(float);
-    memcpy(j->to->params + b->first, from->params + b->first, bytes);
-    if (j->to->momentum && from->momentum) memcpy(j->to->momentum + b->first, from->momentum + b->first, bytes);
-    if (j->to->momentum && !from->momentum) memset(j->to->momentum + b->first, 0, bytes);
+    if (from) {
+        memcpy(j->to->params + b->first, from->params + b->first, bytes);
+        if (j->to->momentum && from->momentum) memcpy(j->to->momentum + b->first, from->momentum + b->first, bytes);
+        if (j->to->momentum && !from->momentum) memset(j->to->momentum + b->first, 0, bytes);
+    }
     enum core_err err = sum_unpack(sums, b->sums, j->work.bits, b->count);
     return err ? err : outer_apply(outer, sums, b->first, b->count, j->to->params, j->to->momentum, largest);
 }
@@ -102,6 +104,12 @@ static enum core_err apply(struct apply_job *j, struct compute *compute)
     const struct work_apply *w = &j->work;
     enum core_err err = CORE_ERR_OK;
     if (!j->from) err = snapshot_load(&j->parts->rt->home, &w->top.run, j->from_name, &j->spec.model, false, &j->from);
+    // A whole model's state is changed in place: no other job has this copy.
+    if (!err && run_spec_whole(&j->spec) && !j->from->has_inner &&
+        !j->from->momentum == !(j->spec.hyper.outer_momentum > 0)) {
+        j->to = j->from;
+        j->from = NULL;
+    }
     if (!err && !j->to) err = snapshot_new(&j->to, w->elements, j->spec.hyper.outer_momentum > 0);
     if (err) return err;
     int64_t largest[CONFIG_TENSORS_MAX] = {0};
@@ -220,7 +228,8 @@ void work_apply_start(struct work_parts *p, struct local_run *run, const struct 
         else
             j->sums[key.shard] = blob_hold(blob);
     }
-    struct snapshot *from = runs_snapshot(run, w->round, &w->params_hash);
+    const bool whole = run_spec_whole(&run->spec);  // its momentum is only in the file
+    struct snapshot *from = whole ? NULL : runs_snapshot(run, w->round, &w->params_hash);
     if (from)
         j->from = snapshot_hold(from);
     else if (!runs_snapshot_file(p->runs, &run->id, w->round, &w->params_hash, j->from_name))
@@ -236,6 +245,6 @@ void work_apply_start(struct work_parts *p, struct local_run *run, const struct 
         finish(p, run, j);
         return;
     }
-    j->to = runs_snapshot_spare(run, j->from);
+    if (!whole) j->to = runs_snapshot_spare(run, j->from);
     devices_submit(p->devices, &j->device_job);
 }

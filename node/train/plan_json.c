@@ -7,6 +7,7 @@
 #include "model/trainer.h"
 #include "node/control/names.h"
 #include "node/models/runs.h"
+#include "node/train/held_out.h"
 #include "node/train/run_json.h"
 
 static bool is_older(const struct peer *peer, const struct gossip_member *m)
@@ -30,6 +31,13 @@ static json_t *names_json(const struct peer *peer, bool (*which)(const struct pe
     return list ? list : json_null();
 }
 
+static uint64_t memory_of(const struct run_spec *spec)
+{
+    if (run_spec_whole(spec)) return work_whole_memory(&spec->model);
+    return trainer_memory(&spec->model) + subspace_memory(&spec->model, spec->retention.directions) +
+           6 * spec->elements * sizeof(float);
+}
+
 json_t *plan_line_json(const struct run_spec *spec)
 {
     if (!spec->steps_most) return json_null();
@@ -49,9 +57,7 @@ json_t *plan_json(const struct peer *peer, const struct local_run *run)
         "plan", "run", json_hash(&run->id), "data", spec->own_text[0] ? json_null() : json_hash(&spec->dataset),
         "private", spec->own_text[0] ? json_string(spec->own_text) : json_null(), "data_name", run->data_name, "bytes",
         (json_int_t)data->train_size, "held_out_bytes", (json_int_t)data->held_out_size, "model", spec->model.name,
-        "parameters", (json_int_t)tensors_parameters(&spec->model), "memory_bytes",
-        (json_int_t)(trainer_memory(&spec->model) + subspace_memory(&spec->model, spec->retention.directions) +
-                     6 * spec->elements * sizeof(float)),
+        "parameters", (json_int_t)tensors_parameters(&spec->model), "memory_bytes", (json_int_t)memory_of(spec),
         "rounds", (int)spec->rounds, "inner_steps", (int)spec->hyper.inner_steps, "peers", (int)spec->member_count,
         "baselines", baselines_json(run), "left_out", names_json(peer, peer_tied), "older", names_json(peer, is_older),
         "time_s", spec->time_ms ? json_number((double)spec->time_ms / 1000) : json_null(), "base",

@@ -88,9 +88,13 @@ static void note_step(void *context)
 static enum core_err train(struct train_job *j, struct compute *compute)
 {
     enum core_err err = CORE_ERR_OK;
-    if (!j->from)
+    if (!j->from) {
         err = snapshot_load(&j->parts->rt->home, &j->work.run, j->from_name, &j->spec.model, !j->work.fresh, &j->from);
-    if (!err && j->work.carries) err = begin_inner(j);
+        if (err) return err;
+        free(j->from->momentum);  // only the outer step needs it
+        j->from->momentum = NULL;
+    }
+    if (j->work.carries) err = begin_inner(j);
     if (err) return err;
     j->update = malloc(j->work.elements);
     if (!j->update) return CORE_ERR_NO_MEMORY;
@@ -362,6 +366,7 @@ void work_train_start(struct work_parts *p, struct local_run *run, const struct 
     }
     struct snapshot *from = runs_snapshot(run, w->round, &w->params_hash);
     if (from && !w->fresh && !from->inner) from = NULL;
+    if (!from && run_spec_whole(&run->spec)) runs_snapshots_release(run);  // there is room for one round's parameters
     if (from)
         j->from = snapshot_hold(from);
     else if (!runs_snapshot_file(p->runs, &run->id, w->round, &w->params_hash, j->from_name)) {

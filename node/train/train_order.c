@@ -12,6 +12,7 @@
 #include "node/control/control_server.h"
 #include "node/control/names.h"
 #include "node/models/run_names.h"
+#include "node/train/held_out.h"
 #include "node/train/train_adapter.h"
 #include "node/models/models.h"
 #include "node/protocol.h"
@@ -64,6 +65,7 @@ static bool read_model(struct work_parts *p, struct session *s, const struct tra
 // Memory for the trainer and the data beside it: parameters, momentum, two inner states, update and sums.
 static uint64_t memory_of(const struct model_config *model)
 {
+    if (model->family != FAMILY_BYTES && !model->adapter.rank) return work_whole_memory(model);
     return trainer_memory(model) + 12 * tensors_elements(model) * sizeof(float);
 }
 

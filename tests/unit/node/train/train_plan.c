@@ -3,6 +3,7 @@
 
 #include "unit_test.h"
 #include "hip/device.h"
+#include "node/train/held_out.h"
 
 // The levels of the releases: docs/wire-format.md.
 enum { OF_0_1 = 0, OF_0_2 = 5, OF_0_3 = 19, OF_1_0 = 24, OF_1_1 = 25 };
@@ -81,6 +82,24 @@ static void rounds_follow_the_line_unless_they_are_given(void **state)
     }
 }
 
+static void a_whole_model_takes_at_most_30_bytes_a_parameter(void **state)
+{
+    struct model_config c = adapter().model;  // as SmolLM2-135M
+    c.adapter = (struct adapter){0};
+    c.layers = 30;
+    c.width = 576;
+    c.heads = 9;
+    c.kv_heads = 3;
+    c.head_width = 64;
+    c.inner = 1536;
+    c.vocab = 49152;
+    c.context = 128;
+    c.batch = 1;
+    c.tied = true;
+    assert_int_equal(tensors_parameters(&c), 134515008);
+    assert_in_range(work_whole_memory(&c) / tensors_parameters(&c), 16, 29);
+}
+
 // run_spec_encode ends the program where a description has a lower level than it needs.
 static void a_description_has_the_level_that_it_needs(void **state)
 {
@@ -104,6 +123,7 @@ int main(void)
         cmocka_unit_test(a_seed_rules_out_what_varies),
         cmocka_unit_test(older_members_get_what_they_know),
         cmocka_unit_test(rounds_follow_the_line_unless_they_are_given),
+        cmocka_unit_test(a_whole_model_takes_at_most_30_bytes_a_parameter),
         cmocka_unit_test(a_description_has_the_level_that_it_needs),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
