@@ -39,9 +39,9 @@ struct trainer {
     float *residual;  // begins their allocation
     float *start;     // the round's first parameters
     int8_t *update;
-    // For a device that may fail during a download: copies of the data that it would overwrite.
+    // For a device that may fail during a download, or finish it after a failed wait: the state goes here first.
     bool may_fail;
-    struct inner_state before;
+    struct inner_state arriving;
     uint8_t *tokens;  // [room, context + 1] of data_token_size, the host's
     float *losses;    // [room * context], the host's
     enum hip_profile profile;
@@ -192,7 +192,7 @@ static enum core_err open_state(struct trainer *t)
 {
     void *memory;
     if (t->residual) return CORE_ERR_OK;
-    enum core_err err = t->may_fail && !t->before.m ? inner_state_open(&t->before, &t->config) : CORE_ERR_OK;
+    enum core_err err = t->may_fail && !t->arriving.m ? inner_state_open(&t->arriving, &t->config) : CORE_ERR_OK;
     if (!err) err = hip_alloc(t->device, state_bytes(&t->config), &memory);
     if (err) return err;
     t->residual = memory;
@@ -260,7 +260,7 @@ void trainer_close(struct trainer *trainer)
     if (trainer->stream) hip_stream_close(trainer->stream);
     if (trainer->memory) hip_free(trainer->device, trainer->memory);
     if (trainer->residual) hip_free(trainer->device, trainer->residual);
-    if (trainer->before.m) inner_state_close(&trainer->before);
+    if (trainer->arriving.m) inner_state_close(&trainer->arriving);
     free(trainer);
 }
 
@@ -457,16 +457,16 @@ static void quantise(struct trainer *t, const struct train_task *task, const flo
 static enum core_err bring_state(struct trainer *t, uint32_t steps, bool residual, struct inner_state *state)
 {
     size_t bytes = t->elements * sizeof(float);
-    if (t->may_fail) inner_state_copy(&t->before, state);
-    hip_download(t->stream, state->m, t->m, bytes);
-    hip_download(t->stream, state->v, t->v, bytes);
-    if (residual) hip_download(t->stream, state->residual, t->residual, bytes);
+    struct inner_state *to = t->may_fail ? &t->arriving : state;
+    if (t->may_fail) inner_state_copy(to, state);
+    hip_download(t->stream, to->m, t->m, bytes);
+    hip_download(t->stream, to->v, t->v, bytes);
+    if (residual) hip_download(t->stream, to->residual, t->residual, bytes);
     enum core_err err = hip_stream_wait(t->stream);
-    if (!err)
-        state->steps += steps;
-    else if (t->may_fail)
-        inner_state_copy(state, &t->before);
-    return err;
+    if (err) return err;
+    if (t->may_fail) inner_state_copy(state, to);
+    state->steps += steps;
+    return CORE_ERR_OK;
 }
 
 enum core_err trainer_train(struct trainer *trainer, const struct train_task *task, struct inner_state *state,
