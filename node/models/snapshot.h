@@ -34,7 +34,7 @@ struct snapshot {
     struct core_hash inner_hash;  // .. with this hash ..
     struct run_inner *inner;      // .. which is in memory, or NULL: not loaded
     float *params;
-    float *momentum;  // NULL: the run has none
+    float *momentum;  // NULL: the run has none, or it is only in the file
 };
 
 CORE_MUST_USE enum core_err run_inner_new(struct run_inner **out, const struct model_config *config);
