@@ -58,26 +58,27 @@ def measure_lesson(peer: Peer, language: str, number: int, args: argparse.Namesp
         del rows[number], own[number]
     name, table = f"{language}{number}", write_table(peer.world.path(f"{language}.csv"), rows)
     learned, reworded = [[Question(row[0], q.key)] for row, q in zip(rows, own, strict=True)], [[q] for q in own]
-    print_row(f"{language}, untaught", count_right(peer, "measured", learned) if number == 0 else "", "", with_text(peer, "measured", own, "--with", table),
-              count_right(peer, "measured", general) if number == 0 else "", "")
+    print_row(f"{language}, untaught", count_right(peer, "measured", learned) if number == 0 else "", "",
+              "" if args.no_text else with_text(peer, "measured", own, "--with", table), count_right(peer, "measured", general) if number == 0 else "", "")
     ways = [[], *(OTHER_WAYS if args.others and number == 0 else [])]
     with contextlib.ExitStack() as stack, ThreadPoolExecutor(len(ways)) as pool:
         peers = [peer, *(open_peer(stack.enter_context(open_world("lesson", args.binary)), copy.copy(args), ()) for _ in ways[1:])]
         times = list(pool.map(lambda one, flags: teach(one, name, table, [*flags, *args.more]), peers, ways))
         for one, flags, took in zip(peers, ways, times, strict=True):
             print_row(" ".join([f"{language}, taught", *flags]), count_right(one, name, learned), count_right(one, name, reworded),
-                      "" if flags else with_text(one, name, own), count_right(one, name, general), took)
+                      "" if flags or args.no_text else with_text(one, name, own), count_right(one, name, general), took)
 
 
 def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     parser.add_argument("--model", default="hf:HuggingFaceTB/SmolLM2-135M-Instruct")
     parser.add_argument("--language", choices=LANGUAGES, action="append", help="only this one; repeatable")
     parser.add_argument("--others", action="store_true", help="teach also without general answers, and with the released defaults")
+    parser.add_argument("--no-text", action="store_true", help="leave out the answers from the text")
     parser.add_argument("--full", action="store_true", help="three runs a cell")
     parser.add_argument("more", nargs="*", help="flags for `mycel train`, after --")
     args = parser.parse_args(words)
     with open_world("lesson", args.binary) as world:
-        peer = open_peer(world, copy.copy(args), (NARROW, RERANKER))
+        peer = open_peer(world, copy.copy(args), () if args.no_text else (NARROW, RERANKER))
         print_machine(f", {load()}")
         print_head("subject", "right about its rows", "in other words", "with its text", "right about other things", "processor time")
         for number in range(3 if args.full else 1):
