@@ -4,10 +4,11 @@ Each member trains a transformer of 10 M parameters on Shakespeare's plays, on o
 
 loss: held-out loss of the group's parameters after the same tokens. No timing changes it, so the members share one peer.
 
-time: each member has a host with a line of 20 Mbit/s each way, 20 ms from the others. A control group holds its program to the share of
-a core with which a round's steps take --seconds, as long as blocking DiLoCo's exchange. So members that share a core get nothing of each
-other's waits, and DiLoCo's own threads take from the training. The peers run beside them. "computes" is the processor time of training
-steps, as a part of what that share allows. "waits" is the time in DiLoCo's calls. Both are the worst member's.
+time: each member has a host with a line of 20 Mbit/s each way, 20 ms from the others. A control group holds its program to a share of a
+core. So members that share a core get nothing of each other's waits, and DiLoCo's own threads take from the training. The peers run beside
+them. A round has as many steps as fill --seconds of that share, as long as blocking DiLoCo's exchange, so all members are equally fast.
+"computes" is the processor time of training steps, as a part of what the share allows. "waits" is the time in DiLoCo's calls. Both are the
+worst member's.
 
 Results and checkpoints stay in --folder: the same command goes on where it was interrupted.
 For hivemind's row, `pip install hivemind` beside PyTorch."""
@@ -20,7 +21,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
-from statistics import mean, median
+from statistics import mean
 from typing import Any
 
 from cases_apps import environment
@@ -89,8 +90,8 @@ class Results:
 
     def __init__(self, args: argparse.Namespace) -> None:
         os.makedirs(args.folder, exist_ok=True)
-        size = f"{args.rounds}" if args.what == "loss" else f"{args.seconds:g}"
-        self.name = os.path.join(os.path.abspath(args.folder), f"{args.what}-{args.width}-{args.every}-{size}")
+        size = f"{args.every}-{args.rounds}" if args.what == "loss" else f"{args.seconds:g}"
+        self.name = os.path.join(os.path.abspath(args.folder), f"{args.what}-{args.width}-{size}")
         self.rows: dict[str, Any] = {}
         with contextlib.suppress(FileNotFoundError), open(f"{self.name}.json") as file:
             self.rows = json.load(file)
@@ -119,13 +120,14 @@ def measure_loss(args: argparse.Namespace, results: Results, row: str, marks: li
 
 def measure_time(args: argparse.Namespace, row: str) -> dict[str, Any]:
     rounds = args.rounds or (8 if ROWS[row].get("eager") else 3)
+    percent = min(100, 85 * len(os.sched_getaffinity(0)) // MEMBERS)
     with contextlib.ExitStack() as shares, open_world("diloco", args.binary) as world:
         peers = world.lab_on_hosts(MEMBERS, MEMBERS, "--rate", "20mbit", "--delay", "20ms")
-        with members(args, world, peers, row, list_hosts(world, world.path("lab-home")), rounds=rounds) as programs:
+        with members(args, world, peers, row, list_hosts(world, world.path("lab-home")), rounds=rounds,
+                     round_s=args.seconds * percent / 100) as programs:
             if row == "hivemind":
                 tell(programs[1:], hear(programs[:1])[0]["address"])
-            percent = max(2, round(100 * args.every * median(one["step_s"] for one in hear(programs)) / args.seconds))
-            expect(percent * MEMBERS <= 95 * len(os.sched_getaffinity(0)), f"each member needs {percent} % of a core: give a lower --every")
+            hear(programs)
             for number, program in enumerate(programs):
                 take = shares.enter_context(cpu_share(f"mycel-diloco-{os.getpid()}-{number}", percent, number, PERIOD_US))
                 for pid in processes_of(program):
@@ -154,7 +156,7 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     parser.add_argument("rows", nargs="*", default=["blocking", "eager-4-bits"], help=f"of {', '.join(ROWS)}; hivemind only for time")
     parser.add_argument("--python", default=sys.executable, help="one that has PyTorch and numpy")
     parser.add_argument("--rounds", type=int, help="20 for loss; for time 3, and 8 with eager")
-    parser.add_argument("--every", type=int, default=32, help="steps of a round")
+    parser.add_argument("--every", type=int, default=32, help="steps of a round, for loss")
     parser.add_argument("--seconds", type=float, default=13, help="of a round's steps, for time")
     parser.add_argument("--width", type=int, default=448, help="of the model, a multiple of 64")
     parser.add_argument("--data", default=os.path.join(ROOT, ".cache", "data"), help="the plays' folder, which ./quickstart --build-only fills")

@@ -77,7 +77,7 @@ class Trainer:
     def backward(self) -> None:
         draws = torch.Generator().manual_seed(self.steps * self.job["members"] + self.job["member"])
         self.steps += 1
-        self.inner.param_groups[0]["lr"] = RATE * min(self.steps / WARMUP, 1 - 0.9 * self.steps / (self.job["rounds"] * self.job["every"]))
+        self.inner.param_groups[0]["lr"] = RATE * min(self.steps / WARMUP, max(0.1, 1 - 0.9 * self.steps / (self.job["rounds"] * self.job["every"])))
         self.inner.zero_grad()
         loss_of(self.model, self.text, torch.randint(len(self.text) - CONTEXT, (BATCH,), generator=draws)).backward()
 
@@ -157,20 +157,17 @@ def hivemind_round(trainer: Trainer, job: dict[str, Any]) -> Callable[[], None]:
 def measure_time(trainer: Trainer, job: dict[str, Any]) -> None:
     """The first round doesn't count: an eager one has no earlier round to wait for."""
     take_round = (hivemind_round if job["hivemind"] else mycel_round)(trainer, job)
-    took = []
-    for _ in range(6):
-        began = time.thread_time()
+    for _ in range(3):
         trainer.step()
-        took.append(time.thread_time() - began)
-    say(step_s=sorted(took)[2])
+    say(ready=True)
     sys.stdin.readline()
     take_round()
     computed, waited, began = 0.0, 0.0, time.monotonic()
-    for _ in range(job["rounds"]):
-        computed -= time.thread_time()
-        for _ in range(job["every"]):
+    for number in range(1, job["rounds"] + 1):
+        while computed < number * job["round_s"]:
+            computed -= time.thread_time()
             trainer.step()
-        computed += time.thread_time()
+            computed += time.thread_time()
         waited -= time.monotonic()
         take_round()
         waited += time.monotonic()
