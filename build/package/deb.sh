@@ -56,8 +56,9 @@ depends=$(ldd "$binary" | sed -nE 's/.*=> (\/[^ ]+).*/\1/p' | xargs -n1 realpath
     # Debian 12 records some under /lib, which is /usr/lib.
     { dpkg -S "$library" "${library#/usr}" 2>/dev/null || true; } | head -1 | cut -d: -f1
 done | sort -u | grep -Ex 'libc6|libzmq5|libsodium[0-9]+|libmsgpack.*|libhwloc[0-9]+|libjansson4|libssl3.*|libncursesw6|libtinfo6|libpng16-16.*|zlib1g|libzstd1|libzip4.*|libexpat1|libstemmer0d|libgcc-s1' | while read -r name; do
-    echo "$name (>= $(dpkg-query -W -f='${Version}' "$name" | sed -E 's/^([0-9]+\.[0-9]+).*/\1/'))"
-    [ "$name" != libstemmer0d ] || echo "$name (<< 3)" # which has other stems (search/languages.h)
+    release=$(dpkg-query -W -f='${Version}' "$name" | sed -E 's/^([0-9]+\.[0-9]+).*/\1/')
+    echo "$name (>= $release)"
+    [ "$name $release" != "libstemmer0d 2.2" ] || echo "$name (<< 3)" # which has other stems (search/languages.h)
 done | paste -sd, | sed 's/,/, /g')
 sed -e "s/@VERSION@/$version/" -e "s/@ARCH@/$arch/" -e "s/@DEPENDS@/$depends/" \
     -e "s/@SIZE@/$(du -sk --apparent-size "$tree/usr" | cut -f1)/" "$here/control.in" >"$tree/DEBIAN/control"
