@@ -125,7 +125,7 @@ void perform(uint32_t index)
             void *job = malloc(e->payload.size);
             memcpy(job, e->payload.data, e->payload.size);
             struct work_train *unit = e->kind_of == WORK_TRAIN ? job : NULL;
-            if (unit && more.epoch_windows) unit->steps = unit->share.steps;
+            if (unit && more.epoch_windows) unit->steps.count = unit->share.steps;
             n->reducing += e->kind_of == WORK_REDUCE;
             n->training += e->kind_of == WORK_TRAIN;
             if (n->training > n->most_training) n->most_training = n->training;
