@@ -28,6 +28,7 @@ enum {
     LOGIT_MAX = 20,
     RERANKED_ANSWER = 720,  // a tenth of the first passage's score, and its lead
     RERANKED_LEAST = -280,  // that the cross-encoder gives to an answer
+    RERANKED_LOCAL = -140,  // .. and to a passage for whose sake a question is no general one after all
     RERANKED_BAND = 280,
 };
 
@@ -126,13 +127,14 @@ void ranking_make(const struct ranking_scores *s, struct ranking *out)
     for (uint32_t i = 0; i < out->candidates; i++) out->named[i] = s->words[out->passages[i]].named;
     if (out->candidates) out->fit = s->similarity ? fit_by_meaning(out, s, words) : fit_by_words(out, s);
     if (out->fit) show(out, s->similarity ? BAND : out->scores[0] * 2 / 3);
+    if (!out->fit && out->candidates > RANKING_MAX) out->candidates = RANKING_MAX;  // general questions wait less
 }
 
 void ranking_rerank(struct ranking *r, const float *scores)
 {
     const struct ranking old = *r;
     int32_t best = 0;  // what the first passage got
-    if (!old.fit) return;
+    if (!old.candidates) return;
     r->candidates = 0;
     for (uint32_t i = 0; i < old.candidates; i++) {
         const float most = LOGIT_MAX, logit = scores[i] > most ? most : scores[i] < -most ? -most : scores[i];
@@ -140,6 +142,7 @@ void ranking_rerank(struct ranking *r, const float *scores)
         insert(r, NULL, old.passages[i], old.scores[i] + more);
         if (r->passages[0] == old.passages[i]) best = more;
     }
+    if (!old.fit && best < RERANKED_LOCAL) return;
     const bool leads = r->scores[0] / 10 + lead_of(r, RERANKED_ANSWER) >= RERANKED_ANSWER;
     r->fit = leads && best >= RERANKED_LEAST ? RANKING_ANSWER : RANKING_NEAR;
     show(r, RERANKED_BAND);

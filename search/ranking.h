@@ -35,7 +35,8 @@ struct ranking_scores {
     struct word_question question;
 };
 void ranking_make(const struct ranking_scores *s, struct ranking *out);
-// Adds a cross-encoder's scores (logits) of the candidates of a ranking by meaning, and decides again.
+// Adds a cross-encoder's scores (logits) of the candidates of a ranking by meaning, and decides again: a question
+// that looked general is none if one of them fits it well.
 void ranking_rerank(struct ranking *r, const float *scores);
 
 #endif

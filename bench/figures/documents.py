@@ -6,8 +6,7 @@ limits of search/ were chosen. Questions are `plain` (a row's question in other 
 `prose`, `unanswered` by the texts, or `general`.
 
 A cell counts answers whose first passage is the right one, then those that show it among up to three, and those marked as certain.
-`nearest question` is the simplest search: the row whose question is nearest by the wide encoder. --quote lets the model write from the
-passages instead, and counts answers with the expected words. --passages N measures a search in N passages.
+`nearest question` is the simplest search: the row whose question is nearest by the wide encoder. --passages N measures a search in N passages.
 
 --set FILE asks a public set's questions instead, beside BM25; bench/figures/public_sets.py has the format. Its general questions are those of
 the German club if the file's name ends with -de, and else those of the English one."""
@@ -111,12 +110,6 @@ def count_nearest(peer: Peer, rows: list[list[str]], questions: list[Question]) 
     return sum(question.is_answered_by(rows[i][1]) for question, i in zip(questions, nearest, strict=True))
 
 
-def count_quoted(peer: Peer, model: str, answers: list[tuple[Answer, Question]]) -> int:
-    server, name = serve(peer, model)
-    return sum(q.is_answered_by(complete(server, name, f"These passages are from my documents:\n\n{a.text}\n\nAnswer from them: {q.text}"))
-               for a, q in answers if a.passages)
-
-
 def measure_club(peer: Peer, club: str, args: argparse.Namespace) -> None:
     rows, name = lines_of(f"{club}.txt"), os.path.basename(club)
     words = ("--with", write_table(peer.world.path(f"{name}.csv"), rows), "--with", os.path.join(CLUBS, f"{club}.md"))
@@ -134,7 +127,6 @@ def measure_club(peer: Peer, club: str, args: argparse.Namespace) -> None:
         times.extend(float(a.search["ms"]) for a, _ in answers)
         cells.append(f"{len(first)} first, {shown} shown, {certain} certain, {wrong} certain and wrong, of {len(answers)}")
         cells[-1] += f"; nearest question {count_nearest(peer, rows, questions)}" if kind != "prose" and WIDE in args.models else ""
-        cells[-1] += f"; quoted {count_quoted(peer, args.model, answers)}" if args.quote else ""
     unanswered, general = ([Answer(peer, args.model, q.text, *words).fit for q in questions_of(club, kind)] for kind in ("unanswered", "general"))
     print_row(name, *cells, f"{unanswered.count('answer')} certain, {unanswered.count('none')} the model's own, of {len(unanswered)}",
               f"{general.count('none')} of {len(general)}", median_and_range(times, 0, " ms"))
@@ -193,7 +185,6 @@ def open_peer(world: World, args: argparse.Namespace, models: Iterable[str]) -> 
 def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     parser.add_argument("--model", default="hf:HuggingFaceTB/SmolLM2-135M-Instruct")
     parser.add_argument("--choose", action="store_true", help="ask the questions that choose the limits")
-    parser.add_argument("--quote", action="store_true", help="let the model write from stored answers")
     parser.add_argument("--no-reranker", action="store_true", help="find passages by words and the encoder alone")
     parser.add_argument("--words", action="store_true", help="find passages by words alone")
     parser.add_argument("--set", action="append", metavar="FILE", help="ask this public set's questions; repeatable")

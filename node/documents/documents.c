@@ -311,7 +311,8 @@ static void done(struct worker_job *job)
         q->set->reading = false;
         q->set->embedded = q->set->embeddings.count;
         q->phase = QUESTION_WAITING;
-    } else if (!job->err && q->text[0] && q->found.by_meaning && q->found.ranking.fit && !(q->fragment && q->before)) {
+    } else if (!job->err && q->text[0] && q->found.by_meaning && q->found.ranking.candidates &&
+               !(q->fragment && q->before)) {
         q->phase = QUESTION_RERANKING;
     } else {
         finish(q);

@@ -325,11 +325,23 @@ static void a_cross_encoder_orders_anew(void **state)
     ranking_rerank(&r, logits);
     assert_int_equal(r.passages[0], 1);  // all the same: the order before
     assert_int_equal(r.count, 3);
-    r = ranked(NULL, similarity, 10, GENERALITY_MAX, NULL);
-    logits[0] = 10;
-    ranking_rerank(&r, logits);
-    assert_int_equal(r.fit, RANKING_NONE);  // a general question stays one
+}
+
+static void a_cross_encoder_knows_better_what_is_general(void **state)
+{
+    const int16_t similarity[] = {500, 600, 590, 100, 580};
+    const struct ranking general = ranked(NULL, similarity, 5, GENERALITY_MAX, NULL);
+    assert_int_equal(general.fit, RANKING_NONE);
+    assert_int_equal(general.candidates, RANKING_MAX);
+    struct ranking r = general;
+    ranking_rerank(&r, (const float[]){-6, -3, -9});
+    assert_int_equal(r.fit, RANKING_NONE);  // no passage fits
     assert_int_equal(r.count, 0);
+    r = general;
+    ranking_rerank(&r, (const float[]){-6, 1, -9});
+    assert_int_equal(r.fit, RANKING_NEAR);
+    assert_int_equal(r.count, 1);
+    assert_int_equal(r.passages[0], 2);
 }
 
 // ---- encoders ----
@@ -466,6 +478,7 @@ int main(void)
         cmocka_unit_test(one_answer_has_many_questions),
         cmocka_unit_test(a_general_question_is_the_models),
         cmocka_unit_test(a_cross_encoder_orders_anew),
+        cmocka_unit_test(a_cross_encoder_knows_better_what_is_general),
         cmocka_unit_test(the_language_chooses_the_encoder),
         cmocka_unit_test(only_usual_encoders_have_profiles),
         cmocka_unit_test(eight_bits_are_near_the_cosine),
