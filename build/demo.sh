@@ -116,7 +116,10 @@ field() { on 1 runs show "$run" --json | sed -n "s/.*\"$1\": *\"\{0,1\}\([^,\"}]
 wait_part() { # until the run has closed $1 hundredths of its rounds, or ended
     while :; do
         local state round rounds
-        state=$(field state) round=$(field round) rounds=$(field rounds)
+        # A command each: bash 5.2 loses the trap of a Ctrl-C that comes between two substitutions of one.
+        state=$(field state)
+        round=$(field round)
+        rounds=$(field rounds)
         [ $((100 * ${round:-0})) -ge $(($1 * ${rounds:-1})) ] && return 0
         case $state in done | cancelled) return 0 ;; esac
         sleep 1
