@@ -1,4 +1,4 @@
-// What trainer.c (steps) and trainer_evaluate.c (held-out loss) share.
+// The trainer's state, shared by trainer.c (steps) and trainer_evaluate.c (held-out loss).
 #ifndef MODEL_TRAINER_PARTS_H
 #define MODEL_TRAINER_PARTS_H
 

@@ -105,7 +105,7 @@ static void read_in_pieces(const struct fixture *f, float *logits)
     struct model_views views;
     struct forward_span span = {.sequences = 1, .cache = &cache};
     const struct forward pass = {&config, f->stream, &views.weights, b.cosines, b.sines, layers,
-                                 &span,   1,         NULL,           NULL,      NULL};
+                                 &span,   1,         NULL,           NULL,      NULL,    NULL};
     assert_int_equal(model_views_open(&views, &config, NULL), 0);
     model_views_point(&views, &config, f->params);
     assert_int_equal(forward_tables(f->stream, &config, NULL, b.cosines, b.sines), 0);

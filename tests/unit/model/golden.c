@@ -59,7 +59,7 @@ static void one_round(struct walk *w, const struct dataset *data, uint32_t round
     int64_t largest[CONFIG_TENSORS_MAX] = {0};
     struct outer_step step = {&config, 0.7f, 0.9f, 3, w->exponents, NULL};
     assert_int_equal(outer_apply(&step, w->sums, 0, n, w->params, w->momentum, largest), CORE_ERR_OK);
-    compress_next_exponents(&config, 8, w->exponents, largest, 3, w->exponents);
+    compress_next_exponents(&config, 8, false, w->exponents, largest, 3, w->exponents);
     struct core_hash hashes[3] = {tensors_hash_update(&config, w->update, NULL), inner_state_hash(&w->state),
                                   tensors_hash(&config, w->params, NULL)};
     int at = snprintf(line, LINE, "round %u", round);
