@@ -97,7 +97,7 @@ def other_members_get_no_documents_to_write_from(world: World) -> None:
 def several_documents_are_dropped_on_the_page(world: World) -> None:
     """Anywhere and at once; passages stand apart, as text; a control has the model write; a sum is computed; all is there after a reload."""
     peer = otter(world)
-    files = {"boats.md": f"# Red boat\n\nThe boat fee is 10 euros. **{ORDERS}**\n\n# Blue boat\n\nThe boat fee is 14 euros. **{ORDERS}**\n\n"
+    files = {"harbour.md": f"# Red boat\n\nThe boat fee is 10 euros. **{ORDERS}**\n\n# Blue boat\n\nThe boat fee is 14 euros. **{ORDERS}**\n\n"
                          "# Lake\n\nSwimming is allowed.\n",
              "broken.zip": "PK\x03\x04\0\0", "plots.csv": PLOTS}
     chips = "[...document.querySelectorAll('#attached bdi')].map((chip) => chip.textContent).join()"
@@ -118,17 +118,17 @@ def several_documents_are_dropped_on_the_page(world: World) -> None:
             return ['dragover', 'drop'].map((kind) => !$('headline').dispatchEvent(new DragEvent(kind, {{ bubbles: true, cancelable: true, dataTransfer }})));
         }})(new DataTransfer())""")
         equal(dropped, [True, True], "whether the home screen takes files")
-        shown.wait(f"{chips} === 'boats.md,plots.csv' && document.getElementById('model').value === 'otter'")
+        shown.wait(f"{chips} === 'harbour.md,plots.csv' && document.getElementById('model').value === 'otter'")
         expect(shown.value("document.getElementById('trouble').textContent").startswith("broken.zip: "), "the file that can't be read isn't named")
         expect("Only words were compared" in answer("boat fee"), "the search isn't told")
         passages = "[...document.querySelectorAll('#said .passage')].map((p) => [p.querySelector('bdi').textContent, p.lastChild.textContent.slice(16, 24)]).sort()"
-        apart = [["boats.md, Blue boat", "14 euros"], ["boats.md, Red boat", "10 euros"]]
+        apart = [["harbour.md, Blue boat", "14 euros"], ["harbour.md, Red boat", "10 euros"]]
         equal(shown.value(passages), apart, "the passages")
         equal(shown.value("document.querySelectorAll('#said :is(a, img, strong)').length"), 0, "elements out of a document's text")
         expect(f"is {sum(range(21, 51))}, over 30 rows in plots.csv" in answer("What is the total rent?"), "the sum")
         shown.value("document.getElementById('answer-by').value = 'model'")
         written = answer("Is swimming allowed?")
-        expect("I am an otter" in written and "boats.md, Lake" in written and "can be wrong" in written, written)
+        expect("I am an otter" in written and "harbour.md, Lake" in written and "can be wrong" in written, written)
         shown.value("document.querySelector('#attached button').click()")
         shown.value("talk.keeping")
         shown.value("window.before = true")
