@@ -9,7 +9,10 @@
 
 struct asked_work {
     uint32_t kind;
-    _Alignas(16) uint8_t bytes[sizeof(struct work_reduce)];
+    _Alignas(16) uint8_t bytes[sizeof(union {
+        struct work_train train;
+        struct work_reduce reduce;
+    })];
 };
 
 static inline struct core_key key_of(uint8_t n)
