@@ -7,11 +7,11 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size < 4) return 0;
-    static const uint32_t widths[] = {8, 16, 24, 32, 64, 12};
-    const uint32_t in = widths[data[0] % 6], to = widths[data[1] % 6], weight = data[2] % 65;
-    const size_t elements = in == 12 ? 1 : (size - 3) / (in / 8) / 2;
+    static const uint32_t widths[] = {8, 16, 24, 32, 64, 2, 4, 6, 12, 15, 17};  // the last is invalid
+    enum { WIDTHS = sizeof widths / sizeof *widths };
+    const uint32_t in = widths[data[0] % WIDTHS], to = widths[data[1] % WIDTHS], weight = data[2] % 65;
+    const size_t half = (size - 3) / 2, elements = half * 8 / in;
     if (elements == 0 || elements > 512) return 0;
-    const size_t half = elements * (in / 8);
     const struct sum_input inputs[2] = {{data + 3, in, weight}, {data + 3 + half, in, 1}};
     uint8_t out[512 * 8];
     if (sum_reduce(out, to, inputs, 2, elements) != CORE_ERR_OK) return 0;
