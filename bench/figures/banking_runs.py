@@ -14,7 +14,7 @@ from typing import Any
 from harness import Peer, World, c_compiler, expect, until
 
 from figures import ROOT, banking_rows
-from figures.common import load, open_world, processor_s, start_lab
+from figures.common import highest_bytes, load, open_world, processor_s, start_lab
 from figures.hosts import cpu_share
 from figures.server import model_source
 
@@ -152,11 +152,6 @@ def quantised(args: argparse.Namespace, path: str) -> str:
     return path
 
 
-def peak_bytes(peer: Peer) -> int:
-    with open(f"/proc/{peer.pid()}/status") as status:
-        return next(int(line.split()[1]) * 1024 for line in status if line.startswith("VmHWM:"))
-
-
 def large(args: argparse.Namespace, parts: Parts, model: str, record: str) -> Result:
     """Leaves the record of one more step in the folder `record`."""
     with banking_world(args) as world:
@@ -168,7 +163,7 @@ def large(args: argparse.Namespace, parts: Parts, model: str, record: str) -> Re
                         "--epochs", str(args.epochs), "--no-general", "--json", guard=WAIT_S).good().json
         expect(end["test"]["right"] is not None, f"the test rows weren't scored: {end['test']}")
         result = {key: end["test"][key] for key in ("rows", "before", "right")}
-        result |= {"seconds": time.monotonic() - began, "peak_bytes": [peak_bytes(peer) for peer in peers], "file_bytes": os.path.getsize(model)}
+        result |= {"seconds": time.monotonic() - began, "peak_bytes": [highest_bytes(peer) for peer in peers], "file_bytes": os.path.getsize(model)}
         step = world.run(*home, "train", "--from", end["run"], "--rounds", "1", "--inner-steps", "1", "--audits", "0", "--json", guard=WAIT_S).good().json
         peers[0].run("record", "export", step["run"], "-o", record, "--replace", guard=WAIT_S)
         return result | {"load": load()}

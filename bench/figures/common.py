@@ -31,6 +31,12 @@ def processor_s(pid: int) -> float:
         return sum(int(field) for field in stat.read().rsplit(")", 1)[1].split()[11:13]) / os.sysconf("SC_CLK_TCK")
 
 
+def highest_bytes(peer: Peer) -> int:
+    """The most memory that its daemon has held so far."""
+    with open(f"/proc/{peer.pid()}/status") as status:
+        return next(int(line.split()[1]) * 1024 for line in status if line.startswith("VmHWM:"))
+
+
 def sent_bytes(peers: list[Peer]) -> int:
     """By the hosts of these peers, each a network namespace, as their devices count them."""
     total = 0

@@ -7,17 +7,12 @@ import json
 import os
 import tempfile
 
-from harness import Peer, World, sentences, until
+from harness import World, sentences, until
 
-from figures.common import load, open_world, print_head, print_machine, print_row, start_lab
+from figures.common import highest_bytes, load, open_world, print_head, print_machine, print_row, start_lab
 from figures.server import model_source
 
 WAIT_S = 3600
-
-
-def highest_bytes(peer: Peer) -> int:
-    with open(f"/proc/{peer.pid()}/status") as status:
-        return next(int(line.split()[1]) * 1024 for line in status if line.startswith("VmHWM:"))
 
 
 def train(world: World, args: argparse.Namespace) -> None:
