@@ -12,6 +12,19 @@ import time
 GUARD = 180  # seconds; a busy machine takes long to start it
 NAMES = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 
+# Gives a node's middle and what covers it there. The next click is swallowed if it misses the node.
+AIM = """(node) => {
+    node.scrollIntoView({ block: 'center', behavior: 'instant' });
+    const { x, y, width, height } = node.getBoundingClientRect(), at = [x + width / 2, y + height / 2], hit = document.elementFromPoint(...at);
+    const aim = window.aim = { missed: false, over: new AbortController() };
+    for (const kind of ['mousedown', 'mouseup', 'click']) addEventListener(kind, (event) => {
+        aim.missed ||= !node.contains(event.target);
+        if (aim.missed) event.preventDefault(), event.stopImmediatePropagation();
+        if (kind === 'click') aim.over.abort();
+    }, { capture: true, signal: aim.over.signal });
+    return [...at, node.contains(hit) ? '' : hit?.outerHTML.slice(0, 80) ?? 'the edge of the screen'];
+}"""
+
 
 def find():
     """The program, or None."""
@@ -92,6 +105,18 @@ class Browser:
             if time.monotonic() > end:
                 raise TimeoutError(f"never true in the page: {expression}")
             time.sleep(0.1)
+
+    def click(self, what):
+        """By the mouse, where nothing lies on it. If the page moves it between aiming and pressing, the mouse aims again."""
+        for _ in range(5):
+            x, y, cover = self.value(f"({AIM})(document.querySelector({json.dumps(what)}))")
+            if cover:
+                raise AssertionError(f"{what} lies under {cover}")
+            for kind in ("mousePressed", "mouseReleased"):
+                self.call("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=1)
+            if not self.value("window.aim?.over.abort(), window.aim?.missed"):
+                return
+        raise AssertionError(f"{what} keeps moving away from the mouse")
 
     def complaints(self):
         """Errors and refusals that the page caused since it was opened: exceptions, console errors, policy, requests."""

@@ -145,23 +145,11 @@ def give(shown: Browser, field: str, path: str) -> None:
     shown.call("DOM.setFileInputFiles", files=[path], objectId=node)
 
 
-def press(shown: Browser, what: str) -> None:
-    """By the mouse, where nothing lies on it."""
-    seen = shown.value(f"""((node) => {{
-        node.scrollIntoView({{ block: 'center', behavior: 'instant' }});
-        const {{ x, y, width, height }} = node.getBoundingClientRect(), at = [x + width / 2, y + height / 2], hit = document.elementFromPoint(...at);
-        return [...at, node.contains(hit), hit && hit.outerHTML.slice(0, 80)];
-    }})(document.querySelector({json.dumps(what)}))""")
-    expect(seen[2], f"{what} lies under {seen[3]}")
-    for kind in ("mousePressed", "mouseReleased"):
-        shown.call("Input.dispatchMouseEvent", type=kind, x=seen[0], y=seen[1], button="left", clickCount=1)
-
-
 TALKS = "[...document.querySelectorAll('#talks .chat')].map((b) => b.textContent)"
 
 
 def room(shown: Browser, name: str) -> None:
-    press(shown, f"nav [data-room={name}]")
+    shown.click(f"nav [data-room={name}]")
     shown.wait(f"!document.getElementById('{name}').hidden")
 
 
@@ -195,12 +183,12 @@ def a_page_to_do_things_with(world):
         accessible(shown, "the first page")
         fill(shown, "mesh-name", "garden")
         fill(shown, "found-name", "anna")
-        press(shown, "#found button")
+        shown.click("#found button")
         shown.wait("!document.getElementById('rooms').hidden")
         quiet(shown, "a mesh begins")
 
         room(shown, "friends")
-        press(shown, "#invite")
+        shown.click("#invite")
         shown.wait("/^mycel join /.test(document.getElementById('line').textContent)")
         world.env["MYCEL_CONF"] = world.file("ben.conf", f"listen = 127.0.0.1:{free_port()}\ncpus = 1\n")
         friend = Peer(world, world.path("friend"))
@@ -211,7 +199,7 @@ def a_page_to_do_things_with(world):
             other.wait("document.getElementById('new')?.hidden === false")
             fill(other, "token", shown.value("document.getElementById('line').textContent"))
             fill(other, "join-name", "ben")
-            press(other, "#join button")
+            other.click("#join button")
             other.wait("!document.getElementById('rooms').hidden && document.getElementById('mesh').textContent === 'garden'")
             quiet(other, "a friend joins")
         finally:
@@ -227,17 +215,17 @@ def a_page_to_do_things_with(world):
         room(shown, "talk")
         shown.wait("document.getElementById('model').value === 'tiny'")
         fill(shown, "question", "What is the band?")
-        press(shown, "#send")
+        shown.click("#send")
         shown.wait("talk.now.turns.length === 1 && !talk.asking && talk.now.id")
         quiet(shown, "an answer")
         shown.call("Page.reload")
         shown.wait(f"{TALKS}.includes('What is the band?')")
         shown.wait("talk.now.turns.length === 1 && /band/.test(document.getElementById('said').textContent)")
-        press(shown, "#talks .chat + button")
+        shown.click("#talks .chat + button")
         shown.wait(f"{TALKS}.length === 0")
-        press(shown, "#notice button")  # it comes back
+        shown.click("#notice button")  # it comes back
         shown.wait(f"{TALKS}.length === 1 && talk.now.turns.length === 1")
-        press(shown, "#talks .chat + button")
+        shown.click("#talks .chat + button")
         shown.wait(f"{TALKS}.length === 0")
 
         room(shown, "teach")
@@ -246,12 +234,12 @@ def a_page_to_do_things_with(world):
         shown.value("takeText(new File(['Otters swim.'], '<img src=x onerror=bad=1>.txt'))")
         shown.wait("/onerror=bad=1/.test(document.getElementById('read').textContent)")
         equal(shown.value("[document.querySelectorAll('main img').length, typeof bad]"), [0, "undefined"], "markup in a file's name")
-        press(shown, "#read > li:last-child button")
+        shown.click("#read > li:last-child button")
         shown.wait("!/onerror/.test(document.getElementById('read').textContent)")
         shown.wait("document.getElementById('pupil').value === 'tiny'")
         fill(shown, "questions", "What is the band?")
         fill(shown, "time", "20m")
-        press(shown, "#start")
+        shown.click("#start")
         shown.wait("document.querySelector('#lessons .watched')")
         quiet(shown, "a lesson")
         (run,) = peer.json("runs")["runs"]
@@ -260,10 +248,10 @@ def a_page_to_do_things_with(world):
         shown.wait("document.querySelectorAll('#map g.alive.working').length === 2 && document.querySelector('#news progress')")
         room(shown, "teach")
         for answer in ("", "yes"):
-            press(shown, "#lessons .bar button:last-of-type")
+            shown.click("#lessons .bar button:last-of-type")
             shown.wait("document.getElementById('sure').open")
             accessible(shown, "a question before the end")
-            press(shown, f"#sure [value='{answer}']")
+            shown.click(f"#sure [value='{answer}']")
             shown.wait("!document.getElementById('sure').open")
         until(lambda: peer.show(run["id"])["state"] in ("cancelled", "given up"), "it ends when it is told")
 
@@ -284,14 +272,14 @@ def a_page_to_do_things_with(world):
         shown.value("document.getElementById('gives').value = 'tasks'; document.getElementById('lend').dispatchEvent(new Event('input'))")
         fill(shown, "lend-to", "ben")
         accessible(shown, "lending")
-        press(shown, "#lend .main")
+        shown.click("#lend .main")
         until(lambda: (peer.json("lend")["lend"], peer.json("lend")["lend_to"]) == ("tasks", ["ben"]), "what is lent")
         shown.wait("(({hidden, disabled}) => !hidden && !disabled)(document.getElementById('lend-reset'))")
-        press(shown, "#lend-reset")
+        shown.click("#lend-reset")
         until(lambda: peer.json("lend")["lend"] == "models", "what is lent after a reset")
-        press(shown, "#stop")
+        shown.click("#stop")
         shown.wait("!document.getElementById('wake').hidden")
-        press(shown, "#wake button")
+        shown.click("#wake button")
         shown.wait("!document.getElementById('rooms').hidden")
         equal(shown.complaints(), [], "what the page complains of")
     finally:
@@ -313,18 +301,18 @@ def what_takes_long_outlasts_the_page(world):
             shown.wait("document.getElementById('rooms')?.hidden === false")
             room(shown, "talk")
             shown.wait("!document.getElementById('no-model').hidden")
-            press(shown, "#no-model button")  # one that fits; this hub has none of them
+            shown.click("#no-model button")  # one that fits; this hub has none of them
             shown.wait("/hf:Qwen.Qwen3-/.test(document.getElementById('trouble').textContent)")
             room(shown, "models")
             row = "document.querySelector('#errands li')"
             fill(shown, "model-name", f"{hub.address}/maker/Tiny-GGUF/tree/main")
-            press(shown, "#fetch button")
+            shown.click("#fetch button")
             shown.wait(f"/hf:maker.Tiny-GGUF.* of 104 kB/.test({row}?.textContent) && {row}.querySelector('progress').value > 0")
             shown.call("Page.reload")
             shown.wait(f"/ of 104 kB/.test({row}?.textContent)")
             shown.value(f"{row}.querySelector('button').focus()")
             shown.wait("errands.rows.size === 1 && document.activeElement.textContent === 'Stop'")
-            press(shown, "#errands button")
+            shown.click("#errands button")
             shown.wait(f"document.getElementById('errands').hidden && !{row}")
             quiet(shown, "a stop")
             equal(peer.json("model", "ls")["models"], [], "models after a stop")
@@ -355,7 +343,7 @@ def codes_lead_to_the_mesh_and_to_a_model(world):
         shown.open(opened(world, peer.home))
         shown.wait("document.getElementById('rooms')?.hidden === false")
         room(shown, "friends")
-        press(shown, "#invite")
+        shown.click("#invite")
         for width, dark in ((1280, False), (360, True)):
             shown.look(width, 900, dark)
             line = code_in(shown, "#line-code")
@@ -368,7 +356,7 @@ def codes_lead_to_the_mesh_and_to_a_model(world):
         expect(whole.startswith("curl -fsSL 'https://example.org/mycel/install.sh' | sh -s -- --from 'https://example.org/mycel' && ") and whole.endswith(line), whole)
 
         shown.wait("document.getElementById('house-model').value === 'krume'")
-        press(shown, "#house button")
+        shown.click("#house button")
         shown.wait("/answers/.test(document.getElementById('house-served').textContent)")
         quiet(shown, "a model for the house")
         link = code_in(shown, "#house-code")
@@ -382,7 +370,7 @@ def codes_lead_to_the_mesh_and_to_a_model(world):
         phone.value("document.getElementById('question').form.requestSubmit()")
         phone.wait("document.querySelectorAll('#talk > *').length > 1 && !document.getElementById('send').classList.contains('stop')")
         equal(phone.complaints(), [], "what the phone complains of")
-        press(shown, "#house-served button")
+        shown.click("#house-served button")
         shown.wait("document.getElementById('house-open').hidden")
         equal(peer.json("serve", "ls")["served"], [], "what is served")
         expect(shown.value("fetch('/house', {headers: {'X-Mycel-Key': sessionStorage.getItem('key')}}).then((r) => r.json()).then((h) => h.key === null)"), "the key is void")
@@ -394,7 +382,7 @@ def codes_lead_to_the_mesh_and_to_a_model(world):
 
 def say_to(shown: Browser, question: str) -> None:
     fill(shown, "question", question)
-    press(shown, "#send")
+    shown.click("#send")
 
 
 @case
@@ -427,7 +415,7 @@ def nothing_said_is_lost(world):
         os.kill(peer.pid(), signal.SIGSTOP)
         say_to(shown, "Never?")
         shown.wait("talk.asking && document.getElementById('send').textContent === 'Stop'")
-        press(shown, "#send")
+        shown.click("#send")
         shown.wait("!talk.asking && document.getElementById('send').textContent === 'Send'")
         shown.value("talk.now.turns.pop()")
         say_to(shown, "Three?")
@@ -439,7 +427,7 @@ def nothing_said_is_lost(world):
         fill(shown, "question", "not yet sent")
         shown.call("Page.reload")
         shown.wait("document.getElementById('wake')?.hidden === false")
-        press(shown, "#wake button")
+        shown.click("#wake button")
         shown.wait(f"!document.getElementById('talk').hidden && /One[^]*Two[^]*Three/.test({said})")
         equal(shown.value("document.getElementById('question').value"), "not yet sent", "what was typed")
         shown.value("[...document.querySelectorAll('#said button')].at(-1).click()")
@@ -455,7 +443,7 @@ def nothing_said_is_lost(world):
         second.wait("document.getElementById('rooms')?.hidden === false")
         room(second, "talk")
         second.wait(f"{TALKS}.length === 1")
-        press(second, "#talks .chat")
+        second.click("#talks .chat")
         second.wait(f"/Three/.test({said}) && document.getElementById('model').value === 'tiny'")
         for who, question in ((shown, "Here?"), (second, "There?")):
             say_to(who, question)
@@ -466,9 +454,9 @@ def nothing_said_is_lost(world):
         kept = second.value("Promise.all(chats.list.map(async (t) => (await (await call(`/talks/${t.id}`)).json()).turns.map((t) => t.question).join(' ')))")
         equal(sorted(kept), ["One? Two? Three? Here?", "One? Two? Three? There?"], "what is kept of each")
 
-        press(shown, "#said li:nth-child(2) .edit")  # to ask the second question anew
+        shown.click("#said li:nth-child(2) .edit")  # to ask the second question anew
         shown.wait("document.getElementById('question').value === 'Two?'")
-        press(shown, "#send")
+        shown.click("#send")
         shown.wait("!talk.asking && talk.now.turns.length === 2 && document.querySelectorAll('#talks li').length === 3")
     finally:
         shown.close()
@@ -499,7 +487,7 @@ def the_page_offers_the_models_of_a_search(world):
             shown.value(f"{offer}.click()")
             shown.wait("document.getElementById('sure').open")
             equal(model_names(peer), {"tiny"}, "models before the answer")
-            press(shown, "#sure-yes")
+            shown.click("#sure-yes")
             until(lambda: model_names(peer) == {"tiny", "granite-embedding-107m", "mmarco-mminilmv2-l12-h384-v1"}, "the models have come")
             write(shown, "Who has the key of the shed?")
             shown.wait("!talk.asking && talk.now.turns[1]?.answers[0].text")
@@ -534,7 +522,7 @@ def a_document_answers_at_once(world):
             equal(shown.value(f"{last}.text"), answer, question)
         equal(shown.value("[...document.querySelectorAll('#said li:last-child .source')].map((s) => [s.open, s.querySelector('bdi').textContent, s.querySelector('blockquote').textContent])"),
               [[False, "club.csv, Who keeps the key of the shed?", rows["Who keeps the key of the shed?"]]], "its source")
-        press(shown, ".source summary")
+        shown.click(".source summary")
         accessible(shown, "a chat with sources")
         (name,) = [text["name"] for text in peer.json("data", "ls")["data"]]
         expect(re.fullmatch(r"chat-[0-9a-f]{16}", name), name)
@@ -553,16 +541,16 @@ def a_document_answers_at_once(world):
 
         shown.look(1440, 700)
         fill(shown, "question", "half")
-        press(shown, "#said li:first-child .edit")
+        shown.click("#said li:first-child .edit")
         equal(shown.value("document.getElementById('question').value"), "half", "what was typed before an edit")
         fill(shown, "question", "")
-        press(shown, "#said li:first-child .edit")
-        press(shown, "#send")
+        shown.click("#said li:first-child .edit")
+        shown.click("#send")
         shown.wait(f"!talk.asking && talk.now.turns.length === 1 && {TALKS}.length === 2")
         for left in (1, 0):  # two chats about one document
-            press(shown, "#talks .chat + button")
+            shown.click("#talks .chat + button")
             shown.wait(f"{TALKS}.length === {left}")
-        press(shown, "#notice button")
+        shown.click("#notice button")
         shown.wait(f"{TALKS}.length === 1 && talk.attached[0]?.name === 'club.csv'")
         shown.value("attachSoon([new File(['question,answer\\nWhere is the shed?,Behind the oak.\\n'], 'shed.csv')])")
         fill(shown, "question", "Where is the shed?")
@@ -573,8 +561,8 @@ def a_document_answers_at_once(world):
         shown.value("chooseModels(['second'])")
         peer.run("model", "rm", "second")
         shown.wait("/^second isn't there any more. tiny answers now/.test(document.getElementById('gone-model').textContent)")
-        press(shown, "#attached li:last-child button")
-        press(shown, "#talks .chat + button")
+        shown.click("#attached li:last-child button")
+        shown.click("#talks .chat + button")
         shown.wait(f"{TALKS}.length === 0")
         quiet(shown, "after all that")
 
@@ -584,9 +572,9 @@ def a_document_answers_at_once(world):
         shown.value(f"call('/talks/{'0' * 16}', 'PUT', {json.dumps(json.dumps(old))}).then(() => openTalk('{'0' * 16}'))")
         shown.wait("/Old[^]*a.txt[^]*They swim[^]*Then/.test(document.getElementById('said').textContent)")
         shown.wait("/^left isn't there any more/.test(document.getElementById('gone-model').textContent)")
-        press(shown, "#said > li:last-child .tools button:last-child")
+        shown.click("#said > li:last-child .tools button:last-child")
         shown.wait(f"!talk.asking && {last}.text")
-        press(shown, "#talks .chat + button")
+        shown.click("#talks .chat + button")
         shown.wait(f"{TALKS}.length === 0")
         shown.call("Page.reload")  # it can't be brought back any more
         shown.wait("document.getElementById('rooms')?.hidden === false")
