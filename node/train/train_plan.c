@@ -130,7 +130,7 @@ static void plan_rounds(const struct planning *p, struct budget most)
     spec->ramp = schedule_ramp_steps(spec->hyper.inner_steps);
     // The held-out loss is measured as often as a tenth of the time allows.
     const struct budget looks = budget_plan(spec, p->plan->asks, most);
-    spec->val_windows = looks.windows;
+    spec->val_windows = p->plan->windows ? p->plan->windows : looks.windows;
     spec->val_every = train_count(r->val_every, looks.every);
     // If most tokens of a text don't count for training, as with letters and their answers, most windows would have
     // nothing to train on.
@@ -177,11 +177,13 @@ enum core_err train_plan_make(struct train_plan *plan, const struct train_reques
     const bool lesson = !r->old_method && !spec->own_text[0];
     const bool general = !spec->own_text[0] && spec->has_base && has_file && !r->no_general;
     const bool packable = spec->has_base && level >= RUN_SPEC_LEVEL_ROWS;
+    const uint32_t windows = train_count(r->val_windows, 0);
     *plan = (struct train_plan){.lesson = lesson,
                                 .retains = lesson_retention_possible(spec, level) && !spec->epochs.count,
                                 .asks_general = lesson && general,
                                 .asks = json_array_size(r->ask) > 0,
                                 .own_measures = !train_given(r->val_every),
+                                .windows = windows < RUN_VAL_WINDOWS ? windows : RUN_VAL_WINDOWS,
                                 .packs = packable && (!r->old_method || spec->epochs.count),
                                 .own_length = own_length,
                                 .ends_early = own_length && !r->seed_given,
@@ -216,7 +218,7 @@ static enum core_err fit_epochs(const struct train_plan *plan, uint64_t windows,
     spec->epochs.windows = (uint32_t)windows;
     spec->rounds = (uint32_t)((all + each - 1) / each);
     const struct budget looks = budget_plan(spec, plan->asks, most_measures(spec));
-    spec->val_windows = looks.windows;
+    if (!plan->windows) spec->val_windows = looks.windows;
     if (plan->own_measures && spec->val_every) spec->val_every = looks.every;
     return CORE_ERR_OK;
 }

@@ -35,6 +35,7 @@ struct train_plan {
     bool ends_early;    // .. and it may end once it is learned
     bool asks;          // the user's questions share the time for measurements
     bool own_measures;  // the user hasn't said how often the held-out loss is measured
+    uint32_t windows;   // held-out windows that the user asks for; 0: as many as the time allows
     bool packs;         // conversations are packed (model/text/row_packer.h), except in a lesson without epochs
     uint32_t seed_off;  // set of enum seed_off
     bool follows_line;  // its rounds' steps follow the members' bandwidth (jobs/train/line.h)

@@ -54,6 +54,7 @@ struct train_request train_request_of(const json_t *json)
         .deadline_s = number_in(json, "deadline_s"),
         .weight = number_in(json, "weight"),
         .val_every = number_in(json, "val_every"),
+        .val_windows = number_in(json, "val_windows"),
         .audits = number_in(json, "audits"),
         .detach = flag_in(json, "detach"),
         .propose = flag_in(json, "propose"),

@@ -117,12 +117,26 @@ static void a_description_has_the_level_that_it_needs(void **state)
     }
 }
 
+static void held_out_windows_follow_the_time_unless_they_are_given(void **state)
+{
+    struct train_plan plan;
+    struct run_spec s = adapter();
+    s.rounds = 1000;
+    assert_int_equal(plan_of("{}", OF_1_1, &s, &plan), CORE_ERR_OK);
+    assert_int_equal(s.val_windows, TRAIN_BASE_VAL_WINDOWS);
+    assert_int_equal(plan_of("{\"val_windows\": 55}", OF_1_1, &s, &plan), CORE_ERR_OK);
+    assert_int_equal(s.val_windows, 55);
+    assert_int_equal(plan_of("{\"val_windows\": 1e12}", OF_1_1, &s, &plan), CORE_ERR_OK);
+    assert_int_equal(s.val_windows, RUN_VAL_WINDOWS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_seed_rules_out_what_varies),
         cmocka_unit_test(older_members_get_what_they_know),
         cmocka_unit_test(rounds_follow_the_line_unless_they_are_given),
+        cmocka_unit_test(held_out_windows_follow_the_time_unless_they_are_given),
         cmocka_unit_test(a_whole_model_takes_at_most_30_bytes_a_parameter),
         cmocka_unit_test(a_description_has_the_level_that_it_needs),
     };
