@@ -1,12 +1,13 @@
-"""BANKING77: right answers after fine-tuning, beside PEFT, and how much sooner four homes finish than one. `homes` needs root.
+"""BANKING77: right answers after fine-tuning, beside PEFT, and how much sooner four homes finish than one. Homes need root.
 
 FOLDER has train.csv and test.csv of github.com/PolyAI-LDN/task-specific-datasets (banking_data; CC BY 4.0). Rows are drawn by a fixed seed.
 
 peft     PEFT's LoRA on the same rows (bench/rivals/lora_rows.py)
 before   the model as it comes
 one      one peer on one core, at each of --rates. The best held-out loss is the homes' goal, and that run's time counts
-homes    four peers, each with --share of a core, on a line that weighs as 20 Mbit/s do for a PC of 500 GFLOP/s
-four     four peers without limits, for their accuracy where `homes` can't run; not among the default rows
+homes    four peers, each with --share of a core, on lines of 20 Mbit/s
+scaled   the same on lines that weigh as 20 Mbit/s do for a PC of 500 GFLOP/s; they read --scaled-epochs
+four     four peers without limits, for their accuracy where homes can't run; not among the default rows
 large    --large-model in Q4_K_M on two peers: accuracy and memory; then audit/audit.c replays a step
 
 Each result stays in --results under its arguments, so the same command goes on where it was interrupted. The tables show all results
@@ -26,7 +27,7 @@ from figures import ROOT, banking_rows, banking_runs
 from figures.banking_runs import HOMES, Result
 from figures.common import print_head, print_machine, print_row
 
-ROWS = ("peft", "before", "one", "homes", "four", "large")
+ROWS = ("peft", "before", "one", "homes", "scaled", "four", "large")
 
 
 class Results:
@@ -70,25 +71,27 @@ def print_accuracies(rows: list[tuple[str, Result, Result]]) -> None:
     for name, one, other in rows:
         if "right" in one:
             beside = f"{100 * (one['right'] - other['right']) / one['rows']:+.1f}" if "right" in other else ""
-            print_row(name, accuracy(one["right"], one["rows"]), beside, f"{one['loss']:.4f}" if "rounds" in one else "")
+            print_row(name, accuracy(one["right"], one["rows"]), beside, f"{one['loss']:.4f}" if "loss" in one else "")
     print()
 
 
-def seconds_until(rounds: list[Result]) -> float:
-    """Without the time for which measuring the held-out loss held up the run."""
-    return float(sum(one["seconds"] - one["measured"] for one in rounds))
+def seconds_until(run: Result, count: int | None = None) -> float:
+    """For `count` rounds, or all, without the time for which measuring the held-out loss held them up. The last round's trace also has the
+    loss after the run, which isn't in its seconds; so nothing is subtracted from that round."""
+    rounds = run["rounds"]
+    return float(sum(one["seconds"] for one in rounds[:count]) - sum(one["measured"] for one in rounds[:-1][:count]))
 
 
 def core_seconds(run: Result) -> float:
     """The peer's processor time for those seconds, which other load hardly changes."""
-    return float(seconds_until(run["rounds"]) * run["busy"])
+    return float(seconds_until(run) * run["busy"])
 
 
 def print_rates(ones: dict[str, Result]) -> None:
     print_head("one home's rate", "held-out loss", "tokens", "processor time", "wall time")
     for rate, run in ones.items():
         print_row(rate, f"{run['loss']:.4f}", f"{run['rounds'][-1]['tokens']:,}", f"{core_seconds(run):.0f} s",
-                  f"{seconds_until(run['rounds']):.0f} s, {run['load']}")
+                  f"{seconds_until(run):.0f} s, {run['load']}")
     print()
 
 
@@ -97,24 +100,23 @@ def print_homes(homes: Result, alone: Result, share: int) -> None:
     print(f"Four homes, each with {share} % of a core ({homes['gflops']:.0f} GFLOP/s) and {homes['kbits'] / 1000:.2f} Mbit/s; {homes['load']}\n")
     print_head("round", "steps", "peers", "tokens", "ends after", "held-out loss", "MB that the first home sends")
     for at, one in enumerate(rounds, 1):
-        print_row(one["round"], one["steps"] or "", one["peers"], f"{one['tokens']:,}", f"{seconds_until(rounds[:at]):.0f} s",
+        print_row(one["round"], one["steps"] or "", one["peers"], f"{one['tokens']:,}", f"{seconds_until(homes, at):.0f} s",
                   "" if one["loss"] is None else f"{one['loss']:.4f}", f"{one['round_bytes'] / 1e6:.1f}")
-    traced = [one for one in rounds if "computing" in one]
+    traced = [one for one in rounds[:-1] if "computing" in one]
     if seconds := sum(one["seconds"] - one["measuring"] for one in traced):
         computing, sending = (sum(one[phase] for one in traced) / seconds for phase in ("computing", "sending"))
         print(f"\nA home computes {computing:.0%} of that time, sends {sending:.0%} and waits {1 - computing - sending:.0%} "
-              f"({len(traced)} of {len(rounds)} rounds were traced).")
+              f"(in {len(traced)} of {len(rounds)} rounds).")
     if not alone:
         return
     alone_s, tokens = core_seconds(alone) * 100 / share, alone["rounds"][-1]["tokens"]
     reached = next((at for at, one in enumerate(rounds, 1) if one["loss"] is not None and one["loss"] <= alone["loss"]), 0)
-    until = rounds[:reached] or rounds
-    homes_s, read = seconds_until(until), until[-1]["tokens"]
+    homes_s, read = seconds_until(homes, reached or None), rounds[reached - 1]["tokens"]
     print(f"One home ends at {alone['loss']:.4f} after {alone_s:.0f} s: its processor time, divided by the share.")
     if reached:
         print(f"Four reach that after {homes_s:.0f} s: {alone_s / homes_s:.2f} times as soon.")
     else:
-        print(f"Four DON'T reach that: they end at {homes['loss']:.4f} after {homes_s:.0f} s. --epochs-of-homes lets them read more.")
+        print(f"Four DON'T reach that: they end at {homes['loss']:.4f} after {homes_s:.0f} s. More epochs let them read more.")
     print(f"Line: they read {read / homes_s / (tokens / alone_s):.2f} times as fast, of {HOMES} at best. "
           f"Learning: they {'need' if reached else 'need more than'} {read / tokens:.2f} times the tokens.\n")
 
@@ -146,17 +148,21 @@ def measure_small(args: argparse.Namespace, results: Results) -> None:
             ones[rate] = run
     of_four = key | {"rate": args.rate_of_four}
     four = results.get("four", of_four, lambda: banking_runs.four(args, parts))
-    homes = results.get("homes", of_four | {"epochs": args.epochs_of_homes or args.epochs, "share": args.share, "gflops": args.gflops},
-                        lambda: banking_runs.homes(args, parts))
+
+    def measure_homes(row: str, epochs: int) -> Result:
+        of_homes = of_four | {"epochs": epochs, "share": args.share, "gflops": args.gflops}
+        return results.get(row, of_homes, lambda: banking_runs.homes(args, parts, epochs, row == "scaled", results.path(f"{row}-record", of_homes)))
+
+    homes, scaled = measure_homes("homes", args.epochs), measure_homes("scaled", args.scaled_epochs)
     best = min(ones.values(), key=lambda run: run["loss"], default={})
     print_machine(f"; {args.model}, {len(parts['train']):,} rows, {args.epochs} epochs")
     print_accuracies([("before", before, {}), (f"PEFT, rate {args.peft_rate}, batch {args.peft_batch}", peft, {}),
                       *((f"one peer, rate {rate}", run, peft) for rate, run in ones.items()), ("four peers", four, best),
-                      (f"four homes, {args.epochs_of_homes or args.epochs} epochs", homes, best)])
+                      ("four homes", homes, best), (f"four homes, scaled lines, {args.scaled_epochs} epochs", scaled, best)])
     if ones:
         print_rates(ones)
-    if homes:
-        print_homes(homes, best, args.share)
+    for run in filter(None, (homes, scaled)):
+        print_homes(run, best, args.share)
 
 
 def measure_large(args: argparse.Namespace, results: Results) -> None:
@@ -180,9 +186,9 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     parser.add_argument("--held-out", type=int, default=200, help="other rows of train.csv (200)")
     parser.add_argument("--test", type=int, default=1000, help="rows of test.csv (1000)")
     parser.add_argument("--epochs", type=int, default=2)
-    parser.add_argument("--rates", default="default,0.001,0.004", help="one home's learning rates (%(default)s)")
-    parser.add_argument("--rate-of-four", default="default", help="the learning rate of `homes` and `four`")
-    parser.add_argument("--epochs-of-homes", type=int, help="(--epochs)")
+    parser.add_argument("--rates", default="default,0.001,0.0005", help="one home's learning rates (%(default)s)")
+    parser.add_argument("--rate-of-four", default="default", help="the learning rate of `homes`, `scaled` and `four`")
+    parser.add_argument("--scaled-epochs", type=int, default=3, help="of `scaled`, whose few rounds learn less from an epoch (3)")
     parser.add_argument("--share", type=int, default=40, help="percent of a core for each home (40)")
     parser.add_argument("--gflops", type=float, help="a whole core's products, by which the line is scaled (measured)")
     parser.add_argument("--python", default=sys.executable, help="one that has PyTorch, transformers and peft")
@@ -205,7 +211,7 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
         parser.error("PEFT needs the model's name on the hub, or its folder: --peft-model")
     if "large" in args.rows and not shutil.which(args.quantize):
         parser.error(f"`large` needs llama.cpp's {args.quantize}: --quantize PATH")
-    if "homes" in args.rows and not 0 < args.share * math.ceil(HOMES / len(os.sched_getaffinity(0))) <= 95:
+    if {"homes", "scaled"} & set(args.rows) and not 0 < args.share * math.ceil(HOMES / len(os.sched_getaffinity(0))) <= 95:
         parser.error(f"this machine has no {args.share} % of a core for each of {HOMES} homes: give a lower --share")
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # peers, hosts and control groups end with the command
     results = Results(args)

@@ -63,10 +63,11 @@ def phases_of(peer: Peer, run: str, number: int) -> Result:
 
 
 def train(peer: Peer, parts: Parts, epochs: int, rate: str, every: int) -> Result:
-    """The request of `train --epochs N --held-out FILE --no-general --no-search`, with `every` rounds between two held-out losses, for
-    which the command has no flag."""
+    """The request of `train --epochs N --held-out FILE --no-general --no-search`, with `every` rounds between two losses over all
+    held-out rows, for which the command has no flags."""
     data, rounds = banking_rows.documents(parts["train"]), []
-    request = {"model": "model", "epochs": epochs, "general": False, "no_search": True, "val_every": every, "held_out_from": len(data)}
+    request = {"model": "model", "epochs": epochs, "general": False, "no_search": True, "held_out_from": len(data),
+               "val_every": every, "val_windows": len(parts["held-out"])}
     with tempfile.TemporaryFile() as file:
         file.write(data + banking_rows.documents(parts["held-out"]))
         file.flush()
@@ -121,9 +122,10 @@ def core_gflops(args: argparse.Namespace) -> float:
         return float(max(peer.json("hw", "--measure")["devices"][0]["gflops"] for _ in range(3)))
 
 
-def homes(args: argparse.Namespace, parts: Parts) -> Result:
+def homes(args: argparse.Namespace, parts: Parts, epochs: int, scaled: bool, record: str) -> Result:
+    """Leaves the run's record in the folder `record`."""
     gflops = (args.gflops or core_gflops(args)) * args.share / 100
-    kbits = round(1000 * PC_MBITS * gflops / PC_GFLOPS)
+    kbits = round(1000 * PC_MBITS * (gflops / PC_GFLOPS if scaled else 1))
     expect(kbits >= KBITS_LEAST, f"{gflops:.1f} GFLOP/s give a line of {kbits} kbit/s, too slow for the mesh's own messages: give a higher --share")
     with contextlib.ExitStack() as shares, banking_world(args) as world:
         peers = world.lab_on_hosts(HOMES, HOMES, "--delay", DELAY)
@@ -132,8 +134,9 @@ def homes(args: argparse.Namespace, parts: Parts) -> Result:
         for number, peer in enumerate(peers):
             shares.enter_context(cpu_share(f"mycel-banking-{os.getpid()}-{number}", args.share, number, PERIOD_US))(peer.pid())
         world.run("--home", world.path("lab-home"), "lab", "hosts", "rate", f"{kbits}kbit").good()
-        result = train(peers[0], parts, args.epochs_of_homes or args.epochs, args.rate_of_four, every=1)
+        result = train(peers[0], parts, epochs, args.rate_of_four, every=1)
         world.run("--home", world.path("lab-home"), "lab", "hosts", "rate", "none").good()
+        peers[0].run("record", "export", result["run"], "-o", record, "--no-objects", "--replace", guard=WAIT_S)
         return result | score(world, peers[0], result["run"], parts) | {"gflops": gflops, "kbits": kbits}
 
 

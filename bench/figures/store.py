@@ -23,7 +23,7 @@ from collections.abc import Callable
 from harness import Peer, World, free_port, until
 
 from figures import ROOT
-from figures.common import load, median_and_range, open_world, print_head, print_machine, print_row, processor_s
+from figures.common import highest_bytes, load, median_and_range, open_world, print_head, print_machine, print_row, processor_s
 
 MIB, GB = 1 << 20, 10**9
 WAIT_S = 3600
@@ -58,11 +58,7 @@ def write_noise(path: str, size: int) -> str:
 
 def most_memory(peers: list[Peer]) -> str:
     """The most that any of these daemons has held so far (VmHWM)."""
-    kib = []
-    for peer in peers:
-        with open(f"/proc/{peer.pid()}/status") as status:
-            kib += [int(line.split()[1]) for line in status if line.startswith("VmHWM")]
-    return f"{max(kib) * 1024 / 1e6:.0f} MB"
+    return f"{max(map(highest_bytes, peers)) / 1e6:.0f} MB"
 
 
 def processors_s(peers: list[Peer]) -> float:
