@@ -233,3 +233,12 @@ def credits_are_counted_the_same_by_strangers(world: World) -> None:
     for name, member in names.items():  # what the store keeps for whom goes on changing
         equal({k: after[name][k] for k in member if not k.endswith("_bytes")},
               {k: member[k] for k in member if not k.endswith("_bytes")}, f"{name}'s line after a run was removed")
+
+
+@case
+def the_readme_has_the_record_of_its_result(world: World) -> None:
+    """It is whole, and says what bench/methods/training.md quotes."""
+    record = os.path.join(ROOT, "bench", "records", "banking77")
+    world.run("record", "verify", record).good()
+    told = " ".join(world.run("record", "show", record).good().out.split())
+    expect("4 members trained 20 of 20 rounds" in told and "held out 0.098" in told, f"another run: {told}")
