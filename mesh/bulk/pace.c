@@ -19,7 +19,7 @@ enum {
     CALM_ANSWERS = 10,      // .. or so many answers of a slow line
     PERMILLE = 1000,
     PACKET = 1500,
-    ALONE_US = 40000,  // after which a single packet is acknowledged
+    PAIR_US = 100000,  // most that a pair of packets is allowed to take: LEDBAT's highest target
     PAUSE_US = 500000,
     AFAR_US = 3000,       // a way so long leaves the house
     START_BYTES = 30000,  // in the first round trip, twice as much as TCP sends
@@ -69,9 +69,10 @@ static void enter(struct pace *p, enum pace_state state, uint64_t now_us)
 // The part of the round trip caused by us: without the path itself, and without the delay of others' packets.
 static uint64_t delay_of(struct pace *p, const struct pace_sample *s)
 {
-    // Every second packet is acknowledged at once: where few go, the first of two waits for the other.
+    // Packets are sent and acknowledged in pairs. The first waits for the second, and both for a pair of each other
+    // connection. That is a pair's time at this connection's rate, and sending less doesn't shorten it.
     const uint64_t pair_us = 2 * PACKET * SECOND_US / most(p->late, LEAST);
-    const uint64_t way_us = s->least_us + (pair_us < ALONE_US ? pair_us : ALONE_US);
+    const uint64_t way_us = s->least_us + (pair_us < PAIR_US ? pair_us : PAIR_US);
     const uint64_t all = s->rtt_us > way_us ? s->rtt_us - way_us : 0;
     if (all < p->others_us) p->others_us = all;
     const uint64_t delay = all - p->others_us;

@@ -248,16 +248,27 @@ static void who_made_room_has_it_back(void **state)
     free(l);
 }
 
-// One of two packets waits for the other, or 40 ms, until it is acknowledged.
-static void few_packets_are_answered_late(void **state)
+// The lowest limit of ten seconds in which `rate` bytes a second arrive, `delay_us` later than on an empty line.
+static uint64_t lowest_limit(uint64_t rate, uint32_t delay_us)
 {
     struct pace p = {0};
-    struct pace_sample s = {.now_us = 5, .least_us = 50, .rtt_us = 35000, .waits = true};
+    struct pace_sample s = {.now_us = 5, .least_us = 50, .rtt_us = 50 + delay_us, .waits = true};
+    uint64_t lowest = PACE_FREE;
     for (int i = 0; i < 1000; i++) {
-        s.acked += 300;  // 30,000 bytes a second
+        s.acked += rate * PACE_STEP_US / SECOND;
         s.now_us += PACE_STEP_US;
-        assert_true(pace_step(&p, &s) == PACE_FREE);
+        const uint64_t limit = pace_step(&p, &s);
+        if (limit < lowest) lowest = limit;
     }
+    return lowest;
+}
+
+// Four connections share 1 Mbit/s: a pair of packets of each takes 96 ms.
+static void a_pair_of_packets_is_no_queue(void **state)
+{
+    assert_true(lowest_limit(MBIT / 4, 96000) == PACE_FREE);
+    assert_true(lowest_limit(MBIT / 4, 150000) < MBIT / 4);
+    assert_true(lowest_limit(20 * MBIT, 30000) < 20 * MBIT);
 }
 
 static void a_pause_changes_nothing(void **state)
@@ -310,7 +321,7 @@ int main(void)
         cmocka_unit_test(it_follows_a_line_that_gets_slower_and_faster),
         cmocka_unit_test(others_go_first),
         cmocka_unit_test(who_made_room_has_it_back),
-        cmocka_unit_test(few_packets_are_answered_late),
+        cmocka_unit_test(a_pair_of_packets_is_no_queue),
         cmocka_unit_test(a_pause_changes_nothing),
         cmocka_unit_test(a_budget_is_shared),
     };
