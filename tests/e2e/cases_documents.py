@@ -62,6 +62,8 @@ def documents_answer_questions(world):
     equal((source["document"], source["row"], last["search"]["by"]), ("house.csv", 1, "words"), "where it stands")
     expect("club" not in json.dumps(last), f"a path is told: {last}")
     expect("being downloaded" in said, f"the encoder's download isn't told: {said}")
+    text, _, said = ask(peer, "Who placed order 1017?", "--with", world.file("orders.csv", "order,customer\n1016,Ann\n1017,Bo\n"))
+    expect("Bo" in text and "no columns" not in said, f"a table needs no column of questions: {text}, {said}")
     world.file("club/picture.html", "<html><img src=a.png></html>")  # a file without text
     equal(ask(peer, "Was kostet der Beitrag im Jahr?", "--with", world.path("club"))[0].splitlines()[-1].strip(), "48 Euro im Jahr.", "a part of a German word")
     text, last, _ = ask(peer, "Name a planet", "--with", table)

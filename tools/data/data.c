@@ -216,7 +216,7 @@ static void tell(const struct reading *r, struct data_summary *t)
     left_out(t, &some, r->talks.without, "conversation", " without an answer", "");
     left_out(t, &some, r->left_out, "file", "", r->first);
     left_out(t, &some, r->other, "file", " of another kind", "");
-    if (s->tables > 0)
+    if (s->tables > 0 && !r->order->quoted)
         add(t, "; %llu table%s read as plain text: no columns 'from' and 'text', or 'question' and 'answer'",
             (unsigned long long)s->tables, s->tables == 1 ? "" : "s");
     if (s->objects > 0)
