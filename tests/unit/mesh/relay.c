@@ -205,14 +205,7 @@ static void the_next_one_is_asked(void **state)
 // A relay whose own link doesn't come about is waited for so long, once.
 static void a_relay_that_is_not_reached_is_given_up(void **state)
 {
-    struct links_options o = options_of(&peers[0]);
-    o.dial_timeout_ms = 300;
-    open_with(0, &o);
-    open_peer(1);
-    open_peer(2);
-    dial(0, 2);
-    dial(1, 2);
-    until(joined(0, 2) && joined(1, 2));
+    open_three(false, 0);
     // Takes connections and says nothing.
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t size = sizeof at;
@@ -220,9 +213,16 @@ static void a_relay_that_is_not_reached_is_given_up(void **state)
     assert_int_equal(bind(mute, (struct sockaddr *)&at, size) | listen(mute, 64), 0);
     assert_int_equal(getsockname(mute, (struct sockaddr *)&at, &size), 0);
     dial_port(0, 3, ntohs(at.sin_port));
+    until(!links_find(peers[0].links, &peers[3].key.id)->waiting);
+    // Only the wait for that one is short: a busy machine needs longer for the dials that succeed.
+    int *timeout_ms = &peers[0].links->options.dial_timeout_ms;
+    const int usual_ms = *timeout_ms;
+    *timeout_ms = 300;
     dial_through(0, 1, (int[]){3, 2}, 2, RELAY_CARRY);
+    until(!links_find(peers[0].links, &peers[1].key.id)->waiting);
+    *timeout_ms = usual_ms;
     until(joined(0, 1));
-    assert_in_range(peers[0].address_failed, 0, 3);
+    assert_int_equal(peers[0].dial_failed, 0);  // the mute one is still being dialled
     close(mute);
 }
 
