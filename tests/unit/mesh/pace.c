@@ -263,6 +263,12 @@ static uint64_t lowest_limit(uint64_t rate, uint32_t delay_us)
     return lowest;
 }
 
+// One of two packets waits for the other, or 40 ms, until it is acknowledged.
+static void few_packets_are_answered_late(void **state)
+{
+    assert_true(lowest_limit(30000, 35000) == PACE_FREE);
+}
+
 // Four connections share 1 Mbit/s: a pair of packets of each takes 96 ms.
 static void a_pair_of_packets_is_no_queue(void **state)
 {
@@ -321,6 +327,7 @@ int main(void)
         cmocka_unit_test(it_follows_a_line_that_gets_slower_and_faster),
         cmocka_unit_test(others_go_first),
         cmocka_unit_test(who_made_room_has_it_back),
+        cmocka_unit_test(few_packets_are_answered_late),
         cmocka_unit_test(a_pair_of_packets_is_no_queue),
         cmocka_unit_test(a_pause_changes_nothing),
         cmocka_unit_test(a_budget_is_shared),

@@ -222,6 +222,7 @@ static void a_relay_that_is_not_reached_is_given_up(void **state)
     until(!links_find(peers[0].links, &peers[1].key.id)->waiting);
     *timeout_ms = usual_ms;
     until(joined(0, 1));
+    assert_in_range(peers[0].address_failed, 0, 3);
     assert_int_equal(peers[0].dial_failed, 0);  // the mute one is still being dialled
     close(mute);
 }
