@@ -215,8 +215,7 @@ static int take_results(const struct launching *l, struct mycel_launch *launch)
         return explain(error_of_name(name), "%s", text);
     if (!results || !json_field_text(json, "hash", hex, sizeof hex) ||
         !hex_decode(launch->hash, sizeof launch->hash, hex))
-        return explain(MYCEL_UNSUPPORTED, "%s ended without results; is it mycel " MYCEL_VERSION " or later?",
-                       l->words[0]);
+        return explain(MYCEL_UNSUPPORTED, "%s ended without results; is it mycel 1.1 or later?", l->words[0]);
     for (struct mycel_kernel_argument *a = launch->arguments; a < launch->arguments + launch->argument_count && !err;
          a++) {
         const char *result = json_field_value(results, a->name),

@@ -5,7 +5,6 @@ import signal
 
 from cases_released import as_released
 from harness import Peer, World, case, equal, expect, free_port, tiny_run, until, wait_for_round
-from released import LAST
 
 COVERS = ("gossip", "store/keep", "node/store", "node/control", "node/record", "jobs/train/voters.c")
 MAIN_CASES = ("ephemeral_members_vanish",)
@@ -139,4 +138,4 @@ def older_peer_among_ephemeral_ones(world: World) -> None:
 @case
 def released_peer_among_ephemeral_ones(world: World) -> None:
     """The same with the released program."""
-    older_peer_stays(world, as_released(world, LAST), None)
+    older_peer_stays(world, as_released(world, "1.0"), None)
