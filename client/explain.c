@@ -38,6 +38,7 @@ enum mycel_error error_of_core(enum core_err err)
     case CORE_ERR_FAILED:
     case CORE_ERR_PARTLY:
     case CORE_ERR_NO_SPACE:
+    case CORE_ERR_NO_FILES:
     case CORE_ERR_IO: return MYCEL_IO;
     case CORE_ERR_UNKNOWN_VERSION:
     case CORE_ERR_UNKNOWN_TYPE:

@@ -40,7 +40,14 @@ enum core_err core_error_from_errno(int number)
     case EDQUOT: return CORE_ERR_NO_SPACE;
     case ENOENT: return CORE_ERR_NOT_FOUND;
     case ENOMEM: return CORE_ERR_NO_MEMORY;
+    case EMFILE:
+    case ENFILE: return CORE_ERR_NO_FILES;
     case EEXIST: return CORE_ERR_EXISTS;
     default: return CORE_ERR_IO;
     }
+}
+
+bool core_error_is_shortage(enum core_err err)
+{
+    return err == CORE_ERR_NO_MEMORY || err == CORE_ERR_NO_SPACE || err == CORE_ERR_NO_FILES;
 }

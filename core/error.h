@@ -3,6 +3,8 @@
 #ifndef CORE_ERROR_H
 #define CORE_ERROR_H
 
+#include <stdbool.h>
+
 // X(name, exit status of the command line, message for a person)
 #define CORE_ERRORS(X)                                \
     X(OK, 0, "done")                                  \
@@ -35,7 +37,8 @@
     X(TOO_LARGE, 4, "too large")                      \
     X(TOO_SHORT, 4, "too short")                      \
     X(NON_FINITE, 1, "a number is not finite")        \
-    X(UNSUPPORTED, 2, "not supported here")
+    X(UNSUPPORTED, 2, "not supported here")           \
+    X(NO_FILES, 1, "too many open files")
 
 enum core_err {
 #define CORE_ERROR_ENUM(name, exit_status, text) CORE_ERR_##name,
@@ -53,8 +56,12 @@ int core_error_exit(enum core_err err);
 // The enum's name without its prefix ("NO_SPACE"), for logs and JSON.
 const char *core_error_name(enum core_err err);
 
-// CORE_ERR_NO_SPACE for ENOSPC and EDQUOT, CORE_ERR_NOT_FOUND for ENOENT, CORE_ERR_NO_MEMORY for ENOMEM, otherwise IO.
+// NO_SPACE for ENOSPC and EDQUOT, NOT_FOUND for ENOENT, NO_MEMORY for ENOMEM, NO_FILES for EMFILE and ENFILE, EXISTS
+// for EEXIST, otherwise IO.
 enum core_err core_error_from_errno(int number);
+
+// True for a lack of memory, disk space or open files: the data isn't at fault, and a later try may succeed.
+bool core_error_is_shortage(enum core_err err);
 
 #define CORE_MUST_USE __attribute__((warn_unused_result))
 

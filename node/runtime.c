@@ -55,7 +55,7 @@ bool runtime_disk_tried(struct runtime *rt, enum core_err err)
         return true;
     }
     rt->disk.err = err;
-    rt->disk.failures = err == CORE_ERR_NO_SPACE || err == CORE_ERR_NO_MEMORY ? 0 : rt->disk.failures + 1;
+    rt->disk.failures = core_error_is_shortage(err) ? 0 : rt->disk.failures + 1;
     if (rt->disk.failures < TRIES || rt->disk.lost) return false;
     rt->disk.lost = true;
     event_emit(&rt->events, "disk.lost", EV_TEXT("home", rt->home.path), EV_TEXT("why", core_error_text(err)));
@@ -88,7 +88,7 @@ static void look_done(struct worker_job *job)
     struct runtime *rt = ((struct look_job *)job)->rt;
     rt->disk.looked_at = false;
     // Lack of space is reported by the part that has something to write.
-    if (job->err && job->err != CORE_ERR_INTERRUPTED && job->err != CORE_ERR_NO_SPACE && job->err != CORE_ERR_NO_MEMORY)
+    if (job->err && job->err != CORE_ERR_INTERRUPTED && !core_error_is_shortage(job->err))
         runtime_disk_failed(rt, job->err, "a look at the home");
     free(job);
 }

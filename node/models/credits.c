@@ -377,7 +377,7 @@ enum core_err credits_keep(const struct drivers *kinds, const struct home *home,
         err = credits_add_run(&c, kinds, home, &runs[i]);
         if (!err) err = keep_run(&journal, home, &runs[i], &c);
         // Trying again wouldn't help, and the run would stay for ever.
-        if (err != CORE_ERR_NO_MEMORY && err != CORE_ERR_NO_SPACE && err != CORE_ERR_IO) err = CORE_ERR_OK;
+        if (!core_error_is_shortage(err) && err != CORE_ERR_IO) err = CORE_ERR_OK;
         credits_free(&c);
     }
     if (!err && journal.fd >= 0) err = journal_sync(&journal);

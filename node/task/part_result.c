@@ -111,7 +111,7 @@ static enum core_err store_result(struct task_part *p)
 {
     char trouble[256], path[TASKS_PATH + INPUT_NAME_MAX], text[300];
     enum core_err err = store_folder(p, trouble);
-    if (!err || err == CORE_ERR_NO_SPACE || err == CORE_ERR_NO_MEMORY) return err;
+    if (!err || core_error_is_shortage(err)) return err;
     part_path(p, "files", path);  // the cause is its files: their names are too long, or too deep
     folder_remove(path);
     snprintf(text, sizeof text, "what it wrote can't be kept: %.200s: %s", trouble, core_error_text(err));

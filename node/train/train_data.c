@@ -144,7 +144,7 @@ enum core_err train_data_make(struct train_data *d, struct shared_store *store, 
     if (spec->own_text[0]) {
         err = find_own(d, spec, &own, why);
         if (!err) err = make(d, store, bases, spec, why);
-        d->no_text = err && err != CORE_ERR_NO_MEMORY && err != CORE_ERR_NO_SPACE && err != CORE_ERR_IO;
+        d->no_text = err && !core_error_is_shortage(err) && err != CORE_ERR_IO;
         if (!err) d->text.own_root = named_texts_root(&own, &d->text.data);
         return err;
     }
