@@ -98,7 +98,7 @@ def main() -> int:
         for home in homes:
             mycel("--home", home, "lend", "tasks")
         if not all(map(lends, homes)):
-            print("NO SANDBOX HERE: others' suites were NOT run")
+            print("SKIPPED: NO SANDBOX HERE: others' suites were NOT run")
             return NO_SANDBOX
         good = [run_executor_tests(homes[0]) if name == "executor" else run_pytest(homes[0], name) for name in wanted]
     finally:

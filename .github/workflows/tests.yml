@@ -31,6 +31,10 @@ jobs:
           apt-get update -qq
           apt-get install -y -qq --no-install-recommends git ca-certificates
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Allow user namespaces # AppArmor limits them on the Ubuntu that hosts the container
+        run: |
+          limit=/proc/sys/kernel/apparmor_restrict_unprivileged_userns
+          [ ! -e "$limit" ] || echo 0 >"$limit"
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # the linters compare with the releases

@@ -7,7 +7,7 @@ import sys
 
 from harness import GUARD, ROOT, Result, Skipped, World, case, equal, expect
 
-COVERS = (".ci", "run-tests", "build.zig", "build/style", "build/compile_commands.zig", "tests/quick.py", "tests/e2e/conftest.py")
+COVERS = (".ci", "run-tests", "build.zig", "build/style", "build/compile_commands.zig", "tests/quick.py", "tests/skips.py", "tests/e2e/conftest.py")
 MAIN_CASES = ("quick_finds_fitting_cases", "ci_counts_both_parts", "cases_run_under_pytest")
 
 
@@ -110,3 +110,22 @@ def editors_follow_the_code(world: World) -> None:
     wide = "_avx512.c" if os.uname().machine == "x86_64" else "_dotprod.c"
     for name in ("core/bytes.c", "tests/unit/core/bytes.c", "tests/hostile/main.c", next(n for n in commands if n.endswith(wide))):
         run("clang-14", *commands[name]["arguments"][1:], "-fsyntax-only", cwd=commands[name]["directory"]).good()
+
+
+@case
+def unlisted_skips_are_failures(world: World) -> None:
+    """A skip needs a row for its suite. A sandbox that mycel can't make is excused only if the system's own bwrap fails, too."""
+    def unlisted(suite: str, log: str) -> int:
+        done = run(sys.executable, "tests/skips.py", suite, world.file("hip-gpu.log", log))
+        equal(done.status, int(bool(done.out)), f"exit after {done.out!r}")
+        return len(done.out.splitlines())
+
+    no_gpu = "SKIPPED: no emulated GPU under a sanitizer or qemu\n[  SKIPPED ] one\n[  SKIPPED ] 1 test(s), listed below:\n[  SKIPPED ] one\n"
+    equal((unlisted("asan", no_gpu), unlisted("unit", no_gpu)), (0, 2), "skips of the emulated GPU")
+    equal(unlisted("e2e-main", "SKIP a_case: NO numpy PACKAGE HERE\nFAIL another: why\n"), 1, "skips for a package that ./run-tests fetches")
+    os.mkdir(world.path("bin"))
+    for status, wanted in ((0, 1), (1, 0)):
+        for name in ("bwrap", "setpriv"):
+            os.chmod(world.file(f"bin/{name}", f"#!/bin/sh\nexit {status}\n"), 0o755)
+        done = run("env", f"PATH={world.path('bin')}", sys.executable, "tests/skips.py", "e2e-main", world.file("e2e.log", "SKIP a: NO SANDBOX HERE\n"))
+        equal(done.status, wanted, f"exit where bwrap exits with {status}")

@@ -6,7 +6,7 @@ import os
 import subprocess
 
 from cases_serve import answer_of, serve, spread
-from harness import ROOT, Skipped, case, equal, expect, hashes, sentences, until, wait_for_round
+from harness import ROOT, Failed, case, equal, expect, hashes, sentences, until, wait_for_round
 from tiny_model import tiny_gguf
 
 COVERS = ("hip", "node/compute", "sched", "tests/fake")
@@ -23,7 +23,7 @@ def fake():
     if not BUILT:
         done = subprocess.run(["./zig.sh", "build", "fake"], cwd=ROOT, capture_output=True, text=True)
         if done.returncode or not os.path.exists(FAKE):
-            raise Skipped(f"the emulated driver does not build: {done.stderr.strip()[-300:]}")
+            raise Failed(f"the emulated driver does not build: {done.stderr.strip()[-300:]}")
         BUILT.append(FAKE)
     return {"MYCEL_CUDA_LIBRARY": FAKE}
 

@@ -3,7 +3,7 @@
 
 Prints a line a case, as it ends. --jobs runs so many at a time, those of one file in one process, one after the other:
 most of a case's time is waiting, and each has ports and folders of its own. .cache/tests/e2e/ (--out) gets e2e.count ("passed
-failed skipped"), e2e.log (what failed, a line each) and the logs of the peers of a failed case, in a folder of its name.
+failed skipped"), e2e.log (what failed or was skipped, a line each) and the logs of the peers of a failed case, in a folder of its name.
 catalog.py says which cases are in which tier. A long one runs only by `--tier long`, or by its whole name.
 """
 import argparse
@@ -133,11 +133,11 @@ def main():
     again = [c for c in chosen if args.full and c.tier != "long"]
     results = run_all(chosen + 2 * again, os.path.abspath(args.binary), max(args.jobs, 1), args.out)
     counts = {verdict: sum(r[1] == verdict for r in results) for verdict in ("OK", "FAIL", "SKIP")}
-    failures = [f"FAIL {name}: {(why.splitlines() or [''])[0]}\n" for name, verdict, why in results if verdict == "FAIL"]
+    noted = [f"{verdict} {name}: {(why.splitlines() or [''])[0]}\n" for name, verdict, why in results if verdict != "OK"]
     with open(os.path.join(args.out, "e2e.count"), "w") as out:
         out.write(f"{counts['OK']} {counts['FAIL']} {counts['SKIP']}\n")
     with open(os.path.join(args.out, "e2e.log"), "w", encoding="utf-8") as out:
-        out.writelines(failures)
+        out.writelines(noted)
     print(f"e2e: {counts['OK']} passed, {counts['FAIL']} failed, {counts['SKIP']} skipped")
     return 1 if counts["FAIL"] else 0
 

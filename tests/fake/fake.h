@@ -78,7 +78,10 @@ static inline __attribute__((unused)) struct fake_control *fake_use(void)
     setenv("MYCEL_CUBLASLT_LIBRARY", library, 1);
     setenv("MYCEL_HIPBLASLT_LIBRARY", library, 1);
     void *open = dlopen(library, RTLD_NOW | RTLD_LOCAL);
-    return open ? dlsym(open, "fake_control") : NULL;
+    struct fake_control *control = open ? dlsym(open, "fake_control") : NULL;
+    if (control) return control;
+    fprintf(stderr, "the emulated GPU doesn't load: %s\n", dlerror());
+    abort();
 }
 
 #endif
