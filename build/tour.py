@@ -92,6 +92,7 @@ class Tour:
         self.screen = Screen()
         self.home = Path(os.environ["MYCEL_HOME"])
         self.length = length  # --for TIME, or --rounds N
+        self.no_sandbox = ""  # why the peers run programs without one
         self.run = ""  # the run's id
         self.name = ""  # .. and its name
 
@@ -161,6 +162,7 @@ def form_mesh(tour: Tour) -> None:
     for peer, settings in SETTINGS.items():
         configure(tour.home / "lab" / str(peer), settings)
     tour.mycel("lab", "up", str(len(SETTINGS)), show=True)
+    tour.no_sandbox = tour.mycel("lab", "unconfine").strip()
     tour.screen.write(tour.mycel("map", peer=1, show=True).rstrip())
     tour.screen.say("All four run on this machine. Each has its own key, folder and encrypted links.")
 
@@ -188,20 +190,24 @@ def show_placement(tour: Tour) -> None:
 
 
 def count_words(tour: Tour) -> None:
-    """Runs a reduced task and then a kernel, unless this machine has no sandbox for programs."""
+    """Runs a reduced task, and says whether it has a sandbox."""
     tour.heading("They count the words of Shakespeare's plays, and add up as a tree", "the total")
-    deadline = time.monotonic() + 5
+    deadline = time.monotonic() + PATIENCE_S
     while not (lending := tour.ask("status")["lending"])["parts"]:
-        if time.monotonic() > deadline:
-            tour.screen.say(f"Left out, since the peers cannot run programs here: {lending['why'] or 'no sandbox yet'}")
-            return
+        if lending["why"] or time.monotonic() > deadline:
+            raise TourError(f"the peers cannot run programs: {lending['why'] or 'the test of the sandbox does not end'}")
         time.sleep(POLL_S)
+    if lending["unconfined"]:
+        tour.screen.say(f"This system allows no sandbox ({tour.no_sandbox}). The programs run without one: all four peers are yours, and admit "
+                        "nobody else. Lending to others needs user namespaces: Ubuntu 24.04 allows them by an AppArmor profile, a container "
+                        "by its options. docs/tasks.md has the commands.")
+    else:
+        tour.screen.say("Each program runs in a sandbox, without the network and without your files.")
     total = tour.ask("task", "run", "--each", "1-16", "--send", "examples/plays/count.awk", "--send", TEXTS[1], "--reduce", "sum",
                      "--", "awk", "-v", "part={}", "-f", "count.awk", Path(TEXTS[1]).name, show=True)["total"]
     most = sorted(total, key=lambda word: -total[word])[:4]
     tour.screen.write(f"  {sum(total.values()):,} words, {len(total):,} different: " + ", ".join(f"{word} {total[word]:,}" for word in most))
     tour.screen.say("Each peer added up its own parts, and the sums travelled by site. Only the total came back.")
-    count_primes(tour)
 
 
 def count_primes(tour: Tour) -> None:
@@ -246,7 +252,7 @@ class Training:
         if self.killed_in is None or self.restarted:
             return
         if done or (part >= RETURN_AT and run["round"] > self.killed_in and run["peers"] < len(SETTINGS)):
-            self.tour.mycel("lab", "restart", str(VICTIM))
+            self.tour.mycel("lab", "unconfine" if self.tour.no_sandbox else "restart", str(VICTIM))
             self.tour.screen.write(f"  p{VICTIM} starts again, and catches up.")
             self.restarted = True
 
@@ -326,7 +332,7 @@ def suggest(tour: Tour) -> None:
   mycel help                       all commands; by hand: docs/tutorial.md""")
 
 
-STEPS: tuple[Callable[[Tour], None], ...] = (form_mesh, show_placement, count_words, train, replay, write, suggest)
+STEPS: tuple[Callable[[Tour], None], ...] = (form_mesh, show_placement, count_words, count_primes, train, replay, write, suggest)
 
 
 def interrupt(number: int, _: FrameType | None) -> None:

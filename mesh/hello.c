@@ -71,6 +71,7 @@ enum link_reason hello_verify(const struct hello_self *self, const struct messag
     if (h->addresses.size && address_list_decode(h->addresses, &list)) return LINK_MALFORMED;
     enum link_reason reason = reason_of(certificate_verify(h->certificate, self->charter, revoked, now_s, certificate));
     if (reason) return reason;
+    if (self->excludes && self->excludes(&certificate->key)) return LINK_NOT_ALLOWED;
     // The certificate is for the key that the connection proved, not merely a valid one.
     uint8_t own[IDENTITY_CURVE_SIZE];
     if (identity_curve_public(&certificate->key, own)) return LINK_MALFORMED;

@@ -16,6 +16,7 @@ struct hello_self {
     struct slice addresses;
     struct core_hash host;
     uint64_t incarnation;
+    bool (*excludes)(const struct core_id *id);  // as in links_options
 };
 
 // Fills in a HELLO for `to`; its views point to the data of `self`.

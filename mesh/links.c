@@ -223,8 +223,11 @@ static enum core_err open_all(struct links *l, const struct links_options *optio
     set_defaults(&l->options);
     if (options->addresses.size > sizeof l->addresses || options->certificate.size > sizeof l->certificate)
         return CORE_ERR_TOO_LARGE;
-    l->self = (struct hello_self){
-        .key = options->key, .charter = options->charter, .host = options->host, .incarnation = options->incarnation};
+    l->self = (struct hello_self){.key = options->key,
+                                  .charter = options->charter,
+                                  .host = options->host,
+                                  .incarnation = options->incarnation,
+                                  .excludes = options->excludes};
     links_set_addresses(l, options->addresses);
     links_set_certificate(l, options->certificate);
     if (identity_curve_pair(options->key, &l->curve)) return CORE_ERR_MALFORMED;
@@ -546,7 +549,7 @@ enum core_err links_send(struct links *links, const struct core_id *id, const st
 
 void links_admit_open(struct links *links, bool open)
 {
-    links->admit_open = open;
+    links->admit_open = open && !links->options.excludes;
 }
 
 void links_bulk_hold(struct links *links, bool hold)

@@ -134,6 +134,8 @@ struct links_options {
     // one X25519 key: a HELLO whose id's twin is known is refused (LINK_WRONG_KEY).
     bool (*knows)(void *context, const struct core_id *id);
     void *knows_context;
+    // May be NULL. Makes the links a closed set: an id that it excludes gets none, and nobody is admitted.
+    bool (*excludes)(const struct core_id *id);
     resolver_lookup *lookup;  // looks up host names, in threads of its own (mesh/resolver.h); NULL: the system's
     void *lookup_context;
 };

@@ -6,6 +6,7 @@
 
 #include "core/json_values.h"
 #include "jobs/peer.h"
+#include "node/closed_lab.h"
 #include "node/control/digits.h"
 #include "node/doctor/checks.h"
 #include "node/driver.h"
@@ -203,6 +204,7 @@ bool borrowers_serves(const struct borrowers *b, const struct core_id *member)
 {
     const struct self *self = b->parts->self;
     struct borrowers_member known;
+    if (closed_lab_excludes(member)) return false;
     if (!self->options->lend_to_count || id_equal(member, &self->key.id)) return true;
     if (!describe(b, member, &known)) return false;
     for (uint32_t i = 0; i < self->options->lend_to_count; i++)

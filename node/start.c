@@ -17,6 +17,7 @@
 #include "gossip/level.h"
 #include "node/compute/hw.h"
 #include "node/clock.h"
+#include "node/closed_lab.h"
 #include "node/daemon.h"
 #include "node/net/listener.h"
 #include "node/home/log_file.h"
@@ -119,6 +120,7 @@ static enum core_err open_links(struct node *n, struct node_failure *why)
                                     .relay_rate = n->self.options->relay_bits / 8,
                                     .understands = understands,
                                     .knows = knows,
+                                    .excludes = closed_lab_entered() ? closed_lab_excludes : NULL,
                                     .knows_context = n};
     enum core_err err = links_open(&n->network.links, &options);
     if (err) return listener_failed(why, err, text, listen.port);
@@ -270,6 +272,7 @@ static enum core_err open_all(struct node *n, const struct driver *const *kinds,
     if (n->self.helper && !n->options.store_said) n->options.store = NODE_STORE_NONE;
     if (!err && lending_open(&n->lending, &n->options, &n->rt.home))
         err = node_fail(why, CORE_ERR_NO_MEMORY, "cannot start", "free some memory");
+    if (!err) err = closed_lab_open(&n->self, &n->options, why);
     if (!err) own_machines_open(&n->own_machines, &n->work);
     if (!err) err = open_links(n, why);
     if (!err) err = open_devices(n, why);

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -26,6 +27,7 @@
 #include "sandbox/groups.h"
 #include "sandbox/holder.h"
 #include "sandbox/session.h"
+#include "sandbox/unconfined.h"
 #include "sandbox/usage.h"
 
 enum {
@@ -55,6 +57,7 @@ struct child {
     int null, out, err, tells, calls, asks;
     int group;  // file for entering it; -1: no group
     int nice;
+    pid_t peer;
     gid_t groups[GPU_GROUPS_MAX];  // groups without members
     size_t group_count;
     struct sandbox_limits limits;
@@ -73,6 +76,15 @@ static bool become_nobody(const struct child *c)
            mount(c->top, "/tmp", NULL, MS_BIND, NULL) == 0 && syscall(SYS_setgroups, c->group_count, c->groups) == 0 &&
            syscall(SYS_setresgid, SANDBOX_UID, SANDBOX_UID, SANDBOX_UID) == 0 &&
            syscall(SYS_setresuid, SANDBOX_UID, SANDBOX_UID, SANDBOX_UID) == 0;
+}
+
+// Does for an unconfined program what namespaces would: it leads a session, inherits its orphans, and ends with the
+// peer.
+static bool stand_alone(pid_t peer)
+{
+    file_close_range(STDERR_FILENO + 1, ~0u);
+    return setsid() > 0 && prctl(PR_SET_CHILD_SUBREAPER, 1) == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
+           getppid() == peer;
 }
 
 static void run_child(const struct child *c)
@@ -99,7 +111,7 @@ static void run_child(const struct child *c)
     if (c->limits.cpus && sched_setaffinity(0, sizeof c->cpus, &c->cpus)) _exit(COULD_NOT);
     if (!limit(RLIMIT_CORE, 0) || !limit(RLIMIT_NOFILE, FILES_MAX) ||
         (c->group < 0 && !limit(RLIMIT_DATA, c->limits.memory_bytes)) || !limit(RLIMIT_FSIZE, c->limits.disk_bytes) ||
-        (c->top && !become_nobody(c)))
+        (c->top && !become_nobody(c)) || (unconfined_is_on() && !stand_alone(c->peer)))
         _exit(COULD_NOT);
     execve(c->words[0], c->words, no_environment);
     _exit(COULD_NOT);
@@ -152,6 +164,7 @@ static void stop(struct bwrap_report *t, pid_t pid, int fd, int *status)
 {
     struct pollfd p = {.fd = fd, .events = POLLIN};
     uint32_t first;
+    if (unconfined_is_on()) usage_signal_below(pid, SIGKILL);
     if (fd < 0 || !read_report_number(t, "\"child-pid\"", &first) || kill((pid_t)first, SIGKILL) ||
         poll(&p, 1, STOP_MS) != 1)
         kill(pid, SIGKILL);
@@ -199,6 +212,7 @@ static bool freeze(struct bwrap_report *t, struct freezer *f)
 {
     uint32_t first;
     if (t->asks >= 0 || !read_report_number(t, "\"child-pid\"", &first)) return true;
+    if (unconfined_is_on()) kill((pid_t)first, f->wanted ? SIGSTOP : SIGCONT);  // the first process is the program
     const uint64_t ticks = usage_signal_below((pid_t)first, f->wanted ? SIGSTOP : SIGCONT);
     f->looks = f->frozen ? f->looks + 1 : 0;
     f->frozen = f->wanted;
@@ -295,6 +309,7 @@ static enum core_err start(const struct sandbox_order *o, char *const *words, co
                       .calls = calls,
                       .group = group,
                       .nice = nice_of(o),
+                      .peer = getpid(),
                       .limits = o->limits};
     enum core_err err = CORE_ERR_OK;
     choose_cpus(&c, o->affinity);
@@ -382,8 +397,33 @@ static enum core_err run(const struct sandbox_order *o, const char *bwrap, struc
     return err;
 }
 
+static enum core_err run_unconfined(const struct sandbox_order *o, struct sandbox_end *end)
+{
+    struct bwrap_report tells = {.fd = -1, .asks = -1};
+    int status = 0;
+    pid_t pid;
+    *end = (struct sandbox_end){.why = "there is no sandbox, so only this lab's members run programs"};
+    if (o->place_count) return CORE_ERR_USAGE;  // only a mount can show a file at another path
+    char **command = unconfined_command(o->folder, o->words);
+    if (!command) return CORE_ERR_NO_MEMORY;
+    enum core_err err = unconfined_link_sent(o->folder, o->sent, o->sent_names, o->sent ? o->sent_count : 0);
+    if (!err) err = start(o, command, NULL, STDERR_FILENO, -1, &tells, &pid);  // the filter's descriptor isn't read
+    if (tells.asks >= 0) close(tells.asks);
+    tells.asks = -1;
+    if (!err) {
+        tells.used = (size_t)snprintf(tells.text, sizeof tells.text, "\"child-pid\": %ld", (long)pid);
+        end->how = watch(o, false, &tells, pid, &status);
+        end->code = (uint32_t)(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
+        kill(-pid, SIGKILL);  // its background processes
+    }
+    if (tells.fd >= 0) close(tells.fd);
+    unconfined_command_free(command);
+    return err;
+}
+
 enum core_err sandbox_run(const struct sandbox_order *order, struct sandbox_end *end)
 {
+    if (unconfined_is_on()) return run_unconfined(order, end);
     if (holder_socket()) return holder_run(holder_socket(), order, end);
     static const char *const places[] = {"/usr/bin/bwrap", "/bin/bwrap", "/usr/local/bin/bwrap"};
     *end = (struct sandbox_end){0};

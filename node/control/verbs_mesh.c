@@ -5,6 +5,7 @@
 
 #include "core/json_values.h"
 #include "node/clock.h"
+#include "node/closed_lab.h"
 #include "node/control/control_server.h"
 #include "node/control/digits.h"
 #include "node/control/verbs.h"
@@ -106,6 +107,11 @@ static bool refuses_ephemeral(const struct work_parts *p, struct session *s, boo
 
 static void invite_create(const struct work_parts *p, struct session *s)
 {
+    if (closed_lab_entered()) {
+        session_fail(s, CORE_ERR_REFUSED, "`mycel lab down` and `mycel lab up` start it as an ordinary lab",
+                     "this lab runs programs without a sandbox, so it admits nobody");
+        return;
+    }
     if (!(certificate_roles(&p->self->own, &p->self->revoked) & (ROLE_FOUNDER | ROLE_SPONSOR))) {
         refuse_to_invite(p, s);
         return;

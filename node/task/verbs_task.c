@@ -13,6 +13,7 @@
 #include "node/protocol.h"
 #include "node/models/runs.h"
 #include "node/runtime.h"
+#include "sandbox/unconfined.h"
 #include "node/home/self.h"
 #include "node/task/kernel_report.h"
 #include "node/task/render.h"
@@ -192,8 +193,8 @@ json_t *tasks_lending_json(const struct tasks *all)
     if (!o->lend_percent && !o->when_idle) return json_null();
     json_t *to = json_array();
     for (uint32_t i = 0; i < o->lend_to_count; i++) json_array_append_new(to, json_string(o->lend_to[i]));
-    return json_pack("{s:i, s:s, s:o, s:b, s:s}", "parts", why[0] ? 0 : (int)tasks_slots(all), "why", why, "to", to,
-                     "gpus", o->lends_gpus, "watched", all->watched);
+    return json_pack("{s:i, s:s, s:o, s:b, s:s, s:b}", "parts", why[0] ? 0 : (int)tasks_slots(all), "why", why, "to",
+                     to, "gpus", o->lends_gpus, "watched", all->watched, "unconfined", unconfined_is_on());
 }
 
 void verb_task_follow(struct tasks *all, struct session *s)

@@ -31,7 +31,7 @@ if sys.argv[1:]:
     calls = answers = int(sys.argv.pop())
     os.set_inheritable(calls, False)
 else:
-    calls, answers = (os.open(name, os.O_RDWR) for name in ("/tmp/calls", "/tmp/answers"))
+    calls, answers = (os.open(os.environ.get("TMPDIR", "/tmp") + name, os.O_RDWR) for name in ("/calls", "/answers"))
 calls, pieces, kind = open(calls, "rb"), [], 0
 while not kind:
     head = calls.read(5) or sys.exit()

@@ -6,7 +6,6 @@ has a line or ends. So that also happens if this process is killed, and Ctrl-C r
 import contextlib
 import logging
 import os
-import shutil
 import subprocess
 import tempfile
 import weakref
@@ -17,13 +16,15 @@ from mycel._program import program
 
 # The peers listen on 127.0.0.1, and leave the GPUs to the machine's own peer.
 SETTINGS = "lend = tasks\nlend-share = 100\nrest = never\nno-lan = yes\nno-heirs = yes\ngpus = none\n"
-# $1 the program, $2 the number of peers, $3 where the folder goes, $4 the settings. It prints the folder, or why there is none.
+# $1 the program, $2 the number of peers, $3 where the folder goes, $4 the settings. It prints why there is no mesh, or the folder and, in a second
+# line, why the peers have no sandbox.
 KEEPER = """
 trap : HUP INT PIPE TERM
 top=$(mktemp -d "$3/mycel-local-XXXXXXXX" 2>&1) || { echo "$top"; exit 1; }
 export XDG_RUNTIME_DIR="$top"
-if said=$({ mkdir -m 700 "$top/lab" && printf %s "$4" >"$top/lab/mycel.conf" && "$1" --home "$top" lab up "$2" --quiet; } 2>&1 >/dev/null </dev/null); then
-    echo "ready $top"
+if said=$({ mkdir -m 700 "$top/lab" && printf %s "$4" >"$top/lab/mycel.conf" && "$1" --home "$top" lab up "$2" --quiet >/dev/null &&
+    "$1" --home "$top" lab unconfine --quiet; } 2>&1 </dev/null); then
+    printf 'ready %s\\n%s\\n' "$top" "$said"
     read -r _
 else
     echo "$said"
@@ -65,14 +66,15 @@ class LocalMesh(_mesh.Mesh):
             said = os.fsdecode(self._keeper.stdout.readline()).removesuffix("\n")
             if not said.startswith("ready "):
                 raise Error(f"the local mesh can't start: {said.removeprefix('mycel: ') or 'mycel lab up failed'}")
+            no_sandbox = os.fsdecode(self._keeper.stdout.readline()).strip()
             home.append(os.path.join(said.removeprefix("ready "), "lab", "1"))
             _mesh.local_homes += home
             super().__init__(home[0])
         except BaseException:
             self._end()
             raise
-        if not shutil.which("bwrap", path="/usr/bin:/bin:/usr/local/bin"):
-            log.warning("the local peers can't run functions without a sandbox: apt install bubblewrap")
+        if no_sandbox:
+            log.warning("the local peers run your functions without a sandbox, and admit nobody else: %s", no_sandbox)
 
     def close(self) -> None:
         """Stops the peers, and deletes all that they stored."""

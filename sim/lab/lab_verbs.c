@@ -1,14 +1,16 @@
-// lab up, down, status, run, restart: a mesh of several peers on this machine, each a process of its own with its own
-// home.
+// lab up, down, status, run, restart, unconfine: a mesh of several peers on this machine, each a process of its own
+// with its own home.
 #include <errno.h>
 #include <sched.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "core/check.h"
 #include "core/defaults.h"
+#include "node/closed_lab.h"
 #include "sim/lab/lab.h"
 #include "sim/lab/lab_conf.h"
 #include "sim/lab/lab_place.h"
@@ -420,6 +422,51 @@ int command_lab_restart(struct call *call)
         lab_look(peer, call->home, (unsigned)number, LOOK_MS);
         lab_print(&call->out, &lab->place, peer, 1);
     }
+    free(lab);
+    return status;
+}
+
+// Runs `up` in a child of this process, without exec: so no command line can start such a peer.
+static int start_unconfined(struct lab *lab, const struct lab_peer *peer, const char *folder)
+{
+    struct words w;
+    int status = 0;
+    up_words(lab, &w, peer, NULL);
+    word(&w, "--quiet");
+    fflush(stdout);
+    const pid_t child = fork();
+    if (child == 0) {
+        closed_lab_enter(folder);
+        _exit(freopen("/dev/null", "we", stdout) ? tools_main((int)w.count, w.at, lab_run_verb) : 1);
+    }
+    if (child < 0) return peer_failed(lab, peer->number, "up", 1, "cannot start a process");
+    while (waitpid(child, &status, 0) < 0 && errno == EINTR) continue;
+    return WIFEXITED(status) ? WEXITSTATUS(status) : 1;
+}
+
+// Where no sandbox is possible, restarts all peers, or peer K, as a closed lab (node/closed_lab.h), and prints the
+// reason. Otherwise it changes and prints nothing.
+int command_lab_unconfine(struct call *call)
+{
+    char folder[HOME_PATH_SIZE + 8], why[256];
+    uint64_t first = 1;
+    const unsigned count = lab_count(call->home);
+    if ((call->args.word_count && !args_read_number(call->args.words[0], &first)) || first == 0 || first > count) {
+        output_error(&call->out, "USAGE", "no such lab peer; there are %u", count);
+        return core_error_exit(CORE_ERR_USAGE);
+    }
+    snprintf(folder, sizeof folder, "%s/lab", call->home);
+    if (closed_lab_has_sandbox(folder, why, sizeof why)) return 0;
+    struct lab *lab = lab_open(call);
+    struct lab_peer *chosen = &lab->peers[first - 1];
+    const unsigned restarts = call->args.word_count ? 1 : count;
+    lab->count = count;
+    limits_read(lab);
+    for (unsigned i = 0; i < count; i++) lab_look(&lab->peers[i], call->home, i + 1, LOOK_MS);
+    int status = lab_stop(&call->out, chosen, restarts) ? 0 : core_error_exit(CORE_ERR_PARTLY);
+    for (unsigned i = 0; i < restarts && status == 0; i++) status = start_unconfined(lab, &chosen[i], folder);
+    if (status == 0 && restarts == count) status = wait_until_all_see_all(lab);
+    if (status == 0) puts(why);
     free(lab);
     return status;
 }

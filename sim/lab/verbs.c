@@ -13,6 +13,7 @@ static const struct {
     {"status", command_lab_status},
     {"run", command_lab_run},
     {"restart", command_lab_restart},
+    {"unconfine", command_lab_unconfine},
     {"kill", command_lab_kill},
     {"stop", command_lab_stop},
     {"cont", command_lab_cont},

@@ -85,7 +85,8 @@ def debian_package(world):
     makes_device_files(world, tree)
     may_open_cards(world, tree)
     control = subprocess.run(["dpkg-deb", "-f", package, "Depends"], capture_output=True, text=True, check=True).stdout
-    for library in ("libc6", "libzmq5", "libsodium23", "libhwloc15", "libssl3", "libpng16-16", "zlib1g", "libzstd1", "libzip4", "libexpat1", "libstemmer0d"):
+    for library in ("libc6", "libzmq5", "libsodium23", "libhwloc15", "libssl3", "libpng16-16", "zlib1g", "libzstd1", "libzip4", "libexpat1", "libstemmer0d",
+                    "bubblewrap", "libseccomp2"):
         expect(re.search(rf"\b{library}\b", control), f"it does not depend on {library}: {control}")
     version = subprocess.run([os.path.join(tree, "usr/bin/mycel"), "version"], capture_output=True, text=True, check=True)
     equal(version.stdout, world.run("version").out, "the unpacked binary's version")

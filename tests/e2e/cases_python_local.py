@@ -9,6 +9,7 @@ import sys
 
 from cases_apps import environment
 from cases_python_sent import CLOUDPICKLE, need_cloudpickle
+from fresh_system import without_sandbox
 from harness import GUARD, ROOT, Peer, World, case, equal, expect, next_line, until
 
 COVERS = ("python", "sim/lab")
@@ -27,10 +28,10 @@ with mycel.local(2) as mesh:
 """
 
 
-def start(world: World, own: Peer, text: str) -> subprocess.Popen[str]:
+def start(world: World, own: Peer, text: str, system: tuple[str, ...] = ()) -> subprocess.Popen[str]:
     os.makedirs(world.path("temporary files"), exist_ok=True)
     env = {**environment(world, own), "TMPDIR": world.path("temporary files"), "MYCEL_LEND": "none"}
-    process = subprocess.Popen([sys.executable, "-c", text], env=env, cwd=world.folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+    process = subprocess.Popen([*system, sys.executable, "-c", text], env=env, cwd=world.folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                stderr=subprocess.PIPE, text=True, start_new_session=True,
                                preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))  # a shell's background job ignores it
     world.processes.append(process)
@@ -103,3 +104,22 @@ def a_local_mesh_ends_with_its_script(world: World) -> None:
         os.killpg(script.pid, number)
         script.wait(GUARD)
         until(lambda: not left(world), lambda: f"nothing is left after an early {number.name}: {left(world)}")
+
+
+@case
+def a_local_mesh_without_a_sandbox(world: World) -> None:
+    """Where the system allows none, the peers run the user's functions all the same, and say so."""
+    need_cloudpickle()
+    out, err = start(world, world.peer("nobody"), f"""
+import os, sys, time
+sys.path.append({CLOUDPICKLE!r})
+import mycel
+def where(_):
+    time.sleep(0.05)
+    return os.getcwd()
+with mycel.local(2) as mesh:
+    print(any("/lab/" in folder for _ in range(60) for folder in mesh.map(where, range(60))), mesh.map_reduce(abs, range(100), "sum"))
+""", without_sandbox()).communicate(timeout=2 * GUARD)
+    equal(out, "True 4950\n", f"whether a peer ran a call, and the sum ({err[-800:]})")
+    equal(err.count("without a sandbox"), 1, f"warnings in {err!r}")
+    equal(left(world), [], "what is left")

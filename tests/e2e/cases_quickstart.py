@@ -1,15 +1,19 @@
 """./quickstart after the build: its tour, and the job that its other options run."""
 import os
 import re
+import shutil
 import signal
 import subprocess
 
-from harness import GUARD, ROOT, Peer, World, case, equal, expect, next_line, sentences
+from fresh_system import with_own_programs, without_sandbox
+from harness import GUARD, ROOT, Peer, Skipped, World, case, equal, expect, next_line, sentences
 
-COVERS = ("quickstart", "build/demo.sh", "build/tour.py", "examples/plays")
+COVERS = ("quickstart", "build/demo.sh", "build/tour.py", "examples/plays", "tests/fresh-root")
+LONG_CASES = ("quickstart_in_a_fresh_root",)
+SANDBOXED, UNCONFINED = "Each program runs in a sandbox", "This system allows no sandbox"
 
 
-def start(world: World, *words: str) -> "subprocess.Popen[str]":
+def start(world: World, *words: str, system: tuple[str, ...] = ()) -> "subprocess.Popen[str]":
     """./quickstart in a checkout whose build is done and whose plays are short, in its own process group as in a terminal."""
     if not os.path.exists(world.path("quickstart")):
         for folder in ("zig-out/bin", ".cache/data"):
@@ -20,7 +24,7 @@ def start(world: World, *words: str) -> "subprocess.Popen[str]":
         os.chmod(world.file("zig.sh", "#!/bin/sh\n"), 0o755)
         world.file(".cache/data/plays-train.txt", sentences(100_000))
         world.file(".cache/data/plays-held-out.txt", sentences(5_000, seed=2))
-    process = subprocess.Popen([world.path("quickstart"), *words], env=world.env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+    process = subprocess.Popen([*system, world.path("quickstart"), *words], env=world.env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                stderr=subprocess.STDOUT, text=True, start_new_session=True,
                                preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))  # noqa: PLW1509
     world.processes.append(process)
@@ -64,4 +68,53 @@ def quickstart_tours_the_mesh(world: World) -> None:
                   r"signed +(\w{64})\n +replayed +\1", r"    KING:", rf"trigram\) +{peers[0].show('plays3')['baselines']['trigram']:.2f}",
                   rf"parameters\) +{run['val_loss']:.2f}", "Try next"):
         expect(re.search(shown, said), f"no {shown!r} in:\n{said}")
-    expect("664,579 primes" in said or "cannot run programs here" in said, f"no primes in:\n{said}")
+    expect("664,579 primes" in said, f"no primes in:\n{said}")
+
+
+def ran_whole(said: str, how: str) -> None:
+    for shown in (r"[\d,]+ words, [\d,]+ different", "664,579 primes", r"signed +(\w{64})\n +replayed +\1", "Try next"):
+        expect(re.search(shown, said), f"no {shown!r} in:\n{said}")
+    equal([way for way in (SANDBOXED, UNCONFINED) if way in said], [how], f"how the programs ran:\n{said}")
+
+
+def tour(world: World, system: tuple[str, ...], how: str) -> None:
+    process = start(world, "--rounds", "2", system=system)
+    said = process.communicate(timeout=3 * GUARD)[0]
+    equal(process.returncode, 0, f"exit:\n{said}")
+    ran_whole(said, how)
+    equal([peer.json("status")["lending"]["unconfined"] for peer in lab(world)], [how == UNCONFINED] * 4, "peers without a sandbox")
+    secret = world.file("secret", "of the user")
+    seen = lab(world)[0].run("task", "run", "--each", "1-1", "--reduce", "sum", "--", "sh", "-c", f"cat {secret} | wc -c", "{}")
+    equal(seen.json, len("of the user") if how == UNCONFINED else 0, "bytes of the user's file that a program reads")
+
+
+@case
+def quickstart_needs_only_its_own_packages(world: World) -> None:
+    """With no other programs than those of its packages, the tour runs whole, in the sandbox."""
+    without_sandbox()  # skips where there is none
+    tour(world, with_own_programs(world), SANDBOXED)
+
+
+@case
+def quickstart_where_sandboxes_are_forbidden(world: World) -> None:
+    """The tour runs whole and says how. A step that can't run makes it fail."""
+    system = (*with_own_programs(world), *without_sandbox())
+    tour(world, system, UNCONFINED)
+    with open(os.path.join(lab(world)[0].home, "mycel.conf"), "a") as conf:
+        conf.write("advertise = 127.0.0.1:9\n")
+    process = start(world, "--rounds", "2", system=system)
+    said = process.communicate(timeout=3 * GUARD)[0]
+    expect(process.returncode == 1 and "needs a sandbox" in said, f"exit {process.returncode} of a tour without its programs:\n{said}")
+
+
+@case
+def quickstart_in_a_fresh_root(world: World) -> None:
+    """On a Debian 12 with git alone it installs, builds and runs whole, with the sandbox and where that is forbidden."""
+    if os.geteuid() or not shutil.which("debootstrap"):
+        raise Skipped("this needs root and debootstrap: the tour is NOT tried on a fresh system")
+    done = subprocess.run([os.path.join(ROOT, "tests/fresh-root"), world.folder], capture_output=True, text=True, timeout=3600, check=False)
+    for name, how in (("sandboxed", SANDBOXED), ("unconfined", UNCONFINED)):
+        expect(os.path.exists(world.path(name)), f"no tour has run: {done.stderr[-800:]}")
+        with open(world.path(name), encoding="utf-8", errors="replace") as said:
+            ran_whole(said.read(), how)
+    equal(done.returncode, 0, "exit")

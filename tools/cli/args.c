@@ -375,6 +375,8 @@ static const char *verb_meant(const char *word)
     return NULL;
 }
 
+const char args_internal[] = "An internal command, which only mycel's own programs call.";
+
 enum core_err args_refuse_command(char error[ARGS_ERROR_SIZE], const struct command_table *table, const char *verb,
                                   const char *sub)
 {
@@ -382,6 +384,7 @@ enum core_err args_refuse_command(char error[ARGS_ERROR_SIZE], const struct comm
     size_t count = 0;
     for (size_t i = 0; i < table->count && count < CANDIDATES_MAX; i++) {
         const struct command *command = &table->commands[i];
+        if (command->more == args_internal) continue;
         if (sub ? strcmp(command->verb, verb) == 0 && command->sub : command->sub == NULL)
             names[count++] = sub ? command->sub : command->verb;
     }

@@ -62,6 +62,9 @@ struct command {
     int (*run)(struct call *call);  // exit status
 };
 
+// As a command's `more`: mycel's own programs call it, so no list of commands and no completion shows it.
+extern const char args_internal[];
+
 enum { ARGS_SET_MAX = 64, ARGS_WORDS_MAX = 256, ARGS_ERROR_SIZE = 512 };
 
 struct args {

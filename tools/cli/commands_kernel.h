@@ -42,7 +42,7 @@ static const struct flag kernel_check_flags[] = {
      "results differ.", \
      command_kernel_check}, \
     {"kernel", "launcher", "PLAN DEVICE PCI ORDERS ANSWERS", 5, 5, false, NULL, 0, "run a kernel's parts for a peer", \
-     "A peer starts it in the sandbox, once for each device.", command_kernel_launcher}
+     args_internal, command_kernel_launcher}
 // clang-format on
 
 #endif

@@ -20,7 +20,7 @@ static const char *word_under(const struct command *c, const char *key)
     const size_t n = strlen(key);
     if (n && (strncmp(own, key, n) != 0 || own[n] != ' ')) return NULL;
     const char *rest = own + (n ? n + 1 : 0);
-    if (!*rest || strchr(rest, ' ')) return NULL;
+    if (!*rest || strchr(rest, ' ') || c->more == args_internal) return NULL;
     return c->sub ? (strrchr(c->sub, ' ') ? strrchr(c->sub, ' ') + 1 : c->sub) : c->verb;
 }
 
@@ -181,6 +181,7 @@ static void fish(FILE *file, const struct command_table *t)
     }
     for (size_t i = 0; i < t->count; i++) {
         const struct command *c = &t->commands[i];
+        if (c->more == args_internal) continue;
         char own[96], above[96];
         snprintf(above, sizeof above, "%s", key_of(c, own, sizeof own));
         char *gap = strrchr(above, ' ');

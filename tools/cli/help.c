@@ -137,7 +137,7 @@ static void write_command(FILE *file, const struct command_table *table, const s
     bool heading = false;
     for (size_t i = 0; i < table->count; i++) {
         const struct command *sub = &table->commands[i];
-        if (!lies_under(sub, command)) continue;
+        if (!lies_under(sub, command) || sub->more == args_internal) continue;
         if (!heading) fputs("\nCommands:\n", file);
         heading = true;
         char text[96];
@@ -201,6 +201,7 @@ void help_markdown(FILE *file, const struct command_table *table)
         fprintf(file, "| %s | %s |\n", exit_statuses[i][0], exit_statuses[i][1]);
     for (size_t i = 0; i < table->count; i++) {
         const struct command *command = &table->commands[i];
+        if (command->more == args_internal) continue;
         fputs(command->sub ? "\n### `" : "\n## `", file);
         write_form(file, command);
         fprintf(file, "`\n\n%c%s.\n",

@@ -164,7 +164,7 @@ bool help_man(FILE *file, const struct command_table *t, const char *verb)
     bool found = false;
     for (size_t i = 0; i < t->count; i++) {
         const struct command *c = &t->commands[i];
-        if (strcmp(c->verb, verb) != 0) continue;
+        if (strcmp(c->verb, verb) != 0 || c->more == args_internal) continue;
         if (!found) {
             snprintf(name, sizeof name, "mycel-%s", verb);
             heading(file, name, 1, c->about);

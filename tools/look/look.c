@@ -314,7 +314,9 @@ static void print_lending(const json_t *lending)
     else if (parts > 0)
         printf("%-8s %.0f part%s of others' tasks at a time%s%s\n", "lends", parts, parts == 1 ? "" : "s",
                field_true(lending, "gpus") ? ", with GPUs" : "",
-               field_text(lending, "watched", "")[0] ? "" : ", held by control groups");
+               field_true(lending, "unconfined")       ? ", without a sandbox"
+               : field_text(lending, "watched", "")[0] ? ""
+                                                       : ", held by control groups");
     const json_t *to = json_object_get(lending, "to"), *whom;
     size_t i;
     json_array_foreach(to, i, whom) printf("%-8s %s %s\n", "", i ? "and" : "to", json_string_value(whom));
