@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,6 +80,41 @@ void launcher_answer_part(const struct launcher *l, uint32_t part, uint64_t took
 
 // ---- opening ----
 
+// The file may be a link to an object of the store, so it is replaced, not changed.
+static enum core_err pad_file(const char *path, uint64_t size, const _Atomic bool *cancelled)
+{
+    char padded[PATH_MAX + 8];
+    uint8_t piece[64 << 10];
+    struct stat st;
+    snprintf(padded, sizeof padded, "%s.padded", path);
+    if (stat(path, &st)) return core_error_from_errno(errno);
+    if ((uint64_t)st.st_size != size || !kernel_memory_padding(size)) return CORE_ERR_OK;
+    (void)unlink(padded);
+    const int from = open(path, O_RDONLY | O_CLOEXEC), to = open(padded, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    enum core_err err =
+        from >= 0 && to >= 0 && !fchmod(to, st.st_mode & 0777) ? CORE_ERR_OK : core_error_from_errno(errno);
+    for (uint64_t at = 0; at < size && !err; at += sizeof piece) {
+        const size_t now = size - at < sizeof piece ? (size_t)(size - at) : sizeof piece;
+        err = *cancelled ? CORE_ERR_INTERRUPTED : file_read_at(from, piece, now, at);
+        if (!err) err = file_write_at(to, (struct slice){piece, now}, kernel_memory_padding(size) + at);
+    }
+    if (!err && rename(padded, path)) err = core_error_from_errno(errno);
+    if (from >= 0) close(from);
+    if (to >= 0) close(to);
+    return err;
+}
+
+enum core_err launcher_inputs_pad(const struct kernel_launch *launch, const char *folder, const _Atomic bool *cancelled)
+{
+    enum core_err err = CORE_ERR_OK;
+    for (uint32_t i = 0; i < launch->count && !err; i++) {
+        char path[PATH_MAX];
+        snprintf(path, sizeof path, "%s/" LAUNCHER_INPUT, folder, i);
+        if (launch->arguments[i].kind == KERNEL_INPUT) err = pad_file(path, launch->arguments[i].value, cancelled);
+    }
+    return err;
+}
+
 // All launchers of a machine share the file's pages. It is read-only, and lies between guards.
 static bool map_file(struct launcher *l, const char *name, struct slice *file)
 {
@@ -110,8 +146,9 @@ static bool open_files(struct launcher *l, const char *plan)
         if (a->kind != KERNEL_INPUT) continue;
         snprintf(name, sizeof name, LAUNCHER_INPUT, i);
         if (!map_file(l, name, &file)) return false;
-        if (file.size != a->value) return launcher_fail(l, "got an input '%s' of another size", a->name);
-        l->inputs[i] = file.data;
+        if (file.size != a->value && file.size != a->value + kernel_memory_padding(a->value))
+            return launcher_fail(l, "got an input '%s' of another size", a->name);
+        l->inputs[i] = file.data + file.size - a->value;
     }
     return true;
 }

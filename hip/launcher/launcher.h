@@ -48,6 +48,7 @@ void launcher_plan_write(const struct launcher_plan *plan, char text[LAUNCHER_PL
 bool launcher_plan_read(struct launcher_plan *plan, const char *text);                      // untrusted
 uint32_t launcher_first_block(const struct launcher_plan *plan, uint32_t part);  // `parts` gives the grid's size
 uint32_t launcher_blocks(const struct launcher_plan *plan, uint32_t part);
+uint32_t launcher_part_of(const struct launcher_plan *plan, uint32_t block);
 uint32_t launcher_blocks_most(const struct launcher_plan *plan);
 // Bytes of an argument in a PART of so many blocks; 0 for numbers and inputs.
 uint64_t launcher_buffer_size(const struct launcher_plan *plan, uint32_t argument, uint32_t blocks);
@@ -55,6 +56,10 @@ uint64_t launcher_part_size(const struct launcher_plan *plan, uint32_t blocks); 
 bool launcher_has_out(const struct launcher_plan *plan);
 
 // ---- launcher.c ----
+
+// Puts zeros in front of each input's file in `folder`, so that it ends with a page. Mapped, it then ends at a guard.
+CORE_MUST_USE enum core_err launcher_inputs_pad(const struct kernel_launch *launch, const char *folder,
+                                                const _Atomic bool *cancelled);
 
 struct launcher_gpu {
     char name[16], pci[16];  // "nvidia:0"

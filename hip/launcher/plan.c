@@ -21,6 +21,11 @@ uint32_t launcher_blocks(const struct launcher_plan *plan, uint32_t part)
     return launcher_first_block(plan, part + 1) - launcher_first_block(plan, part);
 }
 
+uint32_t launcher_part_of(const struct launcher_plan *plan, uint32_t block)
+{
+    return (uint32_t)((((uint64_t)block + 1) * plan->parts - 1) / kernel_launch_blocks(&plan->launch));
+}
+
 uint32_t launcher_blocks_most(const struct launcher_plan *plan)
 {
     return (kernel_launch_blocks(&plan->launch) - 1) / plan->parts + 1;

@@ -72,30 +72,40 @@ static uint64_t whole_pages(uint64_t size)
     return (size + page - 1) / page * page;
 }
 
-static uint64_t padding_of(uint64_t size)
+uint64_t kernel_memory_padding(uint64_t size)
 {
-    return (whole_pages(size) - size) / 16 * 16;
+    return whole_pages(size) - size;
 }
 
-void *kernel_memory_map(uint64_t size, bool shared)
+void *kernel_memory_map_apart(uint64_t size, uint64_t reach, bool shared)
 {
-    const uint64_t inner = whole_pages(size), all = inner + 2 * (uint64_t)GUARD_BYTES;
+    const uint64_t guard = GUARD_BYTES + whole_pages(reach), inner = whole_pages(size), all = inner + 2 * guard;
     uint8_t *outer = mmap(NULL, all, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (outer == MAP_FAILED) return NULL;
     const int flags = (shared ? MAP_SHARED : MAP_PRIVATE) | MAP_ANONYMOUS | MAP_FIXED;
-    if (!inner || mmap(outer + GUARD_BYTES, inner, PROT_READ | PROT_WRITE, flags, -1, 0) != MAP_FAILED)
-        return outer + GUARD_BYTES + padding_of(size);
+    if (!inner || mmap(outer + guard, inner, PROT_READ | PROT_WRITE, flags, -1, 0) != MAP_FAILED)
+        return outer + guard + kernel_memory_padding(size);
     munmap(outer, all);
     return NULL;
 }
 
+void kernel_memory_unmap_apart(void *memory, uint64_t size, uint64_t reach)
+{
+    const uint64_t guard = GUARD_BYTES + whole_pages(reach);
+    if (memory) munmap((uint8_t *)memory - kernel_memory_padding(size) - guard, whole_pages(size) + 2 * guard);
+}
+
+void *kernel_memory_map(uint64_t size, bool shared)
+{
+    return kernel_memory_map_apart(size, 0, shared);
+}
+
 bool kernel_memory_seal(void *memory, uint64_t size)
 {
-    return mprotect((uint8_t *)memory - padding_of(size), whole_pages(size), PROT_READ) == 0;
+    return mprotect((uint8_t *)memory - kernel_memory_padding(size), whole_pages(size), PROT_READ) == 0;
 }
 
 void kernel_memory_unmap(void *memory, uint64_t size)
 {
-    if (memory)
-        munmap((uint8_t *)memory - padding_of(size) - GUARD_BYTES, whole_pages(size) + 2 * (uint64_t)GUARD_BYTES);
+    kernel_memory_unmap_apart(memory, size, 0);
 }

@@ -41,10 +41,14 @@ struct kernel_call kernel_call_of(const struct kernel_launch *l, uint32_t first,
 uint64_t kernel_out_finish(const struct kernel_launch *l, uint32_t argument, uint32_t first, uint32_t count,
                            void *memory);
 
-// Zeroed memory between guards that fault, aligned to 16 bytes at least; its end is within 16 bytes of the guard.
-// `shared`: with child processes. NULL: no memory.
+// Zeroed memory between guards that fault. It ends at the guard, so it is aligned as its size is. `shared`: with child
+// processes. NULL: no memory.
 void *kernel_memory_map(uint64_t size, bool shared);
 bool kernel_memory_seal(void *memory, uint64_t size);  // makes it read-only
 void kernel_memory_unmap(void *memory, uint64_t size);
+// The same with guards that are wider by `reach` bytes.
+void *kernel_memory_map_apart(uint64_t size, uint64_t reach, bool shared);
+void kernel_memory_unmap_apart(void *memory, uint64_t size, uint64_t reach);
+uint64_t kernel_memory_padding(uint64_t size);  // bytes of its first page that lie in front of it
 
 #endif

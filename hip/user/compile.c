@@ -1,9 +1,12 @@
 // Steps, each of them a run of Clang or its linker:
 //
 //   signature   the source without optimisation, to LLVM's text (signature.h); its declaration, for the defaults
+//   usage       source and entry to LLVM's text (usage.h)
 //   NVIDIA      source and entry to PTX
 //   AMD, plain  source and entry to an object; link
 //   vectorised  source and entry to LLVM's text; rewrite (lanes.h); to an object; link. If any of it fails: plain
+//
+// If threads wait for each other, source and entry first become unoptimised LLVM text, which gets marks (marks.h).
 #include "hip/user/compile.h"
 
 #include <pthread.h>
@@ -14,7 +17,9 @@
 #include <string.h>
 
 #include "hip/user/cache.h"
+#include "hip/user/includes.h"
 #include "hip/user/lanes.h"
+#include "hip/user/marks.h"
 #include "hip/user/signature.h"
 #include "hip/user/toolchain.h"
 
@@ -25,7 +30,7 @@ static const char language_flags[] =
     "-std=c++20 -ffreestanding -nostdinc -w -fno-exceptions -fno-rtti -fno-threadsafe-statics -ferror-limit=3 "
     "-ffp-contract=off -fdenormal-fp-math=ieee -fwrapv -fno-strict-float-cast-overflow -fsigned-char "
     "-fno-strict-aliasing -fno-math-errno -fno-color-diagnostics";
-static const char gpu_flags[] = "-O3 --cuda-device-only -nogpulib -nogpuinc -fuse-cuid=none -S";
+static const char gpu_flags[] = "--cuda-device-only -nogpuinc -fuse-cuid=none";
 static const char cpu_flags[] = "-O3 -fPIC -fvisibility=hidden -fno-stack-protector -fno-asynchronous-unwind-tables";
 static const char inline_all[] = "-mllvm -inline-threshold=1000000";
 
@@ -49,12 +54,20 @@ struct compiled {
     char log[KERNEL_LOG_SIZE];
 };
 
+// Cached with the signature.
+struct findings {
+    struct kernel_needs needs;
+    struct kernel_usage usage;
+};
+
 struct compilation {
     struct kernel_request *request;
     struct toolchain tools;
     struct kernel_bundle bundle;
     struct kernel_needs needs;
-    struct slice text;  // the source, between the runtime and the entry
+    struct core_hash sources;  // of the source and its headers
+    bool is_cached;            // false: they aren't known
+    struct slice text;         // the source, between the runtime and the entry
     struct compiled images[KERNEL_TARGETS];
     _Atomic uint32_t next_row;
 };
@@ -70,13 +83,31 @@ static struct core_hash key_of(const struct compilation *c, const char *what)
     const struct kernel_request *r = c->request;
     struct hash_state state;
     char head[256];
-    const int size =
-        snprintf(head, sizeof head, "%s %.64s %u %u", what, r->name ? r->name : "", r->block_x, r->block_y);
+    const int size = snprintf(head, sizeof head, "%s %.64s %u %u %u %u", what, r->name ? r->name : "", r->block_x,
+                              r->block_y, r->block_index_y, r->block_index_z);
     hash_begin(&state);
     hash_add(&state, c->tools.identity.bytes, CORE_HASH_SIZE);
     hash_add(&state, head, (size_t)size + 1);
-    hash_add(&state, r->source.data, r->source.size);
+    hash_add(&state, c->sources.bytes, CORE_HASH_SIZE);
     return hash_end(&state);
+}
+
+static bool recall(const struct compilation *c, const struct core_hash *key, struct slice *bytes)
+{
+    return c->is_cached && kernel_cache_get(key, bytes);
+}
+
+// A header that was edited meanwhile would put its new code under the old key.
+static void remember(const struct compilation *c, const struct core_hash *key, struct slice bytes)
+{
+    struct core_hash now;
+    if (c->is_cached && kernel_includes_hash(&c->tools, c->request->source, &now) && hash_equal(&now, &c->sources))
+        kernel_cache_put(key, bytes);
+}
+
+static bool waits(const struct kernel_needs *needs)
+{
+    return needs->barriers || needs->shuffles || needs->lockstep;
 }
 
 // The text for the compiler; with the entry once the signature is known.
@@ -88,6 +119,7 @@ static enum core_err write_text(struct compilation *c)
     size_t size = 0;
     FILE *to = open_memstream(&text, &size);
     if (!to) return CORE_ERR_NO_MEMORY;
+    fprintf(to, "#define MYCEL_INDEX_Y %u\n#define MYCEL_INDEX_Z %u\n", r->block_index_y, r->block_index_z);
     fprintf(to, "#define MYCEL_BLOCK_X %u\n#define MYCEL_BLOCK_Y %u\n#include <mycel_runtime.h>\n#line 1 \"",
             r->block_x, r->block_y);
     for (const char *at = r->file; *at; at++) fprintf(to, "\\%03o", (unsigned char)*at);
@@ -95,8 +127,7 @@ static enum core_err write_text(struct compilation *c)
     const size_t mark = r->source.size >= 3 && memcmp(r->source.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
     fwrite(r->source.data + mark, 1, r->source.size - mark, to);
     if (s->name[0]) {
-        fprintf(to, "\n\n%s#define MYCEL_LAUNCH ::%s(",
-                c->needs.barriers || c->needs.shuffles ? "#define MYCEL_FIBERS\n" : "", s->name);
+        fprintf(to, "\n\n%s#define MYCEL_LAUNCH ::%s(", waits(&c->needs) ? "#define MYCEL_FIBERS\n" : "", s->name);
         for (uint32_t i = 0; i < s->count; i++) fprintf(to, "%sMYCEL_ARGUMENT(%u)", i ? ", " : "", i);
         fputs(")\n#include <mycel_entry.h>\n", to);
     }
@@ -106,13 +137,29 @@ static enum core_err write_text(struct compilation *c)
     return failed ? CORE_ERR_NO_MEMORY : CORE_ERR_OK;
 }
 
-// ---- the signature; as it is cached: a bundle without images, whose source is the struct kernel_needs ----
+// ---- the signature; as it is cached: a bundle without images, whose source is the struct findings ----
 
 static enum core_err probe_source(struct compilation *c, const char *action, struct slice *output)
 {
     char flags[FLAGS_SIZE];
     snprintf(flags, sizeof flags, "-x c++ --target=x86_64-linux-gnu %s -DMYCEL_PROBE %s", language_flags, action);
     return toolchain_run(&c->tools, TOOLCHAIN_CLANG, "signature", flags, c->text, output, c->request->log);
+}
+
+static enum core_err compile_usage(struct compilation *c)
+{
+    struct kernel_request *r = c->request;
+    struct slice module = {0};
+    char flags[FLAGS_SIZE];
+    snprintf(flags, sizeof flags,
+             "-x c++ --target=x86_64-linux-gnu %s %s -DMYCEL_USAGE -O1 -fno-unroll-loops -fdiscard-value-names -S "
+             "-emit-llvm",
+             language_flags, inline_all);
+    enum core_err err = write_text(c);
+    if (!err) err = toolchain_run(&c->tools, TOOLCHAIN_CLANG, "usage", flags, c->text, &module, r->log);
+    if (!err) err = kernel_usage_read(&r->usage, module, r->block_x * r->block_y);
+    release(&module);
+    return err;
 }
 
 static enum core_err compile_signature(struct compilation *c)
@@ -128,6 +175,7 @@ static enum core_err compile_signature(struct compilation *c)
     snprintf(action, sizeof action, "-fsyntax-only -Xclang -ast-print -Xclang -ast-dump-filter -Xclang %s", s->name);
     if (!err) err = probe_source(c, action, &printed);
     if (!err) kernel_signature_defaults(s, (const char *)printed.data);
+    if (!err) err = compile_usage(c);
     s->block_x = r->block_x;
     s->block_y = r->block_y;
     release(&module);
@@ -139,16 +187,19 @@ static enum core_err find_signature(struct compilation *c)
 {
     const struct core_hash key = key_of(c, "signature");
     struct slice bytes = {0};
+    struct findings found = {0};
     enum core_err err = CORE_ERR_OK;
-    if (kernel_cache_get(&key, &bytes) && !kernel_bundle_read(&c->bundle, bytes) &&
-        c->bundle.source.size == sizeof c->needs) {
-        memcpy(&c->needs, c->bundle.source.data, sizeof c->needs);
+    if (recall(c, &key, &bytes) && !kernel_bundle_read(&c->bundle, bytes) && c->bundle.source.size == sizeof found) {
+        memcpy(&found, c->bundle.source.data, sizeof found);
+        c->needs = found.needs;
+        c->request->usage = found.usage;
     } else {
         release(&bytes);
-        c->bundle = (struct kernel_bundle){.source = {(const uint8_t *)&c->needs, sizeof c->needs}};
+        c->bundle = (struct kernel_bundle){.source = {(const uint8_t *)&found, sizeof found}};
         err = compile_signature(c);
+        found = (struct findings){c->needs, c->request->usage};
         if (!err) err = kernel_bundle_write(&c->bundle, &bytes);
-        if (!err) kernel_cache_put(&key, bytes);
+        if (!err) remember(c, &key, bytes);
     }
     release(&bytes);
     c->bundle.source = c->request->source;
@@ -169,13 +220,38 @@ static enum core_err pass(struct compilation *c, int row, enum toolchain_program
     return err;
 }
 
-static enum core_err compile_nvidia(struct compilation *c, int row, struct slice *code)
+// Flags for compiling source and entry.
+struct recipe {
+    const char *source;  // only for the source: its language and target
+    const char *module;  // only for LLVM's text: its target
+    const char *both;
+    const char *output;
+    bool marks;
+};
+
+static enum core_err compile_text(struct compilation *c, int row, struct recipe r, struct slice *code)
 {
     char flags[FLAGS_SIZE];
-    snprintf(flags, sizeof flags,
-             "-x cuda --cuda-gpu-arch=%s --cuda-path=/nonexistent -Xclang -target-feature -Xclang +ptx63 %s %s %s",
-             kernel_targets[row].name, gpu_flags, inline_all, language_flags);
-    const enum core_err err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
+    snprintf(flags, sizeof flags, "%s %s %s -fdiscard-value-names %s", r.source, r.both, language_flags,
+             r.marks ? "-DMYCEL_MARKS -Xclang -disable-llvm-passes -S -emit-llvm" : r.output);
+    enum core_err err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
+    if (err || !r.marks) return err;
+    struct slice unmarked = *code;
+    *code = (struct slice){0};
+    err = kernel_marks_add(unmarked, c->needs.lockstep, code);
+    release(&unmarked);
+    snprintf(flags, sizeof flags, "-x ir %s %s %s %s", r.module, r.both, language_flags, r.output);
+    return err ? err : pass(c, row, TOOLCHAIN_CLANG, flags, code);
+}
+
+static enum core_err compile_nvidia(struct compilation *c, int row, struct slice *code)
+{
+    char source[FLAGS_SIZE / 4], module[FLAGS_SIZE / 4], both[FLAGS_SIZE / 4];
+    snprintf(source, sizeof source, "-x cuda --cuda-gpu-arch=%s %s", kernel_targets[row].name, gpu_flags);
+    snprintf(module, sizeof module, "--target=nvptx64-nvidia-cuda -march=%s", kernel_targets[row].name);
+    snprintf(both, sizeof both, "-O3 -nogpulib --cuda-path=/nonexistent -Xclang -target-feature -Xclang +ptx63 %s",
+             inline_all);
+    const enum core_err err = compile_text(c, row, (struct recipe){source, module, both, "-S", waits(&c->needs)}, code);
     if (err) return err;
     code->size++;
     if (!strstr((const char *)code->data, ".func")) return CORE_ERR_OK;
@@ -187,12 +263,13 @@ static enum core_err compile_nvidia(struct compilation *c, int row, struct slice
 static enum core_err compile_amd(struct compilation *c, int row, struct slice *code)
 {
     const char *target = kernel_targets[row].name;
-    char flags[FLAGS_SIZE];
-    snprintf(flags, sizeof flags,
-             "-x hip --offload-arch=%s -mcode-object-version=%d %s -Xclang -emit-obj -mllvm "
-             "-amdgpu-function-calls=false %s %s",
-             target, strstr(target, "generic") ? 6 : 5, gpu_flags, inline_all, language_flags);
-    const enum core_err err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
+    char source[FLAGS_SIZE / 4], module[FLAGS_SIZE / 4], both[FLAGS_SIZE / 4];
+    snprintf(source, sizeof source, "-x hip --offload-arch=%s %s", target, gpu_flags);
+    snprintf(module, sizeof module, "--target=amdgcn-amd-amdhsa -mcpu=%s", target);
+    snprintf(both, sizeof both, "-O3 -nogpulib -mcode-object-version=%d -mllvm -amdgpu-function-calls=false %s",
+             strstr(target, "generic") ? 6 : 5, inline_all);
+    const struct recipe r = {source, module, both, "-S -Xclang -emit-obj", waits(&c->needs)};
+    const enum core_err err = compile_text(c, row, r, code);
     return err ? err : pass(c, row, TOOLCHAIN_LINKER, "-shared --no-undefined", code);
 }
 
@@ -210,21 +287,23 @@ static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes,
         return CORE_ERR_UNSUPPORTED;
     }
     if (lanes) {
+        char source[64];
+        snprintf(source, sizeof source, "-x c++ -DMYCEL_LANES=%u -fconvergent-functions", lanes);
         snprintf(flags, sizeof flags,
-                 "-x c++ %s %s %s -DMYCEL_LANES=%u -fconvergent-functions -fdiscard-value-names -fno-vectorize "
-                 "-fno-slp-vectorize "
-                 "-mllvm -unroll-runtime=false -mllvm -unroll-allow-partial=false -S -emit-llvm",
-                 target, inline_all, language_flags, lanes);
-        err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
+                 "%s %s -fno-vectorize -fno-slp-vectorize -mllvm -unroll-runtime=false -mllvm "
+                 "-unroll-allow-partial=false",
+                 target, inline_all);
+        err = compile_text(c, row, (struct recipe){source, "-w", flags, "-S -emit-llvm", waits(&c->needs)}, code);
         struct slice thread = *code;
         *code = (struct slice){0};
         if (!err) err = kernel_lanes_rewrite(thread, lanes, code, c->images[row].log);
         release(&thread);
         snprintf(flags, sizeof flags, "-x ir %s -w -ffp-contract=off -fno-vectorize -fno-slp-vectorize -c", target);
-    } else {
-        snprintf(flags, sizeof flags, "-x c++ %s %s -c", target, language_flags);
+        if (!err) err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
+    } else {  // each thread waits by itself, whatever became of its loops
+        snprintf(flags, sizeof flags, "%s%s", target, c->request->plain ? " -fsanitize=local-bounds" : "");
+        err = compile_text(c, row, (struct recipe){"-x c++", "-w", flags, "-c", c->needs.lockstep}, code);
     }
-    if (!err) err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
     return err ? err : pass(c, row, TOOLCHAIN_LINKER, "-shared -Bsymbolic -s -z norelro -e mycel_kernel", code);
 }
 
@@ -242,7 +321,8 @@ static enum core_err compile_image(struct compilation *c, int row)
     struct slice code = {0};
     char scalar[KERNEL_WHY_SIZE] = "";
     bool vectorised = vendor == KERNEL_CPU && cpu_targets[row].lanes && !c->request->plain;
-    if (vectorised && compile_cpu(c, row, c->needs.shuffles ? 32 : cpu_targets[row].lanes, &code)) {
+    if (vectorised &&
+        compile_cpu(c, row, c->needs.shuffles || c->needs.lockstep ? 32 : cpu_targets[row].lanes, &code)) {
         snprintf(scalar, sizeof scalar, "%.*s", (int)strcspn(image->log, "\n"), image->log);
         vectorised = false;
     }
@@ -262,7 +342,7 @@ static enum core_err compile_image(struct compilation *c, int row)
         write_bytes(&w, code.data, code.size);
         image->bytes = (struct slice){w.data, w.size};
         const struct core_hash key = key_of_image(c, row);
-        kernel_cache_put(&key, image->bytes);
+        remember(c, &key, image->bytes);
     }
     release(&code);
     return err || w.data ? err : CORE_ERR_NO_MEMORY;
@@ -300,7 +380,7 @@ static enum core_err find_images(struct compilation *c)
     int missing = 0, started = 0;
     for (int row = 0; row < KERNEL_TARGETS; row++) {
         const struct core_hash key = key_of_image(c, row);
-        missing += c->request->targets >> row & 1 && !kernel_cache_get(&key, &c->images[row].bytes);
+        missing += c->request->targets >> row & 1 && !recall(c, &key, &c->images[row].bytes);
     }
     if (!missing) return CORE_ERR_OK;
     enum core_err err = toolchain_prepare(&c->tools, c->request->log);
@@ -343,8 +423,11 @@ enum core_err kernel_compile(struct kernel_request *r)
         snprintf(r->log, sizeof r->log, "%s %s", r->file, r->source.size ? "has more than 1 MiB" : "is empty");
     if (r->log[0]) return CORE_ERR_USAGE;
     struct compilation *c = calloc(1, sizeof *c);
-    enum core_err err = c ? toolchain_find(&c->tools, r->log) : CORE_ERR_NO_MEMORY;
+    enum core_err err = c ? toolchain_find(&c->tools, r->file, r->log) : CORE_ERR_NO_MEMORY;
     if (c) c->request = r;
+    // The compiler would look for headers in these folders, too.
+    const bool has_search_path = getenv("CPATH") || getenv("CPLUS_INCLUDE_PATH");
+    if (!err) c->is_cached = kernel_includes_hash(&c->tools, r->source, &c->sources) && !has_search_path;
     if (!err) err = find_signature(c);
     if (!err) drop_lacking_targets(c);
     if (!err) err = find_images(c);

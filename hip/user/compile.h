@@ -3,19 +3,21 @@
 #ifndef HIP_USER_COMPILE_H
 #define HIP_USER_COMPILE_H
 
-#include "hip/user/bundle.h"
+#include "hip/user/usage.h"
 
 enum { KERNEL_LOG_SIZE = 8192 };
 
 struct kernel_request {
     // ---- given ----
     struct slice source;
-    const char *file;  // its name in errors
+    const char *file;  // its name in errors; headers are looked for beside it
     const char *name;  // of the kernel; NULL: the only one
     uint32_t block_x, block_y;
     uint32_t targets;  // a mask of kernel_targets; 0 gives the signature alone
-    bool plain;        // CPU code runs thread by thread: the reference
+    bool plain;        // CPU code runs thread by thread, and traps outside of its arrays: the reference
+    uint8_t block_index_y, block_index_z;  // blockIdx.y and .z of all blocks; 0 but for a trial
     // ---- found ----
+    struct kernel_usage usage;
     struct slice bundle;            // the caller frees it
     char log[KERNEL_LOG_SIZE];      // of an error: the compiler's words, or ours
     char scalar[KERNEL_WHY_SIZE];   // why some CPU code isn't vectorised, or ""

@@ -4,8 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-// What a number such as %17 names.
-struct numbered {
+// What %17 or %.lcssa names.
+struct name {
+    const char *text;
     struct flow_instruction *value;
     struct flow_block *block;
 };
@@ -13,8 +14,8 @@ struct numbered {
 struct reading {
     struct flow *f;
     struct ir *m;
-    struct numbered *names;
-    uint32_t name_count;
+    struct name *names;   // a hash table with twice the room
+    uint32_t name_count;  // at most
 };
 
 // Promises of the optimiser about one thread. Idle lanes break them, so they are dropped.
@@ -45,12 +46,18 @@ bool flow_constant(const struct flow_operand *o, int64_t *value)
 
 // ---- instructions ----
 
-static struct numbered *named(const struct reading *r, const char *text)
+// `text` begins with a name, without its %.
+static struct name *named(const struct reading *r, const char *text)
 {
-    char *end;
-    const unsigned long number = strtoul(text, &end, 10);
-    if (end == text || number >= r->name_count) ir_fail(r->m, "the name %.40s", text);
-    return &r->names[number];
+    const size_t size = ir_span(text, " ,:");
+    uint32_t hash = 0;
+    for (size_t k = 0; k < size; k++) hash = (hash + (uint8_t)text[k]) * 2654435761u;
+    for (uint32_t k = 0; k < 2 * r->name_count; k++) {
+        struct name *n = &r->names[(hash / 2 + k) % (2 * r->name_count)];
+        if (!n->text) n->text = ir_format(r->m, "%.*s", (int)size, text);
+        if (strncmp(n->text, text, size) == 0 && !n->text[size]) return n;
+    }
+    ir_fail(r->m, "the name %.40s", text);
 }
 
 static const char *scalar_type(const struct reading *r, const char *type)
@@ -190,7 +197,7 @@ static void read_instruction(const struct reading *r, struct flow_block *b, uint
 
 static bool is_label(const char *line)
 {
-    return *line >= '0' && *line <= '9';
+    return *line && *line != ' ' && *line != ';';
 }
 
 // Returns the entry.
@@ -198,16 +205,18 @@ static struct flow_block *read_blocks(struct reading *r)
 {
     struct flow *f = r->f;
     struct flow_block *blocks = ir_allocate(r->m, r->name_count, sizeof *blocks), *b = blocks;
-    r->names[0].block = blocks;
+    const bool entry_has_label = is_label(r->m->lines[f->first_line + 1]);
+    const uint32_t first = f->first_line + 1 + entry_has_label;
+    named(r, entry_has_label ? r->m->lines[first - 1] : "0")->block = blocks;
     f->block_count = 1;
-    for (uint32_t line = f->first_line + 1; line < f->last_line; line++)
+    for (uint32_t line = first; line < f->last_line; line++)
         if (is_label(r->m->lines[line])) named(r, r->m->lines[line])->block = &blocks[f->block_count++];
     b->code = f->code;
-    for (uint32_t line = f->first_line + 1; line < f->last_line; line++) {
+    for (uint32_t line = first; line < f->last_line; line++) {
         const char *text = r->m->lines[line];
         if (is_label(text)) (++b)->code = f->code + f->code_size;
         if (*text == ' ' && !strstr(text, "@llvm.lifetime.") && !strstr(text, "@llvm.assume") &&
-            !strstr(text, "@llvm.experimental.noalias"))
+            !strstr(text, "@llvm.experimental.noalias") && !strstr(text, " asm sideeffect \"\","))  // marks.h
             read_instruction(r, b, &line);
     }
     for (struct flow_instruction *i = f->code; i < f->code + f->code_size; i++) {
@@ -298,7 +307,7 @@ void flow_read(struct flow *f, struct ir *m, const char *name)
     while (f->last_line + 1 < m->count && m->lines[f->last_line][0] != '}') f->last_line++;
     struct reading r = {.f = f, .m = m, .name_count = f->last_line - f->first_line + 1};
     if (r.name_count > LINES_MAX) ir_fail(m, "more than %d instructions", LINES_MAX);
-    r.names = ir_allocate(m, r.name_count, sizeof *r.names);
+    r.names = ir_allocate(m, 2 * (size_t)r.name_count, sizeof *r.names);
     f->code = ir_allocate(m, r.name_count, sizeof *f->code);
     struct flow_block *entry = read_blocks(&r);
     uint32_t left = f->block_count, placed = 0;

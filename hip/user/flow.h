@@ -61,7 +61,7 @@ struct flow {
     uint32_t code_size, block_count, mark;
 };
 
-// Reads a function without parameters whose values have numbers, not names.
+// Reads a function without parameters.
 void flow_read(struct flow *f, struct ir *m, const char *name);
 bool flow_is(const struct flow_instruction *i, const char *ops);  // one of these, separated by spaces
 bool flow_calls(const struct flow_instruction *i, const char *function);

@@ -5,14 +5,14 @@
 //   1. Idle lanes compute garbage, but touch no memory and never trap.
 //   2. A block never runs without a lane, so what is uniform is computed once, as a scalar.
 //   3. A block that has the lanes of another (uniformity.h) takes them from there, and its own slot only says whether
-//   it
-//      runs. So code without divergence has a constant mask, and keeps its branches and loops.
+//      it runs. So code without divergence has a constant mask, and keeps its branches and loops.
 //   4. A slot whose value is dead gets poison, or it would be carried round every loop in a register.
 #include "hip/user/lanes.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "hip/user/barriers.h"
 #include "hip/user/lanes_code.h"
 
 static const char *block_slot(struct lanes_code *c, const struct flow_block *b, const char *what)
@@ -189,6 +189,7 @@ static bool rewrite_or_fail(struct rewriting *r, struct slice module)
     ir_open(c->m, module);
     flow_read(&c->flow, c->m, "@mycel_one_thread");
     uniformity_find(&c->flow, c->width);
+    if (!barriers_hold(&c->flow)) ir_fail(c->m, "whether all threads reach each __syncthreads() together");
     c->bits = ir_format(c->m, "i%u", c->width);
     c->forms = ir_allocate(c->m, f->code_size, sizeof *c->forms);
     const int declared = ir_function(c->m, "declare ", "@mycel_lanes");

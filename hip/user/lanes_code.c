@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "hip/user/guards.h"
+
 enum { OPERANDS_MAX = 16 };
 
 // ---- text ----
@@ -304,6 +306,7 @@ static const char *shuffle(struct lanes_code *c, const struct flow_instruction *
     const char *wide = lanes_wide(c, "i32"), *from = lanes_operand(c, &i->operands[1], LANES_VECTOR),
                *result = "poison";
     const char *values = lanes_emit(c, "freeze %s %s", wide, lanes_operand(c, &i->operands[0], LANES_VECTOR));
+    values = choose(c, c->mask, wide, values, "zeroinitializer");
     for (uint32_t lane = 0; lane < c->width; lane++) {
         const char *source = lanes_emit(c, "extractelement %s %s, i32 %u", wide, from, lane);
         const char *value = lanes_emit(c, "extractelement %s %s, i32 %s", wide, values, source);
@@ -349,11 +352,26 @@ static const char *call_for_all(struct lanes_code *c, const struct flow_instruct
     return call_intrinsic(c, lanes_wide(c, i->type), name, listed(c, &all, i->count));
 }
 
+// Faults if a lane divides by zero, as x86's own instruction does.
+static void require_divisors(struct lanes_code *c, const char *wide, const char *divisors)
+{
+    const uint32_t label = c->names++;
+    const char *zero =
+        lanes_emit(c, "icmp eq %s %s, zeroinitializer", wide, lanes_emit(c, "freeze %s %s", wide, divisors));
+    zero = lanes_emit(c, "bitcast <%u x i1> %s to %s", c->width, zero, c->bits);
+    zero = lanes_emit(c, "icmp ne %s %s, 0", c->bits, lanes_emit(c, "and %s %s, %s", c->bits, zero, c->lanes));
+    fprintf(c->body, "br i1 %s, label %%zero%u, label %%done%u\nzero%u:\n", zero, label, label, label);
+    fprintf(c->body, "store volatile i8 0, ptr inttoptr (i64 %d to ptr)\n", KERNEL_ADDRESS_DIVISION);
+    (void)call_intrinsic(c, "void", "@llvm.trap", "");
+    fprintf(c->body, "unreachable\ndone%u:\n", label);
+}
+
 // No vector instruction divides integers, but the quotient of two doubles is exact enough for 32 bits.
 static const char *divide(struct lanes_code *c, const struct flow_instruction *i)
 {
     const char *wide = lanes_wide(c, i->type), *doubles = lanes_wide(c, "double");
     struct operands all = operands_of(c, i, LANES_VECTOR);
+    require_divisors(c, wide, all.values[1]);
     if (strcmp(i->type, "i32") != 0) {
         all.values[1] = choose(c, c->mask, wide, all.values[1], lanes_splat(c, i->type, "1"));  // idle lanes would trap
         return repeat(c, i, wide, &all);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "hip/user/formats.h"
 #include "jobs/task/npy.h"
 
 enum { LAUNCH_VERSION = 1 };
@@ -226,11 +227,17 @@ enum core_err kernel_launch_bind(struct kernel_launch *l, const struct kernel_si
                          s->name);
 }
 
-enum core_err kernel_input_take(struct kernel_argument *a, struct slice file, struct slice *data,
-                                char why[KERNEL_WHY_SIZE])
+enum core_err kernel_input_take(struct kernel_argument *a, const char *path, uint32_t alignment, struct slice file,
+                                struct slice *data, char why[KERNEL_WHY_SIZE])
 {
     const struct kernel_type_facts *type = &kernel_types[a->type];
     struct reader r = reader_over(file.data, file.size);
+    const char *format = kernel_format_mistaken(path, file, a->type);
+    if (format)
+        return refuse_launch(why,
+                             "%s: '%.100s' is %s, but the kernel reads %s: save one array with numpy.save, or as raw "
+                             "bytes in a .bin file",
+                             a->name, path, format, type->c);
     if (file.size >= 6 && memcmp(file.data, "\x93NUMPY", 6) == 0) {
         struct npy n = {0};
         if (npy_read_head(&r, &n) || r.size - r.at != n.count * n.width)
@@ -241,9 +248,14 @@ enum core_err kernel_input_take(struct kernel_argument *a, struct slice file, st
             return refuse_launch(why,
                                  "%s: the array's type is %c%u, but the kernel reads %s: save it with astype('%s')",
                                  a->name, n.type, n.width, type->c, type->numpy);
+        // NumPy's default types, for a struct whose members all have 32 bits.
+        if (!type->size && alignment == 4 && n.width == 8 && (n.type == 'f' || n.type == 'i'))
+            return refuse_launch(
+                why, "%s: the array's type is %c8, but the kernel reads numbers of 32 bits: save it with astype('%c4')",
+                a->name, n.type, n.type);
     }
     *data = (struct slice){file.data + r.at, file.size - r.at};
-    a->value = data->size;
+    a->value = alignment ? (data->size + alignment - 1) / alignment * alignment : data->size;
     if (data->size > KERNEL_BUFFER_MAX) return refuse_launch(why, "%s: more than 1 TiB", a->name);
     if (type->size && data->size % type->size)
         return refuse_launch(why, "%s: %zu bytes are no whole number of %s", a->name, data->size, type->c);

@@ -53,10 +53,11 @@ uint32_t kernel_launch_blocks(const struct kernel_launch *l);   // of the grid
 CORE_MUST_USE enum core_err kernel_launch_bind(struct kernel_launch *l, const struct kernel_signature *s, uint64_t over,
                                                const char *const *words, size_t count,
                                                const char *files[KERNEL_PARAMETERS_MAX], char why[KERNEL_WHY_SIZE]);
-// Checks an input's file against the argument's type, and sets its size. `data` gets what the kernel sees: the end of
-// `file`, without the header of a .npy. USAGE, with `why`.
-CORE_MUST_USE enum core_err kernel_input_take(struct kernel_argument *a, struct slice file, struct slice *data,
-                                              char why[KERNEL_WHY_SIZE]);
+// Checks an input's file against the argument's type. `data` gets the end of `file`, without the header of a .npy. The
+// argument's size is that, filled up with zeros to a multiple of `alignment` (usage.h): it ends at a guard page, and so
+// begins where its size says. USAGE, with `why`.
+CORE_MUST_USE enum core_err kernel_input_take(struct kernel_argument *a, const char *path, uint32_t alignment,
+                                              struct slice file, struct slice *data, char why[KERNEL_WHY_SIZE]);
 // Reads "1000", "1e9" or "0x10" exactly. False: it is no whole number of 64 bits.
 bool kernel_whole_read(const char *text, uint64_t *number);
 // Reads a number of this type. False: it isn't one, or doesn't fit.

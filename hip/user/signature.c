@@ -146,6 +146,7 @@ static void visit_instruction(struct probe *p, const char *line)
         if (strstr(line, "!dbg ")) refuse_at(p, node_of(m, line), "only float and double are offered");
         return;
     }
+    p->needs->lockstep |= ir_starts(line, "  store volatile ") && !strstr(line, "inttoptr");
     if (call && strstr(call, " asm ")) refuse_at(p, node_of(m, line), "assembly isn't offered");
     if (call && !strchr(call, '@')) refuse_at(p, node_of(m, line), "pointers to functions aren't offered");
     if (strstr(line, " cmpxchg ") || strstr(line, " atomicrmw "))
@@ -205,6 +206,7 @@ static void read_kernel(struct probe *p, const char *wanted)
     }
     p->visits = ir_allocate(m, m->count, 1);
     visit_function(p, line);
+    p->needs->lockstep &= p->shared_bytes > 0;
     if (p->private_bytes > PRIVATE_BYTES_MAX) refuse_at(p, node, "a thread has more than 32 KiB of arrays");
 }
 
@@ -244,5 +246,8 @@ void kernel_signature_defaults(struct kernel_signature *s, const char *printed)
         snprintf(number, sizeof number, "%.*s", (int)size, at);
         p->has_default = kernel_number_read(number, p->type, &p->default_bits);
         if (!p->has_default) p->default_bits = 0;
+        // `double x = 0.1f` is printed with the digits that tell floats apart.
+        const bool is_widened = p->has_default && p->type == KERNEL_F64 && at[size] == 'F';
+        if (is_widened) memcpy(&p->default_bits, &(double){strtof(number, NULL)}, sizeof(double));
     }
 }

@@ -7,6 +7,7 @@
 
 struct kernel_needs {
     bool barriers, shuffles;
+    bool lockstep;  // it has shared memory and volatile stores, so it may expect a warp's threads to keep step
     uint8_t clang;  // the compiler's major version
 };
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <libgen.h>
 #include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +17,7 @@
 #include "core/check.h"
 #include "core/file.h"
 
-enum { CLANG_NEWEST = 30, CLANG_OLDEST = 14, WORDS_MAX = 96, OUTPUT_MAX = 256 << 20 };
+enum { CLANG_NEWEST = 30, CLANG_OLDEST = 14, WORDS_MAX = 96, LAST_WORDS = 9, OUTPUT_MAX = 256 << 20 };
 
 // The condition makes the build know that this file depends on them.
 #if __has_include("hip/user/device/runtime.inc") && __has_include("hip/user/device/math.inc") &&                \
@@ -149,7 +150,22 @@ static bool take_any_compiler(struct toolchain *t, const char *program)
     return take_compiler(t, "clang") || take_compiler(t, "zig");
 }
 
-enum core_err toolchain_find(struct toolchain *t, char log[KERNEL_LOG_SIZE])
+// Some package managers give all files one time of modification, but none can set that of the last change.
+static struct core_hash identity_of(const struct toolchain *t)
+{
+    const char *const paths[] = {t->clang, t->linker, "/proc/self/exe"};
+    struct hash_state state;
+    hash_begin(&state);
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
+        struct stat f = {0};
+        (void)stat(paths[i], &f);
+        const int64_t facts[] = {(int64_t)f.st_ino, f.st_size, f.st_ctim.tv_sec, f.st_ctim.tv_nsec};
+        hash_add(&state, facts, sizeof facts);
+    }
+    return hash_end(&state);
+}
+
+enum core_err toolchain_find(struct toolchain *t, const char *source, char log[KERNEL_LOG_SIZE])
 {
     const char *chosen = getenv("MYCEL_CLANG");
     char program[PATH_MAX] = "";
@@ -164,13 +180,10 @@ enum core_err toolchain_find(struct toolchain *t, char log[KERNEL_LOG_SIZE])
                      "clang or zig in MYCEL_CLANG. Only this machine needs one");
         return CORE_ERR_UNSUPPORTED;
     }
-    struct stat files[2] = {0};
-    (void)stat(t->clang, &files[0]);
-    (void)stat(program, &files[1]);
-    int64_t facts[6];
-    for (size_t i = 0; i < 2; i++)
-        memcpy(&facts[3 * i], (int64_t[]){files[i].st_size, files[i].st_mtim.tv_sec, files[i].st_mtim.tv_nsec}, 24);
-    t->identity = hash_bytes(facts, sizeof facts);
+    t->identity = identity_of(t);
+    snprintf(program, sizeof program, "%s", source);
+    if (!getcwd(t->working, sizeof t->working)) snprintf(t->working, sizeof t->working, "/");
+    if (!realpath(dirname(program), t->sources)) memcpy(t->sources, t->working, sizeof t->sources);
     return CORE_ERR_OK;
 }
 
@@ -188,7 +201,9 @@ enum core_err toolchain_prepare(struct toolchain *t, char log[KERNEL_LOG_SIZE])
     char path[PATH_MAX];
     if (t->folder[0]) return CORE_ERR_OK;
     if (!base || !*base) base = "/tmp";
-    snprintf(t->folder, sizeof t->folder, "%s/mycel-kernel-XXXXXX", base);
+    // The compiler resolves relative paths in the source's folder.
+    snprintf(t->folder, sizeof t->folder, "%.2000s%s%.2000s/mycel-kernel-XXXXXX", *base == '/' ? "" : t->working,
+             *base == '/' ? "" : "/", base);
     if (!mkdtemp(t->folder)) t->folder[0] = 0;
     snprintf(path, sizeof path, "%s/hip", t->folder);
     enum core_err err = !t->folder[0] || mkdir(path, 0700) ? CORE_ERR_IO : CORE_ERR_OK;
@@ -241,7 +256,7 @@ static void keep_messages(const struct toolchain *t, const char *text, char log[
 enum core_err toolchain_run(const struct toolchain *t, enum toolchain_program program, const char *job,
                             const char *flags, struct slice input, struct slice *output, char log[KERNEL_LOG_SIZE])
 {
-    char paths[3][PATH_MAX], copy[2048], *words[WORDS_MAX], *rest = copy, to[] = "-o", include[] = "-I";
+    char paths[3][PATH_MAX], copy[2048], *words[WORDS_MAX], *rest = copy;
     const bool links = program == TOOLCHAIN_LINKER;
     const int files[3] = {open_in_folder(t, job, ".in", paths[0]), open_in_folder(t, job, ".out", paths[1]),
                           open_in_folder(t, job, ".log", paths[2])};
@@ -253,12 +268,12 @@ enum core_err toolchain_run(const struct toolchain *t, enum toolchain_program pr
                         : "clang ",
              flags, links ? "" : " -o - -");
     words[count++] = (char *)(uintptr_t)(links ? t->linker : t->clang);
-    while (rest && count < WORDS_MAX - 4) words[count++] = strsep(&rest, " ");
+    const char *const linking[LAST_WORDS] = {paths[0], "-o", paths[1]};
+    const char *const compiling[LAST_WORDS] = {"-Xclang", "-working-directory", "-Xclang", t->sources,
+                                               "-iquote", t->working,           "-I",      t->folder};
+    while (rest && count < WORDS_MAX - LAST_WORDS) words[count++] = strsep(&rest, " ");
     check(!rest);
-    if (links)
-        memcpy(words + count, (char *[]){paths[0], to, paths[1], NULL}, 4 * sizeof *words);
-    else
-        memcpy(words + count, (char *[]){include, (char *)(uintptr_t)t->folder, NULL}, 3 * sizeof *words);
+    memcpy(words + count, links ? linking : compiling, sizeof linking);
     enum core_err err = files[1] < 0 || files[2] < 0 ? CORE_ERR_IO : file_write_at(files[0], input, 0);
     struct slice messages = {0};
     if (!err && !run_program(words, files)) err = CORE_ERR_USAGE;

@@ -12,13 +12,16 @@ struct toolchain {
     char clang[PATH_MAX], linker[PATH_MAX];
     bool is_zig;                 // both are one program, whose first argument chooses
     struct core_hash identity;   // changes with the compiler and with this program
+    char sources[PATH_MAX];      // the source's folder, where headers are looked for first ..
+    char working[PATH_MAX];      // .. and this process's
     char folder[PATH_MAX - 64];  // "" until toolchain_prepare
 };
 
 enum toolchain_program { TOOLCHAIN_CLANG, TOOLCHAIN_LINKER };
 
 // Takes MYCEL_CLANG, the Zig of the build or of PyPI's ziglang, or Debian's clang with lld. UNSUPPORTED, with `log`.
-CORE_MUST_USE enum core_err toolchain_find(struct toolchain *t, char log[KERNEL_LOG_SIZE]);
+// `source`: the path of the kernel's file.
+CORE_MUST_USE enum core_err toolchain_find(struct toolchain *t, const char *source, char log[KERNEL_LOG_SIZE]);
 CORE_MUST_USE enum core_err toolchain_prepare(struct toolchain *t, char log[KERNEL_LOG_SIZE]);  // makes the folder
 void toolchain_close(struct toolchain *t);                                                      // removes it
 

@@ -52,7 +52,7 @@ const struct flow_block *uniformity_lanes_of(const struct flow_block *b)
 
 // ---- blocks ----
 
-static bool branches_uniformly(const struct flow_block *b)
+bool uniformity_branches_alike(const struct flow_block *b)
 {
     const struct flow_instruction *branch = &b->code[b->size - 1];
     return !branch->count || uniformity_is_uniform(uniformity_of(branch->operands, b));
@@ -76,7 +76,7 @@ static bool region_is_uniform(struct flow *f, const struct flow_block *top, cons
     for (uint32_t at = top->place; at < b->place; at++) {
         const struct flow_block *inner = f->order[at];
         if (inner->mark != f->mark) continue;
-        uniform &= branches_uniformly(inner);
+        uniform &= uniformity_branches_alike(inner);
         for (uint32_t k = 0; k < inner->after_count; k++)
             *joins &= inner->after[k] == b || (inner->after[k]->mark == f->mark && inner->after[k] != top);
     }
@@ -109,7 +109,7 @@ static bool leaves_together(const struct flow *f, const struct flow_block *head)
         const struct flow_block *b = f->order[at];
         for (uint32_t k = 0; k < b->after_count; k++)
             if (!flow_in_loop(b->after[k], head) &&
-                (!branches_uniformly(b) || uniformity_lanes_of(b) != uniformity_lanes_of(head)))
+                (!uniformity_branches_alike(b) || uniformity_lanes_of(b) != uniformity_lanes_of(head)))
                 return false;
     }
     return true;

@@ -203,6 +203,9 @@ static void prepare_run(struct worker_job *job, struct worker *w)
         whole = launch->arguments[i].kind != KERNEL_INPUT || add_sent(t, name);
     }
     job->err = whole ? add_copy(t, "/proc/self/exe", KERNEL_LAUNCHER_FILE, &job->cancelled) : CORE_ERR_MALFORMED;
+    char sent[TASKS_PATH + 8];
+    snprintf(sent, sizeof sent, "%s/sent", t->folder);
+    if (!job->err && k->order.on_cpus) job->err = launcher_inputs_pad(launch, sent, &job->cancelled);
     for (uint32_t i = 0; i < KERNEL_DRIVERS && !job->err && k->order.on_gpus; i++) {
         const char *path = getenv(variables[i]);
         if (!path || !strchr(path, '/') || !strncmp(path, "/usr/", 5) || !strncmp(path, "/opt/rocm/", 10)) continue;

@@ -73,7 +73,7 @@ def wrong_kernels_are_named(world: World) -> None:
         if (blockIdx.x == 0 && wrong == 1) out[1 << 20] = 1;
         while (blockIdx.x == 0 && wrong == 2) atomicAdd(out, 1); }""")
     words = ("bad.hip", "--over", "1000", "out=out:i32:1", "--json")
-    for more, status, message in ((("wrong=1",), 1, "block 0: segmentation fault"), (("wrong=2", "--timeout", "1s"), 5, "block 0: it timed out")):
+    for more, status, message in ((("wrong=1",), 1, "block 0: the kernel accessed memory outside"), (("wrong=2", "--timeout", "1s"), 5, "block 0: it timed out")):
         expect(message in here(world, *words, *more).good(status).out, f"{message!r} is missing")
     expect("MYCEL_CLANG" in here(world, *words, "wrong=0", env={"MYCEL_CLANG": "/none"}).good(2).err, "a missing compiler isn't named")
     world.file("race.hip", b"""__global__ void k(uint64_t *sum, bool waits) {

@@ -123,7 +123,12 @@ static uint32_t warp_run(uint32_t first, uint32_t end)
             in[run.state[t]]++;
         }
         if (!in[AT_EXCHANGE]) return in[ENDED];
-        if (run.grid->strict && in[AT_EXCHANGE] != run.warp) stop("some threads of a warp skip an exchange");
+        if (in[AT_EXCHANGE] == run.warp) continue;
+        if (run.grid->strict) stop("some threads of a warp skip an exchange");
+        // The others have no vote (ptx_ballot), and their values are undefined.
+        for (uint32_t t = first; t < first + run.warp; t++)
+            if (t >= end || run.state[t] != AT_EXCHANGE)
+                run.words[run.turn][t - first] = (struct ptx_words){{0xdeadbeef}};
     }
 }
 

@@ -108,6 +108,14 @@ PTX_OPERATION uint32_t ptx_shfl(enum ptx_shuffle mode, uint32_t a, uint32_t b, u
     return ptx_host.exchange(&(struct ptx_words){{a}})[inside ? sources[mode] : own].w[0];
 }
 
+PTX_OPERATION uint32_t ptx_ballot(bool yes)
+{
+    const struct ptx_words *all = ptx_host.exchange(&(struct ptx_words){{0, yes}});
+    uint32_t bits = 0;
+    for (unsigned lane = 0; lane < 32; lane++) bits |= all[lane].w[1] << lane;
+    return bits;
+}
+
 // mma.m16n8k16 (`halves` 1) and mma.m16n8k32 (2) of bytes: adds this thread's four elements of A B to `d`. `own` has
 // its 2 * halves registers of A, and then its `halves` of B.
 PTX_OPERATION void ptx_mma(const struct ptx_words *own, unsigned halves, bool a_signed, bool b_signed, int32_t d[4])

@@ -93,6 +93,8 @@ def on_bits(op: str, mods: list[str], x: list[str]) -> str | None:
         return f"((uint64_t){b}<<32|{a})" + (f"<<{by}>>32" if mods[0] == "l" else f">>{by}")
     if op == "shfl":
         return f"ptx_shfl(PTX_{mods[1]},{a},{b},{get(x[3], t)})"
+    if op == "vote" and mods[:2] == ["sync", "ballot"]:
+        return f"ptx_ballot({get(x[1], 'pred')})"
     if op == "dp4a":
         return f"ptx_dp4a({a},{int(mods[0] == 's32')},{b},{int(t == 's32')},{last})"
     if op == "bfe":
@@ -130,6 +132,8 @@ def instruction(name: str, x: list[str]) -> str:
             "fence": "", "membar": ""}
     if name == "bar.warp.sync":
         return "ptx_host.exchange(&(struct ptx_words){{0}});"
+    if op == "activemask":
+        return put(x[0], "b32", "ptx_ballot(1)")
     if op in flow:
         return flow[op]
     if op in ("bra", "brx"):
@@ -188,7 +192,7 @@ def cost(name: str) -> collections.Counter[str]:
 
 def main() -> None:
     text = re.sub(r"//.*|\.(version|target|address_size|maxntid|minnctapersm|pragma) .*", "", sys.stdin.read())
-    waits = {body.split("(")[0]: bool(re.search(r"\b(bar|barrier|shfl|mma)\.", body)) for body in text.split(".visible .entry ")[1:]}
+    waits = {body.split("(")[0]: bool(re.search(r"\b(bar|barrier|shfl|mma|vote|activemask)\.", body)) for body in text.split(".visible .entry ")[1:]}
     text = re.sub(r"\{ \.reg \.b\d+ tmp; (.*?)tmp(.*?;) \}", r"\1_\2", text)
     text = re.sub(r"\bmma\.[^;]*;", lambda m: " ".join(m[0].split()), text)
     text = re.sub(r"(\S+): \.branchtargets([^;]*);", lambda m: f"!static void*{m[1]}[]={{{','.join('&&' + label for label in m[2].replace(',', ' ').split())}}};", text)

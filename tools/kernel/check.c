@@ -1,8 +1,10 @@
 // `mycel kernel check`: compiles for all targets, and compares some blocks on this machine's devices with the plain
 // build, which also runs them with threads in reverse order. A kernel with a race usually differs there.
+// Before that, blocks from all over the grid run with the buffers that their parts have on the mesh.
 #include <string.h>
 
 #include "hip/user/cpu_image.h"
+#include "node/task/kernel_task.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 #include "tools/kernel/run.h"
@@ -37,9 +39,7 @@ static int compare_run(struct checking *c, const char *name)
     json_t *row = json_pack("{s:s,s:s,s:b}", "device", name, "hash", hex, "same", same);
     json_array_append_new(c->runs, row);
     if (!same && !c->different) c->different = field_text(row, "device", "");
-    for (uint32_t i = 0; i < c->run.launch.count; i++)
-        if (c->run.buffers[i]) kernel_buffer_reset(&c->run.launch, i, c->run.blocks, c->run.buffers[i]);
-    return 0;
+    return kernel_run_map_outs(c->call, &c->run, c->run.room);
 }
 
 static int check_on_cpu(struct checking *c, const struct kernel_image *image, bool reverse)
@@ -58,6 +58,10 @@ static int check_on_gpus(struct checking *c)
     const uint64_t timeout_s = args_seconds(&c->call->args, "timeout", CHECK_TIMEOUT_S);
     const uint32_t count = launcher_gpus_find(gpus, CHECKED_GPUS);
     int status = 0;
+    if (count && c->run.undivided[0] && c->run.blocks < kernel_launch_blocks(&c->run.launch)) {
+        output_note(&c->call->out, "No GPU is compared: it would have to run the whole grid. Give a smaller --over.");
+        return 0;
+    }
     for (uint32_t i = 0; i < count && !status; i++) {
         status = kernel_run_on_gpu(c->call, &c->run, &gpus[i], timeout_s < UINT32_MAX ? (uint32_t)timeout_s : 0);
         if (!status) status = compare_run(c, gpus[i].name);
@@ -65,12 +69,26 @@ static int check_on_gpus(struct checking *c)
     return status;
 }
 
+// Leaves each `out` with room for the whole parts of the compared blocks.
+static int check_parts(struct checking *c)
+{
+    static struct launcher_plan plan;
+    struct kernel_run *run = &c->run;
+    const int status = kernel_run_try_parts(c->call, run, args_seconds(&c->call->args, "timeout", CHECK_TIMEOUT_S));
+    if (status) return status;
+    if (!kernel_run_cut(run, &plan, KERNEL_TASK_PARTS)) return kernel_run_refuse_size(c->call, run);
+    if (run->undivided[0])
+        output_note(&c->call->out, "On the mesh, %s runs as one part: %s.", run->bundle.signature.name, run->undivided);
+    return kernel_run_map_outs(c->call, run, launcher_first_block(&plan, launcher_part_of(&plan, run->blocks - 1) + 1));
+}
+
 static int check_all(struct checking *c)
 {
     struct kernel_run *run = &c->run;
     const uint32_t local = kernel_cpu_targets(), simplest = local & -local;
+    int status = check_parts(c);
     run->request.plain = true;
-    int status = kernel_run_compile(c->call, run, simplest);
+    if (!status) status = kernel_run_compile(c->call, run, simplest);
     if (!status) status = check_on_cpu(c, &run->bundle.images[0], false);
     if (!status) status = check_on_cpu(c, &run->bundle.images[0], true);
     run->request.plain = false;

@@ -1,5 +1,5 @@
 // Runs the first blocks of a kernel on a GPU of this machine, for `mycel kernel check`. A launcher does it, as on the
-// mesh, with each block as a part. Its orders and answers are files of a temporary folder.
+// mesh, with each block as a part, or an undivided grid as one. Its orders and answers are files of a temporary folder.
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -43,7 +43,7 @@ static enum core_err put_files(const struct gpu_run *g)
         if (run->launch.arguments[i].kind == KERNEL_INPUT)
             err = put_file(g, name, (struct slice){run->buffers[i], run->launch.arguments[i].value});
     }
-    for (uint32_t block = 0; block < run->blocks && !err; block++) {
+    for (uint32_t block = 0; block < run->blocks && block < g->plan.parts && !err; block++) {
         uint8_t order[LAUNCHER_ORDER_SIZE];
         struct writer w = writer_over(order, sizeof order);
         write_u32(&w, block);
@@ -78,7 +78,7 @@ static enum core_err take_block(struct gpu_run *g, uint32_t block)
     struct slice value = {0};
     enum core_err err = CORE_ERR_OK;
     for (uint32_t i = 0; i < g->plan.launch.count && !err; i++) {
-        const uint64_t size = launcher_buffer_size(&g->plan, i, 1);
+        const uint64_t size = launcher_buffer_size(&g->plan, i, launcher_blocks(&g->plan, block));
         const bool out = g->plan.launch.arguments[i].kind == KERNEL_OUT;
         uint8_t *to = out ? (uint8_t *)g->run->buffers[i] + block * size : (buffers[i] = malloc(size + 1));
         err = to ? file_read_at(g->answers, to, size, g->at) : CORE_ERR_NO_MEMORY;
@@ -94,7 +94,7 @@ static enum core_err take_block(struct gpu_run *g, uint32_t block)
 static enum core_err take_answers(struct gpu_run *g)
 {
     enum core_err err = CORE_ERR_OK;
-    for (uint32_t block = 0; block < g->run->blocks && !err;) {
+    for (uint32_t block = 0; block < g->run->blocks && block < g->plan.parts && !err;) {
         uint8_t head[LAUNCHER_HEAD_SIZE] = {0};
         struct reader r = reader_over(head, sizeof head);
         err = file_read_at(g->answers, head, sizeof head, g->at);
@@ -111,7 +111,7 @@ static enum core_err take_answers(struct gpu_run *g)
 
 int kernel_run_on_gpu(struct call *call, struct kernel_run *run, const struct launcher_gpu *gpu, uint32_t timeout_s)
 {
-    struct gpu_run g = {.run = run, .plan = {run->launch, kernel_launch_blocks(&run->launch)}};
+    struct gpu_run g = {.run = run, .plan = {run->launch, run->undivided[0] ? 1 : kernel_launch_blocks(&run->launch)}};
     const char *tmp = getenv("TMPDIR");
     char folder[PATH_SIZE];
     int status = 0;

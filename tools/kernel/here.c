@@ -5,19 +5,20 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "hip/user/cpu_image.h"
+#include "hip/user/guards.h"
 #include "jobs/task/aggregate.h"
 #include "tools/kernel/run.h"
 
 enum { RANGE_MS = 20, LOOK_MS = 200 };
 
 struct worker {
-    pid_t pid;                             // 0: it has ended
-    void *buffers[KERNEL_PARAMETERS_MAX];  // its own totals; the run's others
+    pid_t pid;                    // 0: it has ended
+    struct kernel_guards guards;  // its own totals; the run's other buffers
+    struct kernel_call call;
 };
 
 // In shared memory.
@@ -25,8 +26,9 @@ struct ranges {
     _Atomic uint64_t next, done;
     struct {
         _Atomic uint32_t first, count;
-        _Atomic double since;  // 0: it runs none
-    } of[];                    // by worker
+        _Atomic double since;       // 0: it runs none
+        char why[KERNEL_WHY_SIZE];  // of its fault
+    } of[];                         // by worker
 };
 
 struct crew {
@@ -39,24 +41,16 @@ struct crew {
     struct ranges *ranges;
 };
 
-static bool is_total(const struct kernel_argument *a)
-{
-    return a->kind > KERNEL_INPUT && a->kind != KERNEL_OUT;
-}
-
 __attribute__((noreturn)) static void work(const struct crew *c, uint32_t own, pid_t parent)
 {
     const struct kernel_launch *l = &c->run->launch;
     const uint32_t blocks = c->run->blocks;
-    uint64_t addresses[KERNEL_PARAMETERS_MAX];
+    struct worker *w = &c->workers[own];
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent) _exit(1);
-    (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0});
-    for (int number = SIGILL; number <= SIGSEGV; number++) (void)signal(number, SIG_DFL);
-    for (uint32_t i = 0; i < l->count; i++) {
-        addresses[i] = (uintptr_t)c->workers[own].buffers[i];
+    for (uint32_t i = 0; i < l->count; i++)
         if (l->arguments[i].kind == KERNEL_INPUT) (void)kernel_memory_seal(c->run->buffers[i], l->arguments[i].value);
-    }
-    struct kernel_call call = kernel_call_of(l, 0, addresses);
+    kernel_guards_catch(&w->guards);
+    struct kernel_call call = w->call;
     for (uint64_t count = 1, first; (first = atomic_fetch_add(&c->ranges->next, count)) < blocks;) {
         const double start = kernel_run_clock();
         if (count > blocks - first) count = blocks - first;
@@ -65,6 +59,7 @@ __attribute__((noreturn)) static void work(const struct crew *c, uint32_t own, p
         c->ranges->of[own].count = (uint32_t)count;
         c->ranges->of[own].since = start;
         kernel_cpu_run(&c->cpu, &call, (uint32_t)count, c->how->reverse);
+        kernel_guards_check(&w->guards);
         c->ranges->of[own].since = 0;
         c->ranges->done += count;
         const uint64_t wanted = kernel_run_clock() - start < RANGE_MS / 1e3 ? 2 * count : count / 2;
@@ -75,18 +70,19 @@ __attribute__((noreturn)) static void work(const struct crew *c, uint32_t own, p
     _exit(0);
 }
 
+static enum core_err prepare_worker(struct crew *c, uint32_t own)
+{
+    struct worker *w = &c->workers[own];
+    if (kernel_guards_open(&w->guards, &c->run->launch, c->run->buffers, c->run->room)) return CORE_ERR_NO_MEMORY;
+    w->guards.why = c->ranges->of[own].why;
+    w->call = kernel_guards_begin(&w->guards, 0, c->run->room);
+    return CORE_ERR_OK;
+}
+
 static enum core_err start_worker(struct crew *c, uint32_t own)
 {
-    const struct kernel_launch *l = &c->run->launch;
     struct worker *w = &c->workers[own];
     const pid_t parent = getpid();
-    for (uint32_t i = 0; i < l->count; i++) {
-        w->buffers[i] = c->run->buffers[i];
-        if (!is_total(&l->arguments[i])) continue;
-        w->buffers[i] = kernel_memory_map(kernel_buffer_size(l, i, 0), true);
-        if (!w->buffers[i]) return CORE_ERR_NO_MEMORY;
-        kernel_buffer_reset(l, i, 0, w->buffers[i]);
-    }
     const pid_t pid = fork();
     if (pid < 0) return CORE_ERR_NO_MEMORY;
     if (!pid) work(c, own, parent);
@@ -102,7 +98,7 @@ static enum core_err merge_totals(const struct crew *c)
     aggregate_open(&all, 0);
     for (uint32_t w = 0; w < c->count && !err; w++) {
         struct slice part = {0};
-        err = kernel_totals_write(&c->run->launch, c->workers[w].buffers, w, 1, &part);
+        err = kernel_totals_write(&c->run->launch, c->workers[w].guards.buffers, w, 1, &part);
         if (!err) err = aggregate_add(&all, part);
         free((void *)(uintptr_t)part.data);
     }
@@ -113,18 +109,9 @@ static enum core_err merge_totals(const struct crew *c)
     return err;
 }
 
-static int report_worker(const struct crew *c, uint32_t own, enum core_err err, const char *what)
+static int report_worker(const struct crew *c, uint32_t own, const char *why)
 {
-    const uint32_t first = c->ranges->of[own].first, count = c->ranges->of[own].count;
-    char blocks[48];
-    if (count > 1)
-        snprintf(blocks, sizeof blocks, "blocks %u to %u", first, first + count - 1);
-    else
-        snprintf(blocks, sizeof blocks, "block %u", first);
-    if (c->call->out.progress) fputs("\r\033[K", stderr);
-    output_error(&c->call->out, core_error_name(err), "kernel %s failed in %s: %s", c->run->bundle.signature.name,
-                 blocks, what);
-    return core_error_exit(err);
+    return kernel_run_failed(c->call, c->run, c->ranges->of[own].first, c->ranges->of[own].count, why);
 }
 
 static int check_worker(struct crew *c, uint32_t own)
@@ -134,17 +121,14 @@ static int check_worker(struct crew *c, uint32_t own)
     if (!waitpid(c->workers[own].pid, &status, WNOHANG)) {
         const double since = c->ranges->of[own].since;
         const bool late = c->how->timeout_s && since > 0 && kernel_run_clock() - since > (double)c->how->timeout_s;
-        return late ? report_worker(c, own, CORE_ERR_TIMED_OUT, "it timed out; --timeout sets the limit") : 0;
+        return late ? report_worker(c, own, NULL) : 0;
     }
     c->workers[own].pid = 0;
     c->running--;
-    const int number = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
-    const char *what = number == SIGSEGV || number == SIGBUS
-                           ? "segmentation fault: it went outside its buffers, or wrote to an input"
-                       : number == SIGFPE ? "an integer division by zero"
-                       : number           ? strsignal(number)
-                                          : "its process ended";
-    return status ? report_worker(c, own, CORE_ERR_FAILED, what) : 0;
+    char *why = c->ranges->of[own].why;
+    why[KERNEL_WHY_SIZE - 1] = 0;
+    if (!status) return 0;
+    return report_worker(c, own, *why ? why : WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "its process ended");
 }
 
 static int watch_workers(struct crew *c, const sigset_t *ended)
@@ -161,19 +145,17 @@ static int watch_workers(struct crew *c, const sigset_t *ended)
 
 static void stop_workers(struct crew *c)
 {
-    const struct kernel_launch *l = &c->run->launch;
-    for (const struct worker *w = c->workers; w && w < c->workers + c->count; w++) {
+    for (struct worker *w = c->workers; w && w < c->workers + c->count; w++) {
         if (w->pid && !kill(w->pid, SIGKILL)) waitpid(w->pid, NULL, 0);
-        for (uint32_t i = 0; i < l->count; i++)
-            if (is_total(&l->arguments[i])) kernel_memory_unmap(w->buffers[i], kernel_buffer_size(l, i, 0));
+        kernel_guards_close(&w->guards);
     }
     free(c->workers);
 }
 
 int kernel_run_here(struct call *call, struct kernel_run *run, const struct kernel_here *how)
 {
-    struct crew c = {
-        .call = call, .run = run, .how = how, .count = how->cores < run->blocks ? how->cores : run->blocks};
+    const uint32_t most = run->serial ? 1 : run->blocks;
+    struct crew c = {.call = call, .run = run, .how = how, .count = how->cores < most ? how->cores : most};
     const size_t shared = sizeof *c.ranges + c.count * sizeof *c.ranges->of;
     sigset_t ended, before;
     char device[KERNEL_NAME_SIZE + TEXT_SIZE + 16], cores[TEXT_SIZE];
@@ -185,6 +167,8 @@ int kernel_run_here(struct call *call, struct kernel_run *run, const struct kern
     sigaddset(&ended, SIGCHLD);
     sigprocmask(SIG_BLOCK, &ended, &before);
     const double start = kernel_run_clock();
+    // All before the first starts, since each fills the margins of `out`.
+    for (uint32_t w = 0; w < c.count && !err; w++) err = prepare_worker(&c, w);
     for (uint32_t w = 0; w < c.count && !err; w++) err = start_worker(&c, w);
     const int status = err ? 0 : watch_workers(&c, &ended);
     snprintf(device, sizeof device, "cpu (%s, %s)", how->image->target, text_things(cores, c.count, "core"));

@@ -1,5 +1,6 @@
 // `mycel kernel run` on the mesh: compiles for the members' devices, gives the task (node/task/kernel_task.h), and
 // fetches its total and the objects with `out`. Results need every part, so the first one that fails ends the task.
+// If that part used other parts' elements of an `out`, a second task runs the grid as one part.
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -12,6 +13,7 @@
 #include "core/file.h"
 #include "core/sign.h"
 #include "hip/user/cpu_image.h"
+#include "hip/user/guards.h"
 #include "node/task/kernel_task.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
@@ -30,7 +32,8 @@ struct mesh_run {
     FILE *stream;  // the total's hex digits, as they come ..
     char *digits;  // .. into these
     size_t size;
-    bool ended;  // all have come
+    bool ended;       // all have come
+    bool is_foreign;  // a part ended with KERNEL_FAULT_FOREIGN, which wasn't reported
 };
 
 static int fail(const struct mesh_run *m, enum core_err err, const char *text)
@@ -188,6 +191,8 @@ static int take_answer(struct mesh_run *m, json_t *answer)
     take_devices(m, answer);
     m->ended = json_object_get(answer, "reduced");
     const json_t *failed = json_array_get(json_object_get(answer, "results"), 0);
+    m->is_foreign = failed && m->task.plan.parts > 1 && field_number(failed, "status", 0) == KERNEL_FAULT_FOREIGN;
+    if (m->is_foreign) return core_error_exit(CORE_ERR_FAILED);
     return failed ? report_failure(m, failed) : 0;
 }
 
@@ -299,33 +304,61 @@ static void end_task(const struct mesh_run *m, bool taken)
                                    json_pack("{s:s}", "task", m->id), 2 * CLIENT_PATIENCE_MS));
 }
 
+int kernel_run_refuse_size(const struct call *call, const struct kernel_run *run)
+{
+    const char *name = core_error_name(CORE_ERR_TOO_LARGE);
+    if (run->undivided[0])
+        output_error(&call->out, name,
+                     "kernel %s must run as one part, since %s; but a part has at most 1 GiB of results. It runs with "
+                     "--here",
+                     run->bundle.signature.name, run->undivided);
+    else
+        output_error(&call->out, name,
+                     "a part would have more than 1 GiB of results; use smaller blocks, or a smaller `out`");
+    return core_error_exit(CORE_ERR_TOO_LARGE);
+}
+
+// `m` is a copy, so that a second task begins afresh.
+static int run_task(struct mesh_run m, bool *is_foreign)
+{
+    struct kernel_run *run = m.run;
+    if (!kernel_run_cut(run, &m.task.plan, KERNEL_TASK_PARTS / m.replicas)) return kernel_run_refuse_size(m.call, run);
+    if (run->undivided[0])
+        output_note(&m.call->out, "%s runs as one part, on one core or GPU: %s.", m.task.name, run->undivided);
+    m.stream = open_memstream(&m.digits, &m.size);
+    if (!m.stream) return fail(&m, CORE_ERR_NO_MEMORY, "out of memory");
+    int status = give_and_follow(&m);
+    if (!status) status = take_total(&m);
+    if (m.id[0]) end_task(&m, !status);
+    json_decref(run->more);
+    run->more = json_pack("{s:s}", "id", m.id);
+    fclose(m.stream);
+    free(m.digits);
+    *is_foreign = m.is_foreign;
+    return status;
+}
+
 int kernel_run_on_mesh(struct call *call, struct kernel_run *run)
 {
     static struct mesh_run m;
     const char *on = args_text(&call->args, "on", "both");
     const uint64_t replicas = args_number(&call->args, "replicas", DEFAULT_REPLICAS);
-    m = (struct mesh_run){.call = call, .run = run, .replicas = (uint32_t)replicas, .task.plan.launch = run->launch};
+    bool is_foreign = false;
+    m = (struct mesh_run){.call = call, .run = run, .replicas = (uint32_t)replicas};
     m.task.on_cpus = strcmp(on, "gpu") != 0;
     m.task.on_gpus = strcmp(on, "cpu") != 0;
     memcpy(m.task.name, run->bundle.signature.name, sizeof m.task.name);
     if (replicas > 2) return fail(&m, CORE_ERR_USAGE, "--replicas takes 1 or 2");
-    if (!launcher_plan_cut(&m.task.plan, KERNEL_TASK_PARTS / m.replicas))
-        return fail(&m, CORE_ERR_TOO_LARGE,
-                    "a part would have more than 1 GiB of results; use smaller blocks, or a smaller `out`");
     int status = compile_for_members(&m);
     if (status) return status;
     if (run->request.scalar[0] && m.task.on_cpus) output_note(&call->out, "not vectorised: %s", run->request.scalar);
-    m.stream = open_memstream(&m.digits, &m.size);
-    if (!m.stream) return fail(&m, CORE_ERR_NO_MEMORY, "out of memory");
     client_catch_interrupts();
     if (args_has(&call->args, "attached")) input_watch_begin();
-    status = give_and_follow(&m);
-    if (!status) status = take_total(&m);
-    if (m.id[0]) end_task(&m, !status);
-    run->more = json_pack("{s:s}", "id", m.id);
-    fclose(m.stream);
-    free(m.digits);
-    return status;
+    status = run_task(m, &is_foreign);
+    if (!is_foreign) return status;
+    kernel_run_keep_whole(run);
+    json_array_clear(run->devices);
+    return run_task(m, &is_foreign);
 }
 
 int command_kernel_launcher(struct call *call)

@@ -90,19 +90,38 @@ static int read_grid(const struct call *call, struct kernel_request *r, uint32_t
 
 static int load_input(const struct call *call, struct kernel_run *run, uint32_t argument, const char *path)
 {
+    struct kernel_argument *a = &run->launch.arguments[argument];
+    const uint32_t alignment = run->request.usage.alignments[argument];
     struct slice file, data;
     char why[KERNEL_WHY_SIZE];
     int status = read_whole(call, path, &file);
-    if (!status && kernel_input_take(&run->launch.arguments[argument], file, &data, why))
+    if (!status && kernel_input_take(a, path, alignment, file, &data, why))
         status = fail_run(call, CORE_ERR_USAGE, why);
-    if (!status && data.size == file.size) {
+    if (!status && a->value == file.size && data.size == file.size) {
         run->buffers[argument] = (void *)(uintptr_t)file.data;
         return 0;
     }
-    if (!status) run->buffers[argument] = kernel_memory_map(data.size, false);
+    if (!status) run->buffers[argument] = kernel_memory_map(a->value, false);
     if (run->buffers[argument]) memcpy(run->buffers[argument], data.data, data.size);
     unmap_whole(file);
     return status || run->buffers[argument] ? status : fail_run(call, CORE_ERR_NO_MEMORY, NULL);
+}
+
+int kernel_run_map_outs(const struct call *call, struct kernel_run *run, uint32_t room)
+{
+    const struct kernel_launch *l = &run->launch;
+    int status = 0;
+    for (uint32_t i = 0; i < l->count; i++) {
+        if (l->arguments[i].kind != KERNEL_OUT) continue;
+        const uint64_t size = kernel_buffer_size(l, i, room);
+        char why[KERNEL_WHY_SIZE], text[TEXT_SIZE];
+        kernel_memory_unmap(run->buffers[i], kernel_buffer_size(l, i, run->room));
+        run->buffers[i] = status ? NULL : kernel_memory_map(size, true);
+        snprintf(why, sizeof why, "out of memory: %s takes %s", l->arguments[i].name, text_bytes(text, (double)size));
+        if (!status && !run->buffers[i]) status = fail_run(call, CORE_ERR_NO_MEMORY, why);
+    }
+    run->room = room;
+    return status;
 }
 
 int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks)
@@ -120,22 +139,16 @@ int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks)
     if (kernel_launch_bind(l, &run->bundle.signature, over, args->words + 1, args->word_count - 1, files, why))
         return fail_run(call, CORE_ERR_USAGE, why);
     run->blocks = blocks && blocks < kernel_launch_blocks(l) ? blocks : kernel_launch_blocks(l);
-    for (uint32_t i = 0; i < l->count && !status; i++) {
+    for (uint32_t i = 0; i < l->count && !status; i++)
         if (files[i]) status = load_input(call, run, i, files[i]);
-        if (l->arguments[i].kind != KERNEL_OUT) continue;
-        const uint64_t size = kernel_buffer_size(l, i, run->blocks);
-        char text[TEXT_SIZE];
-        snprintf(why, sizeof why, "out of memory: %s takes %s", l->arguments[i].name, text_bytes(text, (double)size));
-        run->buffers[i] = kernel_memory_map(size, true);
-        if (!run->buffers[i]) status = fail_run(call, CORE_ERR_NO_MEMORY, why);
-    }
-    return status;
+    if (!status) status = kernel_run_map_outs(call, run, run->blocks);
+    return status ? status : kernel_run_examine(call, run);
 }
 
 void kernel_run_close(struct kernel_run *run)
 {
     for (uint32_t i = 0; i < run->launch.count; i++)
-        if (run->buffers[i]) kernel_memory_unmap(run->buffers[i], kernel_buffer_size(&run->launch, i, run->blocks));
+        if (run->buffers[i]) kernel_memory_unmap(run->buffers[i], kernel_buffer_size(&run->launch, i, run->room));
     unmap_whole(run->request.source);
     free((void *)(uintptr_t)run->request.bundle.data);
     free((void *)(uintptr_t)run->totals.data);
@@ -144,6 +157,21 @@ void kernel_run_close(struct kernel_run *run)
 }
 
 // ---- progress and results ----
+
+int kernel_run_failed(const struct call *call, const struct kernel_run *run, uint32_t first, uint32_t count,
+                      const char *why)
+{
+    const enum core_err err = why ? CORE_ERR_FAILED : CORE_ERR_TIMED_OUT;
+    char blocks[48];
+    if (count > 1)
+        snprintf(blocks, sizeof blocks, "blocks %u to %u", first, first + count - 1);
+    else
+        snprintf(blocks, sizeof blocks, "block %u", first);
+    if (call->out.progress) fputs("\r\033[K", stderr);
+    output_error(&call->out, core_error_name(err), "kernel %s failed in %s: %s", run->bundle.signature.name, blocks,
+                 why ? why : "it timed out; --timeout sets the limit");
+    return core_error_exit(err);
+}
 
 void kernel_run_add_device(struct kernel_run *run, const char *peer, const char *device, uint64_t blocks,
                            double seconds)
@@ -179,10 +207,11 @@ int kernel_run_results(struct call *call, struct kernel_run *run, struct kernel_
 {
     const enum core_err err = kernel_results_read(results, &run->launch, run->totals);
     if (err) return fail_run(call, err, err == CORE_ERR_MALFORMED ? "the totals aren't those of this kernel" : NULL);
+    const uint32_t blocks = run->undivided[0] ? run->room : run->blocks;
     for (uint32_t i = 0; i < run->launch.count; i++)
         if (run->launch.arguments[i].kind == KERNEL_OUT)
             results->of[i].out =
-                (struct slice){run->buffers[i], kernel_out_finish(&run->launch, i, 0, run->blocks, run->buffers[i])};
+                (struct slice){run->buffers[i], kernel_out_finish(&run->launch, i, 0, blocks, run->buffers[i])};
     return 0;
 }
 
@@ -286,6 +315,7 @@ static int run_on_own_cores(struct call *call, struct kernel_run *run)
                                         sched_getaffinity(0, sizeof cores, &cores) ? 1 : (uint32_t)CPU_COUNT(&cores),
                                     .timeout_s = args_seconds(&call->args, "timeout", 0)};
     if (run->request.scalar[0]) output_note(&call->out, "not vectorised: %s", run->request.scalar);
+    if (run->serial) output_note(&call->out, "%s runs on one core: %s.", run->bundle.signature.name, run->undivided);
     return kernel_run_here(call, run, &how);
 }
 

@@ -14,15 +14,23 @@ struct kernel_run {
     struct kernel_launch launch;
     // By argument: an input as the kernel sees it, or an `out` for all blocks (kernel_memory_map), or NULL.
     void *buffers[KERNEL_PARAMETERS_MAX];
-    uint32_t blocks;  // that `out` has room for
+    uint32_t blocks;                  // that are run
+    uint32_t room;                    // blocks whose elements each `out` holds
+    char undivided[KERNEL_WHY_SIZE];  // why the grid must be one part, or ""
+    bool serial;                      // and on CPUs its blocks must run on one core, where atomics are plain changes
     // ---- filled by whoever runs it, with each `out` ----
     struct slice totals;  // the merged aggregate (hip/user/results.h); malloc'd
     json_t *devices;      // see kernel_run_add_device
     json_t *more;         // further fields for --json, or NULL
 };
 
-// Reads the source, gets the signature and binds the arguments. `blocks`: the most that will be run, or 0 for all.
+// Reads the source, gets the signature, binds the arguments and examines the launch. `blocks`: the most that will be
+// run, or 0 for all.
 int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks);
+int kernel_run_map_outs(const struct call *call, struct kernel_run *run, uint32_t room);  // replaces each `out`
+// Reports a fault in these blocks. `why` NULL: they timed out.
+int kernel_run_failed(const struct call *call, const struct kernel_run *run, uint32_t first, uint32_t count,
+                      const char *why);
 int kernel_run_compile(struct call *call, struct kernel_run *run, uint32_t targets);  // replaces the bundle
 // Adds a row to the table of devices. `peer`: NULL for this machine; `seconds`: the device's time for its blocks.
 void kernel_run_add_device(struct kernel_run *run, const char *peer, const char *device, uint64_t blocks,
@@ -33,6 +41,20 @@ void kernel_run_progress(const struct call *call, const struct kernel_run *run, 
 int kernel_run_results(struct call *call, struct kernel_run *run, struct kernel_results *results);
 void kernel_run_close(struct kernel_run *run);
 double kernel_run_clock(void);  // seconds
+
+// ---- trial.c ----
+
+// Sets `undivided` and `serial`, warns, and refuses a launch whose result would be wrong. May replace the bundle.
+int kernel_run_examine(struct call *call, struct kernel_run *run);
+// Runs blocks from all over the grid, each with the buffers of its part on the mesh. May set `undivided`.
+int kernel_run_try_parts(struct call *call, struct kernel_run *run, uint64_t timeout_s);
+void kernel_run_keep_whole(struct kernel_run *run);  // sets `undivided`, after a KERNEL_FAULT_FOREIGN
+// Cuts the launch into at most `most` parts, or one if it is `undivided`. False: a part is too large.
+bool kernel_run_cut(const struct kernel_run *run, struct launcher_plan *plan, uint32_t most);
+
+// ---- devices ----
+
+int kernel_run_refuse_size(const struct call *call, const struct kernel_run *run);  // after kernel_run_cut (mesh.c)
 
 struct kernel_here {
     const struct kernel_image *image;

@@ -1,8 +1,9 @@
 // Entry of an image, behind the user's source. The driver defines MYCEL_LAUNCH as the call of the user's kernel, and
-// MYCEL_FIBERS if that has barriers or shuffles.
+// MYCEL_FIBERS if its threads wait for each other; MYCEL_MARKS if the module will get marks (marks.h).
 
 struct mycel_argument {
     uint64_t bits;
+    int parameter;
     template <class T> __device__ operator T() const
     {
         T value;
@@ -13,29 +14,61 @@ struct mycel_argument {
     {
 #ifdef MYCEL_GPU
         return (T *)(__attribute__((address_space(1))) char *)bits;  // global memory, which is faster to reach
+#elif defined(MYCEL_USAGE)
+        return (T *)mycel_pointer(parameter);
 #else
         return (T *)bits;
 #endif
     }
 };
-#define MYCEL_ARGUMENT(i) mycel_argument{mycel_this.values[i]}
+#define MYCEL_ARGUMENT(i) mycel_argument{mycel_this.values[i], i}
 
-#if defined(__HIP__)
+#ifdef MYCEL_GPU
+#define MYCEL_MARK static inline __attribute__((device, always_inline))
+#else
+#define MYCEL_MARK static inline __attribute__((always_inline))
+#endif
+#ifdef MYCEL_MARKS
+MYCEL_MARK void mycel_mark_loop() { asm volatile(""); }
+#if defined(__CUDA__)
+MYCEL_MARK void mycel_mark_step()
+{
+    unsigned present;
+    asm volatile("activemask.b32 %0;" : "=r"(present));
+    __nvvm_bar_warp_sync(present);
+}
+#elif defined(__HIP__) || defined(MYCEL_LANES)
+MYCEL_MARK void mycel_mark_step() { asm volatile(""); }
+#else
+MYCEL_INLINE void mycel_yield();
+MYCEL_MARK void mycel_mark_step() { mycel_yield(); }
+#endif
+// Clang writes only functions that are used.
+#define MYCEL_RUN \
+    if (mycel_thread() & 0) mycel_mark_loop(), mycel_mark_step(); \
+    MYCEL_LAUNCH
+#else
+#define MYCEL_RUN MYCEL_LAUNCH
+#endif
+
+#if defined(MYCEL_USAGE)
+extern "C" void mycel_one_thread() { MYCEL_RUN; }
+#elif defined(__HIP__)
 extern "C" __attribute__((global, amdgpu_flat_work_group_size(MYCEL_THREADS, MYCEL_THREADS))) void
 mycel_kernel(const mycel_call mycel_this)
 {
-    MYCEL_LAUNCH;
+    MYCEL_RUN;
 }
 #elif defined(__CUDA__)
 extern "C" __attribute__((global, launch_bounds(MYCEL_THREADS))) void mycel_kernel(const mycel_call mycel_this)
 {
-    MYCEL_LAUNCH;
+    MYCEL_RUN;
 }
 #else
 // ---- CPUs: a block is a number of units, each one thread, or MYCEL_LANES threads in vector registers ----
 
 #ifdef MYCEL_LANES
-extern "C" void mycel_one_thread() { MYCEL_LAUNCH; }
+extern "C" void mycel_one_thread() { MYCEL_RUN; }
 extern "C" void mycel_lanes(unsigned first_thread, unsigned lanes);  // the vectoriser makes it of the former
 MYCEL_INLINE void mycel_unit(unsigned unit)
 {
@@ -44,14 +77,14 @@ MYCEL_INLINE void mycel_unit(unsigned unit)
 }
 #else
 #define MYCEL_LANES 1
-MYCEL_INLINE void mycel_unit(unsigned) { MYCEL_LAUNCH; }
+MYCEL_INLINE void mycel_unit(unsigned) { MYCEL_RUN; }
 #endif
 enum { MYCEL_UNITS = (MYCEL_THREADS + MYCEL_LANES - 1) / MYCEL_LANES };
 
 #ifdef MYCEL_FIBERS
 // The units that haven't ended form a ring. While one yields, each of the others runs up to its next yield.
 static void *mycel_saved[MYCEL_UNITS + 1];  // stack pointers; the last is the caller's
-static unsigned mycel_next[MYCEL_UNITS], mycel_previous[MYCEL_UNITS], mycel_alive, mycel_waiting, mycel_passed;
+static unsigned mycel_next[MYCEL_UNITS], mycel_previous[MYCEL_UNITS], mycel_alive;
 
 // A jump, not a call and a return: the next unit resumes at another barrier, so each return would be mispredicted.
 MYCEL_INLINE void mycel_switch(unsigned from, unsigned to)
@@ -90,20 +123,39 @@ MYCEL_INLINE void mycel_yield() { mycel_switch(mycel_this_unit, mycel_next[mycel
 #if MYCEL_LANES > 1
 extern "C" __attribute__((always_inline)) void mycel_lanes_barrier() { mycel_yield(); }  // nothing else yields
 #else
+static unsigned mycel_waiting, mycel_passed;
+static struct mycel_warp {
+    unsigned absent, at_barrier, at_shuffle;  // threads; the first have ended, or lie beyond the block
+    unsigned passed;
+    int values[32];  // 0 where a thread isn't in a shuffle
+} mycel_warps[(MYCEL_UNITS + 31) / 32];
+
 static void mycel_barrier()
 {
     const unsigned before = mycel_passed;
-    for (mycel_waiting++; mycel_passed == before; mycel_yield())
-        if (mycel_waiting == mycel_alive) mycel_waiting = 0, mycel_passed++;
+    mycel_warps[mycel_this_unit / 32].at_barrier++;
+    for (mycel_waiting++; mycel_passed == before; mycel_yield()) {
+        if (mycel_waiting < mycel_alive) continue;
+        mycel_waiting = 0, mycel_passed++;
+        for (mycel_warp &w : mycel_warps) w.at_barrier = 0;
+    }
+}
+
+static void mycel_wait_for_warp(mycel_warp &w)
+{
+    const unsigned before = w.passed;
+    for (w.at_shuffle++; w.passed == before; mycel_yield())
+        if (w.absent + w.at_barrier + w.at_shuffle == 32) w.at_shuffle = 0, w.passed++;
 }
 
 static int mycel_shuffle(int value, unsigned lane)
 {
-    static int values[MYCEL_UNITS + 31];
-    values[mycel_this_unit] = value;
-    mycel_yield();
-    value = values[mycel_this_unit / 32 * 32 + lane];
-    mycel_yield();
+    mycel_warp &w = mycel_warps[mycel_this_unit / 32];
+    w.values[mycel_this_unit % 32] = value;
+    mycel_wait_for_warp(w);
+    value = w.values[lane];
+    mycel_wait_for_warp(w);
+    w.values[mycel_this_unit % 32] = 0;
     return value;
 }
 #endif
@@ -113,6 +165,9 @@ static void mycel_fiber()
     mycel_unit(mycel_this_unit);
     const unsigned unit = mycel_this_unit, next = mycel_next[unit], previous = mycel_previous[unit];
     mycel_next[previous] = next, mycel_previous[next] = previous;
+#if MYCEL_LANES == 1
+    mycel_warps[unit / 32].absent++;
+#endif
     mycel_switch(unit, --mycel_alive ? next : MYCEL_UNITS);
 }
 
@@ -126,6 +181,10 @@ MYCEL_INLINE void mycel_run_block(char *stacks, bool reverse)
         mycel_saved[unit] = top - 2;
         mycel_next[unit] = reverse ? before : after, mycel_previous[unit] = reverse ? after : before;
     }
+#if MYCEL_LANES == 1
+    for (mycel_warp &w : mycel_warps) w.absent = 0;
+    mycel_warps[(MYCEL_UNITS - 1) / 32].absent = -MYCEL_UNITS & 31;
+#endif
     mycel_alive = MYCEL_UNITS;
     mycel_switch(MYCEL_UNITS, reverse ? MYCEL_UNITS - 1 : 0);
 }

@@ -1,6 +1,6 @@
 // The runtime that users' kernels see, for AMD, NVIDIA and CPUs. Every function has one result, to the bit. The driver
-// defines MYCEL_BLOCK_X and MYCEL_BLOCK_Y; MYCEL_PROBE while it reads the signature; MYCEL_LANES for code that goes
-// through the vectoriser.
+// defines MYCEL_BLOCK_X, MYCEL_BLOCK_Y, MYCEL_INDEX_Y and MYCEL_INDEX_Z; MYCEL_PROBE while it reads the signature;
+// MYCEL_USAGE for usage.h; MYCEL_LANES for code that goes through the vectoriser.
 #pragma once
 
 using int8_t = signed char;
@@ -94,12 +94,22 @@ MYCEL_INLINE unsigned mycel_x() { return __nvvm_read_ptx_sreg_tid_x(); }
 MYCEL_INLINE unsigned mycel_y() { return MYCEL_BLOCK_Y > 1 ? __nvvm_read_ptx_sreg_tid_y() : 0; }
 MYCEL_INLINE unsigned mycel_thread() { return mycel_y() * MYCEL_BLOCK_X + mycel_x(); }
 MYCEL_INLINE unsigned mycel_block() { return __nvvm_read_ptx_sreg_ctaid_x() + mycel_first(); }
-MYCEL_INLINE void mycel_barrier() { __syncthreads(); }
-MYCEL_INLINE int mycel_shuffle(int value, unsigned lane) { return __nvvm_shfl_sync_idx_i32(~0u, value, lane, 31); }
+// Unlike bar.sync, it doesn't need a warp's threads to arrive together.
+MYCEL_INLINE void mycel_barrier() { __nvvm_barrier_sync(0); }
+MYCEL_INLINE int mycel_shuffle(int value, unsigned lane)  // a thread that has ended gives 0, as on AMD
+{
+    const unsigned present = __nvvm_vote_ballot_sync(~0u, true);
+    value = __nvvm_shfl_sync_idx_i32(~0u, value, lane, 31);
+    return present >> lane & 1 ? value : 0;
+}
+#else
+#ifdef MYCEL_USAGE
+extern mycel_call mycel_this;
 #else
 static mycel_call mycel_this;
+#endif
 static unsigned mycel_this_block, mycel_this_unit;
-#if defined(MYCEL_LANES) || defined(MYCEL_PROBE)
+#if defined(MYCEL_LANES) || defined(MYCEL_PROBE) || defined(MYCEL_USAGE)
 extern "C" {  // the vectoriser replaces these
 __attribute__((const)) unsigned mycel_thread();
 __attribute__((convergent)) void mycel_barrier();
@@ -112,18 +122,34 @@ static int mycel_shuffle(int value, unsigned lane);
 #endif
 MYCEL_INLINE unsigned mycel_x() { return MYCEL_BLOCK_Y > 1 ? mycel_thread() % MYCEL_BLOCK_X : mycel_thread(); }
 MYCEL_INLINE unsigned mycel_y() { return MYCEL_BLOCK_Y > 1 ? mycel_thread() / MYCEL_BLOCK_X : 0; }
+#ifndef MYCEL_USAGE
 MYCEL_INLINE unsigned mycel_block() { return mycel_this_block; }
 MYCEL_INLINE unsigned mycel_blocks() { return mycel_this.blocks; }
+#endif
 MYCEL_INLINE uint64_t mycel_all() { return mycel_this.over; }
+#endif
+
+#ifdef MYCEL_USAGE
+extern "C" {
+__attribute__((const)) unsigned mycel_block(), mycel_block_y(), mycel_block_z();
+__attribute__((const)) unsigned mycel_blocks(), mycel_blocks_y(), mycel_blocks_z();
+__attribute__((const)) void *mycel_pointer(int parameter);
+}
+template <int change> void mycel_change(void *at, uint64_t value);  // enum kernel_change of hip/user/usage.h
+#else
+MYCEL_INLINE unsigned mycel_block_y() { return MYCEL_INDEX_Y; }
+MYCEL_INLINE unsigned mycel_block_z() { return MYCEL_INDEX_Z; }
+MYCEL_INLINE unsigned mycel_blocks_y() { return 1; }
+MYCEL_INLINE unsigned mycel_blocks_z() { return 1; }
 #endif
 
 struct dim3 {
     unsigned x, y, z;
 };
 #define threadIdx     (dim3{mycel_x(), mycel_y(), 0})
-#define blockIdx      (dim3{mycel_block(), 0, 0})
+#define blockIdx      (dim3{mycel_block(), mycel_block_y(), mycel_block_z()})
 #define blockDim      (dim3{MYCEL_BLOCK_X, MYCEL_BLOCK_Y, 1})
-#define gridDim       (dim3{mycel_blocks(), 1, 1})
+#define gridDim       (dim3{mycel_blocks(), mycel_blocks_y(), mycel_blocks_z()})
 #define mycel_over    mycel_all()
 #define __syncthreads mycel_barrier
 constexpr int warpSize = 32;
@@ -132,9 +158,19 @@ MYCEL_INLINE uint64_t mycel_index() { return (uint64_t)mycel_block() * MYCEL_THR
 // ---- warps ----
 
 MYCEL_INLINE unsigned __lane_id() { return mycel_thread() & 31; }
+// Kernels for AMD's waves of 64 would get another thread's value. hip/user/guards.h knows the address.
+MYCEL_INLINE void mycel_require_own_warp(bool inside)
+{
+#ifdef MYCEL_GPU
+    if (!inside) __builtin_trap();
+#else
+    if (!inside) *(volatile char *)1001 = 0;
+#endif
+}
 template <class T> MYCEL_INLINE T __shfl(T value, unsigned lane, unsigned width = 32)
 {
-    lane = (__lane_id() & -width) | (lane & (width - 1));
+    mycel_require_own_warp(width <= 32 || ((mycel_thread() ^ lane) & (width - 1)) < 32);
+    lane = ((__lane_id() & -width) | (lane & (width - 1))) & 31;
     if constexpr (sizeof(T) == 8) {
         const uint64_t bits = __builtin_bit_cast(uint64_t, value), low = (unsigned)mycel_shuffle(bits, lane);
         return __builtin_bit_cast(T, (uint64_t)mycel_shuffle(bits >> 32, lane) << 32 | low);
@@ -144,18 +180,34 @@ template <class T> MYCEL_INLINE T __shfl(T value, unsigned lane, unsigned width 
         return (T)mycel_shuffle(value, lane);
     }
 }
-template <class T> MYCEL_INLINE T __shfl_xor(T value, unsigned bits, unsigned width = 32)
+template <class T> MYCEL_INLINE T __shfl_xor(T value, unsigned bits, unsigned width)
 {
     const unsigned lane = __lane_id() ^ bits;
+    mycel_require_own_warp(width <= 32 || bits < 32);
     return __shfl(value, lane <= (__lane_id() | (width - 1)) ? lane : __lane_id());
 }
-template <class T> MYCEL_INLINE T __shfl_down(T value, unsigned by, unsigned width = 32)
+template <class T> MYCEL_INLINE T __shfl_down(T value, unsigned by, unsigned width)
 {
-    return __shfl(value, __lane_id() + ((__lane_id() & (width - 1)) + by < width ? by : 0));
+    const unsigned lane = __lane_id() + ((mycel_thread() & (width - 1)) + by < width ? by : 0);
+    mycel_require_own_warp(width <= 32 || lane < 32);
+    return __shfl(value, lane);
 }
 template <class T> MYCEL_INLINE T __shfl_up(T value, unsigned by, unsigned width = 32)
 {
-    return __shfl(value, __lane_id() - ((__lane_id() & (width - 1)) >= by ? by : 0));
+    const unsigned lane = __lane_id() - ((mycel_thread() & (width - 1)) >= by ? by : 0);
+    mycel_require_own_warp(width <= 32 || lane < 32);
+    return __shfl(value, lane);
+}
+// A reduction that begins with a step of 32 expects a wider warp, and would add each value to itself.
+template <class T> MYCEL_INLINE T __shfl_xor(T value, unsigned bits)
+{
+    mycel_require_own_warp(bits < 32);
+    return __shfl_xor(value, bits, 32);
+}
+template <class T> MYCEL_INLINE T __shfl_down(T value, unsigned by)
+{
+    mycel_require_own_warp(by < 32);
+    return __shfl_down(value, by, 32);
 }
 #define __shfl_sync(mask, ...)      __shfl(__VA_ARGS__)
 #define __shfl_xor_sync(mask, ...)  __shfl_xor(__VA_ARGS__)
@@ -183,7 +235,15 @@ MYCEL_REFUSE(rand, "use mycel_random(seed, index)")
 struct mycel_no_value {
     __device__ operator long long() const MYCEL_REFUSED("an atomic's old value isn't offered: " MYCEL_ORDER);
 };
-#if defined(MYCEL_GPU) || defined(MYCEL_LANES)
+#ifdef MYCEL_USAGE
+#define MYCEL_CHANGE_add        1
+#define MYCEL_CHANGE_min        2 + ((T)-1 > 0)
+#define MYCEL_CHANGE_max        4 + ((T)-1 > 0)
+#define MYCEL_CHANGE_and        6
+#define MYCEL_CHANGE_or         6
+#define MYCEL_CHANGE_xor        6
+#define MYCEL_CHANGE(op, plain) mycel_change<(sizeof(T) == 8 ? MYCEL_CHANGE_##op : 7)>((void *)at, v)
+#elif defined(MYCEL_GPU) || defined(MYCEL_LANES)
 #if __has_builtin(__scoped_atomic_fetch_add)
 #define MYCEL_FETCH(op, at, v) __scoped_atomic_fetch_##op(at, v, __ATOMIC_RELAXED, __MEMORY_SCOPE_DEVICE)
 #else
@@ -222,6 +282,10 @@ MYCEL_ATOMIC(atomicAnd, and, +, *at & v)
 MYCEL_ATOMIC(atomicOr, or, +, *at | v)
 MYCEL_ATOMIC(atomicXor, xor, +, *at ^ v)
 
+#ifdef MYCEL_USAGE
+MYCEL_INLINE void mycel_add(mycel_fsum *sum, double x) { mycel_change<8>(sum, __builtin_bit_cast(uint64_t, x)); }
+MYCEL_INLINE void mycel_hit(mycel_hits *hits, uint64_t value) { mycel_change<8>(hits, value); }
+#else
 // These use old values, but their results don't depend on the order. On CPUs lanes call them one by one.
 #ifdef MYCEL_GPU
 #define MYCEL_APART                    MYCEL_INLINE
@@ -269,6 +333,7 @@ MYCEL_APART void mycel_hit(mycel_hits *hits, uint64_t value)
         value = before > value ? before : value;
     }
 }
+#endif
 
 // ---- integers ----
 

@@ -25,7 +25,9 @@ static void parts_cover_every_block_once(void **state)
         for (uint32_t part = 0; part < plan.parts; part++) {
             assert_int_equal(launcher_first_block(&plan, part), next);
             assert_in_range(launcher_blocks(&plan, part), 1, launcher_blocks_most(&plan));
+            assert_int_equal(launcher_part_of(&plan, (uint32_t)next), part);
             next += launcher_blocks(&plan, part);
+            assert_int_equal(launcher_part_of(&plan, (uint32_t)next - 1), part);
         }
         assert_int_equal(next, (overs[i] + 255) / 256);
     }

@@ -85,6 +85,14 @@ static void write_form(struct author *a, struct place p, const char *form, int d
 static const char *statement_of(struct author *a, struct place p)
 {
     const uint32_t choice = pick(a, 20);
+    // Threads leave a loop at the top of another at different times, and then exchange the outer one's condition.
+    if (choice == 19 && p.converged && p.depth < 4 && (a->barriers || a->shuffles))
+        return a->barriers && (!a->shuffles || pick(a, 2))
+                   ? "{ unsigned $K, left = 5; do { do z = z * 69069 + t * 2 + 1; while (z >> 30); {$T} common[t] = z; "
+                     "__syncthreads(); $K = common[THREADS - 1] / 256; __syncthreads(); } while ($K % 4 && --left); x "
+                     "+= $K; }"
+                   : "{ unsigned $K, left = 5; do { do z = z * 69069 + t * 2 + 1; while (z >> 30); {$S} "
+                     "$K = __shfl(z, 31) / 256; } while ($K % 4 && --left); x += $K; }";
     if (choice < 7 && p.depth < 4)
         return ONE_OF(a, "if ($C) {$S}", "if ($C) {$S} else {$S}", "if ($U & 1) {$T} else {$T}",
                       "for (unsigned $K = 0, end = $U % 4 + n / 8; $K < end; $K++) { const unsigned u = $K; $A}",
@@ -100,7 +108,7 @@ static const char *statement_of(struct author *a, struct place p)
     if (choice > 10 && choice < 14 && p.converged && a->barriers)
         return "common[t] = $I; __syncthreads(); y += common[$I % THREADS]; __syncthreads();";
     if (choice > 12 && choice < 16 && p.converged && a->shuffles)
-        return ONE_OF(a, "x += __shfl($I, $I);", "f += __shfl_down($F, $N);", "d = __shfl_xor($D, 5);",
+        return ONE_OF(a, "x += __shfl($I, $I);", "f += __shfl_down($F, $N, 32);", "d = __shfl_xor($D, 5);",
                       "l ^= __shfl_up($L, 3, 8);");
     return ONE_OF(a, "x = $I;", "y ^= $I;", "z += $I;", "l += $L;", "f = $F;", "g += $F;", "d = $D;",
                   "own[$I % 4] += $I;", "atomicAdd(&sums[$I % 4], $I);", "atomicAdd(&sums[$U % 4], $L);",

@@ -1,0 +1,43 @@
+// Guarded buffers for a kernel on a CPU, the same for `--here`, `check` and the launcher. Each buffer ends at a guard
+// page. In front of a result lies a margin, the rest of its first page, which is checked after the blocks have run.
+//
+//   guard | margin | buffer | guard
+//
+// The buffer of an `out` may hold only some blocks' elements. Its guards then cover all the other blocks' elements, and
+// those within the margin are zero, as in the whole array. A fault ends the process; one thread uses the buffers.
+#ifndef HIP_USER_GUARDS_H
+#define HIP_USER_GUARDS_H
+
+#include "hip/user/buffers.h"
+
+enum kernel_fault {             // exit status of the process
+    KERNEL_FAULT_FOREIGN = 66,  // an element of an `out` that exists, but that the buffer doesn't hold
+    KERNEL_FAULT_BEFORE = 67,   // an address in front of a buffer
+    KERNEL_FAULT_TRAP = 132,    // also an index outside of an array, in the plain build
+    KERNEL_FAULT_OTHER = 139,
+};
+
+// An image writes to these addresses to fault for a reason. The first is also in device/runtime.inc.
+enum { KERNEL_ADDRESS_WIDE_SHUFFLE = 1001, KERNEL_ADDRESS_DIVISION };
+
+struct kernel_guards {
+    const struct kernel_launch *launch;
+    char *why;  // KERNEL_WHY_SIZE bytes for a fault's cause; NULL: it goes to standard error
+    // ---- by argument ----
+    uint8_t *memory[KERNEL_PARAMETERS_MAX];  // its own, for `most` blocks; NULL where the caller gave a buffer
+    void *buffers[KERNEL_PARAMETERS_MAX];
+    uint32_t most, first, count;  // blocks
+    bool used;
+};
+
+// `given`, by argument: each input, and each `out` that the caller has for `most` blocks (kernel_memory_map); or NULL.
+// Totals are shared with child processes. Returns NULL, or the argument for which there is no memory.
+const struct kernel_argument *kernel_guards_open(struct kernel_guards *g, const struct kernel_launch *l,
+                                                 void *const *given, uint32_t most);
+// Makes its own buffers neutral for `count` blocks from `first` on, and fills all margins. Returns the blocks' call.
+struct kernel_call kernel_guards_begin(struct kernel_guards *g, uint32_t first, uint32_t count);
+void kernel_guards_catch(const struct kernel_guards *g);  // handles this process's faults from now on
+void kernel_guards_check(const struct kernel_guards *g);  // a changed margin is a fault
+void kernel_guards_close(struct kernel_guards *g);
+
+#endif

@@ -1,0 +1,98 @@
+#include "hip/user/includes.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { HEADERS_MAX = 256 };
+
+struct search {
+    struct hash_state state;
+    uint32_t count;
+    struct {
+        dev_t device;
+        ino_t inode;
+    } seen[HEADERS_MAX];
+};
+
+static bool scan_text(struct search *s, const char *folder, struct slice text);
+
+// Hashes what is at the path, also if there is nothing.
+static bool scan_file(struct search *s, const char *folder, const char *name, int size)
+{
+    char path[PATH_MAX];
+    struct stat facts;
+    struct slice text = {0};
+    uint32_t place = 0;
+    const bool absolute = *name == '/';
+    if (snprintf(path, sizeof path, "%s/%.*s", absolute ? "" : folder, size, name) >= PATH_MAX) return false;
+    const bool found = !stat(path, &facts) && !S_ISDIR(facts.st_mode);
+    while (found && place < s->count && (s->seen[place].device != facts.st_dev || s->seen[place].inode != facts.st_ino))
+        place++;
+    hash_add(&s->state, &(uint32_t){found ? place + 1 : 0}, sizeof(uint32_t));
+    if (!found || place < s->count) return true;
+    if (s->count == HEADERS_MAX || !S_ISREG(facts.st_mode)) return false;
+    s->seen[place].device = facts.st_dev;
+    s->seen[s->count++].inode = facts.st_ino;
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    bool known = !toolchain_read(fd, KERNEL_IMAGE_MAX, &text);
+    if (fd >= 0) close(fd);
+    *strrchr(path, '/') = 0;
+    known = known && scan_text(s, path, text);
+    free((void *)(uintptr_t)text.data);
+    return known;
+}
+
+static bool is_word(char c)
+{
+    return c == '_' || (c >= '0' && c <= '9') || ((c | 32) >= 'a' && (c | 32) <= 'z');
+}
+
+// `word` is no part of a longer one. A directive follows a #, or a comment or a line's splice that may hide one.
+static bool names_file(const char *text, const char *word, size_t size)
+{
+    static const char *const directives[] = {"include", "include_next", "import", "embed"};
+    const char *before = word;
+    while (before > text && (before[-1] == ' ' || before[-1] == '\t')) before--;
+    const bool hidden = before - text >= 2 && (!memcmp(before - 2, "*/", 2) || !memcmp(before - 2, "\\\n", 2));
+    const bool is_test = size > 6 && memcmp(word, "__has_", 6) == 0;
+    if (!is_test && !hidden && (before == text || before[-1] != '#')) return false;
+    const size_t skipped = is_test ? 6 : 0;
+    for (size_t i = 0; i < sizeof directives / sizeof *directives; i++)
+        if (strlen(directives[i]) == size - skipped && !memcmp(word + skipped, directives[i], size - skipped))
+            return true;
+    return false;
+}
+
+static bool scan_text(struct search *s, const char *folder, struct slice text)
+{
+    const char *begin = (const char *)text.data, *end = begin + text.size;
+    const struct core_hash hash = hash_bytes(text.data, text.size);
+    hash_add(&s->state, hash.bytes, sizeof hash.bytes);
+    for (const char *at = begin; at < end;) {
+        const char *word = at;
+        while (at < end && is_word(*at)) at++;
+        if (at == word) at++;
+        if (!is_word(*word) || !names_file(begin, word, (size_t)(at - word))) continue;
+        while (at < end && (*at == ' ' || *at == '\t' || *at == '(')) at++;
+        if (at == end || (*at != '"' && *at != '<')) return false;
+        const char *name = at + 1, *close = memchr(name, *at == '"' ? '"' : '>', (size_t)(end - name));
+        if (!close || close - name >= PATH_MAX) return false;
+        const int size = (int)(close - name);
+        if (!scan_file(s, folder, name, size) || !scan_file(s, ".", name, size)) return false;
+    }
+    return true;
+}
+
+bool kernel_includes_hash(const struct toolchain *t, struct slice source, struct core_hash *hash)
+{
+    struct search *s = calloc(1, sizeof *s);
+    if (s) hash_begin(&s->state);
+    const bool known = s && scan_text(s, t->sources, source);
+    if (known) *hash = hash_end(&s->state);
+    free(s);
+    return known;
+}

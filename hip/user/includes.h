@@ -1,0 +1,13 @@
+// Hash of the headers that a kernel's source may include, for the keys of the cache. It reads the text, not the
+// compiler's list, so it covers every target's side of an #if, and a header that appears and hides another one.
+// Blocks; any thread.
+#ifndef HIP_USER_INCLUDES_H
+#define HIP_USER_INCLUDES_H
+
+#include "hip/user/toolchain.h"
+
+// A header is looked for beside the file that names it, and then in the working folder, as the compiler does. False:
+// the headers can't be known, as where a macro names one.
+bool kernel_includes_hash(const struct toolchain *t, struct slice source, struct core_hash *hash);
+
+#endif

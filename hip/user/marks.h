@@ -1,0 +1,16 @@
+// Convergence marks: calls that are added to the unoptimised module of a kernel whose threads wait for each other.
+// Clang's optimiser keeps the meaning of one thread, but not the points where threads meet again; it can't move, copy
+// or remove these calls (device/entry.inc). Pure; any thread.
+//
+//   before each loop          An inner loop at the top of an outer one would be merged with it. Threads that leave the
+//                             inner loop early would then reach a barrier or shuffle an iteration before the others.
+//   around a volatile store   Kernels for older GPUs exchange values within a warp so, without any barrier.
+#ifndef HIP_USER_MARKS_H
+#define HIP_USER_MARKS_H
+
+#include "hip/user/bundle.h"
+
+// `lockstep`: also marks volatile stores. The caller frees the text. NO_MEMORY.
+CORE_MUST_USE enum core_err kernel_marks_add(struct slice module, bool lockstep, struct slice *text);
+
+#endif

@@ -1,0 +1,37 @@
+// Usage analysis: the ways in which a kernel uses its pointers and its grid, from the optimised module that Clang makes
+// of one thread with MYCEL_USAGE. It follows each pointer through registers; one that was stored in memory may be any
+// pointer that is loaded. So it may see a use that never happens, but misses none. Pure; any thread.
+#ifndef HIP_USER_USAGE_H
+#define HIP_USER_USAGE_H
+
+#include "hip/user/launch.h"
+
+enum kernel_change {  // the atomics have the numbers of device/runtime.inc
+    KERNEL_CHANGE_STORE,
+    KERNEL_CHANGE_ADD,  // of 64 bits, here and in the next four
+    KERNEL_CHANGE_SIGNED_MIN,
+    KERNEL_CHANGE_UNSIGNED_MIN,
+    KERNEL_CHANGE_SIGNED_MAX,
+    KERNEL_CHANGE_UNSIGNED_MAX,
+    KERNEL_CHANGE_BITS,    // atomicAnd, atomicOr, atomicXor
+    KERNEL_CHANGE_NARROW,  // any atomic of 32 bits
+    KERNEL_CHANGE_EXACT,   // mycel_add, mycel_hit
+    KERNEL_CHANGES,
+};
+
+struct kernel_usage {
+    uint16_t changes[KERNEL_PARAMETERS_MAX];    // by parameter: a bit for each enum kernel_change
+    uint8_t alignments[KERNEL_PARAMETERS_MAX];  // by parameter: the largest that an access needs, up to 16; or 0
+    bool block_y, block_z;                      // it reads blockIdx.y but not gridDim.y; the same for z
+    bool shared;                                // it has shared memory
+    bool grid_x;                                // it reads gridDim.x
+    uint32_t signed_scale;  // the largest multiple of blockIdx.x that it takes for a signed 32-bit number; or 0
+};
+
+// `threads`: of a block. NO_MEMORY.
+CORE_MUST_USE enum core_err kernel_usage_read(struct kernel_usage *u, struct slice module, uint32_t threads);
+// The operation, such as "atomicMax", by which the kernel changes the argument so that the results of parts can't be
+// merged; NULL: there is none.
+const char *kernel_usage_conflict(const struct kernel_usage *u, const struct kernel_launch *l, uint32_t argument);
+
+#endif

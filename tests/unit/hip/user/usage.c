@@ -1,0 +1,100 @@
+// The usage analysis, and the files that an input refuses.
+#include "unit/hip/user/harness.h"
+
+static struct built b;
+
+static void each_parameter_has_its_own_changes(void **state)
+{
+    static const char *const cases[][2] = {
+        {"added=sum:1", NULL},          {"greatest=max:1", NULL},     {"mixed=sum:2", "signed atomicMax"},
+        {"stored=sum:1", "assignment"}, {"halves=sum:1", "32 bits"},  {"cast=min:1", "unsigned atomicMin"},
+        {"first=sum:1", "atomicOr"},    {"second=sum:1", "atomicOr"}, {"own=out:i32:1", NULL},
+        {"bins=out:i32:1", "32 bits"},  {"real=fsum:1", NULL},
+    };
+    enum { COUNT = sizeof cases / sizeof *cases };
+    const char *words[COUNT], *files[KERNEL_PARAMETERS_MAX];
+    struct kernel_launch l;
+    char why[KERNEL_WHY_SIZE];
+    build(&b,
+          "struct Sink { long *at; __device__ void add(long x) { atomicAdd(at, x); } };\n"
+          "__global__ void k(long *added, long *greatest, long *mixed, long *stored, long *halves, long *cast,\n"
+          "                  long *first, long *second, int *own, int *bins, mycel_fsum *real) {\n"
+          "    __shared__ int common; const long i = mycel_index();\n"
+          "    long *in_memory[] = {first, second};\n"
+          "    Sink{added}.add(i), Sink{mixed}.add(i), atomicMax(mixed + 1, i), atomicMax(&common, 1);\n"
+          "    if (i > *greatest) atomicMax(greatest, i);\n"
+          "    if (!i) *stored = 1;\n"
+          "    atomicAdd((int *)halves, 1), atomicMin((unsigned long *)cast, i), atomicOr(in_memory[i % 2], i);\n"
+          "    own[i] = common, atomicAdd(&bins[i % 7], 1), mycel_add(real, i); }",
+          64, 1, 0, false);
+    for (size_t i = 0; i < COUNT; i++) words[i] = cases[i][0];
+    assert_int_equal(kernel_launch_bind(&l, &b.bundle.signature, 1000, words, COUNT, files, why), CORE_ERR_OK);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        const char *conflict = kernel_usage_conflict(&b.request.usage, &l, i);
+        if (cases[i][1] ? !conflict || !strstr(conflict, cases[i][1]) : conflict != NULL)
+            fail_msg("%s: %s", cases[i][0], conflict ? conflict : "no conflict");
+    }
+    built_free(&b);
+}
+
+static void signed_indices_are_found(void **state)
+{
+    static const struct {
+        const char *body;
+        uint32_t scale;
+    } cases[] = {
+        {"int i = blockIdx.x * blockDim.x + threadIdx.x; if (i < n) out[3 * i] = 1;", 3 * 64},
+        {"int i = mycel_index(); *out = i * 0.5;", 64},
+        {"unsigned i = blockIdx.x * blockDim.x + threadIdx.x; out[i] = (int)(i * 2654435761u) / n;", 0},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        char source[256];
+        snprintf(source, sizeof source, "__global__ void k(float *out, int n) { %s }", cases[i].body);
+        build(&b, source, 64, 1, 0, false);
+        assert_int_equal(b.request.usage.signed_scale, cases[i].scale);
+        built_free(&b);
+    }
+}
+
+static void a_floats_default_keeps_its_bits_as_a_double(void **state)
+{
+    double got;
+    build(&b, "__global__ void k(double x = 0.1f) {}", 1, 1, 0, false);
+    memcpy(&got, &b.bundle.signature.parameters[0].default_bits, sizeof got);
+    assert_true(got == (double)0.1f);
+    built_free(&b);
+}
+
+static void only_a_mistaken_format_is_refused(void **state)
+{
+    static const struct {
+        const char *path, *bytes;
+        enum kernel_type type;
+        const char *refused;
+    } cases[] = {
+        {"x.npz", "PK\3\4abcd", KERNEL_U8, ".npz"}, {"x", "PK\3\4abcd", KERNEL_F32, "zip"},
+        {"x.zip", "PK\3\4abcd", KERNEL_U32, NULL},  {"x.CSV", "1,2\n3,45", KERNEL_I32, "text"},
+        {"x", "a,b\n1,2\n", KERNEL_F64, "text"},    {"x.csv", "\xc3\xa4,b\n1,2", KERNEL_F32, "text"},
+        {"x.csv", "1,2\n3,4\n", KERNEL_I8, NULL},   {"x.txt", "\1\2\3\4", KERNEL_F32, NULL},
+        {"x", "q=\n?q=\n?", KERNEL_F32, NULL},  // 0.54f
+        {"x.png", "\x89PNG", KERNEL_U32, "PNG"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct kernel_argument a = {.name = "x", .kind = KERNEL_INPUT, .type = cases[i].type};
+        struct slice data, file = {(const uint8_t *)cases[i].bytes, strlen(cases[i].bytes)};
+        char why[KERNEL_WHY_SIZE] = "";
+        const enum core_err err = kernel_input_take(&a, cases[i].path, 1, file, &data, why);
+        if (cases[i].refused ? !strstr(why, cases[i].refused) : err) fail_msg("case %zu: '%s'", i, why);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_parameter_has_its_own_changes),
+        cmocka_unit_test(signed_indices_are_found),
+        cmocka_unit_test(a_floats_default_keeps_its_bits_as_a_double),
+        cmocka_unit_test(only_a_mistaken_format_is_refused),
+    };
+    return cmocka_run_group_tests(tests, use_own_zig, NULL);
+}

@@ -1,0 +1,117 @@
+// Barriers and shuffles hold whatever the optimiser makes of the loops and branches around them.
+#include "unit/hip/user/harness.h"
+
+#include <elf.h>
+
+#define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+static struct ran r;
+static struct built b;
+
+// Threads leave the inner loop at different times. Clang would merge it with the outer one, at whose top it stands.
+#define REJECTION(exchange)                                            \
+    "__global__ void k(unsigned *out) { __shared__ unsigned s[32];\n"  \
+    "    unsigned x = threadIdx.x + 1, last;\n"                        \
+    "    do { do x = x * 69069 + 1; while (x >> 29); " exchange " }\n" \
+    "    while (last / 256 % 4);\n"                                    \
+    "    out[threadIdx.x] = last; }"
+static const char by_barrier[] = REJECTION("s[threadIdx.x] = x; __syncthreads(); last = s[31]; __syncthreads();");
+static const char by_shuffle[] = REJECTION("last = __shfl(x, 31);");
+
+static void an_inner_loop_ends_before_its_threads_exchange(void **state)
+{
+    uint32_t x = 32;
+    do x = x * 69069 + 1;
+    while (x >> 29 || x / 256 % 4);
+    for (int k = 0; k < 2; k++) {
+        run_everywhere(&r, k ? by_shuffle : by_barrier, 32, 1, 32, WORDS("out=out:u32:1"), (struct slice){0});
+        for (int t = 0; t < 32; t++) assert_int_equal(((uint32_t *)r.buffers[0])[t], x);
+        ran_free(&r);
+    }
+}
+
+// A wave repeats a loop while any of its threads does. So the inner loop needs a backward branch of its own, with no
+// barrier in between. The encodings are those of SOPP instructions in AMD's manual of CDNA2.
+static void amds_image_keeps_the_inner_loop(void **state)
+{
+    enum { SOPP = 0xbf80, CONDITIONAL_FIRST = 4, CONDITIONAL_LAST = 9, BARRIER = 10 };
+    int barriers = 0, inner_loops = 0;
+    build(&b, by_barrier, 128, 1, 1u << kernel_target_find("gfx90a"), false);
+    const struct slice code = b.bundle.images[0].code;
+    Elf64_Ehdr head;
+    memcpy(&head, code.data, sizeof head);
+    for (size_t s = 0; s < head.e_shnum; s++) {
+        Elf64_Shdr text;
+        memcpy(&text, code.data + head.e_shoff + s * sizeof text, sizeof text);
+        for (int64_t at = 0, last_barrier = -1; text.sh_flags & SHF_EXECINSTR && 4 * at < (int64_t)text.sh_size; at++) {
+            int16_t halves[2];
+            memcpy(halves, code.data + text.sh_offset + 4 * at, sizeof halves);
+            const int operation = (uint16_t)halves[1] - SOPP;
+            if (operation == BARRIER) last_barrier = at, barriers++;
+            const bool goes_back = operation >= CONDITIONAL_FIRST && operation <= CONDITIONAL_LAST && halves[0] < 0;
+            // Only the inner loop multiplies, by v_mul_lo_u32 or v_mad_u64_u32.
+            const int64_t target = at + 1 + halves[0];
+            for (int64_t k = target; goes_back && target > last_barrier && k < at; k++) {
+                memcpy(halves, code.data + text.sh_offset + 4 * k, sizeof halves);
+                inner_loops += (uint16_t)halves[1] == 0xd285 || (uint16_t)halves[1] == 0xd1e8;
+            }
+        }
+    }
+    assert_int_equal(barriers, 2);
+    assert_int_equal(inner_loops, 1);
+    built_free(&b);
+}
+
+// In both, thread t gets 63 - t from its opposite, which reaches the barrier an iteration later or not at all.
+static void threads_that_skip_a_barrier_are_waited_for(void **state)
+{
+    static const char *const bodies[] = {
+        "for (unsigned k = 0; k < n; k++) { if (k != t / 8 % 2) continue;\n"
+        "    s[t] = t; __syncthreads(); out[t] = s[63 - t]; }",
+        "if (t >= 8 * n) { s[t] = t; out[t] = 63 - t; return; }\n"
+        "s[t] = t; __syncthreads(); out[t] = s[63 - t];",
+    };
+    for (size_t k = 0; k < sizeof bodies / sizeof *bodies; k++) {
+        char source[512];
+        snprintf(source, sizeof source,
+                 "__global__ void k(int *out, unsigned n) { __shared__ int s[64]; const unsigned t = threadIdx.x; %s }",
+                 bodies[k]);
+        build(&b, source, 64, 1, 1u << (31 - __builtin_clz(kernel_cpu_targets())), false);
+        run(&r, &b, 0, 64, WORDS("out=out:i32:1", "n=3"), (struct slice){0}, false);
+        for (int t = 0; t < 64; t++) assert_int_equal(((int *)r.buffers[0])[t], 63 - t);
+        ran_free(&r);
+        built_free(&b);
+    }
+}
+
+// A scan through volatile shared memory, as for GPUs whose warps keep step; and a sum in a warp that isn't whole.
+static void a_warp_keeps_step_and_ended_threads_give_zero(void **state)
+{
+    run_everywhere(&r,
+                   "__global__ void k(int *out) { __shared__ volatile int s[64]; const int t = threadIdx.x;\n"
+                   "    s[t] = t;\n"
+                   "    for (int by = 1; by < 32; by *= 2) if (t % 32 >= by) s[t] += s[t - by];\n"
+                   "    if (t >= mycel_over) return;\n"
+                   "    int sum = 1;\n"
+                   "    for (int by = 16; by; by /= 2) sum += __shfl_down(sum, by);\n"
+                   "    out[2 * t] = s[t], out[2 * t + 1] = __shfl(sum, 0) + __shfl_xor(t, 1, 64); }",
+                   64, 1, 50, WORDS("out=out:i32:2"), (struct slice){0});
+    const int *got = r.buffers[0];
+    for (int t = 0, scan = 0; t < 50; t++, got += 2) {
+        scan = t % 32 ? scan + t : t;
+        assert_int_equal(got[0], scan);
+        assert_int_equal(got[1], (t < 32 ? 32 : 18) + (t ^ 1));
+    }
+    ran_free(&r);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_inner_loop_ends_before_its_threads_exchange),
+        cmocka_unit_test(amds_image_keeps_the_inner_loop),
+        cmocka_unit_test(threads_that_skip_a_barrier_are_waited_for),
+        cmocka_unit_test(a_warp_keeps_step_and_ended_threads_give_zero),
+    };
+    return cmocka_run_group_tests(tests, use_own_zig, NULL);
+}

@@ -1,0 +1,248 @@
+// Trials: single blocks on this machine's CPU, before the launch, each in a process of its own. They find what the
+// kernel's text doesn't tell, also for devices that have no guard pages:
+//
+//   rows      Would a block with blockIdx.y = 1 have work? Then the grid lacks rows.
+//   inputs    Does the first block read in front of an input? In a run, the rest of that page hides it.
+//   arrays    Does the first block go outside of a shared array, as with a larger --block than it was written for?
+//   parts     Does a block reach beyond its part's elements of an `out`? Then the grid is one part.
+//
+// A trial of `run` that takes too long proves nothing, and only `check` reports other faults.
+#include <errno.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/time.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "hip/user/cpu_image.h"
+#include "hip/user/guards.h"
+#include "node/task/kernel_task.h"
+#include "tools/kernel/run.h"
+
+enum {
+    RUN_SAMPLES = 3,  // blocks, spread over the grid
+    CHECK_SAMPLES = 24,
+    GLANCE_MS = 50,  // of the processor's time
+    ROW_MS = 5000,
+    INPUT_HEAD = 1 << 20,  // bytes of an input that are copied to the beginning of a page
+    STATUS_IDLE = 0,
+    STATUS_WORKED = 2,  // it changed a total
+    STATUS_UNKNOWN = 3,
+};
+
+struct trial {
+    uint32_t block;
+    uint32_t first, count;  // the blocks whose elements each `out` holds
+    uint64_t limit_ms;
+    bool moves_inputs;
+    // ---- found ----
+    int status;  // one of the above, or an enum kernel_fault
+    bool late;
+    char why[KERNEL_WHY_SIZE];
+};
+
+// ---- one block ----
+
+// The copy begins at a guard page. A smaller input is followed by zeros.
+static void *copy_head(const void *input, uint64_t size)
+{
+    void *copy = kernel_memory_map(INPUT_HEAD, false);
+    if (!copy) _exit(STATUS_UNKNOWN);
+    return memcpy(copy, input, size < INPUT_HEAD ? size : INPUT_HEAD);
+}
+
+static bool has_changed_total(const struct kernel_guards *g)
+{
+    for (uint32_t i = 0; i < g->launch->count; i++) {
+        const uint64_t size = kernel_buffer_size(g->launch, i, 0);
+        void *neutral = g->memory[i] && size ? kernel_memory_map(size, false) : NULL;
+        if (neutral) kernel_buffer_reset(g->launch, i, 0, neutral);
+        if (neutral && memcmp(neutral, g->buffers[i], size) != 0) return true;
+    }
+    return false;
+}
+
+__attribute__((noreturn)) static void run_block(const struct kernel_run *run, const struct trial *t, char *why)
+{
+    const struct kernel_launch *l = &run->launch;
+    const struct itimerval limit = {.it_value = {(time_t)(t->limit_ms / 1000), (long)(t->limit_ms % 1000 * 1000)}};
+    void *inputs[KERNEL_PARAMETERS_MAX] = {0};
+    struct kernel_guards g;
+    struct kernel_cpu cpu;
+    for (uint32_t i = 0; i < l->count; i++) {
+        if (l->arguments[i].kind != KERNEL_INPUT) continue;
+        (void)kernel_memory_seal(run->buffers[i], l->arguments[i].value);
+        inputs[i] = t->moves_inputs ? copy_head(run->buffers[i], l->arguments[i].value) : run->buffers[i];
+    }
+    if (kernel_cpu_open(&cpu, run->bundle.images[0].code) || kernel_guards_open(&g, l, inputs, t->count))
+        _exit(STATUS_UNKNOWN);
+    struct kernel_call call = kernel_guards_begin(&g, t->first, t->count);
+    call.first_block = t->block;
+    g.why = why;
+    kernel_guards_catch(&g);
+    (void)signal(SIGVTALRM, SIG_DFL);
+    if (setitimer(ITIMER_VIRTUAL, &limit, NULL)) _exit(STATUS_UNKNOWN);
+    kernel_cpu_run(&cpu, &call, 1, false);
+    (void)signal(SIGVTALRM, SIG_IGN);
+    kernel_guards_check(&g);
+    _exit(has_changed_total(&g) ? STATUS_WORKED : STATUS_IDLE);
+}
+
+static struct trial try_block(const struct kernel_run *run, struct trial t)
+{
+    char *why = kernel_memory_map(KERNEL_WHY_SIZE, true);
+    int status = 0;
+    (void)signal(SIGCHLD, SIG_DFL);
+    pid_t pid = why ? fork() : -1;
+    if (pid == 0) run_block(run, &t, why);
+    while (pid > 0 && waitpid(pid, &status, 0) < 0)
+        if (errno != EINTR) pid = -1;
+    t.status = pid > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : STATUS_UNKNOWN;
+    t.late = WIFSIGNALED(status) && WTERMSIG(status) == SIGVTALRM;
+    if (why) memcpy(t.why, why, sizeof t.why - 1);
+    kernel_memory_unmap(why, KERNEL_WHY_SIZE);
+    return t;
+}
+
+static int compile_for_trials(struct call *call, struct kernel_run *run)
+{
+    return kernel_run_compile(call, run, UINT32_C(1) << (31 - __builtin_clz(kernel_cpu_targets())));
+}
+
+// ---- rows ----
+
+// Each `out` holds no block, so any use of it shows.
+static int status_without_out(const struct kernel_run *run, uint32_t block)
+{
+    return try_block(run, (struct trial){.block = block, .limit_ms = ROW_MS}).status;
+}
+
+// A kernel may read blockIdx.y and be right in a grid of one row: its data may have no second row of blocks, or it may
+// number its blocks by `blockIdx.y * gridDim.x + blockIdx.x`. `index`: one of the request's.
+static int try_second_row(struct call *call, struct kernel_run *run, uint8_t *index, char axis)
+{
+    *index = 1;
+    int status = compile_for_trials(call, run);
+    *index = 0;
+    const int second = status ? 0 : status_without_out(run, 0);
+    const bool has_work = second == KERNEL_FAULT_FOREIGN || second == STATUS_WORKED;
+    if (!status) status = compile_for_trials(call, run);
+    if (status || (!has_work && second != STATUS_UNKNOWN)) return status;
+    const uint32_t last = kernel_launch_blocks(&run->launch) - 1;
+    const bool leaves_elements = second == KERNEL_FAULT_FOREIGN && !run->request.usage.grid_x;
+    if (!leaves_elements && !(has_work && last && status_without_out(run, last) == STATUS_IDLE)) {
+        output_note(&call->out, "warning: %s reads blockIdx.%c, which is 0 in all blocks: a grid has one dimension.",
+                    run->bundle.signature.name, axis);
+        return 0;
+    }
+    output_error(&call->out, "USAGE",
+                 "kernel %s has work for blockIdx.%c = 1, but a grid has one dimension: take the block's row from "
+                 "blockIdx.x / N and its column from blockIdx.x %% N",
+                 run->bundle.signature.name, axis);
+    return core_error_exit(CORE_ERR_USAGE);
+}
+
+// ---- inputs, arrays and parts ----
+
+static int report_trial(const struct call *call, const struct kernel_run *run, const struct trial *t)
+{
+    return kernel_run_failed(call, run, t->block, 1, t->late ? NULL : t->why);
+}
+
+static int try_inputs(const struct call *call, const struct kernel_run *run)
+{
+    const uint32_t blocks = kernel_launch_blocks(&run->launch);
+    const struct trial t = try_block(run, (struct trial){.count = blocks, .limit_ms = GLANCE_MS, .moves_inputs = true});
+    return t.status == KERNEL_FAULT_BEFORE ? report_trial(call, run, &t) : 0;
+}
+
+static int try_arrays(struct call *call, struct kernel_run *run)
+{
+    run->request.plain = true;
+    const int status = compile_for_trials(call, run);
+    run->request.plain = false;
+    if (status) return status;
+    const struct trial t =
+        try_block(run, (struct trial){.count = kernel_launch_blocks(&run->launch), .limit_ms = GLANCE_MS});
+    return t.status == KERNEL_FAULT_TRAP ? report_trial(call, run, &t) : 0;
+}
+
+bool kernel_run_cut(const struct kernel_run *run, struct launcher_plan *plan, uint32_t most)
+{
+    plan->launch = run->launch;
+    return launcher_plan_cut(plan, run->undivided[0] ? 1 : most);
+}
+
+void kernel_run_keep_whole(struct kernel_run *run)
+{
+    snprintf(run->undivided, sizeof run->undivided, "a block uses other blocks' elements of an `out`");
+}
+
+// Tries blocks from the last one back, and then the `leading` first ones. `limit_ms` 0: a glance.
+static int try_parts(const struct call *call, struct kernel_run *run, uint32_t samples, uint32_t leading,
+                     uint64_t limit_ms)
+{
+    static struct launcher_plan plan;
+    const uint32_t blocks = kernel_launch_blocks(&run->launch);
+    if (!kernel_run_cut(run, &plan, KERNEL_TASK_PARTS) || (!limit_ms && plan.parts == 1)) return 0;
+    if (samples > blocks - leading) samples = blocks - leading;
+    for (uint32_t k = 0; k < samples + leading; k++) {
+        const uint32_t block =
+            k < samples ? blocks - 1 - (uint32_t)((uint64_t)(blocks - leading) * k / samples) : k - samples;
+        const uint32_t part = launcher_part_of(&plan, block);
+        const struct trial t = try_block(run, (struct trial){.block = block,
+                                                             .first = launcher_first_block(&plan, part),
+                                                             .count = launcher_blocks(&plan, part),
+                                                             .limit_ms = limit_ms ? limit_ms : GLANCE_MS});
+        if (t.status == KERNEL_FAULT_FOREIGN && plan.parts > 1) {
+            kernel_run_keep_whole(run);
+            return try_parts(call, run, samples, leading, limit_ms);
+        }
+        if (t.late || t.why[0]) return limit_ms ? report_trial(call, run, &t) : 0;
+    }
+    return 0;
+}
+
+int kernel_run_try_parts(struct call *call, struct kernel_run *run, uint64_t timeout_s)
+{
+    const int status = compile_for_trials(call, run);
+    const uint64_t limit_s = timeout_s && timeout_s < UINT32_MAX ? timeout_s : UINT32_MAX;
+    return status ? status : try_parts(call, run, CHECK_SAMPLES, run->blocks, 1000 * limit_s);
+}
+
+// ---- all of it ----
+
+static void find_conflict(struct kernel_run *run)
+{
+    for (uint32_t i = 0; i < run->launch.count && !run->serial; i++) {
+        const struct kernel_argument *a = &run->launch.arguments[i];
+        const char *change = kernel_usage_conflict(&run->request.usage, &run->launch, i);
+        run->serial = change;
+        if (change)
+            snprintf(run->undivided, sizeof run->undivided, "it changes %s=%s by %s, so parts couldn't be merged",
+                     a->name, kernel_kind_names[a->kind], change);
+    }
+}
+
+int kernel_run_examine(struct call *call, struct kernel_run *run)
+{
+    const struct kernel_usage usage = run->request.usage;
+    const uint64_t blocks = kernel_launch_blocks(&run->launch);
+    bool has_input = false, has_out = false;
+    for (uint32_t i = 0; i < run->launch.count; i++) {
+        has_input |= run->launch.arguments[i].kind == KERNEL_INPUT;
+        has_out |= run->launch.arguments[i].kind == KERNEL_OUT;
+    }
+    if (blocks * usage.signed_scale > UINT64_C(1) << 31)
+        output_note(
+            &call->out,
+            "warning: %s has an index of type int, which wraps from block %llu on: use int64_t and mycel_index().",
+            run->bundle.signature.name, (1ull << 31) / usage.signed_scale);
+    if (blocks > 1) find_conflict(run);
+    int status = usage.block_y ? try_second_row(call, run, &run->request.block_index_y, 'y') : 0;
+    if (!status && usage.block_z) status = try_second_row(call, run, &run->request.block_index_z, 'z');
+    if (!status && usage.shared) status = try_arrays(call, run);
+    if (!status && (has_input || has_out)) status = compile_for_trials(call, run);
+    if (!status && has_input) status = try_inputs(call, run);
+    return !status && has_out ? try_parts(call, run, RUN_SAMPLES, 0, 0) : status;
+}
