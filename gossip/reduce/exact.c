@@ -245,6 +245,16 @@ double exact_read_double(struct reader *r)
     return round_term(&t);
 }
 
+double exact_read_mean(struct reader *r, uint32_t count)
+{
+    enum { SCALE = 64 };  // above the bits of any count
+    struct term t = read_term(r);
+    const double sum = round_term(&t);
+    if (isfinite(sum)) return sum / count;
+    t.exponent -= SCALE;
+    return ldexp(round_term(&t) / count, SCALE);
+}
+
 uint64_t exact_read_wrapped(struct reader *r)
 {
     const struct term t = read_term(r);

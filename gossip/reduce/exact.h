@@ -45,6 +45,9 @@ size_t exact_size_most(const struct exact *x);  // bytes that exact_write needs 
 int exact_compare(const struct exact *a, const struct exact *b);
 // Reads a checked number, rounded to the nearest double, ties to even; beyond the largest it is infinite.
 double exact_read_double(struct reader *r);
+// The same, divided by `count`, as Python's statistics.fmean. It is finite even if the sum is beyond the largest
+// double.
+double exact_read_mean(struct reader *r, uint32_t count);
 // Reads a checked number's whole part, modulo 2^64.
 uint64_t exact_read_wrapped(struct reader *r);
 // Reads a checked number, and writes it for JSON: all digits of an integer, or as exact_double_text.

@@ -59,12 +59,11 @@ static void put_string(struct printer *p, struct slice text)
     put(p, "\"");
 }
 
-// A mean is the rounded sum divided by the count, as Python's statistics.fmean.
 static void put_number(struct printer *p, struct aggregate_field *f)
 {
     char text[EXACT_TEXT_SIZE];
     if (f->op == AGGREGATE_MEAN)
-        exact_double_text(exact_read_double(&f->numbers) / f->parts, text);
+        exact_double_text(exact_read_mean(&f->numbers, f->parts), text);
     else
         exact_read_text(&f->numbers, text);
     put(p, text);

@@ -83,6 +83,26 @@ static void the_least_number_survives_the_largest(void **state)
     free(terms.data);
 }
 
+static void a_mean_is_finite_where_its_sum_is_not(void **state)
+{
+    const double wide[2] = {1e308, -DBL_MAX};
+    const float narrow[2] = {3e38f, -FLT_MAX};
+    const uint16_t halves[2] = {0x7bff, 0xfbff}, brains[2] = {0x7f7f, 0xff7f};  // the largest f16 and bf16
+    const void *const vectors[] = {
+        [EXCHANGE_F16] = halves, [EXCHANGE_BF16] = brains, [EXCHANGE_F32] = narrow, [EXCHANGE_F64] = wide};
+    (void)state;
+    for (uint32_t type = EXCHANGE_F16; type <= EXCHANGE_F64; type++) {
+        for (uint32_t programs = 2; programs <= 3; programs++) {
+            const struct all_reduce x = {type, EXCHANGE_MEAN, EXCHANGE_EXACT, programs, 2};
+            const struct slice one = {vectors[type], 2 * (size_t)exchange_element_bytes(type)};
+            uint8_t got[sizeof wide];
+            assert_int_equal(exchange_exact_round(&x, (struct slice[]){one, one, one}, programs, 2, programs, got),
+                             CORE_ERR_OK);
+            assert_memory_equal(got, one.data, one.size);
+        }
+    }
+}
+
 static void false_partial_sums_are_refused(void **state)
 {
     const struct all_reduce x = {EXCHANGE_F32, EXCHANGE_SUM, EXCHANGE_EXACT, 1, 2};
@@ -114,6 +134,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_tree_gives_the_same_bits),
         cmocka_unit_test(the_least_number_survives_the_largest),
+        cmocka_unit_test(a_mean_is_finite_where_its_sum_is_not),
         cmocka_unit_test(false_partial_sums_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -68,6 +68,8 @@ static void floats_are_rounded_once(void **state)
     gives("sum", LINES("9007199254740994.0", "1.0"), "9007199254740996.0");
     gives("sum", LINES("-9007199254740994.0", "-1.0", "1e-300"), "-9007199254740994.0");
     gives("mean", LINES("1", "2"), "1.5");
+    gives("mean", LINES("1e308", "1e308"), "1e+308");
+    gives("mean", LINES("-1.7976931348623157e308", "-1.7976931348623157e308", "0", "0"), "-8.988465674311579e+307");
 }
 
 static void integers_do_not_overflow(void **state)
