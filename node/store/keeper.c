@@ -116,7 +116,7 @@ static void say_done(struct worker_job *job)
         free(j);
         return;
     }
-    memmove(k->records, k->records + j->records, k->records_size - j->records);
+    if (j->records) memmove(k->records, k->records + j->records, k->records_size - j->records);
     k->records_size -= j->records;
     k->durable_bytes += j->records;
     k->news = true;
@@ -166,11 +166,10 @@ static void write_said(struct keeper *k)
     j->keeper = k;
     struct writer out = writer_over(j->batches, room * INVENTORY_BATCH_MAX);
     do {
-        const size_t now =
-            renewed ? 0 : records_that_fit(k, j->records);  // 0: tells the others the size of the new inventory
-        inventories_write(&k->inventories, j->records, (struct slice){k->records + j->records, now}, k->room, k->free,
-                          &out);
-        j->records += now;
+        struct slice now = {0};  // no records: tells the others the size of the new inventory, or the free space
+        if (!renewed && k->records_size) now = (struct slice){k->records + j->records, records_that_fit(k, j->records)};
+        inventories_write(&k->inventories, j->records, now, k->room, k->free, &out);
+        j->records += now.size;
     } while (!renewed && j->records < k->records_size && out.capacity - out.size >= INVENTORY_BATCH_MAX);
     j->size = out.size;
     k->announced_free = k->free;
