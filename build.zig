@@ -7,6 +7,7 @@
 //!   zig build images               the GPUs' images into zig-out/images
 //!   zig build aarch64 -Daarch64=D  those of kernels, sums and training as an aarch64 machine runs them (qemu-user); all with MYCEL_FULL=1
 //!   zig build asan|tsan            the same tests under ASan+UBSan (clang) or TSan (Zig)
+//!   zig build asan-program         the whole program under ASan+UBSan, zig-out/tests/mycel-asan
 //!   zig build fuzz                 libFuzzer targets into zig-out/fuzz (clang), tests/fuzz/*.c
 //!   zig build hostile              the attacker of the end-to-end tests, zig-out/tests/hostile
 //!   zig build test:device          what needs a GPU: tests/device (skipped aloud where there is none)
@@ -246,6 +247,7 @@ pub fn build(b: *std.Build) void {
         aarch64(b, b.step("aarch64", "Kernels, sums and training on aarch64, by qemu-user"), sysroot, sources.full(b));
 
     clang.asanTests(b, b.step("asan", "Unit tests under ASan and UBSan"), only, .{ .images = images, .page = live_page }, fake_driver);
+    clang.asanProgram(b, b.step("asan-program", "The program with ASan and UBSan, into zig-out/tests"), &main_sees, .{ .images = images, .page = live_page });
     clang.fuzzers(b, b.step("fuzz", "Build the fuzzers into zig-out/fuzz"), only, .{ .images = images, .page = live_page });
 
     compile_commands.step(b);
@@ -347,9 +349,11 @@ fn programOf(c: *Context, name: []const u8, main: layers.Module, strip: bool) *s
     return exe;
 }
 
+const main_sees = [_][]const u8{ "core", "client", "node", "tools", "sim/lab" };
+
 /// The command line with the daemon.
 pub fn mycel(c: *Context, strip: bool) *std.Build.Step.Compile {
-    const exe = programOf(c, "mycel", .{ .name = "tools/main", .sees = &.{ "core", "client", "node", "tools", "sim/lab" } }, strip);
+    const exe = programOf(c, "mycel", .{ .name = "tools/main", .sees = &main_sees }, strip);
     exe.root_module.addCSourceFile(.{ .file = version.commitSource(c.b), .flags = &.{"-g0"} });
     // For the libraries that `cluster up` brings to a machine.
     if (!c.whole) exe.root_module.addRPathSpecial("$ORIGIN/../lib/mycel/needed");

@@ -1,4 +1,4 @@
-//! ASan+UBSan tests and libFuzzer targets: Debian's clang over the same table (Zig ships neither runtime).
+//! ASan+UBSan tests, the program with both, and libFuzzer targets: Debian's clang over the same table (Zig ships neither runtime).
 const std = @import("std");
 const layers = @import("layers.zig");
 const nearest = @import("only.zig");
@@ -10,7 +10,7 @@ const compiler = "clang-14";
 const sanitizers = [_][]const u8{ "-fsanitize=address,undefined", "-fno-sanitize-recover=all", "-fno-omit-frame-pointer" };
 
 /// Coverage, which leads a fuzzer, is a call for each comparison. No fuzzer's way depends on these, where tests compute most.
-const without_coverage = [_][]const u8{ "hip/cpu/", "sim/", "bench/", "tests/unit/" };
+const without_coverage = [_][]const u8{ "hip/cpu/", "sim/", "bench/", "tests/unit/", "tests/asan_program.c" };
 
 /// Of wide kernels: the same sources are looked at whole as portable code, and UBSan takes minutes here.
 const of_wide = [_][]const u8{ "-fsanitize=address", "-fno-omit-frame-pointer" };
@@ -113,6 +113,13 @@ pub fn asanTests(b: *std.Build, step: *std.Build.Step, only: ?[]const u8, held: 
             step.dependOn(&sources.asTest(b, run).step);
         }
     }
+}
+
+/// zig-out/tests/mycel-asan: the whole program, from the objects of the tests. tests/sanitized_peers.py runs peers of it.
+pub fn asanProgram(b: *std.Build, step: *std.Build.Step, sees: []const []const u8, held: Held) void {
+    var o = Objects{ .b = b, .held = held, .extra = &sanitizers };
+    const result = o.program(&.{ "tools/main/main.c", "tests/asan_program.c" }, sees, &.{});
+    step.dependOn(&b.addInstallFile(result[1], "tests/mycel-asan").step);
 }
 
 /// tests/fuzz/MODULE_*.c says by its name which module (and what it sees) is linked: node_train_x.c node/train.

@@ -1,17 +1,35 @@
 // Any bytes as what a member tells: its report, its row of load, a list to ask, an answer from below, its details.
 #include "core/check.h"
+#include "fuzz/any_signature.h"
+#include "fuzz/input.h"
 #include "node/inspect/details_filter.h"
 #include "node/inspect/load.h"
 #include "node/inspect/report.h"
+
+// A member signs whatever the input makes of its report.
+static void read_report(struct reader in)
+{
+    uint8_t bytes[REPORT_SIZE];
+    char name[DEVICE_NAME_SIZE];
+    struct writer w = writer_over(bytes, sizeof bytes);
+    struct report report = {.lasts_s = 60};
+    static struct core_key key;
+    if (id_is_zero(&key.id) && !sign_start()) key = sign_key_from_seed((uint8_t[CORE_SEED_SIZE]){1});
+    report.member = key.id;
+    report_add(&report, (struct problem){.code = PROBLEM_DEVICE_LOST, .a = device_number("amd:1")});
+    report_write(&w, &report, &key);
+    if (report_read((struct slice){bytes, input_spoil(&in, bytes, w.size, sizeof bytes)}, &report)) return;
+    check(report.count <= REPORT_PROBLEMS && report_same(&report, &report));
+    for (uint32_t i = 0; i < report.count; i++) (void)device_number_name(report.problems[i].a, name);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (!size) return 0;
     const struct slice bytes = {data + 1, size - 1};
     const size_t listed = (size_t)data[0] * LOAD_ENTRY < bytes.size ? (size_t)data[0] * LOAD_ENTRY : bytes.size;
-    struct report report;
     struct load_tree t;
-    (void)!report_read(bytes, &report);
+    read_report(reader_over(bytes.data, bytes.size));
     json_decref(load_row_json(bytes));
     if (!load_tree_open(&t, (struct slice){bytes.data, listed}, (uint64_t[LOAD_SUMS]){1}, (struct slice){0}, 1000, 0)) {
         (void)!load_tree_told(&t, t.children[0].key, (struct slice){bytes.data + listed, bytes.size - listed});

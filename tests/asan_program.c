@@ -1,0 +1,20 @@
+// Definitions that the program has only under the sanitizers (build/clang.zig). A kernel's launcher is the program,
+// too, and must start in the sandbox.
+#include <stddef.h>
+#include <sys/resource.h>
+
+const char version_commit[] = "";
+
+// The sandbox clears the environment, and forbids the ptrace that LeakSanitizer needs. tests/sanitized_peers.py turns
+// it on for all other processes.
+const char *__asan_default_options(void);
+const char *__asan_default_options(void)
+{
+    return "detect_leaks=0";
+}
+
+// Without control groups the sandbox limits memory by RLIMIT_DATA, which counts AddressSanitizer's terabytes of shadow.
+int setrlimit(__rlimit_resource_t resource, const struct rlimit *limit)
+{
+    return resource == RLIMIT_DATA ? 0 : prlimit(0, resource, limit, NULL);
+}

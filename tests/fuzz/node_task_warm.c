@@ -1,0 +1,166 @@
+// Both ends of a warm worker's channel in one peer, which sends to itself. The input says what the program and the
+// worker write, and which false OPEN, DATA and STATE arrive between the true ones. Whatever comes, both read only whole
+// frames, and only the program reads notices.
+#include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "core/check.h"
+#include "fuzz/input.h"
+#include "node/control/control_server.h"
+#include "node/home/self.h"
+#include "node/runtime.h"
+#include "node/task/tasks.h"
+
+enum { NUMBER = 7, EVENTS = 64 };
+
+// The program's end of its socket, or the worker's of its pipes.
+struct outside {
+    int fd;
+    bool gets_notices;
+    uint8_t head[WARM_HEAD];
+    uint32_t head_size, left;  // left: bytes of the present frame
+    uint32_t lasts;
+};
+
+static struct tasks all;
+static struct runtime runtime;
+static struct self self;
+static uint8_t room[WARM_READ_MAX];
+
+static struct warm_channel *find(bool asks)
+{
+    struct warm_channel *c = all.warm.first;
+    while (c && c->asks != asks) c = c->next;
+    return c;
+}
+
+static struct warm_channel *add(bool asks, struct outside *outside)
+{
+    int ends[2];
+    struct warm_channel *c = warm_channel_add(&all, &self.key.id, NUMBER, asks);
+    if (!c || socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends) ||
+        !warm_stream_attach(&c->stream, ends[0], ends[0]))
+        abort();
+    *outside = (struct outside){.fd = ends[1], .gets_notices = asks};
+    c->phase = CHANNEL_WAITING;
+    return c;
+}
+
+// Its worker runs, and never loses its turn.
+static void add_lender(struct outside *worker)
+{
+    static struct task task = {.all = &all};
+    static struct task_part part = {.task = &task, .stage = PART_RUNNING, .began_ms = UINT64_MAX / 2};
+    struct warm_channel *c = add(false, worker);
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, c->steer)) abort();
+    c->part = &part;
+    c->phase = CHANNEL_RUNNING;
+    c->seconds = c->idle_s = 60;
+    warm_channel_say(c, WARM_WAITS, 1);
+    warm_channel_say(c, WARM_STARTED, 0);
+}
+
+static void drain(struct outside *o)
+{
+    for (ssize_t n; (n = read(o->fd, room, sizeof room)) > 0;) {
+        for (size_t at = 0, step; at < (size_t)n; at += step) {
+            step = !o->left ? 1 : o->left < (size_t)n - at ? o->left : (size_t)n - at;
+            if (o->left)
+                o->left -= (uint32_t)step;
+            else
+                o->head[o->head_size++] = room[at];
+            if (o->head_size < WARM_HEAD) continue;
+            struct reader r = reader_over(o->head, WARM_HEAD);
+            o->left = read_u32(&r);
+            o->head_size = 0;
+            o->lasts += o->head[4] == WARM_LAST;
+            check(o->left <= WARM_FRAME_MAX - WARM_HEAD && o->head[4] <= (o->gets_notices ? WARM_NOTICE : WARM_NOTE));
+        }
+    }
+}
+
+// Up to four frames, of which the last is a LAST one.
+static struct slice make_frames(struct reader *in)
+{
+    struct writer w = writer_over(room, sizeof room);
+    for (int left = read_u8(in) % 4; left >= 0; left--) {
+        const uint32_t size = (uint32_t)(input_number(in, 3) % (WARM_FRAME_MAX - WARM_HEAD + 1));
+        write_u32(&w, size);
+        write_u8(&w, left ? read_u8(in) % WARM_NOTICE : WARM_LAST);
+        memset(room + w.size, 0xff, size);
+        w.size += size;
+    }
+    return (struct slice){room, input_spoil(in, room, w.size, sizeof room)};
+}
+
+static void send_false(struct reader *in, uint8_t how)
+{
+    const bool asks = how & 8;  // the sender
+    const struct warm_channel *to = find(!asks);
+    struct message m = {.type = how & 16 ? MESSAGE_WORKER_STATE : how & 32 ? MESSAGE_WORKER_OPEN : MESSAGE_WORKER_DATA};
+    uint64_t n[5];
+    for (size_t i = 0; i < sizeof n / sizeof *n; i++) n[i] = input_number(in, 0);
+    if (m.type == MESSAGE_WORKER_STATE) {
+        m.worker_state = (struct message_worker_state){NUMBER + n[0], asks, WARM_WAITS + n[1], n[2]};
+        m.bulk = input_bytes(in, WARM_TEXT);
+    } else if (m.type == MESSAGE_WORKER_DATA) {
+        m.worker_data = (struct message_worker_data){NUMBER + n[0], asks, (to ? to->received : 0) + 1 + n[1], n[2]};
+        m.bulk = make_frames(in);
+    } else {
+        m.worker_open = (struct message_worker_open){.number = n[0],
+                                                     .cpus = n[1],
+                                                     .memory = n[2],
+                                                     .seconds = 1 + n[3],
+                                                     .idle_s = n[4],
+                                                     .folders = input_bytes(in, 255)};
+        memcpy(room, TASK_KERNEL_WORD, sizeof TASK_KERNEL_WORD);
+        m.bulk = (struct slice){room, input_spoil(in, room, sizeof TASK_KERNEL_WORD, TASK_PROGRAM_MAX)};
+    }
+    void *bulk = memcpy(malloc(m.bulk.size), m.bulk.size ? m.bulk.data : room, m.bulk.size);  // nothing lies behind it
+    m.bulk.data = bulk;
+    (void)!warm_message(&all, &self.key.id, &m);
+    free(bulk);
+}
+
+static void turn(void)
+{
+    struct warm_channel *lender = find(false);
+    if (lender && lender->phase == CHANNEL_ENDING) lender->part = NULL;  // its process has ended
+    warm_tick(&all);
+    warm_ready(&all);
+    warm_tick(&all);
+    for (const struct warm_channel *c = all.warm.first; c; c = c->next)
+        check(c->stream.credit <= WARM_WINDOW && c->stream.pending_size <= WARM_WINDOW + 3 * (size_t)WARM_FRAME_MAX);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static struct control_server control = {.pools[SESSION_PROGRAMS].most = CONTROL_PROGRAMS_MAX};
+    static struct node_options options;
+    struct reader in = reader_over(data, size);
+    struct outside ends[2];  // the program and the worker
+    signal(SIGPIPE, SIG_IGN);
+    self.options = &options;
+    runtime.now_ms = 1000;
+    // A peer that stops refuses every valid OPEN, so no sandbox starts.
+    all = (struct tasks){.stopping = true, .rt = &runtime, .self = &self, .control = &control};
+    (void)add(true, &ends[0]);
+    add_lender(&ends[1]);
+    for (uint32_t i = 0; i < EVENTS && (i < 2 || in.at < in.size); i++) {
+        const uint8_t how = read_u8(&in);
+        const struct slice frames = how % 8 < 3 ? make_frames(&in) : (struct slice){0};
+        if (frames.size) (void)!write(ends[(i + how / 8) % 2].fd, frames.data, frames.size);
+        if (how % 8 == 3) runtime.now_ms += (uint64_t)read_u8(&in) << how / 8 % 16;
+        if (how % 8 == 4 && how > 200) (void)shutdown(ends[how / 8 % 2].fd, SHUT_RDWR);
+        if (how % 8 > 4) send_false(&in, how);
+        turn();
+        for (int k = 0; k < 2 && !(how & 64); k++) drain(&ends[k]);
+    }
+    check(size > 0 || (ends[0].lasts == 1 && ends[1].lasts == 1));  // without a change a call gets its answer
+    warm_close(&all);
+    for (int k = 0; k < 2; k++) close(ends[k].fd);
+    return 0;
+}
