@@ -5,8 +5,9 @@
     MYCEL_PROGRAM=PREFIX/bin/mycel pip wheel ./python       with a program that is built already
     python3 python/wheel_builder.py PREFIX FOLDER [ARCH]    the same of what is built already, as build/package/portable.sh does
 
-The wheel is for any Python 3 and glibc 2.28, and the same sources give the same bytes. A program that is compiled here needs this machine's
-libraries, and the wheel's tag says so. If it can't be compiled, the wheel has the rest, and the reason in mycel/NOT_BUILT.
+The wheel is for any Python 3 and glibc 2.28, and the same sources give the same bytes. If its program or library needs further libraries or
+a newer glibc, as a program that is compiled here does, its tag is for this machine alone (PEP 600).
+If the program can't be compiled, the wheel has the rest, and the reason in mycel/NOT_BUILT.
 """
 import base64
 import contextlib
@@ -142,12 +143,22 @@ def _given_program() -> pathlib.Path | None:
     return pathlib.Path(path) if (path := os.environ.get("MYCEL_PROGRAM")) else None
 
 
-def _tag(machine: str) -> str:
-    return f"py3-none-manylinux_{GLIBC[0]}_{GLIBC[1]}_{machine}"
+def _runs_anywhere(file: pathlib.Path) -> bool:
+    """It needs no library but glibc's own, and no version of a symbol after GLIBC."""
+    elf = runpy.run_path(str(HERE / "mycel" / "_elf.py"))
+    header = elf["header"](file)
+    if not header or not all(map(elf["GLIBC"].match, header.needed)):
+        return False
+    return all(re.fullmatch(r"GLIBC_[\d.]+", name) and tuple(map(int, name[6:].split(".")[:2])) <= GLIBC for name in header.versions)
 
 
-def _pack(folder: pathlib.Path, tag: str, library: pathlib.Path, program: pathlib.Path | None, advice: str = "") -> str:
-    project = _project()
+def _tag(machine: str, *files: pathlib.Path | None) -> str:
+    portable = all(_runs_anywhere(file) for file in files if file)
+    return f"py3-none-manylinux_{GLIBC[0]}_{GLIBC[1]}_{machine}" if portable else f"py3-none-linux_{machine}"
+
+
+def _pack(folder: pathlib.Path, machine: str, library: pathlib.Path, program: pathlib.Path | None, advice: str = "") -> str:
+    project, tag = _project(), _tag(machine, library, program)
     stem = _stem(project)
     name = f"{stem}-{tag}.whl"
     wheel = _Wheel(folder / name)
@@ -170,12 +181,12 @@ def build_wheel(wheel_directory: str, config_settings: Any = None, metadata_dire
     with tempfile.TemporaryDirectory() as folder:
         library = pathlib.Path(folder) / "libmycel.so.1"
         _compile(library)
-        tag, program, advice = _tag(platform.machine()), _given_program(), ""
+        program, advice = _given_program(), ""
         if not program and (reason := _build_program(pathlib.Path(folder))):
             _say(advice := _advice(reason))
         elif not program:
-            tag, program = f"py3-none-linux_{platform.machine()}", pathlib.Path(folder, "bin", "mycel")
-        return _pack(pathlib.Path(wheel_directory), tag, library, program, advice)
+            program = pathlib.Path(folder, "bin", "mycel")
+        return _pack(pathlib.Path(wheel_directory), platform.machine(), library, program, advice)
 
 
 def prepare_metadata_for_build_wheel(metadata_directory: str, config_settings: Any = None) -> str:
@@ -183,7 +194,7 @@ def prepare_metadata_for_build_wheel(metadata_directory: str, config_settings: A
     project = _project()
     folder = pathlib.Path(metadata_directory) / f"{_stem(project)}.dist-info"
     folder.mkdir()
-    for name, data in _information(project, _tag(platform.machine()), _given_program()).items():
+    for name, data in _information(project, _tag(platform.machine(), _given_program()), _given_program()).items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_bytes(data)
     return folder.name
@@ -197,5 +208,5 @@ if __name__ == "__main__":
     if len(sys.argv) not in (3, 4):
         raise SystemExit("wheel_builder.py PREFIX FOLDER [ARCH]")
     prefix = pathlib.Path(sys.argv[1])
-    print(_pack(pathlib.Path(sys.argv[2]), _tag(sys.argv[3] if len(sys.argv) > 3 else platform.machine()), prefix / "lib" / "libmycel.so.1",
+    print(_pack(pathlib.Path(sys.argv[2]), sys.argv[3] if len(sys.argv) > 3 else platform.machine(), prefix / "lib" / "libmycel.so.1",
                 prefix / "bin" / "mycel"))

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 MAGIC = b"\x7fELF\x02\x01"  # 64 bits, little-endian
 PT_LOAD, PT_DYNAMIC = 1, 2
-DT_NEEDED, DT_STRTAB, DT_RPATH, DT_RUNPATH = 1, 5, 15, 29
+DT_NEEDED, DT_STRTAB, DT_RPATH, DT_RUNPATH, DT_VERNEED, DT_VERNEEDNUM = 1, 5, 15, 29, 0x6ffffffe, 0x6fffffff
 # These work only with the loader and the configuration of their own machine.
 GLIBC = re.compile(r"ld-|libnss_|lib(c|m|mvec|dl|rt|util|resolv|pthread|anl)\.so")
 
@@ -22,6 +22,20 @@ class Header(NamedTuple):
     loaded_bytes: int  # the rest of the file is for debuggers
     needed: list[str]
     folders: list[str]  # RPATH and RUNPATH
+    versions: list[str]  # of the symbols that it needs, such as GLIBC_2.28
+
+
+def _versions(data: mmap.mmap, at: int, libraries: int) -> list[int]:
+    """Places of their names among the texts: a list of Elf64_Verneed, each with one of Elf64_Vernaux."""
+    names = []
+    for _ in range(libraries):
+        count, step, following = struct.unpack_from("<2xH4xII", data, at)
+        inner = at
+        for _ in range(count):
+            name, step = struct.unpack_from("<8xII", data, inner := inner + step)
+            names.append(name)
+        at += following
+    return names
 
 
 def _parse(data: mmap.mmap) -> Header:
@@ -29,19 +43,23 @@ def _parse(data: mmap.mmap) -> Header:
     segments = [struct.unpack_from("<I4xQQ8xQ", data, table + k * size) for k in range(count)]  # type, offset, address, bytes
     entries = [entry for kind, offset, _, length in segments if kind == PT_DYNAMIC
                for entry in struct.iter_unpack("<qQ", data[offset:offset + length])]
-    texts = [offset + value - address for tag, value in entries if tag == DT_STRTAB
-             for kind, offset, address, length in segments if kind == PT_LOAD and address <= value < address + length]
+    places = {tag: offset + value - address for tag, value in entries if tag in (DT_STRTAB, DT_VERNEED)
+              for kind, offset, address, length in segments if kind == PT_LOAD and address <= value < address + length}
+
+    def text(at: int) -> str:
+        return os.fsdecode(data[places[DT_STRTAB] + at:data.find(b"\0", places[DT_STRTAB] + at)])
 
     def read(*tags: int) -> list[str]:
-        return [os.fsdecode(data[texts[0] + value:data.find(b"\0", texts[0] + value)]) for tag, value in entries if tag in tags]
+        return [text(value) for tag, value in entries if tag in tags]
 
+    versions = _versions(data, places.get(DT_VERNEED, 0), dict(entries).get(DT_VERNEEDNUM, 0))
     return Header(machine, max(table + count * size, *(offset + length for _, offset, _, length in segments)), read(DT_NEEDED),
-                  [folder for line in read(DT_RPATH, DT_RUNPATH) for folder in line.split(":") if folder])
+                  [folder for line in read(DT_RPATH, DT_RUNPATH) for folder in line.split(":") if folder], list(map(text, versions)))
 
 
 def header(path: pathlib.Path) -> Header | None:
     """None: it is no such file."""
-    with contextlib.suppress(OSError, ValueError, TypeError, IndexError, struct.error), open(path, "rb") as file:
+    with contextlib.suppress(OSError, ValueError, TypeError, LookupError, struct.error), open(path, "rb") as file:
         with mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as data:
             return _parse(data) if data[:len(MAGIC)] == MAGIC else None
     return None

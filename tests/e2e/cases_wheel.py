@@ -9,7 +9,7 @@ import zipfile
 from harness import GUARD, ROOT, Skipped, World, case, equal, expect
 
 COVERS = ("python",)
-LONG_CASES = ("program_from_a_repository",)
+LONG_CASES = ("a_wheel_is_manylinux_only_if_it_is", "program_from_a_repository")
 TOOLS = os.path.join(ROOT, ".venv", "bin")  # zig.sh and build/setup.sh fill it
 PROGRAM = """
 import mycel
@@ -43,6 +43,7 @@ def package_from_a_wheel(world: World) -> None:
         raise Skipped("no .venv here: the wheel is NOT checked")
     prefix = os.path.dirname(os.path.dirname(os.path.realpath(world.binary)))
     wheel = run(world, sys.executable, f"{ROOT}/python/wheel_builder.py", prefix, world.folder).strip()
+    expect("-py3-none-linux_" in wheel, f"{wheel} claims to run anywhere, but its program needs this machine's libraries")
     with zipfile.ZipFile(world.path(wheel)) as file:
         expect({"mycel/py.typed", "mycel/libmycel.so.1", "mycel/torch/diloco.py"} <= set(file.namelist()), file.namelist())
         about = "-".join(wheel.split("-")[:2]) + ".dist-info"
@@ -63,6 +64,19 @@ def package_from_a_wheel(world: World) -> None:
             run(world, f"{TOOLS}/mypy", "--strict", "--python-executable", f"{place}/python", program)
     finally:
         run(world, f"{place}/mycel", "down", **home)
+
+
+@case
+def a_wheel_is_manylinux_only_if_it_is(world: World) -> None:
+    """The tag follows the glibc that the program needs."""
+    source = world.file("main.c", "int main(void) { return 0; }\n")  # its __libc_start_main has a new version in glibc 2.34
+    for glibc, tag in (("2.28", "manylinux_2_28"), ("2.34", "linux")):
+        for folder in ("bin", "lib"):
+            os.makedirs(world.path(glibc, folder))
+        run(world, f"{ROOT}/zig.sh", "cc", "-target", f"x86_64-linux-gnu.{glibc}", source, "-o", f"{glibc}/bin/mycel", HOME=os.path.expanduser("~"))
+        os.link(world.path(glibc, "bin", "mycel"), world.path(glibc, "lib", "libmycel.so.1"))
+        wheel = run(world, sys.executable, f"{ROOT}/python/wheel_builder.py", glibc, glibc, "x86_64").strip()
+        expect(wheel.endswith(f"-py3-none-{tag}_x86_64.whl"), f"{wheel} for glibc {glibc}")
 
 
 def install_from_repository(world: World, **more: str) -> str:
