@@ -11,6 +11,7 @@ import socket
 import struct
 import subprocess
 import sys
+import time
 import weakref
 from collections.abc import Iterator
 from typing import Any
@@ -56,7 +57,7 @@ os.register_at_fork(after_in_child=_after_fork)
 
 @functools.cache
 def _sources() -> dict[str, bytes]:
-    return {name: pathlib.Path(__file__).with_name(f"_{name}.py").read_bytes() for name in ("worker", "values", "fold")}
+    return {name: pathlib.Path(__file__).with_name(f"_{name}.py").read_bytes() for name in ("worker", "values", "fold", "labels")}
 
 
 def greeting(files: dict[str, tuple[bytes, int]], path: list[str], sandboxed: bool) -> bytes:
@@ -74,6 +75,7 @@ class Worker:
         self.socket.setblocking(False)
         _sockets.update((self.socket, self.other_end))
         self.process: subprocess.Popen[bytes] | None = None
+        self.made_ns = time.time_ns()  # by the clock of files
         self.since = now  # its latest answer, or the first of its open calls
         self.waits = self.started = self.ready = False  # for a slot; has one; has answered the greeting
         self.recalled = False  # the calls behind the present one

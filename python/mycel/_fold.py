@@ -122,10 +122,11 @@ class Total:
             return self.integers[key]
         exact = self.integers.get(key, 0) * UNIT + self.floats.get(key, 0)
         try:
-            rounded = exact / UNIT
+            return exact / UNIT / (self.counts[key] if self.op == "mean" else 1)
         except OverflowError:
-            rounded = math.inf if exact > 0 else -math.inf
-        return rounded / self.counts[key] if self.op == "mean" else rounded
+            if self.op == "mean":  # as exact_read_mean in gossip/reduce/exact.c
+                return exact / (UNIT << 64) / self.counts[key] * 2.0**64
+            return math.inf if exact > 0 else -math.inf
 
     def result(self, inputs: list[Any]) -> Any:
         """Adding 0 makes 0.0 of -0.0, since an exact zero has no sign."""
@@ -142,14 +143,14 @@ class Total:
         return numbers[""] if self.shape == "number" else [numbers[str(at)] for at in range(self.shape)]
 
 
-def fold(load: Callable[..., Any], op: str, first: int, calls: list[Any]) -> tuple[int | None, str | None]:
+def fold(load: Callable[..., Any], flatten: Callable[[Any, str, bool], Any], op: str, first: int, calls: list[Any]) -> tuple[int | None, str | None]:
     """Returns the place of an input whose call failed, and its traceback; or None and the total, which is None for unusual results."""
     total = Total(op)
     try:
         for place, call in enumerate(calls, first):
             try:
                 function, arguments, _ = load(*call)
-                result = function(*arguments)
+                result = flatten(function(*arguments), op, place == 0)
             except BaseException as error:
                 import traceback
                 return place, "".join(traceback.format_exception(type(error), error, error.__traceback__ and error.__traceback__.tb_next))

@@ -127,7 +127,7 @@ def _of_statement(statement: ast.AST, package: str) -> Uses:
 
 
 @functools.lru_cache(1024)
-def _of_file(path: pathlib.Path, package: str, changed_ns: int) -> dict[str, Uses]:
+def _of_file(path: pathlib.Path, package: str, state: tuple[int, int]) -> dict[str, Uses]:
     """By the names of its functions and classes; "" is the top level."""
     found: dict[str, Uses] = {}
     try:
@@ -165,5 +165,6 @@ def _files_of(module: str, tops: list[pathlib.Path]) -> list[dict[str, Uses]]:
         path = top.joinpath(*parts[1:depth])
         for file, package in ((path / "__init__.py", parts[:depth]), (path.with_suffix(".py"), parts[:depth - 1])):
             if all(map(str.isidentifier, parts[:depth])) and file.is_file():
-                found.append(_of_file(file, ".".join(package), file.stat().st_mtime_ns))
+                state = file.stat()
+                found.append(_of_file(file, ".".join(package), (state.st_ino, state.st_ctime_ns)))
     return found

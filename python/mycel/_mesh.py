@@ -228,9 +228,9 @@ class Mesh:
                    cpus: int | None = None, memory: int | str | None = None, gpu: bool = False, packages: Iterable[str] = ()) -> Any:
         """The total of `function(x)` for all inputs, added up inside the mesh: the results themselves never come here.
 
-        A result is a number, a list or an array of numbers, or a dict of these by texts, whose keys are merged. `op` is "sum", "mean", "min" or
-        "max", by element; "top:K" and "bottom:K" give the best K as a list of `(value, input)`. Sums are exact, as those of `math.fsum`.
-        A call that fails raises TaskError. The rest is as for `map` with `here=0`.
+        A result is a number, a list or an array of numbers, a Series, DataFrame or named tuple, or a dict of these by texts. Keys and labels
+        are merged. `op` is "sum", "mean", "min" or "max", by element; "top:K" and "bottom:K" give the best K as a list of `(value, input)`.
+        Sums are exact, as those of `math.fsum`. A call that fails raises TaskError. The rest is as for `map` with `here=0`.
         """
         return _reduce.run(self.executor(cpus=cpus, memory=memory, gpu=gpu, packages=packages), function, list(inputs), op)
 

@@ -81,6 +81,7 @@ def named(packages: str | Iterable[str]) -> tuple[str, ...]:
     """The modules that a user's `packages=` means: each is called as for `import`, or as for pip."""
     modules: list[str] = []
     for name in [packages] if isinstance(packages, str) else packages:
+        _notice_installers()
         if not isinstance(name, str):
             raise UsageError(f"packages takes names, such as ['numpy'], not {name!r}")
         found = [name] if _top(name) in sys.stdlib_module_names or _top(name).isidentifier() and _locate(_top(name)) else _installed_by(name)
@@ -92,6 +93,7 @@ def named(packages: str | Iterable[str]) -> tuple[str, ...]:
 
 def needed(*pickles: bytes, packages: Iterable[str] = ()) -> dict[str, list[pathlib.Path]]:
     """Files and folders of each package, by its name. The first two pickles are those of the functions and of the first input."""
+    _notice_installers()
     search = _imports.Search()
     for pickled in pickles:
         search.add(_imports.of_pickle(pickled))
@@ -101,7 +103,7 @@ def needed(*pickles: bytes, packages: Iterable[str] = ()) -> dict[str, list[path
     while new := set(filter(_is_sent, map(_top, search.modules))) - places.keys():
         for name in new:
             tops = places[name] = _locate(name)
-            if tops and _is_installed(tops[0]):
+            if tops and is_installed(tops[0]):
                 places[name] = [*tops, *_beside(name, tops[0].parent)]
                 search.modules |= _required_by(name)
             elif tops:
@@ -112,6 +114,22 @@ def needed(*pickles: bytes, packages: Iterable[str] = ()) -> dict[str, list[path
 
 
 # ---- what installers recorded ----
+
+_records: list[tuple[str, int]] = []
+
+
+def _notice_installers() -> None:
+    """Drops what is known of installed packages if pip has run since, as it may in a notebook."""
+    records = []
+    for folder in sys.path:
+        with contextlib.suppress(OSError), os.scandir(folder or ".") as entries:
+            records += [(entry.path, entry.stat().st_mtime_ns) for entry in entries if entry.name.endswith((".dist-info", ".egg-info"))]
+    if records != _records:
+        _records[:] = records
+        importlib.invalidate_caches()
+        for known in (_distributions, _required_by, _object):
+            known.cache_clear()
+
 
 @functools.cache
 def _distributions() -> Mapping[str, list[str]]:
@@ -141,7 +159,7 @@ def _beside(name: str, folder: pathlib.Path) -> list[pathlib.Path]:
     return [path for stem in sorted(stems) for pattern in (f"{stem}.libs", f"{stem}-*.dist-info") for path in sorted(folder.glob(pattern))]
 
 
-def _is_installed(top: pathlib.Path) -> bool:
+def is_installed(top: pathlib.Path) -> bool:
     """By pip or conda, also by `pip install --target`."""
     return top.parent.name in INSTALLED or any(top.parent.glob("*.dist-info")) and bool(_beside(_top(top.name), top.parent))
 
@@ -152,13 +170,13 @@ def _walk(top: pathlib.Path) -> Iterator[pathlib.Path]:
     if top.is_file():
         yield top
     # A folder of yours without __init__.py may be any folder, with data and secrets in it.
-    bare = top.is_dir() and top.suffix not in (".libs", ".dist-info") and not any(top.glob("__init__.*")) and not _is_installed(top)
+    bare = top.is_dir() and top.suffix not in (".libs", ".dist-info") and not any(top.glob("__init__.*")) and not is_installed(top)
     for folder, folders, names in os.walk(top):
         folders[:] = sorted(name for name in folders if name not in LEFT_OUT and not (bare and not name.isidentifier()))
         yield from (pathlib.Path(folder, name) for name in sorted(names) if (name.endswith(CODE) if bare else not name.endswith(LEFT_OUT[1:])))
 
 
-def _files(tops: list[pathlib.Path]) -> Files:
+def files_of(tops: list[pathlib.Path]) -> Files:
     return {path.relative_to(top.parent): path for top in reversed(tops) for path in _walk(top) if path.is_file()}
 
 
@@ -180,11 +198,12 @@ def _compiled(path: pathlib.Path) -> bytes | None:
         return None
     data, state = path.read_bytes(), source.stat()
     same = b"".join(int(number & 0xffffffff).to_bytes(4, "little") for number in (0, int(state.st_mtime), state.st_size))
-    return data[:4] + UNCHECKED + data[16:] if data[4:16] == same else None
+    current = data[4:16] == same and path.stat().st_mtime_ns >= state.st_mtime_ns  # the header's time has whole seconds
+    return data[:4] + UNCHECKED + data[16:] if current else None
 
 
-def place(files: Files, folder: pathlib.Path) -> None:
-    """Puts them into the folder, by hard links where that works."""
+def place(files: Files, folder: pathlib.Path, link: bool = True) -> None:
+    """Puts them into the folder, by hard links where that works. A link counts as a change of its file (mycel/_sources.py)."""
     for name, source in files.items():
         target = folder / name
         data = _compiled(source) if source.suffix == ".pyc" else b""
@@ -195,7 +214,7 @@ def place(files: Files, folder: pathlib.Path) -> None:
             target.write_bytes(data)
             continue
         try:
-            os.link(source.resolve(), target)  # the store leaves symbolic links out
+            (os.link if link else shutil.copy)(source.resolve(), target)  # the store leaves symbolic links out
         except OSError:
             shutil.copy(source, target)
 
@@ -206,19 +225,19 @@ _storing = threading.Lock()
 
 
 def name_in_store(package: str, files: Files, more: str = "") -> str:
-    """A name that tells the files' content."""
+    """A name that changes with the files. Their places count, too: Nix and container images give all files one time."""
     digest = hashlib.sha256(f"{sys.implementation.cache_tag}{more}".encode())
     for name, path in sorted(files.items()):
         if path.suffix != ".pyc":
             state = path.stat()
-            digest.update(os.fsencode(f"{name}\0{state.st_size}\0{state.st_mtime_ns}\0"))
+            digest.update(os.fsencode(f"{name}\0{path}\0{state.st_ino}\0{state.st_size}\0{state.st_mtime_ns}\0"))
     return f"python-{package}-{digest.hexdigest()[:12]}"
 
 
 @functools.cache
 def _object(package: str, *tops: pathlib.Path) -> tuple[str, Files]:
-    """The name of an installed package, which doesn't change while it is in use, and its files; "": it is too small for the store."""
-    files = _files(list(tops))
+    """The name of an installed package, which only an installer changes, and its files; "": it is too small for the store."""
+    files = files_of(list(tops))
     if laid_out := _with_libraries(files, tops[0].parent):
         return name_in_store(package, laid_out), laid_out
     size = sum(path.stat().st_size for path in files.values() if path.suffix != ".pyc")
@@ -248,12 +267,12 @@ def send(mesh: "Mesh", program: list[str], packages: dict[str, list[pathlib.Path
     folder.mkdir()
     hashes: list[str] = []
     for package, tops in packages.items():
-        name, files = _object(package, *tops) if _is_installed(tops[0]) else ("", {})
+        name, files = _object(package, *tops) if is_installed(tops[0]) else ("", {})
         if name and len(hashes) < MOST:
             try:
                 hashes.append(store(mesh, program, name, functools.partial(place, files)))
                 continue
             except Error as error:
                 log.info("%s goes along with each call: %s", package, error)
-        place(_files(tops), folder)
+        place(files_of(tops), folder, link=False)
     return hashes

@@ -30,7 +30,7 @@ from mycel._calls import Call, Job, Needs, Packer, settle
 from mycel._channel import EXCEEDED, EXITED, LOST, REFUSED, STARTED, STATE, WAITS, Worker
 from mycel._parts import Parts
 from mycel._tasks import TaskError, ending, log
-from mycel._worker import ANSWER, LAST, NOTE, RAN, RETURNED
+from mycel._worker import ANSWER, IMPORTED, LAST, NOTE, RAN, RETURNED
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
@@ -161,9 +161,10 @@ class Pool:
     # ---- calls ----
 
     def _accept(self, job: Job, calls: list[Call]) -> None:
-        if self._recruiter.sources.changed():
-            self._edition += 1
-            self._recruiter.note_change()
+        # A caller that has all its results may have changed a file just now. One in a stream of calls can't know which of them would see that.
+        streaming = job in self._jobs or any(call.job is job for worker in self.workers.values() for call in worker.open.values())
+        if self._recruiter.sources.changed(thorough=not streaming):
+            self._outdate_workers()
         for call in calls:
             self._recruiter.note(call)
         now = time.monotonic()
@@ -172,6 +173,11 @@ class Pool:
         job.queue += calls
         self._dispatch()
         self._review_at = min(self._review_at, now + (0 if job.queue and not (self.serving and self._recruiter.environment) else REVIEW_SECONDS))
+
+    def _outdate_workers(self) -> None:
+        self._edition += 1
+        self._recruiter.note_change()
+        self.review_soon()
 
     def _enlist(self, job: Job, now: float) -> None:
         if job not in self._jobs:
@@ -300,6 +306,9 @@ class Pool:
             for kind, data in worker.receive():
                 if kind == LAST:
                     self._take_answer(worker, data)
+                elif kind == NOTE and data[:1] == bytes([IMPORTED]) and not worker.lender:
+                    if worker.edition == self._edition and self._recruiter.sources.watch_imported(os.fsdecode(data[1:]), worker.made_ns):
+                        self._outdate_workers()
                 elif kind == NOTE:
                     _show(worker, data)
                 elif not self._take_notice(worker, data):

@@ -1,12 +1,9 @@
 """Recruiting of warm workers: which members are asked for one, and the packages that they start with. The pool's thread; whatever waits for the
 peer or the disk is an errand, which another thread runs."""
-import contextlib
 import dataclasses
 import os
 import pathlib
 import socket
-import sys
-import sysconfig
 import tempfile
 import time
 from collections.abc import Callable
@@ -15,6 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from mycel import _interpreter, _packages, _tasks
 from mycel._calls import Call, Needs
 from mycel._channel import BOOT, EXCEEDED, EXITED, Worker, greeting
+from mycel._sources import Sources
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
@@ -54,45 +52,6 @@ class Lender:
     pause: float = 0.0
 
 
-class Sources:
-    """Times of the files of your own modules, to notice that one has changed. Looking takes a twentieth of the time at most."""
-
-    def __init__(self) -> None:
-        self._times: dict[str, tuple[int, int]] = {}
-        self._modules: set[str] = set()
-        self._count = 0
-        self._due = 0.0
-        self._others = tuple(os.path.join(one, "") for one in (sysconfig.get_path("stdlib"), os.path.dirname(__file__)))
-
-    @staticmethod
-    def _time(file: str) -> tuple[int, int]:
-        try:
-            state = os.stat(file)
-        except OSError:
-            return 0, 0
-        return state.st_mtime_ns, state.st_size
-
-    def watch(self, file: str) -> None:
-        if file not in self._times and not file.startswith(self._others) and _packages.INSTALLED.isdisjoint(file.split(os.sep)):
-            self._times[file] = self._time(file)
-
-    def changed(self) -> bool:
-        if time.monotonic() < self._due:
-            return False
-        if len(sys.modules) != self._count:
-            modules = sys.modules.copy()
-            self._count = len(modules)
-            for name in modules.keys() - self._modules - {"__main__"}:
-                with contextlib.suppress(AttributeError):  # a lazy module would load itself for `getattr`
-                    if isinstance(file := object.__getattribute__(modules[name], "__file__"), str):
-                        self.watch(file)
-            self._modules.update(modules)
-        began = time.thread_time()
-        times, self._times = self._times, {file: self._time(file) for file in self._times}
-        self._due = time.monotonic() + 20 * (time.thread_time() - began)
-        return times != self._times
-
-
 class Recruiter:
     """`environment` is None while it must be made anew. `failed` gets the reason why no member can be asked, and `ended` a worker that wasn't."""
 
@@ -127,6 +86,7 @@ class Recruiter:
         self._outdate()
 
     def note_change(self) -> None:
+        self.sources.forget()
         self._changes += 1
         self._outdate()
 
@@ -140,6 +100,9 @@ class Recruiter:
         packages = {name: tops for name, tops in before.items() if tops[0].exists()} | _packages.needed(*pickles, packages=named)
         if self.latest and packages == before and not changed:
             return self.latest
+        for tops in packages.values():
+            for top in tops:
+                self.sources.watch(top)
         with tempfile.TemporaryDirectory(prefix="mycel-packages-") as folder:
             stored = _packages.send(self._mesh, _tasks.command_line(self._mesh), packages, pathlib.Path(folder, "packages"))
             files = {f"call/{path.relative_to(folder)}": (path.read_bytes(), path.stat().st_mode & 0o777 | 0o644)
@@ -157,10 +120,6 @@ class Recruiter:
             if isinstance(made, BaseException):
                 self._fail(made)
                 return
-            for top in (top for tops in made.packages.values() for top in tops if made is not self.latest):
-                if _packages.INSTALLED.isdisjoint(top.parts):
-                    for file in top.rglob("*.py") if top.is_dir() else [top]:
-                        self.sources.watch(str(file))
             kept = [one for one in self._pickles[:count] if len(one) < KEPT_MOST][-MARKS_MOST // 100:]
             self._pickles[:count], self._searched = kept, len(kept)
             self.latest, self._changes_sent = made, changes

@@ -10,6 +10,7 @@ from mycel._calls import Call, Future, settle
 from mycel._errors import UsageError
 from mycel._executor import Executor
 from mycel._fold import Total, Unusual
+from mycel._labels import restore
 from mycel._recruiter import LEVEL
 from mycel._tasks import Task, TaskError, ending, lines, log
 
@@ -25,11 +26,9 @@ LOOK_SECONDS = 0.1
 class Reduction(Task):
     """All calls share the future `total`, so the first one that fails settles it. It is its own listener."""
 
-    worker = (*Task.worker, "value")
-
     def __init__(self, executor: Executor, function: Callable[[Any], Any], inputs: list[Any], op: str) -> None:
         self.inputs, self.ranks, self.flags = inputs, ":" in op, ("--reduce", op)
-        self.total = Future()
+        self.worker, self.total = (*Task.worker, "value", op), Future()
         packed = executor.pickle(function)
         super().__init__(executor.mesh, [[executor.pool.packer.call(executor.job, self.total, (function, (one,), {}), packed)] for one in inputs], self)
 
@@ -144,9 +143,7 @@ def _by_workers(executor: Executor, function: Callable[[Any], Any], inputs: list
         raise TaskError(f"a member gave no valid total: {error}") from None
 
 
-def run(executor: Executor, function: Callable[[Any], Any], inputs: list[Any], op: str) -> Any:
-    if not 0 < len(inputs) <= INPUTS_MOST:
-        raise UsageError(f"map_reduce takes 1 to {INPUTS_MOST} inputs, not {len(inputs)}")
+def _total(executor: Executor, function: Callable[[Any], Any], inputs: list[Any], op: str) -> Any:
     known = re.fullmatch(r"sum|mean|min|max|(?:top|bottom):([1-9][0-9]*)", op)  # the task says what is wrong with others
     members = executor.mesh.members()
     if known and int(known[1] or 0) <= BEST_MOST and members[0].level >= LEVEL:
@@ -158,3 +155,13 @@ def run(executor: Executor, function: Callable[[Any], Any], inputs: list[Any], o
             if executor.unfinished():
                 executor.abort()
     return by_task(executor, function, inputs, op)
+
+
+def run(executor: Executor, function: Callable[[Any], Any], inputs: list[Any], op: str) -> Any:
+    if not 0 < len(inputs) <= INPUTS_MOST:
+        raise UsageError(f"map_reduce takes 1 to {INPUTS_MOST} inputs, not {len(inputs)}")
+    total = _total(executor, function, inputs, op)
+    try:
+        return restore(total)
+    except (ValueError, TypeError, LookupError, OverflowError, RecursionError) as error:
+        raise TaskError(f"the results can't be merged: {error}") from None

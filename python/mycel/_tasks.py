@@ -121,9 +121,8 @@ class Task:
         (call / "id").write_bytes(os.urandom(16))  # the same command with the same files would go on with an earlier task
         (call / "inputs").write_bytes(b"".join(items))
         (call / "parts").write_bytes(pickle.dumps(list(map(len, items))))
-        here = pathlib.Path(__file__).parent
-        shutil.copyfile(here / "_worker.py", call / "worker.py")
-        shutil.copyfile(here / "_values.py", call / "values.py")
+        for name in ("worker", "values", "labels"):
+            shutil.copyfile(pathlib.Path(__file__).with_name(f"_{name}.py"), call / f"{name}.py")
         self.stored = _packages.send(self.mesh, self.program, _packages.needed(*code, packages=self.job.packages), call / "packages")
         if self.mesh.python_is_lacked:
             self.python, self.retries = _interpreter.store(self.mesh, self.program), max(self.retries, len(self.mesh.members()))

@@ -176,7 +176,7 @@ def dump(value: Any) -> bytes:
 
 
 @functools.cache
-def _zones() -> set[str]:
+def zones() -> set[str]:
     import zoneinfo
     return zoneinfo.available_timezones()
 
@@ -236,7 +236,7 @@ class _Reader:
             return make.fromisoformat(rest[0]).replace(fold=rest[1], tzinfo=self.value(rest[2]))
         if kind in ("timedelta", "timezone"):
             return make(*map(self.value, rest))
-        if kind == "ZoneInfo" and rest[0] not in _zones():  # any other key would be a path to open
+        if kind == "ZoneInfo" and rest[0] not in zones():  # any other key would be a path to open
             raise ValueError(f"this machine has no time zone {rest[0]!r}")
         return (make.fromisoformat if kind == "date" else make)(str.__str__(rest[0]))
 

@@ -2,7 +2,7 @@
 of a task, `python3.X call/worker.py NUMBER` (mycel/_tasks.py). It travels as a text, with mycel/_values.py, and needs nothing else of mycel.
 
 A call is (function, pickles, buffers, fold); a number in place of bytes names shared ones (mycel/_calls.py). A part's calls lie in `inputs`, and
-their results go to result-NUMBER. With the further argument `value` it is one call of a reduced task, and its result is the part's value.
+their results go to result-NUMBER. With the further arguments `value OP` it is one call of a reduced task, and its result is the part's value.
 """
 import contextlib
 import io
@@ -23,6 +23,7 @@ PIECE_MOST = (64 << 10) - HEAD.size
 # An answer: the call's number, one of the outcomes and its seconds, then (done, result, traceback) by mycel/_values.py.
 ANSWER = struct.Struct("<QBd")
 RAN, RETURNED, UNLOADABLE, UNSENDABLE = range(4)
+IMPORTED = 3  # a child's NOTE that names files; 1 and 2 have output
 SAID_MOST = 1 << 16  # bytes that a call prints on another machine
 
 
@@ -83,7 +84,7 @@ def run(modules: dict[str, Any], function: Blob | None, pickles: list[Blob], buf
     """The call's outcome and its value."""
     outcome = UNLOADABLE
     try:
-        loaded, arguments, named = (modules["fold"].fold, (load, *fold), {}) if fold else load(function, pickles, buffers)
+        loaded, arguments, named = (modules["fold"].fold, (load, modules["labels"].flatten, *fold), {}) if fold else load(function, pickles, buffers)
         outcome = RAN
         value: tuple[bool, Any, str] = True, loaded(*arguments, **named), ""
     except BaseException as error:  # whoever waits for the result gets it
@@ -116,6 +117,9 @@ class Channel:
         with self.writing:
             self.open -= bool(number)
             self.write(frames(ANSWER.pack(number, outcome, seconds) + value))
+
+    def note_imports(self, paths: list[bytes]) -> None:
+        self.write([b"".join(HEAD.pack(1 + len(path), NOTE) + bytes([IMPORTED]) + path for path in paths)])
 
     def read(self) -> None:
         shared: dict[int, Blob] = {}
@@ -195,10 +199,22 @@ def let_go(*numbers: int) -> None:
             os.dup2(nothing.fileno(), number, inheritable=False)
 
 
+def imported(known: set[str]) -> list[bytes]:
+    """The files of further modules, and the folders of such packages. The caller starts its children anew when one changes."""
+    paths = []
+    for name, module in list(sys.modules.items()):
+        if name not in known and isinstance(module, types.ModuleType):
+            file = object.__getattribute__(module, "__dict__").get("__file__")  # a lazy module would load itself for `getattr`
+            if isinstance(file, str):
+                paths += [file, os.path.dirname(file)] if "." not in name and file.endswith("__init__.py") else [file]
+        known.add(name)
+    return list(map(os.fsencode, paths))
+
+
 def serve(calls: io.BufferedReader, answers: int, sources: dict[str, bytes], files: dict[str, tuple[bytes, int]], path: list[str],
           sandboxed: bool) -> None:
     """The arguments after `answers` are the first message, whose answer says that the worker is up."""
-    modules = {name: module_of(name, sources[name]) for name in ("values", "fold")}
+    modules = {name: module_of(name, sources[name]) for name in sources if name != "worker"}
     put(files)
     sys.path[:] = [*map(packages_in, path), *sys.path] if sandboxed else path
     os.register_at_fork(after_in_child=lambda: let_go(calls.fileno(), answers))
@@ -207,7 +223,7 @@ def serve(calls: io.BufferedReader, answers: int, sources: dict[str, bytes], fil
     sys.stdout, sys.stderr = outputs
     threading.Thread(target=channel.read, name="mycel-calls", daemon=True).start()
     channel.answer(0, RAN)
-    pid, folder = os.getpid(), os.getcwd()
+    pid, folder, known, count = os.getpid(), os.getcwd(), set(sys.modules), len(sys.modules)
     while True:
         number, *call = channel.waiting.get()
         began, channel.said = time.perf_counter(), 0
@@ -218,7 +234,10 @@ def serve(calls: io.BufferedReader, answers: int, sources: dict[str, bytes], fil
             os.chdir(folder)
             for output in outputs:
                 output.flush()
-        channel.answer(number, outcome, time.perf_counter() - began, value)
+        seconds = time.perf_counter() - began
+        if not sandboxed and count != (count := len(sys.modules)):
+            channel.note_imports(imported(known))
+        channel.answer(number, outcome, seconds, value)
         del call, value
 
 
@@ -255,10 +274,10 @@ def plain(value: Any) -> Any:
     return [plain(one) for one in value] if isinstance(value, (list, tuple)) else int(value) if isinstance(value, bool) else value
 
 
-def give_value(number: int) -> None:
+def give_value(number: int, op: str) -> None:
     import json
     function, arguments, named = load(*calls_of(number)[0][:3])
-    result = function(*arguments, **named)
+    result = module_of("labels", read("labels.py")).flatten(function(*arguments, **named), op, number == 1)
     with contextlib.suppress(FileNotFoundError):
         os.unlink("result.npy")
     if getattr(result, "ndim", 0):
@@ -289,4 +308,7 @@ def give_results(number: int) -> None:
 
 if __name__ == "__main__":
     sys.path[0:1] = map(packages_in, ["call/packages", *read("stored").decode().split()])
-    (give_value if "value" in sys.argv else give_results)(int(sys.argv[1]))
+    if "value" in sys.argv:
+        give_value(int(sys.argv[1]), sys.argv[3])
+    else:
+        give_results(int(sys.argv[1]))

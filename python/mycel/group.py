@@ -194,7 +194,7 @@ class Group:
 
     def _reduce_array(self, values: Any, op: str, out: Any, flags: int, label: int) -> Any:
         np = sys.modules["numpy"]
-        _check_unmasked(values)
+        _check_plain(values)
         if op == "mean" and values.dtype.kind in "biu":
             values = values.astype(np.float64)
         kind = _OF_NUMPY.get(values.dtype.name)
@@ -305,9 +305,11 @@ def _is_array(values: Any) -> bool:
     return np is not None and isinstance(values, np.ndarray | np.generic)
 
 
-def _check_unmasked(values: Any) -> None:
+def _check_plain(values: Any) -> None:
     if (ma := sys.modules.get("numpy.ma")) and ma.is_masked(values):
         raise UsageError("a masked array would lose its mask: give values.filled(0), or its data and its mask apart")
+    if _is_array(values) and (hasattr(values, "unit") or hasattr(values, "units")):
+        raise UsageError(f"a {type(values).__name__} would lose its unit: give its numbers in the unit that all programs use")
 
 
 def _check_arrays(source: Any, target: Any) -> None:
@@ -317,7 +319,7 @@ def _check_arrays(source: Any, target: Any) -> None:
         raise UsageError("arrays must be contiguous, and in the same order: take numpy.ascontiguousarray(values)")
     if _is_array(target) and not target.flags.writeable:
         raise UsageError("the buffer must be writable")
-    _check_unmasked(source)
+    _check_plain(source)
 
 
 def _writable(data: Any) -> tuple[int, int]:
@@ -338,7 +340,7 @@ def _encode(value: Any) -> bytes:
     if isinstance(value, bytes | bytearray | memoryview):
         return b"b" + bytes(value)
     if _is_array(value):
-        _check_unmasked(value)
+        _check_plain(value)
         file = io.BytesIO()
         sys.modules["numpy"].save(file, value, allow_pickle=False)
         return b"a" + file.getvalue()

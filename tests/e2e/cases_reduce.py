@@ -10,7 +10,7 @@ from cases_apps import environment
 from cases_task import lenders, objects
 from harness import GUARD, ROOT, Peer, Result, Skipped, World, case, equal, expect, next_line, until
 
-COVERS = ("jobs/task", "node/task", "tools/task", "python/mycel/_reduce.py")
+COVERS = ("jobs/task", "node/task", "tools/task", "python/mycel/_reduce.py", "python/mycel/_labels.py")
 
 # Words as `tr -cs` finds them.
 COUNT = """LC_ALL=C tr -cs A-Za-z '\\n' < "$0" | awk 'NF { n[$0]++ } END { printf "{"; for (w in n) printf "%s\\"%s\\": %d", c++ ? "," : "", w, n[w]; print "}" }'"""
@@ -131,3 +131,14 @@ def python_reduces_numbers_arrays_and_dicts(world: World) -> None:
     ran = subprocess.run([os.path.join(ROOT, ".venv", "bin", "python"), "-c", CALLS], capture_output=True, text=True, timeout=3 * GUARD, check=False,
                          cwd=world.folder, env={**env, "PYTHONPATH": f"{world.path('site-packages')}:{env['PYTHONPATH']}"})
     equal(ran.returncode, 0, f"exit status ({ran.stderr[-800:]})")
+
+
+@case
+def python_reduces_by_label(world: World) -> None:
+    """pandas' results and named tuples merge by label; masks, units and other things that a sum would lose are refused."""
+    folders = [os.path.join(ROOT, ".cache", name) for name in ("pandas", "cloudpickle")]
+    expect(all(map(os.path.isdir, folders)), "pandas or cloudpickle is missing: ./run-tests --only e2e fetches them from PyPI")
+    env = environment(world, lenders(world, 2)[0])
+    ran = subprocess.run([os.path.join(ROOT, ".venv", "bin", "python"), os.path.join(ROOT, "tests", "e2e", "labelled_program.py")], capture_output=True,
+                         text=True, timeout=3 * GUARD, check=False, cwd=world.folder, env={**env, "PYTHONPATH": ":".join([*folders, env["PYTHONPATH"]])})
+    equal(ran.returncode, 0, f"exit status ({ran.stderr[-1500:]})")

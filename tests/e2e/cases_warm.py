@@ -74,6 +74,17 @@ def calls_begin_in_child_processes(world: World) -> None:
 
 
 @case
+def workers_never_run_stale_files(world: World) -> None:
+    """On a member and in a child process, a map sees each change of a package that was made before it."""
+    first, _ = lenders(world, 2)
+    for here in ("0", "inf"):
+        os.mkdir(world.path(here))
+        env = {**environment(world, first), "MYCEL_PROGRAM": world.binary, "PYTHONPATH": f"{world.path(here)}:{ROOT}/python"}
+        ran = subprocess.run([*command(world, "edits"), here], env=env, cwd=world.path(here), capture_output=True, text=True, timeout=3 * GUARD, check=False)
+        equal(ran.returncode, 0, f"exit status with here={here} ({ran.stderr[-1500:]})")
+
+
+@case
 def workers_follow_the_rules_of_lending(world: World) -> None:
     """Rest, a lost permission, a waiting part and a killed peer each end a worker, and so does the end of its program."""
     first, (second,) = lenders(world, 2)

@@ -1,6 +1,7 @@
 """The functions that warm_program.py sends to workers."""
 import collections
 import ctypes
+import importlib
 import os
 import threading
 import time
@@ -71,6 +72,10 @@ def first_byte(data: Any, *_: Any) -> int:
 
 def scaled(number: int) -> tuple[int, int]:
     return SCALE * number, os.getpid()
+
+
+def value_of(module: str) -> Any:
+    return importlib.import_module(module).VALUE
 
 
 def make_lock(_: Any) -> Any:

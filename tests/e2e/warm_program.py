@@ -8,6 +8,7 @@ import math
 import os
 import pathlib
 import pickle
+import shutil
 import signal
 import subprocess
 import sys
@@ -138,6 +139,41 @@ def changes(pool: concurrent.futures.Executor) -> None:
         assert pool.submit(edited.version).result(GUARD) == text
 
 
+def edits(here: str) -> None:
+    """Each map sees what was changed just before it: data, a new file, a module that only calls import, the path, an installation."""
+    def write(files: dict[str, str]) -> None:
+        for path, text in files.items():
+            pathlib.Path(path).parent.mkdir(parents=True, exist_ok=True)
+            pathlib.Path(path).write_text(text)
+        importlib.invalidate_caches()
+
+    def read(module: str) -> Any:
+        return next(mesh.map(calls.value_of, [module], here=float(here), packages=[module]))
+    sums = "import pathlib\nVALUE = sum(int(file.read_text()) for file in pathlib.Path(__file__).parent.rglob('*.txt'))\n"
+    write({"prices/__init__.py": sums, "prices/rates/a.txt": "1", "other.txt": "3", "elsewhere/prices.py": "VALUE = 50\n"})
+    assert read("prices") == 1
+    write({"prices/rates/a.txt": "2"})
+    assert read("prices") == 2, "a changed data file"
+    shutil.copystat("prices/rates/a.txt", "other.txt")
+    shutil.copy2("other.txt", "prices/rates/a.txt")
+    assert read("prices") == 3, "a copy of the same size and time"
+    write({"prices/rates/b.txt": "10"})
+    assert read("prices") == 13, "a new data file"
+    os.remove("prices/rates/a.txt")
+    assert read("prices") == 10, "a removed data file"
+    assert len({next(mesh.map(calls.whoami, [0], here=float(here))) for _ in range(5)}) == 1, "workers start anew without a change"
+    sys.path.insert(0, os.path.abspath("elsewhere"))
+    assert read("prices") == 50, "another module of the same name"
+    write({"elsewhere/prices.py": "VALUE = 600\n"})
+    assert read("prices") == 600, "a module that the caller hasn't imported"
+    sys.path.append(os.path.abspath("site-packages"))
+    for version in (1, 20):
+        shutil.rmtree("site-packages", ignore_errors=True)
+        write({"site-packages/heavy/__init__.py": f"VALUE = {version}\n", "site-packages/heavy/data": "x" * 300_000,
+               f"site-packages/heavy-{version}.dist-info/METADATA": "Name: heavy\n", f"site-packages/heavy-{version}.dist-info/top_level.txt": "heavy\n"})
+        assert read("heavy") == version, "an upgraded package"
+
+
 def limits(lender: str) -> None:
     _recruiter.IDLE_SECONDS = 1
     with mycel.connect() as brief:
@@ -213,10 +249,11 @@ def totals() -> None:
     numbers = [1e308, 1, 1e308, -1e308, 0.1, -0.0, 2**62, 5e-324, 2**62, -1e308, 1.0]
     assert mesh.map_reduce(calls.echo, numbers) == math.fsum([1, 0.1, 2**63, 5e-324, 1.0])
     assert mesh.map_reduce(abs, range(-5000, 0)) == 5000 * 5001 // 2
+    assert [mesh.map_reduce(calls.echo, [x] * 2, "mean") for x in (1e308, -sys.float_info.max)] == [1e308, -sys.float_info.max]
     texts = ["a rose is a rose", "", "is it"] * 50
     assert mesh.map_reduce(calls.words, texts) == collections.Counter(" ".join(texts).split())
     assert not mesh.command("task_ls")["tasks"], "short calls made a task"
-    rows = [{"b": 1, "a": 0.1, "long": -0.0}, {"b": 1.0, "a": True}, {"a": 1e-17, "b": 2**53 + 1}]
+    rows = [{"b": 1, "a": 0.1, "long": -0.0, "c": 1.7e308}, {"b": 1.0, "a": True, "c": 1.1e308}, {"a": 1e-17, "b": 2**53 + 1, "c": 0.3}]
     checked = [(rows, "mean"), ([1, 1.0, 1, -0.0], "top:4")]
     if os.environ.get("MYCEL_FULL"):
         checked += [(rows, op) for op in ("sum", "min", "max")] + [([1.0, 1, 2], "bottom:2"), ([[1, 2.5], [3, 1e308]], "sum"), ([1e308] * 2, "sum")]
