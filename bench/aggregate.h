@@ -1,5 +1,6 @@
-// `mycel bench aggregate [local] [kill] [hosts]`: the mean of a vector that every peer has one of, by real links, the
-// plan and the exact sums of training; with --compare beside other people's all-reduce in the same run.
+// `mycel bench aggregate [local] [kill] [hosts]`: the exact mean of a vector of floats by mycel_all_reduce, as a user's
+// programs call it; with --compare beside other people's all-reduce in the same run. `programs` is an older name of
+// `local`.
 #ifndef BENCH_AGGREGATE_H
 #define BENCH_AGGREGATE_H
 

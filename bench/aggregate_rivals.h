@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { AGGREGATE_RIVALS = 6, AGGREGATE_TIMES_MAX = 64 };
+enum { AGGREGATE_RIVALS = 6 };
 
 // "OpenMPI, shared memory"; NULL past the last.
 const char *aggregate_rival_name(uint32_t rival);

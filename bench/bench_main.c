@@ -4,6 +4,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "bench/aggregate.h"
 #include "bench/answer.h"
 #include "bench/gemm.h"
 #include "bench/kernels.h"
@@ -31,13 +32,6 @@
 #else
 #define HAS_LINK 0
 #endif
-#if __has_include("bench/aggregate.h")
-#include "bench/aggregate.h"
-#include "bench/aggregate_node.h"
-#define HAS_AGGREGATE 1
-#else
-#define HAS_AGGREGATE 0
-#endif
 #include "core/error.h"
 
 struct entry {
@@ -64,9 +58,7 @@ static const struct entry table[] = {
 #if HAS_LINK
     {"link", bench_link, false, BENCH_LINK_PARTS},
 #endif
-#if HAS_AGGREGATE
     {"aggregate", bench_aggregate, false, BENCH_AGGREGATE_PARTS},
-#endif
 };
 
 #define ENTRIES (sizeof table / sizeof *table)
@@ -168,11 +160,8 @@ int bench_main(int argc, char **argv)
     struct bench b = {.seconds = 0.3};
     bool json = false;
     char hardware[256];
-    // Not in the usage: `mesh` and `aggregate` start their processes so.
+    // Not in the usage: `mesh` starts its processes so.
     if (argc > 1 && !strcmp(argv[1], "mesh-node")) return mesh_node_main(argc - 2, argv + 2);
-#if HAS_AGGREGATE
-    if (argc > 1 && !strcmp(argv[1], "aggregate-node")) return aggregate_node_main(argc - 2, argv + 2);
-#endif
     int status = parse(argc, argv, &b, &json);
     if (status >= 0) return status;
     look_for_others(&b);

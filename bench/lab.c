@@ -74,14 +74,27 @@ static bool write_conf(const struct lab *lab, const char *conf)
 
 bool lab_open(struct bench *b, struct lab *lab, uint32_t nodes, const char *conf)
 {
+    return lab_open_on(b, lab, nodes, conf, NULL);
+}
+
+bool lab_open_on(struct bench *b, struct lab *lab, uint32_t nodes, const char *conf, const struct lab_hosts *hosts)
+{
     char count[16], why[256] = "";
-    *lab = (struct lab){.home = "/tmp/mycel-bench-XXXXXX"};
+    *lab = (struct lab){.ns.fd = -1, .home = "/tmp/mycel-bench-XXXXXX", .on_hosts = hosts};
     if (!mkdtemp(lab->home) || (conf[0] && !write_conf(lab, conf))) return false;
-    if (!netns_open(&lab->ns, 1, why, sizeof why)) bench_say(b, "%s", why);
+    if (!hosts && !netns_open(&lab->ns, 1, why, sizeof why)) bench_say(b, "%s", why);
     snprintf(count, sizeof count, "%u", nodes);
     char *const up[] = {"mycel", "lab", "up", count, "--home", lab->home, "-q", "--json", NULL};
+    char *const up_on_hosts[] = {"mycel",   "lab",
+                                 "up",      count,
+                                 "--home",  lab->home,
+                                 "-q",      "--json",
+                                 "--hosts", count,
+                                 "--rate",  hosts ? hosts->rate : NULL,
+                                 "--delay", hosts ? hosts->delay : NULL,
+                                 NULL};
     char *const status[] = {"mycel", "lab", "status", "--home", lab->home, "--json", NULL};
-    char *text = run_mycel(&lab->ns, up);
+    char *text = run_mycel(&lab->ns, hosts ? up_on_hosts : up);
     free(text);
     text = run_mycel(&lab->ns, status);
     bool ok = text && read_pids(lab, text) && lab->count == nodes;
@@ -95,6 +108,8 @@ void lab_close(struct lab *lab)
     char *const down[] = {"mycel", "lab", "down", "--home", lab->home, "-q", NULL};
     char *text = run_mycel(&lab->ns, down);
     free(text);
+    char *const hosts_down[] = {"mycel", "lab", "hosts", "down", "--home", lab->home, "-q", NULL};
+    if (lab->on_hosts) free(run_mycel(&lab->ns, hosts_down));
     netns_close(&lab->ns);
     pid_t pid = fork();
     if (pid == 0) {

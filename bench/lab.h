@@ -13,10 +13,17 @@ struct lab {
     char home[64];  // peer K's lies in HOME/lab/K
     pid_t pids[NETNS_NODES_MAX];
     uint32_t count;
+    bool on_hosts;
+};
+
+// The lines of a lab whose peers have a network namespace each, as `mycel lab up` takes them.
+struct lab_hosts {
+    char *rate, *delay;
 };
 
 // Starts them, and says why where not all come; close it in any case. `conf`: lines of mycel.conf, or "".
 bool lab_open(struct bench *b, struct lab *lab, uint32_t nodes, const char *conf);
+bool lab_open_on(struct bench *b, struct lab *lab, uint32_t nodes, const char *conf, const struct lab_hosts *hosts);
 void lab_close(struct lab *lab);
 
 #endif

@@ -1,4 +1,5 @@
-// Asks a peer as `mycel task run --each 1-N -- mycel nothing {}` does, and reads its answers as that does.
+// Asks a peer as `mycel task run --each 1-N -- true {}` or `-- mycel nothing {}` does, and reads its answers as that
+// does.
 #include "bench/tasks.h"
 
 #include <jansson.h>
@@ -14,7 +15,7 @@
 #include "core/check.h"
 #include "client/control.h"
 
-enum { PEERS = 2, RIVALS = 2, TURNS = 5, MANY = 20000, ONES = 20, WAIT_MS = 60000, SETTLE_S = 3 };
+enum { PEERS = 2, RIVALS = 2, TURNS = 5, MANY = 20000, PROCESSES = 500, ONES = 20, WAIT_MS = 60000, SETTLE_S = 3 };
 
 static const struct {
     const char *name, *word;
@@ -53,14 +54,17 @@ static void take(const struct stand *s, const char *id)
     control_close(&c);
 }
 
-static bool run(const struct stand *s, uint32_t parts, struct taken *taken)
+// The words of a part's program before its number, in JSON.
+static const char process[] = "\"true\"", built_in[] = "\"mycel\",\"nothing\"";
+
+static bool run(const struct stand *s, const char *program, uint32_t parts, struct taken *taken)
 {
     struct control_client c;
     char request[256], id[80] = "";
     size_t counted = 0;
     snprintf(request, sizeof request,
-             "{\"verb\":\"task_run\",\"program\":[\"mycel\",\"nothing\",\"{}\"],\"parts\":%u,\"first\":1,\"early\":%s}",
-             parts, parts == 1 ? "true" : "false");
+             "{\"verb\":\"task_run\",\"program\":[%s,\"{}\"],\"parts\":%u,\"first\":1,\"early\":%s}", program, parts,
+             parts == 1 ? "true" : "false");
     const double from = bench_now();
     *taken = (struct taken){0};
     if (control_connect(&c, s->home)) return false;
@@ -117,7 +121,10 @@ static void open_rivals(struct bench *b, struct stand *s)
 
 // ---- rows ----
 
-enum figure { FIGURE_MANY, FIGURE_ONE };
+enum figure { FIGURE_PROCESSES, FIGURE_MANY, FIGURE_ONE };
+static const char *const figure_names[] = {[FIGURE_PROCESSES] = "parts that start a process, 2 peers",
+                                           [FIGURE_MANY] = "parts that do nothing, 2 peers",
+                                           [FIGURE_ONE] = "one part, until its signed result is here"};
 
 // A row for each rival, or one alone; samples are seconds a part, ours first.
 static void report(struct bench *b, const struct stand *s, enum figure figure, double samples[1 + RIVALS][TURNS],
@@ -131,14 +138,13 @@ static void report(struct bench *b, const struct stand *s, enum figure figure, d
         memcpy(ours, samples[0], sizeof ours);
         if (i < RIVALS) memcpy(theirs, samples[1 + i], sizeof theirs);
         bench_summary((double *const[]){ours, theirs}, i < RIVALS ? 2 : 1, TURNS, times);
-        const bool many = figure == FIGURE_MANY;
+        const bool many = figure != FIGURE_ONE;
         struct bench_row row = {.value = many ? 1 / times[0].median : 1e3 * times[0].median,
                                 .unit = many ? "parts/s" : "ms",
                                 .spread = times[0].spread,
                                 .less_is_better = !many,
                                 .note = any ? NULL : note};
-        snprintf(row.name, sizeof row.name, "%s",
-                 many ? "parts that do nothing, 2 peers" : "one part, until its signed result is here");
+        snprintf(row.name, sizeof row.name, "%s", figure_names[figure]);
         if (i < RIVALS) {
             row.beside = rivals[i].name;
             row.beside_value = many ? 1 / times[1].median : 1e3 * times[1].median;
@@ -150,17 +156,21 @@ static void report(struct bench *b, const struct stand *s, enum figure figure, d
     }
 }
 
-static bool measure_many(struct bench *b, struct stand *s)
+static bool measure_many(struct bench *b, struct stand *s, enum figure figure)
 {
+    const bool starts = figure == FIGURE_PROCESSES;
+    const uint32_t parts = starts ? PROCESSES : MANY;
     double samples[1 + RIVALS][TURNS];
     struct taken taken;
     for (int turn = 0; turn < TURNS; turn++) {
-        if (!run(s, MANY, &taken)) return false;
-        samples[0][turn] = taken.counted_s / MANY;
+        if (!run(s, starts ? process : built_in, parts, &taken)) return false;
+        samples[0][turn] = taken.counted_s / parts;
         for (int i = 0; i < RIVALS; i++)
-            if (s->beside[i]) samples[1 + i][turn] = ask(&s->rivals[i], "many", rivals[i].many);
+            if (s->beside[i])
+                samples[1 + i][turn] =
+                    ask(&s->rivals[i], starts ? "processes" : "many", starts ? parts : rivals[i].many);
     }
-    report(b, s, FIGURE_MANY, samples, NULL);
+    report(b, s, figure, samples, starts ? "each in a sandbox of its own" : NULL);
     return true;
 }
 
@@ -178,7 +188,7 @@ static bool measure_one(struct bench *b, struct stand *s)
         double early[ONES], late[ONES];
         for (int i = 0; i < ONES; i++) {
             struct taken taken;
-            if (!run(s, 1, &taken)) return false;
+            if (!run(s, built_in, 1, &taken)) return false;
             early[i] = taken.signed_s > 0 ? taken.signed_s : taken.counted_s;
             late[i] = taken.counted_s;
         }
@@ -223,10 +233,11 @@ int bench_tasks(struct bench *b)
     check(s);
     bool good = lab_open(b, &s->lab, PEERS, "lend = tasks\n");
     snprintf(s->home, sizeof s->home, "%s/lab/1", s->lab.home);
-    good = good && run(s, 200, &warm);
+    good = good && run(s, built_in, 200, &warm);
     if (good && bench_compare(b)) open_rivals(b, s);
     if (good && bench_wants(b, "memory")) measure_memory(b, s);
-    if (good && bench_wants(b, "many")) good = measure_many(b, s);
+    if (good && bench_wants(b, "processes")) good = measure_many(b, s, FIGURE_PROCESSES);
+    if (good && bench_wants(b, "many")) good = measure_many(b, s, FIGURE_MANY);
     if (good && bench_wants(b, "one")) good = measure_one(b, s);
     if (!good) bench_say(b, "tasks: the peers did not answer");
     for (int i = 0; i < RIVALS; i++) rivals_end(&s->rivals[i]);

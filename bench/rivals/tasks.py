@@ -1,31 +1,40 @@
 #!/usr/bin/env python3
-"""Tasks that do nothing, by Ray or Dask on two workers, for `mycel bench tasks --compare`.
+"""Tasks that do nothing, or start `true`, by Ray or Dask on two workers, for `mycel bench tasks --compare`.
 
     tasks.py ray|dask
 
-Reads lines: `many N` runs N at once, `one N` one after the other; each is answered by TIME and the seconds of one (the
-median of `one`). `memory` is answered by MEMORY and the bytes that all its processes take (PSS).
+Reads lines: `many N` and `processes N` run N at once, `one N` one after the other; each is answered by TIME and the seconds of one
+(the median of `one`). `memory` is answered by MEMORY and the bytes that all its processes take (PSS).
 """
 
+import subprocess
 import sys
 import time
 from collections.abc import Callable
 
 import psutil
 
-Runs = tuple[Callable[[int], object], Callable[[int], object]]  # one, so many at once
+Runs = tuple[Callable[[int], object], Callable[[int], object], Callable[[int], object]]  # one; so many at once; so many processes
 
 
 def nothing(_: int) -> None:
     return None
 
 
+def start_process(number: int) -> None:
+    subprocess.run(["true", str(number)], check=True)
+
+
 def with_ray() -> Runs:
     import ray
 
     ray.init(num_cpus=2, include_dashboard=False, logging_level="ERROR")
-    remote = ray.remote(nothing)
-    return lambda i: ray.get(remote.remote(i)), lambda n: ray.get([remote.remote(i) for i in range(n)])
+    remote, starting = ray.remote(nothing), ray.remote(start_process)
+    return (
+        lambda i: ray.get(remote.remote(i)),
+        lambda n: ray.get([remote.remote(i) for i in range(n)]),
+        lambda n: ray.get([starting.remote(i) for i in range(n)]),
+    )
 
 
 def with_dask() -> Runs:
@@ -35,6 +44,7 @@ def with_dask() -> Runs:
     return (
         lambda i: client.submit(nothing, i, pure=False).result(),
         lambda n: client.gather(client.map(nothing, range(n), pure=False)),
+        lambda n: client.gather(client.map(start_process, range(n), pure=False)),
     )
 
 
@@ -54,7 +64,7 @@ def memory() -> int:
 
 
 def main() -> None:
-    one, many = with_ray() if sys.argv[1] == "ray" else with_dask()
+    one, many, processes = with_ray() if sys.argv[1] == "ray" else with_dask()
     many(200)
     for line in sys.stdin:
         what, _, count = line.partition(" ")
@@ -67,7 +77,7 @@ def main() -> None:
             if what == "one":
                 one(0)
             else:
-                many(int(count))
+                (many if what == "many" else processes)(int(count))
             taken.append(time.perf_counter() - begin)
         print("TIME", sorted(taken)[len(taken) // 2] / (1 if what == "one" else int(count)), flush=True)
 
