@@ -15,7 +15,7 @@ const Target = struct {
 
     /// Whether it has the kernel tiles_matrix (hip/gpu/kernels/matrix_units.h).
     fn hasMatrixUnits(target: Target) bool {
-        return !std.mem.eql(u8, target.name, "sm_75") and !std.mem.startsWith(u8, target.name, "gfx10");
+        return if (target.amd) !std.mem.startsWith(u8, target.name, "gfx10") else std.mem.eql(u8, target.name, "sm_80");
     }
 };
 
@@ -23,6 +23,7 @@ const Target = struct {
 /// one of its cards, which older drivers take: a line for each card that people have. PTX is compiled by the driver for
 /// any GPU from its number up; its version says how old that driver may be: 6.3 is CUDA 10.0's, 7.0 is 11.0's.
 const targets = [_]Target{
+    .{ .name = "sm_61", .amd = false, .ptx = "6.3", .family = "sm_80" }, // GTX 10, P40, V100: the first with dp4a
     .{ .name = "sm_75", .amd = false, .ptx = "6.3", .family = "sm_80" },
     .{ .name = "sm_80", .amd = false, .ptx = "7.0" },
     .{ .name = "gfx9-4-generic", .amd = true, .code_object = "6" }, // MI350 beside MI300

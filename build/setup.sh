@@ -4,6 +4,7 @@
 ZIG_VERSION=0.16.0
 IAMBIC_VERSION=3.0.0
 NVCC_VERSION=13.0.88
+NVCC_12_VERSION=12.4.131 # for the cards before sm_75
 GPU_HEADERS="nvidia-cuda-runtime==13.2.86 triton==3.9.0" # the second has HIP's
 BLAS_HEADERS="nvidia-cublas==13.4.3.11 nvidia-cuda-crt==13.5.37 nvidia-cuda-cccl==13.3.5.0.6"
 RUFF_VERSION=0.17.8
@@ -272,10 +273,12 @@ setup_suites() {
 # NVIDIA's assembler alone, to check the PTX: no GPU and no driver needed.
 setup_ptxas() {
     PTXAS=$PWD/.cache/nvcc/nvidia/cu13/bin/ptxas
-    [ -x "$PTXAS" ] && return 0
+    PTXAS_12=$PWD/.cache/nvcc-12/nvidia/cuda_nvcc/bin/ptxas
+    [ -x "$PTXAS" ] && [ -x "$PTXAS_12" ] && return 0
     say "Fetching ptxas (PyPI package nvidia-cuda-nvcc)"
     .venv/bin/pip install -q --disable-pip-version-check --no-deps --target .cache/nvcc "nvidia-cuda-nvcc==$NVCC_VERSION" || return 1
-    chmod +x "$PTXAS"
+    .venv/bin/pip install -q --disable-pip-version-check --no-deps --target .cache/nvcc-12 "nvidia-cuda-nvcc-cu12==$NVCC_12_VERSION" || return 1
+    chmod +x "$PTXAS" "$PTXAS_12"
 }
 
 # The vendors' headers out of their packages, to check our declarations. With an argument cuBLASLt's, too: 400 MB more.

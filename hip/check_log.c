@@ -17,6 +17,7 @@ enum { IDENTITY_SIZE = 160, LOG_SIZE = 4096 };
 
 static const char *const state_names[HIP_CHECK_STATES] = {"begun", "failed", "crashed"};
 static const char tested_line[] = "tested";
+static const char obstacle_line[] = "obstacle - - ";  // earlier versions read no uses from it
 
 static char log_folder[PATH_MAX];
 static _Atomic bool assumed;
@@ -85,6 +86,8 @@ static void log_read(int fd, const struct hip_facts *facts, enum hip_check_state
     for (char *line = strtok_r(text + length, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest)) {
         struct hip_check_line *l = &log->lines[log->count];
         log->tested = log->tested || !strcmp(line, tested_line);
+        if (!strncmp(line, obstacle_line, strlen(obstacle_line)))
+            snprintf(log->obstacle, sizeof log->obstacle, "%s", line + strlen(obstacle_line));
         if (log->count == HIP_CHECKS_MAX || sscanf(line, "%31s %15s %1u", l->name, state, &l->uses) != 3) continue;
         log->wrong |= l->uses &= HIP_USES;
         for (l->state = 0; l->state < HIP_CHECK_STATES && strcmp(state, state_names[l->state]) != 0;) l->state++;
@@ -96,11 +99,14 @@ static void log_read(int fd, const struct hip_facts *facts, enum hip_check_state
 static bool log_write(int fd, const struct hip_facts *facts, const struct hip_check_log *log)
 {
     char text[LOG_SIZE];
-    _Static_assert(IDENTITY_SIZE + sizeof tested_line + HIP_CHECKS_MAX * (HIP_CHECK_NAME_SIZE + sizeof "crashed 0\n") <
+    _Static_assert(IDENTITY_SIZE + sizeof tested_line + sizeof obstacle_line + HIP_WHY_SIZE +
+                           HIP_CHECKS_MAX * (HIP_CHECK_NAME_SIZE + sizeof "crashed 0\n") <
                        LOG_SIZE,
                    "every log fits");
     size_t size = identity_of(facts, text);
     if (log->tested) size += (size_t)snprintf(text + size, sizeof text - size, "%s\n", tested_line);
+    if (log->obstacle[0])
+        size += (size_t)snprintf(text + size, sizeof text - size, "%s%s\n", obstacle_line, log->obstacle);
     for (const struct hip_check_line *l = log->lines; l < log->lines + log->count; l++)
         size +=
             (size_t)snprintf(text + size, sizeof text - size, "%s %s %u\n", l->name, state_names[l->state], l->uses);
@@ -165,6 +171,16 @@ void hip_checks_note_wrong(const struct hip_facts *facts, const char *name, uint
     log_read(fd, facts, HIP_CHECK_CRASHED, &log);
     log.tested = false;
     if (log_add(&log, name, HIP_CHECK_FAILED, uses)) (void)log_write(fd, facts, &log);
+    log_close(fd);
+}
+
+void hip_checks_note_obstacle(const struct hip_facts *facts, const char *why)
+{
+    struct hip_check_log log;
+    const int fd = log_lock(facts);
+    log_read(fd, facts, HIP_CHECK_CRASHED, &log);
+    snprintf(log.obstacle, sizeof log.obstacle, "%.*s", (int)strcspn(why, "\n"), why);
+    (void)log_write(fd, facts, &log);
     log_close(fd);
 }
 

@@ -19,17 +19,21 @@ enum { HIP_CHECK_NAME_SIZE = 32, HIP_CHECKS_MAX = 40 };
 
 enum hip_check_state { HIP_CHECK_BEGUN, HIP_CHECK_FAILED, HIP_CHECK_CRASHED, HIP_CHECK_STATES };
 
+// The check of the kernels for few rows. Like those of matrix units, its failure costs only speed.
+#define HIP_CHECK_FEW_ROWS "few-rows"
+
 // Kinds of work, as bits.
 enum hip_use { HIP_USE_TRAINING = 1, HIP_USE_ANSWERS = 2, HIP_USES = HIP_USE_TRAINING | HIP_USE_ANSWERS };
 
 struct hip_check_log {
-    uint32_t wrong;  // the uses of all lines
-    bool tested;     // `mycel hw --test` has passed
+    uint32_t wrong;               // the uses of all lines
+    bool tested;                  // `mycel hw --test` has passed
+    char obstacle[HIP_WHY_SIZE];  // why its launcher failed in that test's sandbox, or ""
     uint32_t count;
     struct hip_check_line {
         char name[HIP_CHECK_NAME_SIZE];
         enum hip_check_state state;
-        uint32_t uses;  // 0: it is a check of matrix units
+        uint32_t uses;  // 0: other kernels take the place of the checked ones
     } lines[HIP_CHECKS_MAX];
 };
 
@@ -56,7 +60,9 @@ void hip_checks_read(const struct hip_facts *facts, struct hip_check_log *out);
 // Notes a comparison that differs; and that all are right again.
 void hip_checks_note_wrong(const struct hip_facts *facts, const char *name, uint32_t uses);
 void hip_checks_note_right(const struct hip_facts *facts);
-// Forgets that the GPU was tested, and its checks of matrix units, so that they run again.
+// Notes why the GPU runs no user's kernel in a sandbox: one line.
+void hip_checks_note_obstacle(const struct hip_facts *facts, const char *why);
+// Forgets that the GPU was tested, an obstacle, and its checks of matrix units, so that they run again.
 void hip_checks_forget(const struct hip_facts *facts);
 // Notes that `mycel hw --test` has passed; false if that can't be written.
 CORE_MUST_USE bool hip_checks_pass(const struct hip_facts *facts);

@@ -61,6 +61,7 @@ struct hip_facts {
     uint32_t units;         // multiprocessors, compute units; 0: unknown
     uint64_t memory_bytes;  // GPU memory
     bool shares_memory;     // the GPU uses the machine's memory
+    bool exclusive;         // only one process at a time may open it
     char pci[16];           // "0000:3b:00.0", "" for the CPU
     char driver[32];        // its version, "" for the CPU
     uint64_t image_hash;    // of the image's bytes, 0 for the CPU

@@ -9,6 +9,7 @@
 #include "core/check.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
+#include "node/compute/wsl.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "sandbox/usage.h"
@@ -212,7 +213,7 @@ static void start_look(struct rest_control *r)
 static bool draws(void *context, const struct device *d, bool strictly)
 {
     const struct rest_control *r = context;
-    return (strictly || !r->rules.never) && rest_draws(&r->facts, d->facts.pci);
+    return (strictly || !r->rules.never) && (r->wsl || rest_draws(&r->facts, d->facts.pci));
 }
 
 void rest_control_second(struct rest_control *r)
@@ -229,6 +230,9 @@ void rest_control_open(struct rest_control *r, const char *rest, bool paused)
     check(!err);
     r->rules.paused = paused;
     snprintf(r->root, sizeof r->root, "%s", root ? root : "");
+    struct wsl wsl;
+    wsl_look(r->root, &wsl);
+    r->wsl = wsl.here;
     atomic_store(&r->devices->throttles.off, r->rules.never);
     atomic_store(&r->devices->throttles.root, r->root);
     devices_place(r->devices);  // with the root, it can claim its cores

@@ -33,6 +33,7 @@ struct rest_control {
     struct protocol *protocol;
     struct devices *devices;
     char root[1024];  // root of the machine's files: "", or for tests the folder named by MYCEL_SYSTEM
+    bool wsl;         // Windows doesn't tell its Linux which GPUs drive screens, so all count
     struct rest_rules rules;
     struct rest_facts facts;
     struct idle idle;

@@ -18,7 +18,7 @@ static const char path_variable[] = "/usr/local/bin:/usr/bin:/bin:/usr/games";
 static const char *const shown[] = {"/etc/alternatives", "/etc/ld.so.cache", "/etc/fonts", "/etc/localtime",
                                     "/etc/mime.types"};
 
-static const char *const shown_with_gpus[] = {"/opt/rocm", "/etc/OpenCL", "/etc/vulkan"};
+static const char *const system_folders[] = {"/bin", "/sbin", "/lib", "/lib32", "/lib64", "/libx32"};
 
 // This runs inside the sandbox, since a limit set outside would count all processes of this user. dash has the option
 // -p, other shells -u. "mycel" begins the shell's error message if there is no such program.
@@ -54,6 +54,12 @@ static void add_bind(struct bwrap *b, const char *how, const char *folder, const
     add_all(b, (const char *const[]){how, path, to, NULL});
 }
 
+unsigned bwrap_lacks(const char *message)
+{
+    if (strstr(message, BWRAP_NO_NAMESPACES)) return BWRAP_WITHOUT_NO_NAMESPACES;
+    return strstr(message, "Can't mount proc") ? BWRAP_WITHOUT_PROC : 0;
+}
+
 void bwrap_free(struct bwrap *b)
 {
     for (size_t i = 0; i < b->count; i++) free(b->words[i]);
@@ -72,19 +78,33 @@ bool sandbox_has_program(const char *name)
     return false;
 }
 
+static bool lies_in(const char *path, const char *folder)
+{
+    return strncmp(path, folder, strlen(folder)) == 0 && path[strlen(folder)] == '/';
+}
+
+bool sandbox_shows(const char *path, bool gpus)
+{
+    char folders[GPU_FOLDERS_MAX][GPU_FOLDER_SIZE];
+    bool shows = lies_in(path, "/usr");
+    for (size_t i = 0; i < sizeof system_folders / sizeof *system_folders; i++)
+        shows = shows || lies_in(path, system_folders[i]);
+    for (size_t i = gpus ? gpu_folders(folders) : 0; i-- > 0;) shows = shows || lies_in(path, folders[i]);
+    return shows;
+}
+
 // /bin and similar paths are links into /usr, or folders.
 static void add_system(struct bwrap *b)
 {
-    static const char *const tops[] = {"/bin", "/sbin", "/lib", "/lib32", "/lib64", "/libx32"};
     add_all(b, (const char *const[]){"--ro-bind", "/usr", "/usr", NULL});
-    for (size_t i = 0; i < sizeof tops / sizeof *tops; i++) {
+    for (size_t i = 0; i < sizeof system_folders / sizeof *system_folders; i++) {
         char target[PATH_ROOM];
-        const ssize_t n = readlink(tops[i], target, sizeof target - 1);
+        const ssize_t n = readlink(system_folders[i], target, sizeof target - 1);
         if (n > 0) {
             target[n] = 0;
-            add_all(b, (const char *const[]){"--symlink", target, tops[i], NULL});
+            add_all(b, (const char *const[]){"--symlink", target, system_folders[i], NULL});
         } else {
-            add_all(b, (const char *const[]){"--ro-bind-try", tops[i], tops[i], NULL});
+            add_all(b, (const char *const[]){"--ro-bind-try", system_folders[i], system_folders[i], NULL});
         }
     }
     for (size_t i = 0; i < sizeof shown / sizeof *shown; i++)
@@ -94,7 +114,7 @@ static void add_system(struct bwrap *b)
 // The GPUs' device files, the files that their drivers read about the cards, and ROCm, which is outside /usr.
 static void add_gpus(struct bwrap *b, const struct sandbox_affinity *affinity)
 {
-    char names[GPU_NODES_MAX][GPU_NODE_SIZE];
+    char names[GPU_NODES_MAX][GPU_NODE_SIZE], folders[GPU_FOLDERS_MAX][GPU_FOLDER_SIZE];
     size_t count = gpu_nodes_find("/dev", names);
     if (affinity && affinity->gpu[0]) count = gpu_nodes_of_card("", affinity->gpu, names, count);
     for (size_t i = 0; i < count; i++) {
@@ -103,12 +123,12 @@ static void add_gpus(struct bwrap *b, const struct sandbox_affinity *affinity)
         add_all(b, (const char *const[]){"--dev-bind", path, path, NULL});
     }
     add_all(b, (const char *const[]){"--ro-bind", "/sys", "/sys", "--setenv", "CUDA_CACHE_PATH", "/tmp", NULL});
-    for (size_t i = 0; i < sizeof shown_with_gpus / sizeof *shown_with_gpus; i++)
-        add_all(b, (const char *const[]){"--ro-bind-try", shown_with_gpus[i], shown_with_gpus[i], NULL});
+    for (size_t i = gpu_folders(folders); i-- > 0;)
+        add_all(b, (const char *const[]){"--ro-bind-try", folders[i], folders[i], NULL});
 }
 
-void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *program, bool older, const char *folder,
-                const char *sent)
+void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *program, unsigned without,
+                const char *folder, const char *sent)
 {
     char number[16], tells[16], calls[16];
     *b = (struct bwrap){0};
@@ -116,14 +136,15 @@ void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *prog
     snprintf(tells, sizeof tells, "%d", BWRAP_TELLS_FD);
     snprintf(calls, sizeof calls, "%d", BWRAP_CALLS_FD);
     add(b, program);
-    if (!older) add(b, BWRAP_NO_NAMESPACES);
+    if (!(without & BWRAP_WITHOUT_NO_NAMESPACES)) add(b, BWRAP_NO_NAMESPACES);
     add_all(b, (const char *const[]){"--unshare-user", "--unshare-all", "--die-with-parent", "--new-session",
                                      "--cap-drop", "ALL", "--hostname", "mycel", "--clearenv", "--json-status-fd",
                                      tells, "--seccomp", calls, NULL});
     add_all(b, (const char *const[]){"--setenv", "PATH", path_variable, "--setenv", "HOME", "/task", "--setenv", "LANG",
                                      "C.UTF-8", "--setenv", "XDG_CACHE_HOME", "/tmp", NULL});
     add_system(b);
-    add_all(b, (const char *const[]){"--proc", "/proc", "--dev", "/dev", NULL});
+    if (!(without & BWRAP_WITHOUT_PROC)) add_all(b, (const char *const[]){"--proc", "/proc", NULL});
+    add_all(b, (const char *const[]){"--dev", "/dev", NULL});
     if (o->gpus) add_gpus(b, o->affinity);
     add_bind(b, "--bind", folder, "tmp", "/dev/shm");
     add_bind(b, "--bind", folder, "tmp", "/tmp");

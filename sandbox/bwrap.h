@@ -5,10 +5,16 @@
 #include "sandbox/sandbox.h"
 
 // File descriptors for bubblewrap: it reports to the first, and reads the system call filter (calls.h) from the second.
-enum { BWRAP_TELLS_FD = 3, BWRAP_CALLS_FD = 4, BWRAP_ASKS_FD = 5, BWRAP_WORDS_MAX = 512 };
+enum { BWRAP_TELLS_FD = 3, BWRAP_CALLS_FD = 4, BWRAP_ASKS_FD = 5, BWRAP_WORDS_MAX = 1024 };
 
 // Stops programs from creating namespaces. bubblewrap supports it since 0.8; before, only the filter prevents them.
 #define BWRAP_NO_NAMESPACES "--disable-userns"
+
+// Options that a machine may not support, as bits. Linux mounts no new /proc where a part of the outer one is covered,
+// as in NVIDIA's containers. Programs then get none: the outer one would show them this machine's processes.
+enum { BWRAP_WITHOUT_NO_NAMESPACES = 1, BWRAP_WITHOUT_PROC = 2 };
+// The option that bubblewrap's error message complains of, or 0.
+unsigned bwrap_lacks(const char *message);
 
 struct bwrap {
     char *words[BWRAP_WORDS_MAX];  // ends with NULL
@@ -16,10 +22,10 @@ struct bwrap {
     bool failed;  // too many words, or no memory
 };
 
-// `folder` and `sent` are the order's paths as the new process sees them. `program` is bubblewrap, `older` if it is
-// before 0.8.
-void bwrap_fill(struct bwrap *b, const struct sandbox_order *order, const char *program, bool older, const char *folder,
-                const char *sent);
+// `folder` and `sent` are the order's paths as the new process sees them. `program` is bubblewrap, `without` has the
+// options to leave out.
+void bwrap_fill(struct bwrap *b, const struct sandbox_order *order, const char *program, unsigned without,
+                const char *folder, const char *sent);
 void bwrap_free(struct bwrap *b);
 
 #endif

@@ -20,8 +20,7 @@
 
 // ---- allowed calls ----
 
-// Deliberately missing: affinity and disk priority, which the peer sets; sync, which waits for all disks of the
-// machine.
+// Deliberately missing: disk priority, which the peer sets; sync, which waits for all disks of the machine.
 static const char *const allowed[] = {
     // memory
     "brk", "get_mempolicy", "madvise", "mbind", "membarrier", "memfd_create", "mincore", "mlock", "mlock2", "mlockall",
@@ -62,6 +61,10 @@ static const char *const allowed[] = {
     "accept", "accept4", "bind", "connect", "getpeername", "getsockname", "getsockopt", "listen", "pipe", "pipe2",
     "recvfrom", "recvmmsg", "recvmsg", "semctl", "semget", "semop", "semtimedop", "sendmmsg", "sendmsg", "sendto",
     "setsockopt", "shutdown"};
+
+// This call succeeds without effect. The peer chooses the processors, but a refusal would fail pthread_create for a
+// thread with an affinity, and ROCm starts all of its threads so.
+static const char ignored[] = "sched_setaffinity";
 
 // From <sched.h> and <linux/sched.h>. clone3 has its flags in memory, which no filter can see, so it isn't allowed at
 // all.
@@ -115,7 +118,7 @@ static const char *trouble;
 static bool allow(const struct library *l, void *filter)
 {
     enum { UNKNOWN = -1 };
-    int failed = 0;
+    int failed = l->add(filter, ACTION_ERROR(0), l->resolve(ignored), 0, NULL);
     for (size_t i = 0; i < sizeof allowed / sizeof *allowed && !failed; i++) {
         const int call = l->resolve(allowed[i]);
         if (call != UNKNOWN) failed = l->add(filter, ACTION_ALLOW, call, 0, NULL);

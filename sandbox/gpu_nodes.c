@@ -8,17 +8,38 @@
 #include <string.h>
 #include <sys/stat.h>
 
+// NVIDIA's driver numbers the files of its capabilities so (/proc/driver/nvidia-caps/mig-minors): 1 configures MIG, 2
+// monitors it. Then each of 32 cards has 15 instances, with one file for the instance and 8 for its parts.
+enum { MIG_FIRST = 3, MIG_PER_CARD = 15 * 9, MIG_CARDS = 32 };
+static const char mig_prefix[] = "nvidia-caps/nvidia-cap";
+
+static bool is_capability(const char *name)
+{
+    return strncmp(name, mig_prefix, strlen(mig_prefix)) == 0;
+}
+
+// The minor number of the card to whose MIG instance this capability gives access; -1: it is another capability.
+static int mig_card(const char *name)
+{
+    const long place = strtol(name + strlen(mig_prefix), NULL, 10) - MIG_FIRST;
+    return place >= 0 && place / MIG_PER_CARD < MIG_CARDS ? (int)(place / MIG_PER_CARD) : -1;
+}
+
 size_t gpu_nodes_find(const char *dev, char names[GPU_NODES_MAX][GPU_NODE_SIZE])
 {
-    static const char *const patterns[] = {"dri/renderD*", "kfd", "nvidia[0-9]*", "nvidiactl", "nvidia-uvm"};
+    static const char *const patterns[] = {
+        "dri/renderD*", "kfd", "nvidia[0-9]*", "nvidiactl", "nvidia-uvm", "dxg", "nvidia-caps/nvidia-cap[0-9]*"};
     size_t count = 0;
     for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++) {
         char pattern[GPU_NODE_SIZE + 256];
         glob_t found;
         snprintf(pattern, sizeof pattern, "%.250s/%s", dev, patterns[i]);
         if (glob(pattern, 0, NULL, &found)) continue;
-        for (size_t k = 0; k < found.gl_pathc && count < GPU_NODES_MAX; k++)
-            count += snprintf(names[count], GPU_NODE_SIZE, "%s", found.gl_pathv[k] + strlen(dev) + 1) < GPU_NODE_SIZE;
+        for (size_t k = 0; k < found.gl_pathc && count < GPU_NODES_MAX; k++) {
+            const char *name = found.gl_pathv[k] + strlen(dev) + 1;
+            if (is_capability(name) && mig_card(name) < 0) continue;
+            count += snprintf(names[count], GPU_NODE_SIZE, "%s", name) < GPU_NODE_SIZE;
+        }
         globfree(&found);
     }
     return count;
@@ -55,8 +76,10 @@ size_t gpu_nodes_of_card(const char *root, const char *pci, char names[GPU_NODES
     size_t used = 0, found = 0;
     snprintf(address, sizeof address, "%s", pci);
     for (char *c = address; *c; c++) *c = (char)tolower((unsigned char)*c);  // CUDA writes capitals
-    snprintf(own, sizeof own, "nvidia%d", nvidia_minor(root, address));
+    const int minor = nvidia_minor(root, address);
+    snprintf(own, sizeof own, "nvidia%d", minor);
     for (size_t i = 0; i < count; i++) {
+        if (is_capability(names[i]) && mig_card(names[i]) != minor) continue;
         const bool drawn = strncmp(names[i], "dri/", 4) == 0,
                    numbered = strncmp(names[i], "nvidia", 6) == 0 && isdigit((unsigned char)names[i][6]);
         const bool is_own = drawn ? is_drawn_by(root, names[i], address) : numbered && strcmp(names[i], own) == 0;
@@ -83,5 +106,20 @@ size_t gpu_nodes_groups(const char *dev, gid_t groups[GPU_GROUPS_MAX])
         while (known < count && groups[known] != st.st_gid) known++;
         if (known == count && count < GPU_GROUPS_MAX) groups[count++] = st.st_gid;
     }
+    return count;
+}
+
+size_t gpu_folders(char paths[GPU_FOLDERS_MAX][GPU_FOLDER_SIZE])
+{
+    // AMD's installer puts ROCm's own libdrm and its table of names into /opt/amdgpu.
+    static const char *const fixed[] = {"/opt/rocm", "/opt/amdgpu", "/etc/OpenCL", "/etc/vulkan"};
+    _Static_assert(sizeof fixed / sizeof *fixed + 1 == GPU_FOLDERS_MAX, "and one for ROCm's version");
+    size_t count = 0;
+    for (; count < sizeof fixed / sizeof *fixed; count++) snprintf(paths[count], GPU_FOLDER_SIZE, "%s", fixed[count]);
+    // /opt/rocm is a link to /opt/rocm-VERSION, and the loader's cache may have either name.
+    char *version = realpath("/opt/rocm", NULL);
+    if (version && strncmp(version, "/opt/rocm-", strlen("/opt/rocm-")) == 0)
+        count += snprintf(paths[count], GPU_FOLDER_SIZE, "%s", version) < GPU_FOLDER_SIZE;
+    free(version);
     return count;
 }

@@ -42,7 +42,7 @@ enum {
     COULD_NOT = 125,  // exit status of the child before bubblewrap runs
 };
 
-static _Atomic bool older;
+static _Atomic unsigned unsupported;  // options of bubblewrap that have failed here
 
 static int nice_of(const struct sandbox_order *o)
 {
@@ -375,7 +375,7 @@ static enum core_err run_program(const struct sandbox_order *o, char *const *wor
     return CORE_ERR_REFUSED;
 }
 
-static enum core_err run(const struct sandbox_order *o, const char *bwrap, struct sandbox_end *end)
+static enum core_err run(const struct sandbox_order *o, const char *bwrap, unsigned without, struct sandbox_end *end)
 {
     char top[PATH_ROOM], inside[PATH_ROOM], sent[PATH_ROOM];
     const bool root = geteuid() == 0;
@@ -390,7 +390,7 @@ static enum core_err run(const struct sandbox_order *o, const char *bwrap, struc
     if (slash) snprintf(sent, sizeof sent, "/tmp%s", slash);  // it is beside the folder
     struct bwrap *c = calloc(1, sizeof *c);
     if (!c) return CORE_ERR_NO_MEMORY;
-    bwrap_fill(c, o, bwrap, atomic_load(&older), root ? inside : o->folder, root && slash ? sent : o->sent);
+    bwrap_fill(c, o, bwrap, without, root ? inside : o->folder, root && slash ? sent : o->sent);
     enum core_err err = c->failed ? CORE_ERR_TOO_LARGE : run_program(o, c->words, root ? top : NULL, end);
     bwrap_free(c);
     free(c);
@@ -429,10 +429,12 @@ enum core_err sandbox_run(const struct sandbox_order *order, struct sandbox_end 
     *end = (struct sandbox_end){0};
     for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
         if (access(places[i], X_OK)) continue;
-        enum core_err err = run(order, places[i], end);
-        if (err != CORE_ERR_REFUSED || !strstr(end->why, BWRAP_NO_NAMESPACES) || atomic_exchange(&older, true))
-            return err;
-        return run(order, places[i], end);
+        for (unsigned without = atomic_load(&unsupported);;) {
+            const enum core_err err = run(order, places[i], without, end);
+            const unsigned lacking = err == CORE_ERR_REFUSED ? bwrap_lacks(end->why) & ~without : 0;
+            if (!lacking) return err;
+            without = atomic_fetch_or(&unsupported, lacking) | lacking;
+        }
     }
     snprintf(end->why, sizeof end->why, "bubblewrap isn't installed");
     return CORE_ERR_REFUSED;

@@ -84,5 +84,7 @@ CORE_MUST_USE enum core_err sandbox_ask(const char *folder, const char *const *w
 
 // Does this machine have the program in a folder that a sandbox shows?
 bool sandbox_has_program(const char *name);
+// Does a sandbox, with GPUs or without, show this machine's file at the same path? The path must have no links.
+bool sandbox_shows(const char *path, bool gpus);
 
 #endif

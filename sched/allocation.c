@@ -45,14 +45,21 @@ static bool read_mpi(struct sched_allocation *a)
     return a->tasks > 0;
 }
 
+// True if each task sees only its own GPUs. --gpu-bind is in SLURM_GPU_BIND ("verbose,single:1") until Slurm 23.02, and
+// then in SLURM_TRES_BIND ("gres/nic:closest+gres/gpu:single:1"). Without it, GPUs that are counted per task are bound.
+static bool binds_gpus(void)
+{
+    const char *all = getenv("SLURM_TRES_BIND"), *per_task = getenv("SLURM_TRES_PER_TASK");
+    const char *binding = all && strstr(all, "gpu:") ? strstr(all, "gpu:") : getenv("SLURM_GPU_BIND");
+    if (binding) return !memmem(binding, strcspn(binding, "+"), "none", strlen("none"));
+    return getenv("SLURM_GPUS_PER_TASK") || getenv("SLURM_NTASKS_PER_GPU") || (per_task && strstr(per_task, "gpu"));
+}
+
 static void read_slurm(struct sched_allocation *a)
 {
-    const char *per_task = getenv("SLURM_TRES_PER_TASK");
     const uint32_t tasks = entry_of(getenv("SLURM_STEP_TASKS_PER_NODE"), number_of("SLURM_NODEID"));
-    *a = (struct sched_allocation){.task = number_of("SLURM_LOCALID"),
-                                   .tasks = tasks ? tasks : 1,
-                                   .own_gpus = getenv("SLURM_GPUS_PER_TASK") || getenv("SLURM_GPU_BIND") ||
-                                               (per_task && strstr(per_task, "gpu"))};
+    *a = (struct sched_allocation){
+        .task = number_of("SLURM_LOCALID"), .tasks = tasks ? tasks : 1, .own_gpus = binds_gpus()};
 }
 
 static uint64_t lower(uint64_t limit, uint64_t other)

@@ -121,22 +121,23 @@ static bool any_seated(const char *root)
     return seated;
 }
 
-// "card0-eDP-1" belongs to card0, whose `device` is a link to "../../../0000:00:02.0".
-static void note_screen(struct rest_facts *f, const char *folder, const char *connector)
+// "card0-eDP-1" belongs to card0, whose `device` is a link to "../../../0000:00:02.0". False: that is no PCI address.
+static bool read_screen_gpu(const char *folder, const char *connector, char pci[16])
 {
     char path[2 * PATH], link[256];
+    unsigned part;
     snprintf(path, sizeof path, "%.4300s/%.*s/device", folder, (int)strcspn(connector, "-"), connector);
     const ssize_t size = readlink(path, link, sizeof link - 1);
-    if (size <= 0 || f->screen_count == REST_SCREENS_MAX) return;
-    link[size] = 0;
+    link[size > 0 ? size : 0] = 0;
     const char *last = strrchr(link, '/');
-    snprintf(f->screens[f->screen_count++], sizeof f->screens[0], "%.15s", last ? last + 1 : link);
+    snprintf(pci, 16, "%.15s", last ? last + 1 : link);
+    return sscanf(pci, "%*x:%*x:%*x.%x", &part) == 1;
 }
 
 // Finds screens that are on; false: all screens are off.
 static bool any_lit(struct rest_facts *f, const char *root)
 {
-    char folder[PATH], word[64];
+    char folder[PATH], word[64], pci[16];
     bool known = false, lit = false;
     snprintf(folder, sizeof folder, "%.4200s/sys/class/drm", root);
     DIR *dir = opendir(folder);
@@ -144,9 +145,15 @@ static bool any_lit(struct rest_facts *f, const char *root)
         if (strncmp(e->d_name, "card", 4) != 0 || !strchr(e->d_name, '-')) continue;
         if (!read_word(folder, e->d_name, "status", word) || strcmp(word, "connected") != 0) continue;
         known = true;
-        if (read_word(folder, e->d_name, "dpms", word) && strcmp(word, "On") != 0) continue;
+        const bool has_gpu = read_screen_gpu(folder, e->d_name, pci);
+        // The firmware's framebuffer stays listed beside NVIDIA's driver, and knows neither the GPU nor its state.
+        const bool off = read_word(folder, e->d_name, "dpms", word) && strcmp(word, "On") != 0;
+        if (off && has_gpu) continue;
         lit = true;
-        note_screen(f, folder, e->d_name);
+        if (has_gpu && f->screen_count < REST_SCREENS_MAX)
+            memcpy(f->screens[f->screen_count++], pci, sizeof pci);
+        else
+            f->screen_unknown = true;
     }
     if (dir) closedir(dir);
     return lit || !known;
@@ -188,6 +195,7 @@ void rest_facts_read(struct rest_facts *f, const char *root)
 {
     f->battery = rest_on_battery(root);
     f->screen_count = 0;
+    f->screen_unknown = false;
     f->shown = any_seated(root) && any_lit(f, root);
     f->short_percent = memory_short(root);
     read_ticks(f, root);
@@ -219,7 +227,7 @@ uint32_t rest_waits_read(struct rest_waits *w, const char *root, int thread, uin
 
 bool rest_draws(const struct rest_facts *f, const char *pci)
 {
-    bool draws = f->screen_count == 0;
+    bool draws = f->screen_count == 0 || f->screen_unknown;
     for (uint32_t i = 0; i < f->screen_count; i++) draws |= strcmp(f->screens[i], pci) == 0;
     return f->shown && draws;
 }

@@ -55,6 +55,7 @@ struct rest_facts {
     bool shown;                          // a person is logged in at a screen that is on
     char screens[REST_SCREENS_MAX][16];  // PCI addresses of GPUs with such a screen
     uint32_t screen_count;
+    bool screen_unknown;       // the system doesn't name the GPU of some screen
     uint32_t short_percent;    // in the last 10 s
     char used[REST_WHY_SIZE];  // "": no person uses the machine. The caller fills it in
     uint32_t minute;           // of the day. The caller fills it in
@@ -83,7 +84,7 @@ enum { REST_WAITS_MS = 8000 };
 // Percent of the time in which this process's thread was ready to run, but had no processor. It is taken over at least
 // REST_WAITS_MS, and holds until then: the kernel counts a wait only when it ends, and a short stall is no fault.
 uint32_t rest_waits_read(struct rest_waits *w, const char *root, int thread, uint64_t now_ms);
-// Does a person see pictures from the GPU at that PCI address? True if it has a screen, or if the screens' GPUs are
+// Does a person see pictures from the GPU at that PCI address? True if it has a screen, or if a screen's GPU is
 // unknown.
 bool rest_draws(const struct rest_facts *f, const char *pci);
 

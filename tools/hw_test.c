@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "node/compute/hw.h"
+#include "node/task/kernel_trial.h"
 #include "tools/cli/client.h"
 #include "tools/hw.h"
 
@@ -55,9 +56,27 @@ static void print_bits(const json_t *device, const json_t *test, bool gpu)
     {
         snprintf(line, sizeof line, "%s %s", field_text(each, "name", ""), field_text(each, "state", ""));
         if (field_true(each, "matrix_units")) append(names, line);
+        if (strcmp(field_text(each, "name", ""), "few-rows") == 0)
+            print_line("", "the kernels for few rows differ from the tiled ones, which take their place");
     }
     snprintf(line, sizeof line, "checks of matrix units: %s", names);
     if (names[0]) print_line("", line);
+}
+
+static void print_kernel(const json_t *kernel)
+{
+    char line[LINE_SIZE];
+    const char *state = field_text(kernel, "state", ""), *no_sandbox = field_text(kernel, "no_sandbox", "");
+    const char *place = no_sandbox[0] ? "without a sandbox" : "in the sandbox";
+    if (strcmp(state, "passed") == 0)
+        snprintf(line, sizeof line, "a user's kernel ran rightly %s", place);
+    else if (strcmp(state, "failed") == 0)
+        snprintf(line, sizeof line, "a user's kernel FAILED %s: %s", place, field_text(kernel, "why", ""));
+    else
+        snprintf(line, sizeof line, "not tried: %s", field_text(kernel, "why", ""));
+    print_line("kernels", line);
+    snprintf(line, sizeof line, "lending it to kernels needs a sandbox: %s", no_sandbox);
+    if (no_sandbox[0]) print_line("", line);
 }
 
 static void print_device(const json_t *d)
@@ -66,7 +85,7 @@ static void print_device(const json_t *d)
     const char *name = field_text(d, "name", "");
     const bool gpu = strcmp(name, "cpu") != 0;
     char line[LINE_SIZE], size[TEXT_SIZE];
-    printf("\n%s: %s\n", name, field_true(test, "passed") ? "passed" : "FAILED");
+    printf("\n%s: %s\n", name, !test ? "not usable" : field_true(test, "passed") ? "passed" : "FAILED");
     if (!test) {
         print_line("error", field_text(d, "why", "it cannot be used"));
         return;
@@ -81,6 +100,7 @@ static void print_device(const json_t *d)
     print_line("device", line);
     print_bits(d, test, gpu);
     if (field_text(test, "error", "")[0]) print_line("error", field_text(test, "error", ""));
+    if (json_object_get(test, "kernel")) print_kernel(json_object_get(test, "kernel"));
     print_figures("products", d, "gflops", "GFLOP/s in fp32", test, "integer_gops", "GOP/s in 8 bits");
     print_figures("memory", d, "gbytes_per_s", "GB/s", NULL, NULL, NULL);
     snprintf(line, sizeof line, "%s, without a head; %.0f tokens a pass", field_text(test, "model", ""),
@@ -117,12 +137,13 @@ int command_hw_test(struct call *call)
 {
     struct node_failure why = {0};
     json_t *hw;
-    output_note(&call->out, "Testing each device; this takes two minutes at most.");
+    output_note(&call->out, "Testing each device; this takes a few minutes at most.");
     const enum core_err err = node_hw_test(call->home, &hw, &why);
     if (err) {
         output_error(&call->out, core_error_name(err), "%s; %s", why.what, why.remedy);
         return core_error_exit(err);
     }
+    kernel_trial_add(hw);
     const bool passed = field_true(json_object_get(hw, "test"), "passed");
     if (call->out.json) {
         output_json(hw);

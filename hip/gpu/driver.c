@@ -1,9 +1,12 @@
 #include "hip/gpu/driver.h"
 
 #include <dlfcn.h>
+#include <glob.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "hip/device.h"
 #include "hip/gpu/gpu_system.h"
@@ -44,14 +47,66 @@ void driver_rocm_library(const char *name, char out[ROCM_PATH_SIZE])
     if (size >= ROCM_PATH_SIZE) snprintf(out, ROCM_PATH_SIZE, "/opt/rocm/lib/%s", name);
 }
 
+static void *_Atomic loaded[2];  // NVIDIA's, AMD's
+
+void *driver_loaded(bool amd)
+{
+    return atomic_load(&loaded[amd]);
+}
+
+const char *const *driver_companions(bool amd)
+{
+    static const char *const of_nvidia[] = {"libnvidia-gpucomp.so.*", "libnvidia-fatbinaryloader.so.*",
+                                            "libnvidia-ptxjitcompiler.so.*", "libnvidia-nvvm*.so.*", NULL};
+    static const char *const of_amd[] = {"libamd_comgr.so*", "librocdxg.so*", NULL};
+    return amd ? of_amd : of_nvidia;
+}
+
+// NVIDIA's driver asks the loader for its PTX compiler by name. Where the loader doesn't know the driver's folder, it
+// finds only what is loaded already.
+static void load_companions(const char *driver)
+{
+    const char *slash = strrchr(driver, '/');
+    if (!slash || !strcmp(driver, HIP_WSL_CUDA)) return;  // WSL2's knows where Windows keeps them
+    void *compiler = dlopen("libnvidia-ptxjitcompiler.so.1", RTLD_LAZY | RTLD_LOCAL);
+    if (compiler) dlclose(compiler);
+    for (const char *const *name = driver_companions(false); *name && !compiler; name++) {
+        char pattern[2 * ROCM_PATH_SIZE];
+        glob_t found;
+        snprintf(pattern, sizeof pattern, "%.*s/%s", (int)(slash - driver), driver, *name);
+        if (glob(pattern, 0, NULL, &found)) continue;
+        for (size_t i = 0; i < found.gl_pathc; i++) (void)dlopen(found.gl_pathv[i], RTLD_LAZY | RTLD_LOCAL);
+        globfree(&found);
+    }
+}
+
+// A process has one libstdc++, and ZeroMQ has loaded the system's. The loader's error then ends with
+// "version `GLIBCXX_3.4.32' not found (required by FOLDER/libamdhip64.so)".
+static void explain_unloadable(const char *vendor, const char *error, char *why, size_t why_size)
+{
+    static const char required[] = "(required by ";
+    const char *folder = strstr(error, required), *end = folder ? strrchr(folder, '/') : NULL;
+    char newer[ROCM_PATH_SIZE];
+    if (!end || !strstr(error, "libstdc++.so.6: version")) {
+        snprintf(why, why_size, "%s's driver library cannot be loaded: %s; reinstall the driver", vendor, error);
+        return;
+    }
+    folder += strlen(required);
+    snprintf(newer, sizeof newer, "%.*s/libstdc++.so.6", (int)(end - folder), folder);
+    snprintf(why, why_size, "%s's driver needs a newer libstdc++ than this system's: start mycel with LD_PRELOAD=%s",
+             vendor,
+             access(newer, R_OK) ? "FILE of a newer one, or install the driver's build for this system" : newer);
+}
+
 // The library, or NULL with why where there is one that cannot be used; NULL and "" where there is none.
 static void *library_open(bool amd, char *why, size_t why_size)
 {
     // AMD's library carries its major version in its name; the plain one comes with the developers' packages, and ROCm
-    // tells the loader nothing of its own folder.
+    // tells the loader nothing of its own folder. Nor does Google's Kubernetes, of the folder where it mounts NVIDIA's.
     char rocm[ROCM_PATH_SIZE];
     driver_rocm_library("libamdhip64.so", rocm);
-    static const char *const nvidia[] = {HIP_WSL_CUDA, "libcuda.so.1"};  // in WSL2 another one would hide Windows'
+    static const char *const nvidia[] = {HIP_WSL_CUDA,  // in WSL2 another one would hide Windows'
+                                         "libcuda.so.1", "/usr/local/nvidia/lib64/libcuda.so.1"};
     const char *const amds[] = {"libamdhip64.so", "libamdhip64.so.7", "libamdhip64.so.6", "libamdhip64.so.5", rocm};
     const char *given = getenv(amd ? "MYCEL_HIP_LIBRARY" : "MYCEL_CUDA_LIBRARY");
     const bool named = given && *given;
@@ -60,22 +115,24 @@ static void *library_open(bool amd, char *why, size_t why_size)
     for (size_t i = 0; i < count; i++) {
         // A driver has threads and state of its own: once there it stays.
         void *library = dlopen(names[i], RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
-        if (library) return library;
+        if (library) {
+            const bool first = atomic_exchange(&loaded[amd], library) != library;
+            if (first && !amd) load_companions(names[i]);
+            return library;
+        }
         const char *error = dlerror();
         const size_t length = strlen(names[i]);
         const bool absent = error && !strncmp(error, names[i], length) && strstr(error, "cannot open shared object");
         if (absent && !named) continue;
-        if (why_size && !*why)
-            snprintf(why, why_size, "%s's driver library cannot be loaded: %s; reinstall the driver",
-                     amd ? "AMD" : "NVIDIA", error ? error : names[i]);
+        if (why_size && !*why) explain_unloadable(amd ? "AMD" : "NVIDIA", error ? error : names[i], why, why_size);
     }
     return NULL;
 }
 
 const char *driver_error(const struct driver *d, int error, char text[32])
 {
-    const char *name = NULL;
-    if (d->error_text && d->error_text(error, &name) == 0 && name) return name;
+    const char *name = d->error_name ? d->error_name(error) : NULL;
+    if (name || (d->error_text && d->error_text(error, &name) == 0 && name)) return name;
     snprintf(text, 32, "error %d", error);
     return text;
 }
@@ -113,6 +170,7 @@ enum core_err driver_open(bool amd, struct driver *d, char *why, size_t why_size
         return fail(d, CORE_ERR_UNSUPPORTED);
     }
     d->has_graphs = !find_all(d, amd ? graphs_amd : graphs_nvidia, sizeof graphs_amd / sizeof *graphs_amd);
+    if (amd) (void)find_all(d, &(struct symbol){"hipGetErrorName", offsetof(struct driver, error_name)}, 1);
     int error = d->init(0), devices = 0;
     if (!error) error = d->count(&devices);
     if (amd && (error || devices <= 0) && why_size && gpu_system_forbids(why, why_size))

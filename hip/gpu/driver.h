@@ -76,6 +76,7 @@ struct driver {
     DRIVER_CALLS_NVIDIA(DRIVER_FIELD)
     DRIVER_CALLS_AMD(DRIVER_FIELD)
 #undef DRIVER_FIELD
+    const char *(*error_name)(int error);  // AMD's; NULL if it has none
 };
 
 // Opens and initialises the vendor's driver. CORE_ERR_NOT_FOUND: it isn't installed, or shows no device (`why` stays
@@ -83,6 +84,11 @@ struct driver {
 // thread.
 CORE_MUST_USE enum core_err driver_open(bool amd, struct driver *d, char *why, size_t why_size);
 void driver_close(struct driver *d);
+// The library that this process has loaded as the vendor's driver, as a handle of dlopen; NULL: none yet. Any thread.
+void *driver_loaded(bool amd);
+// Patterns of the libraries that the driver opens by name when it needs them, such as its compiler; each comes after
+// those that it needs. Ends with NULL.
+const char *const *driver_companions(bool amd);
 enum { ROCM_PATH_SIZE = 512 };
 // Path of a ROCm library: in ROCM_PATH, or /opt/rocm.
 void driver_rocm_library(const char *name, char out[ROCM_PATH_SIZE]);

@@ -7,6 +7,7 @@
 #include "hip/gpu/blas.h"
 #include "hip/gpu/driver.h"
 #include "hip/gpu/gpu_args.h"
+#include "hip/gpu/gpu_upload.h"
 
 enum gpu_verdict { GPU_UNKNOWN, GPU_ALLOWED, GPU_REFUSED };
 
@@ -20,6 +21,7 @@ struct gpu_device {
     size_t image_size;
     void *functions[GPU_KERNEL_COUNT];                  // tiles_matrix is NULL without matrix units
     enum gpu_verdict matrix_units[GPU_TRANSPOSED + 1];  // for each type of matrix
+    enum gpu_verdict few_rows[HIP_WEIGHT_TYPES];
     uint32_t units;
     int version;        // version of the driver; 0: unknown
     struct blas *blas;  // for fast-bf16, opened on first use; NULL: not available
@@ -35,12 +37,6 @@ struct gpu_rounded {
     uint32_t rows, columns;
     int32_t most;      // their largest integer
     uint64_t written;  // the stream's `written` when they were quantised
-};
-
-// Page-locked host memory as a staging buffer for uploads (gpu_upload.c).
-struct gpu_stage {
-    char *at;
-    size_t size, used;  // used: by copies queued since the last wait for the stream
 };
 
 struct gpu_stream {
@@ -86,10 +82,6 @@ void gpu_record_begin(struct hip_stream *stream);
 bool gpu_record_launch(struct gpu_stream *s, enum gpu_kernel kernel, const uint32_t grid[3], const void *args);
 int gpu_record_end(struct gpu_stream *s, const char **what);
 void gpu_graphs_close(struct gpu_stream *s);
-// Queues a copy of host memory, which may change once this returns. Returns the driver's error. The device must be
-// current.
-int gpu_stage_upload(struct gpu_stream *s, void *to, const void *from, size_t size);
-void gpu_stage_close(struct gpu_stream *s);
 // At least `size` bytes of scratch memory for the following launches, valid until the next call; NULL after an error,
 // which is stored in the stream.
 void *gpu_scratch(struct gpu_stream *s, size_t size);
@@ -111,9 +103,11 @@ bool gpu_plan_experts(struct hip_stream *stream, const struct hip_experts *a);
 void gpu_tiles_forward(struct gpu_stream *s, const struct hip_frozen *f, const struct gpu_answer_block *x);
 void gpu_tiles_backward(struct gpu_stream *s, const struct hip_frozen *f);
 void gpu_tiles_run(struct gpu_stream *s, enum gpu_kernel kernel, struct gpu_tiles *t);
-// Whether the stream may use tiles_matrix for this type or GPU_TRANSPOSED (gpu_matrix_units.c). The first call for a
+// Whether the stream may use tiles_matrix for this type or GPU_TRANSPOSED (gpu_first_use.c). The first call for a
 // type runs a check and waits for the stream; scratch memory stays as it is.
 bool gpu_matrix_units_usable(struct gpu_stream *s, enum hip_weight_type type);
+// The same for gpu_answer_few.
+bool gpu_few_rows_usable(struct gpu_stream *s, enum hip_weight_type type);
 // A product with a frozen matrix, which is unpacked into scratch memory some rows at a time. `product` computes each
 // part, with scratch memory of its own: the size that `room` returns for the largest part.
 struct gpu_frozen_by {

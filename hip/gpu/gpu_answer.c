@@ -77,7 +77,7 @@ bool gpu_plan_answer(struct gpu_stream *s, enum hip_kernel k, const void *args)
     a.x = round_rows(s, f);
     a.row_size = hip_weight_row_size(f->weight.type, f->weight.columns);
     if (!a.x) return true;  // out of memory: the stream has the error
-    if (f->rows > 2 * GPU_ANSWER_ROWS)
+    if (f->rows > 2 * GPU_ANSWER_ROWS || !gpu_few_rows_usable(s, f->weight.type))
         gpu_tiles_forward(s, f, a.x);
     else
         gpu_answer_few(s, &a);

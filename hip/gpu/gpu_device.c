@@ -13,6 +13,10 @@
 enum {
     ATTRIBUTE_UNITS = 16,   // CU_DEVICE_ATTRIBUTE_MULTIPROCESSOR_COUNT
     ATTRIBUTE_SHARES = 18,  // CU_DEVICE_ATTRIBUTE_INTEGRATED
+    ATTRIBUTE_MODE = 20,    // CU_DEVICE_ATTRIBUTE_COMPUTE_MODE
+    ATTRIBUTE_MAJOR = 75,   // CU_DEVICE_ATTRIBUTE_COMPUTE_CAPABILITY_MAJOR
+    ATTRIBUTE_MINOR = 76,   // CU_DEVICE_ATTRIBUTE_COMPUTE_CAPABILITY_MINOR
+    MODE_EXCLUSIVE = 3,     // CU_COMPUTEMODE_EXCLUSIVE_PROCESS
     UNITS_UNKNOWN = 64,     // AMD's driver has no stable number for this attribute: a middling one
     STREAM_APART = 1,       // apart from the default stream: CU_STREAM_NON_BLOCKING, hipStreamNonBlocking
     // Waiting threads sleep; by default, both drivers keep a core busy with polling.
@@ -23,6 +27,7 @@ enum {
     OLDEST_CDNA = 90010,  // gfx90a
     FIRST_RDNA = 100100,  // of which gfx1030 is the first that we have kernels for
     OLDEST_RDNA = 100300,
+    OLDEST_CAPABILITY = 61,  // NVIDIA's sm_61
 };
 
 // NVIDIA's errors after which, says its manual, a process gets nothing more from any of its devices.
@@ -110,12 +115,25 @@ static bool functions_find(struct gpu_device *d, const struct gpu_image *image)
     return true;
 }
 
+// NVIDIA's compute capability, 70 for 7.0; 0: unknown, or AMD's.
+static int capability_of(const struct gpu_device *d)
+{
+    int major, minor;
+    const bool known = !d->driver.amd && !d->driver.attribute(&major, ATTRIBUTE_MAJOR, d->number) &&
+                       !d->driver.attribute(&minor, ATTRIBUTE_MINOR, d->number);
+    return known ? 10 * major + minor : 0;
+}
+
 // Why none of our images runs there. `refused` has the driver's error for each.
 static void explain_refusal(const struct gpu_device *d, const char *refused, char *why, size_t why_size)
 {
     char processor[16];
     const uint32_t version = d->driver.amd ? gpu_system_processor(d->facts.pci, processor) : 0;
-    if (version && (version < OLDEST_CDNA || (version >= FIRST_RDNA && version < OLDEST_RDNA)))
+    const int capability = capability_of(d);
+    if (capability && capability < OLDEST_CAPABILITY)
+        snprintf(why, why_size, "%s (sm_%d) is older than the cards that mycel has kernels for: sm_%d and newer ones",
+                 d->facts.name, capability, OLDEST_CAPABILITY);
+    else if (version && (version < OLDEST_CDNA || (version >= FIRST_RDNA && version < OLDEST_RDNA)))
         snprintf(why, why_size,
                  "%s (%s) is older than the cards that mycel has kernels for: gfx90a, gfx942, gfx1030 "
                  "and newer ones",
@@ -176,13 +194,15 @@ static bool shares_memory(struct gpu_device *d)
 static void facts_fill(struct gpu_device *d, uint32_t index)
 {
     size_t memory = 0;
-    int units = 0;
+    int units = 0, mode = 0;
     if (d->driver.name(d->facts.name, sizeof d->facts.name, d->number)) snprintf(d->facts.name, 64, "GPU %u", index);
     if (!d->driver.memory(&memory, d->number)) d->facts.memory_bytes = memory;
     if (d->driver.pci(d->facts.pci, sizeof d->facts.pci, d->number)) d->facts.pci[0] = 0;
     for (char *c = d->facts.pci; *c; c++)
         *c = (char)tolower((unsigned char)*c);  // NVIDIA's are in capitals, Linux' not
     d->facts.shares_memory = shares_memory(d);
+    d->facts.exclusive =
+        !d->driver.amd && !d->driver.attribute(&mode, ATTRIBUTE_MODE, d->number) && mode == MODE_EXCLUSIVE;
     if (d->driver.version(&d->version)) d->version = 0;
     if (d->version) snprintf(d->facts.driver, sizeof d->facts.driver, "%d", d->version);
     if (!d->driver.amd && !d->driver.attribute(&units, ATTRIBUTE_UNITS, d->number) && units > 0)
@@ -338,7 +358,7 @@ static void gpu_stream_close(struct hip_stream *stream)
     (void)d->driver.stream_wait(s->handle);
     if (s->scratch) (void)d->driver.free(s->scratch);
     gpu_graphs_close(s);
-    gpu_stage_close(s);
+    gpu_stage_close(&s->stage, &d->driver);
     (void)d->driver.stream_close(s->handle);
     free(s);
 }
@@ -371,7 +391,8 @@ static void gpu_upload(struct hip_stream *stream, void *device, const void *host
 {
     struct gpu_stream *s = (struct gpu_stream *)stream;
     s->written++;
-    if (ready(s, size)) note(s, "upload", gpu_stage_upload(s, device, host, size));
+    if (ready(s, size))
+        note(s, "upload", gpu_stage_upload(&s->stage, &gpu_of(stream)->driver, s->handle, device, host, size));
 }
 
 static void gpu_download(struct hip_stream *stream, void *host, const void *device, size_t size)

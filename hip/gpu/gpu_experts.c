@@ -120,12 +120,18 @@ static bool pays(const struct gpu_stream *s, const struct hip_experts *a)
     return a->rows * a->routing.used <= experts && a->gate.columns <= GRID_MAX && a->gate.rows / experts <= GRID_MAX;
 }
 
+// Integer products of experts exist only in the kernels for few rows. Without them the host chooses the experts.
+static bool has_kernels(struct gpu_stream *s, const struct hip_weight *w)
+{
+    return !w->data || !by_integers(s, w) || gpu_few_rows_usable(s, w->type);
+}
+
 bool gpu_plan_experts(struct hip_stream *stream, const struct hip_experts *a)
 {
     struct gpu_stream *s = (struct gpu_stream *)stream;
     const uint32_t used = a->routing.used, width = a->gate.columns, inner = a->down.columns;
     check(used && used <= a->routing.experts && a->gate.rows == (a->up.data ? 1 : 2) * inner * a->routing.experts);
-    if (!pays(s, a)) return false;
+    if (!pays(s, a) || !has_kernels(s, &a->gate) || !has_kernels(s, &a->up) || !has_kernels(s, &a->down)) return false;
     s->written++;
     struct work w = {.s = s, .a = a, .pairs = a->rows * used};
     char *scratch = gpu_scratch(s, room_at(NULL, &w).size);

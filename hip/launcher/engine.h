@@ -19,7 +19,7 @@ struct launcher {
 
 // Each sets `run` and `engine`. False, with `why`.
 bool launcher_cpu_open(struct launcher *l);
-bool launcher_gpu_open(struct launcher *l, enum kernel_vendor vendor, const char *pci);
+bool launcher_gpu_open(struct launcher *l, enum kernel_vendor vendor, const char *pci, bool short_launches);
 
 __attribute__((format(printf, 2, 3))) bool launcher_fail(struct launcher *l, const char *format, ...);  // returns false
 uint64_t launcher_now_us(void);
@@ -31,6 +31,7 @@ void launcher_answer_part(const struct launcher *l, uint32_t part, uint64_t took
 struct launcher_window {
     uint32_t blocks;  // 0: one
     uint64_t shortest_us;
+    bool short_launches;  // 15 ms instead, for a GPU that may drive a screen
 };
 void launcher_window_update(struct launcher_window *w, uint32_t blocks, uint64_t took_us);
 

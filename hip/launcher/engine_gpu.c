@@ -8,8 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <time.h>
 
-#include "hip/gpu/driver.h"
+#include "hip/gpu/gpu_upload.h"
 #include "hip/launcher/engine.h"
 
 enum {
@@ -20,9 +21,13 @@ enum {
     ALIGNMENT = 256,
     PAGE = 2 << 20,  // drivers allocate whole ones
     WINDOW_US = 100000,
-    WINDOW_MOST = 1 << 21,  // blocks; AMD's grids have fewer than 2^32 threads
+    WINDOW_SHORT_US = 15000,  // a frame of a screen
+    WINDOW_MOST = 1 << 21,    // blocks; AMD's grids have fewer than 2^32 threads
     STREAM_APART = 1,
     DEVICE_SLEEPS = 4,  // a waiting thread leaves its core to others
+    UNAVAILABLE = 46,   // CUDA's error for a GPU in exclusive mode that another process has
+    UNAVAILABLE_MS = 15000,
+    AGAIN_MS = 100,
 };
 
 struct gpu_engine {
@@ -41,7 +46,8 @@ void launcher_window_update(struct launcher_window *w, uint32_t blocks, uint64_t
 {
     if (!w->shortest_us || took_us < w->shortest_us) w->shortest_us = took_us + 1;
     // If one block takes longer than the aim, more of them still cost nothing until the GPU is full.
-    const uint64_t aim_us = w->shortest_us * 3 / 2 > WINDOW_US ? w->shortest_us * 3 / 2 : WINDOW_US;
+    const uint64_t usual_us = w->short_launches ? WINDOW_SHORT_US : WINDOW_US;
+    const uint64_t aim_us = w->shortest_us * 3 / 2 > usual_us ? w->shortest_us * 3 / 2 : usual_us;
     uint64_t next = took_us > aim_us ? blocks * aim_us / took_us : (uint64_t)blocks * (4 * took_us < aim_us ? 4 : 2);
     if (took_us <= aim_us && next < w->blocks) next = w->blocks;  // it was a batch's small rest
     w->blocks = next < WINDOW_MOST ? (uint32_t)next : WINDOW_MOST;
@@ -146,13 +152,24 @@ static uint32_t run(struct launcher *l, uint32_t part, uint32_t most)
 
 // ---- opening ----
 
+// A peer may be measuring a GPU in exclusive mode, and closes it afterwards.
+static int hold_context(const struct driver *d, void **context, int device)
+{
+    int error = d->context_hold(context, device);
+    for (int waited_ms = 0; error == UNAVAILABLE && waited_ms < UNAVAILABLE_MS; waited_ms += AGAIN_MS) {
+        nanosleep(&(struct timespec){.tv_nsec = AGAIN_MS * 1000000L}, NULL);
+        error = d->context_hold(context, device);
+    }
+    return error;
+}
+
 // The sandbox may hide other GPUs, so only the address tells which one is meant.
 static bool select_device(struct launcher *l, const char *pci)
 {
     struct gpu_engine *e = l->engine;
     int count = 0, device = 0;
     char address[16] = "";
-    void *context;
+    void *context = NULL;
     CALL(e, count, &count);
     for (int i = 0; i < count && strcasecmp(address, pci) != 0 && !CALL(e, get, &device, i); i++)
         CALL(e, pci, address, sizeof address, device);
@@ -161,7 +178,9 @@ static bool select_device(struct launcher *l, const char *pci)
         if (!CALL(e, device_set, device)) (void)e->driver.device_flags(DEVICE_SLEEPS);
     } else {
         (void)e->driver.context_flags(device, DEVICE_SLEEPS);
-        if (!CALL(e, context_hold, &context, device)) CALL(e, context_set, context);
+        if (!e->error) e->error = hold_context(&e->driver, &context, device);
+        if (e->error == UNAVAILABLE) return launcher_fail(l, "is in exclusive mode, and another process has it");
+        CALL(e, context_set, context);
     }
     return !e->error || fail(l, "can't be opened");
 }
@@ -170,7 +189,8 @@ static bool select_device(struct launcher *l, const char *pci)
 static bool load_image(struct launcher *l, enum kernel_vendor vendor)
 {
     struct gpu_engine *e = l->engine;
-    for (uint32_t row = KERNEL_TARGETS; row-- > 0;) {
+    for (uint32_t i = 0; i < KERNEL_TARGETS; i++) {
+        const uint32_t row = vendor == KERNEL_NVIDIA ? i : KERNEL_TARGETS - 1 - i;  // the best first
         const struct kernel_image *image = kernel_bundle_image(&l->bundle, kernel_targets_of(vendor) & 1u << row);
         uint8_t *copy = image ? kernel_memory_map((image->code.size + PAGE) / PAGE * PAGE, false) : NULL;
         void *module;
@@ -208,6 +228,7 @@ static bool fill_memory(struct launcher *l)
     struct gpu_engine *e = l->engine;
     const uint64_t size = round_up(e->input_bytes + e->stream_count * e->stream_bytes, PAGE);
     void *memory = NULL;
+    struct gpu_stage stage = {0};
     e->neutral = malloc(e->stream_bytes);
     e->copy = malloc(e->stream_bytes);
     if (!e->neutral || !e->copy) return launcher_fail(l, "lends too little memory for a part's buffers");
@@ -220,19 +241,33 @@ static bool fill_memory(struct launcher *l)
         const struct kernel_argument *a = &l->plan.launch.arguments[i];
         const uint64_t total = a->kind == KERNEL_OUT ? 0 : launcher_buffer_size(&l->plan, i, 0);
         if (total) kernel_buffer_reset(&l->plan.launch, i, 0, e->neutral + e->places[i] - total);
-        if (a->kind == KERNEL_INPUT && a->value)
-            CALL(e, upload, e->memory + e->places[i], l->inputs[i], a->value, e->streams[0]);
+        if (a->kind == KERNEL_INPUT && !e->error)
+            e->error =
+                gpu_stage_upload(&stage, &e->driver, e->streams[0], e->memory + e->places[i], l->inputs[i], a->value);
     }
-    return !CALL(e, stream_wait, e->streams[0]) || fail(l, "can't take the kernel's inputs");
+    if (CALL(e, stream_wait, e->streams[0])) return fail(l, "can't take the kernel's inputs");
+    gpu_stage_close(&stage, &e->driver);
+    return true;
 }
 
-bool launcher_gpu_open(struct launcher *l, enum kernel_vendor vendor, const char *pci)
+uint64_t launcher_gpu_memory(const struct launcher_plan *plan)
+{
+    // Room for either driver with its compiler, and for the staging buffer. It isn't measured on hardware.
+    const uint64_t driver = UINT64_C(2) << 30;
+    uint64_t bytes = driver + 2 * launcher_part_size(plan, launcher_blocks_most(plan));
+    for (uint32_t i = 0; i < plan->launch.count; i++)
+        if (plan->launch.arguments[i].kind == KERNEL_INPUT) bytes += plan->launch.arguments[i].value;
+    return bytes;
+}
+
+bool launcher_gpu_open(struct launcher *l, enum kernel_vendor vendor, const char *pci, bool short_launches)
 {
     static struct gpu_engine e;
+    e.window.short_launches = short_launches;
     l->engine = &e;
     l->run = run;
     if (driver_open(vendor == KERNEL_AMD, &e.driver, l->why, sizeof l->why))
-        return l->why[0] ? false : launcher_fail(l, "has no driver in the sandbox");
+        return l->why[0] ? false : launcher_fail(l, "isn't found by its driver in the sandbox");
     lay_out(l);
     return select_device(l, pci) && load_image(l, vendor) && fill_memory(l);
 }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "core/file.h"
+#include "core/text.h"
 #include "hip/device.h"
 #include "hip/launcher/engine.h"
 
@@ -34,17 +35,39 @@ uint64_t launcher_now_us(void)
     return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
 }
 
-uint32_t launcher_gpus_find(struct launcher_gpu *gpus, uint32_t most)
+uint32_t launcher_gpu_target(const char *name, const char *image)
+{
+    const int row = kernel_target_find(image);
+    if (row >= 0) return UINT32_C(1) << row;
+    return name[0] == 'a' ? kernel_targets_of(KERNEL_AMD) : UINT32_C(1) << kernel_target_find("sm_75");
+}
+
+uint32_t launcher_gpus_find(struct launcher_gpu *gpus, uint32_t most, char unusable[LAUNCHER_UNUSABLE_SIZE])
 {
     struct hip_found found[HIP_MAX_DEVICES];
     const uint32_t all = hip_devices_find(found, HIP_MAX_DEVICES);
     uint32_t count = 0;
-    for (uint32_t i = 0; i < all && count < most; i++) {
-        if (!found[i].usable) continue;
-        memcpy(gpus[count].name, found[i].name, sizeof gpus->name);
-        memcpy(gpus[count++].pci, found[i].facts.pci, sizeof gpus->pci);
+    if (unusable) unusable[0] = 0;
+    for (const struct hip_found *f = found; f < found + all && count < most; f++) {
+        if (!f->usable && unusable) snprintf(unusable, LAUNCHER_UNUSABLE_SIZE, "%s: %s", f->name, f->why);
+        if (!f->usable) continue;
+        gpus[count].targets = launcher_gpu_target(f->name, f->facts.isa);
+        memcpy(gpus[count].name, f->name, sizeof gpus->name);
+        memcpy(gpus[count++].pci, f->facts.pci, sizeof gpus->pci);
     }
     return count;
+}
+
+void launcher_last_words(int fd, char text[LAUNCHER_WORDS_SIZE])
+{
+    char tail[4 * LAUNCHER_WORDS_SIZE];
+    const off_t size = fd >= 0 ? lseek(fd, 0, SEEK_END) : 0, most = sizeof tail - 1;
+    ssize_t end = size > 0 ? pread(fd, tail, sizeof tail - 1, size > most ? size - most : 0) : 0;
+    while (end > 0 && (unsigned char)tail[end - 1] <= ' ') end--;
+    tail[end > 0 ? end : 0] = 0;
+    const char *newline = strrchr(tail, '\n');
+    snprintf(text, LAUNCHER_WORDS_SIZE, "%.*s", LAUNCHER_WORDS_SIZE - 1, newline ? newline + 1 : tail);
+    text_mend(text);
 }
 
 // ---- answers ----
@@ -156,7 +179,8 @@ static bool open_files(struct launcher *l, const char *plan)
 static bool open_device(struct launcher *l, const char *device, const char *pci)
 {
     if (strcmp(device, "cpu") == 0) return launcher_cpu_open(l);
-    return launcher_gpu_open(l, strcmp(device, "amd") == 0 ? KERNEL_AMD : KERNEL_NVIDIA, pci);
+    const enum kernel_vendor vendor = strncmp(device, "amd", strlen("amd")) == 0 ? KERNEL_AMD : KERNEL_NVIDIA;
+    return launcher_gpu_open(l, vendor, pci, strstr(device, LAUNCHER_SHORT));
 }
 
 // ---- orders ----

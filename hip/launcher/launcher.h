@@ -25,6 +25,9 @@ enum {
     LAUNCHER_ORDER_SIZE = 8,
     LAUNCHER_HEAD_SIZE = 24,
     LAUNCHER_WHY_SIZE = 120,
+    LAUNCHER_WORDS_SIZE = 256,
+    LAUNCHER_REFUSAL_SIZE = LAUNCHER_WHY_SIZE + LAUNCHER_WORDS_SIZE + 4,  // for "WHY (WORDS)"
+    LAUNCHER_UNUSABLE_SIZE = 288,
     LAUNCHER_BATCH_MS = 4000,
     LAUNCHER_PART_MAX = 1 << 30,  // bytes of a PART
     LAUNCHER_PLAN_TEXT = 2 * (4 + KERNEL_LAUNCH_BYTES_MAX) + 1,
@@ -55,6 +58,11 @@ uint64_t launcher_buffer_size(const struct launcher_plan *plan, uint32_t argumen
 uint64_t launcher_part_size(const struct launcher_plan *plan, uint32_t blocks);  // .. and of all
 bool launcher_has_out(const struct launcher_plan *plan);
 
+// ---- engine_gpu.c ----
+
+// The host's memory that a GPU's launcher may need: for the driver, its compiler, the inputs and a part's buffers.
+uint64_t launcher_gpu_memory(const struct launcher_plan *plan);
+
 // ---- launcher.c ----
 
 // Puts zeros in front of each input's file in `folder`, so that it ends with a page. Mapped, it then ends at a guard.
@@ -63,10 +71,18 @@ CORE_MUST_USE enum core_err launcher_inputs_pad(const struct kernel_launch *laun
 
 struct launcher_gpu {
     char name[16], pci[16];  // "nvidia:0"
+    uint32_t targets;        // as launcher_gpu_target
 };
-// Finds this machine's usable GPUs, and returns their number. Opens each: slow.
-uint32_t launcher_gpus_find(struct launcher_gpu *gpus, uint32_t most);
+// Finds this machine's usable GPUs, and returns their number. `unusable`, unless NULL, gets the name and the trouble of
+// one that isn't, or "". Opens each: slow.
+uint32_t launcher_gpus_find(struct launcher_gpu *gpus, uint32_t most, char unusable[LAUNCHER_UNUSABLE_SIZE]);
+// The targets that a kernel needs for the GPU `name`, which takes `image` of mycel's own: a mask of kernel_targets.
+uint32_t launcher_gpu_target(const char *name, const char *image);
+// Reads the last line of a launcher's error output, which may be its driver's. `fd` may be -1.
+void launcher_last_words(int fd, char text[LAUNCHER_WORDS_SIZE]);
 
+// Appended to a GPU's `device`, it keeps launches so short that a screen stays smooth.
+#define LAUNCHER_SHORT "-short"
 // The process: runs until the pipe of orders closes, and returns its exit status. `device`: "cpu", "nvidia" or "amd";
 // `pci`: a GPU's address.
 int launcher_main(const char *plan, const char *device, const char *pci, const char *orders, const char *answers);

@@ -31,7 +31,7 @@ const struct kernel_target kernel_targets[KERNEL_TARGETS] = {
     {"gfx1100", KERNEL_AMD},         {"gfx1101", KERNEL_AMD},
     {"gfx1102", KERNEL_AMD},         {"gfx1103", KERNEL_AMD},
     {"gfx1150", KERNEL_AMD},         {"gfx1151", KERNEL_AMD},
-    {"gfx1201", KERNEL_AMD},
+    {"gfx1201", KERNEL_AMD},         {"sm_61", KERNEL_NVIDIA},
 };
 
 int kernel_target_find(const char *name)

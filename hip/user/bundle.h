@@ -73,9 +73,9 @@ struct kernel_target {
     const char *name;  // "x86-64", "avx2", "avx512", "neon", "sm_75", "gfx1100"
     enum kernel_vendor vendor;
 };
-enum { KERNEL_TARGETS = 23 };  // a set of targets is a mask with a bit for each row; rows are only ever appended
+enum { KERNEL_TARGETS = 24 };  // a set of targets is a mask with a bit for each row; rows are only ever appended
 #define KERNEL_ALL_TARGETS ((UINT32_C(1) << KERNEL_TARGETS) - 1)
-// Of the images that a device takes, the last is the best.
+// Of the images that a device takes, the last is the best; of NVIDIA's, the first.
 extern const struct kernel_target kernel_targets[KERNEL_TARGETS];
 int kernel_target_find(const char *name);  // its row, or -1
 uint32_t kernel_targets_of(enum kernel_vendor vendor);

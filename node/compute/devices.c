@@ -11,7 +11,7 @@
 #include "node/clock.h"
 #include "node/runtime.h"
 
-enum { OWN_NICE = 1, ASIDE_NICE = 10, BUSY_TICK_US = 1000000, CLAIM_AGAIN_MS = 5000 };
+enum { OWN_NICE = 1, ASIDE_NICE = 10, BUSY_TICK_US = 1000000, CLAIM_AGAIN_MS = 5000, NEXT_ROUND_MS = 60000 };
 
 // ---- a device's thread ----
 
@@ -319,6 +319,8 @@ static void device_done(struct worker_job *job)
     double seconds = (double)j->took_us * 1e-6;
     d->current = NULL;
     d->busy_us += j->took_us;
+    // A trainer's weights stay for the next round.
+    d->release_ms = d->compute.device ? all->rt->now_ms + (d->compute.trainer ? NEXT_ROUND_MS : 1) : 0;
     sched_fair_used(&d->fair, j->kind, seconds);
     if (d->number != SCHED_NO_LANE && !j->device_failed) {
         // Only training gives a device's rate: other jobs mostly do something other than arithmetic.
@@ -417,6 +419,8 @@ void devices_tick(struct devices *all)
     uint64_t now_us = node_clock_us();
     for (uint32_t i = 0; i < all->count; i++) tick_busy(&all->device[i], now_us);
     for (uint32_t i = 0; i < all->count; i++) device_read_checks(&all->device[i]);
+    for (struct device *d = all->device; d < all->device + all->count; d++)
+        if (!d->current && d->release_ms && all->rt->now_ms >= d->release_ms) device_release(all, d);
     devices_look_at_memory(all);
     if (all->claims.lacking && all->rt->now_ms >= all->claims_ms + CLAIM_AGAIN_MS) devices_place(all);
     uint32_t number;

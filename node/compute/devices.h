@@ -65,7 +65,8 @@ struct device {
     struct device_job *first[SCHED_CLASSES], *last[SCHED_CLASSES];
     struct device_job *current;
     uint64_t current_since_us;
-    bool trying, tried;  // it is being measured or probed; it has been
+    uint64_t release_ms;  // a GPU in exclusive mode is closed if it is still idle then; 0: it isn't open
+    bool trying, tried;   // it is being measured or probed; it has been
     char why[CONFIG_WHY_SIZE];
     uint64_t losses;
     uint64_t answering_bytes;  // GPU memory used by a served model
@@ -135,6 +136,8 @@ void devices_submit(struct devices *all, struct device_job *j);
 bool devices_lent(const struct devices *all);
 // Frees memory that devices keep for later work; false: some work is in progress, try again.
 bool devices_shut(struct devices *all);
+// Closes a GPU in exclusive mode after its queued work, so that another process can open it. Leaves others open.
+void device_release(struct devices *all, struct device *d);
 // Ends the work for others after its present step: it gets `finished` with INTERRUPTED.
 void devices_call_off(struct devices *all);
 // Does the requester still want to know how the job ended?

@@ -57,6 +57,11 @@ static void leave(struct devices *all, struct device *d)
     shut(all, d);
 }
 
+void device_release(struct devices *all, struct device *d)
+{
+    if (d->facts.exclusive) shut(all, d);
+}
+
 bool devices_shut(struct devices *all)
 {
     for (uint32_t i = 0; i < all->count; i++)

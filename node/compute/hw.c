@@ -123,10 +123,12 @@ static void put_checks(json_t *o, const struct hip_facts *f)
     json_t *failed = json_array();
     hip_checks_read(f, &log);
     for (const struct hip_check_line *l = log.lines; l < log.lines + log.count; l++)
-        json_array_append_new(failed, json_pack("{s:s, s:s, s:b}", "name", l->name, "state",
-                                                hip_check_state_name(l->state), "matrix_units", !l->uses));
+        json_array_append_new(failed,
+                              json_pack("{s:s, s:s, s:b}", "name", l->name, "state", hip_check_state_name(l->state),
+                                        "matrix_units", !l->uses && strcmp(l->name, HIP_CHECK_FEW_ROWS) != 0));
     json_object_set_new(o, "tested", json_boolean(log.tested));
     json_object_set_new(o, "failed_checks", failed);
+    json_object_set_new(o, "kernel_obstacle", log.obstacle[0] ? json_string(log.obstacle) : json_null());
     json_object_set_new(o, "not_used_for", log.wrong ? json_string(hip_uses_name(log.wrong)) : json_null());
 }
 

@@ -87,7 +87,7 @@ static uint32_t unit_failures(const struct hip_facts *facts)
     return count;
 }
 
-// A trial that a check of matrix units has ended begins again: the log keeps it from that check.
+// A trial that a check at a kernel's first use has ended begins again: the log keeps it from that check.
 static void try_gpus(struct test *t, struct child *children, uint64_t deadline_ms)
 {
     uint32_t failures[SUBJECTS] = {0};
@@ -155,10 +155,7 @@ static json_t *trial_json(const struct hw_trial *t, const struct child *c, bool 
 static json_t *conclude(const struct hip_found *f, const struct hw_trial *t, const struct child *c, bool *all_passed)
 {
     const bool gpu = strcmp(f->name, "cpu") != 0;
-    if (!f->usable) {
-        *all_passed = false;
-        return hw_unusable_json(f);
-    }
+    if (!f->usable) return hw_unusable_json(f);
     const bool right = t->compared && !t->count;
     if (gpu && right) hip_checks_note_right(&f->facts);
     bool passed = right && t->finished && !(gpu && unit_failures(&f->facts));
@@ -176,13 +173,16 @@ static json_t *run_test(struct test *t, const struct sched_topology *topology)
     struct child children[SUBJECTS] = {0};
     struct utsname system = {0};
     const uint64_t begun_ms = node_clock_ms();
-    bool passed = true;
     hw_find_cpu(topology, &t->found[0]);
     find_gpus(t, begun_ms + GPUS_MS);
     try_gpus(t, children, begun_ms + GPUS_MS);
     if (t->found[0].usable) trial_start(t, 0, &children[0]);
     while (!child_look(&children[0], begun_ms + ALL_MS)) pause_briefly();
     json_t *devices = json_array();
+    // A GPU that can't be used, such as a processor's built-in one, fails the test only if no other can.
+    uint32_t usable_gpus = 0;
+    for (uint32_t i = 1; i < t->count; i++) usable_gpus += t->found[i].usable;
+    bool passed = t->found[0].usable && (usable_gpus || t->count == 1);
     for (uint32_t i = 0; i < t->count; i++)
         json_array_append_new(devices, conclude(&t->found[i], &t->trials[i], &children[i], &passed));
     (void)uname(&system);

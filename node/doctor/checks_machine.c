@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "hip/check_log.h"
 #include "node/doctor/checks_text.h"
 
 enum {
@@ -71,8 +72,9 @@ void checks_limits(struct checks *c, const struct checks_limits_facts *f)
 }
 
 // Adds a working device to `names`, and reports one that doesn't work; false: it is the CPU.
-static bool device(struct checks *c, const json_t *d, char *names, size_t size)
+static bool device(struct checks *c, const json_t *d, bool any_gpu_works, char *names, size_t size)
 {
+    const enum trouble broken = any_gpu_works ? TROUBLE_GPU_UNUSABLE : TROUBLE_DRIVER_BROKEN;
     const char *name = json_string_value(json_object_get(d, "name")),
                *why = json_string_value(json_object_get(d, "why"));
     size_t used = strlen(names);
@@ -80,8 +82,8 @@ static bool device(struct checks *c, const json_t *d, char *names, size_t size)
     if (json_is_true(json_object_get(d, "usable")))
         snprintf(names + used, size - used, "%s%s", used ? ", " : "", name);
     else
-        checks_add(c, json_is_true(json_object_get(d, "forbidden")) ? TROUBLE_DRIVER_FORBIDDEN : TROUBLE_DRIVER_BROKEN,
-                   NULL, "device", name, "why", why ? why : "unknown reason", NULL);
+        checks_add(c, json_is_true(json_object_get(d, "forbidden")) ? TROUBLE_DRIVER_FORBIDDEN : broken, NULL, "device",
+                   name, "why", why ? why : "unknown reason", NULL);
     if (json_is_false(json_object_get(d, "tested")) && !json_array_size(json_object_get(d, "failed_checks")))
         checks_add(c, TROUBLE_GPU_UNTESTED, NULL, "device", name, NULL);
     return strcmp(name, "cpu") != 0;
@@ -116,6 +118,10 @@ void checks_gpus(struct checks *c, const char *peer, const json_t *devices)
             checks_add(c, TROUBLE_GPU_WRONG, peer, "device", name, "work", work, "checks", names, NULL);
         if (name && failed_checks(d, true, names, sizeof names))
             checks_add(c, TROUBLE_GPU_UNITS, peer, "device", name, "checks", names, NULL);
+        if (name && failed_checks(d, false, names, sizeof names) && strstr(names, HIP_CHECK_FEW_ROWS))
+            checks_add(c, TROUBLE_GPU_FEW_ROWS, peer, "device", name, NULL);
+        const char *obstacle = json_string_value(json_object_get(d, "kernel_obstacle"));
+        if (name && obstacle) checks_add(c, TROUBLE_GPU_KERNELS, peer, "device", name, "why", obstacle, NULL);
     }
 }
 
@@ -133,7 +139,9 @@ void checks_devices(struct checks *c, const json_t *devices, const json_t *pci, 
     uint32_t gpus = 0;
     size_t i;
     json_t *d;
-    json_array_foreach((json_t *)devices, i, d) gpus += device(c, d, names, sizeof names);
+    bool any_gpu_works = false;
+    json_array_foreach((json_t *)devices, i, d) any_gpu_works |= i && json_is_true(json_object_get(d, "usable"));
+    json_array_foreach((json_t *)devices, i, d) gpus += device(c, d, any_gpu_works, names, sizeof names);
     const char *card = json_string_value(json_object_get(json_array_get(pci, 0), "name"));
     if (card && gpus == 0) checks_add(c, TROUBLE_DRIVER_MISSING, NULL, "device", card, NULL);
     if (!checks_has(c, CHECK_DEVICES)) checks_pass(c, CHECK_DEVICES, "%s", names[0] ? names : "none");

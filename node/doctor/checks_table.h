@@ -199,7 +199,18 @@
       "run `mycel hw --test`, which checks them again, and report what it prints")                                     \
     X(GPU_UNTESTED, "gpu-untested", DEVICES, WARN,                                                                     \
       "the GPU {device} hasn't been tested with this mycel and driver; training uses matrix units only after that",    \
-      "run `mycel hw --test` (two minutes at most), and report what it prints")                                        \
+      "run `mycel hw --test` (a few minutes at most), and report what it prints")                                      \
+    X(GPU_FEW_ROWS, "gpu-few-rows", DEVICES, WARN,                                                                     \
+      "the GPU {device} writes tokens slowly: its kernels for few rows failed a check, and others take their place",   \
+      "run `mycel hw --test`, which checks them again, and report what it prints")                                     \
+    X(GPU_KERNELS, "gpu-kernels", DEVICES, WARN, "the GPU {device} failed with a user's kernel: {why}",                \
+      "try `mycel kernel run --here --on gpu`, which needs no sandbox; run `mycel hw --test` again, and report what "  \
+      "it prints")                                                                                                     \
+    X(GPU_DISPLAY, "gpu-display", DEVICES, WARN, "the GPU {device} is lent, but gets no kernels: it drives a display", \
+      "run your own with `mycel kernel run --here --on gpu`; to lend it, log out or connect the display to another "   \
+      "GPU; in WSL2 every GPU counts as driving one")                                                                  \
+    X(GPU_UNUSABLE, "gpu-unusable", DEVICES, WARN, "the GPU {device} cannot be used, but others can: {why}",           \
+      "leave it, if it is a processor's built-in graphics or an old card")                                             \
     X(DRIVER_BROKEN, "driver-broken", DEVICES, FAIL, "the GPU {device} cannot be used: {why}",                         \
       "check `dmesg` and reinstall the vendor's driver; until then the CPU does the work (`mycel hw` lists devices)")  \
     X(DRIVER_FORBIDDEN, "driver-forbidden", DEVICES, WARN, "the GPU {device} cannot be used: {why}",                   \

@@ -118,6 +118,7 @@ static void checks(void *own, struct checks *c)
 {
     const struct tasks *all = own;
     if (all->sandbox == SANDBOX_NONE) checks_add(c, TROUBLE_SANDBOX_NONE, all->self->own.name, "why", all->why, NULL);
+    kernel_slots_check(all, c);
     if (all->sandbox == SANDBOX_HOLDS && all->watched[0])
         checks_pass(c, CHECK_LIMITS, "others' programs are looked at four times a second: %s", all->watched);
     else if (all->sandbox == SANDBOX_HOLDS)

@@ -20,7 +20,6 @@ enum {
     BATCH_BYTES = 64 << 20,  // of all answers
     LOAD_MS = 120000,        // for READY: a driver compiles PTX first
     LOOK_MS = 20,
-    LAST_WORDS = 1024,
     CODE_GARBLED = 76,  // EX_PROTOCOL
 };
 
@@ -144,7 +143,7 @@ static void take_answer(struct exchange *x)
     const bool ready = x->session->ready;
     if (!ready && kind == LAUNCHER_READY && !size) {
         x->session->ready = true;
-    } else if (!ready && kind == LAUNCHER_REFUSED && size && size < sizeof b->refusal) {
+    } else if (!ready && kind == LAUNCHER_REFUSED && size && size < LAUNCHER_WHY_SIZE) {
         if (receive(x, (uint8_t *)b->refusal, size)) x->state = EXCHANGE_REFUSED;
     } else if (ready && kind == LAUNCHER_PART && b->ran < b->count && part == x->part->input_number + b->ran &&
                size == launcher_part_size(x->plan, launcher_blocks(x->plan, part))) {
@@ -159,16 +158,33 @@ static void take_answer(struct exchange *x)
 
 // ---- on the part's thread: the end ----
 
-// The beginning of the launcher's error output.
-static void read_last_words(const struct kernel_session *s, char *text, size_t size)
+static void read_last_words(const struct kernel_session *s, char text[LAUNCHER_WORDS_SIZE])
 {
     char path[TASKS_PATH + 8];
     snprintf(path, sizeof path, "%s/err", s->folder);
     const int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    const ssize_t n = fd >= 0 ? read(fd, text, size - 1) : -1;
+    launcher_last_words(fd, text);
     if (fd >= 0) close(fd);
-    text[n > 0 ? n : 0] = 0;
-    text[strcspn(text, "\n")] = 0;
+}
+
+// For a launcher that never became ready. `words` are often its driver's, and say more than the error's name.
+static void explain_unready(const struct exchange *x, const char *words, char refusal[LAUNCHER_REFUSAL_SIZE])
+{
+    const struct kernel_session *s = x->session;
+    const bool ended = x->state == EXCHANGE_ENDED;
+    const size_t said = strlen(refusal);
+    if (said && words[0])
+        snprintf(refusal + said, LAUNCHER_REFUSAL_SIZE - said, " (%s)", words);
+    else if (ended && s->unprepared)
+        snprintf(refusal, LAUNCHER_REFUSAL_SIZE, "can't get the launcher's files: %s", core_error_text(s->unprepared));
+    else if (ended && s->end.how == SANDBOX_MEMORY)
+        snprintf(refusal, LAUNCHER_REFUSAL_SIZE, "needs more than the %llu MiB of memory that the peer lends",
+                 (unsigned long long)s->limits.memory_bytes >> 20);
+    else if (!said)
+        snprintf(refusal, LAUNCHER_REFUSAL_SIZE, "can't load the kernel: %s",
+                 x->state == EXCHANGE_LATE ? "it takes too long"
+                 : words[0]                ? words
+                                           : "the launcher ended");
 }
 
 // Sets the part's `end`, or the batch's `refusal`.
@@ -177,21 +193,18 @@ static enum core_err judge(const struct exchange *x)
     const struct kernel_session *s = x->session;
     struct task_part *p = x->part;
     struct kernel_batch *b = p->batch;
-    char words[LAST_WORDS];
+    char words[LAUNCHER_WORDS_SIZE];
     if (x->state == EXCHANGE_BROKEN) return x->err;
     if (x->state == EXCHANGE_ENDED && s->err) {
         p->end = s->end;
         return s->err;
     }
-    read_last_words(s, words, sizeof words);
+    read_last_words(s, words);
     if (x->state == EXCHANGE_CANCELLED || (x->state == EXCHANGE_ENDED && s->end.how == SANDBOX_CANCELLED)) {
         p->end.how = SANDBOX_CANCELLED;
-    } else if (!s->ready && !b->refusal[0]) {
-        snprintf(b->refusal, sizeof b->refusal, "can't load the kernel: %.80s",
-                 x->state == EXCHANGE_LATE ? "it takes too long"
-                 : words[0]                ? words
-                                           : "the launcher ended");
-    } else if (!s->ready || b->ran == b->count) {
+    } else if (!s->ready) {
+        explain_unready(x, words, b->refusal);
+    } else if (b->ran == b->count) {
         return CORE_ERR_OK;
     } else if (x->state == EXCHANGE_STUCK) {
         snprintf(b->refusal, sizeof b->refusal, "took longer than %d s for one launch of part %u",

@@ -24,10 +24,10 @@ struct kernel_part {
 };
 
 struct kernel_batch {
-    uint32_t slot, device;            // kernel_slots.h
-    uint32_t count, ran;              // parts ordered, and answered. If `end.code` isn't 0, the next one has failed
-    uint32_t kept;                    // parts whose objects the mesh keeps
-    char refusal[LAUNCHER_WHY_SIZE];  // why the device takes no more of the task, or ""
+    uint32_t slot, device;                // kernel_slots.h
+    uint32_t count, ran;                  // parts ordered, and answered. If `end.code` isn't 0, the next one has failed
+    uint32_t kept;                        // parts whose objects the mesh keeps
+    char refusal[LAUNCHER_REFUSAL_SIZE];  // why the device takes no more of the task, or ""
     struct kernel_part parts[];
 };
 

@@ -9,56 +9,46 @@
 #include "node/compute/devices.h"
 #include "node/runtime.h"
 #include "node/task/kernel_batch.h"
+#include "node/task/kernel_command.h"
 #include "node/task/kernel_slots.h"
 #include "node/task/program.h"
 
-enum { VARIABLES_MAX = 24, PIPE_BYTES = 1 << 20 };
+enum { PIPE_BYTES = 1 << 20 };
 
 // ---- on the session's thread ----
-
-// Settings of this peer that choose an instruction set or steer a driver. The sandbox clears all others.
-static bool is_passed(const char *variable)
-{
-    static const char *const prefixes[] = {"MYCEL_ISA=", "MYCEL_CUDA_LIBRARY=", "MYCEL_HIP_LIBRARY=", "MYCEL_FAKE_",
-                                           "HSA_OVERRIDE_GFX_VERSION="};
-    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
-        if (strncmp(variable, prefixes[i], strlen(prefixes[i])) == 0) return true;
-    return false;
-}
-
-static const char launcher[] = "/task/" KERNEL_LAUNCHER_FILE;
 
 static void session_run(struct worker_job *job, struct worker *w)
 {
     (void)w;
     struct kernel_session *s = (struct kernel_session *)job;
     const struct task_kernel *k = s->task->kernel;
-    char plan[LAUNCHER_PLAN_TEXT], sent[TASKS_PATH + 8];
-    const char *pci = s->affinity.gpu[0] ? s->affinity.gpu : "none";
-    const char *const last[] = {launcher, "kernel",      "launcher",     plan, s->vendor,
-                                pci,      "/tmp/orders", "/tmp/answers", NULL};
-    const char *words[1 + VARIABLES_MAX + KERNEL_DRIVERS + sizeof last / sizeof *last] = {"env"};
-    const char *names[KERNEL_FILES_MAX];
-    size_t count = 1;
-    for (char **variable = environ; *variable && count <= VARIABLES_MAX; variable++)
-        if (is_passed(*variable)) words[count++] = *variable;
-    for (size_t i = 0; i < KERNEL_DRIVERS; i++)
-        if (k->drivers[i][0]) words[count++] = k->drivers[i];
-    memcpy(words + count, last, sizeof last);
-    for (uint32_t i = 0; i < k->file_count; i++) names[i] = k->files[i];
-    launcher_plan_write(&k->order.plan, plan);
+    char cache[TASKS_PATH + 16], sent[TASKS_PATH + 8];
+    const char *names[KERNEL_FILES_MAX + KERNEL_COMMAND_FOLDERS];
+    home_file(&s->task->all->rt->home, "tasks/launcher", cache);
     snprintf(sent, sizeof sent, "%s/sent", s->task->folder);
+    struct kernel_command command = {.cache = cache,
+                                     .sent = sent,
+                                     .plan = &k->order.plan,
+                                     .device = s->vendor,
+                                     .pci = s->affinity.gpu[0] ? s->affinity.gpu : "none",
+                                     .orders = "/tmp/orders",
+                                     .answers = "/tmp/answers",
+                                     .cancelled = &job->cancelled};
+    s->unprepared = kernel_command_make(&command);
+    for (uint32_t i = 0; i < k->file_count; i++) names[i] = k->files[i];
+    for (size_t i = 0; i < command.folder_count; i++) names[k->file_count + i] = command.folders[i];
     const struct sandbox_order order = {.folder = s->folder,
                                         .sent = sent,
                                         .sent_names = names,
-                                        .sent_count = k->file_count,
-                                        .words = words,
+                                        .sent_count = k->file_count + command.folder_count,
+                                        .words = command.words,
                                         .limits = s->limits,
                                         .affinity = &s->affinity,
                                         .own = task_is_own(s->task),
                                         .gpus = s->device != DEVICE_CPU,
                                         .cancelled = &job->cancelled};
-    s->err = sandbox_run(&order, &s->end);
+    if (s->unprepared == CORE_ERR_INTERRUPTED) s->end.how = SANDBOX_CANCELLED;
+    if (!s->unprepared) s->err = sandbox_run(&order, &s->end);
     atomic_store(&s->ended, true);
 }
 
@@ -120,6 +110,11 @@ static struct kernel_session *begin(const struct task_part *p)
     kernel_slot_affinity(p->task, s->slot, &s->affinity);
     s->limits.seconds = TASK_SECONDS_MAX;  // each part has its own limit
     s->limits.cpus = SANDBOX_CPUS;
+    if (s->device != DEVICE_CPU) {
+        const uint64_t needed = launcher_gpu_memory(&p->task->kernel->order.plan), lent = part_room_memory(all);
+        if (needed > s->limits.memory_bytes) s->limits.memory_bytes = needed < lent ? needed : lent;
+        device_release(all->devices, &all->devices->device[s->device]);
+    }
     const bool made = program_make_folder(s->folder);
     s->orders = made ? program_make_pipe(s->folder, "tmp/orders") : -1;
     s->answers = made ? program_make_pipe(s->folder, "tmp/answers") : -1;

@@ -24,9 +24,10 @@ struct kernel_session {
     struct sandbox_affinity affinity;
     int orders, answers;
     uint64_t idle_ms;
-    bool used, over;     // over: the thread has finished
-    bool ready;          // the launcher has said so; for the thread of the part that uses it
-    _Atomic bool ended;  // any thread; valid after that:
+    bool used, over;           // over: the thread has finished
+    bool ready;                // the launcher has said so; for the thread of the part that uses it
+    _Atomic bool ended;        // any thread; valid after that:
+    enum core_err unprepared;  // the launcher's files couldn't be made, so nothing ran
     enum core_err err;
     struct sandbox_end end;
 };

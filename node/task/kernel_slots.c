@@ -1,18 +1,16 @@
 #include "node/task/kernel_slots.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "core/file.h"
 #include "core/text.h"
 #include "hip/user/cpu_image.h"
 #include "node/compute/devices.h"
+#include "node/doctor/checks.h"
 #include "node/home/self.h"
 #include "node/runtime.h"
+#include "node/task/kernel_command.h"
 
 enum { GPUS_MAX = TASK_SLOTS_MAX / 2, FIRST_AMD = 1 + HIP_MAX_DEVICES };
 
@@ -67,12 +65,17 @@ uint32_t kernel_slots_targets(const struct tasks *all)
     uint32_t targets = cpu ? UINT32_C(1) << (31 - __builtin_clz(cpu)) : 0;
     for (uint32_t i = 1; i <= gpu_count(all); i++) {
         const struct device *d = &all->devices->device[i];
-        const int row = kernel_target_find(d->facts.isa);
-        if (is_lent(all, i))
-            targets |=
-                is_amd(d) && row >= 0 ? UINT32_C(1) << row : kernel_targets_of(is_amd(d) ? KERNEL_AMD : KERNEL_NVIDIA);
+        if (is_lent(all, i)) targets |= launcher_gpu_target(d->name, d->facts.isa);
     }
     return targets;
+}
+
+void kernel_slots_check(const struct tasks *all, struct checks *c)
+{
+    const struct node_options *o = all->self->options;
+    for (uint32_t i = 1; i <= gpu_count(all) && o->lends_tasks && o->lends_gpus; i++)
+        if (draws(all, i))
+            checks_add(c, TROUBLE_GPU_DISPLAY, all->self->own.name, "device", all->devices->device[i].name, NULL);
 }
 
 // ---- slots ----
@@ -107,18 +110,17 @@ uint64_t kernel_slots(struct task *t, const struct task_spec *spec, char why[TAS
     const struct task_kernel *k = t->kernel;
     // The launcher has a part's buffers, and this process a copy.
     const uint64_t bytes = 2 * launcher_part_size(&k->order.plan, launcher_blocks_most(&k->order.plan));
-    if (cores && bytes > part_room_slot_memory(all)) {
-        snprintf(why, TASK_WHY_SIZE, "lends too little memory: a part needs %llu MiB", (unsigned long long)bytes >> 20);
-        return 0;
-    }
-    for (uint32_t i = 1; i <= gpu_count(all) && cores && k->order.on_gpus; i++) {
+    const bool fits_core = bytes <= part_room_slot_memory(all), fits_gpu = bytes <= part_room_memory(all);
+    for (uint32_t i = 1; i <= gpu_count(all) && cores && k->order.on_gpus && fits_gpu; i++) {
         if (!is_lent(all, i) || k->barred >> i & 1) continue;
         usable |= UINT64_C(1) << (TASK_SLOTS_MAX - i);
         cores--;
     }
-    for (uint32_t i = 0; i < cores && k->order.on_cpus && !(k->barred >> DEVICE_CPU & 1); i++)
+    for (uint32_t i = 0; i < cores && k->order.on_cpus && fits_core && !(k->barred >> DEVICE_CPU & 1); i++)
         if (kernel_slot_device(all, i) == DEVICE_CPU) usable |= UINT64_C(1) << i;
     snprintf(why, TASK_WHY_SIZE, "%s", k->barred ? k->why : !usable && !k->order.on_cpus ? why_no_gpu(all) : "");
+    if (cores && !usable && !(k->order.on_cpus ? fits_core : fits_gpu))
+        snprintf(why, TASK_WHY_SIZE, "lends too little memory: a part needs %llu MiB", (unsigned long long)bytes >> 20);
     return usable;
 }
 
@@ -126,9 +128,12 @@ void kernel_slots_bar(struct task *t, uint32_t device, const char *why)
 {
     struct task_kernel *k = t->kernel;
     k->barred |= UINT64_C(1) << device;
-    snprintf(k->why, sizeof k->why, "gave up %s, which %.96s", t->all->devices->device[device].name, why);
+    char whole[LAUNCHER_REFUSAL_SIZE + 32];  // for the log: members get less
+    snprintf(whole, sizeof whole, "gave up %s, which %s", t->all->devices->device[device].name, why);
+    snprintf(k->why, sizeof k->why, "%.*s", (int)sizeof k->why - 1, whole);
+    text_mend(whole);
     text_mend(k->why);
-    event_emit(&t->all->rt->events, "task.barred", EV_HASH("task", &t->run), EV_TEXT("why", k->why));
+    event_emit(&t->all->rt->events, "task.barred", EV_HASH("task", &t->run), EV_TEXT("why", whole));
     task_say_lent(t);
 }
 
@@ -168,30 +173,9 @@ static bool add_sent(struct task *t, const char *name)
     return false;
 }
 
-// The sandbox gets a copy, since it may not reach the file's folder, and since an upgrade replaces the program. A sent
-// file of the same name makes it fail.
-static enum core_err add_copy(struct task *t, const char *from, const char *name, const _Atomic bool *cancelled)
-{
-    char path[TASKS_PATH + KERNEL_FILE_NAME + 8];
-    struct stat st;
-    for (uint32_t i = 0; i < t->inputs.sent_count; i++)
-        if (strcmp(t->inputs.sent[i].name, name) == 0) return CORE_ERR_MALFORMED;
-    snprintf(t->kernel->files[t->kernel->file_count++], KERNEL_FILE_NAME, "%s", name);
-    snprintf(path, sizeof path, "%s/sent/%s", t->folder, name);
-    (void)unlink(path);
-    const int in = open(from, O_RDONLY | O_CLOEXEC), out = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0755);
-    const bool opened = in >= 0 && out >= 0 && !fstat(in, &st) && !fchmod(out, 0755);
-    const enum core_err err =
-        opened ? file_copy(in, (uint64_t)st.st_size, out, cancelled) : core_error_from_errno(errno);
-    if (in >= 0) close(in);
-    if (out >= 0) close(out);
-    return err;
-}
-
 static void prepare_run(struct worker_job *job, struct worker *w)
 {
     (void)w;
-    static const char *const variables[KERNEL_DRIVERS] = {"MYCEL_CUDA_LIBRARY", "MYCEL_HIP_LIBRARY"};
     struct task *t = ((struct preparing *)job)->task;
     struct task_kernel *k = t->kernel;
     const struct kernel_launch *launch = &k->order.plan.launch;
@@ -202,17 +186,12 @@ static void prepare_run(struct worker_job *job, struct worker *w)
         snprintf(name, sizeof name, LAUNCHER_INPUT, i);
         whole = launch->arguments[i].kind != KERNEL_INPUT || add_sent(t, name);
     }
-    job->err = whole ? add_copy(t, "/proc/self/exe", KERNEL_LAUNCHER_FILE, &job->cancelled) : CORE_ERR_MALFORMED;
+    for (uint32_t i = 0; i < t->inputs.sent_count; i++)
+        whole = whole && !kernel_command_reserves(t->inputs.sent[i].name);
+    job->err = whole ? CORE_ERR_OK : CORE_ERR_MALFORMED;
     char sent[TASKS_PATH + 8];
     snprintf(sent, sizeof sent, "%s/sent", t->folder);
     if (!job->err && k->order.on_cpus) job->err = launcher_inputs_pad(launch, sent, &job->cancelled);
-    for (uint32_t i = 0; i < KERNEL_DRIVERS && !job->err && k->order.on_gpus; i++) {
-        const char *path = getenv(variables[i]);
-        if (!path || !strchr(path, '/') || !strncmp(path, "/usr/", 5) || !strncmp(path, "/opt/rocm/", 10)) continue;
-        snprintf(name, sizeof name, "driver-%u", i);
-        snprintf(k->drivers[i], sizeof k->drivers[i], "%s=/task/%s", variables[i], name);
-        if (!access(path, R_OK)) job->err = add_copy(t, path, name, &job->cancelled);
-    }
 }
 
 static void prepare_done(struct worker_job *job)

@@ -9,9 +9,9 @@
 #include "node/task/kernel_task.h"
 #include "node/task/tasks.h"
 
-// Files beside the sent ones: this program, and drivers that the owner has named.
-#define KERNEL_LAUNCHER_FILE "launcher"
-enum { KERNEL_DRIVERS = 2, KERNEL_FILES_MAX = 2 + KERNEL_PARAMETERS_MAX + KERNEL_DRIVERS, KERNEL_FILE_NAME = 24 };
+struct checks;
+
+enum { KERNEL_FILES_MAX = 1 + KERNEL_PARAMETERS_MAX, KERNEL_FILE_NAME = 24 };
 
 // A kernel's state in `struct task`.
 struct task_kernel {
@@ -19,9 +19,8 @@ struct task_kernel {
     uint64_t barred;                                 // bit set of the devices that take no more of it ..
     char why[TASK_WHY_SIZE];                         // .. and the reason for the last one
     uint64_t usable;                                 // bit set of the slots that the task was told
-    char files[KERNEL_FILES_MAX][KERNEL_FILE_NAME];  // that a launcher sees
+    char files[KERNEL_FILES_MAX][KERNEL_FILE_NAME];  // the sent ones that a launcher sees
     uint32_t file_count;
-    char drivers[KERNEL_DRIVERS][64];  // "VARIABLE=PATH" of those that are among them, or ""
 };
 
 // The slots for the task, as a bit set; opens `t->kernel`. `why` says what is missing, also if some slots are left.
@@ -35,8 +34,10 @@ uint8_t kernel_device_number(const struct tasks *all, uint32_t device);
 const char *kernel_device_name(uint8_t number, char name[16]);
 // The best target of each device that this peer lends to kernels, as a mask of kernel_targets.
 uint32_t kernel_slots_targets(const struct tasks *all);
+// For `doctor`: names the lent GPUs that get no kernels.
+void kernel_slots_check(const struct tasks *all, struct checks *c);
 
-// Call it when the sent files have arrived: checks them, and adds the launcher. Then calls task_prepared.
+// Call it when the sent files have arrived: checks them. Then calls task_prepared.
 void kernel_files_prepare(struct task *t);
 
 #endif

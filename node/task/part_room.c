@@ -27,6 +27,11 @@ static struct sched_part_room room_of(const struct tasks *all)
                                     .memory_bytes = all->devices->memory_bytes / 100 * share};
 }
 
+uint64_t part_room_memory(const struct tasks *all)
+{
+    return room_of(all).memory_bytes;
+}
+
 uint64_t part_room_slot_memory(const struct tasks *all)
 {
     const struct sched_part_room room = room_of(all);

@@ -195,6 +195,7 @@ bool part_room_fits(const struct task_part *p);
 void part_room_take(struct task_part *p);
 void part_room_free(struct task_part *p);
 uint64_t part_room_slot_memory(const struct tasks *all);
+uint64_t part_room_memory(const struct tasks *all);           // of all slots
 struct sched_cpus part_room_cpus(const struct tasks *tasks);  // of this peer's part of the machine; empty: all
 
 // ---- part_kind.c ----

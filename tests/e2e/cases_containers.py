@@ -131,11 +131,12 @@ def kubernetes_accepts_the_chart(world: World) -> None:
         return {item["kind"]: item["spec"] for item in json.loads(result.good().out)["items"]}
 
     made = objects(apply("strict", "workers.replicas=4", "workers.gpus=2", "workers.gpuResource=amd.com/gpu", "workers.secret=jobs",
-                         "settings.no-lan=true", "settings.cpus=2"))
+                         "workers.groups={44,109}", "settings.no-lan=true", "settings.cpus=2"))
     equal((made["Service"]["clusterIP"], made["Service"]["publishNotReadyAddresses"], made["Service"]["selector"]),
           ("None", True, made["StatefulSet"]["template"]["metadata"]["labels"]), "the seed")
     pods = [made[kind]["template"]["spec"] for kind in ("StatefulSet", "Deployment")]
     equal([pod["volumes"][-1]["secret"]["secretName"] for pod in pods], ["lab", "jobs"], "the secrets")
+    equal([pod["securityContext"].get("supplementalGroups") for pod in pods], [None, [44, 109]], "the groups")
     member, worker = (pod["containers"][0] for pod in pods)
     equal([(c["args"], c["resources"]["limits"].get("amd.com/gpu")) for c in (member, worker)], [(["up"], None), (["up", "--ephemeral"], "2")], "the pods")
     settings = {variable["name"]: variable["value"] for variable in worker["env"]}

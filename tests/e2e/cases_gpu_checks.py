@@ -8,7 +8,7 @@ from harness import case, equal, expect, until, wait_for_round
 COVERS = ("hip", "node/compute", "tools/hw_test.c", "tests/fake")
 MAIN_CASES = ("a_gpu_is_not_used_for_what_it_got_wrong",)
 LONG_CASES = ("hw_test_reports_what_goes_wrong",)
-TEST_GUARD = 130  # seconds: the command ends within two minutes by itself
+TEST_GUARD = 250  # seconds: the command ends within four minutes by itself
 FIGURES = ("integer_gops", "prompt_tokens_per_s", "written_tokens_per_s", "lesson_tokens_per_s", "fp32_tokens_per_s")
 
 

@@ -115,8 +115,9 @@ def kernels_give_the_published_results(world: World) -> None:
                   ("product.hip", "--block", "32x32", "n=96", "a=@a.bin", "b=@a.bin", "checksum=sum:1")):
         world.run("kernel", "check", str(EXAMPLES / words[0]), *words[1:], guard=10 * GUARD).good()
     images = [found[0] for file in Path(world.path(".cache/mycel/kernels")).iterdir() if (found := re.search(rb"\.version 6[^\0]*", file.read_bytes()))]
-    equal(len(images), 3, "images for NVIDIA")
+    equal(len(images), 6, "images for NVIDIA")
     for image in images:
         world.file("k.ptx", image)
-        for architecture in ("sm_75", "sm_120"):
-            subprocess.run([ptxas, f"-arch={architecture}", "-o", "k.cubin", "k.ptx"], cwd=world.folder, check=True)
+        older = b".target sm_61" in image
+        for architecture in ("sm_61", "sm_70") if older else ("sm_75", "sm_120"):
+            subprocess.run([os.path.join(ROOT, ".cache/nvcc-12/nvidia/cuda_nvcc/bin/ptxas") if older else ptxas, f"-arch={architecture}", "-o", "k.cubin", "k.ptx"], cwd=world.folder, check=True)

@@ -116,7 +116,7 @@ def a_faulty_kernel_names_its_part(world: World) -> None:
     pids = cpu.pid(), gpu.pid()
     for on, fault, name, words in (("cpu", 1, "FAILED", "past the end of 'sums'"), ("cpu", 2, "FAILED", "outside its buffers"),
                                    ("cpu", 3, "TIMED_OUT", "endless loop"), ("gpu", 1, "FAILED", "past the end of 'sums'"),
-                                   ("gpu", 2, "FAILED", "failed on the GPU: error 700")):
+                                   ("gpu", 2, "FAILED", "failed on the GPU: FAKE_ERROR_ADDRESS")):
         told = failure(first, mix(world, "--on", on, f"fault={fault}", *(["--timeout", "1"] * (fault == 3))), 1 if name == "FAILED" else 5)
         expect(told["error"] == name and words in told["message"] and told["blocks"][0] <= 3000 // 64 <= told["blocks"][1], f"{on}, {fault}: {told}")
     equal({t["state"] for t in first.json("task", "ls")["tasks"]}, {"cancelled"}, "the tasks")

@@ -12,6 +12,7 @@
 #include "tests/fake/fake.h"
 #include "tests/fake/graph.h"
 #include "tests/fake/run.h"
+#include "tests/fake/system.h"
 #include "tests/fake/user_kernel.h"
 
 enum {
@@ -25,7 +26,6 @@ enum {
     SLEEPS = 4,  // a context whose waits give the core away, ..
     EVENT_SLEEPS = 1,
     BROKEN = 999,
-    UNITS = 2,
     DEVICES_MAX = 16,
 };
 
@@ -63,6 +63,8 @@ __attribute__((constructor)) static void read_environment(void)
     if (memory) fake_control.memory = strtoull(memory, NULL, 10);
     if (version) fake_control.version = (int)strtol(version, NULL, 10);
     if (fail) read_fail(fail);
+    const char *capability = getenv("MYCEL_FAKE_CAPABILITY");
+    if (capability) fake_control.capability = (int)strtol(capability, NULL, 10);
     fake_control.lost = getenv("MYCEL_FAKE_LOST");
     fake_control.flip = getenv("MYCEL_FAKE_FLIP");
     fake_control.crash = getenv("MYCEL_FAKE_CRASH");
@@ -315,21 +317,6 @@ static int transfer(void *to, const void *from, size_t size)
     return 0;
 }
 
-// Whether it lies in what a file's pages are mapped to.
-static bool of_a_file(const void *p)
-{
-    char line[4096];
-    bool found = false;
-    FILE *maps = fopen("/proc/self/maps", "re");
-    while (maps && !found && fgets(line, sizeof line, maps)) {
-        unsigned long long from, end, inode;
-        found = sscanf(line, "%llx-%llx %*s %*s %*s %llu", &from, &end, &inode) == 3 && inode && (uintptr_t)p >= from &&
-                (uintptr_t)p < end;
-    }
-    if (maps) fclose(maps);
-    return found;
-}
-
 static int fake_host_alloc(void **address, size_t size, unsigned flags)
 {
     CALL_ON("host_alloc", current.device);
@@ -351,7 +338,8 @@ static int fake_upload(void *to, const void *from, size_t size, void *stream)
 {
     (void)stream;
     CALL_ON("upload", current.device);
-    if (fake_control.watch) fake_control.from_files += of_a_file(from);
+    if (current.amd && user_kernel_is_open() && system_is_mapped_file(from)) return BROKEN;  // AMD's may hang
+    if (fake_control.watch) fake_control.from_files += system_is_mapped_file(from);
     return transfer(to, from, size);
 }
 
@@ -462,7 +450,9 @@ static int fake_module_open(void **module, const void *image)
 {
     CALL_ON("module_open", current.device);
     if (is_elf(image) != current.amd || !own_image_fits(image, current.amd)) return BAD_IMAGE;
-    if (current.amd && of_a_file(image)) fake_control.from_files++;
+    const int error = system_load_image(image, current.amd, current.device);
+    if (error) return error;
+    if (current.amd && system_is_mapped_file(image)) fake_control.from_files++;
     *module = (void *)(uintptr_t)image;
     return 0;
 }
@@ -503,9 +493,7 @@ static int fake_launch(void *function, unsigned gx, unsigned gy, unsigned gz, un
 static int fake_attribute(int *value, int attribute, int device)
 {
     CALL_ON("attribute", device);
-    if (attribute != 16 && attribute != 18) return INVALID;  // multiprocessors, and whether its memory is the host's
-    *value = attribute == 16 ? UNITS : fake_control.shares;
-    return 0;
+    return system_attribute(attribute, value) ? 0 : INVALID;
 }
 
 static int fake_context_flags(int device, unsigned flags)
@@ -526,14 +514,16 @@ static int fake_device_flags(unsigned flags)
 static int fake_context_hold(void **context, int device)
 {
     CALL_ON("context_hold", device);
-    *context = (void *)(size_t)(device + 1);
-    return 0;
+    const int error = system_context_hold();
+    if (!error) *context = (void *)(size_t)(device + 1);
+    return error;
 }
 
 // With its context a lost device's memory and errors go.
 static int fake_context_release(int device)
 {
     CALL("context_release");
+    system_context_release();
     if (device < 0 || device >= DEVICES_MAX || !spoiled[device]) return 0;
     for (struct block **b = &arena.blocks; *b;) {
         if ((*b)->device == device)
@@ -553,9 +543,15 @@ static int fake_context_set(void *context)
     return 0;
 }
 
+const char *hipGetErrorName(int error)
+{
+    if (error == BAD_ADDRESS) return "FAKE_ERROR_ADDRESS";
+    return error == BROKEN ? "FAKE_ERROR_BROKEN" : error == LOST ? "FAKE_ERROR_LOST" : "FAKE_ERROR";
+}
+
 static int fake_error_text(int error, const char **text)
 {
-    *text = error == BROKEN ? "FAKE_ERROR_BROKEN" : error == LOST ? "FAKE_ERROR_LOST" : "FAKE_ERROR";
+    *text = hipGetErrorName(error);
     return 0;
 }
 

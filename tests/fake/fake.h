@@ -8,6 +8,11 @@
 //   MYCEL_FAKE_BUSES=01,81       their PCI buses, two hex digits each (0a,0b ..)
 //   MYCEL_FAKE_MEMORY=BYTES      of each (2 GiB)
 //   MYCEL_FAKE_VERSION=NUMBER    the driver's (12040)
+//   MYCEL_FAKE_CAPABILITY=70     NVIDIA's card takes PTX up to this number (120)
+//   MYCEL_FAKE_UNUSABLE=N        device N takes no image, as a processor's built-in graphics
+//   MYCEL_FAKE_NEEDS=LIBRARY     loading an image opens this library, as a driver does its compiler
+//   MYCEL_FAKE_HOST_MEMORY=BYTES .. and takes so much of the host's memory
+//   MYCEL_FAKE_EXCLUSIVE=FILE    NVIDIA's exclusive mode: a process with a context locks this file
 //   MYCEL_FAKE_FAIL=CALL:AFTER[:once]   CALL (a field of hip/gpu/driver.h: alloc, launch, stream_wait, module_open ...)
 //                                fails after so many that worked, from then on or once
 //   MYCEL_FAKE_FLIP=NAME         kernels whose names begin so (hip/gpu/gpu_args.h: "answer_row") get one bit wrong
@@ -39,6 +44,7 @@ struct fake_control {
     int devices;               // that it shows; 0: "no device"
     size_t memory;             // bytes of all devices together: more gives "out of memory"
     int version;               // of the driver
+    int capability;            // as MYCEL_FAKE_CAPABILITY; 0: the newest
     const char *fail;          // the call (field of hip/gpu/driver.h: "alloc") that fails ..
     unsigned fail_after;       // .. after so many more that work, and from then on
     bool fail_once;            // .. only once

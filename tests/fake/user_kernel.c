@@ -26,6 +26,7 @@ static struct {
     struct kernel_cpu cpu;      // AMD's
     struct emulator_grid grid;  // NVIDIA's
     sigjmp_buf faulted;
+    bool open;
 } kernel;
 
 // ---- launches ----
@@ -70,6 +71,11 @@ bool user_kernel_launch(const unsigned grid[3], const unsigned block[3], const v
 bool user_kernel_is(const void *function)
 {
     return function == &kernel;
+}
+
+bool user_kernel_is_open(void)
+{
+    return kernel.open;
 }
 
 // ---- opening ----
@@ -128,7 +134,8 @@ static bool open_source(const Elf64_Ehdr *object)
 
 void *user_kernel_open(const void *image, bool amd, const char *name)
 {
-    if (amd ? open_source(image) : open_ptx(image, name)) return &kernel;
+    kernel.open = amd ? open_source(image) : open_ptx(image, name);
+    if (kernel.open) return &kernel;
     fprintf(stderr, "the emulated GPU can't run %s\n", name);
     return NULL;
 }

@@ -11,5 +11,6 @@ void *user_kernel_open(const void *image, bool amd, const char *name);
 bool user_kernel_is(const void *function);
 // Runs the launch on the calling thread. False: it faulted.
 bool user_kernel_launch(const unsigned grid[3], const unsigned block[3], const void *parameters);
+bool user_kernel_is_open(void);
 
 #endif

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Looks into the GPUs' images: tests/gpu/check_images.py FOLDER [PTXAS]
+"""Looks into the GPUs' images: tests/gpu/check_images.py FOLDER [PTXAS PTXAS_12]
 
 AMD: each code object holds every kernel of hip/gpu/gpu_args.h with its arguments' size, blocks of 256 threads, no more
 shared memory than a device has, no register spilled and enough of them free that two blocks run beside each other. NVIDIA: the PTX holds the same kernels, none
 of an operation that would change bits, nor a product and a sum that the driver may fuse, and PTXAS (if given) assembles it
-for each architecture without spilling.
+for each architecture without spilling; PTXAS_12 for those before sm_75, which CUDA 13 has dropped.
 Prints a line a check; exit status 1 if one fails.
 """
 import pathlib
@@ -14,11 +14,11 @@ import subprocess
 import sys
 import tempfile
 
-PTX_VERSIONS = {"sm_75": "6.3", "sm_80": "7.0"}  # the drivers of CUDA 10.0 and 11.0 take them, and no newer one
-ARCHITECTURES = ["sm_75", "sm_80", "sm_86", "sm_89", "sm_90", "sm_100", "sm_120"]
+PTX_VERSIONS = {"sm_61": "6.3", "sm_75": "6.3", "sm_80": "7.0"}  # the drivers of CUDA 10.0 and 11.0 take them, and no newer one
+ARCHITECTURES = ["sm_61", "sm_70", "sm_75", "sm_80", "sm_86", "sm_89", "sm_90", "sm_100", "sm_120"]
 SHARED_MAX = 48 << 10  # bytes of a block that every target has
 REGISTERS_MAX = 256  # of 512 (CDNA) or more (RDNA): two waves on each SIMD
-WITHOUT_MATRIX_UNITS = ("sm_75", "gfx10")
+WITHOUT_MATRIX_UNITS = ("sm_61", "sm_75", "gfx10")
 
 
 def kernels():
@@ -151,7 +151,8 @@ def check_ptx(checks, path, names, ptxas, architectures):
 
 
 def main():
-    folder, ptxas = pathlib.Path(sys.argv[1]), sys.argv[2] if len(sys.argv) > 2 else None
+    folder = pathlib.Path(sys.argv[1])
+    ptxas, ptxas_12 = sys.argv[2:] or (None, None)
     names, checks = kernels(), Checks()
     images = sorted(folder.iterdir())
     checks.say(len(names) > 20 and len(images) > 5, f"{len(names)} kernels, {len(images)} images")
@@ -166,7 +167,7 @@ def main():
             # A driver takes the newest that its GPU can run.
             number = int(image.name[3:])
             newer = min([int(i.name[3:]) for i in images if i.name.startswith("sm_") and int(i.name[3:]) > number] or [10**6])
-            check_ptx(checks, image, own, ptxas, [a for a in ARCHITECTURES if number <= int(a[3:]) < newer])
+            check_ptx(checks, image, own, ptxas if number >= 75 else ptxas_12, [a for a in ARCHITECTURES if number <= int(a[3:]) < newer])
     return 1 if checks.failed else 0
 
 

@@ -20,6 +20,7 @@ members:
   storageClass: ""
   gpus: 0                      # for each pod
   gpuResource: nvidia.com/gpu  # the device plugin's resource, or amd.com/gpu
+  groups: []                   # for AMD's GPUs: the numbers of the nodes' groups render and video
   runtimeClass: ""
   resources:
     requests: {cpu: "1", memory: 2Gi}
@@ -33,6 +34,7 @@ workers:
   secret: ""  # a Secret with the file of `cluster new --ephemeral`; the members' if empty
   gpus: 0
   gpuResource: nvidia.com/gpu
+  groups: []
   runtimeClass: ""
   resources:
     requests: {cpu: "1", memory: 2Gi}

@@ -67,6 +67,32 @@ static void a_flipped_bit_costs_the_work_that_needs_its_kernel(void **state)
     assert_int_equal(control->live, 0);
 }
 
+// Without other kernels, token-products and prompt-products would differ, and no other case.
+static void tiles_replace_wrong_kernels_for_few_rows(void **state)
+{
+    static const char *const kernels[] = {"answer_pairs_row", "answer_pairs_rows", "answer_rows"};
+    struct fake_control *control = fake_use();
+    if (!control) skip();
+    for (size_t i = 0; i < sizeof kernels / sizeof *kernels; i++) {
+        struct hip_device *d;
+        struct hip_facts facts;
+        struct hip_check_log log;
+        uint32_t wrong;
+        assert_int_equal(hip_device_open("amd", NULL, &d), CORE_ERR_OK);
+        control->flip = kernels[i];
+        const struct hip_compare_options tokens = {.size = HIP_COMPARE_MEDIUM, .only = "token-products"};
+        assert_int_equal(hip_compare(d, &tokens, &wrong), CORE_ERR_OK);
+        control->flip = NULL;
+        hip_device_facts(d, &facts);
+        hip_device_close(d);
+        hip_checks_read(&facts, &log);
+        assert_int_equal(wrong | log.wrong, 0);
+        assert_int_equal(log.count, 1);
+        assert_string_equal(log.lines[0].name, HIP_CHECK_FEW_ROWS);
+        assert_int_equal(unlink(file), 0);
+    }
+}
+
 static void a_failing_driver_is_no_wrong_bit(void **state)
 {
     struct fake_control *control = fake_use();
@@ -159,6 +185,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_new_test_keeps_what_was_wrong_until_it_is_right, begin, end),
         cmocka_unit_test_setup_teardown(results_hold_for_one_model_image_and_driver, begin, end),
         cmocka_unit_test_setup_teardown(a_flipped_bit_costs_the_work_that_needs_its_kernel, begin, end),
+        cmocka_unit_test_setup_teardown(tiles_replace_wrong_kernels_for_few_rows, begin, end),
         cmocka_unit_test_setup_teardown(a_failing_driver_is_no_wrong_bit, begin, end),
         cmocka_unit_test(random_weights_are_as_large_as_asked),
     };

@@ -264,7 +264,30 @@ static void a_refused_image_is_said(void **state)
     assert_non_null(strstr(why, "driver 12040"));
     assert_non_null(strstr(why, "sm_80 FAKE_ERROR_BROKEN, sm_75 FAKE_ERROR_BROKEN"));
     assert_int_equal(hip_device_open_told("amd", NULL, &d, why, sizeof why), CORE_ERR_UNSUPPORTED);
-    assert_non_null(strstr(why, "gfx1201 FAKE_ERROR_BROKEN") ? why : strstr(why, "gfx1201 error 999"));
+    assert_non_null(strstr(why, "gfx1201 FAKE_ERROR_BROKEN"));
+}
+
+static void older_cards_get_an_image_or_the_truth(void **state)
+{
+    if (!control) skip();
+    struct hip_device *d;
+    struct hip_facts facts;
+    char why[HIP_WHY_SIZE];
+    static const struct {
+        int capability;
+        const char *image;
+    } cards[] = {{61, "sm_61"}, {70, "sm_61"}, {75, "sm_75"}, {86, "sm_80"}};
+    for (size_t i = 0; i < sizeof cards / sizeof *cards; i++) {
+        control->capability = cards[i].capability;
+        assert_int_equal(hip_device_open("nvidia", NULL, &d), CORE_ERR_OK);
+        hip_device_facts(d, &facts);
+        hip_device_close(d);
+        assert_string_equal(facts.isa, cards[i].image);
+    }
+    control->capability = 60;
+    assert_int_equal(hip_device_open_told("nvidia", NULL, &d, why, sizeof why), CORE_ERR_UNSUPPORTED);
+    control->capability = 0;
+    assert_non_null(strstr(why, "(sm_60) is older than the cards"));
 }
 
 // A device that goes in the middle: all on it fails from then on, the other goes on, closing ends, and once it is back
@@ -396,6 +419,7 @@ int main(void)
         cmocka_unit_test_setup(uploads_never_come_from_a_mapped_file, begin),
         cmocka_unit_test_setup(a_driver_of_the_wrong_version_is_said, begin),
         cmocka_unit_test_setup(a_refused_image_is_said, begin),
+        cmocka_unit_test_setup(older_cards_get_an_image_or_the_truth, begin),
         cmocka_unit_test_setup(a_lost_device_is_said_and_opens_again, begin),
         cmocka_unit_test_setup(amds_library_is_found_in_its_folder, begin),
         cmocka_unit_test_setup(memory_runs_out, begin),

@@ -258,6 +258,13 @@ static void device_lines(void **state)
         "for training: its results differ from the CPU's (updates, losses)");
     has(*state, TROUBLE_GPU_UNITS, "failed or crashed (Q4_K)");
     assert_int_equal(troubles(*state), 2);
+    has(judge_devices(state, GPU("\"failed_checks\": [{\"name\": \"few-rows\"}]"), card, 0), TROUBLE_GPU_FEW_ROWS,
+        "slowly");
+    has(judge_devices(state, GPU("\"kernel_obstacle\": \"it hung\""), card, 0), TROUBLE_GPU_KERNELS, "kernel: it hung");
+    const char *built_in = "[{\"name\": \"cpu\", \"usable\": true}, {\"name\": \"amd:0\", \"usable\": true}, "
+                           "{\"name\": \"amd:1\", \"usable\": false, \"why\": \"too old\"}]";
+    has(judge_devices(state, built_in, card, 0), TROUBLE_GPU_UNUSABLE, "amd:1 cannot be used, but others can: too old");
+    assert_int_equal(troubles(*state), 1);
     has(judge_devices(state, cpu, card, 0), TROUBLE_DRIVER_MISSING, "NVIDIA 10de:2335");
     has(judge_devices(state, "null", "null", 4), TROUBLE_DRIVER_SILENT, "4 s");
     judge_devices(state, "null", "null", 0);
@@ -490,6 +497,8 @@ static void what_the_daemon_names(void **state)
     has(c, TROUBLE_DEVICE_LOST, "nvidia:0 has failed: fell off the bus");
     checks_add(c, TROUBLE_SANDBOX_NONE, "p1", "why", "bubblewrap isn't installed", NULL);
     has(c, TROUBLE_SANDBOX_NONE, "in a sandbox: bubblewrap isn't installed");
+    checks_add(c, TROUBLE_GPU_DISPLAY, "p1", "device", "amd:0", NULL);
+    has(c, TROUBLE_GPU_DISPLAY, "amd:0 is lent, but gets no kernels");
     checks_add(c, TROUBLE_KEY_TWICE, NULL, NULL);
     has(c, TROUBLE_KEY_TWICE, "copy of this home");
     checks_add(c, TROUBLE_RUN_UNFIT, "p1", "run", "ab", "why", "no memory", NULL);

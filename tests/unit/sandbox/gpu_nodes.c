@@ -77,9 +77,35 @@ static void a_card_has_files_of_its_own(void **state)
     folder_remove(top);
 }
 
+// Numbers as in NVIDIA's MIG User Guide: 1 is config, 2 monitor, 12 and 13 are the first card's instance 1.
+static void wsl_and_instances_of_mig_have_their_files(void **state)
+{
+    static const char *const lent[] = {"nvidia0", "dxg", "nvidia-caps/nvidia-cap12", "nvidia-caps/nvidia-cap13",
+                                       "nvidia-caps/nvidia-cap147"};
+    static const char *const kept[] = {"nvidia-caps/nvidia-cap0", "nvidia-caps/nvidia-cap1", "nvidia-caps/nvidia-cap2",
+                                       "nvidia-caps/nvidia-cap4323"};
+    char top[] = "/tmp/mycel-mig-XXXXXX", path[256], names[GPU_NODES_MAX][GPU_NODE_SIZE];
+    assert_non_null(mkdtemp(top));
+    make(top, "nvidia-caps");
+    make(top, "proc/driver/nvidia/gpus/0000:3b:00.0");
+    for (size_t i = 0; i < 5; i++) put(top, lent[i]);
+    for (size_t i = 0; i < 4; i++) put(top, kept[i]);
+    assert_int_equal(gpu_nodes_find(top, names), 5);
+    for (size_t i = 0; i < 5; i++) assert_string_equal(names[i], lent[i]);
+    snprintf(path, sizeof path, "%s/proc/driver/nvidia/gpus/0000:3b:00.0/information", top);
+    FILE *f = fopen(path, "we");
+    assert_non_null(f);
+    fprintf(f, "Device Minor: \t 0\n");
+    fclose(f);
+    assert_int_equal(gpu_nodes_of_card(top, "0000:3b:00.0", names, 5), 4);  // without the second card's instance
+    assert_string_equal(names[3], lent[3]);
+    folder_remove(top);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(gpus_go_without_what_sets_them_up),
-                                       cmocka_unit_test(a_card_has_files_of_its_own)};
+                                       cmocka_unit_test(a_card_has_files_of_its_own),
+                                       cmocka_unit_test(wsl_and_instances_of_mig_have_their_files)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

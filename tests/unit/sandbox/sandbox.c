@@ -200,7 +200,6 @@ static void it_reaches_little_of_the_kernel(void **state)
             "call('finit_module', 313, 273, all, none, all)\n"
             "call('kexec_load', 246, 104, 0, 0, none, all)\n"
             "call('open_by_handle_at', 304, 265, all, none, 0)\n"
-            "call('sched_setaffinity', 203, 122, 0, 0, none)\n"
             "call('socket AF_VSOCK', 41, 198, 40, 1, 0)\n"
             "call('socket AF_ALG', 41, 198, 38, 5, 0)\n"
             "call('socket AF_NETLINK audit', 41, 198, 16, 3, 9)\n"
@@ -209,6 +208,17 @@ static void it_reaches_little_of_the_kernel(void **state)
             usual, said);
     assert_int_equal(end.code, 0);
     assert_string_equal(said, "0\n");
+}
+
+static void an_affinity_is_taken_without_effect(void **state)
+{
+    char said[200];
+    const struct sandbox_end end = run("python3 -c 'import os; before = os.sched_getaffinity(0)\n"
+                                       "for cpus in range(1024), [min(before)]:\n"
+                                       "    os.sched_setaffinity(0, cpus); print(os.sched_getaffinity(0) == before)'",
+                                       usual, said);
+    assert_int_equal(end.code, 0);
+    assert_string_equal(said, "True\nTrue\n");
 }
 
 // Compilers, interpreters, their threads and processes find all that they need.
@@ -362,6 +372,7 @@ int main(void)
         cmocka_unit_test(its_memory_is_limited),
         cmocka_unit_test(its_disk_is_limited),
         cmocka_unit_test(it_reaches_little_of_the_kernel),
+        cmocka_unit_test(an_affinity_is_taken_without_effect),
         cmocka_unit_test(usual_programs_run),
         cmocka_unit_test(what_it_leaves_can_be_removed),
         cmocka_unit_test(it_waits_until_it_would_end_with_the_peer),

@@ -51,6 +51,19 @@ static void tasks_divide_the_jobs_part_of_the_node(void **state)
     assert_int_equal(gpus_of(1, (struct sched_limits){0}), 1);
 }
 
+static void bound_gpus_are_all_the_tasks_own(void **state)
+{
+#define SECOND_OF_TWO(binding)                                                          \
+    (READ("SLURM_JOB_ID=7", "SLURM_STEP_TASKS_PER_NODE=2", "SLURM_LOCALID=1", binding), \
+     gpus_of(2, (struct sched_limits){0}))
+    assert_int_equal(SECOND_OF_TWO("SLURM_GPU_BIND=closest"), 3);
+    assert_int_equal(SECOND_OF_TWO("SLURM_TRES_BIND=gres/gpu:verbose,per_task:2"), 3);
+    assert_int_equal(SECOND_OF_TWO("SLURM_TRES_BIND=gres/gpu:closest+gres/nic:none"), 3);
+    assert_int_equal(SECOND_OF_TWO("SLURM_TRES_BIND=gres/nic:closest"), 2);
+    assert_int_equal(SECOND_OF_TWO("SLURM_TRES_BIND=gres/gpu:none"), 2);
+    assert_int_equal(SECOND_OF_TWO("SLURM_GPU_BIND=verbose,none"), 2);
+}
+
 static void mpirun_counts_before_slurm(void **state)
 {
     const struct sched_facts f = READ("SLURM_JOB_ID=7", "SLURM_STEP_TASKS_PER_NODE=1", "SLURM_CPUS_PER_TASK=1",
@@ -71,9 +84,8 @@ static void nonsense_limits_nothing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(without_a_job_nothing_is_limited),
-        cmocka_unit_test(tasks_divide_the_jobs_part_of_the_node),
-        cmocka_unit_test(mpirun_counts_before_slurm),
+        cmocka_unit_test(without_a_job_nothing_is_limited), cmocka_unit_test(tasks_divide_the_jobs_part_of_the_node),
+        cmocka_unit_test(bound_gpus_are_all_the_tasks_own), cmocka_unit_test(mpirun_counts_before_slurm),
         cmocka_unit_test(nonsense_limits_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

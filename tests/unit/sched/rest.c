@@ -102,6 +102,19 @@ static void screens(void **state)
     put("sys/class/drm/card0-eDP-1/dpms", "Off\n");
     rest_facts_read(&f, root);
     assert_false(f.shown || rest_draws(&f, "0000:00:02.0"));
+    put("sys/class/drm/card2-Unknown-1/status", "connected\n");  // the firmware's framebuffer
+    put("sys/class/drm/card2/dev", "226:2\n");
+    snprintf(link, sizeof link, "%s/sys/class/drm/card2/device", root);
+    assert_int_equal(symlink("../../../simple-framebuffer.0", link), 0);
+    for (int on = 0; on < 2; on++) {
+        put("sys/class/drm/card2-Unknown-1/dpms", on ? "On\n" : "Off\n");
+        put("sys/class/drm/card0-eDP-1/dpms", on ? "On\n" : "Off\n");
+        rest_facts_read(&f, root);
+        assert_true(rest_draws(&f, "0000:01:00.0"));
+    }
+    put("run/systemd/sessions/4", "ACTIVE=0\n");
+    rest_facts_read(&f, root);
+    assert_false(rest_draws(&f, "0000:01:00.0"));
 }
 
 static void processors(void **state)

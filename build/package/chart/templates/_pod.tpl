@@ -50,6 +50,9 @@ spec:
     runAsNonRoot: true
     runAsUser: 6173
     runAsGroup: 6173
+    {{- with $own.groups }}
+    supplementalGroups: {{ toJson . }}
+    {{- end }}
     fsGroup: 6173
     fsGroupChangePolicy: OnRootMismatch  # else each start would let the group read the key, which a peer refuses
     seccompProfile:

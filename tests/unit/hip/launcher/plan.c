@@ -52,9 +52,9 @@ static void a_false_plan_is_refused(void **state)
 }
 
 // A GPU that runs 400 blocks at a time, each in `block_us`. Returns the last launch's blocks.
-static uint32_t settle(uint64_t block_us, uint64_t *longest_us)
+static uint32_t settle(bool short_launches, uint64_t block_us, uint64_t *longest_us)
 {
-    struct launcher_window w = {0};
+    struct launcher_window w = {.short_launches = short_launches};
     for (int i = 0; i < 40; i++) {
         const uint32_t blocks = w.blocks ? w.blocks : 1;
         const uint64_t took_us = 10 + (blocks + 399) / 400 * block_us;
@@ -67,9 +67,11 @@ static uint32_t settle(uint64_t block_us, uint64_t *longest_us)
 static void launches_grow_to_a_tenth_of_a_second(void **state)
 {
     uint64_t longest_us = 0;
-    assert_in_range(settle(1000, &longest_us), 50 * 400, 200 * 400);
+    assert_in_range(settle(true, 1000, &longest_us), 7 * 400, 30 * 400);
+    assert_in_range(longest_us, 7000, 32000);  // a screen misses two frames at most
+    assert_in_range(settle(false, 1000, &longest_us), 50 * 400, 200 * 400);
     assert_in_range(longest_us, 50000, 210000);
-    assert_in_range(settle(500000, &longest_us), 200, 800);  // slow blocks still fill the GPU
+    assert_in_range(settle(false, 500000, &longest_us), 200, 800);  // slow blocks still fill the GPU
     assert_in_range(longest_us, 500000, 1000010);
 }
 

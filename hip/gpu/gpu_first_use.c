@@ -1,5 +1,6 @@
-// Choice of a GPU's integer matrix units (kernels/matrix_units.h). Their layouts differ between vendors and
-// generations, so each type of matrix is compared with the kernel tiles_large at its first use on an open device:
+// Checks of kernels that the tiled dot products (kernels/tiles.h) can replace, bit for bit: the integer matrix units
+// (kernels/matrix_units.h), whose layouts differ between vendors and generations, and the kernels for few rows
+// (kernels/answer.h). Each type of matrix is compared with the dot products at its first use on an open device:
 //
 //   unknown --the same bits--> allowed
 //      +--a bit differs, the kernel fails, or the check log (hip/check_log.h) forbids the check--> refused
@@ -22,6 +23,10 @@ enum {
     BLOCKS_MOST = HIP_CHUNK / GPU_ANSWER_BLOCK + 3,  // of a transposed matrix: more than a chunk
     BLOCKS_LEAST = 7,                                // rounded up to the type's own blocks
     LARGEST_WEIGHT = 1024,
+    // For few rows: a ragged block of outputs, and more than one part of the columns.
+    FEW_ROWS = GPU_ANSWER_ROWS - 1,
+    FEW_OUTS = GPU_ANSWER_OUT + 3,
+    FEW_BLOCKS = 72,
 };
 
 // The check's memory, on the host and on the device.
@@ -30,14 +35,20 @@ struct trial {
     uint32_t expected[ROWS * LDY], got[ROWS * LDY];                              // floats' bits
 };
 
+_Static_assert(FEW_OUTS *FEW_BLOCKS <= OUTS * BLOCKS_MOST, "both checks fit");
+
 static void fill_blocks(struct gpu_answer_block *blocks, size_t count, struct rng *r)
 {
     for (struct gpu_answer_block *b = blocks; b < blocks + count; b++) {
         for (size_t i = 0; i < sizeof b->q / sizeof *b->q; i++) b->q[i] = rng_u32(r);
         b->scale = 1.0f + (float)(rng_u32(r) >> 9) * 0x1p-23f;
-        b->sum = b->scale * (float)(int8_t)rng_u32(r);
+        b->total = 0;
+        for (size_t i = 0; i < sizeof b->q; i++) b->total += ((const int8_t *)b->q)[i];
+        b->sum = b->scale * (float)b->total;
     }
 }
+
+// ---- matrix units ----
 
 // Fills `host` with random operands, and returns their product in the copy `device`, without its y.
 static struct gpu_tiles trial_fill(struct trial *host, const struct trial *device, enum hip_weight_type type)
@@ -78,8 +89,15 @@ static bool has_crashed(const struct hip_facts *facts)
     return false;
 }
 
-static enum gpu_verdict compare(struct gpu_stream *s, enum hip_weight_type type, struct trial *host,
-                                struct trial *device)
+static enum gpu_verdict conclude(const struct gpu_stream *s, struct hip_check *c, bool same)
+{
+    const bool no_memory = s->err == CORE_ERR_NO_MEMORY;
+    hip_check_end(c, !same && !no_memory);
+    return same ? GPU_ALLOWED : no_memory ? GPU_UNKNOWN : GPU_REFUSED;
+}
+
+static enum gpu_verdict compare_matrix_units(struct gpu_stream *s, enum hip_weight_type type, struct trial *host,
+                                             struct trial *device)
 {
     const struct hip_facts *facts = &((const struct gpu_device *)s->stream.device)->facts;
     const struct gpu_tiles t = trial_fill(host, device, type);
@@ -91,12 +109,49 @@ static enum gpu_verdict compare(struct gpu_stream *s, enum hip_weight_type type,
     if (has_crashed(facts) || !hip_check_begin(&c, facts, name)) return GPU_REFUSED;
     const bool same = trial_run(s, GPU_tiles_matrix, t, device->got, host->got) &&
                       !memcmp(host->expected, host->got, sizeof host->got);
-    const bool no_memory = s->err == CORE_ERR_NO_MEMORY;
-    hip_check_end(&c, !same && !no_memory);
-    return same ? GPU_ALLOWED : no_memory ? GPU_UNKNOWN : GPU_REFUSED;
+    return conclude(s, &c, same);
 }
 
-static enum gpu_verdict check_type(struct gpu_stream *s, enum hip_weight_type type)
+// ---- few rows ----
+
+// All types share one line of the check log, since they share the kernels. A failure of the device isn't noted there.
+static enum gpu_verdict compare_few_rows(struct gpu_stream *s, enum hip_weight_type type, struct trial *host,
+                                         struct trial *device)
+{
+    const struct hip_facts *facts = &((const struct gpu_device *)s->stream.device)->facts;
+    const struct hip_weight weight = {device->weights, type, FEW_OUTS, FEW_BLOCKS * GPU_ANSWER_BLOCK, 0};
+    const size_t row_size = hip_weight_row_size(type, weight.columns);
+    struct rng r = rng_from(type, 0);
+    fill_blocks(host->x, (size_t)(FEW_ROWS + 1) * FEW_BLOCKS, &r);
+    hip_weight_random(type, host->weights, FEW_OUTS * row_size, LARGEST_WEIGHT, type);
+    hip_upload(&s->stream, device, host, offsetof(struct trial, expected));
+    // One row has a kernel of its own: it computes the last one.
+    struct gpu_answer several = {.weight = weight,
+                                 .x = device->x,
+                                 .y = (float *)device->got,
+                                 .ldy = LDY,
+                                 .row_size = row_size,
+                                 .rows = FEW_ROWS};
+    struct gpu_answer one = several;
+    one.x += (size_t)FEW_ROWS * FEW_BLOCKS;
+    one.y += (size_t)FEW_ROWS * LDY;
+    one.rows = 1;
+    gpu_answer_few(s, &several);
+    gpu_answer_few(s, &one);
+    hip_download(&s->stream, host->got, device->got, sizeof host->got);
+    const struct gpu_tiles t = {
+        .weight = weight, .x = device->x, .ldy = LDY, .row_size = row_size, .rows = FEW_ROWS + 1};
+    if (!trial_run(s, GPU_tiles_small, t, device->expected, host->expected)) return GPU_UNKNOWN;
+    if (!memcmp(host->expected, host->got, sizeof host->got)) return GPU_ALLOWED;
+    struct hip_check c;
+    return hip_check_begin(&c, facts, HIP_CHECK_FEW_ROWS) ? conclude(s, &c, false) : GPU_REFUSED;
+}
+
+// ---- both ----
+
+static enum gpu_verdict check_type(struct gpu_stream *s, enum hip_weight_type type,
+                                   enum gpu_verdict (*compare)(struct gpu_stream *, enum hip_weight_type,
+                                                               struct trial *, struct trial *))
 {
     struct trial *host = calloc(1, sizeof *host);
     void *device = NULL;
@@ -116,6 +171,13 @@ bool gpu_matrix_units_usable(struct gpu_stream *s, enum hip_weight_type type)
         if (s->tested == GPU_UNKNOWN) s->tested = hip_checks_tested(&d->facts) ? GPU_ALLOWED : GPU_REFUSED;
         if (s->tested == GPU_REFUSED) return false;
     }
-    if (d->matrix_units[type] == GPU_UNKNOWN) d->matrix_units[type] = check_type(s, type);
+    if (d->matrix_units[type] == GPU_UNKNOWN) d->matrix_units[type] = check_type(s, type, compare_matrix_units);
     return d->matrix_units[type] == GPU_ALLOWED;
+}
+
+bool gpu_few_rows_usable(struct gpu_stream *s, enum hip_weight_type type)
+{
+    struct gpu_device *d = (struct gpu_device *)s->stream.device;
+    if (d->few_rows[type] == GPU_UNKNOWN && !s->err) d->few_rows[type] = check_type(s, type, compare_few_rows);
+    return d->few_rows[type] == GPU_ALLOWED;
 }

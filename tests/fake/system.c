@@ -1,0 +1,120 @@
+#include "tests/fake/system.h"
+
+#include <fcntl.h>
+#include <pthread.h>
+#include <sched.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "tests/fake/own_kernel.h"
+
+enum {
+    OUT_OF_MEMORY = 2,
+    UNAVAILABLE = 46,
+    NO_BINARY = 209,
+    INVALID_PTX = 218,
+    NO_COMPILER = 221,
+    UNITS = 2,
+    NEWEST_CAPABILITY = 120,
+};
+
+// ---- loading an image ----
+
+static void *do_nothing(void *argument)
+{
+    return argument;
+}
+
+// ROCm gives its threads an affinity to all processors, and has no queue without them.
+static bool start_thread(void)
+{
+    pthread_attr_t attributes;
+    pthread_t thread;
+    cpu_set_t all;
+    memset(&all, 0xff, sizeof all);
+    pthread_attr_init(&attributes);
+    pthread_attr_setaffinity_np(&attributes, sizeof all, &all);
+    const int error = pthread_create(&thread, &attributes, do_nothing, NULL);
+    pthread_attr_destroy(&attributes);
+    if (error) fprintf(stderr, "pthread_create failed: %s\n", strerror(error));
+    return !error && !pthread_join(thread, NULL);
+}
+
+static bool take_memory(void)
+{
+    static void *volatile taken;
+    const char *bytes = getenv("MYCEL_FAKE_HOST_MEMORY");
+    const size_t size = bytes && !taken ? strtoull(bytes, NULL, 10) : 0;
+    if (size && (taken = malloc(size))) memset(taken, 1, size);
+    return !size || taken;
+}
+
+static int capability(void)
+{
+    return fake_control.capability ? fake_control.capability : NEWEST_CAPABILITY;
+}
+
+int system_load_image(const void *image, bool amd, int device)
+{
+    const char *needed = getenv("MYCEL_FAKE_NEEDS"), *unusable = getenv("MYCEL_FAKE_UNUSABLE");
+    void *library = needed ? dlopen(needed, RTLD_NOW | RTLD_LOCAL) : NULL;
+    if (needed && !library) {
+        fprintf(stderr, "no %s\n", needed);
+        return NO_COMPILER;
+    }
+    if (library) dlclose(library);  // so it isn't among the loaded ones, as after a hit in NVIDIA's cache
+    if (!take_memory()) return OUT_OF_MEMORY;
+    if (unusable && strtol(unusable, NULL, 10) == device) return NO_BINARY;
+    if (amd) return start_thread() ? 0 : NO_BINARY;
+    const char *target = strstr(image, ".target sm_");
+    return target && strtol(target + strlen(".target sm_"), NULL, 10) > capability() ? INVALID_PTX : 0;
+}
+
+// ---- exclusive mode: a lock on a file that sandboxes show, too ----
+
+static int lock = -1;
+static unsigned holds;
+
+int system_context_hold(void)
+{
+    const char *path = getenv("MYCEL_FAKE_EXCLUSIVE");
+    if (!path) return 0;
+    if (lock < 0) lock = open(path, O_RDONLY | O_CLOEXEC);
+    if (flock(lock, LOCK_EX | LOCK_NB)) return UNAVAILABLE;
+    holds++;
+    return 0;
+}
+
+void system_context_release(void)
+{
+    if (holds && !--holds) flock(lock, LOCK_UN);
+}
+
+// ---- facts ----
+
+bool system_attribute(int attribute, int *value)
+{
+    switch (attribute) {
+    case 16: *value = UNITS; return true;
+    case 18: *value = fake_control.shares; return true;
+    case 20: *value = getenv("MYCEL_FAKE_EXCLUSIVE") ? 3 : 0; return true;
+    case 75: *value = capability() / 10; return true;
+    case 76: *value = capability() % 10; return true;
+    default: return false;
+    }
+}
+
+bool system_is_mapped_file(const void *address)
+{
+    char line[4096];
+    bool found = false;
+    FILE *maps = fopen("/proc/self/maps", "re");
+    while (maps && !found && fgets(line, sizeof line, maps)) {
+        unsigned long long from, end, inode;
+        found = sscanf(line, "%llx-%llx %*s %*s %*s %llu", &from, &end, &inode) == 3 && inode &&
+                (uintptr_t)address >= from && (uintptr_t)address < end;
+    }
+    if (maps) fclose(maps);
+    return found;
+}

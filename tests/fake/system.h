@@ -1,0 +1,17 @@
+// Demands of real drivers on their process and its sandbox, as the fake driver makes them. fake.h has the variables.
+// Functions return the driver's error.
+#ifndef TESTS_FAKE_SYSTEM_H
+#define TESTS_FAKE_SYSTEM_H
+
+#include <stdbool.h>
+
+// Everything that loading an image needs: a thread, a compiler, memory, a card that is new enough.
+int system_load_image(const void *image, bool amd, int device);
+// Exclusive mode: one process at a time holds contexts.
+int system_context_hold(void);
+void system_context_release(void);
+// False: no such attribute.
+bool system_attribute(int attribute, int *value);
+bool system_is_mapped_file(const void *address);
+
+#endif
