@@ -24,7 +24,7 @@
 enum { ARGUMENTS_MAX = 32, WORDS_MAX = ARGUMENTS_MAX + 24, PATH_SIZE = 4096, NPY_HEAD = 128, READ_SIZE = 1 << 16 };
 
 struct mycel_kernel {
-    struct mycel *m;
+    struct mycel *m;  // NULL: it runs on this machine, without a peer
     char *source, *name;
 };
 
@@ -40,8 +40,7 @@ struct launching {
 
 int mycel_kernel_open(struct mycel *m, const char *source, const char *name, struct mycel_kernel **out)
 {
-    if (!m || !source || !out)
-        return explain(MYCEL_USAGE, "mycel_kernel_open needs a connection, a source and a place for the kernel");
+    if (!source || !out) return explain(MYCEL_USAGE, "mycel_kernel_open needs a source and a place for the kernel");
     struct mycel_kernel *k = *out = calloc(1, sizeof *k);
     if (k) *k = (struct mycel_kernel){m, strdup(source), name ? strdup(name) : NULL};
     if (k && k->source && (!name || k->name)) return MYCEL_OK;
@@ -70,19 +69,26 @@ __attribute__((format(printf, 2, 3))) static void add_word(struct launching *l, 
     l->words[l->count] = NULL;
 }
 
-// The program of the peer fits it best, but only that of this user's own peer is run.
+// Only the program of this user's own peer is run.
+static bool find_peers_program(struct mycel *m, char path[PATH_SIZE])
+{
+    struct ucred peer = {0};
+    char link[64];
+    pthread_mutex_lock(&m->lock);
+    const bool known = !getsockopt(m->fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer});
+    pthread_mutex_unlock(&m->lock);
+    snprintf(link, sizeof link, "/proc/%d/exe", (int)peer.pid);
+    return known && peer.uid == geteuid() && readlink(link, path, PATH_SIZE - 1) > 0 && !access(path, X_OK);
+}
+
+// The program of the peer fits it best.
 static void add_program(struct launching *l)
 {
     const char *named = getenv("MYCEL_PROGRAM");
-    struct ucred peer = {0};
-    char link[64], path[PATH_SIZE] = "";
-    pthread_mutex_lock(&l->k->m->lock);
-    const bool known = !getsockopt(l->k->m->fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer});
-    pthread_mutex_unlock(&l->k->m->lock);
-    snprintf(link, sizeof link, "/proc/%d/exe", (int)peer.pid);
-    const bool found =
-        known && peer.uid == geteuid() && readlink(link, path, sizeof path - 1) > 0 && !access(path, X_OK);
-    add_word(l, "%s", named && *named ? named : found ? path : "mycel");
+    char path[PATH_SIZE] = "";
+    add_word(l, "%s", named && *named ? named : l->k->m && find_peers_program(l->k->m, path) ? path : "mycel");
+    if (l->k->m) add_word(l, "--home");
+    if (l->k->m) add_word(l, "%s", l->k->m->home);
 }
 
 static int write_file(const char *path, const void *data, size_t bytes)
@@ -100,9 +106,9 @@ static int make_command(struct launching *l, const struct mycel_launch *launch)
     snprintf(path, sizeof path, "%s/kernel.hip", l->folder);
     int err = write_file(path, l->k->source, strlen(l->k->source));
     add_program(l);
-    const char *const words[] = {"--home", l->k->m->home, "kernel",     "run", path,
-                                 "--json", "--quiet",     "--attached", "-o",  l->folder};
+    const char *const words[] = {"kernel", "run", path, "--json", "--quiet", "--attached", "-o", l->folder};
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) add_word(l, "%s", words[i]);
+    if (!l->k->m) add_word(l, "--here");
     add_word(l, "--over=%llu", (unsigned long long)launch->over);
     add_word(l, "--on=%s", devices[launch->on]);
     if (launch->block_x) add_word(l, "--block=%ux%u", launch->block_x, launch->block_y ? launch->block_y : 1);
@@ -125,20 +131,20 @@ static int make_command(struct launching *l, const struct mycel_launch *launch)
 static int read_output(struct launching *l, int fd)
 {
     struct mycel *m = l->k->m;
-    const unsigned cancels = atomic_load(&m->cancels);
+    const unsigned cancels = m ? atomic_load(&m->cancels) : 0;
     int err = MYCEL_OK;
-    connection_sleep(m);
+    if (m) connection_sleep(m);
     for (ssize_t n = 1; n && !err;) {
-        struct pollfd waits[] = {{.fd = fd, .events = POLLIN}, {.fd = m->wake, .events = POLLIN}};
+        struct pollfd waits[] = {{.fd = fd, .events = POLLIN}, {.fd = m ? m->wake : -1, .events = POLLIN}};
         char *grown = realloc(l->output, l->size + READ_SIZE + 1);
         if (grown) l->output = grown;
         n = grown && poll(waits, 2, -1) > 0 && waits[0].revents ? read(fd, grown + l->size, READ_SIZE) : -1;
         l->size += n > 0 ? (size_t)n : 0;
         if (grown) grown[l->size] = 0;
         if (!grown) err = explain(MYCEL_NO_MEMORY, "out of memory for the results");
-        if (atomic_load(&m->cancels) != cancels) err = explain(MYCEL_CANCELLED, "the launch was cancelled");
+        if (m && atomic_load(&m->cancels) != cancels) err = explain(MYCEL_CANCELLED, "the launch was cancelled");
     }
-    connection_awake(m);
+    if (m) connection_awake(m);
     return err;
 }
 

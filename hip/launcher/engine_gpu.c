@@ -25,7 +25,7 @@ enum {
     WINDOW_MOST = 1 << 21,    // blocks; AMD's grids have fewer than 2^32 threads
     STREAM_APART = 1,
     DEVICE_SLEEPS = 4,  // a waiting thread leaves its core to others
-    UNAVAILABLE = 46,   // CUDA's error for a GPU in exclusive mode that another process has
+    UNAVAILABLE = 46,   // CUDA_ERROR_DEVICE_UNAVAILABLE: another process has a GPU in exclusive mode
     UNAVAILABLE_MS = 15000,
     AGAIN_MS = 100,
 };

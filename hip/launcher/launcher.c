@@ -118,7 +118,7 @@ static enum core_err pad_file(const char *path, uint64_t size, const _Atomic boo
         from >= 0 && to >= 0 && !fchmod(to, st.st_mode & 0777) ? CORE_ERR_OK : core_error_from_errno(errno);
     for (uint64_t at = 0; at < size && !err; at += sizeof piece) {
         const size_t now = size - at < sizeof piece ? (size_t)(size - at) : sizeof piece;
-        err = *cancelled ? CORE_ERR_INTERRUPTED : file_read_at(from, piece, now, at);
+        err = cancelled && *cancelled ? CORE_ERR_INTERRUPTED : file_read_at(from, piece, now, at);
         if (!err) err = file_write_at(to, (struct slice){piece, now}, kernel_memory_padding(size) + at);
     }
     if (!err && rename(padded, path)) err = core_error_from_errno(errno);

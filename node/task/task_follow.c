@@ -270,7 +270,8 @@ static bool tell_wait(struct following *f, struct session *s, const struct job *
         snprintf(remedy, sizeof remedy, "install it there, under /usr");
     } else if (kernel) {
         who_lends_too_little(f->all, job, "no peer can run the kernel", cause);
-        snprintf(remedy, sizeof remedy, "lend more by 'mycel lend tasks', a GPU with --lend-gpu");
+        snprintf(remedy, sizeof remedy,
+                 "lend more by 'mycel lend tasks', a GPU with --lend-gpu; or use your own GPU with --here --on gpu");
     } else if (wants) {
         who_lends_too_little(f->all, job, "no peer lends enough for a part", cause);
         snprintf(remedy, sizeof remedy, "ask for less, or lend more by 'mycel lend tasks --lend-share PERCENT'");

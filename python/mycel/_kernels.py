@@ -152,28 +152,36 @@ def _run(words: list[str], folder: str) -> dict[str, Any]:
 
 
 class Kernel:
-    """A HIP kernel; `Mesh.kernel` makes one. Its first launch compiles it, and a mistake in the source raises UsageError there."""
+    """A HIP kernel; `Mesh.kernel` or `mycel.kernel` makes one. Its first launch compiles it, and a mistake in the source raises UsageError there."""
 
-    def __init__(self, mesh: "Mesh", source: str, name: str | None) -> None:
+    def __init__(self, mesh: "Mesh | None", source: str, name: str | None) -> None:
         self.mesh, self.source, self.name = mesh, source, name
 
     def launch(self, arguments: Mapping[str, Any] | None = None, /, *, over: int, block: int | tuple[int, int] = 256, on: str | None = None,
                replicas: int = 1, timeout: int | None = None, **named: Any) -> KernelResults:
         """Runs `over` threads in blocks of `block`, on all devices that members lend, or only `on` "cpu" or "gpu".
+        Without a mesh it runs on this machine's cores, or `on` its "gpu" or "all" of its devices.
 
         Arguments go by the kernel's names: numbers, arrays or bytes to read, and results, which are `Sum`, `Min`, `Max`, `FSum`, `Hits` or `Out`.
         Those that are called like an option here go into the dict `arguments`. With `replicas=2` two members run each part and must agree.
         `timeout` is a part's limit in seconds. A part that faults raises KernelError, a late one TimedOut.
         """
         given = {**(arguments or {}), **named}
+        home = self.mesh.home if self.mesh else None
         with tempfile.TemporaryDirectory(prefix="mycel-kernel-") as folder:
             pathlib.Path(folder, "kernel.hip").write_text(self.source)
-            flags = {"over": over, "block": "x".join(map(str, block)) if isinstance(block, tuple) else block, "on": on, "replicas": replicas,
-                     "timeout": timeout, "name": self.name, "output": folder, "home": self.mesh.home and os.path.abspath(os.fsdecode(self.mesh.home))}
-            answer = _run([_program.program(), "kernel", "run", "kernel.hip", "--json", "--quiet", "--attached",
+            flags = {"over": over, "block": "x".join(map(str, block)) if isinstance(block, tuple) else block, "on": on, "replicas": replicas if self.mesh or replicas != 1 else None,
+                     "timeout": timeout, "name": self.name, "output": folder, "home": home and os.path.abspath(os.fsdecode(home))}
+            answer = _run([_program.program(), "kernel", "run", "kernel.hip", "--json", "--quiet", "--attached", *([] if self.mesh else ["--here"]),
                            *(f"--{flag}={value}" for flag, value in flags.items() if value is not None),
                            *(_word(name, value, pathlib.Path(folder)) for name, value in given.items())], folder)
             return KernelResults({name: _result(given[name], got) for name, got in answer["results"].items()}, answer)
 
     def __repr__(self) -> str:
         return f"<kernel {self.name}>" if self.name else "<kernel>"
+
+
+def kernel(source: str, name: str | None = None) -> Kernel:
+    """A HIP kernel for this machine's own devices, without a peer: `mycel.kernel(source).launch(over=10**9, on="gpu", count=mycel.Sum(1)).count`.
+    `name` chooses one of several in the source."""
+    return Kernel(None, source, name)

@@ -1,17 +1,19 @@
 """The first kernel on a GPU: drivers in unusual places, their demands on the sandbox, and what `hw --test` says of it."""
+import json
 import os
 import re
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 from cases_devices import FAKE, fake
 from cases_gpu_checks import TEST_GUARD, troubles
-from cases_kernel_mesh import check, mix
-from harness import ROOT, Peer, World, c_compiler, case, equal, expect, until
+from cases_kernel_mesh import check, failure, mix
+from harness import GUARD, ROOT, Peer, World, c_compiler, case, equal, expect, until
 
-COVERS = ("hip/gpu", "hip/launcher", "node/task", "sandbox", "tools/kernel", "tools/hw_test.c", "tests/fake")
-MAIN_CASES = ("the_launcher_gets_the_peers_libraries",)
+COVERS = ("hip/gpu", "hip/launcher", "node/task", "sandbox", "tools/kernel", "tools/hw_test.c", "tests/fake", "examples/colab.ipynb")
+MAIN_CASES = ("the_launcher_gets_the_peers_libraries", "a_kernel_runs_on_ones_own_gpu")
 
 
 def library(world: World, path: str) -> None:
@@ -126,3 +128,75 @@ def a_driver_that_needs_a_newer_libstdcxx_gets_advice(world: World) -> None:
     subprocess.run([*c_compiler(), "-shared", "-fPIC", "-o", hip, world.file("hip.c", "void novelty(void); void f(void) { novelty(); }"), newer], check=True)
     why = world.peer("none").json("hw", env={"MYCEL_HIP_LIBRARY": hip})["devices"][1]["why"]
     expect(why.endswith(f"LD_PRELOAD={newer}"), why)
+
+
+@case
+def a_kernel_runs_on_ones_own_gpu(world: World) -> None:
+    """Without a peer, beside a GPU that is unusable, and beside the cores. A fault names its blocks, and no file is left."""
+    fake()
+    nobody, env = world.peer("none"), {"MYCEL_HIP_LIBRARY": FAKE, "MYCEL_FAKE_DEVICES": "3", "MYCEL_FAKE_UNUSABLE": "1"}
+    expect("no usable GPU" in failure(nobody, mix(world, "--here", "--on", "gpu"), 1)["message"], "without a GPU")
+    os.mkdir(world.path("tmp"))
+    world.env.update(env, TMPDIR=world.path("tmp"))
+    for on, wanted in (((), ["cpu"]), (("--on", "gpu"), ["amd:0", "amd:2"]), (("--on", "all"), ["amd:0", "amd:2", "cpu"])):
+        done = nobody.json(*mix(world, "--here", *on))
+        equal([device["device"].split()[0] for device in done["devices"]], wanted, f"devices of {on}")
+        done["devices"] = [device for device in done["devices"] if device["blocks"]]  # one that starts late may get none
+        check(world, done)
+    for words, status, said in ((("fault=1",), 1, "past the end of 'sums' (amd:"), (("fault=3", "--timeout", "1"), 5, "timed out")):
+        told = failure(nobody, mix(world, "--here", "--on", "gpu", *words), status)["message"]
+        expect(said in told and "failed in block" in told, told)
+    equal(os.listdir(world.path("tmp")), [], "temporary files")
+
+
+PROGRAM = r"""
+#include <mycel.h>
+#include <stdio.h>
+int main(void)
+{
+    long long sum;
+    struct mycel_kernel *k;
+    struct mycel_kernel_argument a = {"sum", "sum:1", &sum, sizeof sum};
+    struct mycel_launch launch = {.size = sizeof launch, .on = MYCEL_ON_GPUS, .over = 512, .arguments = &a, .argument_count = 1};
+    if (mycel_kernel_open(NULL, "__global__ void k(int64_t *sum) { atomicAdd(sum, mycel_index()); }", NULL, &k)) return 1;
+    return (mycel_kernel_launch(k, &launch) ? puts(mycel_explain()) : printf("%lld", sum)) < 0;
+}
+"""
+
+
+@case
+def c_runs_a_kernel_without_a_peer(world: World) -> None:
+    """On the GPU that it asks for: without one it fails."""
+    fake()
+    mix(world)
+    prefix = os.path.dirname(os.path.dirname(os.path.realpath(world.binary)))
+    subprocess.run([*c_compiler(), world.file("main.c", PROGRAM), f"-I{prefix}/include", f"{prefix}/lib/libmycel.a", "-lpthread", "-o", world.path("main")],
+                   check=True)
+    for gpu, wanted in (({"MYCEL_HIP_LIBRARY": FAKE}, str(511 * 512 // 2)), ({}, "no usable GPU")):
+        said = subprocess.run([world.path("main")], env={**world.env, "MYCEL_PROGRAM": world.binary, **gpu}, capture_output=True, text=True, timeout=GUARD,
+                              check=True).stdout
+        expect(wanted in said, said)
+
+
+@case
+def the_colab_notebook_runs(world: World) -> None:
+    """All its cells, in a new environment with an uploaded wheel. As on Colab, there is no bubblewrap, and only LD_LIBRARY_PATH finds the driver."""
+    notebook = json.loads(Path(ROOT, "examples", "colab.ipynb").read_text())
+    code = "\n".join("".join(cell["source"]) for cell in notebook["cells"] if cell["cell_type"] == "code")
+    headers = re.findall(r'RUN_PACKAGES="(.*)"', Path(ROOT, "build", "setup.sh").read_text())[0].split()
+    equal([name for name in headers if "lib" in name and name not in code], [], "packages that the notebook lacks")
+    driver(world, "lib64-nvidia/libcuda.so.1")
+    prefix, place = os.path.dirname(os.path.dirname(os.path.realpath(world.binary))), world.path("installed")
+    subprocess.run([sys.executable, f"{ROOT}/python/wheel_builder.py", prefix, world.folder], check=True, capture_output=True)
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", place], check=True)
+    # pip, the compiler and NumPy are the clone's, so that nothing is downloaded.
+    packages = [*map(str, Path(ROOT, ".venv", "lib").glob("python3*/site-packages")), os.path.join(ROOT, ".cache", "numpy")]
+    env = {**world.env, "PATH": f"{place}/bin:{world.env['PATH']}", "PYTHONPATH": ":".join(packages), "PIP_NO_INDEX": "1", "PIP_NO_DEPS": "1",
+           "LD_LIBRARY_PATH": world.path("lib64-nvidia"), "MYCEL_FAKE_DEVICES": "1"}
+    without_sandbox = ["bwrap", "--dev-bind", "/", "/", "--bind", "/dev/null", str(shutil.which("bwrap"))]
+    ran = subprocess.run([*without_sandbox, f"{place}/bin/python", world.file("cells.py", code)], cwd=world.folder, env=env, capture_output=True, text=True,
+                         timeout=TEST_GUARD + GUARD, check=False)
+    expect(not ran.returncode and ran.stdout.count("```") == 2, ran.stdout + ran.stderr)
+    report = " ".join(ran.stdout.split("```")[1].split())
+    for words in ("nvidia:0: passed", "kernel ran rightly without a sandbox", "ended with status 0", "gpu: pi = 3.14", "the hashes are equal"):
+        expect(words in report, f"no {words!r} in {report}")

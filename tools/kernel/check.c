@@ -7,7 +7,7 @@
 #include "node/task/kernel_task.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
-#include "tools/kernel/run.h"
+#include "tools/kernel/launchers.h"
 
 enum {
     CHECKED_BLOCKS = DEFAULT_KERNEL_CHECK_BLOCKS,
@@ -63,7 +63,15 @@ static int check_on_gpus(struct checking *c)
         return 0;
     }
     for (uint32_t i = 0; i < count && !status; i++) {
-        status = kernel_run_on_gpu(c->call, &c->run, &gpus[i], timeout_s < UINT32_MAX ? (uint32_t)timeout_s : 0);
+        // Each block is a part, or an undivided grid is one.
+        static struct kernel_launchers how;
+        const bool whole = c->run.undivided[0];
+        how = (struct kernel_launchers){.plan = {c->run.launch, whole ? 1 : kernel_launch_blocks(&c->run.launch)},
+                                        .parts = whole ? 1 : c->run.blocks,
+                                        .gpus = &gpus[i],
+                                        .gpu_count = 1,
+                                        .timeout_s = timeout_s};
+        status = kernel_run_on_launchers(c->call, &c->run, &how);
         if (!status) status = compare_run(c, gpus[i].name);
     }
     return status;

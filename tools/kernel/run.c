@@ -16,6 +16,8 @@
 #include "tools/cli/input.h"
 #include "tools/cli/output_path.h"
 #include "tools/cli/verbs.h"
+#include "tools/kernel/launchers.h"
+#include "tools/task/input_watch.h"
 
 enum { SHOWN_VALUES = 100, PROGRESS_WIDTH = 76, LOG_EVERY_S = 5 };
 
@@ -305,7 +307,7 @@ static void print_results(const struct call *call, const struct kernel_run *run,
     puts("}");
 }
 
-static int run_on_own_cores(struct call *call, struct kernel_run *run)
+int kernel_run_on_own_cores(struct call *call, struct kernel_run *run)
 {
     const int status = kernel_run_compile(call, run, UINT32_C(1) << (31 - __builtin_clz(kernel_cpu_targets())));
     cpu_set_t cores;
@@ -319,18 +321,26 @@ static int run_on_own_cores(struct call *call, struct kernel_run *run)
     return kernel_run_here(call, run, &how);
 }
 
+static int run_anywhere(struct call *call, struct kernel_run *run)
+{
+    const char *on = args_text(&call->args, "on", "cpu");
+    if (!args_has(&call->args, "here")) return kernel_run_on_mesh(call, run);
+    if (args_has(&call->args, "attached")) input_watch_begin();
+    if (strcmp(on, "cpu") == 0) return kernel_run_on_own_cores(call, run);
+    return kernel_run_on_own_gpus(call, run, strcmp(on, "gpu") != 0);
+}
+
 int command_kernel_run(struct call *call)
 {
     static struct kernel_run run;
     static struct out_files files;
     struct kernel_results results = {0};
-    if (args_has(&call->args, "here") && (args_has(&call->args, "on") || args_has(&call->args, "replicas")))
-        return fail_run(call, CORE_ERR_USAGE,
-                        "--on and --replicas are for the mesh; --here runs once, on this machine's cores");
+    if (args_has(&call->args, "here") && args_has(&call->args, "replicas"))
+        return fail_run(call, CORE_ERR_USAGE, "--replicas is for the mesh; --here runs once, on this machine");
     int status = kernel_run_open(call, &run, 0);
     if (!status) status = choose_out_files(call, &run.launch, &files);
     const double start = kernel_run_clock();
-    if (!status) status = args_has(&call->args, "here") ? run_on_own_cores(call, &run) : kernel_run_on_mesh(call, &run);
+    if (!status) status = run_anywhere(call, &run);
     const double seconds = kernel_run_clock() - start;
     if (call->out.progress && !call->out.quiet) fputs("\r\033[K", stderr);
     if (!status) status = kernel_run_results(call, &run, &results);

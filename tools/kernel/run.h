@@ -64,8 +64,8 @@ struct kernel_here {
 };
 // Runs the first run->blocks blocks in child processes (here.c).
 int kernel_run_here(struct call *call, struct kernel_run *run, const struct kernel_here *how);
-// The same on a GPU of this machine (check_gpu.c).
-int kernel_run_on_gpu(struct call *call, struct kernel_run *run, const struct launcher_gpu *gpu, uint32_t timeout_s);
+// Compiles for this machine's processor, and runs all blocks on its cores.
+int kernel_run_on_own_cores(struct call *call, struct kernel_run *run);
 // Compiles for the members' devices, and runs all blocks there (mesh.c).
 int kernel_run_on_mesh(struct call *call, struct kernel_run *run);
 

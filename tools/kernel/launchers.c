@@ -1,0 +1,338 @@
+// Parts of a kernel on this machine's GPUs, and on its cores beside them, without a peer or a sandbox. Each device has
+// a launcher (hip/launcher/launcher.h) as on the mesh, in a child process, since a kernel may crash and a driver
+// doesn't work in the fork of a process that has used it. An idle launcher gets the next neighbouring parts:
+//
+//   LOADING --READY--> BUSY --END--> BUSY .. --END, and no part is left--> DONE
+//
+// Any other end fails the run. The bundle and the inputs lie in a temporary folder until all launchers have mapped
+// them.
+#include "tools/kernel/launchers.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "core/check.h"
+#include "core/file.h"
+#include "hip/user/guards.h"
+#include "jobs/task/aggregate.h"
+#include "sandbox/folder.h"
+#include "tools/cli/client.h"
+
+enum { PATH_SIZE = 4096, LOOK_MS = 200, PIPE_BYTES = 1 << 20, ORDER_MS = 500 };
+
+struct child {
+    const struct launcher_gpu *gpu;  // NULL: a core
+    enum { CHILD_LOADING, CHILD_BUSY, CHILD_DONE } state;
+    pid_t pid;                    // 0: it has ended
+    int orders, answers, errors;  // two pipes, and a file with its error output
+    uint32_t next, end;           // the parts that it hasn't answered; it may leave some for the next order
+    uint32_t order_size;
+    double ordered, heard;  // times of its last order, and of the last part
+    uint64_t blocks, took_us;
+};
+
+struct launchers {
+    struct call *call;
+    struct kernel_run *run;
+    struct kernel_launchers *how;
+    char folder[PATH_SIZE];  // "": removed
+    struct child *children;
+    uint32_t count, loading, done;
+    uint32_t ordered;  // parts
+    uint64_t blocks;   // that are answered
+    struct aggregate totals;
+    void *buffers[KERNEL_PARAMETERS_MAX];  // for a part's totals
+};
+
+static int fail(const struct launchers *all, enum core_err err, const char *what)
+{
+    output_error(&all->call->out, core_error_name(err), "can't %s: %s", what, core_error_text(err));
+    return core_error_exit(err);
+}
+
+// ---- starting ----
+
+static enum core_err put_file(const struct launchers *all, const char *name, struct slice bytes)
+{
+    char path[PATH_SIZE + 32];
+    snprintf(path, sizeof path, "%s/%s", all->folder, name);
+    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    const enum core_err err = fd < 0 ? core_error_from_errno(errno) : file_write(fd, bytes);
+    if (fd >= 0) close(fd);
+    return err;
+}
+
+static enum core_err put_files(struct launchers *all)
+{
+    const struct kernel_run *run = all->run;
+    const char *tmp = getenv("TMPDIR");
+    snprintf(all->folder, sizeof all->folder, "%s/mycel-kernel-XXXXXX", tmp && *tmp ? tmp : "/var/tmp");
+    if (!mkdtemp(all->folder)) {
+        all->folder[0] = 0;
+        return core_error_from_errno(errno);
+    }
+    enum core_err err = put_file(all, LAUNCHER_BUNDLE, run->request.bundle);
+    for (uint32_t i = 0; i < run->launch.count && !err; i++) {
+        char name[32];
+        snprintf(name, sizeof name, LAUNCHER_INPUT, i);
+        if (run->launch.arguments[i].kind == KERNEL_INPUT)
+            err = put_file(all, name, (struct slice){run->buffers[i], run->launch.arguments[i].value});
+    }
+    return !err && all->how->cores ? launcher_inputs_pad(&run->launch, all->folder, NULL) : err;
+}
+
+static void remove_files(struct launchers *all)
+{
+    if (all->folder[0]) folder_remove(all->folder);
+    all->folder[0] = 0;
+}
+
+// Orders come on standard input. Answers have a descriptor of their own, since drivers print, too.
+__attribute__((noreturn)) static void exec_launcher(const struct launchers *all, const struct child *c, int orders,
+                                                    int answers, pid_t parent)
+{
+    char plan[LAUNCHER_PLAN_TEXT], path[32];
+    const char *device = !c->gpu ? "cpu" : c->gpu->name[0] == 'a' ? "amd" LAUNCHER_SHORT : "nvidia" LAUNCHER_SHORT;
+    launcher_plan_write(&all->how->plan, plan);
+    snprintf(path, sizeof path, "/proc/self/fd/%d", answers);
+    const bool ready = !prctl(PR_SET_PDEATHSIG, SIGKILL) && getppid() == parent && !fcntl(answers, F_SETFD, 0) &&
+                       dup2(orders, STDIN_FILENO) >= 0 && dup2(c->errors, STDOUT_FILENO) >= 0 &&
+                       dup2(c->errors, STDERR_FILENO) >= 0 && !setpgid(0, 0) && !chdir(all->folder);
+    if (ready)
+        execl("/proc/self/exe", "mycel", "kernel", "launcher", plan, device, c->gpu ? c->gpu->pci : "none",
+              "/proc/self/fd/0", path, NULL);
+    _exit(1);
+}
+
+static enum core_err start_child(const struct launchers *all, struct child *c)
+{
+    const pid_t parent = getpid();
+    int orders[2] = {-1, -1}, answers[2] = {-1, -1};
+    c->errors = memfd_create("errors", MFD_CLOEXEC);
+    const pid_t pid = c->errors < 0 || pipe2(orders, O_CLOEXEC) || pipe2(answers, O_CLOEXEC) ? -1 : fork();
+    if (pid == 0) exec_launcher(all, c, orders[0], answers[1], parent);
+    const enum core_err err = pid < 0 ? core_error_from_errno(errno) : CORE_ERR_OK;
+    c->pid = pid < 0 ? 0 : pid;
+    c->orders = orders[1];
+    c->answers = answers[0];
+    (void)fcntl(c->answers, F_SETPIPE_SZ, PIPE_BYTES);  // a smaller one only takes more turns
+    if (orders[0] >= 0) close(orders[0]);
+    if (answers[1] >= 0) close(answers[1]);
+    return err;
+}
+
+// ---- one launcher ----
+
+static bool receive(const struct child *c, void *to, uint64_t size)
+{
+    for (uint64_t got = 0; got < size;) {
+        const ssize_t n = read(c->answers, (uint8_t *)to + got, size - got);
+        if (n == 0 || (n < 0 && errno != EINTR)) return false;
+        if (n > 0) got += (uint64_t)n;
+    }
+    return true;
+}
+
+// Returns its status, as waitpid gives it.
+static int end_child(struct child *c)
+{
+    int status = 0;
+    if (c->pid) kill(c->pid, SIGKILL);
+    while (c->pid && waitpid(c->pid, &status, 0) < 0 && errno == EINTR) continue;
+    c->pid = 0;
+    return status;
+}
+
+// `refusal`: its text, or NULL if the launcher has ended.
+static int report_end(struct launchers *all, struct child *c, const char *refusal)
+{
+    const struct launcher_plan *plan = &all->how->plan;
+    const char *device = c->gpu ? c->gpu->name : "cpu";
+    const int status = end_child(c);
+    char words[LAUNCHER_WORDS_SIZE], why[LAUNCHER_WORDS_SIZE + 32];
+    launcher_last_words(c->errors, words);
+    output_safe(words);
+    all->how->is_foreign = plan->parts > 1 && WIFEXITED(status) && WEXITSTATUS(status) == KERNEL_FAULT_FOREIGN;
+    if (all->how->is_foreign) return core_error_exit(CORE_ERR_FAILED);
+    if (c->state == CHILD_BUSY && c->next < c->end) {
+        snprintf(why, sizeof why, "%s (%s)", words[0] ? words : "its process ended", device);
+        return kernel_run_failed(all->call, all->run, launcher_first_block(plan, c->next),
+                                 launcher_blocks(plan, c->next), why);
+    }
+    output_error(&all->call->out, core_error_name(CORE_ERR_FAILED), words[0] ? "%s %s (%s)" : "%s %s%s", device,
+                 refusal ? refusal : "can't load the kernel", words);
+    return core_error_exit(CORE_ERR_FAILED);
+}
+
+// An order doubles until it takes ORDER_MS, and shrinks towards the end, so that unequal devices end together.
+static void give_order(struct launchers *all, struct child *c)
+{
+    const double now = kernel_run_clock();
+    if (c->next == c->end) {
+        const uint32_t left = all->how->parts - all->ordered, fair = all->count > 1 ? left / 4 + !!left : left;
+        if (now - c->ordered < ORDER_MS / 1e3 && c->order_size < left) c->order_size *= 2;
+        c->next = all->ordered;
+        c->end = all->ordered += c->order_size < fair ? c->order_size : fair;
+    }
+    check(c->next <= c->end && c->end <= all->how->parts);
+    c->state = c->next < c->end ? CHILD_BUSY : CHILD_DONE;
+    c->ordered = c->heard = now;
+    all->done += c->state == CHILD_DONE;
+    uint8_t order[LAUNCHER_ORDER_SIZE];
+    struct writer w = writer_over(order, sizeof order);
+    write_u32(&w, c->next);
+    write_u32(&w, c->end - c->next);
+    // An error shows when its answers end.
+    if (c->state == CHILD_BUSY) (void)!file_write(c->orders, (struct slice){order, sizeof order});
+}
+
+static int take_part(struct launchers *all, struct child *c)
+{
+    const struct launcher_plan *plan = &all->how->plan;
+    const uint32_t blocks = launcher_blocks(plan, c->next);
+    struct slice value = {0};
+    for (uint32_t i = 0; i < plan->launch.count; i++) {
+        const uint64_t before = launcher_buffer_size(plan, i, launcher_first_block(plan, c->next));
+        void *to =
+            plan->launch.arguments[i].kind == KERNEL_OUT ? (uint8_t *)all->run->buffers[i] + before : all->buffers[i];
+        if (!receive(c, to, launcher_buffer_size(plan, i, blocks))) return report_end(all, c, NULL);
+    }
+    enum core_err err = kernel_totals_write(&plan->launch, all->buffers, c->next, 1, &value);
+    if (!err) err = aggregate_add(&all->totals, value);
+    free((void *)(uintptr_t)value.data);
+    c->next++;
+    c->heard = kernel_run_clock();
+    c->blocks += blocks;
+    all->blocks += blocks;
+    return err ? fail(all, err, "add up the totals") : 0;
+}
+
+static int take_answer(struct launchers *all, struct child *c)
+{
+    const struct launcher_plan *plan = &all->how->plan;
+    uint8_t head[LAUNCHER_HEAD_SIZE];
+    char refusal[LAUNCHER_WHY_SIZE] = "";
+    if (!receive(c, head, sizeof head)) return report_end(all, c, NULL);
+    struct reader r = reader_over(head, sizeof head);
+    const uint32_t kind = read_u32(&r), part = read_u32(&r);
+    const uint64_t took_us = read_u64(&r), size = read_u64(&r);
+    const bool is_next = part == c->next && part < c->end;
+    if (kind == LAUNCHER_PART && is_next && size == launcher_part_size(plan, launcher_blocks(plan, part))) {
+        c->took_us += took_us;
+        return take_part(all, c);
+    }
+    if (kind == LAUNCHER_REFUSED && size < sizeof refusal && receive(c, refusal, size))
+        return report_end(all, c, refusal);
+    const bool asks = kind == (c->state == CHILD_LOADING ? LAUNCHER_READY : LAUNCHER_END);
+    if (size || (!asks && kind != LAUNCHER_ALIVE)) return report_end(all, c, NULL);
+    if (asks && c->state == CHILD_LOADING && !--all->loading) remove_files(all);
+    if (asks) give_order(all, c);
+    return 0;
+}
+
+// ---- all launchers ----
+
+static int check_time(const struct launchers *all, const struct child *c)
+{
+    const struct launcher_plan *plan = &all->how->plan;
+    const bool runs = c->state == CHILD_BUSY && c->next < c->end;
+    if (!runs || !all->how->timeout_s || kernel_run_clock() - c->heard <= (double)all->how->timeout_s) return 0;
+    return kernel_run_failed(all->call, all->run, launcher_first_block(plan, c->next), launcher_blocks(plan, c->next),
+                             NULL);
+}
+
+// Waits for each launcher, also for one that is still loading when no part is left: its refusal mustn't go unnoticed.
+static int serve_children(struct launchers *all, struct pollfd *waits)
+{
+    int status = 0;
+    for (double shown = kernel_run_clock(); all->done < all->count && !status;) {
+        for (uint32_t i = 0; i < all->count; i++)
+            waits[i] = (struct pollfd){all->children[i].state == CHILD_DONE ? -1 : all->children[i].answers, POLLIN, 0};
+        (void)poll(waits, all->count, LOOK_MS);
+        for (uint32_t i = 0; i < all->count && !status; i++) {
+            if (waits[i].revents) status = take_answer(all, &all->children[i]);
+            if (!status) status = check_time(all, &all->children[i]);
+        }
+        if (!status && client_interrupted()) status = fail(all, CORE_ERR_INTERRUPTED, "finish the kernel");
+        if (status || kernel_run_clock() - shown < LOOK_MS / 1e3) continue;
+        shown = kernel_run_clock();
+        kernel_run_progress(all->call, all->run, all->blocks, (struct slice){0});
+    }
+    return status;
+}
+
+static void add_devices(const struct launchers *all)
+{
+    uint64_t blocks = 0, took_us = 0;
+    char cores[TEXT_SIZE], name[TEXT_SIZE + 8];
+    for (const struct child *c = all->children; c < all->children + all->count; c++) {
+        if (c->gpu) kernel_run_add_device(all->run, NULL, c->gpu->name, c->blocks, (double)c->took_us / 1e6);
+        blocks += c->gpu ? 0 : c->blocks;
+        took_us += c->gpu ? 0 : c->took_us;
+    }
+    if (!all->how->cores) return;
+    snprintf(name, sizeof name, "cpu (%s)", text_things(cores, all->how->cores, "core"));
+    kernel_run_add_device(all->run, NULL, name, blocks, (double)took_us / 1e6 / all->how->cores);
+}
+
+static enum core_err start_all(struct launchers *all)
+{
+    const struct kernel_launchers *how = all->how;
+    enum core_err err = put_files(all);
+    for (uint32_t i = 0; i < how->plan.launch.count && !err; i++)
+        if (!(all->buffers[i] = malloc(launcher_buffer_size(&how->plan, i, 0) + 1))) err = CORE_ERR_NO_MEMORY;
+    for (; all->count < how->gpu_count + how->cores && !err; all->count++, all->loading++) {
+        struct child *c = &all->children[all->count];
+        *c = (struct child){.gpu = all->count < how->gpu_count ? &how->gpus[all->count] : NULL, .order_size = 1};
+        err = start_child(all, c);
+    }
+    return err;
+}
+
+static void close_all(struct launchers *all)
+{
+    for (struct child *c = all->children; c < all->children + all->count; c++) {
+        (void)end_child(c);
+        const int opened[] = {c->orders, c->answers, c->errors};
+        for (size_t i = 0; i < sizeof opened / sizeof *opened; i++)
+            if (opened[i] >= 0) close(opened[i]);
+    }
+    remove_files(all);
+    aggregate_clear(&all->totals);
+    for (uint32_t i = 0; i < KERNEL_PARAMETERS_MAX; i++) free(all->buffers[i]);
+    free(all->children);
+}
+
+int kernel_run_on_launchers(struct call *call, struct kernel_run *run, struct kernel_launchers *how)
+{
+    struct launchers all = {.call = call, .run = run, .how = how};
+    struct pollfd *waits = calloc(how->gpu_count + how->cores, sizeof *waits);
+    all.children = calloc(how->gpu_count + how->cores, sizeof *all.children);
+    how->is_foreign = false;
+    aggregate_open(&all.totals, 0);
+    (void)signal(SIGCHLD, SIG_DFL);
+    (void)signal(SIGPIPE, SIG_IGN);
+    client_catch_interrupts();
+    fflush(NULL);
+    enum core_err err = waits && all.children ? start_all(&all) : CORE_ERR_NO_MEMORY;
+    int status = err ? fail(&all, err, "start the kernel") : serve_children(&all, waits);
+    if (!status) {
+        check(all.ordered == how->parts);
+        free((void *)(uintptr_t)run->totals.data);
+        run->totals = (struct slice){0};
+        err = aggregate_take(&all.totals, &run->totals);
+        if (err) status = fail(&all, err, "add up the totals");
+        add_devices(&all);
+    }
+    close_all(&all);
+    free(waits);
+    return status;
+}

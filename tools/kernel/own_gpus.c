@@ -1,0 +1,61 @@
+// `mycel kernel run --here --on gpu`, and `--on all`: chooses this machine's devices, and cuts the grid for them. The
+// kernel is the user's own, so a GPU that drives a screen takes part, too.
+#include <sched.h>
+
+#include "hip/user/cpu_image.h"
+#include "node/task/kernel_task.h"
+#include "tools/kernel/launchers.h"
+
+enum { GPUS_MAX = 16 };
+
+// Each GPU's launcher keeps one core, as on the mesh.
+static uint32_t cores_beside(uint32_t gpus)
+{
+    cpu_set_t set;
+    const uint32_t cores = sched_getaffinity(0, sizeof set, &set) ? 1 : (uint32_t)CPU_COUNT(&set);
+    return cores > gpus ? cores - gpus : 1;
+}
+
+static int cut_and_run(struct call *call, struct kernel_run *run, struct kernel_launchers *how)
+{
+    if (!kernel_run_cut(run, &how->plan, KERNEL_TASK_PARTS)) return kernel_run_refuse_size(call, run);
+    // A GPU has no guard pages to find a block that uses other parts' elements, so a single one gets the whole `out`.
+    const bool alone = how->gpu_count == 1 && !how->cores;
+    if (alone && launcher_has_out(&how->plan) && !launcher_plan_cut(&how->plan, 1) &&
+        !kernel_run_cut(run, &how->plan, KERNEL_TASK_PARTS))
+        return kernel_run_refuse_size(call, run);
+    if (run->undivided[0] && !alone)
+        output_note(&call->out, "%s runs as one part, on one GPU: %s.", run->bundle.signature.name, run->undivided);
+    if (how->plan.parts == 1) {
+        how->gpu_count = 1;
+        how->cores = 0;
+    }
+    how->parts = how->plan.parts;
+    return kernel_run_on_launchers(call, run, how);
+}
+
+int kernel_run_on_own_gpus(struct call *call, struct kernel_run *run, bool with_cores)
+{
+    static struct kernel_launchers how;
+    struct launcher_gpu gpus[GPUS_MAX];
+    char unusable[LAUNCHER_UNUSABLE_SIZE];
+    const uint32_t count = launcher_gpus_find(gpus, GPUS_MAX, unusable);
+    if (unusable[0] && (count || with_cores)) output_note(&call->out, "left out: %s", unusable);
+    if (!count && with_cores) return kernel_run_on_own_cores(call, run);
+    if (!count) {
+        output_error(&call->out, core_error_name(CORE_ERR_NOT_FOUND), "this machine has no usable GPU; %s",
+                     unusable[0] ? unusable : "'mycel hw' lists its devices");
+        return core_error_exit(CORE_ERR_NOT_FOUND);
+    }
+    how = (struct kernel_launchers){.gpus = gpus,
+                                    .gpu_count = count,
+                                    .cores = with_cores ? cores_beside(count) : 0,
+                                    .timeout_s = args_seconds(&call->args, "timeout", 0)};
+    uint32_t targets = UINT32_C(1) << (31 - __builtin_clz(kernel_cpu_targets()));
+    for (uint32_t i = 0; i < count; i++) targets |= gpus[i].targets;
+    int status = kernel_run_compile(call, run, targets);
+    if (!status) status = cut_and_run(call, run, &how);
+    if (!how.is_foreign) return status;
+    kernel_run_keep_whole(run);
+    return cut_and_run(call, run, &how);
+}
