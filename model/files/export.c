@@ -35,6 +35,7 @@ enum core_err export_model(const struct export_order *order, const struct export
     struct export_parts parts = {.order = order, .sink = sink, .why = why};
     struct bytes_keys own = {0};
     if (!err) err = merged_open(&parts.model, order->base, order->trained, order->params, why);
+    parts.model.peft = order->peft;
     if (!err && !order->base) err = bytes_keys_open(&own, &parts.model.config, why);
     if (!err) {
         parts.keys = order->base ? model_base_file(order->base) : own.gguf;

@@ -19,10 +19,13 @@ enum export_form {
 #define EXPORT_ROUND_KEY   "mycel.round"
 #define EXPORT_WEIGHTS_KEY "mycel.weights"
 
+struct peft;
+
 struct export_order {
     const struct model_base *base;       // the base model; NULL: a run from scratch
     const struct model_config *trained;  // the run's configuration, with its adapter; NULL: exports `base` unchanged
     const float *params;                 // tensors_elements(trained) floats
+    const struct peft *peft;             // or an adapter from PEFT's files, for a GGUF file; NULL: none
     enum export_form form;
     // Type of whole matrices: F32, F16, BF16, in GGUF also Q8_0. HIP_WEIGHT_TYPES means the default: F16, since 4 bits
     // can erase an adapter's effect; in a GGUF file, untrained tensors keep their type.

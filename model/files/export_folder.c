@@ -179,12 +179,6 @@ enum core_err export_safetensors(const struct export_parts *e)
 
 // --- An adapter alone ---
 
-// Converts "model.layers.0.self_attn.q_proj.weight" to PEFT's name of its factor A or B.
-static void factor_name(const struct place *p, char factor, char *out, size_t size)
-{
-    snprintf(out, size, "base_model.model.%.*s.lora_%c.weight", (int)(strrchr(p->hf, '.') - p->hf), p->hf, factor);
-}
-
 // Suffix by which PEFT finds a module: as much of the tensor's name as no other matrix of its layer shares.
 static void target_name(const struct export_parts *e, const struct place *p, char *out, size_t size)
 {
@@ -235,11 +229,11 @@ enum core_err export_peft(const struct export_parts *e)
     for (uint32_t i = 0; i < tensor_names_count(c); i++) {
         const struct place p = tensor_names_at(c, i);
         const uint32_t rank = merged_rank(&e->model, &p);
-        char name[128];
+        char name[PEFT_NAME];
         if (!rank) continue;
-        factor_name(&p, 'A', name, sizeof name);
+        peft_factor_name(&p, 'A', name);
         list(header, name, "F32", 4, rank, p.columns, &end);
-        factor_name(&p, 'B', name, sizeof name);
+        peft_factor_name(&p, 'B', name);
         list(header, name, "F32", 4, p.rows, rank, &end);
     }
     enum core_err err = write_json(e, "adapter_config.json", peft_config(e));

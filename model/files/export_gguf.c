@@ -35,7 +35,7 @@ static bool ends_so(struct slice name, const char *end)
 // No number is another one than in the base's file.
 static bool as_it_came(const struct export_order *o)
 {
-    return o->base && !o->trained && o->type == HIP_WEIGHT_TYPES;
+    return o->base && !o->trained && !o->peft && o->type == HIP_WEIGHT_TYPES;
 }
 
 // Keys of the base's file that aren't true of the new one, or that the order replaces.

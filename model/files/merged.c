@@ -116,7 +116,7 @@ void merged_second(const struct merged *m, const struct place *place, uint32_t r
 
 bool merged_changed(const struct merged *m, const struct place *place)
 {
-    return !m->weights || merged_rank(m, place) > 0;
+    return !m->weights || merged_rank(m, place) > 0 || (m->peft && peft_changes(m->peft, place));
 }
 
 // Offset of a tensor in the vector of a run that trains all parameters: queries, keys and values are contiguous there,
@@ -189,6 +189,7 @@ void merged_row(const struct merged *m, const struct place *p, uint32_t row, flo
     }
     const struct hip_weight w = place_weight(m->weights, p);
     hip_weight_unpack(w.type, hip_weight_row(&w, row), 0, p->columns, out);
+    if (m->peft) peft_add_row(m->peft, p, row, out);
     for (uint32_t i = 0; i < matrices_of(p); i++) {
         const struct factors f = factors_of(m, p, i);
         if (f.first && row >= f.from && row - f.from < f.rows) add_adapter(m, &f, row - f.from, p->columns, out);

@@ -4,6 +4,7 @@
 #define MODEL_FILES_MERGED_H
 
 #include "model/files/base.h"
+#include "model/files/peft.h"
 #include "model/files/stream_writer.h"
 #include "model/files/tensor_names.h"
 #include "model/tensors.h"
@@ -14,6 +15,7 @@ struct merged {
     const struct model_config *trained;   // configuration of `params`; NULL: nothing was trained
     const float *params;                  // tensors_elements(trained) floats
     float *first_factors;                 // frozen first factors of the adapter (tensors_freeze)
+    const struct peft *peft;              // an adapter from files that is added to the base; NULL: none
 };
 
 // `base` NULL: a run from scratch, whose tokens may be bytes. MALFORMED, with the reason, if an adapter doesn't fit the

@@ -16,6 +16,7 @@
 #include "model/files/folder.h"
 #include "model/files/join.h"
 #include "model/files/part_name.h"
+#include "model/files/peft.h"
 #include "model/text/chat.h"
 #include "node/home/settings.h"
 
@@ -216,6 +217,43 @@ enum core_err node_model_change(int in, const struct model_change *to, int out, 
                                                   : "leave --weights out",
                          "the model cannot get %s: %s", to->template ? "that template" : "such weights",
                          text[0] ? text : core_error_text(err));
+    return err;
+}
+
+static enum core_err adapt(struct slice file, struct slice settings, struct slice factors, int out, char *text)
+{
+    struct model_base *base;
+    struct peft *peft = NULL;
+    enum core_err err = model_base_open(&base, file, text);
+    if (err) return err;
+    err = peft_open(&peft, settings, factors, model_base_config(base), text);
+    const struct export_sink sink = {.begin = begin_file, .write = write_on, .context = &out};
+    if (!err)
+        err = export_model(&(struct export_order){.base = base, .peft = peft, .type = HIP_WEIGHT_TYPES}, &sink, text);
+    peft_close(peft);
+    model_base_close(base);
+    return err;
+}
+
+enum core_err node_model_adapt(const char *path, int base, int out, struct node_failure *why)
+{
+    char text[CONFIG_WHY_SIZE] = "";
+    struct slice files[3] = {{0}}, bytes;
+    struct folder f = {.dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), .mapped = files + 1};
+    enum core_err err = map_whole(base, &files[0]);
+    if (!err) err = map_file(&f, "adapter_config.json", &bytes);
+    if (!err && (err = map_file(&f, "adapter_model.safetensors", &bytes)))
+        snprintf(text, sizeof text, "adapter_model.safetensors: %s", core_error_text(err));
+    if (!err) err = adapt(files[0], files[1], files[2], out, text);
+    for (size_t i = 0; i < 3; i++)
+        if (files[i].size) munmap((void *)(uintptr_t)files[i].data, files[i].size);
+    if (f.dir >= 0) close(f.dir);
+    if (err)
+        node_failure_set(why,
+                         err == CORE_ERR_NO_SPACE      ? "set TMPDIR to a folder with more space"
+                         : err == CORE_ERR_UNSUPPORTED ? "merge it by PEFT's merge_and_unload, and add that folder"
+                                                       : "check the folder's files, and its base model (--base)",
+                         "the adapter in %s cannot be added: %s", path, text[0] ? text : core_error_text(err));
     return err;
 }
 

@@ -18,6 +18,8 @@ struct model_change {
     const char *weights;   // type of the weights in its matrices: f32, bf16, f16 or q8_0
 };
 CORE_MUST_USE enum core_err node_model_change(int in, const struct model_change *to, int out, struct node_failure *why);
+// Merges the LoRA adapter in PEFT's folder `path` into the GGUF file `base`.
+CORE_MUST_USE enum core_err node_model_adapt(const char *path, int base, int out, struct node_failure *why);
 // Does a GGUF file have fused tensors that no family here supports? They are written separately (model/files/unfuse.h).
 bool node_model_joined(int file);
 CORE_MUST_USE enum core_err node_model_apart(int in, int out, struct node_failure *why);

@@ -32,13 +32,13 @@ json_t *model_json(const struct model_entry *e)
     const struct model_config *c = &e->config;
     check(c->family < FAMILY_COUNT);
     char why[CONFIG_WHY_SIZE];
-    return json_pack("{s:s, s:o, s:I, s:I, s:s, s:s, s:i, s:i, s:i, s:i, s:b, s:b, s:o, s:o}", "name", c->name,
+    return json_pack("{s:s, s:o, s:I, s:I, s:s, s:s, s:i, s:i, s:i, s:i, s:b, s:b, s:o, s:o, s:s?}", "name", c->name,
                      "object", json_hash(&e->root), "bytes", (json_int_t)e->size, "parameters",
                      (json_int_t)e->parameters, "architecture", families[c->family]->name, "weights", e->weights,
                      "layers", (int)c->layers, "width", (int)c->width, "vocabulary", (int)c->vocab, "context",
                      (int)c->context, "answers", !c->form.reads, "learns", config_learns(c, false, why), "title",
                      e->title[0] ? json_string(e->title) : json_null(), "licence",
-                     e->licence[0] ? json_string(e->licence) : json_null());
+                     e->licence[0] ? json_string(e->licence) : json_null(), "hub", e->hub[0] ? e->hub : NULL);
 }
 
 static json_t *config_json(const struct model_config *config)
@@ -74,6 +74,7 @@ static bool entry_of(const json_t *o, struct model_entry *e)
                               .parameters = (uint64_t)json_integer_value(json_object_get(o, "parameters"))};
     copy(e->weights, sizeof e->weights, json_object_get(o, "weights"));
     copy(e->title, sizeof e->title, json_object_get(o, "title"));
+    copy(e->hub, sizeof e->hub, json_object_get(o, "hub"));
     copy(e->licence, sizeof e->licence, json_object_get(o, "licence"));
     return root && hex_decode(e->root.bytes, CORE_HASH_SIZE, root) &&
            config_of(json_object_get(o, "config"), &e->config);

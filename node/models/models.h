@@ -17,6 +17,7 @@ struct model_entry {
     struct model_config config;                             // `name` is the model's; no adapter
     char weights[16];                                       // type of most of its weights: "Q4_1"
     char title[MODEL_TEXT_SIZE], licence[MODEL_TEXT_SIZE];  // from its file; "": not stated
+    char hub[2 * MODEL_TEXT_SIZE];                          // OWNER/NAME on Hugging Face; "": unknown
 };
 
 struct models {

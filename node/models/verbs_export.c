@@ -12,6 +12,7 @@
 #include "node/control/file_stream.h"
 #include "node/control/control_server.h"
 #include "node/models/verbs.h"
+#include "node/models/models.h"
 #include "node/models/runs.h"
 #include "node/runtime.h"
 
@@ -23,6 +24,7 @@ struct export_job {
     uint64_t session;
     struct core_hash run;
     struct model_choice choice;
+    char hub[2 * MODEL_TEXT_SIZE];  // the base's name there, or ""
     enum export_form form;
     enum hip_weight_type type;
     struct file_stream to;
@@ -65,7 +67,7 @@ static void export_run(struct worker_job *job, struct worker *w)
                                        .type = j->type,
                                        .run = state ? run : NULL,
                                        .round = (uint32_t)c->round,
-                                       .base_name = c->config.name};
+                                       .base_name = j->hub[0] ? j->hub : c->config.name};
     if (!job->err) job->err = export_model(&order, &sink, j->why);
     if (!job->err) job->err = file_stream_send(&j->to, FILE_STREAM_ENDS, NULL, 0);
     snapshot_release(state);
@@ -136,6 +138,8 @@ void verb_model_export(struct runs *runs, struct base_models *bases, struct sess
                              .form = (enum export_form)form,
                              .type = type,
                              .to = {pipe, &j->job.cancelled}};
+    for (const struct model_entry *m = runs->models->items; m && m < runs->models->items + runs->models->count; m++)
+        if (m->hub[0] && hash_equal(&m->root, &choice.base)) memcpy(j->hub, m->hub, sizeof j->hub);
     if (choice.run) j->run = choice.run->id;
     j->job = (struct worker_job){.name = "export", .priority = JOB_NORMAL, .run = export_run, .done = export_done};
     worker_submit(&runs->rt->clients, &j->job);

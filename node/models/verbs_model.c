@@ -197,6 +197,8 @@ void verb_model_add(struct runs *runs, struct models *models, struct devices *de
     j->file = file;
     j->progress.cancelled = &j->job.cancelled;
     snprintf(j->entry.config.name, sizeof j->entry.config.name, "%s", name);
+    const char *hub = session_text(s, "hub");
+    if (hub && strlen(hub) < sizeof j->entry.hub) memcpy(j->entry.hub, hub, strlen(hub));
     a->job = j;
     s->state = a;
     s->hooks = (struct session_hooks){.tick = add_tick, .closed = add_closed};

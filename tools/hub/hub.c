@@ -369,7 +369,7 @@ int hub_model(struct call *call, const char *word, const char **name)
     if (!status) status = model_read(call, it.path, &file);
     if (!status) status = model_change(call, NULL, hub_weights(call, &it, file), &file);
     memcpy(found, it.name, sizeof found);
-    if (!status) status = model_bring(call, found, file);
+    if (!status) status = model_bring(call, found, it.repo, file);
     if (file >= 0) close(file);
     if (status) return status;
     hub_note(call, word, found);

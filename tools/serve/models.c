@@ -11,6 +11,7 @@
 #include "tools/cli/input.h"
 #include "tools/cli/verbs.h"
 #include "tools/hub/hub.h"
+#include "tools/serve/adapter_folder.h"
 #include "tools/store/store_lookup.h"
 
 static int new_file(struct call *call, int *file)
@@ -108,13 +109,13 @@ static int show_model(struct call *call, const char *name)
     return status;
 }
 
-static int add_file(struct call *call, const char *name, int file, bool told)
+static int add_file(struct call *call, const char *name, const char *hub, int file, bool told)
 {
     struct client c;
     const bool wide = told && node_model_wide(file);
     int status = client_open(&c, call), final = 0;
     if (status) return status;
-    json_t *fields = json_pack("{s:s}", "name", name);
+    json_t *fields = json_pack("{s:s, s:o*}", "name", name, "hub", hub ? json_string(hub) : NULL);
     status = client_send_file(&c, "model_add", fields, file);
     for (bool last = false; status == 0 && !last;) {
         json_t *answer;
@@ -145,9 +146,9 @@ static int add_file(struct call *call, const char *name, int file, bool told)
     return status ? status : final;
 }
 
-int model_bring(struct call *call, const char *name, int file)
+int model_bring(struct call *call, const char *name, const char *hub, int file)
 {
-    return add_file(call, name, file, false);
+    return add_file(call, name, hub, file, false);
 }
 
 // A model that another member has.
@@ -166,6 +167,18 @@ static int add_of_member(struct call *call, const char *word)
     return status ? status : show_model(call, own);
 }
 
+// OWNER/NAME of a path in Hugging Face's cache, .../models--OWNER--NAME/snapshots/...; NULL for others.
+static const char *repo_of_cache(const char *path, char repo[HUB_REPO_SIZE])
+{
+    const char *from = strstr(path, "/models--"), *end = from ? strstr(from, "/snapshots/") : NULL;
+    if (!end) return NULL;
+    from += strlen("/models--");
+    const char *dashes = memmem(from, (size_t)(end - from), "--", 2), *name = dashes ? dashes + 2 : from;
+    snprintf(repo, HUB_REPO_SIZE, "%.*s%s%.*s", dashes ? (int)(dashes - from) : 0, from, dashes ? "/" : "",
+             (int)(end - name), name);
+    return repo;
+}
+
 int command_model_add(struct call *call)
 {
     int file = -1, status = 0;
@@ -179,10 +192,13 @@ int command_model_add(struct call *call)
     if (plain && hub_known(call, from, found.name)) return show_model(call, found.name);
     if (hub && (status = hub_fetch(call, from, &found)) != 0) return status;
     if (!name) name = found.name;
-    status = model_read(call, hub ? found.path : from, &file);
+    const char *path = hub ? found.path : from;
+    const bool adapter = adapter_folder_is(path) || args_has(&call->args, "base");
+    const char *repo = adapter ? NULL : hub ? found.repo : repo_of_cache(path, found.repo);
+    status = adapter ? adapter_folder_merge(call, path, &file) : model_read(call, path, &file);
     if (status == 0 && hub && !weights) weights = hub_weights(call, &found, file);
     if (status == 0) status = model_change(call, template, weights, &file);
-    if (status == 0) status = add_file(call, name, file, true);
+    if (status == 0) status = add_file(call, name, repo, file, true);
     if (status == 0 && plain) hub_note(call, from, name);
     if (file >= 0) close(file);
     return status;

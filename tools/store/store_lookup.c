@@ -59,7 +59,7 @@ static int fetch_model(struct call *call, const json_t *object, const char *name
         status = core_error_exit(CORE_ERR_IO);
     }
     json_decref(answer);
-    if (!status) status = model_bring(call, name, bare);
+    if (!status) status = model_bring(call, name, NULL, bare);
     if (bare != file && bare >= 0) close(bare);
     close(file);
     return status;

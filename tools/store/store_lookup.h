@@ -35,6 +35,7 @@ int model_read(struct call *call, const char *path, int *file);
 // Replaces `*file` by a copy with another chat template, or another weight type; NULL: unchanged.
 int model_change(struct call *call, const char *template, const char *weights, int *file);
 // Imports an open GGUF file as a model of this peer, and prints a line.
-int model_bring(struct call *call, const char *name, int file);
+// `hub`: its name on Hugging Face, or NULL.
+int model_bring(struct call *call, const char *name, const char *hub, int file);
 
 #endif
