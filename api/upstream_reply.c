@@ -38,21 +38,25 @@ static uint32_t number_before(const char *message, const char *words)
     return at == end ? 0 : (uint32_t)strtoul(at, NULL, 10);
 }
 
-// A text that is too long: clients shorten the conversation if they learn its length. llama.cpp tells both numbers in
-// fields, vLLM in its message.
+// A text that is too long: clients shorten the conversation if they get its code, and some by its length. llama.cpp
+// tells both numbers in fields, vLLM in a message whose words differ between its versions.
 static void take_length(const json_t *reply, struct request_error *why)
 {
+    static const char *const limits[] = {"maximum context length", "maximum model length", "context length is only"};
+    static const char *const lengths[] = {" input tokens", " in the messages", " tokens in the messages",
+                                          ") is longer"};
     const json_t *error = json_object_get(reply, "error");
-    const char *message = upstream_message(reply), *limit = message ? strstr(message, "maximum context length") : NULL;
+    const char *message = upstream_message(reply), *limit = NULL;
     uint32_t tokens = upstream_count(error, "n_prompt_tokens"), room = upstream_count(error, "n_ctx");
-    if (limit && !room) {
-        room = number_before(limit, " tokens");
-        tokens = number_before(limit, " input tokens");
-        if (!tokens) tokens = number_before(limit, " tokens in the messages");
-    }
-    if (!tokens || !room) return;
+    for (size_t i = 0; message && !limit && i < sizeof limits / sizeof *limits; i++) limit = strstr(message, limits[i]);
+    if (limit && !room) room = (uint32_t)strtoul(limit + strcspn(limit, "0123456789"), NULL, 10);
+    for (size_t i = 0; limit && !tokens && i < sizeof lengths / sizeof *lengths; i++)
+        tokens = number_before(message, lengths[i]);
+    const bool no_room = message && strstr(message, "max_tokens must be at least 1, got -");  // what the prompt leaves
+    if (!limit && !no_room && !(tokens && room) && !json_is(json_object_get(error, "code"), "context_length_exceeded"))
+        return;
     why->code = "context_length_exceeded";
-    why->tokens = tokens;
+    why->tokens = room ? tokens : 0;
     why->room = room;
 }
 

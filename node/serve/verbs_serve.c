@@ -17,7 +17,8 @@
 struct waiter {
     struct serving *all;
     char name[CONFIG_NAME_SIZE];
-    char alias[64];     // the run named instead of the model; "": none
+    char alias[64];  // the run named instead of the model; "": none
+    uint64_t announced_ms;
     bool told, detach;  // `told`: the placement of its layers was reported
 };
 
@@ -101,11 +102,13 @@ static void tick(struct session *s, uint64_t now_ms)
     const bool placed = served && (!served->spread || pipeline_path(served->spread, &part, 1));
     if (placed && !w->told && !w->detach) session_send(s, told(w, served));
     w->told |= placed;
-    if (state == RUNNER_READY || (placed && w->detach))
-        session_end(s, 0, told(w, served));
-    else if (state == RUNNER_FAILED)
+    if (state == RUNNER_READY || (placed && w->detach)) {
+        // A script's next command may be another member's question.
+        if (remote_models_announce(&w->all->remote, &w->announced_ms)) session_end(s, 0, told(w, served));
+    } else if (state == RUNNER_FAILED) {
         session_fail(s, CORE_ERR_FAILED, "`mycel serve stop NAME` removes it", "'%s' can't answer: %s", w->name,
                      served ? why : "it is no longer served");
+    }
 }
 
 static void closed(struct session *s)
@@ -170,9 +173,8 @@ void verb_serve(struct serving *all, struct session *s)
     if (w) w->all = all;
     if (w) memcpy(w->alias, taught.name, sizeof w->alias);
     run_aliases_tell(all);
-    if ((detach && !served->spread) || !w) {
-        session_end(s, 0, w ? told(w, served) : served_json(all, served));
-        free(w);
+    if (!w) {
+        session_end(s, 0, served_json(all, served));
         return;
     }
     w->detach = detach;

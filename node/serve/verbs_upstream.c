@@ -15,13 +15,13 @@ enum { PATIENCE_MS = 8000 };  // less than that of commands
 struct waiter {
     struct serving *all;
     char url[UPSTREAM_URL_SIZE];
-    uint64_t until_ms;
+    uint64_t until_ms, announced_ms;
     bool fresh;  // it isn't lent any more if it doesn't answer now
 };
 
 static void tick(struct session *s, uint64_t now_ms)
 {
-    const struct waiter *w = s->state;
+    struct waiter *w = s->state;
     struct serving *all = w->all;
     struct upstream_server *server = upstreams_find(&all->upstreams, w->url);
     (void)now_ms;
@@ -38,7 +38,10 @@ static void tick(struct session *s, uint64_t now_ms)
     }
     if (state && strcmp(state, "ready") == 0) {
         json_object_set_new(told, "address", serving_address(all));
-        session_end(s, 0, told);
+        if (remote_models_announce(&all->remote, &w->announced_ms))
+            session_end(s, 0, told);
+        else
+            json_decref(told);
         return;
     }
     session_fail(s, CORE_ERR_UNREACHABLE, "start the server, or give its address: HOST:PORT", "%s can't be lent: %s",

@@ -3,9 +3,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "core/check.h"
 #include "tools/cli/input.h"
+#include "tools/hub/name.h"
 #include "tools/store/store_lookup.h"
 #include "tools/cli/name_resolution.h"
 #include "tools/serve/with_documents.h"
@@ -51,6 +53,18 @@ static bool is_elsewhere(struct call *call, const char *text)
     return found;
 }
 
+// The news that a member lends MEMBER/NAME may be on its way: a name that is nothing else gets a second.
+static bool is_lent(struct call *call, const char *text)
+{
+    enum { LOOKS = 10, LOOK_US = 100000 };
+    bool found = is_elsewhere(call, text);
+    if (found || !strchr(text, '/') || hub_name_is(text)) return found;
+    json_t *stored = store_lookup_find(call, text);
+    for (int i = 0; i < LOOKS && !stored && !found && usleep(LOOK_US) == 0; i++) found = is_elsewhere(call, text);
+    json_decref(stored);
+    return found;
+}
+
 // `run`: the answer of runs_show.
 static int fetch_ended(struct call *call, const json_t *run, const char *name)
 {
@@ -91,7 +105,7 @@ int answer_model(struct call *call, const char **model)
     const int status = fetch_ended(call, run, text);
     json_decref(run);
     if (status) return status;
-    return none && !is_elsewhere(call, text) ? store_lookup_model(call, text, false, model) : 0;
+    return none && !is_lent(call, text) ? store_lookup_model(call, text, false, model) : 0;
 }
 
 json_t *answer_fields(struct call *call, const char *model)

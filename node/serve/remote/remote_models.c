@@ -117,25 +117,36 @@ void remote_models_gone(struct remote_questions *all, const struct core_id *peer
     if (told && all->rt->now_ms < told->tried_ms + NODE_LOST_MS) told->incarnation = 0;
 }
 
-// Looks each second at the members that know of models, and in turn at some others, whom --lend-to may name.
-static void tell_all(struct remote_questions *all)
+// Looks each second at the members that know of models, and in turn at some others, whom --lend-to may name; with
+// `everyone`, at all. False: the API is busy, or a member that may ask has no link yet.
+static bool tell_all(struct remote_questions *all, bool everyone)
 {
     static struct model_offers ours, some;
     const struct gossip *g = gossip_of(all);
     uint64_t load = 0;
+    bool linked = true;
     ours.count = 0;
-    if (*all->api && !api_offers(*all->api, &ours, &load)) return;  // it is busy: in a second
+    if (*all->api && !api_offers(*all->api, &ours, &load)) return false;
     forget_told(all);
     const uint32_t count = gossip_member_count(g), first = count ? all->next_other % count : 0;
     for (uint32_t i = 0; i < count; i++) {
         struct gossip_member m;
-        const bool in_turn = (i + count - first) % count < OTHERS_A_SECOND;
+        const bool in_turn = everyone || (i + count - first) % count < OTHERS_A_SECOND;
         gossip_member_at(g, i, &m);
         if (m.self || (!in_turn && !own_machines_has(all->own, &m.id) && !told_find(all, &m.id))) continue;
         choose_offers(all, &m.id, &ours, &some);
         tell(all, &m, &some, load);
+        const bool listens = some.count && m.state == GOSSIP_ALIVE && !m.stopped && told_find(all, &m.id);
+        linked &= !listens || links_is_up(all->network->links, &m.id);
     }
     all->next_other = first + OTHERS_A_SECOND;
+    return linked;
+}
+
+bool remote_models_announce(struct remote_questions *all, uint64_t *since_ms)
+{
+    if (!*since_ms) *since_ms = all->rt->now_ms;
+    return tell_all(all, true) || all->rt->now_ms >= *since_ms + DIAL_US / 1000;
 }
 
 // ---- what others tell ----
@@ -197,6 +208,8 @@ static uint32_t others_known(const struct remote_questions *all)
     return count;
 }
 
+static void list_all(struct remote_questions *all);
+
 enum core_err remote_models_told(struct remote_questions *all, const struct core_id *from,
                                  const struct message_models_tell *told)
 {
@@ -218,6 +231,7 @@ enum core_err remote_models_told(struct remote_questions *all, const struct core
     all->changed |= m->offers.count != offers.count || memcmp(&m->offers, &offers, sizeof offers) != 0;
     m->load = told->load;
     m->offers = offers;
+    list_all(all);
     return CORE_ERR_OK;
 }
 
@@ -269,7 +283,7 @@ static void list_all(struct remote_questions *all)
 void remote_models_second(struct remote_questions *all)
 {
     look(all);
-    tell_all(all);
+    tell_all(all, false);
     keep_links(all);
     list_all(all);
 }

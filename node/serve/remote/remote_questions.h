@@ -130,6 +130,9 @@ CORE_MUST_USE enum core_err remote_models_told(struct remote_questions *all, con
 void remote_models_gone(struct remote_questions *all, const struct core_id *peer);
 // Tells members what they may ask, keeps the links to the owner's machines, and gives the API the names.
 void remote_models_second(struct remote_questions *all);
+// Tells all members that may ask of this peer's models at once. False: call it again, until each has a link or 3 s have
+// passed. *since_ms is 0 at first.
+bool remote_models_announce(struct remote_questions *all, uint64_t *since_ms);
 // Chooses the member for a question, and its offer: the least busy near one. NULL: there is none, and `why` says so by
 // name.
 const struct remote_member *remote_choose(struct remote_questions *all, const struct parcel *question,

@@ -427,6 +427,24 @@ static void errors_are_told(void **state)
     assert_string_equal(why.code, "context_length_exceeded");
     assert_int_equal(why.tokens, 900);
     assert_int_equal(why.room, 512);
+    // As versions of vLLM say it.
+    static const struct {
+        const char *message;
+        size_t tokens;
+    } too_long[] = {
+        {"This model's maximum context length is 512 tokens. However, you requested 910 tokens (900 in the messages, "
+         "10 in the completion).",
+         900},
+        {"This model's maximum context length is 512 tokens. However, your request has 900 input tokens.", 900},
+        {"The decoder prompt (length 900) is longer than the maximum model length of 512.", 900},
+        {"max_tokens must be at least 1, got -388.", 0}};
+    for (size_t i = 0; i < sizeof too_long / sizeof *too_long; i++) {
+        char body[256];
+        snprintf(body, sizeof body, "{\"object\":\"error\",\"message\":\"%s\",\"code\":400}", too_long[i].message);
+        assert_false(upstream_refused(400, of(body), &why));
+        assert_string_equal(why.code, "context_length_exceeded");
+        assert_true(why.tokens == too_long[i].tokens && why.room == (why.tokens ? 512 : 0));
+    }
     assert_false(upstream_refused(404, of("{\"error\":\"model 'x' not found\"}"), &why));
     assert_int_equal(why.status, 503);
 }
