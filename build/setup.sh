@@ -11,6 +11,7 @@ RUFF_VERSION=0.17.8
 MYPY_VERSION=2.5.0
 JOBLIB_VERSION=1.6.0
 CLOUDPICKLE_VERSION=3.1.3
+PYARROW_VERSION=27.0.0
 PYTEST_VERSION=9.2.0
 ACTIONLINT_VERSION=1.7.12
 KUBERNETES_VERSION=1.34.3
@@ -221,6 +222,10 @@ setup_numpy() {
 
 setup_pandas() {
     setup_client pandas "$PANDAS_VERSION"
+}
+
+setup_pyarrow() {
+    setup_client pyarrow "$PYARROW_VERSION"
 }
 
 setup_cloudpickle() {

@@ -137,9 +137,17 @@ struct run_spec {
 
     // For any level above 0, since older programs pass it over.
     bool searched;  // the result also answers from the texts that it learned from ..
-    // .. which are in this object of the store (node/documents/run_documents.h); zero: each member has its own
+    // .. which are in this object of the store (node/documents/run_documents.h); zero: each member has its own, or
+    // run_spec_classifies
     struct core_hash documents;
 };
+
+// Whether the run's answers are labels. Its result then writes the most probable one, as its test rows are scored.
+// Older programs find no documents to search, which is right.
+static inline bool run_spec_classifies(const struct run_spec *spec)
+{
+    return spec->searched && !spec->own_text[0] && hash_is_zero(&spec->documents);
+}
 
 // Do trainers keep inner state from round to round?
 bool run_spec_carries(const struct run_spec *spec);

@@ -29,7 +29,7 @@ bool jinja_marks_answers(const struct jinja *j);
 enum jinja_mark {
     JINJA_GIVEN = 1,   // from `given`, not from the template
     JINJA_ANSWER = 2,  // within {% generation %}
-    JINJA_SAID = 4,    // from a message with the role "assistant"
+    JINJA_SAID = 4,    // from a message with the role "assistant", unless its "weight" is 0
 };
 
 struct jinja_values {

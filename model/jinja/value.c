@@ -299,7 +299,9 @@ struct value value_of_json(struct run *r, const void *any, uint8_t mark)
         const size_t count = json_object_size(json);
         struct pair *pairs = run_alloc(r, count + 1, sizeof *pairs);
         const char *role = json_string_value(json_object_get(json, "role")), *key;
-        const uint8_t said = role && strcmp(role, "assistant") == 0 ? JINJA_SAID : 0;
+        const json_t *weight = json_object_get(json, "weight");
+        const bool learned = !json_is_integer(weight) || json_integer_value(weight) != 0;
+        const uint8_t said = role && strcmp(role, "assistant") == 0 && learned ? JINJA_SAID : 0;
         size_t i = 0, size;
         json_t *item;
         if (pairs) json_object_keylen_foreach((json_t *)json, key, size, item)

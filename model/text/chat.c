@@ -5,8 +5,10 @@
 
 #include "model/files/gguf.h"
 #include "model/files/error_text.h"
+#include "model/files/json.h"
 #include "model/text/chat_habits.h"
 #include "model/text/chat_v1.h"
+#include "model/text/documents.h"
 #include "model/text/utf8.h"
 
 enum { DAY_S = 1721952000 };  // 26 July 2024, on which Llama's templates fall back
@@ -225,18 +227,26 @@ enum core_err chat_encode_why(const struct chat *c, const struct chat_message *m
     json_t *list = json_array();
     bool good = list != NULL;
     struct jinja_text text;
-    for (size_t i = 0; i < count && good; i++)
-        good = json_array_append_new(list, json_pack("{s:o, s:o}", "role", text_json(messages[i].role), "content",
-                                                     text_json(messages[i].content))) == 0;
+    bool any_bad = false;
+    for (size_t i = 0; i < count && good; i++) {
+        json_t *m =
+            json_pack("{s:o, s:o}", "role", text_json(messages[i].role), "content", text_json(messages[i].content));
+        const bool bad = json_is(json_object_get(m, "role"), DOCUMENT_BAD_ANSWER);
+        if (bad) good = !json_object_update_new(m, json_pack("{s:s, s:i}", "role", "assistant", "weight", 0));
+        good &= json_array_append_new(list, m) == 0;
+        any_bad |= bad;
+    }
     const struct chat_talk talk = {.messages = list, .answer = answer};
     enum core_err err = good ? chat_write(c, &talk, &text, why ? why : unsaid) : CORE_ERR_NO_MEMORY;
     json_decref(list);
     if (err) return err;
     const bool learned = answer == CHAT_NO_ANSWER;
-    if (learned) chat_mark_answers(c, &text);
+    // A template's own marks cover all answers, the bad ones too.
+    const bool marked = jinja_marks_answers(c->program) && !any_bad;
+    for (size_t i = 0; any_bad && i < text.size; i++) text.marks[i] &= (uint8_t)~JINJA_ANSWER;
+    if (learned && !marked) chat_mark_answers(c, &text);
     // Some templates end an answer only where something follows it; a model is to learn the end of the last one, too.
-    const bool open =
-        learned && !jinja_marks_answers(c->program) && text.size && text.marks[text.size - 1] & JINJA_ANSWER;
+    const bool open = learned && !marked && text.size && text.marks[text.size - 1] & JINJA_ANSWER;
     err = chat_tokenise(c, &text, learned, out);
     jinja_text_free(&text);
     const uint32_t last = out->count ? out->tokens[out->count - 1] : TOKEN_NONE, closes = c->habits.closes;

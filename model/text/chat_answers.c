@@ -54,7 +54,6 @@ static size_t end_of(const struct chat *c, const struct jinja_text *t, size_t sa
 
 void chat_mark_answers(const struct chat *c, struct jinja_text *t)
 {
-    if (jinja_marks_answers(c->program)) return;
     for (size_t at = 0, done = 0; at < t->size; at++) {
         if (!(t->marks[at] & JINJA_SAID)) continue;
         const size_t begin = begin_of(c, t, done, at);

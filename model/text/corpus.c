@@ -62,9 +62,10 @@ struct making {
     struct chat_tokens tokens;  // of a conversation
     struct mixed mixed;
     uint8_t *block;
-    bool goes_on;                   // the block continues its text
-    uint32_t begin, end;            // around a text
-    char refusal[CONFIG_WHY_SIZE];  // of the template, the last
+    struct corpus_lengths *lengths;  // NULL: they aren't counted, or not again
+    bool goes_on;                    // the block continues its text
+    uint32_t begin, end;             // around a text
+    char refusal[CONFIG_WHY_SIZE];   // of the template, the last
 };
 
 // ---- what there is, and what is held out ----
@@ -234,6 +235,15 @@ static enum core_err encode_talk(struct making *m, struct reader *r)
     return err ? err : chat_encode_why(m->chat, messages, count, CHAT_NO_ANSWER, &m->tokens, m->refusal);
 }
 
+static void count_length(struct corpus_lengths *lengths, const struct chat_tokens *t)
+{
+    size_t size = t->count;
+    while (size > 0 && t->tokens[size - 1] & DATA_ONLY_READ) size--;
+    lengths->rows++;
+    lengths->longer += size > lengths->window;
+    if (size > lengths->longest) lengths->longest = size;
+}
+
 static enum core_err make_talk(struct making *m, struct reader *r, uint32_t part)
 {
     const enum core_err err = encode_talk(m, r);
@@ -241,6 +251,7 @@ static enum core_err make_talk(struct making *m, struct reader *r, uint32_t part
         m->summary->left_out++;
         return CORE_ERR_OK;
     }
+    if (!err && m->lengths) count_length(m->lengths, &m->tokens);
     return err ? err : emit(m, part, m->tokens.tokens, m->tokens.count);
 }
 
@@ -326,8 +337,10 @@ static enum core_err make_training_part(struct making *m, const struct documents
     const uint32_t times = m->mixed.text_once ? 1 : TEXT_TIMES;
     for (uint32_t i = 1; !err && i < times && m->summary->tokens[0] && m->mixed.given < m->mixed.count; i++) {
         m->summary->left_out = 0;
+        m->lengths = NULL;
         err = make_part(m, d, 0);
     }
+    m->lengths = m->sink->lengths;
     return err;
 }
 
@@ -392,6 +405,7 @@ static enum core_err make(struct making *m, struct documents all[CORPUS_PARTS], 
 // `size`: bytes of the documents. close_making also follows an error.
 static enum core_err open_making(struct making *m, size_t size)
 {
+    m->lengths = m->sink->lengths;
     m->begin = tokenizer_begin(m->tokenizer);
     m->end = end_of(m->tokenizer);
     m->block = malloc(BLOCK);

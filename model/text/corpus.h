@@ -8,11 +8,18 @@
 
 enum { CORPUS_PARTS = 2 };
 
+// Conversations that don't fit a window, up to their last trained token: it is trained without their beginning.
+struct corpus_lengths {
+    uint32_t window;  // given
+    uint64_t rows, longer, longest;
+};
+
 struct corpus_sink {
     // Bytes of a part, in order; part 1 comes after part 0.
     enum core_err (*write)(void *context, uint32_t part, const void *data, size_t size);
     void *context;
     enum core_err (*end_document)(void *context);  // called after each document's tokens; may be NULL
+    struct corpus_lengths *lengths;                // counts the conversations; may be NULL
 };
 
 // Conversations that are mixed into the training part, between its documents, so that they are `percent` of its trained

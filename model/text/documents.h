@@ -16,6 +16,9 @@ enum document_kind { DOCUMENT_TEXT = 1, DOCUMENT_MESSAGE, DOCUMENT_END };
 enum { DOCUMENTS_MAGIC = 8, DOCUMENT_HEAD = 5, DOCUMENT_PIECE_MAX = 1 << 30 };
 enum { DOCUMENT_FILES_MAX = 4096 };  // files that can be searched together, each by its name
 
+// The role of an assistant's answer that the data marks as bad: later answers follow it, but it isn't learned.
+#define DOCUMENT_BAD_ANSWER "assistant, weight 0"
+
 struct document_piece {
     enum document_kind kind;
     struct slice role;  // role of a message

@@ -1,6 +1,7 @@
 #include "model/text/test_rows.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "core/hash.h"
 
@@ -34,6 +35,42 @@ uint64_t test_rows_count(struct slice file)
     if (documents_open(&r, file)) return 0;
     while (test_rows_next(&r, &row)) count++;
     return r.failed ? 0 : count;
+}
+
+// ---- labels ----
+
+enum { LABEL_BYTES = 64, LABEL_WORDS = 4, LABELS_MOST = 1024, ROWS_A_LABEL = 4, ROWS_LOOKED_AT = 100000 };
+
+static bool is_label(struct slice answer)
+{
+    size_t words = 1;
+    for (size_t i = 0; i < answer.size; i++) words += test_rows_is_space(answer.data[i]);
+    return answer.size > 0 && answer.size <= LABEL_BYTES && words <= LABEL_WORDS &&
+           !strchr(".!?", answer.data[answer.size - 1]);
+}
+
+bool test_rows_have_labels(struct slice file)
+{
+    struct slice labels[LABELS_MOST];
+    struct document_piece piece;
+    struct test_row row;
+    struct reader r;
+    size_t rows = 0, count = 0, others = 0;
+    if (documents_open(&r, file)) return false;
+    for (struct reader texts = r; documents_next(&texts, &piece);)
+        if (piece.kind == DOCUMENT_TEXT) return false;  // the search may be wanted for those
+    for (; rows < ROWS_LOOKED_AT && test_rows_next(&r, &row); rows++) {
+        const struct slice a = row.answer;
+        size_t i = 0;
+        if (!is_label(a)) {
+            others++;
+            continue;
+        }
+        while (i < count && (labels[i].size != a.size || memcmp(labels[i].data, a.data, a.size) != 0)) i++;
+        if (i == LABELS_MOST) return false;
+        if (i == count) labels[count++] = a;
+    }
+    return count > 1 && rows >= ROWS_A_LABEL * count && others <= rows / 10;
 }
 
 // ---- rows that are in the data ----

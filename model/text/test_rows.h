@@ -20,6 +20,9 @@ uint64_t test_rows_count(struct slice file);
 // messages aren't compared. NO_MEMORY.
 CORE_MUST_USE enum core_err test_rows_count_in(struct slice file, struct slice data, uint64_t *count);
 
+// Whether the rows' answers are labels: a few words that are no sentence, each of them the answer to several rows.
+bool test_rows_have_labels(struct slice file);
+
 // White space of ASCII, which comparisons of prompts and answers skip.
 static inline bool test_rows_is_space(uint8_t c)
 {

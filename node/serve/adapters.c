@@ -22,6 +22,7 @@ struct wanted {
     char model[CONFIG_NAME_SIZE], run[RUN_TEXT];
     struct core_hash params;  // zero: the parameters of `run`
     struct model_choice choice;
+    bool labels;  // run_spec_classifies
     struct core_hash id;
     struct snapshot *state;
     char why[CONFIG_WHY_SIZE];
@@ -45,7 +46,7 @@ static void finish_wanted(struct wanted *w)
     struct api *api = *w->all->api;
     if (api && w->state) keep(w->all, w->state);
     if (api)
-        api_adapter(api, w->exchange, w->state, &w->choice.config, w->why);
+        api_adapter(api, w->exchange, w->state, &w->choice.config, w->labels, w->why);
     else
         snapshot_release(w->state);
     free(w);
@@ -88,6 +89,7 @@ static bool choose(struct wanted *w)
     session_local_close(&s);
     if (!found) return false;
     const bool taught = w->choice.run && model && hash_equal(&w->choice.base, &model->root);
+    w->labels = taught && run_spec_classifies(&w->choice.run->spec);
     if (taught && w->choice.config.adapter.rank) return true;
     if (taught)
         snprintf(w->why, sizeof w->why, "'%.64s' trained all parameters of '%s': export it, and serve the new model",

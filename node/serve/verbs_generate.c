@@ -278,6 +278,10 @@ static void start(struct serving *all, struct session *s, const struct model_cho
         if (state) task->trained.state = snapshot_hold(state);
         memcpy(task->trained.name, choice->params_name, sizeof task->trained.name);
         a->run = choice->run->id;
+        if (run_spec_classifies(&choice->run->spec) && isnan(task->sampling.temperature)) {
+            task->sampling.temperature = 0;
+            if (task->repeat_penalty == 0) task->repeat_penalty = 1;
+        }
     }
     a->session = s;
     a->round = choice->round;

@@ -1,10 +1,11 @@
 #include "node/train/plan_reading.h"
 
 #include "core/json_values.h"
+#include "node/train/train_data.h"
 
 static json_t *seed_json(uint32_t off)
 {
-    static const char *const names[SEED_OFF_KINDS] = {"lesson", "general", "packing", "lesson-q8", "timing"};
+    static const char *const names[SEED_OFF_KINDS] = {"lesson", "general", "packing", "lesson-q8", "timing", "fields"};
     json_t *list = json_array();
     for (uint32_t i = 0; i < SEED_OFF_KINDS; i++)
         if (off >> i & 1) json_array_append_new(list, json_string(names[i]));
@@ -25,4 +26,15 @@ void plan_reading_add(json_t *fields, const struct train_plan *plan, const struc
     json_object_set_new(fields, "read_share", json_number(read / once));
     json_object_set_new(fields, "epoch_s", json_number(expected_s * once / read));
     json_object_set_new(fields, "seed_turned_off", seed_json(plan->seed_off));
+}
+
+void plan_reading_add_rows(json_t *fields, const struct train_data *data)
+{
+    const struct corpus_lengths *l = &data->lengths;
+    json_t *rows = l->longer
+                       ? json_pack("{s:I, s:I, s:I, s:I}", "count", (json_int_t)l->longer, "rows", (json_int_t)l->rows,
+                                   "context", (json_int_t)l->window - 1, "longest", (json_int_t)l->longest - 1)
+                       : json_null();
+    json_object_set_new(fields, "long_rows", rows);
+    json_object_set_new(fields, "labels", json_boolean(data->labels));
 }

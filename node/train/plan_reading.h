@@ -8,5 +8,7 @@
 // `lesson_tokens`: of a lesson's text, which its training part repeats; 0: it is no lesson. `expected_s`: of the run.
 void plan_reading_add(json_t *fields, const struct train_plan *plan, const struct run_spec *spec,
                       const struct dataset *data, uint64_t lesson_tokens, double expected_s);
+// Adds `long_rows` and `labels`.
+void plan_reading_add_rows(json_t *fields, const struct train_data *data);
 
 #endif

@@ -67,6 +67,12 @@ static enum core_err write_parts(struct train_data *d, struct shared_store *stor
 static enum core_err store_documents(const struct train_data *d, struct shared_store *store, struct run_spec *spec)
 {
     struct stat st;
+    // The nearest rows of its table would take the place of a classifier's answer.
+    if (d->labels && spec->level) {
+        spec->searched = !spec->own_text[0];
+        spec->documents = (struct core_hash){0};
+        return CORE_ERR_OK;
+    }
     if (!d->files || d->file.fd < 0 || d->file.plain || !spec->has_base || spec->own_text[0]) return CORE_ERR_OK;
     if (fstat(d->file.fd, &st)) return CORE_ERR_IO;
     const uint64_t size = d->file.held_out_from ? d->file.held_out_from : (uint64_t)st.st_size;

@@ -45,8 +45,10 @@ struct train_data {
     uint64_t epoch_tokens;             // of a lesson, once; with general answers only if they are mixed in
     struct run_text text;
     struct corpus_summary summary;  // statistics of the documents
-    bool talks, brief;              // they have a conversation; they are short enough for a lesson
-    bool no_text;                   // failed: spec->own_text names no usable text of this peer
+    struct corpus_lengths lengths;
+    bool labels;        // their answers are labels
+    bool talks, brief;  // they have a conversation; they are short enough for a lesson
+    bool no_text;       // failed: spec->own_text names no usable text of this peer
 };
 
 // Without parts and file, the data is already in the store, named by spec->dataset, or it is the text named by

@@ -189,6 +189,7 @@ enum core_err train_plan_make(struct train_plan *plan, const struct train_reques
                                 .ends_early = own_length && !r->seed_given,
                                 .given = {.rate = train_given(r->inner_rate), .outer = outer_given(r)}};
     if (r->seed_given) plan->seed_off = SEED_OFF_TIMING | (general && !lesson ? SEED_OFF_GENERAL : 0);
+    if (r->old_fields) plan->seed_off |= SEED_OFF_FIELDS;
     if (packable && !plan->packs) plan->seed_off |= SEED_OFF_PACKING;
     if (r->old_method && spec->has_base && !spec->own_text[0]) plan->seed_off |= SEED_OFF_LESSON;
     if (spec->epochs.count && spec->own_text[0]) {

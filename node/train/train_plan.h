@@ -24,8 +24,9 @@ enum seed_off {
     SEED_OFF_PACKING = 4,
     SEED_OFF_PROFILE = 8,
     SEED_OFF_TIMING = 16,
+    SEED_OFF_FIELDS = 32,
 };
-enum { SEED_OFF_KINDS = 5 };
+enum { SEED_OFF_KINDS = 6 };
 
 struct train_plan {
     bool lesson;        // the text's tokens are made as a lesson's (model/text/lesson_parts.h)

@@ -70,6 +70,7 @@ struct train_request train_request_of(const json_t *json)
         .seed = json_is_integer(seed) ? (uint64_t)json_integer_value(seed) : DEFAULT_SEED,
         .seed_given = seed != NULL,
         .old_method = seed && !flag_in(json, "keep_defaults"),
+        .old_fields = flag_in(json, "earlier_fields"),
         .seed_wrong = json_is_real(seed),
     };
 }

@@ -26,6 +26,7 @@ struct train_request {
     uint64_t seed;
     bool seed_given;  // the user expects the same parameters as always (train_plan.h)
     bool old_method;  // .. and has not asked to keep the defaults
+    bool old_fields;  // .. so the program read other fields of its data
     bool seed_wrong;  // it isn't a whole number
 };
 

@@ -13,6 +13,7 @@
 #include "model/text/documents.h"
 #include "model/text/lesson_windows.h"
 #include "model/text/row_packer.h"
+#include "model/text/test_rows.h"
 #include "node/base_models.h"
 #include "node/train/lesson/lesson_retention.h"
 #include "node/train/train_data.h"
@@ -69,6 +70,12 @@ static enum core_err write_to_memory(void *tokens, uint32_t part, const void *da
     return chat_tokens_append(tokens, data, size / sizeof(uint32_t), true);
 }
 
+static enum core_err write_nothing(void *context, uint32_t part, const void *data, size_t size)
+{
+    (void)context, (void)part, (void)data, (void)size;
+    return CORE_ERR_OK;
+}
+
 // ---- documents ----
 
 // Packs a lesson into windows, from which its length follows with or without retention. If there are general windows,
@@ -105,7 +112,7 @@ enum core_err train_data_repack(const struct dataset *data, const struct model_c
     return err;
 }
 
-static enum core_err tokenise(struct train_data *d, struct base_models *bases, struct base *base,
+static enum core_err tokenise(struct train_data *d, struct base_models *bases, struct base *base, struct slice given,
                               const struct slice documents[2], struct run_spec *spec, struct train_parts *out,
                               char *why)
 {
@@ -124,8 +131,14 @@ static enum core_err tokenise(struct train_data *d, struct base_models *bases, s
     // A short private text is cut as with an older member, since it may be too short to hold a part out.
     const bool packs = spec->packed && d->talks && !lesson && !(spec->own_text[0] && d->brief);
     struct row_packer *packer = packs ? row_packer_new(spec->model.context, &parts) : NULL;
-    const struct corpus_sink sink = packer ? row_packer_sink(packer) : parts;
+    struct corpus_sink sink = packer ? row_packer_sink(packer) : parts;
     if (packs && !packer) err = CORE_ERR_NO_MEMORY;
+    // A lesson's parts have its rows several times, and joined.
+    const struct corpus_sink counter = {.write = write_nothing, .lengths = &d->lengths};
+    d->lengths = (struct corpus_lengths){.window = spec->model.context + 1};
+    if (!d->lesson_parts.bytes) sink.lengths = &d->lengths;
+    if (!err && d->lesson_parts.bytes && d->talks && talks)
+        err = corpus_tokenise(tokenizer, &chat, given, &counter, why);
     if (!err)
         err = corpus_make(tokenizer, talks ? &chat : NULL, documents[0], documents[1], lesson ? NULL : &d->mix, &sink,
                           &d->summary, why);
@@ -145,6 +158,7 @@ static enum core_err plain_text(struct slice documents, uint32_t part, struct tr
     uint8_t last = '\n';
     enum core_err err = documents_open(&r, documents);
     while (!err && documents_next(&r, &piece)) {
+        if (documents_has_role(&piece, DOCUMENT_BAD_ANSWER)) continue;
         if (piece.text.size) {
             err = train_parts_write(out, part, piece.text.data, piece.text.size);
             last = piece.text.data[piece.text.size - 1];
@@ -227,9 +241,12 @@ enum core_err train_data_tokens(struct train_data *d, struct shared_store *store
                                  d->parts ? (struct slice){d->bytes[0], d->size[0]}
                                           : (struct slice){file.data + from, file.size - from}};
     d->talks = !err && base && corpus_has_talks(documents[0]);
+    d->labels = d->talks && test_rows_have_labels(documents[0]);
     d->brief = documents[0].size <= LESSON_SHORT && !documents[1].size;
     if (!err && base && d->lesson && !documents[1].size) err = take_lesson(d, spec, documents);
-    if (!err) err = base ? tokenise(d, bases, base, documents, spec, out, why) : plain_text(documents[0], 0, out);
+    if (!err)
+        err = base ? tokenise(d, bases, base, (struct slice){file.data, from}, documents, spec, out, why)
+                   : plain_text(documents[0], 0, out);
     if (!err && !base && documents[1].size) err = plain_text(documents[1], 1, out);
     shared_store_unmap(file);
     base_release(bases, base);

@@ -229,6 +229,7 @@ static void answer_started(struct work_parts *p, struct session *s, struct local
     json_object_set_new(fields, "general", general_json(j));
     json_object_set_new(fields, "expected_s", json_number(expected_s));
     plan_reading_add(fields, &j->plan, &run->spec, &run->text.data, j->data.epoch_tokens, expected_s);
+    plan_reading_add_rows(fields, &j->data);
     session_send(s, plan);
     if (t->request.detach) {
         session_end(s, 0, json_pack("{s:o}", "run", json_hash(&run->id)));

@@ -474,7 +474,7 @@ def models_of_two_machines_answer_at_the_same_time(world: World) -> None:
         spread = "[undefined, {named: true}, {named: false}].map((readers) => staysHere({model: 'first', readers}))"
         equal(shown.value(spread), [True, True, False], "whether a document may be read by a model whose parts others compute")
         say_to(shown, "Name a planet")
-        shown.wait(f"!talk.asking && talk.now.turns.length === 4 && /these are the model's own words/.test({last}[0].end)")
+        shown.wait(f"!talk.asking && talk.now.turns.length === 4 && /No passage has the words/.test({last}[0].text)")
         quiet(shown, "with another machine's model")
     finally:
         shown.close()

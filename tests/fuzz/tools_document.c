@@ -80,7 +80,7 @@ static void read_document(struct slice bytes)
     static struct written out;
     static struct talks talks;
     static const struct columns_choice choice;
-    struct sheet_totals totals = {0};
+    struct row_totals totals = {0};
     struct left_out left_out = {0};
     struct document d = {.talks = &talks, .choice = &choice, .totals = &totals, .left_out = &left_out};
     const int fd = memfd_create("fuzz", MFD_CLOEXEC);

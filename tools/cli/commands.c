@@ -8,7 +8,7 @@
 #include "tools/cli/commands_train.h"
 #include "tools/cli/verbs.h"
 
-#define FLAGS(array) .flags = array, .flag_count = sizeof array / sizeof array[0]
+#define FLAGS(array) .flags = (array), .flag_count = sizeof(array) / sizeof(array)[0]
 
 static const struct flag common[] = {
     {"home", 0, FLAG_FILE, "DIR", "the peer's home (MYCEL_HOME, $XDG_STATE_HOME/mycel)", false},
@@ -62,6 +62,7 @@ static const struct flag model_flags[] = {
     {"name", 0, FLAG_TEXT, "NAME", "name for the model on this peer (its own for hf:)", false},
     {"weights", 0, FLAG_CHOICE, "f16|bf16|f32|q8_0", "convert the weights to this format (unchanged)", false},
     {"template", 0, FLAG_TEXT, "NAME", "chat format: chatml, llama3, qwen3, mistral (own)", false},
+    {"base", 0, FLAG_FILE, "MODEL", "model that an adapter's folder is for (its own)", false},
 };
 
 static const struct flag data_flags[] = {
@@ -70,15 +71,15 @@ static const struct flag data_flags[] = {
     {"quoted", 0, FLAG_SWITCH, NULL, "keep exported chats as texts, to answer from", false},
     {"raw", 0, FLAG_SWITCH, NULL, "use the files' bytes unchanged", false},
     {"speaker", 0, FLAG_TEXT, "NAME", "speaker to learn in conversations (the assistant)", false},
-    {"question", 0, FLAG_TEXT, "COLUMN", "tables' column of questions: its name or letter", false},
-    {"answer", 0, FLAG_TEXT, "COLUMN", "tables' column of answers", false},
+    {"question", 0, FLAG_TEXT, "COLUMN", "column or field of the questions; repeatable", true},
+    {"answer", 0, FLAG_TEXT, "COLUMN", "column or field of the answers: name or letter", false},
 };
 
 static const struct flag show_flags[] = {
     {"raw", 0, FLAG_SWITCH, NULL, "use the files' bytes unchanged", false},
     {"speaker", 0, FLAG_TEXT, "NAME", "speaker to learn in conversations (the assistant)", false},
-    {"question", 0, FLAG_TEXT, "COLUMN", "tables' column of questions: its name or letter", false},
-    {"answer", 0, FLAG_TEXT, "COLUMN", "tables' column of answers", false},
+    {"question", 0, FLAG_TEXT, "COLUMN", "column or field of the questions; repeatable", true},
+    {"answer", 0, FLAG_TEXT, "COLUMN", "column or field of the answers: name or letter", false},
     {"output", 'o', FLAG_FILE, "FILE", "write all that was read to this .jsonl file", false},
     REPLACE_FLAG,
 };

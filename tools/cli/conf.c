@@ -162,6 +162,8 @@ enum core_err conf_parse(struct conf *conf, enum conf_from from, const char *pat
     enum core_err err = CORE_ERR_OK;
     unsigned number = 0;
     text += text_mark(text, strlen(text));
+    for (char *end = text; (end = strchr(end, '\r')) != NULL; end++)
+        if (end[1] != '\n') *end = '\n';  // as on old Macs
     for (char *line; !err && (line = strsep(&text, "\n"));) {
         snprintf(where, sizeof where, "%.300s:%u: ", path, ++number);
         err = take_line(conf, from, where, number, line, error);

@@ -27,7 +27,7 @@ static enum cells find_close(struct slice record, uint8_t delimiter, size_t *at)
 static enum cells quoted_cell(struct slice record, uint8_t delimiter, size_t at, size_t *end)
 {
     *end = at;
-    if (at >= record.size || record.data[at] != '"') return CELLS_WRONG;
+    if (at >= record.size || record.data[at] != '"' || delimiter == ' ') return CELLS_WRONG;
     ++*end;
     const enum cells found = find_close(record, delimiter, end);
     // Between commas a text may go on behind a mark, and the commas before that are the text's.
@@ -75,11 +75,4 @@ bool cells_next(struct slice *record, uint8_t delimiter, struct slice *cell)
     *cell = (struct slice){to, size};
     *record = at < record->size ? (struct slice){record->data + at + 1, record->size - at - 1} : (struct slice){0};
     return true;
-}
-
-size_t cells_count_plain(struct slice line, uint8_t delimiter)
-{
-    size_t count = 1;
-    for (size_t i = 0; i < line.size; i++) count += line.data[i] == delimiter;
-    return count;
 }

@@ -3,9 +3,7 @@
 #ifndef TOOLS_DATA_CELLS_H
 #define TOOLS_DATA_CELLS_H
 
-#include <stdbool.h>
-
-#include "core/bytes.h"
+#include "tools/data/text_buffer.h"
 
 enum cells {
     CELLS_WHOLE,
@@ -18,7 +16,5 @@ enum cells {
 enum cells cells_look(struct slice record, uint8_t delimiter, bool open, size_t *at);
 // The record's next cell, in place without its quotation marks; false at its end.
 bool cells_next(struct slice *record, uint8_t delimiter, struct slice *cell);
-// Number of cells if quotation marks are ordinary characters.
-size_t cells_count_plain(struct slice line, uint8_t delimiter);
 
 #endif

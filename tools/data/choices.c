@@ -1,7 +1,5 @@
 #include "tools/data/choices.h"
 
-#include <stdlib.h>
-
 #include "core/check.h"
 #include "tools/cli/output.h"
 
@@ -21,27 +19,18 @@ static json_t *columns_json(const struct columns_named *c)
     return list;
 }
 
-static int most_first(const void *a, const void *b)
-{
-    const struct talk_name *const *x = a, *const *y = b;
-    return ((*x)->messages < (*y)->messages) - ((*x)->messages > (*y)->messages);
-}
-
 static json_t *speakers_json(const struct talks *t)
 {
-    const struct talk_name *names[TALK_NAMES];
     json_t *list = json_array();
-    for (size_t i = 0; i < t->name_count; i++) names[i] = &t->names[i];
-    qsort(names, t->name_count, sizeof(void *), most_first);
     for (size_t i = 0; i < t->name_count && i < SPEAKERS_TOLD; i++)
-        json_array_append_new(list, json_pack("{s:o, s:I}", "name", output_text(names[i]->name), "messages",
-                                              (json_int_t)names[i]->messages));
+        json_array_append_new(list, json_pack("{s:o, s:I}", "name", output_text(t->names[i].name), "messages",
+                                              (json_int_t)t->names[i].messages));
     return list;
 }
 
 json_t *choices_json(const struct source_summary *summary, const struct talks *talks)
 {
-    const struct columns_named *c = summary->columns.count ? &summary->columns : &summary->sheets.columns;
+    const struct columns_named *c = &summary->rows.columns;
     json_t *o = json_pack("{s:o, s:o, s:o, s:o}", "columns", c->count ? columns_json(c) : json_null(), "question",
                           index_json(c->count ? c->question : -1), "answer", index_json(c->count ? c->answer : -1),
                           "speakers", talks->name_count ? speakers_json(talks) : json_null());

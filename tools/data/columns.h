@@ -1,5 +1,5 @@
-// Columns of a table: which one holds the questions and which one the answers, or the speakers and the messages. By the
-// user's choice, by the header's names, or by the cells' content. Pure.
+// Columns of a table, or fields of a record: which ones hold a question and its answer, or the speaker and the message.
+// By the user's choice, by their names, or by the cells' content; the same for CSV, sheets, JSON and Parquet. Pure.
 #ifndef TOOLS_DATA_COLUMNS_H
 #define TOOLS_DATA_COLUMNS_H
 
@@ -7,22 +7,31 @@
 
 #include "core/bytes.h"
 
-enum { COLUMNS_WHY = 256, COLUMNS_HEADER_ROWS = 10, COLUMNS_LOOKED_AT = 64, COLUMNS_NAMED = 26, COLUMNS_NAME = 48 };
+enum { COLUMNS_WHY = 400, COLUMNS_HEADER_ROWS = 10, COLUMNS_LOOKED_AT = 64, COLUMNS_NAMED = 26, COLUMNS_NAME = 48 };
 
 enum column {
     COLUMN_SPEAKER,
-    COLUMN_MESSAGE,
     COLUMN_GROUP,
     COLUMN_DAY,
+    COLUMN_SYSTEM,
+    COLUMN_MESSAGE,  // from here to COLUMN_MORE: the parts of a question, in their order
+    COLUMN_CONTEXT,
     COLUMN_QUESTION,
+    COLUMN_INPUT,
     COLUMN_MORE,
     COLUMN_ANSWER,
+    COLUMN_LABEL,  // the answer, where no column is called so
+    COLUMN_MARK,   // "false" marks the answer as bad
     COLUMNS
 };
 
 struct columns {
-    int at[COLUMNS];  // index of each column; -1: none
-    int count;        // of the header
+    int at[COLUMNS];                        // index of each column; -1: none
+    int asked[COLUMNS_NAMED], asked_count;  // those that make the question; 0: the rows are messages
+    int count;                              // of the header
+    bool plain;                             // they are called "question" and "answer", or the like
+    bool guessed;                           // by their content
+    bool outdated;                          // without `earlier`, the rows would be others
 };
 
 struct columns_row {
@@ -30,9 +39,12 @@ struct columns_row {
     int count;
 };
 
-// What the user says: a column's name or its letter; NULL: nothing.
 struct columns_choice {
-    const char *question, *answer;
+    const char *question, *answer;  // a name or a letter, of questions several between commas; NULL: none
+    bool speaker;                   // the user names a speaker
+    bool earlier;                   // only the names and guesses of mycel 1.1
+    bool lenient;                   // rows with labels in unknown columns are a text, and not refused
+    bool fields;                    // of a record: the first row has their names, the second their values
 };
 
 // A table's columns, from which the user can choose.
@@ -43,23 +55,18 @@ struct columns_named {
     int question, answer;                     // those that are read; -1: none
 };
 
-// True if the cells name columns for speaker and message, or for question and answer. False with `why` if two of them
-// could have the same meaning.
-bool columns_of_header(struct columns_row row, struct columns *c, char why[COLUMNS_WHY]);
-// Whether a table whose header, the first row, names speakers and messages is a list instead, as "Name | Value" may be.
-bool columns_are_values(const struct columns_row *rows, size_t count, const struct columns *c);
-// Number of a header's named columns that aren't read with its questions and answers.
-unsigned columns_unused(struct columns_row header, const struct columns *c);
+// Finds the columns in a table's first rows; *header: rows up to the header's end, 0 without one. Whatever it returns,
+// `why` isn't empty if the user has to choose, or chose a column that is missing.
+bool columns_find(const struct columns_row *rows, size_t count, const struct columns_choice *choice, struct columns *c,
+                  size_t *header, char why[COLUMNS_WHY]);
 // Whether the header's name of a column is known.
 bool columns_known(struct slice name);
-// Finds the chosen columns in a table's first rows; *header: rows up to the header's end, 0 without one. False with
-// `why`.
-bool columns_chosen(const struct columns_row *rows, size_t count, const struct columns_choice *choice,
-                    struct columns *c, size_t *header, char why[COLUMNS_WHY]);
-// The same by content: most cells of a column are questions, and another one's are longer texts. `told` says which.
-bool columns_guess(const struct columns_row *rows, size_t count, struct columns *c, size_t *header,
-                   char told[COLUMNS_WHY]);
-// `header`: rows up to the header's end, or 0. `c`: the columns that are read; NULL: none, and the header is unknown.
+bool columns_use(const struct columns *c, int column);
+// "A" for 0, "AB" for 27, as spreadsheets call them.
+const char *columns_letter(int column, char out[8]);
+// Appends "; its columns: A 'id', B 'text'" to `why`.
+void columns_list(struct columns_row row, bool fields, char why[COLUMNS_WHY]);
+// `c`: the columns that are read; NULL: none, and the header is unknown.
 void columns_name(const struct columns_row *rows, size_t count, size_t header, const struct columns *c,
                   struct columns_named *out);
 

@@ -18,6 +18,8 @@ struct reading {
     struct call *call;
     const struct data_order *order;
     struct source_options options;
+    const char *speaker;
+    struct text_buffer question;  // all --question, between commas
     struct written out;
     struct talks talks;
     struct source_summary summary;
@@ -42,17 +44,9 @@ static bool is_text_name(const char *name)
     static const char *const endings[] = {".txt",  ".md",  ".markdown", ".jsonl", ".ndjson", ".html", ".htm",
                                           ".docx", ".odt", ".pdf",      ".xlsx",  ".ods",    ".csv",  ".tsv",
                                           ".rst",  ".org", ".adoc",     ".tex",   ".text"};
-    size_t size = strlen(name);
-    if (strcmp(name, "result.json") == 0) return true;  // Telegram's
-    if (size > 3 && strcasecmp(name + size - 3, ".gz") == 0)
-        size -= 3;
-    else if (size > 4 && strcasecmp(name + size - 4, ".zst") == 0)
-        size -= 4;
-    for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++) {
-        const size_t wanted = strlen(endings[i]);
-        if (size > wanted && strncasecmp(name + size - wanted, endings[i], wanted) == 0) return true;
-    }
-    return false;
+    for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++)
+        if (form_named(name, endings[i])) return true;
+    return strcmp(name, "result.json") == 0;  // Telegram's
 }
 
 // Adds what was left out of a file in which no text remains, since that may be the cause.
@@ -72,6 +66,7 @@ static int read_file(struct reading *r, const char *path, const char *name, bool
     const struct written_mark mark = written_here(&r->out);
     const struct source_summary before = r->summary;
     const uint64_t documents = r->talks.documents;
+    r->options.columns.lenient = of_folder;
     enum core_err err = source_read(fd, path, &r->options, &r->talks, &r->summary, why);
     close(fd);
     if (!err && r->order->read) r->order->read(r->order->context, path, written_here(&r->out).size);
@@ -121,7 +116,9 @@ static int walk_folder(struct reading *r, const char *path, bool with_rules)
         } else if (e->fts_info == FTS_DNR || e->fts_info == FTS_ERR) {
             status = fail(r, core_error_from_errno(e->fts_errno), e->fts_path, strerror(e->fts_errno));
         } else if (e->fts_info == FTS_F) {
-            if (is_text_name(e->fts_name))
+            const bool parquet = form_named(e->fts_name, ".parquet"), earlier = r->options.columns.earlier;
+            r->summary.rows.outdated |= parquet && earlier;
+            if (is_text_name(e->fts_name) || (parquet && !earlier))
                 status = read_file(r, e->fts_path, e->fts_accpath, true);
             else
                 r->other++;
@@ -171,14 +168,18 @@ __attribute__((format(printf, 2, 3))) static void add(struct data_summary *t, co
     va_end(args);
 }
 
+// What stands before the next thing that is left out.
+static const char *lead(const struct data_summary *t)
+{
+    return strstr(t->text, "; left out: ") ? ", " : "; left out: ";
+}
+
 // "2 files of another kind": `what` is counted, `more` follows.
-static void left_out(struct data_summary *t, bool *some, uint64_t count, const char *what, const char *more,
-                     const char *first)
+static void left_out(struct data_summary *t, uint64_t count, const char *what, const char *more, const char *first)
 {
     if (count == 0) return;
-    add(t, "%s%llu %s%s%s%s%s%s", *some ? ", " : "; left out: ", (unsigned long long)count, what, count > 1 ? "s" : "",
-        more, first[0] ? " (" : "", first, first[0] ? ")" : "");
-    *some = true;
+    add(t, "%s%llu %s%s%s%s%s%s", lead(t), (unsigned long long)count, what, count > 1 ? "s" : "", more,
+        first[0] ? " (" : "", first, first[0] ? ")" : "");
 }
 
 // In which forms it was, and whose answers are learned.
@@ -195,27 +196,29 @@ static void tell_forms(const struct reading *r, struct data_summary *t)
     }
     if (r->talks.answers > 0 && !r->order->bytes && !r->order->tested)
         add(t, "; learned: %llu answer%s%s%.60s", (unsigned long long)r->talks.answers,
-            r->talks.answers == 1 ? "" : "s", r->talks.met ? " of " : "", r->talks.met ? r->order->speaker : "");
+            r->talks.answers == 1 ? "" : "s", r->talks.met ? " of " : "", r->talks.met ? r->speaker : "");
 }
 
 static void tell(const struct reading *r, struct data_summary *t)
 {
     char size[TEXT_SIZE], parts[SOURCE_WHY];
     const struct source_summary *s = &r->summary;
-    bool some = false;
-    *t = (struct data_summary){.files = s->files, .documents = s->documents, .bytes = s->bytes};
+    *t = (struct data_summary){
+        .files = s->files, .documents = s->documents, .bytes = s->bytes, .outdated = s->rows.outdated};
     add(t, "%llu file%s, %llu document%s, %s of text", (unsigned long long)s->files, s->files == 1 ? "" : "s",
         (unsigned long long)s->documents, s->documents == 1 ? "" : "s", text_bytes(size, (double)s->bytes));
     tell_forms(r, t);
-    left_out(t, &some, s->broken, "broken line", "", s->first);
-    left_out(t, &some, s->sheets.broken, "row", "", s->sheets.first);
+    left_out(t, s->broken, "broken line", "", s->first);
+    left_out(t, s->rows.broken, "row", "", s->rows.first);
+    left_out(t, r->talks.bad, "answer", " marked as bad", "");
     left_out_tell(&s->left_out, NULL, parts, sizeof parts);
-    if (parts[0]) add(t, "%s%s", some ? ", " : "; left out: ", parts);
-    some |= parts[0] != 0;
-    left_out(t, &some, s->without, "line", " without 'text' or 'messages'", "");
-    left_out(t, &some, r->talks.without, "conversation", " without an answer", "");
-    left_out(t, &some, r->left_out, "file", "", r->first);
-    left_out(t, &some, r->other, "file", " of another kind", "");
+    if (parts[0]) add(t, "%s%s", lead(t), parts);
+    if (s->rows.unused[0])
+        add(t, "%sthe field%s %s", lead(t), strstr(s->rows.unused, "', ") ? "s" : "", s->rows.unused);
+    left_out(t, s->without, "line", " without known fields", "");
+    left_out(t, r->talks.without, "conversation", " without an answer", "");
+    left_out(t, r->left_out, "file", "", r->first);
+    left_out(t, r->other, "file", " of another kind", "");
     if (s->tables > 0 && !r->order->quoted)
         add(t, "; %llu table%s read as plain text: no columns 'from' and 'text', or 'question' and 'answer'",
             (unsigned long long)s->tables, s->tables == 1 ? "" : "s");
@@ -227,7 +230,7 @@ static void tell(const struct reading *r, struct data_summary *t)
             s->mistakes == 1 ? "is" : "are");
     if (s->western > 0)
         add(t, "; %llu file%s converted from Windows-1252", (unsigned long long)s->western, s->western == 1 ? "" : "s");
-    if (s->guessed[0] || s->sheets.guessed[0]) add(t, "; %s", s->guessed[0] ? s->guessed : s->sheets.guessed);
+    if (s->rows.taken[0]) add(t, "; %s", s->rows.taken);
     output_safe(t->text);
 }
 
@@ -235,9 +238,25 @@ static int nobody(struct reading *r)
 {
     char names[512], why[768];
     talks_names(&r->talks, names, sizeof names);
-    snprintf(why, sizeof why, "it has no speaker '%.80s'; %s%s", r->order->speaker,
+    snprintf(why, sizeof why, "it has no speaker '%.80s'; %s%s", r->speaker,
              names[0] ? "who speaks: " : "it has no conversations", names);
     return fail(r, CORE_ERR_NOT_FOUND, r->order->paths[0], why);
+}
+
+// Documents to quote from are no training data: their tables stay lines of text unless 1.1 knew their columns.
+static void read_flags(struct reading *r)
+{
+    const struct data_order *order = r->order;
+    const char *name;
+    r->options = (struct source_options){.raw = order->raw, .columns.earlier = order->earlier || order->quoted};
+    if (!order->args) return;
+    for (size_t i = 0; (name = args_nth(order->args, "question", i)); i++) {
+        if (i > 0) text_buffer_add(&r->question, text_slice(","));
+        text_buffer_add(&r->question, text_slice(name));
+        r->options.columns.question = text_buffer_string(&r->question);
+    }
+    r->options.columns.answer = args_text(order->args, "answer", NULL);
+    r->speaker = args_text(order->args, "speaker", NULL);
 }
 
 int data_read(struct call *call, const struct data_order *order, int *fd, struct data_summary *summary)
@@ -247,18 +266,19 @@ int data_read(struct call *call, const struct data_order *order, int *fd, struct
     r->call = call;
     r->order = order;
     if (order->choices) *order->choices = NULL;
-    r->options = (struct source_options){.raw = order->raw, .columns = {order->question, order->answer}};
+    read_flags(r);
     int status = 0;
     enum core_err err = written_open(&r->out, order->bytes, *fd);
     *fd = -1;
-    talks_open(&r->talks, &r->out, order->speaker);
+    talks_open(&r->talks, &r->out, r->speaker);
     r->talks.quoted = order->quoted;
     if (err) status = fail(r, err, order->paths[0], "cannot create a temporary file in $TMPDIR, /var/tmp or /tmp");
     for (size_t i = 0; i < order->count && status == 0; i++) status = read_path(r, order->paths[i]);
-    if (status == 0 && order->speaker && !r->talks.met) status = nobody(r);
-    if (status == 0 && (order->question || order->answer) && r->summary.chosen + r->summary.sheets.chosen == 0)
-        status =
-            fail(r, CORE_ERR_NOT_FOUND, order->paths[0], "it isn't a table, so --question and --answer don't apply");
+    if (status == 0 && r->speaker && !r->talks.met) status = nobody(r);
+    const char *missing = r->summary.rows.missing;
+    if (status == 0 && (r->options.columns.question || r->options.columns.answer) && r->summary.rows.chosen == 0)
+        status = fail(r, CORE_ERR_NOT_FOUND, order->paths[0],
+                      missing[0] ? missing : "it isn't a table, so --question and --answer don't apply");
     if (status == 0 && r->summary.documents == 0)
         status = fail(r, CORE_ERR_TOO_SHORT, order->paths[0],
                       r->talks.without ? "in none of its conversations does the speaker answer somebody"
@@ -269,6 +289,7 @@ int data_read(struct call *call, const struct data_order *order, int *fd, struct
     if (status == 0 && order->choices) *order->choices = choices_json(&r->summary, &r->talks);
     written_close(&r->out);
     talks_close(&r->talks);
+    text_buffer_free(&r->question);
     free(r);
     return status;
 }

@@ -11,22 +11,23 @@
 struct data_order {
     const char *const *paths;
     size_t count;
-    bool raw;              // unchanged bytes
-    bool bytes;            // for a byte-level model: concatenated plain text; else documents (model/text/documents.h)
-    const char *speaker;   // the speaker in conversations whose messages the model should learn; NULL: the assistant
-    const char *question;  // column of the questions in tables, by name or letter; NULL: found by header or content
-    const char *answer;    // the same for the answers
-    bool quoted;           // to be quoted, not learned: a chat between people is a text, whoever speaks
-    bool tested;           // to be asked, not learned
-    json_t **choices;      // gets what choices.h tells, also after an error; the caller releases it. Or NULL
-    const char *what;      // name for messages: "data" or "held-out text"
+    bool raw;    // unchanged bytes
+    bool bytes;  // for a byte-level model: concatenated plain text; else documents (model/text/documents.h)
+    // For --speaker (whose messages are learned), --question and --answer (columns.h); NULL: none of them.
+    const struct args *args;
+    bool earlier;      // tables and records as mycel 1.1 read them
+    bool quoted;       // to be quoted, not learned: a chat between people is a text, whoever speaks
+    bool tested;       // to be asked, not learned
+    json_t **choices;  // gets what choices.h tells, also after an error; the caller releases it. Or NULL
+    const char *what;  // name for messages: "data" or "held-out text"
     void (*read)(void *context, const char *path, uint64_t end);  // after each file, with the texts' size; or NULL
     void *context;
 };
 
 struct data_summary {
     uint64_t files, documents, bytes;
-    char text[1280];  // a sentence: what was read, and what was skipped and why
+    bool outdated;    // without `earlier`, the texts would be others
+    char text[2048];  // a sentence: what was read, and what was skipped and why
 };
 
 // 0 with an open file in *fd, which the caller closes; or the exit status, with the reason printed. If *fd is open

@@ -20,11 +20,6 @@ static enum core_err refuse(struct document *d, const char *why)
     return CORE_ERR_UNSUPPORTED;
 }
 
-static bool ends(const char *text, const char *end)
-{
-    return strlen(text) >= strlen(end) && strcmp(text + strlen(text) - strlen(end), end) == 0;
-}
-
 // Reads a text document, of Word if `path` names its part.
 static enum core_err read_text(struct document *d, struct archive *a, const char *path)
 {
@@ -70,7 +65,7 @@ static enum core_err read_package(struct document *d, struct archive *a)
         ;
     else if (!path)
         err = refuse(d, "it is a zip archive; unpack it and name the folder");
-    else if (ends(path, ".bin"))
+    else if (text_ends(text_slice(path), ".bin"))
         err = refuse(d, "it is a binary Excel file (.xlsb); save it as .xlsx");
     else
         err = read_main_part(d, a, path);

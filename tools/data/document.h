@@ -11,9 +11,10 @@ enum { DOCUMENT_WHY = 320 };
 struct document {
     struct talks *talks;
     const struct columns_choice *choice;
-    struct sheet_totals *totals;
+    struct row_totals *totals;
     struct left_out *left_out;
     int text;                           // file with the plain text, which the caller closes; -1: all is written already
+    bool marked;                        // headings are written as Markdown's, by which the search knows them
     bool sheets;                        // it is a spreadsheet
     struct labelled_headings headings;  // of the text, which the caller frees
     char why[DOCUMENT_WHY];

@@ -54,11 +54,6 @@ struct word {
     unsigned notes[2];       // footnotes and endnotes so far
 };
 
-static bool is(const char *a, const char *b)
-{
-    return strcmp(a, b) == 0;
-}
-
 // ---- text ----
 
 static void begin_paragraph(struct word *w)

@@ -1,6 +1,5 @@
 #include "tools/data/docx_styles.h"
 
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -18,11 +17,6 @@ struct reading_styles {
     struct list_style *list;
     unsigned level;
 };
-
-static bool is(const char *a, const char *b)
-{
-    return strcmp(a, b) == 0;
-}
 
 static uint8_t switch_of(const char *value)
 {

@@ -47,11 +47,6 @@ struct excel {
     struct styled shown;
 };
 
-static bool is(const char *a, const char *b)
-{
-    return a && strcmp(a, b) == 0;
-}
-
 // "BC12": the column from 0, and the row from 1; *end is behind it.
 static void read_place(const char *text, int *column, uint64_t *row, const char **end)
 {
@@ -291,7 +286,7 @@ static enum core_err read_sheet(struct excel *e, const struct workbook_sheet *sh
     if (e->merge_count > 0) qsort(e->merges, e->merge_count, sizeof *e->merges, by_row);
     sheet_open(&e->sheet, d->talks, d->choice, d->totals, text_slice(sheet->name));
     err = markup_read(e->archive, sheet->path, &cells, e);
-    e->left_out[LEFT_OUT_OTHER_COLUMN] += sheet_close(&e->sheet);
+    sheet_close(&e->sheet);
     for (size_t i = 0; i < SHEET_COLUMNS; i++) e->left_out[LEFT_OUT_HIDDEN_COLUMN] += e->columns[i].dropped;
     return err ? err : count_above(e, sheet->path);
 }

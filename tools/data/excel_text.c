@@ -8,11 +8,6 @@
 // A mark: this byte, and those of the look's fields; 0 in them is the cell's.
 enum { MARK = 1, MARK_SIZE = 4, ESCAPE_SIZE = 7 };
 
-static bool is(const char *a, const char *b)
-{
-    return strcmp(a, b) == 0;
-}
-
 void excel_text_font(struct look *look, const char *name, const char **attributes)
 {
     const char *value = markup_attribute(attributes, "val");

@@ -2,9 +2,7 @@
 #ifndef TOOLS_DATA_FORM_H
 #define TOOLS_DATA_FORM_H
 
-#include <stdbool.h>
-
-#include "core/bytes.h"
+#include "tools/data/text_buffer.h"
 
 enum form {
     FORM_TEXT,
@@ -15,12 +13,13 @@ enum form {
     FORM_TABLE,     // a header, then messages or questions with answers
     FORM_LABELLED,  // questions and answers behind labels: "Q: .. A: .."
     FORM_PAGE,      // HTML
-    FORM_SHEET,     // a workbook of Excel or OpenDocument
+    FORM_PARQUET,
+    FORM_SHEET,  // a workbook of Excel or OpenDocument
     FORMS
 };
 
-// `head`: the beginning in UTF-8, up to 64 KiB of it.
-enum form form_of(const char *name, struct slice head);
+// `head`: the beginning in UTF-8, up to 64 KiB of it. `earlier`: JSON of unknown fields is a text, as in mycel 1.1.
+enum form form_of(const char *name, struct slice head, bool earlier);
 // "a Telegram export", "3 Telegram exports"; NULL for plain text.
 const char *form_name(enum form form, bool many);
 // Whether `name` ends in `ending`, with or without a compression suffix.

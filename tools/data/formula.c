@@ -40,11 +40,6 @@ static const struct {
              {"nary", "∫", "", ""},   {"acc", "", "", "\u0302"}, {"m", "", "; ", ""},  {"mr", "", ", ", ""},
              {"eqArr", "", "; ", ""}, {"mtable", "", "; ", ""},  {"mtr", "", " ", ""}, {"msqrt", "√(", "", ")"}};
 
-static bool is(const char *a, const char *b)
-{
-    return strcmp(a, b) == 0;
-}
-
 static void set_sign(char sign[FORMULA_SIGN], const char *text)
 {
     if (!text) return;

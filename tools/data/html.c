@@ -42,11 +42,6 @@ static bool is_among(const char *name, const char *names)
     return false;
 }
 
-static bool is(const char *a, const char *b)
-{
-    return a && strcmp(a, b) == 0;
-}
-
 static bool is_heading(const char *name)
 {
     return name[0] == 'h' && name[1] >= '1' && name[1] <= '6' && !name[2];
@@ -179,6 +174,7 @@ void html_start(struct html *h, const char *name, const char **attributes)
                                .list = e[-1].list};
     snprintf(e->name, sizeof e->name, "%s", name);
     if (h->formula.depth > 0 || is(name, "math")) formula_start(&h->formula, name, attributes);
+    h->document.totals->outdated |= is_heading(name) && !h->document.marked;
     if (is_heading(name)) lines_heading(h->lines, (unsigned)(name[1] - '0'));
     if (is(name, "ul") || is(name, "ol")) {
         e->list = h->depth;

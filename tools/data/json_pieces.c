@@ -1,21 +1,5 @@
 #include "tools/data/json_pieces.h"
 
-#include <stdlib.h>
-#include <string.h>
-
-#include "core/check.h"
-
-static void keep(struct pieces *p, const uint8_t *data, size_t size)
-{
-    if (p->size + size > p->capacity) {
-        p->capacity = 2 * (p->size + size);
-        p->bytes = realloc(p->bytes, p->capacity);
-        check(p->bytes);
-    }
-    if (size > 0) memcpy(p->bytes + p->size, data, size);
-    p->size += size;
-}
-
 static bool is_word(const struct pieces *p, const char *word)
 {
     return p->word_size == strlen(word) && memcmp(p->word, word, p->word_size) == 0;
@@ -39,9 +23,10 @@ static void step_in(struct pieces *p, uint8_t byte)
     if (p->list && byte == '{' && p->depth == p->list + 1) {
         p->within = true;
         p->began = p->line;
-        p->size = 0;
-    } else if (!p->list && byte == '[' && (p->depth == 1 || is_word(p, "messages") || is_word(p, "conversations"))) {
-        p->list = p->depth;
+        p->bytes.size = 0;
+    } else if (!p->list && byte == '[') {
+        p->records = p->depth == 1 || (p->depth == 2 && (is_word(p, "data") || is_word(p, "examples")));
+        if (p->records || is_word(p, "messages") || is_word(p, "conversations")) p->list = p->depth;
     }
     p->word_size = 0;
 }
@@ -51,7 +36,7 @@ static bool close_one(struct pieces *p, struct piece *out)
 {
     if (p->depth == 0) return false;
     const bool object = p->within && p->depth == p->list + 1, list = p->list && p->depth == p->list;
-    *out = (struct piece){object ? PIECE_OBJECT : PIECE_LIST_END, {0}, p->began + 1, p->list == 1};
+    *out = (struct piece){object ? PIECE_OBJECT : PIECE_LIST_END, {0}, p->began + 1, p->records};
     p->depth--;
     if (object) p->within = false;
     if (list) p->list = 0;
@@ -75,8 +60,8 @@ bool json_pieces_next(struct pieces *p, struct slice *in, struct piece *out)
             if (p->within && !before) from = i;
         } else if ((byte == '}' || byte == ']') && close_one(p, out)) {
             if (out->kind == PIECE_OBJECT) {
-                keep(p, in->data + from, i + 1 - from);
-                out->object = (struct slice){p->bytes, p->size};
+                text_buffer_add(&p->bytes, (struct slice){in->data + from, i + 1 - from});
+                out->object = text_buffer_from(&p->bytes, 0);
             }
             *in = (struct slice){in->data + i + 1, in->size - i - 1};
             return true;
@@ -84,13 +69,7 @@ bool json_pieces_next(struct pieces *p, struct slice *in, struct piece *out)
             p->word_size = 0;
         }
     }
-    if (p->within) keep(p, in->data + from, in->size - from);
+    if (p->within) text_buffer_add(&p->bytes, (struct slice){in->data + from, in->size - from});
     *in = (struct slice){0};
     return false;
-}
-
-void json_pieces_close(struct pieces *p)
-{
-    free(p->bytes);
-    *p = (struct pieces){0};
 }

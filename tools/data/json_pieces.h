@@ -1,23 +1,23 @@
-// Streaming reader for the objects of a large JSON file: those of the top-level list, or of lists named "messages" or
-// "conversations" in it. It stores only one object at a time, so it needs memory for the largest. One thread.
+// Streaming reader for the objects of a large JSON file: those of the top-level list, or of lists named "data",
+// "examples", "messages" or "conversations" in it. It stores only one object at a time, so it needs memory for the
+// largest. One thread.
 #ifndef TOOLS_DATA_JSON_PIECES_H
 #define TOOLS_DATA_JSON_PIECES_H
 
 #include <stdbool.h>
 
-#include "core/bytes.h"
+#include "tools/data/text_buffer.h"
 
 struct pieces {
     size_t depth, list;  // open brackets; depth of the list whose objects are returned, 0: none
-    bool quoted, escaped;
+    bool records, quoted, escaped;
     char word[20];  // last string outside the objects
     size_t word_size;
     uint64_t line;  // of the file, from 0
     // The object.
     bool within;
-    uint64_t began;  // line where it began
-    uint8_t *bytes;
-    size_t size, capacity;
+    uint64_t began;            // line where it began
+    struct text_buffer bytes;  // the caller frees it
 };
 
 enum piece_kind { PIECE_OBJECT, PIECE_LIST_END };
@@ -26,11 +26,10 @@ struct piece {
     enum piece_kind kind;
     struct slice object;  // until the next call
     uint64_t line;        // from 1
-    bool top;             // of the top-level list
+    bool top;             // of a list of records, not of messages
 };
 
 // Gets the next piece and consumes `in`; false if `in` ends first.
 bool json_pieces_next(struct pieces *p, struct slice *in, struct piece *out);
-void json_pieces_close(struct pieces *p);
 
 #endif

@@ -28,7 +28,6 @@ static const struct {
     {"GGUF", 4, 0, "a model (GGUF)", "add it with 'mycel model add FILE'"},
     {"version https://git-lfs.github.com/spec/", 40, 0, "a git LFS pointer in place of the text",
      "run 'git lfs pull' in its clone"},
-    {"PAR1", 4, 0, "a Parquet file", "write its texts as .jsonl"},
     {"SQLite format 3", 15, 0, "a SQLite database", "write its texts as .jsonl"},
     {"ustar", 5, 257, "a tar archive", "unpack it and name the folder"},
     {"BZh", 3, 0, "compressed with bzip2", "unpack it with 'bunzip2 -k FILE'"},
@@ -43,8 +42,8 @@ static const struct {
 
 enum kind_document kind_document(struct slice head)
 {
-    if (head.size >= 4 && memcmp(head.data, "PK\3\4", 4) == 0) return KIND_ZIP;
-    return head.size >= 5 && memcmp(head.data, "%PDF-", 5) == 0 ? KIND_PDF : KIND_OTHER;
+    if (text_begins(head, "PAR1\x15")) return KIND_PARQUET;  // and a Thrift structure
+    return text_begins(head, "PK\3\4") ? KIND_ZIP : text_begins(head, "%PDF-") ? KIND_PDF : KIND_OTHER;
 }
 
 // Text of the plainest letters in UTF-16 has a zero in every other byte; text has none otherwise.
@@ -82,6 +81,7 @@ static bool is_letter(uint8_t byte)
 struct old_bytes {
     size_t high, single, odd;  // bytes beyond ASCII; those that stand alone; words of an odd number of them
     size_t longest, letters;   // most of them in a row; letters of ASCII
+    size_t words;              // of them in rows of four or more
     size_t count[256], within;
 };
 
@@ -104,6 +104,7 @@ static struct old_bytes count_old(struct slice text)
         b.high += run;
         b.single += run == 1;
         b.odd += run & 1;
+        b.words += run > 3 ? run : 0;
         if (run > b.longest) b.longest = run;
         b.letters += is_letter(byte);
         run = 0;
@@ -144,6 +145,8 @@ struct kind_old kind_old_encoding(struct slice text)
 {
     const struct old_bytes b = count_old(text);
     // Cyrillic words are of any length; Chinese characters are of two bytes each.
-    if (2 * b.single >= b.high || (b.longest < 3 && b.letters > 3 * b.high)) return latin_encoding(&b);
+    // A Latin text that was converted twice has two or three of these bytes for each of its few signs.
+    const bool signs = b.letters > 30 * b.high && 4 * b.words < b.high;
+    if (2 * b.single >= b.high || (b.longest < 3 && b.letters > 3 * b.high) || signs) return latin_encoding(&b);
     return b.odd ? (struct kind_old){"WINDOWS-1251", "Russian"} : (struct kind_old){"GB18030", "Chinese"};
 }

@@ -2,9 +2,7 @@
 #ifndef TOOLS_DATA_KIND_H
 #define TOOLS_DATA_KIND_H
 
-#include <stdbool.h>
-
-#include "core/bytes.h"
+#include "tools/data/text_buffer.h"
 
 enum { KIND_HEAD = 4096 };  // bytes that are checked
 
@@ -17,9 +15,9 @@ struct kind {
     const char *help;  // advice for such a file
 };
 
-enum kind_document { KIND_OTHER, KIND_ZIP, KIND_PDF };
+enum kind_document { KIND_OTHER, KIND_ZIP, KIND_PDF, KIND_PARQUET };
 
-// Whether it may be an office document, which is a zip archive, or is a PDF.
+// Whether it may be an office document, which is a zip archive, or is a PDF or Parquet.
 enum kind_document kind_document(struct slice head);
 // `head`: the file's beginning, all of it or KIND_HEAD bytes.
 struct kind kind_of(struct slice head);

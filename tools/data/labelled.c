@@ -88,9 +88,7 @@ bool labelled_begins(struct slice head)
     struct slice word, text;
     bool open = false;
     while (head.size > 0) {
-        const uint8_t *end = memchr(head.data, '\n', head.size);
-        const struct slice line = {head.data, end ? (size_t)(end - head.data) : head.size};
-        head = end ? (struct slice){end + 1, head.size - line.size - 1} : (struct slice){0};
+        const struct slice line = text_next_line(&head);
         if (label_trimmed(line).size == 0) continue;
         const enum label label = find_label(&l, line, &word, &text);
         *(questions == 0 && label != LABEL_QUESTION ? &preface : &lines) += 1;
@@ -113,12 +111,6 @@ bool labelled_begins(struct slice head)
            3 * pairs >= 2 * questions && (l.letter_size == 0 || 2 * asked >= questions);
 }
 
-static void add(struct text_buffer *part, struct slice text)
-{
-    if (part->size > 0) text_buffer_add(part, text_slice("\n"));
-    text_buffer_add(part, text);
-}
-
 static struct slice whole(const struct text_buffer *part)
 {
     return label_trimmed(text_buffer_from(part, 0));
@@ -128,11 +120,7 @@ static struct slice whole(const struct text_buffer *part)
 static void write_before(struct labelled *l, struct talks *talks)
 {
     const struct slice text = whole(&l->before);
-    if (skip(text, "-= \n").size > 0) {
-        written_text(talks->out, text);
-        written_end(talks->out, true);
-        talks->documents++;
-    }
+    if (skip(text, "-= \n").size > 0) talks_text(talks, text);
     l->before.size = 0;
 }
 
@@ -140,7 +128,8 @@ static void write_pair(struct labelled *l, struct talks *talks)
 {
     const struct slice question = whole(&l->question), answer = whole(&l->answer);
     if (question.size > 0 && answer.size > 0) {
-        talks_pair(talks, question, (struct slice){0}, answer);
+        talks_say(talks, text_slice("user"), question);
+        talks_say(talks, text_slice("assistant"), answer);
         talks_end(talks);
     } else if (question.size > 0 || answer.size > 0) {
         if (l->broken++ == 0) l->broken_line = l->began;
@@ -225,7 +214,7 @@ void labelled_line(struct labelled *l, struct slice line, struct talks *talks)
     const bool used = label && (l->at || label == LABEL_QUESTION);
     if (used) l->at = label;
     struct text_buffer *part = l->at == LABEL_QUESTION ? &l->question : l->at == LABEL_ANSWER ? &l->answer : &l->before;
-    add(part, used ? text : line);
+    text_buffer_add_line(part, used ? text : line);
 }
 
 void labelled_end(struct labelled *l, struct talks *talks)

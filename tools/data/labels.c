@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "model/text/unicode.h"
-#include "model/text/utf8.h"
 
 // In small letters.
 static const char *const questions[] = {
@@ -31,47 +30,30 @@ static const char *const answers[] = {
 static const char *const letters[][2] = {{"q", "a"}, {"q", "r"}, {"f", "a"}, {"f", "r"}, {"p", "r"}, {"d", "r"},
                                          {"v", "a"}, {"s", "c"}, {"в", "о"}, {"o", "v"}, {"k", "v"}, {"p", "o"}};
 
-static bool next_point(struct slice *text, uint32_t *point)
-{
-    bool good;
-    uint32_t unused;
-    if (text->size == 0) return false;
-    const size_t size = utf8_step(*text, &good);
-    *point = good ? unicode_lower(utf8_point(text->data, &unused)) : UTF8_REPLACEMENT;
-    *text = (struct slice){text->data + size, text->size - size};
-    return true;
-}
-
 bool label_same(struct slice a, struct slice b)
 {
-    uint32_t x, y;
-    for (;;) {
-        const bool more = next_point(&a, &x);
-        if (more != next_point(&b, &y)) return false;
-        if (!more) return true;
-        if (x != y) return false;
-    }
-}
-
-static bool is(struct slice word, const char *known)
-{
-    return label_same(word, (struct slice){(const uint8_t *)known, strlen(known)});
+    while (a.size > 0 && b.size > 0)
+        if (unicode_lower(text_next_point(&a)) != unicode_lower(text_next_point(&b))) return false;
+    return a.size == b.size;
 }
 
 enum label label_of(struct slice word)
 {
     for (size_t i = 0; i < sizeof questions / sizeof *questions; i++)
-        if (is(word, questions[i])) return LABEL_QUESTION;
+        if (label_same(word, text_slice(questions[i]))) return LABEL_QUESTION;
     for (size_t i = 0; i < sizeof answers / sizeof *answers; i++)
-        if (is(word, answers[i])) return LABEL_ANSWER;
+        if (label_same(word, text_slice(answers[i]))) return LABEL_ANSWER;
     return LABEL_NONE;
 }
 
 enum label label_of_letter(struct slice word, struct slice after)
 {
     for (size_t i = 0; i < sizeof letters / sizeof *letters; i++) {
-        if (after.size > 0 && is(after, letters[i][0]) && is(word, letters[i][1])) return LABEL_ANSWER;
-        if (is(word, letters[i][0]) && (after.size == 0 || label_same(word, after))) return LABEL_QUESTION;
+        if (after.size > 0 && label_same(after, text_slice(letters[i][0])) &&
+            label_same(word, text_slice(letters[i][1])))
+            return LABEL_ANSWER;
+        if (label_same(word, text_slice(letters[i][0])) && (after.size == 0 || label_same(word, after)))
+            return LABEL_QUESTION;
     }
     return LABEL_NONE;
 }
@@ -83,10 +65,8 @@ static size_t space_at(struct slice text, bool end)
     if (text.size == 0) return 0;
     const uint8_t c = text.data[end ? text.size - 1 : 0];
     if (c < 0x80) return c == ' ' || c == '\t' || c == '\r' || c == '\n';
-    for (size_t i = 0; i < sizeof wide / sizeof *wide; i++) {
-        const size_t size = strlen(wide[i]);
-        if (text.size >= size && memcmp(text.data + (end ? text.size - size : 0), wide[i], size) == 0) return size;
-    }
+    for (size_t i = 0; i < sizeof wide / sizeof *wide; i++)
+        if (end ? text_ends(text, wide[i]) : text_begins(text, wide[i])) return strlen(wide[i]);
     return 0;
 }
 

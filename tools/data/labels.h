@@ -2,9 +2,7 @@
 #ifndef TOOLS_DATA_LABELS_H
 #define TOOLS_DATA_LABELS_H
 
-#include <stdbool.h>
-
-#include "core/bytes.h"
+#include "tools/data/text_buffer.h"
 
 enum label { LABEL_NONE, LABEL_QUESTION, LABEL_ANSWER };
 

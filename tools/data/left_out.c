@@ -12,7 +12,6 @@ static const struct {
     [LEFT_OUT_FORMULA] = {"formula without a value", "formulas without a value",
                           "open and save the file in its program"},
     [LEFT_OUT_ERROR] = {"cell with a formula's error", "cells with a formula's error", NULL},
-    [LEFT_OUT_OTHER_COLUMN] = {"column beside questions and answers", "columns beside questions and answers", NULL},
     [LEFT_OUT_DELETED_TEXT] = {"deleted or struck-out text", "deleted or struck-out texts", NULL},
     [LEFT_OUT_COMMENT] = {"comment", "comments", NULL},
     [LEFT_OUT_PICTURE] = {"picture or embedded object", "pictures or embedded objects", NULL},

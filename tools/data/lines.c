@@ -67,7 +67,7 @@ static void flush(struct lines *l)
 {
     struct flow *f = l->flows;
     styled_settle(&f->styled);
-    for (size_t i = 0; i < f->styled.text.size; i++) l->line += f->styled.text.data[i] == '\n';
+    l->line += text_count_of(text_buffer_from(&f->styled.text, 0), '\n');
     written_more(l->out, text_buffer_from(&f->styled.text, 0));
     f->styled.text.size = f->paragraph = 0;
 }
@@ -95,6 +95,8 @@ static void begin_text(struct lines *l, struct flow *f)
     if (f == l->flows && f->rank && !f->used) note_heading(l, f->rank);
     if (f == l->flows && f->styled.text.size > (f->breaks > 1 ? PIECE : KEPT_MOST)) flush(l);
     if (!f->used) f->paragraph = f->styled.text.size;
+    if (f == l->flows && f->rank && !f->used && l->document->marked)
+        styled_put(&f->styled, text_slice(&"###### "[f->rank < 6 ? 6 - f->rank : 0]));
     if (f->label[0]) styled_put(&f->styled, text_slice(f->label));
     if (f->label[0]) styled_put(&f->styled, text_slice(" "));
     f->section |= f->headed;
@@ -245,8 +247,7 @@ void lines_aside_end(struct lines *l, bool note)
     if (l->flow == l->flows) return;
     const struct slice text = pop(l);
     struct text_buffer *to = note ? &l->notes : &l->flow->boxes;
-    if (to->size > 0 && text.size > 0) text_buffer_add(to, text_slice("\n"));
-    text_buffer_add(to, text);
+    if (text.size > 0) text_buffer_add_line(to, text);
 }
 
 // ---- rows ----
@@ -267,10 +268,11 @@ static bool write_pair(struct lines *l, struct columns_row row, bool title)
     struct flow *f = l->flow;
     struct document *d = l->document;
     struct columns named;
+    size_t header;
     if (d->choice->question || d->choice->answer) return false;
-    if ((f->pairs || f->table->row <= COLUMNS_HEADER_ROWS) && columns_of_header(row, &named, why) &&
-        named.at[COLUMN_QUESTION] >= 0 && named.at[COLUMN_ANSWER] >= 0) {
-        if (!f->pairs) d->left_out->counts[LEFT_OUT_OTHER_COLUMN] += columns_unused(row, &named);
+    if ((f->pairs || f->table->row <= COLUMNS_HEADER_ROWS) && columns_find(&row, 1, d->choice, &named, &header, why) &&
+        named.plain) {
+        rows_note(d->totals, &row, 1, header, &named, true);
         f->columns = named;
         f->pairs = true;
         return true;
@@ -281,7 +283,7 @@ static bool write_pair(struct lines *l, struct columns_row row, bool title)
         d->talks->documents += l->out->open;
         written_end(l->out, true);
     }
-    if (!row_write(&f->columns, row, d->talks, why) && d->totals->broken++ == 0)
+    if (!row_write(&f->columns, row, false, d->talks, why) && d->totals->broken++ == 0)
         snprintf(d->totals->first, sizeof d->totals->first, "row %llu of a table: %.60s",
                  (unsigned long long)f->table->row, why);
     talks_end(d->talks);

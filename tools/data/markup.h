@@ -3,6 +3,8 @@
 #ifndef TOOLS_DATA_MARKUP_H
 #define TOOLS_DATA_MARKUP_H
 
+#include <string.h>
+
 #include "tools/data/archive.h"
 #include "tools/data/name_map.h"
 
@@ -40,5 +42,11 @@ bool markup_true(const char *value);
 // A whole number within limits; `least` if `value` is NULL or no number.
 unsigned markup_number(const char *value, unsigned least, unsigned most);
 bool markup_is_any(const char *name, const char *const *names, size_t count);
+
+// Compares names and values of any markup; `a` may be NULL.
+static inline bool is(const char *a, const char *b)
+{
+    return a && strcmp(a, b) == 0;
+}
 
 #endif

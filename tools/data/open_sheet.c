@@ -43,11 +43,6 @@ struct open_sheet {
     struct text_buffer value;
 };
 
-static bool is(const char *a, const char *b)
-{
-    return a && strcmp(a, b) == 0;
-}
-
 static bool is_hidden(const char **attributes)
 {
     const char *text = markup_attribute(attributes, "visibility");
@@ -75,7 +70,7 @@ static void start_table(struct open_sheet *s, const char **attributes)
 
 static void end_table(struct open_sheet *s)
 {
-    s->left_out[LEFT_OUT_OTHER_COLUMN] += sheet_close(&s->sheet);
+    sheet_close(&s->sheet);
     for (size_t i = 0; i < SHEET_COLUMNS; i++) s->left_out[LEFT_OUT_HIDDEN_COLUMN] += s->columns[i].dropped;
     s->table = 0;
 }

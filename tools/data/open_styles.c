@@ -6,18 +6,9 @@
 
 #include "tools/data/labels.h"
 #include "tools/data/markup.h"
+#include "tools/data/text_buffer.h"
 
 enum { SPACES_MOST = 256 };
-
-static bool is(const char *a, const char *b)
-{
-    return a && strcmp(a, b) == 0;
-}
-
-static bool begins(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
 
 const char *open_styles_space(const char *name, const char **attributes, size_t *count)
 {
@@ -62,7 +53,9 @@ static void read_properties(struct look *look, const char **attributes)
     if (!position) return;
     // "super 58%" or "-33% 58%". Letters that keep their size are only shifted.
     const char *size = strchr(position, ' ');
-    const double height = begins(position, "super") ? 1 : begins(position, "sub") ? -1 : strtod(position, NULL);
+    const double height = text_begins(text_slice(position), "super") ? 1
+                          : text_begins(text_slice(position), "sub") ? -1
+                                                                     : strtod(position, NULL);
     look->position = height == 0 || is(size, " 100%") ? LOOK_BASE : height > 0 ? LOOK_RAISED : LOOK_LOWERED;
 }
 
@@ -82,7 +75,7 @@ static enum list_format format_named(const char *name, bool repeated)
                    {"一", LIST_CHINESE, LIST_CHINESE}};
     if (!name || !*name) return LIST_NONE;
     for (size_t i = 0; i < sizeof formats / sizeof *formats; i++)
-        if (begins(name, formats[i].start)) return repeated ? formats[i].repeated : formats[i].format;
+        if (text_begins(text_slice(name), formats[i].start)) return repeated ? formats[i].repeated : formats[i].format;
     return LIST_DECIMAL;
 }
 
@@ -138,10 +131,10 @@ void open_styles_element(struct open_styles *s, const char *name, const char **a
         if (is(name, "text:outline-style") && s->list) s->list->base = &s->outline;
         if (is(name, "text:outline-style")) s->list = &s->outline;
         s->style = NULL;
-    } else if (begins(name, "text:list-level-style-") || is(name, "text:outline-level-style")) {
+    } else if (text_begins(text_slice(name), "text:list-level-style-") || is(name, "text:outline-level-style")) {
         if (s->list) read_level(s->list, strstr(name, "bullet") || strstr(name, "image"), attributes);
-    } else if (!strstr(name, "-properties") && !begins(name, "style:tab-stop") && !is(name, "style:drop-cap") &&
-               !is(name, "style:background-image")) {
+    } else if (!strstr(name, "-properties") && !text_begins(text_slice(name), "style:tab-stop") &&
+               !is(name, "style:drop-cap") && !is(name, "style:background-image")) {
         s->style = NULL;  // number formats and defaults have properties, too
     }
     markup_limit(s->archive, &s->names);
@@ -158,8 +151,8 @@ struct reading_open_styles {
 
 static bool is_margin(const char *name)
 {
-    return (begins(name, "style:header") || begins(name, "style:footer")) && !strstr(name, "-style") &&
-           !strstr(name, "-properties");
+    return (text_begins(text_slice(name), "style:header") || text_begins(text_slice(name), "style:footer")) &&
+           !strstr(name, "-style") && !strstr(name, "-properties");
 }
 
 static void on_start(void *context, const char *name, const char **attributes)

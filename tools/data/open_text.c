@@ -43,11 +43,6 @@ struct open_text {
     struct formula formula;
 };
 
-static bool is(const char *a, const char *b)
-{
-    return a && strcmp(a, b) == 0;
-}
-
 // ---- formulas, which are documents of their own ----
 
 struct reading_formula {

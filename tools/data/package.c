@@ -15,7 +15,7 @@ struct reading_links {
     const char *part;
 };
 
-static char *copy_of(const char *text)
+char *package_copy(const char *text)
 {
     char *copy = strdup(text);
     check(copy);
@@ -30,7 +30,7 @@ static char *path_of(const char *part, const char *target)
     for (char *at = slashed; (at = strchr(at, '\\')) != NULL;) *at = '/';
     target = slashed;
     const char *slash = strrchr(part, '/');
-    if (target[0] == '/') return copy_of(target + 1);
+    if (target[0] == '/') return package_copy(target + 1);
     if (slash) snprintf(path, sizeof path, "%.*s", (int)(slash - part), part);
     while (strncmp(target, "../", 3) == 0 || strncmp(target, "./", 2) == 0) {
         char *last = target[1] == '.' ? strrchr(path, '/') : path + strlen(path);
@@ -39,7 +39,7 @@ static char *path_of(const char *part, const char *target)
     }
     const size_t used = strlen(path);
     snprintf(path + used, sizeof path - used, "%s%.*s", used > 0 ? "/" : "", PATH / 2, target);
-    return copy_of(path);
+    return package_copy(path);
 }
 
 static void on_start(void *context, const char *name, const char **attributes)
@@ -59,7 +59,7 @@ static void on_start(void *context, const char *name, const char **attributes)
     }
     const char *word = strrchr(type, '/');
     r->links->all[r->links->count++] =
-        (struct package_link){copy_of(id), copy_of(word ? word + 1 : type), path_of(r->part, target)};
+        (struct package_link){package_copy(id), package_copy(word ? word + 1 : type), path_of(r->part, target)};
 }
 
 enum core_err package_read(struct archive *a, const char *part, struct package_links *links)

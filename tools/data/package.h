@@ -18,5 +18,6 @@ void package_close(struct package_links *links);
 // Path of the first part of a type, or of the part of an id; NULL: none.
 const char *package_by_type(const struct package_links *links, const char *type);
 const struct package_link *package_by_id(const struct package_links *links, const char *id);
+char *package_copy(const char *text);  // as strdup, but never NULL
 
 #endif

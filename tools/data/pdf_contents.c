@@ -24,11 +24,6 @@ size_t pdf_leader_size(struct slice text)
     return dots >= DOTS_LEAST ? at : 0;
 }
 
-static struct slice last_cell(const struct pdf_pages *d, const struct pdf_line *l)
-{
-    return pdf_cell_text(d, &d->cells[l->first + l->count - 1]);
-}
-
 static bool ends_with_dot(struct slice text)
 {
     const uint32_t point = text.size ? pdf_last_point(text) : 0;
@@ -38,7 +33,7 @@ static bool ends_with_dot(struct slice text)
 // The page number that ends an entry, behind a leader or a gap; 0: the line is no entry. *size: the number's bytes.
 static uint32_t entry_page(const struct pdf_pages *d, const struct pdf_line *l, size_t *size)
 {
-    const struct slice text = last_cell(d, l);
+    const struct slice text = pdf_last_cell(d, l);
     struct slice before = text;
     while (before.size && (pdf_is_digit(before.data[before.size - 1]) || strchr("ivx", before.data[before.size - 1])))
         before.size--;
@@ -91,7 +86,7 @@ static uint32_t find_entries(const struct pdf_pages *d, uint32_t first, bool *co
 
 static bool is_title(const struct pdf_pages *d, const struct pdf_line *l, const struct pdf_line *entry)
 {
-    const struct slice text = last_cell(d, l);
+    const struct slice text = pdf_last_cell(d, l);
     return l->page == entry->page && l->count == 1 && text.size < TITLE_BYTES && pdf_is_letter(pdf_last_point(text));
 }
 

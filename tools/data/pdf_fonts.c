@@ -11,7 +11,7 @@ enum { ZOOM = 3, FONTS_MOST = 1 << 16, SPANS_MOST = 1 << 16, TRIED_MOST = 256, T
 static bool has_any(struct slice name, const char *const *parts)
 {
     for (; *parts; parts++)
-        if (pdf_markup_has(name, *parts)) return true;
+        if (text_holds(name, *parts)) return true;
     return false;
 }
 
@@ -38,8 +38,8 @@ static void add_span(struct pdf_fonts *f, struct slice line)
                          .order = f->span_count,
                          .style = f->fonts[(uint32_t)font]};
     // Bold words within a span make it no bold one.
-    s.style.bold |= pdf_markup_has(line, "<b>") && !pdf_markup_content(line).size &&
-                    (pdf_markup_has(line, "></text>") || pdf_markup_has(line, "> </text>"));
+    s.style.bold |= text_holds(line, "<b>") && !pdf_markup_content(line).size &&
+                    (text_holds(line, "></text>") || text_holds(line, "> </text>"));
     f->spans = pdf_pages_grow(f->spans, &f->span_room, f->span_count + 1, sizeof *f->spans);
     f->spans[f->span_count++] = s;
 }
@@ -55,12 +55,12 @@ void pdf_fonts_next_page(struct pdf_fonts *f)
     struct slice line;
     f->span_count = 0;
     f->width = f->height = 0;
-    while (pdf_markup_next(&f->rest, &line) && !pdf_markup_begins(line, "</page>")) {
-        if (pdf_markup_begins(line, "<text ")) {
+    while (pdf_markup_next(&f->rest, &line) && !text_begins(line, "</page>")) {
+        if (text_begins(line, "<text ")) {
             add_span(f, line);
-        } else if (pdf_markup_begins(line, "<fontspec ")) {
+        } else if (text_begins(line, "<fontspec ")) {
             add_font(f, line);
-        } else if (pdf_markup_begins(line, "<page ")) {
+        } else if (text_begins(line, "<page ")) {
             f->width = pdf_markup_number(line, " width=\"") / ZOOM;
             f->height = pdf_markup_number(line, " height=\"") / ZOOM;
         }
@@ -91,7 +91,7 @@ void pdf_fonts_end(struct pdf_fonts *f, struct pdf_pages *d)
     uint8_t title[PDF_MARKUP_GROWTH * TITLE_MOST];
     uint32_t count = 0;
     for (struct slice line; pdf_markup_next(&f->rest, &line);) {
-        if (!pdf_markup_begins(line, "<item ") || line.size > TITLE_MOST) continue;
+        if (!text_begins(line, "<item ") || line.size > TITLE_MOST) continue;
         const float page = pdf_markup_number(line, " page=\"");
         const struct slice text = {title, pdf_markup_text(pdf_markup_content(line), title)};
         if (page < 1) continue;

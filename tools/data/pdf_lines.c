@@ -1,7 +1,6 @@
 #include "tools/data/pdf_lines.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 #include "core/check.h"
 

@@ -6,11 +6,6 @@
 
 enum { NUMBER_MOST = 1000000 };
 
-static struct slice from(struct slice text, size_t at)
-{
-    return (struct slice){text.data + at, text.size - at};
-}
-
 static struct slice before(struct slice text, char end)
 {
     const uint8_t *at = text.size ? memchr(text.data, end, text.size) : NULL;
@@ -20,26 +15,15 @@ static struct slice before(struct slice text, char end)
 bool pdf_markup_next(struct slice *all, struct slice *line)
 {
     if (!all->size) return false;
-    *line = before(*all, '\n');
-    *all = from(*all, line->size + (line->size < all->size));
-    while (line->size && line->data[0] <= ' ') *line = from(*line, 1);
+    *line = text_next_line(all);
+    while (line->size && line->data[0] <= ' ') *line = text_from(*line, 1);
     return true;
-}
-
-bool pdf_markup_begins(struct slice line, const char *start)
-{
-    return line.size >= strlen(start) && memcmp(line.data, start, strlen(start)) == 0;
-}
-
-bool pdf_markup_has(struct slice text, const char *part)
-{
-    return text.size && memmem(text.data, text.size, part, strlen(part));
 }
 
 struct slice pdf_markup_value(struct slice line, const char *name)
 {
     const uint8_t *at = memmem(line.data, line.size, name, strlen(name));
-    return at ? before(from(line, (size_t)(at - line.data) + strlen(name)), '"') : (struct slice){line.data, 0};
+    return at ? before(text_from(line, (size_t)(at - line.data) + strlen(name)), '"') : (struct slice){line.data, 0};
 }
 
 float pdf_markup_number(struct slice line, const char *name)
@@ -63,7 +47,7 @@ float pdf_markup_number(struct slice line, const char *name)
 struct slice pdf_markup_content(struct slice line)
 {
     const size_t tag = before(line, '>').size;
-    return before(from(line, tag + (tag < line.size)), '<');
+    return before(text_from(line, tag + (tag < line.size)), '<');
 }
 
 size_t pdf_markup_text(struct slice content, uint8_t *out)
@@ -78,7 +62,7 @@ size_t pdf_markup_text(struct slice content, uint8_t *out)
         const uint8_t first = content.data[0];
         bool good;
         size_t step = utf8_step(content, &good), i = first == '&' || first == 0xef ? 0 : WRITTEN;
-        while (i < WRITTEN && !pdf_markup_begins(content, written[i][0])) i++;
+        while (i < WRITTEN && !text_begins(content, written[i][0])) i++;
         if (i < WRITTEN) {
             step = strlen(written[i][0]);
             memcpy(out + size, written[i][1], strlen(written[i][1]));
@@ -89,7 +73,7 @@ size_t pdf_markup_text(struct slice content, uint8_t *out)
             memcpy(out + size, content.data, step);
             size += step;
         }
-        content = from(content, step);
+        content = text_from(content, step);
     }
     return size;
 }

@@ -3,16 +3,12 @@
 #ifndef TOOLS_DATA_PDF_MARKUP_H
 #define TOOLS_DATA_PDF_MARKUP_H
 
-#include <stdbool.h>
-
-#include "core/bytes.h"
+#include "tools/data/text_buffer.h"
 
 enum { PDF_MARKUP_GROWTH = 3 };
 
 // Takes the next line off `all`, without its indentation; false at the end.
 bool pdf_markup_next(struct slice *all, struct slice *line);
-bool pdf_markup_begins(struct slice line, const char *start);
-bool pdf_markup_has(struct slice text, const char *part);
 // An attribute's value; `name` is as ` top="`. Empty if it is missing.
 struct slice pdf_markup_value(struct slice line, const char *name);
 // The same as a number, which is finite; 0 if it is missing.

@@ -40,6 +40,11 @@ struct slice pdf_cell_text(const struct pdf_pages *d, const struct pdf_cell *c)
     return (struct slice){d->text + c->at, c->size};
 }
 
+struct slice pdf_last_cell(const struct pdf_pages *d, const struct pdf_line *l)
+{
+    return pdf_cell_text(d, &d->cells[l->first + l->count - 1]);
+}
+
 // Equal cells keep poppler's order, with any qsort.
 static int compare(float a, float b, const struct pdf_cell *one, const struct pdf_cell *other)
 {

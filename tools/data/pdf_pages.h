@@ -67,6 +67,7 @@ void pdf_pages_close(struct pdf_pages *d);
 // Returns `items` with room for `count` of them.
 void *pdf_pages_grow(void *items, uint32_t *room, size_t count, size_t item_size);
 struct slice pdf_cell_text(const struct pdf_pages *d, const struct pdf_cell *c);
+struct slice pdf_last_cell(const struct pdf_pages *d, const struct pdf_line *l);
 // Sorts cells from the top, or from the left.
 void pdf_cells_sort(struct pdf_cell *cells, uint32_t count, bool from_left);
 // Are two cells on one line?

@@ -11,6 +11,7 @@
 #include "tools/data/pdf_margins.h"
 #include "tools/data/pdf_tables.h"
 #include "tools/data/pdf_words.h"
+#include "tools/data/text_buffer.h"
 
 enum {
     HEADING_LINES = 5,
@@ -39,20 +40,10 @@ static struct slice first_cell(const struct pdf_pages *d, const struct pdf_line 
     return pdf_cell_text(d, &d->cells[l->first]);
 }
 
-static struct slice last_cell(const struct pdf_pages *d, const struct pdf_line *l)
-{
-    return pdf_cell_text(d, &d->cells[l->first + l->count - 1]);
-}
-
 static struct slice first_word(struct slice text)
 {
     const uint8_t *space = memchr(text.data + 1, ' ', text.size - 1);
     return (struct slice){text.data, space ? (size_t)(space - text.data) : text.size};
-}
-
-static struct slice behind(struct slice text, size_t size)
-{
-    return (struct slice){text.data + size, text.size - size};
 }
 
 // ---- hyphens ----
@@ -90,7 +81,7 @@ static void note_words(struct pdf_pages *d, struct slice text)
         if (word.size && last.size) pdf_pages_note(d, word_key(last, word, true));
         const uint32_t next = word.size < text.size ? utf8_point(text.data + word.size, &size) : 0;
         last = next == '-' || next == 0x2010 ? word : (struct slice){0};
-        text = behind(text, word.size + size);
+        text = text_from(text, word.size + size);
     }
 }
 
@@ -119,7 +110,7 @@ static void study(struct writing *w)
     for (uint32_t i = 0; i < d->cell_count; i++) note_words(d, pdf_cell_text(d, &d->cells[i]));
     for (uint32_t i = 1; i < d->line_count; i++) {
         const struct pdf_line *l = &d->lines[i];
-        const struct slice first = before_hyphen(last_cell(d, l - 1)), second = first_letters(first_cell(d, l));
+        const struct slice first = before_hyphen(pdf_last_cell(d, l - 1)), second = first_letters(first_cell(d, l));
         const float step = (l->y - l[-1].y) / l->style.size * STEPS;
         if (first.size && second.size) hyphens++, divided += spelling(d, first, second);
         // Only a line that goes on in lower case is surely within a paragraph.
@@ -171,14 +162,14 @@ static bool is_wrapped(const struct writing *w, uint32_t line)
     const struct pdf_pages *d = w->d;
     if (line == 0 || line == d->line_count) return false;
     const struct pdf_line *l = &d->lines[line], *above = l - 1;
-    const uint32_t first = pdf_first_point(first_cell(d, l)), last = pdf_last_point(last_cell(d, above));
+    const uint32_t first = pdf_first_point(first_cell(d, l)), last = pdf_last_point(pdf_last_cell(d, above));
     const float size = above->style.size, word = is_unspaced(first) ? 2 * size : d->cells[l->first].first;
     const bool code = l->style.fixed && above->style.fixed && !d->body.fixed;
     const bool open = last == '-' || last == 0x2013;
     if (code || (begins_item(d, l) && !(open && pdf_is_digit(first))) || fabsf(l->style.size - size) > 0.2f * size)
         return false;
     if (l->column == above->column ? !is_below(w, l) : ends_sentence(last) || !same_size(l, above)) return false;
-    if (pdf_is_lower(first) && before_hyphen(last_cell(d, above)).size) return true;
+    if (pdf_is_lower(first) && before_hyphen(pdf_last_cell(d, above)).size) return true;
     // The edge may be that of a line that is too long.
     const float free = above->edge - above->right;
     const bool goes_on = pdf_is_lower(first) && !ends_sentence(last) && free < (above->edge - above->begin) / 4;
@@ -201,7 +192,7 @@ static bool is_numbered(const struct pdf_pages *d, const struct pdf_line *l)
         parts += digits == 1;
     }
     if (parts < 2 || (number.size + 1 >= cell.size && l->count == 1)) return false;
-    const uint32_t next = pdf_first_point(number.size + 1 < cell.size ? behind(cell, number.size + 1)
+    const uint32_t next = pdf_first_point(number.size + 1 < cell.size ? text_from(cell, number.size + 1)
                                                                       : pdf_cell_text(d, &d->cells[l->first + 1]));
     return pdf_is_letter(next) && !pdf_is_lower(next);
 }
@@ -215,7 +206,7 @@ static bool is_bookmarked(const struct pdf_pages *d, const struct pdf_line *l, u
     for (uint32_t i = l->first; i < l[count - 1].first + l[count - 1].count; i++) {
         const struct slice text = pdf_cell_text(d, &d->cells[i]);
         whole = pdf_key(whole, text);
-        rest = pdf_key(rest, behind(text, i == l->first ? word.size : 0));
+        rest = pdf_key(rest, text_from(text, i == l->first ? word.size : 0));
     }
     const bool number = word.size == 1 || memchr(word.data, '.', word.size);
     return whole != kind && (pdf_pages_noted(d, whole) || (number && rest != kind && pdf_pages_noted(d, rest)));
@@ -259,14 +250,14 @@ static uint32_t heading_lines(const struct writing *w, uint32_t line)
     while (count <= HEADING_LINES && line + count < d->line_count && goes_on_heading(w, l + count, large)) count++;
     for (uint32_t n = count; n > 0 && d->outlined; n--)
         if (n <= HEADING_LINES && is_bookmarked(d, l, n) && (large || !is_wrapped(w, line + n)) &&
-            (large || bold || pdf_last_point(last_cell(d, l + n - 1)) != '.'))
+            (large || bold || pdf_last_point(pdf_last_cell(d, l + n - 1)) != '.'))
             return n;
-    if (!large && !bold && ends_sentence(pdf_last_point(last_cell(d, l + count - 1))) &&
-        (pdf_last_point(last_cell(d, l + count - 1)) != '?' || count > HEADING_LINES))
+    if (!large && !bold && ends_sentence(pdf_last_point(pdf_last_cell(d, l + count - 1))) &&
+        (pdf_last_point(pdf_last_cell(d, l + count - 1)) != '?' || count > HEADING_LINES))
         count = 1;  // its text follows at once
     if (count > HEADING_LINES || (!large && is_wrapped(w, line + count))) return 0;
     for (uint32_t i = l->first; i < l[count - 1].first + l[count - 1].count; i++) bytes += d->cells[i].size + 1;
-    const uint32_t last = pdf_last_point(last_cell(d, l + count - 1));
+    const uint32_t last = pdf_last_point(pdf_last_cell(d, l + count - 1));
     if (bytes > HEADING_BYTES || (is_any(last, ".,;:") && !(numbered && (large || bold))) || last == 0x3002) return 0;
     if (large || (bold && (numbered || last == '?' || !d->outlined))) return count;
     const bool listed = line + count < d->line_count && is_below(w, l + count) && is_numbered(d, l + count);
@@ -313,7 +304,7 @@ static void put_cell(struct writing *w, const struct pdf_cell *c)
     size_t from = 0;
     for (size_t at = 0; at < text.size; at++) {
         if (text.data[at] != '.' || (at && text.data[at - 1] == '.') || (at > 1 && text.data[at - 2] == '.')) continue;
-        const size_t size = pdf_leader_size(behind(text, at));
+        const size_t size = pdf_leader_size(text_from(text, at));
         if (!size) continue;
         put(w, text.data + from, at - from - (at > from && text.data[at - 1] == ' '));
         if (at && at + size < text.size) put(w, "\t", 1);
@@ -344,7 +335,7 @@ static void join(struct writing *w, struct slice text, struct slice next)
 static void put_line(struct writing *w, const struct pdf_line *l, bool continued)
 {
     const struct pdf_cell *cells = w->d->cells + l->first;
-    if (continued) join(w, last_cell(w->d, l - 1), first_cell(w->d, l));
+    if (continued) join(w, pdf_last_cell(w->d, l - 1), first_cell(w->d, l));
     begin_page(w, l->page);
     for (uint32_t i = 0; i < l->count; i++) {
         if (i) put(w, " ", 1);

@@ -128,7 +128,7 @@ static size_t write_script(struct slice *word, bool raised, uint8_t *out)
     size_t size = 0;
     while (word->size) {
         const uint8_t c = word->data[0];
-        const size_t step = pdf_markup_begins(*word, "\u2212") ? 3 : 1;
+        const size_t step = text_begins(*word, "\u2212") ? 3 : 1;
         if (pdf_is_digit(c))
             size += utf8_write(out + size, raised ? high[c - '0'] : 0x2080u + c - '0');
         else if (c == '-' || step > 1)
@@ -291,10 +291,10 @@ enum core_err pdf_words_read(struct pdf_pages *d, struct slice words, struct sli
     enum core_err err = CORE_ERR_OK;
     size_t bytes = 0;
     for (bool begins = true; !err && pdf_markup_next(&words, &line);) {
-        if (pdf_markup_begins(line, "<page ")) page = line;
-        if (pdf_markup_begins(line, "</page>")) err = end_page(&r, page);
-        if (pdf_markup_begins(line, "<line ")) begins = true;
-        if (!pdf_markup_begins(line, "<word ")) continue;
+        if (text_begins(line, "<page ")) page = line;
+        if (text_begins(line, "</page>")) err = end_page(&r, page);
+        if (text_begins(line, "<line ")) begins = true;
+        if (!text_begins(line, "<word ")) continue;
         const struct word w = {pdf_markup_number(line, " xMin=\""),
                                pdf_markup_number(line, " xMax=\""),
                                pdf_markup_number(line, " yMin=\""),

@@ -3,13 +3,61 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "model/text/utf8.h"
 #include "tools/data/labels.h"
 
-static bool has(const struct columns *c, enum column column)
+// ---- columns ----
+
+// Adds "'name'" to a list that doesn't have it yet; the list ends in ".." once it is full.
+static void add_name(char list[COLUMNS_WHY], struct slice name)
 {
-    return c->at[column] >= 0;
+    char quoted[COLUMNS_NAME + 3];
+    const size_t used = strlen(list);
+    snprintf(quoted, sizeof quoted, "'%.*s'", (int)utf8_whole((struct slice){name.data, MIN(name.size, COLUMNS_NAME)}),
+             (const char *)name.data);
+    if (strstr(list, quoted) || (used > 0 && list[used - 1] == '.')) return;
+    snprintf(list + used, COLUMNS_WHY - used, "%s%s", used ? ", " : "",
+             used < COLUMNS_WHY - 2 * sizeof quoted ? quoted : "..");
 }
+
+void rows_note_unused(struct row_totals *t, struct slice name)
+{
+    if (name.size > 0) add_name(t->unused, name);
+}
+
+// Its name, or its letter.
+static struct slice name_of(const struct columns_row *rows, size_t header, int column, char letter[8])
+{
+    const struct slice name = header > 0 && column < rows[header - 1].count
+                                  ? label_trimmed(rows[header - 1].cells[column])
+                                  : (struct slice){0};
+    return name.size > 0 ? name : text_slice(columns_letter(column, letter));
+}
+
+void rows_note(struct row_totals *t, const struct columns_row *rows, size_t count, size_t header,
+               const struct columns *c, bool found)
+{
+    char letter[8], questions[COLUMNS_WHY] = "", answer[COLUMNS_WHY] = "";
+    t->outdated |= c->outdated;
+    if (t->columns.count == 0) columns_name(rows, count, header, found ? c : NULL, &t->columns);
+    int widest = 0;
+    for (size_t k = 0; found && k < count; k++) widest = MAX(widest, rows[k].count);
+    for (int i = 0; i < widest; i++) {
+        bool filled = i > c->at[COLUMN_ANSWER];  // later rows may fill the last columns
+        for (size_t k = 0; k < count; k++) filled |= i < rows[k].count && rows[k].cells[i].size > 0;
+        if (filled && !columns_use(c, i)) rows_note_unused(t, name_of(rows, header, i, letter));
+    }
+    if (!found || t->taken[0] || c->asked_count == 0 || (c->plain && c->asked_count == 1)) return;
+    for (int i = 0; i < c->asked_count; i++) add_name(questions, name_of(rows, header, c->asked[i], letter));
+    add_name(answer, name_of(rows, header, c->at[COLUMN_ANSWER], letter));
+    snprintf(t->taken, sizeof t->taken, "%squestions from %.200s, answers from %.60s%s",
+             c->guessed ? "by their content, " : "", questions, answer,
+             c->guessed ? " (--question and --answer choose others)" : "");
+}
+
+// ---- days ----
 
 static bool is_digit(struct slice text, size_t at)
 {
@@ -57,34 +105,64 @@ static struct slice day_of(struct slice date, char day[TALK_DAY])
     return before.size > 0 ? before : (struct slice){(const uint8_t *)"-", 1};
 }
 
-// False with the reason where a question has no answer, or the other way round; a record with neither says nothing.
-static bool write_pair(const struct columns *c, const struct slice cells[COLUMNS], struct talks *talks,
-                       char why[COLUMNS_WHY])
+// ---- rows ----
+
+static struct slice cell_of(struct columns_row row, int column, bool exact)
 {
-    const struct slice question = cells[COLUMN_QUESTION], answer = cells[COLUMN_ANSWER];
-    if (question.size == 0 && answer.size == 0) return true;
-    if (question.size == 0 || answer.size == 0) {
-        snprintf(why, COLUMNS_WHY, "it has no %s", answer.size == 0 ? "answer" : "question");
-        return false;
-    }
-    if (has(c, COLUMN_GROUP)) talks_group(talks, cells[COLUMN_GROUP]);
-    talks_pair(talks, question, cells[COLUMN_MORE], answer);
-    if (!has(c, COLUMN_GROUP)) talks_end(talks);
-    return true;
+    if (column < 0 || column >= row.count) return (struct slice){0};
+    return exact ? row.cells[column] : label_trimmed(row.cells[column]);
 }
 
-bool row_write(const struct columns *c, struct columns_row row, struct talks *talks, char why[COLUMNS_WHY])
+bool row_is_bad(const struct columns *c, struct columns_row row)
+{
+    const struct slice mark = cell_of(row, c->at[COLUMN_MARK], false);
+    // A list has a line for each step of the answer.
+    return label_same(mark, text_slice("false")) || text_holds(mark, "\nfalse") || text_begins(mark, "false\n");
+}
+
+// A record with neither question nor answer says nothing.
+static bool write_pair(const struct columns *c, struct columns_row row, bool exact, struct talks *talks,
+                       char why[COLUMNS_WHY])
+{
+    const struct slice answer = cell_of(row, c->at[COLUMN_ANSWER], exact);
+    const struct slice system = cell_of(row, c->at[COLUMN_SYSTEM], exact);
+    struct text_buffer question = {0};
+    for (int i = 0; i < c->asked_count; i++) {
+        const struct slice part = cell_of(row, c->asked[i], exact);
+        if (question.size > 0 && part.size > 0) text_buffer_add(&question, text_slice("\n\n"));
+        text_buffer_add(&question, part);
+    }
+    // A context alone asks nothing, but Alpaca's input does.
+    const bool named = c->at[COLUMN_QUESTION] >= 0 && !(exact && cell_of(row, c->at[COLUMN_INPUT], false).size > 0);
+    const bool asks =
+        label_trimmed(named ? cell_of(row, c->at[COLUMN_QUESTION], true) : text_buffer_from(&question, 0)).size;
+    const bool grouped = c->at[COLUMN_GROUP] >= 0;
+    const bool answers = label_trimmed(answer).size > 0;
+    if (asks && answers) {
+        if (grouped) talks_group(talks, cell_of(row, c->at[COLUMN_GROUP], false));
+        if (system.size > 0 && talks->count == 0) talks_say(talks, text_slice("system"), system);
+        talks_say(talks, text_slice("user"), text_buffer_from(&question, 0));
+        talks_say(talks, text_slice(row_is_bad(c, row) ? DOCUMENT_BAD_ANSWER : "assistant"), answer);
+        if (!grouped) talks_end(talks);
+    }
+    text_buffer_free(&question);
+    snprintf(why, COLUMNS_WHY, "it has no %s", answers ? "question" : "answer");
+    return asks == answers;
+}
+
+bool row_write(const struct columns *c, struct columns_row row, bool exact, struct talks *talks, char why[COLUMNS_WHY])
 {
     char day[TALK_DAY];
-    struct slice cells[COLUMNS] = {{0}};
-    for (size_t i = 0; i < COLUMNS; i++)
-        if (c->at[i] >= 0 && c->at[i] < row.count) cells[i] = label_trimmed(row.cells[c->at[i]]);
-    if (has(c, COLUMN_QUESTION) && has(c, COLUMN_ANSWER)) return write_pair(c, cells, talks, why);
-    if (cells[COLUMN_MESSAGE].size == 0) return true;
-    if (has(c, COLUMN_GROUP))
-        talks_group(talks, cells[COLUMN_GROUP]);
-    else
-        talks_day(talks, day_of(cells[COLUMN_DAY], day));
-    talks_say(talks, cells[COLUMN_SPEAKER], cells[COLUMN_MESSAGE]);
+    const struct slice message = cell_of(row, c->at[COLUMN_MESSAGE], exact);
+    if (c->asked_count > 0) return write_pair(c, row, exact, talks, why);
+    if (c->at[COLUMN_ANSWER] >= 0) {
+        talks_text(talks, cell_of(row, c->at[COLUMN_ANSWER], exact));
+    } else if (message.size > 0) {
+        if (c->at[COLUMN_GROUP] >= 0)
+            talks_group(talks, cell_of(row, c->at[COLUMN_GROUP], exact));
+        else
+            talks_day(talks, day_of(cell_of(row, c->at[COLUMN_DAY], exact), day));
+        talks_say(talks, cell_of(row, c->at[COLUMN_SPEAKER], exact), message);
+    }
     return true;
 }

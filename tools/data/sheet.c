@@ -6,11 +6,10 @@
 
 #include "core/check.h"
 #include "tools/data/labels.h"
-#include "tools/data/rows.h"
 
 enum { KEPT_BYTES = 1 << 20, LINES_BYTES = 1 << 16, GAP_MOST = 256 /* tabs for empty cells */ };
 
-void sheet_open(struct sheet *s, struct talks *talks, const struct columns_choice *choice, struct sheet_totals *totals,
+void sheet_open(struct sheet *s, struct talks *talks, const struct columns_choice *choice, struct row_totals *totals,
                 struct slice name)
 {
     *s = (struct sheet){.talks = talks, .choice = choice, .totals = totals};
@@ -25,14 +24,8 @@ static void add_cell(struct sheet *s, int column, struct slice text)
         s->cells = realloc(s->cells, s->cell_room * sizeof *s->cells);
         check(s->cells);
     }
-    if (s->size + text.size > s->capacity) {
-        s->capacity = 2 * (s->size + text.size);
-        s->bytes = realloc(s->bytes, s->capacity);
-        check(s->bytes);
-    }
-    if (text.size > 0) memcpy(s->bytes + s->size, text.data, text.size);
-    s->cells[s->cell_count++] = (struct sheet_cell){column, s->size, text.size};
-    s->size += text.size;
+    s->cells[s->cell_count++] = (struct sheet_cell){column, s->bytes.size, text.size};
+    text_buffer_add(&s->bytes, text);
 }
 
 void sheet_cell(struct sheet *s, int column, struct slice text, uint64_t until)
@@ -42,10 +35,8 @@ void sheet_cell(struct sheet *s, int column, struct slice text, uint64_t until)
     add_cell(s, column, text);
     if (until == 0 || column >= COLUMNS_LOOKED_AT) return;
     struct sheet_merged *m = &s->merged[column];
-    m->text = realloc(m->text, text.size);
-    check(m->text);
-    memcpy(m->text, text.data, text.size);
-    m->size = text.size;
+    m->text.size = 0;
+    text_buffer_add(&m->text, text);
     m->until = until;
 }
 
@@ -53,7 +44,7 @@ void sheet_cell(struct sheet *s, int column, struct slice text, uint64_t until)
 
 static struct slice text_of(const struct sheet *s, const struct sheet_cell *cell)
 {
-    return (struct slice){s->bytes + cell->at, cell->size};
+    return (struct slice){s->bytes.data + cell->at, cell->size};
 }
 
 // The row's first cells, with the empty ones between them.
@@ -74,20 +65,8 @@ static struct columns_row spread(const struct sheet *s, const struct sheet_row *
 // Texts are written in large pieces, each of which has a header in the file.
 static void flush_lines(struct sheet *s)
 {
-    written_text(s->talks->out, (struct slice){s->lines, s->lines_size});
-    s->lines_size = 0;
-}
-
-static void add_line(struct sheet *s, const void *text, size_t size)
-{
-    if (size == 0) return;
-    if (s->lines_size + size > s->lines_room) {
-        s->lines_room = 2 * (s->lines_size + size);
-        s->lines = realloc(s->lines, s->lines_room);
-        check(s->lines);
-    }
-    memcpy(s->lines + s->lines_size, text, size);
-    s->lines_size += size;
+    written_text(s->talks->out, text_buffer_from(&s->lines, 0));
+    s->lines.size = 0;
 }
 
 static void write_line(struct sheet *s, const struct sheet_row *row)
@@ -96,15 +75,16 @@ static void write_line(struct sheet *s, const struct sheet_row *row)
     for (size_t i = row->first; i < row->first + row->count; i++) {
         const struct sheet_cell *cell = &s->cells[i];
         const int gap = before < 0 ? cell->column > s->left ? cell->column - s->left : 0 : cell->column - before;
-        for (int k = gap < 0 ? 1 : gap < GAP_MOST ? gap : GAP_MOST; k > 0; k--) add_line(s, "\t", 1);
-        uint8_t *text = s->bytes + cell->at;
+        for (int k = gap < 0 ? 1 : gap < GAP_MOST ? gap : GAP_MOST; k > 0; k--)
+            text_buffer_add(&s->lines, text_slice("\t"));
+        uint8_t *text = s->bytes.data + cell->at;
         for (size_t k = 0; k < cell->size; k++)
             if (text[k] == '\n' || text[k] == '\r' || text[k] == '\t') text[k] = ' ';
-        add_line(s, text, cell->size);
+        text_buffer_add(&s->lines, text_of(s, cell));
         before = cell->column;
     }
-    add_line(s, "\n", 1);
-    if (s->lines_size > LINES_BYTES) flush_lines(s);
+    text_buffer_add(&s->lines, text_slice("\n"));
+    if (s->lines.size > LINES_BYTES) flush_lines(s);
 }
 
 static void write_row(struct sheet *s, const struct sheet_row *row)
@@ -115,51 +95,37 @@ static void write_row(struct sheet *s, const struct sheet_row *row)
         write_line(s, row);
         return;
     }
-    if (row_write(&s->columns, spread(s, row, cells), s->talks, why) || s->totals->broken++ > 0) return;
+    if (row_write(&s->columns, spread(s, row, cells), false, s->talks, why) || s->totals->broken++ > 0) return;
     snprintf(s->totals->first, sizeof s->totals->first, "row %llu of '%s': %.60s", (unsigned long long)row->number,
              s->name, why);
 }
 
 // ---- the columns ----
 
-// Whether the sheet has them; *header: rows up to the header's end.
-static bool find_columns(struct sheet *s, const struct columns_row *rows, size_t *header)
-{
-    char why[COLUMNS_WHY] = "", told[COLUMNS_WHY];
-    if (s->choice->question || s->choice->answer) {
-        const bool found = columns_chosen(rows, s->row_count, s->choice, &s->columns, header, why);
-        s->totals->chosen += found;
-        if (!found && !s->totals->missing[0]) memcpy(s->totals->missing, why, sizeof why);
-        return found;
-    }
-    for (size_t i = 0; i < s->row_count && i < COLUMNS_HEADER_ROWS; i++) {
-        *header = i + 1;
-        if (!columns_of_header(rows[i], &s->columns, why)) continue;
-        if (s->talks->speaker || !columns_are_values(rows + i, s->row_count - i, &s->columns)) return true;
-    }
-    if (!columns_guess(rows, s->row_count, &s->columns, header, told)) return false;
-    if (!s->totals->guessed[0]) memcpy(s->totals->guessed, told, sizeof told);
-    return true;
-}
-
 static void decide(struct sheet *s)
 {
     struct slice(*cells)[COLUMNS_LOOKED_AT] = malloc(SHEET_KEPT * sizeof *cells);
     struct columns_row rows[SHEET_KEPT];
+    char why[COLUMNS_WHY];
     size_t header = 0;
     check(cells);
     for (size_t i = 0; i < s->row_count; i++) rows[i] = spread(s, &s->rows[i], cells[i]);
     s->left = s->cell_count ? s->cells[0].column : 0;
     for (size_t i = 0; i < s->cell_count; i++)
         if (s->cells[i].column < s->left) s->left = s->cells[i].column;
-    s->table = s->row_count > 0 && find_columns(s, rows, &header);
-    if (s->row_count > 0 && s->totals->columns.count == 0)
-        columns_name(rows, s->row_count, s->table ? header : 1, s->table ? &s->columns : NULL, &s->totals->columns);
-    if (s->table) s->unused = columns_unused(rows[header > 0 ? header - 1 : 0], &s->columns);
+    if (s->row_count > 0 && !s->plain) {
+        s->table = columns_find(rows, s->row_count, s->choice, &s->columns, &header, why);
+        // A list may have the columns "Name", "Author" and "Text": only a choice of flags is left to the user.
+        const bool open = s->choice->question || s->choice->answer || (!s->choice->earlier && strstr(why, "--answer"));
+        if (open && why[0]) s->table = false;
+        if (open && !s->totals->missing[0]) memcpy(s->totals->missing, why, sizeof why);
+        s->totals->chosen += s->table;
+        rows_note(s->totals, rows, s->row_count, header, &s->columns, s->table);
+    }
     s->decided = true;
     free(cells);
     for (size_t i = s->table ? header : 0; i < s->row_count; i++) write_row(s, &s->rows[i]);
-    s->row_count = s->cell_count = s->size = 0;
+    s->row_count = s->cell_count = s->bytes.size = 0;
 }
 
 // ---- rows ----
@@ -173,15 +139,15 @@ static int by_column(const void *a, const void *b)
 // Adds the texts of cells above that reach into this row.
 static uint64_t add_merged(struct sheet *s, uint64_t number, size_t first)
 {
-    const size_t own = s->cell_count, size = s->size;
+    const size_t own = s->cell_count, size = s->bytes.size;
     for (int i = 0; i < COLUMNS_LOOKED_AT; i++) {
         if (s->merged[i].until < number) continue;
         size_t at = first;
         while (at < own && s->cells[at].column != i) at++;
-        if (at == own) add_cell(s, i, (struct slice){s->merged[i].text, s->merged[i].size});
+        if (at == own) add_cell(s, i, text_buffer_from(&s->merged[i].text, 0));
     }
     if (s->cell_count > own) qsort(s->cells + first, s->cell_count - first, sizeof *s->cells, by_column);
-    return s->size - size;
+    return s->bytes.size - size;
 }
 
 // The tabs for the empty cells within the row.
@@ -205,7 +171,7 @@ bool sheet_row_drop(struct sheet *s)
 {
     const size_t first = first_of_row(s);
     if (s->cell_count == first) return false;
-    s->size = s->cells[first].at;
+    s->bytes.size = s->cells[first].at;
     s->cell_count = first;
     return true;
 }
@@ -216,28 +182,25 @@ uint64_t sheet_row(struct sheet *s, uint64_t number)
     if (s->cell_count == first) return 0;
     const uint64_t repeated = add_merged(s, number, first) + count_tabs(s, first);
     s->rows[s->row_count++] = (struct sheet_row){number, first, s->cell_count - first};
-    if (!s->decided && s->row_count < SHEET_KEPT && s->size < KEPT_BYTES) return repeated;
-    if (!s->decided) {
+    if (!s->decided && s->row_count < SHEET_KEPT && s->bytes.size < KEPT_BYTES) return repeated;
+    if (s->decided)
+        write_row(s, &s->rows[0]);
+    else
         decide(s);
-        return repeated;
-    }
-    write_row(s, &s->rows[0]);
-    s->row_count = s->cell_count = s->size = 0;
+    s->row_count = s->cell_count = s->bytes.size = 0;
     return repeated;
 }
 
-unsigned sheet_close(struct sheet *s)
+void sheet_close(struct sheet *s)
 {
     if (!s->decided) decide(s);
     flush_lines(s);
     talks_end(s->talks);
     s->talks->documents += s->talks->out->open;
     written_end(s->talks->out, true);
-    for (size_t i = 0; i < COLUMNS_LOOKED_AT; i++) free(s->merged[i].text);
+    for (size_t i = 0; i < COLUMNS_LOOKED_AT; i++) text_buffer_free(&s->merged[i].text);
     free(s->cells);
-    free(s->bytes);
-    free(s->lines);
-    const unsigned unused = s->unused;
+    text_buffer_free(&s->bytes);
+    text_buffer_free(&s->lines);
     *s = (struct sheet){0};
-    return unused;
 }

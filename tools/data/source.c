@@ -3,6 +3,7 @@
 #include "tools/data/source.h"
 
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +19,7 @@
 #include "tools/data/kind.h"
 #include "tools/data/labelled.h"
 #include "tools/data/page.h"
-#include "tools/data/pdf.h"
+#include "tools/data/programs.h"
 #include "tools/data/table.h"
 #include "tools/data/unpack.h"
 #include "tools/data/utf16.h"
@@ -41,8 +42,9 @@ struct source {
     struct kind kind;
     struct utf16 utf16;
     struct declared declared;
-    const struct source_options *options;
-    bool raw, old_ends, converted;
+    struct columns_choice choice;
+    struct document document;
+    bool raw, old_ends, converted, parquet;
     bool settled, western, cut;  // text beyond ASCII has come; it is Windows-1252; the last block ended within UTF-8
     enum form form;
     uint64_t line;              // number of the current one
@@ -58,50 +60,33 @@ struct source {
     struct page page;
     struct pdf_text pdf;
     uint32_t pdf_read, pdf_page;  // its bytes that were read as lines, and the page there
-    // Unused rest: an incomplete character or line.
-    uint8_t *rest;
-    size_t size, capacity;
+    struct text_buffer rest;      // unused: an incomplete character or line
 };
 
-static enum core_err say(struct source *s, enum core_err err, const char *format, const char *more)
+__attribute__((format(printf, 3, 4))) static enum core_err say(struct source *s, enum core_err err, const char *format,
+                                                               ...)
 {
-    snprintf(s->why, SOURCE_WHY, format, more);
+    va_list args;
+    va_start(args, format);
+    vsnprintf(s->why, SOURCE_WHY, format, args);
+    va_end(args);
     return err;
-}
-
-static void keep(struct source *s, struct slice text)
-{
-    if (s->size + text.size > s->capacity) {
-        s->capacity = 2 * (s->size + text.size);
-        s->rest = realloc(s->rest, s->capacity);
-        check(s->rest);
-    }
-    if (text.size > 0) memcpy(s->rest + s->size, text.data, text.size);
-    s->size += text.size;
 }
 
 // ---- text ----
 
-static void count_lines(struct source *s, struct slice text)
-{
-    for (const uint8_t *at; text.size > 0 && (at = memchr(text.data, '\n', text.size)) != NULL;) {
-        s->line++;
-        text = (struct slice){at + 1, text.size - (size_t)(at + 1 - text.data)};
-    }
-}
-
 static enum core_err wrong_encoding(struct source *s, struct slice text, size_t at)
 {
-    count_lines(s, (struct slice){text.data, at});
+    s->line += text_count_of((struct slice){text.data, at}, '\n');
     const bool plain =
         strspn(s->name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./-") == strlen(s->name);
     const char *name = plain && strlen(s->name) < 150 ? s->name : "FILE";
     const struct kind_old old = kind_old_encoding(text);
-    snprintf(s->why, SOURCE_WHY,
-             "it isn't UTF-8 (line %llu has the byte 0x%02x); if it is %s, this converts it: iconv -f %s -t UTF-8 %s > "
-             "%s.utf8; --raw takes bytes as they are",
-             (unsigned long long)s->line + 1, text.data[at], old.people, old.name, name, name);
-    return CORE_ERR_MALFORMED;
+    return say(
+        s, CORE_ERR_MALFORMED,
+        "it isn't UTF-8 (line %llu has the byte 0x%02x); if it is %s, this converts it: iconv -f %s -t UTF-8 %s > "
+        "%s.utf8; --raw takes bytes as they are",
+        (unsigned long long)s->line + 1, text.data[at], old.people, old.name, name, name);
 }
 
 // A text may have mistakes; one that has little else is in another encoding.
@@ -117,7 +102,7 @@ static enum core_err check_text(struct source *s, struct slice text)
         bool unused;
         at += utf8_step((struct slice){text.data + at, text.size - at}, &unused);
     }
-    count_lines(s, text);
+    s->line += text_count_of(text, '\n');
     return CORE_ERR_OK;
 }
 
@@ -169,7 +154,7 @@ static enum core_err read_line(struct source *s, struct slice line)
     } else if (s->form == FORM_LABELLED) {
         labelled_line(&s->labelled, line, s->talks);
     } else if (s->form == FORM_LINES) {
-        count_entry(s, json_line_read(line, s->talks, why), s->line, why);
+        count_entry(s, json_line_read(line, &s->document, true, NULL, why), s->line, why);
     } else {
         data_table_line(&s->table, line, s->talks);
         count_broken(s, s->table.broken, s->table.broken_line, s->table.why);
@@ -188,10 +173,7 @@ static void read_piece(struct source *s, const struct piece *piece)
         talks_drop(s->talks);
         return;
     }
-    enum json_line read = JSON_LINE_WITHOUT;
-    // A list may be of conversations, or be one.
-    if (piece->top) read = json_line_read(piece->object, s->talks, why);
-    if (read == JSON_LINE_WITHOUT) read = json_message_read(piece->object, s->talks, &telegram, why);
+    const enum json_line read = json_line_read(piece->object, &s->document, piece->top, &telegram, why);
     if (telegram) s->form = FORM_TELEGRAM;
     count_entry(s, read, piece->line, why);
 }
@@ -200,16 +182,16 @@ static enum core_err read_pieces(struct source *s, struct slice text)
 {
     struct piece piece;
     uint8_t *made;
-    keep(s, text);
-    struct slice whole = {s->rest, utf8_whole((struct slice){s->rest, s->size})};
+    text_buffer_add(&s->rest, text);
+    struct slice whole = {s->rest.data, utf8_whole(text_buffer_from(&s->rest, 0))};
     const size_t used = whole.size;
     enum core_err err = repair_text(s, &whole, &made);
     while (!err && json_pieces_next(&s->pieces, &whole, &piece)) read_piece(s, &piece);
     free(made);
-    memmove(s->rest, s->rest + used, s->size - used);
-    s->size -= used;
-    if (!err && s->pieces.size > JSON_LINE_MAX)
-        return say(s, CORE_ERR_TOO_LARGE, "%sone of its entries has over 256 MB", "");
+    memmove(s->rest.data, s->rest.data + used, s->rest.size - used);
+    s->rest.size -= used;
+    if (!err && s->pieces.bytes.size > JSON_LINE_MAX)
+        return say(s, CORE_ERR_TOO_LARGE, "one of its entries has over 256 MB");
     return err;
 }
 
@@ -217,30 +199,22 @@ static enum core_err end_pieces(struct source *s)
 {
     const struct pieces *p = &s->pieces;
     if (p->depth == 0 && !p->quoted) return CORE_ERR_OK;
-    snprintf(s->why, SOURCE_WHY,
-             "it is truncated: the entry that begins in line %llu is unterminated; export or fetch it again",
-             (unsigned long long)(p->within ? p->began : p->line) + 1);
-    return CORE_ERR_TRUNCATED;
+    return say(s, CORE_ERR_TRUNCATED,
+               "it is truncated: the entry that begins in line %llu is unterminated; export or fetch it again",
+               (unsigned long long)(p->within ? p->began : p->line) + 1);
 }
 
 static enum core_err read_lines(struct source *s, struct slice text)
 {
     enum core_err err = CORE_ERR_OK;
-    for (const uint8_t *end; !err && text.size > 0 && (end = memchr(text.data, '\n', text.size)) != NULL;) {
-        const size_t size = (size_t)(end - text.data);
-        if (s->size > 0) {
-            keep(s, (struct slice){text.data, size});
-            err = read_line(s, (struct slice){s->rest, s->size});
-            s->size = 0;
-        } else {
-            err = read_line(s, (struct slice){text.data, size});
-        }
-        text = (struct slice){end + 1, text.size - size - 1};
+    while (!err && text_holds(text, "\n")) {
+        text_buffer_add(&s->rest, text_next_line(&text));
+        err = read_line(s, text_buffer_from(&s->rest, 0));
+        s->rest.size = 0;
     }
     if (err) return err;
-    keep(s, text);
-    return s->size <= JSON_LINE_MAX ? CORE_ERR_OK
-                                    : say(s, CORE_ERR_TOO_LARGE, "%sone of its lines has over 256 MB", "");
+    text_buffer_add(&s->rest, text);
+    return s->rest.size <= JSON_LINE_MAX ? CORE_ERR_OK : say(s, CORE_ERR_TOO_LARGE, "one of its lines has over 256 MB");
 }
 
 static bool by_lines(const struct source *s)
@@ -257,52 +231,53 @@ static enum core_err read_text(struct source *s, struct slice text)
         written_text(s->out, text);
         return CORE_ERR_OK;
     }
-    keep(s, text);
-    if (s->size == 0) return CORE_ERR_OK;
-    size_t whole = utf8_whole((struct slice){s->rest, s->size});
-    if (whole > 0 && s->rest[whole - 1] == '\r') whole--;  // of Windows' line end, which may follow
-    enum core_err err = check_text(s, (struct slice){s->rest, whole});
-    const struct slice lines = {s->rest, talk_lines(s->rest, whole)};
+    text_buffer_add(&s->rest, text);
+    if (s->rest.size == 0) return CORE_ERR_OK;
+    size_t whole = utf8_whole(text_buffer_from(&s->rest, 0));
+    if (whole > 0 && s->rest.data[whole - 1] == '\r') whole--;  // of Windows' line end, which may follow
+    enum core_err err = check_text(s, (struct slice){s->rest.data, whole});
+    const struct slice lines = {s->rest.data, talk_lines(s->rest.data, whole)};
     if (!err && s->form == FORM_PAGE)
         page_read(&s->page, lines);
     else if (!err)
         written_more(s->out, lines);
-    memmove(s->rest, s->rest + whole, s->size - whole);
-    s->size -= whole;
+    memmove(s->rest.data, s->rest.data + whole, s->rest.size - whole);
+    s->rest.size -= whole;
     return err;
 }
 
 // Why there is no document in it.
 static enum core_err say_nothing_read(struct source *s)
 {
-    const bool rows = s->form == FORM_SHEET && s->summary->sheets.broken > 0 && s->summary->files == 0;
-    if (s->broken > s->without || rows) {
-        snprintf(s->why, SOURCE_WHY, "nothing in it can be read; %s", rows ? s->summary->sheets.first : s->first);
-        return CORE_ERR_MALFORMED;
-    }
+    const bool rows = s->form == FORM_SHEET && s->summary->rows.broken > 0 && s->summary->files == 0;
+    const char *missing = s->summary->rows.missing;
+    if (missing[0] && s->summary->rows.chosen == 0) return say(s, CORE_ERR_MALFORMED, "%s", missing);
+    if (s->broken > s->without || rows)
+        return say(s, CORE_ERR_MALFORMED, "nothing in it can be read; %s", rows ? s->summary->rows.first : s->first);
     return say(s, CORE_ERR_MALFORMED, "%s",
-               s->form == FORM_TABLE                                  ? "there is no text below its header"
-               : s->form == FORM_SHEET                                ? "there is no text in its visible sheets"
-               : s->form == FORM_WHATSAPP || s->form == FORM_TELEGRAM ? "it contains no messages"
-                                                                      : "nothing in it is an object with 'text' or "
-                                                                        "'messages'");
+               s->talks->bad > 0       ? "all its answers are marked as bad"
+               : missing[0]            ? missing
+               : s->form == FORM_TABLE ? "there is no text below its header"
+               : s->form == FORM_SHEET ? "there is no text in its visible sheets"
+               : s->form == FORM_WHATSAPP || s->form == FORM_TELEGRAM
+                   ? "it contains no messages"
+                   : "it has no list of records; write a JSON object a line, or use --raw to read it as plain text");
 }
 
 static enum core_err end_table(struct source *s)
 {
-    if (data_table_end(&s->table, s->talks)) {
-        count_broken(s, s->table.broken, s->table.broken_line, s->table.why);
-        return CORE_ERR_OK;
-    }
-    snprintf(s->why, SOURCE_WHY, "unterminated quote in line %llu; for a literal quote, write two in a quoted cell",
-             (unsigned long long)s->table.began);
-    return CORE_ERR_MALFORMED;
+    const bool closed = data_table_end(&s->table, s->talks);
+    count_broken(s, s->table.broken, s->table.broken_line, s->table.why);
+    return closed ? CORE_ERR_OK
+                  : say(s, CORE_ERR_MALFORMED,
+                        "unterminated quote in line %llu; for a literal quote, write two in a quoted cell",
+                        (unsigned long long)s->table.began);
 }
 
 static enum core_err end_form(struct source *s, uint64_t before, uint64_t without)
 {
-    char names[SOURCE_WHY - 192];
-    enum core_err err = by_lines(s) && s->size > 0 ? read_line(s, (struct slice){s->rest, s->size}) : CORE_ERR_OK;
+    char names[SOURCE_WHY - 256];
+    enum core_err err = by_lines(s) && s->rest.size > 0 ? read_line(s, text_buffer_from(&s->rest, 0)) : CORE_ERR_OK;
     if (!err) err = end_pieces(s);
     if (!err && s->form == FORM_TABLE) err = end_table(s);
     whatsapp_end(&s->whatsapp, s->talks);
@@ -313,22 +288,21 @@ static enum core_err end_form(struct source *s, uint64_t before, uint64_t withou
     if (s->talks->without == without) return say_nothing_read(s);
     if (s->talks->speaker) return CORE_ERR_OK;
     talks_names(s->talks, names, sizeof names);
-    snprintf(
-        s->why, SOURCE_WHY,
+    return say(
+        s, CORE_ERR_USAGE,
         "it is a conversation without an assistant; choose the speaker to learn by --speaker NAME: %s; or use --raw "
-        "to read it as plain text",
-        names);
-    return CORE_ERR_USAGE;
+        "to read it as plain text%s",
+        names, s->form == FORM_TABLE ? ", or --question and --answer to choose columns" : "");
 }
 
 static enum core_err end_text(struct source *s)
 {
     // A character that is cut at the file's end is a mistake like others, but none that speaks against UTF-8.
-    if (s->size > 0 && s->rest[0] != '\r') s->mistakes++;
+    if (s->rest.size > 0 && s->rest.data[0] != '\r') s->mistakes++;
     if (s->form == FORM_PAGE)
         page_end(&s->page);
     else
-        written_more(s->out, (struct slice){s->rest, s->size});
+        written_more(s->out, text_buffer_from(&s->rest, 0));
     s->talks->documents += s->out->open;
     written_end(s->out, false);
     return CORE_ERR_OK;
@@ -338,15 +312,13 @@ static enum core_err end_text(struct source *s)
 
 static enum core_err begin(struct source *s, struct slice head)
 {
-    if (head.size == 0) return say(s, CORE_ERR_TOO_SHORT, "it is empty%s", "");
+    if (head.size == 0) return say(s, CORE_ERR_TOO_SHORT, "it is empty");
     if (!s->raw) s->kind = kind_of(head);
-    if (s->kind.encoding == KIND_NO_TEXT) {
-        snprintf(s->why, SOURCE_WHY, "it is %s%s%s", s->kind.what, s->kind.help ? "; " : "",
-                 s->kind.help ? s->kind.help : "");
-        return CORE_ERR_UNSUPPORTED;
-    }
+    if (s->kind.encoding == KIND_NO_TEXT)
+        return say(s, CORE_ERR_UNSUPPORTED, "it is %s%s%s", s->kind.what, s->kind.help ? "; " : "",
+                   s->kind.help ? s->kind.help : "");
     s->utf16.big_endian = s->kind.encoding == KIND_UTF16_BE;
-    if (!s->raw && s->kind.encoding == KIND_UTF8 && form_of(s->name, head) == FORM_PAGE)
+    if (!s->raw && s->kind.encoding == KIND_UTF8 && form_of(s->name, head, true) == FORM_PAGE)
         s->converted = declared_open(&s->declared, head);
     return CORE_ERR_OK;
 }
@@ -364,63 +336,44 @@ static bool has_old_ends(const char *name, struct slice head)
     return end && (!other || (called_table(name) && other > end + 1));
 }
 
-// Whether it is a table that can be used. `why`: its header can be understood in two ways, or lacks a chosen column.
-static bool choose_table(struct source *s, struct slice head, bool asked, char why[SOURCE_WHY])
+// Reads a text as a table if it is one. Without known columns, a file that is called so is read as a sheet is.
+static void choose_table(struct source *s, struct slice head)
 {
-    char reason[TABLE_WHY] = "", told[TABLE_WHY];
-    const struct columns_choice *choice = &s->options->columns;
-    const bool chosen = choice->question || choice->answer;
-    if (chosen) {
-        if (data_table_choose(head, choice, &s->table, reason, told)) return ++s->summary->chosen > 0;
-        if (asked) snprintf(why, SOURCE_WHY, "%s", reason);
-        return false;
+    char why[TABLE_WHY];
+    const bool named = called_table(s->name), piped = strcmp(s->name, "standard input") == 0;
+    const enum table_kind kind = data_table_open(&s->table, head, named || piped, &s->document, why);
+    if (kind != TABLE_KNOWN && !(named && why[0]) && labelled_begins(head)) {
+        s->form = FORM_LABELLED;
+        return;
     }
-    if (asked ? data_table_begins(head, &s->table, reason) : data_table_within(head, &s->table))
-        return s->talks->speaker || !data_table_lists_values(head, &s->table);
-    if (reason[0]) snprintf(why, SOURCE_WHY, "in its header %s", reason);
-    if (reason[0] || !(asked || data_table_resembled(head))) return false;
-    if (data_table_choose(head, choice, &s->table, reason, told)) {
-        if (!s->summary->guessed[0]) memcpy(s->summary->guessed, told, sizeof told);
-        return true;
-    }
-    return false;
+    snprintf(s->why, SOURCE_WHY, "%s", why);
+    s->summary->tables += kind == TABLE_UNKNOWN ? !piped || s->table.delimiter == '\t' : kind == TABLE_NONE && named;
+    s->plain = kind == TABLE_UNKNOWN && named && s->table.delimiter && !why[0];
+    if (kind == TABLE_KNOWN || s->plain) s->form = FORM_TABLE;
+    if (!s->plain) return;
+    sheet_open(s->table.sheet = &s->sheet, s->talks, &s->choice, &s->summary->rows, text_slice(s->name));
+    s->sheet.plain = true;
 }
 
 static bool choose_form(struct source *s, struct slice head)
 {
-    s->form = form_of(s->name, head);
-    const bool named = called_table(s->name);
-    if (s->form == FORM_TEXT) {
-        if (choose_table(s, head, named || strcmp(s->name, "standard input") == 0, s->why))
-            s->form = FORM_TABLE;
-        else if (labelled_begins(head))
-            s->form = FORM_LABELLED;
-        else if (!s->why[0] && (named || data_table_resembled(head)))
-            s->summary->tables++;
-    }
-    if (s->summary->columns.count == 0 && (s->form == FORM_TABLE || (s->form == FORM_TEXT && (named || s->why[0]))))
-        data_table_name(head, s->form == FORM_TABLE ? &s->table : NULL, &s->summary->columns);
-    if (s->form == FORM_TEXT && named && !s->why[0] && data_table_plain(head, &s->table, &s->sheet)) {
-        sheet_open(&s->sheet, s->talks, &s->options->columns, &s->summary->sheets,
-                   (struct slice){(const uint8_t *)s->name, strlen(s->name)});
-        s->form = FORM_TABLE;
-        s->plain = true;
-    }
+    const bool chosen = s->choice.question || s->choice.answer;
+    const enum form form = form_of(s->name, head, false);
+    s->form = s->parquet ? FORM_LINES : s->choice.earlier && !chosen ? form_of(s->name, head, true) : form;
+    s->summary->rows.outdated |= s->form != form && !s->parquet;
+    if (s->form == FORM_TEXT) choose_table(s, head);
     if (s->form == FORM_TEXT && form_named(s->name, ".json")) s->summary->objects++;
     s->talks->people = s->form == FORM_WHATSAPP;
-    if (s->form == FORM_PAGE)
-        s->page.html = html_open(&(struct document){.talks = s->talks,
-                                                    .choice = &s->options->columns,
-                                                    .totals = &s->summary->sheets,
-                                                    .left_out = &s->summary->left_out});
+    s->document.marked = s->form == FORM_PAGE && (s->talks->quoted || !s->choice.earlier);
+    if (s->form == FORM_PAGE) s->page.html = html_open(&s->document);
     return !s->why[0];
 }
 
 // What was kept from the first byte on that isn't UTF-8.
 static struct slice kept_from_mistake(const struct source *s)
 {
-    const size_t good = utf8_good((struct slice){s->rest, s->size});
-    return good < s->size ? (struct slice){s->rest + good, s->size - good} : (struct slice){0};
+    const size_t good = utf8_good(text_buffer_from(&s->rest, 0));
+    return good < s->rest.size ? (struct slice){s->rest.data + good, s->rest.size - good} : (struct slice){0};
 }
 
 // Kept text is a line of any length.
@@ -430,8 +383,8 @@ static void convert_kept(struct source *s)
     uint8_t *made = malloc(WESTERN_GROWTH * kept.size + 1);
     check(made);
     const size_t size = western_read(kept, made);
-    s->size -= kept.size;
-    keep(s, (struct slice){made, size});
+    s->rest.size -= kept.size;
+    text_buffer_add(&s->rest, (struct slice){made, size});
     free(made);
 }
 
@@ -480,28 +433,30 @@ static enum core_err read_pdf(struct source *s, int fd, struct document *d)
     return err;
 }
 
-// Reads an office document or a PDF. Its text takes the file's place; sheets are written at once.
+// Reads an office document, a PDF or Parquet. Its text takes the file's place; sheets are written at once.
 static enum core_err read_document(struct source *s, struct slice head)
 {
-    struct sheet_totals *totals = &s->summary->sheets;
-    struct document d = {.talks = s->talks, .choice = &s->options->columns, .totals = totals, .text = -1};
-    d.left_out = &s->summary->left_out;
+    const struct row_totals *totals = &s->summary->rows;
+    struct document d = s->document;
     const uint64_t chosen = totals->chosen;
     const bool pdf = kind_document(head) == KIND_PDF;
     enum core_err err;
     const int fd = unpack_whole(s->packed, head, &err);
-    if (err) return err == CORE_ERR_TOO_LARGE ? say(s, err, "it has over 2 GB%s", "") : err;
-    err = pdf ? read_pdf(s, fd, &d) : document_read(&d, fd);
+    if (err) return err == CORE_ERR_TOO_LARGE ? say(s, err, "it has over 2 GB") : err;
+    s->parquet = kind_document(head) == KIND_PARQUET;
+    s->choice.earlier &= !s->parquet;  // no earlier release read it
+    err = pdf ? read_pdf(s, fd, &d) : s->parquet ? parquet_read(fd, &d.text, d.why) : document_read(&d, fd);
     s->labelled.headings = d.headings;
     if (err) return say(s, err, "%s", d.why);
     if (d.text < 0) {
         s->form = d.sheets ? FORM_SHEET : FORM_LABELLED;
-        if ((d.choice->question || d.choice->answer) && totals->chosen == chosen)
+        if ((d.choice->question || d.choice->answer || totals->missing[0]) && totals->chosen == chosen)
             return say(s, CORE_ERR_UNSUPPORTED, "%s", totals->missing);
         return CORE_ERR_OK;
     }
     unpack_close(s->packed);
     s->text = d.text;
+    s->choice.lenient = true;  // a document that begins with a table is no data set
     return unpack_open(&s->packed, s->text, true);
 }
 
@@ -553,11 +508,14 @@ enum core_err source_read(int fd, const char *name, const struct source_options 
                        .out = out,
                        .summary = summary,
                        .why = why,
-                       .options = options,
+                       .choice = options->columns,
                        .raw = options->raw,
                        .text = -1};
     const uint64_t before = out->size, documents = talks->documents;
-    why[0] = 0;
+    s.document = (struct document){
+        .talks = talks, .choice = &s.choice, .totals = &summary->rows, .left_out = &summary->left_out, .text = -1};
+    s.choice.speaker = talks->speaker != NULL;
+    why[0] = summary->rows.missing[0] = 0;
     enum core_err err = unpack_open(&s.packed, fd, s.raw);
     if (!err) err = read_all(&s);
     const int number = out->err ? out->number : errno;
@@ -565,11 +523,11 @@ enum core_err source_read(int fd, const char *name, const struct source_options 
     unpack_close(s.packed);
     if (s.text >= 0) close(s.text);
     declared_close(&s.declared);
-    free(s.rest);
+    text_buffer_free(&s.rest);
     free(s.pdf.bytes);
     free(s.pdf.starts);
     out->page = out->further = 0;
-    json_pieces_close(&s.pieces);
+    text_buffer_free(&s.pieces.bytes);
     whatsapp_close(&s.whatsapp);
     data_table_close(&s.table);
     labelled_close(&s.labelled);
@@ -579,7 +537,7 @@ enum core_err source_read(int fd, const char *name, const struct source_options 
     if (err) return err;
     summary->files++;
     summary->documents += talks->documents - documents;
-    summary->forms[s.plain ? FORM_TEXT : s.form]++;
+    summary->forms[s.plain ? FORM_TEXT : s.parquet ? FORM_PARQUET : s.form]++;
     summary->bytes += out->size - before;
     summary->mistakes += s.mistakes;
     summary->western += s.western;

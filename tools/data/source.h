@@ -2,12 +2,10 @@
 #ifndef TOOLS_DATA_SOURCE_H
 #define TOOLS_DATA_SOURCE_H
 
-#include "tools/data/columns.h"
 #include "tools/data/form.h"
 #include "tools/data/sheet.h"
-#include "tools/data/talk.h"
 
-enum { SOURCE_WHY = 512 };
+enum { SOURCE_WHY = 640 };
 
 struct source_options {
     bool raw;                       // unchanged bytes
@@ -25,11 +23,8 @@ struct source_summary {
     uint64_t forms[FORMS];
     // Files read as plain text despite their names: tables whose header has no speaker, and JSON files without texts.
     uint64_t tables, objects;
-    uint64_t western;              // files converted from Windows-1252
-    uint64_t chosen;               // tables that had the chosen columns
-    char guessed[COLUMNS_WHY];     // the columns of the first table that were guessed
-    struct columns_named columns;  // of the first table
-    struct sheet_totals sheets;
+    uint64_t western;  // files converted from Windows-1252
+    struct row_totals rows;
     struct left_out left_out;
 };
 

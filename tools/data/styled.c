@@ -1,5 +1,7 @@
 #include "tools/data/styled.h"
 
+#include <ctype.h>
+
 #include "model/text/utf8.h"
 #include "tools/data/labels.h"
 
@@ -12,33 +14,13 @@ static const char *const scripts[][sizeof plain - 1] = {
     {"⁰", "¹", "²", "³", "⁴", "⁵", "⁶", "⁷", "⁸", "⁹", "⁺", "⁻", "⁼", "⁽", "⁾"},
     {"₀", "₁", "₂", "₃", "₄", "₅", "₆", "₇", "₈", "₉", "₊", "₋", "₌", "₍", "₎"}};
 
-static bool is_digit(uint8_t c)
-{
-    return c >= '0' && c <= '9';
-}
-
-static bool is_letter(uint8_t c)
-{
-    return (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
-}
-
-static uint32_t next_point(struct slice *text)
-{
-    bool good;
-    uint32_t unused;
-    const size_t size = utf8_step(*text, &good);
-    const uint32_t point = good ? utf8_point(text->data, &unused) : UTF8_REPLACEMENT;
-    *text = (struct slice){text->data + size, text->size - size};
-    return point;
-}
-
 // Rewrites the text in Unicode's small digits and signs; false if it has other characters.
 static bool write_small(struct text_buffer *b, size_t from, enum look_position position)
 {
     const char *small[SCRIPT_MOST];
     size_t count = 0;
     for (struct slice text = text_buffer_from(b, from); text.size > 0;) {
-        uint32_t point = next_point(&text);
+        uint32_t point = text_next_point(&text);
         if (point == 0x2212 || point == 0x2013) point = '-';  // minus, and the dash that people type for it
         const char *at = point > 0 && point < 0x80 ? strchr(plain, (int)point) : NULL;
         if (!at || count == SCRIPT_MOST) return false;
@@ -56,11 +38,11 @@ static bool is_one_term(struct slice text)
     if (text.size > 1 && text.data[0] == '(' && memchr(text.data, ')', text.size) == text.data + text.size - 1)
         return true;
     for (size_t count = 0; text.size > 0; count++) {
-        const uint32_t point = next_point(&text);
+        const uint32_t point = text_next_point(&text);
         const bool small = point == 0xb2 || point == 0xb3 || point == 0xb9 || (point >= 0x2070 && point < 0x2090);
-        if (point < 0x80 && (is_digit((uint8_t)point) || point == '.'))
+        if (point < 0x80 && (isdigit((uint8_t)point) || point == '.'))
             digits = true;
-        else if (point < 0x80 ? is_letter((uint8_t)point) : point >= 0x370 && point < 0x530)
+        else if (point < 0x80 ? isalpha((uint8_t)point) : point >= 0x370 && point < 0x530)
             letters = true;
         else if (!small && (count > 0 || text.size > 0))
             return false;
@@ -86,9 +68,9 @@ void styled_script(struct text_buffer *b, size_t from, enum look_position positi
 static bool is_ending(struct slice text)
 {
     if (text.data[0] == '[') return true;
-    if (text.size == 1 && is_letter(text.data[0])) return strchr("aeor", text.data[0]) != NULL;
+    if (text.size == 1 && isalpha(text.data[0])) return strchr("aeor", text.data[0]) != NULL;
     for (size_t i = 0; i < text.size; i++)
-        if (is_digit(text.data[i]) || text.data[i] == '+' || text.data[i] == '-') return false;
+        if (isdigit(text.data[i]) || text.data[i] == '+' || text.data[i] == '-') return false;
     return true;
 }
 
@@ -127,7 +109,7 @@ static uint32_t shown_by(enum look_font font, uint32_t code)
     if (font == LOOK_SYMBOL && (code < 0x7f || code >= 0xa0)) {
         struct slice row = text_slice(symbol[code >= 0xa0]);
         for (uint32_t at = code >= 0xa0 ? 0xa0 : 0x20; row.size > 0; at++) {
-            const uint32_t point = next_point(&row);
+            const uint32_t point = text_next_point(&row);
             if (at == code) return point;
         }
     }
@@ -142,7 +124,7 @@ static void add_symbols(struct styled *s, enum look_font font, struct slice text
 {
     while (text.size > 0) {
         uint8_t bytes[4];
-        uint32_t point = next_point(&text);
+        uint32_t point = text_next_point(&text);
         if (point >= FONT_AREA + 0x20 && point <= FONT_AREA + 0xff) point -= FONT_AREA;
         if (point > 0x20 && point <= 0xff) point = shown_by(font, point);
         left_out->counts[LEFT_OUT_SYMBOL] += point == UTF8_REPLACEMENT;

@@ -7,6 +7,7 @@
 
 #include "core/check.h"
 #include "model/text/utf8.h"
+#include "tools/data/labels.h"
 
 // A chat's day that is longer becomes several conversations: a model's context holds far less, and memory stays level.
 enum { MESSAGES_MOST = 1000, BYTES_MOST = 1 << 20, TOLD = 8 };
@@ -36,15 +37,15 @@ void talks_open(struct talks *t, struct written *out, const char *speaker)
 void talks_close(struct talks *t)
 {
     free(t->messages);
-    free(t->bytes);
-    free(t->joined);
+    text_buffer_free(&t->bytes);
+    text_buffer_free(&t->joined);
     unicode_free(t->letters);
     talks_open(t, NULL, NULL);
 }
 
 void talks_drop(struct talks *t)
 {
-    t->count = t->size = 0;
+    t->count = t->bytes.size = 0;
     t->day[0] = 0;
     t->next_day = false;
     t->people = false;
@@ -59,14 +60,6 @@ size_t talk_lines(uint8_t *text, size_t size)
     return to;
 }
 
-static void grow(uint8_t **bytes, size_t *room, size_t wanted)
-{
-    if (wanted <= *room) return;
-    *room = 2 * wanted;
-    *bytes = realloc(*bytes, *room);
-    check(*bytes);
-}
-
 static bool awaits(const struct talks *t, struct slice speaker);
 
 void talks_say(struct talks *t, struct slice speaker, struct slice text)
@@ -75,18 +68,16 @@ void talks_say(struct talks *t, struct slice speaker, struct slice text)
     speaker = composed(t, speaker, made);
     if (t->next_day && !awaits(t, speaker)) talks_end(t);
     t->next_day = false;
-    if (t->day[0] && (t->count >= MESSAGES_MOST || t->size > BYTES_MOST)) talks_end(t);
+    if (t->day[0] && (t->count >= MESSAGES_MOST || t->bytes.size > BYTES_MOST)) talks_end(t);
     if (t->count == t->room) {
         t->room = 2 * t->room + 16;
         t->messages = realloc(t->messages, t->room * sizeof *t->messages);
         check(t->messages);
     }
-    grow(&t->bytes, &t->capacity, t->size + speaker.size + text.size + 1);
-    if (speaker.size > 0) memcpy(t->bytes + t->size, speaker.data, speaker.size);
-    t->size += speaker.size;
-    if (text.size > 0) memcpy(t->bytes + t->size, text.data, text.size);
-    const size_t size = talk_lines(t->bytes + t->size, text.size);
-    t->size += size;
+    text_buffer_add(&t->bytes, speaker);
+    text_buffer_add(&t->bytes, text);
+    const size_t size = talk_lines(t->bytes.data + t->bytes.size - text.size, text.size);
+    t->bytes.size -= text.size - size;
     t->messages[t->count++] = (struct talk_message){speaker.size, size};
 }
 
@@ -121,7 +112,7 @@ const char *talk_role(struct slice speaker)
                                            {"chatgpt", NULL},       {"ai", NULL},
                                            {"bot", NULL},           {"model", NULL},
                                            {"function_call", NULL}, {"tool", "tool"},
-                                           {"observation", "tool"}};
+                                           {"observation", "tool"}, {DOCUMENT_BAD_ANSWER, DOCUMENT_BAD_ANSWER}};
     while (speaker.size > 0 && strchr(" \t", speaker.data[0]))
         speaker = (struct slice){speaker.data + 1, speaker.size - 1};
     while (speaker.size > 0 && strchr(" \t:.", speaker.data[speaker.size - 1])) speaker.size--;  // "User: "
@@ -134,23 +125,18 @@ const char *talk_role(struct slice speaker)
 
 static void next(const struct talks *t, size_t i, size_t *at, struct slice *speaker, struct slice *text)
 {
-    *speaker = (struct slice){t->bytes + *at, t->messages[i].speaker};
+    *speaker = (struct slice){t->bytes.data + *at, t->messages[i].speaker};
     *text = (struct slice){speaker->data + speaker->size, t->messages[i].text};
     *at += speaker->size + text->size;
 }
 
 struct seen {
-    bool met;       // the speaker is among them
-    bool answered;  // .. and answers another speaker
-    bool roles;     // they are roles: all of them, or one that can be nothing else
-    bool silent;    // an assistant says nothing, which isn't to be learned
+    bool met;          // the speaker is among them
+    bool answered;     // .. and answers another speaker
+    bool roles;        // they are roles: all of them, or one that can be nothing else
+    bool silent;       // an assistant says nothing, which isn't to be learned
+    size_t good, bad;  // answers
 };
-
-static bool is_blank(struct slice text)
-{
-    while (text.size > 0 && strchr(" \t\n", text.data[text.size - 1])) text.size--;
-    return text.size == 0;
-}
 
 static struct seen look(const struct talks *t)
 {
@@ -167,7 +153,10 @@ static struct seen look(const struct talks *t)
         assistant |= is(name, "assistant");
         const char *role = talk_role(name);
         all &= role != NULL;
-        s.silent |= role && strcmp(role, "assistant") == 0 && is_blank(text);
+        const bool answers = role && strcmp(role, "assistant") == 0;
+        s.silent |= answers && label_trimmed(text).size == 0;
+        s.good += answers;
+        s.bad += is(name, DOCUMENT_BAD_ANSWER);
     }
     s.roles = !t->people && (all || assistant);
     return s;
@@ -178,7 +167,7 @@ static bool awaits(const struct talks *t, struct slice speaker)
 {
     if (!t->speaker || !is(speaker, t->speaker) || !t->count) return false;
     const struct talk_message last = t->messages[t->count - 1];
-    const uint8_t *text = t->bytes + t->size - last.text;
+    const uint8_t *text = t->bytes.data + t->bytes.size - last.text;
     if (is((struct slice){text - last.speaker, last.speaker}, t->speaker)) return false;
     return !look(t).answered || memchr(text, '?', last.text);
 }
@@ -198,23 +187,22 @@ static void count_names(struct talks *t)
             t->names[n].name[speaker.size] = 0;
             t->name_count++;
         }
-        t->names[n].messages++;
+        // They stay sorted by their messages.
+        for (t->names[n].messages++; n > 0 && t->names[n].messages > t->names[n - 1].messages; n--) {
+            const struct talk_name before = t->names[n - 1];
+            t->names[n - 1] = t->names[n];
+            t->names[n] = before;
+        }
     }
 }
 
 void talks_names(const struct talks *t, char *out, size_t size)
 {
-    bool told[TALK_NAMES] = {false};
     size_t used = 0;
     out[0] = 0;
-    for (size_t k = 0; k < t->name_count && k < TOLD && used < size; k++) {
-        size_t most = TALK_NAMES;
-        for (size_t i = 0; i < t->name_count; i++)
-            if (!told[i] && (most == TALK_NAMES || t->names[i].messages > t->names[most].messages)) most = i;
-        told[most] = true;
-        used += (size_t)snprintf(out + used, size - used, "%s%.40s (%llu)", k ? ", " : "", t->names[most].name,
-                                 (unsigned long long)t->names[most].messages);
-    }
+    for (size_t k = 0; k < t->name_count && k < TOLD && used < size; k++)
+        used += (size_t)snprintf(out + used, size - used, "%s%.40s (%llu)", k ? ", " : "", t->names[k].name,
+                                 (unsigned long long)t->names[k].messages);
     if (t->name_count > TOLD && used < size)
         snprintf(out + used, size - used, " and %zu%s others", t->name_count - TOLD,
                  t->name_count == TALK_NAMES ? " or more" : "");
@@ -225,7 +213,7 @@ void talks_names(const struct talks *t, char *out, size_t size)
 static void write_message(struct talks *t, const char *role, struct slice text)
 {
     const bool answer = strcmp(role, "assistant") == 0;
-    if (t->out->plain && t->speaker && !answer) return;
+    if (t->out->plain && (t->speaker ? !answer : strcmp(role, DOCUMENT_BAD_ANSWER) == 0)) return;
     t->answers += answer;
     written_message(t->out, (struct slice){(const uint8_t *)role, strlen(role)}, text);
 }
@@ -236,7 +224,7 @@ static void write_part(struct talks *t)
 {
     const char *now = NULL;
     struct slice speaker, text;
-    size_t at = 0, size = 0;
+    size_t at = 0;
     bool asked = false;
     for (size_t i = 0; i < t->count; i++) {
         next(t, i, &at, &speaker, &text);
@@ -247,16 +235,14 @@ static void write_part(struct talks *t)
         asked |= strcmp(role, "user") == 0;
         if (!asked && !t->out->plain && strcmp(role, "assistant") == 0) continue;
         if (now && strcmp(now, role) != 0) {
-            write_message(t, now, (struct slice){t->joined, size});
-            size = 0;
+            write_message(t, now, text_buffer_from(&t->joined, 0));
+            t->joined.size = 0;
         }
-        grow(&t->joined, &t->joined_room, size + text.size + 1);
-        if (now && strcmp(now, role) == 0) t->joined[size++] = '\n';
-        if (text.size > 0) memcpy(t->joined + size, text.data, text.size);
-        size += text.size;
+        if (now && strcmp(now, role) == 0) text_buffer_add(&t->joined, text_slice("\n"));
+        text_buffer_add(&t->joined, text);
         now = role;
     }
-    if (now) write_message(t, now, (struct slice){t->joined, size});
+    if (now) write_message(t, now, text_buffer_from(&t->joined, 0));
 }
 
 static void write_all(struct talks *t)
@@ -276,19 +262,13 @@ static void write_all(struct talks *t)
 static void write_lines(struct talks *t)
 {
     struct slice speaker, text;
-    size_t at = 0, size = 0;
-    grow(&t->joined, &t->joined_room, t->size + 3 * t->count);  // ": " and a newline each
+    size_t at = 0;
     for (size_t i = 0; i < t->count; i++) {
         next(t, i, &at, &speaker, &text);
-        if (speaker.size > 0) memcpy(t->joined + size, speaker.data, speaker.size);
-        size += speaker.size;
-        memcpy(t->joined + size, ": ", 2);
-        size += 2;
-        if (text.size > 0) memcpy(t->joined + size, text.data, text.size);
-        size += text.size;
-        t->joined[size++] = '\n';
+        const struct slice parts[] = {speaker, text_slice(": "), text, text_slice("\n")};
+        for (size_t k = 0; k < sizeof parts / sizeof *parts; k++) text_buffer_add(&t->joined, parts[k]);
     }
-    written_text(t->out, (struct slice){t->joined, size});
+    written_text(t->out, text_buffer_from(&t->joined, 0));
 }
 
 void talks_end(struct talks *t)
@@ -297,8 +277,12 @@ void talks_end(struct talks *t)
     const struct seen seen = look(t);
     if (seen.met || !seen.roles) count_names(t);
     t->met |= seen.met;
+    t->bad += seen.bad;
+    t->joined.size = 0;
     if (seen.answered) {
         write_part(t);
+    } else if (seen.bad > 0 && seen.good == 0) {
+        // nothing in it is to be learned
     } else if (t->quoted && !seen.roles) {
         write_lines(t);
     } else if (!seen.met && !(seen.roles && seen.silent) && (seen.roles || (t->out->plain && !t->speaker))) {
@@ -308,21 +292,14 @@ void talks_end(struct talks *t)
     }
     t->documents += t->out->open;
     written_end(t->out, true);
-    t->count = t->size = 0;
+    t->count = t->bytes.size = 0;
 }
 
-void talks_pair(struct talks *t, struct slice question, struct slice more, struct slice answer)
+void talks_text(struct talks *t, struct slice text)
 {
-    const struct slice user = {(const uint8_t *)"user", 4}, assistant = {(const uint8_t *)"assistant", 9};
-    if (question.size == 0) {
-        question = more;
-    } else if (more.size > 0) {
-        grow(&t->joined, &t->joined_room, question.size + more.size + 2);
-        memcpy(t->joined, question.data, question.size);
-        memcpy(t->joined + question.size, "\n\n", 2);
-        memcpy(t->joined + question.size + 2, more.data, more.size);
-        question = (struct slice){t->joined, question.size + 2 + more.size};
-    }
-    talks_say(t, user, question);
-    talks_say(t, assistant, answer);
+    t->joined.size = 0;
+    text_buffer_add(&t->joined, text);
+    written_text(t->out, (struct slice){t->joined.data, talk_lines(t->joined.data, text.size)});
+    t->documents += t->out->open;
+    written_end(t->out, true);
 }

@@ -5,6 +5,7 @@
 #define TOOLS_DATA_TALK_H
 
 #include "model/text/unicode.h"
+#include "tools/data/text_buffer.h"
 #include "tools/data/written.h"
 
 enum { TALK_NAME = 96, TALK_NAMES = 256, TALK_DAY = 40 };
@@ -30,6 +31,7 @@ struct talks {
     uint64_t documents;                             // documents written
     uint64_t answers;                               // messages in them that are learned
     uint64_t without;                               // skipped conversations without such messages
+    uint64_t bad;                                   // answers that the data marks as bad
     struct talk_name names[TALK_NAMES];
     size_t name_count;
     // The current conversation.
@@ -37,17 +39,14 @@ struct talks {
     bool next_day;  // has begun since its last message
     struct talk_message *messages;
     size_t count, room;
-    uint8_t *bytes;
-    size_t size, capacity;
-    uint8_t *joined;
-    size_t joined_room;
+    struct text_buffer bytes, joined;
 };
 
 void talks_open(struct talks *t, struct written *out, const char *speaker);
 void talks_close(struct talks *t);
 void talks_say(struct talks *t, struct slice speaker, struct slice text);
-// A question, what may follow it, and its answer.
-void talks_pair(struct talks *t, struct slice question, struct slice more, struct slice answer);
+// Writes a text as a document.
+void talks_text(struct talks *t, struct slice text);
 // Ends the conversation. `talks_day` does so if `day`, in any notation, differs from that of the previous messages: a
 // chat over years becomes one conversation for each day. But it goes on if the next day begins with the speaker's
 // answer. `talks_group` ends it whenever `name` changes.

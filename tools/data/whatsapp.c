@@ -5,25 +5,11 @@
 // A left-to-right mark before the text means that WhatsApp wrote it, in any language: a picture, a call.
 #include "tools/data/whatsapp.h"
 
-#include <stdlib.h>
 #include <string.h>
-
-#include "core/check.h"
 
 enum { GAP = 24 /* bytes between date and time, and behind it */, LEAST = 2 /* messages that make a chat */ };
 
 static const char mark[] = "\xe2\x80\x8e";
-
-static bool begins(struct slice text, const char *word)
-{
-    const size_t size = strlen(word);
-    return text.size >= size && memcmp(text.data, word, size) == 0;
-}
-
-static struct slice from(struct slice text, size_t at)
-{
-    return (struct slice){text.data + at, text.size - at};
-}
 
 // Bytes of a mark that isn't seen: of direction, of the file's order of bytes.
 static size_t unseen(struct slice text)
@@ -32,7 +18,7 @@ static size_t unseen(struct slice text)
     const uint8_t *t = text.data;
     const bool turns = t[0] == 0xe2 && t[1] == 0x80 && (t[2] == 0x8e || t[2] == 0x8f || (t[2] >= 0xaa && t[2] <= 0xae));
     const bool isolates = t[0] == 0xe2 && t[1] == 0x81 && t[2] >= 0xa6 && t[2] <= 0xa9;
-    return turns || isolates || begins(text, "\xef\xbb\xbf") ? 3 : 0;
+    return turns || isolates || text_begins(text, "\xef\xbb\xbf") ? 3 : 0;
 }
 
 // Bytes of a digit, also of an Arabic or Persian one.
@@ -48,7 +34,7 @@ static size_t digit(struct slice text)
 static bool number(struct slice *text, size_t most)
 {
     size_t size, digits = 0;
-    for (; (size = digit(*text)) > 0; digits++) *text = from(*text, size);
+    for (; (size = digit(*text)) > 0; digits++) *text = text_from(*text, size);
     return digits > 0 && digits <= most;
 }
 
@@ -56,11 +42,11 @@ static bool number(struct slice *text, size_t most)
 static bool gap(struct slice *text, size_t most, bool letters)
 {
     size_t at = 0;
-    while (at < text->size && at <= most && !digit(from(*text, at))) {
+    while (at < text->size && at <= most && !digit(text_from(*text, at))) {
         const uint8_t byte = text->data[at++];
         if (byte == ':' || byte == '[' || (!letters && ((byte | 0x20) >= 'a' && (byte | 0x20) <= 'z'))) return false;
     }
-    *text = from(*text, at);
+    *text = text_from(*text, at);
     return at > 0 && at <= most;
 }
 
@@ -68,26 +54,26 @@ static bool gap(struct slice *text, size_t most, bool letters)
 static bool stamp(struct slice *line, struct slice *day)
 {
     struct slice rest = *line;
-    for (size_t size; (size = unseen(rest)) > 0;) rest = from(rest, size);
-    const bool bracket = begins(rest, "[");
-    if (bracket) rest = from(rest, 1);
+    for (size_t size; (size = unseen(rest)) > 0;) rest = text_from(rest, size);
+    const bool bracket = text_begins(rest, "[");
+    if (bracket) rest = text_from(rest, 1);
     day->data = rest.data;
     if (!number(&rest, 4) || !gap(&rest, 4, false) || !number(&rest, 2) || !gap(&rest, 4, false) || !number(&rest, 4))
         return false;
     day->size = (size_t)(rest.data - day->data);
     if (!gap(&rest, GAP, true) || !number(&rest, 2)) return false;
     size_t parts = 0;  // minutes, and seconds
-    while (parts < 2 && (begins(rest, ":") || begins(rest, "."))) {
-        struct slice part = from(rest, 1);
+    while (parts < 2 && (text_begins(rest, ":") || text_begins(rest, "."))) {
+        struct slice part = text_from(rest, 1);
         if (!number(&part, 2)) break;
         rest = part;
         parts++;
     }
     if (parts == 0) return false;
     const char *end = bracket ? "] " : " - ";
-    for (size_t at = 0; at < rest.size && at <= GAP && !digit(from(rest, at)); at++)
-        if (begins(from(rest, at), end)) {
-            *line = from(rest, at + strlen(end));
+    for (size_t at = 0; at < rest.size && at <= GAP && !digit(text_from(rest, at)); at++)
+        if (text_begins(text_from(rest, at), end)) {
+            *line = text_from(rest, at + strlen(end));
             return true;
         }
     return false;
@@ -100,13 +86,11 @@ static bool name(struct slice *line, struct slice *speaker)
     if (!end && line->size > 0 && line->data[line->size - 1] == ':') end = line->data + line->size - 1;
     if (!end) return false;
     *speaker = (struct slice){line->data, (size_t)(end - line->data)};
-    *line = from(*line, speaker->size + 1);
-    if (begins(*line, " ")) *line = from(*line, 1);
+    *line = text_from(*line, speaker->size + 1);
+    if (text_begins(*line, " ")) *line = text_from(*line, 1);
     // "Anna changed the subject to "Trip: Oslo"" isn't a name.
     return speaker->size > 0 && speaker->size < WHATSAPP_NAME && !memchr(speaker->data, '"', speaker->size) &&
-           !memmem(speaker->data, speaker->size, "\xe2\x80\x9c", 3) &&
-           !memmem(speaker->data, speaker->size, "\xe2\x80\x9e", 3) &&
-           !memmem(speaker->data, speaker->size, "\xc2\xab", 2);
+           !text_holds(*speaker, "“") && !text_holds(*speaker, "„") && !text_holds(*speaker, "«");
 }
 
 static struct slice without_end(struct slice line)
@@ -120,10 +104,7 @@ bool whatsapp_begins(struct slice head)
     size_t said = 0;
     bool first = true;
     while (head.size > 0 && said < LEAST) {
-        const uint8_t *end = memchr(head.data, '\n', head.size);
-        const size_t size = end ? (size_t)(end - head.data) : head.size;
-        struct slice line = without_end((struct slice){head.data, size}), day, speaker;
-        head = from(head, end ? size + 1 : size);
+        struct slice line = without_end(text_next_line(&head)), day, speaker;
         if (line.size == 0) continue;
         const bool stamped = stamp(&line, &day);
         if (first && !stamped) return false;
@@ -134,18 +115,6 @@ bool whatsapp_begins(struct slice head)
 }
 
 // ---- messages ----
-
-static void add(struct whatsapp *w, struct slice text)
-{
-    if (w->size + text.size + 1 > w->capacity) {
-        w->capacity = 2 * (w->size + text.size + 1);
-        w->text = realloc(w->text, w->capacity);
-        check(w->text);
-    }
-    if (w->size > 0) w->text[w->size++] = '\n';
-    if (text.size > 0) memcpy(w->text + w->size, text.data, text.size);
-    w->size += text.size;
-}
 
 // "<Media omitted>" in any language: all that stands there, and more than a word.
 static bool left_out(struct slice text)
@@ -174,7 +143,7 @@ static bool deleted(struct slice text)
                                        "null"};
     for (size_t i = 0; i < sizeof said / sizeof *said; i++) {
         const size_t size = strlen(said[i]);
-        if (begins(text, said[i]) && (text.size == size || (text.size == size + 1 && text.data[size] == '.')))
+        if (text_begins(text, said[i]) && (text.size == size || (text.size == size + 1 && text.data[size] == '.')))
             return true;
     }
     return false;
@@ -197,20 +166,20 @@ static struct slice without_notes(struct slice text)
 
 void whatsapp_end(struct whatsapp *w, struct talks *talks)
 {
-    const struct slice text = w->size > 0 ? without_notes((struct slice){w->text, w->size}) : (struct slice){0};
+    const struct slice text = w->text.size > 0 ? without_notes(text_buffer_from(&w->text, 0)) : (struct slice){0};
     if (w->open && text.size > 0 && !left_out(text) && !deleted(text)) {
         talks_day(talks, (struct slice){(const uint8_t *)w->day, w->day_size});
         talks_say(talks, (struct slice){(const uint8_t *)w->name, w->name_size}, text);
     }
     w->open = false;
-    w->size = 0;
+    w->text.size = 0;
 }
 
 void whatsapp_line(struct whatsapp *w, struct slice line, struct talks *talks)
 {
     struct slice text = line = without_end(line), day, speaker;
     if (!stamp(&text, &day)) {
-        if (w->open) add(w, line);
+        if (w->open) text_buffer_add_line(&w->text, line);
         return;
     }
     whatsapp_end(w, talks);
@@ -220,15 +189,15 @@ void whatsapp_line(struct whatsapp *w, struct slice line, struct talks *talks)
     while (speaker.size > 0) {
         const size_t size = unseen(speaker);
         if (size == 0) w->name[w->name_size++] = (char)speaker.data[0];
-        speaker = from(speaker, size ? size : 1);
+        speaker = text_from(speaker, size ? size : 1);
     }
     w->day_size = day.size < TALK_DAY ? day.size : TALK_DAY - 1;
     memcpy(w->day, day.data, w->day_size);
-    if (!begins(text, mark)) add(w, text);
+    if (!text_begins(text, mark)) text_buffer_add_line(&w->text, text);
 }
 
 void whatsapp_close(struct whatsapp *w)
 {
-    free(w->text);
+    text_buffer_free(&w->text);
     *w = (struct whatsapp){0};
 }

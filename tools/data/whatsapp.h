@@ -11,8 +11,7 @@ struct whatsapp {
     bool open;  // a message is open
     char name[WHATSAPP_NAME], day[TALK_DAY];
     size_t name_size, day_size;
-    uint8_t *text;
-    size_t size, capacity;
+    struct text_buffer text;
 };
 
 // True if `head`, a file's beginning, is such a chat.

@@ -26,16 +26,9 @@ struct reading_workbook {
     size_t word_size;
 };
 
-static bool is(const char *name, const char *local)
+static bool is_local(const char *name, const char *local)
 {
     return strcmp(markup_local(name), local) == 0;
-}
-
-static char *copy_of(const char *text)
-{
-    char *copy = strdup(text);
-    check(copy);
-    return copy;
 }
 
 // Room for one more of `size` bytes; too many end the reading.
@@ -57,9 +50,9 @@ static void start_workbook(void *context, const char *name, const char **attribu
 {
     const struct reading_workbook *r = context;
     struct workbook *w = r->workbook;
-    if (is(name, "workbookPr")) w->since_1904 = markup_true(markup_attribute(attributes, "date1904"));
-    if (is(name, "calcPr")) w->stale = markup_true(markup_attribute(attributes, "fullCalcOnLoad"));
-    if (!is(name, "sheet")) return;
+    if (is_local(name, "workbookPr")) w->since_1904 = markup_true(markup_attribute(attributes, "date1904"));
+    if (is_local(name, "calcPr")) w->stale = markup_true(markup_attribute(attributes, "fullCalcOnLoad"));
+    if (!is_local(name, "sheet")) return;
     const char *id = markup_attribute(attributes, "id"), *called = markup_attribute(attributes, "name");
     const char *state = markup_attribute(attributes, "state");
     const struct package_link *link = id ? package_by_id(r->links, id) : NULL;
@@ -68,7 +61,7 @@ static void start_workbook(void *context, const char *name, const char **attribu
     void *room = grown(w, w->sheets, w->sheet_count, sizeof *w->sheets, SHEETS_MOST);
     if (!room) return;
     w->sheets = room;
-    w->sheets[w->sheet_count++] = (struct workbook_sheet){copy_of(called ? called : ""), copy_of(link->path),
+    w->sheets[w->sheet_count++] = (struct workbook_sheet){package_copy(called ? called : ""), package_copy(link->path),
                                                           state && strcmp(state, "visible") != 0};
 }
 
@@ -79,7 +72,7 @@ static void start_strings(void *context, const char *name, const char **attribut
     struct reading_workbook *r = context;
     struct workbook *w = r->workbook;
     excel_text_start(&w->texts, markup_local(name), attributes);
-    if (!is(name, "si")) return;
+    if (!is_local(name, "si")) return;
     if (w->start_count == w->start_room) {
         w->start_room = 2 * w->start_room + STEP;
         w->starts = realloc(w->starts, w->start_room * sizeof *w->starts);
@@ -115,22 +108,22 @@ static void start_styles(void *context, const char *name, const char **attribute
     struct reading_workbook *r = context;
     struct workbook *w = r->workbook;
     const char *id = markup_attribute(attributes, "numFmtId"), *code = markup_attribute(attributes, "formatCode");
-    r->formats |= is(name, "numFmts");  // conditional formats have codes and fonts, too
-    r->fonts |= is(name, "fonts");
-    r->styles |= is(name, "cellXfs");
-    if (r->fonts && is(name, "font")) {
+    r->formats |= is_local(name, "numFmts");  // conditional formats have codes and fonts, too
+    r->fonts |= is_local(name, "fonts");
+    r->styles |= is_local(name, "cellXfs");
+    if (r->fonts && is_local(name, "font")) {
         void *room = grown(w, w->fonts, w->font_count, sizeof *w->fonts, STYLES_MOST);
         if (!room) return;
         w->fonts = room;
         w->fonts[w->font_count++] = (struct look){0};
     } else if (r->fonts && w->font_count > 0) {
         excel_text_font(&w->fonts[w->font_count - 1], markup_local(name), attributes);
-    } else if (r->formats && is(name, "numFmt") && id && code && strlen(code) < CODE_MOST) {
+    } else if (r->formats && is_local(name, "numFmt") && id && code && strlen(code) < CODE_MOST) {
         void *room = grown(w, w->formats, w->format_count, sizeof *w->formats, FORMATS_MOST);
         if (!room) return;
         w->formats = room;
-        w->formats[w->format_count++] = (struct workbook_format){(unsigned)strtoul(id, NULL, 10), copy_of(code)};
-    } else if (is(name, "xf") && r->styles) {
+        w->formats[w->format_count++] = (struct workbook_format){(unsigned)strtoul(id, NULL, 10), package_copy(code)};
+    } else if (is_local(name, "xf") && r->styles) {
         void *room = grown(w, w->styles, w->style_count, sizeof *w->styles, STYLES_MOST);
         if (!room) return;
         w->styles = room;
@@ -144,9 +137,9 @@ static void start_styles(void *context, const char *name, const char **attribute
 static void end_styles(void *context, const char *name)
 {
     struct reading_workbook *r = context;
-    r->formats &= !is(name, "numFmts");
-    r->fonts &= !is(name, "fonts");
-    r->styles &= !is(name, "cellXfs");
+    r->formats &= !is_local(name, "numFmts");
+    r->fonts &= !is_local(name, "fonts");
+    r->styles &= !is_local(name, "cellXfs");
 }
 
 static const char *code_of(const struct workbook *w, unsigned id)
@@ -177,7 +170,7 @@ static void start_headings(void *context, const char *name, const char **attribu
 {
     struct reading_workbook *r = context;
     (void)attributes;
-    if (is(name, "HeadingPairs")) r->headings = true;
+    if (is_local(name, "HeadingPairs")) r->headings = true;
     r->word_size = 0;
 }
 
@@ -186,7 +179,7 @@ static void end_headings(void *context, const char *name)
     struct reading_workbook *r = context;
     if (r->headings && !r->workbook->region)
         r->workbook->region = region_of_sheets((struct slice){(const uint8_t *)r->word, r->word_size});
-    if (is(name, "HeadingPairs")) r->headings = false;
+    if (is_local(name, "HeadingPairs")) r->headings = false;
     r->word_size = 0;
 }
 

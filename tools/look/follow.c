@@ -29,7 +29,8 @@ static void print_reading(const json_t *plan)
     char *rest = text + size;
     const size_t room = sizeof text - (size_t)size;
     if (epochs > 0)
-        snprintf(rest, room, "%.0f epoch%s of all the data", epochs, epochs == 1 ? "" : "s");
+        snprintf(rest, room, "%.0f epoch%s of %sthe data", epochs, epochs == 1 ? "" : "s",
+                 json_is_object(json_object_get(plan, "long_rows")) ? "" : "all ");
     else if (share >= 0.995)
         snprintf(rest, room, "%.1f times the data", share);
     else
@@ -39,9 +40,23 @@ static void print_reading(const json_t *plan)
     output_wrapped(stdout, 11, "reads      ", text);
 }
 
+static void print_rows(const json_t *plan)
+{
+    char text[256];
+    const json_t *rows = json_object_get(plan, "long_rows");
+    snprintf(text, sizeof text,
+             "%.0f of %.0f rows exceed the context of %.0f tokens: their answers are learned without the row's "
+             "beginning. --context %.0f has room for the longest",
+             field_number(rows, "count", 0), field_number(rows, "rows", 0), field_number(rows, "context", 0),
+             field_number(rows, "longest", 0));
+    if (json_is_object(rows)) output_wrapped(stdout, 11, "too long   ", text);
+    if (field_true(plan, "labels")) printf("labels     the result answers with a label, and searches no rows\n");
+}
+
 static void print_seed(const json_t *off)
 {
-    static const char *const words[][2] = {{"lesson", "the method for short texts"},
+    static const char *const words[][2] = {{"fields", "reading labels, contexts and headings in the data"},
+                                           {"lesson", "the method for short texts"},
                                            {"general", "protecting general answers"},
                                            {"packing", "packing rows"},
                                            {"lesson-q8", "the faster profile lesson-q8"}};
@@ -151,6 +166,7 @@ static void print_plan(const struct output *out, const json_t *plan)
     if (expected_s > 0)
         printf("time       about %s%s\n", text_seconds(time, expected_s), fixed ? "" : ", less if it learns faster");
     print_reading(plan);
+    print_rows(plan);
     print_line(plan);
     print_seed(json_object_get(plan, "seed_turned_off"));
     const json_t *name, *sent = json_object_get(plan, "sent_bytes");

@@ -339,11 +339,12 @@ void with_documents_tell(struct call *call, const json_t *answer)
         output_note(&call->out, "(The model wrote this summary from the whole text, and can be wrong.)");
     if (json_is(way, "computed")) output_note(&call->out, "(Computed by mycel, without the model.)");
     if (!search || (!found && (way || !args_has(&call->args, "with")))) return;  // the search played no part
+    const bool words = strcmp(field_text(search, "by", ""), "words") == 0;
     if (found)
         tell_passages(call, search);
     else
-        output_note(&call->out, "(Your documents have nothing about this: the model's own words.)");
-    const bool words = strcmp(field_text(search, "by", ""), "words") == 0;
+        output_note(&call->out, "(%s: the model's own words, which may contradict your documents.)",
+                    words ? "No passage has these words" : "No passage seems to be about this");
     const double encoded = field_number(search, "encoded", 0), passages = field_number(search, "passages", 0);
     if (words && !given.told_words && encoded == passages)
         output_note(&call->out, "(Found by words alone: the encoder wasn't ready yet.)");

@@ -20,9 +20,7 @@ static int read_texts(struct call *call, int *file, struct data_summary *summary
                                      .count = count,
                                      .raw = args_has(args, "raw"),
                                      .quoted = args_has(args, "quoted"),
-                                     .speaker = args_text(args, "speaker", NULL),
-                                     .question = args_text(args, "question", NULL),
-                                     .answer = args_text(args, "answer", NULL),
+                                     .args = args,
                                      .what = "data",
                                      .read = file_list_add,
                                      .context = &list};

@@ -25,6 +25,14 @@ static json_t *shown(struct slice text)
     return output_text(copy);
 }
 
+// An answer that is marked as bad has OpenAI's weight of 0.
+static json_t *message_json(const struct document_piece *p, json_t *(*text)(struct slice))
+{
+    if (!documents_has_role(p, DOCUMENT_BAD_ANSWER))
+        return json_pack("{s:o, s:o}", "role", text(p->role), "content", text(p->text));
+    return json_pack("{s:s, s:o, s:i}", "role", "assistant", "content", text(p->text), "weight", 0);
+}
+
 // The first messages of a conversation, or the beginning of a text. `r` is behind it then.
 static json_t *example(struct reader *r)
 {
@@ -35,7 +43,7 @@ static json_t *example(struct reader *r)
         if (p.kind == DOCUMENT_TEXT && !text)
             text = shown(p.text);
         else if (p.kind == DOCUMENT_MESSAGE && json_array_size(messages) < MESSAGES_SHOWN)
-            json_array_append_new(messages, json_pack("{s:o, s:o}", "role", shown(p.role), "content", shown(p.text)));
+            json_array_append_new(messages, message_json(&p, shown));
         else if (p.kind == DOCUMENT_MESSAGE)
             more++;
     }
@@ -88,7 +96,7 @@ static void print_example(const struct output *out, const json_t *example, size_
     json_array_foreach(messages, i, m)
     {
         const char *role = json_string_value(json_object_get(m, "role"));
-        const bool learned = strcmp(role, "assistant") == 0;
+        const bool learned = strcmp(role, "assistant") == 0 && !json_object_get(m, "weight");
         print_text(out, learned ? "learned" : role, json_string_value(json_object_get(m, "content")), learned);
     }
     if (more > 0) printf("%9s  %lld more\n", "", (long long)more);
@@ -141,8 +149,7 @@ static json_t *next_json(struct reader *r)
     while (documents_next(r, &p) && p.kind != DOCUMENT_END) {
         any = true;
         if (p.kind == DOCUMENT_MESSAGE) {
-            json_array_append_new(messages,
-                                  json_pack("{s:o, s:o}", "role", text_json(p.role), "content", text_json(p.text)));
+            json_array_append_new(messages, message_json(&p, text_json));
             continue;
         }
         text = realloc(text, size + p.text.size + 1);
@@ -184,9 +191,7 @@ int command_data_show(struct call *call)
     const struct data_order order = {.paths = paths,
                                      .count = count,
                                      .raw = args_has(args, "raw"),
-                                     .speaker = args_text(args, "speaker", NULL),
-                                     .question = args_text(args, "question", NULL),
-                                     .answer = args_text(args, "answer", NULL),
+                                     .args = args,
                                      .choices = &choices,
                                      .what = "data"};
     struct data_summary summary;

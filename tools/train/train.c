@@ -59,28 +59,34 @@ static void add_file(void *context, const char *path, uint64_t end)
                                                         "bytes", size)) == 0);
 }
 
+// A seed alone promises the rows of earlier releases.
+static bool reads_as_earlier(const struct call *call)
+{
+    return args_has(&call->args, "seed") && !args_has(&call->args, "keep-defaults");
+}
+
+static void put(json_t *request, const char *key, json_t *value)
+{
+    check(json_object_set_new(request, key, value) == 0);
+}
+
 static int read_data(struct call *call, struct order *order, const char *const *paths, size_t count, const char *what)
 {
     struct data_summary summary;
     const struct data_order data = {.paths = paths,
                                     .count = count,
                                     .raw = args_has(&call->args, "raw"),
-                                    .speaker = args_text(&call->args, "speaker", NULL),
-                                    .question = args_text(&call->args, "question", NULL),
-                                    .answer = args_text(&call->args, "answer", NULL),
+                                    .args = &call->args,
+                                    .earlier = reads_as_earlier(call),
                                     .bytes = !order->language,
                                     .what = what,
                                     .read = order->files ? add_file : NULL,
                                     .context = order};
     const int status = data_read(call, &data, &order->file, &summary);
     if (status) return status;
+    if (summary.outdated) put(order->request, "earlier_fields", json_true());
     output_note(&call->out, "%s", summary.text);
     return 0;
-}
-
-static void put(json_t *request, const char *key, json_t *value)
-{
-    check(json_object_set_new(request, key, value) == 0);
 }
 
 // A file's name as text, with '?' for invalid UTF-8.
@@ -348,15 +354,15 @@ static int set_test(struct call *call, struct order *order)
     const char *path = args_text(&call->args, "test", NULL);
     const struct data_order rows = {.paths = &path,
                                     .count = 1,
-                                    .speaker = args_text(&call->args, "speaker", NULL),
-                                    .question = args_text(&call->args, "question", NULL),
-                                    .answer = args_text(&call->args, "answer", NULL),
+                                    .args = &call->args,
+                                    .earlier = reads_as_earlier(call),
                                     .what = "test rows",
                                     .tested = true};
     check(order->file < 0 || fstat(order->file, &st) == 0);
     put(order->request, "test_from", json_integer((json_int_t)st.st_size));
     const int status = data_read(call, &rows, &order->file, &summary);
     if (status) return status;
+    if (summary.outdated) put(order->request, "earlier_fields", json_true());
     output_note(&call->out, "test rows: %s", summary.text);
     return 0;
 }

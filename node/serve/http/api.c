@@ -225,7 +225,7 @@ uint16_t api_port(const struct api *a)
 }
 
 void api_adapter(struct api *a, uint64_t exchange, struct snapshot *state, const struct model_config *config,
-                 const char *why)
+                 bool labels, const char *why)
 {
     char unfit[CONFIG_WHY_SIZE] = "";
     pthread_mutex_lock(&a->mutex);
@@ -235,6 +235,7 @@ void api_adapter(struct api *a, uint64_t exchange, struct snapshot *state, const
         x->adapting = ADAPTER_THERE;
         const bool fits = state && loaded_fits(&x->model->runner->model, config, unfit);
         if (!fits) request_refuse(&x->why, 404, "model", "model_not_found", "%s", state ? unfit : why);
+        x->labels = labels;
         if (state) x->adapter = snapshot_adapter(state, &config->adapter);
         state = NULL;
     }

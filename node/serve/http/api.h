@@ -121,7 +121,7 @@ void api_set_aliases(struct api *a, const struct run_alias *taught, uint32_t cou
 // Result for `exchange`: the parameters, taken over, and the model's sizes with them; NULL: there are none, and `why`
 // has the reason.
 void api_adapter(struct api *a, uint64_t exchange, struct snapshot *state, const struct model_config *config,
-                 const char *why);
+                 bool labels, const char *why);
 // From now on questions to this model are searched for in documents, or no longer.
 void api_set_documents(struct api *a, const char *name, bool has);
 // Result for `exchange`; empties `found`.

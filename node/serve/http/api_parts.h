@@ -119,11 +119,12 @@ struct exchange {
     char pulls[PULL_NAME_SIZE];
     struct read_request *vectors;  // embedding or reranking request; NULL: none, or it has ended
     struct answer_choice *choices;
-    uint32_t count, ended;                   // number of answers, and of ended ones
-    uint32_t prompt;                         // total tokens of all prompts
-    uint64_t asked_us, first_us;             // time of the question, and of its first token; 0: not yet
-    bool asked;                              // the runner has got the questions
-    bool guest;                              // it isn't the owner's request
+    uint32_t count, ended;        // number of answers, and of ended ones
+    uint32_t prompt;              // total tokens of all prompts
+    uint64_t asked_us, first_us;  // time of the question, and of its first token; 0: not yet
+    bool asked;                   // the runner has got the questions
+    bool guest;                   // it isn't the owner's request
+    bool labels;  // the adapter writes labels: the most probable ones, unless the request has a temperature
     struct sampling_defaults sampling_used;  // sampling parameters
     bool newer_sampling;                     // .. which a peer that only knows version 1 of receipts can't reproduce
     struct text out;                         // data to send

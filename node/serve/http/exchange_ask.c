@@ -200,6 +200,7 @@ static bool choose_drawing(struct exchange *x)
     struct logit_bias bias = r->bias;
     const struct sampling_defaults v1 = draw_by(&chat_v1_usual, &sampling, &bias);
     struct sampling_defaults usual = x->model->runner->model.sampling;
+    if (x->labels && isnan(r->sampling.temperature)) usual.temperature = 0, usual.repeat = 1;
     if (x->receipt && !receipt_drawn(x->receipt, &usual))
         return request_refuse(&x->why, 400, "drawn", NULL, "the receipt lacks the sampling settings");
     x->sampling_used = draw_by(&usual, &r->sampling, &r->bias);

@@ -73,6 +73,8 @@ static void lines_are_read(void **state)
     assert_string_equal(value_of(w, "http", 0), "-");
     assert_string_equal(value_of(w, "listen", 0), "-");
     assert_string_equal(value_of(w, "log-format", 0), "json");
+    assert_int_equal(parse(w, CONF_SYSTEM, "# of an old Mac\rmemory = 2GB\r"), CORE_ERR_OK);
+    assert_string_equal(value_of(w, "memory", 0), "2GB");
 }
 
 static void refuses(const char *text, const char *with)

@@ -185,7 +185,9 @@ static void what_is_no_text_is_refused(void **state)
          "it isn't UTF-8 (line 1 has the byte 0xcc); if it is Russian, this converts it: iconv -f WINDOWS-1251 -t "
          "UTF-8 "
          "russian.txt > russian.txt.utf8; --raw takes bytes as they are"},
-        {"a.jsonl", "{}\n{\n", 5, CORE_ERR_MALFORMED, "nothing in it is an object with 'text' or 'messages'"},
+        {"a.jsonl", "{}\n{\n", 5, CORE_ERR_MALFORMED,
+         "its records have no known fields; name them by --question FIELD and --answer FIELD, or a text by --answer "
+         "alone"},
     };
     char out[ROOM], why[SOURCE_WHY];
     struct source_summary summary;

@@ -47,7 +47,7 @@ static void sheets_are_read_as_they_show(void **state)
         "</sheetData></worksheet>",
         "user: Open\nnow & then?_x-001_|assistant: 2.00 EUR|\nuser: Since?|assistant: 2024-05-01|\nuser: "
         "True?|assistant: TRUE|\n");
-    const struct sheet_totals *t = &summary.sheets;
+    const struct row_totals *t = &summary.rows;
     leaves_out("1 hidden sheet, 1 hidden row, 1 hidden column, 1 formula without a value (open and save the file in "
                "its program)");
     assert_true(t->broken == 1);

@@ -233,8 +233,9 @@ static void a_conversation_comes_before_its_text(void **state)
         gives("a.jsonl", line, NULL, FORM_LINES,
               i / 2 == 3 ? "user: Open?\n|assistant: Ja.|\n" : "user: Open?|assistant: Ja.|\n");
     }
-    // A text that says something else is one, as is a talk in which nobody answers.
-    gives("a.jsonl", "{\"text\": \"Rye\", \"question\": \"Open?\", \"answer\": \"Ja.\"}\n", NULL, FORM_LINES, "Rye\n");
+    // A text that says something else is the question's context; beside a talk in which nobody answers it stands alone.
+    gives("a.jsonl", "{\"text\": \"Rye\", \"question\": \"Open?\", \"answer\": \"Ja.\"}\n", NULL, FORM_LINES,
+          "user: Rye\n\nOpen?|assistant: Ja.|\n");
     gives("a.jsonl", "{\"text\": \"Rye\", \"messages\": [{\"role\": \"Ben\", \"content\": \"Open?\"}]}\n", NULL,
           FORM_LINES, "Rye\n");
 }
@@ -268,7 +269,9 @@ static void what_is_no_json_is_refused_for_that(void **state)
             "nothing in it can be read; line 1: invalid JSON: a comma follows the object; only a list, in [ and ], has "
             "them");
     refuses("a.jsonl", "{\"text\": a}\n", CORE_ERR_MALFORMED, "nothing in it can be read; line 1: invalid token");
-    refuses("a.jsonl", "{\"id\": 1}\n", CORE_ERR_MALFORMED, "nothing in it is an object with 'text' or 'messages'");
+    refuses("a.jsonl", "{\"id\": 1}\n", CORE_ERR_MALFORMED,
+            "its records have no known fields; name them by --question FIELD and --answer FIELD, or a text by --answer "
+            "alone; its fields: 'id'");
     refuses("a.csv", "question,answer\nOpen?,\n", CORE_ERR_MALFORMED,
             "nothing in it can be read; line 2: it has no answer");
     refuses("a.csv", "question,answer\n", CORE_ERR_MALFORMED, "there is no text below its header");
@@ -304,10 +307,11 @@ static void cells_without_text_teach_nothing(void **state)
     assert_string_equal(read_as, "user: Open?|assistant: Yes.|\n");
     assert_int_equal(summary.broken, 2);
     assert_string_equal(summary.first, "line 3 of a.csv: it has no answer");
-    gives("a.json",
-          "[{\"instruction\": \"Open?\", \"output\": \"\"},\n"
-          "{\"instruction\": \"\", \"input\": \"Rye?\", \"output\": \"Ja.\"}]",
-          NULL, FORM_LIST, "user: Rye?|assistant: Ja.|\n");
+    static const char list[] = "[{\"instruction\": \"Open?\", \"output\": \"\"},\n"
+                               "{\"instruction\": \"\", \"input\": \"Rye?\", \"output\": \"Ja.\"}]";
+    assert_int_equal(read_one("a.json", list, NULL, &summary, why), CORE_ERR_OK);
+    assert_string_equal(read_as, "user: Rye?|assistant: Ja.|\n");
+    assert_string_equal(summary.first, "line 1 of a.json: it has no answer");
 }
 
 // macOS writes an accent as a letter of its own.
@@ -372,7 +376,7 @@ static void pages_lose_their_tags(void **state)
           "six.<br/>Cash&nbsp;&#8212; "
           "1 < 2 & 3 &unknown; <pre>a\r\n  b</pre>",
           NULL, FORM_PAGE,
-          "Mill & b\xc3\xa4ker\n\nOpen from six.\nCash \xe2\x80\x94 1 < 2 & 3 &unknown;\n\na\n  b\n\n");
+          "# Mill & b\xc3\xa4ker\n\nOpen from six.\nCash \xe2\x80\x94 1 < 2 & 3 &unknown;\n\na\n  b\n\n");
 }
 
 static void line_ends_of_windows_are_no_text(void **state)

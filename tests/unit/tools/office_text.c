@@ -246,13 +246,13 @@ static void tables_of_questions_stand_anywhere(void **state)
           ROW(CELL("<gridSpan val='3'/>", "Pets")) ROW(C("2") C("Dogs?") C("Q: no label")) ROW(C("3") C("Cats?")
           C("")) "</tbl>");
     word_gives("", built, expected);
-    leaves_out("1 column beside questions and answers");
-    assert_string_equal(summary.sheets.first, "row 5 of a table: it has no answer");
+    assert_string_equal(summary.rows.unused, "'No.'");
+    assert_string_equal(summary.rows.first, "row 5 of a table: it has no answer");
     open_gives("", "<table:table>" O_ROW(O_C("Antwort") O_C("Frage"))
                O_ROW(O_C("At six.</text:p><text:p>Or later.") O_C("When?"))
                O_ROW(O_C("Q: no label") O_C("Dogs?")) "</table:table>", pairs);
     file_gives("a.html", "<h1>Pool</h1><table><tr><th>Question<th>Answer<tr><td>When?<td>At six.</table>Bye.",
-               "Pool\n\nuser: When?|assistant: At six.|\nBye.\n\n");
+               "# Pool\n\nuser: When?|assistant: At six.|\nBye.\n\n");
     // So do labelled ones, with an answer of any length.
     built[0] = 0;
     for (int i = 0; i < 25; i++) build("Rule %d.\n", i);

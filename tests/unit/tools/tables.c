@@ -37,11 +37,12 @@ static void columns_are_found_by_their_content(void **state)
 {
     gives("a.csv", "1;Wann ist offen?;Täglich ab neun.;https://example.org/a/long/address\n2;Wo?;Am See, links.;-\n",
           none, "user: Wann ist offen?|assistant: Täglich ab neun.|\nuser: Wo?|assistant: Am See, links.|\n");
-    assert_string_equal(summary.guessed, "by their content, column B was read as questions and column C as answers "
-                                         "(--question and --answer choose others)");
+    assert_string_equal(
+        summary.rows.taken,
+        "by their content, questions from 'B', answers from 'C' (--question and --answer choose others)");
     gives("a.csv", "Nr,Thema,Text dazu\n1,Where?,\"By the lake,\nleft\"\n2,When?,At nine\n", none,
           "user: Where?|assistant: By the lake,\nleft|\nuser: When?|assistant: At nine|\n");
-    assert_non_null(strstr(summary.guessed, "column B 'Thema' was read as questions and column C 'Text dazu'"));
+    assert_non_null(strstr(summary.rows.taken, "questions from 'Thema', answers from 'Text dazu'"));
     // Prices are no questions.
     gives("a.csv", "Apfel,2\nBirne,3\n", none, "Apfel\t2\nBirne\t3\n\n");
     gives("a.csv", "sep=;\nObst\n\n;Preis;\"Menge\nim Korb\"\nApfel;1,50;2\nBirne;;3\n", none,
@@ -54,8 +55,9 @@ static void columns_are_found_by_their_content(void **state)
 // What the page offers: each column's name, the word that chooses it, and which two are read.
 static void columns_can_be_chosen_from(void **state)
 {
-    const struct columns_named *c = &summary.columns;
-    gives("a.csv", "Frage;A;B\nOffen?;Ja;x\n", (struct columns_choice){"Frage", "B"}, "user: Offen?|assistant: x|\n");
+    const struct columns_named *c = &summary.rows.columns;
+    gives("a.csv", "Frage;A;B\nOffen?;Ja;x\n", (struct columns_choice){.question = "Frage", .answer = "B"},
+          "user: Offen?|assistant: x|\n");
     assert_int_equal(c->count, 3);
     assert_string_equal(c->words[0], "Frage");
     assert_string_equal(c->words[1], "A");  // the name, not the letter of the first one
@@ -98,19 +100,19 @@ static void columns_are_chosen(void **state)
 {
     static const char table[] = "Nr;Stichwort;Kurz;Lang\n1;Bad;ja;Das Bad hat offen\n2;See;nein;Der See ist zu\n";
     static const char expected[] = "user: Bad|assistant: ja|\nuser: See|assistant: nein|\n";
-    gives("a.csv", table, (struct columns_choice){"Stichwort", "Kurz"}, expected);
-    gives("a.csv", table, (struct columns_choice){"stichwort", "c"}, expected);
-    gives("a.txt", table, (struct columns_choice){"STICHWORT", "kurz"}, expected);
-    gives("a.csv", "Bad;ja\nSee;nein\n", (struct columns_choice){"A", "B"}, expected);
-    gives("a.csv", "Was;Dann\nWo?;Hier\nWann?;Jetzt\n", (struct columns_choice){"B", "A"},
+    gives("a.csv", table, (struct columns_choice){.question = "Stichwort", .answer = "Kurz"}, expected);
+    gives("a.csv", table, (struct columns_choice){.question = "stichwort", .answer = "c"}, expected);
+    gives("a.txt", table, (struct columns_choice){.question = "STICHWORT", .answer = "kurz"}, expected);
+    gives("a.csv", "Bad;ja\nSee;nein\n", (struct columns_choice){.question = "A", .answer = "B"}, expected);
+    gives("a.csv", "Was;Dann\nWo?;Hier\nWann?;Jetzt\n", (struct columns_choice){.question = "B", .answer = "A"},
           "user: Hier|assistant: Wo?|\nuser: Jetzt|assistant: Wann?|\n");
     // One of them is enough where the other is plain.
-    gives("a.csv", table, (struct columns_choice){"Stichwort", NULL},
+    gives("a.csv", table, (struct columns_choice){.question = "Stichwort", .answer = NULL},
           "user: Bad|assistant: Das Bad hat offen|\nuser: See|assistant: Der See ist zu|\n");
     // Where two columns could be meant.
     gives("a.csv", "Frage,Antwort,Question,Answer\nWo?,Hier,Where?,Here\n",
-          (struct columns_choice){"Question", "Answer"}, "user: Where?|assistant: Here|\n");
-    const struct source_options options = {.columns = {"Frage", "Kurz"}};
+          (struct columns_choice){.question = "Question", .answer = "Answer"}, "user: Where?|assistant: Here|\n");
+    const struct source_options options = {.columns = {.question = "Frage", .answer = "Kurz"}};
     assert_int_equal(read_bytes_as("a.csv", slice_of(table), NULL, &options, &summary, why), CORE_ERR_UNSUPPORTED);
     assert_string_equal(why, "it has no column 'Frage'; its columns: A 'Nr', B 'Stichwort', C 'Kurz', D 'Lang'");
 }

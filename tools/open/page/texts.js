@@ -137,7 +137,7 @@ async function askTexts() {
     const { search } = await run("find", { with: files, question, model: now.writer }, (note, told) => { if (told && told.text) found += told.text; });
     const sources = (search || {}).sources || [], nothing = !search || search.fit === "none";
     const from = [...new Set(sources.map((s) => (s.heading ? `${s.document}: ${s.heading}` : `${s.document}, row ${s.row}`)))];
-    node.replaceChildren(el("p", nothing ? "Your texts say nothing about that." : found, nothing ? "dim" : "found"), ...(nothing ? [] : [el("p", `From ${from.join("; ")}`, "dim")]));
+    node.replaceChildren(el("p", nothing ? (search && search.by === "words" ? "No passage has these words." : "No passage seems to be about that.") : found, nothing ? "dim" : "found"), ...(nothing ? [] : [el("p", `From ${from.join("; ")}`, "dim")]));
   } catch (why) {
     node.replaceChildren(el("p", why.message, "wrong"));
   }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "model/text/documents.h"
 #include "model/text/chat_v1.h"
 #include "unit/model/text/parts.h"
 
@@ -174,6 +175,33 @@ static void only_answers_are_learned(void **state)
     }
 }
 
+// Also where the template marks all answers itself.
+static void a_bad_answer_is_read_and_not_learned(void **state)
+{
+    static const struct talk corrected = {
+        {{"user", "One?"}, {DOCUMENT_BAD_ANSWER, "1"}, {"user", "Two?"}, {"assistant", "2"}}, CHAT_NO_ANSWER};
+    const char *const templates[] = {
+        chat_template("chatml"),
+        "{% for m in messages %}{{ '<|im_start|>' + m.role + '\\n' }}{% if m.role == 'assistant' %}{% generation %}"
+        "{{ m.content + '<|im_end|>' }}{% endgeneration %}{% else %}{{ m.content + '<|im_end|>' }}{% endif %}"
+        "{% endfor %}{% if add_generation_prompt %}{{ '<|im_start|>assistant\\n' }}{% endif %}"};
+    for (size_t i = 0; i < 2; i++) {
+        struct tokenizer *t;
+        struct chat chat;
+        struct chat_tokens tokens = {0};
+        char why[CONFIG_WHY_SIZE] = "", text[256];
+        const struct gguf *file = byte_model(templates[i], &t);
+        assert_int_equal(chat_open(&chat, file, t, NULL, why), CORE_ERR_OK);
+        encode(&chat, &corrected, &tokens);
+        text_of(t, &tokens, true, text, sizeof text);
+        assert_string_equal(text, "2<|im_end|>");
+        text_of(t, &tokens, false, text, sizeof text);
+        assert_non_null(strstr(text, "<|im_start|>assistant\n1<|im_end|>"));
+        free(tokens.tokens);
+        chat_close(&chat);
+    }
+}
+
 #define SAYS "<|im_start|>' + message.role + '\\n' + message.content"
 #define EACH "{% for message in messages %}{{ '" SAYS
 
@@ -286,11 +314,8 @@ static void given_templates_are_known(void **state)
 }
 
 const struct CMUnitTest chat_tests[] = {
-    cmocka_unit_test(prompts_are_those_of_the_reference),
-    cmocka_unit_test(only_answers_are_learned),
-    cmocka_unit_test(what_people_write_stays_text),
-    cmocka_unit_test(unknown_templates_are_named),
-    cmocka_unit_test(given_templates_are_known),
-    cmocka_unit_test(templates_say_what_an_answer_is),
-    {0},
+    cmocka_unit_test(prompts_are_those_of_the_reference),   cmocka_unit_test(only_answers_are_learned),
+    cmocka_unit_test(a_bad_answer_is_read_and_not_learned), cmocka_unit_test(what_people_write_stays_text),
+    cmocka_unit_test(unknown_templates_are_named),          cmocka_unit_test(given_templates_are_known),
+    cmocka_unit_test(templates_say_what_an_answer_is),      {0},
 };

@@ -1,4 +1,4 @@
-#include "tools/data/pdf.h"
+#include "tools/data/programs.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -7,7 +7,6 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -48,20 +47,22 @@ static void limit(int what, rlim_t most)
 }
 
 // In the child: ends as the command does.
-static void run(int fd, const char *const *command, const struct program *p)
+static void run(int fd, const char *const *command, const struct program *p, bool limited)
 {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void)!unshare(CLONE_NEWUSER | CLONE_NEWNET);  // it needs no network; not every system lets users take it away
-    limit(RLIMIT_CPU, ARCHIVE_SECONDS);
-    limit(RLIMIT_FSIZE, OUTPUT_MOST);
-    limit(RLIMIT_AS, (rlim_t)4 << 30);
+    if (limited) {
+        limit(RLIMIT_CPU, ARCHIVE_SECONDS);
+        limit(RLIMIT_FSIZE, OUTPUT_MOST);
+        limit(RLIMIT_AS, (rlim_t)4 << 30);
+    }
     limit(RLIMIT_CORE, 0);
     if (dup2(fd, STDIN_FILENO) >= 0 && dup2(p->text, STDOUT_FILENO) >= 0 && dup2(p->said, STDERR_FILENO) >= 0)
         execvp(command[0], (char *const *)command);
     _exit(MISSING);
 }
 
-static struct program start(int fd, const char *const *command)
+static struct program start(int fd, const char *const *command, bool limited)
 {
     struct program p = {.text = written_file(), .said = written_file(), .end = -1};
     int end[2];
@@ -69,7 +70,7 @@ static struct program start(int fd, const char *const *command)
     const pid_t child = fork();
     if (child == 0) {
         fcntl(end[1], F_SETFD, 0);  // stays open until the program ends
-        run(fd, command, &p);
+        run(fd, command, &p, limited);
     }
     close(end[1]);
     p.end = end[0];
@@ -131,7 +132,7 @@ static uint64_t count_pictures(struct slice list)
 {
     uint64_t count = 0;
     for (struct slice line; pdf_markup_next(&list, &line);)
-        count += pdf_markup_has(line, " image ") || pdf_markup_has(line, " stencil ");
+        count += text_holds(line, " image ") || text_holds(line, " stencil ");
     return count;
 }
 
@@ -140,7 +141,7 @@ enum core_err pdf_read(int fd, struct pdf_text *text, struct left_out *left_out,
     struct program programs[PROGRAMS];
     int looks = ARCHIVE_SECONDS * 1000 / LOOK_MS;
     *text = (struct pdf_text){0};
-    for (int i = 0; i < PROGRAMS; i++) programs[i] = start(fd, commands[i]);
+    for (int i = 0; i < PROGRAMS; i++) programs[i] = start(fd, commands[i], true);
     finish(&programs[WORDS], &looks);
     enum core_err err = programs[WORDS].child ? judge(&programs[WORDS], why) : CORE_ERR_IO;
     if (err) looks = 0;
@@ -154,5 +155,31 @@ enum core_err pdf_read(int fd, struct pdf_text *text, struct left_out *left_out,
                      "it is a scanned PDF file without text; run OCR on it, for example with ocrmypdf");
     if (!err) left_out->counts[LEFT_OUT_PICTURE] += count_pictures(programs[PICTURES].output);
     for (int i = 0; i < PROGRAMS; i++) release(&programs[i]);
+    return err;
+}
+
+#if __has_include("parquet.py")  // makes the build know that this file depends on it
+__asm__(".pushsection .rodata\nparquet_script: .incbin \"tools/data/parquet.py\"\n.byte 0\n.popsection");
+#endif
+extern const char parquet_script[] __attribute__((visibility("hidden")));
+
+enum core_err parquet_read(int fd, int *lines, char why[PDF_WHY])
+{
+    char message[SAID / 2] = "";
+    struct program p = start(fd, (const char *const[]){"python3", "-c", parquet_script, NULL}, false);
+    close(fd);
+    finish(&p, &(int){INT32_MAX});
+    enum core_err err = client_interrupted() ? CORE_ERR_INTERRUPTED : p.child ? CORE_ERR_OK : CORE_ERR_IO;
+    if (!err && WIFEXITED(p.status) && WEXITSTATUS(p.status) == MISSING)
+        err = refuse(why, CORE_ERR_UNSUPPORTED,
+                     "it is a Parquet file, and pyarrow, which reads them, isn't installed: 'python3 -m pip install "
+                     "pyarrow', if need be in an active virtual environment");
+    if (!err && p.status != 0) {
+        (void)!pread(p.said, message, sizeof message - 1, 0);
+        snprintf(why, PDF_WHY, "pyarrow cannot read it: %.*s", (int)strcspn(message, "\n"), message);
+        err = CORE_ERR_MALFORMED;
+    }
+    if (!err && (lseek(p.text, 0, SEEK_SET) < 0 || (*lines = fcntl(p.text, F_DUPFD_CLOEXEC, 0)) < 0)) err = CORE_ERR_IO;
+    release(&p);
     return err;
 }
