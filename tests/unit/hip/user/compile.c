@@ -85,12 +85,8 @@ static uint8_t descriptor_byte(struct slice code, size_t at)
     return 0;
 }
 
-static void gpu_images_keep_to_ieee(void **state)
+static void ptx_keeps_to_ieee(const char *ptx)
 {
-    const uint32_t some = 1u << kernel_target_find("gfx90a") | 1u << kernel_target_find("gfx11-generic");
-    build(&b, everything, 64, 1,
-          kernel_targets_of(KERNEL_NVIDIA) | (getenv("MYCEL_FULL") ? kernel_targets_of(KERNEL_AMD) : some), false);
-    const char *ptx = (const char *)b.bundle.images[0].code.data;
     require_words(ptx, ".version 6.3");
     require_words(ptx, ".entry " KERNEL_ENTRY "(");
     require_words(ptx, "mycel_kernel_param_0[272]");
@@ -99,8 +95,19 @@ static void gpu_images_keep_to_ieee(void **state)
     static const char *const loose[] = {".ftz",    ".approx", "div.full", "mad.rn.f", "add.f32",
                                         "sub.f32", "mul.f32", "add.f64",  "sub.f64",  "mul.f64"};
     for (size_t i = 0; i < sizeof loose / sizeof *loose; i++) assert_null(strstr(ptx, loose[i]));
-    for (uint32_t i = 1; i < b.bundle.image_count; i++) {
+}
+
+static void gpu_images_keep_to_ieee(void **state)
+{
+    const uint32_t some = 1u << kernel_target_find("gfx90a") | 1u << kernel_target_find("gfx11-generic");
+    build(&b, everything, 64, 1,
+          kernel_targets_of(KERNEL_NVIDIA) | (getenv("MYCEL_FULL") ? kernel_targets_of(KERNEL_AMD) : some), false);
+    for (uint32_t i = 0; i < b.bundle.image_count; i++) {
         const struct slice code = b.bundle.images[i].code;
+        if (kernel_targets[kernel_target_find(b.bundle.images[i].target)].vendor == KERNEL_NVIDIA) {
+            ptx_keeps_to_ieee((const char *)code.data);
+            continue;
+        }
         const struct slice aligned = {memcpy(malloc(code.size), code.data, code.size), code.size};
         assert_int_equal(((const Elf64_Ehdr *)(const void *)aligned.data)->e_machine, EM_AMDGPU);
         assert_int_equal(descriptor_byte(aligned, 8) | descriptor_byte(aligned, 9) << 8, sizeof(struct kernel_call));
@@ -108,7 +115,7 @@ static void gpu_images_keep_to_ieee(void **state)
         assert_int_equal(descriptor_byte(aligned, 50) & 15, 15);  // keeps subnormals
         free((void *)(uintptr_t)aligned.data);
     }
-    assert_true(b.bundle.image_count >= 3);
+    assert_true(b.bundle.image_count >= 4);
     for (size_t size = 0; size < b.request.bundle.size; size += 1 + size / 16)
         assert_int_equal(kernel_bundle_read(&b.bundle, (struct slice){b.request.bundle.data, size}),
                          CORE_ERR_MALFORMED);
