@@ -38,6 +38,10 @@ class Needs(NamedTuple):
     memory: int = 0
     gpu: bool = False
 
+    def has_processors(self) -> bool:
+        """A member gives such a call processors of its own (node/task/part_room.c)."""
+        return bool(self.cpus or self.gpu)
+
     def flags(self) -> tuple[str, ...]:
         """For `mycel task run`."""
         return (*(("--cpus", str(self.cpus)) if self.cpus else ()), *(("--memory", f"{self.memory}B") if self.memory else ()),
@@ -112,7 +116,7 @@ class Call:
 
 
 class Job:
-    """The calls of one executor or map. Only the pool's thread changes it, but for `cancelling`."""
+    """The calls of one executor or map. Only the pool's thread changes it, but for `cancelling` and `private`."""
 
     def __init__(self, trusted: Callable[[dict[str, Any]], bool], wanted: Needs, here: float, chunk: int | None, packages: tuple[str, ...],
                  in_caller: Callable[[Original, Future, str], None]) -> None:
@@ -125,6 +129,14 @@ class Job:
         self.tried: dict[str, tuple[int, float]] = {}  # of a function without a result: how many calls go into parts next, and when
         self.seconds: float | None = None  # of the latest call
         self.cancelling = False
+        self.private = ""  # names of changed settings that its calls carry (mycel/_settings.py)
+
+    def may_go_to(self, key: bytes) -> bool:
+        return not self.private or self.trusted({"peer_id": key.hex()})
+
+    def why_private(self) -> str:
+        return (f"your script has changed {self.private}, which may be a secret and goes only to members that you trust. "
+                "Pass it as an argument, or add trust=")
 
 
 def is_settled(future: Future) -> bool:

@@ -2,15 +2,18 @@
 import collections
 import concurrent.futures
 import contextlib
+import functools
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from mycel._bar import Bar
-from mycel._calls import Call, Future, Job, Needs, Original, Shared, is_settled, settle
+from mycel._calls import FUNCTIONS_KEPT, Call, Future, Job, Needs, Original, Shared, is_settled, settle
 from mycel._errors import UsageError
+from mycel._settings import Settings, names_of
 from mycel._tasks import log, truster
+from mycel._worker import SETTINGS
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
@@ -19,6 +22,22 @@ HERE_SECONDS = 1.0  # what can be done in this time needs no other machine
 NO_NEEDS = Needs()
 LARGE = 64 << 20  # bytes of a function that are worth a warning
 POST_SECONDS = 0.01  # of this thread's time, for which a map's calls are pickled before workers get them
+
+
+def _call_back(callback: Callable[[Future], object], future: Future) -> None:
+    try:
+        callback(future)
+    except BaseException as error:
+        if isinstance(error, Exception) or not threading.current_thread().name.startswith("mycel-"):
+            raise
+        log.exception("a future's callback raised %r, which can't end your program from this thread", error)
+
+
+class GuardedFuture(concurrent.futures.Future[Any]):
+    """A callback that calls sys.exit would end the pool's thread: a Future catches only an Exception."""
+
+    def add_done_callback(self, fn: Callable[[Future], object]) -> None:
+        super().add_done_callback(functools.partial(_call_back, fn))
 
 
 class Caller:
@@ -67,6 +86,8 @@ class Executor(concurrent.futures.Executor):
         self.pool = mesh._workers()
         self.job = Job(truster(mesh, trust), wanted, 0 if any(wanted) else here, chunk, packages, Caller().add)  # this machine may lack the needs
         self._functions: dict[bytes, Shared] = {}
+        self._settings: dict[frozenset[Any], Settings] = {}  # by the marks of calls
+        self._trusts_all = trust is True
         self._lock = threading.Lock()
         self._open: set[Future] = set()
         self._closed = self._warned = False
@@ -83,14 +104,14 @@ class Executor(concurrent.futures.Executor):
         """A function that follows itself is pickled once."""
         futures: list[Future] = []
         calls: list[Call] = []
-        packer, last, function, due = self.pool.packer, None, None, time.thread_time() + POST_SECONDS
+        last, function, due = None, None, time.thread_time() + POST_SECONDS
         for original in originals:
             futures.append(future := self._new_future())
             try:
                 if function is None or original[0] is not last:
                     function = None
                     last, function = original[0], self.pickle(original[0])
-                calls.append(call := packer.call(self.job, future, original, function))
+                calls.append(call := self.pack(future, original, function))
                 call.original = original if self.job.here else None
             except Exception as error:  # a call that can't be sent fails alone
                 if self.job.here:
@@ -109,12 +130,12 @@ class Executor(concurrent.futures.Executor):
         return futures
 
     def _new_future(self) -> Future:
-        future = Future()
+        future = GuardedFuture()
         with self._lock:
             if self._closed:
                 raise RuntimeError("cannot schedule new futures after shutdown")
             self._open.add(future)
-        future.add_done_callback(self._open.discard)
+        concurrent.futures.Future.add_done_callback(future, self._open.discard)
         return future
 
     def pickle(self, function: Callable[..., Any]) -> tuple[Shared | None, set[Any], str]:
@@ -123,6 +144,21 @@ class Executor(concurrent.futures.Executor):
             self._warned = True
             log.warning("the function takes %d MB of data along, to each worker: give each call only what it needs of them", len(found[0].data) >> 20)
         return found
+
+    def pack(self, future: Future, original: Original, function: tuple[Shared | None, set[Any], str]) -> Call:
+        """The call, with the settings that the script has changed."""
+        call = self.pool.packer.call(self.job, future, original, function)
+        marks = frozenset(call.marks)
+        settings = self._settings.get(marks)
+        if not settings or settings.is_outdated():
+            if len(self._settings) >= FUNCTIONS_KEPT:
+                self._settings.clear()
+            settings = self._settings[marks] = Settings(call.marks)
+        if not (values := settings.changed()):
+            return call
+        if not self._trusts_all:
+            self.job.private = names_of(values)
+        return self.pool.packer.call(self.job, future, (*original[:2], {**original[2], SETTINGS: values}), function)
 
     def submit_fold(self, op: str, first: int, calls: list[Call]) -> Future:
         """Calls of map_reduce, which one worker runs and totals (mycel/_fold.py)."""

@@ -119,25 +119,33 @@ def _of_statement(statement: ast.AST, package: str) -> Uses:
             case ast.ImportFrom():
                 uses.add_import(node.module or "", node.level, (alias.name for alias in node.names), package)
                 uses.names.update(alias.name for alias in node.names if alias.asname)
-            case ast.Name(id=name) | ast.Attribute(attr=name):
+            case ast.Name(name, ast.Load()) | ast.Attribute(attr=name) | ast.Call(ast.Name("getattr"), [_, ast.Constant(str(name)), *_]):
                 uses.names.add(name)
             case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name), args=[ast.Constant(str(module)), *_]) if name in BY_TEXT:
                 uses.modules.add(module)
     return uses
 
 
+def statements_of(path: pathlib.Path) -> list[ast.stmt]:
+    """Those of the file's top level that a worker runs."""
+    try:
+        statements = ast.parse(path.read_bytes()).body
+    except (OSError, SyntaxError, ValueError):  # the call will say so, if it imports the file
+        return []
+    found = []
+    for statement in statements:
+        if isinstance(statement, ast.If) and ast.unparse(statement.test) in NEVER:
+            statements += statement.orelse
+        else:
+            found.append(statement)
+    return found
+
+
 @functools.lru_cache(1024)
 def _of_file(path: pathlib.Path, package: str, state: tuple[int, int]) -> dict[str, Uses]:
     """By the names of its functions and classes; "" is the top level."""
     found: dict[str, Uses] = {}
-    try:
-        statements = ast.parse(path.read_bytes()).body
-    except (OSError, SyntaxError, ValueError):  # the call will say so, if it imports the file
-        return found
-    for statement in statements:
-        if isinstance(statement, ast.If) and ast.unparse(statement.test) in NEVER:
-            statements += statement.orelse
-            continue
+    for statement in statements_of(path):
         name = statement.name if isinstance(statement, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef) else ""
         found.setdefault("" if name == "__getattr__" else name, Uses()).add(_of_statement(statement, package))
     return found

@@ -13,7 +13,7 @@ import threading
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from mycel._errors import error_of
+from mycel._errors import UsageError, error_of
 
 Pointer = ctypes.c_void_p
 SIZE, INT, U32, U64 = ctypes.c_size_t, ctypes.c_int, ctypes.c_uint32, ctypes.c_uint64
@@ -85,7 +85,16 @@ def _load() -> ctypes.CDLL:
                       + "".join(f"\n  {line}" for line in tried))
 
 
-library = _load()
+class _Missing:
+    """Stands for the library on a member, where the modules of calls may import mycel."""
+
+    def __getattr__(self, name: str) -> Any:
+        if name not in _SIGNATURES:  # `declare` asks
+            raise AttributeError(name)
+        raise UsageError("a call on a member can't reach the mesh: use mycel only in the program that maps")
+
+
+library: Any = _Missing() if "MYCEL_WORKER" in os.environ else _load()
 
 
 def declare(name: str, result: Any, *arguments: Any) -> None:

@@ -218,21 +218,23 @@ class Mesh:
         `cpus`, `memory` (bytes, or a text like "4G") and `gpu` are what a call needs: only members that lend as much take part.
         A long map shows a progress bar in terminals and notebooks; `progress` turns that on or off.
         Results are numbers, texts, lists, dicts, bytes, arrays or other values without code. Objects of your own kinds could run code in
-        your process: they are opened only from this machine, and from members that you name in `trust`.
+        your process: they are opened only from this machine, and from members that you name in `trust`. Only they get variables that your
+        script has changed in your modules, such as `settings.SCALE = 10`.
         """
         here = (0 if chunk else _executor.HERE_SECONDS) if here is None else here
         executor = _executor.Executor(self, trust, _calls.needs(cpus, memory, gpu), here, chunk, _packages.named(packages))
         return _executor.run_map(executor, function, list(zip(*inputs, strict=False)), progress)
 
     def map_reduce(self, function: Callable[[Any], Any], inputs: Iterable[Any], op: str = "sum", *,
-                   cpus: int | None = None, memory: int | str | None = None, gpu: bool = False, packages: Iterable[str] = ()) -> Any:
+                   cpus: int | None = None, memory: int | str | None = None, gpu: bool = False, packages: Iterable[str] = (),
+                   trust: "bool | Iterable[str | Member]" = ()) -> Any:
         """The total of `function(x)` for all inputs, added up inside the mesh: the results themselves never come here.
 
         A result is a number, a list or an array of numbers, a Series, DataFrame or named tuple, or a dict of these by texts. Keys and labels
         are merged. `op` is "sum", "mean", "min" or "max", by element; "top:K" and "bottom:K" give the best K as a list of `(value, input)`.
         Sums are exact, as those of `math.fsum`. A call that fails raises TaskError. The rest is as for `map` with `here=0`.
         """
-        return _reduce.run(self.executor(cpus=cpus, memory=memory, gpu=gpu, packages=packages), function, list(inputs), op)
+        return _reduce.run(self.executor(trust, cpus=cpus, memory=memory, gpu=gpu, packages=packages), function, list(inputs), op)
 
     def executor(self, trust: "bool | Iterable[str | Member]" = (), *, cpus: int | None = None, memory: int | str | None = None,
                  gpu: bool = False, packages: Iterable[str] = ()) -> "_executor.Executor":

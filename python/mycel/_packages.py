@@ -99,7 +99,7 @@ def needed(*pickles: bytes, packages: Iterable[str] = ()) -> dict[str, list[path
         search.add(_imports.of_pickle(pickled))
     search.modules.update(named(packages), *map(_imports.loaded_by_texts, pickles[:2]), ["cloudpickle"])
     places: dict[str, list[pathlib.Path]] = {}
-    own: dict[str, list[pathlib.Path]] = {}
+    yours: dict[str, list[pathlib.Path]] = {}
     while new := set(filter(_is_sent, map(_top, search.modules))) - places.keys():
         for name in new:
             tops = places[name] = _locate(name)
@@ -107,10 +107,23 @@ def needed(*pickles: bytes, packages: Iterable[str] = ()) -> dict[str, list[path
                 places[name] = [*tops, *_beside(name, tops[0].parent)]
                 search.modules |= _required_by(name)
             elif tops:
-                own[name] = tops
+                yours[name] = tops
             search.modules |= _used_by(name)
-        search.follow(own)
+        search.follow(yours)
+    if "mycel" in map(_top, search.modules):  # a module of yours imports it. Its own uses are those of a caller, so they aren't followed
+        places["mycel"] = _locate("mycel")
+        places |= needed(packages=[name for name in ("joblib", "torch") if f"mycel.{name}" in search.modules and name not in places])
     return {name: tops for name, tops in sorted(places.items()) if tops}
+
+
+def own(search: _imports.Search) -> set[str]:
+    """Follows the search through your own packages alone, and returns their names."""
+    seen, found = set[str](), dict[str, list[pathlib.Path]]()
+    while new := set(filter(_is_sent, map(_top, search.modules))) - seen:
+        seen |= new
+        found |= {name: tops for name in new if (tops := _locate(name)) and not is_installed(tops[0])}
+        search.follow(found)
+    return set(found)
 
 
 # ---- what installers recorded ----

@@ -194,8 +194,9 @@ class Pool:
 
     def takes(self, worker: Worker, job: Job, now: float) -> bool:
         if worker.lender:
-            return worker.kind == job.needs and worker.edition is self._recruiter.environment and now >= job.mesh_from
-        return worker.edition == self._edition and worker.kind == job.place and (not worker.resting or now < job.mesh_from or bool(job.late))
+            fits = worker.kind == job.needs and worker.edition is self._recruiter.environment
+            return fits and now >= job.mesh_from and job.may_go_to(worker.lender.key)
+        return worker.edition == self._edition and worker.kind == job.place and not (worker.resting and _members_relieve(job, now))
 
     def has_idle(self, job: Job, now: float) -> bool:
         return any(self.takes(worker, job, now) for worker in self._idle)
@@ -423,15 +424,15 @@ class Pool:
         self._review_workers(now)
         self._parts.review(now)
         self._dispatch()
-        wanted: dict[Needs, list[Job]] = {}
+        wanted: dict[Needs | Job, list[Job]] = {}  # jobs that the same workers can serve
         for job in list(self._jobs):
             if job.here:
                 self._start_children(job, now)
             if job.queue and now >= job.mesh_from:
-                wanted.setdefault(job.needs, []).append(job)
-        for needs, jobs in wanted.items():
+                wanted.setdefault(job if job.private else job.needs, []).append(job)
+        for jobs in wanted.values():
             self._wanted_at = now
-            self._recruit(needs, jobs, now)
+            self._recruit(jobs, now)
         if not (self._jobs or self._parts.tasks or any(worker.open or not worker.ready for worker in self.workers.values())):
             self._review_at = min([worker.since + _recruiter.IDLE_SECONDS for worker in self.workers.values() if not worker.lender], default=math.inf)
 
@@ -481,7 +482,7 @@ class Pool:
     def _start_children(self, job: Job, now: float) -> None:
         """One at once, and twice as many while calls keep waiting."""
         children = [one for one in self.workers.values() if one.kind == job.place and one.edition == self._edition]
-        room = self._children_most - (self.serving if now >= job.mesh_from and not job.late else 0) - len(children)
+        room = self._children_most - (self.serving if _members_relieve(job, now) else 0) - len(children)
         if children and not (all(one.open for one in children) and now > job.since + BACKLOG_SECONDS
                              and self.backlog(job) > BACKLOG_SECONDS):
             return
@@ -496,26 +497,30 @@ class Pool:
             self._add(child)
             self._fill(child)
 
-    def _recruit(self, needs: Needs, jobs: list[Job], now: float) -> None:
-        workers = [one for one in self.workers.values() if one.kind == needs]
+    def _recruit(self, jobs: list[Job], now: float) -> None:
+        first = jobs[0]
+        workers = [one for one in self.workers.values() if one.kind == first.needs and first.may_go_to(one.lender.key)]
         ready = sum(one.ready for one in workers)
         since = max(min(job.since for job in jobs), min(job.mesh_from for job in jobs))
         urgent = not ready or not self._recruiter.environment or now > since + BACKLOG_SECONDS or sum(map(self.backlog, jobs)) > BACKLOG_SECONDS
-        for worker in self._recruiter.recruit(needs, sum(len(job.queue) for job in jobs) if urgent else 0, workers, now):
+        for worker in self._recruiter.recruit(first, sum(len(job.queue) for job in jobs) if urgent else 0, workers, now):
             self._add(worker)
-        refused = not any(one.waits for one in workers) and self._recruiter.is_answered(needs)
-        if self._recruiter.older and not any(job.queue[0].fold for job in jobs):
+        refused = not any(one.waits for one in workers) and self._recruiter.is_answered(first)
+        if self._recruiter.older and not first.private and not any(job.queue[0].fold for job in jobs):
             for job in jobs:
-                self._parts.feed(job, self._recruiter.older, None if refused else ready, bool(self._recruiter.lenders(needs)), now)
+                self._parts.feed(job, self._recruiter.older, None if refused else ready, bool(self._recruiter.lenders(job)), now)
         elif refused and now > since + TOLD_SECONDS:
-            self._explain(needs, jobs, now > since + HOPELESS_SECONDS)
+            self._explain(jobs, now > since + HOPELESS_SECONDS)
 
-    def _explain(self, needs: Needs, jobs: list[Job], long: bool) -> None:
-        lenders = [one for one in self._recruiter.lenders(needs) if one.why != "lends nothing to tasks"]
+    def _explain(self, jobs: list[Job], long: bool) -> None:
+        lenders = [one for one in self._recruiter.lenders(jobs[0]) if one.why != "lends nothing to tasks"]
         reasons = "; ".join(f"{one.name} {one.why}" for one in lenders[:5])
         text = f"no member can run the calls: {reasons}" if lenders else "no member accepts tasks; run 'mycel lend tasks' on some"
+        if jobs[0].private:
+            text = "; ".join(filter(None, [jobs[0].why_private(), reasons]))
         for job in jobs:
-            if not job.here and lenders and (all(one.broken for one in lenders) or (long and any(needs))):
+            hopeless = job.private or lenders and (all(one.broken for one in lenders) or (long and any(job.needs)))
+            if hopeless and not job.here:
                 self._fail(job, TaskError(text))
             else:
                 self._tell(f"{'the calls run on this machine alone' if job.here else 'waiting'}: {text}")
@@ -525,6 +530,11 @@ class Pool:
             _bar.erase()
             log.warning("%s", text)
         self._told = text
+
+
+def _members_relieve(job: Job, now: float) -> bool:
+    """The members' workers take the place of this machine's children."""
+    return now >= job.mesh_from and not job.late and not job.private
 
 
 def _show(worker: Worker, note: bytes) -> None:

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from mycel import _interpreter, _packages, _tasks
-from mycel._calls import Call, Needs
+from mycel._calls import Call, Job, Needs
 from mycel._channel import BOOT, EXCEEDED, EXITED, Worker, greeting
 from mycel._sources import Sources
 
@@ -101,8 +101,7 @@ class Recruiter:
         if self.latest and packages == before and not changed:
             return self.latest
         for tops in packages.values():
-            for top in tops:
-                self.sources.watch(top)
+            self.sources.watch(tops)
         with tempfile.TemporaryDirectory(prefix="mycel-packages-") as folder:
             stored = _packages.send(self._mesh, _tasks.command_line(self._mesh), packages, pathlib.Path(folder, "packages"))
             files = {f"call/{path.relative_to(folder)}": (path.read_bytes(), path.stat().st_mode & 0o777 | 0o644)
@@ -144,19 +143,21 @@ class Recruiter:
         keys = {member.key for member in warm}
         self._lenders = {name: lender for name, lender in self._lenders.items() if name[0] in keys}
 
-    def lenders(self, needs: Needs) -> list[Lender]:
-        """Those that have slots first, then the nearest."""
+    def lenders(self, job: Job) -> list[Lender]:
+        """The members that may run its calls: those that have slots first, then the nearest."""
+        needs = job.needs
         for member in self._members or ():
             if (member.key, needs) not in self._lenders:
                 self._lenders[member.key, needs] = Lender(member.key, member.name, 0 if member.is_self else member.round_trip or 0.001)
-        return sorted((lender for name, lender in self._lenders.items() if name[1] == needs), key=lambda one: (not one.slots, one.round_trip))
+        allowed = (lender for name, lender in self._lenders.items() if name[1] == needs and job.may_go_to(lender.key))
+        return sorted(allowed, key=lambda one: (not one.slots, one.round_trip))
 
-    def is_answered(self, needs: Needs) -> bool:
+    def is_answered(self, job: Job) -> bool:
         """Whether all members with warm workers have refused."""
-        return self._members is not None and all(lender.why for lender in self.lenders(needs))
+        return self._members is not None and all(lender.why for lender in self.lenders(job))
 
-    def recruit(self, needs: Needs, wanted: int, workers: list[Worker], now: float) -> list[Worker]:
-        """New workers for so many waiting calls, beside `workers`."""
+    def recruit(self, job: Job, wanted: int, workers: list[Worker], now: float) -> list[Worker]:
+        """New workers for so many waiting calls like the job's, beside `workers`."""
         if now < self._failed_at + MEMBERS_SECONDS:
             return []
         if not self._listing and now >= self._listed_at + MEMBERS_SECONDS:
@@ -170,11 +171,11 @@ class Recruiter:
         asking = ASKED_MOST - sum(not one.waits and now < one.since + COMING_SECONDS for one in workers)
         longest = PAUSES[2] if any(one.ready for one in workers) else PAUSES[1]
         new: list[Worker] = []
-        for lender in self.lenders(needs):
+        for lender in self.lenders(job):
             if now < lender.refused_at + (PAUSES[2] if lender.broken else min(lender.pause, longest)) or (not lender.slots and asking <= 0):
                 continue
             count = max(0, min(wanted - len(new), (lender.slots or 1) - sum(one.lender is lender for one in workers)))
-            new += [self._ask(lender, needs, self.environment, now) for _ in range(count)]
+            new += [self._ask(lender, job.needs, self.environment, now) for _ in range(count)]
             asking -= count and not lender.slots
         return new
 
@@ -187,7 +188,8 @@ class Recruiter:
     def _open(self, lender: Lender, needs: Needs, environment: Environment, end: socket.socket) -> None:
         python = [_interpreter.store(self._mesh, _tasks.command_line(self._mesh))] if lender.own_python else []
         words = _interpreter.command(python[0]) if python else [_interpreter.NAME]
-        self._mesh.command("worker_open", file=end.fileno(), member=lender.key.hex(), connection=self._connection, program=[*words, "-c", BOOT],
+        boot = "import os; os.environ['MYCEL_HAS_PROCESSORS'] = '1'\n" * needs.has_processors() + BOOT
+        self._mesh.command("worker_open", file=end.fileno(), member=lender.key.hex(), connection=self._connection, program=[*words, "-c", boot],
                            stored=environment.stored + python, seconds=CALL_SECONDS, idle_s=IDLE_SECONDS, **needs._asdict())
         end.close()
 

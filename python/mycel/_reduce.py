@@ -30,7 +30,10 @@ class Reduction(Task):
         self.inputs, self.ranks, self.flags = inputs, ":" in op, ("--reduce", op)
         self.worker, self.total = (*Task.worker, "value", op), Future()
         packed = executor.pickle(function)
-        super().__init__(executor.mesh, [[executor.pool.packer.call(executor.job, self.total, (function, (one,), {}), packed)] for one in inputs], self)
+        parts = [[executor.pack(self.total, (function, (one,), {}), packed)] for one in inputs]
+        if executor.job.private:  # every member can read a task's files
+            raise TaskError(f"{executor.job.why_private()}True")
+        super().__init__(executor.mesh, parts, self)
 
     def timed(self, call: Call, seconds: float, loading: float) -> None:
         """Its parts have no results of their own."""
@@ -117,7 +120,7 @@ def _by_workers(executor: Executor, function: Callable[[Any], Any], inputs: list
         nonlocal at
         batch, size = list[Call](), 0
         for one in inputs[at:at + count]:
-            batch.append(executor.pool.packer.call(executor.job, unused, (function, (one,), {}), packed))
+            batch.append(executor.pack(unused, (function, (one,), {}), packed))
             size += sum(len(data if isinstance(data, bytes) else data.data) for data in (*batch[-1].pickles, *batch[-1].buffers))
             if size > BATCH_BYTES:
                 break

@@ -44,20 +44,20 @@ class Sources:
         for path in paths:
             self._states.setdefault((path, installed), _state(path, installed))
 
-    def watch(self, top: pathlib.Path) -> None:
-        """A module's file or a package's folder, with all that goes along."""
-        if _packages.is_installed(top):
-            self._keep([str(top / "__init__.py" if (top / "__init__.py").exists() else top)], True)
+    def watch(self, tops: list[pathlib.Path]) -> None:
+        """A module's file or a package's folders, with all that goes along."""
+        if _packages.is_installed(tops[0]):
+            self._keep([str(top / "__init__.py" if (top / "__init__.py").exists() else top) for top in tops], True)
             return
-        files = [path for path in _packages.files_of([top]).values() if path.parent.name != "__pycache__"]
-        folders = {os.path.join(path.parent, "") for path in files if path != top}  # they show new files
+        files = [path for path in _packages.files_of(tops).values() if path.parent.name != "__pycache__"]
+        folders = {os.path.join(path.parent, "") for path in files if path not in tops}  # they show new files
         self._keep([*map(str, files), *folders], False)
 
     def watch_imported(self, path: str, since_ns: int) -> bool:
         """A file or folder from which a child has imported after that time. True: it has changed since, so the child may have the old one."""
         if not os.path.isfile(path):
             if os.path.isdir(path) and (not os.path.join(path, "").startswith(self._unchanging) or _packages.INSTALLED & set(path.split(os.sep))):
-                self.watch(pathlib.Path(path))
+                self.watch([pathlib.Path(path)])
             return False
         if path.startswith(self._unchanging) or _packages.INSTALLED & set(path.split(os.sep)):
             return False

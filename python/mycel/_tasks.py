@@ -119,6 +119,7 @@ class Task:
         for number, data in shared.items():
             (call / str(number)).write_bytes(data)
         (call / "id").write_bytes(os.urandom(16))  # the same command with the same files would go on with an earlier task
+        (call / "has_processors").write_text("1" * self.job.needs.has_processors())
         (call / "inputs").write_bytes(b"".join(items))
         (call / "parts").write_bytes(pickle.dumps(list(map(len, items))))
         for name in ("worker", "values", "labels"):

@@ -23,6 +23,9 @@ PIECE_MOST = (64 << 10) - HEAD.size
 # An answer: the call's number, one of the outcomes and its seconds, then (done, result, traceback) by mycel/_values.py.
 ANSWER = struct.Struct("<QBd")
 RAN, RETURNED, UNLOADABLE, UNSENDABLE = range(4)
+SETTINGS = "\0settings"  # among a call's named arguments
+# A call that has no processors of its own shares the member's with as many others as there are processors.
+THREADS = ("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS", "BLIS_NUM_THREADS", "NUMEXPR_NUM_THREADS", "NUMBA_NUM_THREADS")
 IMPORTED = 3  # a child's NOTE that names files; 1 and 2 have output
 SAID_MOST = 1 << 16  # bytes that a call prints on another machine
 
@@ -35,6 +38,11 @@ def frames(message: bytes) -> "list[bytes | memoryview]":
         piece = memoryview(message)[at:at + PIECE_MOST]
         found += HEAD.pack(len(piece), PIECE if at + PIECE_MOST < len(message) else LAST), piece
     return found
+
+
+def enter_member(has_processors: bool) -> None:
+    """Before anything is imported."""
+    os.environ.update(dict.fromkeys(() if has_processors else THREADS, "1"), MYCEL_WORKER="1")
 
 
 def packages_in(folder: str) -> str:
@@ -65,7 +73,22 @@ def load(function: Blob | None, pickles: list[Blob], buffers: list[Blob]) -> tup
     loader = pickle.Unpickler(io.BytesIO(b"".join([one.data for one in pickles])), buffers=[bytearray(one.data) for one in buffers])
     for _ in pickles:
         arguments, named = loader.load()
-    return (function.function, arguments, named) if function else (arguments[0], arguments[1:], named)
+    loaded, arguments = (function.function, arguments) if function else (arguments[0], arguments[1:])
+    return (with_settings, (named.pop(SETTINGS), loaded, *arguments), named) if SETTINGS in named else (loaded, arguments, named)
+
+
+def with_settings(values: dict[tuple[str, str], Any], function: Any, /, *arguments: Any, **named: Any) -> Any:
+    """Calls it while modules have the caller's values (mycel/_settings.py)."""
+    import importlib
+    variables = {module: vars(importlib.import_module(module)) for module, _ in values}
+    before = {(module, name): variables[module].get(name) for module, name in values}
+    try:
+        for (module, name), value in values.items():
+            variables[module][name] = value
+        return function(*arguments, **named)
+    finally:
+        for (module, name), value in before.items():
+            variables[module][name] = value
 
 
 def resolve(call: tuple[Any, ...], shared: dict[int, Blob]) -> tuple[Any, ...]:
@@ -216,6 +239,8 @@ def serve(calls: io.BufferedReader, answers: int, sources: dict[str, bytes], fil
     """The arguments after `answers` are the first message, whose answer says that the worker is up."""
     modules = {name: module_of(name, sources[name]) for name in sources if name != "worker"}
     put(files)
+    if sandboxed:
+        enter_member(bool(os.environ.get("MYCEL_HAS_PROCESSORS")))
     sys.path[:] = [*map(packages_in, path), *sys.path] if sandboxed else path
     os.register_at_fork(after_in_child=lambda: let_go(calls.fileno(), answers))
     channel = Channel(calls, answers, SAID_MOST if sandboxed else float("inf"))
@@ -308,6 +333,7 @@ def give_results(number: int) -> None:
 
 if __name__ == "__main__":
     sys.path[0:1] = map(packages_in, ["call/packages", *read("stored").decode().split()])
+    enter_member(bool(read("has_processors")))
     if "value" in sys.argv:
         give_value(int(sys.argv[1]), sys.argv[3])
     else:

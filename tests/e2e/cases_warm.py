@@ -85,6 +85,19 @@ def workers_never_run_stale_files(world: World) -> None:
 
 
 @case
+def changed_settings_go_only_to_the_trusted(world: World) -> None:
+    """`settings.SCALE = 10` reaches children and trusted members; else the call fails and names it. The module imports mycel, too."""
+    first, (second,) = lenders(world, 2)
+    run(world, first, "settings", second)
+
+
+@case
+def workers_have_one_thread_and_survive_callbacks(world: World) -> None:
+    """Workers that share a member's processors start no further BLAS threads. A callback that exits stops nothing."""
+    run(world, lenders(world, 2)[0], "threads_and_callbacks")
+
+
+@case
 def workers_follow_the_rules_of_lending(world: World) -> None:
     """Rest, a lost permission, a waiting part and a killed peer each end a worker, and so does the end of its program."""
     first, (second,) = lenders(world, 2)

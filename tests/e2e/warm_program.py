@@ -20,7 +20,8 @@ from typing import Any
 import warm_calls as calls
 
 import mycel
-from mycel import _recruiter, _reduce
+from mycel import _pool, _recruiter, _reduce
+from mycel._executor import Executor
 
 GUARD = 180
 mesh = mycel.connect()
@@ -174,6 +175,47 @@ def edits(here: str) -> None:
         assert read("heavy") == version, "an upgraded package"
 
 
+def settings(lender: str) -> None:
+    """Changed variables of your modules go to this machine's children and to trusted members, and to nobody else."""
+    _pool.TOLD_SECONDS, _reduce.FIRST_SECONDS = 0, math.inf
+    sys.path.append(os.getcwd())
+    pathlib.Path("chosen.py").write_text("SCALE = 1\nMORE = {'add': 0}\nUNREAD = ''\n")
+    pathlib.Path("work.py").write_text(
+        "import mycel, chosen\nfrom chosen import SCALE as EARLY\nSEEN = {}\nclass Mine(mycel.Error): pass\n"
+        "ROWS = [1, 2]\nlist.reverse(ROWS)\nONE = ROWS[1]\n"
+        "def apply(x):\n    SEEN[x] = 1\n    return ONE * EARLY * chosen.SCALE * x + chosen.MORE['add']\n"
+        "def nested(x): return mycel.connect()\n")
+    chosen: Any = importlib.import_module("chosen")
+    chosen.UNREAD, chosen.SCALE = "secret", 2
+    work = importlib.import_module("work")
+    chosen.SCALE, chosen.MORE["add"] = 10, 5
+    wanted = list(map(work.apply, [1, 2, 3]))
+    assert wanted == [25, 45, 65] == list(mesh.map(work.apply, [1, 2, 3], here=0.001))
+    error = error_of(mesh.executor().submit(work.apply, 1))
+    assert "TaskError: your script has changed chosen.MORE, chosen.SCALE, work.EARLY," in error, error
+    assert "worker_started" not in pathlib.Path(lender, "log").read_text(), "a member that isn't trusted was asked"
+    assert list(mesh.map(work.apply, [1, 2, 3], here=0, trust=["p2"])) == wanted
+    assert mesh.map_reduce(work.apply, [1, 2, 3], trust=True) == sum(wanted)
+    assert "chosen.SCALE" in error_of(mesh.executor().submit(work.apply, 1)), "a warm worker that isn't trusted got a setting"
+    assert _reduce.by_task(mesh.executor(True), work.apply, [1], "sum") == wanted[0]
+    with contextlib.suppress(mycel.TaskError):
+        raise AssertionError(f"a task that all can read gave {_reduce.by_task(mesh.executor(['p2']), work.apply, [1], 'sum')}")
+    chosen.SCALE, chosen.MORE["add"] = 1, 0
+    importlib.reload(work).apply(0)  # fills its cache
+    assert list(mesh.map(work.apply, [1, 2, 3], here=0)) == [1, 2, 3]
+    assert "can't reach the mesh" in error_of(mesh.executor().submit(work.nested, 0))
+
+
+def threads_and_callbacks() -> None:
+    assert mesh.executor().submit(os.getenv, "OPENBLAS_NUM_THREADS").result(GUARD) == "1"
+    assert mesh.executor(cpus=1).submit(os.getenv, "OPENBLAS_NUM_THREADS").result(GUARD) is None, "its own processors limit it"
+    future, later = Executor(mesh, here=math.inf).submit(calls.wait_for, "go"), threading.Event()
+    future.add_done_callback(lambda _: sys.exit())
+    future.add_done_callback(lambda _: later.set())
+    pathlib.Path("go").touch()
+    assert later.wait(GUARD) and mesh.executor().submit(abs, -1).result(GUARD) == 1, "a callback has stopped the pool"
+
+
 def limits(lender: str) -> None:
     _recruiter.IDLE_SECONDS = 1
     with mycel.connect() as brief:
@@ -268,7 +310,8 @@ def here() -> None:
     """No member lends itself."""
     calls.SCALE = 10
     (result, pid), = mesh.map(calls.scaled, [2])
-    assert result == 2 and pid != os.getpid(), "a call saw the caller's module"
+    assert result == 20 and pid != os.getpid(), "a child lacks the caller's setting"
+    calls.SCALE = 1
     assert list(mesh.map(calls.scaled, [2], here=0.001)) == [(2, pid)], "the child didn't stay"
     mine: list[int] = []
     assert list(mesh.map(calls.grow, [mine] * 3)) == [1, 1, 1] and not mine, "calls share their argument"
