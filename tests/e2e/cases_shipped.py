@@ -88,7 +88,7 @@ def shipped_portable_program(world: World) -> None:
     main_job(world, f"{prefix}/bin/mycel", f"PYTHONPATH={prefix}/lib/mycel/python", f"LD_LIBRARY_PATH={prefix}/lib", "python3")
     for peer in list(world.homes()):
         shutil.rmtree(peer.home)
-    job_of_wheel(world, max(glob.glob(f"{folder}/*_{platform.machine()}.whl"), key=os.path.getmtime))
+    job_of_wheel(world, max(glob.glob(f"{folder}/*-manylinux_2_28_{platform.machine()}.whl"), key=os.path.getmtime))
 
 
 @case
