@@ -85,8 +85,9 @@ enum core_err config_parse(const char *text, size_t size, struct model_config *c
     memcpy(config->name, "custom", 6);
     bool first = true;
     int line = 0;
+    const char line_end = size && memchr(text, '\n', size) ? '\n' : '\r';  // as on old Macs
     for (size_t at = text_mark(text, size); at < size;) {
-        const char *newline = memchr(text + at, '\n', size - at);
+        const char *newline = memchr(text + at, line_end, size - at);
         size_t length = newline ? (size_t)(newline - (text + at)) : size - at;
         line++;
         char copy[LINE_MAX_SIZE + 1];

@@ -40,6 +40,9 @@ static void a_model_file_starts_from_a_preset(void **state)
     assert_int_equal(config.width, 384);
     assert_false(config.tied);
     assert_true(config.norm_epsilon == 1e-6f);
+    static const char old_mac[] = "# mine\rlayers = 3\r";
+    assert_int_equal(config_parse(old_mac, sizeof old_mac - 1, &config, why), CORE_ERR_OK);
+    assert_int_equal(config.layers, 3);
 }
 
 static void a_wrong_model_file_is_explained(void **state)
