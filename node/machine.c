@@ -5,6 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "sched/allocation.h"
+
 enum core_err machine_as_owner(const char *home, bool for_good)
 {
     struct stat st;
@@ -25,4 +27,12 @@ enum core_err machine_as_root(void)
     uid_t real, effective, saved;
     if (getresuid(&real, &effective, &saved) || saved != 0 || effective == 0) return CORE_ERR_OK;
     return seteuid(0) || setegid(0) ? CORE_ERR_REFUSED : CORE_ERR_OK;
+}
+
+uint32_t machine_job_tasks(void)
+{
+    struct sched_allocation allocation;
+    struct sched_facts unused = {0};
+    sched_allocation_read(&allocation, &unused);
+    return allocation.tasks;
 }

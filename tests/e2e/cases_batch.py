@@ -82,19 +82,42 @@ def library(world: World) -> dict[str, str]:
 SUM = """
 import os, mycel
 rank, size = int(os.environ["RANK"]), int(os.environ["WORLD_SIZE"])
-print(mycel.connect().group("ranks", size).sum([10 ** rank])[0], os.environ["MASTER_ADDR"], os.environ["MASTER_PORT"])
+print(mycel.connect().group("ranks", size).sum([10 ** rank])[0], os.environ["MASTER_ADDR"], os.environ["LOCAL_WORLD_SIZE"], os.environ["MASTER_PORT"])
 """
 
 
 @case
 def batch_job_on_each_rank(world: World) -> None:
     """With --each all ranks of mpirun run the command, which finds its peer; all end with rank 0's failure."""
-    ranks = [{"OMPI_COMM_WORLD_RANK": str(k), "OMPI_COMM_WORLD_SIZE": "2", "PMIX_NAMESPACE": "77", **library(world)} for k in range(2)]
+    ranks = [{"OMPI_COMM_WORLD_RANK": str(k), "OMPI_COMM_WORLD_SIZE": "2", "PMIX_NAMESPACE": "77", **library(world),
+              "OMPI_COMM_WORLD_LOCAL_RANK": str(k), "OMPI_COMM_WORLD_LOCAL_SIZE": "2"} for k in range(2)]
+    ranks[0]["PBS_JOBID"] = "5.head"  # ranks that mpirun starts by ssh lack it
     said = ends([start(world, rank, "--each", "--", sys.executable, "-c", SUM) for rank in ranks], 0)
     equal(said[0][0], said[1][0], "the ranks' sums, and their rendezvous")
-    equal(said[0][0].split()[:2], ["11", "127.0.0.1"], "the sum")
+    equal(said[0][0].split()[:3], ["11", "127.0.0.1", "2"], "the sum, rank 0's address and the node's ranks")
     ends([start(world, rank, "--each", "--", "sh", "-c", '[ $RANK = 0 ] && exit 9; exec sleep 999') for rank in ranks], 9)
     nothing_is_left(world)
+
+
+@case
+def batch_job_tells_a_reachable_address(world: World) -> None:
+    """Rank 0 names first an address that only its own node reaches: the other rank gets the one of their link."""
+    world.need_hosts()
+    lab = ("--home", world.path("net"), "lab", "hosts")
+    world.labs_on_hosts.append(world.path("net"))
+    shared = world.run(*lab, "up", "2", "--json").good().json["hosts"][0]["address"]
+    first = f"r=$(ip route); ip addr add 172.17.0.1/32 dev eth0; ip addr del {shared}/32 dev eth0; ip addr add {shared}/32 dev eth0; ip route replace $r"
+    world.run(*lab, "exec", "1", "--", "sh", "-ec", first).good()
+    ranks = [world.start(*lab, "exec", str(k + 1), "--", "env", "-u", "MYCEL_HOME", f"TMPDIR={world.folder}", world.binary, "cluster", "run", "--each",
+                         "--rank", str(k), "--peers", "2", "--job", "j", "--no-lan", "--", "printenv", "MASTER_ADDR") for k in range(2)]
+    equal([out.strip() for out, _ in ends(ranks, 0)], ["172.17.0.1", shared], "MASTER_ADDR of the ranks")
+
+
+@case
+def batch_job_lends_all_its_processors(world: World) -> None:
+    """Without a flag."""
+    said = ends([start(world, {}, "--", world.binary, "lend", "--json")], 0)
+    equal(json.loads(said[0][0])["lend_share"], 100, "the lent share")
 
 
 @case

@@ -151,6 +151,16 @@ def bad_hosts_found_no_cluster(world: World) -> None:
     expect("cannot run ssh" in missing.out, f"without ssh: {missing.out}")
 
 
+@case
+def ssh_settings_for_logins_are_overridden(world: World) -> None:
+    """ssh refuses a command beside a RemoteCommand. Here a stand-in takes the connection, so nothing is dialled."""
+    config = world.file("config", f"RemoteCommand tmux new -A\nProxyCommand touch {world.path('dialled')}\n")
+    os.mkdir(world.path("bin"))
+    os.chmod(world.file("bin/ssh", f'#!/bin/sh\nexec {shutil.which("ssh")} -F {config} "$@"\n'), 0o755)
+    said = world.run("cluster", "up", "lab", "n1", env={"PATH": f"{world.path('bin')}:/usr/bin:/bin"}).good(1)
+    expect(os.path.exists(world.path("dialled")), f"ssh didn't connect: {said.out}")
+
+
 # systemd's two commands, as far as a user's service needs them.
 SYSTEMD = {"loginctl": """case $* in *enable-linger*) touch /tmp/linger ;; *) [ -e /tmp/linger ] && echo Linger=yes ;; esac""",
            "systemctl": """echo "$2" >> /tmp/systemctl

@@ -101,7 +101,7 @@ static const struct flag cluster_run_flags[] = {
     {"cluster", "new", "NAME", 1, 1, false, FLAGS(cluster_new_flags), "found a cluster, and write its file",           \
      "Needs no network. 'mycel up --cluster FILE' then makes any machine a member, so the file is a secret. This "     \
      "home becomes the cluster's administrator, whose peer needn't run; back it up. The file's settings begin as "     \
-     "'rest = never' and 'lend = tasks'.",                                                                             \
+     "'rest = never', 'lend = tasks' and 'lend-share = 100'.",                                                         \
      command_cluster_new},                                                                                             \
     {"cluster", "rotate", "[NAME]", 0, 1, false, FLAGS(cluster_rotate_flags), "replace a cluster's file by a new one", \
      "Afterwards older files admit nobody. The members stay, also those that are off; the command lists them. It "     \

@@ -7,6 +7,7 @@
 #include "core/bytes.h"
 #include "core/hash.h"
 #include "mesh/identity/charter.h"
+#include "node/machine.h"
 
 // mpirun comes first: inside a Slurm job, Slurm's variables describe its launcher on the node.
 static const struct launcher {
@@ -41,12 +42,16 @@ static uint32_t number_of(const char *name)
 // A job without an id of its launcher's is named by all that its ranks have in common.
 static void name_by_hash(const struct call *call, struct batch *b)
 {
-    static const char *const ids[] = {
-        "PMIX_NAMESPACE", "OMPI_MCA_ess_base_jobid", "SLURM_JOB_ID", "SLURM_RESTART_COUNT", "PBS_JOBID", "LSB_JOBID"};
+    static const char *const ids[] = {"PMIX_NAMESPACE", "OMPI_MCA_ess_base_jobid", "OMPI_MCA_orte_hnp_uri",
+                                      "SLURM_JOB_ID",   "SLURM_RESTART_COUNT",     "PBS_JOBID",
+                                      "LSB_JOBID"};
+    enum { OPEN_MPI_IDS = 3 };
+    // Ranks that Open MPI starts by ssh get only its own variables, so the scheduler's may differ between nodes.
+    const bool by_open_mpi = getenv(launchers[0].rank) && (getenv(ids[0]) || getenv(ids[1]));
+    const size_t count = by_open_mpi ? OPEN_MPI_IDS : sizeof ids / sizeof *ids;
     struct hash_state s;
     hash_begin(&s);
-    for (size_t i = 0; i < sizeof ids / sizeof *ids; i++)
-        hash_add(&s, variable(ids[i], ""), strlen(variable(ids[i], "")) + 1);
+    for (size_t i = 0; i < count; i++) hash_add(&s, variable(ids[i], ""), strlen(variable(ids[i], "")) + 1);
     for (size_t i = 0; i < call->args.rest_count; i++) hash_add(&s, call->args.rest[i], strlen(call->args.rest[i]) + 1);
     const pid_t alone = b->size == 1 ? getpid() : 0;
     hash_add(&s, &alone, sizeof alone);
@@ -95,6 +100,7 @@ int batch_read(const struct call *call, struct batch *b)
         b->rank = number_of(launchers[launcher].rank);
         b->size = number_of(launchers[launcher].size);
         b->local_rank = number_of(launchers[launcher].local_rank);
+        b->local_size = machine_job_tasks();
     }
     b->wanted = peers ? (uint32_t)peers : b->size;
     if (b->size > BATCH_RANKS_MAX || b->rank >= b->size || b->local_rank >= b->size) {

@@ -8,6 +8,7 @@ enum { BATCH_NAME_MAX = 24, BATCH_RANKS_MAX = 16384 };
 
 struct batch {
     uint32_t rank, size, local_rank;
+    uint32_t local_size;            // ranks on this node; 0: the launcher doesn't say
     uint32_t wanted;                // peers that rank 0 waits for, itself included
     char name[BATCH_NAME_MAX + 1];  // the same on all ranks: Slurm's JOB.STEP
     const char *folder;             // the submit folder, which all ranks share

@@ -136,7 +136,7 @@ int cluster_found(const struct call *call, const char *home, const char *name, s
         return refuse(call,
                       "invalid cluster name: use letters, digits and . _ -, at most 63, starting with a letter or "
                       "digit");
-    snprintf(file->settings, sizeof file->settings, "rest = never\nlend = tasks\n");
+    snprintf(file->settings, sizeof file->settings, "rest = never\nlend = tasks\nlend-share = 100\n");
     int status = cluster_file_lasts(call, &lasts_s);
     if (!status) status = cluster_file_edit(call, file);
     if (status) return status;

@@ -1,5 +1,6 @@
 #include "tools/cluster/host_list.h"
 
+#include <arpa/inet.h>
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -81,13 +82,40 @@ enum core_err host_list_add(struct host_list *list, const char *word, char error
     return x.wrong ? args_refuse(error, "invalid host '%.100s': %s", word, x.wrong) : CORE_ERR_OK;
 }
 
+static const char gaps[] = " \t\r";
+
+// Does `rest` begin with a host's attribute: Open MPI's `slots=4` or `slots = 4`, or Grid Engine's number of slots?
+static bool begins_with_attribute(const char *rest)
+{
+    const size_t size = strcspn(rest, gaps);
+    return memchr(rest, '=', size) || rest[size + strspn(rest + size, gaps)] == '=' ||
+           strspn(rest, "0123456789") == size;
+}
+
+static bool is_numeric_address(const char *word)
+{
+    uint8_t bytes[16];
+    return inet_pton(AF_INET, word, bytes) == 1 || inet_pton(AF_INET6, word, bytes) == 1;
+}
+
+static enum core_err add_line(struct host_list *list, char *line, char error[ARGS_ERROR_SIZE])
+{
+    const char *first = NULL;
+    enum core_err err = CORE_ERR_OK;
+    line[strcspn(line, "#")] = '\0';
+    while (!err && line && *(line += strspn(line, gaps))) {
+        if (first && begins_with_attribute(line)) break;
+        const char *word = strsep(&line, gaps);
+        if (!first) first = word;
+        const bool names_the_address = is_numeric_address(first) && !is_numeric_address(word);  // as in /etc/hosts
+        if (!names_the_address) err = host_list_add(list, word, error);
+    }
+    return err;
+}
+
 enum core_err host_list_add_lines(struct host_list *list, char *text, char error[ARGS_ERROR_SIZE])
 {
     enum core_err err = CORE_ERR_OK;
-    for (char *line; !err && (line = strsep(&text, "\n")) != NULL;) {
-        line += strspn(line, " \t\r");
-        line[strcspn(line, " \t\r#")] = '\0';
-        if (*line) err = host_list_add(list, line, error);
-    }
+    for (char *line; !err && (line = strsep(&text, "\n")) != NULL;) err = add_line(list, line, error);
     return err;
 }

@@ -14,7 +14,8 @@ struct host_list {
 
 // Adds the hosts of one word. CORE_ERR_USAGE with `error` filled.
 CORE_MUST_USE enum core_err host_list_add(struct host_list *list, const char *word, char error[ARGS_ERROR_SIZE]);
-// Adds the first word of each line, so MPI's host files are read, too. # begins a comment. Changes `text`.
+// Adds the hosts of each line, up to an attribute such as MPI's slots=4. Names behind a numeric address are its
+// aliases. # begins a comment. Changes `text`.
 CORE_MUST_USE enum core_err host_list_add_lines(struct host_list *list, char *text, char error[ARGS_ERROR_SIZE]);
 bool host_list_has(const struct host_list *list, const char *name);
 

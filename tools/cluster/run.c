@@ -43,6 +43,8 @@ int run_command_start(struct task_run *r, const char *host, unsigned port)
         set_number("RANK", r->job.rank, true);
         set_number("WORLD_SIZE", r->job.size, true);
         set_number("LOCAL_RANK", r->job.local_rank, true);
+        set_number("LOCAL_WORLD_SIZE", r->job.local_size ? r->job.local_size : r->job.local_rank + 1,
+                   r->job.local_size);
         set_number("MASTER_PORT", port, false);
         setenv("MASTER_ADDR", host, false);
     }
@@ -81,7 +83,22 @@ struct follower {
     enum { FIRST_ABSENT, FIRST_ALIVE, FIRST_LEFT } state;  // as last seen
     bool met, started;                                     // rank 0 has answered; this rank has begun its command
     uint64_t heard_ms;
+    char host[ADDRESS_TEXT_MAX];  // where this peer's direct link to rank 0 ends; "": it has none, or one on loopback
 };
+
+// Rank 0 can't know which of its addresses another node reaches: each node may have the same one on its docker0.
+static void note_link(struct follower *f, const json_t *peer)
+{
+    static const char mapped[] = "::ffff:";
+    const json_t *link = json_object_get(peer, "link");
+    const char *text = field_text(link, "address", "");
+    struct address a = {0};
+    if (strcmp(field_text(peer, "path", ""), "direct") != 0) return;
+    if (strncmp(text, mapped, sizeof mapped - 1) == 0) text += sizeof mapped - 1;
+    // An accepted link's address has neither a port nor brackets.
+    if (address_parse(text, &a)) snprintf(a.host, sizeof a.host, "%s", text);
+    if (address_is_literal(&a) && !address_is_loopback(&a)) snprintf(f->host, sizeof f->host, "%s", a.host);
+}
 
 // Until rank 0 has answered, a dead peer with its name may be that of an earlier job.
 static void look_for_first(const struct task_run *r, struct follower *f)
@@ -102,6 +119,7 @@ static void look_for_first(const struct task_run *r, struct follower *f)
         if (strcmp(state, "alive") != 0) continue;
         f->state = FIRST_ALIVE;
         memcpy(f->first, id, sizeof id);
+        note_link(f, peer);
     }
     json_decref(answer);
 }
@@ -165,7 +183,8 @@ static int follow(struct task_run *r, const struct stat *taken)
             if (r->over) status = (uint8_t)strtoul(reply + 4, NULL, 10);
             if (r->each && !f.started && !strncmp(reply, "start ", 6) && (port = strchr(reply + 6, ' '))) {
                 reply[port - reply] = '\0';
-                status = run_command_start(r, reply + 6, (uint16_t)strtoul(port + 1, NULL, 10));
+                look_for_first(r, &f);  // the request may have opened the link
+                status = run_command_start(r, f.host[0] ? f.host : reply + 6, (uint16_t)strtoul(port + 1, NULL, 10));
                 f.started = true;
             }
         }

@@ -139,9 +139,19 @@ int ssh_run(struct ssh *s, const char *command, struct slice input)
 // Returns errno's value.
 static int start_ssh(struct ssh *s, const char *destination, int socket)
 {
-    const char *const words[] = {
-        "ssh", "-T", "-oBatchMode=yes", "-oConnectTimeout=15", "-oServerAliveInterval=15", "--", destination,
-        "sh",  NULL};
+    // As scp does, it overrides what a configuration has for interactive logins: a command such as tmux, and tunnels.
+    const char *const words[] = {"ssh",
+                                 "-T",
+                                 "-oRemoteCommand=none",
+                                 "-oPermitLocalCommand=no",
+                                 "-oClearAllForwardings=yes",
+                                 "-oBatchMode=yes",
+                                 "-oConnectTimeout=15",
+                                 "-oServerAliveInterval=15",
+                                 "--",
+                                 destination,
+                                 "sh",
+                                 NULL};
     posix_spawn_file_actions_t actions;
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_adddup2(&actions, socket, STDIN_FILENO);

@@ -35,6 +35,11 @@ static void ranges_are_expanded(void **state)
     list.count = 0;
     assert_int_equal(host_list_add_lines(&list, lines, error), CORE_ERR_OK);
     assert_string_equal(joined(), "n1 n2 n3");
+    char several[] =
+        "oak elm\tash \r\nfir slots = 2\nyew 4 all.q@yew UNDEFINED\n10.0.0.1 box box.lab\n10.0.0.2 10.0.0.3 # lime";
+    list.count = 0;
+    assert_int_equal(host_list_add_lines(&list, several, error), CORE_ERR_OK);
+    assert_string_equal(joined(), "oak elm ash fir yew 10.0.0.1 10.0.0.2 10.0.0.3");
 }
 
 static void mistakes_are_refused(void **state)
