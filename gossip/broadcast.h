@@ -14,35 +14,25 @@
 //
 // Differences from the paper:
 //   large payloads (above GOSSIP_PUSH_MAX) are never pushed: a peer announces each at once, and the receiver pulls it
-//   from the first announcer. A peer that announced one is neither sent it nor told of it, as with gossipsub's
-//   IDONTWANT.
-//     the first who announced them. Nobody who announced one is sent it or told of it, as with gossipsub's IDONTWANT.
+//     from the first announcer. A peer that announced one is neither sent it nor told of it, as with gossipsub's
+//     IDONTWANT.
 //   prunes only while the edge to the parent, which delivered the broadcast first, is eager. While several broadcasts
-//   are in flight, only duplicates of the one with the lowest key prune: otherwise several peers would cut one cycle,
-//   each at another edge, and disconnect a subtree.
-//     broadcasts are on their way at once, only for duplicates of the one with the lowest key: otherwise several peers
-//     would cut one cycle, each at another edge, and a subtree would be off.
+//     are in flight, only duplicates of the one with the lowest key prune: otherwise several peers would cut one cycle,
+//     each at another edge, and disconnect a subtree.
 //   new neighbours are eager only while the first flood needs them; once a tree exists, they start lazy.
 //   patience: a peer waits for an announced broadcast as long as broadcasts usually take after their announcement. When
-//   a subtree is cut off, one of its peers grafts and passes the broadcast on to the others. To make that likely, each
-//   peer waits a little longer by chance, and makes no edge if later announcements of the same neighbour were followed
-//   by their broadcasts without a graft.
-//     Of a subtree that was cut off one peer grafts, the others get it through that one: each waits a little longer by
-//     chance, and makes no edge where the same neighbour's later announcements came true by themselves.
+//     a subtree is cut off, one of its peers grafts and passes the broadcast on to the others. To make that likely,
+//     each peer waits a little longer by chance, and makes no edge if later announcements of the same neighbour were
+//     followed by their broadcasts without a graft.
 //   shorter paths: a neighbour that announces several broadcasts in a row with far fewer hops than the parent's becomes
-//   eager too. (The paper's optimisation prunes the parent at once; senders in different places then undo each other's
-//   changes.) The resulting cycle is cut at its longest path.
-//     (the paper's optimisation prunes the parent at once, which senders in different places make each other undo);
-//     the resulting cycle is cut at its longest path.
+//     eager too. (The paper's optimisation prunes the parent at once; senders in different places then undo each
+//     other's changes.) The resulting cycle is cut at its longest path.
 //   a lost eager edge is replaced by a lazy one at once, before a broadcast is missed, on the side that received over
-//   it.
+//     it.
 //   repair: while there are recent broadcasts, a peer tells one neighbour after another the keys of those that the
-//   neighbour isn't known to have (CAST_RECENT), each key three times within half a minute; a new neighbour gets the
-//   keys of all stored broadcasts. Without broadcasts this costs nothing. Members' records are left out, since their
-//   digests repair them (gossip/members).
-//     known to have (CAST_RECENT), each key thrice in half a minute, and a new neighbour those of all that are kept.
-//     This costs nothing where nothing was broadcast. Members' records are left out: their digests repair them
-//     (gossip/members).
+//     neighbour isn't known to have (CAST_RECENT), each key three times within half a minute; a new neighbour gets the
+//     keys of all stored broadcasts. Without broadcasts this costs nothing. Members' records are left out, since their
+//     digests repair them (gossip/members).
 //
 // Files: broadcast.c receives and forwards, broadcast_edges.c maintains the tree, broadcast_tell.c announces to
 // neighbours, broadcast_missing.c waits for and requests missing broadcasts; broadcast_parts.h has what they share.

@@ -7,8 +7,7 @@
 //   - all present members, the first run's and its own, support that (LEVEL_TURNS): an older program trains the first
 //     run alone, and would miss every round of the others;
 //   - its maker has fewer than PEER_CONCURRENT other active runs: so a maker that starts many runs gets them done one
-//   after
-//     the other, and delays nobody else;
+//     after the other, and delays nobody else;
 //   - there is memory for the state that it keeps (peer_memory_limit_set).
 // The other runs wait, and become active in this order as soon as possible. All peers decide by the same facts, which
 // gossip spreads: the members and their programs, each run's maker and time of creation, and whether it has begun. So

@@ -4,8 +4,9 @@
 // An addend is plain, in the vector's own type, or a partial sum. Its size tells which:
 //
 //   partial sum   a head for each element, then terms by ascending element and limb. An element is its head plus its
-//   terms head          twice the element's bytes: an f32 for f16 and bf16, an f64 for f32, two f64 for f64 term u32
-//   element | u8 limb | i32 digit: the number digit 2^(32 limb - 1074)
+//                 terms
+//   head          twice the element's bytes: an f32 for f16 and bf16, an f64 for f32, two f64 for f64
+//   term          u32 element | u8 limb | i32 digit: the number digit 2^(32 limb - 1074)
 #include <math.h>
 #include <stdlib.h>
 #ifdef __SSE2__

@@ -2,8 +2,9 @@
 // and replacements. Pure.
 //
 //   ASKING    members report their free memory --all have, or ROUTE_MEMORY_WAIT_MS--> LOADING, with a path and a new
-//   session LOADING   the path's members load their layers --all are ready--> READY READY     passes go along the path
-//   one behind the other, and return in order unless one is lost
+//             session
+//   LOADING   the path's members load their layers --all are ready--> READY
+//   READY     passes go along the path one behind the other, and return in order unless one is lost
 //             a part is silent or fails --> LOADING, on another path; a pass or a text's beginning was lost --> LOADING
 //   FAILED    there are fewer members than the model has to be spread over, and the route isn't `patient`
 //

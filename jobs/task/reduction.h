@@ -8,9 +8,8 @@
 //   held      A result names its value by hash. The worker keeps the value until the part is decided; it folds it if
 //             its own result counted, and else drops it (fold.c). So the chain says what each holder has (holders.c).
 //   CUT       names a root, and the holders that take part. Each closes its fold, adds those of its children in the
-//   plan
-//             of gossip/reduce/tree.h, and offers the sum to its parent, with the set of holders in it (gather.c). A
-//             parent leaves out a child that is silent.
+//             plan of gossip/reduce/tree.h, and offers the sum to its parent, with the set of holders in it
+//             (gather.c). A parent leaves out a child that is silent.
 //   TOTAL     The root adds the previous total, and names the set. A small total stands in the decision; a large one is
 //             on the disks of the root and of one more peer, its keepers (total.c). Only now do these holders drop
 //             their closed folds. The others keep theirs for the next cut, which has another tree.

@@ -2,17 +2,19 @@
 // determines which result of a part counts.
 //
 //   state     RUNNING <-> PAUSED    by a command (jobs/run_requests.h) of the task's creator, or of a member that may
-//             command others' tasks RUNNING -> DONE       every part has a counted result, and the creator has all of
-//             them any     -> CANCELLED  by a command, as above
+//                                   command others' tasks
+//             RUNNING -> DONE       every part has a counted result, and the creator has all of them
+//             any     -> CANCELLED  by a command, as above
 //
 //   a part    open -> running on some peer -> its result is heard -> it counts
 //               ^____________|  it failed and may be retried; or its worker was lost
 //
 //   messages  a peer announces what it lends (OFFER), and selects its parts by itself (HELPS, share.c)
 //             the peer that ran parts signs their results once the mesh keeps their output, and broadcasts them until
-//             they count (RESULTS, heard.c) the voters put the results that they have heard into a value and decide it
-//             (ledger/chain) the creator announces that it has fetched all results (TAKEN); that ends the task, and all
-//             peers delete its data
+//               they count (RESULTS, heard.c)
+//             the voters put the results that they have heard into a value and decide it (ledger/chain)
+//             the creator announces that it has fetched all results (TAKEN); that ends the task, and all peers delete
+//               its data
 //
 // A reduced task adds its parts' values up inside the mesh, and a counted part may reopen there: reduction.h.
 //

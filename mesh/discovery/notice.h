@@ -6,8 +6,8 @@
 // charter's nonce can compute, as Tor blinds the keys of onion services (rend-spec-v3, appendix A):
 //
 //   factor      = SHA-512(domain, secret, id, day) mod L        secret = BLAKE2b-256(domain, charter's nonce, mesh id)
-//   public key  = factor * id, which every member computes      private = factor * the member's scalar, which it alone
-//   does
+//   public key  = factor * id, which every member computes      private = factor * the member's scalar, which only
+//                                                                 the member knows
 //
 // So members can find and read each other's notices, but can't write them for one another, nor block a member's key
 // with an unsurpassable sequence number. To everyone else, a notice is 114 bytes of noise under a random key that

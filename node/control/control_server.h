@@ -3,7 +3,7 @@
 // answers wait in a buffer of limited size, and a client that doesn't read is disconnected.
 //
 //   session   READING (the request line) -> STREAMING (binary parts, where the verb asked for them) -> ANSWERING ->
-//   closed
+//             closed
 //
 // A verb receives the session. It ends it at once, or attaches a `struct session_hooks` and continues later.
 //

@@ -27,14 +27,14 @@
 //   HOME/models/NAME      a pretrained model, by its name (node/models/models.h)
 //   HOME/serve            the served models, and the API's address (node/serve/serving.h)
 //   HOME/persons          hashes of persons' keys for the API, and who has asked how much
-//   (node/serve/http/person_keys.h) HOME/read/            prompt cache of served models, encrypted
-//   (node/inference/prompt_cache.h) HOME/held             model files cached for other members
-//   (node/models/peer_model_cache.h) HOME/general/MODEL    its answers to general questions
-//   (node/train/lesson/general_answers.h) HOME/documents/       embeddings of documents
-//   (node/documents/embedding_files.h) HOME/data/NAME.*      texts of this peer's user (node/documents/named_texts.h)
+//                         (node/serve/http/person_keys.h)
+//   HOME/read/            prompt cache of served models, encrypted (node/inference/prompt_cache.h)
+//   HOME/held             model files cached for other members (node/models/peer_model_cache.h)
+//   HOME/general/MODEL    its answers to general questions (node/train/lesson/general_answers.h)
+//   HOME/documents/       embeddings of documents (node/documents/embedding_files.h)
+//   HOME/data/NAME.*      texts of this peer's user (node/documents/named_texts.h)
 //   HOME/runs/RUN/        a run: journal, old decisions (node/home/old_decisions.h), parameters, inner states and
-//   updates
-//                         (node/models/snapshot.h), its end (node/models/finished_runs.h)
+//                         updates (node/models/snapshot.h), its end (node/models/finished_runs.h)
 //   HOME/runs/forgotten   jobs removed from this peer (node/models/removed_runs.h); counted: credits from them
 //                         (node/models/credits.h)
 //   HOME/tasks/           other members' running programs (node/task/tasks.h); emptied at the start

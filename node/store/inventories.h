@@ -12,8 +12,8 @@
 //   4. after KEEP_ABSENT_MS, restarts included, a member's wishes expire. Its inventory is deleted if it has no claims;
 //      otherwise it stays, so that other peers can't bring these wishes back;
 //   5. an ephemeral member's inventory is passed on only while the member is there. The keeper deletes it once the
-//   member
-//      is forgotten and has been absent for INVENTORIES_EPHEMERAL_MS: its objects' holders have taken over its names.
+//      member is forgotten and has been absent for INVENTORIES_EPHEMERAL_MS: its objects' holders have taken over its
+//      names.
 #ifndef NODE_STORE_INVENTORIES_H
 #define NODE_STORE_INVENTORIES_H
 
