@@ -5,6 +5,7 @@ A fence begins with the language and words that no reader sees:
     ```sh                    run on anna
     ```sh ben                run on ben (anna, ben, cleo: three hosts, each with a home of its own)
     ```sh anna gpu           with an emulated GPU
+    ```sh sandbox            the document is skipped from here on where the system allows no sandbox
     ```sh here               run on this machine itself, outside of the three hosts
     ```sh not-run: why       not run; said aloud
 
@@ -16,6 +17,7 @@ import os
 import re
 import subprocess
 
+from fresh_system import need_sandbox
 from harness import GUARD, ROOT, Failed, Skipped, case, expect, sentences, until
 
 COVERS = ("docs", "README.md")
@@ -39,8 +41,8 @@ class Block:
         self.why_not = info.split("not-run:", 1)[1].strip() if "not-run:" in info else None
         known = [w for w in words[1:] if w in MACHINES]
         self.machine = known[0] if known else "anna"
-        self.gpu, self.here = "gpu" in words[1:], "here" in words[1:]
-        self.strange = [] if self.why_not else [w for w in words[1:] if w not in MACHINES + ("gpu", "here")]
+        self.gpu, self.here, self.sandbox = (word in words[1:] for word in ("gpu", "here", "sandbox"))
+        self.strange = [] if self.why_not else [w for w in words[1:] if w not in MACHINES + ("gpu", "here", "sandbox")]
 
     def commands(self):
         """Its lines, with those joined that a backslash continues."""
@@ -83,6 +85,7 @@ class Scene:
         for name in MACHINES:
             os.makedirs(world.path(name, ".cache", "data"))
             os.makedirs(world.path(name, "run"), mode=0o700)
+            os.symlink(os.path.join(ROOT, "examples"), world.path(name, "examples"))
             for text, size in (("text.txt", 200_000), (".cache/data/plays-train.txt", 200_000),
                                (".cache/data/plays-held-out.txt", 20_000)):
                 world.file(f"{name}/{text}", sentences(size, seed=size))
@@ -104,6 +107,8 @@ class Scene:
         home = self.world.path("here" if block.here else block.machine)
         env = {"HOME": home, "XDG_RUNTIME_DIR": os.path.join(home, "run"), "NO_COLOR": "1", "MYCEL_CONF": "",
                "PATH": f"{self.world.path('bin')}:{os.environ['PATH']}"}
+        if block.sandbox:
+            need_sandbox()
         if block.gpu:
             library = os.path.join(ROOT, "zig-out", "tests", "libfakegpu.so")
             if not os.path.exists(library):

@@ -5,7 +5,7 @@ import shutil
 import signal
 import subprocess
 
-from fresh_system import with_own_programs, without_sandbox
+from fresh_system import need_sandbox, with_own_programs, without_sandbox
 from harness import GUARD, ROOT, Peer, Skipped, World, case, equal, expect, next_line, sentences
 
 COVERS = ("quickstart", "build/demo.sh", "build/tour.py", "examples/plays", "tests/fresh-root")
@@ -91,7 +91,7 @@ def tour(world: World, system: tuple[str, ...], how: str) -> None:
 @case
 def quickstart_needs_only_its_own_packages(world: World) -> None:
     """With no other programs than those of its packages, the tour runs whole, in the sandbox."""
-    without_sandbox()  # skips where there is none
+    need_sandbox()
     tour(world, with_own_programs(world), SANDBOXED)
 
 

@@ -1,6 +1,7 @@
 """Command prefixes that make this machine look like another: one with only the programs of ./quickstart's packages, or one that allows no sandbox."""
 import os
 import re
+import runpy
 import shutil
 import subprocess
 import tempfile
@@ -16,9 +17,13 @@ def said(*words: str) -> str:
     return subprocess.run(words, capture_output=True, text=True, check=False, cwd=ROOT).stdout
 
 
+def need_sandbox() -> None:
+    if not runpy.run_path(os.path.join(ROOT, "tests", "skips.py"))["has"]("sandbox"):
+        raise Skipped("NO SANDBOX HERE")
+
+
 def without_sandbox() -> tuple[str, ...]:
-    if subprocess.run([*NO_SANDBOX, "true"], capture_output=True, check=False).returncode:
-        raise Skipped("NO SANDBOX HERE, so none can be forbidden")
+    need_sandbox()  # forbidding one needs a user namespace, too
     return NO_SANDBOX
 
 
