@@ -157,7 +157,8 @@ static void on_fault(int number, siginfo_t *info, void *context)
     (void)context;
     if (number == SIGSEGV || number == SIGBUS) blame_address(caught, (uintptr_t)info->si_addr);
     if (number == SIGFPE) blame_address(caught, KERNEL_ADDRESS_DIVISION);
-    end_process(caught, KERNEL_FAULT_TRAP, "the kernel trapped, or went outside of a shared or local array", NULL);
+    end_process(caught, KERNEL_FAULT_TRAP, "the kernel trapped, or went outside of a shared, local or constant array",
+                NULL);
 }
 
 void kernel_guards_catch(const struct kernel_guards *g)

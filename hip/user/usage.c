@@ -165,8 +165,12 @@ static void analyse(struct analysis *a)
         }
         grown |= a->escaped != escaped;
     }
-    for (uint32_t k = 0; k < m->count; k++)
-        a->usage->shared |= *m->lines[k] == '@' && strstr(m->lines[k], " global ") && strstr(m->lines[k], ", align 64");
+    for (uint32_t k = 0; k < m->count; k++) {
+        const char *line = m->lines[k];
+        a->usage->shared |= *line == '@' && strstr(line, " global ") && strstr(line, ", align 64");
+        a->usage->arrays |=
+            a->usage->shared || strstr(line, " = alloca ") || (*line == '@' && strstr(line, " constant ["));
+    }
     // Only functions that are called stay declared.
     a->usage->block_y =
         ir_function(m, "declare ", "@mycel_block_y") >= 0 && ir_function(m, "declare ", "@mycel_blocks_y") < 0;

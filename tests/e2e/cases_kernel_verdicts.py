@@ -62,7 +62,7 @@ def a_kernel_has_one_result_or_one_refusal(world: World) -> None:
 
 @case
 def a_launch_that_would_be_wrong_is_refused(world: World) -> None:
-    """Missing rows of blocks, a shared array for smaller blocks, and NumPy's default type for a struct of floats. Their right twins run."""
+    """Missing rows of blocks, shared memory that is too small or unset, and NumPy's default type for a struct of floats. Their right twins run."""
     world.file("paint.hip", """__global__ void k(int *out, int height) {
         const int x = blockIdx.x * 16 + threadIdx.x, y = blockIdx.y * 16 + threadIdx.y;
         if (x < 64 && y < height) out[y * 64 + x] = 1; }""")
@@ -82,7 +82,16 @@ def a_launch_that_would_be_wrong_is_refused(world: World) -> None:
     words = ("points.hip", "--over", "128", "sum=sum:1", "--json")
     equal(here(world, *words, "--block", "64", "points=@f4.npy").good().json["results"], {"sum": [sum(range(1, 256, 2))]}, "the sum")
     expect("astype('f4')" in here(world, *words, "--block", "64", "points=@f8.npy").good(2).out, "doubles are taken for floats")
-    expect("shared or local array" in here(world, *words, "--block", "128", "points=@f4.npy").good(1).out, "the array's overflow isn't named")
+    expect("outside of a shared" in here(world, *words, "--block", "128", "points=@f4.npy").good(1).out, "the array's overflow isn't named")
+    world.file("unset.hip", """__global__ void k(int64_t *sum, bool sets) {
+        __shared__ int count;
+        if (sets && !threadIdx.x) count = 0;
+        __syncthreads();
+        atomicAdd(&count, 1);
+        __syncthreads();
+        if (!threadIdx.x) atomicAdd(sum, count); }""")
+    equal(here(world, "unset.hip", "--over", "2560", "sum=sum:1", "sets=1", "--json").good().json["results"], {"sum": [2560]}, "the count")
+    expect("earlier block" in here(world, "unset.hip", "--over", "2560", "sum=sum:1", "sets=0", "--json").good(6).out, "unset shared memory isn't named")
     world.file("wraps.hip", "__global__ void k(int64_t *sum) { const int i = blockIdx.x * blockDim.x; if (i < 5) atomicAdd(sum, 1); }")
     for over, warns in ((2**31, False), (2**31 + 1, True)):
         ran = here(world, "wraps.hip", "--block", "1024", "--over", str(over), "sum=sum:1").good()

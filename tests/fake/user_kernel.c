@@ -17,9 +17,11 @@
 
 enum { PATH_SIZE = 64 };
 
-// The sandbox hides the repository, so the translator comes along.
+// The sandbox hides the repository, so the translator comes along. The condition makes the build depend on it.
+#if __has_include("tests/fake/ptx2c.py") && __has_include("tests/fake/ptx.h")
 __asm__(".section .rodata\n.hidden translator\ntranslator:\n.incbin \"tests/fake/ptx2c.py\"\n.byte 0\n"
         ".hidden translator_header\ntranslator_header:\n.incbin \"tests/fake/ptx.h\"\n.byte 0\n.text\n");
+#endif
 extern const char translator[], translator_header[];
 
 static struct {

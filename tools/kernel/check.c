@@ -153,6 +153,7 @@ int command_kernel_check(struct call *call)
                           c.different);
         status = core_error_exit(CORE_ERR_VERIFY_FAILED);
     }
+    if (!status) status = kernel_run_try_shared(call, &c.run);
     if (!status && call->out.json) output_json(json_incref(report));
     json_decref(report);
     json_decref(c.targets);

@@ -144,7 +144,8 @@ int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks)
     for (uint32_t i = 0; i < l->count && !status; i++)
         if (files[i]) status = load_input(call, run, i, files[i]);
     if (!status) status = kernel_run_map_outs(call, run, run->blocks);
-    return status ? status : kernel_run_examine(call, run);
+    if (!status) status = kernel_run_examine(call, run);
+    return status || blocks ? status : kernel_run_try_shared(call, run);
 }
 
 void kernel_run_close(struct kernel_run *run)

@@ -48,6 +48,8 @@ double kernel_run_clock(void);  // seconds
 int kernel_run_examine(struct call *call, struct kernel_run *run);
 // Runs blocks from all over the grid, each with the buffers of its part on the mesh. May set `undivided`.
 int kernel_run_try_parts(struct call *call, struct kernel_run *run, uint64_t timeout_s);
+// Refuses a kernel that reads shared memory before it sets it. `check` does so last, after its table of devices.
+int kernel_run_try_shared(struct call *call, struct kernel_run *run);
 void kernel_run_keep_whole(struct kernel_run *run);  // sets `undivided`, after a KERNEL_FAULT_FOREIGN
 // Cuts the launch into at most `most` parts, or one if it is `undivided`. False: a part is too large.
 bool kernel_run_cut(const struct kernel_run *run, struct launcher_plan *plan, uint32_t most);

@@ -3,7 +3,8 @@
 //
 //   rows      Would a block with blockIdx.y = 1 have work? Then the grid lacks rows.
 //   inputs    Does the first block read in front of an input? In a run, the rest of that page hides it.
-//   arrays    Does the first block go outside of a shared array, as with a larger --block than it was written for?
+//   arrays    Does the first block go outside of one of its own arrays, as a larger --block makes it do?
+//   shared    Does the first block give another result when it runs again? Then it reads what an earlier block left.
 //   parts     Does a block reach beyond its part's elements of an `out`? Then the grid is one part.
 //
 // A trial of `run` that takes too long proves nothing, and only `check` reports other faults.
@@ -25,9 +26,11 @@ enum {
     GLANCE_MS = 50,  // of the processor's time
     ROW_MS = 5000,
     INPUT_HEAD = 1 << 20,  // bytes of an input that are copied to the beginning of a page
+    OUT_HEAD = 1 << 18,    // bytes of an `out` that are compared
     STATUS_IDLE = 0,
     STATUS_WORKED = 2,  // it changed a total
     STATUS_UNKNOWN = 3,
+    STATUS_DIFFERS = 4,  // when it was repeated
 };
 
 struct trial {
@@ -35,6 +38,7 @@ struct trial {
     uint32_t first, count;  // the blocks whose elements each `out` holds
     uint64_t limit_ms;
     bool moves_inputs;
+    bool repeats;
     // ---- found ----
     int status;  // one of the above, or an enum kernel_fault
     bool late;
@@ -62,12 +66,35 @@ static bool has_changed_total(const struct kernel_guards *g)
     return false;
 }
 
+static bool have_same_results(const struct kernel_guards *a, const struct kernel_guards *b)
+{
+    for (uint32_t i = 0; i < a->launch->count; i++) {
+        const uint64_t size = kernel_buffer_size(a->launch, i, a->count);
+        const bool is_long = a->launch->arguments[i].kind == KERNEL_OUT && size > OUT_HEAD;
+        if (a->memory[i] && memcmp(a->buffers[i], b->buffers[i], is_long ? OUT_HEAD : size) != 0) return false;
+    }
+    return true;
+}
+
+static void run_guarded(struct kernel_guards *g, const struct kernel_cpu *cpu, const struct trial *t, char *why)
+{
+    const struct itimerval limit = {.it_value = {(time_t)(t->limit_ms / 1000), (long)(t->limit_ms % 1000 * 1000)}};
+    struct kernel_call call = kernel_guards_begin(g, t->first, t->count);
+    call.first_block = t->block;
+    g->why = why;
+    kernel_guards_catch(g);
+    (void)signal(SIGVTALRM, SIG_DFL);
+    if (setitimer(ITIMER_VIRTUAL, &limit, NULL)) _exit(STATUS_UNKNOWN);
+    kernel_cpu_run(cpu, &call, 1, false);
+    (void)signal(SIGVTALRM, SIG_IGN);
+    kernel_guards_check(g);
+}
+
 __attribute__((noreturn)) static void run_block(const struct kernel_run *run, const struct trial *t, char *why)
 {
     const struct kernel_launch *l = &run->launch;
-    const struct itimerval limit = {.it_value = {(time_t)(t->limit_ms / 1000), (long)(t->limit_ms % 1000 * 1000)}};
     void *inputs[KERNEL_PARAMETERS_MAX] = {0};
-    struct kernel_guards g;
+    struct kernel_guards g, again;
     struct kernel_cpu cpu;
     for (uint32_t i = 0; i < l->count; i++) {
         if (l->arguments[i].kind != KERNEL_INPUT) continue;
@@ -76,15 +103,12 @@ __attribute__((noreturn)) static void run_block(const struct kernel_run *run, co
     }
     if (kernel_cpu_open(&cpu, run->bundle.images[0].code) || kernel_guards_open(&g, l, inputs, t->count))
         _exit(STATUS_UNKNOWN);
-    struct kernel_call call = kernel_guards_begin(&g, t->first, t->count);
-    call.first_block = t->block;
-    g.why = why;
-    kernel_guards_catch(&g);
-    (void)signal(SIGVTALRM, SIG_DFL);
-    if (setitimer(ITIMER_VIRTUAL, &limit, NULL)) _exit(STATUS_UNKNOWN);
-    kernel_cpu_run(&cpu, &call, 1, false);
-    (void)signal(SIGVTALRM, SIG_IGN);
-    kernel_guards_check(&g);
+    run_guarded(&g, &cpu, t, why);
+    if (t->repeats) {
+        if (kernel_guards_open(&again, l, inputs, t->count)) _exit(STATUS_UNKNOWN);
+        run_guarded(&again, &cpu, t, why);
+        if (!have_same_results(&g, &again)) _exit(STATUS_DIFFERS);
+    }
     _exit(has_changed_total(&g) ? STATUS_WORKED : STATUS_IDLE);
 }
 
@@ -142,7 +166,7 @@ static int try_second_row(struct call *call, struct kernel_run *run, uint8_t *in
     return core_error_exit(CORE_ERR_USAGE);
 }
 
-// ---- inputs, arrays and parts ----
+// ---- inputs, shared memory and parts ----
 
 static int report_trial(const struct call *call, const struct kernel_run *run, const struct trial *t)
 {
@@ -165,6 +189,22 @@ static int try_arrays(struct call *call, struct kernel_run *run)
     const struct trial t =
         try_block(run, (struct trial){.count = kernel_launch_blocks(&run->launch), .limit_ms = GLANCE_MS});
     return t.status == KERNEL_FAULT_TRAP ? report_trial(call, run, &t) : 0;
+}
+
+int kernel_run_try_shared(struct call *call, struct kernel_run *run)
+{
+    const uint32_t blocks = kernel_launch_blocks(&run->launch);
+    if (!run->request.usage.shared || blocks == 1) return 0;
+    const int status = compile_for_trials(call, run);
+    if (status || try_block(run, (struct trial){.count = blocks, .limit_ms = GLANCE_MS, .repeats = true}).status !=
+                      STATUS_DIFFERS)
+        return status;
+    output_error(
+        &call->out, core_error_name(CORE_ERR_VERIFY_FAILED),
+        "the result of kernel %s depends on what an earlier block left in shared memory: set it in every block, "
+        "and call __syncthreads() before you read it",
+        run->bundle.signature.name);
+    return core_error_exit(CORE_ERR_VERIFY_FAILED);
 }
 
 bool kernel_run_cut(const struct kernel_run *run, struct launcher_plan *plan, uint32_t most)
@@ -241,7 +281,7 @@ int kernel_run_examine(struct call *call, struct kernel_run *run)
     if (blocks > 1) find_conflict(run);
     int status = usage.block_y ? try_second_row(call, run, &run->request.block_index_y, 'y') : 0;
     if (!status && usage.block_z) status = try_second_row(call, run, &run->request.block_index_z, 'z');
-    if (!status && usage.shared) status = try_arrays(call, run);
+    if (!status && usage.arrays) status = try_arrays(call, run);
     if (!status && (has_input || has_out)) status = compile_for_trials(call, run);
     if (!status && has_input) status = try_inputs(call, run);
     return !status && has_out ? try_parts(call, run, RUN_SAMPLES, 0, 0) : status;
