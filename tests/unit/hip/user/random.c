@@ -82,17 +82,21 @@ static void write_form(struct author *a, struct place p, const char *form, int d
     }
 }
 
+// Threads leave a loop at the top of another at different times, and then exchange the outer one's condition. Clang
+// merges such loops if the outer one has no variable of its own.
+static const char *nested_loops(struct author *a)
+{
+    if (a->barriers && (!a->shuffles || pick(a, 2)))
+        return "{ unsigned $K; do { do w = w * 69069 + 1; while (w >> 30); common[t] = w; __syncthreads(); "
+               "$K = common[THREADS - 1] / 256; __syncthreads(); } while ($K % 4); x += $K; }";
+    return "{ unsigned $K; do { do w = w * 69069 + 1; while (w >> 30); $K = __shfl(w, 31) / 256; } while ($K % 4); "
+           "x += $K; }";
+}
+
 static const char *statement_of(struct author *a, struct place p)
 {
     const uint32_t choice = pick(a, 20);
-    // Threads leave a loop at the top of another at different times, and then exchange the outer one's condition.
-    if (choice == 19 && p.converged && p.depth < 4 && (a->barriers || a->shuffles))
-        return a->barriers && (!a->shuffles || pick(a, 2))
-                   ? "{ unsigned $K, left = 5; do { do z = z * 69069 + t * 2 + 1; while (z >> 30); {$T} common[t] = z; "
-                     "__syncthreads(); $K = common[THREADS - 1] / 256; __syncthreads(); } while ($K % 4 && --left); x "
-                     "+= $K; }"
-                   : "{ unsigned $K, left = 5; do { do z = z * 69069 + t * 2 + 1; while (z >> 30); {$S} "
-                     "$K = __shfl(z, 31) / 256; } while ($K % 4 && --left); x += $K; }";
+    if (choice == 19 && p.converged && p.depth < 4 && (a->barriers || a->shuffles)) return nested_loops(a);
     if (choice < 7 && p.depth < 4)
         return ONE_OF(a, "if ($C) {$S}", "if ($C) {$S} else {$S}", "if ($U & 1) {$T} else {$T}",
                       "for (unsigned $K = 0, end = $U % 4 + n / 8; $K < end; $K++) { const unsigned u = $K; $A}",
@@ -140,12 +144,13 @@ static char *write_kernel(uint64_t seed, uint32_t *x, uint32_t *y)
           "                  int64_t *least, mycel_fsum *real, mycel_hits *found)\n{\n"
           "    __shared__ unsigned common[THREADS];\n"
           "    const unsigned t = threadIdx.y * blockDim.x + threadIdx.x, i = blockIdx.x * THREADS + t, u = n / 3;\n"
-          "    unsigned x = in[i], y = i * 40503, z = n, own[4] = {};\n"
+          "    unsigned x = in[i], y = i * 40503, z = n, w = x, own[4] = {};\n"
           "    uint64_t l = 0x9e3779b97f4a7c15 * i;\n"
           "    float f = (int)x * 1e-9f, g = 1;\n"
           "    double d = (int)y * 1e-3;\n"
-          "    while (z < 40 && in[z] % 7 != t % 7) z++;  // uniform within the loop, but not behind it",
+          "    while (z < 40 && in[z] % 7 != t % 7) z++;  // uniform within the loop, but not behind it\n",
           a.to);
+    if (a.barriers || a.shuffles) write_form(&a, (struct place){.converged = true}, nested_loops(&a), 0);
     write_statements(&a, (struct place){.converged = true});
     fputs("\nend:\n    out[i] += x + 3 * y + 5 * z + own[i % 4] + l % 1000003;\n"
           "    reals[3 * i] = f, reals[3 * i + 1] = g, reals[3 * i + 2] = d;\n}\n",

@@ -1,8 +1,6 @@
 // Barriers and shuffles hold whatever the optimiser makes of the loops and branches around them.
 #include "unit/hip/user/harness.h"
 
-#include <elf.h>
-
 #define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
 
 static struct ran r;
@@ -28,38 +26,6 @@ static void an_inner_loop_ends_before_its_threads_exchange(void **state)
         for (int t = 0; t < 32; t++) assert_int_equal(((uint32_t *)r.buffers[0])[t], x);
         ran_free(&r);
     }
-}
-
-// A wave repeats a loop while any of its threads does. So the inner loop needs a backward branch of its own, with no
-// barrier in between. The encodings are those of SOPP instructions in AMD's manual of CDNA2.
-static void amds_image_keeps_the_inner_loop(void **state)
-{
-    enum { SOPP = 0xbf80, CONDITIONAL_FIRST = 4, CONDITIONAL_LAST = 9, BARRIER = 10 };
-    int barriers = 0, inner_loops = 0;
-    build(&b, by_barrier, 128, 1, 1u << kernel_target_find("gfx90a"), false);
-    const struct slice code = b.bundle.images[0].code;
-    Elf64_Ehdr head;
-    memcpy(&head, code.data, sizeof head);
-    for (size_t s = 0; s < head.e_shnum; s++) {
-        Elf64_Shdr text;
-        memcpy(&text, code.data + head.e_shoff + s * sizeof text, sizeof text);
-        for (int64_t at = 0, last_barrier = -1; text.sh_flags & SHF_EXECINSTR && 4 * at < (int64_t)text.sh_size; at++) {
-            int16_t halves[2];
-            memcpy(halves, code.data + text.sh_offset + 4 * at, sizeof halves);
-            const int operation = (uint16_t)halves[1] - SOPP;
-            if (operation == BARRIER) last_barrier = at, barriers++;
-            const bool goes_back = operation >= CONDITIONAL_FIRST && operation <= CONDITIONAL_LAST && halves[0] < 0;
-            // Only the inner loop multiplies, by v_mul_lo_u32 or v_mad_u64_u32.
-            const int64_t target = at + 1 + halves[0];
-            for (int64_t k = target; goes_back && target > last_barrier && k < at; k++) {
-                memcpy(halves, code.data + text.sh_offset + 4 * k, sizeof halves);
-                inner_loops += (uint16_t)halves[1] == 0xd285 || (uint16_t)halves[1] == 0xd1e8;
-            }
-        }
-    }
-    assert_int_equal(barriers, 2);
-    assert_int_equal(inner_loops, 1);
-    built_free(&b);
 }
 
 // In both, thread t gets 63 - t from its opposite, which reaches the barrier an iteration later or not at all.
@@ -109,7 +75,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_inner_loop_ends_before_its_threads_exchange),
-        cmocka_unit_test(amds_image_keeps_the_inner_loop),
         cmocka_unit_test(threads_that_skip_a_barrier_are_waited_for),
         cmocka_unit_test(a_warp_keeps_step_and_ended_threads_give_zero),
     };
