@@ -148,6 +148,8 @@ def _run(words: list[str], folder: str) -> dict[str, Any]:
             raise
     if "results" not in answer:
         raise ERRORS.get(answer.get("error", ""), KernelError)(answer.get("message", "mycel ended without results"))
+    for warning in answer.get("warnings", ()):
+        log.warning("%s", warning)
     return answer
 
 

@@ -94,8 +94,9 @@ def a_launch_that_would_be_wrong_is_refused(world: World) -> None:
     expect("earlier block" in here(world, "unset.hip", "--over", "2560", "sum=sum:1", "sets=0", "--json").good(6).out, "unset shared memory isn't named")
     world.file("wraps.hip", "__global__ void k(int64_t *sum) { const int i = blockIdx.x * blockDim.x; if (i < 5) atomicAdd(sum, 1); }")
     for over, warns in ((2**31, False), (2**31 + 1, True)):
-        ran = here(world, "wraps.hip", "--block", "1024", "--over", str(over), "sum=sum:1").good()
-        equal("wraps from block 2097152" in " ".join(ran.err.split()), warns, f"a warning at {over} threads")
+        ran = here(world, "wraps.hip", "--block", "1024", "--over", str(over), "sum=sum:1", "--json").good()
+        for text in (" ".join(ran.err.split()), str(ran.json.get("warnings"))):
+            equal("wraps from block 2097152" in text, warns, f"a warning at {over} threads")
 
 
 @case

@@ -157,6 +157,7 @@ void kernel_run_close(struct kernel_run *run)
     free((void *)(uintptr_t)run->totals.data);
     json_decref(run->devices);
     json_decref(run->more);
+    json_decref(run->warnings);
 }
 
 // ---- progress and results ----
@@ -299,6 +300,7 @@ static void print_results(const struct call *call, const struct kernel_run *run,
     }
     json_t *object = json_pack("{s:i,s:s,s:I,s:s,s:f,s:O?}", "schema", 1, "kernel", run->bundle.signature.name, "over",
                                (json_int_t)run->launch.over, "hash", hex, "seconds", seconds, "devices", run->devices);
+    if (run->warnings) json_object_set(object, "warnings", run->warnings);
     if (run->more) json_object_update(object, run->more);
     putchar('{');
     json_dumpf(object, stdout, JSON_COMPACT | JSON_EMBED | JSON_REAL_PRECISION(6));

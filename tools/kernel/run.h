@@ -18,6 +18,7 @@ struct kernel_run {
     uint32_t room;                    // blocks whose elements each `out` holds
     char undivided[KERNEL_WHY_SIZE];  // why the grid must be one part, or ""
     bool serial;                      // and on CPUs its blocks must run on one core, where atomics are plain changes
+    json_t *warnings;                 // texts for --json, or NULL
     // ---- filled by whoever runs it, with each `out` ----
     struct slice totals;  // the merged aggregate (hip/user/results.h); malloc'd
     json_t *devices;      // see kernel_run_add_device

@@ -10,6 +10,7 @@
 // A trial of `run` that takes too long proves nothing, and only `check` reports other faults.
 #include <errno.h>
 #include <signal.h>
+#include <stdarg.h>
 #include <string.h>
 #include <sys/time.h>
 #include <sys/wait.h>
@@ -44,6 +45,20 @@ struct trial {
     bool late;
     char why[KERNEL_WHY_SIZE];
 };
+
+// Python's launches are quiet, so the results have it, too.
+__attribute__((format(printf, 3, 4))) static void warn(const struct call *call, struct kernel_run *run,
+                                                       const char *format, ...)
+{
+    char text[KERNEL_WHY_SIZE];
+    va_list list;
+    va_start(list, format);
+    vsnprintf(text, sizeof text, format, list);
+    va_end(list);
+    output_note(&call->out, "warning: %s.", text);
+    if (!run->warnings) run->warnings = json_array();
+    json_array_append_new(run->warnings, json_string(text));
+}
 
 // ---- one block ----
 
@@ -155,8 +170,8 @@ static int try_second_row(struct call *call, struct kernel_run *run, uint8_t *in
     const uint32_t last = kernel_launch_blocks(&run->launch) - 1;
     const bool leaves_elements = second == KERNEL_FAULT_FOREIGN && !run->request.usage.grid_x;
     if (!leaves_elements && !(has_work && last && status_without_out(run, last) == STATUS_IDLE)) {
-        output_note(&call->out, "warning: %s reads blockIdx.%c, which is 0 in all blocks: a grid has one dimension.",
-                    run->bundle.signature.name, axis);
+        warn(call, run, "%s reads blockIdx.%c, which is 0 in all blocks: a grid has one dimension",
+             run->bundle.signature.name, axis);
         return 0;
     }
     output_error(&call->out, "USAGE",
@@ -274,10 +289,8 @@ int kernel_run_examine(struct call *call, struct kernel_run *run)
         has_out |= run->launch.arguments[i].kind == KERNEL_OUT;
     }
     if (blocks * usage.signed_scale > UINT64_C(1) << 31)
-        output_note(
-            &call->out,
-            "warning: %s has an index of type int, which wraps from block %llu on: use int64_t and mycel_index().",
-            run->bundle.signature.name, (1ull << 31) / usage.signed_scale);
+        warn(call, run, "%s has an index of type int, which wraps from block %llu on: use int64_t and mycel_index()",
+             run->bundle.signature.name, (1ull << 31) / usage.signed_scale);
     if (blocks > 1) find_conflict(run);
     int status = usage.block_y ? try_second_row(call, run, &run->request.block_index_y, 'y') : 0;
     if (!status && usage.block_z) status = try_second_row(call, run, &run->request.block_index_z, 'z');
