@@ -22,6 +22,7 @@
 #include "core/bytes.h"
 
 enum { ARGUMENTS_MAX = 32, WORDS_MAX = ARGUMENTS_MAX + 24, PATH_SIZE = 4096, NPY_HEAD = 128, READ_SIZE = 1 << 16 };
+enum { GUARD_FD = 3 };  // where the command holds the guard's pipe
 
 struct mycel_kernel {
     struct mycel *m;  // NULL: it runs on this machine, without a peer
@@ -33,6 +34,8 @@ struct launching {
     char folder[PATH_SIZE];
     char *words[WORDS_MAX + 1];
     size_t count;
+    pid_t guard;  // removes the folder if this process is killed; 0: there is none
+    int guard_pipe;
     bool failed;   // no memory for a word
     char *output;  // of the command
     size_t size;
@@ -54,6 +57,52 @@ void mycel_kernel_close(struct mycel_kernel *k)
     if (k) free(k->source);
     if (k) free(k->name);
     free(k);
+}
+
+// ---- the folder ----
+
+// xargs runs its command at the end of its input, which comes when this process and the launch's command have both
+// ended. Without xargs, a killed caller leaves its folder behind.
+static void begin_guard(struct launching *l)
+{
+    char program[] = "xargs", by_zeros[] = "-0", command[] = "rm", flags[] = "-rf";
+    char *const words[] = {program, by_zeros, command, flags, NULL};
+    posix_spawn_file_actions_t actions;
+    posix_spawnattr_t attributes;
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC)) return;
+    const ssize_t size = (ssize_t)strlen(l->folder) + 1;
+    if (write(ends[1], l->folder, (size_t)size) == size && !posix_spawn_file_actions_init(&actions)) {
+        if (!posix_spawnattr_init(&attributes)) {
+            // In a session of its own, the signal that ends the caller doesn't reach it.
+            const bool failed = posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID) ||
+                                posix_spawn_file_actions_adddup2(&actions, ends[0], STDIN_FILENO) ||
+                                posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, "/dev/null", O_WRONLY, 0) ||
+                                posix_spawn_file_actions_adddup2(&actions, STDOUT_FILENO, STDERR_FILENO) ||
+                                posix_spawnp(&l->guard, program, &actions, &attributes, words, environ);
+            if (failed) l->guard = 0;
+            posix_spawnattr_destroy(&attributes);
+        }
+        posix_spawn_file_actions_destroy(&actions);
+    }
+    close(ends[0]);
+    l->guard_pipe = ends[1];
+    if (!l->guard) close(ends[1]);
+}
+
+static int remove_entry(const char *path, const struct stat *st, int kind, struct FTW *place)
+{
+    (void)st, (void)kind, (void)place;
+    return remove(path);
+}
+
+static void remove_folder(const struct launching *l)
+{
+    (void)nftw(l->folder, remove_entry, 2, FTW_DEPTH | FTW_PHYS);
+    if (!l->guard) return;
+    kill(l->guard, SIGKILL);  // children that the caller has forked may keep the pipe open
+    while (waitpid(l->guard, NULL, 0) < 0 && errno == EINTR) continue;
+    close(l->guard_pipe);
 }
 
 // ---- the command ----
@@ -159,6 +208,7 @@ static int run_command(struct launching *l)
     if (!error) {
         for (int fd = 0; fd < 2 && !error; fd++) error = posix_spawn_file_actions_adddup2(&actions, ends[1], fd);
         if (!error) error = posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
+        if (!error && l->guard) error = posix_spawn_file_actions_adddup2(&actions, l->guard_pipe, GUARD_FD);
         if (!error) error = posix_spawnp(&pid, l->words[0], &actions, NULL, l->words, environ);
         posix_spawn_file_actions_destroy(&actions);
     }
@@ -235,12 +285,6 @@ static int take_results(const struct launching *l, struct mycel_launch *launch)
     return err;
 }
 
-static int remove_entry(const char *path, const struct stat *st, int kind, struct FTW *place)
-{
-    (void)st, (void)kind, (void)place;
-    return remove(path);
-}
-
 int mycel_kernel_launch(struct mycel_kernel *k, struct mycel_launch *launch)
 {
     if (!k || !launch || launch->size < sizeof *launch || launch->on > MYCEL_ON_GPUS ||
@@ -252,10 +296,11 @@ int mycel_kernel_launch(struct mycel_kernel *k, struct mycel_launch *launch)
     const char *tmp = getenv("TMPDIR");
     snprintf(l.folder, sizeof l.folder, "%s/mycel-kernel-XXXXXX", tmp && *tmp == '/' ? tmp : "/var/tmp");
     if (!mkdtemp(l.folder)) return explain(MYCEL_IO, "cannot make the folder '%s': %s", l.folder, strerror(errno));
+    begin_guard(&l);
     int err = make_command(&l, launch);
     if (!err) err = run_command(&l);
     if (!err) err = take_results(&l, launch);
-    (void)nftw(l.folder, remove_entry, 2, FTW_DEPTH | FTW_PHYS);
+    remove_folder(&l);
     while (l.count) free(l.words[--l.count]);
     free(l.output);
     return err;

@@ -57,7 +57,8 @@ static void *open_monitor(void *context, void *socket, const char *name)
 {
     char endpoint[ENDPOINT_MAX];
     snprintf(endpoint, sizeof endpoint, "inproc://%s", name);
-    if (zmq_socket_monitor(socket, endpoint, ZMQ_EVENT_ALL) != 0) return NULL;
+    // Without a free descriptor libzmq reports ACCEPT_FAILED without pause, and a full monitor blocks its thread.
+    if (zmq_socket_monitor(socket, endpoint, ZMQ_EVENT_ALL & ~ZMQ_EVENT_ACCEPT_FAILED) != 0) return NULL;
     void *monitor = zmq_socket(context, ZMQ_PAIR);
     if (!monitor) return NULL;
     // libzmq's I/O thread would block on a full monitor: leave it room for a loop that stalls.

@@ -2,7 +2,7 @@
 //
 //   SOUND    -- a write fails, or the test every LOOK_MS -->        REFUSES
 //   REFUSES  -- a try succeeds; there is one each second -->        SOUND
-//   REFUSES  -- TRIES in a row fail, not for lack of space -->      LOST, and the peer ends
+//   REFUSES  -- TRIES in a row fail, not for a shortage -->          LOST, and the peer ends
 //
 // A disk that hangs returns no error. Then the loop blocks, in the fsync of a vote or when it tests the disk itself
 // because the last test hasn't returned in time. So the others consider the peer dead and replace its copies, and it
@@ -21,6 +21,7 @@
 
 #include "core/check.h"
 #include "node/clock.h"
+#include "node/open_files.h"
 
 enum { RETRY_MS = 1000, TRIES = 10, LOOK_MS = 30000, TRY_BYTES = 4 << 20, LOOK_BYTES = 4 << 10 };
 
@@ -38,13 +39,24 @@ void runtime_disk_failed(struct runtime *rt, enum core_err err, const char *what
 {
     check(err && what);
     if (!rt->disk.full) {
-        event_emit(&rt->events, "disk.failed", EV_TEXT("what", what), EV_TEXT("why", core_error_text(err)));
+        event_emit(&rt->events, err == CORE_ERR_NO_FILES ? "problem.files" : "disk.failed", EV_TEXT("what", what),
+                   EV_TEXT("why", core_error_text(err)));
         rt->disk.retry_ms = rt->now_ms + RETRY_MS;
         rt->disk.failures = 0;
     }
     rt->disk.full = true;
     if (rt->disk.failed) rt->disk.failed(rt->disk.context);
     rt->disk.err = err;
+}
+
+bool runtime_disk_is_at_fault(const struct runtime *rt)
+{
+    return rt->disk.full && rt->disk.err != CORE_ERR_NO_FILES;
+}
+
+bool runtime_lacks_files(const struct runtime *rt)
+{
+    return (rt->disk.full && rt->disk.err == CORE_ERR_NO_FILES) || open_files_are_short();
 }
 
 bool runtime_disk_tried(struct runtime *rt, enum core_err err)

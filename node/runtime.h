@@ -43,6 +43,9 @@ void runtime_refused(struct runtime *rt, uint64_t most, const char *what, const 
 
 // Reports a failed write; `what` names what was to be written.
 void runtime_disk_failed(struct runtime *rt, enum core_err err, const char *what);
+// Writes also fail without open files. These tell the two causes apart, for reports.
+bool runtime_disk_is_at_fault(const struct runtime *rt);
+bool runtime_lacks_files(const struct runtime *rt);
 // Once a second: retries a disk that refused writes. True: it accepts them again.
 bool runtime_disk_retry(struct runtime *rt);
 // Takes the result of such a try.

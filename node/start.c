@@ -25,6 +25,7 @@
 #include "node/loop.h"
 #include "node/notify.h"
 #include "node/net/relays.h"
+#include "node/open_files.h"
 
 enum {
     OUTBOX_EFFECTS = PEER_OUTBOX_EFFECTS + PEER_OUTBOX_JOB_EFFECTS * JOBS_MAX + 1024,
@@ -311,6 +312,14 @@ static void allow_descriptors(void)
     if (setrlimit(RLIMIT_NOFILE, &limit)) return;
 }
 
+static enum core_err refuse_few_files(struct node_failure *why)
+{
+    node_failure_set(why, "`ulimit -n 1024` before `mycel up`, or LimitNOFILE=1024 in the service",
+                     "only %d open files are allowed, and a peer needs at least %d", (int)open_files_limit(),
+                     OPEN_FILES_LEAST);
+    return CORE_ERR_NO_FILES;
+}
+
 // The peer stops voting while its disk refuses writes.
 static void disk_failed(void *context)
 {
@@ -402,7 +411,7 @@ static enum core_err run_here(const struct node_options *o, const struct driver 
     // parallel work.
     mallopt(M_ARENA_MAX, 2);
     const int signals = catch_signals();
-    enum core_err err = open_all(n, kinds, why);
+    enum core_err err = open_files_limit() < OPEN_FILES_LEAST ? refuse_few_files(why) : open_all(n, kinds, why);
     if (!err) {
         node_perform(n);
         say_ready(n, ready);

@@ -66,7 +66,9 @@ struct child {
 
 static bool limit(int what, uint64_t most)
 {
-    const struct rlimit r = {most, most};
+    struct rlimit r;
+    if (!getrlimit(what, &r) && r.rlim_max < most) most = r.rlim_max;  // only root may raise it
+    r = (struct rlimit){most, most};
     return setrlimit(what, &r) == 0;
 }
 

@@ -35,6 +35,7 @@ enum core_err store_open(struct store **out, const char *dir, const struct store
     struct store *s = calloc(1, sizeof *s);
     if (!s) return CORE_ERR_NO_MEMORY;
     s->dir_fd = -1;
+    holds_open(&s->holds);
     if (options) {
         s->fail = options->fail;
         s->fail_context = options->fail_context;
@@ -66,6 +67,7 @@ void store_close(struct store *s)
     if (s->dir_fd >= 0) close(s->dir_fd);
     places_close(&s->places);
     uses_close(&s->uses);
+    holds_close(&s->holds);
     free(s->pending);
     free(s->buffer);
     free(s);

@@ -2,6 +2,7 @@
 #ifndef STORE_DISK_H
 #define STORE_DISK_H
 
+#include "store/holds.h"
 #include "store/object.h"
 #include "store/places.h"
 #include "store/uses.h"
@@ -27,6 +28,7 @@ struct store {
     uint8_t *buffer;       // STORE_CHUNK_SIZE, for reads inside the store
     struct places places;  // chunks inside of files (store/files.h)
     struct uses uses;
+    struct holds holds;
 };
 
 // Writes a temporary file and renames it; leaves nothing behind on failure.

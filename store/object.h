@@ -72,7 +72,7 @@ CORE_MUST_USE enum core_err object_pin(struct store *s, const struct core_hash *
 // Whether the object is pinned, or kept for the mesh.
 bool object_pinned(struct store *s, const struct core_hash *root);
 // Keeps an object for the mesh, independently of its pin. object_let_go undoes that, and removes the object unless it
-// is pinned.
+// is pinned. IN_USE: it is held (store/holds.h), and nothing changes.
 CORE_MUST_USE enum core_err object_keep(struct store *s, const struct core_hash *root);
 CORE_MUST_USE enum core_err object_let_go(struct store *s, const struct core_hash *root);
 // Reads up to `count` indices that this process hasn't read yet; false once there are none. Removing an object is then

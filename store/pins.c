@@ -89,6 +89,7 @@ enum core_err object_keep(struct store *s, const struct core_hash *root)
 
 enum core_err object_let_go(struct store *s, const struct core_hash *root)
 {
+    if (object_is_held(s, root)) return CORE_ERR_IN_USE;
     enum core_err err = disk_remove(s, DISK_KEPT, root);
     return err || disk_has(s, DISK_PIN, root) ? err : object_remove(s, root);
 }

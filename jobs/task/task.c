@@ -20,7 +20,8 @@ enum {
     FIELD_GPU,
     FIELD_REDUCE,
     FIELD_BEST,
-    FIELD_SHORT = DESCRIPTION_SHOWN + 1
+    FIELD_SHORT = DESCRIPTION_SHOWN + 1,
+    FIELD_TARGETS,
 };
 enum { DIGITS_WORD = 16 };  // bytes, including the final zero
 
@@ -97,6 +98,7 @@ void task_spec_encode(struct writer *w, const struct task_spec *spec, const stru
     if (spec->reduce) description_put_number(w, FIELD_REDUCE, spec->reduce);
     if (spec->best) description_put_number(w, FIELD_BEST, spec->best);
     if (spec->short_from) description_put_number(w, FIELD_SHORT, spec->short_from);
+    if (spec->targets) description_put_number(w, FIELD_TARGETS, spec->targets);
     description_end(w, creator, run);
 }
 
@@ -152,6 +154,8 @@ static bool take_field(struct task_spec *spec, struct description *d, uint16_t t
         spec->best = small;
     else if (tag == FIELD_SHORT)
         spec->short_from = small;
+    else if (tag == FIELD_TARGETS)
+        spec->targets = small;
     else
         return false;
     return true;
@@ -169,7 +173,8 @@ enum core_err task_spec_decode(struct slice bytes, struct task_spec *spec, struc
     spec->creator = d.creator;
     spec->created_ms = d.created_ms;
     while (description_field(&d, &tag, &value))
-        if ((tag < DESCRIPTION_SHOWN || tag == FIELD_SHORT) && !take_field(spec, &d, tag, value))
+        if ((tag < DESCRIPTION_SHOWN || tag == FIELD_SHORT || tag == FIELD_TARGETS) &&
+            !take_field(spec, &d, tag, value))
             return CORE_ERR_UNKNOWN_VERSION;
     const bool sound = !d.fields.failed && spec->parts > 0 && spec->parts <= TASK_PARTS_MAX &&
                        program_sound(spec->program) && spec->parts % spec->replicas == 0 && spec->first <= INT64_MAX &&

@@ -7,6 +7,7 @@
 //   8 u64 processors that a part needs   9 u64 bytes of memory that it needs   10 u64 1: it needs a GPU. Members that
 //     don't know these fields take no part
 //   0x8001 u64 first short part: short parts are begun last, so that all peers end together. Advisory
+//   0x8002 u64 the targets that a kernel was compiled for, as a mask of kernel_targets (hip/user/bundle.h). Advisory
 //
 // If two peers have to run each part so that their results can be compared, the first word is "mycel:twice", followed
 // by the program. The number of parts is doubled: the second half repeats the first. "mycel:digits-3" pads numbers with
@@ -48,6 +49,7 @@ struct task_spec {
     enum aggregate_op reduce;  // how the parts' values are added up in the mesh (reduction.h); 0: they aren't
     uint32_t best;             // K of top and bottom
     uint32_t short_from;       // parts from this one on are short; 0: unknown
+    uint32_t targets;          // of a kernel; 0: unknown
     uint32_t member_count;
     struct core_id members[TASK_DECIDERS_MAX];
 };

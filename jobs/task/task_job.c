@@ -4,7 +4,7 @@
 //   state     RUNNING <-> PAUSED    by a command (jobs/run_requests.h) of the task's creator, or of a member that may
 //                                   command others' tasks
 //             RUNNING -> DONE       every part has a counted result, and the creator has all of them
-//             any     -> CANCELLED  by a command, as above
+//             any     -> CANCELLED  by a command, as above; or the decided total is too large
 //
 //   a part    open -> running on some peer -> its result is heard -> it counts
 //               ^____________|  it failed and may be retried; or its worker was lost
@@ -26,7 +26,7 @@
 //   3. Nobody decides which peer runs a part. Peers that disagree do some work twice, but never get wrong results.
 //   4. Workers needn't vote: at most 7 peers do. A worker replaces a voter that leaves, or is absent for long; an
 //      ephemeral worker only if no lasting voter stays.
-//   5. A voter accepts another state only if it has heard the command itself. Other peers follow the decision. So older
+//   5. A voter accepts another state only if it knows the reason itself. Other peers follow the decision. So older
 //      programs, which obey any member's command, can't get a different chain.
 #include "jobs/task/task_job.h"
 
@@ -169,11 +169,18 @@ static bool leaves(const struct task_job *m, uint32_t i)
     return request && request->leaving;
 }
 
+// A total beyond the limits (aggregate.h) has no fields, so it stands in its decision and every peer has it.
+static bool is_too_large(const struct task_job *m)
+{
+    struct slice total;
+    return m->reduction && task_total_bytes(m, &total) && total.size && aggregate_read(total).too_large;
+}
+
 // Does this peer know a reason for the change of state?
 static bool is_wanted(const struct task_job *m, enum run_state state)
 {
     enum run_state wanted;
-    if (state == m->state) return true;
+    if (state == m->state || (state == RUN_CANCELLED && is_too_large(m))) return true;
     return state == RUN_DONE ? m->taken : run_requests_state(&m->job->requests, m->state, &wanted) && wanted == state;
 }
 
@@ -241,6 +248,8 @@ static void propose(struct task_job *m, uint64_t now_ms, struct outbox *out)
     if (m->reduction && !done) task_steps_plan(m, parts, now_ms, &v.step);
     if (done)
         v.state = RUN_DONE;
+    else if (is_too_large(m))  // no further part can make it smaller
+        v.state = RUN_CANCELLED;
     else if (run_requests_state(&m->job->requests, m->state, &wanted))
         v.state = wanted;
     if (!replaced && !v.count && !v.step.kind && v.state == m->state) return;
@@ -513,6 +522,7 @@ void task_status(const struct job *job, struct task_status *status)
                                    .waiting = m->waiting_count,
                                    .running = m->running_count,
                                    .complete = task_is_complete(m),
+                                   .too_large = is_too_large(m),
                                    .taken = m->taken};
 }
 

@@ -16,6 +16,7 @@ struct task_status {
     uint32_t waiting;  // results that this peer knows, but that aren't decided yet
     uint32_t running;  // parts that run on this peer
     bool complete;     // all parts count, and are in the total if there is one
+    bool too_large;    // its total is beyond the limits (aggregate.h): the voters cancel the task
     bool taken;        // the peer that gave the task has all results: the task is about to end
 };
 

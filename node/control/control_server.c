@@ -1,6 +1,7 @@
 #include "node/control/control_server.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -17,7 +18,7 @@
 #include "core/text.h"
 #include "mesh/bulk/descriptor.h"
 
-enum { READ_AT_ONCE = 256 << 10, READS_A_CALL = 16, REQUEST_MS = 10000, LAST_WORD_MS = 30000 };
+enum { READ_AT_ONCE = 256 << 10, READS_A_CALL = 16, REQUEST_MS = 10000, LAST_WORD_MS = 30000, ACCEPT_PAUSE_MS = 100 };
 
 static void size_pools(struct control_server *server)
 {
@@ -40,6 +41,7 @@ enum core_err control_server_open(struct control_server *server, const char *hom
         control_server_close(server);
     else
         server->listener = server->sockets.ready;
+    if (!err) server->spare = fcntl(server->listener, F_DUPFD_CLOEXEC, 1);
     return err;
 }
 
@@ -70,6 +72,8 @@ void control_server_close(struct control_server *server)
     for (uint32_t i = 0; i < server->end; i++) session_close(&server->sessions[i]);
     free(server->sessions);
     server->sessions = NULL;
+    if (server->spare > 0) close(server->spare);
+    server->spare = 0;
     control_sockets_close(&server->sockets);
     server->listener = -1;
 }
@@ -81,7 +85,8 @@ static bool flowing(const struct session *s)
 
 static bool accepts(const struct control_server *server)
 {
-    return server->listener >= 0 && server->pools[SESSION_BRIEF].count < server->pools[SESSION_BRIEF].most;
+    const bool has_room = server->pools[SESSION_BRIEF].count < server->pools[SESSION_BRIEF].most;
+    return server->listener >= 0 && has_room && server->now_ms >= server->accept_ms;
 }
 
 size_t control_server_pollitems(struct control_server *server, struct zmq_pollitem_t *items, size_t capacity)
@@ -118,9 +123,22 @@ struct session *control_session_find(struct control_server *server, uint64_t ser
     return NULL;
 }
 
+// A peer that has used up its open files must still say so, and obey `down`.
+static int accept_with_spare(struct control_server *server)
+{
+    errno = 0;
+    int fd = control_sockets_accept(&server->sockets);
+    if (fd >= 0 || core_error_from_errno(errno) != CORE_ERR_NO_FILES) return fd;
+    if (server->spare > 0) close(server->spare);
+    server->spare = 0;
+    fd = control_sockets_accept(&server->sockets);
+    if (fd < 0) server->accept_ms = server->now_ms + ACCEPT_PAUSE_MS;  // the listener stays readable
+    return fd;
+}
+
 static void accept_client(struct control_server *server)
 {
-    int fd = control_sockets_accept(&server->sockets);
+    int fd = accept_with_spare(server);
     if (fd < 0) return;
     struct ucred peer;
     socklen_t size = sizeof peer;
@@ -505,6 +523,7 @@ void control_server_process(struct control_server *server, bool news, uint64_t n
         if (flowing(s) && !s->output_used) s->hooks.tick(s, now_ms);
         if (s->fd >= 0 && ((s->phase == SESSION_ENDING && !s->output_used) || stuck(s, now_ms))) session_close(s);
     }
+    if (server->spare <= 0 && server->listener >= 0) server->spare = fcntl(server->listener, F_DUPFD_CLOEXEC, 1);
     // Whoever repeats a command comes after the end of his first one: store put continues that.
     if (news && accepts(server)) accept_client(server);
 }

@@ -93,6 +93,8 @@ struct control_server {
         uint32_t count, most;
     } pools[SESSION_POOLS];
     bool few_descriptors;  // the pools are smaller than their maximum
+    int spare;             // an open file that makes way for a client when there are no others; 0 or less: none
+    uint64_t accept_ms;    // no client is accepted before, after a lack of open files
     uint64_t serial;
     uint64_t now_ms;
     // Called for a complete request, which belongs to the session.

@@ -25,8 +25,12 @@ static void durable_tick(struct session *s, uint64_t now_ms)
     }
     if (!k->rt->disk.full || !d->full_ms) d->full_ms = now_ms;
     if (now_ms >= d->full_ms + FULL_MS)
-        session_fail(s, k->rt->disk.err, "free some space; then it takes effect by itself",
-                     "the disk with the home can't store this change: %s", core_error_text(k->rt->disk.err));
+        session_fail(s, k->rt->disk.err,
+                     runtime_disk_is_at_fault(k->rt) ? "free some space; then it takes effect by itself"
+                                                     : "end some commands; then it takes effect by itself",
+                     "%s can't store this change: %s",
+                     runtime_disk_is_at_fault(k->rt) ? "the disk with the home" : "the peer",
+                     core_error_text(k->rt->disk.err));
 }
 
 static void durable_closed(struct session *s)

@@ -5,6 +5,7 @@
 #include "core/check.h"
 #include "node/control/control_server.h"
 #include "node/control/verbs.h"
+#include "node/driver.h"
 #include "node/home/self.h"
 #include "node/lending.h"
 #include "node/parts.h"
@@ -16,6 +17,7 @@ static enum core_err set_paused(const struct work_parts *p, bool paused)
 {
     p->self->settings.paused = paused;
     rest_control_pause(p->rest_control, paused);
+    if (paused) DRIVERS_EACH(p->drivers, lending, row->lending(own));
     return settings_write(&p->rt->home, &p->self->settings);
 }
 

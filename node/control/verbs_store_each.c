@@ -173,7 +173,7 @@ static bool is_named(const struct each_job *j, const struct each_file *f)
     struct core_hash root;
     struct keep_claim c;
     uint32_t at = 0;
-    return !k->copies.waiting && !keep_find(k->keep, &f->root, &o) && o.here &&
+    return !k->copies.changes && !keep_find(k->keep, &f->root, &o) && o.here &&
            keep_named(k->keep, name, &k->self->key.id, &at, &root, &c) && hash_equal(&root, &f->root) &&
            c.copies == j->copies;
 }
@@ -213,6 +213,7 @@ static void each_done(struct worker_job *job)
         struct each_file *f = &j->files[i];
         const bool before = !f->err && !job->err && is_named(j, f);
         const enum core_err err = f->err ? f->err : job->err ? job->err : before ? CORE_ERR_OK : name_one(j, f);
+        keeper_release(k, &f->root);
         if (err == CORE_ERR_NO_SPACE && f->size >= j->limit) keeper_refused(k);
         if (!e) continue;
         if (err) {

@@ -125,12 +125,12 @@ static void put_done(struct worker_job *job)
         p->read_ms = p->place_ms = k->rt->now_ms;
         p->given = given_of(p);
     }
+    const bool name_taken = !job->err && keeper_name_taken(k, j->name, &j->root);
     if (job->err == CORE_ERR_INTERRUPTED) {
         // The peer is stopping.
     } else if (job->err) {
         if (s) put_failed(s, j, job->err);
-    } else if (keeper_name_taken(k, j->name, &j->root)) {
-        keeper_forget(k, &j->root);
+    } else if (name_taken) {
         if (s)
             session_fail(s, CORE_ERR_EXISTS, "give another --name, or 'mycel store rm' the old one",
                          "another object already has the name '%s'", j->name);
@@ -138,6 +138,8 @@ static void put_done(struct worker_job *job)
         keeper_add(k, &j->root, j->size, j->what, j->copies, j->name);
         if (p) p->queued_bytes = k->queued_bytes;
     }
+    keeper_release(k, &j->root);
+    if (name_taken) keeper_forget(k, &j->root);
     close(j->file);
     free(j);
 }

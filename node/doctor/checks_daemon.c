@@ -22,6 +22,7 @@
 #include "node/doctor/checks_text.h"
 #include "node/clock.h"
 #include "node/job_limits.h"
+#include "node/open_files.h"
 
 enum { MEET_MS = 5000, DIAL_TOLD_MS = 120000 };
 
@@ -185,7 +186,11 @@ void checks_of_node(const struct work_parts *p, struct checks *c)
     borrowers_check(p->borrowers, words, c);
     json_decref(words);
     DRIVERS_EACH(p->drivers, checks, row->checks(own, c));
-    if (p->rt->disk.full)
+    if (runtime_lacks_files(p->rt)) {
+        char have[CHECKS_SHORT];
+        checks_add(c, TROUBLE_FILES_USED_UP, p->self->own.name, "have", checks_number(have, open_files_limit()), NULL);
+    }
+    if (runtime_disk_is_at_fault(p->rt))
         checks_add(c, TROUBLE_DISK_REFUSES, p->self->own.name, "why", core_error_text(p->rt->disk.err), NULL);
     devices(p, c);
     limits(p, c);

@@ -175,6 +175,9 @@
     X(LIMIT_FILES, "limit-files", LIMITS, WARN,                                                                        \
       "only {have} open files are allowed; with many peers, it needs {want}",                                          \
       "`ulimit -n {want}` before `mycel up`, or LimitNOFILE={want} in the service")                                    \
+    X(FILES_USED_UP, "files-used-up", LIMITS, FAIL,                                                                    \
+      "it has too many open files, with a limit of {have}: its links, writes and programs may fail",                   \
+      "restart it after `ulimit -n 8192`, or with LimitNOFILE=8192 in the service")                                    \
     X(LIMIT_LOCKED, "limit-locked", LIMITS, WARN,                                                                      \
       "only {have} of locked memory is allowed; GPU drivers may need {want}",                                          \
       "`ulimit -l unlimited` before `mycel up`, or LimitMEMLOCK=infinity in the service")                              \

@@ -32,7 +32,14 @@ const char *dialback_result_text(enum dialback_result r)
     return "unknown";
 }
 
-// ---- one dial ----
+// ---- one dial, for this peer's owner ----
+
+struct dialback_try {
+    struct address address;
+    int fd;  // -1: done
+    bool connected;
+    enum dialback_result result;
+};
 
 // Names aren't looked up, since that would block.
 static void try_start(struct dialback_try *t)
@@ -122,10 +129,14 @@ static void tell_results(struct dialback *d, struct dialback_ask *ask)
 {
     uint8_t bytes[TELL_BYTES];
     struct writer w = writer_over(bytes, sizeof bytes);
-    for (uint32_t i = 0; i < ask->count; i++) {
+    for (uint32_t i = 0; i < ask->addresses.count; i++) {
         char text[ADDRESS_TEXT_MAX];
-        address_format(&ask->tries[i].address, text);
-        write_u8(&w, (uint8_t)ask->tries[i].result);
+        const enum key_probe_state state = ask->probes[i].state;
+        key_probe_end(&ask->probes[i]);
+        address_format(&ask->addresses.items[i], text);
+        write_u8(&w, state == KEY_PROBE_NOT_TRIED ? DIALBACK_NOT_TRIED
+                     : state == KEY_PROBE_PROVEN  ? DIALBACK_ANSWERS
+                                                  : DIALBACK_SILENT);
         write_slice(&w, (struct slice){(const uint8_t *)text, strlen(text)});
     }
     send_check_result(d, &ask->from, ask->nonce, true, (struct slice){bytes, w.overflowed ? 0 : w.size});
@@ -151,14 +162,13 @@ void dialback_asked(struct dialback *d, const struct core_id *from, uint64_t non
     struct dialback_ask *ask = free_ask(d);
     if (!ask || !gossip_member_find(peer_gossip(d->protocol->peer), from, &m)) return;
     if (m.addresses.size == 0 || address_list_decode(m.addresses, &addresses)) return;
-    *ask = (struct dialback_ask){.from = *from, .nonce = nonce, .began_ms = d->rt->now_ms, .used = true};
+    *ask = (struct dialback_ask){
+        .from = *from, .nonce = nonce, .began_ms = d->rt->now_ms, .addresses = addresses, .used = true};
     d->open++;
     bool here = hash_equal(&m.host, &d->self->host);
-    for (uint32_t i = 0; i < addresses.count; i++) {
-        struct dialback_try *t = &ask->tries[ask->count++];
-        *t = (struct dialback_try){.address = addresses.items[i], .fd = -1};
-        if (here || !address_is_loopback(&t->address)) try_start(t);
-    }
+    for (uint32_t i = 0; i < addresses.count; i++)
+        if (here || !address_is_loopback(&addresses.items[i]))
+            key_probe_start(&ask->probes[i], &addresses.items[i], from);
 }
 
 void dialback_tick(struct dialback *d)
@@ -166,13 +176,12 @@ void dialback_tick(struct dialback *d)
     for (int i = 0; d->open && i < DIALBACK_ASKS; i++) {
         struct dialback_ask *ask = &d->asks[i];
         if (!ask->used) continue;
-        bool late = d->rt->now_ms >= ask->began_ms + DIALBACK_MS, done = true;
-        for (uint32_t k = 0; k < ask->count; k++) {
-            try_step(&ask->tries[k]);
-            if (late && ask->tries[k].fd >= 0) try_end(&ask->tries[k], DIALBACK_SILENT);
-            done = done && ask->tries[k].fd < 0;
+        bool all_answer = true;
+        for (struct key_probe *p = ask->probes; p < ask->probes + ask->addresses.count; p++) {
+            key_probe_step(p);
+            all_answer &= p->state == KEY_PROBE_PROVEN || p->state == KEY_PROBE_NOT_TRIED;
         }
-        if (done) tell_results(d, ask);
+        if (all_answer || d->rt->now_ms >= ask->began_ms + DIALBACK_MS) tell_results(d, ask);
     }
 }
 
@@ -184,6 +193,6 @@ int dialback_wait_ms(const struct dialback *d, int otherwise_ms)
 void dialback_close(struct dialback *d)
 {
     for (int i = 0; i < DIALBACK_ASKS; i++)
-        for (uint32_t k = 0; d->asks[i].used && k < d->asks[i].count; k++)
-            try_end(&d->asks[i].tries[k], DIALBACK_SILENT);
+        for (uint32_t k = 0; d->asks[i].used && k < d->asks[i].addresses.count; k++)
+            key_probe_end(&d->asks[i].probes[k]);
 }

@@ -1,7 +1,8 @@
 // Answers to "Can you reach me, and what does your clock say?" between linked peers (CHECK_ASK, CHECK_TELL of
 // core/message.def). The asked peer sends its clock at once. Then it dials every address in the asking peer's own
-// signed member record: a TCP connection that ends after the first bytes of a greeting. It never dials an address from
-// the question, and limits its dials: DIALBACK_ASKS at a time, four questions a second for each link.
+// signed member record, and tells only whether that peer ANSWERS there (node/net/key_probe.h): any other outcome is
+// SILENT, after DIALBACK_MS. It never dials an address from the question, and limits its dials: DIALBACK_ASKS at a
+// time, four questions a second for each link.
 //
 //   asked --> TELL clock --> connecting --answer or DIALBACK_MS--> TELL results
 //
@@ -15,6 +16,7 @@
 #include "core/message.h"
 #include "core/sign.h"
 #include "mesh/address.h"
+#include "node/net/key_probe.h"
 
 enum { DIALBACK_ASKS = 8, DIALBACK_MS = 700 };
 
@@ -28,18 +30,11 @@ enum dialback_result {       // these numbers are sent to other peers and never 
 };
 const char *dialback_result_text(enum dialback_result r);  // "connection refused"
 
-struct dialback_try {
-    struct address address;
-    int fd;  // -1: done
-    bool connected;
-    enum dialback_result result;
-};
-
 struct dialback_ask {
     struct core_id from;
     uint64_t nonce, began_ms;
-    struct dialback_try tries[ADDRESS_LIST_MAX];
-    uint32_t count;
+    struct address_list addresses;
+    struct key_probe probes[ADDRESS_LIST_MAX];
     bool used;
 };
 

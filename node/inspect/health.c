@@ -13,6 +13,7 @@
 #include "node/inspect/inspect.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
+#include "node/open_files.h"
 
 enum {
     LOOK_MS = 4000,
@@ -115,8 +116,9 @@ static void gather(const struct inspect *all, struct report *r)
 {
     const struct work_parts *p = all->parts;
     add_checked(p, r);
-    if (p->rt->disk.full && !(r->count && r->problems[0].code == PROBLEM_DISK_FULL))
+    if (runtime_disk_is_at_fault(p->rt) && !(r->count && r->problems[0].code == PROBLEM_DISK_FULL))
         report_add(r, (struct problem){.code = PROBLEM_DISK_REFUSES, .a = (uint64_t)p->rt->disk.err});
+    if (runtime_lacks_files(p->rt)) report_add(r, (struct problem){.code = PROBLEM_NO_FILES, .a = open_files_limit()});
     if (p->devices->crowded_out) report_add(r, (struct problem){.code = PROBLEM_CPU_STARVED});
     for (const struct device *d = p->devices->device; d < p->devices->device + p->devices->count; d++) {
         const enum device_state state = device_state(p->devices, d);

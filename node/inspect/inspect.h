@@ -49,8 +49,9 @@ enum { PATHS_WATCHED = 32, PATHS_SLOW = 4, PATHS_SAMPLES = 6 };
 
 struct paths {
     struct path_watch {
-        struct core_id member;  // zero: unused
-        struct problem found;   // code 0: nothing
+        struct core_id member;            // zero: unused
+        struct problem found;             // code 0: nothing
+        char host[ADDRESS_HOST_MAX + 1];  // the other end of its direct link; "": it had none
         uint64_t due_ms, found_ms;
         uint32_t tries;
         bool probing;
@@ -119,8 +120,10 @@ void health_members(struct inspect *all, json_t *rows);       // of the verb pee
 void health_findings(struct inspect *all, struct checks *c);  // problems between this peer and others
 
 // ---- paths.c ----
+// The readers of a probe's result. Others mustn't learn what else listens at the addresses that a member advertises.
+enum probe_reader { PROBE_FOR_OWNER, PROBE_FOR_MEMBER, PROBE_FOR_ALL };
 // Probes a member on the prober's thread; `done` is called on the loop's, unless the result is false.
-bool paths_probe(struct inspect *all, const struct core_id *member, uint64_t mark,
+bool paths_probe(struct inspect *all, const struct core_id *member, enum probe_reader reader, uint64_t mark,
                  void (*done)(struct inspect *all, const struct core_id *member, uint64_t mark, const struct probe *p));
 void paths_second(struct inspect *all);
 void paths_report(const struct paths *paths, struct report *r);

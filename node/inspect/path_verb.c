@@ -70,7 +70,7 @@ static void probed_for(struct inspect *all, const struct core_id *member, uint64
 
 void path_probe_asked(struct inspect *all, const struct core_id *from, uint64_t nonce)
 {
-    if (all->probes_for_others < PROBES_FOR_OTHERS && paths_probe(all, from, nonce, probed_for))
+    if (all->probes_for_others < PROBES_FOR_OTHERS && paths_probe(all, from, PROBE_FOR_MEMBER, nonce, probed_for))
         all->probes_for_others++;
     else
         inspect_tell(all, from, nonce, CORE_ERR_LIMIT, (struct slice){0});
@@ -132,7 +132,7 @@ static bool send_next(struct path *p)
     struct inspect_wait *w = &p->wait;
     struct gossip_member m = {0};
     const uint64_t nonce = inspect_wait_anew(w, p->step >= PROBE_BACK ? PROBE_MS : INSPECT_ANSWER_MS);
-    if (p->step == PROBE) return paths_probe(w->all, &w->member, nonce, probed);
+    if (p->step == PROBE) return paths_probe(w->all, &w->member, PROBE_FOR_OWNER, nonce, probed);
     if (!gossip_member_find(inspect_gossip(w->all), &w->member, &m) || m.level < LEVEL_1_1) {
         p->rtt_us = m.rtt_us;
         return false;

@@ -35,6 +35,8 @@ struct probe_job {
     uint64_t mark;
     struct address_list addresses;
     uint16_t port;
+    enum probe_reader reader;
+    char host[ADDRESS_HOST_MAX + 1];
     struct probe probe;
     void (*done)(struct inspect *all, const struct core_id *member, uint64_t mark, const struct probe *p);
 };
@@ -43,7 +45,10 @@ static void probe_run(struct worker_job *job, struct worker *worker)
 {
     struct probe_job *j = (struct probe_job *)job;
     (void)worker;
-    j->probe = tcp_probe(&j->addresses, j->port, &job->cancelled);
+    if (j->reader == PROBE_FOR_MEMBER)
+        j->probe = tcp_probe_for(&j->member, &j->addresses, &job->cancelled);
+    else
+        j->probe = tcp_probe(&j->addresses, j->port, j->reader == PROBE_FOR_ALL ? j->host : NULL, &job->cancelled);
 }
 
 static void probe_done(struct worker_job *job)
@@ -64,7 +69,7 @@ static void addresses_of(const struct inspect *all, const struct gossip_member *
         if (here || (!address_is_loopback(a) && !address_is_local(a))) out->items[out->count++] = *a;
 }
 
-bool paths_probe(struct inspect *all, const struct core_id *member, uint64_t mark,
+bool paths_probe(struct inspect *all, const struct core_id *member, enum probe_reader reader, uint64_t mark,
                  void (*done)(struct inspect *all, const struct core_id *member, uint64_t mark, const struct probe *p))
 {
     struct gossip_member m;
@@ -78,7 +83,10 @@ bool paths_probe(struct inspect *all, const struct core_id *member, uint64_t mar
                             .member = *member,
                             .mark = mark,
                             .port = all->parts->self->port,
+                            .reader = reader,
                             .done = done};
+    // A hung program proves no key. So a silent port counts only on the machine that the member's link came from.
+    if (reader == PROBE_FOR_ALL) memcpy(j->host, all->paths.watched[mark].host, sizeof j->host);
     addresses_of(all, &m, &j->addresses);
     worker_submit(&all->prober, &j->job);
     return true;
@@ -110,6 +118,13 @@ static void probed(struct inspect *all, const struct core_id *member, uint64_t m
     w->due_ms = now_ms + (w->found.code ? FOUND_AGAIN_MS : w->tries < TRIES ? (uint64_t)AGAIN_MS * w->tries : REST_MS);
 }
 
+// The address of a link that came in has no port.
+static void link_host(const struct link_stats *link, struct address *out)
+{
+    if (address_parse(link->address, out))
+        snprintf(out->host, sizeof out->host, "%.*s", ADDRESS_HOST_MAX, link->address);
+}
+
 static void watch(struct inspect *all, const struct gossip_member *m)
 {
     const uint64_t now_ms = all->parts->rt->now_ms;
@@ -119,7 +134,12 @@ static void watch(struct inspect *all, const struct gossip_member *m)
         if (id_equal(&w->member, &m->id)) return;
         if (id_is_zero(&w->member)) free_one = w;
     }
-    if (free_one) *free_one = (struct path_watch){.member = m->id, .due_ms = now_ms};
+    if (!free_one) return;
+    struct link_stats link;
+    struct address at = {0};
+    if (links_stats_of(all->parts->network->links, &m->id, &link) && !link.relayed) link_host(&link, &at);
+    *free_one = (struct path_watch){.member = m->id, .due_ms = now_ms};
+    memcpy(free_one->host, at.host, sizeof free_one->host);
 }
 
 // A suspicion may be refuted before the next look: then the member's state is younger than its link.
@@ -162,7 +182,7 @@ static void probe_due(struct inspect *all)
         if (!there || w->tries == TRIES)
             *w = (struct path_watch){0};
         else if (!all->prober.started || !worker_load(&all->prober))
-            w->probing = paths_probe(all, &w->member, i, probed);
+            w->probing = paths_probe(all, &w->member, PROBE_FOR_ALL, i, probed);
     }
 }
 

@@ -18,6 +18,7 @@ enum problem_code {
     PROBLEM_CPU_STARVED = 5,
     PROBLEM_RUN_UNFIT = 6,
     PROBLEM_SANDBOX_NONE = 7,
+    PROBLEM_NO_FILES = 8,  // a: its limit of open files
     // ---- about `other` ----
     PROBLEM_HUNG = 32,
     PROBLEM_PACKETS = 33,  // a: the largest packet that reaches it

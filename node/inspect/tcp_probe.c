@@ -12,10 +12,12 @@
 
 #include "node/clock.h"
 #include "node/inspect/tcp_sockets.h"
+#include "node/net/key_probe.h"
 
 enum {
     CONNECT_MS = 3500,  // three SYNs
     GREETING_MS = 3000,
+    PROOF_MS = CONNECT_MS + 1000,
     ACK_MS = 800,  // beyond four round trips: TCP has sent it three times
     STEP_MS = 20,
     PACKET_LEAST = 576,
@@ -110,7 +112,14 @@ static struct probe search(const struct address *a, uint32_t most, const atomic_
     return (struct probe){.result = PROBE_ANSWERS};
 }
 
-struct probe tcp_probe(const struct address_list *addresses, uint16_t port, const atomic_bool *stop)
+static bool is_at_host(const struct address *a, const char *host)
+{
+    struct address other = {0};
+    snprintf(other.host, sizeof other.host, "%s", host);
+    return strcmp(a->host, host) == 0 || (address_is_loopback(a) && address_is_loopback(&other));
+}
+
+struct probe tcp_probe(const struct address_list *addresses, uint16_t port, const char *host, const atomic_bool *stop)
 {
     struct probe best = {0};
     for (const struct address *a = addresses->items; a < addresses->items + addresses->count; a++) {
@@ -120,8 +129,32 @@ struct probe tcp_probe(const struct address_list *addresses, uint16_t port, cons
         if (c.fd >= 0) close(c.fd);
         if (whole) return (struct probe){.result = PROBE_ANSWERS, .largest = c.most};
         if (result == PROBE_ANSWERS) return search(a, c.most, stop);
+        if (result == PROBE_SILENT && host && !is_at_host(a, host)) continue;
         if (result > best.result) best.result = result;
         best.half_open |= result == PROBE_TIMED_OUT && tcp_half_open(a->host, port);
     }
     return best;
+}
+
+// All addresses are tried at once, so that the time of one's answer says nothing about another.
+struct probe tcp_probe_for(const struct core_id *member, const struct address_list *addresses, const atomic_bool *stop)
+{
+    struct key_probe probes[ADDRESS_LIST_MAX];
+    struct address_list proven = {0};
+    bool tried = false;
+    for (uint32_t i = 0; i < addresses->count; i++) {
+        key_probe_start(&probes[i], &addresses->items[i], member);
+        tried |= probes[i].state != KEY_PROBE_NOT_TRIED;
+    }
+    const uint64_t end_ms = node_clock_ms() + PROOF_MS;
+    while (tried && !proven.count && node_clock_ms() < end_ms && !atomic_load(stop)) {
+        (void)poll(NULL, 0, STEP_MS);
+        for (uint32_t i = 0; i < addresses->count && !proven.count; i++) {
+            key_probe_step(&probes[i]);
+            if (probes[i].state == KEY_PROBE_PROVEN) proven.items[proven.count++] = addresses->items[i];
+        }
+    }
+    for (uint32_t i = 0; i < addresses->count; i++) key_probe_end(&probes[i]);
+    if (proven.count) return tcp_probe(&proven, 0, NULL, stop);
+    return (struct probe){.result = tried ? PROBE_TIMED_OUT : PROBE_NOT_TRIED};
 }

@@ -12,6 +12,7 @@
 
 #include <stdatomic.h>
 
+#include "core/sign.h"
 #include "mesh/address.h"
 
 // These numbers are sent to other peers and never change. Of several addresses, the highest result counts.
@@ -31,7 +32,11 @@ struct probe {
     bool half_open;    // after TIMED_OUT: its attempts to connect arrive here, but not this machine's answers there
 };
 
-// `port`: where this peer listens. Ends soon after `stop` is set.
-struct probe tcp_probe(const struct address_list *addresses, uint16_t port, const atomic_bool *stop);
+// `port`: where this peer listens. `host`: the only one at which a port counts as SILENT; NULL: any. Ends soon after
+// `stop` is set.
+struct probe tcp_probe(const struct address_list *addresses, uint16_t port, const char *host, const atomic_bool *stop);
+// A probe whose result the member may learn: only of an address at which it proves its key (node/net/key_probe.h).
+// Without one, the result is TIMED_OUT, and always takes the same time.
+struct probe tcp_probe_for(const struct core_id *member, const struct address_list *addresses, const atomic_bool *stop);
 
 #endif

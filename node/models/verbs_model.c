@@ -24,6 +24,7 @@
 #include "node/runtime.h"
 #include "node/store/shared_files.h"
 #include "node/parts.h"
+#include "store/holds.h"
 
 enum { TELL_MS = 500 };
 
@@ -97,6 +98,17 @@ static enum core_err describe(struct add_job *j, struct slice bytes)
     return err;
 }
 
+// A model stays by its pin, and not by a name in the inventory: so the put's hold ends here.
+static enum core_err pin_model(struct shared_store *s, const struct core_hash *root, enum core_err put)
+{
+    if (hash_is_zero(root)) return put;
+    pthread_mutex_lock(&s->mutex);
+    const enum core_err err = put ? put : object_pin(s->store, root);
+    object_release(s->store, root);
+    pthread_mutex_unlock(&s->mutex);
+    return err;
+}
+
 // Stores the file before reading it, since the client's own file could be cut short meanwhile.
 static enum core_err store_model(struct add_job *j)
 {
@@ -110,6 +122,7 @@ static enum core_err store_model(struct add_job *j)
     }
     j->entry.size = (uint64_t)st.st_size;
     enum core_err err = shared_store_put_file(j->runs->store, j->file, &j->progress, &j->entry.root);
+    err = pin_model(j->runs->store, &j->entry.root, err);
     if (!err) err = shared_store_map(j->runs->store, &j->entry.root, &bytes);
     if (err) return err;
     err = describe(j, bytes);

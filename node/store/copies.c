@@ -1,9 +1,14 @@
 // Carries out copies and removals that store/keep requests.
 //
-//   a copy      fetched (node/store/transfers.h) -> arrived -> marked and synced by `files` -> announced, durable ->
-//   done a removal   announced, durable -> removed by `files` -> done
+//   a copy      fetched (node/store/transfers.h) -> arrived -> marked and synced by `files` -> announced, durable
+//   a removal   announced, durable -> removed by `files`
+//   a release   earlier announcements are durable -> the hold is dropped by `files`
 //
 // Copies that arrive during a sync wait for the next one, which covers all of them.
+//
+// An object may be put again while its earlier copy expires. Its writer holds it (store/holds.h) until its name is
+// durable, and a held object is neither announced as dropped nor removed. Removals and releases pass the same two
+// queues in order, so a removal that began before the put still finds the hold.
 #include <stdlib.h>
 
 #include "node/home/self.h"
@@ -11,6 +16,7 @@
 #include "node/store/keeper.h"
 #include "node/store/shared_store.h"
 #include "node/store/transfers.h"
+#include "store/holds.h"
 #include "store/object.h"
 
 enum { LEARN_AT_ONCE = 64 };
@@ -44,6 +50,7 @@ static void say_and_wait(struct keeper *k, struct object_job *j, const struct in
 {
     keeper_say(k, record);
     j->after = k->queued_bytes;
+    k->copies.changes++;
     append(&k->copies.waiting, &k->copies.last_waiting, j);
 }
 
@@ -83,8 +90,39 @@ static void remove_run(struct worker_job *job, struct worker *w)
 static void remove_done(struct worker_job *job)
 {
     struct object_job *j = (struct object_job *)job;
-    report_copy(j, job->err);
+    if (job->err != CORE_ERR_IN_USE) report_copy(j, job->err);
     end(j, job->err);
+}
+
+// Ends a removal later, so that keep_make_room doesn't choose the same object again at once.
+static void refuse_run(struct worker_job *job, struct worker *w)
+{
+    (void)w;
+    job->err = CORE_ERR_IN_USE;
+}
+
+static void release_run(struct worker_job *job, struct worker *w)
+{
+    (void)w;
+    const struct object_job *j = (struct object_job *)job;
+    object_release(j->keeper->store->store, &j->task.root);
+}
+
+static void release_done(struct worker_job *job)
+{
+    free(job);
+}
+
+void keeper_release(struct keeper *k, const struct core_hash *root)
+{
+    if (hash_is_zero(root) || !k->keep) return;
+    struct object_job *j = calloc(1, sizeof *j);
+    if (!j) return;  // then the object stays until the next start
+    j->job = (struct worker_job){.name = "release", .priority = JOB_NORMAL, .run = release_run, .done = release_done};
+    j->keeper = k;
+    j->task = (struct keep_task){.kind = KEEP_REMOVE, .root = *root};
+    j->after = k->queued_bytes;
+    append(&k->copies.waiting, &k->copies.last_waiting, j);
 }
 
 // Earlier announcements may include the object, so it waits for them.
@@ -92,11 +130,12 @@ void keeper_forget(struct keeper *k, const struct core_hash *root)
 {
     struct object_job *j = calloc(1, sizeof *j);
     if (!j) return;
-    j->job = (struct worker_job){.name = "forget", .priority = JOB_LOW, .run = remove_run, .done = remove_done};
+    j->job = (struct worker_job){.name = "forget", .priority = JOB_NORMAL, .run = remove_run, .done = remove_done};
     j->keeper = k;
     j->task = (struct keep_task){.kind = KEEP_REMOVE, .root = *root};
     j->after = k->queued_bytes;
     j->forgotten = true;
+    k->copies.changes++;
     append(&k->copies.waiting, &k->copies.last_waiting, j);
     keeper_told(k);
 }
@@ -224,7 +263,10 @@ void keeper_begin(struct keeper *k, const struct keep_task *task)
     }
     j->keeper = k;
     j->task = *task;
-    if (task->kind == KEEP_REMOVE) {  // announced first, so that nobody relies on the copy when it is removed
+    if (task->kind == KEEP_REMOVE && object_is_held(k->store->store, &task->root)) {
+        j->job = (struct worker_job){.name = "remove", .priority = JOB_NORMAL, .run = refuse_run, .done = remove_done};
+        worker_submit(&k->files, &j->job);
+    } else if (task->kind == KEEP_REMOVE) {  // announced first, so that nobody relies on the copy when it is removed
         j->job = (struct worker_job){.name = "remove", .priority = JOB_NORMAL, .run = remove_run, .done = remove_done};
         say_and_wait(k, j, &(struct inventory_record){.kind = INVENTORY_DROPS, .root = task->root});
     } else if (!k->of_runs->adopt(k, &task->root, adopted, j)) {
@@ -237,6 +279,7 @@ void keeper_told(struct keeper *k)
     while (k->copies.waiting && k->copies.waiting->after <= k->durable_bytes) {
         struct object_job *j = take_first(&k->copies.waiting);
         struct keep_object o;
+        k->copies.changes -= j->job.run != release_run;
         if (j->forgotten && !keep_find(k->keep, &j->task.root, &o) && o.here)
             free(j);
         else if (j->task.kind == KEEP_REMOVE)

@@ -263,6 +263,7 @@ void keeper_tick(struct keeper *k)
 {
     struct keep_task task;
     keep_full(k->keep, k->rt->disk.full);
+    keeper_told(k);
     while (keep_next(k->keep, k->rt->now_ms, &task)) keeper_begin(k, &task);
     if (!k->rt->disk.full) write_said(k);
 }

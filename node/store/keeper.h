@@ -23,6 +23,7 @@ struct put_job;
 struct copies {
     struct object_job *come, **last_come;        // to be made durable
     struct object_job *waiting, **last_waiting;  // waiting until their announcements are durable
+    uint32_t changes;                            // those of them that are no releases
     bool syncing;
     uint64_t sweep_ms;  // next look at incomplete copies; UINT64_MAX: there are none
 };
@@ -141,7 +142,10 @@ uint32_t keeper_at_risk(const struct keeper *k, uint32_t *coming);
 // ---- copies.c ----
 void keeper_begin(struct keeper *k, const struct keep_task *task);
 void keeper_told(struct keeper *k);  // more announcements are durable
-// Removes a stored object that shouldn't stay after all, unless it is this peer's under another name.
+// Ends the hold of a put (node/store/shared_files.h). Call it after keeper_add, or before keeper_forget. A zero root
+// has none.
+void keeper_release(struct keeper *k, const struct core_hash *root);
+// Removes a stored object that shouldn't stay after all, unless it is held, or this peer's under another name.
 void keeper_forget(struct keeper *k, const struct core_hash *root);
 void keeper_drop_copies(struct keeper *k);  // frees the copies when the peer ends
 

@@ -12,6 +12,7 @@
 #include "core/file.h"
 #include "core/hash_many.h"
 #include "node/store/host_files.h"
+#include "store/holds.h"
 
 enum { PIPE_MS = 60000, PARTS = 2 /* of an object that is put */ };
 
@@ -34,9 +35,20 @@ static enum core_err draft_link(struct shared_store *s, int fd, struct store_dra
 // Does the object stay when the store is cleaned?
 enum stay { STAYS_NOT, STAYS_KEPT, STAYS_PINNED };
 
+// Under the lock that has covered the object's put. `out` receives the root once the object stays.
+static enum core_err make_stay(struct shared_store *s, const struct core_hash *root, enum stay stay,
+                               struct core_hash *out)
+{
+    if (stay == STAYS_NOT) return CORE_ERR_OK;
+    enum core_err err = stay == STAYS_PINNED ? object_pin(s->store, root) : object_keep(s->store, root);
+    if (!err && stay == STAYS_KEPT) err = object_hold(s->store, root);
+    if (!err) *out = *root;
+    return err;
+}
+
 // Finishes the draft file.
 static enum core_err draft_keep(struct shared_store *s, struct store_draft *draft, const struct object_index *index,
-                                enum stay stay)
+                                enum stay stay, struct core_hash *root)
 {
     // Without holding the lock, since gigabytes are written to disk.
     const enum core_err synced = fsync(draft->fd) ? core_error_from_errno(errno) : CORE_ERR_OK;
@@ -46,8 +58,7 @@ static enum core_err draft_keep(struct shared_store *s, struct store_draft *draf
         store_draft_drop(s->store, draft);
     else
         err = store_draft_keep(s->store, draft, index);
-    if (!err && stay == STAYS_KEPT) err = object_keep(s->store, &index->root);
-    if (!err && stay == STAYS_PINNED) err = object_pin(s->store, &index->root);
+    if (!err) err = make_stay(s, &index->root, stay, root);
     pthread_mutex_unlock(&s->mutex);
     if (!err) err = shared_store_sync(s);
     if (!err) host_files_tell(&index->root, s->path);
@@ -81,6 +92,22 @@ struct putting {
     struct stat st;
 };
 
+static enum core_err put_slices(struct shared_store *s, const struct slice *parts, uint32_t count, enum stay stay,
+                                struct core_hash *root)
+{
+    struct core_hash made;
+    pthread_mutex_lock(&s->mutex);
+    enum core_err err = object_put(s->store, parts, count, &made);
+    if (!err) err = make_stay(s, &made, stay, root);
+    pthread_mutex_unlock(&s->mutex);
+    return err;
+}
+
+enum core_err shared_store_put_bytes(struct shared_store *s, struct slice bytes, struct core_hash *root)
+{
+    return put_slices(s, &bytes, 1, STAYS_KEPT, root);
+}
+
 // The chunks aren't durable yet.
 static enum core_err put_chunks(struct shared_store *s, const struct putting *p, struct core_hash *root)
 {
@@ -92,10 +119,7 @@ static enum core_err put_chunks(struct shared_store *s, const struct putting *p,
     enum core_err err = file_read_at(p->fd, bytes, size, 0);
     if (err == CORE_ERR_TRUNCATED) err = CORE_ERR_VERIFY_FAILED;  // the file has changed
     if (!err) err = unchanged(p->fd, &p->st);
-    pthread_mutex_lock(&s->mutex);
-    if (!err) err = object_put(s->store, parts, p->parts, root);
-    if (!err) err = p->stay == STAYS_PINNED ? object_pin(s->store, root) : object_keep(s->store, root);
-    pthread_mutex_unlock(&s->mutex);
+    if (!err) err = put_slices(s, parts, p->parts, p->stay, root);
     free(bytes);
     return err;
 }
@@ -112,12 +136,10 @@ static enum core_err put_whole(struct shared_store *s, const struct putting *p, 
     err = object_index_parts(p->fd, p->sizes, p->parts, ours ? -1 : draft.fd, progress, &index);
     if (!err) err = unchanged(p->fd, &p->st);
     if (err == CORE_ERR_TRUNCATED) err = CORE_ERR_VERIFY_FAILED;
-    if (err) {
+    if (err)
         draft_drop(s, &draft);
-    } else {
-        *root = index.root;
-        err = draft_keep(s, &draft, &index, p->stay);
-    }
+    else
+        err = draft_keep(s, &draft, &index, p->stay, root);
     object_index_free(&index);
     return err;
 }
@@ -193,8 +215,7 @@ enum core_err shared_store_put_pipe(struct shared_store *s, int fd, uint64_t siz
         draft_drop(s, &draft);
         return err;
     }
-    *root = index.root;
-    err = draft_keep(s, &draft, &index, STAYS_KEPT);
+    err = draft_keep(s, &draft, &index, STAYS_KEPT, root);
     object_index_free(&index);
     return err;
 }
@@ -257,7 +278,7 @@ static enum core_err take_hosts(struct shared_store *s, const struct core_hash *
         if (!err) err = object_check_file(draft.fd, &index, NULL);
     }
     if (!err)
-        err = draft_keep(s, &draft, &index, STAYS_NOT);
+        err = draft_keep(s, &draft, &index, STAYS_NOT, NULL);
     else if (draft.fd >= 0)
         draft_drop(s, &draft);
     close(fd);
@@ -314,7 +335,7 @@ static enum core_err gather(struct shared_store *s, const struct core_hash *root
     pthread_mutex_unlock(&s->mutex);
     if (!err) err = copy_chunks(s, &index, draft.fd, NULL);
     if (!err)
-        err = draft_keep(s, &draft, &index, STAYS_NOT);
+        err = draft_keep(s, &draft, &index, STAYS_NOT, NULL);
     else if (draft.fd >= 0)
         draft_drop(s, &draft);
     object_index_free(&index);

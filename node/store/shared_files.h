@@ -15,12 +15,18 @@
 // Makes an object with one part from an open file; the object is kept (object_keep) and durable. Small files are stored
 // as chunks, like other data. The caller closes `fd`; `progress` may be NULL. UNSUPPORTED: not a regular file;
 // VERIFY_FAILED: it changed while it was read; INTERRUPTED, TOO_LARGE, NO_SPACE, IO.
+//
+// The object is held (store/holds.h) whenever `root` is written, which may be before an error. So zero it first, and
+// pass it to keeper_release in any case.
 CORE_MUST_USE enum core_err shared_store_put_file(struct shared_store *s, int fd, struct file_progress *progress,
                                                   struct core_hash *root);
 // The same, but a small object is durable only after shared_store_sync, so that several of them need one sync.
 CORE_MUST_USE enum core_err shared_store_put_soon(struct shared_store *s, int fd, struct file_progress *progress,
                                                   struct core_hash *root);
-// The same for a pipe that delivers `size` bytes; TRUNCATED: it ended early, TIMED_OUT: no data for a minute.
+// As shared_store_put_soon, for bytes in memory.
+CORE_MUST_USE enum core_err shared_store_put_bytes(struct shared_store *s, struct slice bytes, struct core_hash *root);
+// As shared_store_put_file, for a pipe that delivers `size` bytes; TRUNCATED: it ended early, TIMED_OUT: no data for a
+// minute.
 CORE_MUST_USE enum core_err shared_store_put_pipe(struct shared_store *s, int fd, uint64_t size,
                                                   struct file_progress *progress, struct core_hash *root);
 // Creates an unnamed file on the store's disk for data produced here: once you have written it, shared_store_put_file

@@ -98,7 +98,7 @@ static void hash_run(struct worker_job *job, struct worker *w)
         if (n > 0) p->size += (uint64_t)n;
         if (atomic_load(&job->cancelled)) job->err = CORE_ERR_INTERRUPTED;
     }
-    p->object = hash_end(&state);
+    p->value.hash = hash_end(&state);
     free(buffer);
     if (fd >= 0) close(fd);
 }
@@ -106,7 +106,7 @@ static void hash_run(struct worker_job *job, struct worker *w)
 static void hash_done(struct worker_job *job)
 {
     struct task_part *p = (struct task_part *)job;
-    report_outcome(p, job->err, &(struct outcome){.sum = {.parts = 1, .size = p->size, .hash = p->object}});
+    report_outcome(p, job->err, &(struct outcome){.sum = {.parts = 1, .size = p->size, .hash = p->value.hash}});
 }
 
 // ---- a model's loss over it, or its right answers ----

@@ -9,6 +9,7 @@
 #include "node/task/kernel_slots.h"
 #include "node/driver.h"
 #include "node/look/metrics.h"
+#include "node/task/lost_inputs.h"
 #include "node/task/map_tree.h"
 #include "node/task/run_scores.h"
 #include "node/task/tasks.h"
@@ -35,6 +36,7 @@ static void stop(void *own) { tasks_stop(own); }
 static void shut(void *own)
 {
     run_scores_close(own);
+    lost_inputs_close(own);
     tasks_close(own);
 }
 static void work(void *own, uint32_t what, struct slice payload) { tasks_work(own, what, payload); }
@@ -45,6 +47,8 @@ static void second(void *own)
     tasks_second(own);
     tasks_sweep(own);
     run_scores_second(own);
+    lost_inputs_second(own);
+    tasks_cancel_failed(own);
 }
 static bool news(void *own) { return tasks_have_news(own); }
 static void lending(void *own) { tasks_lent_anew(own); }
@@ -117,7 +121,8 @@ static void status(void *own, json_t *status)
 static void checks(void *own, struct checks *c)
 {
     const struct tasks *all = own;
-    if (all->sandbox == SANDBOX_NONE) checks_add(c, TROUBLE_SANDBOX_NONE, all->self->own.name, "why", all->why, NULL);
+    if (all->sandbox == SANDBOX_NONE && !all->lacks_files)
+        checks_add(c, TROUBLE_SANDBOX_NONE, all->self->own.name, "why", all->why, NULL);
     kernel_slots_check(all, c);
     if (all->sandbox == SANDBOX_HOLDS && all->watched[0])
         checks_pass(c, CHECK_LIMITS, "others' programs are looked at four times a second: %s", all->watched);

@@ -6,6 +6,7 @@
 
 #include "core/check.h"
 #include "core/signed.h"
+#include "jobs/task/task.h"
 #include "sandbox/pack.h"
 
 enum { VERSION = 1, ENTRY_SIZE = 1 + 8 + CORE_HASH_SIZE + 4, ROOM_LEAST = 16 };
@@ -76,7 +77,7 @@ enum core_err task_inputs_write(const struct task_inputs *inputs, uint8_t **byte
 static enum core_err read_list(struct reader *r, bool sent, struct task_inputs *inputs)
 {
     const uint32_t count = read_u32(r);
-    if (sent && count > INPUTS_SENT_MAX) return CORE_ERR_MALFORMED;
+    if (count > (sent ? INPUTS_SENT_MAX : TASK_PARTS_MAX)) return CORE_ERR_MALFORMED;
     for (uint32_t i = 0; i < count; i++) {
         char name[INPUT_NAME_MAX + 1];
         const uint8_t kind = read_u8(r);

@@ -148,6 +148,10 @@ void part_drop(struct task_part *p)
     struct task_part **link = &p->task->parts;
     while (*link != p) link = &(*link)->next;
     *link = p->next;
+    keeper_release(p->task->all->keeper, &p->object);
+    // The part after those that ran may have failed when its object was put.
+    for (uint32_t i = 0; p->batch && i <= p->batch->ran && i < p->batch->count; i++)
+        keeper_release(p->task->all->keeper, &p->batch->parts[i].out);
     tasks_clear(p->task->all, p->folder);
     part_free(p);
 }
@@ -282,7 +286,7 @@ static void report_value(struct task_part *p)
                                      .part = p->number,
                                      .outcome = TASK_PART_DONE,
                                      .size = p->value.shape,
-                                     .object = p->object,
+                                     .object = p->value.hash,
                                      .value = p->value.bytes};
     p->value.bytes = (struct slice){0};
     part_drop(p);
@@ -307,7 +311,9 @@ static void part_done(struct worker_job *job)
     if (p->session) p->kind->let(p->session);
     parts_start(all);
     const bool cancelled = job->err == CORE_ERR_INTERRUPTED || p->end.how == SANDBOX_CANCELLED;
-    if (cancelled && p->given_back && !all->stopping) {
+    // The part may have seen its session end before it saw its own cancellation: that is no failure of its program.
+    const bool cut_short = cancelled || (p->session && (job->err || p->end.code || p->batch));
+    if (cut_short && p->given_back && !all->stopping) {
         part_lose(p, "rests");
         return;
     }
@@ -335,6 +341,10 @@ static void part_done(struct worker_job *job)
 static void start(struct task_part *p)
 {
     struct tasks *all = p->task->all;
+    if (task_is_withdrawn(p->task)) {  // while its files were fetched
+        part_lose(p, "rests");
+        return;
+    }
     if (p->task->builtin) {
         builtin_start(p);
         return;
@@ -352,7 +362,7 @@ static void input_here(void *context, enum core_err err)
     const char *name;
     struct stat st;
     if (err) {
-        snprintf(why, sizeof why, "can't fetch what part %u needs: %s", p->number, core_error_text(err));
+        snprintf(why, sizeof why, TASK_CANT_FETCH "what part %u needs: %s", p->number, core_error_text(err));
         part_lose(p, why);
         return;
     }

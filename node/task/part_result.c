@@ -111,7 +111,8 @@ static enum core_err store_result(struct task_part *p)
 {
     char trouble[256], path[TASKS_PATH + INPUT_NAME_MAX], text[300];
     enum core_err err = store_folder(p, trouble);
-    if (!err || core_error_is_shortage(err)) return err;
+    const bool stored = !hash_is_zero(&p->object);  // then only the disk has failed
+    if (!err || stored || core_error_is_shortage(err)) return err;
     part_path(p, "files", path);  // the cause is its files: their names are too long, or too deep
     folder_remove(path);
     snprintf(text, sizeof text, "what it wrote can't be kept: %.200s: %s", trouble, core_error_text(err));
@@ -144,7 +145,7 @@ static enum core_err find_value(struct task_part *p)
 {
     enum core_err err = read_value(p, "files/result.npy", part_value_of_npy);
     if (err == CORE_ERR_NOT_FOUND) err = read_value(p, "out", part_value_of_output);
-    if (!err) p->object = hash_bytes(p->value.bytes.data, p->value.bytes.size);
+    if (!err) p->value.hash = hash_bytes(p->value.bytes.data, p->value.bytes.size);
     if (err != CORE_ERR_MALFORMED) return err;
     part_say(p, p->value.why);
     p->end.code = CODE_NO_VALUE;

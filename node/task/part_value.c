@@ -12,7 +12,15 @@
 #include "core/sign.h"
 #include "core/text.h"
 
-enum { NUMBER_MOST = EXACT_SINGLE_MAX + 5 };
+enum {
+    NUMBER_MOST = EXACT_SINGLE_MAX + 5,
+    TOKEN_MAX = 8 * AGGREGATE_KEY_MAX,  // more than the longest key has, with each byte as an escape
+};
+
+static bool is_blank(uint8_t c)
+{
+    return c == ' ' || c == '\t' || c == '\r' || c == '\n';
+}
 
 __attribute__((format(printf, 2, 3))) static enum core_err invalid(struct part_value *v, const char *format, ...)
 {
@@ -70,83 +78,181 @@ static enum core_err finish(struct part_value *v, struct writer *w)
 }
 
 // ---- JSON ----
+//
+// A tree of the whole line would take up to 75 times its size, outside the sandbox. So jansson reads only single keys
+// and numbers, and the line is read twice: first to check it against the limits, then to write the value.
 
-static size_t numbers_in(const json_t *value)
+struct line {
+    struct part_value *value;
+    struct slice text;
+    size_t at;
+    struct writer *out;   // NULL in the first pass, which fills these:
+    struct key_map keys;  // by their hashes
+    uint64_t numbers, key_bytes;
+    uint64_t reserved;  // numbers that the total needs: K for each key of a ranking
+};
+
+// The next byte that isn't white space; -1 at the end.
+static int peek(struct line *l)
 {
-    return json_is_array(value) ? json_array_size(value) : 1;
+    while (l->at < l->text.size && is_blank(l->text.data[l->at])) l->at++;
+    return l->at < l->text.size ? l->text.data[l->at] : -1;
 }
 
-static bool is_numeric(const json_t *value)
+static bool skip(struct line *l, char sign)
 {
-    for (size_t i = 0; i < json_array_size(value); i++)
-        if (!json_is_number(json_array_get(value, i))) return false;
-    return json_is_array(value) || json_is_number(value);
+    const bool found = peek(l) == sign;
+    l->at += found;
+    return found;
 }
 
-static void put_json(const struct part_value *v, struct writer *w, const char *key, const json_t *value)
+static enum core_err invalid_json(const struct line *l, const char *why)
 {
-    const bool list = json_is_array(value);
-    begin_field(v, w,
-                (struct aggregate_field){.named = key,
-                                         .key = {(const uint8_t *)key, key ? strlen(key) : 0},
-                                         .form = list ? AGGREGATE_LIST : AGGREGATE_NUMBER,
-                                         .count = (uint32_t)numbers_in(value)});
-    for (size_t i = 0; i < numbers_in(value); i++) {
-        const json_t *x = list ? json_array_get(value, i) : value;
-        put_number(v, w,
+    return invalid(l->value, "invalid JSON in the last line of the output, byte %zu: %.120s", l->at + 1, why);
+}
+
+// Reads a string, a number or a word. The caller frees `token`.
+static enum core_err read_token(struct line *l, json_t **token)
+{
+    json_error_t error;
+    const size_t left = l->text.size - l->at, size = left < TOKEN_MAX ? left : TOKEN_MAX;
+    *token = json_loadb((const char *)l->text.data + l->at, size, JSON_DECODE_ANY | JSON_DISABLE_EOF_CHECK, &error);
+    if (!*token && json_error_code(&error) == json_error_out_of_memory) return CORE_ERR_NO_MEMORY;
+    if (size < left && (size_t)error.position >= size) return invalid_json(l, "a key or a number is too long");
+    if (!*token) return invalid_json(l, error.text);
+    l->at += (size_t)error.position;
+    return CORE_ERR_OK;
+}
+
+static enum core_err not_numeric(const struct line *l, const char *key)
+{
+    if (key) return invalid(l->value, "invalid value for the key '%.60s': expected a number or a list of numbers", key);
+    return invalid(l->value, "invalid value in the last line of the output: expected a number, a list of numbers, or "
+                             "an object of these");
+}
+
+static enum core_err read_number(struct line *l, const char *key)
+{
+    json_t *x;
+    if (peek(l) == '[' || peek(l) == '{' || peek(l) == '"') return not_numeric(l, key);
+    enum core_err err = read_token(l, &x);
+    if (!err && !json_is_number(x)) err = not_numeric(l, key);
+    if (!err && l->out)
+        put_number(l->value, l->out,
                    json_is_integer(x) ? exact_of_integer(json_integer_value(x)) : exact_of_double(json_real_value(x)));
-    }
+    json_decref(x);
+    if (!err && !l->out && ++l->numbers > AGGREGATE_NUMBERS_MAX)
+        return invalid(l->value, "the value has more than %d numbers", AGGREGATE_NUMBERS_MAX);
+    return err;
 }
 
-static enum core_err take_json(struct part_value *v, json_t *all)
+// The length of a checked list, whose bracket has been read.
+static uint32_t list_length(struct line *l)
 {
-    const char *key;
-    json_t *value;
-    size_t numbers = json_is_object(all) ? 0 : numbers_in(all), size = (size_t)3 * AGGREGATE_HEAD_MAX;
-    if (!json_is_object(all) && !is_numeric(all))
-        return invalid(v, "invalid value in the last line of the output: expected a number, a list of numbers, or an "
-                          "object of these");
-    json_object_foreach(all, key, value)
-    {
-        if (strlen(key) > AGGREGATE_KEY_MAX)
-            return invalid(v, "the key '%.40s..' is longer than %d bytes", key, AGGREGATE_KEY_MAX);
-        if (!is_numeric(value))
-            return invalid(v, "invalid value for the key '%.60s': expected a number or a list of numbers", key);
-        numbers += numbers_in(value);
-        size += 2 * (size_t)AGGREGATE_HEAD_MAX + strlen(key);
-    }
-    if (numbers > AGGREGATE_NUMBERS_MAX) return invalid(v, "the value has more than %d numbers", AGGREGATE_NUMBERS_MAX);
-    size += numbers * NUMBER_MOST;
+    uint32_t count = peek(l) != ']';
+    for (const uint8_t *at = l->text.data + l->at; *at != ']'; at++) count += *at == ',';
+    return count;
+}
+
+// Reads a number, or a list of numbers. `key` NULL: it is the whole value.
+static enum core_err read_field(struct line *l, const char *key)
+{
+    const bool list = skip(l, '[');
+    if (l->out)
+        begin_field(l->value, l->out,
+                    (struct aggregate_field){.named = key,
+                                             .key = {(const uint8_t *)key, key ? strlen(key) : 0},
+                                             .form = list ? AGGREGATE_LIST : AGGREGATE_NUMBER,
+                                             .count = list ? list_length(l) : 1});
+    if (!list) return read_number(l, key);
+    if (skip(l, ']')) return CORE_ERR_OK;
+    enum core_err err;
+    do err = read_number(l, key);
+    while (!err && skip(l, ','));
+    return err || skip(l, ']') ? err : invalid_json(l, "']' expected");
+}
+
+static enum core_err check_key(struct line *l, const char *key)
+{
+    const size_t size = strlen(key);
+    if (size > AGGREGATE_KEY_MAX)
+        return invalid(l->value, "the key '%.40s..' is longer than %d bytes", key, AGGREGATE_KEY_MAX);
+    const struct core_hash hash = hash_bytes(key, size);
+    uint64_t mark;
+    memcpy(&mark, hash.bytes, sizeof mark);
+    if (key_map_find(&l->keys, mark)) return invalid_json(l, "duplicate object key");
+    l->key_bytes += size;
+    l->reserved += l->value->best;
+    if (l->keys.count == AGGREGATE_KEYS_MAX || l->reserved > AGGREGATE_NUMBERS_MAX)
+        return invalid(l->value, "the value has too many keys or numbers");
+    return key_map_put(&l->keys, mark, 0) ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
+}
+
+static enum core_err read_member(struct line *l)
+{
+    json_t *key;
+    if (peek(l) != '"') return invalid_json(l, "a key expected");
+    enum core_err err = read_token(l, &key);
+    if (!err && !l->out) err = check_key(l, json_string_value(key));
+    if (!err && !skip(l, ':')) err = invalid_json(l, "':' expected");
+    if (!err) err = read_field(l, json_string_value(key));
+    json_decref(key);
+    return err;
+}
+
+// Its brace has been read.
+static enum core_err read_object(struct line *l)
+{
+    enum core_err err;
+    if (l->out) begin_field(l->value, l->out, (struct aggregate_field){.form = AGGREGATE_OBJECT});
+    if (skip(l, '}')) return CORE_ERR_OK;
+    do err = read_member(l);
+    while (!err && skip(l, ','));
+    return err || skip(l, '}') ? err : invalid_json(l, "'}' expected");
+}
+
+static enum core_err read_line(struct line *l)
+{
+    l->at = 0;
+    const enum core_err err = skip(l, '{') ? read_object(l) : read_field(l, NULL);
+    return err || peek(l) < 0 ? err : invalid_json(l, "end of line expected");
+}
+
+static enum core_err take_line(struct part_value *v, struct slice text)
+{
+    struct line l = {.value = v, .text = text};
+    uint64_t salt;
+    random_bytes(&salt, sizeof salt);
+    key_map_open(&l.keys, salt);
+    enum core_err err = read_line(&l);
+    const uint32_t keys = l.keys.count;
+    key_map_close(&l.keys);
+    if (err) return err;
+    const size_t size = (3 + 2 * (size_t)keys) * AGGREGATE_HEAD_MAX + l.key_bytes + l.numbers * NUMBER_MOST;
     uint8_t *bytes = malloc(size);
     if (!bytes) return CORE_ERR_NO_MEMORY;
     struct writer w = writer_over(bytes, size);
-    aggregate_write_head(&w, 1, 1 + (uint32_t)json_object_size(all));
-    if (json_is_object(all))
-        begin_field(v, &w, (struct aggregate_field){.form = AGGREGATE_OBJECT});
-    else
-        put_json(v, &w, NULL, all);
-    json_object_foreach(all, key, value) put_json(v, &w, key, value);
-    return finish(v, &w);
+    aggregate_write_head(&w, 1, 1 + keys);
+    l.out = &w;
+    err = read_line(&l);
+    if (!err) return finish(v, &w);
+    free(bytes);
+    return err;
 }
 
 enum core_err part_value_of_output(struct part_value *v, struct slice output)
 {
-    json_error_t error;
-    while (output.size && output.data[output.size - 1] && strchr(" \t\r\n", output.data[output.size - 1]))
-        output.size--;
+    while (output.size && is_blank(output.data[output.size - 1])) output.size--;
     if (!output.size) return invalid(v, "no value: the program printed nothing, and wrote no result.npy");
-    const uint8_t *end = memrchr(output.data, '\n', output.size), *line = end ? end + 1 : output.data;
-    line += text_mark((const char *)line, output.size - (size_t)(line - output.data));
-    const size_t size = output.size - (size_t)(line - output.data);
-    if (size > PART_VALUE_LINE_MAX)
+    // The output is a mapped file of any size, so no more of it is touched than a line may have, with a byte order
+    // mark.
+    const size_t tail = output.size < PART_VALUE_LINE_MAX + 4 ? output.size : PART_VALUE_LINE_MAX + 4;
+    const uint8_t *end = output.data + output.size, *before = memrchr(end - tail, '\n', tail);
+    const uint8_t *line = before ? before + 1 : end - tail;
+    line += text_mark((const char *)line, (size_t)(end - line));
+    if (end - line > PART_VALUE_LINE_MAX)
         return invalid(v, "the last line of the output is longer than %d MB", PART_VALUE_LINE_MAX >> 20);
-    json_t *all = json_loadb((const char *)line, size, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, &error);
-    if (!all && json_error_code(&error) == json_error_out_of_memory) return CORE_ERR_NO_MEMORY;
-    if (!all)
-        return invalid(v, "invalid JSON in the last line of the output, column %d: %.120s", error.column, error.text);
-    const enum core_err err = take_json(v, all);
-    json_decref(all);
-    return err;
+    return take_line(v, (struct slice){line, (size_t)(end - line)});
 }
 
 // ---- NumPy's format ----

@@ -3,6 +3,7 @@
 #ifndef NODE_TASK_PART_VALUE_H
 #define NODE_TASK_PART_VALUE_H
 
+#include "core/hash.h"
 #include "jobs/task/aggregate.h"
 
 enum {
@@ -17,6 +18,7 @@ struct part_value {
     // ---- found ----
     struct slice bytes;  // the caller frees them
     uint64_t shape;
+    struct core_hash hash;     // for the caller: of the bytes, or of the input of `mycel hash`
     char why[PART_VALUE_WHY];  // of MALFORMED
 };
 

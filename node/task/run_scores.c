@@ -6,6 +6,7 @@
 //
 // The stage and its task are on disk, so a restarted peer watches the same task, or begins the stage again. The test of
 // a cancelled or removed run ends, and so does its task.
+#include "node/store/shared_files.h"
 #include "node/task/run_scores.h"
 
 #include <stdio.h>
@@ -189,8 +190,8 @@ static enum core_err store_parts(struct run_scoring *s)
     while (!(err = next_part(s)) && s->part.size) {
         struct task_input input = {.name = name, .size = s->part.size};
         snprintf(name, sizeof name, "rows-%u", s->draft.inputs.part_count + 1);
-        err = task_draft_put(s->all, s->part, &input.object);
-        if (!err) err = task_inputs_add(&s->draft.inputs, false, &input);
+        err = shared_store_put_bytes(s->all->store, s->part, &input.object);
+        err = task_draft_add(s->all, &s->draft, false, &input, err);
         if (err) return err;
     }
     return err ? err : task_draft_finish(s->all, &s->draft);

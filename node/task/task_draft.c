@@ -7,25 +7,22 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/store/keeper.h"
-#include "node/store/shared_store.h"
+#include "node/store/shared_files.h"
 #include "node/task/tasks.h"
-#include "store/object.h"
+#include "store/holds.h"
 
 enum { DESCRIPTION_ROOM = 16 * 1024 };
 
-enum core_err task_draft_put(struct tasks *all, struct slice bytes, struct core_hash *object)
+enum core_err task_draft_add(struct tasks *all, struct task_draft *d, bool sent, const struct task_input *input,
+                             enum core_err put)
 {
-    struct shared_store *s = all->store;
-    pthread_mutex_lock(&s->mutex);
-    enum core_err err = object_put(s->store, &bytes, 1, object);
-    if (!err) err = object_keep(s->store, object);
-    pthread_mutex_unlock(&s->mutex);
+    const enum core_err err = put ? put : task_inputs_add(&d->inputs, sent, input);
+    if (err && !input->stored && !hash_is_zero(&input->object)) object_release(all->store->store, &input->object);
     return err;
 }
 
 static enum core_err store_list(struct tasks *all, struct task_draft *d)
 {
-    struct shared_store *s = all->store;
     struct task_inputs checked;
     uint8_t *bytes;
     size_t size;
@@ -33,11 +30,8 @@ static enum core_err store_list(struct tasks *all, struct task_draft *d)
     if (err) return err;
     err = task_inputs_read((struct slice){bytes, size}, &checked);  // checks the list in the same way as its workers
     task_inputs_free(&checked);
-    pthread_mutex_lock(&s->mutex);
-    if (!err) err = object_put(s->store, &(struct slice){bytes, size}, 1, &d->spec.inputs);
-    if (!err) err = object_keep(s->store, &d->spec.inputs);
-    if (!err) err = store_sync(s->store);
-    pthread_mutex_unlock(&s->mutex);
+    if (!err) err = shared_store_put_bytes(all->store, (struct slice){bytes, size}, &d->spec.inputs);
+    if (!err) err = shared_store_sync(all->store);
     free(bytes);
     d->list_size = size;
     return err;
@@ -45,7 +39,7 @@ static enum core_err store_list(struct tasks *all, struct task_draft *d)
 
 enum core_err task_draft_finish(struct tasks *all, struct task_draft *d)
 {
-    const enum core_err err = task_order_finish(all, &d->order, &d->inputs);
+    const enum core_err err = task_order_finish(all, d);
     if (err) return err;
     const uint32_t parts = d->inputs.part_count;
     if (parts) d->spec.parts = parts * d->spec.replicas;
@@ -53,15 +47,39 @@ enum core_err task_draft_finish(struct tasks *all, struct task_draft *d)
     return parts || d->inputs.sent_count ? store_list(all, d) : CORE_ERR_OK;
 }
 
-static void keep_inputs(struct tasks *all, struct task_draft *d, const struct core_hash *run)
+// The objects that the draft has put: the list of its files, then these. False: there are no more.
+static bool next_object(const struct task_draft *d, uint32_t *at, struct task_input *out)
 {
-    uint32_t number = 0;
-    if (d->list_size) tasks_keep(all, run, &d->spec.inputs, d->list_size, "in", number++);
-    for (uint32_t i = 0; i < d->inputs.sent_count; i++)
-        if (!d->inputs.sent[i].stored)
-            tasks_keep(all, run, &d->inputs.sent[i].object, d->inputs.sent[i].size, "in", number++);
-    for (uint32_t i = 0; i < d->inputs.part_count; i++)
-        tasks_keep(all, run, &d->inputs.parts[i].object, d->inputs.parts[i].size, "in", number++);
+    const struct task_inputs *in = &d->inputs;
+    while (*at < 1 + in->sent_count + in->part_count) {
+        const uint32_t i = (*at)++;
+        *out = !i                    ? (struct task_input){.object = d->spec.inputs, .size = d->list_size}
+               : i <= in->sent_count ? in->sent[i - 1]
+                                     : in->parts[i - 1 - in->sent_count];
+        if (!out->stored && !hash_is_zero(&out->object)) return true;
+    }
+    return false;
+}
+
+static bool is_here(const struct tasks *all, const struct core_hash *object)
+{
+    struct keep_object o;
+    return !keep_find(all->keeper->keep, object, &o) && o.here;
+}
+
+// `again`: the task has had these names before, so only objects that this peer has lost since are announced.
+static void keep_inputs(struct tasks *all, const struct task_draft *d, const struct core_hash *run, bool again)
+{
+    struct task_input input;
+    for (uint32_t at = 0, number = 0; next_object(d, &at, &input); number++) {
+        if (!again || !is_here(all, &input.object)) tasks_keep(all, run, &input.object, input.size, "in", number);
+        keeper_release(all->keeper, &input.object);
+    }
+}
+
+void task_draft_join(struct tasks *all, const struct task_draft *d, const struct core_hash *run)
+{
+    keep_inputs(all, d, run, true);
 }
 
 // If the same task is started again, its time makes it a different one.
@@ -80,7 +98,7 @@ enum core_err task_draft_start(struct tasks *all, struct task_draft *d, struct c
         err = peer_run_start(protocol->peer, (struct slice){bytes, w.size}, all->rt->now_ms, &protocol->out);
     }
     if (err) return err;
-    keep_inputs(all, d, run);
+    keep_inputs(all, d, run, false);
     protocol_perform(protocol);
     event_emit(&all->rt->events, "task.started", EV_HASH("task", run), EV_U64("parts", d->spec.parts),
                EV_U64("deciders", d->spec.member_count));
@@ -89,13 +107,9 @@ enum core_err task_draft_start(struct tasks *all, struct task_draft *d, struct c
 
 void task_draft_forget(struct tasks *all, const struct task_draft *d)
 {
-    struct keep_object o;
-    const struct {
-        const struct task_input *list;
-        uint32_t count;
-    } lists[] = {{d->inputs.sent, d->inputs.sent_count}, {d->inputs.parts, d->inputs.part_count}};
-    for (size_t k = 0; k < 2; k++)
-        for (uint32_t i = 0; i < lists[k].count; i++)
-            if (!lists[k].list[i].stored && (keep_find(all->keeper->keep, &lists[k].list[i].object, &o) || !o.here))
-                keeper_forget(all->keeper, &lists[k].list[i].object);
+    struct task_input input;
+    for (uint32_t at = 0; next_object(d, &at, &input);) {
+        keeper_release(all->keeper, &input.object);
+        if (!is_here(all, &input.object)) keeper_forget(all->keeper, &input.object);
+    }
 }

@@ -1,4 +1,5 @@
 // Draft of a task on the peer that creates it: its inputs are stored on a worker's thread, then the loop starts it.
+// The draft holds these objects (store/holds.h) until it is started, joined or forgotten.
 #ifndef NODE_TASK_TASK_DRAFT_H
 #define NODE_TASK_TASK_DRAFT_H
 
@@ -13,14 +14,17 @@ struct task_draft {
 };
 
 // ---- any thread; errors of the store ----
-// Stores a small input, which is durable after task_draft_finish.
-CORE_MUST_USE enum core_err task_draft_put(struct tasks *all, struct slice bytes, struct core_hash *object);
+// Adds an input whose put (node/store/shared_files.h) has returned `put`. It is durable after task_draft_finish.
+CORE_MUST_USE enum core_err task_draft_add(struct tasks *all, struct task_draft *d, bool sent,
+                                           const struct task_input *input, enum core_err put);
 // Adds the files that built-in code needs, and stores the list of inputs. TOO_LARGE; errors of task_order_finish.
 CORE_MUST_USE enum core_err task_draft_finish(struct tasks *all, struct task_draft *d);
 
 // ---- loop's thread ----
 // Errors of peer_run_start; TOO_LARGE.
 CORE_MUST_USE enum core_err task_draft_start(struct tasks *all, struct task_draft *d, struct core_hash *run);
+// Gives the objects to an equal task that exists already.
+void task_draft_join(struct tasks *all, const struct task_draft *d, const struct core_hash *run);
 // Deletes the objects of a draft that wasn't started.
 void task_draft_forget(struct tasks *all, const struct task_draft *d);
 

@@ -28,11 +28,12 @@ static const char lacks_program[] = "has no '";  // the same text as in tasks.c
 enum { TOLD = 1, TOLD_EARLY = 2 };  // states of a part
 
 struct following {
+    struct following *next_caller;
     struct tasks *all;
     struct core_hash run;
     uint8_t *reported;  // indexed by part
     uint32_t reported_count;
-    bool waits;
+    bool waits, is_caller;
     bool early;                 // results are also reported as soon as they are signed and have arrived here
     bool unattended;            // no person reads the reasons for waiting
     char waited[WAIT_SIZE];     // the reason reported last
@@ -305,13 +306,18 @@ static bool anybody_works(const struct job *job)
     return false;  // then tell_wait names who can't
 }
 
-// Such a total never becomes smaller, so the task ends.
-static void refuse_total(struct following *f, struct session *s, const struct job *job, uint64_t now_ms)
+// Ends the session with the reason why the task can't succeed. False: there is none.
+static bool tell_failure(struct following *f, struct session *s, const struct job *job, bool too_large)
 {
-    struct protocol *protocol = f->all->protocol;
-    if (task_made_here(f->all, job) && !peer_run_command(protocol->peer, &f->run, RUN_CANCEL, now_ms, &protocol->out))
-        protocol_perform(protocol);
-    total_report_refuse(s);
+    char text[TASK_FAILURE_SIZE];
+    const char *cause = task_failure(f->all, job, text);
+    if (!cause) return false;
+    if (too_large)
+        session_fail(s, CORE_ERR_TOO_LARGE, "reduce fewer, or run the task without --reduce", "%s", cause);
+    else
+        session_fail(s, CORE_ERR_NOT_FOUND, "run it again; 'mycel store ls' lists the objects for --stored",
+                     "the task has failed: %s", cause);
+    return true;
 }
 
 static void follow_tick(struct session *s, uint64_t now_ms)
@@ -328,10 +334,7 @@ static void follow_tick(struct session *s, uint64_t now_ms)
     const bool reduced = status.spec->reduce;
     if (f->early && !reduced) tell_signed(f, s, job, &status);
     const bool all_told = reduced ? tell_reduced(f, s, job, &status) : tell_parts(f, s, job, &status);
-    if (f->total.text.too_large) {
-        refuse_total(f, s, job, now_ms);
-        return;
-    }
+    if (f->waits && tell_failure(f, s, job, status.too_large)) return;
     if ((job_ended(job) && !total_report_is_under_way(&f->total)) || (!f->waits && all_told)) {
         session_end(s, 0, task_json(f->all, job));
         return;
@@ -347,22 +350,24 @@ static void follow_tick(struct session *s, uint64_t now_ms)
     status = task_counts(job, &parts);
     json_t *progress =
         json_pack("{s:i, s:i, s:i}", "parts", (int)parts, "counted", (int)status.counted, "failed", (int)status.failed);
-    const bool fits = total_report_preview(job, progress);
+    total_report_preview(job, progress);
     kernel_report_progress(job, progress);
     session_send(s, json_pack("{s:o}", "progress", progress));
-    if (!fits) refuse_total(f, s, job, now_ms);
 }
 
 static void follow_closed(struct session *s)
 {
     struct following *f = s->state;
+    struct following **link = &f->all->callers;
+    while (f->is_caller && *link != f) link = &(*link)->next_caller;
+    if (f->is_caller) *link = f->next_caller;
     f->all->followers--;
     total_report_close(&f->total);
     free(f->reported);
     free(f);
 }
 
-void task_follow(struct tasks *all, struct session *s, const struct core_hash *run, bool waits)
+static void begin_following(struct tasks *all, struct session *s, const struct core_hash *run, bool waits, bool calls)
 {
     const struct job *job = peer_job_find(all->protocol->peer, run, &task_kind);
     struct following *f = calloc(1, sizeof *f);
@@ -379,16 +384,36 @@ void task_follow(struct tasks *all, struct session *s, const struct core_hash *r
                             .run = *run,
                             .reported = told,
                             .waits = waits,
+                            .is_caller = calls,
+                            .next_caller = all->callers,
                             .members_ms = waits && task_spec_has_needs(status.spec) ? all->rt->now_ms + MEMBERS_MS : 0,
                             .early = waits && session_flag(s, "early"),
                             .takes = session_flag(s, "take"),
                             .unattended = session_flag(s, "unattended")};
     all->followers++;
+    if (calls) all->callers = f;
     json_t *task = task_json(all, job);
     json_object_set_new(task, "total", task_total_json(job));
-    (void)total_report_preview(job, task);
+    total_report_preview(job, task);
     session_send(s, json_pack("{s:o}", "task", task));
     s->state = f;
     s->hooks = (struct session_hooks){.tick = follow_tick, .closed = follow_closed};
     follow_tick(s, all->rt->now_ms);
+}
+
+void task_follow(struct tasks *all, struct session *s, const struct core_hash *run, bool waits)
+{
+    begin_following(all, s, run, waits, false);
+}
+
+void task_follow_as_caller(struct tasks *all, struct session *s, const struct core_hash *run, bool waits)
+{
+    begin_following(all, s, run, waits, waits);
+}
+
+bool task_has_caller(const struct tasks *all, const struct core_hash *run)
+{
+    for (const struct following *f = all->callers; f; f = f->next_caller)
+        if (hash_equal(&f->run, run)) return true;
+    return false;
 }

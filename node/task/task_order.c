@@ -13,6 +13,7 @@
 #include "node/store/shared_files.h"
 #include "node/models/snapshot.h"
 #include "node/task/model_sent.h"
+#include "node/task/task_draft.h"
 #include "node/task/tasks.h"
 
 static const char *const forms[TASK_BUILTINS] = {[TASK_BUILTIN_HASH] = "mycel hash {}",
@@ -137,8 +138,10 @@ static enum core_err write_model(struct tasks *all, const struct task_order *o, 
     return err;
 }
 
-enum core_err task_order_finish(struct tasks *all, const struct task_order *o, struct task_inputs *inputs)
+enum core_err task_order_finish(struct tasks *all, struct task_draft *d)
 {
+    const struct task_order *o = &d->order;
+    const struct task_inputs *inputs = &d->inputs;
     char name[] = MODEL_SENT_NAME;
     struct task_input input = {.name = name};
     struct stat st;
@@ -151,7 +154,7 @@ enum core_err task_order_finish(struct tasks *all, const struct task_order *o, s
     if (!err) err = shared_store_put_file(all->store, fd, NULL, &input.object);
     if (!err && fstat(fd, &st)) err = CORE_ERR_IO;
     if (!err) input.size = (uint64_t)st.st_size;
-    if (!err) err = task_inputs_add(inputs, true, &input);
+    err = task_draft_add(all, d, true, &input, err);
     if (fd >= 0) close(fd);
     return err;
 }

@@ -9,6 +9,7 @@
 
 struct model_sent;
 struct session;
+struct task_draft;
 struct tasks;
 
 struct task_order {
@@ -29,7 +30,6 @@ void task_order_score(struct task_order *o, const struct model_choice *model, co
 CORE_MUST_USE enum core_err task_order_load(struct tasks *all, const struct task_order *o, struct model_sent **out);
 // Call it when the files are known: adds those that built-in code needs. USAGE: it can't process these files; errors of
 // the store. Any thread.
-CORE_MUST_USE enum core_err task_order_finish(struct tasks *all, const struct task_order *o,
-                                              struct task_inputs *inputs);
+CORE_MUST_USE enum core_err task_order_finish(struct tasks *all, struct task_draft *d);
 
 #endif

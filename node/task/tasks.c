@@ -106,7 +106,7 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
     }
     if (builtin) return builtin_slots(all, builtin);
     if (all->sandbox == SANDBOX_NONE)
-        snprintf(why, TASK_WHY_SIZE, "has no working sandbox (mycel doctor)");
+        snprintf(why, TASK_WHY_SIZE, "has %s (mycel doctor)", all->lacks_files ? all->why : "no working sandbox");
     else if (all->self->options->store == NODE_STORE_NONE)
         snprintf(why, TASK_WHY_SIZE, "keeps nothing in its store");
     else if (is_full(all))
@@ -272,7 +272,7 @@ static void sent_here(void *context, enum core_err err)
     struct task *t = context;
     char why[TASK_WHY_SIZE];
     if (err && err != CORE_ERR_EXISTS) {
-        snprintf(why, sizeof why, "can't fetch the files of --send: %s", core_error_text(err));
+        snprintf(why, sizeof why, TASK_CANT_FETCH "the files of --send: %s", core_error_text(err));
         lose_all(t, why);
         return;
     }
@@ -292,7 +292,7 @@ static void list_here(void *context, enum core_err err)
     if (!err) err = task_inputs_read((struct slice){bytes, size}, &t->inputs);
     free(bytes);
     if (err) {
-        snprintf(why, sizeof why, "can't fetch the task's list of files: %s", core_error_text(err));
+        snprintf(why, sizeof why, TASK_CANT_FETCH "the task's list of files: %s", core_error_text(err));
         lose_all(t, why);
         return;
     }
@@ -538,48 +538,10 @@ static void look_whether_idle(struct tasks *all)
     worker_submit(&all->files, &l->job);
 }
 
-static void give_back(struct task *t)
-{
-    for (struct task_part *p = t->parts, *next; p && !task_is_own(t); p = next) {
-        next = p->next;
-        if (p->stage == PART_RUNNING) part_give_back(p);
-        if (p->stage == PART_QUEUED) part_lose(p, "rests");
-    }
-}
-
-bool task_is_allowed(const struct tasks *all, const struct task_spec *spec)
-{
-    const struct node_options *o = all->self->options;
-    if (task_builtin_of(spec->program)) return true;
-    return o->lend_percent && part_kind_of(spec->program)->is_lent(o) &&
-           borrowers_serves(all->borrowers, &spec->creator);
-}
-
-void tasks_lent_anew(struct tasks *all)
-{
-    const struct job *job;
-    atomic_store(&all->gpus, all->self->options->lends_gpus);
-    if (!all->files.started) tasks_open(all);
-    if (!all->files.started) return;  // nothing is lent, and nothing was
-    trial_anew(all);
-    warm_lender_review(all, true);
-    for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
-        struct task_status status;
-        task_status(job, &status);
-        struct task *t = job_ended(job) ? NULL : tasks_find_or_add(all, &job->run);
-        if (!t) continue;
-        t->builtin = task_builtin_of(status.spec->program);
-        t->owner = status.spec->creator;
-        t->asked = true;
-        if (!task_is_allowed(all, status.spec)) give_back(t);
-    }
-}
-
 void tasks_second(struct tasks *all)
 {
     warm_second(all);
-    // A resting peer gives back the parts that it runs for others, so that another peer runs them.
-    for (struct task *t = all->first; t && all->devices->rests[0]; t = t->next) give_back(t);
+    tasks_review(all, false);
     if (all->self->options->when_idle) look_whether_idle(all);
     trial_second(all);
     if (all->rt->now_ms < all->second_ms) return;

@@ -28,6 +28,9 @@
 
 enum { TASKS_PATH = HOME_PATH_SIZE + 512, TASKS_DIGITS = 8, TASKS_FILM_THREAD = TASK_SLOTS_MAX };
 
+// The beginning of a worker's reason after a failed fetch. The task's maker looks for it (lost_inputs.h).
+#define TASK_CANT_FETCH "can't fetch "
+
 struct task_part {
     struct worker_job job;         // runs on the thread `slot`
     struct worker_job *on_device;  // for builtin.c, while there is one
@@ -58,7 +61,7 @@ struct task_part {
     int64_t input_s, input_ns;  // time of the input file's last change
     struct sandbox_limits limits;
     struct sandbox_end end;
-    struct core_hash object;
+    struct core_hash object;  // of its result; the part holds it (store/holds.h)
     uint64_t size;
     struct kernel_batch *batch;  // of a kernel, in place of `value`; else NULL
     struct part_value value;     // in a reduced task, which stores the output only if there is no value
@@ -103,6 +106,7 @@ struct tasks {
     enum { SANDBOX_UNWANTED, SANDBOX_TRYING, SANDBOX_HOLDS, SANDBOX_NONE } sandbox;
     char why[SANDBOX_WHY_SIZE];  // why there is no sandbox, ..
     uint64_t try_ms;             // .. and the time of the next try
+    bool lacks_files;            // that is the only reason
     bool trying;
     char watched[SANDBOX_WHY_SIZE];  // why control groups can't hold programs here; empty: they can
     _Atomic bool gpus;               // programs may use GPUs; read by their threads
@@ -114,7 +118,9 @@ struct tasks {
     struct task *first;
     struct blender_session *films;  // their Blender processes; at most one isn't LEFT
     struct kernel_session *launchers;
-    struct run_scoring *scorings;  // run_scores.h
+    struct run_scoring *scorings;   // run_scores.h
+    struct input_search *searches;  // lost_inputs.h
+    struct following *callers;      // sessions of task_run that follow their tasks (task_follow.c)
     struct warm warm;
     struct slot_scheduler turns;  // decides which part gets the next thread
     uint32_t folders;             // number of folders created
@@ -131,8 +137,6 @@ void tasks_work(struct tasks *all, uint32_t kind, struct slice payload);  // EFF
 void tasks_tick(struct tasks *all);
 uint64_t tasks_next_ms(const struct tasks *all);
 void tasks_second(struct tasks *all);
-// The owner has changed what the peer lends: tasks are told, and parts beyond the new limits are given back.
-void tasks_lent_anew(struct tasks *all);
 // Are there results that following clients haven't seen?
 bool tasks_have_news(struct tasks *all);
 
@@ -142,8 +146,6 @@ void task_begin(struct task *t, const struct task_spec *spec);
 // Number of parts that this peer takes of a task. If it is 0, `why` has the reason, if the owner would want to know it.
 // `usable`: for a kernel.
 uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[TASK_WHY_SIZE], uint64_t *usable);
-// Does the owner still allow the task's program on this peer?
-bool task_is_allowed(const struct tasks *all, const struct task_spec *spec);
 // Did this peer's owner create the task? Then it goes before others'.
 bool task_is_own(const struct task *t);
 // Starts the thread with this number if necessary.
@@ -167,6 +169,16 @@ void tasks_keep(struct tasks *all, const struct core_hash *run, const struct cor
 void tasks_tell(struct tasks *all, const struct core_hash *run, const struct task_reply *reply);
 // Why this peer begins no parts for others now, although its owner lends it; "": it does, or the owner doesn't.
 const char *tasks_why_not(const struct tasks *all);
+
+// ---- withdrawal.c ----
+// Does the owner still allow the task's program on this peer?
+bool task_is_allowed(const struct tasks *all, const struct task_spec *spec);
+// True if the task is another member's, and this peer rests or doesn't lend itself to it any more.
+bool task_is_withdrawn(const struct task *t);
+// The owner has changed what the peer lends: tasks are told, and parts beyond the new limits are given back.
+void tasks_lent_anew(struct tasks *all);
+// Gives withdrawn tasks' parts back. `gpus_withdrawn`: also all others, since each sandbox may have a GPU open.
+void tasks_review(struct tasks *all, bool gpus_withdrawn);
 
 // ---- trial.c ----
 // Tests whether programs can be sandboxed: at the start, after deleting old data, and repeatedly while it isn't
@@ -221,7 +233,7 @@ struct part_kind {
 const struct part_kind *part_kind_of(struct slice program);
 void part_kinds_second(struct tasks *all);
 void part_kinds_stop(struct tasks *all);
-// The task has ended. True: there is still a session that may read its files.
+// Ends the task's sessions. True: there is still a session that may read its files.
 bool part_kinds_end(struct tasks *all, const struct task *t);
 
 // ---- part.c ----

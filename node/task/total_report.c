@@ -10,13 +10,13 @@
 
 enum { PREVIEW = 200, PIECE = 128 << 10, OUTPUT_HELD = 1 << 20 };
 
-bool total_report_preview(const struct job *job, json_t *report)
+void total_report_preview(const struct job *job, json_t *report)
 {
     struct task_total total;
     struct task_status status;
     struct aggregate_text text = {0};
     char op[24];
-    if (!task_total_of(job, &total)) return true;
+    if (!task_total_of(job, &total)) return;
     task_status(job, &status);
     aggregate_op_text(status.spec->reduce, status.spec->best, op);
     const struct aggregate_text_options options = {.limit = PREVIEW, .first = status.spec->first};
@@ -27,7 +27,6 @@ bool total_report_preview(const struct job *job, json_t *report)
     json_object_set_new(report, "preview", made ? json_sprintf("%s%s", text.text, text.cut ? ".." : "") : json_null());
     if (known && kernel) json_object_set_new(report, "preview", kernel_report_preview(status.spec, total.bytes));
     free(text.text);
-    return !text.too_large;
 }
 
 // ---- writing ----
@@ -142,13 +141,6 @@ void total_report_send(struct total_report *r, struct session *s)
 bool total_report_is_under_way(const struct total_report *r)
 {
     return r->writing || (r->text.text && !r->told);
-}
-
-void total_report_refuse(struct session *s)
-{
-    session_fail(s, CORE_ERR_TOO_LARGE, "reduce fewer, or run the task without --reduce",
-                 "the total has more than %d keys or %d numbers, or its keys more than %d MB", AGGREGATE_KEYS_MAX,
-                 AGGREGATE_NUMBERS_MAX, AGGREGATE_KEY_BYTES >> 20);
 }
 
 void total_report_close(struct total_report *r)

@@ -20,14 +20,13 @@ struct total_report {
     bool told;
 };
 
-// Adds `reduce`, `summed` and `preview` to a report about the task, if it is reduced. False: its total is too large.
-bool total_report_preview(const struct job *job, json_t *report);
+// Adds `reduce`, `summed` and `preview` to a report about the task, if it is reduced.
+void total_report_preview(const struct job *job, json_t *report);
 // Has the final total written. True: `r->text` has it.
 bool total_report_write(struct total_report *r, struct tasks *all, const struct job *job);
 // Sends as much of it as the client has room for. `r->told`: that was all.
 void total_report_send(struct total_report *r, struct session *s);
 bool total_report_is_under_way(const struct total_report *r);
-void total_report_refuse(struct session *s);  // ends the session: the total is too large
 void total_report_close(struct total_report *r);
 
 #endif

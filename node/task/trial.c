@@ -9,6 +9,7 @@
 #include "node/home/self.h"
 #include "node/runtime.h"
 #include "node/task/tasks.h"
+#include "node/open_files.h"
 #include "sandbox/folder.h"
 #include "sandbox/holder.h"
 
@@ -40,11 +41,14 @@ static void trial_run(struct worker_job *job, struct worker *w)
 
 void trial_failed(struct tasks *all, const char *why)
 {
+    // Without open files the sandbox fails in many ways, none of which says anything about the system.
+    all->lacks_files = open_files_are_short() || strcmp(why, core_error_text(CORE_ERR_NO_FILES)) == 0;
+    if (all->lacks_files) why = core_error_text(CORE_ERR_NO_FILES);
     const bool news = all->sandbox != SANDBOX_NONE || strcmp(all->why, why) != 0;
     all->sandbox = SANDBOX_NONE;
-    all->try_ms = all->rt->now_ms + (holder_socket() ? HOLDER_AGAIN_MS : AGAIN_MS);
+    all->try_ms = all->rt->now_ms + (holder_socket() || all->lacks_files ? HOLDER_AGAIN_MS : AGAIN_MS);
     snprintf(all->why, sizeof all->why, "%s", why);
-    if (news) event_emit(&all->rt->events, "problem.sandbox", EV_TEXT("why", why));
+    if (news) event_emit(&all->rt->events, all->lacks_files ? "problem.files" : "problem.sandbox", EV_TEXT("why", why));
 }
 
 static void try(struct tasks *all, bool first);

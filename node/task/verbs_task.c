@@ -16,6 +16,7 @@
 #include "sandbox/unconfined.h"
 #include "node/home/self.h"
 #include "node/task/kernel_report.h"
+#include "node/task/lost_inputs.h"
 #include "node/task/render.h"
 
 enum { COMMAND_MS = 1000, CANCEL_MS = 10000, PROGRAM_LINE = 200, WORKERS_NAMED = 16, WAIT_SIZE = 400 };
@@ -115,21 +116,34 @@ bool task_made_here(const struct tasks *all, const struct job *job)
     return id_equal(&status.spec->creator, &all->self->key.id);
 }
 
+const char *task_failure(const struct tasks *all, const struct job *job, char text[TASK_FAILURE_SIZE])
+{
+    struct task_status status;
+    task_status(job, &status);
+    if (!status.too_large) return lost_inputs_cause(all, &job->run);
+    snprintf(text, TASK_FAILURE_SIZE, "the total has more than %d keys or %d numbers, or its keys more than %d MB",
+             AGGREGATE_KEYS_MAX, AGGREGATE_NUMBERS_MAX, AGGREGATE_KEY_BYTES >> 20);
+    return text;
+}
+
 json_t *task_json(const struct tasks *all, const struct job *job)
 {
-    char name[64], order[PROGRAM_LINE];
+    char name[64], order[PROGRAM_LINE], failure[TASK_FAILURE_SIZE];
     uint32_t parts;
     const struct task_status status = task_counts(job, &parts);
     const struct task_spec *spec = status.spec;
     program_line(spec, parts, order);
-    return json_pack("{s:o, s:s, s:o, s:s, s:I, s:i, s:i, s:i, s:i, s:i, s:s, s:b, s:o, s:o, s:o}", "id",
-                     json_hash(&job->run), "state", state_of(&status), "program", program_json(spec->program), "order",
-                     order, "first", (json_int_t)spec->first, "digits", (int)spec->digits, "parts", (int)parts,
-                     "counted", (int)status.counted, "failed", (int)status.failed, "running_here", (int)status.running,
-                     "by", member_name(all->protocol->peer, &spec->creator, name), "own", task_made_here(all, job),
-                     "created", json_time(spec->created_ms / 1000), "inputs",
-                     hash_is_zero(&spec->inputs) ? json_null() : json_hash(&spec->inputs), "workers",
-                     task_workers_json(all, job));
+    json_t *task = json_pack("{s:o, s:s, s:o, s:s, s:I, s:i, s:i, s:i, s:i, s:i, s:s, s:b, s:o, s:o, s:o, s:s?}", "id",
+                             json_hash(&job->run), "state", state_of(&status), "program", program_json(spec->program),
+                             "order", order, "first", (json_int_t)spec->first, "digits", (int)spec->digits, "parts",
+                             (int)parts, "counted", (int)status.counted, "failed", (int)status.failed, "running_here",
+                             (int)status.running, "by", member_name(all->protocol->peer, &spec->creator, name), "own",
+                             task_made_here(all, job), "created", json_time(spec->created_ms / 1000), "inputs",
+                             hash_is_zero(&spec->inputs) ? json_null() : json_hash(&spec->inputs), "workers",
+                             task_workers_json(all, job), "failure", task_failure(all, job, failure));
+    json_object_set_new(task, "has_caller", json_boolean(task_has_caller(all, &job->run)));
+    if (spec->targets) json_object_set_new(task, "targets", json_integer(spec->targets));
+    return task;
 }
 
 json_t *task_sum_json(enum task_builtin what, const struct task_sum *sum)
@@ -228,6 +242,19 @@ static void cancel_tick(struct session *s, uint64_t now_ms)
     if (now_ms < e->again_ms) return;
     e->again_ms = now_ms + COMMAND_MS;
     if (!peer_run_command(protocol->peer, &e->run, RUN_CANCEL, now_ms, &protocol->out)) protocol_perform(protocol);
+}
+
+// Voters cancel a task with too large a total by themselves, but those of version 1.1 only on command.
+void tasks_cancel_failed(struct tasks *all)
+{
+    struct protocol *p = all->protocol;
+    const struct job *job;
+    char text[TASK_FAILURE_SIZE];
+    for (uint32_t i = 0; (job = peer_job_at(p->peer, i, &task_kind)); i++) {
+        if (job_ended(job) || !task_made_here(all, job) || !task_failure(all, job, text)) continue;
+        const struct core_hash run = job->run;
+        if (!peer_run_command(p->peer, &run, RUN_CANCEL, all->rt->now_ms, &p->out)) protocol_perform(p);
+    }
 }
 
 static void ending_closed(struct session *s)

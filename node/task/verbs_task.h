@@ -8,12 +8,19 @@
 
 struct http;
 
+enum { TASK_FAILURE_SIZE = 128 };
+
 // Reports a task to the session: its description, then its parts as their results count, until it has ended; without
 // `waits`, only what there is now. The session mustn't have a state yet.
 void task_follow(struct tasks *all, struct session *s, const struct core_hash *run, bool waits);
+// The same for the session that has given the task. Unless it detaches, it is the task's caller until it closes.
+void task_follow_as_caller(struct tasks *all, struct session *s, const struct core_hash *run, bool waits);
+bool task_has_caller(const struct tasks *all, const struct core_hash *run);
 
 // ---- for task_follow.c ----
 json_t *task_json(const struct tasks *all, const struct job *job);
+// The reason why the task can't succeed, and is cancelled; NULL: there is none.
+const char *task_failure(const struct tasks *all, const struct job *job, char text[TASK_FAILURE_SIZE]);
 json_t *task_workers_json(const struct tasks *all, const struct job *job);
 // Counts for the user: a part that is run twice counts once.
 struct task_status task_counts(const struct job *job, uint32_t *parts);
@@ -30,6 +37,9 @@ json_t *tasks_going_on_json(const struct tasks *all);
 
 // What this peer's owner lends to others' programs, and why no part can begin now; null: nothing is lent.
 json_t *tasks_lending_json(const struct tasks *all);
+
+// Cancels this peer's tasks that have a task_failure. Call it each second.
+void tasks_cancel_failed(struct tasks *all);
 
 void verb_task_run(struct tasks *all, struct session *s);
 void verb_task_follow(struct tasks *all, struct session *s);

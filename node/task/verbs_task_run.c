@@ -1,5 +1,6 @@
-// The verb task run: stores the uploaded files as objects, and creates a task from them. If the same task is still
-// active, follows that one instead.
+// The verb task run: stores the uploaded files as objects, and creates a task from them. If this peer has given the
+// same task before, and that has lost its caller, follows that one instead. A task has one caller at a time, since a
+// caller ends it.
 //
 // The client sends the files through a pipe, one after the other (task_stream in node/task/inputs.h).
 #include <errno.h>
@@ -61,7 +62,7 @@ static enum core_err store_small(struct reading *r, uint64_t size, struct core_h
     uint8_t *bytes = malloc((size_t)size + 1);
     if (!bytes) return CORE_ERR_NO_MEMORY;
     enum core_err err = read_exactly(r->file, bytes, (size_t)size);
-    if (!err) err = task_draft_put(r->all, (struct slice){bytes, (size_t)size}, object);
+    if (!err) err = shared_store_put_bytes(r->all->store, (struct slice){bytes, (size_t)size}, object);
     free(bytes);
     return err;
 }
@@ -91,7 +92,7 @@ static enum core_err read_file(struct reading *r, bool *more)
         err = input.size < STORE_FILE_LEAST
                   ? store_small(r, input.size, &input.object)
                   : shared_store_put_pipe(r->all->store, r->file, input.size, NULL, &input.object);
-    if (!err) err = task_inputs_add(&r->draft.inputs, what & TASK_STREAM_SENT, &input);
+    err = task_draft_add(r->all, &r->draft, what & TASK_STREAM_SENT, &input, err);
     atomic_fetch_add(&r->stored, 1);
     return err;
 }
@@ -129,20 +130,27 @@ static json_t *older_json(const struct tasks *all, const struct task_spec *spec)
     return names;
 }
 
+static bool is_same_command(const struct task_spec *a, const struct task_spec *b)
+{
+    const bool same_parts = a->parts == b->parts && a->replicas == b->replicas && a->first == b->first &&
+                            a->digits == b->digits && hash_equal(&a->inputs, &b->inputs);
+    const bool same_limits = a->seconds == b->seconds && a->retries == b->retries && a->cpus == b->cpus &&
+                             a->memory_bytes == b->memory_bytes && a->gpu == b->gpu;
+    const bool same_program =
+        a->program.size == b->program.size && memcmp(a->program.data, b->program.data, a->program.size) == 0;
+    return same_parts && same_limits && same_program && a->reduce == b->reduce && a->best == b->best;
+}
+
 static const struct job *same_task(const struct tasks *all, const struct task_spec *spec)
 {
     const struct job *job;
     for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
         struct task_status status;
+        char failure[TASK_FAILURE_SIZE];
         task_status(job, &status);
-        const struct task_spec *o = status.spec;
-        if (!job_ended(job) && !job_given_up(job) && !status.taken && o->parts == spec->parts &&
-            o->replicas == spec->replicas && o->first == spec->first && o->digits == spec->digits &&
-            o->cpus == spec->cpus && o->memory_bytes == spec->memory_bytes && o->gpu == spec->gpu &&
-            o->reduce == spec->reduce && o->best == spec->best && (!o->reduce || task_made_here(all, job)) &&
-            hash_equal(&o->inputs, &spec->inputs) && o->program.size == spec->program.size &&
-            memcmp(o->program.data, spec->program.data, spec->program.size) == 0)
-            return job;
+        const bool is_ending = job_ended(job) || job_given_up(job) || status.taken || task_failure(all, job, failure);
+        const bool is_orphan = task_made_here(all, job) && !task_has_caller(all, &job->run);
+        if (!is_ending && is_orphan && is_same_command(status.spec, spec)) return job;
     }
     return NULL;
 }
@@ -152,7 +160,9 @@ static void read_failed(const struct tasks *all, struct session *s, enum core_er
     char cause[JOB_LIMITS_TEXT];
     if (err == CORE_ERR_LIMIT)
         session_fail(s, err, job_limits_cause(all->protocol, cause), "%s", cause);
-    else if (err == CORE_ERR_TRUNCATED || err == CORE_ERR_TIMED_OUT)
+    else if (err == CORE_ERR_TIMED_OUT)
+        session_fail(s, err, "check the disk with the files", "no byte of the files could be read for a minute");
+    else if (err == CORE_ERR_TRUNCATED)
         session_fail(s, err, "try again", "the command ended before all files were read");
     else if (err == CORE_ERR_USAGE)
         session_fail(s, err, "name them by --each '*.txt', and send nothing along",
@@ -174,10 +184,12 @@ static void read_done(struct worker_job *job)
     enum core_err err = s ? job->err : CORE_ERR_INTERRUPTED;  // the client is gone, so it isn't started
     const struct job *same = err ? NULL : same_task(r->all, &r->draft.spec);
     if (waiting) waiting->job = NULL;
-    if (same)
+    if (same) {
         run = same->run;
-    else if (!err)
+        task_draft_join(r->all, &r->draft, &run);
+    } else if (!err) {
         err = task_draft_start(r->all, &r->draft, &run);
+    }
     if (err) task_draft_forget(r->all, &r->draft);
     if (err && s && err != CORE_ERR_INTERRUPTED) {
         read_failed(r->all, s, err);
@@ -188,7 +200,7 @@ static void read_done(struct worker_job *job)
         session_send(s,
                      json_pack("{s:b, s:o, s:s}", "goes_on", same != NULL, "older", older_json(r->all, &r->draft.spec),
                                "needs_version", level_first_version(level_wanted(&r->draft.spec))));
-        task_follow(r->all, s, &run, !session_flag(s, "detach"));
+        task_follow_as_caller(r->all, s, &run, !session_flag(s, "detach"));
     }
     if (r->file >= 0) close(r->file);
     task_inputs_free(&r->draft.inputs);
@@ -236,6 +248,7 @@ static const char *read_spec(struct session *s, struct task_spec *spec)
     spec->memory_bytes = memory >= 0x1p63 ? INT64_MAX : memory > 0 ? (uint64_t)memory : 0;
     spec->gpu = session_flag(s, "gpu");
     spec->short_from = session_count(s, "short_from", 0);
+    spec->targets = session_count(s, "targets", 0);
     const char *reduce = session_text(s, "reduce");
     if (reduce && !aggregate_op_parse(reduce, &spec->reduce, &spec->best))
         return "--reduce must be sum, mean, min, max, top:K or bottom:K, with K from 1 to 10000";

@@ -157,6 +157,7 @@ uint64_t warm_lender_next_ms(const struct warm_channel *c);
 // Ends the workers that the owner's rules no longer allow. `anew`: the rules have changed; if the peer lends another
 // amount, the others end after their call.
 void warm_lender_review(struct tasks *all, bool anew);
+void warm_lender_withdraw(struct tasks *all);  // ends all workers, since the owner has taken the GPUs back
 // The part is about to be dropped: its process has ended, or `why` it has none.
 void warm_part_ended(struct task_part *p, const char *why);
 // Is the task only for members without warm workers, and this peer none of them?

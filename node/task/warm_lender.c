@@ -351,6 +351,12 @@ void warm_lender_review(struct tasks *all, bool anew)
     }
 }
 
+void warm_lender_withdraw(struct tasks *all)
+{
+    for (struct warm_channel *c = all->warm.first; c; c = c->next)
+        if (c->part && c->phase != CHANNEL_ENDING) warm_channel_end(c, WARM_WITHDRAWN, 0, "no longer lends its GPUs");
+}
+
 bool warm_replaces(const struct tasks *all, struct slice program)
 {
     static const char word[] = "\0" WARM_OLDER_WORD;

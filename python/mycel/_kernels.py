@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from mycel import _program
+from mycel import _program, _scratch
 from mycel._errors import Error, NoPeer, Refused, TimedOut, Unsupported, UsageError
 
 if TYPE_CHECKING:
@@ -133,11 +133,11 @@ def _environment() -> dict[str, str]:
     return {**os.environ, **({"MYCEL_CLANG": str(zig)} if zig and zig.is_file() else {})}
 
 
-def _run(words: list[str], folder: str) -> dict[str, Any]:
+def _run(words: list[str], folder: str, guard: int) -> dict[str, Any]:
     """The command's last answer. When its standard input closes, as after Ctrl-C, it cancels its task."""
     answer: dict[str, Any] = {"error": "", "message": "mycel ended without results"}
     with subprocess.Popen(words, cwd=folder, env=_environment(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
-                          text=True, start_new_session=True) as process:
+                          text=True, start_new_session=True, pass_fds=[guard]) as process:
         assert process.stdout
         try:
             for answer in map(json.loads, process.stdout):
@@ -170,13 +170,13 @@ class Kernel:
         """
         given = {**(arguments or {}), **named}
         home = self.mesh.home if self.mesh else None
-        with tempfile.TemporaryDirectory(prefix="mycel-kernel-") as folder:
+        with tempfile.TemporaryDirectory(prefix="mycel-kernel-") as folder, _scratch.guarded(folder) as guard:
             pathlib.Path(folder, "kernel.hip").write_text(self.source)
             flags = {"over": over, "block": "x".join(map(str, block)) if isinstance(block, tuple) else block, "on": on, "replicas": replicas if self.mesh or replicas != 1 else None,
                      "timeout": timeout, "name": self.name, "output": folder, "home": home and os.path.abspath(os.fsdecode(home))}
             answer = _run([_program.program(), "kernel", "run", "kernel.hip", "--json", "--quiet", "--attached", *([] if self.mesh else ["--here"]),
                            *(f"--{flag}={value}" for flag, value in flags.items() if value is not None),
-                           *(_word(name, value, pathlib.Path(folder)) for name, value in given.items())], folder)
+                           *(_word(name, value, pathlib.Path(folder)) for name, value in given.items())], folder, guard)
             return KernelResults({name: _result(given[name], got) for name, got in answer["results"].items()}, answer)
 
     def __repr__(self) -> str:

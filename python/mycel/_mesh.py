@@ -52,6 +52,7 @@ class Mesh:
         self._known: dict[bytes, Member] = {}
         self._lock = threading.Lock()
         self._pool: _pool.Pool | None = None
+        self._reopens = False  # a pool's connection: executors may get calls after the program has closed its own
         self.python_is_lacked = False  # by a member, so that tasks take this one along
         call(None, "mycel_open", ctypes.byref(self._handle), self.home)
 
@@ -76,7 +77,9 @@ class Mesh:
     def _workers(self) -> _pool.Pool:
         """A forked process gets its own."""
         if self._pool is None or self._pool.pid != os.getpid():
-            pool = _pool.Pool(self._second())
+            own = self._second()
+            own._reopens = True
+            pool = _pool.Pool(own)
             with self._lock:
                 if self._pool is None or self._pool.pid != pool.pid:
                     self._pool = pool
@@ -87,6 +90,10 @@ class Mesh:
         return Mesh(os.fsdecode(self.home) if self.home else None)
 
     def _call(self, name: str, *arguments: Any) -> None:
+        if self._reopens:
+            with self._lock:
+                if not self._handle:
+                    call(None, "mycel_open", ctypes.byref(self._handle), self.home)
         if not self._handle:
             raise UsageError("this connection is closed: call mycel.connect() again")
         call(self._handle, name, self._handle, *arguments)

@@ -18,13 +18,12 @@ import re
 import shutil
 import subprocess
 import sys
-import tempfile
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import ModuleType
 from typing import TYPE_CHECKING
 
-from mycel import _elf, _imports, _objects
+from mycel import _elf, _imports, _objects, _scratch
 from mycel._errors import Error, UsageError
 
 if TYPE_CHECKING:
@@ -263,7 +262,7 @@ def store(mesh: "Mesh", program: list[str], name: str, fill: Callable[[pathlib.P
         found = _objects.own(mesh, name)
         if found and all(one["what"] == "folder" for one in found["names"]):  # a peer also names the objects of other members' runs
             return str(found["object"])
-        with tempfile.TemporaryDirectory(prefix="mycel-packages-") as folder:
+        with _scratch.folder("mycel-packages-") as folder:
             fill(pathlib.Path(folder))
             done = subprocess.run([*program, "store", "put", folder, "--name", name, "--copies", "1", "--json"], capture_output=True, text=True,
                                   stdin=subprocess.DEVNULL, check=False)

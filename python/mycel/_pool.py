@@ -54,6 +54,7 @@ class Pool:
 
     def __init__(self, mesh: "Mesh") -> None:
         self.pid = os.getpid()
+        self._mesh = mesh
         self.packer = Packer()
         self.paces: dict[str, float] = {}  # seconds of a call
         self.workers: dict[int, Worker] = {}  # by their sockets
@@ -93,10 +94,12 @@ class Pool:
         self.post(lambda: self._cancel(job, running))
 
     def close(self) -> None:
-        """Ends the workers once their calls are done."""
+        """Ends the workers once their calls are done, and then the pool's connection."""
         self._closing = True
         with self._lock:
-            if self._wake >= 0 and self.pid == os.getpid():
+            if self._wake < 0:
+                self._mesh.close()
+            elif self.pid == os.getpid():
                 self.post(self.review_soon)
 
     # ---- the thread ----
@@ -123,6 +126,8 @@ class Pool:
             self.packer.forget()
             wake, self._wake = self._wake, -1
             os.close(wake)
+            if self._closing:
+                self._mesh.close()
             return True
 
     def _turn(self, poll: "select.epoll") -> None:

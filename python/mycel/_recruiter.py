@@ -4,12 +4,11 @@ import dataclasses
 import os
 import pathlib
 import socket
-import tempfile
 import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from mycel import _interpreter, _packages, _tasks
+from mycel import _interpreter, _packages, _scratch, _tasks
 from mycel._calls import Call, Job, Needs
 from mycel._channel import BOOT, EXCEEDED, EXITED, Worker, greeting
 from mycel._sources import Sources
@@ -102,7 +101,7 @@ class Recruiter:
             return self.latest
         for tops in packages.values():
             self.sources.watch(tops)
-        with tempfile.TemporaryDirectory(prefix="mycel-packages-") as folder:
+        with _scratch.folder("mycel-packages-") as folder:
             stored = _packages.send(self._mesh, _tasks.command_line(self._mesh), packages, pathlib.Path(folder, "packages"))
             files = {f"call/{path.relative_to(folder)}": (path.read_bytes(), path.stat().st_mode & 0o777 | 0o644)
                      for path in sorted(pathlib.Path(folder).rglob("*")) if path.is_file()}

@@ -17,7 +17,7 @@ import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Protocol
 
-from mycel import _bar, _interpreter, _packages, _values
+from mycel import _bar, _interpreter, _packages, _scratch, _values
 from mycel._calls import Call, Future, settle
 from mycel._errors import Error, Refused
 from mycel._program import program
@@ -95,14 +95,18 @@ class Task:
         self.program = command_line(mesh)
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="mycel-task-"))
         try:
-            self._write()
-            self.process = self._start()
+            self._begin()
         except BaseException:
             shutil.rmtree(self.folder, ignore_errors=True)
             raise
         self.thread = threading.Thread(target=self._follow, name="mycel-task", daemon=True)
         self.thread.start()
         threading.Thread(target=self._look_for_python, name="mycel-python", daemon=True).start()
+
+    def _begin(self) -> None:
+        with _scratch.guarded(self.folder):  # until the command's KEEPER takes over
+            self._write()
+            self.process = self._start()
 
     def _write(self) -> None:
         call = self.folder / "call"
@@ -171,8 +175,7 @@ class Task:
         self.folder.mkdir(0o700, exist_ok=True)
         for entry in self.folder.iterdir():
             shutil.rmtree(entry)
-        self._write()
-        self.process = self._start()
+        self._begin()
         if self.cancelled:
             self._stop()
         return True
@@ -279,7 +282,8 @@ class Task:
                 os.killpg(process.pid, signal.SIGTERM)
         if task:
             try:
-                self.mesh.command("task_cancel", task=task)
+                with self.mesh._second() as own:  # the pool closes its connection after its last task
+                    own.command("task_cancel", task=task)
             except Error as error:
                 log.debug("the task %s couldn't be cancelled: %s", task, error)
 

@@ -205,7 +205,7 @@ def doctor_of_an_address(world):
     second.run("down")
     wrong = free_port()
     second.up("--cpus", "1", "--advertise", f"127.0.0.1:{wrong}")
-    plain(second, named(second, "address-closed", f"127.0.0.1:{wrong}", "--advertise", "refused"))
+    plain(second, named(second, "address-closed", f"127.0.0.1:{wrong}", "--advertise", "timed out"))
     with socket.socket() as other:
         other.bind(("127.0.0.1", wrong))
         other.listen()

@@ -181,9 +181,9 @@ int cluster_file_load(const struct call *call, const char *path, struct cluster_
                      err == CORE_ERR_UNKNOWN_VERSION ? "upgrade mycel" : "copy it whole from where it was made");
         return core_error_exit(err);
     }
-    if (strcmp(path, "-") != 0 && stat(path, &about) == 0 && about.st_mode & S_IROTH)
-        output_note(&call->out, "All users of this machine can read %s, and so join the cluster: `chmod 600` it.",
-                    path);
+    if (strcmp(path, "-") != 0 && stat(path, &about) == 0 && about.st_mode & (S_IRGRP | S_IROTH))
+        output_note(&call->out, "All users of %s can read %s, and so join the cluster: `chmod 600` it.",
+                    about.st_mode & S_IROTH ? "this machine" : "the file's group", path);
     return check_settings(call, "the cluster file's settings", out);
 }
 

@@ -42,7 +42,8 @@ static const char troubles[] =
     "gateway-refuses dht-silent wsl-apart clock-off clock-differs clock-peer clock-behind mesh-wrong mesh-stranger "
     "mesh-nobody mesh-split mesh-older mesh-offline member-expired member-dead member-suspect lend-shared "
     "lend-namesake lend-damaged founder-alone founder-missed founder-away run-stalled run-unfit disk-full "
-    "disk-refuses disk-low limit-reached limit-files limit-locked limit-memory limit-cpus sandbox-none device-lost "
+    "disk-refuses disk-low limit-reached limit-files files-used-up limit-locked limit-memory limit-cpus sandbox-none "
+    "device-lost "
     "driver-broken driver-forbidden driver-missing driver-silent ";
 
 // Fields of events, by the event's name or its first part.
@@ -53,7 +54,8 @@ static const struct allowed event_fields[] = {
     {"round", "stage state what why"},
     {"node", "from_outside updates"},
     {"run.failed peer.rests seat.left serve.moves task.lends", "why blender"},
-    {"problem.advertise problem.group_work problem.heirs problem.journal problem.sandbox problem.store problem.work",
+    {"problem.advertise problem.files problem.group_work problem.heirs problem.journal problem.sandbox problem.store "
+     "problem.work",
      "why"},
 };
 

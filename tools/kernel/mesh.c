@@ -27,7 +27,8 @@ struct mesh_run {
     struct call *call;
     struct kernel_run *run;
     struct kernel_task task;
-    uint32_t replicas;
+    uint32_t replicas, targets;
+    struct client client;  // while it is open, this command is the task's caller, and no other launch follows it
     char id[CORE_ID_HEX];
     FILE *stream;  // the total's hex digits, as they come ..
     char *digits;  // .. into these
@@ -44,10 +45,41 @@ static int fail(const struct mesh_run *m, enum core_err err, const char *text)
 
 // ---- giving the task ----
 
+static json_t *program_words(const struct mesh_run *m)
+{
+    char plan[LAUNCHER_PLAN_TEXT];
+    const char *words[KERNEL_TASK_WORDS];
+    kernel_task_words(&m->task, plan, words);
+    return json_pack("[ssss]", words[0], words[1], words[2], words[3]);
+}
+
+// The targets of this peer's task with the same launch and no caller; 0: there is none. Only the same bundle follows
+// that task, whichever members answer now.
+static uint32_t earlier_targets(struct mesh_run *m)
+{
+    if (!kernel_run_cut(m->run, &m->task.plan, KERNEL_TASK_PARTS / m->replicas)) return 0;
+    json_t *answer = client_ask_quietly(m->call->home, "task_ls", json_object(), CLIENT_PATIENCE_MS);
+    json_t *program = program_words(m), *task;
+    uint32_t targets = 0;
+    size_t i;
+    json_array_foreach(json_object_get(answer, "tasks"), i, task)
+    {
+        const char *state = field_text(task, "state", "");
+        const bool unfinished = strcmp(state, "running") == 0 || strcmp(state, "ready") == 0;
+        const bool is_orphan = unfinished && field_true(task, "own") && !field_true(task, "has_caller");
+        if (is_orphan && json_equal(program, json_object_get(task, "program")))
+            targets = (uint32_t)field_number(task, "targets", 0) & KERNEL_ALL_TARGETS;
+    }
+    json_decref(program);
+    json_decref(answer);
+    return targets;
+}
+
 // This machine's CPU and NVIDIA cost little, and are the likeliest for members that come later.
 static int compile_for_members(struct mesh_run *m)
 {
     json_t *answer;
+    if ((m->targets = earlier_targets(m))) return kernel_run_compile(m->call, m->run, m->targets);
     const int status = client_ask(m->call, "map", json_pack("{s:b, s:i}", "targets", true, "patience_ms", TARGETS_MS),
                                   CLIENT_PATIENCE_MS, &answer);
     const uint32_t cpus = kernel_targets_of(KERNEL_CPU);
@@ -58,8 +90,8 @@ static int compile_for_members(struct mesh_run *m)
     json_decref(answer);
     if (status) return status;
     if (!known) return fail(m, CORE_ERR_UNSUPPORTED, "this machine's peer is too old for kernels; restart it");
-    targets = own | (targets & (m->task.on_cpus ? cpus : 0)) | (targets & (m->task.on_gpus ? ~cpus : 0));
-    return kernel_run_compile(m->call, m->run, targets);
+    m->targets = own | (targets & (m->task.on_cpus ? cpus : 0)) | (targets & (m->task.on_gpus ? ~cpus : 0));
+    return kernel_run_compile(m->call, m->run, m->targets);
 }
 
 static bool send_file(int to, const char *name, struct slice bytes)
@@ -88,11 +120,8 @@ static int send_files(const struct kernel_run *run, int to)
 
 static json_t *make_request(const struct mesh_run *m)
 {
-    char plan[LAUNCHER_PLAN_TEXT];
-    const char *words[KERNEL_TASK_WORDS];
-    kernel_task_words(&m->task, plan, words);
-    return json_pack("{s:[ssss], s:I, s:I, s:i, s:I, s:s, s:b}", "program", words[0], words[1], words[2], words[3],
-                     "parts", (json_int_t)m->task.plan.parts, "seconds",
+    return json_pack("{s:o, s:I, s:I, s:I, s:i, s:I, s:s, s:b}", "program", program_words(m), "targets",
+                     (json_int_t)m->targets, "parts", (json_int_t)m->task.plan.parts, "seconds",
                      (json_int_t)args_seconds(&m->call->args, "timeout", DEFAULT_PART_HOURS * UINT64_C(3600)),
                      "retries", RETRIES, "replicas", (json_int_t)m->replicas, "reduce", "sum", "unattended",
                      !isatty(STDERR_FILENO));
@@ -212,25 +241,18 @@ static int follow(struct mesh_run *m, struct client *c)
 
 static int give_and_follow(struct mesh_run *m)
 {
-    struct client c;
     int ends[2];
-    int status = client_open(&c, m->call);
-    if (status) return status;
     fflush(NULL);
     const pid_t writer = pipe2(ends, O_CLOEXEC) ? -1 : fork();
     if (writer == 0) {
         close(ends[0]);
         _exit(send_files(m->run, ends[1]));
     }
-    if (writer < 0) {
-        client_close(&c);
-        return fail(m, CORE_ERR_IO, "can't start the process that sends the inputs");
-    }
+    if (writer < 0) return fail(m, CORE_ERR_IO, "can't start the process that sends the inputs");
     close(ends[1]);
-    status = client_send_file(&c, "task_run", make_request(m), ends[0]);
+    int status = client_send_file(&m->client, "task_run", make_request(m), ends[0]);
     close(ends[0]);
-    if (!status) status = follow(m, &c);
-    client_close(&c);
+    if (!status) status = follow(m, &m->client);
     kill(writer, SIGKILL);  // it has ended, unless this command was interrupted
     waitpid(writer, NULL, 0);
     return status;
@@ -327,9 +349,12 @@ static int run_task(struct mesh_run m, bool *is_foreign)
         output_note(&m.call->out, "%s runs as one part, on one core or GPU: %s.", m.task.name, run->undivided);
     m.stream = open_memstream(&m.digits, &m.size);
     if (!m.stream) return fail(&m, CORE_ERR_NO_MEMORY, "out of memory");
-    int status = give_and_follow(&m);
+    int status = client_open(&m.client, m.call);
+    const bool is_open = !status;
+    if (!status) status = give_and_follow(&m);
     if (!status) status = take_total(&m);
     if (m.id[0]) end_task(&m, !status);
+    if (is_open) client_close(&m.client);
     json_decref(run->more);
     run->more = json_pack("{s:s}", "id", m.id);
     fclose(m.stream);

@@ -11,7 +11,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "core/bytes.h"
 #include "core/check.h"
 #include "core/defaults.h"
 #include "core/file.h"
@@ -24,9 +23,10 @@
 #include "tools/task/task_parts.h"
 #include "tools/task/task_result.h"
 #include "tools/task/task_rows.h"
+#include "tools/task/task_stream.h"
 #include "tools/task/task_total.h"
 
-enum { COPY = 1 << 20, LAST_WORDS = 10 };
+enum { LAST_WORDS = 10 };
 
 // An object of the store that goes along.
 struct stored {
@@ -42,6 +42,7 @@ struct order {
     char sent[INPUTS_SENT_MAX][NAME_MAX + 1];
     size_t sent_count, stored_from;
     struct stored stored[INPUTS_SENT_MAX];
+    int packed[INPUTS_SENT_MAX];  // of a folder of --send: a nameless file with its stream; else -1
     struct task_rows rows;
     const char *to;  // where results go
     bool detach, reduces;
@@ -50,7 +51,7 @@ struct order {
     uint64_t placed, failed, refused;
     uint64_t differing;  // two peers did a part, and came to different results
     bool lost;           // one could not be fetched
-    bool own;            // this peer submitted the task, not another member with the same one
+    bool own;            // this peer gave the task; one of version 1.1 may follow another member's
     struct shown_total total;
 };
 
@@ -66,52 +67,6 @@ __attribute__((format(printf, 2, 3))) static int refuse(const struct order *o, c
 }
 
 // ---- what goes along ----
-
-static bool send_head(int to, uint8_t what, uint64_t size, const char *name)
-{
-    uint8_t head[TASK_STREAM_HEAD];
-    struct writer w = writer_over(head, sizeof head);
-    write_u8(&w, what);
-    write_u64(&w, size);
-    write_u32(&w, (uint32_t)strlen(name));
-    return !file_write(to, (struct slice){head, w.size}) &&
-           !file_write(to, (struct slice){(const uint8_t *)name, strlen(name)});
-}
-
-static bool send_file(int to, uint8_t what, const char *path, const char *name, uint8_t *buffer)
-{
-    struct stat st, after;
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0 || fstat(fd, &st)) return false;
-    bool good =
-        send_head(to, (uint8_t)(what | (st.st_mode & S_IXUSR ? TASK_STREAM_PROGRAM : 0)), (uint64_t)st.st_size, name);
-    for (uint64_t left = (uint64_t)st.st_size; good && left > 0;) {
-        const ssize_t n = read(fd, buffer, left < COPY ? left : COPY);
-        good = n > 0 && !file_write(to, (struct slice){buffer, (size_t)n});
-        left -= n > 0 ? (uint64_t)n : 0;
-    }
-    // Where it has changed the stream ends early, and nothing comes of it.
-    good = good && !fstat(fd, &after) && after.st_size == st.st_size && after.st_mtim.tv_sec == st.st_mtim.tv_sec &&
-           after.st_mtim.tv_nsec == st.st_mtim.tv_nsec;
-    close(fd);
-    return good;
-}
-
-// A folder goes as one stream, through a nameless file since its size comes first.
-static bool send_folder(int to, const char *path, const char *name, uint8_t *buffer)
-{
-    char trouble[256], from[32];
-    struct pack pack;
-    const int fd = input_new_file();
-    if (fd < 0) return false;
-    enum core_err err = pack_list(&pack, path, trouble);
-    if (!err) err = pack_write(&pack, path, fd, trouble);
-    pack_free(&pack);
-    snprintf(from, sizeof from, "/proc/self/fd/%d", fd);
-    const bool good = !err && send_file(to, TASK_STREAM_SENT | TASK_STREAM_FOLDER, from, name, buffer);
-    close(fd);
-    return good;
-}
 
 // "textures" of "scene/textures/", as shells complete it.
 static bool last_part(const char *path, char out[NAME_MAX + 1])
@@ -130,27 +85,52 @@ static bool is_folder(const char *path)
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
+// Packing may take any time, so it comes before the request: the peer gives up on a pipe that is silent for a minute.
+static int pack_folders(struct order *o)
+{
+    int status = 0;
+    for (size_t i = 0; !status && i < o->stored_from; i++) {
+        const char *path = args_nth(&o->call->args, "send", i);
+        struct client c;
+        if (!is_folder(path)) continue;
+        status = client_open(&c, o->call);  // without a peer, the time would be wasted
+        if (!status) client_close(&c);
+        if (!status) status = task_stream_pack(o->call, path, &o->packed[i]);
+    }
+    return status;
+}
+
+// The writer has its own descriptors.
+static void close_packed(struct order *o)
+{
+    for (size_t i = 0; i < INPUTS_SENT_MAX; i++) {
+        if (o->packed[i] >= 0) close(o->packed[i]);
+        o->packed[i] = -1;
+    }
+}
+
 static bool send_stored(int to, const struct stored *s, const char *name)
 {
-    return send_head(to, TASK_STREAM_SENT | TASK_STREAM_STORED | (s->folder ? TASK_STREAM_FOLDER : 0), s->size, name) &&
+    return task_stream_head(to, TASK_STREAM_SENT | TASK_STREAM_STORED | (s->folder ? TASK_STREAM_FOLDER : 0), s->size,
+                            name) &&
            !file_write(to, (struct slice){s->hash, sizeof s->hash});
 }
 
 static int send_all(const struct order *o, int to)
 {
     static const uint8_t end[TASK_STREAM_HEAD] = {0};
-    uint8_t *buffer = malloc(COPY);
+    uint8_t *buffer = malloc(TASK_STREAM_COPY);
     const char *path = NULL;
     bool good = buffer;
     for (size_t i = 0; good && (path = args_nth(&o->call->args, "send", i)); i++)
-        good = is_folder(path) ? send_folder(to, path, o->sent[i], buffer)
-                               : send_file(to, TASK_STREAM_SENT, path, o->sent[i], buffer);
+        good = o->packed[i] >= 0 ? task_stream_packed(to, o->packed[i], o->sent[i], buffer)
+                                 : task_stream_file(to, TASK_STREAM_SENT, path, o->sent[i], buffer);
     for (size_t i = o->stored_from; good && i < o->sent_count; i++) good = send_stored(to, &o->stored[i], o->sent[i]);
     for (size_t i = 0; good && !o->parts.numbered && i < o->parts.count; i++) {
         path = o->parts.paths[i];
-        good = o->rows.ends ? send_head(to, TASK_STREAM_PART, task_rows_size(&o->rows, i), o->parts.names[i]) &&
-                                  task_rows_send(&o->rows, i, to, buffer, COPY)
-                            : send_file(to, TASK_STREAM_PART, path, o->parts.names[i], buffer);
+        good = o->rows.ends ? task_stream_head(to, TASK_STREAM_PART, task_rows_size(&o->rows, i), o->parts.names[i]) &&
+                                  task_rows_send(&o->rows, i, to, buffer, TASK_STREAM_COPY)
+                            : task_stream_file(to, TASK_STREAM_PART, path, o->parts.names[i], buffer);
     }
     if (good) return file_write(to, (struct slice){end, sizeof end}) ? 1 : 0;
     if (path && errno != EPIPE)  // the peer has refused the task, and says why
@@ -511,6 +491,7 @@ static int run(struct order *o)
         close(ends[0]);
         _exit(send_all(o, ends[1]));
     }
+    close_packed(o);
     if (reads) close(ends[1]);
     status = client_send_file(&c, "task_run", fields, ends[0]);
     if (reads) close(ends[0]);
@@ -541,6 +522,7 @@ int task_run(struct call *call, const struct task_watch *watch)
                       .reduces = !watch && args_has(&call->args, "reduce"),
                       .watch = watch};
     const uint64_t replicas = args_number(&call->args, "replicas", DEFAULT_REPLICAS);
+    for (size_t i = 0; i < INPUTS_SENT_MAX; i++) o.packed[i] = -1;
     int status = task_parts_find(call, &o.parts);
     if (!status) status = check_sent(&o);
     if (!status) status = check_program(&o);
@@ -555,7 +537,9 @@ int task_run(struct call *call, const struct task_watch *watch)
     if (!status && (stat(o.to, &st) || !S_ISDIR(st.st_mode) || access(o.to, W_OK)))
         status = refuse(&o, "'%s' isn't a writable folder", o.to);
     if (!status) status = task_rows_read(call, &o.parts, &o.rows);
+    if (!status) status = pack_folders(&o);
     if (!status) status = run(&o);
+    close_packed(&o);
     task_rows_free(&o.rows);
     shown_total_close(&o.total);
     task_parts_free(&o.parts);

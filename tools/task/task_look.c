@@ -24,7 +24,8 @@ int command_task_ls(struct call *call)
     json_array_foreach(json_object_get(answer, "tasks"), i, task)
     {
         table_add(&table, TINT_NONE, "%.8s", field_text(task, "id", ""));
-        table_add(&table, TINT_NONE, "%s", field_text(task, "state", ""));
+        table_add(&table, TINT_NONE, "%s",
+                  field_text(task, "failure", NULL) ? "failed" : field_text(task, "state", ""));
         table_add(&table, TINT_NONE, "%.0f/%.0f", field_number(task, "counted", 0), field_number(task, "parts", 0));
         table_add(&table, TINT_NONE, "%.0f", field_number(task, "failed", 0));
         table_add(&table, TINT_NONE, "%s", field_text(task, "by", ""));
@@ -102,6 +103,7 @@ int command_task_show(struct call *call)
            field_text(task, "id", ""), field_text(task, "state", ""), field_number(task, "counted", 0),
            field_number(task, "parts", 0), field_number(task, "failed", 0), field_text(task, "by", ""),
            field_text(task, "created", ""), field_text(task, "order", ""));
+    if (field_text(task, "failure", NULL)) printf("failure   %s\n", field_text(task, "failure", ""));
     printf("peers\n");
     print_workers(task);
     task_found_print(json_object_get(task, "total"), "total");

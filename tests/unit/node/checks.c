@@ -491,6 +491,8 @@ static void what_the_daemon_names(void **state)
     has(c, TROUBLE_MESH_OFFLINE, "answered for 20 s");
     checks_add(c, TROUBLE_DISK_REFUSES, "p1", "why", "no space left", NULL);
     has(c, TROUBLE_DISK_REFUSES, "no space left");
+    checks_add(c, TROUBLE_FILES_USED_UP, "p1", "have", "64", NULL);
+    has(c, TROUBLE_FILES_USED_UP, "limit of 64");
     checks_add(c, TROUBLE_CPU_STARVED, NULL, "why", "it waits for a processor 93 % of the time", NULL);
     has(c, TROUBLE_CPU_STARVED, "little processor time: it waits for a processor 93 %");
     checks_add(c, TROUBLE_DEVICE_LOST, "p1", "device", "nvidia:0", "why", "fell off the bus", "when", "now", NULL);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "test_folder.h"
+#include "store/holds.h"
 #include "unit_test.h"
 #include "node/store/host_files.h"
 #include "unit/store/whole.h"
@@ -75,6 +76,7 @@ static void assert_mapped(struct fixture *f, int i, const struct core_hash *root
 // A hint whose store is gone is removed by who looks.
 static void forget_hint(struct fixture *f, const struct core_hash *root)
 {
+    while (object_is_held(f->stores[0].store, root)) object_release(f->stores[0].store, root);
     for (int i = 0; i < 2; i++) assert_int_equal(object_let_go(f->stores[i].store, root), CORE_ERR_OK);
     struct object_index index;
     int fd;
@@ -105,6 +107,8 @@ static void peers_of_a_host_share_one_file(void **state)
     // The user's own file may change: the object doesn't.
     assert_int_equal(pwrite(f->fd, "changed", 7, 0), 7);
     assert_mapped(f, 0, &root);
+    assert_int_equal(object_let_go(f->stores[0].store, &root), CORE_ERR_IN_USE);  // the put holds it
+    object_release(f->stores[0].store, &root);
     assert_int_equal(object_let_go(f->stores[0].store, &root), CORE_ERR_OK);
     assert_mapped(f, 1, &root);
     forget_hint(f, &root);

@@ -1,6 +1,7 @@
 // Chunks, objects and pins on a real folder, with every piece of I/O failing in its turn. Roots and the index's bytes
 // were computed with Python's hashlib.blake2b from the definitions in store/object.h.
 #include "test_folder.h"
+#include "store/holds.h"
 #include "unit_test.h"
 
 #include <errno.h>
@@ -300,6 +301,26 @@ static void removal_reads_no_others(void **state)
     assert_false(store_has(f->store, &shared));
 }
 
+static void held_objects_stay(void **state)
+{
+    enum { HELD = 40 };
+    struct fixture *f = *state;
+    struct core_hash roots[HELD];
+    for (uint8_t i = 0; i < HELD; i++) {
+        assert_int_equal(object_put(f->store, &(struct slice){&i, 1}, 1, &roots[i]), CORE_ERR_OK);
+        assert_int_equal(object_keep(f->store, &roots[i]), CORE_ERR_OK);
+        assert_true(!object_hold(f->store, &roots[i]) && !object_hold(f->store, &roots[i]));
+    }
+    for (uint32_t i = 0; i < HELD; i++) {
+        object_release(f->store, &roots[i]);
+        assert_int_equal(object_let_go(f->store, &roots[i]), CORE_ERR_IN_USE);
+        assert_true(object_pinned(f->store, &roots[i]) && !object_verify(f->store, &roots[i], NULL));
+        object_release(f->store, &roots[i]);
+        assert_int_equal(object_let_go(f->store, &roots[i]), CORE_ERR_OK);
+        assert_int_equal(object_verify(f->store, &roots[i], NULL), CORE_ERR_NOT_FOUND);
+    }
+}
+
 // Puts, pins and syncs; what every failure must leave whole.
 static enum core_err put_all(struct fixture *f, struct core_hash *root)
 {
@@ -406,6 +427,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(index_bytes, set_up, tear_down),
         cmocka_unit_test_setup_teardown(pins_keep_and_share, set_up, tear_down),
         cmocka_unit_test_setup_teardown(removal_reads_no_others, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(held_objects_stay, set_up, tear_down),
         cmocka_unit_test_setup_teardown(every_io_fails_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(short_writes_go_on, set_up, tear_down),
         cmocka_unit_test_setup_teardown(many_small_files_sync, set_up, tear_down),

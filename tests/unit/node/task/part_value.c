@@ -1,6 +1,7 @@
 // From what programs print to the text of their total. The expected sums are worked out by hand, or by the compiler.
 #include "node/task/part_value.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -106,15 +107,77 @@ static void the_shape_of_most_parts_counts(void **state)
 static void invalid_values_say_why(void **state)
 {
     static const char *const cases[][2] = {
-        {"", "printed nothing"},      {"12 words", "invalid JSON"},       {"NaN", "invalid JSON"},
-        {"1e999", "overflow"},        {"\"1\"", "expected a number"},     {"[[1]]", "expected a number"},
-        {"{\"a\": null}", "key 'a'"}, {"{\"a\":1,\"a\":2}", "duplicate"}, {"9223372036854775808", "too big"},
+        {"", "printed nothing"},
+        {"12 words", "invalid JSON"},
+        {"NaN", "invalid JSON"},
+        {"1e999", "overflow"},
+        {"\"1\"", "expected a number"},
+        {"[[1]]", "expected a number"},
+        {"{\"a\": null}", "key 'a'"},
+        {"{\"a\":1,\"a\":2}", "duplicate"},
+        {"9223372036854775808", "too big"},
+        {"[1,]", "invalid JSON"},
+        {"[1 2]", "invalid JSON"},
+        {"[1", "invalid JSON"},
+        {"[1]]", "invalid JSON"},
+        {"{\"a\" 1}", "invalid JSON"},
+        {"{\"a\":1,}", "invalid JSON"},
+        {"{1:1}", "invalid JSON"},
+        {"{\"a\":1", "invalid JSON"},
+        {"01", "invalid JSON"},
+        {"{\"a\\u0000\":1}", "invalid JSON"},
+        {"{\"a\":1,\"\\u0061\":[2]}", "duplicate"},
+        {"{\"a\":[1,{}]}", "key 'a'"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct part_value v = {.op = AGGREGATE_SUM};
         assert_int_equal(part_value_of_output(&v, slice_of(cases[i][0])), CORE_ERR_MALFORMED);
         assert_non_null(strstr(v.why, cases[i][1]));
     }
+}
+
+static size_t blocks, most_blocks;  // that jansson has allocated
+
+static void *counted_malloc(size_t size)
+{
+    if (++blocks > most_blocks) most_blocks = blocks;
+    return malloc(size);
+}
+
+static void counted_free(void *block)
+{
+    blocks -= block != NULL;
+    free(block);
+}
+
+// `head`, `item` so many times, and `tail`.
+static enum core_err read_repeated(struct part_value *v, const char *head, const char *item, size_t times,
+                                   const char *tail)
+{
+    char *line = malloc(strlen(head) + times * strlen(item) + strlen(tail) + 1), *at = stpcpy(line, head);
+    while (times--) at = stpcpy(at, item);
+    stpcpy(at, tail);
+    *v = (struct part_value){.op = AGGREGATE_SUM};
+    const enum core_err err = part_value_of_output(v, slice_of(line));
+    free(line);
+    return err;
+}
+
+static void a_line_is_checked_while_it_is_read(void **state)
+{
+    struct part_value v;
+    json_set_alloc_funcs(counted_malloc, counted_free);
+    assert_int_equal(read_repeated(&v, "[", "{},", 100000, "{}]"), CORE_ERR_MALFORMED);
+    assert_int_equal(read_repeated(&v, "[", "1,", AGGREGATE_NUMBERS_MAX, "1]"), CORE_ERR_MALFORMED);
+    assert_non_null(strstr(v.why, "more than 2097152 numbers"));
+    assert_int_equal(read_repeated(&v, "0.", "0", 100000, "1"), CORE_ERR_MALFORMED);
+    assert_non_null(strstr(v.why, "too long"));
+    assert_int_equal(read_repeated(&v, "{\"", "\\u0041", AGGREGATE_KEY_MAX + 1, "\":1}"), CORE_ERR_MALFORMED);
+    assert_int_equal(read_repeated(&v, "{\"", "\\u0041", AGGREGATE_KEY_MAX, "\":1}"), CORE_ERR_OK);
+    free((void *)(uintptr_t)v.bytes.data);
+    json_set_alloc_funcs(malloc, free);
+    assert_in_range(most_blocks, 1, 8);
+    gives("sum", LINES(" { \"]\" : [ ] , \"b,\" : [ 1 , -2e0 ] }"), "{\"]\": [], \"b,\": [1, -2.0]}");
 }
 
 static enum core_err npy(struct part_value *v, const char *head, const void *data, size_t size)
@@ -220,6 +283,7 @@ int main(void)
         cmocka_unit_test(the_best_keep_their_parts),
         cmocka_unit_test(the_shape_of_most_parts_counts),
         cmocka_unit_test(invalid_values_say_why),
+        cmocka_unit_test(a_line_is_checked_while_it_is_read),
         cmocka_unit_test(arrays_keep_their_dimensions),
         cmocka_unit_test(any_order_gives_the_same_bytes),
         cmocka_unit_test(a_total_beyond_the_limits_says_so),

@@ -24,6 +24,7 @@ struct kept {
 };
 
 static uint32_t width, replicas;
+static bool overflows;                      // the value of part 0 is beyond the limits, and nobody follows the task
 static uint64_t reopened, loaded, fetched;  // in all simulations
 
 static bool never_works(uint32_t part)
@@ -52,6 +53,7 @@ static void open_run(struct world *w)
     check(!writer.overflowed);
     w->description_size = writer.size;
     w->model = LEDGER_TRUSTED;
+    w->cancelled = overflows;  // the expected end
 }
 
 static void close_run(struct world *w)
@@ -87,7 +89,7 @@ static bool check_total(struct node *n)
     struct task_status status = {0};
     struct task_total total = {0};
     if (job) task_status(job, &status);
-    if (!status.complete || !task_total_of(job, &total) || !total.here) return false;
+    if (overflows || !status.complete || !task_total_of(job, &total) || !total.here) return false;
     if (!task_values_add_up(total.bytes, ((struct kept *)n->world->kept)->parts, width, never_works))
         world_fail(n->world, "reduced: the total at node %u isn't the sum of the parts", n->index);
     return true;
@@ -154,6 +156,12 @@ static struct task_reply run_part(struct world *w, const struct task_work *asked
                                .outcome = fails ? TASK_PART_FAILED : TASK_PART_DONE,
                                .code = fails};
     if (!fails) task_values_give(&reply, part, width);
+    if (overflows && part == 0) {
+        static const uint8_t too_large[] = {1, 1, 1, 0};  // of one part, without fields (aggregate.h)
+        reply.value.data = memcpy((void *)(uintptr_t)reply.value.data, too_large, sizeof too_large);
+        reply.value.size = sizeof too_large;
+        reply.object = hash_bytes(too_large, sizeof too_large);
+    }
     return reply;
 }
 
@@ -237,6 +245,17 @@ static void fetched_decisions_outlive_a_crash(void **context)
     holds((struct sim_options){.nodes = 3, .rounds = 5, .seed = 1883, .faults = FAULT_ALL});
 }
 
+static void voters_cancel_a_total_beyond_the_limits(void **context)
+{
+    const uint64_t before = fetched;
+    overflows = true;
+    for (uint64_t seed = 1; seed <= 8; seed++)
+        holds((struct sim_options){
+            .nodes = 3 + (uint32_t)seed % 3, .rounds = 5, .seed = seed, .faults = seed > 2 ? FAULT_ALL : 0});
+    overflows = false;
+    assert_int_equal(fetched, before);
+}
+
 static void it_outlives_a_lost_majority(void **context)
 {
     for (uint64_t seed = 1; seed <= 8; seed++)
@@ -256,9 +275,9 @@ static void homes_that_know_one_peer_do_it(void **context)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(without_faults_no_part_reopens),    cmocka_unit_test(each_part_is_in_the_total_once),
-        cmocka_unit_test(fetched_decisions_outlive_a_crash), cmocka_unit_test(it_outlives_a_lost_majority),
-        cmocka_unit_test(homes_that_know_one_peer_do_it),
+        cmocka_unit_test(without_faults_no_part_reopens),          cmocka_unit_test(each_part_is_in_the_total_once),
+        cmocka_unit_test(fetched_decisions_outlive_a_crash),       cmocka_unit_test(it_outlives_a_lost_majority),
+        cmocka_unit_test(voters_cancel_a_total_beyond_the_limits), cmocka_unit_test(homes_that_know_one_peer_do_it),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,225 @@
+#include "node/task/lost_inputs.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/check.h"
+#include "core/text.h"
+#include "gossip/gossip.h"
+#include "node/runtime.h"
+#include "node/store/keeper.h"
+#include "node/store/shared_store.h"
+#include "node/store/transfers.h"
+#include "node/task/verbs_task.h"
+
+enum {
+    // A worker gives its reason for 5 s after a failed fetch, so one that stays for longer has failed twice.
+    COMPLAINT_MS = 7000,
+    CAUSE_SIZE = 300,
+};
+
+struct input_search {
+    struct worker_job job;
+    struct input_search *next;
+    struct tasks *all;
+    struct core_hash run, list;
+    enum { SEARCH_QUIET, SEARCH_LISTING, SEARCH_FETCHING, SEARCH_LOST } stage;
+    uint64_t complaint_ms;  // when a worker first said that it can't fetch; 0: none has since the last search
+    bool lacks_list;
+    struct task_inputs inputs;  // those that are here count as `stored`
+    uint32_t at;                // the input being fetched: sent ones first, then those of parts
+    char cause[CAUSE_SIZE];
+};
+
+static struct task_input *input_at(const struct input_search *s, uint32_t at)
+{
+    if (at < s->inputs.sent_count) return &s->inputs.sent[at];
+    at -= s->inputs.sent_count;
+    return at < s->inputs.part_count ? &s->inputs.parts[at] : NULL;
+}
+
+static const struct core_hash *sought_object(const struct input_search *s)
+{
+    return s->lacks_list ? &s->list : &input_at(s, s->at)->object;
+}
+
+static void end_search(struct input_search *s)
+{
+    task_inputs_free(&s->inputs);
+    s->stage = s->cause[0] ? SEARCH_LOST : SEARCH_QUIET;
+    s->complaint_ms = 0;
+}
+
+// ---- fetching ----
+
+// A member that is away may bring it back.
+static bool has_absent_holder(const struct tasks *all, const struct core_hash *object)
+{
+    const struct keep *keep = all->keeper->keep;
+    struct keep_claim c;
+    struct gossip_member m;
+    for (uint32_t i = 0; keep_claim_at(keep, object, i, &c); i++) {
+        const bool is_member =
+            gossip_member_find(peer_gossip(all->protocol->peer), &c.member, &m) && m.state != GOSSIP_LEFT;
+        if (c.gives && !c.alive && is_member) return true;
+    }
+    return false;
+}
+
+static bool is_needed(const struct input_search *s, const struct job *job, uint32_t at)
+{
+    struct task_status status;
+    struct task_part_result result;
+    if (at < s->inputs.sent_count) return true;
+    task_status(job, &status);
+    for (uint32_t part = at - s->inputs.sent_count; part < status.spec->parts; part += task_spec_distinct(status.spec))
+        if (!task_part_result(job, part, &result)) return true;
+    return false;
+}
+
+// No present member gives the sought object.
+static void give_up(struct input_search *s)
+{
+    if (!has_absent_holder(s->all, sought_object(s))) {
+        if (s->lacks_list)
+            snprintf(s->cause, sizeof s->cause, "no member has its list of files");
+        else
+            snprintf(s->cause, sizeof s->cause, "no member has its input '%.200s'", input_at(s, s->at)->name);
+        text_mend(s->cause);
+        event_emit(&s->all->rt->events, "task.failed", EV_HASH("task", &s->run), EV_HASH("object", sought_object(s)));
+    }
+    end_search(s);
+}
+
+static void fetch_next(struct input_search *s);
+
+static void input_fetched(void *context, enum core_err err)
+{
+    struct input_search *s = context;
+    check(s->stage == SEARCH_FETCHING);
+    if (err == CORE_ERR_NOT_FOUND || err == CORE_ERR_VERIFY_FAILED) {  // all have answered, none with the right bytes
+        give_up(s);
+    } else if (err || s->lacks_list || s->all->stopping) {
+        end_search(s);
+    } else {
+        s->at++;
+        fetch_next(s);
+    }
+}
+
+static void fetch_next(struct input_search *s)
+{
+    const struct job *job = peer_job_find(s->all->protocol->peer, &s->run, &task_kind);
+    struct core_id holders[FETCH_PEERS_MAX];
+    while (job && input_at(s, s->at) && (input_at(s, s->at)->stored || !is_needed(s, job, s->at))) s->at++;
+    if (!job || (!s->lacks_list && !input_at(s, s->at))) {
+        end_search(s);
+        return;
+    }
+    const struct core_hash *object = sought_object(s);
+    const uint32_t count = keeper_holders(s->all->keeper, object, holders, FETCH_PEERS_MAX);
+    if (!count) {
+        give_up(s);
+        return;
+    }
+    // An inventory may name an object that its disk has lost, so only a fetch tells.
+    keeper_mark_partial(s->all->keeper, object);  // so that it is deleted when nobody wants it any more
+    s->stage = SEARCH_FETCHING;
+    if (transfers_start_from(s->all->transfers, object, holders, count, input_fetched, s)) end_search(s);
+}
+
+// ---- listing ----
+
+static void listing_run(struct worker_job *job, struct worker *w)
+{
+    (void)w;
+    struct input_search *s = (struct input_search *)job;
+    struct task_input *input;
+    uint8_t *bytes;
+    size_t size;
+    job->err = shared_store_bytes(s->all->store, &s->list, INPUTS_LIMIT, &bytes, &size);
+    if (!job->err) job->err = task_inputs_read((struct slice){bytes, size}, &s->inputs);
+    free(bytes);
+    for (uint32_t i = 0; !job->err && (input = input_at(s, i)); i++)
+        input->stored = shared_store_has(s->all->store, &input->object);
+}
+
+static void listing_done(struct worker_job *job)
+{
+    struct input_search *s = (struct input_search *)job;
+    s->lacks_list = job->err == CORE_ERR_NOT_FOUND || job->err == CORE_ERR_VERIFY_FAILED;
+    s->at = 0;
+    if (s->all->stopping || (job->err && !s->lacks_list))
+        end_search(s);
+    else
+        fetch_next(s);
+}
+
+// ---- each second ----
+
+static bool is_complained_of(const struct job *job)
+{
+    struct task_worker_status w;
+    for (uint32_t i = 0; task_worker_at(job, i, &w); i++)
+        if (w.alive && strncmp(w.why, TASK_CANT_FETCH, strlen(TASK_CANT_FETCH)) == 0) return true;
+    return false;
+}
+
+static struct input_search *find_search(const struct tasks *all, const struct core_hash *run)
+{
+    struct input_search *s = all->searches;
+    while (s && !hash_equal(&s->run, run)) s = s->next;
+    return s;
+}
+
+static void take_complaint(struct tasks *all, const struct job *job)
+{
+    struct task_status status;
+    struct input_search *s = find_search(all, &job->run);
+    task_status(job, &status);
+    if (!s) {
+        if (hash_is_zero(&status.spec->inputs) || !(s = calloc(1, sizeof *s))) return;
+        *s = (struct input_search){.next = all->searches, .all = all, .run = job->run, .list = status.spec->inputs};
+        all->searches = s;
+    }
+    if (s->stage != SEARCH_QUIET) return;
+    if (!s->complaint_ms) s->complaint_ms = all->rt->now_ms;
+    if (all->rt->now_ms < s->complaint_ms + COMPLAINT_MS) return;
+    s->stage = SEARCH_LISTING;
+    s->job = (struct worker_job){.name = "inputs", .priority = JOB_LOW, .run = listing_run, .done = listing_done};
+    worker_submit(&all->rt->clients, &s->job);
+}
+
+void lost_inputs_second(struct tasks *all)
+{
+    const struct protocol *p = all->protocol;
+    const struct job *job;
+    for (uint32_t i = 0; (job = peer_job_at(p->peer, i, &task_kind)); i++)
+        if (!job_ended(job) && task_made_here(all, job) && is_complained_of(job)) take_complaint(all, job);
+    for (struct input_search **link = &all->searches, *s; (s = *link);) {
+        job = peer_job_find(p->peer, &s->run, &task_kind);
+        if (!job && (s->stage == SEARCH_QUIET || s->stage == SEARCH_LOST)) {
+            *link = s->next;
+            free(s);
+            continue;
+        }
+        link = &s->next;
+    }
+}
+
+void lost_inputs_close(struct tasks *all)
+{
+    while (all->searches) {
+        struct input_search *s = all->searches;
+        all->searches = s->next;
+        task_inputs_free(&s->inputs);
+        free(s);
+    }
+}
+
+const char *lost_inputs_cause(const struct tasks *all, const struct core_hash *run)
+{
+    const struct input_search *s = find_search(all, run);
+    return s && s->stage == SEARCH_LOST ? s->cause : NULL;
+}

@@ -1,0 +1,69 @@
+#include "tools/task/task_stream.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "core/file.h"
+#include "node/task/inputs.h"
+#include "sandbox/pack.h"
+#include "tools/cli/input.h"
+#include "tools/cli/verbs.h"
+
+bool task_stream_head(int to, uint8_t what, uint64_t size, const char *name)
+{
+    uint8_t head[TASK_STREAM_HEAD];
+    struct writer w = writer_over(head, sizeof head);
+    write_u8(&w, what);
+    write_u64(&w, size);
+    write_u32(&w, (uint32_t)strlen(name));
+    return !file_write(to, (struct slice){head, w.size}) &&
+           !file_write(to, (struct slice){(const uint8_t *)name, strlen(name)});
+}
+
+bool task_stream_file(int to, uint8_t what, const char *path, const char *name, uint8_t *buffer)
+{
+    struct stat st, after;
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0 || fstat(fd, &st)) return false;
+    bool good = task_stream_head(to, (uint8_t)(what | (st.st_mode & S_IXUSR ? TASK_STREAM_PROGRAM : 0)),
+                                 (uint64_t)st.st_size, name);
+    for (uint64_t left = (uint64_t)st.st_size; good && left > 0;) {
+        const ssize_t n = read(fd, buffer, left < TASK_STREAM_COPY ? left : TASK_STREAM_COPY);
+        good = n > 0 && !file_write(to, (struct slice){buffer, (size_t)n});
+        left -= n > 0 ? (uint64_t)n : 0;
+    }
+    // Where it has changed the stream ends early, and nothing comes of it.
+    good = good && !fstat(fd, &after) && after.st_size == st.st_size && after.st_mtim.tv_sec == st.st_mtim.tv_sec &&
+           after.st_mtim.tv_nsec == st.st_mtim.tv_nsec;
+    close(fd);
+    return good;
+}
+
+int task_stream_pack(const struct call *call, const char *path, int *fd)
+{
+    char trouble[256] = "";
+    struct pack pack;
+    enum core_err err = pack_list(&pack, path, trouble);
+    if (!err && (*fd = input_new_file()) < 0) err = core_error_from_errno(errno);
+    if (!err) err = pack_write(&pack, path, *fd, trouble);
+    pack_free(&pack);
+    if (!err) return 0;
+    output_safe(trouble);
+    output_error(&call->out, core_error_name(err), "'%s' cannot be sent: %s", trouble[0] ? trouble : path,
+                 err == CORE_ERR_REFUSED         ? "permission denied"
+                 : err == CORE_ERR_VERIFY_FAILED ? "it changed while it was read"
+                 : err == CORE_ERR_NO_SPACE      ? "no space left for a copy of its folder; set TMPDIR"
+                                                 : core_error_text(err));
+    return core_error_exit(err);
+}
+
+bool task_stream_packed(int to, int fd, const char *name, uint8_t *buffer)
+{
+    char from[32];
+    snprintf(from, sizeof from, "/proc/self/fd/%d", fd);
+    return task_stream_file(to, TASK_STREAM_SENT | TASK_STREAM_FOLDER, from, name, buffer);
+}
