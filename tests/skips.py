@@ -19,9 +19,11 @@ MESSAGE = re.compile(r"(?:SKIPPED: |^SKIP (?=\w+: ))(.*)")
 TEST = re.compile(r"\[  SKIPPED \] ([a-z_]\w*)(:|$)")
 AS_NOBODY = "setpriv --reuid 65534 --regid 65534 --clear-groups " if os.geteuid() == 0 else ""
 VETH = "ip link add a type veth peer name b"
+BWRAP = f"{AS_NOBODY}bwrap --unshare-user --unshare-all --ro-bind / / --proc /proc --dev /dev true"
 PROBES = {
     "root": '[ "$(id -u)" = 0 ]',
-    "sandbox": f"{AS_NOBODY}bwrap --unshare-user --unshare-all --ro-bind / / --proc /proc --dev /dev true",
+    "sandbox": BWRAP,
+    "sandbox-on-linux-4": f"'{sys.executable}' '{HERE}/e2e/older_linux.py' {BWRAP}",
     "mounts": "unshare --mount --uts mount -t tmpfs none /mnt",
     "loop-devices": "losetup --find",
     "network-namespaces": f"unshare --net sh -c '{VETH} && ip link add c type bridge'",
