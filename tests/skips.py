@@ -18,7 +18,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 MESSAGE = re.compile(r"(?:SKIPPED: |^SKIP (?=\w+: ))(.*)")
 TEST = re.compile(r"\[  SKIPPED \] ([a-z_]\w*)(:|$)")
 AS_NOBODY = "setpriv --reuid 65534 --regid 65534 --clear-groups " if os.geteuid() == 0 else ""
-VETH = "ip link add a type veth peer name b"
+VETH = "ip link add name one type veth peer name two"
 BWRAP = f"{AS_NOBODY}bwrap --unshare-user --unshare-all --ro-bind / / --proc /proc --dev /dev true"
 PROBES = {
     "root": '[ "$(id -u)" = 0 ]',
@@ -26,8 +26,8 @@ PROBES = {
     "sandbox-on-linux-4": f"'{sys.executable}' '{HERE}/e2e/older_linux.py' {BWRAP}",
     "mounts": "unshare --mount --uts mount -t tmpfs none /mnt",
     "loop-devices": "losetup --find",
-    "network-namespaces": f"unshare --net sh -c '{VETH} && ip link add c type bridge'",
-    "traffic-control": f"unshare --net sh -c '{VETH} && tc qdisc add dev a root tbf rate 1mbit burst 10k limit 10k'",
+    "network-namespaces": f"unshare --net sh -c '{VETH} && ip link add name three type bridge'",
+    "traffic-control": f"unshare --net sh -c '{VETH} && tc qdisc add dev one root tbf rate 1mbit burst 10k limit 10k'",
     "packet-filter": "unshare --net nft add table inet probe",
     "time-namespaces": "unshare --time --fork true",
     "avx2": "grep -qw avx2 /proc/cpuinfo",
