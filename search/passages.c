@@ -199,6 +199,8 @@ static enum core_err end_section(struct passages *p, struct place *at, struct ti
 // A single one is the title of a text whose other headings may be plain lines.
 static bool has_marked_headings(struct slice text)
 {
+    const size_t mark = strlen(DOCUMENT_ALL_MARKED);
+    if (text.size >= mark && memcmp(text.data, DOCUMENT_ALL_MARKED, mark) == 0) return true;
     unsigned count = 0;
     for (; text.size && count < 2; text = behind(text, line_of(text))) count += text.data[0] == '#';
     return count == 2;

@@ -18,6 +18,9 @@ enum { DOCUMENT_FILES_MAX = 4096 };  // files that can be searched together, eac
 
 // The role of an assistant's answer that the data marks as bad: later answers follow it, but it isn't learned.
 #define DOCUMENT_BAD_ANSWER "assistant, weight 0"
+// First line of a text that has no headings but its marked ones, however few: a web page that is searched. To older
+// programs it is an empty line.
+#define DOCUMENT_ALL_MARKED "\t \t\n"
 
 struct document_piece {
     enum document_kind kind;

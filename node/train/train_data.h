@@ -46,7 +46,8 @@ struct train_data {
     struct run_text text;
     struct corpus_summary summary;  // statistics of the documents
     struct corpus_lengths lengths;
-    bool labels;        // their answers are labels
+    bool tested;        // the run has test rows, so its result answers as they are scored, whatever its answers are
+    bool labels;        // their answers are labels, or treated so
     bool talks, brief;  // they have a conversation; they are short enough for a lesson
     bool no_text;       // failed: spec->own_text names no usable text of this peer
 };

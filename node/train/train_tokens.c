@@ -241,7 +241,7 @@ enum core_err train_data_tokens(struct train_data *d, struct shared_store *store
                                  d->parts ? (struct slice){d->bytes[0], d->size[0]}
                                           : (struct slice){file.data + from, file.size - from}};
     d->talks = !err && base && corpus_has_talks(documents[0]);
-    d->labels = d->talks && test_rows_have_labels(documents[0]);
+    d->labels = d->talks && (d->tested || test_rows_have_labels(documents[0]));
     d->brief = documents[0].size <= LESSON_SHORT && !documents[1].size;
     if (!err && base && d->lesson && !documents[1].size) err = take_lesson(d, spec, documents);
     if (!err)

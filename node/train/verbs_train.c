@@ -346,6 +346,7 @@ static json_t *files_of(const struct train_request *r, const struct train_file *
 static void choose_search(struct work_parts *p, const struct train_request *r, struct prepare_job *j)
 {
     struct run_spec *spec = &j->spec;
+    j->data.tested = j->test.rows != NULL;
     if (r->no_search || !spec->level) {
         spec->searched = false;
         spec->documents = (struct core_hash){0};

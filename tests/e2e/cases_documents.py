@@ -67,7 +67,7 @@ def documents_answer_questions(world):
     world.file("club/picture.html", "<html><img src=a.png></html>")  # a file without text
     equal(ask(peer, "Was kostet der Beitrag im Jahr?", "--with", world.path("club"))[0].splitlines()[-1].strip(), "48 Euro im Jahr.", "a part of a German word")
     text, last, _ = ask(peer, "Name a planet", "--with", table)
-    equal((text, last["search"]["fit"], last["search"]["sources"]), ("I am an otter.", "none", []), "a question about something else")
+    equal((text[:24], last["search"]["fit"], last["search"]["sources"]), ("No passage has the words", "none", []), "a question about something else")
     write_rows(world, {**ROWS, "When does the sauna open?": "It is closed."})
     equal(ask(peer, "When does the sauna open?", "--with", table)[0], "It is closed.", "after a change")
     peer.run("data", "add", table, "--name", "house", "--private")

@@ -70,6 +70,22 @@ def a_classifier_answers_as_it_was_scored(world: World) -> None:
 
 
 @case
+def a_tested_run_answers_as_it_was_scored(world: World) -> None:
+    """Also where no answer recurs. With --no-labels the same file is a text, and no seed is blamed for that."""
+    peer = world.founder()
+    add_model(world, peer)
+    rows = world.file("sums.csv", "text,label\n" + "".join(f"parcel {n},It weighs {n} kg.\n" for n in range(24)))
+    words = ("--model", "tiny", "--data", rows, "--context", "128", *BRIEF)
+    train(peer, *words, "--test", rows, "--name", "scales")
+    ask = ("chat", "scales", "--prompt", "parcel 5", "--max-tokens", "8")
+    equal(peer.run(*ask).out, peer.run(*ask, "--no-search", "--temperature", "0").out, "chat")
+    plan, _ = train(peer, *words, "--no-labels")
+    expect(not plan["seed_turned_off"], f"{plan}")
+    shown = world.run("data", "show", rows, "--no-labels", "--json").good().json
+    expect(shown["examples"][0]["text"].startswith("text\tlabel\nparcel 0"), f"{shown}")
+
+
+@case
 def an_adapter_comes_back_with_its_base(world: World) -> None:
     """The folder names its base as the hub does. Added, it has the weights of the merged export; more than LoRA is refused."""
     peer = world.founder()
@@ -120,6 +136,9 @@ def words_that_no_passage_has_get_no_invented_answer(world: World) -> None:
     env = {"HF_HOME": world.path("hub")}
     said = peer.run("chat", "otter", "--with", page, "--prompt", "Dachshund allowed?", env=env)
     expect(said.out.startswith("No passage has the words") and "nothing" not in said.err, said.out + said.err)
-    last = peer.run("chat", "otter", "--with", page, "--prompt", "What is the deposit?", "--json", env=env).out.splitlines()[-1]
-    equal(json.loads(last)["search"]["sources"][0]["heading"], "Boats", "the heading")
+    said = peer.run("chat", "otter", "--with", page, "--prompt", "Dachshund allowed?", "--json", env=env)
+    expect("No passage has the words" in said.out and "Dogs" not in said.out, said.out)
+    for path in (page, world.file("one.html", "<h2>Boats</h2><p>They lie at the pier.<p>(As of May)<p>The deposit is 20 euros.")):
+        last = peer.run("chat", "otter", "--with", path, "--prompt", "What is the deposit?", "--json", env=env).out.splitlines()[-1]
+        equal(json.loads(last)["search"]["sources"][0]["heading"], "Boats", "the heading")
     expect(learned(world, page)[0][0]["text"].startswith("## Boats"), "a heading is marked for training, too")

@@ -73,8 +73,7 @@ static size_t fullest(const struct columns_row *rows, size_t count)
     for (size_t i = 0; i < count && i < COLUMNS_HEADER_ROWS; i++) {
         size_t filled = rows[i].count > 2 && !cell_at(rows[i], 0).size;  // pandas gives its index no name
         for (int k = 0; k < rows[i].count; k++) filled += cell_at(rows[i], k).size > 0;
-        if (filled > most) best = i;
-        if (filled > most) most = filled;
+        if (filled > most) best = i, most = filled;
     }
     return best;
 }
@@ -265,8 +264,7 @@ static int longest_beside(const struct columns_row *rows, size_t count, int ques
         }
         if (10 * filled < 7 * all) continue;
         if (total > second) second = total < most ? total : most;
-        if (total > most) answer = column;
-        if (total > most) most = total;
+        if (total > most) answer = column, most = total;
     }
     if (earlier || 3 * second <= 2 * most) return answer;
     snprintf(why, COLUMNS_WHY, "several of its columns could hold the answers; choose by --answer COLUMN");
@@ -305,6 +303,19 @@ static bool holds_labels(const struct columns_row *rows, size_t count, int colum
     return 3 * again > count;
 }
 
+// Whether it is the header of a list, as of products: three names or more, and none as data sets have them.
+static bool heads_list(struct columns_row row)
+{
+    static const char words[] = "|label|labels|class|class index|sentiment|intent|target|text|sentence|tweet|review|";
+    int filled = 0;
+    for (int i = 0; i < row.count; i++) {
+        const struct slice cell = cell_at(row, i);
+        if (cell.size > 0 && (isdigit(*cell.data) || count_words(cell) > SENTENCE || among(words, cell))) return false;
+        filled += cell.size > 0;
+    }
+    return filled > 2;
+}
+
 // Whether it is a data set of sentences and their labels. As a text it would teach no labels.
 static bool looks_labelled(const struct columns_row *rows, size_t count)
 {
@@ -316,7 +327,7 @@ static bool looks_labelled(const struct columns_row *rows, size_t count)
         labels |= few;
         sentences |= !few && 2 * long_ones > count;
     }
-    return labels && sentences;
+    return labels && sentences && !heads_list(rows[fullest(rows, count)]);
 }
 
 // ---- by choice ----
@@ -432,7 +443,7 @@ static bool find_columns(const struct columns_row *rows, size_t count, const str
     if (!why[0] && !choice->earlier && !choice->lenient && looks_labelled(rows, count))
         snprintf(why, COLUMNS_WHY,
                  "its rows seem to have labels; name the columns by --question COLUMN and --answer "
-                 "COLUMN, or read it as a text by --raw or by naming its folder");
+                 "COLUMN, or read it as a text by --no-labels");
     if (chosen || strstr(why, "--answer"))
         columns_list(rows[choice->fields ? 0 : fullest(rows, count)], choice->fields, why);
     return false;

@@ -142,17 +142,14 @@ static int read_folder(struct reading *r, const char *path)
     return fail(r, CORE_ERR_NOT_FOUND, path, "the folder holds no texts, tables or documents");
 }
 
-static int read_standard(struct reading *r)
-{
-    char why[SOURCE_WHY];
-    enum core_err err = source_read(STDIN_FILENO, "standard input", &r->options, &r->talks, &r->summary, why);
-    return err ? fail(r, err, "from standard input", why) : 0;
-}
-
 static int read_path(struct reading *r, const char *path)
 {
+    char why[SOURCE_WHY];
     struct stat st;
-    if (input_is_standard(path)) return read_standard(r);
+    if (input_is_standard(path)) {
+        const enum core_err err = source_read(STDIN_FILENO, "standard input", &r->options, &r->talks, &r->summary, why);
+        return err ? fail(r, err, "from standard input", why) : 0;
+    }
     if (stat(path, &st) != 0) return fail(r, core_error_from_errno(errno), path, strerror(errno));
     return S_ISDIR(st.st_mode) ? read_folder(r, path) : read_file(r, path, path, false);
 }
@@ -203,8 +200,7 @@ static void tell(const struct reading *r, struct data_summary *t)
 {
     char size[TEXT_SIZE], parts[SOURCE_WHY];
     const struct source_summary *s = &r->summary;
-    *t = (struct data_summary){
-        .files = s->files, .documents = s->documents, .bytes = s->bytes, .outdated = s->rows.outdated};
+    *t = (struct data_summary){s->files, s->documents, s->bytes, s->rows.outdated && r->order->earlier, ""};
     add(t, "%llu file%s, %llu document%s, %s of text", (unsigned long long)s->files, s->files == 1 ? "" : "s",
         (unsigned long long)s->documents, s->documents == 1 ? "" : "s", text_bytes(size, (double)s->bytes));
     tell_forms(r, t);
@@ -248,7 +244,7 @@ static void read_flags(struct reading *r)
 {
     const struct data_order *order = r->order;
     const char *name;
-    r->options = (struct source_options){.raw = order->raw, .columns.earlier = order->earlier || order->quoted};
+    r->options = (struct source_options){order->raw, order->tested, {.earlier = order->earlier || order->quoted}};
     if (!order->args) return;
     for (size_t i = 0; (name = args_nth(order->args, "question", i)); i++) {
         if (i > 0) text_buffer_add(&r->question, text_slice(","));
@@ -256,6 +252,7 @@ static void read_flags(struct reading *r)
         r->options.columns.question = text_buffer_string(&r->question);
     }
     r->options.columns.answer = args_text(order->args, "answer", NULL);
+    r->options.columns.earlier |= args_has(order->args, "no-labels");
     r->speaker = args_text(order->args, "speaker", NULL);
 }
 

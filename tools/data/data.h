@@ -13,7 +13,7 @@ struct data_order {
     size_t count;
     bool raw;    // unchanged bytes
     bool bytes;  // for a byte-level model: concatenated plain text; else documents (model/text/documents.h)
-    // For --speaker (whose messages are learned), --question and --answer (columns.h); NULL: none of them.
+    // For --speaker (whose messages are learned), --question, --answer (columns.h) and --no-labels; NULL: none of them.
     const struct args *args;
     bool earlier;      // tables and records as mycel 1.1 read them
     bool quoted;       // to be quoted, not learned: a chat between people is a text, whoever speaks

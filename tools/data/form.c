@@ -38,7 +38,8 @@ static enum form form_of_object(struct slice text, bool records)
     const bool lines = text_ends(label_trimmed(text_next_line(&rest)), "}") || !rest.data;
     const bool alone = !lines || !text_holds(text, "\n{");  // the file is one object
     if (records && alone && !text_holds(text, "\"messages\"") &&
-        (has_list(text, "\"data\"") || has_list(text, "\"examples\"")))
+        (has_list(text, "\"data\"") || has_list(text, "\"examples\"") || has_list(text, "\"train\"") ||
+         has_list(text, "\"test\"")))
         return FORM_LIST;
     for (size_t i = 0; i < (lines ? sizeof names / sizeof *names : 3); i++)
         if (text_holds(text, names[i])) return lines ? FORM_LINES : FORM_LIST;

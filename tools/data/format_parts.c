@@ -70,7 +70,7 @@ static size_t read_bracket(struct format_section *s, const char *text)
     return size + 1;
 }
 
-static bool has_digits(const struct format_section *s)
+bool format_has_digits(const struct format_section *s)
 {
     for (size_t i = 0; i < s->count && i < FORMAT_PARTS; i++)
         if (s->parts[i].kind == PART_DIGIT) return true;
@@ -83,7 +83,7 @@ static size_t read_letters(struct format_section *s, const char *at)
     static const char *const halves[] = {"am/pm", "a/p", "上午/下午"};
     const char letter = (char)(*at | 0x20);
     const size_t run = strchr("ymdhsebgqawYMDHSEBGQAW", *at) ? run_of(at) : 0;
-    const bool number = has_digits(s) || (s->count > 0 && s->parts[0].kind == PART_GENERAL);
+    const bool number = format_has_digits(s) || (s->count > 0 && s->parts[0].kind == PART_GENERAL);
     if (strncasecmp(at, "general", 7) == 0) return add(s, PART_GENERAL, 0, at, 7), 7;
     for (size_t i = 0; i < sizeof halves / sizeof *halves; i++)
         if (strncasecmp(at, halves[i], strlen(halves[i])) == 0)
@@ -127,7 +127,7 @@ static size_t read_part(struct format_section *s, const char *at)
         add(s, PART_POINT, 0, at, 1);
         return 1;
     case '/':
-        add(s, has_digits(s) && strchr("0123456789#?", at[1]) && at[1] ? PART_SLASH : PART_TEXT, 0, at, 1);
+        add(s, format_has_digits(s) && strchr("0123456789#?", at[1]) && at[1] ? PART_SLASH : PART_TEXT, 0, at, 1);
         return 1;
     default: break;
     }

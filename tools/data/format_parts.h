@@ -49,6 +49,7 @@ struct format_section {
 
 // Reads the next section and its semicolon. False at the end, or if it has too many parts.
 bool format_section_next(const char **code, struct format_section *s);
+bool format_has_digits(const struct format_section *s);
 
 // What a cell shows so far: a text of NUMBER_TEXT bytes at most, with its zero.
 struct formatted {

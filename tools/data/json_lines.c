@@ -191,6 +191,8 @@ static void record_open(struct record *r, json_t *object)
     json_t *value, *item;
     int count = 0;
     *r = (struct record){.fields = json_object(), .texts = json_array()};
+    for (size_t i = 0; i < json_array_size(object) && i < COLUMNS_NAMED; i++)  // a row without names
+        json_object_set(r->fields, columns_letter((int)i, (char[8]){0}), json_array_get(object, i));
     json_object_foreach(object, key, value)
     {
         json_t *only = json_array_size(value) == 1 && !is_talk(value) ? json_array_get(value, 0) : value;
@@ -354,7 +356,7 @@ static bool find_fields(const struct record *r, const struct document *d, struct
     if (found || d->totals->missing[0]) return found && !(why[0] = 0);
     snprintf(d->totals->missing, COLUMNS_WHY,
              "its records have no known fields; name them by --question FIELD and "
-             "--answer FIELD, or a text by --answer alone");
+             "--answer FIELD, or a text by --answer alone; --raw reads all as plain text");
     columns_list(r->rows[0], true, d->totals->missing);
     return why[0] = 0;
 }

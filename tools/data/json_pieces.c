@@ -20,12 +20,13 @@ static void step_in(struct pieces *p, uint8_t byte)
 {
     p->depth++;
     if (p->within) return;
-    if (p->list && byte == '{' && p->depth == p->list + 1) {
+    if (p->list && (byte == '{' || p->records) && p->depth == p->list + 1) {
         p->within = true;
         p->began = p->line;
         p->bytes.size = 0;
     } else if (!p->list && byte == '[') {
-        p->records = p->depth == 1 || (p->depth == 2 && (is_word(p, "data") || is_word(p, "examples")));
+        const bool named = is_word(p, "data") || is_word(p, "examples") || (p->split && is_word(p, p->split));
+        p->records = p->depth == 1 || (p->depth == 2 && named);
         if (p->records || is_word(p, "messages") || is_word(p, "conversations")) p->list = p->depth;
     }
     p->word_size = 0;
@@ -56,8 +57,12 @@ bool json_pieces_next(struct pieces *p, struct slice *in, struct piece *out)
             if (!p->within) p->word_size = 0;
         } else if (byte == '{' || byte == '[') {
             const bool before = p->within;
+            *out = (struct piece){.kind = PIECE_OTHER_LIST, .object = {(const uint8_t *)p->word, p->word_size}};
             step_in(p, byte);
             if (p->within && !before) from = i;
+            if (!p->split || p->list || p->depth != 2 || byte != '[') continue;
+            *in = text_from(*in, i + 1);
+            return true;
         } else if ((byte == '}' || byte == ']') && close_one(p, out)) {
             if (out->kind == PIECE_OBJECT) {
                 text_buffer_add(&p->bytes, (struct slice){in->data + from, i + 1 - from});

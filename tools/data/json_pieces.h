@@ -1,6 +1,6 @@
 // Streaming reader for the objects of a large JSON file: those of the top-level list, or of lists named "data",
-// "examples", "messages" or "conversations" in it. It stores only one object at a time, so it needs memory for the
-// largest. One thread.
+// "examples", "messages", "conversations" or as the wanted split in it. It stores only one object at a time, so it
+// needs memory for the largest. One thread.
 #ifndef TOOLS_DATA_JSON_PIECES_H
 #define TOOLS_DATA_JSON_PIECES_H
 
@@ -9,6 +9,7 @@
 #include "tools/data/text_buffer.h"
 
 struct pieces {
+    const char *split;   // such as "train"; NULL: none
     size_t depth, list;  // open brackets; depth of the list whose objects are returned, 0: none
     bool records, quoted, escaped;
     char word[20];  // last string outside the objects
@@ -20,7 +21,7 @@ struct pieces {
     struct text_buffer bytes;  // the caller frees it
 };
 
-enum piece_kind { PIECE_OBJECT, PIECE_LIST_END };
+enum piece_kind { PIECE_OBJECT, PIECE_LIST_END, PIECE_OTHER_LIST /* `object` is its name */ };
 
 struct piece {
     enum piece_kind kind;

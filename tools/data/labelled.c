@@ -16,8 +16,7 @@ enum {
 
 static struct slice skip(struct slice text, const char *bytes)
 {
-    while (text.size > 0 && text.data[0] && strchr(bytes, text.data[0]))
-        text = (struct slice){text.data + 1, text.size - 1};
+    while (text.size > 0 && text.data[0] && strchr(bytes, text.data[0])) text = text_from(text, 1);
     return text;
 }
 
@@ -111,22 +110,18 @@ bool labelled_begins(struct slice head)
            3 * pairs >= 2 * questions && (l.letter_size == 0 || 2 * asked >= questions);
 }
 
-static struct slice whole(const struct text_buffer *part)
-{
-    return label_trimmed(text_buffer_from(part, 0));
-}
-
 // What stands before the first question, such as a title, is a text of its own.
 static void write_before(struct labelled *l, struct talks *talks)
 {
-    const struct slice text = whole(&l->before);
+    const struct slice text = label_trimmed(text_buffer_from(&l->before, 0));
     if (skip(text, "-= \n").size > 0) talks_text(talks, text);
     l->before.size = 0;
 }
 
 static void write_pair(struct labelled *l, struct talks *talks)
 {
-    const struct slice question = whole(&l->question), answer = whole(&l->answer);
+    const struct slice question = label_trimmed(text_buffer_from(&l->question, 0)),
+                       answer = label_trimmed(text_buffer_from(&l->answer, 0));
     if (question.size > 0 && answer.size > 0) {
         talks_say(talks, text_slice("user"), question);
         talks_say(talks, text_slice("assistant"), answer);
@@ -229,5 +224,4 @@ void labelled_close(struct labelled *l)
     text_buffer_free(&l->question);
     text_buffer_free(&l->answer);
     free(l->headings.all);
-    *l = (struct labelled){0};
 }

@@ -79,18 +79,15 @@ static void note_heading(struct lines *l, unsigned rank)
     labelled_headings_add(&l->document->headings, l->line + 1, rank);
 }
 
-static bool ends_in_space(const struct flow *f)
-{
-    return f->styled.text.size > 0 && f->styled.text.data[f->styled.text.size - 1] == ' ';
-}
-
 // Writes what stands before the next text.
 static void begin_text(struct lines *l, struct flow *f)
 {
     if (f->rank && !f->used) f->breaks = 2;
+    const bool searched_page = f == l->flows && l->document->marked && l->document->talks->quoted;
+    if (searched_page && !f->any) written_more(l->out, text_slice(DOCUMENT_ALL_MARKED));
     if (f->any && f->breaks > 0)
         styled_put(&f->styled, text_slice(f->breaks > 1 ? "\n\n" : "\n"));
-    else if (f->used && f->space && !ends_in_space(f))
+    else if (f->used && f->space && !text_ends(text_buffer_from(&f->styled.text, 0), " "))
         styled_put(&f->styled, text_slice(" "));
     if (f == l->flows && f->rank && !f->used) note_heading(l, f->rank);
     if (f == l->flows && f->styled.text.size > (f->breaks > 1 ? PIECE : KEPT_MOST)) flush(l);

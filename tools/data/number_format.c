@@ -339,13 +339,6 @@ static void trim(struct formatted *o)
     o->text[o->size - from] = 0;
 }
 
-static bool shows_number(const struct format_section *s)
-{
-    for (size_t i = 0; i < s->count; i++)
-        if (s->parts[i].kind == PART_DIGIT) return true;
-    return false;
-}
-
 // A section without digits. Returns false if it shows no number but zero.
 static bool put_words(struct formatted *o, const struct format_section *s, double value, const struct region *region)
 {
@@ -376,9 +369,9 @@ void number_format(const char *code, double value, bool since_1904, const struct
         put_general(&o, value, region);
         return;
     } else {
-        minus &= shape_of(s).fraction ? put_fraction(&o, s, fabs(value), region)
-                 : shows_number(s)    ? put_number(&o, s, fabs(value), region)
-                                      : put_words(&o, s, fabs(value), region);
+        minus &= shape_of(s).fraction   ? put_fraction(&o, s, fabs(value), region)
+                 : format_has_digits(s) ? put_number(&o, s, fabs(value), region)
+                                        : put_words(&o, s, fabs(value), region);
     }
     trim(&o);
     if (!minus || strlen(out) + 2 > NUMBER_TEXT) return;

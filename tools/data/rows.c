@@ -10,6 +10,12 @@
 
 // ---- columns ----
 
+static struct slice cell_of(struct columns_row row, int column, bool exact)
+{
+    if (column < 0 || column >= row.count) return (struct slice){0};
+    return exact ? row.cells[column] : label_trimmed(row.cells[column]);
+}
+
 // Adds "'name'" to a list that doesn't have it yet; the list ends in ".." once it is full.
 static void add_name(char list[COLUMNS_WHY], struct slice name)
 {
@@ -30,9 +36,7 @@ void rows_note_unused(struct row_totals *t, struct slice name)
 // Its name, or its letter.
 static struct slice name_of(const struct columns_row *rows, size_t header, int column, char letter[8])
 {
-    const struct slice name = header > 0 && column < rows[header - 1].count
-                                  ? label_trimmed(rows[header - 1].cells[column])
-                                  : (struct slice){0};
+    const struct slice name = header > 0 ? cell_of(rows[header - 1], column, false) : (struct slice){0};
     return name.size > 0 ? name : text_slice(columns_letter(column, letter));
 }
 
@@ -107,12 +111,6 @@ static struct slice day_of(struct slice date, char day[TALK_DAY])
 
 // ---- rows ----
 
-static struct slice cell_of(struct columns_row row, int column, bool exact)
-{
-    if (column < 0 || column >= row.count) return (struct slice){0};
-    return exact ? row.cells[column] : label_trimmed(row.cells[column]);
-}
-
 bool row_is_bad(const struct columns *c, struct columns_row row)
 {
     const struct slice mark = cell_of(row, c->at[COLUMN_MARK], false);
@@ -138,7 +136,8 @@ static bool write_pair(const struct columns *c, struct columns_row row, bool exa
         label_trimmed(named ? cell_of(row, c->at[COLUMN_QUESTION], true) : text_buffer_from(&question, 0)).size;
     const bool grouped = c->at[COLUMN_GROUP] >= 0;
     const bool answers = label_trimmed(answer).size > 0;
-    if (asks && answers) {
+    const bool sums = !exact && is_digit(answer, 0) && label_same(text_buffer_from(&question, 0), text_slice("total"));
+    if (asks && answers && !sums) {
         if (grouped) talks_group(talks, cell_of(row, c->at[COLUMN_GROUP], false));
         if (system.size > 0 && talks->count == 0) talks_say(talks, text_slice("system"), system);
         talks_say(talks, text_slice("user"), text_buffer_from(&question, 0));
@@ -146,8 +145,8 @@ static bool write_pair(const struct columns *c, struct columns_row row, bool exa
         if (!grouped) talks_end(talks);
     }
     text_buffer_free(&question);
-    snprintf(why, COLUMNS_WHY, "it has no %s", answers ? "question" : "answer");
-    return asks == answers;
+    snprintf(why, COLUMNS_WHY, sums ? "it is the table's total" : answers ? "it has no question" : "it has no answer");
+    return asks == answers && !sums;
 }
 
 bool row_write(const struct columns *c, struct columns_row row, bool exact, struct talks *talks, char why[COLUMNS_WHY])

@@ -168,7 +168,8 @@ static void read_piece(struct source *s, const struct piece *piece)
 {
     char why[JSON_WHY];
     bool telegram = false;
-    if (piece->kind == PIECE_LIST_END) {
+    if (piece->kind == PIECE_OTHER_LIST) rows_note_unused(&s->summary->rows, piece->object);
+    if (piece->kind != PIECE_OBJECT) {
         talks_end(s->talks);
         talks_drop(s->talks);
         return;
@@ -193,15 +194,6 @@ static enum core_err read_pieces(struct source *s, struct slice text)
     if (!err && s->pieces.bytes.size > JSON_LINE_MAX)
         return say(s, CORE_ERR_TOO_LARGE, "one of its entries has over 256 MB");
     return err;
-}
-
-static enum core_err end_pieces(struct source *s)
-{
-    const struct pieces *p = &s->pieces;
-    if (p->depth == 0 && !p->quoted) return CORE_ERR_OK;
-    return say(s, CORE_ERR_TRUNCATED,
-               "it is truncated: the entry that begins in line %llu is unterminated; export or fetch it again",
-               (unsigned long long)(p->within ? p->began : p->line) + 1);
 }
 
 static enum core_err read_lines(struct source *s, struct slice text)
@@ -278,7 +270,11 @@ static enum core_err end_form(struct source *s, uint64_t before, uint64_t withou
 {
     char names[SOURCE_WHY - 256];
     enum core_err err = by_lines(s) && s->rest.size > 0 ? read_line(s, text_buffer_from(&s->rest, 0)) : CORE_ERR_OK;
-    if (!err) err = end_pieces(s);
+    const struct pieces *p = &s->pieces;
+    if (!err && (p->depth > 0 || p->quoted))
+        err = say(s, CORE_ERR_TRUNCATED,
+                  "it is truncated: the entry that begins in line %llu is unterminated; export or fetch it again",
+                  (unsigned long long)(p->within ? p->began : p->line) + 1);
     if (!err && s->form == FORM_TABLE) err = end_table(s);
     whatsapp_end(&s->whatsapp, s->talks);
     labelled_end(&s->labelled, s->talks);
@@ -359,7 +355,9 @@ static bool choose_form(struct source *s, struct slice head)
 {
     const bool chosen = s->choice.question || s->choice.answer;
     const enum form form = form_of(s->name, head, false);
-    s->form = s->parquet ? FORM_LINES : s->choice.earlier && !chosen ? form_of(s->name, head, true) : form;
+    const bool as_text = !chosen && (s->choice.earlier || s->choice.lenient);  // a log in JSON, say
+    s->form = s->parquet ? FORM_LINES : as_text ? form_of(s->name, head, true) : form;
+    if (text_holds(head, "\"messages\"") || text_holds(head, "\"conversations\"")) s->pieces.split = NULL;
     s->summary->rows.outdated |= s->form != form && !s->parquet;
     if (s->form == FORM_TEXT) choose_table(s, head);
     if (s->form == FORM_TEXT && form_named(s->name, ".json")) s->summary->objects++;
@@ -510,6 +508,7 @@ enum core_err source_read(int fd, const char *name, const struct source_options 
                        .why = why,
                        .choice = options->columns,
                        .raw = options->raw,
+                       .pieces.split = options->tested ? "test" : "train",
                        .text = -1};
     const uint64_t before = out->size, documents = talks->documents;
     s.document = (struct document){
@@ -528,7 +527,7 @@ enum core_err source_read(int fd, const char *name, const struct source_options 
     free(s.pdf.starts);
     out->page = out->further = 0;
     text_buffer_free(&s.pieces.bytes);
-    whatsapp_close(&s.whatsapp);
+    text_buffer_free(&s.whatsapp.text);
     data_table_close(&s.table);
     labelled_close(&s.labelled);
     page_end(&s.page);

@@ -8,7 +8,7 @@
 enum { SOURCE_WHY = 640 };
 
 struct source_options {
-    bool raw;                       // unchanged bytes
+    bool raw, tested;               // as in struct data_order
     struct columns_choice columns;  // of tables
 };
 

@@ -20,12 +20,23 @@ enum {
 // ---- the beginning ----
 
 // As cells_next. A space divides only the first cell from the rest.
-static bool next_cell(struct slice *record, uint8_t delimiter, int number, struct slice *cell)
+static bool next_cell(struct slice *record, const struct data_table *t, int number, struct slice *cell)
 {
-    if (delimiter != ' ' || number == 0) return cells_next(record, delimiter, cell);
-    *cell = *record;
-    *record = (struct slice){0};
+    const uint8_t *tab = t->unquoted && record->size > 0 ? memchr(record->data, '\t', record->size) : NULL;
+    *cell = (struct slice){record->data, tab ? (size_t)(tab - record->data) : record->size};
+    const bool own_quotes = t->unquoted && text_count_of(*cell, '"') == 2 && !text_holds(*cell, "\n");
+    if (!own_quotes && (t->delimiter != ' ' || number == 0)) return cells_next(record, t->delimiter, cell);
+    *record = tab ? text_from(*record, cell->size + 1) : (struct slice){0};
     return cell->data != NULL;
+}
+
+// Programs that quote cells leave no single quotation mark in the middle of one.
+static bool has_bare_quote(struct slice head)
+{
+    for (size_t i = 1; i + 1 < head.size; i++)
+        if (head.data[i] == '"' && !strchr("\t\n\"\\", head.data[i - 1]) && !strchr("\t\r\n\"", head.data[i + 1]))
+            return true;
+    return false;
 }
 
 // The first records of a table, by a delimiter.
@@ -46,7 +57,7 @@ static void add_first(struct first_records *f, const struct data_table *t)
     int count = 0, alike = 1;
     bool filled = false;
     f->used += record.size;
-    while (count < CELLS_MOST && next_cell(&record, t->delimiter, count, &cells[count]))
+    while (count < CELLS_MOST && next_cell(&record, t, count, &cells[count]))
         filled |= label_trimmed(cells[count++]).size > 0;
     if (!filled) return;
     for (size_t i = 0; i < f->count; i++) alike += f->rows[i].count == count;
@@ -89,8 +100,7 @@ static uint8_t choose_delimiter(struct first_records *f, struct slice head, bool
         const struct columns_row row = f->rows[f->count / 2];
         const bool spaced = !plain && row.count > 1 && row.cells[1].size > 0 && row.cells[1].data[0] == ' ';
         const size_t score = 2 * (LOOKED_AT * f->alike / f->count) + !spaced;
-        if (score > most) best = (uint8_t)*delimiter;
-        if (score > most) most = score;
+        if (score > most) best = (uint8_t)*delimiter, most = score;
     }
     if (best) read_first(f, head, best);
     return best;
@@ -158,6 +168,9 @@ static enum table_kind open_table(struct data_table *t, struct first_records *f,
     const bool as_text = t->delimiter == ' ' && unchosen.earlier && !chosen;  // 1.1 knew no such tables
     const bool known = found && !why[0] && (headed || chosen || alike) && !as_text;
     t->columns.outdated |= as_text;
+    const bool unquoted = known && t->delimiter == '\t' && has_bare_quote(head);
+    t->columns.outdated |= unquoted && unchosen.earlier;
+    t->unquoted = unquoted && !unchosen.earlier;
     rows_note(d->totals, f->rows, f->count, header, &t->columns, known);
     if (known) {
         d->totals->chosen++;
@@ -198,7 +211,7 @@ static void read_record(struct data_table *t, struct talks *talks)
     bool more = false;  // than the header
     if (t->first && t->first->count < LOOKED_AT && record.size > 0) add_first(t->first, t);
     if (t->first || label_trimmed(record).size == 0) return;
-    for (; next_cell(&record, t->delimiter, count, &field); count++) {
+    for (; next_cell(&record, t, count, &field); count++) {
         if (t->sheet) sheet_cell(t->sheet, count, field, 0);
         more |= count >= t->columns.count && label_trimmed(field).size > 0;
         if (count < CELLS_MOST) cells[count] = field;

@@ -9,6 +9,7 @@ enum { TABLE_WHY = COLUMNS_WHY };
 
 struct data_table {
     uint8_t delimiter;
+    bool unquoted;                // its writer quotes no cells: marks around one are the text's own
     struct sheet *sheet;          // reads the cells if no column has a meaning; NULL: some have
     struct first_records *first;  // takes the records instead, while the columns are sought; or NULL
     struct columns columns;

@@ -83,7 +83,7 @@ static bool stamp(struct slice *line, struct slice *day)
 static bool name(struct slice *line, struct slice *speaker)
 {
     const uint8_t *end = memmem(line->data, line->size, ": ", 2);
-    if (!end && line->size > 0 && line->data[line->size - 1] == ':') end = line->data + line->size - 1;
+    if (!end && text_ends(*line, ":")) end = line->data + line->size - 1;
     if (!end) return false;
     *speaker = (struct slice){line->data, (size_t)(end - line->data)};
     *line = text_from(*line, speaker->size + 1);
@@ -156,10 +156,8 @@ static struct slice without_notes(struct slice text)
                                          "<Se edit\xc3\xb3 este mensaje.>"};
     const uint8_t *note = memmem(text.data, text.size, "\xe2\x80\x8e<", 4);
     if (note && text.data[text.size - 1] == '>') text.size = (size_t)(note - text.data);
-    for (size_t i = 0; i < sizeof edited / sizeof *edited; i++) {
-        const size_t size = strlen(edited[i]);
-        if (text.size >= size && memcmp(text.data + text.size - size, edited[i], size) == 0) text.size -= size;
-    }
+    for (size_t i = 0; i < sizeof edited / sizeof *edited; i++)
+        if (text_ends(text, edited[i])) text.size -= strlen(edited[i]);
     while (text.size > 0 && strchr(" \t\r\n", text.data[text.size - 1])) text.size--;
     return text;
 }
@@ -194,10 +192,4 @@ void whatsapp_line(struct whatsapp *w, struct slice line, struct talks *talks)
     w->day_size = day.size < TALK_DAY ? day.size : TALK_DAY - 1;
     memcpy(w->day, day.data, w->day_size);
     if (!text_begins(text, mark)) text_buffer_add_line(&w->text, text);
-}
-
-void whatsapp_close(struct whatsapp *w)
-{
-    text_buffer_free(&w->text);
-    *w = (struct whatsapp){0};
 }

@@ -18,6 +18,5 @@ struct whatsapp {
 bool whatsapp_begins(struct slice head);
 void whatsapp_line(struct whatsapp *w, struct slice line, struct talks *talks);
 void whatsapp_end(struct whatsapp *w, struct talks *talks);
-void whatsapp_close(struct whatsapp *w);
 
 #endif

@@ -39,14 +39,16 @@ enum core_err written_open(struct written *w, bool plain, int onto)
     w->err = CORE_ERR_OK;
     if (w->fd < 0 || held < 0) return core_error_from_errno(errno);
     w->size = (uint64_t)held;
-    uint8_t begin[DOCUMENTS_MAGIC];
-    documents_begin(begin);
-    if (!plain) {
-        memcpy(w->buffer, begin, sizeof begin);
-        w->used = sizeof begin;
-        w->size += sizeof begin;
-    }
+    if (plain) return CORE_ERR_OK;
+    documents_begin(w->buffer);
+    w->size += w->used = DOCUMENTS_MAGIC;
     return CORE_ERR_OK;
+}
+
+static void fail(struct written *w, enum core_err err)
+{
+    w->number = errno;
+    w->err = err;
 }
 
 static void put_out(struct written *w, const uint8_t *data, size_t size)
@@ -55,8 +57,7 @@ static void put_out(struct written *w, const uint8_t *data, size_t size)
         ssize_t done = write(w->fd, data, size);
         if (done < 0 && errno == EINTR) continue;
         if (done < 0) {
-            w->number = errno;
-            w->err = core_error_from_errno(errno);
+            fail(w, core_error_from_errno(errno));
             return;
         }
         data += done;
@@ -121,10 +122,7 @@ void written_more(struct written *w, struct slice text)
     documents_head(bytes, DOCUMENT_TEXT, (uint32_t)size);
     put(w, text.data, text.size);
     flush(w);
-    if (!w->err && pwrite(w->fd, bytes, sizeof bytes, (off_t)w->piece) != sizeof bytes) {
-        w->number = errno;
-        w->err = CORE_ERR_IO;
-    }
+    if (!w->err && pwrite(w->fd, bytes, sizeof bytes, (off_t)w->piece) != sizeof bytes) fail(w, CORE_ERR_IO);
 }
 
 static void put_number(struct written *w, uint32_t value)
@@ -176,10 +174,7 @@ struct written_mark written_here(struct written *w)
 void written_back(struct written *w, struct written_mark mark)
 {
     flush(w);
-    if (!w->err && (ftruncate(w->fd, (off_t)mark.size) || lseek(w->fd, 0, SEEK_END) < 0)) {
-        w->number = errno;
-        w->err = CORE_ERR_IO;
-    }
+    if (!w->err && (ftruncate(w->fd, (off_t)mark.size) || lseek(w->fd, 0, SEEK_END) < 0)) fail(w, CORE_ERR_IO);
     w->size = mark.size;
     w->piece = 0;
     w->last = mark.last;
@@ -189,10 +184,7 @@ void written_back(struct written *w, struct written_mark mark)
 int written_take(struct written *w)
 {
     flush(w);
-    if (!w->err && lseek(w->fd, 0, SEEK_SET) < 0) {
-        w->number = errno;
-        w->err = CORE_ERR_IO;
-    }
+    if (!w->err && lseek(w->fd, 0, SEEK_SET) < 0) fail(w, CORE_ERR_IO);
     if (w->err) return -1;
     const int fd = w->fd;
     w->fd = -1;

@@ -50,7 +50,7 @@ static void print_rows(const json_t *plan)
              field_number(rows, "count", 0), field_number(rows, "rows", 0), field_number(rows, "context", 0),
              field_number(rows, "longest", 0));
     if (json_is_object(rows)) output_wrapped(stdout, 11, "too long   ", text);
-    if (field_true(plan, "labels")) printf("labels     the result answers with a label, and searches no rows\n");
+    if (field_true(plan, "labels")) printf("answers    as --test scores them: the likeliest, without a search\n");
 }
 
 static void print_seed(const json_t *off)

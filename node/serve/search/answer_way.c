@@ -84,14 +84,19 @@ bool answer_way_needs_model(const json_t *found, const json_t *request)
            json_is(json_object_get(request, "answer_by"), "model");
 }
 
-static enum answer_way choose(json_t *found, const json_t *by, bool given, bool may_read)
+// Words alone can't tell a general question from one in other words, to which the model would invent an answer.
+static bool decline_wordless(json_t *found, const json_t *request)
+{
+    static const char wordless[] = "No passage has the words of this question. The documents may use other words.";
+    const bool given = json_array_size(json_object_get(request, "documents")) > 0;
+    if (!given || !json_is(json_object_get(found, "by"), "words")) return false;
+    if (json_array_size(json_object_get(found, "sources")) || json_object_get(found, "whole")) return false;
+    return !json_object_set_new(found, "whole", json_pack("{s:i, s:s}", "kind", WHOLE_REFUSED, "text", wordless));
+}
+
+static enum answer_way choose(json_t *found, const json_t *by, bool may_read)
 {
     static const char withheld[] = "No summary: other machines compute this model, and get no documents of yours.";
-    static const char wordless[] = "No passage has the words of this question. The documents may use other words.";
-    // Words alone can't tell a general question from one in other words, to which the model would invent an answer.
-    const bool by_words = given && json_is(json_object_get(found, "by"), "words");
-    if (by_words && !json_array_size(json_object_get(found, "sources")) && !json_object_get(found, "whole"))
-        json_object_set_new(found, "whole", json_pack("{s:i, s:s}", "kind", WHOLE_REFUSED, "text", wordless));
     json_t *whole = json_object_get(found, "whole");
     const size_t kind = number(whole, "kind");
     if (kind == WHOLE_SUMMARY && !may_read) json_object_set_new(whole, "text", json_string(withheld));
@@ -109,8 +114,8 @@ static enum answer_way choose(json_t *found, const json_t *by, bool given, bool 
 enum answer_way answer_way_choose(json_t *found, const json_t *request, bool may_read)
 {
     const json_t *by = json_object_get(request, "answer_by");
-    if (!found || !by) return ANSWER_WAY_NONE;
-    const enum answer_way way = choose(found, by, json_array_size(json_object_get(request, "documents")) > 0, may_read);
+    if (!found || (!decline_wordless(found, request) && !by)) return ANSWER_WAY_NONE;
+    const enum answer_way way = choose(found, by, may_read);
     json_t *sources = json_object_get(found, "sources");
     if (way) json_object_set_new(found, "way", json_string(names[way]));
     if (way >= ANSWER_WAY_SUMMARY) {

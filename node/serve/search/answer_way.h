@@ -19,7 +19,7 @@
 struct text_set;
 
 enum answer_way {
-    ANSWER_WAY_NONE,  // the request has no `answer_by`, or the documents have nothing to say
+    ANSWER_WAY_NONE,  // the model answers, or without `answer_by` the passages do
     ANSWER_WAY_PASSAGES,
     ANSWER_WAY_WRITTEN,
     ANSWER_WAY_SUMMARY,

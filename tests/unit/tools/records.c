@@ -61,7 +61,23 @@ static void fields_have_the_same_names_in_every_form(void **state)
     gives("a.jsonl", "{'text': 'Rye', 'label': 1}", by(NULL, "text"), "Rye\n", "'label'");
     gives("a.jsonl", "{'text': 'Rye', 'url': 'a', 'meta': {'year': 1}}", none, "Rye\n", "'url', 'meta.year'");
     refuses("a.json", "{'q': 'a', 'r': 'b'}\n{'q': 'c', 'r': 'd'}\n", none, "--answer alone; its fields: 'q', 'r'");
-    refuses("a.json", "{\n'train': [['a', 'b']],\n'test': [['c', 'd']]}", none, "no list of records");
+    refuses("a.jsonl", "{'segments': [{'label': true, 'text': 'a'}, {'label': false, 'text': 'b'}]}", none, "segments");
+    refuses("a.json", "{'data': [{'paragraphs': [{'context': 'a', 'qas': [{'question': 'b'}]}]}]}", none, "paragraphs");
+}
+
+static void one_of_several_splits_is_read(void **state)
+{
+    static const char *const forms[] = {
+        "{'val': [['Shut?', 'Nein.']], 'train': [['Open?', 'Ja.']], 'test': [['c', 1]]}",
+        "{\n'val': [\n['Shut?', 'Nein.']],\n'train': [\n['Open?',\n'Ja.']],\n'test': [['c', 1]]}"};
+    for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
+        refuses("a.json", forms[i], none, "its fields: 'A', 'B'");
+        gives("a.json", forms[i], by("A", "B"), pair, "'val', 'test'");
+    }
+    const struct source_options tested = {.tested = true};
+    const char *both = "{\"train\": [{\"text\": \"Rye\"}], \"test\": [{\"text\": \"Oat\"}]}";
+    assert_int_equal(read_bytes_as("a.json", slice_of(both), NULL, &tested, &summary, why), CORE_ERR_OK);
+    assert_string_equal(read_as, "Oat\n");
 }
 
 static void documented_forms_need_no_flag(void **state)
@@ -168,6 +184,25 @@ static void tables_keep_their_separator_with_or_without_a_header(void **state)
     refuses("a.csv", "Asked,Right,Wrong\nOpen?,Until six,Until seven\nRye?,Of course,Not at all\n", none, "--answer");
 }
 
+static void a_list_is_a_text_and_its_total_no_row(void **state)
+{
+    write_messages("class\tdescription\tprice\n", "%s\t%s %d\t1\n");
+    refuses("a.tsv", text, none, "--no-labels");
+    write_messages("kind\tdescription\tprice\n", "%s\t%s %d\t1\n");
+    assert_int_equal(read_one("a.tsv", text, none), CORE_ERR_OK);
+    assert_int_equal(summary.documents, 1);
+    gives("a.csv", "x,y,z\nRye,Oat,2\nTotal,,2\n", by("x,y", "z"), "user: Rye\n\nOat|assistant: 2|\n", "");
+    assert_int_equal(summary.broken, 1);
+}
+
+static void quotes_stay_where_no_program_wrote_them(void **state)
+{
+    gives("a.tsv", "'Hi'\t1\n'a ''b'' c'\t0\n", by("A", "B"), "user: Hi|assistant: 1|\nuser: a \"b\" c|assistant: 0|\n",
+          "");
+    gives("a.tsv", "'Hi'\t1\na 'b' c\t0\n", by("A", "B"), "user: \"Hi\"|assistant: 1|\nuser: a \"b\" c|assistant: 0|\n",
+          "");
+}
+
 // The pound sign and quotation marks of a text that was converted twice.
 static void few_signs_are_western_whatever_they_look_like(void **state)
 {
@@ -189,6 +224,9 @@ int main(void)
         cmocka_unit_test(answers_that_are_marked_as_bad_are_not_learned),
         cmocka_unit_test(a_seed_alone_reads_as_before_and_knows_it),
         cmocka_unit_test(tables_keep_their_separator_with_or_without_a_header),
+        cmocka_unit_test(one_of_several_splits_is_read),
+        cmocka_unit_test(a_list_is_a_text_and_its_total_no_row),
+        cmocka_unit_test(quotes_stay_where_no_program_wrote_them),
         cmocka_unit_test(few_signs_are_western_whatever_they_look_like),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
