@@ -128,7 +128,8 @@ static struct kind_old latin_encoding(const struct old_bytes *b)
     // In Windows-1252 these letters would be Portuguese without its usual ones, or Icelandic without.
     const bool hungarian = b->count[0xf5] > 0 && count_of(b, "\xe3\xe7\xe4") == 0;
     const bool romanian = b->count[0xfe] > 0 && b->count[0xe3] > 0;
-    const bool turkish = count_of(b, "\xfd\xfe\xf0") > 0 && count_of(b, "\xe6\xe1\xed") == 0;
+    // One among thousands of letters, as TREC's questions have it, is no Turkish.
+    const bool turkish = count_of(b, "\xfd\xfe\xf0") > b->letters / 2000 && count_of(b, "\xe6\xe1\xed") == 0;
     if (b->within * 10 > b->high || undefined > 0 || carons * 10 > b->high) {
         if (polish) return (struct kind_old){"WINDOWS-1250", "of Central Europe"};
         if (2 * dos > b->high) return (struct kind_old){"CP850", "from DOS"};

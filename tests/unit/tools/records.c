@@ -213,6 +213,9 @@ static void few_signs_are_western_whatever_they_look_like(void **state)
                                  "offer ends at the end of this month, as we told you\n",
                                  i % 5 ? "\xe5\xa3" : "\x89\xdb\xf7");
     assert_true(western_is(slice_of(text)));
+    memset(text, 'a', size);
+    text[size / 2] = '\xf0';  // Turkish has this letter, but more often
+    assert_true(western_is(slice_of(text)));
 }
 
 int main(void)
