@@ -51,7 +51,8 @@ def documents_answer_as_a_whole(world: World) -> None:
     for question in ("How many plots have a rent above 40?", "How many gardeners are there?"):
         told = ask(peer, plots, question, "--answer-by", "model")
         expect("Nothing was counted" in told.out + told.err and "otter" not in told.out, f"{question}: {told.out}{told.err}")
-    expect("way" not in lines_of(ask(peer, plots, "How many rows does this table have?", "--json", "--max-tokens", "1"))[-1]["search"], "--json has changed")
+    expect("has 30 rows" not in ask(peer, plots, "How many rows does this table have?", "--json").out, "--json alone counts")
+    expect("way" not in lines_of(ask(peer, plots, "Who is Tenant7?", "--json"))[-1]["search"], "--json has changed")
 
     # Only the last part has the word, and only that part's note can bring it into the summary.
     diary = world.file("diary.txt", "It grew" + " weeds" * 1400 + ". At last seen=noted=heron; it flew.\n")

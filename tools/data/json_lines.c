@@ -355,8 +355,8 @@ static bool find_fields(const struct record *r, const struct document *d, struct
     }
     if (found || d->totals->missing[0]) return found && !(why[0] = 0);
     snprintf(d->totals->missing, COLUMNS_WHY,
-             "its records have no known fields; name them by --question FIELD and "
-             "--answer FIELD, or a text by --answer alone; --raw reads all as plain text");
+             "its records have no known fields; use --raw for plain text, or name them by --question FIELD and "
+             "--answer FIELD, or a text by --answer alone");
     columns_list(r->rows[0], true, d->totals->missing);
     return why[0] = 0;
 }

@@ -186,8 +186,8 @@ static void what_is_no_text_is_refused(void **state)
          "UTF-8 "
          "russian.txt > russian.txt.utf8; --raw takes bytes as they are"},
         {"a.jsonl", "{}\n{\n", 5, CORE_ERR_MALFORMED,
-         "its records have no known fields; name them by --question FIELD and --answer FIELD, or a text by --answer "
-         "alone"},
+         "its records have no known fields; use --raw for plain text, or name them by --question FIELD and --answer "
+         "FIELD, or a text by --answer alone"},
     };
     char out[ROOM], why[SOURCE_WHY];
     struct source_summary summary;

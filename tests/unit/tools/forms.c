@@ -270,8 +270,8 @@ static void what_is_no_json_is_refused_for_that(void **state)
             "them");
     refuses("a.jsonl", "{\"text\": a}\n", CORE_ERR_MALFORMED, "nothing in it can be read; line 1: invalid token");
     refuses("a.jsonl", "{\"id\": 1}\n", CORE_ERR_MALFORMED,
-            "its records have no known fields; name them by --question FIELD and --answer FIELD, or a text by --answer "
-            "alone; its fields: 'id'");
+            "its records have no known fields; use --raw for plain text, or name them by --question FIELD and "
+            "--answer FIELD, or a text by --answer alone; its fields: 'id'");
     refuses("a.csv", "question,answer\nOpen?,\n", CORE_ERR_MALFORMED,
             "nothing in it can be read; line 2: it has no answer");
     refuses("a.csv", "question,answer\n", CORE_ERR_MALFORMED, "there is no text below its header");
