@@ -302,7 +302,8 @@ static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes,
         if (!err) err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
     } else {  // each thread waits by itself, whatever became of its loops
         snprintf(flags, sizeof flags, "%s%s", target, c->request->plain ? " -fsanitize=local-bounds" : "");
-        err = compile_text(c, row, (struct recipe){"-x c++", "-w", flags, "-c", c->needs.lockstep}, code);
+        const bool marks = c->needs.lockstep || c->needs.shuffles;
+        err = compile_text(c, row, (struct recipe){"-x c++", "-w", flags, "-c", marks}, code);
     }
     return err ? err : pass(c, row, TOOLCHAIN_LINKER, "-shared -Bsymbolic -s -z norelro -e mycel_kernel", code);
 }

@@ -119,8 +119,14 @@ __attribute__((noreturn)) static void blame_address(const struct kernel_guards *
         end_process(g, KERNEL_FAULT_OTHER, "the kernel divided an integer by zero", NULL);
     if (at == KERNEL_ADDRESS_WIDE_SHUFFLE)
         end_process(g, KERNEL_FAULT_OTHER,
-                    "a shuffle reaches beyond its warp, which has 32 threads on every device: write warpSize for 64",
+                    "a shuffle reaches beyond its warp of 32 threads: write warpSize for a width of 64, warpSize / 2 "
+                    "for a step of 32",
                     NULL);
+    if (at == KERNEL_ADDRESS_SPLIT_SHUFFLE)
+        end_process(
+            g, KERNEL_FAULT_TRAP,
+            "two threads shuffle with each other in different branches: call the shuffle once, before the branch",
+            NULL);
     for (uint32_t i = 0; i < g->launch->count; i++) {
         const struct kernel_argument *a = &g->launch->arguments[i];
         const uintptr_t begin = (uintptr_t)g->buffers[i] - bytes_before(g, i);

@@ -13,12 +13,12 @@
 enum kernel_fault {             // exit status of the process
     KERNEL_FAULT_FOREIGN = 66,  // an element of an `out` that exists, but that the buffer doesn't hold
     KERNEL_FAULT_BEFORE = 67,   // an address in front of a buffer
-    KERNEL_FAULT_TRAP = 132,    // also an index outside of an array, in the plain build
+    KERNEL_FAULT_TRAP = 132,    // also what only the plain build finds, such as an index outside of an array
     KERNEL_FAULT_OTHER = 139,
 };
 
-// An image writes to these addresses to fault for a reason. The first is also in device/runtime.inc.
-enum { KERNEL_ADDRESS_WIDE_SHUFFLE = 1001, KERNEL_ADDRESS_DIVISION };
+// An image writes to these addresses to fault for a reason. Those for shuffles are also in device/.
+enum { KERNEL_ADDRESS_WIDE_SHUFFLE = 1001, KERNEL_ADDRESS_DIVISION, KERNEL_ADDRESS_SPLIT_SHUFFLE };
 
 struct kernel_guards {
     const struct kernel_launch *launch;

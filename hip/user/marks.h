@@ -5,6 +5,12 @@
 //   before each loop          An inner loop at the top of an outer one would be merged with it. Threads that leave the
 //                             inner loop early would then reach a barrier or shuffle an iteration before the others.
 //   around a volatile store   Kernels for older GPUs exchange values within a warp so, without any barrier.
+//
+// Threads that run one by one must know who takes part in a shuffle. So all shuffles have places, in the order that
+// they would have if every call were inlined, and of a warp's waiting threads those at the earliest place go on.
+//
+//   around a call that shuffles      The thread moves to the call's first place, and back.
+//   at the head of a loop with one   It waits at a place behind the loop's body, for those that are still in there.
 #ifndef HIP_USER_MARKS_H
 #define HIP_USER_MARKS_H
 

@@ -176,6 +176,7 @@ static void analyse(struct analysis *a)
         ir_function(m, "declare ", "@mycel_block_y") >= 0 && ir_function(m, "declare ", "@mycel_blocks_y") < 0;
     a->usage->block_z =
         ir_function(m, "declare ", "@mycel_block_z") >= 0 && ir_function(m, "declare ", "@mycel_blocks_z") < 0;
+    a->usage->shuffles = ir_function(m, "declare ", "@mycel_shuffle") >= 0;
     a->usage->grid_x = ir_function(m, "declare ", "@mycel_blocks") >= 0;
 }
 

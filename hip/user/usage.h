@@ -25,7 +25,8 @@ struct kernel_usage {
     bool block_y, block_z;                      // it reads blockIdx.y but not gridDim.y; the same for z
     bool shared;                                // it has shared memory
     bool arrays;                                // shared, local or constant ones
-    bool grid_x;                                // it reads gridDim.x
+    bool shuffles;
+    bool grid_x;            // it reads gridDim.x
     uint32_t signed_scale;  // the largest multiple of blockIdx.x that it takes for a signed 32-bit number; or 0
 };
 

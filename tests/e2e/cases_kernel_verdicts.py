@@ -25,10 +25,11 @@ SHAPES = """__global__ void k(const uint8_t *in, int *out, int64_t *sums, int sh
     if (shape == 7) out[i] = 1000 / (last - i);
     if (shape == 8) out[i] = __shfl_down(i, 16, 64);
     if (shape == 9) out[i] = __shfl_xor(i, 32);
+    if (shape == 10) out[i] = threadIdx.x & 16 ? __shfl_xor_sync(~0u, i, 16) : 2 * __shfl_xor_sync(~0u, -i, 16);
 }"""
 OVER = 4999
 REFUSALS = {2: "past the end of 'in'", 3: "before 'in'", 4: "past the end of 'sums'", 5: "before 'sums'", 6: "before 'out'", 7: "by zero",
-            8: "beyond its warp", 9: "beyond its warp"}
+            8: "beyond its warp", 9: "warpSize / 2 for a step of 32", 10: "in different branches"}
 STATISTICS = """__global__ void k(int64_t *stats, int *out)
 {
     atomicAdd(&stats[0], 1), atomicMax(&stats[1], mycel_index() % 100), atomicAdd(&out[mycel_index() % 4], 1);

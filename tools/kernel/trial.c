@@ -195,7 +195,7 @@ static int try_inputs(const struct call *call, const struct kernel_run *run)
     return t.status == KERNEL_FAULT_BEFORE ? report_trial(call, run, &t) : 0;
 }
 
-static int try_arrays(struct call *call, struct kernel_run *run)
+static int try_plain_build(struct call *call, struct kernel_run *run)
 {
     run->request.plain = true;
     const int status = compile_for_trials(call, run);
@@ -294,7 +294,7 @@ int kernel_run_examine(struct call *call, struct kernel_run *run)
     if (blocks > 1) find_conflict(run);
     int status = usage.block_y ? try_second_row(call, run, &run->request.block_index_y, 'y') : 0;
     if (!status && usage.block_z) status = try_second_row(call, run, &run->request.block_index_z, 'z');
-    if (!status && usage.arrays) status = try_arrays(call, run);
+    if (!status && (usage.arrays || usage.shuffles)) status = try_plain_build(call, run);
     if (!status && (has_input || has_out)) status = compile_for_trials(call, run);
     if (!status && has_input) status = try_inputs(call, run);
     return !status && has_out ? try_parts(call, run, RUN_SAMPLES, 0, 0) : status;

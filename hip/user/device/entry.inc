@@ -43,9 +43,16 @@ MYCEL_MARK void mycel_mark_step() { asm volatile(""); }
 MYCEL_INLINE void mycel_yield();
 MYCEL_MARK void mycel_mark_step() { mycel_yield(); }
 #endif
+#if defined(MYCEL_GPU) || defined(MYCEL_LANES)
+#define MYCEL_PLACE_MARKS (void)0
+#else
+MYCEL_MARK void mycel_mark_move(long by);
+MYCEL_MARK void mycel_mark_meet();
+#define MYCEL_PLACE_MARKS mycel_mark_move(0), mycel_mark_meet()
+#endif
 // Clang writes only functions that are used.
 #define MYCEL_RUN \
-    if (mycel_thread() & 0) mycel_mark_loop(), mycel_mark_step(); \
+    if (mycel_thread() & 0) mycel_mark_loop(), mycel_mark_step(), MYCEL_PLACE_MARKS; \
     MYCEL_LAUNCH
 #else
 #define MYCEL_RUN MYCEL_LAUNCH
@@ -126,8 +133,10 @@ extern "C" __attribute__((always_inline)) void mycel_lanes_barrier() { mycel_yie
 static unsigned mycel_waiting, mycel_passed;
 static struct mycel_warp {
     unsigned absent, at_barrier, at_shuffle;  // threads; the first have ended, or lie beyond the block
-    unsigned passed;
-    int values[32];  // 0 where a thread isn't in a shuffle
+    unsigned waiting;                         // a bit for each thread at a shuffle
+    uint64_t places[32];                      // in the kernel (marks.h)
+    int values[32], results[32];
+    unsigned sources[32], missed_by[32];  // the latter: threads that asked this one while it waited at a later place
 } mycel_warps[(MYCEL_UNITS + 31) / 32];
 
 static void mycel_barrier()
@@ -141,23 +150,43 @@ static void mycel_barrier()
     }
 }
 
-static void mycel_wait_for_warp(mycel_warp &w)
+// Once no thread of the warp can go on, those at the earliest place shuffle. The others give 0, as idle lanes do.
+static void mycel_exchange(mycel_warp &w)
 {
-    const unsigned before = w.passed;
-    for (w.at_shuffle++; w.passed == before; mycel_yield())
-        if (w.absent + w.at_barrier + w.at_shuffle == 32) w.at_shuffle = 0, w.passed++;
+    uint64_t earliest = ~0ul;
+    unsigned group = 0;
+    for (unsigned rest = w.waiting; rest; rest &= rest - 1) {
+        const unsigned lane = __builtin_ctz(rest);
+        if (w.places[lane] < earliest) earliest = w.places[lane], group = 0;
+        if (w.places[lane] == earliest) group |= 1u << lane;
+    }
+    w.waiting &= ~group;
+    for (unsigned rest = group; rest; rest &= rest - 1) {
+        const unsigned lane = __builtin_ctz(rest), source = w.sources[lane];
+        // Two threads ask each other in different calls, which only NVIDIA would pair. guards.h knows the address.
+        if ((w.missed_by[lane] & ~group) >> source & 1) *(volatile char *)1003 = 0;
+        if (w.waiting >> source & 1) w.missed_by[source] |= 1u << lane;
+        w.results[lane] = group >> source & 1 ? w.values[source] : 0;
+        w.missed_by[lane] = 0;
+        w.at_shuffle--;
+    }
 }
 
 static int mycel_shuffle(int value, unsigned lane)
 {
     mycel_warp &w = mycel_warps[mycel_this_unit / 32];
-    w.values[mycel_this_unit % 32] = value;
-    mycel_wait_for_warp(w);
-    value = w.values[lane];
-    mycel_wait_for_warp(w);
-    w.values[mycel_this_unit % 32] = 0;
-    return value;
+    const unsigned own = mycel_this_unit % 32;
+    w.values[own] = value, w.sources[own] = lane;
+    w.waiting |= 1u << own;
+    for (w.at_shuffle++; w.waiting >> own & 1; mycel_yield())
+        if (w.absent + w.at_barrier + w.at_shuffle == 32) mycel_exchange(w);
+    return w.results[own];
 }
+
+#ifdef MYCEL_MARKS
+MYCEL_MARK void mycel_mark_move(long by) { mycel_warps[mycel_this_unit / 32].places[mycel_this_unit % 32] += by; }
+MYCEL_MARK void mycel_mark_meet() { mycel_shuffle(0, mycel_this_unit % 32); }
+#endif
 #endif
 
 static void mycel_fiber()

@@ -71,12 +71,54 @@ static void a_warp_keeps_step_and_ended_threads_give_zero(void **state)
     ran_free(&r);
 }
 
+// `add` of the kernel below, in a warp whose threads all keep step. A thread that takes no part gives 0.
+static void add_shuffled(unsigned v[32], uint32_t callers, unsigned bits)
+{
+    unsigned given[32];
+    for (unsigned lane = 0; lane < 32; lane++) given[lane] = callers >> lane & 1 ? v[lane] : 0;
+    for (unsigned lane = 0; lane < 32; lane++) v[lane] += callers >> lane & 1 ? 3 * given[lane ^ bits] : 0;
+}
+
+// The same call is reached from several places, and in different iterations.
+static void a_part_of_a_warp_shuffles_while_the_rest_waits(void **state)
+{
+    run_everywhere(&r,
+                   "__device__ void add(unsigned &v, int bits) { v += 3 * __shfl_xor((long)v, bits); }\n"
+                   "__global__ void k(unsigned *out, int n) { const int lane = threadIdx.x % 32;\n"
+                   "    unsigned v = threadIdx.x;\n"
+                   "    if (lane < 16) v += 3 * __shfl_xor_sync(0xffff, v, 8);\n"
+                   "    add(v, 16);\n"
+                   "    if (lane < 8) add(v, 1); else if (lane < 20) add(v, 4);\n"
+                   "    for (int k = 0; k < n; k++) if (lane / 8 != k) add(v, 9);\n"
+                   "    int k = 0;\n"
+                   "    while (k < lane / 8) { const int old = k++; if (old == lane % 2) continue; add(v, 10); }\n"
+                   "    add(v, 31);\n"
+                   "    out[threadIdx.x] = v; }",
+                   64, 1, 64, WORDS("out=out:u32:1", "n=3"), (struct slice){0});
+    for (unsigned first = 0; first < 64; first += 32) {
+        unsigned v[32];
+        for (unsigned lane = 0; lane < 32; lane++) v[lane] = first + lane;
+        add_shuffled(v, 0xffff, 8);
+        add_shuffled(v, ~0u, 16);
+        add_shuffled(v, 0xff, 1);
+        add_shuffled(v, 0xfff00, 4);
+        for (int k = 0; k < 3; k++) add_shuffled(v, ~(0xffu << 8 * k), 9);
+        add_shuffled(v, 0xaaaaaa00, 10);
+        add_shuffled(v, 0x55550000, 10);
+        add_shuffled(v, 0xff000000, 10);
+        add_shuffled(v, ~0u, 31);
+        assert_memory_equal((unsigned *)r.buffers[0] + first, v, sizeof v);
+    }
+    ran_free(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_inner_loop_ends_before_its_threads_exchange),
         cmocka_unit_test(threads_that_skip_a_barrier_are_waited_for),
         cmocka_unit_test(a_warp_keeps_step_and_ended_threads_give_zero),
+        cmocka_unit_test(a_part_of_a_warp_shuffles_while_the_rest_waits),
     };
     return cmocka_run_group_tests(tests, use_own_zig, NULL);
 }
