@@ -19,6 +19,7 @@
 #include "hip/user/cache.h"
 #include "hip/user/includes.h"
 #include "hip/user/lanes.h"
+#include "hip/user/macros.h"
 #include "hip/user/marks.h"
 #include "hip/user/signature.h"
 #include "hip/user/toolchain.h"
@@ -120,8 +121,10 @@ static enum core_err write_text(struct compilation *c)
     FILE *to = open_memstream(&text, &size);
     if (!to) return CORE_ERR_NO_MEMORY;
     fprintf(to, "#define MYCEL_INDEX_Y %u\n#define MYCEL_INDEX_Z %u\n", r->block_index_y, r->block_index_z);
-    fprintf(to, "#define MYCEL_BLOCK_X %u\n#define MYCEL_BLOCK_Y %u\n#include <mycel_runtime.h>\n#line 1 \"",
-            r->block_x, r->block_y);
+    fprintf(to, "#define MYCEL_BLOCK_X %u\n#define MYCEL_BLOCK_Y %u\n#include <mycel_runtime.h>\n", r->block_x,
+            r->block_y);
+    kernel_macros_write(to);
+    fputs("MYCEL_SOURCE_BEGIN\n#line 1 \"", to);
     for (const char *at = r->file; *at; at++) fprintf(to, "\\%03o", (unsigned char)*at);
     fputs("\"\n", to);
     const size_t mark = r->source.size >= 3 && memcmp(r->source.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;

@@ -1,6 +1,8 @@
 // Entry of an image, behind the user's source. The driver defines MYCEL_LAUNCH as the call of the user's kernel, and
 // MYCEL_FIBERS if its threads wait for each other; MYCEL_MARKS if the module will get marks (marks.h).
 
+MYCEL_SOURCE_END
+
 struct mycel_argument {
     uint64_t bits;
     int parameter;
@@ -30,14 +32,14 @@ struct mycel_argument {
 #endif
 #ifdef MYCEL_MARKS
 MYCEL_MARK void mycel_mark_loop() { asm volatile(""); }
-#if defined(__CUDA__)
+#if defined(MYCEL_NVIDIA)
 MYCEL_MARK void mycel_mark_step()
 {
     unsigned present;
     asm volatile("activemask.b32 %0;" : "=r"(present));
     __nvvm_bar_warp_sync(present);
 }
-#elif defined(__HIP__) || defined(MYCEL_LANES)
+#elif defined(MYCEL_AMD) || defined(MYCEL_LANES)
 MYCEL_MARK void mycel_mark_step() { asm volatile(""); }
 #else
 MYCEL_INLINE void mycel_yield();
@@ -60,13 +62,13 @@ MYCEL_MARK void mycel_mark_meet();
 
 #if defined(MYCEL_USAGE)
 extern "C" void mycel_one_thread() { MYCEL_RUN; }
-#elif defined(__HIP__)
+#elif defined(MYCEL_AMD)
 extern "C" __attribute__((global, amdgpu_flat_work_group_size(MYCEL_THREADS, MYCEL_THREADS))) void
 mycel_kernel(const mycel_call mycel_this)
 {
     MYCEL_RUN;
 }
-#elif defined(__CUDA__)
+#elif defined(MYCEL_NVIDIA)
 extern "C" __attribute__((global, launch_bounds(MYCEL_THREADS))) void mycel_kernel(const mycel_call mycel_this)
 {
     MYCEL_RUN;
@@ -97,7 +99,7 @@ static unsigned mycel_next[MYCEL_UNITS], mycel_previous[MYCEL_UNITS], mycel_aliv
 MYCEL_INLINE void mycel_switch(unsigned from, unsigned to)
 {
     mycel_this_unit = to;
-#ifdef __x86_64__
+#ifdef MYCEL_X86
     void **save = &mycel_saved[from], **load = &mycel_saved[to];
     asm volatile("lea 1f(%%rip), %%rax; push %%rbp; push %%rbx; push %%rax; mov %%rsp, (%0); mov (%1), %%rsp;"
                  "pop %%rax; jmp *%%rax; 1: pop %%rbx; pop %%rbp"
@@ -106,7 +108,7 @@ MYCEL_INLINE void mycel_switch(unsigned from, unsigned to)
                  : "memory", "cc", "rax", "rcx", "rdx", "r8", "r9", "r10", "r11", "r12", "r13", "r14", "r15", "xmm0",
                    "xmm1", "xmm2", "xmm3", "xmm4", "xmm5", "xmm6", "xmm7", "xmm8", "xmm9", "xmm10", "xmm11", "xmm12",
                    "xmm13", "xmm14", "xmm15"
-#ifdef __AVX512F__
+#ifdef MYCEL_AVX512
                    , "xmm16", "xmm17", "xmm18", "xmm19", "xmm20", "xmm21", "xmm22", "xmm23", "xmm24", "xmm25", "xmm26",
                    "xmm27", "xmm28", "xmm29", "xmm30", "xmm31", "k0", "k1", "k2", "k3", "k4", "k5", "k6", "k7"
 #endif
@@ -151,7 +153,7 @@ static void mycel_barrier()
 }
 
 // Once no thread of the warp can go on, those at the earliest place shuffle. The others give 0, as idle lanes do.
-static void mycel_exchange(mycel_warp &w)
+__attribute__((noinline)) static void mycel_exchange(mycel_warp &w)
 {
     uint64_t earliest = ~0ul;
     unsigned group = 0;
@@ -172,7 +174,7 @@ static void mycel_exchange(mycel_warp &w)
     }
 }
 
-static int mycel_shuffle(int value, unsigned lane)
+MYCEL_INLINE int mycel_shuffle(int value, unsigned lane)
 {
     mycel_warp &w = mycel_warps[mycel_this_unit / 32];
     const unsigned own = mycel_this_unit % 32;

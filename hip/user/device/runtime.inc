@@ -31,6 +31,27 @@ using uintptr_t = unsigned long;
 #define __noinline__
 #define __forceinline__ inline
 #define __launch_bounds__(...)
+// The entry needs these, since the compiler's own are hidden from the source on (macros.h).
+#if defined(__HIP__)
+#define MYCEL_AMD
+#elif defined(__CUDA__)
+#define MYCEL_NVIDIA
+#elif defined(__x86_64__)
+#define MYCEL_X86
+#endif
+#ifdef __AVX512F__
+#define MYCEL_AVX512
+#endif
+// A source that says __device__ only if it sees such a macro has unmarked functions. GPUs take them, as CPUs do.
+#if defined(__HIP__) || defined(__CUDA__)
+#define MYCEL_SOURCE_BEGIN                        \
+    _Pragma("clang force_cuda_host_device begin") \
+    _Pragma("clang attribute push(__attribute__((internal_linkage)), apply_to = function)")
+#define MYCEL_SOURCE_END _Pragma("clang attribute pop") _Pragma("clang force_cuda_host_device end")
+#else
+#define MYCEL_SOURCE_BEGIN
+#define MYCEL_SOURCE_END
+#endif
 #if defined(__HIP__) || defined(__CUDA__)
 #define MYCEL_GPU
 #define __device__   __attribute__((device, always_inline, internal_linkage))
@@ -118,7 +139,7 @@ __attribute__((convergent)) int mycel_shuffle(int value, unsigned lane);
 #else
 MYCEL_INLINE unsigned mycel_thread() { return mycel_this_unit; }
 static void mycel_barrier();
-static int mycel_shuffle(int value, unsigned lane);
+MYCEL_INLINE int mycel_shuffle(int value, unsigned lane);
 #endif
 MYCEL_INLINE unsigned mycel_x() { return MYCEL_BLOCK_Y > 1 ? mycel_thread() % MYCEL_BLOCK_X : mycel_thread(); }
 MYCEL_INLINE unsigned mycel_y() { return MYCEL_BLOCK_Y > 1 ? mycel_thread() / MYCEL_BLOCK_X : 0; }

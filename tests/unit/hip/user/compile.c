@@ -122,6 +122,22 @@ static void gpu_images_keep_to_ieee(void **state)
     built_free(&b);
 }
 
+// Also a function that is marked for GPUs only where it sees one compiles for them.
+static void every_target_sees_the_same_macros(void **state)
+{
+    const uint32_t some = 1u << kernel_target_find("gfx90a") | 1u << kernel_target_find("gfx11-generic");
+    build(&b,
+          "#if __CUDA_ARCH__ || __HIP_DEVICE_COMPILE__ || __HIPCC__ || __AMDGCN_WAVEFRONT_SIZE || __gfx90a__ \\\n"
+          "    || __gfx11_generic__ || __GFX11__ || __AVX2__ || __FMA__ || __AVX512F__ || __aarch64__ || !__x86_64__\n"
+          "#error other code\n#define BOTH __host__ __device__\n#else\n#define BOTH\n#endif\n"
+          "BOTH int twice(int x) { return 2 * x; }\n"
+          "int calls; int main() { return ++calls; }\n"
+          "__global__ void k(int *out) { __syncthreads(); out[threadIdx.x] = twice(threadIdx.x); }",
+          64, 1, kernel_targets_of(KERNEL_CPU) | 1u << kernel_target_find("sm_75") | some, false);
+    assert_int_equal(b.bundle.image_count, 7);
+    built_free(&b);
+}
+
 // Binds good words, of which `other` replaces the one with its name, or is added.
 static enum core_err bind_with(struct kernel_launch *l, uint64_t over, const char *other, char why[KERNEL_WHY_SIZE])
 {
@@ -211,6 +227,7 @@ int main(void)
         cmocka_unit_test(what_isnt_offered_names_its_line),
         cmocka_unit_test(a_file_without_one_usable_kernel_is_refused),
         cmocka_unit_test(gpu_images_keep_to_ieee),
+        cmocka_unit_test(every_target_sees_the_same_macros),
         cmocka_unit_test(arguments_are_bound_by_name_and_type),
         cmocka_unit_test(parts_merge_as_aggregates),
     };
