@@ -156,7 +156,7 @@ def cluster_from_one_file(world: World) -> None:
     equal(n2.json("up", env={"MYCEL_CONF": world.file("system.conf", "cluster = lab.cluster\n")})["changed"], False, "named by mycel.conf")
     equal({p["name"]: p["ephemeral"] for p in n1.json("peers")["peers"]}, {"n1": False, "n2": False, "n3": True}, "ephemeral members")
     equal({row["key"]: row["value"] for row in n1.json("conf")["conf"] if row["from"] == "cluster"},
-          {"rest": "never", "lend": "tasks", "cpus": "1"}, "the file's settings")
+          {"rest": "never", "lend": "tasks", "lend-share": "100", "cpus": "1"}, "the file's settings")
     until(lambda: not troubles(n1), lambda: troubles(n1))
     for peer in (cluster.admin, n1, n2):
         expect(not holds_key(peer.home, world.path("lab.cluster")), f"{peer.home} holds the enrolment key")

@@ -70,7 +70,7 @@ static const struct flag data_flags[] = {
     {"private", 0, FLAG_SWITCH, NULL, "never send it to other machines", false},
     {"quoted", 0, FLAG_SWITCH, NULL, "keep exported chats as texts, to answer from", false},
     {"raw", 0, FLAG_SWITCH, NULL, "use the files' bytes unchanged", false},
-    {"no-labels", 0, FLAG_SWITCH, NULL, "read the data as mycel 1.1 did: labelled tables are texts", false},
+    {"no-labels", 0, FLAG_SWITCH, NULL, "read labelled tables as texts, as mycel 1.1 did", false},
     {"speaker", 0, FLAG_TEXT, "NAME", "speaker to learn in conversations (the assistant)", false},
     {"question", 0, FLAG_TEXT, "COLUMN", "column or field of the questions; repeatable", true},
     {"answer", 0, FLAG_TEXT, "COLUMN", "column or field of the answers: name or letter", false},
@@ -78,7 +78,7 @@ static const struct flag data_flags[] = {
 
 static const struct flag show_flags[] = {
     {"raw", 0, FLAG_SWITCH, NULL, "use the files' bytes unchanged", false},
-    {"no-labels", 0, FLAG_SWITCH, NULL, "read the data as mycel 1.1 did: labelled tables are texts", false},
+    {"no-labels", 0, FLAG_SWITCH, NULL, "read labelled tables as texts, as mycel 1.1 did", false},
     {"speaker", 0, FLAG_TEXT, "NAME", "speaker to learn in conversations (the assistant)", false},
     {"question", 0, FLAG_TEXT, "COLUMN", "column or field of the questions; repeatable", true},
     {"answer", 0, FLAG_TEXT, "COLUMN", "column or field of the answers: name or letter", false},

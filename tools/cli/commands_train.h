@@ -28,7 +28,7 @@ static const char train_help[] =
 static const struct flag train_flags[] = {
     {"data", 0, FLAG_FILE, "FILE|NAME", "file, folder, - or name in 'data ls'; repeatable", true},
     {"raw", 0, FLAG_SWITCH, NULL, "use the files' bytes unchanged", false},
-    {"no-labels", 0, FLAG_SWITCH, NULL, "read the data as mycel 1.1 did: labelled tables are texts", false},
+    {"no-labels", 0, FLAG_SWITCH, NULL, "read labelled tables as texts, as mycel 1.1 did", false},
     {"speaker", 0, FLAG_TEXT, "NAME", "speaker to learn in conversations (the assistant)", false},
     {"question", 0, FLAG_TEXT, "COLUMN", "column or field of the questions; repeatable", true},
     {"answer", 0, FLAG_TEXT, "COLUMN", "column or field of the answers: name or letter", false},
