@@ -118,8 +118,16 @@ pub const Context = struct {
             i -= 1;
             if (!needed[i]) continue;
             root.linkLibrary(c.library(layers.modules[i]));
-            for (layers.modules[i].libs) |lib| linkSystem(root, lib);
+            for (layers.modules[i].libs) |lib| c.linkLibrary(root, lib);
         }
+    }
+
+    /// Debian's libncursesw.so is a linker script that names -ltinfo, and where no C compiler is installed Zig gives its
+    /// linker no folder to find that in. So the library itself is named.
+    fn linkLibrary(c: *Context, root: *std.Build.Module, name: []const u8) void {
+        if (c.sysroot != null or c.whole or !std.mem.eql(u8, name, "ncursesw")) return linkSystem(root, name);
+        const path = c.b.fmt("/usr/lib/{s}-linux-gnu/libncursesw.so.6", .{@tagName(c.target.result.cpu.arch)});
+        if (sources.exists(c.b, path)) root.addObjectFile(.{ .cwd_relative = path }) else linkSystem(root, name);
     }
 
     fn linkProgram(c: *Context, root: *std.Build.Module, program: layers.Module) void {
