@@ -107,6 +107,7 @@ pub const modules = [_]Module{
     },
     .{
         .name = "node/task",
+        .parts = &.{ "builtin", "film", "kernel", "total", "workers" },
         .light = true,
         .threads = true,
         .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "model", "api", "jobs", "jobs/train", "jobs/task", "hip/user", "hip/launcher", "sandbox", "node", "node/models", "node/inference" },

@@ -23,7 +23,7 @@
 //       (node/group/naming.c); members find their sites (gossip/site.h), and pass on others' parts of a gather
 //       (jobs/group/gather.c); reduced tasks (jobs/task/reduction.h) and kernels (jobs/task/pace.c); groups sum floats
 //       exactly (GROUP_EXACT in jobs/group/group_job.h); ephemeral members, and notices that forget members
-//       (gossip/forget.h); warm workers (node/task/warm.h)
+//       (gossip/forget.h); warm workers (node/task/workers/warm.h)
 //       runs with packed rows, epochs, or rounds that follow the line (jobs/train/run_spec.h);
 //       tasks of `mycel score` (jobs/task/builtin.h)
 //  26   version 1.2: docs/wire-format.md lists its features

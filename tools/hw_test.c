@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "node/compute/hw.h"
-#include "node/task/kernel_trial.h"
+#include "node/task/kernel/kernel_trial.h"
 #include "tools/cli/client.h"
 #include "tools/hw.h"
 

@@ -29,7 +29,7 @@ struct task_part_result {
     uint64_t size;            // size of the object ..
     struct core_hash object;  // .. that contains its output; of a part that is reduced: its value's shape and hash
     struct core_id worker;
-    uint8_t device;    // of a kernel's part: the worker's number for the device (node/task/kernel_slots.h) ..
+    uint8_t device;    // of a kernel's part: the worker's number for the device (node/task/kernel/kernel_slots.h) ..
     uint32_t took_us;  // .. and its time; 0: unknown
 };
 

@@ -54,7 +54,7 @@ struct task_spec {
     struct core_id members[TASK_DECIDERS_MAX];
 };
 
-// The first word of a kernel's program (node/task/kernel_task.h). Such a task is reduced.
+// The first word of a kernel's program (node/task/kernel/kernel_task.h). Such a task is reduced.
 #define TASK_KERNEL_WORD "mycel:kernel"
 bool task_spec_is_kernel(const struct task_spec *spec);
 // Does a part need more than one slot of a peer?

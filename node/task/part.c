@@ -17,7 +17,7 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/store/keeper.h"
-#include "node/task/kernel_batch.h"
+#include "node/task/kernel/kernel_batch.h"
 #include "node/task/program.h"
 #include "node/task/tasks.h"
 

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "node/home/self.h"
-#include "node/task/blender_session.h"
-#include "node/task/kernel_batch.h"
-#include "node/task/kernel_session.h"
+#include "node/task/film/blender_session.h"
+#include "node/task/kernel/kernel_batch.h"
+#include "node/task/kernel/kernel_session.h"
 #include "node/task/tasks.h"
 
 static bool lends_programs(const struct node_options *o)

@@ -5,7 +5,7 @@
 #include "core/check.h"
 #include "node/compute/devices.h"
 #include "node/home/self.h"
-#include "node/task/kernel_batch.h"
+#include "node/task/kernel/kernel_batch.h"
 #include "node/task/tasks.h"
 
 enum { PROCESSES = 512 };

@@ -4,7 +4,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
-#include "node/task/render_places.h"
+#include "node/task/film/render_places.h"
 #include "node/task/tasks.h"
 
 enum core_err program_run(const struct program_order *o, struct sandbox_end *end)

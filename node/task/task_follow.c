@@ -8,8 +8,8 @@
 #include "node/control/names.h"
 #include "node/runtime.h"
 #include "node/store/keeper.h"
-#include "node/task/kernel_report.h"
-#include "node/task/total_report.h"
+#include "node/task/kernel/kernel_report.h"
+#include "node/task/total/total_report.h"
 #include "node/task/verbs_task.h"
 
 enum {

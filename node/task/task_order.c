@@ -12,7 +12,7 @@
 #include "node/runtime.h"
 #include "node/store/shared_files.h"
 #include "node/models/snapshot.h"
-#include "node/task/model_sent.h"
+#include "node/task/builtin/model_sent.h"
 #include "node/task/task_draft.h"
 #include "node/task/tasks.h"
 

@@ -21,8 +21,8 @@
 #include "node/models/runs.h"
 #include "node/runtime.h"
 #include "node/home/self.h"
-#include "node/task/kernel_slots.h"
-#include "node/task/model_sent.h"
+#include "node/task/kernel/kernel_slots.h"
+#include "node/task/builtin/model_sent.h"
 #include "node/borrowers.h"
 #include "sandbox/folder.h"
 

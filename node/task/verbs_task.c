@@ -15,9 +15,9 @@
 #include "node/runtime.h"
 #include "sandbox/unconfined.h"
 #include "node/home/self.h"
-#include "node/task/kernel_report.h"
+#include "node/task/kernel/kernel_report.h"
 #include "node/task/lost_inputs.h"
-#include "node/task/render.h"
+#include "node/task/film/render.h"
 
 enum { COMMAND_MS = 1000, CANCEL_MS = 10000, PROGRAM_LINE = 200, WORKERS_NAMED = 16, WAIT_SIZE = 400 };
 

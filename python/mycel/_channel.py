@@ -1,4 +1,4 @@
-"""The caller's end of a warm worker: a socket with the frames of node/task/warm.h, to this machine's peer or straight to a child process.
+"""The caller's end of a warm worker: a socket with the frames of node/task/workers/warm.h, to this machine's peer or straight to a child process.
 Both kinds run mycel/_worker.py, and get the same messages. The pool's thread."""
 import collections
 import contextlib

@@ -30,7 +30,7 @@ KEEPER = '"$@"; exec >&- 2>&-; read -r _; rm -rf "$0"'
 RETRIES_MOST = 100  # of a task
 SECONDS_MOST = 1e9  # that a member may say a part took: these times decide how calls are divided
 LATE_SECONDS = 5.0  # without a result others help; at least three times as long as the calls should take
-OLDER_ONLY = "--without-warm-workers"  # as in node/task/warm.h
+OLDER_ONLY = "--without-warm-workers"  # as in node/task/workers/warm.h
 log = logging.getLogger("mycel")
 
 

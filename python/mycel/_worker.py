@@ -16,7 +16,7 @@ import time
 import types
 from typing import Any
 
-# Frames of node/task/warm.h.
+# Frames of node/task/workers/warm.h.
 HEAD = struct.Struct("<IB")
 PIECE, LAST, NOTE, NOTICE = range(4)
 PIECE_MOST = (64 << 10) - HEAD.size

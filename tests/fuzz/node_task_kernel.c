@@ -7,10 +7,10 @@
 #include "core/check.h"
 #include "fuzz/input.h"
 #include "hip/user/results.h"
-#include "node/task/kernel_batch.h"
-#include "node/task/kernel_report.h"
-#include "node/task/kernel_session.h"
-#include "node/task/kernel_slots.h"
+#include "node/task/kernel/kernel_batch.h"
+#include "node/task/kernel/kernel_report.h"
+#include "node/task/kernel/kernel_session.h"
+#include "node/task/kernel/kernel_slots.h"
 
 enum { PART_MOST = 1 << 15 };  // bytes; larger plans are only read
 

@@ -4,7 +4,7 @@
 
 #include "core/check.h"
 #include "jobs/task/aggregate_text.h"
-#include "node/task/part_value.h"
+#include "node/task/total/part_value.h"
 
 static void merge_with_itself(struct slice bytes)
 {

@@ -1,5 +1,5 @@
-// A member that may have warm workers, and speaks their protocol (node/task/warm.h) in any order. `answers` counts the
-// workers that started.
+// A member that may have warm workers, and speaks their protocol (node/task/workers/warm.h) in any order. `answers`
+// counts the workers that started.
 #include "hostile.h"
 
 enum { STARTED = 2, STATES = 14, RECENT = 3, HEAD = 5, FRAME_KINDS = 3 };

@@ -1,5 +1,5 @@
-// `mycel kernel run` on the mesh: compiles for the members' devices, gives the task (node/task/kernel_task.h), and
-// fetches its total and the objects with `out`. Results need every part, so the first one that fails ends the task.
+// `mycel kernel run` on the mesh: compiles for the members' devices, gives the task (node/task/kernel/kernel_task.h),
+// and fetches its total and the objects with `out`. Results need every part, so the first one that fails ends the task.
 // If that part used other parts' elements of an `out`, a second task runs the grid as one part.
 #include <errno.h>
 #include <fcntl.h>
@@ -14,7 +14,7 @@
 #include "core/sign.h"
 #include "hip/user/cpu_image.h"
 #include "hip/user/guards.h"
-#include "node/task/kernel_task.h"
+#include "node/task/kernel/kernel_task.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 #include "tools/kernel/run.h"

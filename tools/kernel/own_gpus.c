@@ -3,7 +3,7 @@
 #include <sched.h>
 
 #include "hip/user/cpu_image.h"
-#include "node/task/kernel_task.h"
+#include "node/task/kernel/kernel_task.h"
 #include "tools/kernel/launchers.h"
 
 enum { GPUS_MAX = 16 };

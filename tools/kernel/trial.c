@@ -18,7 +18,7 @@
 
 #include "hip/user/cpu_image.h"
 #include "hip/user/guards.h"
-#include "node/task/kernel_task.h"
+#include "node/task/kernel/kernel_task.h"
 #include "tools/kernel/run.h"
 
 enum {

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "node/task/render_places.h"
+#include "node/task/film/render_places.h"
 #include "sandbox/folder.h"
 #include "tools/cli/input.h"
 #include "tools/data/unpack.h"

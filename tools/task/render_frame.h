@@ -3,7 +3,7 @@
 #ifndef TOOLS_TASK_RENDER_FRAME_H
 #define TOOLS_TASK_RENDER_FRAME_H
 
-#include "node/task/render.h"
+#include "node/task/film/render.h"
 #include "tools/task/task_result.h"
 
 struct render_frames {

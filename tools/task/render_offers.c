@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/task/blender.h"
+#include "node/task/film/blender.h"
 #include "tools/cli/client.h"
 
 enum {

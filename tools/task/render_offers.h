@@ -2,7 +2,7 @@
 #ifndef TOOLS_TASK_RENDER_OFFERS_H
 #define TOOLS_TASK_RENDER_OFFERS_H
 
-#include "node/task/render.h"
+#include "node/task/film/render.h"
 #include "tools/cli/call.h"
 
 enum { RENDER_OFFERS_MAX = 32, RENDER_WHO_SIZE = 512 };

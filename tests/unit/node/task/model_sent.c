@@ -1,6 +1,6 @@
 // The model that goes along with an evaluation: it comes back as it was, and a file that anybody wrote, cut short or
 // longer than it says, is refused.
-#include "node/task/model_sent.h"
+#include "node/task/builtin/model_sent.h"
 
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 // From what programs print to the text of their total. The expected sums are worked out by hand, or by the compiler.
-#include "node/task/part_value.h"
+#include "node/task/total/part_value.h"
 
 #include <jansson.h>
 #include <stdio.h>

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "node/task/blender.h"
-#include "node/task/render_places.h"
+#include "node/task/film/blender.h"
+#include "node/task/film/render_places.h"
 #include "sandbox/folder.h"
 
 static uint8_t bytes[8192];

@@ -1,5 +1,5 @@
 // Streams of warm workers: only whole frames pass, and no more than the other end has room for.
-#include "node/task/warm_stream.h"
+#include "node/task/workers/warm_stream.h"
 
 #include <string.h>
 #include <sys/epoll.h>

@@ -1,0 +1,215 @@
+#include "node/task/kernel/kernel_slots.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/text.h"
+#include "hip/user/cpu_image.h"
+#include "node/compute/devices.h"
+#include "node/doctor/checks.h"
+#include "node/home/self.h"
+#include "node/runtime.h"
+#include "node/task/kernel/kernel_command.h"
+
+enum { GPUS_MAX = TASK_SLOTS_MAX / 2, FIRST_AMD = 1 + HIP_MAX_DEVICES };
+
+// ---- devices ----
+
+static uint32_t gpu_count(const struct tasks *all)
+{
+    return all->devices->count - 1 < GPUS_MAX ? all->devices->count - 1 : GPUS_MAX;
+}
+
+static bool is_amd(const struct device *d)
+{
+    return strncmp(d->name, "amd", 3) == 0;
+}
+
+static bool draws(const struct tasks *all, uint32_t device)
+{
+    const struct devices *devices = all->devices;
+    return devices->drawn_with && devices->drawn_with(devices->drawn_context, &devices->device[device], true);
+}
+
+static bool is_lent(const struct tasks *all, uint32_t device)
+{
+    return all->self->options->lends_gpus && device_state(all->devices, &all->devices->device[device]) == DEVICE_UP &&
+           !draws(all, device);
+}
+
+uint32_t kernel_slot_device(const struct tasks *all, uint32_t slot)
+{
+    return TASK_SLOTS_MAX - slot <= gpu_count(all) ? TASK_SLOTS_MAX - slot : DEVICE_CPU;
+}
+
+uint8_t kernel_device_number(const struct tasks *all, uint32_t device)
+{
+    const struct device *d = &all->devices->device[device];
+    const char *colon = strchr(d->name, ':');
+    return device == DEVICE_CPU ? 0
+                                : (uint8_t)((is_amd(d) ? FIRST_AMD : 1) + (colon ? strtol(colon + 1, NULL, 10) : 0));
+}
+
+const char *kernel_device_name(uint8_t number, char name[16])
+{
+    if (!number) return "cpu";
+    snprintf(name, 16, "%s:%d", number < FIRST_AMD ? "nvidia" : "amd", number - (number < FIRST_AMD ? 1 : FIRST_AMD));
+    return name;
+}
+
+uint32_t kernel_slots_targets(const struct tasks *all)
+{
+    const uint32_t cpu = kernel_cpu_targets();
+    if (!all->self->options->lend_percent || !all->self->options->lends_tasks) return 0;
+    uint32_t targets = cpu ? UINT32_C(1) << (31 - __builtin_clz(cpu)) : 0;
+    for (uint32_t i = 1; i <= gpu_count(all); i++) {
+        const struct device *d = &all->devices->device[i];
+        if (is_lent(all, i)) targets |= launcher_gpu_target(d->name, d->facts.isa);
+    }
+    return targets;
+}
+
+void kernel_slots_check(const struct tasks *all, struct checks *c)
+{
+    const struct node_options *o = all->self->options;
+    for (uint32_t i = 1; i <= gpu_count(all) && o->lends_tasks && o->lends_gpus; i++)
+        if (draws(all, i))
+            checks_add(c, TROUBLE_GPU_DISPLAY, all->self->own.name, "device", all->devices->device[i].name, NULL);
+}
+
+// ---- slots ----
+
+static bool open_kernel(struct task *t, const struct task_spec *spec)
+{
+    struct task_kernel *k = t->kernel ? NULL : calloc(1, sizeof *k);
+    if (k && task_spec_is_kernel(spec) && kernel_task_read(&k->order, spec->program) &&
+        k->order.plan.parts == task_spec_distinct(spec) && !hash_is_zero(&spec->inputs) && !task_spec_has_needs(spec))
+        t->kernel = k;
+    else
+        free(k);
+    return t->kernel;
+}
+
+static const char *why_no_gpu(const struct tasks *all)
+{
+    for (uint32_t i = 1; i <= gpu_count(all) && all->self->options->lends_gpus; i++)
+        if (draws(all, i)) return "lends no GPU: it drives a display";
+    return gpu_count(all) && !all->self->options->lends_gpus ? "lends no GPU (--lend-gpu)" : "lends no GPU";
+}
+
+uint64_t kernel_slots(struct task *t, const struct task_spec *spec, char why[TASK_WHY_SIZE])
+{
+    const struct tasks *all = t->all;
+    uint32_t cores = tasks_slots(all);
+    uint64_t usable = 0;
+    if (!open_kernel(t, spec)) {
+        snprintf(why, TASK_WHY_SIZE, "got an invalid kernel");
+        return 0;
+    }
+    const struct task_kernel *k = t->kernel;
+    // The launcher has a part's buffers, and this process a copy.
+    const uint64_t bytes = 2 * launcher_part_size(&k->order.plan, launcher_blocks_most(&k->order.plan));
+    const bool fits_core = bytes <= part_room_slot_memory(all), fits_gpu = bytes <= part_room_memory(all);
+    for (uint32_t i = 1; i <= gpu_count(all) && cores && k->order.on_gpus && fits_gpu; i++) {
+        if (!is_lent(all, i) || k->barred >> i & 1) continue;
+        usable |= UINT64_C(1) << (TASK_SLOTS_MAX - i);
+        cores--;
+    }
+    for (uint32_t i = 0; i < cores && k->order.on_cpus && fits_core && !(k->barred >> DEVICE_CPU & 1); i++)
+        if (kernel_slot_device(all, i) == DEVICE_CPU) usable |= UINT64_C(1) << i;
+    snprintf(why, TASK_WHY_SIZE, "%s", k->barred ? k->why : !usable && !k->order.on_cpus ? why_no_gpu(all) : "");
+    if (cores && !usable && !(k->order.on_cpus ? fits_core : fits_gpu))
+        snprintf(why, TASK_WHY_SIZE, "lends too little memory: a part needs %llu MiB", (unsigned long long)bytes >> 20);
+    return usable;
+}
+
+void kernel_slots_bar(struct task *t, uint32_t device, const char *why)
+{
+    struct task_kernel *k = t->kernel;
+    k->barred |= UINT64_C(1) << device;
+    char whole[LAUNCHER_REFUSAL_SIZE + 32];  // for the log: members get less
+    snprintf(whole, sizeof whole, "gave up %s, which %s", t->all->devices->device[device].name, why);
+    snprintf(k->why, sizeof k->why, "%.*s", (int)sizeof k->why - 1, whole);
+    text_mend(whole);
+    text_mend(k->why);
+    event_emit(&t->all->rt->events, "task.barred", EV_HASH("task", &t->run), EV_TEXT("why", whole));
+    task_say_lent(t);
+}
+
+void kernel_slot_affinity(const struct task *t, uint32_t slot, struct sandbox_affinity *affinity)
+{
+    const struct devices *devices = t->all->devices;
+    const uint32_t device = kernel_slot_device(t->all, slot);
+    const struct sched_cpus own = part_room_cpus(t->all);
+    const struct sched_pci *gpus[GPUS_MAX];
+    struct sched_cpus chosen;
+    uint32_t count = 0, index = 0;
+    for (uint32_t i = 1; i <= gpu_count(t->all); i++) {
+        if (i == device) index = count;
+        if (i == device || t->kernel->usable >> (TASK_SLOTS_MAX - i) & 1)
+            gpus[count++] = sched_topology_pci(devices->topology, devices->device[i].facts.pci);
+    }
+    sched_slot_cpus(devices->topology, &own, gpus, count, device == DEVICE_CPU ? count + slot : index, &chosen);
+    *affinity = (struct sandbox_affinity){.gpu = ""};
+    snprintf(affinity->gpu, sizeof affinity->gpu, "%s", devices->device[device].facts.pci);
+    _Static_assert(sizeof affinity->cpus == sizeof chosen.bits, "both have a bit for each of the kernel's numbers");
+    memcpy(affinity->cpus, chosen.bits, sizeof affinity->cpus);
+}
+
+// ---- files ----
+
+struct preparing {
+    struct worker_job job;
+    struct task *task;
+};
+
+// Bubblewrap would fail at a missing file as if this machine had no sandbox.
+static bool add_sent(struct task *t, const char *name)
+{
+    snprintf(t->kernel->files[t->kernel->file_count++], KERNEL_FILE_NAME, "%s", name);
+    for (uint32_t i = 0; i < t->inputs.sent_count; i++)
+        if (strcmp(t->inputs.sent[i].name, name) == 0 && !t->inputs.sent[i].folder) return true;
+    return false;
+}
+
+static void prepare_run(struct worker_job *job, struct worker *w)
+{
+    (void)w;
+    struct task *t = ((struct preparing *)job)->task;
+    struct task_kernel *k = t->kernel;
+    const struct kernel_launch *launch = &k->order.plan.launch;
+    char name[KERNEL_FILE_NAME];
+    k->file_count = 0;
+    bool whole = add_sent(t, LAUNCHER_BUNDLE);
+    for (uint32_t i = 0; i < launch->count && whole; i++) {
+        snprintf(name, sizeof name, LAUNCHER_INPUT, i);
+        whole = launch->arguments[i].kind != KERNEL_INPUT || add_sent(t, name);
+    }
+    for (uint32_t i = 0; i < t->inputs.sent_count; i++)
+        whole = whole && !kernel_command_reserves(t->inputs.sent[i].name);
+    job->err = whole ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+    char sent[TASKS_PATH + 8];
+    snprintf(sent, sizeof sent, "%s/sent", t->folder);
+    if (!job->err && k->order.on_cpus) job->err = launcher_inputs_pad(launch, sent, &job->cancelled);
+}
+
+static void prepare_done(struct worker_job *job)
+{
+    struct task *t = ((struct preparing *)job)->task;
+    const enum core_err err = job->err;
+    free(job);
+    task_prepared(t, "prepare the kernel's files", err);
+}
+
+void kernel_files_prepare(struct task *t)
+{
+    struct preparing *p = calloc(1, sizeof *p);
+    if (!p) {
+        task_prepared(t, "prepare the kernel's files", CORE_ERR_NO_MEMORY);
+        return;
+    }
+    p->job = (struct worker_job){.name = "kernel", .priority = JOB_NORMAL, .run = prepare_run, .done = prepare_done};
+    p->task = t;
+    worker_submit(&t->all->files, &p->job);
+}

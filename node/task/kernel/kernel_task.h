@@ -1,0 +1,39 @@
+// A user's kernel as a reduced task: its program's words, and its parts' values. Pure; any thread.
+//
+//   program   mycel:kernel NAME cpu|gpu|both PLAN    (hip/launcher/launcher.h)
+//   files     the bundle and the inputs, sent along
+//   value     the part's totals (hip/user/results.h). If the kernel has an `out`, the part's elements of all such
+//             arguments are one object of the store. A further field names it by its key: u8 0 | u32 part | hash
+//
+// So the total lists every object, and two replicas agree only if their `out` does.
+#ifndef NODE_TASK_KERNEL_KERNEL_TASK_H
+#define NODE_TASK_KERNEL_KERNEL_TASK_H
+
+#include "hip/launcher/launcher.h"
+
+struct kernel_task {
+    char name[KERNEL_NAME_SIZE];
+    bool on_cpus, on_gpus;
+    struct launcher_plan plan;
+};
+
+enum {
+    KERNEL_TASK_WORDS = 4,
+    KERNEL_TASK_PARTS = 100000,  // of all replicas
+};
+
+// The words point into `k` and `plan`.
+void kernel_task_words(const struct kernel_task *k, char plan[LAUNCHER_PLAN_TEXT],
+                       const char *words[KERNEL_TASK_WORDS]);
+// For an untrusted program, whose last byte is zero.
+bool kernel_task_read(struct kernel_task *k, struct slice program);
+
+// Writes a part's value from untrusted buffers, to memory that the caller frees. `out`: its object, or NULL. NO_MEMORY.
+CORE_MUST_USE enum core_err kernel_value_write(const struct launcher_plan *plan, void *const *buffers, uint32_t part,
+                                               const struct core_hash *out, struct slice *value);
+// Splits an untrusted total into the totals alone, which the caller frees, and the parts' objects. `objects` (by part,
+// zeroed) may be NULL. MALFORMED, NO_MEMORY.
+CORE_MUST_USE enum core_err kernel_total_split(const struct launcher_plan *plan, struct slice total,
+                                               struct slice *totals, struct core_hash *objects);
+
+#endif

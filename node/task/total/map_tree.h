@@ -1,0 +1,10 @@
+// Aggregation tree of a reduced task for the map: find_flows and flows of node/driver.h. Loop's thread.
+#ifndef NODE_TASK_TOTAL_MAP_TREE_H
+#define NODE_TASK_TOTAL_MAP_TREE_H
+
+#include "node/look/map.h"
+
+bool map_tree_find(void *tasks, struct session *s, struct map_runs *found);
+CORE_MUST_USE enum core_err map_tree_flows(void *tasks, const struct map_runs *found, struct atlas_snapshot *s);
+
+#endif

@@ -1,0 +1,167 @@
+// Warm workers: programs that stay in their sandbox and answer one call after the other, over a standing channel and
+// without deciders. Python's calls run so (python/mycel/_pool.py); the peers know no Python, only frames.
+//
+//   program <--socket--> asker's peer <--WORKER_OPEN, WORKER_DATA, WORKER_STATE--> lender <--two pipes--> worker
+//
+//   program         asker's peer                     lender
+//   worker_open --> DIALLING
+//                   WAITING   --OPEN-->              the rules of tasks (task_slots_lent), else STATE refused
+//   notice      <--           <--STATE waits--       WAITING for its folders, and for a slot as a part does
+//   notice      <-- RUNNING   <--STATE started--     RUNNING
+//   frames      <->           <--DATA-->             frames; frozen from WARM_FREEZE_MS after its last answer on
+//   notice, EOF <-- ENDING    <--STATE an end--      ENDING: the process has ended, and all its frames were sent
+//   close       --> ENDING    --STATE closed-->      ENDING: the process is killed
+//
+// A frame is u32 size | u8 kind | bytes. A call, and an answer, is any number of PIECE frames and a LAST one; a NOTE
+// is neither. A worker answers each call once, so the lender knows whether it has work. Only the asker's peer writes a
+// NOTICE: u8 warm_state | u32 value | text.
+//
+// Invariants
+//   1. A channel is named by the key of the link that carried its OPEN, and that peer's number. It has one socket and
+//      one process, and no other channel ever gets them. Workers of one key, connection and order share only the
+//      folders, which they can't write.
+//   2. A worker is a part (tasks.h) of a task without a job, so slots, limits and turns are those of parts. It holds
+//      its slots until its process has ended, and its channel lives until then.
+//   3. Whole frames travel, in order and once. A gap in the serials ends the channel, as the end of the link does.
+//      Nothing is sent again: the program decides which calls run elsewhere.
+//   4. An end has at most WARM_WINDOW bytes on their way. It reads no more until the other end has written them.
+//   5. No timer lies on the path of a call that has a worker to itself. While WARM_HOLD_CALLS or more are open, answers
+//      are read every WARM_HOLD_MS, so that they share messages.
+//   6. Channels are freed only by warm_tick, and messages to this peer itself wait for it: handlers never nest.
+//
+// Files: warm_stream.c moves frames, warm_channel.c has both ends' messages, warm_asker.c the verb, warm_lender.c the
+// workers. Loop's thread.
+#ifndef NODE_TASK_WORKERS_WARM_H
+#define NODE_TASK_WORKERS_WARM_H
+
+#include <jansson.h>
+
+#include "core/message.h"
+#include "jobs/task/task.h"
+#include "node/task/workers/warm_stream.h"
+
+struct session;
+struct task_part;
+struct tasks;
+
+enum {
+    WARM_FREEZE_MS = 100,
+    WARM_TURN_MS = 5000,  // a busy worker keeps its slot at least so long while others wait for it
+    WARM_IDLE_S = 120,    // at most, until a worker without calls ends
+    WARM_HOLD_MS = 4,
+    WARM_HOLD_CALLS = 4,
+    WARM_TEXT = 2048,  // bytes of a state's text
+    WARM_CHANNELS_MAX = 512,
+};
+
+// The last word of a task's program that is only for members without warm workers.
+#define WARM_OLDER_WORD "--without-warm-workers"
+
+// Numbers of WORKER_STATE and of notices. All after STARTED are ends.
+enum warm_state {
+    WARM_WAITS = 1,  // value: the number of such workers that the lender runs at a time
+    WARM_STARTED,
+    WARM_REFUSED,    // it never ran
+    WARM_EXITED,     // value: its exit status; text: the end of its error output
+    WARM_EXCEEDED,   // the limit of time, memory or disk
+    WARM_IDLE,       // it had no calls for too long
+    WARM_YIELDED,    // others' work got its slot
+    WARM_WITHDRAWN,  // the lender rests, stops, or no longer lends itself to the asker
+    WARM_LOST,       // the link, or a message
+    WARM_CLOSED,     // by the program
+};
+
+// The task of all workers of one key, connection and order.
+struct warm_task {
+    struct core_hash order;  // hash of all three
+    struct task_spec spec;
+    uint8_t program[];
+};
+
+struct warm_channel {
+    struct warm_channel *next;
+    struct tasks *all;
+    struct core_id peer;
+    uint64_t number;
+    bool asks;  // this is the asker's end
+    enum { CHANNEL_DIALLING, CHANNEL_WAITING, CHANNEL_RUNNING, CHANNEL_ENDING } phase;
+    struct warm_stream stream;
+    uint64_t sent, received;  // serials of DATA
+    uint64_t since_ms;        // of its phase; for a running worker, of its last answer, or first open call
+    bool tells;               // ENDING: the other end has yet to learn of it
+    enum warm_state end;
+    uint32_t value;
+    char text[WARM_TEXT];
+    // ---- the asker's ----
+    struct warm_letter *order;  // the OPEN, while it is DIALLING
+    bool waits;                 // the program has been told so
+    // ---- the lender's ----
+    struct task_part *part;
+    int steer[2];  // a socket to the sandbox (sandbox_order.asker); the part's thread has the second end ..
+    char last_words[WARM_TEXT];  // .. and writes these
+    uint32_t open, seconds, idle_s;
+    uint64_t answers, hold_ms;  // hold_ms: until then its answers aren't read
+    uint64_t terms[4];          // the processors, memory, share and GPUs that the peer lent when the worker began
+    bool in_call, frozen;
+    bool retires;  // it ends after its next answer
+};
+
+// A message with a copy of its bytes.
+struct warm_letter {
+    struct warm_letter *next;
+    struct message message;
+    uint8_t bytes[];
+};
+
+struct warm {
+    int ready;  // epoll, over the streams of all channels; 0: there was no channel yet
+    struct warm_channel *first;
+    uint64_t numbers;                  // the last one of a channel that this peer opened
+    struct warm_letter *own, *latest;  // messages to this peer itself
+};
+
+// ---- warm_channel.c ----
+// MALFORMED.
+CORE_MUST_USE enum core_err warm_message(struct tasks *all, const struct core_id *from, const struct message *m);
+void warm_ready(struct tasks *all);  // `ready` can be read
+void warm_tick(struct tasks *all);
+uint64_t warm_next_ms(const struct tasks *all);
+void warm_second(struct tasks *all);
+void warm_gone(struct tasks *all, const struct core_id *peer);
+void warm_stop(struct tasks *all);  // ends all channels; before the parts' threads are stopped
+void warm_close(struct tasks *all);
+
+// NULL: no memory, or a limit, which is reported.
+struct warm_channel *warm_channel_add(struct tasks *all, const struct core_id *peer, uint64_t number, bool asks);
+// The first end counts. It kills a worker; what that has written still arrives.
+void warm_channel_end(struct warm_channel *c, enum warm_state end, uint32_t value, const char *text);
+// Tells the other end of a state that is no end.
+void warm_channel_say(struct warm_channel *c, enum warm_state state, uint32_t value);
+struct warm_letter *warm_letter_new(const struct message *m);                          // NULL: no memory
+bool warm_send(struct tasks *all, const struct core_id *to, const struct message *m);  // false: it wasn't sent
+// Does the member's program know warm workers?
+bool warm_is_known(const struct tasks *all, const struct core_id *member);
+
+// ---- warm_asker.c ----
+void verb_worker_open(struct tasks *all, struct session *s);
+void warm_asker_dial(struct warm_channel *c);
+
+// ---- warm_lender.c ----
+extern const struct part_kind warm_part_kind;
+CORE_MUST_USE enum core_err warm_lender_open(struct tasks *all, const struct core_id *from, const struct message *m);
+void warm_lender_called(struct warm_channel *c, const struct warm_frames *frames);
+void warm_lender_answered(struct warm_channel *c, const struct warm_frames *frames);
+void warm_lender_kill(struct warm_channel *c);
+void warm_lender_tick(struct warm_channel *c);
+uint64_t warm_lender_next_ms(const struct warm_channel *c);
+// Ends the workers that the owner's rules no longer allow. `anew`: the rules have changed; if the peer lends another
+// amount, the others end after their call.
+void warm_lender_review(struct tasks *all, bool anew);
+void warm_lender_withdraw(struct tasks *all);  // ends all workers, since the owner has taken the GPUs back
+// The part is about to be dropped: its process has ended, or `why` it has none.
+void warm_part_ended(struct task_part *p, const char *why);
+// Is the task only for members without warm workers, and this peer none of them?
+bool warm_replaces(const struct tasks *all, struct slice program);
+json_t *warm_workers_json(const struct tasks *all);  // those that run here, for `status`
+
+#endif

@@ -1,0 +1,55 @@
+// Stream of frames (warm.h) between a channel and the descriptors at its end: a program's socket, or a worker's two
+// pipes. It has the flow control of both directions, and never blocks. Loop's thread.
+#ifndef NODE_TASK_WORKERS_WARM_STREAM_H
+#define NODE_TASK_WORKERS_WARM_STREAM_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/bytes.h"
+#include "core/error.h"
+
+enum {
+    WARM_HEAD = 5,
+    WARM_FRAME_MAX = 64 << 10,  // with its head
+    WARM_READ_MAX = 256 << 10,  // the most that a WORKER_DATA has
+    WARM_WINDOW = 1 << 20,
+};
+enum warm_frame_kind { WARM_PIECE, WARM_LAST, WARM_NOTE, WARM_NOTICE };
+
+struct warm_frames {
+    struct slice bytes;  // whole frames
+    uint32_t lasts;      // their number of LAST frames
+    bool in_call;        // a PIECE comes after the last of these
+};
+
+// Finds the whole frames at the beginning of untrusted bytes. False: one is too large, or of a kind above NOTE. Pure.
+bool warm_frames_find(struct slice bytes, struct warm_frames *out);
+
+struct warm_stream {
+    int in, out;  // the same for a socket; -1: none yet
+    int ready;    // the epoll that watches them ..
+    void *owner;  // .. and names this
+    uint32_t watched[2];
+    uint8_t *begun;  // of a frame that was read in part
+    uint32_t begun_size;
+    uint8_t *pending;  // to be written
+    size_t pending_size;
+    uint32_t credit;  // bytes that may be sent
+    uint32_t owed;    // bytes that were written since the other end was last told
+};
+
+struct warm_stream warm_stream_new(int ready, void *owner);
+// Takes over descriptors that don't block. False: they can't be watched.
+bool warm_stream_attach(struct warm_stream *s, int in, int out);
+void warm_stream_close(struct warm_stream *s);
+
+// Reads what the credit allows; `out` is valid until the next call for any stream, and may be empty. WOULD_BLOCK: there
+// is nothing to read; TRUNCATED: the other side has closed; MALFORMED, NO_MEMORY.
+CORE_MUST_USE enum core_err warm_stream_read(struct warm_stream *s, struct warm_frames *out);
+// Writes what is pending and then `bytes`, and keeps the rest. IO, NO_MEMORY.
+CORE_MUST_USE enum core_err warm_stream_write(struct warm_stream *s, struct slice bytes);
+// Lets the epoll report what the stream waits for. `reads`: its owner wants frames.
+void warm_stream_watch(struct warm_stream *s, bool reads);
+
+#endif
