@@ -35,11 +35,17 @@ bool task_spec_is_kernel(const struct task_spec *spec)
 
 bool task_spec_has_needs(const struct task_spec *spec)
 {
-    return spec->cpus || spec->memory_bytes || spec->gpu;
+    return spec->cpus || spec->memory_bytes || spec->gpu || !task_reach_is_empty(&spec->tail.reach);
+}
+
+bool task_spec_has_side_effects(const struct task_spec *spec)
+{
+    return task_reach_has_side_effects(&spec->tail.reach);
 }
 
 uint32_t task_spec_level(const struct task_spec *spec)
 {
+    if (!task_tail_is_empty(&spec->tail)) return LEVEL_1_2;
     const bool scores = spec->program.size && task_builtin_of(spec->program) == TASK_BUILTIN_SCORE;
     return spec->reduce || scores ? LEVEL_1_1 : task_spec_has_needs(spec) ? LEVEL_TASK_NEEDS : TASK_LEVEL;
 }
@@ -97,6 +103,7 @@ void task_spec_encode(struct writer *w, const struct task_spec *spec, const stru
     if (spec->gpu) description_put_number(w, FIELD_GPU, 1);
     if (spec->reduce) description_put_number(w, FIELD_REDUCE, spec->reduce);
     if (spec->best) description_put_number(w, FIELD_BEST, spec->best);
+    task_tail_write(w, &spec->tail);
     if (spec->short_from) description_put_number(w, FIELD_SHORT, spec->short_from);
     if (spec->targets) description_put_number(w, FIELD_TARGETS, spec->targets);
     description_end(w, creator, run);
@@ -116,9 +123,17 @@ static bool members_sound(const struct task_spec *spec)
     return spec->member_count > 0;
 }
 
+static bool tail_sound(const struct task_spec *spec, uint32_t level)
+{
+    if (task_tail_is_empty(&spec->tail)) return true;
+    if (level < LEVEL_1_2 || !task_tail_is_sound(&spec->tail)) return false;
+    return spec->replicas == 1 || !task_spec_has_side_effects(spec);
+}
+
 // False: this program doesn't know the field.
 static bool take_field(struct task_spec *spec, struct description *d, uint16_t tag, struct slice value)
 {
+    if (tag >= TASK_TAIL_FIRST && tag < DESCRIPTION_SHOWN) return task_tail_take(&spec->tail, d, tag, value);
     switch (tag) {
     case FIELD_PROGRAM: spec->program = take_program(value, spec); return true;
     case FIELD_INPUTS:
@@ -182,5 +197,5 @@ enum core_err task_spec_decode(struct slice bytes, struct task_spec *spec, struc
                        spec->cpus <= TASK_CPUS_MAX && spec->short_from < spec->parts && members_sound(spec) &&
                        aggregate_is_ranking(spec->reduce) == (spec->best > 0) &&
                        (!spec->reduce || d.level >= LEVEL_1_1);
-    return sound ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+    return sound && tail_sound(spec, d.level) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }

@@ -6,6 +6,7 @@
 //   5 u64 time limit for a part in seconds   6 u64 retries of a failed part   7 ids of the first voters
 //   8 u64 processors that a part needs   9 u64 bytes of memory that it needs   10 u64 1: it needs a GPU. Members that
 //     don't know these fields take no part
+//   32 and above: the tail (tail.h)
 //   0x8001 u64 first short part: short parts are begun last, so that all peers end together. Advisory
 //   0x8002 u64 the targets that a kernel was compiled for, as a mask of kernel_targets (hip/user/bundle.h). Advisory
 //
@@ -17,6 +18,7 @@
 
 #include "jobs/description.h"
 #include "jobs/task/aggregate.h"
+#include "jobs/task/tail.h"
 
 enum {
     TASK_KIND = 2,  // kind number in jobs/description.h
@@ -50,6 +52,7 @@ struct task_spec {
     uint32_t best;             // K of top and bottom
     uint32_t short_from;       // parts from this one on are short; 0: unknown
     uint32_t targets;          // of a kernel; 0: unknown
+    struct task_tail tail;
     uint32_t member_count;
     struct core_id members[TASK_DECIDERS_MAX];
 };
@@ -57,8 +60,10 @@ struct task_spec {
 // The first word of a kernel's program (node/task/kernel/kernel_task.h). Such a task is reduced.
 #define TASK_KERNEL_WORD "mycel:kernel"
 bool task_spec_is_kernel(const struct task_spec *spec);
-// Does a part need more than one slot of a peer?
+// Does a part need more than one slot of a peer, and its empty sandbox?
 bool task_spec_has_needs(const struct task_spec *spec);
+// A part with a writable folder or the network has side effects. It gets no speculative copy and no replica.
+bool task_spec_has_side_effects(const struct task_spec *spec);
 // Level that a member's program needs to take part.
 uint32_t task_spec_level(const struct task_spec *spec);
 // Number of parts without repetitions.

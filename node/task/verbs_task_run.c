@@ -138,7 +138,8 @@ static bool is_same_command(const struct task_spec *a, const struct task_spec *b
                              a->memory_bytes == b->memory_bytes && a->gpu == b->gpu;
     const bool same_program =
         a->program.size == b->program.size && memcmp(a->program.data, b->program.data, a->program.size) == 0;
-    return same_parts && same_limits && same_program && a->reduce == b->reduce && a->best == b->best;
+    const bool same_total = a->reduce == b->reduce && a->best == b->best;
+    return same_parts && same_limits && same_program && same_total && task_tail_equal(&a->tail, &b->tail);
 }
 
 static const struct job *same_task(const struct tasks *all, const struct task_spec *spec)

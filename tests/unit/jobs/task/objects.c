@@ -77,6 +77,62 @@ static void needs_ask_for_a_newer_member(void **state)
     assert_int_equal(task_spec_decode((struct slice){bytes, size}, &spec, &run), CORE_ERR_MALFORMED);
 }
 
+#define TEXTS(literal) ((struct slice){(const uint8_t *)(literal), sizeof(literal)})
+static const uint8_t some_hash[CORE_HASH_SIZE] = {1};
+
+static void a_tail_comes_back_and_needs_1_2(void **state)
+{
+    uint8_t bytes[2048];
+    struct core_hash run, plain;
+    struct task_spec spec, wanted = sound;
+    describe(bytes, sizeof bytes, wanted, &plain);
+    wanted.tail.reach = (struct task_reach){.folders = TEXTS("r/data\0r/opt/conda"),
+                                            .variables = TEXTS("A\0TOKEN"),
+                                            .values_hash = {some_hash, sizeof some_hash},
+                                            .workdir = TEXTS("/data/run 1")};
+    const size_t size = describe(bytes, sizeof bytes, wanted, &run);
+    assert_false(hash_equal(&run, &plain));
+    assert_int_equal(description_level((struct slice){bytes, size}), LEVEL_1_2);
+    assert_int_equal(task_spec_decode((struct slice){bytes, size}, &spec, &run), CORE_ERR_OK);
+    assert_true(task_tail_equal(&spec.tail, &wanted.tail));
+    assert_false(task_spec_has_side_effects(&spec));
+    wanted.tail.reach.folders = TEXTS("w/data\0r/opt/conda");
+    assert_false(task_tail_equal(&spec.tail, &wanted.tail));
+    assert_true(task_spec_has_side_effects(&wanted));
+    wanted.tail.reach = (struct task_reach){.network = 1};
+    assert_true(task_spec_has_side_effects(&wanted));
+}
+
+static void a_tail_has_one_form(void **state)
+{
+    const struct slice hash = {some_hash, sizeof some_hash};
+    const struct task_reach wrong[] = {{.folders = TEXTS("r/b\0r/a")},
+                                       {.folders = TEXTS("r/a\0w/a")},
+                                       {.folders = TEXTS("r/a/../b")},
+                                       {.folders = TEXTS("r/a/")},
+                                       {.folders = TEXTS("ra")},
+                                       {.folders = TEXTS("x/a")},
+                                       {.folders = TEXTS("")},
+                                       {.folders = {(const uint8_t *)"r/a", 3}},
+                                       {.folders = TEXTS("r/data"), .workdir = TEXTS("/data2")},
+                                       {.variables = TEXTS("A")},
+                                       {.values_hash = hash},
+                                       {.variables = TEXTS("A=1"), .values_hash = hash},
+                                       {.variables = TEXTS("B\0A"), .values_hash = hash},
+                                       {.network = 2},
+                                       {.network = 1}};  // with replicas
+    const size_t count = sizeof wrong / sizeof *wrong;
+    for (size_t i = 0; i < count; i++) {
+        uint8_t bytes[2048];
+        struct core_hash run;
+        struct task_spec spec = sound;
+        spec.tail.reach = wrong[i];
+        spec.replicas = i + 1 == count ? 2 : 1;
+        const size_t size = describe(bytes, sizeof bytes, spec, &run);
+        assert_int_equal(task_spec_decode((struct slice){bytes, size}, &spec, &run), CORE_ERR_MALFORMED);
+    }
+}
+
 // Of numbers with zeros before them; another word that begins so is somebody's program.
 static void numbers_keep_their_digits(void **state)
 {
@@ -258,6 +314,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_description_comes_back),
         cmocka_unit_test(needs_ask_for_a_newer_member),
+        cmocka_unit_test(a_tail_comes_back_and_needs_1_2),
+        cmocka_unit_test(a_tail_has_one_form),
         cmocka_unit_test(numbers_keep_their_digits),
         cmocka_unit_test(a_part_can_be_done_by_two),
         cmocka_unit_test(what_no_task_can_be_is_refused),
