@@ -22,6 +22,28 @@ enum {
     FRAME_MORE = 0xffff,       // in `error`: further answers follow
 };
 
+// A collection's cut into shards.
+enum frame_form {
+    FRAME_FORM_ROWS = 1,  // rows of one size; each shard but the last has frame_shard_rows of them
+    FRAME_FORM_ITEMS,     // each item is a shard, of any size
+    FRAME_FORM_WHOLE,     // one shard, which every holder gets
+};
+// The kinds of steps. PLACE runs nothing: it only brings its inputs to their holders.
+enum frame_kind { FRAME_KIND_PLACE, FRAME_KIND_PYTHON, FRAME_KIND_KERNEL, FRAME_KINDS };
+enum frame_step_flag {
+    FRAME_STEP_OR_TASK = 1,  // UNSUPPORTED while a member doesn't know steps, so that the program starts a task instead
+};
+enum frame_note { FRAME_NOTE_OUTPUT = 1, FRAME_NOTE_WAITING, FRAME_NOTE_KIND };  // `what` of STEP_NOTE
+
+enum { FRAME_BLOCK_ROWS = 1024, FRAME_CUT_SHARDS = 256, FRAME_SHARDS_MAX = 1 << 16 };
+
+// The rows in a shard. They depend on nothing but the collection's rows, so that any mesh computes the same bits.
+static inline uint64_t frame_shard_rows(uint64_t rows)
+{
+    const uint64_t blocks = rows / FRAME_BLOCK_ROWS + (rows % FRAME_BLOCK_ROWS != 0);
+    return (blocks ? (blocks - 1) / FRAME_CUT_SHARDS + 1 : 1) * FRAME_BLOCK_ROWS;
+}
+
 enum frame_type {
 #define FRAME_ENUM(number, NAME, name, takes, limit) FRAME_##NAME = number,
     FRAMES(FRAME_ENUM)
