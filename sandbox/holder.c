@@ -34,6 +34,7 @@ static void send_end(int fd, enum core_err err, const struct sandbox_end *end)
     write_u32(&w, err);
     write_u32(&w, end->how);
     write_u32(&w, end->code);
+    write_u64(&w, end->memory_bytes);
     write_slice(&w, (struct slice){(const uint8_t *)end->why, strlen(end->why)});
     (void)send(fd, bytes, w.size, MSG_NOSIGNAL);  // a closed connection needs no answer
 }

@@ -66,6 +66,7 @@ static enum core_err read_end(int fd, struct sandbox_end *end)
     struct reader r = reader_over(bytes, n > 0 ? (size_t)n : 0);
     const uint32_t err = read_u32(&r), how = read_u32(&r);
     end->code = read_u32(&r);
+    end->memory_bytes = read_u64(&r);
     const struct slice why = read_slice(&r, SANDBOX_WHY_SIZE - 1);
     if (!reader_finished(&r) || how > SANDBOX_CANCELLED) {
         snprintf(end->why, sizeof end->why, "the sandbox helper process has exited");

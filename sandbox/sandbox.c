@@ -128,11 +128,14 @@ static uint64_t now_ms(void)
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 
-static enum sandbox_how judge(const struct sandbox_order *o, bool grouped, pid_t pid, uint64_t since_ms)
+static enum sandbox_how judge(const struct sandbox_order *o, bool grouped, pid_t pid, uint64_t since_ms,
+                              uint64_t *peak_bytes)
 {
+    const uint64_t memory_bytes = usage_memory(pid);
+    if (memory_bytes > *peak_bytes) *peak_bytes = memory_bytes;
     if (o->cancelled && atomic_load(o->cancelled)) return SANDBOX_CANCELLED;
     if (now_ms() >= since_ms + o->limits.seconds * UINT64_C(1000)) return SANDBOX_LATE;
-    if (!grouped && usage_memory(pid) > o->limits.memory_bytes) return SANDBOX_MEMORY;
+    if (!grouped && memory_bytes > o->limits.memory_bytes) return SANDBOX_MEMORY;
     return usage_disk(o->folder) > o->limits.disk_bytes ? SANDBOX_DISK : SANDBOX_ENDED;
 }
 
@@ -224,7 +227,7 @@ static bool freeze(struct bwrap_report *t, struct freezer *f)
 
 // Waits until the program has ended, or exceeded a limit.
 static enum sandbox_how watch(const struct sandbox_order *o, bool grouped, struct bwrap_report *t, pid_t pid,
-                              int *status)
+                              int *status, uint64_t *peak_bytes)
 {
     const uint64_t since_ms = now_ms();
     const int fd = (int)syscall(SYS_pidfd_open, pid, 0);
@@ -249,7 +252,7 @@ static enum sandbox_how watch(const struct sandbox_order *o, bool grouped, struc
         else if ((f.wanted != f.frozen || (due && f.frozen)) && !freeze(t, &f))
             how = SANDBOX_LATE;
         else if (due)
-            how = judge(o, grouped, pid, since_ms);
+            how = judge(o, grouped, pid, since_ms, peak_bytes);
         if (due || (!f.frozen && look_ms > now_ms() + LOOK_MS))
             look_ms = now_ms() + (f.frozen ? FROZEN_LOOK_MS : LOOK_MS);
         if (how != SANDBOX_ENDED) stop(t, pid, fd, status);
@@ -365,7 +368,7 @@ static enum core_err run_program(const struct sandbox_order *o, char *const *wor
     }
     if (!err) err = start(o, words, top, calls, group.enter, &tells, &pid);
     if (calls >= 0) close(calls);
-    if (!err) end->how = watch(o, grouped, &tells, pid, &status);
+    if (!err) end->how = watch(o, grouped, &tells, pid, &status, &end->memory_bytes);
     const bool starved = group_end(&group), ran = !err && read_report_number(&tells, "\"exit-code\"", &end->code);
     if (tells.fd >= 0) close(tells.fd);
     if (tells.asks >= 0) close(tells.asks);
@@ -414,7 +417,7 @@ static enum core_err run_unconfined(const struct sandbox_order *o, struct sandbo
     tells.asks = -1;
     if (!err) {
         tells.used = (size_t)snprintf(tells.text, sizeof tells.text, "\"child-pid\": %ld", (long)pid);
-        end->how = watch(o, false, &tells, pid, &status);
+        end->how = watch(o, false, &tells, pid, &status, &end->memory_bytes);
         end->code = (uint32_t)(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
         kill(-pid, SIGKILL);  // its background processes
     }

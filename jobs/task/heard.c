@@ -136,7 +136,9 @@ void task_result_own(struct task_job *m, const struct task_part_result *r, struc
     }
     if (m->reduction && r->outcome == TASK_PART_DONE && !task_fold_keep(m, r->part, &r->object, value)) return;
     if (!m->done_count) m->done_ms = now_ms;
-    m->done[m->done_count++] = *r;
+    m->done[m->done_count] = *r;
+    if (!m->spec.tail.measured) m->done[m->done_count].usage = (struct task_usage){0};
+    m->done_count++;
     if (is_tried_again(m, r)) {
         task_reassign(m, r->part, r->tried + 1);
         return;
@@ -225,7 +227,7 @@ static bool is_news(const struct task_job *m, const struct task_report *report, 
     struct task_results all = task_results_of(report);
     bool news = false, first = true;
     for (struct task_part_result r; task_results_next(&all, &r); first = false) {
-        if (r.part >= m->spec.parts || r.tried > m->spec.retries) return false;
+        if (!task_result_fits(m, &r)) return false;
         const bool again = is_tried_again(m, &r);
         if (first) *passing = again;
         if (again != *passing) return false;

@@ -3,30 +3,39 @@
 #include "core/check.h"
 #include "ledger/vote.h"
 
-enum { VALUE_VERSION = 1, VALUE_WITH_STEP = 2, HOLDER = 64, RESULT_MOST = 1 + 4 + 1 + 4 + 8 + CORE_HASH_SIZE + 5 };
+enum { VALUE_VERSION = 1, VALUE_WITH_STEP = 2, HOLDER = 64, RESULT_MOST = 1 + 4 + 1 + 4 + 8 + CORE_HASH_SIZE + 16 };
 
 // Flags of the fields present in a result.
 enum { HAS_FAILED = 1, HAS_PART = 2, HAS_TRIED = 4, HAS_CODE = 8, HAS_SIZE = 16, HAS_OBJECT = 32, HAS_TIME = 128 };
+enum { HAS_USAGE = HOLDER | HAS_TIME };  // both bits: all single ones are taken
 
 _Static_assert(TASK_VALUE_HEAD + TASK_STEP_LIMIT + TASK_REPORT_LIMIT <= LEDGER_VALUE_LIMIT, "a report fits a decision");
 
+static const uint64_t TIME_END_MS = UINT64_C(1) << 47;  // in the year 6429
 static const char domain[] = "mycel parts v1";
 
 // ---- one result ----
 
 static void write_result(struct writer *w, const struct task_part_result *r, uint32_t next)
 {
+    const int timing = r->usage.began_ms ? HAS_USAGE : r->took_us ? HAS_TIME : 0;
     const int has = (r->outcome == TASK_PART_FAILED ? HAS_FAILED : 0) | (r->part != next ? HAS_PART : 0) |
                     (r->tried ? HAS_TRIED : 0) | (r->code ? HAS_CODE : 0) | (r->size ? HAS_SIZE : 0) |
-                    (hash_is_zero(&r->object) ? 0 : HAS_OBJECT) | (r->took_us ? HAS_TIME : 0);
+                    (hash_is_zero(&r->object) ? 0 : HAS_OBJECT) | timing;
     write_u8(w, (uint8_t)has);
     if (has & HAS_PART) write_u32(w, r->part);
     if (has & HAS_TRIED) write_u8(w, r->tried);
     if (has & HAS_CODE) write_u32(w, r->code);
     if (has & HAS_SIZE) write_u64(w, r->size);
     if (has & HAS_OBJECT) write_hash(w, &r->object);
-    if (has & HAS_TIME) write_u8(w, r->device);
-    if (has & HAS_TIME) write_u32(w, r->took_us);
+    if (timing == HAS_TIME) {
+        write_u8(w, r->device);
+        write_u32(w, r->took_us);
+    } else if (timing == HAS_USAGE) {
+        write_u64(w, r->usage.began_ms);
+        write_u32(w, r->usage.took_ms);
+        write_u32(w, r->usage.memory_kib);
+    }
 }
 
 static struct task_part_result read_fields(struct reader *in, uint32_t next, uint8_t *has)
@@ -38,8 +47,14 @@ static struct task_part_result read_fields(struct reader *in, uint32_t next, uin
     if (*has & HAS_CODE) r.code = read_u32(in);
     if (*has & HAS_SIZE) r.size = read_u64(in);
     if (*has & HAS_OBJECT) r.object = read_hash(in);
-    if (*has & HAS_TIME) r.device = read_u8(in);
-    if (*has & HAS_TIME) r.took_us = read_u32(in);
+    if ((*has & HAS_USAGE) == HAS_TIME) {
+        r.device = read_u8(in);
+        r.took_us = read_u32(in);
+    } else if ((*has & HAS_USAGE) == HAS_USAGE) {
+        r.usage.began_ms = read_u64(in);
+        r.usage.took_ms = read_u32(in);
+        r.usage.memory_kib = read_u32(in);
+    }
     return r;
 }
 
@@ -49,10 +64,12 @@ static struct task_part_result read_result(struct reader *in, uint32_t next, boo
 {
     uint8_t has;
     const struct task_part_result r = read_fields(in, next, &has);
-    const bool sound = !(has & HOLDER) && (!(has & HAS_TIME) || (holds && r.took_us)) && r.part < TASK_PARTS_MAX &&
-                       (!(has & HAS_PART) || r.part > next) && (!(has & HAS_TRIED) || r.tried) &&
-                       (!(has & HAS_CODE) || r.code) && (!(has & HAS_SIZE) || r.size) &&
-                       (!(has & HAS_OBJECT) || !hash_is_zero(&r.object));
+    const int timing = has & HAS_USAGE;
+    const bool timed_soundly = !timing || (timing == HAS_TIME && holds && r.took_us) ||
+                               (timing == HAS_USAGE && r.usage.began_ms && r.usage.began_ms < TIME_END_MS);
+    const bool sound = timed_soundly && r.part < TASK_PARTS_MAX && (!(has & HAS_PART) || r.part > next) &&
+                       (!(has & HAS_TRIED) || r.tried) && (!(has & HAS_CODE) || r.code) &&
+                       (!(has & HAS_SIZE) || r.size) && (!(has & HAS_OBJECT) || !hash_is_zero(&r.object));
     in->failed |= !sound;
     return r;
 }

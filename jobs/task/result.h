@@ -6,7 +6,8 @@
 //   report   u16 bytes behind this | id worker | signature | holder, in a reduced task | results, ascending by part
 //   holder   u8 64 | u32 the worker's decisions | 8 bytes of its host | u64 site | 3 i32 coordinates | u8 reachable
 //   result   u8 fields present | u32 part | u8 try | u32 exit status | u64 size | hash object |
-//            u8 device, u32 microseconds (only behind a holder)
+//            u8 device, u32 microseconds (only behind a holder), or a usage (only in a measured task: tail.h)
+//   usage    u64 Unix ms of its start | u32 ms | u32 KiB
 //
 // A result has only the fields that aren't 0, and the part's number only if it isn't the next one. So a report has room
 // for thousands of parts without output, under one signature.
@@ -21,6 +22,13 @@
 
 enum task_outcome { TASK_PART_DONE = 1, TASK_PART_FAILED = 2 };
 
+// A part's time and memory, as its worker measured them.
+struct task_usage {
+    uint64_t began_ms;  // Unix time by the worker's clock; 0: the whole usage is unknown
+    uint32_t took_ms;
+    uint32_t memory_kib;  // the peak; 0: unknown
+};
+
 struct task_part_result {
     uint32_t part;
     uint8_t tried;  // number of earlier failures
@@ -31,6 +39,7 @@ struct task_part_result {
     struct core_id worker;
     uint8_t device;    // of a kernel's part: the worker's number for the device (node/task/kernel/kernel_slots.h) ..
     uint32_t took_us;  // .. and its time; 0: unknown
+    struct task_usage usage;
 };
 
 enum {

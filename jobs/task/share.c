@@ -552,6 +552,7 @@ void task_work_replied(struct task_job *m, const struct task_reply *reply, uint6
                                      .size = reply->size,
                                      .object = reply->object,
                                      .worker = m->job->options->key->id,
+                                     .usage = reply->usage,
                                      .device = reply->device,
                                      .took_us = reply->took_us < UINT32_MAX ? (uint32_t)reply->took_us : UINT32_MAX};
         for (uint32_t i = 0; i < count; i++, r.part++) task_result_own(m, &r, reply->value, now_ms);

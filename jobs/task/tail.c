@@ -11,11 +11,18 @@ struct row {
 
 #define AT(member) offsetof(struct task_tail, member)
 
-// By ascending tag. All bytes together must fit DESCRIPTION_LIMIT beside the longest program: 2 KiB are left.
+// By ascending tag. All bytes together must fit DESCRIPTION_LIMIT beside the longest program: 1.5 KiB are left.
 static const struct row rows[] = {
-    {32, BYTES, AT(reach.folders), REACH_FOLDERS_BYTES}, {33, NUMBER, AT(reach.network), 1},
-    {34, BYTES, AT(reach.variables), REACH_NAMES_BYTES}, {35, BYTES, AT(reach.values_hash), CORE_HASH_SIZE},
+    {32, BYTES, AT(reach.folders), REACH_FOLDERS_BYTES},
+    {33, NUMBER, AT(reach.network), 1},
+    {34, BYTES, AT(reach.variables), REACH_NAMES_BYTES},
+    {35, BYTES, AT(reach.values_hash), CORE_HASH_SIZE},
     {36, BYTES, AT(reach.workdir), REACH_PATH_SIZE},
+    {48, NUMBER, AT(placeholders), TASK_PLACEHOLDERS_NONE},
+    {49, NUMBER, AT(jobs), UINT32_MAX},
+    {50, NUMBER, AT(halt), UINT32_MAX},
+    {51, BYTES, AT(after), TASK_AFTER_MAX *(uint64_t)CORE_HASH_SIZE},
+    {52, NUMBER, AT(measured), 1},
 };
 enum { ROWS = sizeof rows / sizeof *rows };
 
@@ -51,7 +58,7 @@ bool task_tail_is_sound(const struct task_tail *tail)
 {
     for (const struct row *row = rows; row < rows + ROWS; row++)
         if (amount_of(tail, row) > row->most) return false;
-    return task_reach_is_sound(&tail->reach);
+    return tail->after.size % CORE_HASH_SIZE == 0 && task_reach_is_sound(&tail->reach);
 }
 
 void task_tail_write(struct writer *w, const struct task_tail *tail)

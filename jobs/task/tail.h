@@ -3,6 +3,7 @@
 // needs LEVEL_1_2. To add a field, give it a member here and a row in tail.c. Pure; any thread.
 //
 //   32 folders   33 u64 1: the network   34 names of variables   35 their hash   36 working folder     (reach.h)
+//   48 u64 placeholders   49 u64 jobs   50 u64 halt   51 ids of earlier tasks   52 u64 1: measured
 #ifndef JOBS_TASK_TAIL_H
 #define JOBS_TASK_TAIL_H
 
@@ -11,9 +12,24 @@
 
 enum { TASK_TAIL_FIRST = 32 };  // the lowest tag
 
+enum { TASK_AFTER_MAX = 16 };
+
+// The placeholders that are replaced in a program's words.
+enum task_placeholders {
+    TASK_PLACEHOLDERS_1_1,   // {} alone, as plain text also in a shell's script
+    TASK_PLACEHOLDERS_ALL,   // {}, {.}, {#}, columns ..
+    TASK_PLACEHOLDERS_NAME,  // {} alone
+    TASK_PLACEHOLDERS_NONE,
+};
+
 // Slices are views into the description's bytes. Numbers are uint64_t.
 struct task_tail {
     struct task_reach reach;
+    uint64_t placeholders;  // enum task_placeholders
+    uint64_t jobs;          // most parts that run at a time in the whole mesh; 0: any number
+    uint64_t halt;          // no part begins once so many have failed for good; 0: never
+    struct slice after;     // ids of tasks that must succeed first; the task begins paused, and its maker resumes it
+    uint64_t measured;      // 1: results have their usage (result.h), which members of 1.1 can't read
 };
 
 bool task_tail_is_empty(const struct task_tail *tail);

@@ -2,7 +2,7 @@
 // determines which result of a part counts.
 //
 //   state     RUNNING <-> PAUSED    by a command (jobs/run_requests.h) of the task's creator, or of a member that may
-//                                   command others' tasks
+//                                   command others' tasks. A task that comes after others begins PAUSED
 //             RUNNING -> DONE       every part has a counted result, and the creator has all of them
 //             any     -> CANCELLED  by a command, as above; or the decided total is too large
 //
@@ -123,9 +123,7 @@ static bool is_sound(const struct task_job *m, const struct task_report *report)
 {
     struct task_results all = task_results_of(report);
     for (struct task_part_result r; task_results_next(&all, &r);)
-        if (r.part >= m->spec.parts || r.tried > m->spec.retries ||
-            (r.outcome == TASK_PART_FAILED && r.tried != m->spec.retries))
-            return false;
+        if (!task_result_fits(m, &r) || (r.outcome == TASK_PART_FAILED && r.tried != m->spec.retries)) return false;
     // Voters have checked it; others rely on the decision's certificate, and on their own journal.
     const bool decides = m->job->started && chain_member(m->job->chain, &m->job->options->key->id);
     return !decides || task_report_known(m, report) || task_report_signed(report, &m->job->run);
@@ -336,11 +334,11 @@ static enum core_err open_job(struct job *job, uint64_t now_ms)
     job->own = m;
     job->model = LEDGER_TRUSTED;
     m->job = job;
-    m->state = RUN_RUNNING;
     m->wake_ms = UINT64_MAX;
     m->counted_ms = now_ms;
     enum core_err err = task_spec_decode(job->description, &m->spec, &run);
     check(!err);
+    m->state = m->spec.tail.after.size ? RUN_PAUSED : RUN_RUNNING;
     task_workers_open(m);
     key_map_open(&m->marks, m->places.salt);
     m->parts = calloc(m->spec.parts, sizeof *m->parts);
@@ -515,15 +513,17 @@ const struct job_kind task_kind = {
 void task_status(const struct job *job, struct task_status *status)
 {
     const struct task_job *m = job->own;
-    *status = (struct task_status){.spec = &m->spec,
-                                   .state = m->state,
-                                   .counted = m->counted,
-                                   .failed = m->failed,
-                                   .waiting = m->waiting_count,
-                                   .running = m->running_count,
-                                   .complete = task_is_complete(m),
-                                   .too_large = is_too_large(m),
-                                   .taken = m->taken};
+    *status =
+        (struct task_status){.spec = &m->spec,
+                             .state = m->state,
+                             .counted = m->counted,
+                             .failed = m->failed,
+                             .waiting = m->waiting_count,
+                             .running = m->running_count,
+                             .complete = task_is_complete(m),
+                             .too_large = is_too_large(m),
+                             .halted = m->spec.tail.halt && m->failed >= m->spec.tail.halt && !task_is_complete(m),
+                             .taken = m->taken};
 }
 
 bool task_part_result(const struct job *job, uint32_t part, struct task_part_result *result)

@@ -17,6 +17,7 @@ struct task_status {
     uint32_t running;  // parts that run on this peer
     bool complete;     // all parts count, and are in the total if there is one
     bool too_large;    // its total is beyond the limits (aggregate.h): the voters cancel the task
+    bool halted;       // so many parts have failed that no more begin
     bool taken;        // the peer that gave the task has all results: the task is about to end
 };
 

@@ -148,6 +148,12 @@ static inline uint32_t task_twin(const struct task_job *m, uint32_t part)
     return part < half ? part + half : part - half;
 }
 
+// Can the task have such a result? Members of 1.1 follow tasks that aren't measured, and can't read a usage.
+static inline bool task_result_fits(const struct task_job *m, const struct task_part_result *r)
+{
+    return r->part < m->spec.parts && r->tried <= m->spec.retries && (m->spec.tail.measured || !r->usage.began_ms);
+}
+
 // This peer's entry among the workers; NULL: it has never lent anything.
 static inline struct task_worker *task_self(const struct task_job *m)
 {

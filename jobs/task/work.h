@@ -49,6 +49,7 @@ struct task_reply {
     struct core_hash object;
     struct slice value;  // of a reduced task's part that is done: an aggregate, whose shape and hash are the two above
     char why[TASK_WHY_SIZE];
+    struct task_usage usage;  // ENDED; it is dropped unless the task is measured
     // ---- of a kernel ----
     uint64_t usable;   // LENDS: bit set of the slots
     uint32_t slot;     // RAN, LOST

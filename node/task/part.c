@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -12,6 +13,7 @@
 #include "core/check.h"
 #include "gossip/gossip.h"
 #include "gossip/level.h"
+#include "node/clock.h"
 #include "node/compute/devices.h"
 #include "node/home/self.h"
 #include "node/protocol.h"
@@ -125,8 +127,11 @@ static void part_run(struct worker_job *job, struct worker *w)
 {
     (void)w;
     struct task_part *p = (struct task_part *)job;
+    const uint64_t began_ms = node_clock_ms();
     job->err = p->session ? p->kind->make(p->session, p) : p->batch ? CORE_ERR_NO_MEMORY : part_run_program(p, 0);
     if (job->err || p->end.how == SANDBOX_CANCELLED) return;
+    p->usage.took_ms = (uint32_t)MIN(node_clock_ms() - began_ms, UINT32_MAX);
+    p->usage.memory_kib = (uint32_t)MIN(p->end.memory_bytes / 1024, UINT32_MAX);
     explain(p);
     if (p->task->warm || (p->batch && !p->end.code)) return;
     job->err = part_store(p);
@@ -247,6 +252,7 @@ static void run(struct task_part *p)
     }
     slot_scheduler_begin(&all->turns, task_is_own(p->task));
     p->stage = PART_RUNNING;
+    p->usage.began_ms = node_wall_ms();
     p->began_ms = all->rt->now_ms;
     p->session = p->kind->take ? p->kind->take(p) : NULL;
     p->job = (struct worker_job){.name = "task", .priority = JOB_NORMAL, .run = part_run, .done = part_done};
@@ -287,6 +293,7 @@ static void report_value(struct task_part *p)
                                      .outcome = TASK_PART_DONE,
                                      .size = p->value.shape,
                                      .object = p->value.hash,
+                                     .usage = p->usage,
                                      .value = p->value.bytes};
     p->value.bytes = (struct slice){0};
     part_drop(p);
@@ -487,6 +494,7 @@ bool part_tick(struct task_part *p)
                                      .outcome = p->end.code ? TASK_PART_FAILED : TASK_PART_DONE,
                                      .code = p->end.code,
                                      .size = p->size,
+                                     .usage = p->usage,
                                      .object = p->object};
     part_drop(p);
     tasks_tell(all, &run, &reply);

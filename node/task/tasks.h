@@ -61,6 +61,7 @@ struct task_part {
     int64_t input_s, input_ns;  // time of the input file's last change
     struct sandbox_limits limits;
     struct sandbox_end end;
+    struct task_usage usage;  // its start is set on the loop, the rest on its thread
     struct core_hash object;  // of its result; the part holds it (store/holds.h)
     uint64_t size;
     struct kernel_batch *batch;  // of a kernel, in place of `value`; else NULL

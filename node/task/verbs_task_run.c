@@ -130,6 +130,20 @@ static json_t *older_json(const struct tasks *all, const struct task_spec *spec)
     return names;
 }
 
+// Results get their usage unless that would shut a member of 1.1 out of a task that it could run, also an absent one.
+static bool is_measured(const struct tasks *all, const struct task_draft *d)
+{
+    const struct gossip *g = peer_gossip(all->protocol->peer);
+    if (d->order.builtin || task_spec_is_kernel(&d->spec)) return false;
+    if (task_spec_level(&d->spec) >= LEVEL_1_2) return true;
+    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
+        struct gossip_member m;
+        gossip_member_at(g, i, &m);
+        if (m.state != GOSSIP_LEFT && m.level < LEVEL_1_2) return false;
+    }
+    return true;
+}
+
 static bool is_same_command(const struct task_spec *a, const struct task_spec *b)
 {
     const bool same_parts = a->parts == b->parts && a->replicas == b->replicas && a->first == b->first &&
@@ -139,7 +153,9 @@ static bool is_same_command(const struct task_spec *a, const struct task_spec *b
     const bool same_program =
         a->program.size == b->program.size && memcmp(a->program.data, b->program.data, a->program.size) == 0;
     const bool same_total = a->reduce == b->reduce && a->best == b->best;
-    return same_parts && same_limits && same_program && same_total && task_tail_equal(&a->tail, &b->tail);
+    struct task_tail tail = a->tail;
+    tail.measured = b->tail.measured;  // it depends on the members, not on the command
+    return same_parts && same_limits && same_program && same_total && task_tail_equal(&tail, &b->tail);
 }
 
 static const struct job *same_task(const struct tasks *all, const struct task_spec *spec)
@@ -189,6 +205,7 @@ static void read_done(struct worker_job *job)
         run = same->run;
         task_draft_join(r->all, &r->draft, &run);
     } else if (!err) {
+        r->draft.spec.tail.measured = is_measured(r->all, &r->draft);
         err = task_draft_start(r->all, &r->draft, &run);
     }
     if (err) task_draft_forget(r->all, &r->draft);
@@ -250,6 +267,8 @@ static const char *read_spec(struct session *s, struct task_spec *spec)
     spec->gpu = session_flag(s, "gpu");
     spec->short_from = session_count(s, "short_from", 0);
     spec->targets = session_count(s, "targets", 0);
+    spec->tail.jobs = session_count(s, "jobs", 0);
+    spec->tail.halt = session_count(s, "halt", 0);
     const char *reduce = session_text(s, "reduce");
     if (reduce && !aggregate_op_parse(reduce, &spec->reduce, &spec->best))
         return "--reduce must be sum, mean, min, max, top:K or bottom:K, with K from 1 to 10000";

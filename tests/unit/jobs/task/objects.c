@@ -258,6 +258,31 @@ static void a_report_is_its_workers(void **state)
     }
 }
 
+// A usage takes 16 bytes, also as the first result of a report, where a holder could stand.
+static void a_result_has_its_usage(void **state)
+{
+    const struct task_usage usage = {.began_ms = 1700000000123, .took_ms = 36000000, .memory_kib = 1 << 26};
+    const struct task_part_result results[] = {{.outcome = TASK_PART_DONE, .usage = usage},
+                                               {.part = 1, .outcome = TASK_PART_DONE}};
+    const struct core_key worker = key(3);
+    struct task_part_result first, second;
+    uint8_t bytes[TASK_REPORT_LIMIT];
+    struct writer w = writer_over(bytes, sizeof bytes);
+    assert_int_equal(task_report_write(&w, results, 2, &(struct core_hash){0}, &worker), 2);
+    assert_int_equal(w.size, TASK_REPORT_HEAD + 1 + 16 + 1);
+    struct reader in = reader_over(bytes, w.size);
+    const struct task_report report = task_report_read(&in);
+    struct task_results all = task_results_of(&report);
+    assert_true(reader_finished(&in) && task_results_next(&all, &first) && task_results_next(&all, &second));
+    assert_memory_equal(&first.usage, &usage, sizeof usage);
+    assert_int_equal(second.usage.began_ms, 0);
+
+    memset(bytes + TASK_REPORT_HEAD + 1, 0, 8);  // a usage without a start has another encoding
+    in = reader_over(bytes, w.size);
+    (void)task_report_read(&in);
+    assert_true(in.failed);
+}
+
 // Of parts that come to nothing a report holds as many as it may, in a byte each.
 static void a_report_is_short(void **state)
 {
@@ -312,15 +337,11 @@ static void a_value_is_whole_or_none(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_description_comes_back),
-        cmocka_unit_test(needs_ask_for_a_newer_member),
-        cmocka_unit_test(a_tail_comes_back_and_needs_1_2),
-        cmocka_unit_test(a_tail_has_one_form),
-        cmocka_unit_test(numbers_keep_their_digits),
-        cmocka_unit_test(a_part_can_be_done_by_two),
-        cmocka_unit_test(what_no_task_can_be_is_refused),
-        cmocka_unit_test(a_report_is_its_workers),
-        cmocka_unit_test(a_report_is_short),
+        cmocka_unit_test(a_description_comes_back),        cmocka_unit_test(needs_ask_for_a_newer_member),
+        cmocka_unit_test(a_tail_comes_back_and_needs_1_2), cmocka_unit_test(a_tail_has_one_form),
+        cmocka_unit_test(numbers_keep_their_digits),       cmocka_unit_test(a_part_can_be_done_by_two),
+        cmocka_unit_test(what_no_task_can_be_is_refused),  cmocka_unit_test(a_report_is_its_workers),
+        cmocka_unit_test(a_result_has_its_usage),          cmocka_unit_test(a_report_is_short),
         cmocka_unit_test(a_value_is_whole_or_none),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
