@@ -70,6 +70,7 @@ fn prefix(b: *std.Build, file: []const u8, flags: *std.ArrayList([]const u8)) vo
         while (begin > 0 and (std.ascii.isAlphanumeric(line[begin - 1]) or line[begin - 1] == '_')) begin -= 1;
         const name = line[begin..bracket];
         if (name.len == 0 or begin == 0) continue; // a macro's call
+        if (std.mem.startsWith(u8, name, "mycel_")) continue; // exported for the Python package
         flags.append(b.allocator, b.fmt("-D{s}=libmycel_{s}", .{ name, name })) catch @panic("OOM");
     }
 }

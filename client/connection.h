@@ -76,6 +76,8 @@ struct mycel {
     size_t input_used;
     int files[CONNECTION_FILES_MAX];  // came with frames that aren't complete yet
     uint32_t file_count;
+    struct mycel_collection *collections;  // open ones, and closed ones whose shards the peer may still ask for
+    uint32_t collections_made;
     // ---- mycel_cancel, without the lock ----
     int wake;  // can be read once it was called
     atomic_uint cancels;

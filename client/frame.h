@@ -28,20 +28,30 @@ enum frame_form {
     FRAME_FORM_ITEMS,     // each item is a shard, of any size
     FRAME_FORM_WHOLE,     // one shard, which every holder gets
 };
-// The kinds of steps. PLACE runs nothing: it only brings its inputs to their holders.
-enum frame_kind { FRAME_KIND_PLACE, FRAME_KIND_PYTHON, FRAME_KIND_KERNEL, FRAME_KINDS };
+// The kinds of steps. PLACE only brings its inputs to their holders; GATHER's values are the shards of its one input.
+enum frame_kind { FRAME_KIND_PLACE, FRAME_KIND_PYTHON, FRAME_KIND_KERNEL, FRAME_KIND_GATHER, FRAME_KINDS };
 enum frame_step_flag {
     FRAME_STEP_OR_TASK = 1,  // UNSUPPORTED while a member doesn't know steps, so that the program starts a task instead
+    FRAME_STEP_EACH = 2,     // each shard's value is any bytes, and comes as STEP_VALUE
 };
-enum frame_note { FRAME_NOTE_OUTPUT = 1, FRAME_NOTE_WAITING, FRAME_NOTE_KIND };  // `what` of STEP_NOTE
+enum frame_note { FRAME_NOTE_OUTPUT = 1, FRAME_NOTE_WARNING, FRAME_NOTE_KIND };  // `what` of STEP_NOTE
 
-enum { FRAME_BLOCK_ROWS = 1024, FRAME_CUT_SHARDS = 256, FRAME_SHARDS_MAX = 1 << 16 };
+enum { FRAME_BLOCK_ROWS = 1024, FRAME_PAGE_ROWS = 4096, FRAME_CUT_SHARDS = 256, FRAME_SHARDS_MAX = 1 << 16 };
 
-// The rows in a shard. They depend on nothing but the collection's rows, so that any mesh computes the same bits.
+// The rows in a shard. They depend on nothing but the collection's rows, so that any mesh computes the same bits. Large
+// shards fill whole pages, whatever the size of a row.
 static inline uint64_t frame_shard_rows(uint64_t rows)
 {
-    const uint64_t blocks = rows / FRAME_BLOCK_ROWS + (rows % FRAME_BLOCK_ROWS != 0);
-    return (blocks ? (blocks - 1) / FRAME_CUT_SHARDS + 1 : 1) * FRAME_BLOCK_ROWS;
+    const uint64_t least = rows ? (rows - 1) / FRAME_CUT_SHARDS + 1 : 1;
+    const uint64_t unit = least > FRAME_PAGE_ROWS ? FRAME_PAGE_ROWS : FRAME_BLOCK_ROWS;
+    return (least + unit - 1) / unit * unit;
+}
+
+// The shards of a collection of so many rows or items, which are 1 or more.
+static inline uint64_t frame_shard_count(enum frame_form form, uint64_t count)
+{
+    if (form == FRAME_FORM_ROWS) return (count - 1) / frame_shard_rows(count) + 1;
+    return form == FRAME_FORM_ITEMS ? count : 1;
 }
 
 enum frame_type {

@@ -11,6 +11,7 @@
 #include "client/json_field.h"
 #include "client/memory.h"
 #include "client/process.h"
+#include "client/steps.h"
 
 // Asks for a new command session. Errors are explained.
 static int connect_command(struct mycel *m, struct control_client *c)
@@ -62,6 +63,7 @@ void mycel_close(struct mycel *m)
     if (!m) return;
     process_remove(m);
     memory_disown(m);
+    collections_free(m);
     for (struct topic *t = m->topics, *next; t; t = next) {
         next = t->next;
         free(t);

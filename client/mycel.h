@@ -85,6 +85,21 @@ int mycel_put(struct mycel *m, const char *name, const void *data, size_t bytes,
 // Gets an object by its hash (64 hex digits), NAME or MEMBER/NAME. Free `data` by mycel_free.
 int mycel_get(struct mycel *m, const char *object, void **data, size_t *bytes);
 
+// ---- collections: data that stays in the members' memory, for kernels that run over it many times ----
+
+struct mycel_collection;
+// Cuts `count` rows into shards, and spreads these over the members that lend to tasks. A lost shard is sent again, so
+// keep the rows unchanged until this collection, and all that were made from it, are closed.
+int mycel_shard(struct mycel *m, const void *rows, uint64_t count, size_t row_bytes, struct mycel_collection **out);
+// The same for rows in a file, from `offset` on, which isn't read into memory. You may close `file`.
+int mycel_shard_file(struct mycel *m, int file, uint64_t offset, uint64_t count, size_t row_bytes,
+                     struct mycel_collection **out);
+// Data that every holder gets whole, once. Keep it unchanged, as above.
+int mycel_share(struct mycel *m, const void *data, size_t bytes, struct mycel_collection **out);
+uint64_t mycel_collection_rows(const struct mycel_collection *c);
+int mycel_gather(struct mycel_collection *c, void *rows, size_t bytes);  // fetches all rows; `bytes` is their size
+void mycel_collection_close(struct mycel_collection *c);                 // before mycel_close
+
 // ---- kernels: your HIP kernel on the GPUs and CPUs that members lend (docs/kernels.md) ----
 
 struct mycel_kernel;

@@ -210,8 +210,10 @@ static bool handle(struct app *a, struct slice bytes)
     case FRAME_CANCEL: DRIVERS_EACH(a->parts->drivers, cancelled, row->cancelled(own, a, f.call)); return true;
     default: break;
     }
-    if (file >= 0) return handle_data(a, &f, file);
+    if (file >= 0 && frame_info(f.type)->takes == FRAME_TAKES_DATA) return handle_data(a, &f, file);
+    a->file = file;
     if (!dispatch(a, &f)) app_fail(a, f.call, MYCEL_UNSUPPORTED, "this peer doesn't support the call");
+    if (file >= 0) close(file);
     return true;
 }
 

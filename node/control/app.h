@@ -28,6 +28,7 @@ struct app {
     int32_t pid;
     int files[APP_FILES_MAX];  // came with frames that aren't complete yet
     uint32_t file_count;
+    int file;  // during the handler of a frame that takes a FILE; it is closed afterwards
     struct app_memory *memory;
     uint32_t regions;
 };
