@@ -33,6 +33,7 @@ struct work_parts {
     struct models *models;
     struct peer_model_cache *peer_model_cache;
     struct inference *inference;  // set by node/inference
+    struct tasks *tasks;          // set by node/task
     struct documents *documents;  // set by node/documents
 };
 

@@ -11,13 +11,15 @@ struct launcher {
     const void *inputs[KERNEL_PARAMETERS_MAX];  // by argument, between guard pages
     int answers;
     char why[LAUNCHER_WHY_SIZE];
+    // Makes the buffers for `plan`, in place of the former plan's. False, with `why`.
+    bool (*bind)(struct launcher *l);
     // Runs and answers parts from `part` on, at least one and at most `most`; returns their number. 0: a fault, with
     // `why`.
     uint32_t (*run)(struct launcher *l, uint32_t part, uint32_t most);
     void *engine;
 };
 
-// Each sets `run` and `engine`. False, with `why`.
+// Each loads the bundle's image, and sets `bind`, `run` and `engine`. False, with `why`.
 bool launcher_cpu_open(struct launcher *l);
 bool launcher_gpu_open(struct launcher *l, enum kernel_vendor vendor, const char *pci, bool short_launches);
 

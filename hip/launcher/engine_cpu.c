@@ -5,6 +5,7 @@
 
 struct cpu_engine {
     struct kernel_cpu image;
+    struct kernel_launch launch;  // of `guards`, which need it to close
     struct kernel_guards guards;
 };
 
@@ -21,20 +22,28 @@ static uint32_t run(struct launcher *l, uint32_t part, uint32_t most)
     return 1;
 }
 
+static bool bind(struct launcher *l)
+{
+    struct cpu_engine *e = l->engine;
+    void *inputs[KERNEL_PARAMETERS_MAX];
+    kernel_guards_close(&e->guards);
+    e->launch = l->plan.launch;
+    for (uint32_t i = 0; i < KERNEL_PARAMETERS_MAX; i++) inputs[i] = (void *)(uintptr_t)l->inputs[i];
+    const struct kernel_argument *lacking =
+        kernel_guards_open(&e->guards, &e->launch, inputs, launcher_blocks_most(&l->plan));
+    return !lacking || launcher_fail(l, "lends too little memory for '%s'", lacking->name);
+}
+
 bool launcher_cpu_open(struct launcher *l)
 {
     static struct cpu_engine e;
-    void *inputs[KERNEL_PARAMETERS_MAX];
     const struct kernel_image *image = kernel_bundle_image(&l->bundle, kernel_cpu_targets());
     if (!image) return launcher_fail(l, "got no image for its processor; run the kernel again");
     const enum core_err err = kernel_cpu_open(&e.image, image->code);
     if (err) return launcher_fail(l, "can't load the image for %s: %s", image->target, core_error_text(err));
-    for (uint32_t i = 0; i < KERNEL_PARAMETERS_MAX; i++) inputs[i] = (void *)(uintptr_t)l->inputs[i];
-    const struct kernel_argument *lacking =
-        kernel_guards_open(&e.guards, &l->plan.launch, inputs, launcher_blocks_most(&l->plan));
-    if (lacking) return launcher_fail(l, "lends too little memory for '%s'", lacking->name);
     kernel_guards_catch(&e.guards);
     l->engine = &e;
+    l->bind = bind;
     l->run = run;
     return true;
 }

@@ -211,6 +211,7 @@ static uint64_t round_up(uint64_t size, uint64_t unit)
 static void lay_out(struct launcher *l)
 {
     struct gpu_engine *e = l->engine;
+    e->input_bytes = 0;
     e->stream_bytes = GAP;
     for (uint32_t i = 0; i < l->plan.launch.count; i++) {
         const struct kernel_argument *a = &l->plan.launch.arguments[i];
@@ -234,7 +235,8 @@ static bool fill_memory(struct launcher *l)
     if (!e->neutral || !e->copy) return launcher_fail(l, "lends too little memory for a part's buffers");
     if (CALL(e, alloc, &memory, size)) return fail(l, "has too little memory for the kernel's buffers");
     e->memory = memory;
-    for (uint32_t s = 0; s < e->stream_count; s++) CALL(e, stream_open, &e->streams[s], STREAM_APART);
+    for (uint32_t s = 0; s < e->stream_count; s++)
+        if (!e->streams[s]) CALL(e, stream_open, &e->streams[s], STREAM_APART);
     CALL(e, set, e->memory, 0, size, e->streams[0]);
     CALL(e, set, stream_memory(e, 0), PATTERN, e->stream_count * e->stream_bytes, e->streams[0]);
     for (uint32_t i = 0; i < l->plan.launch.count; i++) {
@@ -248,6 +250,16 @@ static bool fill_memory(struct launcher *l)
     if (CALL(e, stream_wait, e->streams[0])) return fail(l, "can't take the kernel's inputs");
     gpu_stage_close(&stage, &e->driver);
     return true;
+}
+
+static bool bind(struct launcher *l)
+{
+    struct gpu_engine *e = l->engine;
+    if (e->memory) CALL(e, free, e->memory);
+    free(e->neutral);
+    free(e->copy);
+    lay_out(l);
+    return fill_memory(l);
 }
 
 uint64_t launcher_gpu_memory(const struct launcher_plan *plan)
@@ -265,9 +277,9 @@ bool launcher_gpu_open(struct launcher *l, enum kernel_vendor vendor, const char
     static struct gpu_engine e;
     e.window.short_launches = short_launches;
     l->engine = &e;
+    l->bind = bind;
     l->run = run;
     if (driver_open(vendor == KERNEL_AMD, &e.driver, l->why, sizeof l->why))
         return l->why[0] ? false : launcher_fail(l, "isn't found by its driver in the sandbox");
-    lay_out(l);
-    return select_device(l, pci) && load_image(l, vendor) && fill_memory(l);
+    return select_device(l, pci) && load_image(l, vendor);
 }

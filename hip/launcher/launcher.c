@@ -58,47 +58,50 @@ uint32_t launcher_gpus_find(struct launcher_gpu *gpus, uint32_t most, char unusa
     return count;
 }
 
+void launcher_last_line(const char *output, char text[LAUNCHER_WORDS_SIZE])
+{
+    size_t end = strlen(output);
+    while (end && (unsigned char)output[end - 1] <= ' ') end--;
+    const char *newline = memrchr(output, '\n', end), *line = newline ? newline + 1 : output;
+    snprintf(text, LAUNCHER_WORDS_SIZE, "%.*s", (int)(output + end - line), line);
+    text_mend(text);
+}
+
 void launcher_last_words(int fd, char text[LAUNCHER_WORDS_SIZE])
 {
     char tail[4 * LAUNCHER_WORDS_SIZE];
     const off_t size = fd >= 0 ? lseek(fd, 0, SEEK_END) : 0, most = sizeof tail - 1;
-    ssize_t end = size > 0 ? pread(fd, tail, sizeof tail - 1, size > most ? size - most : 0) : 0;
-    while (end > 0 && (unsigned char)tail[end - 1] <= ' ') end--;
+    const ssize_t end = size > 0 ? pread(fd, tail, sizeof tail - 1, size > most ? size - most : 0) : 0;
     tail[end > 0 ? end : 0] = 0;
-    const char *newline = strrchr(tail, '\n');
-    snprintf(text, LAUNCHER_WORDS_SIZE, "%.*s", LAUNCHER_WORDS_SIZE - 1, newline ? newline + 1 : tail);
-    text_mend(text);
+    launcher_last_line(tail, text);
 }
 
 // ---- answers ----
 
-// An error shows at the next order, which doesn't come.
-static void put(const struct launcher *l, const void *bytes, uint64_t size)
+// An error shows at the next call, which doesn't come.
+static void put(const struct launcher *l, const void *bytes, uint64_t size, enum warm_frame_kind kind)
 {
-    (void)!file_write(l->answers, (struct slice){bytes, size});
-}
-
-static void answer(const struct launcher *l, enum launcher_answer kind, uint32_t part, uint64_t took_us, uint64_t size)
-{
-    uint8_t head[LAUNCHER_HEAD_SIZE];
-    struct writer w = writer_over(head, sizeof head);
-    write_u32(&w, kind);
-    write_u32(&w, part);
-    write_u64(&w, took_us);
-    write_u64(&w, size);
-    put(l, head, sizeof head);
+    if (size || kind != WARM_PIECE) (void)!warm_frames_write(l->answers, (struct slice){bytes, size}, kind);
 }
 
 void launcher_answer_alive(const struct launcher *l)
 {
-    answer(l, LAUNCHER_ALIVE, 0, 0, 0);
+    put(l, NULL, 0, WARM_NOTE);
 }
 
 void launcher_answer_part(const struct launcher *l, uint32_t part, uint64_t took_us, void *const *buffers)
 {
-    const uint32_t blocks = launcher_blocks(&l->plan, part);
-    answer(l, LAUNCHER_PART, part, took_us, launcher_part_size(&l->plan, blocks));
-    for (uint32_t i = 0; i < l->plan.launch.count; i++) put(l, buffers[i], launcher_buffer_size(&l->plan, i, blocks));
+    static const uint8_t zeros[8];
+    uint8_t head[LAUNCHER_RECORD_HEAD];
+    struct writer w = writer_over(head, sizeof head);
+    write_u64(&w, took_us);
+    write_u64(&w, launcher_record_most(&l->plan, part) - sizeof head);
+    put(l, head, sizeof head, WARM_PIECE);
+    for (uint32_t i = 0; i < l->plan.launch.count; i++) {
+        const uint64_t size = launcher_buffer_size(&l->plan, i, launcher_blocks(&l->plan, part));
+        put(l, buffers[i], size, WARM_PIECE);
+        put(l, zeros, -size % 8, WARM_PIECE);
+    }
 }
 
 // ---- opening ----
@@ -156,22 +159,25 @@ static bool map_file(struct launcher *l, const char *name, struct slice *file)
     return mapped;
 }
 
+// A launcher's files never change, so each is mapped once.
 static bool open_files(struct launcher *l, const char *plan)
 {
-    struct slice file;
+    static struct slice bundle, files[KERNEL_PARAMETERS_MAX];
     if (!launcher_plan_read(&l->plan, plan)) return launcher_fail(l, "got an invalid launch");
-    if (!map_file(l, LAUNCHER_BUNDLE, &file)) return false;
-    if (kernel_bundle_read(&l->bundle, file) || !kernel_launch_fits(&l->plan.launch, &l->bundle.signature))
+    if (!bundle.data && !map_file(l, LAUNCHER_BUNDLE, &bundle)) return false;
+    if (kernel_bundle_read(&l->bundle, bundle) || !kernel_launch_fits(&l->plan.launch, &l->bundle.signature))
         return launcher_fail(l, "got an invalid bundle");
     for (uint32_t i = 0; i < l->plan.launch.count; i++) {
         const struct kernel_argument *a = &l->plan.launch.arguments[i];
+        struct slice *file = &files[i];
         char name[32];
+        l->inputs[i] = NULL;
         if (a->kind != KERNEL_INPUT) continue;
         snprintf(name, sizeof name, LAUNCHER_INPUT, i);
-        if (!map_file(l, name, &file)) return false;
-        if (file.size != a->value && file.size != a->value + kernel_memory_padding(a->value))
+        if (!file->data && !map_file(l, name, file)) return false;
+        if (file->size != a->value && file->size != a->value + kernel_memory_padding(a->value))
             return launcher_fail(l, "got an input '%s' of another size", a->name);
-        l->inputs[i] = file.data + file.size - a->value;
+        l->inputs[i] = file->data + file->size - a->value;
     }
     return true;
 }
@@ -183,42 +189,55 @@ static bool open_device(struct launcher *l, const char *device, const char *pci)
     return launcher_gpu_open(l, vendor, pci, strstr(device, LAUNCHER_SHORT));
 }
 
-// ---- orders ----
+// ---- calls ----
 
-static int serve(struct launcher *l, int orders)
+static bool load_plan(struct launcher *l, const char *plan, const char *device, const char *pci)
 {
-    uint8_t order[LAUNCHER_ORDER_SIZE];
-    answer(l, LAUNCHER_READY, 0, 0, 0);
-    while (read(orders, order, sizeof order) == sizeof order) {
-        struct reader r = reader_over(order, sizeof order);
-        uint32_t part = read_u32(&r), left = read_u32(&r);
-        const uint64_t end_us = launcher_now_us() + LAUNCHER_BATCH_MS * UINT64_C(1000);
-        if (!left || part >= l->plan.parts || left > l->plan.parts - part) return STATUS_BROKEN;
-        do {
-            const uint32_t ran = l->run(l, part, left);
-            if (!ran) {
-                fprintf(stderr, "%s\n", l->why);
-                return STATUS_FAULT;
-            }
-            part += ran;
-            left -= ran;
-        } while (left && launcher_now_us() < end_us);
-        answer(l, LAUNCHER_END, 0, 0, 0);
+    static char loaded[LAUNCHER_PLAN_TEXT];
+    if (l->engine && strcmp(plan, loaded) == 0) return true;
+    snprintf(loaded, sizeof loaded, "%s", plan);
+    return open_files(l, plan) && (l->engine || open_device(l, device, pci)) && l->bind(l);
+}
+
+// Returns 0, or the process's exit status.
+static int run_parts(struct launcher *l, struct slice call, const char *device, const char *pci)
+{
+    struct reader r = reader_over(call.data, call.size);
+    uint32_t part = read_u32(&r), left = read_u32(&r);
+    if (r.failed || r.at == r.size || call.data[call.size - 1]) return STATUS_BROKEN;
+    if (!load_plan(l, (const char *)call.data + r.at, device, pci)) {
+        put(l, l->why, strlen(l->why), WARM_NOTE);
+        return STATUS_BROKEN;
     }
+    if (part >= l->plan.parts || left > l->plan.parts - part) return STATUS_BROKEN;
+    for (const uint64_t end_us = launcher_now_us() + LAUNCHER_BATCH_MS * UINT64_C(1000); left;) {
+        const uint32_t ran = l->run(l, part, left);
+        if (!ran) {
+            fprintf(stderr, "%s\n", l->why);
+            return STATUS_FAULT;
+        }
+        part += ran;
+        left = launcher_now_us() < end_us ? left - ran : 0;
+    }
+    put(l, NULL, 0, WARM_LAST);
     return 0;
 }
 
-int launcher_main(const char *plan, const char *device, const char *pci, const char *orders, const char *answers)
+int launcher_main(const char *device, const char *pci, const char *calls, const char *answers)
 {
     static struct launcher l;
-    const int from = open(orders, O_RDONLY | O_CLOEXEC);
+    static struct writer call;
+    const int from = open(calls, O_RDONLY | O_CLOEXEC);
     l.answers = open(answers, O_WRONLY | O_CLOEXEC);
     if (from < 0 || l.answers < 0) {
         fprintf(stderr, "the launcher can't open its pipes: %s\n", strerror(errno));
         return STATUS_BROKEN;
     }
-    if (open_files(&l, plan) && open_device(&l, device, pci)) return serve(&l, from);
-    answer(&l, LAUNCHER_REFUSED, 0, 0, strlen(l.why));
-    put(&l, l.why, strlen(l.why));
-    return STATUS_BROKEN;
+    int status = 0;
+    for (enum warm_frame_kind kind; !status && !warm_frame_read(from, &call, &kind);) {
+        if (kind != WARM_LAST) continue;
+        status = run_parts(&l, (struct slice){call.data, call.size}, device, pci);
+        call.size = 0;
+    }
+    return status;
 }

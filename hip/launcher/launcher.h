@@ -1,36 +1,29 @@
-// The launcher: a process that runs parts of one kernel on one CPU core or one GPU. It reads orders from one pipe and
-// writes answers to another. The kernel can overwrite all of its memory, so whoever reads the answers trusts none.
+// The launcher: a worker (node/task/workers/warm_worker.h) that runs parts of a kernel on one CPU core or one GPU. The
+// kernel can overwrite all of its memory, so whoever reads its answers trusts none.
 //
-//   peer                       launcher
-//                        <-    READY, or REFUSED and its end: this device can't run the kernel
-//   order                ->
-//                        <-    ALIVE, after each launch on a GPU that ends no part
-//                        <-    PART, for each part in ascending order
-//                        <-    END, after the last part or after LAUNCHER_BATCH_MS; then the next order may come
+//   call     u32 first part | u32 count | the plan's text, with its zero byte. With a count of 0 it only loads the plan
+//   answer   a record for each part in ascending order, sent when it has run; fewer after LAUNCHER_BATCH_MS
+//   record   u64 microseconds | u64 size | so many bytes: the buffer of each argument that is neither a number nor an
+//            input (hip/user/buffers.h), filled up to a multiple of 8
+//   note     empty: a launch on a GPU has ended, but no part. A text: this device can't run the plan, and it exits
 //
-// A fault ends the process, with its cause on standard error. It is the fault of the first part without an answer.
-//
-//   order    u32 first part | u32 count
-//   answer   u32 kind | u32 part | u64 microseconds | u64 size | so many bytes
-//            PART: the buffer of each argument that is neither a number nor an input (hip/user/buffers.h)
-//            REFUSED: a text
+// A fault ends the process, with its cause on standard error. It is the fault of the first part without a record.
 #ifndef HIP_LAUNCHER_LAUNCHER_H
 #define HIP_LAUNCHER_LAUNCHER_H
 
+#include "core/warm_frames.h"
 #include "hip/user/buffers.h"
 
-enum launcher_answer { LAUNCHER_READY = 1, LAUNCHER_REFUSED, LAUNCHER_ALIVE, LAUNCHER_PART, LAUNCHER_END };
-
 enum {
-    LAUNCHER_ORDER_SIZE = 8,
-    LAUNCHER_HEAD_SIZE = 24,
+    LAUNCHER_RECORD_HEAD = 16,
     LAUNCHER_WHY_SIZE = 120,
     LAUNCHER_WORDS_SIZE = 256,
     LAUNCHER_REFUSAL_SIZE = LAUNCHER_WHY_SIZE + LAUNCHER_WORDS_SIZE + 4,  // for "WHY (WORDS)"
     LAUNCHER_UNUSABLE_SIZE = 288,
     LAUNCHER_BATCH_MS = 4000,
-    LAUNCHER_PART_MAX = 1 << 30,  // bytes of a PART
+    LAUNCHER_PART_MAX = 1 << 30,  // bytes of a part's buffers
     LAUNCHER_PLAN_TEXT = 2 * (4 + KERNEL_LAUNCH_BYTES_MAX) + 1,
+    LAUNCHER_CALL_SIZE = 8 + LAUNCHER_PLAN_TEXT,
 };
 
 // Files of the launcher's working folder: the bundle, and each input by its argument's index.
@@ -53,10 +46,25 @@ uint32_t launcher_first_block(const struct launcher_plan *plan, uint32_t part); 
 uint32_t launcher_blocks(const struct launcher_plan *plan, uint32_t part);
 uint32_t launcher_part_of(const struct launcher_plan *plan, uint32_t block);
 uint32_t launcher_blocks_most(const struct launcher_plan *plan);
-// Bytes of an argument in a PART of so many blocks; 0 for numbers and inputs.
+// Bytes of an argument in a part of so many blocks; 0 for numbers and inputs.
 uint64_t launcher_buffer_size(const struct launcher_plan *plan, uint32_t argument, uint32_t blocks);
 uint64_t launcher_part_size(const struct launcher_plan *plan, uint32_t blocks);  // .. and of all
 bool launcher_has_out(const struct launcher_plan *plan);
+
+// ---- calls.c: pure ----
+
+struct slice launcher_call_write(const struct launcher_plan *plan, uint32_t first, uint32_t count,
+                                 uint8_t bytes[LAUNCHER_CALL_SIZE]);
+uint64_t launcher_record_most(const struct launcher_plan *plan, uint32_t part);  // bytes, with its head
+
+struct launcher_record {
+    uint64_t took_us;
+    void *buffers[KERNEL_PARAMETERS_MAX];  // by argument, within the answer
+};
+// Reads the part's record at `*at` of an untrusted answer, and moves `*at` behind it. TRUNCATED: it hasn't arrived
+// whole; MALFORMED.
+CORE_MUST_USE enum core_err launcher_record_read(const struct launcher_plan *plan, uint32_t part,
+                                                 const struct writer *answer, size_t *at, struct launcher_record *out);
 
 // ---- engine_gpu.c ----
 
@@ -80,11 +88,12 @@ uint32_t launcher_gpus_find(struct launcher_gpu *gpus, uint32_t most, char unusa
 uint32_t launcher_gpu_target(const char *name, const char *image);
 // Reads the last line of a launcher's error output, which may be its driver's. `fd` may be -1.
 void launcher_last_words(int fd, char text[LAUNCHER_WORDS_SIZE]);
+void launcher_last_line(const char *output, char text[LAUNCHER_WORDS_SIZE]);  // the same for output in memory
 
 // Appended to a GPU's `device`, it keeps launches so short that a screen stays smooth.
 #define LAUNCHER_SHORT "-short"
-// The process: runs until the pipe of orders closes, and returns its exit status. `device`: "cpu", "nvidia" or "amd";
+// The process: runs until the pipe of calls closes, and returns its exit status. `device`: "cpu", "nvidia" or "amd";
 // `pci`: a GPU's address.
-int launcher_main(const char *plan, const char *device, const char *pci, const char *orders, const char *answers);
+int launcher_main(const char *device, const char *pci, const char *calls, const char *answers);
 
 #endif

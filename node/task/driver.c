@@ -107,6 +107,7 @@ static void open_tasks(void *own, struct work_parts *p)
                                           .runs = p->runs,
                                           .peer_model_cache = p->peer_model_cache,
                                           .http = p->http};
+    p->tasks = own;
 }
 
 // ---- reports ----

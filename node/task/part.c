@@ -103,7 +103,7 @@ static const char *part_name(const struct task_part *p, char out[INPUT_NAME_MAX 
     return task_part_name(&p->task->inputs, p->first, p->digits, p->input_number, out);
 }
 
-enum core_err part_run_program(struct task_part *p, int asker)
+static enum core_err run_program(struct task_part *p)
 {
     char name[INPUT_NAME_MAX + 1];
     struct words *w = calloc(1, sizeof *w);
@@ -112,10 +112,9 @@ enum core_err part_run_program(struct task_part *p, int asker)
                                         .folder = p->folder,
                                         .words = (const char *const *)w->list,
                                         .whole_paths = p->kind->whole_paths && p->kind->whole_paths(p->program),
-                                        .affinity = p->batch ? NULL : &p->affinity,
+                                        .affinity = &p->affinity,
                                         .limits = p->limits,
-                                        .cancelled = &p->job.cancelled,
-                                        .asker = asker};
+                                        .cancelled = &p->job.cancelled};
     const bool named = find_words(w, p->program, part_name(p, name));
     enum core_err err = named ? program_run(&order, &p->end) : CORE_ERR_NO_MEMORY;
     for (size_t i = 0; i < w->count; i++) free(w->list[i]);
@@ -127,13 +126,13 @@ static void part_run(struct worker_job *job, struct worker *w)
 {
     (void)w;
     struct task_part *p = (struct task_part *)job;
-    const uint64_t began_ms = node_clock_ms();
-    job->err = p->session ? p->kind->make(p->session, p) : p->batch ? CORE_ERR_NO_MEMORY : part_run_program(p, 0);
+    const uint64_t began_ms = p->worker ? p->began_ms : node_clock_ms();
+    if (!job->err) job->err = p->worker ? p->kind->make(p) : p->batch ? CORE_ERR_NO_MEMORY : run_program(p);
     if (job->err || p->end.how == SANDBOX_CANCELLED) return;
     p->usage.took_ms = (uint32_t)MIN(node_clock_ms() - began_ms, UINT32_MAX);
     p->usage.memory_kib = (uint32_t)MIN(p->end.memory_bytes / 1024, UINT32_MAX);
     explain(p);
-    if (p->task->warm || (p->batch && !p->end.code)) return;
+    if (p->batch && !p->end.code) return;
     job->err = part_store(p);
     if (job->err) p->end.why[0] = 0;  // the program was sandboxed, with or without control groups
 }
@@ -157,7 +156,7 @@ void part_drop(struct task_part *p)
     // The part after those that ran may have failed when its object was put.
     for (uint32_t i = 0; p->batch && i <= p->batch->ran && i < p->batch->count; i++)
         keeper_release(p->task->all->keeper, &p->batch->parts[i].out);
-    tasks_clear(p->task->all, p->folder);
+    if (!p->task->warm) tasks_clear(p->task->all, p->folder);
     part_free(p);
 }
 
@@ -165,6 +164,7 @@ void part_cancel(struct task_part *p)
 {
     atomic_store(&p->job.cancelled, true);
     if (p->on_device) atomic_store(&p->on_device->cancelled, true);
+    if (p->worker && p->worker->user) warm_channel_end(p->worker, WARM_CLOSED, 0, "");
 }
 
 void part_give_back(struct task_part *p)
@@ -180,7 +180,7 @@ void part_lose(struct task_part *p, const char *why)
     const struct core_hash run = p->task->run;
     snprintf(reply.why, sizeof reply.why, "%s", why);
     event_emit(&all->rt->events, "task.lost", EV_HASH("task", &run), EV_U64("part", p->number), EV_TEXT("why", why));
-    if (p->task->warm) warm_part_ended(p, why);
+    if (p->task->warm) warm_turn_lost(p, why);
     part_drop(p);
     tasks_tell(all, &run, &reply);
 }
@@ -245,7 +245,7 @@ static void run(struct task_part *p)
 {
     struct tasks *all = p->task->all;
     part_room_take(p);
-    if (!tasks_thread(all, p->slot)) {
+    if (!p->task->warm && !tasks_thread(all, p->slot)) {
         part_room_free(p);
         part_lose(p, "can't start a thread for it");
         return;
@@ -254,9 +254,24 @@ static void run(struct task_part *p)
     p->stage = PART_RUNNING;
     p->usage.began_ms = node_wall_ms();
     p->began_ms = all->rt->now_ms;
-    p->session = p->kind->take ? p->kind->take(p) : NULL;
     p->job = (struct worker_job){.name = "task", .priority = JOB_NORMAL, .run = part_run, .done = part_done};
-    worker_submit(&all->threads[p->slot], &p->job);
+    if (p->kind->begin)
+        p->kind->begin(p);
+    else
+        part_finish(p);
+}
+
+void part_finish(struct task_part *p)
+{
+    if (p->worker) p->worker->user = NULL;
+    worker_submit(&p->task->all->threads[p->slot], &p->job);
+}
+
+void part_leave_slot(struct task_part *p)
+{
+    struct tasks *all = p->task->all;
+    part_room_free(p);
+    slot_scheduler_end(&all->turns, task_is_own(p->task), places(all), all->rt->now_ms - p->began_ms, all->rt->now_ms);
 }
 
 // The next part may need more room than there is: then no other part overtakes it, so that it doesn't wait forever.
@@ -306,20 +321,14 @@ static void part_done(struct worker_job *job)
     struct task_part *p = (struct task_part *)job;
     struct tasks *all = p->task->all;
     char why[TASK_WHY_SIZE];
-    part_room_free(p);
-    slot_scheduler_end(&all->turns, task_is_own(p->task), places(all), all->rt->now_ms - p->began_ms, all->rt->now_ms);
-    if (p->task->warm) {
-        if (job->err == CORE_ERR_REFUSED) trial_failed(all, p->end.why);
-        warm_part_ended(p, NULL);
-        part_drop(p);
-        parts_start(all);
-        return;
-    }
-    if (p->session) p->kind->let(p->session);
+    const bool had_worker = p->worker;
+    if (had_worker) p->worker->part = NULL;
+    p->worker = NULL;
+    part_leave_slot(p);
     parts_start(all);
     const bool cancelled = job->err == CORE_ERR_INTERRUPTED || p->end.how == SANDBOX_CANCELLED;
-    // The part may have seen its session end before it saw its own cancellation: that is no failure of its program.
-    const bool cut_short = cancelled || (p->session && (job->err || p->end.code || p->batch));
+    // The part may have seen its worker end before it saw its own cancellation: that is no failure of its program.
+    const bool cut_short = cancelled || (had_worker && (job->err || p->end.code || p->batch));
     if (cut_short && p->given_back && !all->stopping) {
         part_lose(p, "rests");
         return;
@@ -402,7 +411,7 @@ void part_go_on(struct task_part *p)
     const struct task_inputs *inputs = &p->task->inputs;
     if (p->stage != PART_WAITING) return;
     if (p->input_number < inputs->part_count && !p->batch) p->input = inputs->parts[p->input_number];
-    if (!make_folders(p)) {
+    if (!p->task->warm && !make_folders(p)) {
         part_lose(p, "can't make a folder for it");
         return;
     }
@@ -453,6 +462,7 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
         .first = spec->first,
         .digits = spec->digits,
         .need = {spec->cpus, spec->memory_bytes, batch ? batch->device != DEVICE_CPU : spec->gpu},
+        .device = batch ? batch->device : 0,
         .batch = batch,
         .value = {.op = spec->reduce, .best = spec->best, .part = work->part % task_spec_distinct(spec)},
         .seconds = spec->seconds};

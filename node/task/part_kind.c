@@ -1,15 +1,11 @@
 // Kinds of a task's parts that run in the sandbox: a program that starts for each part, a film's frame, or a kernel's
-// batch. A kind may keep a session, a process that makes one part after the other; a part without one runs its own
-// program.
-//
-//   take --> make (the part's thread) --> let          second, end: for sessions that no part holds
+// batch. The latter two are calls of a worker (workers/warm_worker.h).
 #include <stdio.h>
 #include <string.h>
 
 #include "node/home/self.h"
-#include "node/task/film/blender_session.h"
+#include "node/task/film/blender_frame.h"
 #include "node/task/kernel/kernel_batch.h"
-#include "node/task/kernel/kernel_session.h"
 #include "node/task/tasks.h"
 
 static bool lends_programs(const struct node_options *o)
@@ -57,45 +53,15 @@ static const struct part_kind part_kinds[] = {
      .is_for = is_film,
      .lacks = film_lacks,
      .whole_paths = film_has_whole_paths,
-     .take = blender_session_take,
-     .make = blender_session_make,
-     .let = blender_session_let,
-     .second = blender_session_second,
-     .end = blender_session_end},
-    {.is_lent = lends_programs,
-     .is_for = is_kernel,
-     .take = kernel_session_take,
-     .make = kernel_batch_run,
-     .let = kernel_session_let,
-     .second = kernel_session_second,
-     .stop = kernel_session_stop,
-     .end = kernel_session_end},
+     .begin = blender_frame_begin,
+     .make = blender_frame_make},
+    {.is_lent = lends_programs, .is_for = is_kernel, .begin = kernel_batch_begin, .make = kernel_batch_make},
     {.is_lent = lends_programs},
 };
-enum { PART_KINDS = sizeof part_kinds / sizeof *part_kinds };
 
 const struct part_kind *part_kind_of(struct slice program)
 {
     const struct part_kind *kind = part_kinds;
     while (kind->is_for && !kind->is_for(program)) kind++;
     return kind;
-}
-
-void part_kinds_second(struct tasks *all)
-{
-    for (size_t i = 0; i < PART_KINDS; i++)
-        if (part_kinds[i].second) part_kinds[i].second(all);
-}
-
-void part_kinds_stop(struct tasks *all)
-{
-    for (size_t i = 0; i < PART_KINDS; i++)
-        if (part_kinds[i].stop) part_kinds[i].stop(all);
-}
-
-bool part_kinds_end(struct tasks *all, const struct task *t)
-{
-    bool any = false;
-    for (size_t i = 0; i < PART_KINDS; i++) any |= part_kinds[i].end && part_kinds[i].end(all, t);
-    return any;
 }

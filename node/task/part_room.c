@@ -5,7 +5,6 @@
 #include "core/check.h"
 #include "node/compute/devices.h"
 #include "node/home/self.h"
-#include "node/task/kernel/kernel_batch.h"
 #include "node/task/tasks.h"
 
 enum { PROCESSES = 512 };
@@ -82,12 +81,12 @@ static bool is_held(const struct tasks *all, uint32_t device)
     return false;
 }
 
-// The GPU that has least to do, of those that no part holds; 0: there is none. A kernel's batch has its own.
+// The GPU that has least to do, of those that no part holds; 0: there is none. A worker stays on its own.
 static uint32_t free_gpu(const struct task_part *p)
 {
     const struct tasks *all = p->task->all;
     uint32_t best = 0;
-    if (p->batch) return is_held(all, p->batch->device) ? 0 : p->batch->device;
+    if (p->device) return is_held(all, p->device) ? 0 : p->device;
     for (uint32_t i = 1; i < all->devices->count; i++)
         if (!is_held(all, i) && (!best || all->devices->device[i].busy < all->devices->device[best].busy)) best = i;
     return best;

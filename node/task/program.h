@@ -4,6 +4,8 @@
 
 #include "sandbox/sandbox.h"
 
+struct task;
+
 struct program_order {
     const struct task *task;
     const char *folder;                       // as sandbox_order's

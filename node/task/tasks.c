@@ -213,9 +213,8 @@ void tasks_stop(struct tasks *all)
 {
     all->stopping = true;
     warm_stop(all);
-    for (uint32_t i = 0; i <= TASKS_FILM_THREAD; i++)
+    for (uint32_t i = 0; i < TASK_SLOTS_MAX; i++)
         if (all->threads[i].started) worker_stop(&all->threads[i]);
-    part_kinds_stop(all);
     if (all->files.started) worker_stop(&all->files);
 }
 
@@ -452,7 +451,7 @@ static void end_tasks(struct tasks *all)
 {
     for (struct task **link = &all->first; *link;) {
         struct task *t = *link;
-        if (t->warm ? t->parts != NULL : !is_over(all, &t->run)) {
+        if (t->warm ? warm_workers_serve(t) : !is_over(all, &t->run)) {
             task_say_lent(t);
             link = &t->next;
             continue;
@@ -462,7 +461,8 @@ static void end_tasks(struct tasks *all)
             next = p->next;
             if (p->stage != PART_FETCHING && p->stage != PART_RUNNING) part_drop(p);
         }
-        if (part_kinds_end(all, t) || t->parts || t->state == TASK_FETCHING) {
+        if (!t->kernel) warm_workers_end(t);  // a launcher serves the member's next task with the same files
+        if (warm_workers_serve(t) || t->parts || t->state == TASK_FETCHING) {
             link = &t->next;
             continue;
         }
@@ -546,7 +546,6 @@ void tasks_second(struct tasks *all)
     trial_second(all);
     if (all->rt->now_ms < all->second_ms) return;
     all->second_ms = all->rt->now_ms + LOOKED_AT_MS;
-    part_kinds_second(all);
     end_tasks(all);
     if (parts_compete(all)) slot_scheduler_count(&all->turns, all->runs, &all->files);
     let_go(all);

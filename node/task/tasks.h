@@ -26,7 +26,7 @@
 #include "sandbox/sandbox.h"
 #include "sched/parts.h"
 
-enum { TASKS_PATH = HOME_PATH_SIZE + 512, TASKS_DIGITS = 8, TASKS_FILM_THREAD = TASK_SLOTS_MAX };
+enum { TASKS_PATH = HOME_PATH_SIZE + 512, TASKS_DIGITS = 8 };
 
 // The beginning of a worker's reason after a failed fetch. The task's maker looks for it (lost_inputs.h).
 #define TASK_CANT_FETCH "can't fetch "
@@ -41,6 +41,7 @@ struct task_part {
     uint64_t slots;                    // bitmap of the slots that it holds while it runs (part_room.c) ..
     uint32_t slot;                     // .. of which the first is its thread
     uint32_t gpu;                      // the device that it holds; 0: none
+    uint32_t device;                   // the GPU that it must get; 0: any
     bool pinned;                       // it has its processors for itself
     struct sandbox_affinity affinity;  // its processors, and perhaps a GPU
     uint32_t input_number;             // with replicas, two parts have the same
@@ -51,7 +52,7 @@ struct task_part {
     bool given_back;  // cancelled because this peer rests: the task is told
     bool links;       // symbolic links in its output become files
     const struct part_kind *kind;
-    void *session;  // of its kind, which makes it; NULL: its own program does
+    struct warm_channel *worker;  // that has its turn (warm_worker.h); NULL: it runs its own program
     enum { PART_WAITING, PART_FETCHING, PART_QUEUED, PART_RUNNING, PART_KEEPING } stage;
     uint64_t queued_ms;  // since when it has waited for a thread
     uint64_t began_ms;   // .. and when it got one
@@ -114,11 +115,9 @@ struct tasks {
     struct idle idle;                // for --when idle
     bool looking;                    // a thread is checking whether the machine is idle
     struct blender blender;
-    struct worker threads[TASK_SLOTS_MAX + 1];  // .. and one for a film
-    struct worker files;                        // fetches and deletes files
+    struct worker threads[TASK_SLOTS_MAX];
+    struct worker files;  // fetches and deletes files
     struct task *first;
-    struct blender_session *films;  // their Blender processes; at most one isn't LEFT
-    struct kernel_session *launchers;
     struct run_scoring *scorings;   // run_scores.h
     struct input_search *searches;  // lost_inputs.h
     struct following *callers;      // sessions of task_run that follow their tasks (task_follow.c)
@@ -222,27 +221,20 @@ struct part_kind {
     void (*lacks)(const struct tasks *all, struct slice program, char why[TASK_WHY_SIZE]);
     // Does the program see the sent files at their original paths (render_places.h)? Any thread.
     bool (*whole_paths)(struct slice program);
-    // ---- sessions; all NULL, or none, but for warm workers, whose channels end them ----
-    void *(*take)(struct task_part *p);  // NULL: no session is possible now
-    enum core_err (*make)(void *session, struct task_part *p);
-    void (*let)(void *session);
-    void (*second)(struct tasks *all);
-    void (*stop)(struct tasks *all);  // ends its sessions' threads
-    bool (*end)(struct tasks *all, const struct task *t);
+    // The part has its slots: calls a worker, and after that part_finish. NULL: the part runs its own program.
+    void (*begin)(struct task_part *p);
+    enum core_err (*make)(struct task_part *p);  // on the part's thread: makes the result of the worker's answer
 };
 
 const struct part_kind *part_kind_of(struct slice program);
-void part_kinds_second(struct tasks *all);
-void part_kinds_stop(struct tasks *all);
-// Ends the task's sessions. True: there is still a session that may read its files.
-bool part_kinds_end(struct tasks *all, const struct task *t);
 
 // ---- part.c ----
 void part_begin(struct task *t, const struct task_work *work, const struct task_spec *spec);
 // A part that is WAITING; NULL: no memory.
 struct task_part *part_add(struct task *t, const struct task_work *work, const struct task_spec *spec);
-// On its thread: runs its program to its end. `asker`: as sandbox_order's.
-CORE_MUST_USE enum core_err part_run_program(struct task_part *p, int asker);
+// Its worker has answered, or has ended, and gives no more callbacks: the part's thread does the rest.
+void part_finish(struct task_part *p);
+void part_leave_slot(struct task_part *p);
 struct task_part *parts_next(const struct tasks *all);  // the one that gets the next slot; NULL: none waits
 // Counts a running part as ended and begun again. True: it would get its slot before the waiting `rival`.
 bool part_keeps_turn(struct task_part *p, const struct task_part *rival);

@@ -16,7 +16,7 @@ static void give_back(struct task *t)
         if (queued) part_lose(p, "rests");
         p = queued ? t->parts : p->next;  // the task's answer may have changed the list
     }
-    (void)part_kinds_end(t->all, t);
+    warm_workers_end(t);
 }
 
 bool task_is_allowed(const struct tasks *all, const struct task_spec *spec)
@@ -40,7 +40,7 @@ void tasks_review(struct tasks *all, bool gpus_withdrawn)
 {
     for (struct task *t = all->first; t; t = t->next) {
         if (t->warm) continue;
-        // The owner's own parts may finish, but a session that gets no further ones only holds memory.
+        // The owner's own parts may finish, but a worker that gets no further ones only holds memory.
         const bool is_done_here = !t->parts && !all->self->options->lend_percent;
         if (task_is_withdrawn(t) || is_done_here || (gpus_withdrawn && !t->builtin)) give_back(t);
     }

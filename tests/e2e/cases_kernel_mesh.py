@@ -136,7 +136,8 @@ def a_launchers_answers_are_checked(world: World) -> None:
         task.kill()
     gpu_lender(world, first, "red", "HIP", "--lend-gpu", MYCEL_FAKE_FORGE="/tmp/answers")
     source = world.file("forger.hip", "__global__ void forger(int64_t *sum, uint64_t kind, uint64_t size) {}")
-    for kind, size in ((4, 2**62), (4 | 1 << 32, 8), (2, 8), (5, 0), (77, 0)):  # too large, another part, a late refusal, an early end, unknown
+    # 24 bytes that begin with a frame's head: a record's beginning, an early end, a late refusal, too large a frame, an unknown kind
+    for kind, size in ((19, 2**62), (19 | 1 << 32, 8), (19 | 2 << 32, 8), (1 << 20, 0), (77 << 32, 0)):
         told = failure(first, ["kernel", "run", source, "--over", "1", "--on", "gpu", "sum=sum:1", f"kind={kind}", f"size={size}"], 1)
         expect("answer is invalid" in told["message"], f"{kind}: {told}")
     expect("problem.sandbox" not in lender.log(), lender.log())

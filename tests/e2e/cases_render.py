@@ -29,7 +29,7 @@ scene, last = words[3], words[words.index("--") + 1:]
 with open(scene, "rb") as file:
     text = file.read()
 wood = os.path.join(os.path.dirname(os.path.dirname(scene)), "tex/wood")
-if "/tmp/numbers" not in "".join(words):
+if "/tmp/calls" not in "".join(words):
     needs = [b"R12.5", b"F" + wood.encode()]
     needs += [b"A" + wood.encode()] if b"whole" in text else []
     needs += [b"F/etc/hostname", b"A/etc/hostname"] if b"system" in text else []
@@ -41,15 +41,15 @@ assert name.endswith("######") and words[words.index("-F") + 1] == "PNG"
 with open(wood, "rb") as file:
     text += file.read()
 text += b"on a card\\n" * ("there is no GPU for CUDA" in "".join(words))
-with open("/tmp/numbers") as numbers, open("/tmp/made", "w") as made:
-    for number in numbers:
+with open("/tmp/calls", "rb") as calls, open("/tmp/answers", "wb", 0) as answers:
+    while head := calls.read(5):
+        number = calls.read(head[0]).decode() + "\\n"
         if int(number) == 99:
             sys.exit("Error: Cannot render, no camera")
         time.sleep(.1)
         with open(name[:-6] + number.strip().zfill(6) + ".png", "wb") as out:
             out.write(b"no picture" if int(number) == 97 else tiny_png(text + number.encode()))
-        made.write(number)
-        made.flush()
+        answers.write(bytes([0, 0, 0, 0, 1]))
 """
 FFMPEG = r"""#!/bin/sh
 # file:OUT/frame-%06d.png, from -start_number on, -frames:v of them

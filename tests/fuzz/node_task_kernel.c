@@ -1,15 +1,12 @@
 // A kernel's task from a member that lies: its program and plan, the answers of a launcher whose kernel has overwritten
 // its memory, and the total that comes back. No image is run.
 #include <stdlib.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 #include "core/check.h"
 #include "fuzz/input.h"
 #include "hip/user/results.h"
 #include "node/task/kernel/kernel_batch.h"
 #include "node/task/kernel/kernel_report.h"
-#include "node/task/kernel/kernel_session.h"
 #include "node/task/kernel/kernel_slots.h"
 
 enum { PART_MOST = 1 << 15 };  // bytes; larger plans are only read
@@ -90,39 +87,23 @@ static bool read_total(struct reader *in, const struct launcher_plan *plan, stru
     return read;
 }
 
-static void write_answer(struct writer *w, enum launcher_answer kind, uint64_t size)
-{
-    write_u32(w, kind);
-    write_u32(w, 0);
-    write_u64(w, 1000);
-    write_u64(w, size);
-    for (uint64_t i = 0; i < size; i++) write_u8(w, 0);
-}
-
-// Of a launcher that has ended since. Returns the number of parts that were taken.
+// Returns the number of parts that were taken.
 static uint32_t read_answers(struct reader *in, const struct kernel_task *k)
 {
     static struct task_kernel kernel;
     static struct task task = {.kernel = &kernel};
-    static struct kernel_session session;
-    struct task_part part = {.task = &task, .seconds = 60, .folder = "/dev/null"};
+    struct task_part part = {.task = &task, .seconds = 60};
     struct writer w = writer_over(room, sizeof room);
     kernel.order = *k;
-    write_answer(&w, LAUNCHER_READY, 0);
-    write_answer(&w, LAUNCHER_ALIVE, 0);
-    write_answer(&w, LAUNCHER_PART, launcher_part_size(&k->plan, launcher_blocks(&k->plan, 0)));
-    write_answer(&w, LAUNCHER_END, 0);
+    write_u64(&w, 1000);
+    write_u64(&w, launcher_record_most(&k->plan, 0) - LAUNCHER_RECORD_HEAD);
+    while (w.size < launcher_record_most(&k->plan, 0) && !w.overflowed) write_u8(&w, 0);
     const size_t size = input_spoil(in, room, w.size, sizeof room);
-    session = (struct kernel_session){.task = &task, .folder = "/dev/null", .ended = true};
-    session.orders = memfd_create("orders", MFD_CLOEXEC);
-    session.answers = memfd_create("answers", MFD_CLOEXEC);
     part.batch = calloc(1, sizeof *part.batch + sizeof *part.batch->parts);
-    part.batch->count = 1;
-    if (pwrite(session.answers, room, size, 0) != (ssize_t)size || kernel_batch_run(&session, &part)) abort();
-    const uint32_t ran = part.batch->ran;
+    part.batch->recorded = 1;
+    if (!warm_bytes_add(&part.batch->answer, (struct slice){room, size})) abort();
+    const uint32_t ran = kernel_batch_make(&part) ? 0 : part.batch->ran;
     kernel_batch_close(part.batch);
-    close(session.orders);
-    close(session.answers);
     return ran;
 }
 

@@ -41,7 +41,7 @@ static const struct flag kernel_check_flags[] = {
      "Runs the first 8 blocks on this machine's devices, and with threads in reverse order. Exit status 6: the " \
      "results differ.", \
      command_kernel_check}, \
-    {"kernel", "launcher", "PLAN DEVICE PCI ORDERS ANSWERS", 5, 5, false, NULL, 0, "run a kernel's parts for a peer", \
+    {"kernel", "launcher", "DEVICE PCI CALLS ANSWERS", 4, 4, false, NULL, 0, "run a kernel's parts for a peer", \
      args_internal, command_kernel_launcher}
 // clang-format on
 

@@ -2,7 +2,7 @@
 // a launcher (hip/launcher/launcher.h) as on the mesh, in a child process, since a kernel may crash and a driver
 // doesn't work in the fork of a process that has used it. An idle launcher gets the next neighbouring parts:
 //
-//   LOADING --READY--> BUSY --END--> BUSY .. --END, and no part is left--> DONE
+//   LOADING --answer--> BUSY --answer--> BUSY .. --answer, and no part is left--> DONE
 //
 // Any other end fails the run. The bundle and the inputs lie in a temporary folder until all launchers have mapped
 // them.
@@ -35,6 +35,7 @@ struct child {
     int orders, answers, errors;  // two pipes, and a file with its error output
     uint32_t next, end;           // the parts that it hasn't answered; it may leave some for the next order
     uint32_t order_size;
+    struct writer answer;   // its bytes behind the last whole record
     double ordered, heard;  // times of its last order, and of the last part
     uint64_t blocks, took_us;
 };
@@ -49,7 +50,6 @@ struct launchers {
     uint32_t ordered;  // parts
     uint64_t blocks;   // that are answered
     struct aggregate totals;
-    void *buffers[KERNEL_PARAMETERS_MAX];  // for a part's totals
 };
 
 static int fail(const struct launchers *all, enum core_err err, const char *what)
@@ -99,16 +99,15 @@ static void remove_files(struct launchers *all)
 __attribute__((noreturn)) static void exec_launcher(const struct launchers *all, const struct child *c, int orders,
                                                     int answers, pid_t parent)
 {
-    char plan[LAUNCHER_PLAN_TEXT], path[32];
+    char path[32];
     const char *device = !c->gpu ? "cpu" : c->gpu->name[0] == 'a' ? "amd" LAUNCHER_SHORT : "nvidia" LAUNCHER_SHORT;
-    launcher_plan_write(&all->how->plan, plan);
     snprintf(path, sizeof path, "/proc/self/fd/%d", answers);
     const bool ready = !prctl(PR_SET_PDEATHSIG, SIGKILL) && getppid() == parent && !fcntl(answers, F_SETFD, 0) &&
                        dup2(orders, STDIN_FILENO) >= 0 && dup2(c->errors, STDOUT_FILENO) >= 0 &&
                        dup2(c->errors, STDERR_FILENO) >= 0 && !setpgid(0, 0) && !chdir(all->folder);
     if (ready)
-        execl("/proc/self/exe", "mycel", "kernel", "launcher", plan, device, c->gpu ? c->gpu->pci : "none",
-              "/proc/self/fd/0", path, NULL);
+        execl("/proc/self/exe", "mycel", "kernel", "launcher", device, c->gpu ? c->gpu->pci : "none", "/proc/self/fd/0",
+              path, NULL);
     _exit(1);
 }
 
@@ -131,14 +130,12 @@ static enum core_err start_child(const struct launchers *all, struct child *c)
 
 // ---- one launcher ----
 
-static bool receive(const struct child *c, void *to, uint64_t size)
+// An error shows when its answers end.
+static void call_child(const struct launchers *all, const struct child *c)
 {
-    for (uint64_t got = 0; got < size;) {
-        const ssize_t n = read(c->answers, (uint8_t *)to + got, size - got);
-        if (n == 0 || (n < 0 && errno != EINTR)) return false;
-        if (n > 0) got += (uint64_t)n;
-    }
-    return true;
+    uint8_t call[LAUNCHER_CALL_SIZE];
+    (void)!warm_frames_write(c->orders, launcher_call_write(&all->how->plan, c->next, c->end - c->next, call),
+                             WARM_LAST);
 }
 
 // Returns its status, as waitpid gives it.
@@ -186,26 +183,21 @@ static void give_order(struct launchers *all, struct child *c)
     c->state = c->next < c->end ? CHILD_BUSY : CHILD_DONE;
     c->ordered = c->heard = now;
     all->done += c->state == CHILD_DONE;
-    uint8_t order[LAUNCHER_ORDER_SIZE];
-    struct writer w = writer_over(order, sizeof order);
-    write_u32(&w, c->next);
-    write_u32(&w, c->end - c->next);
-    // An error shows when its answers end.
-    if (c->state == CHILD_BUSY) (void)!file_write(c->orders, (struct slice){order, sizeof order});
+    if (c->state == CHILD_BUSY) call_child(all, c);
 }
 
-static int take_part(struct launchers *all, struct child *c)
+static int take_part(struct launchers *all, struct child *c, const struct launcher_record *record)
 {
     const struct launcher_plan *plan = &all->how->plan;
     const uint32_t blocks = launcher_blocks(plan, c->next);
     struct slice value = {0};
     for (uint32_t i = 0; i < plan->launch.count; i++) {
         const uint64_t before = launcher_buffer_size(plan, i, launcher_first_block(plan, c->next));
-        void *to =
-            plan->launch.arguments[i].kind == KERNEL_OUT ? (uint8_t *)all->run->buffers[i] + before : all->buffers[i];
-        if (!receive(c, to, launcher_buffer_size(plan, i, blocks))) return report_end(all, c, NULL);
+        if (plan->launch.arguments[i].kind == KERNEL_OUT)
+            memcpy((uint8_t *)all->run->buffers[i] + before, record->buffers[i], launcher_buffer_size(plan, i, blocks));
     }
-    enum core_err err = kernel_totals_write(&plan->launch, all->buffers, c->next, 1, &value);
+    c->took_us += record->took_us;
+    enum core_err err = kernel_totals_write(&plan->launch, record->buffers, c->next, 1, &value);
     if (!err) err = aggregate_add(&all->totals, value);
     free((void *)(uintptr_t)value.data);
     c->next++;
@@ -215,27 +207,32 @@ static int take_part(struct launchers *all, struct child *c)
     return err ? fail(all, err, "add up the totals") : 0;
 }
 
-static int take_answer(struct launchers *all, struct child *c)
+// A launcher ends a frame with each record.
+static int take_frame(struct launchers *all, struct child *c)
 {
-    const struct launcher_plan *plan = &all->how->plan;
-    uint8_t head[LAUNCHER_HEAD_SIZE];
-    char refusal[LAUNCHER_WHY_SIZE] = "";
-    if (!receive(c, head, sizeof head)) return report_end(all, c, NULL);
-    struct reader r = reader_over(head, sizeof head);
-    const uint32_t kind = read_u32(&r), part = read_u32(&r);
-    const uint64_t took_us = read_u64(&r), size = read_u64(&r);
-    const bool is_next = part == c->next && part < c->end;
-    if (kind == LAUNCHER_PART && is_next && size == launcher_part_size(plan, launcher_blocks(plan, part))) {
-        c->took_us += took_us;
-        return take_part(all, c);
+    const size_t before = c->answer.size;
+    enum warm_frame_kind kind;
+    if (warm_frame_read(c->answers, &c->answer, &kind)) return report_end(all, c, NULL);
+    if (kind == WARM_NOTE) {
+        char refusal[LAUNCHER_WHY_SIZE];
+        snprintf(refusal, sizeof refusal, "%.*s", (int)(c->answer.size - before),
+                 (const char *)c->answer.data + before);
+        return c->answer.size > before ? report_end(all, c, refusal) : 0;
     }
-    if (kind == LAUNCHER_REFUSED && size < sizeof refusal && receive(c, refusal, size))
-        return report_end(all, c, refusal);
-    const bool asks = kind == (c->state == CHILD_LOADING ? LAUNCHER_READY : LAUNCHER_END);
-    if (size || (!asks && kind != LAUNCHER_ALIVE)) return report_end(all, c, NULL);
-    if (asks && c->state == CHILD_LOADING && !--all->loading) remove_files(all);
-    if (asks) give_order(all, c);
-    return 0;
+    if (kind == WARM_LAST && !c->answer.size) {
+        if (c->state == CHILD_LOADING && !--all->loading) remove_files(all);
+        give_order(all, c);
+        return 0;
+    }
+    struct launcher_record record;
+    size_t at = 0;
+    const bool is_due = kind == WARM_PIECE && c->next < c->end;
+    const enum core_err err =
+        is_due ? launcher_record_read(&all->how->plan, c->next, &c->answer, &at, &record) : CORE_ERR_MALFORMED;
+    if (err == CORE_ERR_TRUNCATED) return 0;
+    if (err || at < c->answer.size) return report_end(all, c, NULL);
+    c->answer.size = 0;
+    return take_part(all, c, &record);
 }
 
 // ---- all launchers ----
@@ -258,7 +255,7 @@ static int serve_children(struct launchers *all, struct pollfd *waits)
             waits[i] = (struct pollfd){all->children[i].state == CHILD_DONE ? -1 : all->children[i].answers, POLLIN, 0};
         (void)poll(waits, all->count, LOOK_MS);
         for (uint32_t i = 0; i < all->count && !status; i++) {
-            if (waits[i].revents) status = take_answer(all, &all->children[i]);
+            if (waits[i].revents) status = take_frame(all, &all->children[i]);
             if (!status) status = check_time(all, &all->children[i]);
         }
         if (!status && client_interrupted()) status = fail(all, CORE_ERR_INTERRUPTED, "finish the kernel");
@@ -287,12 +284,11 @@ static enum core_err start_all(struct launchers *all)
 {
     const struct kernel_launchers *how = all->how;
     enum core_err err = put_files(all);
-    for (uint32_t i = 0; i < how->plan.launch.count && !err; i++)
-        if (!(all->buffers[i] = malloc(launcher_buffer_size(&how->plan, i, 0) + 1))) err = CORE_ERR_NO_MEMORY;
     for (; all->count < how->gpu_count + how->cores && !err; all->count++, all->loading++) {
         struct child *c = &all->children[all->count];
         *c = (struct child){.gpu = all->count < how->gpu_count ? &how->gpus[all->count] : NULL, .order_size = 1};
         err = start_child(all, c);
+        if (!err) call_child(all, c);
     }
     return err;
 }
@@ -301,13 +297,13 @@ static void close_all(struct launchers *all)
 {
     for (struct child *c = all->children; c < all->children + all->count; c++) {
         (void)end_child(c);
+        free(c->answer.data);
         const int opened[] = {c->orders, c->answers, c->errors};
         for (size_t i = 0; i < sizeof opened / sizeof *opened; i++)
             if (opened[i] >= 0) close(opened[i]);
     }
     remove_files(all);
     aggregate_clear(&all->totals);
-    for (uint32_t i = 0; i < KERNEL_PARAMETERS_MAX; i++) free(all->buffers[i]);
     free(all->children);
 }
 

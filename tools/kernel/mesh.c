@@ -389,5 +389,5 @@ int kernel_run_on_mesh(struct call *call, struct kernel_run *run)
 int command_kernel_launcher(struct call *call)
 {
     const char *const *words = call->args.words;
-    return launcher_main(words[0], words[1], words[2], words[3], words[4]);
+    return launcher_main(words[0], words[1], words[2], words[3]);
 }

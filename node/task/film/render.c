@@ -34,37 +34,43 @@ static size_t add(const char **words, size_t count, const char *const *more)
     return count;
 }
 
-// The last word is a part's number, or "-" if the process renders many parts: then it continues with the next frame
-// after each one.
-static const char script[] =
-    "import bpy, sys\n"
-    "cut, number = sys.argv[-2:]\n"
-    "first, strips = map(int, cut.split('/'))\n"
-    "scene = bpy.context.scene\n"
-    "render = scene.render\n"
-    "def make(number):\n"
-    "    frame, strip = number, 0\n"
-    "    if strips > 1:\n"
-    "        if number >= first:\n"
-    "            frame, strip = first + (number - first) // strips, (number - first) % strips\n"
-    "        rows = render.resolution_y * render.resolution_percentage // 100\n"
-    "        def edge(k):\n"  // rounds to a boundary between two rows
-    "            return (rows * k // strips + .25) / rows if 0 < k < strips else k / strips\n"
-    "        render.use_border = number >= first\n"
-    "        render.border_min_x, render.border_max_x = 0, 1\n"
-    "        render.border_min_y, render.border_max_y = edge(strip), edge(strip + 1)\n"
-    "    scene.frame_start = scene.frame_end = frame\n"
+// `edge` rounds to a boundary between two rows.
+#define MAKE_PART                                                                                \
+    "import bpy, sys\n"                                                                          \
+    "cut, number = sys.argv[-2:]\n"                                                              \
+    "first, strips = map(int, cut.split('/'))\n"                                                 \
+    "scene = bpy.context.scene\n"                                                                \
+    "render = scene.render\n"                                                                    \
+    "def make(number):\n"                                                                        \
+    "    frame, strip = number, 0\n"                                                             \
+    "    if strips > 1:\n"                                                                       \
+    "        if number >= first:\n"                                                              \
+    "            frame, strip = first + (number - first) // strips, (number - first) % strips\n" \
+    "        rows = render.resolution_y * render.resolution_percentage // 100\n"                 \
+    "        def edge(k):\n"                                                                     \
+    "            return (rows * k // strips + .25) / rows if 0 < k < strips else k / strips\n"   \
+    "        render.use_border = number >= first\n"                                              \
+    "        render.border_min_x, render.border_max_x = 0, 1\n"                                  \
+    "        render.border_min_y, render.border_max_y = edge(strip), edge(strip + 1)\n"          \
+    "    scene.frame_start = scene.frame_end = frame\n"                                          \
     "    bpy.ops.render.render(animation=True)\n"
-    "if number != '-':\n"
-    "    make(int(number))\n"
-    "else:\n"
-    "    made = open('/tmp/made', 'w')\n"
-    "    for number in open('/tmp/numbers'):\n"
-    "        make(int(number))\n"
-    "        made.write(number)\n"
-    "        made.flush()\n";
 
-static size_t all_words(const char **words, const struct render_film *f, const char *number)
+// A task's script, whose last word is a part's number. Members compare each byte of it, so its unused `else` stays.
+static const char script[] = MAKE_PART "if number != '-':\n"
+                                       "    make(int(number))\n"
+                                       "else:\n"
+                                       "    made = open('/tmp/made', 'w')\n"
+                                       "    for number in open('/tmp/numbers'):\n"
+                                       "        make(int(number))\n"
+                                       "        made.write(number)\n"
+                                       "        made.flush()\n";
+static const char worker_script[] =
+    MAKE_PART "calls, answers = open('/tmp/calls', 'rb'), open('/tmp/answers', 'wb', 0)\n"
+              "for head in iter(lambda: calls.read(5), b''):\n"
+              "    make(int(calls.read(head[0])))\n"
+              "    answers.write(bytes([0, 0, 0, 0, 1]))\n";
+
+static size_t all_words(const char **words, const struct render_film *f, const char *code, const char *number)
 {
     size_t count =
         add(words, 0,
@@ -72,17 +78,17 @@ static size_t all_words(const char **words, const struct render_film *f, const c
                                   "/task/frame-######", "-F", "PNG", "-x", "1", "--python-exit-code", "1", NULL});
     if (f->device != RENDER_CPU)
         count = add(words, count, (const char *const[]){"--python-expr", on_gpus[f->device], NULL});
-    return add(words, count, (const char *const[]){"--python-expr", script, "--", f->version, f->cut, number, NULL});
+    return add(words, count, (const char *const[]){"--python-expr", code, "--", f->version, f->cut, number, NULL});
 }
 
 size_t render_words(const char *words[RENDER_WORDS + 1], const struct render_film *f)
 {
-    return all_words(words, f, "{}");
+    return all_words(words, f, script, "{}");
 }
 
 void render_many_words(const char *words[RENDER_WORDS + 1], const struct render_film *f)
 {
-    (void)all_words(words, f, "-");
+    (void)all_words(words, f, worker_script, "-");
 }
 
 // ---- frames in strips ----

@@ -48,8 +48,7 @@ struct render_part {
 
 // Writes pointers into the arguments and constants, followed by NULL. Returns their number.
 size_t render_words(const char *words[RENDER_WORDS + 1], const struct render_film *f);
-// The same for a process that renders many parts, one after the other: it reads their numbers from /tmp/numbers, one a
-// line, and returns each through /tmp/made. It ends with an exit status if one fails.
+// The same for a worker that renders many parts (blender_frame.h). It ends with an exit status if one fails.
 void render_many_words(const char *words[RENDER_WORDS + 1], const struct render_film *f);
 void render_cut_write(char out[RENDER_CUT_SIZE], const struct render_cut *cut);
 bool render_cut_read(const char *text, struct render_cut *cut);

@@ -1,27 +1,19 @@
 #include "node/task/kernel/kernel_batch.h"
 
-#include <fcntl.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "core/file.h"
-#include "node/clock.h"
 #include "node/compute/devices.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/store/shared_files.h"
-#include "node/task/kernel/kernel_session.h"
+#include "node/task/kernel/kernel_launcher.h"
 #include "node/task/kernel/kernel_slots.h"
 
-enum {
-    BATCH_BYTES = 64 << 20,  // of all answers
-    LOAD_MS = 120000,        // for READY: a driver compiles PTX first
-    LOOK_MS = 20,
-    CODE_GARBLED = 76,  // EX_PROTOCOL
-};
+enum { BATCH_BYTES = 64 << 20 };  // of an answer
 
 struct kernel_batch *kernel_batch_open(const struct task *t, const struct task_work *work)
 {
@@ -39,66 +31,135 @@ struct kernel_batch *kernel_batch_open(const struct task *t, const struct task_w
 void kernel_batch_close(struct kernel_batch *b)
 {
     for (uint32_t i = 0; b && i < b->ran; i++) free((void *)(uintptr_t)b->parts[i].value.data);
+    if (b) free(b->answer.data);
     free(b);
 }
 
-// ---- on the part's thread: answers ----
+// ---- on the loop: the launcher's calls ----
 
-enum exchange_state {
-    EXCHANGE_GOES_ON,
-    EXCHANGE_DONE,
-    EXCHANGE_REFUSED,
-    EXCHANGE_ENDED,  // the launcher has
-    EXCHANGE_LATE,
-    EXCHANGE_STUCK,  // a GPU's launch
-    EXCHANGE_GARBLED,
-    EXCHANGE_CANCELLED,
-    EXCHANGE_BROKEN,  // by an error of this peer
-};
-
-struct exchange {
-    struct kernel_session *session;
-    struct task_part *part;
-    const struct launcher_plan *plan;
-    enum exchange_state state;
-    enum core_err err;
-    uint64_t end_ms;  // for the next READY or PART
-    uint8_t *room;    // for the largest buffers, each at a multiple of 8
-};
-
-static bool receive(struct exchange *x, uint8_t *to, uint64_t size)
+static const struct launcher_plan *plan_of(const struct task_part *p)
 {
-    const struct kernel_session *s = x->session;
-    uint64_t heard_ms = node_clock_ms();
-    while (size && !x->state) {
-        const bool ended = atomic_load(&s->ended);  // before reading: all that it wrote is in the pipe then
-        const ssize_t n = read(s->answers, to, size);
-        const uint64_t now_ms = node_clock_ms();
-        if (n > 0) to += n, size -= (uint64_t)n, heard_ms = now_ms;
-        if (atomic_load(&x->part->job.cancelled))
-            x->state = EXCHANGE_CANCELLED;
-        else if (n <= 0 && ended)
-            x->state = EXCHANGE_ENDED;
-        else if (now_ms >= x->end_ms)
-            x->state = EXCHANGE_LATE;
-        else if (s->ready && s->device != DEVICE_CPU && now_ms >= heard_ms + KERNEL_LAUNCH_MS)
-            x->state = EXCHANGE_STUCK;
-        else if (n <= 0)
-            (void)poll(&(struct pollfd){.fd = s->answers, .events = POLLIN}, 1, LOOK_MS);
-    }
-    return !x->state;
+    return &p->task->kernel->order.plan;
 }
 
-static enum core_err store_out(const struct exchange *x, uint32_t part, void *const *buffers, struct kernel_part *r)
+static void call(struct task_part *p, uint32_t count, uint32_t seconds)
 {
-    const struct kernel_launch *launch = &x->plan->launch;
-    struct shared_store *store = x->part->task->all->store;
+    uint8_t bytes[LAUNCHER_CALL_SIZE];
+    struct warm_call c = {.pieces = {launcher_call_write(plan_of(p), p->input_number, count, bytes)},
+                          .seconds = seconds};
+    for (uint32_t i = 0; i < count; i++) c.answer_most += launcher_record_most(plan_of(p), p->input_number + i);
+    warm_worker_call(p->worker, &c);
+    p->batch->due_ms = p->worker->due_ms;
+}
+
+// Counts the new records, each of which starts the next part's time.
+static void heard(struct warm_channel *c)
+{
+    struct task_part *p = c->part;
+    struct kernel_batch *b = p->batch;
+    const uint64_t now_ms = c->all->rt->now_ms, launch_ms = now_ms + KERNEL_LAUNCH_MS;
+    enum core_err err = CORE_ERR_OK;
+    if (!b->is_loaded || c->is_late) return;
+    for (struct launcher_record record; b->recorded < b->count; b->recorded++) {
+        if ((err = launcher_record_read(plan_of(p), p->input_number + b->recorded, &c->answer, &b->read, &record)))
+            break;
+        b->due_ms = now_ms + p->seconds * UINT64_C(1000);
+    }
+    if (err == CORE_ERR_MALFORMED) warm_worker_reject(c, "");
+    c->due_ms = b->device != DEVICE_CPU && launch_ms < b->due_ms ? launch_ms : b->due_ms;
+}
+
+static void noted(struct warm_channel *c, struct slice note)
+{
+    struct kernel_batch *b = c->part->batch;
+    if (note.size && b->is_loaded)
+        warm_worker_reject(c, "");
+    else if (note.size)
+        snprintf(b->refusal, LAUNCHER_WHY_SIZE, "%.*s", (int)note.size, (const char *)note.data);
+}
+
+static void finish(struct warm_channel *c)
+{
+    c->part->batch->answer = c->answer;
+    c->answer = (struct writer){0};
+    part_finish(c->part);
+}
+
+static void answered(struct warm_channel *c, struct slice answer)
+{
+    struct task_part *p = c->part;
+    struct kernel_batch *b = p->batch;
+    const bool has_run = b->is_loaded;
+    b->is_loaded = true;
+    if (!has_run) call(p, b->count, p->seconds);
+    heard(c);
+    if (has_run && b->recorded && b->read == answer.size)
+        finish(c);
+    else if (has_run)
+        warm_worker_reject(c, "");
+}
+
+// Sets the part's `end`, or the batch's `refusal`.
+static void ended(struct warm_channel *c)
+{
+    struct task_part *p = c->part;
+    struct kernel_batch *b = p->batch;
+    warm_worker_judge(c, p);
+    if (p->job.err == CORE_ERR_UNSUPPORTED) p->job.err = CORE_ERR_OK;
+    if (p->job.err || p->end.how == SANDBOX_CANCELLED) {
+        finish(c);
+        return;
+    }
+    if (!b->is_loaded)
+        kernel_launcher_explain(c, b->refusal);
+    else if (c->is_late && c->due_ms < b->due_ms && b->recorded < b->count)
+        snprintf(b->refusal, sizeof b->refusal, "took longer than %d s for one launch of part %u",
+                 KERNEL_LAUNCH_MS / 1000, p->input_number + b->recorded);
+    if (b->refusal[0] || b->recorded == b->count) {
+        p->end = (struct sandbox_end){0};
+    } else if (p->end.how == SANDBOX_ENDED) {
+        if (!p->end.code) p->end.code = WARM_GARBLED;
+        launcher_last_line(c->is_garbled ? KERNEL_GARBLED : c->last_words, b->words);
+        if (!b->words[0]) snprintf(b->words, sizeof b->words, "the kernel crashed");
+    }
+    finish(c);
+}
+
+void kernel_batch_begin(struct task_part *p)
+{
+    static const struct warm_user user = {
+        .answered = answered, .ended = ended, .noted = noted, .heard = heard, .run = kernel_launcher_run};
+    const struct task_kernel *k = p->task->kernel;
+    const uint64_t needed = p->gpu ? launcher_gpu_memory(plan_of(p)) : 0, lent = part_room_memory(p->task->all);
+    if (needed > p->limits.memory_bytes) p->limits.memory_bytes = needed < lent ? needed : lent;
+    p->limits.cpus = SANDBOX_CPUS;
+    kernel_slot_affinity(p->task->all, k->usable, p->batch->slot, &p->affinity);
+    const struct {  // all that is fixed when a launcher starts
+        struct core_hash inputs;
+        struct sandbox_affinity affinity;
+        uint64_t memory_bytes;
+    } fixed = {k->inputs, p->affinity, p->limits.memory_bytes};
+    const struct core_hash content = hash_bytes(&fixed, sizeof fixed);
+    if (!warm_worker_borrow(p, &content, &user)) {
+        part_finish(p);
+        return;
+    }
+    if (!p->worker->answers) kernel_launcher_announce(p->worker);
+    call(p, 0, KERNEL_LOAD_S);
+}
+
+// ---- on the part's thread: values ----
+
+static enum core_err store_out(const struct task_part *p, uint32_t part, void *const *buffers, struct kernel_part *r)
+{
+    const struct kernel_launch *launch = &plan_of(p)->launch;
+    struct shared_store *store = p->task->all->store;
     int fd = -1;
     enum core_err err = shared_store_new_file(store, &fd);
     for (uint32_t i = 0; i < launch->count && !err; i++) {
         if (launch->arguments[i].kind != KERNEL_OUT) continue;
-        const uint64_t size = kernel_out_finish(launch, i, launcher_first_block(x->plan, part),
-                                                launcher_blocks(x->plan, part), buffers[i]);
+        const uint64_t size = kernel_out_finish(launch, i, launcher_first_block(plan_of(p), part),
+                                                launcher_blocks(plan_of(p), part), buffers[i]);
         err = file_write(fd, (struct slice){buffers[i], size});
         r->out_size += size;
     }
@@ -107,139 +168,36 @@ static enum core_err store_out(const struct exchange *x, uint32_t part, void *co
     return err;
 }
 
-static void take_part(struct exchange *x, uint32_t part, uint64_t took_us)
+static enum core_err take_part(struct task_part *p, size_t *at)
 {
-    struct kernel_batch *b = x->part->batch;
-    struct kernel_part *r = &b->parts[b->ran];
-    const uint64_t most_us = x->part->seconds * UINT64_C(1000000);
-    void *buffers[KERNEL_PARAMETERS_MAX];
-    uint8_t *at = x->room;
-    for (uint32_t i = 0; i < x->plan->launch.count; i++) {
-        const uint64_t size = launcher_buffer_size(x->plan, i, launcher_blocks(x->plan, part));
-        buffers[i] = at;
-        if (!receive(x, at, size)) return;
-        at += (size + 7) / 8 * 8;
-    }
-    const bool out = launcher_has_out(x->plan);
-    x->err = out ? store_out(x, part, buffers, r) : CORE_ERR_OK;
-    if (!x->err) x->err = kernel_value_write(x->plan, buffers, part, out ? &r->out : NULL, &r->value);
-    if (x->err) {
-        x->state = EXCHANGE_BROKEN;
-        return;
-    }
-    r->hash = hash_bytes(r->value.data, r->value.size);
-    r->took_us = !took_us ? 1 : took_us < most_us ? took_us : most_us;
-    b->ran++;
-}
-
-static void take_answer(struct exchange *x)
-{
-    struct kernel_batch *b = x->part->batch;
-    uint8_t head[LAUNCHER_HEAD_SIZE];
-    if (!receive(x, head, sizeof head)) return;
-    struct reader r = reader_over(head, sizeof head);
-    const uint32_t kind = read_u32(&r), part = read_u32(&r);
-    const uint64_t took_us = read_u64(&r), size = read_u64(&r);
-    const bool ready = x->session->ready;
-    if (!ready && kind == LAUNCHER_READY && !size) {
-        x->session->ready = true;
-    } else if (!ready && kind == LAUNCHER_REFUSED && size && size < LAUNCHER_WHY_SIZE) {
-        if (receive(x, (uint8_t *)b->refusal, size)) x->state = EXCHANGE_REFUSED;
-    } else if (ready && kind == LAUNCHER_PART && b->ran < b->count && part == x->part->input_number + b->ran &&
-               size == launcher_part_size(x->plan, launcher_blocks(x->plan, part))) {
-        take_part(x, part, took_us);
-    } else if (ready && kind == LAUNCHER_END && b->ran && !size) {
-        x->state = EXCHANGE_DONE;
-    } else if (!ready || kind != LAUNCHER_ALIVE || size) {
-        x->state = EXCHANGE_GARBLED;
-    }
-    if (kind != LAUNCHER_ALIVE) x->end_ms = node_clock_ms() + x->part->seconds * UINT64_C(1000);
-}
-
-// ---- on the part's thread: the end ----
-
-static void read_last_words(const struct kernel_session *s, char text[LAUNCHER_WORDS_SIZE])
-{
-    char path[TASKS_PATH + 8];
-    snprintf(path, sizeof path, "%s/err", s->folder);
-    const int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    launcher_last_words(fd, text);
-    if (fd >= 0) close(fd);
-}
-
-// For a launcher that never became ready. `words` are often its driver's, and say more than the error's name.
-static void explain_unready(const struct exchange *x, const char *words, char refusal[LAUNCHER_REFUSAL_SIZE])
-{
-    const struct kernel_session *s = x->session;
-    const bool ended = x->state == EXCHANGE_ENDED;
-    const size_t said = strlen(refusal);
-    if (said && words[0])
-        snprintf(refusal + said, LAUNCHER_REFUSAL_SIZE - said, " (%s)", words);
-    else if (ended && s->unprepared)
-        snprintf(refusal, LAUNCHER_REFUSAL_SIZE, "can't get the launcher's files: %s", core_error_text(s->unprepared));
-    else if (ended && s->end.how == SANDBOX_MEMORY)
-        snprintf(refusal, LAUNCHER_REFUSAL_SIZE, "needs more than the %llu MiB of memory that the peer lends",
-                 (unsigned long long)s->limits.memory_bytes >> 20);
-    else if (!said)
-        snprintf(refusal, LAUNCHER_REFUSAL_SIZE, "can't load the kernel: %s",
-                 x->state == EXCHANGE_LATE ? "it takes too long"
-                 : words[0]                ? words
-                                           : "the launcher ended");
-}
-
-// Sets the part's `end`, or the batch's `refusal`.
-static enum core_err judge(const struct exchange *x)
-{
-    const struct kernel_session *s = x->session;
-    struct task_part *p = x->part;
     struct kernel_batch *b = p->batch;
-    char words[LAUNCHER_WORDS_SIZE];
-    if (x->state == EXCHANGE_BROKEN) return x->err;
-    if (x->state == EXCHANGE_ENDED && s->err) {
-        p->end = s->end;
-        return s->err;
-    }
-    read_last_words(s, words);
-    if (x->state == EXCHANGE_CANCELLED || (x->state == EXCHANGE_ENDED && s->end.how == SANDBOX_CANCELLED)) {
-        p->end.how = SANDBOX_CANCELLED;
-    } else if (!s->ready) {
-        explain_unready(x, words, b->refusal);
-    } else if (b->ran == b->count) {
-        return CORE_ERR_OK;
-    } else if (x->state == EXCHANGE_STUCK) {
-        snprintf(b->refusal, sizeof b->refusal, "took longer than %d s for one launch of part %u",
-                 KERNEL_LAUNCH_MS / 1000, p->input_number + b->ran);
-    } else if (x->state == EXCHANGE_LATE) {
-        p->end.how = SANDBOX_LATE;
-    } else if (x->state == EXCHANGE_ENDED) {
-        p->end = (struct sandbox_end){.how = s->end.how, .code = s->end.code ? s->end.code : CODE_GARBLED};
-        if (s->end.how == SANDBOX_ENDED) part_say(p, words[0] ? words : "the kernel crashed");
-    } else {
-        p->end.code = CODE_GARBLED;
-        part_say(p, "the launcher's answer is invalid: the kernel has overwritten its memory");
-    }
+    struct kernel_part *r = &b->parts[b->ran];
+    struct launcher_record record;
+    const uint32_t part = p->input_number + b->ran;
+    const uint64_t most_us = p->seconds * UINT64_C(1000000);
+    const bool out = launcher_has_out(plan_of(p));
+    enum core_err err = launcher_record_read(plan_of(p), part, &b->answer, at, &record);
+    if (!err && out) err = store_out(p, part, record.buffers, r);
+    if (!err) err = kernel_value_write(plan_of(p), record.buffers, part, out ? &r->out : NULL, &r->value);
+    if (err) return err;
+    r->hash = hash_bytes(r->value.data, r->value.size);
+    r->took_us = !record.took_us ? 1 : record.took_us < most_us ? record.took_us : most_us;
+    b->ran++;
     return CORE_ERR_OK;
 }
 
-enum core_err kernel_batch_run(void *session, struct task_part *p)
+enum core_err kernel_batch_make(struct task_part *p)
 {
-    struct exchange x = {.session = session, .part = p, .plan = &p->task->kernel->order.plan};
-    uint8_t order[LAUNCHER_ORDER_SIZE];
-    struct writer w = writer_over(order, sizeof order);
-    write_u32(&w, p->input_number);
-    write_u32(&w, p->batch->count);
-    x.end_ms = node_clock_ms() + (x.session->ready ? p->seconds * UINT64_C(1000) : LOAD_MS);
-    x.room = malloc(launcher_part_size(x.plan, launcher_blocks_most(x.plan)) + 8 * (size_t)KERNEL_PARAMETERS_MAX);
-    if (!x.room) return CORE_ERR_NO_MEMORY;
-    if (write(x.session->orders, order, sizeof order) != sizeof order) x.state = EXCHANGE_GARBLED;
-    while (!x.state) take_answer(&x);
-    free(x.room);
-    if (x.state != EXCHANGE_DONE) atomic_store(&x.session->job.cancelled, true);
-    const enum core_err err = x.state == EXCHANGE_DONE ? CORE_ERR_OK : judge(&x);
-    return !err && p->batch->ran && launcher_has_out(x.plan) ? shared_store_sync(p->task->all->store) : err;
+    struct kernel_batch *b = p->batch;
+    enum core_err err = CORE_ERR_OK;
+    for (size_t at = 0; b->ran < b->recorded && !err;) err = take_part(p, &at);
+    free(b->answer.data);
+    b->answer = (struct writer){0};
+    if (b->words[0]) part_say(p, b->words);
+    return !err && b->ran && launcher_has_out(plan_of(p)) ? shared_store_sync(p->task->all->store) : err;
 }
 
-// ---- on the loop ----
+// ---- on the loop: reports ----
 
 void kernel_batch_ran(struct task_part *p, bool cancelled)
 {

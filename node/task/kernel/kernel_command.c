@@ -119,7 +119,6 @@ enum core_err kernel_command_make(struct kernel_command *c)
     enum core_err err = provide_folder(c, PROGRAM_FOLDER, all);
     if (!err && gpu) err = provide_driver(c, all);
     free(all);
-    launcher_plan_write(c->plan, c->plan_text);
     snprintf(c->search_path, sizeof c->search_path, "LD_LIBRARY_PATH=" PROGRAM_FOLDER "%s%s", gpu ? ":" : "",
              gpu ? c->device : "");
     size_t count = 0;
@@ -128,8 +127,8 @@ enum core_err kernel_command_make(struct kernel_command *c)
         if (is_passed(*variable)) c->words[count++] = *variable;
     if (gpu) c->words[count++] = c->driver;
     static const char program[] = PROGRAM_FOLDER "/" PROGRAM_FILE;
-    const char *const last[] = {c->search_path, program, "kernel",  "launcher", c->plan_text,
-                                c->device,      c->pci,  c->orders, c->answers, NULL};
+    const char *const last[] = {c->search_path, program,  "kernel",   "launcher", c->device,
+                                c->pci,         c->calls, c->answers, NULL};
     _Static_assert(sizeof last + (KERNEL_COMMAND_VARIABLES + 2) * sizeof *last <= sizeof c->words, "all words fit");
     memcpy(c->words + count, last, sizeof last);
     return err;

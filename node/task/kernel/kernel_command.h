@@ -19,15 +19,14 @@ enum { KERNEL_COMMAND_VARIABLES = 32, KERNEL_COMMAND_FOLDERS = 2 };
 
 struct kernel_command {
     // ---- given ----
-    const char *cache, *sent;  // folders of one file system; the former is made if it is missing
-    const struct launcher_plan *plan;
-    const char *device, *pci, *orders, *answers;  // as for launcher_main
-    const _Atomic bool *cancelled;                // may be NULL
+    const char *cache, *sent;                    // folders of one file system; the former is made if it is missing
+    const char *device, *pci, *calls, *answers;  // as for launcher_main
+    const _Atomic bool *cancelled;               // may be NULL
     // ---- made ----
     const char *words[KERNEL_COMMAND_VARIABLES + 16];  // for a working folder that has SENT's entries; end with NULL
     const char *folders[KERNEL_COMMAND_FOLDERS];       // of SENT, which the launcher needs
     size_t folder_count;
-    char plan_text[LAUNCHER_PLAN_TEXT], search_path[64], driver[PATH_MAX + 32];
+    char search_path[64], driver[PATH_MAX + 32];
 };
 
 // Errors of the file system; INTERRUPTED.

@@ -88,6 +88,7 @@ static bool open_kernel(struct task *t, const struct task_spec *spec)
         t->kernel = k;
     else
         free(k);
+    if (t->kernel) t->kernel->inputs = spec->inputs;
     return t->kernel;
 }
 
@@ -137,17 +138,17 @@ void kernel_slots_bar(struct task *t, uint32_t device, const char *why)
     task_say_lent(t);
 }
 
-void kernel_slot_affinity(const struct task *t, uint32_t slot, struct sandbox_affinity *affinity)
+void kernel_slot_affinity(const struct tasks *all, uint64_t usable, uint32_t slot, struct sandbox_affinity *affinity)
 {
-    const struct devices *devices = t->all->devices;
-    const uint32_t device = kernel_slot_device(t->all, slot);
-    const struct sched_cpus own = part_room_cpus(t->all);
+    const struct devices *devices = all->devices;
+    const uint32_t device = kernel_slot_device(all, slot);
+    const struct sched_cpus own = part_room_cpus(all);
     const struct sched_pci *gpus[GPUS_MAX];
     struct sched_cpus chosen;
     uint32_t count = 0, index = 0;
-    for (uint32_t i = 1; i <= gpu_count(t->all); i++) {
+    for (uint32_t i = 1; i <= gpu_count(all); i++) {
         if (i == device) index = count;
-        if (i == device || t->kernel->usable >> (TASK_SLOTS_MAX - i) & 1)
+        if (i == device || usable >> (TASK_SLOTS_MAX - i) & 1)
             gpus[count++] = sched_topology_pci(devices->topology, devices->device[i].facts.pci);
     }
     sched_slot_cpus(devices->topology, &own, gpus, count, device == DEVICE_CPU ? count + slot : index, &chosen);

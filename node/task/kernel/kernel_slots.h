@@ -16,6 +16,7 @@ enum { KERNEL_FILES_MAX = 1 + KERNEL_PARAMETERS_MAX, KERNEL_FILE_NAME = 24 };
 // A kernel's state in `struct task`.
 struct task_kernel {
     struct kernel_task order;
+    struct core_hash inputs;                         // the task's list of files
     uint64_t barred;                                 // bit set of the devices that take no more of it ..
     char why[TASK_WHY_SIZE];                         // .. and the reason for the last one
     uint64_t usable;                                 // bit set of the slots that the task was told
@@ -28,7 +29,8 @@ uint64_t kernel_slots(struct task *t, const struct task_spec *spec, char why[TAS
 // The device takes no more of the task. `why` continues a sentence that begins with the device.
 void kernel_slots_bar(struct task *t, uint32_t device, const char *why);
 uint32_t kernel_slot_device(const struct tasks *all, uint32_t slot);
-void kernel_slot_affinity(const struct task *t, uint32_t slot, struct sandbox_affinity *affinity);
+// `usable`: the bit set of the slots that run beside it.
+void kernel_slot_affinity(const struct tasks *all, uint64_t usable, uint32_t slot, struct sandbox_affinity *affinity);
 
 uint8_t kernel_device_number(const struct tasks *all, uint32_t device);
 const char *kernel_device_name(uint8_t number, char name[16]);

@@ -79,7 +79,6 @@ static enum core_err prepare(const struct trial *t, uint32_t targets, struct lau
 {
     static const char *const folders[] = {"sent", "run", "run/files", "run/tmp"};
     static const char *const arguments[] = {"table=@table", "sum=sum:1"};
-    static const uint8_t order[LAUNCHER_ORDER_SIZE] = {0, 0, 0, 0, 1};
     static struct kernel_request r;
     static struct kernel_bundle bundle;
     const char *files[KERNEL_PARAMETERS_MAX];
@@ -102,7 +101,11 @@ static enum core_err prepare(const struct trial *t, uint32_t targets, struct lau
     for (size_t i = 0; i < sizeof folders / sizeof *folders; i++) (void)mkdir(path_in(t, folders[i], path), 0755);
     if (!err) err = put_file(t, "sent/" LAUNCHER_BUNDLE, r.bundle.data, r.bundle.size);
     if (!err) err = put_file(t, "sent/input-0", table, sizeof table);
-    if (!err) err = put_file(t, "run/tmp/orders", order, sizeof order);
+    uint8_t call[LAUNCHER_CALL_SIZE];
+    struct writer frames = {0};
+    if (!err && !warm_frames_add(&frames, launcher_call_write(plan, 0, 1, call), WARM_LAST)) err = CORE_ERR_NO_MEMORY;
+    if (!err) err = put_file(t, "run/tmp/calls", frames.data, frames.size);
+    free(frames.data);
     if (!err) err = put_file(t, "run/tmp/answers", "", 0);
     free((void *)(uintptr_t)r.bundle.data);
     return err;
@@ -110,7 +113,8 @@ static enum core_err prepare(const struct trial *t, uint32_t targets, struct lau
 
 // ---- the child: the launcher ----
 
-static enum core_err run_in_sandbox(const struct trial *t, const struct kernel_command *c, struct sandbox_end *end)
+static enum core_err run_in_sandbox(const struct trial *t, const struct kernel_command *c,
+                                    const struct launcher_plan *plan, struct sandbox_end *end)
 {
     char folder[PATH_SIZE];
     const char *const names[] = {LAUNCHER_BUNDLE, "input-0", c->folders[0], c->folders[1]};
@@ -121,7 +125,7 @@ static enum core_err run_in_sandbox(const struct trial *t, const struct kernel_c
                                         .sent_names = names,
                                         .sent_count = sizeof names / sizeof *names,
                                         .words = c->words,
-                                        .limits = {.memory_bytes = launcher_gpu_memory(c->plan),
+                                        .limits = {.memory_bytes = launcher_gpu_memory(plan),
                                                    .disk_bytes = 1 << 30,
                                                    .processes = 512,
                                                    .seconds = TRIAL_S},
@@ -147,23 +151,19 @@ static void run_directly(const struct trial *t, const struct kernel_command *c)
 static void judge(const struct trial *t, struct subject *s)
 {
     char path[PATH_SIZE], words[LAUNCHER_WORDS_SIZE], refusal[LAUNCHER_WHY_SIZE] = "gave no result";
-    uint8_t bytes[1024];
+    struct writer answer = {0};
     const int answers = open(path_in(t, "run/tmp/answers", path), O_RDONLY | O_CLOEXEC);
     const int err = open(path_in(t, "run/err", path), O_RDONLY | O_CLOEXEC);
-    const ssize_t size = answers >= 0 ? read(answers, bytes, sizeof bytes) : 0;
-    s->verdict = VERDICT_FAILED;
-    for (struct reader r = reader_over(bytes, size > 0 ? (size_t)size : 0); !r.failed;) {
-        const uint32_t kind = read_u32(&r);
-        (void)read_u32(&r), (void)read_u64(&r);
-        const uint64_t length = read_u64(&r);
-        if (kind == LAUNCHER_REFUSED && length < sizeof refusal) {
-            read_bytes(&r, refusal, length);
-            refusal[length] = 0;
+    for (enum warm_frame_kind kind; !warm_frame_read(answers, &answer, &kind);)
+        if (kind == WARM_NOTE && answer.size) {
+            snprintf(refusal, sizeof refusal, "%.*s", (int)answer.size, (const char *)answer.data);
+            answer.size = 0;
         }
-        if (kind != LAUNCHER_PART) continue;
-        if (read_u64(&r) == expected_sum()) s->verdict = VERDICT_PASSED;
-        snprintf(refusal, sizeof refusal, "gave a wrong result");
-    }
+    struct reader r = reader_over(answer.data, answer.size);
+    (void)read_u64(&r), (void)read_u64(&r);  // the record's head
+    s->verdict = read_u64(&r) == expected_sum() ? VERDICT_PASSED : VERDICT_FAILED;
+    if (!r.failed) snprintf(refusal, sizeof refusal, "gave a wrong result");
+    free(answer.data);
     launcher_last_words(err, words);
     snprintf(s->why, sizeof s->why, words[0] ? "it %s (%.128s)" : "it %s%s", refusal, words);
     if (answers >= 0) close(answers);
@@ -177,18 +177,17 @@ static void try_gpu(const struct trial *t, const struct hip_found *gpu, struct s
     struct sandbox_end end = {0};
     struct kernel_command command = {.cache = path_in(t, "cache", cache),
                                      .sent = path_in(t, "sent", sent),
-                                     .plan = &plan,
                                      .device = gpu->name[0] == 'a' ? "amd" : "nvidia",
                                      .pci = gpu->facts.pci,
-                                     .orders = "/tmp/orders",
+                                     .calls = "/tmp/calls",
                                      .answers = "/tmp/answers"};
     const uint32_t cpus = kernel_cpu_targets();  // every bundle has an image for its sender's processor
     enum core_err err = prepare(t, launcher_gpu_target(gpu->name, gpu->facts.isa) | (cpus & -cpus), &plan, s->why);
     if (!err) err = kernel_command_make(&command);
-    if (!err) err = run_in_sandbox(t, &command, &end);
+    if (!err) err = run_in_sandbox(t, &command, &plan, &end);
     if (err == CORE_ERR_REFUSED && end.why[0]) {
         memcpy(s->no_sandbox, end.why, sizeof s->no_sandbox);
-        command.orders = "../run/tmp/orders";
+        command.calls = "../run/tmp/calls";
         command.answers = "../run/tmp/answers";
         err = kernel_command_make(&command);
         if (!err) run_directly(t, &command);

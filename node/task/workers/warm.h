@@ -12,16 +12,15 @@
 //   notice, EOF <-- ENDING    <--STATE an end--      ENDING: the process has ended, and all its frames were sent
 //   close       --> ENDING    --STATE closed-->      ENDING: the process is killed
 //
-// A frame is u32 size | u8 kind | bytes. A call, and an answer, is any number of PIECE frames and a LAST one; a NOTE
-// is neither. A worker answers each call once, so the lender knows whether it has work. Only the asker's peer writes a
-// NOTICE: u8 warm_state | u32 value | text.
+// Calls and answers are messages in frames (core/warm_frames.h). A worker answers each call once, so the lender knows
+// whether it has work. Only the asker's peer writes a NOTICE: u8 warm_state | u32 value | text.
 //
 // Invariants
 //   1. A channel is named by the key of the link that carried its OPEN, and that peer's number. It has one socket and
 //      one process, and no other channel ever gets them. Workers of one key, connection and order share only the
 //      folders, which they can't write.
-//   2. A worker is a part (tasks.h) of a task without a job, so slots, limits and turns are those of parts. It holds
-//      its slots until its process has ended, and its channel lives until then.
+//   2. The lender's end is a worker (warm_worker.h) of a task without a job. It holds its slots until its process has
+//      ended, and its channel lives until then.
 //   3. Whole frames travel, in order and once. A gap in the serials ends the channel, as the end of the link does.
 //      Nothing is sent again: the program decides which calls run elsewhere.
 //   4. An end has at most WARM_WINDOW bytes on their way. It reads no more until the other end has written them.
@@ -29,8 +28,8 @@
 //      are read every WARM_HOLD_MS, so that they share messages.
 //   6. Channels are freed only by warm_tick, and messages to this peer itself wait for it: handlers never nest.
 //
-// Files: warm_stream.c moves frames, warm_channel.c has both ends' messages, warm_asker.c the verb, warm_lender.c the
-// workers. Loop's thread.
+// Files: warm_stream.c moves frames, warm_channel.c has both ends' messages, warm_asker.c the verb, warm_lender.c who
+// gets a worker, warm_turns.c when it runs, warm_worker.c its process. Loop's thread.
 #ifndef NODE_TASK_WORKERS_WARM_H
 #define NODE_TASK_WORKERS_WARM_H
 
@@ -38,11 +37,17 @@
 
 #include "core/message.h"
 #include "jobs/task/task.h"
+#include "node/compute/worker.h"
+#include "node/home/home.h"
 #include "node/task/workers/warm_stream.h"
+#include "sandbox/sandbox.h"
 
+struct program_order;
 struct session;
+struct task;
 struct task_part;
 struct tasks;
+struct warm_user;
 
 enum {
     WARM_FREEZE_MS = 100,
@@ -79,11 +84,13 @@ struct warm_task {
 };
 
 struct warm_channel {
+    struct worker_job job;  // the lender's: runs on `thread` as long as the process
     struct warm_channel *next;
     struct tasks *all;
     struct core_id peer;
     uint64_t number;
-    bool asks;  // this is the asker's end
+    bool asks;      // this is the asker's end
+    bool is_local;  // this peer itself calls the worker, for `peer`; no messages travel
     enum { CHANNEL_DIALLING, CHANNEL_WAITING, CHANNEL_RUNNING, CHANNEL_ENDING } phase;
     struct warm_stream stream;
     uint64_t sent, received;  // serials of DATA
@@ -96,14 +103,37 @@ struct warm_channel {
     struct warm_letter *order;  // the OPEN, while it is DIALLING
     bool waits;                 // the program has been told so
     // ---- the lender's ----
-    struct task_part *part;
-    int steer[2];  // a socket to the sandbox (sandbox_order.asker); the part's thread has the second end ..
-    char last_words[WARM_TEXT];  // .. and writes these
+    struct task *task;
+    struct task_part *part;  // its turn, or the one that it waits for; NULL: none
+    struct worker thread;
+    bool runs;  // `job` isn't done. Until then, what follows is fixed or the thread's ..
+    char folder[HOME_PATH_SIZE + 512];
+    struct writer program;
+    enum core_err (*run)(struct warm_channel *c, const struct program_order *order, struct sandbox_end *end);
+    struct sandbox_limits limits;
+    struct sandbox_affinity affinity;
+    uint32_t device;  // its GPU; 0: none
+    int steer[2];     // a socket to the sandbox (sandbox_order.asker)
+    struct sandbox_end outcome;
+    char last_words[WARM_TEXT];  // .. up to here
+    uint64_t due_ms;             // of the oldest open call
     uint32_t open, seconds, idle_s;
     uint64_t answers, hold_ms;  // hold_ms: until then its answers aren't read
     uint64_t terms[4];          // the processors, memory, share and GPUs that the peer lent when the worker began
     bool in_call, frozen;
-    bool retires;  // it ends after its next answer
+    bool retires;              // it ends after its next answer
+    bool is_late, is_garbled;  // why this peer has ended it as WARM_EXCEEDED
+    // ---- a local worker's ----
+    const struct warm_user *user;  // NULL: nobody wants callbacks
+    void *context;
+    struct core_hash content;
+    uint32_t index;
+    bool has_affinity;     // its user has chosen one
+    bool wakes;            // its user waits for `ready`
+    int listener, memory;  // tmp/memory, and the worker's connection; -1: none
+    struct writer answer;
+    uint64_t answer_most;
+    uint64_t reported[2];  // bytes of its output and error output that earlier parts have taken
 };
 
 // A message with a copy of its bytes.
@@ -147,21 +177,36 @@ void verb_worker_open(struct tasks *all, struct session *s);
 void warm_asker_dial(struct warm_channel *c);
 
 // ---- warm_lender.c ----
-extern const struct part_kind warm_part_kind;
 CORE_MUST_USE enum core_err warm_lender_open(struct tasks *all, const struct core_id *from, const struct message *m);
+// A local worker, WAITING; NULL: no memory, or a limit.
+struct warm_channel *warm_worker_add(struct task *t, const struct core_hash *content, const struct warm_user *user,
+                                     uint32_t idle_s);
+// A local worker that isn't ending, and that no task's part has borrowed; NULL: none.
+struct warm_channel *warm_worker_find(struct tasks *all, const struct core_id *member, const struct core_hash *content,
+                                      uint32_t index);
+// Ends the workers that the owner's rules no longer allow. `anew`: the rules have changed; if the peer lends another
+// amount, the others end after their call.
+void warm_lender_review(struct tasks *all, bool anew);
+void warm_lender_withdraw(struct tasks *all);  // ends all workers, since the owner has taken the GPUs back
+// Is the task only for members without warm workers, and this peer none of them?
+bool warm_replaces(const struct tasks *all, struct slice program);
+json_t *warm_workers_json(const struct tasks *all);  // those that run here, for `status`
+
+// ---- warm_turns.c ----
+extern const struct part_kind warm_part_kind;
+void warm_turn_ask(struct warm_channel *c);
+void warm_turn_end(struct warm_channel *c);                 // its own, also one that it waits for
+void warm_turn_lost(struct task_part *p, const char *why);  // the part is about to be dropped, without having run
 void warm_lender_called(struct warm_channel *c, const struct warm_frames *frames);
 void warm_lender_answered(struct warm_channel *c, const struct warm_frames *frames);
 void warm_lender_kill(struct warm_channel *c);
 void warm_lender_tick(struct warm_channel *c);
 uint64_t warm_lender_next_ms(const struct warm_channel *c);
-// Ends the workers that the owner's rules no longer allow. `anew`: the rules have changed; if the peer lends another
-// amount, the others end after their call.
-void warm_lender_review(struct tasks *all, bool anew);
-void warm_lender_withdraw(struct tasks *all);  // ends all workers, since the owner has taken the GPUs back
-// The part is about to be dropped: its process has ended, or `why` it has none.
-void warm_part_ended(struct task_part *p, const char *why);
-// Is the task only for members without warm workers, and this peer none of them?
-bool warm_replaces(const struct tasks *all, struct slice program);
-json_t *warm_workers_json(const struct tasks *all);  // those that run here, for `status`
+
+// ---- warm_worker.c ----
+bool warm_worker_start(struct warm_channel *c);  // in its first turn. False: it has ended
+void warm_worker_received(struct warm_channel *c, struct slice frames);
+bool warm_workers_serve(const struct task *t);  // does a worker see its files?
+void warm_workers_end(const struct task *t);    // of these, the idle ones
 
 #endif

@@ -13,6 +13,7 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/task/tasks.h"
+#include "node/task/workers/warm_worker.h"
 
 enum {
     EVENTS = 64,
@@ -105,7 +106,9 @@ struct warm_channel *warm_channel_add(struct tasks *all, const struct core_id *p
                                .phase = asks ? CHANNEL_DIALLING : CHANNEL_WAITING,
                                .stream = warm_stream_new(w->ready, c),
                                .since_ms = all->rt->now_ms,
-                               .steer = {-1, -1}};
+                               .steer = {-1, -1},
+                               .listener = -1,
+                               .memory = -1};
     w->first = c;
     return c;
 }
@@ -129,7 +132,7 @@ static bool notify(struct warm_channel *c, enum warm_state state, uint32_t value
 void warm_channel_end(struct warm_channel *c, enum warm_state end, uint32_t value, const char *text)
 {
     if (c->phase == CHANNEL_ENDING) return;
-    c->tells = c->phase != CHANNEL_DIALLING;
+    c->tells = c->phase != CHANNEL_DIALLING && !c->is_local;
     c->phase = CHANNEL_ENDING;
     c->since_ms = c->all->rt->now_ms;
     c->end = end;
@@ -154,8 +157,7 @@ static void stream_failed(struct warm_channel *c, enum core_err err)
     if (c->asks)
         warm_channel_end(c, WARM_CLOSED, 0, "");
     else
-        warm_channel_end(c, WARM_EXCEEDED, 0,
-                         err == CORE_ERR_MALFORMED ? "it wrote invalid frames" : core_error_text(err));
+        warm_worker_reject(c, err == CORE_ERR_MALFORMED ? "it wrote invalid frames" : core_error_text(err));
     warm_stream_close(&c->stream);
 }
 
@@ -173,8 +175,11 @@ static enum core_err pass_on(struct warm_channel *c)
     const enum core_err err = warm_stream_read(&c->stream, &frames);
     if (err && err != CORE_ERR_WOULD_BLOCK) stream_failed(c, err);
     if (err || !frames.bytes.size) return err;
-    send_data(c, frames.bytes);
-    if (!c->asks && c->phase == CHANNEL_RUNNING) warm_lender_answered(c, &frames);
+    if (c->is_local)
+        warm_worker_received(c, frames.bytes);
+    else
+        send_data(c, frames.bytes);
+    if (!c->asks && !c->is_local && c->phase == CHANNEL_RUNNING) warm_lender_answered(c, &frames);
     return CORE_ERR_OK;
 }
 
@@ -183,7 +188,7 @@ static void deliver(struct warm_channel *c, struct slice frames)
     const enum core_err err = warm_stream_write(&c->stream, frames);
     if (err)
         stream_failed(c, err);
-    else if (c->phase == CHANNEL_RUNNING && c->stream.owed >= WARM_READ_MAX)
+    else if (c->phase == CHANNEL_RUNNING && !c->is_local && c->stream.owed >= WARM_READ_MAX)
         send_data(c, (struct slice){0});
 }
 
@@ -204,7 +209,7 @@ void warm_ready(struct tasks *all)
 static struct warm_channel *find(struct tasks *all, const struct core_id *peer, uint64_t number, bool asks)
 {
     struct warm_channel *c = all->warm.first;
-    while (c && !(c->number == number && c->asks == asks && id_equal(&c->peer, peer))) c = c->next;
+    while (c && (c->is_local || c->number != number || c->asks != asks || !id_equal(&c->peer, peer))) c = c->next;
     return c;
 }
 
@@ -262,7 +267,7 @@ enum core_err warm_message(struct tasks *all, const struct core_id *from, const 
 void warm_gone(struct tasks *all, const struct core_id *peer)
 {
     for (struct warm_channel *c = all->warm.first; c; c = c->next) {
-        if (c->phase == CHANNEL_DIALLING || !id_equal(&c->peer, peer)) continue;
+        if (c->is_local || c->phase == CHANNEL_DIALLING || !id_equal(&c->peer, peer)) continue;
         if (links_is_up(all->network->links, peer))
             lose(c, "a message was lost");
         else
@@ -276,19 +281,26 @@ void warm_gone(struct tasks *all, const struct core_id *peer)
 static bool wind_up(struct warm_channel *c)
 {
     struct warm_stream *s = &c->stream;
-    if (c->part) return false;
+    if (c->runs) return false;
     while (!c->asks && s->in >= 0 && s->credit >= WARM_FRAME_MAX)
         if (pass_on(c)) warm_stream_close(s);
     if ((c->asks && !s->pending_size) || c->all->rt->now_ms >= c->since_ms + ENDING_MS) warm_stream_close(s);
     if (c->tells && (c->asks || s->in < 0)) c->tells = !send_state(c, c->end, c->value, c->text);
-    return !c->tells && s->in < 0;
+    const struct warm_user *user = c->user;
+    c->user = NULL;
+    if (user) user->ended(c);
+    return !c->tells && s->in < 0 && !c->part;
 }
 
 static void channel_free(struct warm_channel *c)
 {
     warm_stream_close(&c->stream);
-    for (int i = 0; i < 2; i++)
-        if (c->steer[i] >= 0) close(c->steer[i]);
+    const int opened[] = {c->steer[0], c->steer[1], c->listener, c->memory};
+    for (size_t i = 0; i < sizeof opened / sizeof *opened; i++)
+        if (opened[i] >= 0) close(opened[i]);
+    if (c->folder[0] && !c->all->stopping) tasks_clear(c->all, c->folder);
+    free(c->program.data);
+    free(c->answer.data);
     free(c->order);
     free(c);
 }
@@ -304,16 +316,18 @@ static void take_own_messages(struct tasks *all)
 void warm_tick(struct tasks *all)
 {
     take_own_messages(all);
-    for (struct warm_channel **at = &all->warm.first, *c; (c = *at);) {
+    for (struct warm_channel *c = all->warm.first, *next; c; c = next) {
+        next = c->next;
         if (c->phase == CHANNEL_DIALLING) warm_asker_dial(c);
         if (c->phase == CHANNEL_RUNNING && !c->asks) warm_lender_tick(c);
-        if (c->phase == CHANNEL_ENDING && wind_up(c)) {
-            *at = c->next;
-            channel_free(c);
+        if (c->phase != CHANNEL_ENDING || !wind_up(c)) {
+            warm_stream_watch(&c->stream, reads(c));
             continue;
         }
-        warm_stream_watch(&c->stream, reads(c));
-        at = &c->next;
+        struct warm_channel **at = &all->warm.first;  // a callback may have added others in front
+        while (*at != c) at = &(*at)->next;
+        *at = next;
+        channel_free(c);
     }
 }
 
@@ -323,6 +337,7 @@ uint64_t warm_next_ms(const struct tasks *all)
     for (const struct warm_channel *c = all->warm.first; c; c = c->next) {
         const uint64_t due_ms = c->phase == CHANNEL_RUNNING && !c->asks ? warm_lender_next_ms(c) : UINT64_MAX;
         if (due_ms < next_ms) next_ms = due_ms;
+        if (c->phase == CHANNEL_ENDING && !c->runs && c->user) return 0;
     }
     return next_ms;
 }
@@ -330,7 +345,7 @@ uint64_t warm_next_ms(const struct tasks *all)
 void warm_second(struct tasks *all)
 {
     for (const struct warm_channel *c = all->warm.first; c; c = c->next) {
-        struct node_link *link = node_link_find(all->network, &c->peer);
+        struct node_link *link = c->is_local ? NULL : node_link_find(all->network, &c->peer);
         if (link) link->kept_ms = all->rt->now_ms;  // a link that gossip doesn't need closes when it seems idle
     }
     warm_lender_review(all, false);
@@ -340,6 +355,8 @@ void warm_stop(struct tasks *all)
 {
     for (struct warm_channel *c = all->warm.first; c; c = c->next)
         warm_channel_end(c, c->asks ? WARM_LOST : WARM_WITHDRAWN, 0, "the peer stops");
+    for (struct warm_channel *c = all->warm.first; c; c = c->next)
+        if (c->thread.started) worker_stop(&c->thread);
 }
 
 void warm_close(struct tasks *all)

@@ -6,22 +6,6 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-bool warm_frames_find(struct slice bytes, struct warm_frames *out)
-{
-    *out = (struct warm_frames){.bytes = {bytes.data, 0}};
-    while (bytes.size - out->bytes.size >= WARM_HEAD) {
-        struct reader r = reader_over(bytes.data + out->bytes.size, WARM_HEAD);
-        const uint32_t size = read_u32(&r);
-        const uint8_t kind = read_u8(&r);
-        if (size > WARM_FRAME_MAX - WARM_HEAD || kind > WARM_NOTE) return false;
-        if (WARM_HEAD + size > bytes.size - out->bytes.size) break;
-        out->bytes.size += WARM_HEAD + size;
-        out->lasts += kind == WARM_LAST;
-        if (kind != WARM_NOTE) out->in_call = kind == WARM_PIECE;
-    }
-    return true;
-}
-
 struct warm_stream warm_stream_new(int ready, void *owner)
 {
     return (struct warm_stream){.in = -1, .out = -1, .ready = ready, .owner = owner, .credit = WARM_WINDOW};

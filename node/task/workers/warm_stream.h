@@ -6,25 +6,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "core/bytes.h"
-#include "core/error.h"
+#include "core/warm_frames.h"
 
 enum {
-    WARM_HEAD = 5,
-    WARM_FRAME_MAX = 64 << 10,  // with its head
     WARM_READ_MAX = 256 << 10,  // the most that a WORKER_DATA has
     WARM_WINDOW = 1 << 20,
 };
-enum warm_frame_kind { WARM_PIECE, WARM_LAST, WARM_NOTE, WARM_NOTICE };
-
-struct warm_frames {
-    struct slice bytes;  // whole frames
-    uint32_t lasts;      // their number of LAST frames
-    bool in_call;        // a PIECE comes after the last of these
-};
-
-// Finds the whole frames at the beginning of untrusted bytes. False: one is too large, or of a kind above NOTE. Pure.
-bool warm_frames_find(struct slice bytes, struct warm_frames *out);
 
 struct warm_stream {
     int in, out;  // the same for a socket; -1: none yet
