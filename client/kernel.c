@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <spawn.h>
 #include <stdarg.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,7 +22,7 @@
 #include "client/json_field.h"
 #include "core/bytes.h"
 
-enum { ARGUMENTS_MAX = 32, WORDS_MAX = ARGUMENTS_MAX + 24, PATH_SIZE = 4096, NPY_HEAD = 128, READ_SIZE = 1 << 16 };
+enum { ARGUMENTS_MAX = 32, WORDS_MAX = ARGUMENTS_MAX + 28, PATH_SIZE = 4096, NPY_START = 10, READ_SIZE = 1 << 16 };
 enum { GUARD_FD = 3 };  // where the command holds the guard's pipe
 
 struct mycel_kernel {
@@ -148,6 +149,17 @@ static int write_file(const char *path, const void *data, size_t bytes)
     return explain(MYCEL_IO, "cannot write '%s': %s", path, strerror(errno));
 }
 
+static void add_grid(struct launching *l, const struct mycel_launch *launch)
+{
+    const struct mycel_launch none = {0}, *more = launch->size >= sizeof *launch ? launch : &none;  // since 1.2
+    const unsigned long long x = launch->over, y = more->over_y ? more->over_y : 1, z = more->over_z;
+    const uint32_t block_y = launch->block_y ? launch->block_y : 1;
+    add_word(l, z ? "--over=%llux%llux%llu" : more->over_y ? "--over=%llux%llu" : "--over=%llu", x, y, z);
+    if (launch->block_x)
+        add_word(l, more->block_z ? "--block=%ux%ux%u" : "--block=%ux%u", launch->block_x, block_y, more->block_z);
+    if (more->shared) add_word(l, "--shared=%u", more->shared);
+}
+
 static int make_command(struct launching *l, const struct mycel_launch *launch)
 {
     static const char *const devices[] = {"both", "cpu", "gpu"};
@@ -158,20 +170,20 @@ static int make_command(struct launching *l, const struct mycel_launch *launch)
     const char *const words[] = {"kernel", "run", path, "--json", "--quiet", "--attached", "-o", l->folder};
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) add_word(l, "%s", words[i]);
     if (!l->k->m) add_word(l, "--here");
-    add_word(l, "--over=%llu", (unsigned long long)launch->over);
+    add_grid(l, launch);
     add_word(l, "--on=%s", devices[launch->on]);
-    if (launch->block_x) add_word(l, "--block=%ux%u", launch->block_x, launch->block_y ? launch->block_y : 1);
     if (launch->replicas) add_word(l, "--replicas=%u", launch->replicas);
     if (launch->timeout_s) add_word(l, "--timeout=%u", launch->timeout_s);
     if (l->k->name) add_word(l, "--name=%s", l->k->name);
     for (uint32_t i = 0; i < launch->argument_count && !err; i++) {
         const struct mycel_kernel_argument *a = &launch->arguments[i];
+        const bool inout = a->value && strcmp(a->value, "inout") == 0, is_file = !a->value || inout;
         snprintf(path, sizeof path, "%s/input-%u", l->folder, i);
         if (!a->name || a->name[0] == '-' || (a->bytes && !a->data))
             err = explain(MYCEL_USAGE, "argument %u needs a name, and `data` for its `bytes`", i);
-        else if (!a->value)
+        else if (is_file)
             err = write_file(path, a->data, a->bytes);
-        if (!err) add_word(l, "%s=%s%s", a->name, a->value ? "" : "@", a->value ? a->value : path);
+        if (!err) add_word(l, "%s=%s%s", a->name, inout ? "inout:@" : is_file ? "@" : "", is_file ? path : a->value);
     }
     return !err && l->failed ? explain(MYCEL_NO_MEMORY, "out of memory") : err;
 }
@@ -235,9 +247,12 @@ static int take_out(const struct launching *l, struct mycel_kernel_argument *a)
     char path[2 * PATH_SIZE];
     snprintf(path, sizeof path, "%s/%s.npy", l->folder, a->name);
     FILE *file = fopen(path, "re");
-    const long size = file && !fseek(file, 0, SEEK_END) ? ftell(file) - NPY_HEAD : -1;
+    uint8_t start[NPY_START] = {0};
+    const bool opened = file && fread(start, sizeof start, 1, file) && !fseek(file, 0, SEEK_END);
+    const long head = NPY_START + (start[NPY_START - 2] | start[NPY_START - 1] << 8);
+    const long size = opened ? ftell(file) - head : -1;
     int err = size > 0 && (size_t)size > a->bytes ? too_small(a) : MYCEL_OK;
-    if (!err && (size <= 0 || fseek(file, NPY_HEAD, SEEK_SET) || fread(a->data, 1, (size_t)size, file) != (size_t)size))
+    if (!err && (size < 0 || fseek(file, head, SEEK_SET) || fread(a->data, 1, (size_t)size, file) != (size_t)size))
         err = explain(MYCEL_IO, "cannot read '%s'", path);
     if (file) fclose(file);
     return err;
@@ -287,7 +302,7 @@ static int take_results(const struct launching *l, struct mycel_launch *launch)
 
 int mycel_kernel_launch(struct mycel_kernel *k, struct mycel_launch *launch)
 {
-    if (!k || !launch || launch->size < sizeof *launch || launch->on > MYCEL_ON_GPUS ||
+    if (!k || !launch || launch->size < offsetof(struct mycel_launch, over_y) || launch->on > MYCEL_ON_GPUS ||
         launch->argument_count > ARGUMENTS_MAX || (launch->argument_count && !launch->arguments))
         return explain(MYCEL_USAGE,
                        "mycel_kernel_launch needs a kernel, and a launch with its `size` and at most %d arguments",

@@ -105,8 +105,9 @@ void mycel_collection_close(struct mycel_collection *c);                 // befo
 struct mycel_kernel;
 struct mycel_kernel_argument {
     const char *name;
-    const char *value;  // as on the command line: "1000", "sum:12", "out:u8:3"; NULL: the kernel reads `data`
-    void *data;         // of a result: gets its 64-bit integers, the doubles of an fsum, or the elements of an out
+    const char *value;  // as on the command line: "1000", "sum:12", "array:500". NULL: the kernel reads `data`;
+                        // "inout": it writes it, too
+    void *data;         // of a result: gets its integers in 64 bits, the doubles of an fsum, or an array's elements
     size_t bytes;
     uint64_t hits;  // answer, of hits: the number of all; `data` has the smallest
 };
@@ -114,12 +115,14 @@ enum mycel_on { MYCEL_ON_ALL, MYCEL_ON_CPUS, MYCEL_ON_GPUS };
 struct mycel_launch {
     uint32_t size, on;
     uint64_t over;              // threads
-    uint32_t block_x, block_y;  // 0: 256 and 1
+    uint32_t block_x, block_y;  // 0: 256, 16x16 or 8x8x4; only block_y 0: 1
     uint32_t replicas;          // 2: two members run each part, and must agree
     uint32_t timeout_s;         // of a part; 0: an hour
     struct mycel_kernel_argument *arguments;
     uint32_t argument_count;
     uint8_t hash[32];  // answer: of all results
+    uint64_t over_y, over_z;   // threads along these axes, and `over` along x; 0: the grid lacks the axis
+    uint32_t block_z, shared;  // 0: 1; bytes of `extern __shared__`
 };
 // `name`: of the kernel in the source; NULL: the only one. Its first launch compiles it, by the program mycel.
 // `m` NULL: it runs on this machine's own devices, without a peer.

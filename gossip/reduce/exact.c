@@ -224,7 +224,8 @@ int exact_compare(const struct exact *a, const struct exact *b)
     return x != y ? (x < y ? -1 : 1) : a->is_float - b->is_float;
 }
 
-static double round_term(const struct term *t)
+// The highest bits of a number, whose lowest stands for all below it.
+static int64_t shorten_term(const struct term *t, int *scale)
 {
     enum { KEPT = 12 };  // the highest bytes: more than a double's bits. One more bit stands for all below
     uint32_t size = t->size;
@@ -235,8 +236,24 @@ static double round_term(const struct term *t)
     __int128 m = shifted(short_mantissa(&(struct term){.bytes = t->bytes + below, .size = size - below}), 1) | rest;
     int exponent = t->exponent + 8 * (int)below - 1;
     for (; m != (int64_t)m; exponent += 4) m = m >> 4 | ((m & 15) != 0);
+    *scale = exponent;
+    return (int64_t)m;
+}
+
+static double round_term(const struct term *t)
+{
+    int exponent;
+    const int64_t m = shorten_term(t, &exponent);
     // The conversion rounds to even. ldexp doesn't round again, since a subnormal result has fewer than 53 bits.
-    return ldexp((double)(int64_t)m, exponent);
+    return ldexp((double)m, exponent);
+}
+
+float exact_read_float(struct reader *r)
+{
+    const struct term t = read_term(r);
+    int exponent;
+    const int64_t m = shorten_term(&t, &exponent);
+    return ldexpf((float)m, exponent);
 }
 
 double exact_read_double(struct reader *r)

@@ -48,6 +48,8 @@ double exact_read_double(struct reader *r);
 // The same, divided by `count`, as Python's statistics.fmean. It is finite even if the sum is beyond the largest
 // double.
 double exact_read_mean(struct reader *r, uint32_t count);
+// Reads a checked sum of floats, rounded once to the nearest float.
+float exact_read_float(struct reader *r);
 // Reads a checked number's whole part, modulo 2^64.
 uint64_t exact_read_wrapped(struct reader *r);
 // Reads a checked number, and writes it for JSON: all digits of an integer, or as exact_double_text.

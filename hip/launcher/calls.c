@@ -18,11 +18,16 @@ static uint64_t padded_size(const struct launcher_plan *plan, uint32_t argument,
     return (launcher_buffer_size(plan, argument, launcher_blocks(plan, part)) + 7) / 8 * 8;
 }
 
-uint64_t launcher_record_most(const struct launcher_plan *plan, uint32_t part)
+uint64_t launcher_record_least(const struct launcher_plan *plan, uint32_t part)
 {
     uint64_t size = LAUNCHER_RECORD_HEAD;
     for (uint32_t i = 0; i < plan->launch.count; i++) size += padded_size(plan, i, part);
     return size;
+}
+
+uint64_t launcher_record_most(const struct launcher_plan *plan, uint32_t part)
+{
+    return launcher_record_least(plan, part) + (launcher_changes_most(plan) + 7) / 8 * 8;
 }
 
 enum core_err launcher_record_read(const struct launcher_plan *plan, uint32_t part, const struct writer *answer,
@@ -32,10 +37,13 @@ enum core_err launcher_record_read(const struct launcher_plan *plan, uint32_t pa
     struct reader r = reader_over(answer->data + *at, LAUNCHER_RECORD_HEAD);
     out->took_us = read_u64(&r);
     const uint64_t size = read_u64(&r);
-    if (size != launcher_record_most(plan, part) - LAUNCHER_RECORD_HEAD) return CORE_ERR_MALFORMED;
-    if (answer->size - *at - LAUNCHER_RECORD_HEAD < size) return CORE_ERR_TRUNCATED;
+    const uint64_t buffers = launcher_record_least(plan, part) - LAUNCHER_RECORD_HEAD;
+    if (size < buffers || size - buffers > launcher_changes_most(plan)) return CORE_ERR_MALFORMED;
+    if (answer->size - *at - LAUNCHER_RECORD_HEAD < size + -size % 8) return CORE_ERR_TRUNCATED;
     *at += LAUNCHER_RECORD_HEAD;
     for (uint32_t i = 0; i < plan->launch.count; *at += padded_size(plan, i++, part))
         out->buffers[i] = answer->data + *at;
+    out->changes = (struct slice){answer->data + *at, size - buffers};
+    *at += size - buffers + -size % 8;
     return CORE_ERR_OK;
 }

@@ -9,6 +9,7 @@ struct launcher {
     struct launcher_plan plan;
     struct kernel_bundle bundle;
     const void *inputs[KERNEL_PARAMETERS_MAX];  // by argument, between guard pages
+    struct writer changes;                      // of the running part's arrays
     int answers;
     char why[LAUNCHER_WHY_SIZE];
     // Makes the buffers for `plan`, in place of the former plan's. False, with `why`.
@@ -26,7 +27,8 @@ bool launcher_gpu_open(struct launcher *l, enum kernel_vendor vendor, const char
 __attribute__((format(printf, 2, 3))) bool launcher_fail(struct launcher *l, const char *format, ...);  // returns false
 uint64_t launcher_now_us(void);
 void launcher_answer_alive(const struct launcher *l);
-void launcher_answer_part(const struct launcher *l, uint32_t part, uint64_t took_us, void *const *buffers);
+// Sends `changes`, too, and empties them. False: they have overflowed, with `why`.
+bool launcher_answer_part(struct launcher *l, uint32_t part, uint64_t took_us, void *const *buffers);
 
 // Size of a GPU's launches. It grows from one block to about 100 ms of work, so that the owner's programs get the GPU
 // between two launches. Starts zeroed; pure.

@@ -18,8 +18,8 @@ static uint32_t run(struct launcher *l, uint32_t part, uint32_t most)
     const struct kernel_call call = kernel_guards_begin(&e->guards, launcher_first_block(&l->plan, part), blocks);
     kernel_cpu_run(&e->image, &call, blocks, false);
     kernel_guards_check(&e->guards);
-    launcher_answer_part(l, part, launcher_now_us() - began_us, e->guards.buffers);
-    return 1;
+    kernel_guards_take_changes(&e->guards, &l->bundle.signature, &l->changes);
+    return launcher_answer_part(l, part, launcher_now_us() - began_us, e->guards.buffers);
 }
 
 static bool bind(struct launcher *l)

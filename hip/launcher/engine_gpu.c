@@ -4,7 +4,8 @@
 //   device memory   the inputs | for each stream: gap, buffer, gap, buffer .. gap
 //
 // All of it is zeroed first, so the kernel's buffers never show what another program left. A GPU has no guard pages:
-// the gaps hold a pattern, which is checked after each part.
+// the gaps hold a pattern, which is checked after each part. Each stream has its own copy of the arrays that are
+// written anywhere, in which the host seeks a part's changes.
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -38,7 +39,7 @@ struct gpu_engine {
     uint8_t *memory;                         // on the device
     uint64_t places[KERNEL_PARAMETERS_MAX];  // an input's start in `memory`; another buffer's end in a stream's bytes
     uint64_t input_bytes, stream_bytes;
-    uint8_t *neutral, *copy;  // a stream's bytes on the host: with neutral totals, and after a part
+    uint8_t *neutral, *copy;  // a stream's bytes on the host: before and after a part
     struct launcher_window window;
 };
 
@@ -65,6 +66,13 @@ static bool fail(struct launcher *l, const char *what)
 
 // ---- running ----
 
+// Bytes of an argument in a stream's memory.
+static uint64_t size_in_stream(const struct launcher_plan *plan, uint32_t argument, uint32_t blocks)
+{
+    const bool given = plan->launch.arguments[argument].kind <= KERNEL_INPUT;
+    return given ? 0 : kernel_buffer_size(&plan->launch, argument, blocks);
+}
+
 static uint8_t *stream_memory(const struct gpu_engine *e, uint32_t stream)
 {
     return e->memory + e->input_bytes + stream * e->stream_bytes;
@@ -77,10 +85,10 @@ static struct kernel_call begin_part(struct launcher *l, uint32_t stream, uint32
     uint64_t addresses[KERNEL_PARAMETERS_MAX] = {0};
     for (uint32_t i = 0; i < l->plan.launch.count; i++) {
         const enum kernel_kind kind = l->plan.launch.arguments[i].kind;
-        const uint64_t size = launcher_buffer_size(&l->plan, i, launcher_blocks(&l->plan, part));
+        const uint64_t size = size_in_stream(&l->plan, i, launcher_blocks(&l->plan, part));
         uint8_t *at = kind == KERNEL_INPUT ? e->memory + e->places[i] : stream_memory(e, stream) + e->places[i] - size;
         addresses[i] = (uintptr_t)at;
-        if (kind == KERNEL_OUT)
+        if (kind >= KERNEL_OUT && kind != KERNEL_INOUT)
             CALL(e, set, at, 0, size, e->streams[stream]);
         else if (size)
             CALL(e, upload, at, e->neutral + e->places[i] - size, size, e->streams[stream]);
@@ -92,8 +100,8 @@ static void launch(struct launcher *l, uint32_t stream, struct kernel_call *call
 {
     struct gpu_engine *e = l->engine;
     void *parameters[] = {call};
-    CALL(e, launch, e->function, blocks, 1, 1, l->plan.launch.block_x, l->plan.launch.block_y, 1, 0, e->streams[stream],
-         parameters, NULL);
+    const uint32_t x = l->plan.launch.block_x, rows = kernel_launch_threads(&l->plan.launch) / x;
+    CALL(e, launch, e->function, blocks, 1, 1, x, rows, 1, 0, e->streams[stream], parameters, NULL);
     call->first_block += blocks;
 }
 
@@ -110,15 +118,17 @@ static bool end_part(struct launcher *l, uint32_t stream, uint32_t part, uint64_
     if (CALL(e, stream_wait, e->streams[stream])) return fail(l, "the kernel failed on the GPU");
     if (!is_gap(e->copy)) return launcher_fail(l, "the kernel accessed memory outside its buffers");
     for (uint32_t i = 0; i < l->plan.launch.count; i++) {
-        const uint64_t size = launcher_buffer_size(&l->plan, i, launcher_blocks(&l->plan, part));
+        const uint64_t size = size_in_stream(&l->plan, i, launcher_blocks(&l->plan, part));
         if (!size) continue;
         buffers[i] = e->copy + e->places[i] - size;
         if (!is_gap(e->copy + e->places[i]))
             return launcher_fail(l, "the kernel accessed memory outside its buffers: past the end of '%s'",
                                  l->plan.launch.arguments[i].name);
+        if (kernel_is_array(&l->plan.launch.arguments[i]))
+            kernel_changes_find(&l->changes, &l->plan.launch, &l->bundle.signature, i, buffers[i], l->inputs[i], 0,
+                                size);
     }
-    launcher_answer_part(l, part, took_us, buffers);
-    return true;
+    return launcher_answer_part(l, part, took_us, buffers);
 }
 
 static uint32_t run(struct launcher *l, uint32_t part, uint32_t most)
@@ -215,7 +225,7 @@ static void lay_out(struct launcher *l)
     e->stream_bytes = GAP;
     for (uint32_t i = 0; i < l->plan.launch.count; i++) {
         const struct kernel_argument *a = &l->plan.launch.arguments[i];
-        const uint64_t size = launcher_buffer_size(&l->plan, i, launcher_blocks_most(&l->plan));
+        const uint64_t size = size_in_stream(&l->plan, i, launcher_blocks_most(&l->plan));
         e->places[i] = a->kind == KERNEL_INPUT ? e->input_bytes : e->stream_bytes + size;
         if (a->kind == KERNEL_INPUT) e->input_bytes += round_up(a->value, ALIGNMENT);
         if (size) e->stream_bytes += round_up(size + GAP, ALIGNMENT);
@@ -241,7 +251,8 @@ static bool fill_memory(struct launcher *l)
     CALL(e, set, stream_memory(e, 0), PATTERN, e->stream_count * e->stream_bytes, e->streams[0]);
     for (uint32_t i = 0; i < l->plan.launch.count; i++) {
         const struct kernel_argument *a = &l->plan.launch.arguments[i];
-        const uint64_t total = a->kind == KERNEL_OUT ? 0 : launcher_buffer_size(&l->plan, i, 0);
+        const uint64_t total = kernel_is_total(a) ? size_in_stream(&l->plan, i, 0) : 0;
+        if (a->kind == KERNEL_INOUT) memcpy(e->neutral + e->places[i] - a->value, l->inputs[i], a->value);
         if (total) kernel_buffer_reset(&l->plan.launch, i, 0, e->neutral + e->places[i] - total);
         if (a->kind == KERNEL_INPUT && !e->error)
             e->error =
@@ -252,6 +263,18 @@ static bool fill_memory(struct launcher *l)
     return true;
 }
 
+// Copies the __constant__ arguments to their variables (hip/user/buffers.h).
+static bool fill_symbols(struct launcher *l)
+{
+    struct gpu_engine *e = l->engine;
+    const struct kernel_signature *s = &l->bundle.signature;
+    if (!s->count || !s->parameters[s->count - 1].symbol) return true;
+    struct kernel_call call = begin_part(l, 0, 0);
+    call.blocks = 0;
+    launch(l, 0, &call, 1);
+    return !CALL(e, stream_wait, e->streams[0]) || fail(l, "can't take the kernel's constants");
+}
+
 static bool bind(struct launcher *l)
 {
     struct gpu_engine *e = l->engine;
@@ -259,16 +282,18 @@ static bool bind(struct launcher *l)
     free(e->neutral);
     free(e->copy);
     lay_out(l);
-    return fill_memory(l);
+    return fill_memory(l) && fill_symbols(l);
 }
 
 uint64_t launcher_gpu_memory(const struct launcher_plan *plan)
 {
     // Room for either driver with its compiler, and for the staging buffer. It isn't measured on hardware.
     const uint64_t driver = UINT64_C(2) << 30;
-    uint64_t bytes = driver + 2 * launcher_part_size(plan, launcher_blocks_most(plan));
-    for (uint32_t i = 0; i < plan->launch.count; i++)
-        if (plan->launch.arguments[i].kind == KERNEL_INPUT) bytes += plan->launch.arguments[i].value;
+    uint64_t bytes = driver + launcher_changes_most(plan);
+    for (uint32_t i = 0; i < plan->launch.count; i++) {
+        bytes += 2 * size_in_stream(plan, i, launcher_blocks_most(plan));
+        if (kernel_is_sent(&plan->launch.arguments[i])) bytes += plan->launch.arguments[i].value;
+    }
     return bytes;
 }
 

@@ -89,19 +89,24 @@ void launcher_answer_alive(const struct launcher *l)
     put(l, NULL, 0, WARM_NOTE);
 }
 
-void launcher_answer_part(const struct launcher *l, uint32_t part, uint64_t took_us, void *const *buffers)
+bool launcher_answer_part(struct launcher *l, uint32_t part, uint64_t took_us, void *const *buffers)
 {
     static const uint8_t zeros[8];
     uint8_t head[LAUNCHER_RECORD_HEAD];
     struct writer w = writer_over(head, sizeof head);
+    if (l->changes.overflowed) return launcher_fail(l, "a part's blocks changed more than 1 GiB of the arrays");
     write_u64(&w, took_us);
-    write_u64(&w, launcher_record_most(&l->plan, part) - sizeof head);
+    write_u64(&w, launcher_record_least(&l->plan, part) - sizeof head + l->changes.size);
     put(l, head, sizeof head, WARM_PIECE);
     for (uint32_t i = 0; i < l->plan.launch.count; i++) {
         const uint64_t size = launcher_buffer_size(&l->plan, i, launcher_blocks(&l->plan, part));
         put(l, buffers[i], size, WARM_PIECE);
         put(l, zeros, -size % 8, WARM_PIECE);
     }
+    put(l, l->changes.data, l->changes.size, WARM_PIECE);
+    put(l, zeros, -l->changes.size % 8, WARM_PIECE);
+    l->changes.size = 0;
+    return true;
 }
 
 // ---- opening ----
@@ -136,7 +141,7 @@ enum core_err launcher_inputs_pad(const struct kernel_launch *launch, const char
     for (uint32_t i = 0; i < launch->count && !err; i++) {
         char path[PATH_MAX];
         snprintf(path, sizeof path, "%s/" LAUNCHER_INPUT, folder, i);
-        if (launch->arguments[i].kind == KERNEL_INPUT) err = pad_file(path, launch->arguments[i].value, cancelled);
+        if (kernel_is_sent(&launch->arguments[i])) err = pad_file(path, launch->arguments[i].value, cancelled);
     }
     return err;
 }
@@ -172,7 +177,7 @@ static bool open_files(struct launcher *l, const char *plan)
         struct slice *file = &files[i];
         char name[32];
         l->inputs[i] = NULL;
-        if (a->kind != KERNEL_INPUT) continue;
+        if (!kernel_is_sent(a)) continue;
         snprintf(name, sizeof name, LAUNCHER_INPUT, i);
         if (!file->data && !map_file(l, name, file)) return false;
         if (file->size != a->value && file->size != a->value + kernel_memory_padding(a->value))
@@ -191,12 +196,23 @@ static bool open_device(struct launcher *l, const char *device, const char *pci)
 
 // ---- calls ----
 
+// Only the pages that a part fills take memory.
+static bool map_changes(struct launcher *l)
+{
+    const uint64_t size = launcher_changes_most(&l->plan);
+    if (size <= l->changes.capacity) return true;
+    kernel_memory_unmap(l->changes.data, l->changes.capacity);
+    uint8_t *memory = kernel_memory_map(size, false);
+    l->changes = writer_over(memory, memory ? size : 0);
+    return memory || launcher_fail(l, "lends too little memory for the changes of a part");
+}
+
 static bool load_plan(struct launcher *l, const char *plan, const char *device, const char *pci)
 {
     static char loaded[LAUNCHER_PLAN_TEXT];
     if (l->engine && strcmp(plan, loaded) == 0) return true;
     snprintf(loaded, sizeof loaded, "%s", plan);
-    return open_files(l, plan) && (l->engine || open_device(l, device, pci)) && l->bind(l);
+    return open_files(l, plan) && map_changes(l) && (l->engine || open_device(l, device, pci)) && l->bind(l);
 }
 
 // Returns 0, or the process's exit status.

@@ -3,8 +3,8 @@
 //
 //   call     u32 first part | u32 count | the plan's text, with its zero byte. With a count of 0 it only loads the plan
 //   answer   a record for each part in ascending order, sent when it has run; fewer after LAUNCHER_BATCH_MS
-//   record   u64 microseconds | u64 size | so many bytes: the buffer of each argument that is neither a number nor an
-//            input (hip/user/buffers.h), filled up to a multiple of 8
+//   record   u64 microseconds | u64 size | so many bytes, filled up to a multiple of 8: the buffer of each total and
+//            `out` (hip/user/buffers.h), each filled up likewise, and the arrays' changes (hip/user/changes.h)
 //   note     empty: a launch on a GPU has ended, but no part. A text: this device can't run the plan, and it exits
 //
 // A fault ends the process, with its cause on standard error. It is the fault of the first part without a record.
@@ -12,7 +12,7 @@
 #define HIP_LAUNCHER_LAUNCHER_H
 
 #include "core/warm_frames.h"
-#include "hip/user/buffers.h"
+#include "hip/user/changes.h"
 
 enum {
     LAUNCHER_RECORD_HEAD = 16,
@@ -21,7 +21,7 @@ enum {
     LAUNCHER_REFUSAL_SIZE = LAUNCHER_WHY_SIZE + LAUNCHER_WORDS_SIZE + 4,  // for "WHY (WORDS)"
     LAUNCHER_UNUSABLE_SIZE = 288,
     LAUNCHER_BATCH_MS = 4000,
-    LAUNCHER_PART_MAX = 1 << 30,  // bytes of a part's buffers
+    LAUNCHER_PART_MAX = 1 << 30,  // bytes of a part's buffers, and of its changes
     LAUNCHER_PLAN_TEXT = 2 * (4 + KERNEL_LAUNCH_BYTES_MAX) + 1,
     LAUNCHER_CALL_SIZE = 8 + LAUNCHER_PLAN_TEXT,
 };
@@ -46,20 +46,23 @@ uint32_t launcher_first_block(const struct launcher_plan *plan, uint32_t part); 
 uint32_t launcher_blocks(const struct launcher_plan *plan, uint32_t part);
 uint32_t launcher_part_of(const struct launcher_plan *plan, uint32_t block);
 uint32_t launcher_blocks_most(const struct launcher_plan *plan);
-// Bytes of an argument in a part of so many blocks; 0 for numbers and inputs.
+// Bytes of an argument in a part of so many blocks; 0 for numbers, inputs and arrays.
 uint64_t launcher_buffer_size(const struct launcher_plan *plan, uint32_t argument, uint32_t blocks);
 uint64_t launcher_part_size(const struct launcher_plan *plan, uint32_t blocks);  // .. and of all
-bool launcher_has_out(const struct launcher_plan *plan);
+uint64_t launcher_changes_most(const struct launcher_plan *plan);                // bytes of a part's
+bool launcher_has_out(const struct launcher_plan *plan);                         // or an array
 
 // ---- calls.c: pure ----
 
 struct slice launcher_call_write(const struct launcher_plan *plan, uint32_t first, uint32_t count,
                                  uint8_t bytes[LAUNCHER_CALL_SIZE]);
-uint64_t launcher_record_most(const struct launcher_plan *plan, uint32_t part);  // bytes, with its head
+uint64_t launcher_record_least(const struct launcher_plan *plan, uint32_t part);  // without changes
+uint64_t launcher_record_most(const struct launcher_plan *plan, uint32_t part);   // bytes, with its head
 
 struct launcher_record {
     uint64_t took_us;
     void *buffers[KERNEL_PARAMETERS_MAX];  // by argument, within the answer
+    struct slice changes;
 };
 // Reads the part's record at `*at` of an untrusted answer, and moves `*at` behind it. TRUNCATED: it hasn't arrived
 // whole; MALFORMED.

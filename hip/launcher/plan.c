@@ -7,6 +7,7 @@ enum {
     PARTS_USUAL = 1024,      // enough that unequal slots end together
     PART_THREADS = 1 << 20,  // in grids too large for that; so many fill a GPU
     PARTS_LEAST = 32,        // where each part costs more than its report:
+    PARTS_OF_ARRAYS = 256,   // where a part may have to look at all of an array;
     OUT_BYTES = 1 << 20,     // an object of the store, of this size ..
     TOTAL_BYTES = 256 << 20  // .. or large totals, of which all parts together have so many bytes
 };
@@ -33,8 +34,8 @@ uint32_t launcher_blocks_most(const struct launcher_plan *plan)
 
 uint64_t launcher_buffer_size(const struct launcher_plan *plan, uint32_t argument, uint32_t blocks)
 {
-    const bool given = plan->launch.arguments[argument].kind <= KERNEL_INPUT;
-    return given ? 0 : kernel_buffer_size(&plan->launch, argument, blocks);
+    const struct kernel_argument *a = &plan->launch.arguments[argument];
+    return a->kind <= KERNEL_INPUT || kernel_is_array(a) ? 0 : kernel_buffer_size(&plan->launch, argument, blocks);
 }
 
 uint64_t launcher_part_size(const struct launcher_plan *plan, uint32_t blocks)
@@ -44,9 +45,15 @@ uint64_t launcher_part_size(const struct launcher_plan *plan, uint32_t blocks)
     return size;
 }
 
+uint64_t launcher_changes_most(const struct launcher_plan *plan)
+{
+    const uint64_t most = kernel_changes_most(&plan->launch);
+    return most < LAUNCHER_PART_MAX ? most : LAUNCHER_PART_MAX;
+}
+
 bool launcher_has_out(const struct launcher_plan *plan)
 {
-    return launcher_part_size(plan, 1) > launcher_part_size(plan, 0);
+    return kernel_launch_has_arrays(&plan->launch) || launcher_part_size(plan, 1) > launcher_part_size(plan, 0);
 }
 
 static bool is_sound(const struct launcher_plan *plan)
@@ -63,11 +70,13 @@ static uint64_t at_least(uint64_t x, uint64_t least)
 bool launcher_plan_cut(struct launcher_plan *plan, uint32_t most)
 {
     const uint32_t blocks = kernel_launch_blocks(&plan->launch);
-    const uint64_t totals = launcher_part_size(plan, 0), out = launcher_part_size(plan, blocks) - totals;
+    const uint64_t totals = launcher_part_size(plan, 0), changes = kernel_changes_most(&plan->launch);
+    const uint64_t out = launcher_part_size(plan, blocks) - totals + changes;
+    const uint64_t usual = changes ? PARTS_OF_ARRAYS : PARTS_USUAL;
     uint64_t parts = at_least(plan->launch.over / PART_THREADS, PARTS_USUAL);
     if (totals * parts > TOTAL_BYTES) parts = at_least(TOTAL_BYTES / totals, PARTS_LEAST);
     if (out) parts = at_least(out / OUT_BYTES, PARTS_LEAST);
-    if (out && parts > PARTS_USUAL) parts = at_least(out / (LAUNCHER_PART_MAX / 16), PARTS_USUAL);
+    if (out && parts > usual) parts = at_least(out / (LAUNCHER_PART_MAX / 16), usual);
     if (parts > most) parts = most;
     plan->parts = parts < blocks ? (uint32_t)parts : blocks;
     return is_sound(plan);

@@ -1,27 +1,30 @@
 // Memory of a launch, the same on CPUs and GPUs: the one parameter of every image, and each argument's buffer for a
-// range of blocks. All words have 64 bits. Any thread.
+// range of blocks. A word has 64 bits. Any thread.
 //
 //   input          its bytes
-//   sum, min, max  N words
+//   sum, min, max  N integers of the parameter's type
 //   fsum           N times: 34 words of the positive terms | 34 of the negative | flags. Bit 0 is worth 2^-1074
 //   hits           their count | N | N values, ascending; all ones where there is none
 //   out            K elements for each thread of the range; the kernel gets the address that thread 0's would have
+//   arrays         all of their bytes, whatever the range (changes.h)
 //
-// Totals (all but input and out) may go on over many ranges, in any order.
+// Totals may go on over many ranges, in any order.
 #ifndef HIP_USER_BUFFERS_H
 #define HIP_USER_BUFFERS_H
 
 #include "hip/user/launch.h"
 
 // A GPU's image has this one kernel. Its one parameter is a struct kernel_call, by value. Its grid is `count` x 1 x 1,
-// its block block_x x block_y x 1, without dynamic shared memory.
+// its block block_x x (block_y * block_z) x 1, without dynamic shared memory. If the kernel has __constant__ arguments,
+// a launch of one block whose `blocks` is 0 copies them to their variables, and does nothing else.
 #define KERNEL_ENTRY "mycel_kernel"
 
 struct kernel_call {
     uint32_t first_block;  // added to the device's blockIdx.x
-    uint32_t blocks;       // gridDim.x: of the whole grid
+    uint32_t blocks;       // of the whole grid
     uint64_t over;
     uint64_t values[KERNEL_PARAMETERS_MAX];  // numbers and addresses
+    uint32_t grid[3], axes[3];               // blocks and threads along x, y and z; only an image with rows has these
 };
 
 enum {
@@ -33,13 +36,15 @@ enum {
 
 // Bytes of an argument's buffer for `count` blocks; 0 for a number.
 uint64_t kernel_buffer_size(const struct kernel_launch *l, uint32_t argument, uint32_t count);
-// Makes a total neutral, or zeroes an `out` of `count` blocks. Leaves an input alone.
+// Makes a total neutral, or zeroes an `out` of `count` blocks. Leaves inputs and arrays alone.
 void kernel_buffer_reset(const struct kernel_launch *l, uint32_t argument, uint32_t count, void *memory);
 // The call for blocks from `first` on. `addresses`: each buffer's, on the device; an `out` begins with block `first`.
 struct kernel_call kernel_call_of(const struct kernel_launch *l, uint32_t first, const uint64_t *addresses);
 // Makes each NaN canonical in the `out` of these blocks. Returns its bytes without those of threads beyond `over`.
 uint64_t kernel_out_finish(const struct kernel_launch *l, uint32_t argument, uint32_t first, uint32_t count,
                            void *memory);
+
+void kernel_nans_make_canonical(enum kernel_type type, void *numbers, uint64_t size);
 
 // Zeroed memory between guards that fault. It ends at the guard, so it is aligned as its size is. `shared`: with child
 // processes. NULL: no memory.

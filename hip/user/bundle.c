@@ -7,6 +7,7 @@
 
 enum { BUNDLE_VERSION = 1 };
 static const char bundle_magic[4] = {'M', 'Y', 'C', 'K'};
+static const char more_target[] = "more";
 
 const struct kernel_type_facts kernel_types[KERNEL_TYPES] = {
     [KERNEL_OTHER] = {"", "a struct", "", 0},       [KERNEL_I8] = {"i8", "int8_t", "i1", 1},
@@ -78,8 +79,84 @@ static void read_signature(struct reader *r, struct kernel_signature *s)
         p->constant = read_u8(r);
         p->has_default = read_u8(r);
         p->default_bits = read_u64(r);
-        r->failed |= p->type >= KERNEL_TYPES || (p->pointer ? p->has_default : !kernel_types[p->type].size);
+        r->failed |= p->type >= KERNEL_TYPES || (p->has_default && (p->pointer || !kernel_types[p->type].size));
     }
+}
+
+static bool has_more(const struct kernel_signature *s)
+{
+    bool more = s->block_z > 1 || s->rows;
+    for (const struct kernel_parameter *p = s->parameters; p < s->parameters + s->count; p++)
+        more |= p->symbol || p->size;
+    return more;
+}
+
+static bool has_sound_fields(const struct kernel_signature *s, const struct kernel_parameter *p)
+{
+    uint64_t end = 0;
+    if (p->size > KERNEL_RECORD_MAX || p->first_field + p->field_count > s->field_count) return false;
+    for (uint32_t k = 0; k < p->field_count; k++) {
+        const struct kernel_field *f = &s->fields[p->first_field + k];
+        if (f->offset < end) return false;
+        end = f->offset + (uint64_t)f->count * kernel_types[f->type].size;
+    }
+    return end <= p->size;
+}
+
+static bool read_more(struct slice bytes, struct kernel_signature *s)
+{
+    struct reader r = reader_over(bytes.data, bytes.size);
+    s->block_z = read_u16(&r);
+    s->rows = read_u8(&r);
+    s->field_count = read_u16(&r);
+    r.failed |= s->field_count > KERNEL_FIELDS_MAX || s->block_x * s->block_y * s->block_z > KERNEL_BLOCK_MAX;
+    for (struct kernel_field *f = s->fields; !r.failed && f < s->fields + s->field_count; f++) {
+        kernel_name_read(&r, f->name);
+        f->offset = read_u32(&r);
+        f->count = read_u32(&r);
+        f->type = read_u8(&r);
+        f->loose = read_u8(&r);
+        r.failed |= f->type >= KERNEL_TYPES || !kernel_types[f->type].size || !f->count;
+    }
+    for (struct kernel_parameter *p = s->parameters; !r.failed && p < s->parameters + s->count; p++) {
+        p->symbol = read_u8(&r);
+        p->length = read_u32(&r);
+        p->size = read_u32(&r);
+        if (!p->size) continue;
+        kernel_name_read(&r, p->record);
+        p->first_field = read_u16(&r);
+        p->field_count = read_u16(&r);
+        r.failed |= p->type != KERNEL_OTHER || !has_sound_fields(s, p);
+    }
+    return reader_finished(&r) && has_more(s);
+}
+
+static void write_more(struct writer *image, const struct kernel_signature *s)
+{
+    uint8_t bytes[sizeof *s];
+    struct writer w = writer_over(bytes, sizeof bytes);
+    write_u16(&w, (uint16_t)s->block_z);
+    write_u8(&w, s->rows);
+    write_u16(&w, (uint16_t)s->field_count);
+    for (const struct kernel_field *f = s->fields; f < s->fields + s->field_count; f++) {
+        kernel_name_write(&w, f->name);
+        write_u32(&w, f->offset);
+        write_u32(&w, f->count);
+        write_bytes(&w, (uint8_t[]){(uint8_t)f->type, f->loose}, 2);
+    }
+    for (const struct kernel_parameter *p = s->parameters; p < s->parameters + s->count; p++) {
+        write_u8(&w, p->symbol);
+        write_u32(&w, p->length);
+        write_u32(&w, p->size);
+        if (!p->size) continue;
+        kernel_name_write(&w, p->record);
+        write_u16(&w, (uint16_t)p->first_field);
+        write_u16(&w, (uint16_t)p->field_count);
+    }
+    check(!w.overflowed);
+    kernel_name_write(image, more_target);
+    write_u8(image, 0);
+    write_slice(image, (struct slice){bytes, w.size});
 }
 
 enum core_err kernel_bundle_read(struct kernel_bundle *b, struct slice bytes)
@@ -104,7 +181,9 @@ enum core_err kernel_bundle_read(struct kernel_bundle *b, struct slice bytes)
         const bool text = row >= 0 && kernel_targets[row].vendor == KERNEL_NVIDIA;
         r.failed |= !image->code.size || (text && image->code.data[image->code.size - 1]);
     }
-    return reader_finished(&r) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+    if (!reader_finished(&r)) return CORE_ERR_MALFORMED;
+    if (!b->image_count || strcmp(b->images[b->image_count - 1].target, more_target) != 0) return CORE_ERR_OK;
+    return read_more(b->images[--b->image_count].code, &b->signature) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }
 
 enum core_err kernel_bundle_write(const struct kernel_bundle *b, struct slice *bytes)
@@ -128,12 +207,13 @@ enum core_err kernel_bundle_write(const struct kernel_bundle *b, struct slice *b
         write_u64(&w, p->default_bits);
     }
     write_slice(&w, b->source);
-    write_u8(&w, (uint8_t)b->image_count);
+    write_u8(&w, (uint8_t)(b->image_count + has_more(s)));
     for (const struct kernel_image *image = b->images; image < b->images + b->image_count; image++) {
         kernel_name_write(&w, image->target);
         write_u8(&w, image->vectorised);
         write_slice(&w, image->code);
     }
+    if (has_more(s)) write_more(&w, s);
     check(!w.overflowed);
     *bytes = (struct slice){memory, w.size};
     return CORE_ERR_OK;

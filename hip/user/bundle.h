@@ -5,6 +5,12 @@
 //   signature  text name | u16 block_x | u16 block_y | u8 has a wide index | u8 parameters | each parameter
 //   parameter  text name | u8 type | u8 is a pointer | u8 is const | u8 has a default | u64 the default
 //   text       u8 size | letters, digits, `_` and `-`
+//
+// What release 1.1 doesn't know of a signature is the code of a last image with the target "more", which it ignores:
+//
+//   more       u16 block_z | u8 has rows | u16 fields | each field | for each parameter: u8 is a symbol | u32 length |
+//              u32 size | if that isn't 0: text record | u16 first field | u16 fields
+//   field      text name | u32 offset | u32 count | u8 type | u8 is loose
 #ifndef HIP_USER_BUNDLE_H
 #define HIP_USER_BUNDLE_H
 
@@ -14,16 +20,19 @@
 enum {
     KERNEL_NAME_SIZE = 64,
     KERNEL_PARAMETERS_MAX = 32,
-    KERNEL_BLOCK_MAX = 1024,  // threads
+    KERNEL_BLOCK_MAX = 1024,       // threads
+    KERNEL_SHARED_MAX = 48 << 10,  // bytes of a block
     KERNEL_IMAGES_MAX = 32,
     KERNEL_SOURCE_MAX = 1 << 20,  // bytes
     KERNEL_IMAGE_MAX = 16 << 20,  // bytes
     KERNEL_WHY_SIZE = 320,
+    KERNEL_FIELDS_MAX = 256,      // of all of a kernel's structs
+    KERNEL_RECORD_MAX = 1 << 20,  // bytes of a struct
 };
 
 // clang-format off
 enum kernel_type {
-    KERNEL_OTHER,  // behind a pointer only: a struct, or void
+    KERNEL_OTHER,  // a struct, or void
     KERNEL_I8, KERNEL_I16, KERNEL_I32, KERNEL_I64, KERNEL_U8, KERNEL_U16, KERNEL_U32, KERNEL_U64,
     KERNEL_F32, KERNEL_F64, KERNEL_BOOL,
     KERNEL_FSUM_TYPE, KERNEL_HITS_TYPE,  // mycel_fsum and mycel_hits, behind a pointer only
@@ -39,19 +48,36 @@ struct kernel_type_facts {
 };
 extern const struct kernel_type_facts kernel_types[KERNEL_TYPES];
 
+// Member of a struct: one number, or an array of them. Inner structs are flattened.
+struct kernel_field {
+    char name[KERNEL_NAME_SIZE];
+    uint32_t offset, count;
+    enum kernel_type type;
+    bool loose;  // a union or bit fields, taken as unsigned integers
+};
+
 struct kernel_parameter {
     char name[KERNEL_NAME_SIZE];
     enum kernel_type type;  // of a pointer: what it points to
     bool pointer, constant, has_default;
     uint64_t default_bits;
+    bool symbol;      // it is a __constant__ variable that the host fills; these follow the real parameters
+    uint32_t length;  // of a symbol: its elements
+    // ---- of a struct ----
+    uint32_t size;  // bytes; 0: it is none
+    char record[KERNEL_NAME_SIZE];
+    uint32_t first_field, field_count;  // by ascending offset. None: its members aren't only numbers
 };
 
 struct kernel_signature {
     char name[KERNEL_NAME_SIZE];
-    uint32_t block_x, block_y;
-    bool wide_index;  // it uses mycel_index(), so it may have more than 2^32 threads
+    uint32_t block_x, block_y, block_z;  // 0 stands for a block_z of 1
+    bool rows;                           // its grid has two or three dimensions
+    bool wide_index;                     // it uses mycel_index(), so it may have more than 2^32 threads
     uint32_t count;
     struct kernel_parameter parameters[KERNEL_PARAMETERS_MAX];
+    uint32_t field_count;
+    struct kernel_field fields[KERNEL_FIELDS_MAX];
 };
 
 struct kernel_image {

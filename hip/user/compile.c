@@ -17,10 +17,12 @@
 #include <string.h>
 
 #include "hip/user/cache.h"
+#include "hip/user/dynamic_shared.h"
 #include "hip/user/includes.h"
 #include "hip/user/lanes.h"
 #include "hip/user/macros.h"
 #include "hip/user/marks.h"
+#include "hip/user/races.h"
 #include "hip/user/signature.h"
 #include "hip/user/toolchain.h"
 
@@ -79,13 +81,19 @@ static void release(struct slice *bytes)
     *bytes = (struct slice){0};
 }
 
+static uint32_t block_depth(const struct kernel_request *r)
+{
+    return r->block_z ? r->block_z : 1;
+}
+
 static struct core_hash key_of(const struct compilation *c, const char *what)
 {
     const struct kernel_request *r = c->request;
     struct hash_state state;
     char head[256];
-    const int size = snprintf(head, sizeof head, "%s %.64s %u %u %u %u", what, r->name ? r->name : "", r->block_x,
-                              r->block_y, r->block_index_y, r->block_index_z);
+    const int size =
+        snprintf(head, sizeof head, "%s %.64s %u %u %u %u %u %d %u", what, r->name ? r->name : "", r->block_x,
+                 r->block_y, r->block_index_y, r->block_index_z, block_depth(r), r->rows, r->shared);
     hash_begin(&state);
     hash_add(&state, c->tools.identity.bytes, CORE_HASH_SIZE);
     hash_add(&state, head, (size_t)size + 1);
@@ -121,6 +129,9 @@ static enum core_err write_text(struct compilation *c)
     FILE *to = open_memstream(&text, &size);
     if (!to) return CORE_ERR_NO_MEMORY;
     fprintf(to, "#define MYCEL_INDEX_Y %u\n#define MYCEL_INDEX_Z %u\n", r->block_index_y, r->block_index_z);
+    fprintf(to, "#define MYCEL_BLOCK_Z %u\n#define MYCEL_ROWS %d\n#define MYCEL_SHARED %u\n", block_depth(r), r->rows,
+            r->shared);
+    if (c->needs.symbols[0]) fprintf(to, "#define MYCEL_SYMBOLS %s\n", c->needs.symbols);
     fprintf(to, "#define MYCEL_BLOCK_X %u\n#define MYCEL_BLOCK_Y %u\n#include <mycel_runtime.h>\n", r->block_x,
             r->block_y);
     kernel_macros_write(to);
@@ -128,10 +139,11 @@ static enum core_err write_text(struct compilation *c)
     for (const char *at = r->file; *at; at++) fprintf(to, "\\%03o", (unsigned char)*at);
     fputs("\"\n", to);
     const size_t mark = r->source.size >= 3 && memcmp(r->source.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-    fwrite(r->source.data + mark, 1, r->source.size - mark, to);
+    kernel_shared_rewrite(to, (struct slice){r->source.data + mark, r->source.size - mark});
     if (s->name[0]) {
         fprintf(to, "\n\n%s#define MYCEL_LAUNCH ::%s(", waits(&c->needs) ? "#define MYCEL_FIBERS\n" : "", s->name);
-        for (uint32_t i = 0; i < s->count; i++) fprintf(to, "%sMYCEL_ARGUMENT(%u)", i ? ", " : "", i);
+        for (uint32_t i = 0; i < s->count && !s->parameters[i].symbol; i++)
+            fprintf(to, "%sMYCEL_ARGUMENT(%u)", i ? ", " : "", i);
         fputs(")\n#include <mycel_entry.h>\n", to);
     }
     const bool failed = fclose(to);
@@ -155,14 +167,19 @@ static enum core_err compile_usage(struct compilation *c)
     struct slice module = {0};
     char flags[FLAGS_SIZE];
     snprintf(flags, sizeof flags,
-             "-x c++ --target=x86_64-linux-gnu %s %s -DMYCEL_USAGE -O1 -fno-unroll-loops -fdiscard-value-names -S "
-             "-emit-llvm",
+             "-x c++ --target=x86_64-linux-gnu %s %s -DMYCEL_USAGE -O1 -funroll-loops -mllvm -unroll-runtime=false "
+             "-mllvm -unroll-allow-partial=false -fdiscard-value-names -S -emit-llvm",
              language_flags, inline_all);
     enum core_err err = write_text(c);
     if (!err) err = toolchain_run(&c->tools, TOOLCHAIN_CLANG, "usage", flags, c->text, &module, r->log);
-    if (!err) err = kernel_usage_read(&r->usage, module, r->block_x * r->block_y);
+    if (!err) err = kernel_usage_read(&r->usage, module, r->block_x * r->block_y * block_depth(r));
     release(&module);
-    return err;
+    if (err || !r->usage.adds_reals_locally) return err;
+    snprintf(r->log, sizeof r->log,
+             "%s:%u: error: atomicAdd on floats in shared memory depends on the threads' order: add to a float * that "
+             "is bound to fsum:N, or use integers",
+             r->file, r->usage.adds_reals_line);
+    return CORE_ERR_USAGE;
 }
 
 static enum core_err compile_signature(struct compilation *c)
@@ -173,7 +190,7 @@ static enum core_err compile_signature(struct compilation *c)
     char action[KERNEL_NAME_SIZE + 80];
     enum core_err err = toolchain_prepare(&c->tools, r->log);
     if (!err) err = write_text(c);
-    if (!err) err = probe_source(c, "-O0 -g -S -emit-llvm", &module);
+    if (!err) err = probe_source(c, "-O0 -g -fstandalone-debug -S -emit-llvm", &module);
     if (!err) err = kernel_signature_read(s, &c->needs, module, r->file, r->name, r->log);
     snprintf(action, sizeof action, "-fsyntax-only -Xclang -ast-print -Xclang -ast-dump-filter -Xclang %s", s->name);
     if (!err) err = probe_source(c, action, &printed);
@@ -181,6 +198,8 @@ static enum core_err compile_signature(struct compilation *c)
     if (!err) err = compile_usage(c);
     s->block_x = r->block_x;
     s->block_y = r->block_y;
+    s->block_z = r->block_z > 1 ? r->block_z : 0;
+    s->rows = r->rows;
     release(&module);
     release(&printed);
     return err;
@@ -276,6 +295,21 @@ static enum core_err compile_amd(struct compilation *c, int row, struct slice *c
     return err ? err : pass(c, row, TOOLCHAIN_LINKER, "-shared --no-undefined", code);
 }
 
+static enum core_err compile_traced(struct compilation *c, int row, const char *target, struct slice *code)
+{
+    char flags[FLAGS_SIZE];
+    snprintf(flags, sizeof flags, "%s -O1 -fno-vectorize -fno-slp-vectorize", target);
+    const bool marks = c->needs.lockstep || c->needs.shuffles;
+    enum core_err err = compile_text(c, row, (struct recipe){"-x c++", "-w", flags, "-S -emit-llvm", marks}, code);
+    struct slice module = *code;
+    *code = (struct slice){0};
+    if (!err) err = kernel_races_instrument(module, code);
+    release(&module);
+    // The functions' attributes no longer tell what they access, so the optimiser stays away.
+    snprintf(flags, sizeof flags, "-x ir %s -O1 -w -ffp-contract=off -Xclang -disable-llvm-passes -c", target);
+    return err ? err : pass(c, row, TOOLCHAIN_CLANG, flags, code);
+}
+
 // `lanes` 0: the plain build.
 static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes, struct slice *code)
 {
@@ -303,6 +337,8 @@ static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes,
         release(&thread);
         snprintf(flags, sizeof flags, "-x ir %s -w -ffp-contract=off -fno-vectorize -fno-slp-vectorize -c", target);
         if (!err) err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
+    } else if (c->request->traced && c->needs.clang >= 15) {
+        err = compile_traced(c, row, target, code);
     } else {  // each thread waits by itself, whatever became of its loops
         snprintf(flags, sizeof flags, "%s%s", target, c->request->plain ? " -fsanitize=local-bounds" : "");
         const bool marks = c->needs.lockstep || c->needs.shuffles;
@@ -314,7 +350,8 @@ static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes,
 static struct core_hash key_of_image(const struct compilation *c, int row)
 {
     char what[KERNEL_NAME_SIZE];
-    snprintf(what, sizeof what, "%s%s", kernel_targets[row].name, c->request->plain ? " plain" : "");
+    snprintf(what, sizeof what, "%s%s%s", kernel_targets[row].name, c->request->plain ? " plain" : "",
+             c->request->traced ? " traced" : "");
     return key_of(c, what);
 }
 
@@ -421,7 +458,7 @@ enum core_err kernel_compile(struct kernel_request *r)
 {
     r->bundle = (struct slice){0};
     r->log[0] = r->scalar[0] = r->lacking[0] = 0;
-    if (!r->block_x || !r->block_y || (uint64_t)r->block_x * r->block_y > KERNEL_BLOCK_MAX)
+    if (!r->block_x || !r->block_y || (uint64_t)r->block_x * r->block_y * block_depth(r) > KERNEL_BLOCK_MAX)
         snprintf(r->log, sizeof r->log, "a block has 1 to %d threads", KERNEL_BLOCK_MAX);
     if (!r->source.size || r->source.size > KERNEL_SOURCE_MAX)
         snprintf(r->log, sizeof r->log, "%s %s", r->file, r->source.size ? "has more than 1 MiB" : "is empty");

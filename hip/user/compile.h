@@ -3,18 +3,21 @@
 #ifndef HIP_USER_COMPILE_H
 #define HIP_USER_COMPILE_H
 
-#include "hip/user/usage.h"
+#include "hip/user/binding.h"
 
 enum { KERNEL_LOG_SIZE = 8192 };
 
 struct kernel_request {
     // ---- given ----
     struct slice source;
-    const char *file;  // its name in errors; headers are looked for beside it
-    const char *name;  // of the kernel; NULL: the only one
-    uint32_t block_x, block_y;
-    uint32_t targets;  // a mask of kernel_targets; 0 gives the signature alone
-    bool plain;        // CPU code runs thread by thread, and traps outside of its arrays: the reference
+    const char *file;                    // its name in errors; headers are looked for beside it
+    const char *name;                    // of the kernel; NULL: the only one
+    uint32_t block_x, block_y, block_z;  // 0 stands for a block_z of 1
+    bool rows;                           // the grid has two or three dimensions
+    uint32_t shared;                     // bytes of `extern __shared__`
+    uint32_t targets;                    // a mask of kernel_targets; 0 gives the signature alone
+    bool plain;   // CPU code runs thread by thread, and traps outside of its arrays: the reference
+    bool traced;  // .. and reports its accesses (races.h), unless Clang is older than 15
     uint8_t block_index_y, block_index_z;  // blockIdx.y and .z of all blocks; 0 but for a trial
     // ---- found ----
     struct kernel_usage usage;

@@ -20,6 +20,13 @@ enum { MACHINE = EM_AARCH64, RELATIVE = R_AARCH64_RELATIVE };
 enum { MACHINE = EM_X86_64, RELATIVE = R_X86_64_RELATIVE };
 #endif
 
+void (*kernel_cpu_tracer)(const uint8_t *at, uint64_t size, uint32_t writes);
+
+static void trace(const uint8_t *at, uint64_t size, uint32_t writes)
+{
+    if (kernel_cpu_tracer) kernel_cpu_tracer(at, size, writes);
+}
+
 // What compilers call where a CPU has no instruction. All have one right result.
 // clang-format off
 #define IMPORT(name) {#name, (void (*)(void))(name)}
@@ -29,6 +36,7 @@ static const struct {
 } imports[] = {
     IMPORT(memcpy), IMPORT(memmove), IMPORT(memset), IMPORT(fma), IMPORT(fmaf), IMPORT(floor), IMPORT(floorf),
     IMPORT(ceil), IMPORT(ceilf), IMPORT(trunc), IMPORT(truncf), IMPORT(rint), IMPORT(rintf),
+    {"mycel_trace", (void (*)(void))trace},
 };
 // clang-format on
 

@@ -12,6 +12,9 @@ struct kernel_cpu {
     void (*entry)(const struct kernel_call *call, uint32_t count, void *stacks, uint32_t reverse);
 };
 
+// A traced image calls it before each access to memory (races.h); or NULL.
+extern void (*kernel_cpu_tracer)(const uint8_t *at, uint64_t size, uint32_t writes);
+
 // The targets that this CPU runs, as a mask; MYCEL_ISA sets a limit.
 uint32_t kernel_cpu_targets(void);
 

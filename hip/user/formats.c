@@ -62,3 +62,16 @@ const char *kernel_format_mistaken(const char *path, struct slice file, enum ker
     }
     return NULL;
 }
+
+bool kernel_format_description(struct slice file, char text[KERNEL_DESCRIPTION_SIZE])
+{
+    static const char key[] = "{'descr': ", next[] = ", 'fortran_order'";  // as NumPy sorts them
+    const size_t head = file.size < KERNEL_DESCRIPTION_SIZE ? file.size : KERNEL_DESCRIPTION_SIZE;
+    const uint8_t *start = memmem(file.data, head, key, strlen(key));
+    const uint8_t *end = start ? memmem(start, head - (size_t)(start - file.data), next, strlen(next)) : NULL;
+    if (!end) return false;
+    start += strlen(key);
+    memcpy(text, start, (size_t)(end - start));
+    text[end - start] = 0;
+    return !strstr(text, "'|O");
+}

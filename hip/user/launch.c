@@ -7,24 +7,82 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hip/user/formats.h"
-#include "jobs/task/npy.h"
+enum { LAUNCH_VERSION = 1, LAUNCH_VERSION_NEW };
 
-enum { LAUNCH_VERSION = 1 };
+const char *const kernel_kind_names[KERNEL_KINDS] = {"number", "input", "sum", "min",   "max",  "fsum",
+                                                     "hits",   "out",   "out", "array", "inout"};
 
-const char *const kernel_kind_names[KERNEL_KINDS] = {"number", "input", "sum", "min", "max", "fsum", "hits", "out"};
+static uint32_t depth_of(uint32_t block_z)
+{
+    return block_z ? block_z : 1;
+}
 
 uint32_t kernel_launch_threads(const struct kernel_launch *l)
 {
-    return l->block_x * l->block_y;
+    return l->block_x * l->block_y * depth_of(l->block_z);
+}
+
+uint64_t kernel_launch_blocks_along(const struct kernel_launch *l, uint32_t axis)
+{
+    const uint32_t block[] = {l->block_x, l->block_y, depth_of(l->block_z)};
+    if (l->axes[0]) return (l->axes[axis] - 1) / block[axis] + 1;
+    return axis ? 1 : (l->over - 1) / kernel_launch_threads(l) + 1;
+}
+
+// It is at most `over`, so it doesn't wrap.
+static uint64_t all_blocks(const struct kernel_launch *l)
+{
+    return kernel_launch_blocks_along(l, 0) * kernel_launch_blocks_along(l, 1) * kernel_launch_blocks_along(l, 2);
 }
 
 uint32_t kernel_launch_blocks(const struct kernel_launch *l)
 {
-    return (uint32_t)((l->over - 1) / kernel_launch_threads(l) + 1);
+    return (uint32_t)all_blocks(l);
 }
 
-__attribute__((format(printf, 2, 3))) static enum core_err refuse_launch(char *why, const char *format, ...)
+bool kernel_is_sent(const struct kernel_argument *a)
+{
+    return a->kind == KERNEL_INPUT || a->kind == KERNEL_INOUT;
+}
+
+bool kernel_is_total(const struct kernel_argument *a)
+{
+    return a->kind >= KERNEL_SUM && a->kind <= KERNEL_HITS;
+}
+
+bool kernel_is_array(const struct kernel_argument *a)
+{
+    return a->kind >= KERNEL_SCATTERED;
+}
+
+bool kernel_is_saved(const struct kernel_argument *a)
+{
+    return a->kind >= KERNEL_OUT;
+}
+
+uint32_t kernel_element_size(const struct kernel_argument *a)
+{
+    return a->type == KERNEL_OTHER ? a->record : kernel_types[a->type].size;
+}
+
+bool kernel_launch_has_arrays(const struct kernel_launch *l)
+{
+    for (uint32_t i = 0; i < l->count; i++)
+        if (kernel_is_array(&l->arguments[i])) return true;
+    return false;
+}
+
+bool kernel_launch_is_new(const struct kernel_launch *l)
+{
+    bool is_new = l->axes[0] || l->block_z > 1;
+    for (const struct kernel_argument *a = l->arguments; a < l->arguments + l->count; a++) {
+        const bool is_new_total = kernel_is_total(a) && (kernel_element_size(a) == 4 || a->type == KERNEL_F64);
+        is_new |= is_new_total || kernel_is_array(a) || a->adapted;
+    }
+    return is_new;
+}
+
+enum core_err kernel_refuse(char *why, const char *format, ...)
 {
     va_list list;
     va_start(list, format);
@@ -35,37 +93,52 @@ __attribute__((format(printf, 2, 3))) static enum core_err refuse_launch(char *w
 
 // ---- rules, for bound and for received launches ----
 
-static bool kind_takes(enum kernel_kind kind, enum kernel_type type)
+bool kernel_kind_takes(enum kernel_kind kind, enum kernel_type type)
 {
-    if (kind == KERNEL_FSUM || type == KERNEL_FSUM_TYPE) return kind == KERNEL_FSUM && type == KERNEL_FSUM_TYPE;
+    const bool is_real = type == KERNEL_F32 || type == KERNEL_F64;
+    if (kind == KERNEL_FSUM || type == KERNEL_FSUM_TYPE)
+        return kind == KERNEL_FSUM && (is_real || type == KERNEL_FSUM_TYPE);
     if (kind == KERNEL_HITS || type == KERNEL_HITS_TYPE) return kind == KERNEL_HITS && type == KERNEL_HITS_TYPE;
     if (kind == KERNEL_NUMBER || kind == KERNEL_OUT) return kernel_types[type].size;
-    return kind == KERNEL_INPUT || type == KERNEL_I64 || type == KERNEL_U64;
+    return kind == KERNEL_INPUT || kind > KERNEL_OUT || (!is_real && kernel_types[type].size >= 4);
 }
 
-static bool parameter_takes(const struct kernel_parameter *p, enum kernel_kind kind)
-{
-    return kind_takes(kind, p->type) && p->pointer == (kind != KERNEL_NUMBER) && (!p->constant || kind <= KERNEL_INPUT);
-}
-
-static enum core_err check_limits(const struct kernel_launch *l, char *why)
+static enum core_err check_grid(const struct kernel_launch *l, char *why)
 {
     const uint32_t threads = kernel_launch_threads(l);
+    uint64_t product;
+    const bool has_axes = l->axes[0] || l->axes[1] || l->axes[2];
+    const bool wraps = __builtin_mul_overflow((uint64_t)l->axes[0] * l->axes[1], l->axes[2], &product);
+    if (l->over && (!has_axes || (!wraps && product == l->over)) && all_blocks(l) <= UINT32_MAX) return CORE_ERR_OK;
+    return kernel_refuse(why, "a grid has 1 to 2^32 - 1 blocks: with blocks of %u, that is up to %llu threads", threads,
+                         (unsigned long long)threads * UINT32_MAX);
+}
+
+static enum core_err check_saved(const struct kernel_launch *l, const struct kernel_argument *a, char *why)
+{
+    const uint64_t element = kernel_element_size(a), most = kernel_is_array(a) ? KERNEL_ARRAY_MAX : KERNEL_BUFFER_MAX;
+    const uint64_t all = (uint64_t)kernel_launch_blocks(l) * kernel_launch_threads(l);
+    const bool by_thread = a->kind <= KERNEL_SCATTERED;
+    if (a->value > (by_thread ? most / all / element : most))
+        return kernel_refuse(why, "%s: more than %s", a->name, kernel_is_array(a) ? "128 GiB" : "1 TiB");
+    if (!a->value && a->kind != KERNEL_INOUT)
+        return kernel_refuse(why, "%s: %s takes a count from 1 on", a->name, kernel_kind_names[a->kind]);
+    return CORE_ERR_OK;
+}
+
+enum core_err kernel_launch_check(const struct kernel_launch *l, char why[KERNEL_WHY_SIZE])
+{
     uint64_t totals = 0, fsums = 0;
-    if (!l->over || (l->over - 1) / threads >= UINT32_MAX)
-        return refuse_launch(why, "a grid has 1 to 2^32 - 1 blocks: with blocks of %u, that is up to %llu threads",
-                             threads, (unsigned long long)threads * UINT32_MAX);
-    const uint64_t all = (uint64_t)kernel_launch_blocks(l) * threads;
+    if (check_grid(l, why)) return CORE_ERR_USAGE;
     for (const struct kernel_argument *a = l->arguments; a < l->arguments + l->count; a++) {
-        if (a->kind == KERNEL_NUMBER) continue;
+        if (kernel_is_saved(a) && check_saved(l, a, why)) return CORE_ERR_USAGE;
+        if (a->kind == KERNEL_NUMBER || kernel_is_saved(a)) continue;
         const uint64_t most = a->kind == KERNEL_INPUT  ? KERNEL_BUFFER_MAX
-                              : a->kind == KERNEL_OUT  ? KERNEL_BUFFER_MAX / all / kernel_types[a->type].size
                               : a->kind == KERNEL_HITS ? KERNEL_HITS_MAX
                               : a->kind == KERNEL_FSUM ? KERNEL_FSUMS_MAX - fsums
                                                        : KERNEL_TOTALS_MAX - totals;
-        if (a->value > most && a->kind == KERNEL_OUT) return refuse_launch(why, "%s: more than 1 TiB", a->name);
         if (a->value > most || (!a->value && a->kind != KERNEL_INPUT))
-            return refuse_launch(why, "%s: %s takes a count from 1 to %llu", a->name, kernel_kind_names[a->kind],
+            return kernel_refuse(why, "%s: %s takes a count from 1 to %llu", a->name, kernel_kind_names[a->kind],
                                  (unsigned long long)most);
         if (a->kind == KERNEL_FSUM) fsums += a->value;
         if (a->kind >= KERNEL_SUM && a->kind <= KERNEL_MAX) totals += a->value;
@@ -73,19 +146,24 @@ static enum core_err check_limits(const struct kernel_launch *l, char *why)
     return CORE_ERR_OK;
 }
 
-static bool index_suffices(const struct kernel_launch *l, const struct kernel_signature *s)
+static bool argument_fits(const struct kernel_argument *a, const struct kernel_parameter *p)
 {
-    return s->wide_index || (uint64_t)kernel_launch_blocks(l) * kernel_launch_threads(l) <= UINT64_C(1) << 32;
+    if (strcmp(a->name, p->name) != 0) return false;
+    if (!p->pointer && (p->symbol || p->type == KERNEL_OTHER))
+        return a->kind == KERNEL_INPUT &&
+               a->value == (uint64_t)(p->size + kernel_types[p->type].size) * (p->symbol ? p->length : 1);
+    if (p->pointer == (a->kind == KERNEL_NUMBER) || (p->constant && a->kind > KERNEL_INPUT)) return false;
+    if (p->type != KERNEL_OTHER || !kernel_is_saved(a)) return a->type == p->type;
+    return a->type != KERNEL_OTHER || (a->record == p->size && p->field_count);
 }
 
 bool kernel_launch_fits(const struct kernel_launch *l, const struct kernel_signature *s)
 {
-    bool fits = l->count == s->count && l->block_x == s->block_x && l->block_y == s->block_y && index_suffices(l, s);
-    for (uint32_t i = 0; i < l->count && fits; i++) {
-        const struct kernel_argument *a = &l->arguments[i];
-        const struct kernel_parameter *p = &s->parameters[i];
-        fits = strcmp(a->name, p->name) == 0 && a->type == p->type && parameter_takes(p, a->kind);
-    }
+    const bool index_suffices =
+        s->wide_index || s->rows || (uint64_t)kernel_launch_blocks(l) * kernel_launch_threads(l) <= UINT64_C(1) << 32;
+    bool fits = l->count == s->count && l->block_x == s->block_x && l->block_y == s->block_y &&
+                depth_of(l->block_z) == depth_of(s->block_z) && s->rows == (l->axes[0] > 0) && index_suffices;
+    for (uint32_t i = 0; i < l->count && fits; i++) fits = argument_fits(&l->arguments[i], &s->parameters[i]);
     return fits;
 }
 
@@ -145,161 +223,75 @@ bool kernel_number_read(const char *text, enum kernel_type type, uint64_t *bits)
     return true;
 }
 
-// ---- binding ----
-
-// Says what the parameter takes, after `lead`.
-static enum core_err refuse_value(const struct kernel_parameter *p, const char *lead, char *why)
-{
-    char takes[128];
-    if (!p->pointer)
-        snprintf(takes, sizeof takes, "a number that fits");
-    else if (parameter_takes(p, KERNEL_FSUM) || parameter_takes(p, KERNEL_HITS))
-        snprintf(takes, sizeof takes, "%s:N", p->type == KERNEL_FSUM_TYPE ? "fsum" : "hits");
-    else if (parameter_takes(p, KERNEL_OUT))
-        snprintf(takes, sizeof takes, "%sout:%s:K or @FILE%s",
-                 parameter_takes(p, KERNEL_SUM) ? "sum:N, min:N, max:N, " : "", kernel_types[p->type].name,
-                 parameter_takes(p, KERNEL_SUM) ? "" : "; sums need int64_t *, uint64_t * or mycel_fsum *");
-    else
-        snprintf(takes, sizeof takes, "@FILE");
-    return refuse_launch(why, "%s %s: its type is %s%s%s, so give it %s", lead, p->name,
-                         p->pointer && p->constant ? "const " : "", kernel_types[p->type].c, p->pointer ? " *" : "",
-                         takes);
-}
-
-static bool bind_value(struct kernel_argument *a, const struct kernel_parameter *p, const char *text, const char **file)
-{
-    if (!p->pointer) return kernel_number_read(text, p->type, &a->value);
-    if (*text == '@') {
-        a->kind = KERNEL_INPUT;
-        *file = text + 1;
-        return text[1] && parameter_takes(p, a->kind);
-    }
-    for (a->kind = KERNEL_SUM; a->kind < KERNEL_KINDS; a->kind++) {
-        char head[16];
-        const bool out = a->kind == KERNEL_OUT;
-        const int size = snprintf(head, sizeof head, "%s:%s%s", kernel_kind_names[a->kind],
-                                  out ? kernel_types[p->type].name : "", out ? ":" : "");
-        if (strncmp(text, head, (size_t)size) == 0)
-            return parameter_takes(p, a->kind) && kernel_whole_read(text + size, &a->value);
-    }
-    return false;
-}
-
-static enum core_err refuse_name(const struct kernel_signature *s, const char *word, char *why)
-{
-    char names[KERNEL_WHY_SIZE] = "none";
-    size_t at = 0;
-    for (uint32_t i = 0; i < s->count && at < sizeof names; i++)
-        at += (size_t)snprintf(names + at, sizeof names - at, "%s%s", i ? ", " : "", s->parameters[i].name);
-    return refuse_launch(why, "unknown argument '%.*s' of kernel %s; it has: %s", (int)strcspn(word, "="), word,
-                         s->name, names);
-}
-
-enum core_err kernel_launch_bind(struct kernel_launch *l, const struct kernel_signature *s, uint64_t over,
-                                 const char *const *words, size_t count, const char *files[KERNEL_PARAMETERS_MAX],
-                                 char why[KERNEL_WHY_SIZE])
-{
-    const char *values[KERNEL_PARAMETERS_MAX] = {0};
-    *l = (struct kernel_launch){.over = over, .block_x = s->block_x, .block_y = s->block_y, .count = s->count};
-    memset(files, 0, KERNEL_PARAMETERS_MAX * sizeof *files);
-    for (size_t k = 0; k < count; k++) {
-        const size_t size = strcspn(words[k], "=");
-        uint32_t i = 0;
-        if (!words[k][size]) return refuse_launch(why, "invalid argument '%s': expected NAME=VALUE", words[k]);
-        while (i < s->count &&
-               (strlen(s->parameters[i].name) != size || memcmp(s->parameters[i].name, words[k], size) != 0))
-            i++;
-        if (i == s->count) return refuse_name(s, words[k], why);
-        if (values[i]) return refuse_launch(why, "argument %s is given twice", s->parameters[i].name);
-        values[i] = words[k] + size + 1;
-    }
-    for (uint32_t i = 0; i < s->count; i++) {
-        const struct kernel_parameter *p = &s->parameters[i];
-        struct kernel_argument *a = &l->arguments[i];
-        *a = (struct kernel_argument){.type = p->type, .value = p->default_bits};
-        memcpy(a->name, p->name, sizeof a->name);
-        if (!values[i] && !p->has_default) return refuse_value(p, "missing argument", why);
-        if (values[i] && !bind_value(a, p, values[i], &files[i])) return refuse_value(p, "invalid value for", why);
-    }
-    const enum core_err err = check_limits(l, why);
-    if (err || index_suffices(l, s)) return err;
-    return refuse_launch(why, "more than 2^32 threads, where blockIdx.x * blockDim.x wraps: use mycel_index() in %s",
-                         s->name);
-}
-
-enum core_err kernel_input_take(struct kernel_argument *a, const char *path, uint32_t alignment, struct slice file,
-                                struct slice *data, char why[KERNEL_WHY_SIZE])
-{
-    const struct kernel_type_facts *type = &kernel_types[a->type];
-    struct reader r = reader_over(file.data, file.size);
-    const char *format = kernel_format_mistaken(path, file, a->type);
-    if (format)
-        return refuse_launch(why,
-                             "%s: '%.100s' is %s, but the kernel reads %s: save one array with numpy.save, or as raw "
-                             "bytes in a .bin file",
-                             a->name, path, format, type->c);
-    if (file.size >= 6 && memcmp(file.data, "\x93NUMPY", 6) == 0) {
-        struct npy n = {0};
-        if (npy_read_head(&r, &n) || r.size - r.at != n.count * n.width)
-            return refuse_launch(why, "%s: invalid .npy file: expected numbers as numpy.save writes them", a->name);
-        if (n.big_endian || (n.by_column && n.rank > 1))
-            return refuse_launch(why, "%s: the array must be little-endian and in C order", a->name);
-        if (type->size && (n.type != type->numpy[0] || n.width != type->size))
-            return refuse_launch(why,
-                                 "%s: the array's type is %c%u, but the kernel reads %s: save it with astype('%s')",
-                                 a->name, n.type, n.width, type->c, type->numpy);
-        // NumPy's default types, for a struct whose members all have 32 bits.
-        if (!type->size && alignment == 4 && n.width == 8 && (n.type == 'f' || n.type == 'i'))
-            return refuse_launch(
-                why, "%s: the array's type is %c8, but the kernel reads numbers of 32 bits: save it with astype('%c4')",
-                a->name, n.type, n.type);
-    }
-    *data = (struct slice){file.data + r.at, file.size - r.at};
-    a->value = alignment ? (data->size + alignment - 1) / alignment * alignment : data->size;
-    if (data->size > KERNEL_BUFFER_MAX) return refuse_launch(why, "%s: more than 1 TiB", a->name);
-    if (type->size && data->size % type->size)
-        return refuse_launch(why, "%s: %zu bytes are no whole number of %s", a->name, data->size, type->c);
-    return CORE_ERR_OK;
-}
-
 // ---- bytes ----
 
 void kernel_launch_write(struct writer *w, const struct kernel_launch *l)
 {
-    write_u8(w, LAUNCH_VERSION);
+    const bool is_new = kernel_launch_is_new(l);
+    write_u8(w, is_new ? LAUNCH_VERSION_NEW : LAUNCH_VERSION);
     write_u64(w, l->over);
     write_u16(w, (uint16_t)l->block_x);
     write_u16(w, (uint16_t)l->block_y);
+    if (is_new) write_u16(w, (uint16_t)l->block_z);
+    for (int axis = 0; axis < 3 && is_new; axis++) write_u32(w, l->axes[axis]);
     write_u8(w, (uint8_t)l->count);
     for (const struct kernel_argument *a = l->arguments; a < l->arguments + l->count; a++) {
         kernel_name_write(w, a->name);
         write_u8(w, (uint8_t)a->kind);
         write_u8(w, (uint8_t)a->type);
         write_u64(w, a->value);
-        if (a->kind == KERNEL_INPUT) write_bytes(w, a->object.bytes, CORE_HASH_SIZE);
+        if (is_new) write_u32(w, a->record);
+        if (is_new) write_bytes(w, (uint8_t[]){a->granule, a->padding, a->adapted}, 3);
+        if (kernel_is_sent(a)) write_bytes(w, a->object.bytes, CORE_HASH_SIZE);
     }
+}
+
+// Whole elements, whose fields lie within the granules' tiles (changes.h).
+static bool is_sound_array(const struct kernel_argument *a)
+{
+    const bool is_sound_record = a->record - 1 < KERNEL_RECORD_MAX && __builtin_popcount(a->granule) == 1 &&
+                                 a->granule <= 8 && a->record % a->granule == 0;
+    if (a->type == KERNEL_OTHER && !is_sound_record) return false;
+    return a->kind == KERNEL_SCATTERED ||
+           (a->padding <= a->value && (a->value - a->padding) % kernel_element_size(a) == 0);
+}
+
+static void read_argument(struct reader *r, struct kernel_argument *a, bool is_new)
+{
+    kernel_name_read(r, a->name);
+    a->kind = read_u8(r);
+    a->type = read_u8(r);
+    a->value = read_u64(r);
+    if (is_new) {
+        a->record = read_u32(r);
+        a->granule = read_u8(r);
+        a->padding = read_u8(r);
+        a->adapted = read_u8(r);
+    }
+    if (kernel_is_sent(a)) read_bytes(r, a->object.bytes, CORE_HASH_SIZE);
+    r->failed |= a->kind >= KERNEL_KINDS || a->type >= KERNEL_TYPES || !kernel_kind_takes(a->kind, a->type) ||
+                 (kernel_is_array(a) && !is_sound_array(a));
 }
 
 void kernel_launch_read(struct reader *r, struct kernel_launch *l)
 {
     char why[KERNEL_WHY_SIZE];
+    const uint8_t version = read_u8(r);
+    const bool is_new = version == LAUNCH_VERSION_NEW;
     *l = (struct kernel_launch){0};
-    r->failed |= read_u8(r) != LAUNCH_VERSION;
+    r->failed |= version != LAUNCH_VERSION && !is_new;
     l->over = read_u64(r);
     l->block_x = read_u16(r);
     l->block_y = read_u16(r);
+    if (is_new) l->block_z = read_u16(r);
+    for (int axis = 0; axis < 3 && is_new; axis++) l->axes[axis] = read_u32(r);
     l->count = read_u8(r);
-    r->failed |= kernel_launch_threads(l) - 1 >= KERNEL_BLOCK_MAX || l->count > KERNEL_PARAMETERS_MAX;
+    r->failed |= (uint64_t)l->block_x * l->block_y * depth_of(l->block_z) - 1 >= KERNEL_BLOCK_MAX ||
+                 l->count > KERNEL_PARAMETERS_MAX;
     for (uint32_t i = 0; i < l->count && !r->failed; i++) {
-        struct kernel_argument *a = &l->arguments[i];
-        kernel_name_read(r, a->name);
-        a->kind = read_u8(r);
-        a->type = read_u8(r);
-        a->value = read_u64(r);
-        if (a->kind == KERNEL_INPUT) read_bytes(r, a->object.bytes, CORE_HASH_SIZE);
-        r->failed |= a->kind >= KERNEL_KINDS || a->type >= KERNEL_TYPES || !kind_takes(a->kind, a->type);
-        for (uint32_t k = 0; k < i; k++) r->failed |= strcmp(l->arguments[k].name, a->name) == 0;
+        read_argument(r, &l->arguments[i], is_new);
+        for (uint32_t k = 0; k < i; k++) r->failed |= strcmp(l->arguments[k].name, l->arguments[i].name) == 0;
     }
-    r->failed = r->failed || check_limits(l, why);
+    r->failed = r->failed || kernel_launch_check(l, why) || kernel_launch_is_new(l) != is_new;
     if (r->failed) l->count = 0;
 }

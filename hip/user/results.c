@@ -6,9 +6,10 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "hip/user/records.h"
 #include "jobs/task/aggregate.h"
 
-enum { FSUM_FLAGS = 3 };
+enum { FSUM_FLAGS = 3, NPY_START = 10, NPY_HEAD_UNIT = 128 };
 
 // The heads of an argument's fields; returns their number.
 static uint32_t fields_of(const struct kernel_argument *a, struct aggregate_field f[2])
@@ -29,7 +30,7 @@ static uint32_t fields_of(const struct kernel_argument *a, struct aggregate_fiel
         f[0].length = 1;
         f[1].op = AGGREGATE_BOTTOM;
     }
-    return a->kind <= KERNEL_INPUT || a->kind == KERNEL_OUT ? 0 : a->kind >= KERNEL_FSUM ? 2 : 1;
+    return !kernel_is_total(a) ? 0 : a->kind >= KERNEL_FSUM ? 2 : 1;
 }
 
 // ---- totals as an aggregate ----
@@ -38,6 +39,19 @@ static void write_integer(struct writer *w, __int128 number)
 {
     const struct exact x = exact_of_integer(number);
     exact_write(w, &x);
+}
+
+// Extends the low bytes of a total to 64 bits.
+static uint64_t extend(const struct kernel_argument *a, uint64_t bits)
+{
+    return a->type == KERNEL_I32 ? (uint64_t)(int32_t)bits : a->type == KERNEL_U32 ? (uint32_t)bits : bits;
+}
+
+static __int128 integer_at(const struct kernel_argument *a, const void *buffer, size_t index)
+{
+    uint64_t bits = 0;
+    memcpy(&bits, (const uint8_t *)buffer + index * kernel_element_size(a), kernel_element_size(a));
+    return a->type <= KERNEL_I64 ? (__int128)(int64_t)extend(a, bits) : bits;
 }
 
 static void write_fsum(struct writer *w, const uint64_t *sum)
@@ -51,9 +65,10 @@ static void write_fsum(struct writer *w, const uint64_t *sum)
     exact_write(w, &(struct exact){.low = (uintptr_t)words, .is_float = true, .is_long = true});
 }
 
-static void write_total(struct writer *w, const struct kernel_argument *a, const uint64_t *words, uint32_t part,
+static void write_total(struct writer *w, const struct kernel_argument *a, const void *buffer, uint32_t part,
                         uint32_t parts)
 {
+    const uint64_t *words = a->kind == KERNEL_FSUM || a->kind == KERNEL_HITS ? buffer : NULL;
     struct aggregate_field f[2];
     const uint32_t fields = fields_of(a, f);
     for (uint32_t k = 0; k < fields; k++) {
@@ -66,7 +81,7 @@ static void write_total(struct writer *w, const struct kernel_argument *a, const
             if (a->kind == KERNEL_HITS)
                 write_integer(w, k ? words[2 + i] : hits);
             else if (a->kind != KERNEL_FSUM)
-                write_integer(w, a->type == KERNEL_I64 ? (__int128)(int64_t)words[i] : words[i]);
+                write_integer(w, integer_at(a, buffer, i));
             else if (k)
                 write_integer(w, words[(i / FSUM_FLAGS + 1) * KERNEL_FSUM_WORDS - 1] >> i % FSUM_FLAGS & 1);
             else
@@ -128,9 +143,9 @@ static bool find_fields(const struct kernel_launch *l, struct slice bytes, struc
 
 // ---- results ----
 
-static uint64_t read_fsum(struct aggregate_field f[2])
+static uint64_t read_fsum(struct aggregate_field f[2], enum kernel_type type)
 {
-    double sum = exact_read_double(&f[0].numbers);
+    double sum = type == KERNEL_F32 ? exact_read_float(&f[0].numbers) : exact_read_double(&f[0].numbers);
     const bool up = exact_read_wrapped(&f[1].numbers), down = exact_read_wrapped(&f[1].numbers);
     uint64_t bits;
     if (exact_read_wrapped(&f[1].numbers) || (up && down)) return UINT64_C(0x7ff8) << 48;
@@ -157,7 +172,8 @@ enum core_err kernel_results_read(struct kernel_results *r, const struct kernel_
             return CORE_ERR_NO_MEMORY;
         }
         for (uint32_t k = 0; k < f->count; k++) {
-            result->values[k] = kind == KERNEL_FSUM ? read_fsum(f) : exact_read_wrapped(&f->numbers);
+            result->values[k] = kind == KERNEL_FSUM ? read_fsum(f, l->arguments[i].type)
+                                                    : extend(&l->arguments[i], exact_read_wrapped(&f->numbers));
             if (kind == KERNEL_HITS) (void)aggregate_read_count(&f->numbers);
         }
     }
@@ -178,12 +194,12 @@ struct core_hash kernel_results_hash(const struct kernel_results *r, const struc
         const struct kernel_argument *a = &l->arguments[i];
         const struct kernel_result *result = &r->of[i];
         const struct slice data =
-            a->kind == KERNEL_OUT ? result->out : (struct slice){(uint8_t *)result->values, 8 * (size_t)result->count};
+            kernel_is_saved(a) ? result->out : (struct slice){(uint8_t *)result->values, 8 * (size_t)result->count};
         uint8_t head[KERNEL_NAME_SIZE + 24];
         struct writer w = writer_over(head, sizeof head);
         if (a->kind <= KERNEL_INPUT) continue;
         kernel_name_write(&w, a->name);
-        write_u8(&w, (uint8_t)a->kind);
+        write_u8(&w, (uint8_t)(a->kind == KERNEL_SCATTERED ? KERNEL_OUT : a->kind));
         write_u8(&w, (uint8_t)a->type);
         write_u64(&w, result->hits);
         write_u64(&w, data.size);
@@ -200,7 +216,7 @@ static void print_values(FILE *to, const struct kernel_argument *a, const struct
         char text[EXACT_TEXT_SIZE];
         double real;
         memcpy(&real, &r->values[k], sizeof real);
-        if (a->kind != KERNEL_FSUM && a->type == KERNEL_I64)
+        if (a->kind != KERNEL_FSUM && a->type <= KERNEL_I64)
             snprintf(text, sizeof text, "%" PRId64, (int64_t)r->values[k]);
         else if (a->kind != KERNEL_FSUM)
             snprintf(text, sizeof text, "%" PRIu64, r->values[k]);
@@ -215,6 +231,20 @@ static void print_values(FILE *to, const struct kernel_argument *a, const struct
     if (r->count > most) fprintf(to, " .. (%u more)", r->count - most);
 }
 
+// Of an `out` or array; a launch that was read has no shapes, and all is one row.
+static void print_shape(FILE *to, const struct kernel_launch *l, const struct kernel_argument *a, const char *between)
+{
+    for (uint32_t k = 0; k < a->rank; k++) fprintf(to, "%s%" PRIu64, k ? between : "", a->shape[k]);
+    if (!a->rank && a->kind > KERNEL_SCATTERED)
+        fprintf(to, "%" PRIu64, (a->value - a->padding) / kernel_element_size(a));
+    if (!a->rank && a->kind <= KERNEL_SCATTERED) fprintf(to, "%" PRIu64, l->over * a->value);
+}
+
+static const char *saved_type(const struct kernel_argument *a)
+{
+    return a->as_records || a->type == KERNEL_OTHER ? "record" : kernel_types[a->type].name;
+}
+
 void kernel_results_text(FILE *to, const struct kernel_results *r, const struct kernel_launch *l, uint32_t most,
                          const char *between)
 {
@@ -222,12 +252,13 @@ void kernel_results_text(FILE *to, const struct kernel_results *r, const struct 
     for (uint32_t i = 0; i < l->count; i++) {
         const struct kernel_argument *a = &l->arguments[i];
         const struct kernel_result *result = &r->of[i];
-        if (a->kind <= KERNEL_INPUT || (a->kind == KERNEL_OUT && !result->out.size)) continue;
+        if (a->kind <= KERNEL_INPUT || (kernel_is_saved(a) && !result->out.data)) continue;
         fprintf(to, "%s%s = ", lead, a->name);
         lead = between;
-        if (a->kind == KERNEL_OUT)
-            fprintf(to, "%" PRIu64 " x %" PRIu64 " %s%s%s", l->over, a->value, kernel_types[a->type].name,
-                    result->file ? " in " : "", result->file ? result->file : "");
+        if (kernel_is_saved(a)) {
+            print_shape(to, l, a, " x ");
+            fprintf(to, " %s%s%s", saved_type(a), result->file ? " in " : "", result->file ? result->file : "");
+        }
         if (a->kind == KERNEL_HITS)
             fprintf(to, "%" PRIu64 " hit%s%s", result->hits, result->hits == 1 ? "" : "s", result->count ? ": " : "");
         print_values(to, a, result, most, false);
@@ -251,9 +282,9 @@ void kernel_results_json(FILE *to, const struct kernel_results *r, const struct 
         if (a->kind <= KERNEL_INPUT) continue;
         fprintf(to, "%s\"%s\":", lead, a->name);
         lead = ",";
-        if (a->kind == KERNEL_OUT) {
-            fprintf(to, "{\"type\":\"%s\",\"shape\":[%" PRIu64, kernel_types[a->type].name, l->over);
-            if (a->value > 1) fprintf(to, ",%" PRIu64, a->value);
+        if (kernel_is_saved(a)) {
+            fprintf(to, "{\"type\":\"%s\",\"shape\":[", saved_type(a));
+            print_shape(to, l, a, ",");
             fputc(']', to);
             if (r->of[i].file) print_file_name(to, r->of[i].file);
             fputc('}', to);
@@ -267,23 +298,40 @@ void kernel_results_json(FILE *to, const struct kernel_results *r, const struct 
     fputc('}', to);
 }
 
-void kernel_out_head(const struct kernel_launch *l, uint32_t argument, char head[KERNEL_NPY_HEAD])
+enum core_err kernel_out_head(const struct kernel_launch *l, const struct kernel_signature *s, uint32_t argument,
+                              const char *description, struct slice *head)
 {
     const struct kernel_argument *a = &l->arguments[argument];
-    static const char start[] = {'\x93', 'N', 'U', 'M', 'P', 'Y', 1, 0, KERNEL_NPY_HEAD - 10, 0};
-    char columns[24] = "", text[KERNEL_NPY_HEAD];
-    if (a->value > 1) snprintf(columns, sizeof columns, " %" PRIu64, a->value);
-    const int size =
-        snprintf(text, sizeof text, "{'descr': '<%s', 'fortran_order': False, 'shape': (%" PRIu64 ",%s), }",
-                 kernel_types[a->type].numpy, l->over, columns);
-    memset(head, ' ', KERNEL_NPY_HEAD);
-    memcpy(head, start, sizeof start);
-    memcpy(head + sizeof start, text, (size_t)size);
-    head[KERNEL_NPY_HEAD - 2] = '\t';  // NumPy pads with spaces alone
-    head[KERNEL_NPY_HEAD - 1] = '\n';
+    const struct kernel_record r = kernel_record_of(s, argument);
+    char *text = NULL;
+    size_t size = 0;
+    FILE *to = open_memstream(&text, &size);
+    if (!to) return CORE_ERR_NO_MEMORY;
+    fwrite("\x93NUMPY\1\0\0\0{'descr': ", 1, NPY_START + strlen("{'descr': "), to);
+    if (!a->as_records)
+        fprintf(to, "'<%s'", kernel_types[a->type].numpy);
+    else if (description)
+        fputs(description, to);
+    else
+        kernel_record_describe(to, &r);
+    fputs(", 'fortran_order': False, 'shape': (", to);
+    print_shape(to, l, a, ", ");
+    fputs(a->rank > 1 ? "), }" : ",), }", to);
+    // NumPy pads with spaces alone.
+    fprintf(to, "%*s\t\n", (int)(-(size_t)(ftell(to) + 2) % NPY_HEAD_UNIT), "");
+    if (fclose(to)) {
+        free(text);
+        return CORE_ERR_NO_MEMORY;
+    }
+    struct writer w = writer_over((uint8_t *)text + NPY_START - 2, 2);
+    write_u16(&w, (uint16_t)(size - NPY_START));
+    *head = (struct slice){(const uint8_t *)text, size};
+    return CORE_ERR_OK;
 }
 
-bool kernel_out_is_head(const char head[KERNEL_NPY_HEAD])
+bool kernel_out_is_head(struct slice file)
 {
-    return memcmp(head, "\x93NUMPY", 6) == 0 && memcmp(head + KERNEL_NPY_HEAD - 2, "\t\n", 2) == 0;
+    if (file.size < NPY_START || memcmp(file.data, "\x93NUMPY\1", 7) != 0) return false;
+    const size_t size = NPY_START + (size_t)(file.data[NPY_START - 2] | file.data[NPY_START - 1] << 8);
+    return size <= file.size && memcmp(file.data + size - 2, "\t\n", 2) == 0;
 }

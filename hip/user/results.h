@@ -1,7 +1,7 @@
 // Results of a launch. The totals of some blocks are an aggregate (jobs/task/aggregate.h), so `aggregate_add` merges
 // them in any order. Its fields, all with the argument's name:
 //
-//   sum, min, max  a list of N integers with that operation; sums are taken modulo 2^64 at the end
+//   sum, min, max  a list of N integers with that operation; sums wrap as their type does at the end
 //   fsum           a list of N floats, summed, and a list of 3 N flags, by their maximum
 //   hits           their count, summed, and bottom:N
 //
@@ -19,10 +19,10 @@ CORE_MUST_USE enum core_err kernel_totals_write(const struct kernel_launch *l, v
                                                 uint32_t parts, struct slice *bytes);
 
 struct kernel_result {
-    uint64_t *values;  // `count` integers, or the bits of doubles
+    uint64_t *values;  // `count` integers, extended to 64 bits, or the bits of doubles
     uint32_t count;
     uint64_t hits;     // all of them; `values` has the smallest
-    struct slice out;  // the caller's: over x K elements, after kernel_out_finish
+    struct slice out;  // the caller's: after kernel_out_finish or kernel_merge_finish
     const char *file;  // the caller's: where `out` was saved, or NULL
 };
 
@@ -43,9 +43,10 @@ void kernel_results_text(FILE *to, const struct kernel_results *r, const struct 
 // {"count":[50847534],"found":{"count":2,"values":[7,9]},"picture":{"type":"u8","shape":[9,3],"file":"picture.npy"}}
 void kernel_results_json(FILE *to, const struct kernel_results *r, const struct kernel_launch *l);
 
-enum { KERNEL_NPY_HEAD = 128 };
-// The header that makes an `out` a .npy file.
-void kernel_out_head(const struct kernel_launch *l, uint32_t argument, char head[KERNEL_NPY_HEAD]);
-bool kernel_out_is_head(const char head[KERNEL_NPY_HEAD]);  // whether the former wrote it, and not NumPy
+// Writes the header that makes an `out` or array of a bound launch a .npy file. `description`: its record type; NULL:
+// that of its parameter's struct. The caller frees it. NO_MEMORY.
+CORE_MUST_USE enum core_err kernel_out_head(const struct kernel_launch *l, const struct kernel_signature *s,
+                                            uint32_t argument, const char *description, struct slice *head);
+bool kernel_out_is_head(struct slice file);  // whether the former wrote its beginning, and not NumPy
 
 #endif

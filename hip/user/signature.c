@@ -6,8 +6,9 @@
 
 #include "hip/user/ir.h"
 #include "hip/user/launch.h"
+#include "hip/user/layouts.h"
 
-enum { SHARED_BYTES_MAX = 48 << 10, PRIVATE_BYTES_MAX = 32 << 10 };
+enum { PRIVATE_BYTES_MAX = 32 << 10 };
 enum visit { UNSEEN, ENTERED, LEFT };
 
 struct probe {
@@ -22,18 +23,7 @@ struct probe {
 
 // ---- debug information ----
 
-// A field of a node of metadata, without quotes; "" if it has none.
-static const char *node_field(struct ir *m, const char *node, const char *key)
-{
-    const char *open = node ? strchr(node, '(') : NULL;
-    char **fields;
-    for (uint32_t i = open ? ir_split(m, open + 1, &fields) : 0; i-- > 0;) {
-        if (!ir_starts(fields[i], key) || fields[i][strlen(key)] != ':') continue;
-        const char *value = fields[i] + strlen(key) + 2;
-        return *value == '"' ? ir_format(m, "%.*s", (int)strlen(value) - 2, value + 1) : value;
-    }
-    return "";
-}
+#define node_field kernel_node_field
 
 static const char *node_name_of(struct ir *m, const char *line)
 {
@@ -49,22 +39,6 @@ static const char *node_of(struct ir *m, const char *line)
 __attribute__((noreturn)) static void refuse_at(struct probe *p, const char *node, const char *what)
 {
     ir_fail(&p->m, "%s:%s: error: %s", p->file, node_field(&p->m, node, "line"), what);
-}
-
-static enum kernel_type type_of_node(struct ir *m, const char *node)
-{
-    const char *encoding = node_field(m, node, "encoding"), *name = node_field(m, node, "name");
-    const unsigned long bits = strtoul(node_field(m, node, "size"), NULL, 10);
-    if (strcmp(name, "mycel_fsum") == 0) return KERNEL_FSUM_TYPE;
-    if (strcmp(name, "mycel_hits") == 0) return KERNEL_HITS_TYPE;
-    if (strcmp(encoding, "DW_ATE_boolean") == 0) return KERNEL_BOOL;
-    const char letter = ir_starts(encoding, "DW_ATE_signed")     ? 'i'
-                        : ir_starts(encoding, "DW_ATE_unsigned") ? 'u'
-                        : ir_starts(encoding, "DW_ATE_float")    ? 'f'
-                                                                 : '?';
-    for (enum kernel_type type = KERNEL_I8; type <= KERNEL_F64; type++)
-        if (kernel_types[type].name[0] == letter && kernel_types[type].size * 8ul == bits) return type;
-    return KERNEL_OTHER;
 }
 
 static void read_parameter(struct probe *p, const char *variable)
@@ -86,9 +60,12 @@ static void read_parameter(struct probe *p, const char *variable)
         parameter->pointer |= points;
         parameter->constant |= parameter->pointer && strcmp(tag, "DW_TAG_const_type") == 0;
     }
-    parameter->type = type_of_node(m, node);
-    if (!parameter->pointer && !kernel_types[parameter->type].size)
-        refuse_at(p, variable, ir_format(m, "parameter %s must be a number, or a pointer to data", name));
+    parameter->type = kernel_node_type(m, node);
+    kernel_layout_read(m, p->signature, parameter, variable);
+    if (!parameter->pointer && !kernel_types[parameter->type].size && !parameter->field_count)
+        refuse_at(p, variable,
+                  ir_format(m, "parameter %s must be a number, a struct of numbers, or a pointer to data: %s", name,
+                            "pass each pointer of a struct as a parameter of its own"));
     snprintf(parameter->name, sizeof parameter->name, "%s", name);
     if (place > p->signature->count) p->signature->count = (uint32_t)place;
 }
@@ -97,18 +74,45 @@ static void read_parameter(struct probe *p, const char *variable)
 
 static void visit_function(struct probe *p, int line);
 
+// The host fills a __constant__ that has only zeros, so it is an argument.
+static void visit_constant(struct probe *p, const char *name, const char *definition, const char *user)
+{
+    struct ir *m = &p->m;
+    struct kernel_signature *s = p->signature;
+    const char *rest = strstr(definition, "global ") + strlen("global ");
+    (void)ir_word(m, &rest);
+    if (!ir_among(ir_word(m, &rest), "zeroinitializer 0 0.000000e+00 null") || ir_among(name, p->shared_names)) return;
+    p->shared_names = ir_format(m, "%s %s", p->shared_names, name);
+    if (s->count == KERNEL_PARAMETERS_MAX) refuse_at(p, node_of(m, user), "more than 32 parameters and __constant__s");
+    const char *variable = ir_definition(m, node_field(m, node_of(m, definition), "var"));
+    const char *whole = kernel_layout_add_symbol(m, s, variable);
+    if (!whole) refuse_at(p, variable, "a __constant__ holds numbers, or structs of them: make a pointer a parameter");
+    for (uint32_t i = 0; i + 1 < s->count; i++)
+        if (strcmp(s->parameters[i].name, s->parameters[s->count - 1].name) == 0)
+            refuse_at(p, variable, "arguments are bound by name: rename this __constant__, since another has its name");
+    const size_t used = strlen(p->needs->symbols), room = sizeof p->needs->symbols - used;
+    if ((size_t)snprintf(p->needs->symbols + used, room, "MYCEL_SYMBOL(%s, %u) ", whole, s->count - 1) >= room)
+        refuse_at(p, variable, "the names of the __constant__s are too long");
+}
+
 static void visit_global(struct probe *p, const char *name, const char *definition, const char *user)
 {
     struct ir *m = &p->m;
     const char *type = strstr(definition, "global ");
     if (!type || strstr(name, "mycel_this")) return;
+    if (strstr(definition, ", align 4096") && !ir_starts(definition, "external")) {  // the probe's mark
+        visit_constant(p, name, definition, user);
+        return;
+    }
+    if (strcmp(name, "@mycel_dynamic") == 0 && ir_starts(definition, "external"))
+        refuse_at(p, node_of(m, user), "extern __shared__ needs its size: give --shared BYTES");
     if (!strstr(definition, "section \"mycel_shared\""))
         refuse_at(p, node_of(m, user), "variables outside of a block aren't offered: make it const, or an argument");
     if (ir_among(name, p->shared_names)) return;
     p->shared_names = ir_format(m, "%s %s", p->shared_names, name);
     type += strlen("global ");
     p->shared_bytes += ir_size(m, ir_word(m, &type));
-    if (p->shared_bytes > SHARED_BYTES_MAX) refuse_at(p, node_of(m, user), "more than 48 KiB of shared memory");
+    if (p->shared_bytes > KERNEL_SHARED_MAX) refuse_at(p, node_of(m, user), "more than 48 KiB of shared memory");
 }
 
 static bool is_exact_intrinsic(struct ir *m, const char *name)
@@ -239,7 +243,7 @@ void kernel_signature_defaults(struct kernel_signature *s, const char *printed)
         char number[64];
         snprintf(key, sizeof key, " %.63s = ", p->name);
         const char *at = memmem(line, strcspn(line, "\n"), key, strlen(key));
-        if (!at || p->pointer) continue;
+        if (!at || p->pointer || p->symbol || p->size) continue;
         at += strlen(key);
         size_t size = strcspn(at, ",)");
         while (size && strchr("ULF", at[size - 1])) size--;

@@ -7,8 +7,9 @@
 
 struct kernel_needs {
     bool barriers, shuffles;
-    bool lockstep;  // it has shared memory and volatile stores, so it may expect a warp's threads to keep step
-    uint8_t clang;  // the compiler's major version
+    bool lockstep;       // it has shared memory and volatile stores, so it may expect a warp's threads to keep step
+    uint8_t clang;       // the compiler's major version
+    char symbols[2048];  // "MYCEL_SYMBOL(name, parameter) " for each __constant__ that is an argument
 };
 
 // Fills all of `s` but its block and defaults. `name`: NULL for the only kernel. USAGE, with `why`.

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "hip/user/buffers.h"
 #include "hip/user/ir.h"
 
 enum {
@@ -13,6 +14,9 @@ enum {
 struct value {
     uint32_t parameters;  // a bit for each one into which it may point
     uint64_t scale;       // it is about this multiple of blockIdx.x; or 0
+    bool local;           // it may point to shared, constant or a thread's memory
+    bool bounded;         // it lies in `span`, both ends included; a pointer counts from its parameter
+    struct kernel_span span;
 };
 
 struct instruction {
@@ -31,6 +35,8 @@ struct analysis {
     struct value *values;  // by their numbers
     uint32_t size;         // of both
     uint32_t escaped;      // parameters that were stored in memory, or became integers
+    bool local_escaped;    // so was a local pointer
+    uint32_t threads;
 };
 
 static struct value *value_at(const struct analysis *a, const char *percent)
@@ -45,9 +51,10 @@ static struct value operands_of(const struct analysis *a, const struct instructi
 {
     struct value all = {0};
     for (uint32_t k = first; k <= last && k < i->count; k++) {
+        all.local |= strchr(i->items[k], '@') != NULL;
         for (const char *at = i->items[k]; (at = strchr(at, '%')); at++) {
             const struct value *v = value_at(a, at);
-            if (v) all.parameters |= v->parameters;
+            if (v) all.parameters |= v->parameters, all.local |= v->local;
             if (v && v->scale > all.scale) all.scale = v->scale;
         }
     }
@@ -84,6 +91,7 @@ static void note_access(struct analysis *a, const struct instruction *i, uint32_
     const uint32_t parameters = operands_of(a, i, address, address).parameters;
     const uint64_t named = aligned < i->count ? number_after(i->items[aligned], "align ") : 0;
     const uint8_t alignment = named < ALIGNMENT_MAX ? (uint8_t)named : ALIGNMENT_MAX;
+    if (!change) a->usage->read |= parameters;
     for (uint32_t k = 0; k < KERNEL_PARAMETERS_MAX; k++) {
         if (!(parameters >> k & 1)) continue;
         a->usage->changes[k] |= (uint16_t)change;
@@ -98,7 +106,11 @@ static uint32_t follow_call(struct analysis *a, const struct instruction *i)
     if (strcmp(i->callee, "@mycel_pointer") == 0 && i->count)
         return 1u << strtoul(strrchr(i->items[0], ' '), NULL, 10) % KERNEL_PARAMETERS_MAX;
     if (ir_starts(i->callee, change)) {
-        note_access(a, i, 0, 0, 1u << number_after(i->callee, change) % KERNEL_CHANGES);
+        const uint64_t kind = number_after(i->callee, change) % KERNEL_CHANGES;
+        note_access(a, i, 0, 0, 1u << kind);
+        if (kind < KERNEL_CHANGE_FLOAT || !operands_of(a, i, 0, 0).local) return 0;
+        a->usage->adds_reals_locally = true;
+        a->usage->adds_reals_line = (uint32_t)strtoul(strrchr(i->items[i->count - 1], ' '), NULL, 10);
     } else if (ir_starts(i->callee, "@llvm.mem")) {
         note_access(a, i, 0, 0, 1u << KERNEL_CHANGE_STORE);
         note_access(a, i, 1, 1, 0);
@@ -106,6 +118,7 @@ static uint32_t follow_call(struct analysis *a, const struct instruction *i)
         a->escaped |= operands_of(a, i, 0, i->count).parameters;
         for (uint32_t k = 0; k < KERNEL_PARAMETERS_MAX; k++)
             if (a->escaped >> k & 1) a->usage->changes[k] |= 1u << KERNEL_CHANGE_STORE;
+        a->usage->read |= a->escaped;
         return a->escaped;
     }
     return 0;
@@ -119,6 +132,17 @@ static uint32_t follow_pointers(struct analysis *a, const struct instruction *i)
     if (ir_among(i->op, "load")) return strstr(i->items[0], "ptr") || strchr(i->items[0], '*') ? a->escaped : 0;
     if (ir_among(i->op, "inttoptr")) return a->escaped;
     return ir_among(i->op, "icmp ptrtoint") ? 0 : operands_of(a, i, 0, i->count).parameters;
+}
+
+// Only pointers are followed, so that a number that was loaded from shared memory makes no address local.
+static bool follow_local(struct analysis *a, const struct instruction *i)
+{
+    if (*i->callee) return false;
+    if (ir_among(i->op, "store ptrtoint")) a->local_escaped |= operands_of(a, i, 0, 0).local;
+    if (ir_among(i->op, "inttoptr") || (ir_among(i->op, "load") && strpbrk(i->items[0], "p*"))) return a->local_escaped;
+    if (ir_among(i->op, "getelementptr")) return operands_of(a, i, 1, 1).local;
+    return ir_among(i->op, "alloca") ||
+           (ir_among(i->op, "phi select bitcast freeze") && operands_of(a, i, 0, i->count).local);
 }
 
 // ---- the index ----
@@ -143,6 +167,124 @@ static uint64_t follow_index(struct analysis *a, const struct instruction *i)
     return ir_among(i->op, "add sub or phi select trunc zext sext freeze") ? scale : 0;
 }
 
+// ---- spans: one pass, in which whatever comes round a loop is unbounded. An index is taken not to wrap ----
+
+// The value or the number with which an item ends.
+static struct value last_of(const struct analysis *a, const struct instruction *i, uint32_t item)
+{
+    const char *text = item < i->count ? i->items[item] : "", *space = strrchr(text, ' ');
+    const char *word = space ? space + 1 : text;
+    char *end;
+    const int64_t number = strtoll(word, &end, 10);
+    if (*word == '%' && value_at(a, word)) return *value_at(a, word);
+    return (struct value){.bounded = end != word && !*end, .span = {0, number, number}};
+}
+
+// x + y * factor, for a factor that isn't negative.
+static struct value add_scaled(struct value x, struct value y, int64_t factor)
+{
+    struct kernel_span *s = &x.span, t;
+    x.bounded = x.bounded && y.bounded && factor >= 0 && !__builtin_mul_overflow(y.span.stride, factor, &t.stride) &&
+                !__builtin_mul_overflow(y.span.low, factor, &t.low) &&
+                !__builtin_mul_overflow(y.span.high, factor, &t.high) &&
+                !__builtin_add_overflow(s->stride, t.stride, &s->stride) &&
+                !__builtin_add_overflow(s->low, t.low, &s->low) && !__builtin_add_overflow(s->high, t.high, &s->high);
+    return x;
+}
+
+static struct value between(int64_t low, int64_t high)
+{
+    return (struct value){.bounded = true, .span = {0, low, high}};
+}
+
+static const char *type_in(struct analysis *a, const char *item)
+{
+    const char *word;
+    do word = ir_word(&a->m, &item);
+    while (ir_among(word, "inbounds nuw nusw nsw volatile exact disjoint nneg"));
+    return word;
+}
+
+static int64_t size_of(struct analysis *a, const char *type)
+{
+    const bool is_vector = *type == '<' && type[1] != '{' && strstr(type, " x ");
+    if (!is_vector) return (int64_t)ir_size(&a->m, type);
+    const char *element = strstr(type, " x ") + 3;
+    return strtoll(type + 1, NULL, 10) * size_of(a, ir_format(&a->m, "%.*s", (int)strlen(element) - 1, element));
+}
+
+static struct value bound_address(struct analysis *a, const struct instruction *i)
+{
+    struct value v = last_of(a, i, 1);
+    const char *type = type_in(a, i->items[0]);
+    for (uint32_t k = 2; k < i->count && v.bounded; k++) {
+        const struct value index = last_of(a, i, k);
+        const bool is_member = k > 2 && *type != '[';
+        const int64_t outer = size_of(a, type);
+        if (k > 2) type = ir_inner(&a->m, type, (uint64_t)index.span.low);
+        v = is_member ? add_scaled(v, between(0, outer - size_of(a, type)), 1) : add_scaled(v, index, size_of(a, type));
+    }
+    return v;
+}
+
+static struct value bound_value(struct analysis *a, const struct instruction *i)
+{
+    if (strcmp(i->callee, "@mycel_block") == 0) return (struct value){.bounded = true, .span = {1, 0, 0}};
+    if (strcmp(i->callee, "@mycel_thread") == 0) return between(0, a->threads - 1);
+    if (strcmp(i->callee, "@mycel_pointer") == 0) return between(0, 0);
+    if (*i->callee || !i->count) return (struct value){0};
+    if (ir_among(i->op, "getelementptr")) return bound_address(a, i);
+    const char *to = strstr(i->items[0], " to "), *from = strchr(i->items[0], '%');
+    if (ir_among(i->op, "zext sext trunc") && to && from && value_at(a, from) && value_at(a, from)->span.low >= 0)
+        return ir_among(to + strlen(" to "), "i32 i64") ? *value_at(a, from) : (struct value){0};
+    const struct value x = last_of(a, i, 0), y = last_of(a, i, 1);
+    if (!x.bounded || !y.bounded) return (struct value){0};
+    if (ir_among(i->op, "add") || (ir_among(i->op, "or") && ir_starts(i->items[0], "disjoint")))
+        return add_scaled(x, y, 1);
+    const int64_t number = y.span.low, power = INT64_C(1) << (number & 63);
+    if (y.span.stride || number != y.span.high || number <= 0 || x.span.low < 0) return (struct value){0};
+    if (ir_among(i->op, "mul shl")) return add_scaled(between(0, 0), x, *i->op == 'm' ? number : power);
+    if (ir_among(i->op, "and") && !(number & (number + 1)) && number >= UINT32_MAX) return x;
+    if (ir_among(i->op, "and urem")) return between(0, number - (*i->op == 'u'));
+    const int64_t divisor = ir_among(i->op, "udiv") ? number : ir_among(i->op, "lshr ashr") ? power : 0;
+    if (divisor <= 0 || x.span.stride % divisor) return (struct value){0};
+    return (struct value){.bounded = true,
+                          .span = {x.span.stride / divisor, x.span.low / divisor, x.span.high / divisor}};
+}
+
+// `size`: bytes, or a value that isn't bounded.
+static void widen_span(struct analysis *a, const struct instruction *i, uint32_t address, struct value size)
+{
+    const uint32_t parameters = operands_of(a, i, address, address).parameters;
+    const struct value at = last_of(a, i, address), end = add_scaled(at, size, 1);
+    if (!parameters) return;
+    struct kernel_span *s = &a->usage->spans[__builtin_ctz(parameters)];
+    if (!end.bounded || size.span.stride || (s->high > s->low && s->stride != at.span.stride))
+        a->usage->unbounded |= parameters;
+    else if (s->high == s->low)
+        *s = (struct kernel_span){at.span.stride, at.span.low, end.span.high};
+    else
+        *s = (struct kernel_span){s->stride, at.span.low < s->low ? at.span.low : s->low,
+                                  end.span.high > s->high ? end.span.high : s->high};
+}
+
+static void find_spans(struct analysis *a)
+{
+    a->usage->unbounded = a->escaped;
+    for (const struct instruction *i = a->code; i < a->code + a->size; i++) {
+        if (!i->op) continue;
+        if (ir_among(i->op, "load store") && operands_of(a, i, 1, 1).parameters) {
+            const int64_t size = size_of(a, type_in(a, i->items[0]));
+            widen_span(a, i, 1, between(size, size));
+        }
+        for (uint32_t k = 0; k < 2 && ir_starts(i->callee, "@llvm.mem"); k++) widen_span(a, i, k, last_of(a, i, 2));
+        if (!i->made) continue;
+        const struct value v = bound_value(a, i);
+        i->made->bounded = v.bounded;
+        i->made->span = v.span;
+    }
+}
+
 static void analyse(struct analysis *a)
 {
     struct ir *m = &a->m;
@@ -154,16 +296,19 @@ static void analyse(struct analysis *a)
     for (uint32_t k = 1; k < a->size; k++) read_instruction(a, &a->code[k], m->lines[(uint32_t)first + k]);
     for (bool grown = true; grown;) {
         const uint32_t escaped = a->escaped;
+        const bool local_escaped = a->local_escaped;
         grown = false;
         for (const struct instruction *i = a->code; i < a->code + a->size; i++) {
             if (!i->op || (!i->count && !*i->callee)) continue;
-            const struct value v = {follow_pointers(a, i), follow_index(a, i)};
+            const struct value v = {
+                .parameters = follow_pointers(a, i), .scale = follow_index(a, i), .local = follow_local(a, i)};
             if (!i->made) continue;
-            grown |= (v.parameters & ~i->made->parameters) || (v.scale && !i->made->scale);
+            grown |= (v.parameters & ~i->made->parameters) || (v.scale && !i->made->scale) || v.local > i->made->local;
+            i->made->local |= v.local;
             i->made->parameters |= v.parameters;
             if (!i->made->scale) i->made->scale = v.scale;  // only once, or a loop would multiply it for ever
         }
-        grown |= a->escaped != escaped;
+        grown |= a->escaped != escaped || a->local_escaped != local_escaped;
     }
     for (uint32_t k = 0; k < m->count; k++) {
         const char *line = m->lines[k];
@@ -188,11 +333,21 @@ static bool analyse_or_fail(struct analysis *a, struct slice module)
     return true;
 }
 
+// A type that isn't known only ends this pass.
+static void find_spans_or_fail(struct analysis *a)
+{
+    if (setjmp(a->m.failure))
+        a->usage->unbounded = UINT32_MAX;
+    else
+        find_spans(a);
+}
+
 enum core_err kernel_usage_read(struct kernel_usage *u, struct slice module, uint32_t threads)
 {
-    struct analysis a = {.usage = u, .scale_max = (uint64_t)threads * ELEMENTS_MAX};
+    struct analysis a = {.usage = u, .threads = threads, .scale_max = (uint64_t)threads * ELEMENTS_MAX};
     memset(u, 0, sizeof *u);
     const bool read = analyse_or_fail(&a, module);
+    if (read) find_spans_or_fail(&a);
     ir_close(&a.m);
     return read ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
 }
@@ -207,16 +362,42 @@ const char *kernel_usage_conflict(const struct kernel_usage *u, const struct ker
         [KERNEL_CHANGE_SIGNED_MAX] = "a signed atomicMax",
         [KERNEL_CHANGE_UNSIGNED_MAX] = "an unsigned atomicMax",
         [KERNEL_CHANGE_BITS] = "atomicAnd, atomicOr or atomicXor",
-        [KERNEL_CHANGE_NARROW] = "an atomic of 32 bits",
         [KERNEL_CHANGE_EXACT] = "mycel_add or mycel_hit",
+        [KERNEL_CHANGE_FLOAT] = "atomicAdd on floats",
+        [KERNEL_CHANGE_DOUBLE] = "atomicAdd on doubles",
     };
     const struct kernel_argument *a = &l->arguments[argument];
-    const bool is_signed = a->type == KERNEL_I64;
-    enum kernel_change own = KERNEL_CHANGE_EXACT;
+    const bool is_signed = a->type <= KERNEL_I64, is_narrow = kernel_element_size(a) == 4;
+    uint32_t own = KERNEL_CHANGE_EXACT;
     if (a->kind == KERNEL_SUM) own = KERNEL_CHANGE_ADD;
     if (a->kind == KERNEL_MIN) own = is_signed ? KERNEL_CHANGE_SIGNED_MIN : KERNEL_CHANGE_UNSIGNED_MIN;
     if (a->kind == KERNEL_MAX) own = is_signed ? KERNEL_CHANGE_SIGNED_MAX : KERNEL_CHANGE_UNSIGNED_MAX;
-    if (a->kind == KERNEL_OUT) own = KERNEL_CHANGE_STORE;
+    if (is_narrow) own += KERNEL_CHANGE_NARROW - KERNEL_CHANGE_ADD;
+    if (a->type == KERNEL_F32 || a->type == KERNEL_F64) own = is_narrow ? KERNEL_CHANGE_FLOAT : KERNEL_CHANGE_DOUBLE;
+    if (kernel_is_saved(a)) own = KERNEL_CHANGE_STORE;
     const uint32_t others = u->changes[argument] & ~(1u << own);
-    return a->kind > KERNEL_INPUT && others ? names[__builtin_ctz(others)] : NULL;
+    if (a->kind <= KERNEL_INPUT || !others) return NULL;
+    const int other = __builtin_ctz(others);
+    if (names[other]) return names[other];
+    return is_narrow && kernel_is_total(a) ? names[other - KERNEL_CHANGE_NARROW + KERNEL_CHANGE_ADD]
+                                           : "an atomic of 32 bits";
+}
+
+bool kernel_usage_is_own(const struct kernel_usage *u, const struct kernel_launch *l, uint32_t argument)
+{
+    const struct kernel_span *s = &u->spans[argument];
+    if (l->axes[0] || u->unbounded >> argument & 1) return false;
+    if (s->high == s->low) return true;
+    if (l->arguments[argument].kind != KERNEL_OUT) return s->low >= 0 && s->high - s->low <= s->stride;
+    return (uint64_t)s->stride == kernel_buffer_size(l, argument, 1) && s->low >= 0 && s->high <= s->stride;
+}
+
+const char *kernel_usage_total(const struct kernel_usage *u, uint32_t parameter)
+{
+    const uint32_t changes = u->changes[parameter];
+    const uint32_t wide = changes | changes >> KERNEL_CHANGE_NARROW << KERNEL_CHANGE_ADD;
+    if (changes >> KERNEL_CHANGE_EXACT) return "fsum";
+    if (wide & (1u << KERNEL_CHANGE_SIGNED_MIN | 1u << KERNEL_CHANGE_UNSIGNED_MIN)) return "min";
+    if (wide & (1u << KERNEL_CHANGE_SIGNED_MAX | 1u << KERNEL_CHANGE_UNSIGNED_MAX)) return "max";
+    return wide >> KERNEL_CHANGE_ADD ? "sum" : NULL;
 }

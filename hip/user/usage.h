@@ -13,18 +13,29 @@ enum kernel_change {  // the atomics have the numbers of device/runtime.inc
     KERNEL_CHANGE_UNSIGNED_MIN,
     KERNEL_CHANGE_SIGNED_MAX,
     KERNEL_CHANGE_UNSIGNED_MAX,
-    KERNEL_CHANGE_BITS,    // atomicAnd, atomicOr, atomicXor
-    KERNEL_CHANGE_NARROW,  // any atomic of 32 bits
-    KERNEL_CHANGE_EXACT,   // mycel_add, mycel_hit
+    KERNEL_CHANGE_BITS,                              // atomicAnd, atomicOr, atomicXor
+    KERNEL_CHANGE_NARROW,                            // the first of six such atomics of 32 bits
+    KERNEL_CHANGE_EXACT = KERNEL_CHANGE_NARROW + 6,  // mycel_add, mycel_hit
+    KERNEL_CHANGE_FLOAT,                             // atomicAdd
+    KERNEL_CHANGE_DOUBLE,
     KERNEL_CHANGES,
 };
 
+// Block b's accesses lie within the bytes from b * stride + low to b * stride + high.
+struct kernel_span {
+    int64_t stride, low, high;
+};
+
 struct kernel_usage {
-    uint16_t changes[KERNEL_PARAMETERS_MAX];    // by parameter: a bit for each enum kernel_change
-    uint8_t alignments[KERNEL_PARAMETERS_MAX];  // by parameter: the largest that an access needs, up to 16; or 0
-    bool block_y, block_z;                      // it reads blockIdx.y but not gridDim.y; the same for z
-    bool shared;                                // it has shared memory
-    bool arrays;                                // shared, local or constant ones
+    uint16_t changes[KERNEL_PARAMETERS_MAX];          // by parameter: a bit for each enum kernel_change
+    uint8_t alignments[KERNEL_PARAMETERS_MAX];        // by parameter: the largest that an access needs, up to 16; or 0
+    struct kernel_span spans[KERNEL_PARAMETERS_MAX];  // by parameter, in a grid of one dimension; zeros: no access
+    uint32_t unbounded, read;                         // a bit for each parameter: its span isn't known; it is read
+    bool adds_reals_locally;                          // by atomicAdd in shared or a thread's memory ..
+    uint32_t adds_reals_line;                         // .. in this line; or 0
+    bool block_y, block_z;                            // it reads blockIdx.y but not gridDim.y; the same for z
+    bool shared;                                      // it has shared memory
+    bool arrays;                                      // shared, local or constant ones
     bool shuffles;
     bool grid_x;            // it reads gridDim.x
     uint32_t signed_scale;  // the largest multiple of blockIdx.x that it takes for a signed 32-bit number; or 0
@@ -35,5 +46,9 @@ CORE_MUST_USE enum core_err kernel_usage_read(struct kernel_usage *u, struct sli
 // The operation, such as "atomicMax", by which the kernel changes the argument so that the results of parts can't be
 // merged; NULL: there is none.
 const char *kernel_usage_conflict(const struct kernel_usage *u, const struct kernel_launch *l, uint32_t argument);
+// Whether each block is proven to access only its own elements of an `out`, or of an array what no other block does.
+bool kernel_usage_is_own(const struct kernel_usage *u, const struct kernel_launch *l, uint32_t argument);
+// "sum", "min", "max" or "fsum" if the parameter is changed by such atomics; else NULL.
+const char *kernel_usage_total(const struct kernel_usage *u, uint32_t parameter);
 
 #endif

@@ -43,8 +43,16 @@ bool task_spec_has_side_effects(const struct task_spec *spec)
     return task_reach_has_side_effects(&spec->tail.reach);
 }
 
+static bool is_new_kernel(const struct task_spec *spec)
+{
+    const struct slice words = spec->program;
+    const uint8_t *last = words.size && task_spec_is_kernel(spec) ? memrchr(words.data, 0, words.size - 1) : NULL;
+    return last && last[1] == TASK_KERNEL_NEW;
+}
+
 uint32_t task_spec_level(const struct task_spec *spec)
 {
+    if (is_new_kernel(spec)) return LEVEL_1_2;
     if (!task_tail_is_empty(&spec->tail)) return LEVEL_1_2;
     const bool scores = spec->program.size && task_builtin_of(spec->program) == TASK_BUILTIN_SCORE;
     return spec->reduce || scores ? LEVEL_1_1 : task_spec_has_needs(spec) ? LEVEL_TASK_NEEDS : TASK_LEVEL;

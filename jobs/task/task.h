@@ -59,6 +59,7 @@ struct task_spec {
 
 // The first word of a kernel's program (node/task/kernel/kernel_task.h). Such a task is reduced.
 #define TASK_KERNEL_WORD "mycel:kernel"
+#define TASK_KERNEL_NEW  '+'  // begins its last word if members need release 1.2
 bool task_spec_is_kernel(const struct task_spec *spec);
 // Does a part need more than one slot of a peer, and its empty sandbox?
 bool task_spec_has_needs(const struct task_spec *spec);

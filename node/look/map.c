@@ -280,7 +280,15 @@ static void drawn(void *context, uint64_t nonce, const char *json)
 
 static void tell_targets(const struct maps *all, struct session *s, int silent)
 {
-    session_end(s, 0, json_pack("{s:I, s:i}", "targets", (json_int_t)all->targets, "silent", silent));
+    const struct gossip *g = peer_gossip(all->protocol->peer);
+    int older = 0;  // members that lack the kernels of release 1.2
+    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
+        struct gossip_member m;
+        gossip_member_at(g, i, &m);
+        older += !m.self && m.state == GOSSIP_ALIVE && m.level < LEVEL_1_2;
+    }
+    session_end(s, 0,
+                json_pack("{s:I, s:i, s:i}", "targets", (json_int_t)all->targets, "silent", silent, "older", older));
 }
 
 static void finish_targets(struct map_state *m)

@@ -36,7 +36,7 @@ from mycel._errors import (
     Unsupported,
     UsageError,
 )
-from mycel._kernels import FSum, Hits, Kernel, KernelError, KernelResults, Max, Min, Out, Sum, kernel
+from mycel._kernels import Array, FSum, Grid, Hits, InOut, Kernel, KernelError, KernelResults, Max, Min, Out, Shared, Sum, kernel
 from mycel._local import local
 from mycel._mesh import Member, Mesh, connect
 from mycel._messages import Message, Subscription
@@ -44,8 +44,9 @@ from mycel._tasks import TaskError
 from mycel.group import Group, GroupInfo, Reduced
 
 __all__ = [
-    "Cancelled", "Error", "FSum", "Group", "GroupInfo", "Hits", "Kernel", "KernelError", "KernelResults", "LimitReached", "Max", "Member",
-    "MemberLost", "Mesh", "Message", "Min", "Mismatch", "NoPeer", "NotFinite", "NotFound", "Out", "Reduced", "Refused", "Restarted",
-    "Subscription", "Sum", "SumOverflow", "TaskError", "TimedOut", "Unreachable", "Unsupported", "UsageError", "connect", "kernel", "local",
+    "Array", "Cancelled", "Error", "FSum", "Grid", "Group", "GroupInfo", "Hits", "InOut", "Kernel", "KernelError", "KernelResults",
+    "LimitReached", "Max", "Member", "MemberLost", "Mesh", "Message", "Min", "Mismatch", "NoPeer", "NotFinite", "NotFound", "Out",
+    "Reduced", "Refused", "Restarted", "Shared", "Subscription", "Sum", "SumOverflow", "TaskError", "TimedOut", "Unreachable",
+    "Unsupported", "UsageError", "connect", "kernel", "local",
 ]
 __version__ = _version.read()

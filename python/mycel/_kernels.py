@@ -2,6 +2,7 @@
 import importlib.util
 import json
 import logging
+import math
 import numbers
 import os
 import pathlib
@@ -27,19 +28,19 @@ class _Totals:
 
 
 class Sum(_Totals):
-    """`count` integers of 64 bits, which the kernel changes by `atomicAdd`."""
+    """`count` integers, which the kernel changes by `atomicAdd`."""
 
 
 class Min(_Totals):
-    """`count` integers of 64 bits, which the kernel changes by `atomicMin`."""
+    """`count` integers, which the kernel changes by `atomicMin`."""
 
 
 class Max(_Totals):
-    """`count` integers of 64 bits, which the kernel changes by `atomicMax`."""
+    """`count` integers, which the kernel changes by `atomicMax`."""
 
 
 class FSum(_Totals):
-    """`count` exact sums of floats, to which the kernel adds by `mycel_add`."""
+    """`count` exact sums of floats, to which the kernel adds by `mycel_add`, or by `atomicAdd` through a `float *` or `double *`."""
 
 
 class Hits(_Totals):
@@ -51,6 +52,32 @@ class Out:
     """`count` elements for each thread, of a NumPy type such as "u1" or "float32"."""
     dtype: Any
     count: int = 1
+
+
+@dataclass(frozen=True)
+class Array:
+    """An array of zeros that the kernel may write anywhere, with a NumPy type (also one of records) and a size or shape."""
+    dtype: Any
+    shape: int | tuple[int, ...]
+
+
+@dataclass(frozen=True)
+class InOut:
+    """An array that the kernel reads and writes. The result is a new array; this one stays as it is."""
+    array: Any
+
+
+@dataclass(frozen=True)
+class Shared:
+    """The bytes of a block's `extern __shared__` memory, as an argument of any name."""
+    size: int
+
+
+class Grid(tuple[int, ...]):
+    """The blocks along each axis, for `over`: `over=mycel.Grid(120, 68)`."""
+
+    def __new__(cls, *blocks: int) -> "Grid":
+        return super().__new__(cls, blocks)
 
 
 class Found(NamedTuple):
@@ -88,6 +115,20 @@ def _numpy() -> Any:
         raise UsageError("kernels need NumPy: pip install 'mycel-mesh[kernel]'") from None
 
 
+def _sizes(sizes: Any) -> Any:
+    return "x".join(map(str, sizes)) if isinstance(sizes, tuple) else sizes
+
+
+def _elements(dtype: Any, count: int) -> str:
+    """TYPE:N, as the command line takes it."""
+    kind = _numpy().dtype(dtype)
+    count *= math.prod(kind.shape)
+    kind = kind.base
+    if kind.names or kind.kind == "c":
+        return f"{kind.descr if kind.names else kind.str!r}:{count}"
+    return f"{'bool' if kind.kind == 'b' else f'{kind.kind}{8 * kind.itemsize}'}:{count}"
+
+
 def _word(name: str, value: Any, folder: pathlib.Path) -> str:
     """The argument as the command line takes it."""
     np = _numpy()
@@ -96,8 +137,13 @@ def _word(name: str, value: Any, folder: pathlib.Path) -> str:
     if isinstance(value, _Totals):
         return f"{name}={type(value).__name__.lower()}:{value.count}"
     if isinstance(value, Out):
-        kind = np.dtype(value.dtype)
-        return f"{name}=out:{'bool' if kind.kind == 'b' else f'{kind.kind}{8 * kind.itemsize}'}:{value.count}"
+        return f"{name}=out:{_elements(value.dtype, value.count)}"
+    if isinstance(value, Array):
+        return f"{name}=array:{_elements(value.dtype, int(np.prod(value.shape)))}"
+    if isinstance(value, InOut):
+        return _word(name, np.asarray(value.array), folder).replace("=@", "=inout:@", 1)
+    if isinstance(value, Shared):
+        return f"--shared={value.size}"
     if isinstance(value, numbers.Real | np.bool_):
         return f"{name}={int(value) if isinstance(value, numbers.Integral | np.bool_) else float(value)!r}"
     path = folder / f"input-{name}"
@@ -108,17 +154,20 @@ def _word(name: str, value: Any, folder: pathlib.Path) -> str:
     if array.dtype.hasobject or array.dtype.kind in "SU":
         raise UsageError(f"invalid argument {name}: expected a number, an array of numbers, bytes, or a result such as mycel.Sum(1)")
     with path.open("wb") as file:
-        if array.dtype.names:  # structs
-            file.write(array.tobytes())
-        else:
-            np.save(file, array.astype(array.dtype.newbyteorder("<"), copy=False))
+        np.save(file, array.astype(array.dtype.newbyteorder("<"), copy=False))
     return f"{name}=@{path}"
 
 
 def _result(asked: Any, got: Any) -> Any:
     np = _numpy()
-    if isinstance(asked, Out):
-        return np.load(got["file"])
+    if isinstance(asked, InOut):
+        given = np.asarray(asked.array)
+        return np.load(got["file"]).reshape(-1).view(given.dtype.newbyteorder("<")).reshape(given.shape)
+    if isinstance(asked, Out | Array):
+        array, kind = np.load(got["file"]), np.dtype(asked.dtype)
+        if kind.base.names or kind.base.kind == "c":  # the file has the struct's names
+            array = array.reshape(-1).view(kind.base).reshape(array.shape if array.dtype.names else array.shape[:-1])
+        return array.reshape(*np.atleast_1d(asked.shape), *kind.shape) if isinstance(asked, Array) else array
     if isinstance(asked, Hits):
         return Found(got["count"], np.array(got["values"], np.uint64))
     if isinstance(asked, FSum):
@@ -159,12 +208,14 @@ class Kernel:
     def __init__(self, mesh: "Mesh | None", source: str, name: str | None) -> None:
         self.mesh, self.source, self.name = mesh, source, name
 
-    def launch(self, arguments: Mapping[str, Any] | None = None, /, *, over: int, block: int | tuple[int, int] = 256, on: str | None = None,
+    def launch(self, arguments: Mapping[str, Any] | None = None, /, *, over: int | tuple[int, ...], block: int | tuple[int, ...] | None = None, on: str | None = None,
                replicas: int = 1, timeout: int | None = None, **named: Any) -> KernelResults:
-        """Runs `over` threads in blocks of `block`, on all devices that members lend, or only `on` "cpu" or "gpu".
+        """Runs `over` threads, such as 10**9 or (1920, 1080), in blocks of `block` (256, (16, 16) or (8, 8, 4)), on all devices that members lend,
+        or only `on` "cpu" or "gpu".
         Without a mesh it runs on this machine's cores, or `on` its "gpu" or "all" of its devices.
 
-        Arguments go by the kernel's names: numbers, arrays or bytes to read, and results, which are `Sum`, `Min`, `Max`, `FSum`, `Hits` or `Out`.
+        Arguments go by the kernel's names: numbers, arrays or bytes to read, and results, which are `Sum`, `Min`, `Max`, `FSum`, `Hits`, `Out`,
+        `Array` or `InOut`.
         Those that are called like an option here go into the dict `arguments`. With `replicas=2` two members run each part and must agree.
         `timeout` is a part's limit in seconds. A part that faults raises KernelError, a late one TimedOut.
         """
@@ -172,7 +223,7 @@ class Kernel:
         home = self.mesh.home if self.mesh else None
         with tempfile.TemporaryDirectory(prefix="mycel-kernel-") as folder, _scratch.guarded(folder) as guard:
             pathlib.Path(folder, "kernel.hip").write_text(self.source)
-            flags = {"over": over, "block": "x".join(map(str, block)) if isinstance(block, tuple) else block, "on": on, "replicas": replicas if self.mesh or replicas != 1 else None,
+            flags = {"grid" if isinstance(over, Grid) else "over": _sizes(over), "block": _sizes(block), "on": on, "replicas": replicas if self.mesh or replicas != 1 else None,
                      "timeout": timeout, "name": self.name, "output": folder, "home": home and os.path.abspath(os.fsdecode(home))}
             answer = _run([_program.program(), "kernel", "run", "kernel.hip", "--json", "--quiet", "--attached", *([] if self.mesh else ["--here"]),
                            *(f"--{flag}={value}" for flag, value in flags.items() if value is not None),

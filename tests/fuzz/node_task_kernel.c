@@ -23,7 +23,7 @@ static uint8_t room[2 * PART_MOST];
 static struct slice make_program(struct reader *in)
 {
     static struct kernel_task k;
-    char plan[LAUNCHER_PLAN_TEXT];
+    char plan[KERNEL_TASK_PLAN_TEXT];
     const char *words[KERNEL_TASK_WORDS];
     const uint8_t lacks = read_u8(in);
     k = (struct kernel_task){"sieve", true, true, {.launch = {.over = 100, .block_x = 32, .block_y = 1}, .parts = 2}};

@@ -5,10 +5,12 @@
 #include "tools/cli/args.h"
 
 static const struct flag kernel_run_flags[] = {
-    {"over", 0, FLAG_TEXT, "N", "number of threads, such as 1e9", false},
-    {"block", 0, FLAG_TEXT, "X[xY]", "threads of a block " USUAL(KERNEL_BLOCK), false},
+    {"over", 0, FLAG_TEXT, "N", "number of threads, such as 1e9 or 1920x1080", false},
+    {"grid", 0, FLAG_TEXT, "N", "number of blocks instead, such as 120x68", false},
+    {"block", 0, FLAG_TEXT, "X[xY[xZ]]", "threads of a block (" DEFAULT_OF(KERNEL_BLOCK) ", 16x16 or 8x8x4)", false},
+    {"shared", 0, FLAG_TEXT, "BYTES", "size of extern __shared__ in a block", false},
     {"name", 0, FLAG_TEXT, "KERNEL", "the kernel, if the file has several", false},
-    {"output", 'o', FLAG_FILE, "DIR", "folder for each out: as NAME.npy (the current one)", false},
+    {"output", 'o', FLAG_FILE, "DIR", "folder for arrays, as NAME.npy (the current one)", false},
     {"replace", 0, FLAG_SWITCH, NULL, "let -o overwrite existing files (no)", false},
     {"here", 0, FLAG_SWITCH, NULL, "run on this machine, without a peer", false},
     {"on", 0, FLAG_CHOICE, "cpu|gpu|all|both", "devices that take part (all; cpu with --here)", false},
@@ -21,7 +23,9 @@ static const struct flag kernel_run_flags[] = {
 static const struct flag kernel_check_flags[] = {
     {"over", 0, FLAG_TEXT, "N", "number of threads that the kernel sees (" DEFAULT_OF(KERNEL_CHECK_BLOCKS) " blocks)",
      false},
-    {"block", 0, FLAG_TEXT, "X[xY]", "threads of a block " USUAL(KERNEL_BLOCK), false},
+    {"grid", 0, FLAG_TEXT, "N", "number of blocks instead, such as 120x68", false},
+    {"block", 0, FLAG_TEXT, "X[xY[xZ]]", "threads of a block (" DEFAULT_OF(KERNEL_BLOCK) ", 16x16 or 8x8x4)", false},
+    {"shared", 0, FLAG_TEXT, "BYTES", "size of extern __shared__ in a block", false},
     {"name", 0, FLAG_TEXT, "KERNEL", "the kernel, if the file has several", false},
     {"timeout", 0, FLAG_DURATION, "TIME", "time limit for a block (" DEFAULT_OF(KERNEL_CHECK_MINUTES) "m)", false},
 };
@@ -33,13 +37,14 @@ static const struct flag kernel_check_flags[] = {
     {"kernel", "run", "FILE [ARG=VALUE ...]", 1, ARGS_WORDS_MAX, false, FLAGS(kernel_run_flags), \
      "compile a kernel, run it and print its results", \
      "mycel kernel run primes.hip --over 1e9 count=sum:1\n" \
-     "A VALUE is a number; @FILE, an input (.npy or raw bytes); sum:N, min:N or max:N, 64-bit integers; fsum:N, " \
-     "exact sums of floats; hits:N, the N smallest values found; or out:TYPE:K, K elements for each thread.", \
+     "A VALUE is a number, or 1,2,3 for a struct or __constant__; @FILE, an input (.npy or raw bytes); " \
+     "inout:@FILE, an array that is read and written; array:N, one of N zeros; out:K, one of K elements for each " \
+     "thread; sum:N, min:N or max:N, integers; fsum:N, exact sums of floats; or hits:N, the N smallest values found.", \
      command_kernel_run}, \
     {"kernel", "check", "FILE [ARG=VALUE ...]", 1, ARGS_WORDS_MAX, false, FLAGS(kernel_check_flags), \
      "compile for all devices, and look for races", \
-     "Runs the first 8 blocks on this machine's devices, and with threads in reverse order. Exit status 6: the " \
-     "results differ.", \
+     "Traces accesses to arrays, and runs the first 8 blocks on this machine's devices, also with threads in " \
+     "reverse order. Exit status 6: a race, or the results differ.", \
      command_kernel_check}, \
     {"kernel", "launcher", "DEVICE PCI CALLS ANSWERS", 4, 4, false, NULL, 0, "run a kernel's parts for a peer", \
      args_internal, command_kernel_launcher}

@@ -1,6 +1,7 @@
 // `mycel kernel check`: compiles for all targets, and compares some blocks on this machine's devices with the plain
 // build, which also runs them with threads in reverse order. A kernel with a race usually differs there.
-// Before that, blocks from all over the grid run with the buffers that their parts have on the mesh.
+// Before that, blocks from all over the grid run with the buffers that their parts have on the mesh, and accesses to
+// arrays are traced.
 #include <string.h>
 
 #include "hip/user/cpu_image.h"
@@ -12,6 +13,7 @@
 enum {
     CHECKED_BLOCKS = DEFAULT_KERNEL_CHECK_BLOCKS,
     CHECKED_GPUS = 16,
+    TRACED_MS = 2000,
     CHECK_TIMEOUT_S = 60 * DEFAULT_KERNEL_CHECK_MINUTES
 };
 
@@ -95,6 +97,7 @@ static int check_all(struct checking *c)
     struct kernel_run *run = &c->run;
     const uint32_t local = kernel_cpu_targets(), simplest = local & -local;
     int status = check_parts(c);
+    if (!status) status = kernel_run_try_races(c->call, run, TRACED_MS);
     run->request.plain = true;
     if (!status) status = kernel_run_compile(c->call, run, simplest);
     if (!status) status = check_on_cpu(c, &run->bundle.images[0], false);

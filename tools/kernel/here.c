@@ -1,5 +1,7 @@
 // Blocks on this machine's cores: a child process for each, since a kernel may crash and an image runs one block at a
 // time. The children take ranges of blocks from a counter. Their totals and `out` lie in memory shared with the parent.
+// With arrays that are written anywhere each range is a part, as on the mesh, and its child merges its changes.
+#include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -11,9 +13,10 @@
 #include "hip/user/cpu_image.h"
 #include "hip/user/guards.h"
 #include "jobs/task/aggregate.h"
+#include "node/task/kernel/kernel_task.h"
 #include "tools/kernel/run.h"
 
-enum { RANGE_MS = 20, LOOK_MS = 200 };
+enum { RANGE_MS = 20, LOOK_MS = 200, PARTS_OF_CORE = 4 };
 
 struct worker {
     pid_t pid;                    // 0: it has ended
@@ -23,7 +26,8 @@ struct worker {
 
 // In shared memory.
 struct ranges {
-    _Atomic uint64_t next, done;
+    _Atomic uint64_t next, done;  // blocks; with arrays the former is a part
+    pthread_mutex_t merging;
     struct {
         _Atomic uint32_t first, count;
         _Atomic double since;       // 0: it runs none
@@ -38,36 +42,81 @@ struct crew {
     struct kernel_cpu cpu;
     struct worker *workers;
     uint32_t count, running;
+    uint32_t parts;  // 0: there are no arrays
     struct ranges *ranges;
 };
 
-__attribute__((noreturn)) static void work(const struct crew *c, uint32_t own, pid_t parent)
+// `first` counts from the end if the blocks run in reverse. Returns the seconds that they took.
+static double run_range(const struct crew *c, uint32_t own, uint64_t first, uint64_t count)
 {
-    const struct kernel_launch *l = &c->run->launch;
-    const uint32_t blocks = c->run->blocks;
     struct worker *w = &c->workers[own];
-    if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent) _exit(1);
-    for (uint32_t i = 0; i < l->count; i++)
-        if (l->arguments[i].kind == KERNEL_INPUT) (void)kernel_memory_seal(c->run->buffers[i], l->arguments[i].value);
-    kernel_guards_catch(&w->guards);
-    struct kernel_call call = w->call;
+    const double start = kernel_run_clock();
+    w->call.first_block = (uint32_t)(c->how->reverse ? c->run->blocks - first - count : first);
+    c->ranges->of[own].first = w->call.first_block;
+    c->ranges->of[own].count = (uint32_t)count;
+    c->ranges->of[own].since = start;
+    kernel_cpu_run(&c->cpu, &w->call, (uint32_t)count, c->how->reverse);
+    kernel_guards_check(&w->guards);
+    c->ranges->of[own].since = 0;
+    c->ranges->done += count;
+    return kernel_run_clock() - start;
+}
+
+static void run_ranges(const struct crew *c, uint32_t own)
+{
+    const uint32_t blocks = c->run->blocks;
     for (uint64_t count = 1, first; (first = atomic_fetch_add(&c->ranges->next, count)) < blocks;) {
-        const double start = kernel_run_clock();
         if (count > blocks - first) count = blocks - first;
-        call.first_block = (uint32_t)(c->how->reverse ? blocks - first - count : first);
-        c->ranges->of[own].first = call.first_block;
-        c->ranges->of[own].count = (uint32_t)count;
-        c->ranges->of[own].since = start;
-        kernel_cpu_run(&c->cpu, &call, (uint32_t)count, c->how->reverse);
-        kernel_guards_check(&w->guards);
-        c->ranges->of[own].since = 0;
-        c->ranges->done += count;
-        const uint64_t wanted = kernel_run_clock() - start < RANGE_MS / 1e3 ? 2 * count : count / 2;
+        const uint64_t wanted = run_range(c, own, first, count) < RANGE_MS / 1e3 ? 2 * count : count / 2;
         const uint64_t fair = (blocks - first - count) / (4 * (uint64_t)c->count);
         count = wanted < fair ? wanted : fair;
         count += !count;
     }
+}
+
+static void run_parts(const struct crew *c, uint32_t own)
+{
+    struct worker *w = &c->workers[own];
+    const uint64_t blocks = c->run->blocks, most = kernel_changes_most(&c->run->launch);
+    uint8_t *memory = kernel_memory_map(most, false);
+    char why[KERNEL_WHY_SIZE];
+    if (!memory) kernel_guards_fail(&w->guards, KERNEL_FAULT_OTHER, "out of memory for the changes of its arrays");
+    for (uint64_t part; (part = c->ranges->next++) < c->parts;) {
+        const uint64_t first = blocks * part / c->parts, count = blocks * (part + 1) / c->parts - first;
+        struct writer changes = writer_over(memory, most);
+        (void)run_range(c, own, first, count);
+        kernel_guards_take_changes(&w->guards, &c->run->bundle.signature, &changes);
+        pthread_mutex_lock(&c->ranges->merging);  // if its holder ends, the parent ends all
+        if (kernel_merge_add(&c->run->merge, (struct slice){memory, changes.size}, w->call.first_block, (uint32_t)count,
+                             why))
+            kernel_guards_fail(&w->guards, KERNEL_FAULT_RACE, why);
+        pthread_mutex_unlock(&c->ranges->merging);
+    }
+}
+
+__attribute__((noreturn)) static void work(const struct crew *c, uint32_t own, pid_t parent)
+{
+    const struct kernel_launch *l = &c->run->launch;
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent) _exit(1);
+    for (uint32_t i = 0; i < l->count; i++)
+        if (kernel_is_sent(&l->arguments[i])) (void)kernel_memory_seal(c->run->buffers[i], l->arguments[i].value);
+    kernel_guards_catch(&c->workers[own].guards);
+    (c->parts ? run_parts : run_ranges)(c, own);
     _exit(0);
+}
+
+// As many parts as on the mesh, so that the same races show, unless the cores need more.
+static void prepare_parts(struct crew *c)
+{
+    static struct launcher_plan plan;
+    pthread_mutexattr_t attributes;
+    (void)kernel_run_cut(c->run, &plan, KERNEL_TASK_PARTS);  // a part may have any size here
+    c->parts = c->count > 1 && plan.parts < PARTS_OF_CORE * c->count ? PARTS_OF_CORE * c->count : plan.parts;
+    if (c->parts > c->run->blocks) c->parts = c->run->blocks;
+    pthread_mutexattr_init(&attributes);
+    pthread_mutexattr_setpshared(&attributes, PTHREAD_PROCESS_SHARED);
+    pthread_mutex_init(&c->ranges->merging, &attributes);
+    pthread_mutexattr_destroy(&attributes);
 }
 
 static enum core_err prepare_worker(struct crew *c, uint32_t own)
@@ -128,6 +177,7 @@ static int check_worker(struct crew *c, uint32_t own)
     char *why = c->ranges->of[own].why;
     why[KERNEL_WHY_SIZE - 1] = 0;
     if (!status) return 0;
+    if (WIFEXITED(status) && WEXITSTATUS(status) == KERNEL_FAULT_RACE) return kernel_run_raced(c->call, c->run, why);
     return report_worker(c, own, *why ? why : WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "its process ended");
 }
 
@@ -154,7 +204,7 @@ static void stop_workers(struct crew *c)
 
 int kernel_run_here(struct call *call, struct kernel_run *run, const struct kernel_here *how)
 {
-    const uint32_t most = run->serial ? 1 : run->blocks;
+    const uint32_t most = run->undivided[0] ? 1 : run->blocks;
     struct crew c = {.call = call, .run = run, .how = how, .count = how->cores < most ? how->cores : most};
     const size_t shared = sizeof *c.ranges + c.count * sizeof *c.ranges->of;
     sigset_t ended, before;
@@ -162,6 +212,7 @@ int kernel_run_here(struct call *call, struct kernel_run *run, const struct kern
     c.workers = calloc(c.count, sizeof *c.workers);
     c.ranges = kernel_memory_map(shared, true);
     enum core_err err = c.workers && c.ranges ? kernel_cpu_open(&c.cpu, how->image->code) : CORE_ERR_NO_MEMORY;
+    if (!err && kernel_launch_has_arrays(&run->launch)) prepare_parts(&c);
     (void)signal(SIGCHLD, SIG_DFL);
     sigemptyset(&ended);
     sigaddset(&ended, SIGCHLD);

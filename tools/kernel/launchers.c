@@ -83,7 +83,7 @@ static enum core_err put_files(struct launchers *all)
     for (uint32_t i = 0; i < run->launch.count && !err; i++) {
         char name[32];
         snprintf(name, sizeof name, LAUNCHER_INPUT, i);
-        if (run->launch.arguments[i].kind == KERNEL_INPUT)
+        if (kernel_is_sent(&run->launch.arguments[i]))
             err = put_file(all, name, (struct slice){run->buffers[i], run->launch.arguments[i].value});
     }
     return !err && all->how->cores ? launcher_inputs_pad(&run->launch, all->folder, NULL) : err;
@@ -196,6 +196,9 @@ static int take_part(struct launchers *all, struct child *c, const struct launch
         if (plan->launch.arguments[i].kind == KERNEL_OUT)
             memcpy((uint8_t *)all->run->buffers[i] + before, record->buffers[i], launcher_buffer_size(plan, i, blocks));
     }
+    const int status =
+        kernel_run_merge(all->call, all->run, record->changes, launcher_first_block(plan, c->next), blocks);
+    if (status) return status;
     c->took_us += record->took_us;
     enum core_err err = kernel_totals_write(&plan->launch, record->buffers, c->next, 1, &value);
     if (!err) err = aggregate_add(&all->totals, value);

@@ -1,11 +1,12 @@
 // `mycel kernel run` on the mesh: compiles for the members' devices, gives the task (node/task/kernel/kernel_task.h),
 // and fetches its total and the objects with `out`. Results need every part, so the first one that fails ends the task.
-// If that part used other parts' elements of an `out`, a second task runs the grid as one part.
+// Members of release 1.1 give a part only its own elements of an `out`. If it needs more, a second task omits them.
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -47,7 +48,7 @@ static int fail(const struct mesh_run *m, enum core_err err, const char *text)
 
 static json_t *program_words(const struct mesh_run *m)
 {
-    char plan[LAUNCHER_PLAN_TEXT];
+    char plan[KERNEL_TASK_PLAN_TEXT];
     const char *words[KERNEL_TASK_WORDS];
     kernel_task_words(&m->task, plan, words);
     return json_pack("[ssss]", words[0], words[1], words[2], words[3]);
@@ -79,17 +80,20 @@ static uint32_t earlier_targets(struct mesh_run *m)
 static int compile_for_members(struct mesh_run *m)
 {
     json_t *answer;
-    if ((m->targets = earlier_targets(m))) return kernel_run_compile(m->call, m->run, m->targets);
-    const int status = client_ask(m->call, "map", json_pack("{s:b, s:i}", "targets", true, "patience_ms", TARGETS_MS),
-                                  CLIENT_PATIENCE_MS, &answer);
+    int status = client_ask(m->call, "map", json_pack("{s:b, s:i}", "targets", true, "patience_ms", TARGETS_MS),
+                            CLIENT_PATIENCE_MS, &answer);
     const uint32_t cpus = kernel_targets_of(KERNEL_CPU);
     const uint32_t own = UINT32_C(1) << (31 - __builtin_clz(kernel_cpu_targets()));
     const bool known = json_object_get(answer, "targets");
     uint32_t targets = (uint32_t)field_number(answer, "targets", 0) & KERNEL_ALL_TARGETS;
     targets |= kernel_targets_of(KERNEL_NVIDIA) | (field_number(answer, "silent", 0) > 0 ? KERNEL_ALL_TARGETS : 0);
+    const double older = field_number(answer, "older", -1);  // members; unknown if this machine's peer is one
     json_decref(answer);
+    if (!status && older != 0) status = kernel_run_try_older(m->call, m->run);
     if (status) return status;
-    if (!known) return fail(m, CORE_ERR_UNSUPPORTED, "this machine's peer is too old for kernels; restart it");
+    if (!known || (older < 0 && kernel_launch_is_new(&m->run->launch)))
+        return fail(m, CORE_ERR_UNSUPPORTED, "this machine's peer is too old for this kernel; restart it");
+    if ((m->targets = earlier_targets(m))) return kernel_run_compile(m->call, m->run, m->targets);
     m->targets = own | (targets & (m->task.on_cpus ? cpus : 0)) | (targets & (m->task.on_gpus ? ~cpus : 0));
     return kernel_run_compile(m->call, m->run, m->targets);
 }
@@ -112,7 +116,7 @@ static int send_files(const struct kernel_run *run, int to)
     for (uint32_t i = 0; i < run->launch.count && good; i++) {
         char name[32];
         snprintf(name, sizeof name, LAUNCHER_INPUT, i);
-        if (run->launch.arguments[i].kind == KERNEL_INPUT)
+        if (kernel_is_sent(&run->launch.arguments[i]))
             good = send_file(to, name, (struct slice){run->buffers[i], run->launch.arguments[i].value});
     }
     return !good || file_write(to, (struct slice){end, sizeof end});
@@ -205,8 +209,8 @@ static void take_devices(const struct mesh_run *m, const json_t *answer)
             output_note(&m->call->out, "%s %s.", field_text(row, "peer", "?"), field_text(row, "why", ""));
     }
     json_array_foreach(json_object_get(answer, "older"), i, row)
-        output_note(&m->call->out, "%s runs a mycel that is too old for kernels and takes no part: upgrade it.",
-                    json_string_value(row));
+        output_note(&m->call->out, "%s runs a mycel that is too old for %s and takes no part: upgrade it.",
+                    json_string_value(row), kernel_launch_is_new(&m->run->launch) ? "this launch" : "kernels");
 }
 
 static int take_answer(struct mesh_run *m, json_t *answer)
@@ -260,6 +264,18 @@ static int give_and_follow(struct mesh_run *m)
 
 // ---- results ----
 
+// They lie from `at` on in the object's `size` bytes, in front of its last one.
+static int take_changes(const struct mesh_run *m, uint32_t part, int fd, uint64_t at, uint64_t size)
+{
+    const struct launcher_plan *plan = &m->task.plan;
+    uint8_t *object = mmap(NULL, size, PROT_READ, MAP_PRIVATE | MAP_POPULATE, fd, 0);
+    if (object == MAP_FAILED) return fail(m, CORE_ERR_NO_MEMORY, "out of memory for a part's changes");
+    const int status = kernel_run_merge(m->call, m->run, (struct slice){object + at, size - at - 1},
+                                        launcher_first_block(plan, part), launcher_blocks(plan, part));
+    munmap(object, size);
+    return status;
+}
+
 // The object has the part's elements of each `out`, without those of threads beyond the grid's end.
 static int take_out(const struct mesh_run *m, uint32_t part, int fd)
 {
@@ -275,8 +291,10 @@ static int take_out(const struct mesh_run *m, uint32_t part, int fd)
         err = file_read_at(fd, (uint8_t *)m->run->buffers[i] + first * each, (end - first) * each, at);
         at += (end - first) * each;
     }
-    const bool whole = !err && !fstat(fd, &st) && (uint64_t)st.st_size == at;
-    return whole ? 0 : fail(m, CORE_ERR_MALFORMED, "a member returned an `out` of another size");
+    const bool has_arrays = kernel_launch_has_arrays(&plan->launch);
+    if (err || fstat(fd, &st) || (has_arrays ? (uint64_t)st.st_size <= at : (uint64_t)st.st_size != at))
+        return fail(m, CORE_ERR_MALFORMED, "a member returned an `out` of another size");
+    return has_arrays ? take_changes(m, part, fd, at, (uint64_t)st.st_size) : 0;
 }
 
 // Several at a time, since each may cost round trips.
@@ -381,9 +399,9 @@ int kernel_run_on_mesh(struct call *call, struct kernel_run *run)
     if (args_has(&call->args, "attached")) input_watch_begin();
     status = run_task(m, &is_foreign);
     if (!is_foreign) return status;
-    kernel_run_keep_whole(run);
     json_array_clear(run->devices);
-    return run_task(m, &is_foreign);
+    status = kernel_run_turn_outs(call, run, KERNEL_SCATTERED);
+    return status ? status : run_task(m, &is_foreign);
 }
 
 int command_kernel_launcher(struct call *call)

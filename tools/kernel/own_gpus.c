@@ -19,9 +19,10 @@ static uint32_t cores_beside(uint32_t gpus)
 static int cut_and_run(struct call *call, struct kernel_run *run, struct kernel_launchers *how)
 {
     if (!kernel_run_cut(run, &how->plan, KERNEL_TASK_PARTS)) return kernel_run_refuse_size(call, run);
-    // A GPU has no guard pages to find a block that uses other parts' elements, so a single one gets the whole `out`.
+    // One part spares a single GPU the pauses between parts. Arrays keep theirs, whose merge shows races.
     const bool alone = how->gpu_count == 1 && !how->cores;
-    if (alone && launcher_has_out(&how->plan) && !launcher_plan_cut(&how->plan, 1) &&
+    const bool has_only_outs = launcher_has_out(&how->plan) && !kernel_launch_has_arrays(&run->launch);
+    if (alone && has_only_outs && !launcher_plan_cut(&how->plan, 1) &&
         !kernel_run_cut(run, &how->plan, KERNEL_TASK_PARTS))
         return kernel_run_refuse_size(call, run);
     if (run->undivided[0] && !alone)
@@ -56,6 +57,6 @@ int kernel_run_on_own_gpus(struct call *call, struct kernel_run *run, bool with_
     int status = kernel_run_compile(call, run, targets);
     if (!status) status = cut_and_run(call, run, &how);
     if (!how.is_foreign) return status;
-    kernel_run_keep_whole(run);
-    return cut_and_run(call, run, &how);
+    status = kernel_run_turn_outs(call, run, KERNEL_SCATTERED);
+    return status ? status : cut_and_run(call, run, &how);
 }

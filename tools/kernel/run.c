@@ -9,9 +9,11 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "core/check.h"
 #include "core/file.h"
 #include "core/text.h"
 #include "hip/user/cpu_image.h"
+#include "hip/user/formats.h"
 #include "tools/cli/client.h"
 #include "tools/cli/input.h"
 #include "tools/cli/output_path.h"
@@ -19,7 +21,7 @@
 #include "tools/kernel/launchers.h"
 #include "tools/task/input_watch.h"
 
-enum { SHOWN_VALUES = 100, PROGRESS_WIDTH = 76, LOG_EVERY_S = 5 };
+enum { SHOWN_VALUES = 100, PROGRESS_WIDTH = 76, LOG_EVERY_S = 5, HEAD_MAX = 1 << 16 };
 
 double kernel_run_clock(void)
 {
@@ -75,19 +77,34 @@ int kernel_run_compile(struct call *call, struct kernel_run *run, uint32_t targe
     return core_error_exit(err);
 }
 
-static int read_grid(const struct call *call, struct kernel_request *r, uint32_t blocks, uint64_t *over)
+// `blocks`: of a grid that isn't given; 0: it must be.
+static int read_grid(const struct call *call, struct kernel_request *r, uint32_t blocks, struct kernel_grid *g)
 {
-    const char *block = args_text(&call->args, "block", ARGS_EXPANDED(DEFAULT_KERNEL_BLOCK)),
-               *threads = args_text(&call->args, "over", NULL);
-    char *end;
-    const unsigned long x = strtoul(block, &end, 10), y = *end == 'x' ? strtoul(end + 1, &end, 10) : 1;
-    if (*end || x - 1 >= KERNEL_BLOCK_MAX || y - 1 >= KERNEL_BLOCK_MAX || x * y > KERNEL_BLOCK_MAX)
-        return fail_run(call, CORE_ERR_USAGE, "--block takes 1 to 1024 threads, as 256 or 16x16");
-    r->block_x = (uint32_t)x;
-    r->block_y = (uint32_t)y;
-    *over = blocks * x * y;
-    if (threads ? kernel_whole_read(threads, over) && *over : blocks) return 0;
-    return fail_run(call, CORE_ERR_USAGE, "--over takes the number of threads, a whole number such as 1000 or 1e9");
+    const struct args *args = &call->args;
+    const char *shared = args_text(args, "shared", "0");
+    char why[KERNEL_WHY_SIZE];
+    uint64_t bytes;
+    if (kernel_grid_read(g, args_text(args, "over", NULL), args_text(args, "grid", NULL),
+                         args_text(args, "block", NULL), why))
+        return fail_run(call, CORE_ERR_USAGE, why);
+    if (!kernel_whole_read(shared, &bytes) || bytes > KERNEL_SHARED_MAX)
+        return fail_run(call, CORE_ERR_USAGE,
+                        "--shared takes the bytes of `extern __shared__` in a block, up to 49152");
+    r->block_x = g->block[0];
+    r->block_y = g->block[1];
+    r->block_z = g->block[2];
+    r->rows = g->axes[0];
+    r->shared = (uint32_t)bytes;
+    if (!g->over) g->over = (uint64_t)blocks * g->block[0] * g->block[1] * g->block[2];
+    return g->over ? 0 : fail_run(call, CORE_ERR_USAGE, "--over takes the number of threads, such as 1e9 or 1920x1080");
+}
+
+static int load_list(const struct call *call, struct kernel_run *run, uint32_t argument, const char *list)
+{
+    run->buffers[argument] = kernel_memory_map(run->launch.arguments[argument].value, false);
+    if (!run->buffers[argument]) return fail_run(call, CORE_ERR_NO_MEMORY, NULL);
+    check(kernel_list_read(&run->bundle.signature, argument, list, run->buffers[argument]));
+    return 0;
 }
 
 static int load_input(const struct call *call, struct kernel_run *run, uint32_t argument, const char *path)
@@ -95,10 +112,14 @@ static int load_input(const struct call *call, struct kernel_run *run, uint32_t 
     struct kernel_argument *a = &run->launch.arguments[argument];
     const uint32_t alignment = run->request.usage.alignments[argument];
     struct slice file, data;
-    char why[KERNEL_WHY_SIZE];
+    char why[KERNEL_WHY_SIZE], description[KERNEL_DESCRIPTION_SIZE];
     int status = read_whole(call, path, &file);
-    if (!status && kernel_input_take(a, path, alignment, file, &data, why))
+    if (!status &&
+        kernel_argument_take(&run->launch, &run->bundle.signature, argument, path, alignment, file, &data, why))
         status = fail_run(call, CORE_ERR_USAGE, why);
+    if (!status && a->as_records &&
+        kernel_format_description((struct slice){file.data, file.size - data.size}, description))
+        run->descriptions[argument] = strdup(description);
     if (!status && a->value == file.size && data.size == file.size) {
         run->buffers[argument] = (void *)(uintptr_t)file.data;
         return 0;
@@ -109,21 +130,41 @@ static int load_input(const struct call *call, struct kernel_run *run, uint32_t 
     return status || run->buffers[argument] ? status : fail_run(call, CORE_ERR_NO_MEMORY, NULL);
 }
 
+static void unmap_outs(struct kernel_run *run)
+{
+    kernel_merge_close(&run->merge);
+    for (uint32_t i = 0; i < run->launch.count; i++) {
+        if (run->launch.arguments[i].kind != KERNEL_OUT) continue;
+        kernel_memory_unmap(run->buffers[i], kernel_buffer_size(&run->launch, i, run->room));
+        run->buffers[i] = NULL;
+    }
+}
+
 int kernel_run_map_outs(const struct call *call, struct kernel_run *run, uint32_t room)
 {
     const struct kernel_launch *l = &run->launch;
-    int status = 0;
-    for (uint32_t i = 0; i < l->count; i++) {
-        if (l->arguments[i].kind != KERNEL_OUT) continue;
-        const uint64_t size = kernel_buffer_size(l, i, room);
-        char why[KERNEL_WHY_SIZE], text[TEXT_SIZE];
-        kernel_memory_unmap(run->buffers[i], kernel_buffer_size(l, i, run->room));
-        run->buffers[i] = status ? NULL : kernel_memory_map(size, true);
-        snprintf(why, sizeof why, "out of memory: %s takes %s", l->arguments[i].name, text_bytes(text, (double)size));
-        if (!status && !run->buffers[i]) status = fail_run(call, CORE_ERR_NO_MEMORY, why);
-    }
+    char why[KERNEL_WHY_SIZE], text[TEXT_SIZE];
+    unmap_outs(run);
     run->room = room;
-    return status;
+    for (uint32_t i = 0; i < l->count; i++) {
+        const uint64_t size = kernel_buffer_size(l, i, room);
+        if (l->arguments[i].kind != KERNEL_OUT || (run->buffers[i] = kernel_memory_map(size, true))) continue;
+        snprintf(why, sizeof why, "out of memory: %s takes %s", l->arguments[i].name, text_bytes(text, (double)size));
+        return fail_run(call, CORE_ERR_NO_MEMORY, why);
+    }
+    if (!kernel_merge_open(&run->merge, l, &run->bundle.signature, run->buffers)) return 0;
+    snprintf(why, sizeof why, "out of memory: the arrays take %s", text_bytes(text, (double)kernel_changes_most(l)));
+    return fail_run(call, CORE_ERR_NO_MEMORY, why);
+}
+
+int kernel_run_turn_outs(const struct call *call, struct kernel_run *run, enum kernel_kind kind)
+{
+    char why[KERNEL_WHY_SIZE];
+    unmap_outs(run);
+    for (struct kernel_argument *a = run->launch.arguments; a < run->launch.arguments + run->launch.count; a++)
+        if ((a->kind == KERNEL_OUT || a->kind == KERNEL_SCATTERED) && a->type != KERNEL_OTHER) a->kind = kind;
+    if (kernel_launch_check(&run->launch, why)) return fail_run(call, CORE_ERR_USAGE, why);
+    return kernel_run_map_outs(call, run, run->room);
 }
 
 int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks)
@@ -132,17 +173,18 @@ int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks)
     struct kernel_launch *l = &run->launch;
     const char *files[KERNEL_PARAMETERS_MAX];
     char why[KERNEL_WHY_SIZE];
-    uint64_t over;
+    struct kernel_grid grid;
     *run = (struct kernel_run){.request = {.file = args->words[0], .name = args_text(args, "name", NULL)}};
-    int status = read_grid(call, &run->request, blocks, &over);
+    int status = read_grid(call, &run->request, blocks, &grid);
     if (!status) status = read_whole(call, args->words[0], &run->request.source);
     if (!status) status = kernel_run_compile(call, run, 0);
     if (status) return status;
-    if (kernel_launch_bind(l, &run->bundle.signature, over, args->words + 1, args->word_count - 1, files, why))
+    if (kernel_launch_bind_grid(l, &run->bundle.signature, &grid, args->words + 1, args->word_count - 1, files, why))
         return fail_run(call, CORE_ERR_USAGE, why);
     run->blocks = blocks && blocks < kernel_launch_blocks(l) ? blocks : kernel_launch_blocks(l);
     for (uint32_t i = 0; i < l->count && !status; i++)
-        if (files[i]) status = load_input(call, run, i, files[i]);
+        if (files[i]) status = (l->arguments[i].listed ? load_list : load_input)(call, run, i, files[i]);
+    if (!status && kernel_launch_settle(l, &run->request.usage, why)) status = fail_run(call, CORE_ERR_USAGE, why);
     if (!status) status = kernel_run_map_outs(call, run, run->blocks);
     if (!status) status = kernel_run_examine(call, run);
     return status || blocks ? status : kernel_run_try_shared(call, run);
@@ -150,8 +192,11 @@ int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks)
 
 void kernel_run_close(struct kernel_run *run)
 {
-    for (uint32_t i = 0; i < run->launch.count; i++)
+    kernel_merge_close(&run->merge);
+    for (uint32_t i = 0; i < run->launch.count; i++) {
         if (run->buffers[i]) kernel_memory_unmap(run->buffers[i], kernel_buffer_size(&run->launch, i, run->room));
+        free(run->descriptions[i]);
+    }
     unmap_whole(run->request.source);
     free((void *)(uintptr_t)run->request.bundle.data);
     free((void *)(uintptr_t)run->totals.data);
@@ -175,6 +220,22 @@ int kernel_run_failed(const struct call *call, const struct kernel_run *run, uin
     output_error(&call->out, core_error_name(err), "kernel %s failed in %s: %s", run->bundle.signature.name, blocks,
                  why ? why : "it timed out; --timeout sets the limit");
     return core_error_exit(err);
+}
+
+int kernel_run_raced(const struct call *call, const struct kernel_run *run, const char *why)
+{
+    if (call->out.progress) fputs("\r\033[K", stderr);
+    output_error(&call->out, core_error_name(CORE_ERR_VERIFY_FAILED), "kernel %s has %s", run->bundle.signature.name,
+                 why);
+    return core_error_exit(CORE_ERR_VERIFY_FAILED);
+}
+
+int kernel_run_merge(const struct call *call, struct kernel_run *run, struct slice changes, uint32_t first,
+                     uint32_t count)
+{
+    char why[KERNEL_WHY_SIZE];
+    const enum core_err err = kernel_merge_add(&run->merge, changes, first, count, why);
+    return !err ? 0 : err == CORE_ERR_VERIFY_FAILED ? kernel_run_raced(call, run, why) : fail_run(call, err, why);
 }
 
 void kernel_run_add_device(struct kernel_run *run, const char *peer, const char *device, uint64_t blocks,
@@ -213,7 +274,9 @@ int kernel_run_results(struct call *call, struct kernel_run *run, struct kernel_
     if (err) return fail_run(call, err, err == CORE_ERR_MALFORMED ? "the totals aren't those of this kernel" : NULL);
     const uint32_t blocks = run->undivided[0] ? run->room : run->blocks;
     for (uint32_t i = 0; i < run->launch.count; i++)
-        if (run->launch.arguments[i].kind == KERNEL_OUT)
+        if (kernel_is_array(&run->launch.arguments[i]))
+            results->of[i].out = kernel_merge_finish(&run->merge, i);
+        else if (run->launch.arguments[i].kind == KERNEL_OUT)
             results->of[i].out =
                 (struct slice){run->buffers[i], kernel_out_finish(&run->launch, i, 0, blocks, run->buffers[i])};
     return 0;
@@ -226,11 +289,11 @@ struct out_files {
 
 static bool is_earlier_out(const char *path)
 {
-    char head[KERNEL_NPY_HEAD];
+    static uint8_t head[HEAD_MAX];
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    const bool ours = fd >= 0 && !file_read_at(fd, (uint8_t *)head, sizeof head, 0) && kernel_out_is_head(head);
+    const ssize_t size = fd >= 0 ? pread(fd, head, sizeof head, 0) : 0;
     if (fd >= 0) close(fd);
-    return ours;
+    return size > 0 && kernel_out_is_head((struct slice){head, (size_t)size});
 }
 
 // Before the run, so that none is lost for want of a place.
@@ -238,7 +301,7 @@ static int choose_out_files(const struct call *call, const struct kernel_launch 
 {
     const char *folder = args_text(&call->args, "output", NULL);
     for (uint32_t i = 0; i < l->count; i++) {
-        if (l->arguments[i].kind != KERNEL_OUT) continue;
+        if (!kernel_is_saved(&l->arguments[i])) continue;
         const int size = snprintf(files->paths[i], HOME_PATH_SIZE, "%s%s%s.npy", folder ? folder : "",
                                   folder ? "/" : "", l->arguments[i].name);
         if (size >= HOME_PATH_SIZE) errno = ENAMETOOLONG;
@@ -254,13 +317,15 @@ static int choose_out_files(const struct call *call, const struct kernel_launch 
     return 0;
 }
 
-static int save_out(const struct call *call, const struct kernel_launch *l, uint32_t argument,
+static int save_out(const struct call *call, const struct kernel_run *run, uint32_t argument,
                     const struct kernel_result *result)
 {
-    char head[KERNEL_NPY_HEAD];
-    kernel_out_head(l, argument, head);
+    struct slice head;
+    if (kernel_out_head(&run->launch, &run->bundle.signature, argument, run->descriptions[argument], &head))
+        return fail_run(call, CORE_ERR_NO_MEMORY, NULL);
     const int fd = open(result->file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
-    enum core_err err = fd < 0 ? CORE_ERR_IO : file_write(fd, (struct slice){(const uint8_t *)head, sizeof head});
+    enum core_err err = fd < 0 ? CORE_ERR_IO : file_write(fd, head);
+    free((void *)(uintptr_t)head.data);
     if (!err) err = file_write(fd, result->out);
     if (fd >= 0 && close(fd) && !err) err = CORE_ERR_IO;
     if (err) output_error(&call->out, core_error_name(err), "can't write '%s': %s", result->file, strerror(errno));
@@ -320,7 +385,8 @@ int kernel_run_on_own_cores(struct call *call, struct kernel_run *run)
                                         sched_getaffinity(0, sizeof cores, &cores) ? 1 : (uint32_t)CPU_COUNT(&cores),
                                     .timeout_s = args_seconds(&call->args, "timeout", 0)};
     if (run->request.scalar[0]) output_note(&call->out, "not vectorised: %s", run->request.scalar);
-    if (run->serial) output_note(&call->out, "%s runs on one core: %s.", run->bundle.signature.name, run->undivided);
+    if (run->undivided[0])
+        output_note(&call->out, "%s runs on one core: %s.", run->bundle.signature.name, run->undivided);
     return kernel_run_here(call, run, &how);
 }
 
@@ -348,9 +414,9 @@ int command_kernel_run(struct call *call)
     if (call->out.progress && !call->out.quiet) fputs("\r\033[K", stderr);
     if (!status) status = kernel_run_results(call, &run, &results);
     for (uint32_t i = 0; i < run.launch.count && !status; i++) {
-        if (run.launch.arguments[i].kind != KERNEL_OUT) continue;
+        if (!kernel_is_saved(&run.launch.arguments[i])) continue;
         results.of[i].file = files.paths[i];
-        status = save_out(call, &run.launch, i, &results.of[i]);
+        status = save_out(call, &run, i, &results.of[i]);
         text_mend(files.paths[i]);
     }
     if (!status) print_results(call, &run, &results, seconds);

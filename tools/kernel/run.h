@@ -12,14 +12,15 @@ struct kernel_run {
     struct kernel_request request;  // its `bundle` has the bytes of ..
     struct kernel_bundle bundle;
     struct kernel_launch launch;
-    // By argument: an input as the kernel sees it, or an `out` for all blocks (kernel_memory_map), or NULL.
+    // By argument: an input or inout as it is given, or a KERNEL_OUT for all blocks (kernel_memory_map), or NULL.
     void *buffers[KERNEL_PARAMETERS_MAX];
-    uint32_t blocks;                  // that are run
-    uint32_t room;                    // blocks whose elements each `out` holds
-    char undivided[KERNEL_WHY_SIZE];  // why the grid must be one part, or ""
-    bool serial;                      // and on CPUs its blocks must run on one core, where atomics are plain changes
-    json_t *warnings;                 // texts for --json, or NULL
+    char *descriptions[KERNEL_PARAMETERS_MAX];  // the record type of an inout's file, or NULL
+    uint32_t blocks;                            // that are run
+    uint32_t room;                              // blocks whose elements each `out` holds
+    char undivided[KERNEL_WHY_SIZE];            // why the grid must be one part, on one core or GPU; or ""
+    json_t *warnings;                           // texts for --json, or NULL
     // ---- filled by whoever runs it, with each `out` ----
+    struct kernel_merge merge;
     struct slice totals;  // the merged aggregate (hip/user/results.h); malloc'd
     json_t *devices;      // see kernel_run_add_device
     json_t *more;         // further fields for --json, or NULL
@@ -28,7 +29,14 @@ struct kernel_run {
 // Reads the source, gets the signature, binds the arguments and examines the launch. `blocks`: the most that will be
 // run, or 0 for all.
 int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks);
-int kernel_run_map_outs(const struct call *call, struct kernel_run *run, uint32_t room);  // replaces each `out`
+int kernel_run_map_outs(const struct call *call, struct kernel_run *run,
+                        uint32_t room);  // replaces each `out` and array
+// Makes each `out` of numbers KERNEL_OUT or KERNEL_SCATTERED, and replaces it.
+int kernel_run_turn_outs(const struct call *call, struct kernel_run *run, enum kernel_kind kind);
+// Adds the changes of these blocks to the arrays.
+int kernel_run_merge(const struct call *call, struct kernel_run *run, struct slice changes, uint32_t first,
+                     uint32_t count);
+int kernel_run_raced(const struct call *call, const struct kernel_run *run, const char *why);  // reports a race
 // Reports a fault in these blocks. `why` NULL: they timed out.
 int kernel_run_failed(const struct call *call, const struct kernel_run *run, uint32_t first, uint32_t count,
                       const char *why);
@@ -45,13 +53,17 @@ double kernel_run_clock(void);  // seconds
 
 // ---- trial.c ----
 
-// Sets `undivided` and `serial`, warns, and refuses a launch whose result would be wrong. May replace the bundle.
+// Sets `undivided`, warns, and refuses a launch whose result would be wrong. May replace the bundle.
 int kernel_run_examine(struct call *call, struct kernel_run *run);
-// Runs blocks from all over the grid, each with the buffers of its part on the mesh. May set `undivided`.
+// Runs blocks from all over the grid, each with the buffers of its part on the mesh.
 int kernel_run_try_parts(struct call *call, struct kernel_run *run, uint64_t timeout_s);
 // Refuses a kernel that reads shared memory before it sets it. `check` does so last, after its table of devices.
 int kernel_run_try_shared(struct call *call, struct kernel_run *run);
-void kernel_run_keep_whole(struct kernel_run *run);  // sets `undivided`, after a KERNEL_FAULT_FOREIGN
+// Traces blocks for `limit_ms` of the processor's time, and reports a race in an array (hip/user/races.h).
+int kernel_run_try_races(struct call *call, struct kernel_run *run, uint64_t limit_ms);
+// For members of release 1.1: makes each `out` KERNEL_OUT again, if the launch then needs nothing newer and some blocks
+// keep to their own elements. A part may still end with KERNEL_FAULT_FOREIGN.
+int kernel_run_try_older(struct call *call, struct kernel_run *run);
 // Cuts the launch into at most `most` parts, or one if it is `undivided`. False: a part is too large.
 bool kernel_run_cut(const struct kernel_run *run, struct launcher_plan *plan, uint32_t most);
 

@@ -5,7 +5,8 @@
 //   inputs    Does the first block read in front of an input? In a run, the rest of that page hides it.
 //   arrays    Does the first block go outside of one of its own arrays, as a larger --block makes it do?
 //   shared    Does the first block give another result when it runs again? Then it reads what an earlier block left.
-//   parts     Does a block reach beyond its part's elements of an `out`? Then the grid is one part.
+//   races     Does a block read what another writes to an array (hip/user/races.h)? The merge sees only writes.
+//   parts     Does a block reach beyond its part's elements of an `out`? Then members of release 1.1 can't run it.
 //
 // A trial of `run` that takes too long proves nothing, and only `check` reports other faults.
 #include <errno.h>
@@ -17,7 +18,7 @@
 #include <unistd.h>
 
 #include "hip/user/cpu_image.h"
-#include "hip/user/guards.h"
+#include "hip/user/races.h"
 #include "node/task/kernel/kernel_task.h"
 #include "tools/kernel/run.h"
 
@@ -27,11 +28,12 @@ enum {
     GLANCE_MS = 50,  // of the processor's time
     ROW_MS = 5000,
     INPUT_HEAD = 1 << 20,  // bytes of an input that are copied to the beginning of a page
-    OUT_HEAD = 1 << 18,    // bytes of an `out` that are compared
+    OUT_HEAD = 1 << 18,    // bytes of an `out`, or of changes, that are compared
     STATUS_IDLE = 0,
     STATUS_WORKED = 2,  // it changed a total
     STATUS_UNKNOWN = 3,
     STATUS_DIFFERS = 4,  // when it was repeated
+    STATUS_USED_ARRAY = 5,
 };
 
 struct trial {
@@ -40,6 +42,7 @@ struct trial {
     uint64_t limit_ms;
     bool moves_inputs;
     bool repeats;
+    bool traces;  // all blocks, until the limit
     // ---- found ----
     int status;  // one of the above, or an enum kernel_fault
     bool late;
@@ -74,7 +77,7 @@ static bool has_changed_total(const struct kernel_guards *g)
 {
     for (uint32_t i = 0; i < g->launch->count; i++) {
         const uint64_t size = kernel_buffer_size(g->launch, i, 0);
-        void *neutral = g->memory[i] && size ? kernel_memory_map(size, false) : NULL;
+        void *neutral = kernel_is_total(&g->launch->arguments[i]) ? kernel_memory_map(size, false) : NULL;
         if (neutral) kernel_buffer_reset(g->launch, i, 0, neutral);
         if (neutral && memcmp(neutral, g->buffers[i], size) != 0) return true;
     }
@@ -86,12 +89,33 @@ static bool have_same_results(const struct kernel_guards *a, const struct kernel
     for (uint32_t i = 0; i < a->launch->count; i++) {
         const uint64_t size = kernel_buffer_size(a->launch, i, a->count);
         const bool is_long = a->launch->arguments[i].kind == KERNEL_OUT && size > OUT_HEAD;
-        if (a->memory[i] && memcmp(a->buffers[i], b->buffers[i], is_long ? OUT_HEAD : size) != 0) return false;
+        if (a->memory[i] && !a->opened[i] && memcmp(a->buffers[i], b->buffers[i], is_long ? OUT_HEAD : size) != 0)
+            return false;
     }
     return true;
 }
 
-static void run_guarded(struct kernel_guards *g, const struct kernel_cpu *cpu, const struct trial *t, char *why)
+static struct core_hash hash_changes(const struct kernel_run *run, struct kernel_guards *g)
+{
+    static uint8_t bytes[OUT_HEAD];
+    struct writer w = writer_over(bytes, sizeof bytes);
+    kernel_guards_take_changes(g, &run->bundle.signature, &w);
+    return hash_bytes(bytes, w.size);
+}
+
+static void trace_blocks(const struct kernel_run *run, const struct kernel_guards *g, const struct kernel_cpu *cpu,
+                         struct kernel_call call)
+{
+    if (!kernel_races_open(g, &run->bundle.signature)) _exit(STATUS_UNKNOWN);
+    for (uint32_t turn = 0; turn < call.blocks && turn < INT32_MAX - 1; turn++) {
+        call.first_block = kernel_races_block(turn);
+        kernel_cpu_run(cpu, &call, 1, false);
+        kernel_races_end_turn();
+    }
+}
+
+static void run_guarded(const struct kernel_run *run, struct kernel_guards *g, const struct kernel_cpu *cpu,
+                        const struct trial *t, char *why)
 {
     const struct itimerval limit = {.it_value = {(time_t)(t->limit_ms / 1000), (long)(t->limit_ms % 1000 * 1000)}};
     struct kernel_call call = kernel_guards_begin(g, t->first, t->count);
@@ -100,7 +124,10 @@ static void run_guarded(struct kernel_guards *g, const struct kernel_cpu *cpu, c
     kernel_guards_catch(g);
     (void)signal(SIGVTALRM, SIG_DFL);
     if (setitimer(ITIMER_VIRTUAL, &limit, NULL)) _exit(STATUS_UNKNOWN);
-    kernel_cpu_run(cpu, &call, 1, false);
+    if (t->traces)
+        trace_blocks(run, g, cpu, call);
+    else
+        kernel_cpu_run(cpu, &call, 1, false);
     (void)signal(SIGVTALRM, SIG_IGN);
     kernel_guards_check(g);
 }
@@ -112,19 +139,23 @@ __attribute__((noreturn)) static void run_block(const struct kernel_run *run, co
     struct kernel_guards g, again;
     struct kernel_cpu cpu;
     for (uint32_t i = 0; i < l->count; i++) {
-        if (l->arguments[i].kind != KERNEL_INPUT) continue;
+        if (!kernel_is_sent(&l->arguments[i])) continue;
         (void)kernel_memory_seal(run->buffers[i], l->arguments[i].value);
-        inputs[i] = t->moves_inputs ? copy_head(run->buffers[i], l->arguments[i].value) : run->buffers[i];
+        inputs[i] = t->moves_inputs && l->arguments[i].kind == KERNEL_INPUT
+                        ? copy_head(run->buffers[i], l->arguments[i].value)
+                        : run->buffers[i];
     }
     if (kernel_cpu_open(&cpu, run->bundle.images[0].code) || kernel_guards_open(&g, l, inputs, t->count))
         _exit(STATUS_UNKNOWN);
-    run_guarded(&g, &cpu, t, why);
+    run_guarded(run, &g, &cpu, t, why);
     if (t->repeats) {
+        const struct core_hash first = hash_changes(run, &g);
         if (kernel_guards_open(&again, l, inputs, t->count)) _exit(STATUS_UNKNOWN);
-        run_guarded(&again, &cpu, t, why);
-        if (!have_same_results(&g, &again)) _exit(STATUS_DIFFERS);
+        run_guarded(run, &again, &cpu, t, why);
+        const struct core_hash second = hash_changes(run, &again);
+        if (!have_same_results(&g, &again) || !hash_equal(&first, &second)) _exit(STATUS_DIFFERS);
     }
-    _exit(has_changed_total(&g) ? STATUS_WORKED : STATUS_IDLE);
+    _exit(kernel_guards_used_array(&g) ? STATUS_USED_ARRAY : has_changed_total(&g) ? STATUS_WORKED : STATUS_IDLE);
 }
 
 static struct trial try_block(const struct kernel_run *run, struct trial t)
@@ -153,7 +184,8 @@ static int compile_for_trials(struct call *call, struct kernel_run *run)
 // Each `out` holds no block, so any use of it shows.
 static int status_without_out(const struct kernel_run *run, uint32_t block)
 {
-    return try_block(run, (struct trial){.block = block, .limit_ms = ROW_MS}).status;
+    const int status = try_block(run, (struct trial){.block = block, .limit_ms = ROW_MS}).status;
+    return status == KERNEL_FAULT_FOREIGN ? STATUS_USED_ARRAY : status;
 }
 
 // A kernel may read blockIdx.y and be right in a grid of one row: its data may have no second row of blocks, or it may
@@ -164,24 +196,23 @@ static int try_second_row(struct call *call, struct kernel_run *run, uint8_t *in
     int status = compile_for_trials(call, run);
     *index = 0;
     const int second = status ? 0 : status_without_out(run, 0);
-    const bool has_work = second == KERNEL_FAULT_FOREIGN || second == STATUS_WORKED;
+    const bool has_work = second == STATUS_USED_ARRAY || second == STATUS_WORKED;
     if (!status) status = compile_for_trials(call, run);
     if (status || (!has_work && second != STATUS_UNKNOWN)) return status;
     const uint32_t last = kernel_launch_blocks(&run->launch) - 1;
-    const bool leaves_elements = second == KERNEL_FAULT_FOREIGN && !run->request.usage.grid_x;
+    const bool leaves_elements = second == STATUS_USED_ARRAY && !run->request.usage.grid_x;
     if (!leaves_elements && !(has_work && last && status_without_out(run, last) == STATUS_IDLE)) {
-        warn(call, run, "%s reads blockIdx.%c, which is 0 in all blocks: a grid has one dimension",
-             run->bundle.signature.name, axis);
+        warn(call, run, "%s reads blockIdx.%c, which is 0 in all blocks of this grid", run->bundle.signature.name,
+             axis);
         return 0;
     }
     output_error(&call->out, "USAGE",
-                 "kernel %s has work for blockIdx.%c = 1, but a grid has one dimension: take the block's row from "
-                 "blockIdx.x / N and its column from blockIdx.x %% N",
-                 run->bundle.signature.name, axis);
+                 "kernel %s has work for blockIdx.%c = 1, but the grid lacks that axis: give it as --over %s",
+                 run->bundle.signature.name, axis, axis == 'y' ? "WIDTHxHEIGHT" : "WIDTHxHEIGHTxDEPTH");
     return core_error_exit(CORE_ERR_USAGE);
 }
 
-// ---- inputs, shared memory and parts ----
+// ---- inputs, shared memory, races and parts ----
 
 static int report_trial(const struct call *call, const struct kernel_run *run, const struct trial *t)
 {
@@ -222,15 +253,24 @@ int kernel_run_try_shared(struct call *call, struct kernel_run *run)
     return core_error_exit(CORE_ERR_VERIFY_FAILED);
 }
 
+int kernel_run_try_races(struct call *call, struct kernel_run *run, uint64_t limit_ms)
+{
+    if (!kernel_launch_has_arrays(&run->launch)) return 0;
+    run->request.plain = run->request.traced = true;
+    const int status = kernel_run_compile(call, run, kernel_cpu_targets() & -kernel_cpu_targets());
+    run->request.plain = run->request.traced = false;
+    if (status) return status;
+    const struct trial t = try_block(
+        run, (struct trial){.count = kernel_launch_blocks(&run->launch), .limit_ms = limit_ms, .traces = true});
+    if (t.status == KERNEL_FAULT_BEFORE)
+        return kernel_run_failed(call, run, 0, kernel_launch_blocks(&run->launch), t.why);
+    return t.status == KERNEL_FAULT_RACE ? kernel_run_raced(call, run, t.why) : 0;
+}
+
 bool kernel_run_cut(const struct kernel_run *run, struct launcher_plan *plan, uint32_t most)
 {
     plan->launch = run->launch;
     return launcher_plan_cut(plan, run->undivided[0] ? 1 : most);
-}
-
-void kernel_run_keep_whole(struct kernel_run *run)
-{
-    snprintf(run->undivided, sizeof run->undivided, "a block uses other blocks' elements of an `out`");
 }
 
 // Tries blocks from the last one back, and then the `leading` first ones. `limit_ms` 0: a glance.
@@ -250,8 +290,8 @@ static int try_parts(const struct call *call, struct kernel_run *run, uint32_t s
                                                              .count = launcher_blocks(&plan, part),
                                                              .limit_ms = limit_ms ? limit_ms : GLANCE_MS});
         if (t.status == KERNEL_FAULT_FOREIGN && plan.parts > 1) {
-            kernel_run_keep_whole(run);
-            return try_parts(call, run, samples, leading, limit_ms);
+            const int status = kernel_run_turn_outs(call, run, KERNEL_SCATTERED);
+            return status || !limit_ms ? status : try_parts(call, run, samples, leading, limit_ms);
         }
         if (t.late || t.why[0]) return limit_ms ? report_trial(call, run, &t) : 0;
     }
@@ -265,37 +305,57 @@ int kernel_run_try_parts(struct call *call, struct kernel_run *run, uint64_t tim
     return status ? status : try_parts(call, run, CHECK_SAMPLES, run->blocks, 1000 * limit_s);
 }
 
+int kernel_run_try_older(struct call *call, struct kernel_run *run)
+{
+    struct kernel_launch older = run->launch;
+    for (uint32_t i = 0; i < older.count; i++)
+        if (older.arguments[i].kind == KERNEL_SCATTERED) older.arguments[i].kind = KERNEL_OUT;
+    if (!kernel_launch_is_new(&run->launch) || kernel_launch_is_new(&older)) return 0;
+    int status = kernel_run_turn_outs(call, run, KERNEL_OUT);
+    if (!status) status = compile_for_trials(call, run);
+    return status ? status : try_parts(call, run, RUN_SAMPLES, 0, 0);
+}
+
 // ---- all of it ----
 
 static void find_conflict(struct kernel_run *run)
 {
-    for (uint32_t i = 0; i < run->launch.count && !run->serial; i++) {
+    for (uint32_t i = 0; i < run->launch.count && !run->undivided[0]; i++) {
         const struct kernel_argument *a = &run->launch.arguments[i];
         const char *change = kernel_usage_conflict(&run->request.usage, &run->launch, i);
-        run->serial = change;
         if (change)
             snprintf(run->undivided, sizeof run->undivided, "it changes %s=%s by %s, so parts couldn't be merged",
                      a->name, kernel_kind_names[a->kind], change);
     }
 }
 
+// The axes that the caller has named.
+static uint32_t axes_given(const struct call *call)
+{
+    uint32_t count = 1;
+    for (const char *at = args_text(&call->args, "over", args_text(&call->args, "grid", "")); *at; at++)
+        count += *at == 'x';
+    return count;
+}
+
 int kernel_run_examine(struct call *call, struct kernel_run *run)
 {
+    const struct kernel_launch *l = &run->launch;
     const struct kernel_usage usage = run->request.usage;
-    const uint64_t blocks = kernel_launch_blocks(&run->launch);
-    bool has_input = false, has_out = false;
-    for (uint32_t i = 0; i < run->launch.count; i++) {
-        has_input |= run->launch.arguments[i].kind == KERNEL_INPUT;
-        has_out |= run->launch.arguments[i].kind == KERNEL_OUT;
+    bool has_input = false, may_race = false;
+    for (uint32_t i = 0; i < l->count; i++) {
+        has_input |= l->arguments[i].kind == KERNEL_INPUT;
+        may_race |= kernel_is_array(&l->arguments[i]) && usage.read >> i & 1 && !kernel_usage_is_own(&usage, l, i);
     }
-    if (blocks * usage.signed_scale > UINT64_C(1) << 31)
+    if (kernel_launch_blocks_along(l, 0) * usage.signed_scale > UINT64_C(1) << 31)
         warn(call, run, "%s has an index of type int, which wraps from block %llu on: use int64_t and mycel_index()",
              run->bundle.signature.name, (1ull << 31) / usage.signed_scale);
-    if (blocks > 1) find_conflict(run);
-    int status = usage.block_y ? try_second_row(call, run, &run->request.block_index_y, 'y') : 0;
-    if (!status && usage.block_z) status = try_second_row(call, run, &run->request.block_index_z, 'z');
+    if (kernel_launch_blocks(l) > 1) find_conflict(run);
+    int status = usage.block_y && !l->axes[0] ? try_second_row(call, run, &run->request.block_index_y, 'y') : 0;
+    if (!status && usage.block_z && axes_given(call) < 3)
+        status = try_second_row(call, run, &run->request.block_index_z, 'z');
     if (!status && (usage.arrays || usage.shuffles)) status = try_plain_build(call, run);
-    if (!status && (has_input || has_out)) status = compile_for_trials(call, run);
+    if (!status && has_input) status = compile_for_trials(call, run);
     if (!status && has_input) status = try_inputs(call, run);
-    return !status && has_out ? try_parts(call, run, RUN_SAMPLES, 0, 0) : status;
+    return !status && may_race ? kernel_run_try_races(call, run, GLANCE_MS) : status;
 }

@@ -8,9 +8,13 @@ struct mycel_argument {
     int parameter;
     template <class T> __device__ operator T() const
     {
-        T value;
-        __builtin_memcpy(&value, &bits, sizeof value);
-        return value;
+        if constexpr (__is_class(T) || __is_union(T)) {  // a struct by value is an input
+            return *operator T *();
+        } else {
+            T value;
+            __builtin_memcpy(&value, &bits, sizeof value);
+            return value;
+        }
     }
     template <class T> __device__ operator T *() const
     {
@@ -24,6 +28,26 @@ struct mycel_argument {
     }
 };
 #define MYCEL_ARGUMENT(i) mycel_argument{mycel_this.values[i], i}
+
+// MYCEL_FILL copies each __constant__ that is an argument to its variable. A call without blocks does only that.
+#ifndef MYCEL_SYMBOLS
+#define MYCEL_FILL
+#elif defined(MYCEL_USAGE)
+extern "C" void mycel_fill(void *variable);  // or the optimiser would take it for zeros
+#define MYCEL_SYMBOL(name, i) mycel_fill((void *)&::name);
+#define MYCEL_FILL            MYCEL_SYMBOLS
+#elif defined(MYCEL_GPU)
+#define MYCEL_SYMBOL(name, i)                                                \
+    for (unsigned k = mycel_thread(); k < sizeof ::name; k += MYCEL_THREADS) \
+        ((char *)&::name)[k] = MYCEL_ARGUMENT(i).operator char *()[k];
+#define MYCEL_FILL            \
+    if (!mycel_this.blocks) { \
+        MYCEL_SYMBOLS return; \
+    }
+#else
+#define MYCEL_SYMBOL(name, i) __builtin_memcpy((void *)&::name, (const void *)mycel_this.values[i], sizeof ::name);
+#define MYCEL_FILL            MYCEL_SYMBOLS if (!mycel_this.blocks) return
+#endif
 
 #ifdef MYCEL_GPU
 #define MYCEL_MARK static inline __attribute__((device, always_inline))
@@ -61,16 +85,18 @@ MYCEL_MARK void mycel_mark_meet();
 #endif
 
 #if defined(MYCEL_USAGE)
-extern "C" void mycel_one_thread() { MYCEL_RUN; }
+extern "C" void mycel_one_thread() { MYCEL_FILL; MYCEL_RUN; }
 #elif defined(MYCEL_AMD)
 extern "C" __attribute__((global, amdgpu_flat_work_group_size(MYCEL_THREADS, MYCEL_THREADS))) void
 mycel_kernel(const mycel_call mycel_this)
 {
+    MYCEL_FILL;
     MYCEL_RUN;
 }
 #elif defined(MYCEL_NVIDIA)
 extern "C" __attribute__((global, launch_bounds(MYCEL_THREADS))) void mycel_kernel(const mycel_call mycel_this)
 {
+    MYCEL_FILL;
     MYCEL_RUN;
 }
 #else
@@ -230,8 +256,14 @@ MYCEL_INLINE void mycel_run_block(char *, bool reverse)
 extern "C" void mycel_kernel(const mycel_call *call, unsigned count, char *stacks, unsigned reverse)
 {
     mycel_this = *call;
+    MYCEL_FILL;
     for (unsigned k = 0; k < count; k++) {
         mycel_this_block = call->first_block + (reverse ? count - 1 - k : k);
+#if MYCEL_ROWS
+        const unsigned row = mycel_this_block / mycel_blocks_x();
+        mycel_this_x = mycel_this_block % mycel_blocks_x();
+        mycel_this_y = row % mycel_blocks_y(), mycel_this_z = row / mycel_blocks_y();
+#endif
         mycel_run_block(stacks, reverse);
     }
 }

@@ -1,5 +1,5 @@
 // The runtime that users' kernels see, for AMD, NVIDIA and CPUs. Every function has one result, to the bit. The driver
-// defines MYCEL_BLOCK_X, MYCEL_BLOCK_Y, MYCEL_INDEX_Y and MYCEL_INDEX_Z; MYCEL_PROBE while it reads the signature;
+// defines a request's fields (compile.h), such as MYCEL_BLOCK_X; MYCEL_PROBE while it reads the signature;
 // MYCEL_USAGE for usage.h; MYCEL_LANES for code that goes through the vectoriser.
 #pragma once
 
@@ -57,12 +57,12 @@ using uintptr_t = unsigned long;
 #define __device__   __attribute__((device, always_inline, internal_linkage))
 #define __global__   __device__
 #define __shared__   __attribute__((shared))
-#define __constant__ __attribute__((constant)) const
+#define MYCEL_DYNAMIC __attribute__((shared))
 #elif defined(MYCEL_PROBE)
 #define __device__
 #define __global__   __attribute__((used, section("mycel_kernel")))
 #define __shared__   static __attribute__((section("mycel_shared")))
-#define __constant__ const
+#define MYCEL_DYNAMIC
 #else
 #if defined(MYCEL_LANES) && defined(__x86_64__)  // its usual convention makes a vector of a struct of floats
 #define __device__ __attribute__((always_inline, internal_linkage, regcall))
@@ -71,26 +71,46 @@ using uintptr_t = unsigned long;
 #endif
 #define __global__   __device__
 #define __shared__   static __attribute__((aligned(64)))  // a process runs one block at a time
+#define MYCEL_DYNAMIC
+#endif
+// The entry fills those that are arguments (MYCEL_SYMBOLS). The probe knows them by their alignment.
+#if defined(MYCEL_PROBE)
+#define __constant__ __attribute__((aligned(4096)))
+#elif defined(MYCEL_SYMBOLS) && defined(MYCEL_GPU)
+#define __constant__ __attribute__((device, internal_linkage))
+#elif defined(MYCEL_SYMBOLS)
+#define __constant__
+#elif defined(MYCEL_GPU)
+#define __constant__ __attribute__((constant)) const
+#else
 #define __constant__ const
 #endif
+#if MYCEL_SHARED  // dynamic_shared.h
+__shared__ __attribute__((aligned(16))) char mycel_dynamic_memory[MYCEL_SHARED] asm("mycel_dynamic");
+#endif
 #define MYCEL_INLINE  static inline __device__
-#define MYCEL_THREADS (MYCEL_BLOCK_X * MYCEL_BLOCK_Y)
+#define MYCEL_THREADS (MYCEL_BLOCK_X * MYCEL_BLOCK_Y * MYCEL_BLOCK_Z)
+#define MYCEL_BLOCK_ROWS (MYCEL_BLOCK_Y * MYCEL_BLOCK_Z)  // a GPU's block has y and z as one axis
 
 // ---- threads ----
 
 struct mycel_call {  // struct kernel_call of hip/user/buffers.h
     unsigned first_block, blocks;
     uint64_t over, values[32];
+#if MYCEL_ROWS  // a launcher of release 1.1 doesn't pass them
+    unsigned sizes[6];
+#endif
 };
 
 #if defined(__HIP__)
 #define MYCEL_CALL ((const __attribute__((address_space(4))) mycel_call *)__builtin_amdgcn_kernarg_segment_ptr())
 MYCEL_INLINE unsigned mycel_x() { return __builtin_amdgcn_workitem_id_x(); }
-MYCEL_INLINE unsigned mycel_y() { return MYCEL_BLOCK_Y > 1 ? __builtin_amdgcn_workitem_id_y() : 0; }
-MYCEL_INLINE unsigned mycel_thread() { return mycel_y() * MYCEL_BLOCK_X + mycel_x(); }
+MYCEL_INLINE unsigned mycel_row() { return MYCEL_BLOCK_ROWS > 1 ? __builtin_amdgcn_workitem_id_y() : 0; }
+MYCEL_INLINE unsigned mycel_thread() { return mycel_row() * MYCEL_BLOCK_X + mycel_x(); }
 MYCEL_INLINE unsigned mycel_block() { return __builtin_amdgcn_workgroup_id_x() + MYCEL_CALL->first_block; }
 MYCEL_INLINE unsigned mycel_blocks() { return MYCEL_CALL->blocks; }
 MYCEL_INLINE uint64_t mycel_all() { return MYCEL_CALL->over; }
+#define MYCEL_SIZE(k, offset) return MYCEL_CALL->sizes[k]
 MYCEL_INLINE void mycel_barrier()
 {
     __builtin_amdgcn_fence(__ATOMIC_RELEASE, "workgroup");
@@ -111,9 +131,10 @@ MYCEL_INLINE int mycel_shuffle(int value, unsigned lane)  // a wave of 64 is two
 MYCEL_INLINE unsigned mycel_first() { MYCEL_PARAMETER(unsigned, 32, "=r", 0); }
 MYCEL_INLINE unsigned mycel_blocks() { MYCEL_PARAMETER(unsigned, 32, "=r", 4); }
 MYCEL_INLINE uint64_t mycel_all() { MYCEL_PARAMETER(uint64_t, 64, "=l", 8); }
+#define MYCEL_SIZE(k, offset) MYCEL_PARAMETER(unsigned, 32, "=r", offset)
 MYCEL_INLINE unsigned mycel_x() { return __nvvm_read_ptx_sreg_tid_x(); }
-MYCEL_INLINE unsigned mycel_y() { return MYCEL_BLOCK_Y > 1 ? __nvvm_read_ptx_sreg_tid_y() : 0; }
-MYCEL_INLINE unsigned mycel_thread() { return mycel_y() * MYCEL_BLOCK_X + mycel_x(); }
+MYCEL_INLINE unsigned mycel_row() { return MYCEL_BLOCK_ROWS > 1 ? __nvvm_read_ptx_sreg_tid_y() : 0; }
+MYCEL_INLINE unsigned mycel_thread() { return mycel_row() * MYCEL_BLOCK_X + mycel_x(); }
 MYCEL_INLINE unsigned mycel_block() { return __nvvm_read_ptx_sreg_ctaid_x() + mycel_first(); }
 // Unlike bar.sync, it doesn't need a warp's threads to arrive together.
 MYCEL_INLINE void mycel_barrier() { __nvvm_barrier_sync(0); }
@@ -130,6 +151,8 @@ extern mycel_call mycel_this;
 static mycel_call mycel_this;
 #endif
 static unsigned mycel_this_block, mycel_this_unit;
+static unsigned mycel_this_x, mycel_this_y, mycel_this_z;  // of the block, with rows
+#define MYCEL_SIZE(k, offset) return mycel_this.sizes[k]
 #if defined(MYCEL_LANES) || defined(MYCEL_PROBE) || defined(MYCEL_USAGE)
 extern "C" {  // the vectoriser replaces these
 __attribute__((const)) unsigned mycel_thread();
@@ -141,8 +164,8 @@ MYCEL_INLINE unsigned mycel_thread() { return mycel_this_unit; }
 static void mycel_barrier();
 MYCEL_INLINE int mycel_shuffle(int value, unsigned lane);
 #endif
-MYCEL_INLINE unsigned mycel_x() { return MYCEL_BLOCK_Y > 1 ? mycel_thread() % MYCEL_BLOCK_X : mycel_thread(); }
-MYCEL_INLINE unsigned mycel_y() { return MYCEL_BLOCK_Y > 1 ? mycel_thread() / MYCEL_BLOCK_X : 0; }
+MYCEL_INLINE unsigned mycel_x() { return MYCEL_BLOCK_ROWS > 1 ? mycel_thread() % MYCEL_BLOCK_X : mycel_thread(); }
+MYCEL_INLINE unsigned mycel_row() { return MYCEL_BLOCK_ROWS > 1 ? mycel_thread() / MYCEL_BLOCK_X : 0; }
 #ifndef MYCEL_USAGE
 MYCEL_INLINE unsigned mycel_block() { return mycel_this_block; }
 MYCEL_INLINE unsigned mycel_blocks() { return mycel_this.blocks; }
@@ -156,25 +179,59 @@ __attribute__((const)) unsigned mycel_block(), mycel_block_y(), mycel_block_z();
 __attribute__((const)) unsigned mycel_blocks(), mycel_blocks_y(), mycel_blocks_z();
 __attribute__((const)) void *mycel_pointer(int parameter);
 }
-template <int change> void mycel_change(void *at, uint64_t value);  // enum kernel_change of hip/user/usage.h
+template <int change> void mycel_change(void *at, uint64_t value, int line = 0);  // enum kernel_change of usage.h
+MYCEL_INLINE unsigned mycel_block_x() { return mycel_block(); }
+MYCEL_INLINE unsigned mycel_blocks_x() { return mycel_blocks(); }
+#elif MYCEL_ROWS
+MYCEL_INLINE unsigned mycel_blocks_x() { MYCEL_SIZE(0, 272); }
+MYCEL_INLINE unsigned mycel_blocks_y() { MYCEL_SIZE(1, 276); }
+MYCEL_INLINE unsigned mycel_blocks_z() { MYCEL_SIZE(2, 280); }
+#ifdef MYCEL_GPU
+MYCEL_INLINE unsigned mycel_block_x() { return mycel_block() % mycel_blocks_x(); }
+MYCEL_INLINE unsigned mycel_block_y() { return mycel_block() / mycel_blocks_x() % mycel_blocks_y(); }
+MYCEL_INLINE unsigned mycel_block_z() { return mycel_block() / mycel_blocks_x() / mycel_blocks_y() + MYCEL_INDEX_Z; }
 #else
+MYCEL_INLINE unsigned mycel_block_x() { return mycel_this_x; }
+MYCEL_INLINE unsigned mycel_block_y() { return mycel_this_y; }
+MYCEL_INLINE unsigned mycel_block_z() { return mycel_this_z + MYCEL_INDEX_Z; }
+#endif
+#else
+MYCEL_INLINE unsigned mycel_block_x() { return mycel_block(); }
+MYCEL_INLINE unsigned mycel_blocks_x() { return mycel_blocks(); }
 MYCEL_INLINE unsigned mycel_block_y() { return MYCEL_INDEX_Y; }
 MYCEL_INLINE unsigned mycel_block_z() { return MYCEL_INDEX_Z; }
 MYCEL_INLINE unsigned mycel_blocks_y() { return 1; }
 MYCEL_INLINE unsigned mycel_blocks_z() { return 1; }
 #endif
+MYCEL_INLINE unsigned mycel_y() { return MYCEL_BLOCK_Z > 1 ? mycel_row() % MYCEL_BLOCK_Y : mycel_row(); }
+MYCEL_INLINE unsigned mycel_z() { return MYCEL_BLOCK_Z > 1 ? mycel_row() / MYCEL_BLOCK_Y : 0; }
 
 struct dim3 {
     unsigned x, y, z;
 };
-#define threadIdx     (dim3{mycel_x(), mycel_y(), 0})
-#define blockIdx      (dim3{mycel_block(), mycel_block_y(), mycel_block_z()})
-#define blockDim      (dim3{MYCEL_BLOCK_X, MYCEL_BLOCK_Y, 1})
-#define gridDim       (dim3{mycel_blocks(), mycel_blocks_y(), mycel_blocks_z()})
+#define threadIdx     (dim3{mycel_x(), mycel_y(), mycel_z()})
+#define blockIdx      (dim3{mycel_block_x(), mycel_block_y(), mycel_block_z()})
+#define blockDim      (dim3{MYCEL_BLOCK_X, MYCEL_BLOCK_Y, MYCEL_BLOCK_Z})
+#define gridDim       (dim3{mycel_blocks_x(), mycel_blocks_y(), mycel_blocks_z()})
 #define mycel_over    mycel_all()
 #define __syncthreads mycel_barrier
 constexpr int warpSize = 32;
+#if MYCEL_ROWS && !defined(MYCEL_USAGE)
+MYCEL_INLINE unsigned mycel_width() { MYCEL_SIZE(3, 284); }
+MYCEL_INLINE unsigned mycel_height() { MYCEL_SIZE(4, 288); }
+MYCEL_INLINE unsigned mycel_depth() { MYCEL_SIZE(5, 292); }
+// Row-major; mycel_over for a thread beyond an edge.
+MYCEL_INLINE uint64_t mycel_index()
+{
+    const uint64_t x = (uint64_t)mycel_block_x() * MYCEL_BLOCK_X + mycel_x();
+    const uint64_t y = (uint64_t)mycel_block_y() * MYCEL_BLOCK_Y + mycel_y();
+    const uint64_t z = (uint64_t)mycel_block_z() * MYCEL_BLOCK_Z + mycel_z();
+    const bool inside = (x < mycel_width()) & (y < mycel_height()) & (z < mycel_depth());
+    return inside ? (z * mycel_height() + y) * mycel_width() + x : mycel_all();
+}
+#else
 MYCEL_INLINE uint64_t mycel_index() { return (uint64_t)mycel_block() * MYCEL_THREADS + mycel_thread(); }
+#endif
 
 // ---- warps ----
 
@@ -263,7 +320,7 @@ struct mycel_no_value {
 #define MYCEL_CHANGE_and        6
 #define MYCEL_CHANGE_or         6
 #define MYCEL_CHANGE_xor        6
-#define MYCEL_CHANGE(op, plain) mycel_change<(sizeof(T) == 8 ? MYCEL_CHANGE_##op : 7)>((void *)at, v)
+#define MYCEL_CHANGE(op, plain) mycel_change<(MYCEL_CHANGE_##op + (sizeof(T) == 8 ? 0 : 6))>((void *)at, v)
 #elif defined(MYCEL_GPU) || defined(MYCEL_LANES)
 #if __has_builtin(__scoped_atomic_fetch_add)
 #define MYCEL_FETCH(op, at, v) __scoped_atomic_fetch_##op(at, v, __ATOMIC_RELAXED, __MEMORY_SCOPE_DEVICE)
@@ -274,7 +331,7 @@ struct mycel_no_value {
 #else
 #define MYCEL_CHANGE(op, plain) *at = plain
 #endif
-#define MYCEL_FLOATS "atomics on floats depend on the threads' order: use mycel_add(&sums[i], x) with mycel_fsum *sums"
+#define MYCEL_FLOATS "of the atomics on floats only atomicAdd is offered: for x >= 0, use __float_as_int(x) instead"
 #define MYCEL_ATOMIC(name, op, sign, plain)                                                                     \
     template <class T, class V> MYCEL_INLINE mycel_no_value name(T *at, V value)                                \
     {                                                                                                           \
@@ -283,8 +340,6 @@ struct mycel_no_value {
         MYCEL_CHANGE(op, plain);                                                                                \
         return {};                                                                                              \
     }                                                                                                           \
-    template <class V> __device__ float name(float *, V) MYCEL_REFUSED(MYCEL_FLOATS);                           \
-    template <class V> __device__ double name(double *, V) MYCEL_REFUSED(MYCEL_FLOATS);                         \
     template <class V> __device__ double name(mycel_fsum *, V) MYCEL_REFUSED("use mycel_add(&sums[i], x)");
 
 // Their layouts are in hip/user/buffers.h.
@@ -302,10 +357,15 @@ MYCEL_ATOMIC(atomicMax, max, +, v > *at ? v : *at)
 MYCEL_ATOMIC(atomicAnd, and, +, *at & v)
 MYCEL_ATOMIC(atomicOr, or, +, *at | v)
 MYCEL_ATOMIC(atomicXor, xor, +, *at ^ v)
+#define MYCEL_NOT_FOR_FLOATS(name)                                                    \
+    template <class V> __device__ float name(float *, V) MYCEL_REFUSED(MYCEL_FLOATS); \
+    template <class V> __device__ double name(double *, V) MYCEL_REFUSED(MYCEL_FLOATS);
+MYCEL_NOT_FOR_FLOATS(atomicMin)
+MYCEL_NOT_FOR_FLOATS(atomicMax)
 
 #ifdef MYCEL_USAGE
-MYCEL_INLINE void mycel_add(mycel_fsum *sum, double x) { mycel_change<8>(sum, __builtin_bit_cast(uint64_t, x)); }
-MYCEL_INLINE void mycel_hit(mycel_hits *hits, uint64_t value) { mycel_change<8>(hits, value); }
+MYCEL_INLINE void mycel_add(mycel_fsum *sum, double x) { mycel_change<13>(sum, __builtin_bit_cast(uint64_t, x)); }
+MYCEL_INLINE void mycel_hit(mycel_hits *hits, uint64_t value) { mycel_change<13>(hits, value); }
 #else
 // These use old values, but their results don't depend on the order. On CPUs lanes call them one by one.
 #ifdef MYCEL_GPU
@@ -355,6 +415,26 @@ MYCEL_APART void mycel_hit(mycel_hits *hits, uint64_t value)
     }
 }
 #endif
+
+// A float * or double * that is bound to fsum is the sums' address, divided as here (buffers.c).
+template <class T> MYCEL_INLINE mycel_no_value mycel_add_real(T *at, T x, int line)
+{
+#ifdef MYCEL_USAGE
+    mycel_change<sizeof(T) == 4 ? 14 : 15>(at, __builtin_bit_cast(uint64_t, (double)x), line);
+#else
+    mycel_add((mycel_fsum *)((uintptr_t)at * (sizeof(mycel_fsum) / sizeof(T))), x);
+#endif
+    return {};
+}
+#define MYCEL_ADD_REAL(name, T, sign)                                                              \
+    template <class V> MYCEL_INLINE mycel_no_value name(T *at, V x, int line = __builtin_LINE()) \
+    {                                                                                              \
+        return mycel_add_real(at, sign(T) x, line);                                                \
+    }
+MYCEL_ADD_REAL(atomicAdd, float, +)
+MYCEL_ADD_REAL(atomicAdd, double, +)
+MYCEL_ADD_REAL(atomicSub, float, -)
+MYCEL_ADD_REAL(atomicSub, double, -)
 
 // ---- integers ----
 

@@ -18,7 +18,8 @@ enum { BATCH_BYTES = 64 << 20 };  // of an answer
 struct kernel_batch *kernel_batch_open(const struct task *t, const struct task_work *work)
 {
     const struct launcher_plan *plan = &t->kernel->order.plan;
-    const uint64_t most = 1 + BATCH_BYTES / (1 + launcher_part_size(plan, launcher_blocks_most(plan)));
+    const uint64_t most =
+        1 + BATCH_BYTES / (1 + launcher_part_size(plan, launcher_blocks_most(plan)) + launcher_changes_most(plan));
     const uint32_t count = work->count < most ? work->count : (uint32_t)most;
     struct kernel_batch *b = calloc(1, sizeof *b + count * sizeof *b->parts);
     if (!b) return NULL;
@@ -48,6 +49,9 @@ static void call(struct task_part *p, uint32_t count, uint32_t seconds)
     struct warm_call c = {.pieces = {launcher_call_write(plan_of(p), p->input_number, count, bytes)},
                           .seconds = seconds};
     for (uint32_t i = 0; i < count; i++) c.answer_most += launcher_record_most(plan_of(p), p->input_number + i);
+    // A part may change all of an array, but seldom does, so the slot's memory wasn't asked to hold that.
+    if (launcher_changes_most(plan_of(p)) && c.answer_most > p->limits.memory_bytes)
+        c.answer_most = p->limits.memory_bytes;
     warm_worker_call(p->worker, &c);
     p->batch->due_ms = p->worker->due_ms;
 }
@@ -150,7 +154,8 @@ void kernel_batch_begin(struct task_part *p)
 
 // ---- on the part's thread: values ----
 
-static enum core_err store_out(const struct task_part *p, uint32_t part, void *const *buffers, struct kernel_part *r)
+static enum core_err store_out(const struct task_part *p, uint32_t part, const struct launcher_record *record,
+                               struct kernel_part *r)
 {
     const struct kernel_launch *launch = &plan_of(p)->launch;
     struct shared_store *store = p->task->all->store;
@@ -159,9 +164,14 @@ static enum core_err store_out(const struct task_part *p, uint32_t part, void *c
     for (uint32_t i = 0; i < launch->count && !err; i++) {
         if (launch->arguments[i].kind != KERNEL_OUT) continue;
         const uint64_t size = kernel_out_finish(launch, i, launcher_first_block(plan_of(p), part),
-                                                launcher_blocks(plan_of(p), part), buffers[i]);
-        err = file_write(fd, (struct slice){buffers[i], size});
+                                                launcher_blocks(plan_of(p), part), record->buffers[i]);
+        err = file_write(fd, (struct slice){record->buffers[i], size});
         r->out_size += size;
+    }
+    if (!err && kernel_launch_has_arrays(launch)) {
+        err = file_write(fd, record->changes);
+        if (!err) err = file_write(fd, (struct slice){&(uint8_t){0}, 1});
+        r->out_size += record->changes.size + 1;
     }
     if (!err) err = shared_store_put_soon(store, fd, NULL, &r->out);
     if (fd >= 0) close(fd);
@@ -177,7 +187,7 @@ static enum core_err take_part(struct task_part *p, size_t *at)
     const uint64_t most_us = p->seconds * UINT64_C(1000000);
     const bool out = launcher_has_out(plan_of(p));
     enum core_err err = launcher_record_read(plan_of(p), part, &b->answer, at, &record);
-    if (!err && out) err = store_out(p, part, record.buffers, r);
+    if (!err && out) err = store_out(p, part, &record, r);
     if (!err) err = kernel_value_write(plan_of(p), record.buffers, part, out ? &r->out : NULL, &r->value);
     if (err) return err;
     r->hash = hash_bytes(r->value.data, r->value.size);

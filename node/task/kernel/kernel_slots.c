@@ -185,7 +185,7 @@ static void prepare_run(struct worker_job *job, struct worker *w)
     bool whole = add_sent(t, LAUNCHER_BUNDLE);
     for (uint32_t i = 0; i < launch->count && whole; i++) {
         snprintf(name, sizeof name, LAUNCHER_INPUT, i);
-        whole = launch->arguments[i].kind != KERNEL_INPUT || add_sent(t, name);
+        whole = !kernel_is_sent(&launch->arguments[i]) || add_sent(t, name);
     }
     for (uint32_t i = 0; i < t->inputs.sent_count; i++)
         whole = whole && !kernel_command_reserves(t->inputs.sent[i].name);

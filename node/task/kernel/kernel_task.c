@@ -12,11 +12,13 @@
 enum { KEY_SIZE = 1 + 4 + CORE_HASH_SIZE };
 
 _Static_assert((int)KERNEL_TASK_PARTS == (int)TASK_PARTS_MAX, "the command line sees only the first");
-_Static_assert(LAUNCHER_PLAN_TEXT + 2 * KERNEL_NAME_SIZE <= TASK_PROGRAM_MAX, "every launch fits a description");
+_Static_assert(KERNEL_TASK_PLAN_TEXT + 2 * KERNEL_NAME_SIZE <= TASK_PROGRAM_MAX, "every launch fits a description");
 
-void kernel_task_words(const struct kernel_task *k, char plan[LAUNCHER_PLAN_TEXT], const char *words[KERNEL_TASK_WORDS])
+void kernel_task_words(const struct kernel_task *k, char plan[KERNEL_TASK_PLAN_TEXT],
+                       const char *words[KERNEL_TASK_WORDS])
 {
-    launcher_plan_write(&k->plan, plan);
+    plan[0] = TASK_KERNEL_NEW;
+    launcher_plan_write(&k->plan, plan + kernel_launch_is_new(&k->plan.launch));
     words[0] = TASK_KERNEL_WORD;
     words[1] = k->name;
     words[2] = !k->on_gpus ? "cpu" : !k->on_cpus ? "gpu" : "both";
@@ -37,7 +39,9 @@ bool kernel_task_read(struct kernel_task *k, struct slice program)
     memcpy(k->name, words[1], size + 1);
     k->on_cpus = strcmp(words[2], "both") == 0 || strcmp(words[2], "cpu") == 0;
     k->on_gpus = strcmp(words[2], "both") == 0 || strcmp(words[2], "gpu") == 0;
-    return text_is_plain(k->name, size) && (k->on_cpus || k->on_gpus) && launcher_plan_read(&k->plan, words[3]);
+    const bool is_new = words[3][0] == TASK_KERNEL_NEW;
+    return text_is_plain(k->name, size) && (k->on_cpus || k->on_gpus) &&
+           launcher_plan_read(&k->plan, words[3] + is_new) && is_new == kernel_launch_is_new(&k->plan.launch);
 }
 
 enum core_err kernel_value_write(const struct launcher_plan *plan, void *const *buffers, uint32_t part,

@@ -1,9 +1,10 @@
 // A user's kernel as a reduced task: its program's words, and its parts' values. Pure; any thread.
 //
-//   program   mycel:kernel NAME cpu|gpu|both PLAN    (hip/launcher/launcher.h)
+//   program   mycel:kernel NAME cpu|gpu|both PLAN    (hip/launcher/launcher.h); +PLAN if it needs release 1.2
 //   files     the bundle and the inputs, sent along
-//   value     the part's totals (hip/user/results.h). If the kernel has an `out`, the part's elements of all such
-//             arguments are one object of the store. A further field names it by its key: u8 0 | u32 part | hash
+//   value     the part's totals (hip/user/results.h). If the kernel has an `out` or an array, a further field names an
+//             object of the store by its key: u8 0 | u32 part | hash
+//   object    the part's elements of each `out` | with arrays: their changes (hip/user/changes.h) | u8 0
 //
 // So the total lists every object, and two replicas agree only if their `out` does.
 #ifndef NODE_TASK_KERNEL_KERNEL_TASK_H
@@ -19,11 +20,12 @@ struct kernel_task {
 
 enum {
     KERNEL_TASK_WORDS = 4,
+    KERNEL_TASK_PLAN_TEXT = 1 + LAUNCHER_PLAN_TEXT,
     KERNEL_TASK_PARTS = 100000,  // of all replicas
 };
 
 // The words point into `k` and `plan`.
-void kernel_task_words(const struct kernel_task *k, char plan[LAUNCHER_PLAN_TEXT],
+void kernel_task_words(const struct kernel_task *k, char plan[KERNEL_TASK_PLAN_TEXT],
                        const char *words[KERNEL_TASK_WORDS]);
 // For an untrusted program, whose last byte is zero.
 bool kernel_task_read(struct kernel_task *k, struct slice program);

@@ -16,7 +16,7 @@ static void what_isnt_offered_names_its_line(void **state)
 {
     static const char *const cases[][3] = {
         {"", "*f = sinhf(*f);", "only math functions that give the same bits"},
-        {"", "atomicAdd(f, 1.f);", "mycel_add"},
+        {"", "__shared__ float s; atomicAdd(&s, 1.f); *f = s;", "floats in shared memory"},
         {"", "f[atomicAdd(n, 1)] = 1;", "old value"},
         {"", "atomicCAS(n, 0, 1);", "order of threads"},
         {"", "printf(\"a\");", "no output"},
@@ -43,7 +43,7 @@ static void a_file_without_one_usable_kernel_is_refused(void **state)
     static const char *const cases[][2] = {
         {"void k() {}", "has no kernel"},
         {"__global__ void a() {} __global__ void b() {}", "one of a, b with --name"},
-        {"struct P { int a; }; __global__ void k(P p) {}", "parameter p must be a number"},
+        {"struct P { int *a; }; __global__ void k(P p) {}", "parameter p must be a number"},
         {"__global__ void k(int) {}", "bound by name"},
         {"__device__ int f(int n) { return n ? f(n - 1) : 0; } __global__ void k(int n) { f(n); }", "recursion"},
         {"__global__ void k(int n) { float own[9000]; }", "32 KiB"},
@@ -90,7 +90,7 @@ static void ptx_keeps_to_ieee(const char *ptx)
     require_words(ptx, ".version 6.3");
     require_words(ptx, ".entry " KERNEL_ENTRY "(");
     require_words(ptx, "mycel_kernel_param_0[272]");
-    assert_int_equal(sizeof(struct kernel_call), 272);
+    assert_int_equal(offsetof(struct kernel_call, grid), 272);
     // Without .rn the driver may fuse a product and a sum.
     static const char *const loose[] = {".ftz",    ".approx", "div.full", "mad.rn.f", "add.f32",
                                         "sub.f32", "mul.f32", "add.f64",  "sub.f64",  "mul.f64"};
@@ -110,7 +110,7 @@ static void gpu_images_keep_to_ieee(void **state)
         }
         const struct slice aligned = {memcpy(malloc(code.size), code.data, code.size), code.size};
         assert_int_equal(((const Elf64_Ehdr *)(const void *)aligned.data)->e_machine, EM_AMDGPU);
-        assert_int_equal(descriptor_byte(aligned, 8) | descriptor_byte(aligned, 9) << 8, sizeof(struct kernel_call));
+        assert_int_equal(descriptor_byte(aligned, 8) | descriptor_byte(aligned, 9) << 8, 272);
         assert_int_equal(descriptor_byte(aligned, 49) >> 4, 0);   // rounds to even
         assert_int_equal(descriptor_byte(aligned, 50) & 15, 15);  // keeps subnormals
         free((void *)(uintptr_t)aligned.data);

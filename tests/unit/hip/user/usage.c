@@ -80,10 +80,12 @@ static void only_a_mistaken_format_is_refused(void **state)
         {"x.png", "\x89PNG", KERNEL_U32, "PNG"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct kernel_argument a = {.name = "x", .kind = KERNEL_INPUT, .type = cases[i].type};
+        static struct kernel_signature s;
+        struct kernel_launch l = {.arguments = {{.name = "x", .kind = KERNEL_INPUT, .type = cases[i].type}}};
+        s.parameters[0] = (struct kernel_parameter){.type = cases[i].type, .pointer = true};
         struct slice data, file = {(const uint8_t *)cases[i].bytes, strlen(cases[i].bytes)};
         char why[KERNEL_WHY_SIZE] = "";
-        const enum core_err err = kernel_input_take(&a, cases[i].path, 1, file, &data, why);
+        const enum core_err err = kernel_argument_take(&l, &s, 0, cases[i].path, 1, file, &data, why);
         if (cases[i].refused ? !strstr(why, cases[i].refused) : err) fail_msg("case %zu: '%s'", i, why);
     }
 }

@@ -1,0 +1,241 @@
+#include "hip/user/changes.h"
+
+#include <string.h>
+
+enum { TILE = 64, TILE_HEAD = 1 + 4 + 8, TILE_BYTES_MAX = 8 * TILE };
+
+struct kernel_tile {
+    uint64_t changed;      // a bit for each granule
+    uint32_t first, last;  // the blocks that changed them lie in this range
+};
+
+uint32_t kernel_array_granule(const struct kernel_argument *a)
+{
+    return a->type == KERNEL_OTHER ? a->granule : kernel_types[a->type].size;
+}
+
+uint64_t kernel_array_length(const struct kernel_launch *l, uint32_t argument)
+{
+    const struct kernel_argument *a = &l->arguments[argument];
+    return a->kind == KERNEL_SCATTERED ? l->over * a->value * kernel_element_size(a) : a->value - a->padding;
+}
+
+static uint64_t tiles_of(const struct kernel_launch *l, uint32_t argument)
+{
+    const uint64_t size = TILE * (uint64_t)kernel_array_granule(&l->arguments[argument]);
+    return (kernel_array_length(l, argument) + size - 1) / size;
+}
+
+uint64_t kernel_changes_most(const struct kernel_launch *l)
+{
+    uint64_t size = 0;
+    for (uint32_t i = 0; i < l->count; i++)
+        if (kernel_is_array(&l->arguments[i])) size += kernel_array_length(l, i) + TILE_HEAD * tiles_of(l, i);
+    return size;
+}
+
+void kernel_array_place(const struct kernel_launch *l, const struct kernel_signature *s, uint32_t argument,
+                        uint64_t offset, char text[2 * KERNEL_NAME_SIZE + 32])
+{
+    const struct kernel_argument *a = &l->arguments[argument];
+    const struct kernel_record r = kernel_record_of(s, argument);
+    const struct kernel_field *f = r.size ? kernel_record_field(&r, offset % r.size) : NULL;
+    snprintf(text, 2 * KERNEL_NAME_SIZE + 32, "%s[%llu]%s%s", a->name,
+             (unsigned long long)(offset / (r.size ? r.size : kernel_element_size(a))), f ? "." : "", f ? f->name : "");
+}
+
+// The bits of `count` granules from `first` on.
+static uint64_t granule_bits(uint64_t first, uint64_t count)
+{
+    return (count < TILE ? (UINT64_C(1) << count) - 1 : UINT64_MAX) << first;
+}
+
+static inline void copy_granule(uint8_t *to, const uint8_t *from, uint32_t granule)
+{
+    if (granule == 4)
+        memcpy(to, from, 4);
+    else if (granule == 8)
+        memcpy(to, from, 8);
+    else
+        for (uint32_t k = 0; k < granule; k++) to[k] = from[k];
+}
+
+// ---- finding them ----
+
+// Some bytes of a tile, as they are and as they were. `offset`: theirs in the array.
+struct piece {
+    uint8_t *now, *before;
+    uint64_t offset;
+    uint32_t size, granule;
+};
+
+// Inlined for each size, so that the comparisons are those of integers.
+static inline __attribute__((always_inline)) uint64_t differing(const struct piece *p, uint32_t granule)
+{
+    uint8_t differs[TILE] = {0};
+    uint64_t mask = 0;
+    for (size_t k = 0; k < p->size / granule; k++)
+        differs[k] = memcmp(p->now + k * granule, p->before + k * granule, granule) != 0;
+    for (int k = 0; k < TILE; k += 8) {  // the product gathers the low bits of eight bytes in its highest byte
+        uint64_t eight;
+        memcpy(&eight, differs + k, 8);
+        mask |= eight * UINT64_C(0x0102040810204080) >> 56 << k;
+    }
+    return mask;
+}
+
+static uint64_t changed_numbers(const struct piece *p, enum kernel_type type)
+{
+    kernel_nans_make_canonical(type, p->now, p->size);
+    kernel_nans_make_canonical(type, p->before, p->size);
+    return p->granule == 1   ? differing(p, 1)
+           : p->granule == 2 ? differing(p, 2)
+           : p->granule == 4 ? differing(p, 4)
+                             : differing(p, 8);
+}
+
+static uint64_t changed_fields(const struct piece *p, const struct kernel_record *r)
+{
+    uint64_t mask = 0;
+    for (uint32_t at = 0, size; at < p->size; at += size) {
+        const struct kernel_field *f = kernel_record_field(r, (p->offset + at) % r->size);
+        size = f && kernel_types[f->type].size > p->granule ? kernel_types[f->type].size : p->granule;
+        if (!f || at + size > p->size) continue;
+        kernel_nans_make_canonical(f->type, p->now + at, size);
+        kernel_nans_make_canonical(f->type, p->before + at, size);
+        if (memcmp(p->now + at, p->before + at, size) != 0) mask |= granule_bits(at / p->granule, size / p->granule);
+    }
+    return mask;
+}
+
+void kernel_changes_find(struct writer *w, const struct kernel_launch *l, const struct kernel_signature *s,
+                         uint32_t argument, uint8_t *array, const uint8_t *given, uint64_t begin, uint64_t end)
+{
+    static const uint8_t zeros[TILE_BYTES_MAX];
+    const struct kernel_argument *a = &l->arguments[argument];
+    const struct kernel_record r = kernel_record_of(s, argument);
+    const uint64_t granule = kernel_array_granule(a), tile = TILE * granule, length = kernel_array_length(l, argument);
+    _Alignas(8) uint8_t before[TILE_BYTES_MAX], packed[TILE_BYTES_MAX];
+    if (end > length) end = length;
+    for (uint64_t at = begin, next; at < end; at = next) {
+        next = (at | (tile - 1)) + 1 < end ? (at | (tile - 1)) + 1 : end;
+        const struct piece p = {array + at, before, at, (uint32_t)(next - at), (uint32_t)granule};
+        if (memcmp(p.now, given ? given + at : zeros, p.size) == 0) continue;
+        memcpy(before, given ? given + at : zeros, p.size);
+        const uint64_t mask = a->type == KERNEL_OTHER ? changed_fields(&p, &r) : changed_numbers(&p, a->type);
+        if (!mask) continue;
+        write_u8(w, (uint8_t)argument);
+        write_u32(w, (uint32_t)(at / tile));
+        write_u64(w, mask << at % tile / granule);
+        size_t size = 0;
+        for (uint64_t rest = ~mask ? mask : 0; rest; rest &= rest - 1, size += granule)
+            copy_granule(packed + size, p.now + (uint64_t)__builtin_ctzll(rest) * granule, p.granule);
+        write_bytes(w, size ? packed : p.now, size ? size : tile);
+    }
+}
+
+// ---- merging them ----
+
+enum core_err kernel_merge_open(struct kernel_merge *m, const struct kernel_launch *l, const struct kernel_signature *s,
+                                void *const *given)
+{
+    *m = (struct kernel_merge){.launch = l, .signature = s};
+    for (uint32_t i = 0; i < l->count; i++) {
+        if (!kernel_is_array(&l->arguments[i])) continue;
+        m->arrays[i] = kernel_memory_map(kernel_array_length(l, i), true);
+        m->tiles[i] = kernel_memory_map(tiles_of(l, i) * sizeof **m->tiles, true);
+        if (!m->arrays[i] || !m->tiles[i]) {
+            kernel_merge_close(m);
+            return CORE_ERR_NO_MEMORY;
+        }
+        if (l->arguments[i].kind == KERNEL_INOUT) memcpy(m->arrays[i], given[i], kernel_array_length(l, i));
+    }
+    return CORE_ERR_OK;
+}
+
+void kernel_merge_close(struct kernel_merge *m)
+{
+    for (uint32_t i = 0; m->launch && i < m->launch->count; i++) {
+        if (m->arrays[i]) kernel_memory_unmap(m->arrays[i], kernel_array_length(m->launch, i));
+        if (m->tiles[i]) kernel_memory_unmap(m->tiles[i], tiles_of(m->launch, i) * sizeof **m->tiles);
+    }
+    *m = (struct kernel_merge){0};
+}
+
+// Returns the first granule that has other bits already, or -1.
+static int merge_tile(uint8_t *tile, uint64_t changed, uint64_t mask, const uint8_t *from, uint32_t granule)
+{
+    if (!changed && !~mask) {
+        memcpy(tile, from, (size_t)TILE * granule);
+        return -1;
+    }
+    for (; mask; mask &= mask - 1, from += granule) {
+        const int k = __builtin_ctzll(mask);
+        uint8_t *to = tile + (size_t)k * granule;
+        if (changed >> k & 1 && memcmp(to, from, granule) != 0) return k;
+        copy_granule(to, from, granule);
+    }
+    return -1;
+}
+
+static const char *name_blocks(const struct kernel_tile *t, char text[48])
+{
+    if (t->first == t->last)
+        snprintf(text, 48, "block %u", t->first);
+    else
+        snprintf(text, 48, "one of blocks %u to %u", t->first, t->last);
+    return text;
+}
+
+static enum core_err report_conflict(const struct kernel_merge *m, uint32_t argument, uint64_t offset,
+                                     const struct kernel_tile *a, const struct kernel_tile *b, char *why)
+{
+    char place[2 * KERNEL_NAME_SIZE + 32], one[48], other[48];
+    kernel_array_place(m->launch, m->signature, argument, offset, place);
+    snprintf(why, KERNEL_WHY_SIZE, "a race: %s and %s give %s different values",
+             name_blocks(a->first < b->first ? a : b, one), name_blocks(a->first < b->first ? b : a, other), place);
+    return CORE_ERR_VERIFY_FAILED;
+}
+
+enum core_err kernel_merge_add(struct kernel_merge *m, struct slice changes, uint32_t first, uint32_t count,
+                               char why[KERNEL_WHY_SIZE])
+{
+    const struct kernel_launch *l = m->launch;
+    struct reader r = reader_over(changes.data, changes.size);
+    snprintf(why, KERNEL_WHY_SIZE, "a part returned invalid changes");
+    while (r.at < r.size) {
+        const uint32_t i = read_u8(&r);
+        const uint64_t number = read_u32(&r);
+        const struct kernel_tile added = {read_u64(&r), first, first + count - 1};
+        if (r.failed || i >= l->count || !m->arrays[i] || !added.changed) return CORE_ERR_MALFORMED;
+        const uint32_t granule = kernel_array_granule(&l->arguments[i]);
+        const uint64_t start = number * TILE * granule, size = (uint64_t)__builtin_popcountll(added.changed) * granule;
+        const uint64_t end = start + (uint64_t)(TILE - __builtin_clzll(added.changed)) * granule;
+        if (end > kernel_array_length(l, i) || size > r.size - r.at) return CORE_ERR_MALFORMED;
+        struct kernel_tile *t = &m->tiles[i][number];
+        const int differs = merge_tile(m->arrays[i] + start, t->changed, added.changed, r.data + r.at, granule);
+        if (differs >= 0) return report_conflict(m, i, start + (uint64_t)differs * granule, t, &added, why);
+        r.at += size;
+        if (!(added.changed & ~t->changed)) continue;
+        if (!t->changed || added.first < t->first) t->first = added.first;
+        if (added.last > t->last) t->last = added.last;
+        t->changed |= added.changed;
+    }
+    return CORE_ERR_OK;
+}
+
+struct slice kernel_merge_finish(struct kernel_merge *m, uint32_t argument)
+{
+    const struct kernel_argument *a = &m->launch->arguments[argument];
+    const struct kernel_record r = kernel_record_of(m->signature, argument);
+    const uint64_t length = kernel_array_length(m->launch, argument);
+    uint8_t *array = m->arrays[argument];
+    if (a->kind != KERNEL_INOUT) return (struct slice){array, length};
+    // A NaN that was given may have passed through the kernel, and only some devices keep its bits.
+    kernel_nans_make_canonical(a->type, array, length);
+    for (uint64_t at = 0; a->type == KERNEL_OTHER && at < length; at += r.size)
+        for (const struct kernel_field *f = r.fields; f < r.fields + r.count; f++)
+            kernel_nans_make_canonical(f->type, array + at + f->offset,
+                                       (uint64_t)f->count * kernel_types[f->type].size);
+    return (struct slice){array, length};
+}

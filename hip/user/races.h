@@ -1,0 +1,22 @@
+// Race detector for arrays that are written anywhere (changes.h). A traced image reports each
+// access to memory. Its blocks run one after the other on one copy of the arrays. A race is a block that
+//
+//   reads what another block changes, or
+//   writes other bits than another block has written.
+//
+// A race ends the process (guards.h). There is one detector in a process, for one thread.
+#ifndef HIP_USER_RACES_H
+#define HIP_USER_RACES_H
+
+#include "hip/user/guards.h"
+
+// Adds the calls to an optimised module with opaque pointers. The caller frees the text. NO_MEMORY.
+CORE_MUST_USE enum core_err kernel_races_instrument(struct slice module, struct slice *text);
+
+// `g` has begun. False: no memory.
+bool kernel_races_open(const struct kernel_guards *g, const struct kernel_signature *s);
+// The block that runs in a turn: the first, the last, the second ..; fewer than 2^31 turns are taken.
+uint32_t kernel_races_block(uint32_t turn);
+void kernel_races_end_turn(void);
+
+#endif
