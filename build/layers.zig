@@ -56,6 +56,7 @@ pub const modules = [_]Module{
     },
     .{ .name = "jobs/council", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain", "jobs" } },
     .{ .name = "jobs/task", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain", "jobs" } },
+    .{ .name = "jobs/steps", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "sched", "jobs/task" } },
     // Users' own kernels.
     .{ .name = "hip/user", .parts = &.{"device"}, .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "hip", "jobs/task" }, .libs = &.{ "m", "pthread" } },
     .{ .name = "hip/launcher", .light = true, .sees = &.{ "core", "hip", "hip/user" } },
@@ -170,7 +171,7 @@ pub const modules = [_]Module{
 
 /// Folders inside `tools/` and `bench/` that link modules directly and are called by the command line.
 pub const programs = [_]Module{
-    .{ .name = "sim/peers", .light = true, .sees = &.{ "core", "sim", "gossip", "gossip/reduce", "store", "ledger", "ledger/chain", "hip", "model", "jobs", "jobs/train", "jobs/task", "jobs/group", "jobs/council" } },
+    .{ .name = "sim/peers", .light = true, .sees = &.{ "core", "sim", "gossip", "gossip/reduce", "store", "ledger", "ledger/chain", "hip", "model", "jobs", "jobs/train", "jobs/task", "jobs/steps", "jobs/group", "jobs/council" } },
     .{
         .name = "bench",
         .light = true,
