@@ -100,7 +100,8 @@ void steps_lender_unplace(struct connection *c, uint32_t lender)
         for (uint32_t shard = 0; shard < x->shards && x->placed; shard++) steps_shard_unplace(c, x, shard, lender);
 }
 
-bool steps_shard_made(struct connection *c, struct collection *x, uint32_t shard, uint32_t lender, struct steps_made made)
+bool steps_shard_made(struct connection *c, struct collection *x, uint32_t shard, uint32_t lender,
+                      struct steps_made made)
 {
     struct shard_entry *e = &x->shard[shard];
     if (e->made && e->digest != made.digest) return false;

@@ -1,55 +1,14 @@
-// A duty: one order at one node of its tree.
-//
-//   FETCHING   it gets the shared inputs that it lacks from its parent, one after the other
-//   WORKING    its children have the order, and its driver has its own shards. It ends when no shard is open
-//
-// Each shard is open at one party: this node, or one child. An answer closes shards (invariant 1 of steps.h). Successes
-// are added up, and leave together once nothing is open; after the node's patience they pass straight through. Failures
-// always do. The parent hears a heartbeat meanwhile, so a wait never depends on how long shards take. A child that
-// falls silent loses its shards, which the leader orders again, and its later answers are refused.
+// A working duty (duty.h): the driver's reports, the children's answers, and what the parent is told of them.
 #include <stdlib.h>
-#include <string.h>
 
 #include "core/check.h"
-#include "jobs/steps/steps_parts.h"
-
-enum { CLOSED, OWN, FIRST_CHILD };  // values of duty.open_at
+#include "jobs/steps/duty.h"
 
 enum {
-    DUTIES_MAX = 4096,                  // of one loan
     SILENCE_GROWTH_US = 30000 * STEPS_MS,  // the older an order, the more a false alarm costs: at most so much longer
-    KEEP_SUM_US = 10000 * STEPS_MS,     // work that may be lost with this node
-    GATHER_VALUES_US = 2 * STEPS_MS,    // values of single shards share a letter for so long ..
-    GATHER_VALUES_BYTES = 64 << 10,     // .. and up to this size
-};
-
-struct child {
-    struct core_id id;
-    struct slice nodes;  // its subtree, in `duty.head`
-    uint32_t open;
-    uint64_t heard_us;
-};
-
-struct duty {
-    struct duty *next;
-    struct loan *loan;
-    struct core_id parent;
-    struct letter_bytes head, work;
-    struct slice brief_bytes;
-    struct letter_brief brief;
-    struct letter_node node;
-    uint32_t *open_at;  // for each shard
-    uint32_t open, own_open, own_done;
-    struct child *children;
-    uint32_t child_count;
-    bool working;
-    uint32_t fetching;  // index of the shared input
-    uint64_t ticket;    // 0: the driver has nothing
-    uint64_t began_us, told_us, answered_us;
-    bool impatient;
-    // Successes that the parent hasn't got yet.
-    struct letter_draft ranges, rows, times, values;
-    struct steps_sum sum;
+    KEEP_SUM_US = 10000 * STEPS_MS,        // work that may be lost with this node
+    GATHER_VALUES_US = 2 * STEPS_MS,       // values of single shards share a letter for so long ..
+    GATHER_VALUES_BYTES = 64 << 10,        // .. and up to this size
 };
 
 static const struct letter_bytes no_bytes;
@@ -75,7 +34,7 @@ static void clear_successes(struct duty *d)
     steps_sum_clear(&d->sum);
 }
 
-static void end_duty(struct steps *s, struct duty *d)
+void steps_duty_end(struct steps *s, struct duty *d)
 {
     stop_ticket(s, d);
     for (uint32_t k = 0; k < d->child_count && d->working; k++)
@@ -93,7 +52,7 @@ static void end_duty(struct steps *s, struct duty *d)
 
 // ---- answering the parent ----
 
-static void tell(struct steps *s, struct duty *d, struct letter_answer a)
+void steps_duty_tell(struct steps *s, struct duty *d, struct letter_answer a)
 {
     a.serial = d->brief.serial;
     if (a.outcome != STEPS_OK && a.tail.view.size > STEPS_DETAIL_MAX) a.tail.view.size = STEPS_DETAIL_MAX;
@@ -110,14 +69,17 @@ static void tell_successes(struct steps *s, struct duty *d)
         s->starved |= !letter_bytes_adopt(&tail, d->values.data, d->values.size);
         d->values = (struct letter_draft){0};
     }
-    tell(s, d, (struct letter_answer){.ranges = letter_view(&d->ranges), .rows = letter_view(&d->rows), .times = letter_view(&d->times), .tail = tail});
+    steps_duty_tell(s, d,
+                    (struct letter_answer){.ranges = letter_view(&d->ranges),
+                                           .rows = letter_view(&d->rows),
+                                           .times = letter_view(&d->times),
+                                           .tail = tail});
     letter_bytes_drop(&tail);
     clear_successes(d);
     d->answered_us = s->now_us;
 }
 
-// Sends what is ready, and ends the duty once nothing is open. False: it has ended.
-static bool settle(struct steps *s, struct duty *d)
+bool steps_duty_settle(struct steps *s, struct duty *d)
 {
     bool ready = !d->open || (d->impatient && !d->own_open);
     if (d->brief.flags & LETTER_DEALT) ready |= d->own_open < d->loan->slots;
@@ -127,7 +89,7 @@ static bool settle(struct steps *s, struct duty *d)
     }
     if (ready) tell_successes(s, d);
     if (d->open) return true;
-    end_duty(s, d);
+    steps_duty_end(s, d);
     return false;
 }
 
@@ -140,9 +102,8 @@ static void count_closed(struct duty *d, uint32_t party, uint32_t count)
     if (d->working && !d->own_open) d->ticket = 0;
 }
 
-// Fails the shards of `range` that are open at `party`, except those in `spared`.
-static void fail_shards(struct steps *s, struct duty *d, uint32_t party, struct steps_range range,
-                        const struct holding *spared, struct letter_answer failure)
+void steps_duty_fail(struct steps *s, struct duty *d, uint32_t party, struct steps_range range,
+                     const struct holding *spared, struct letter_answer failure)
 {
     struct letter_draft ranges = {0};
     uint32_t count = 0;
@@ -155,215 +116,20 @@ static void fail_shards(struct steps *s, struct duty *d, uint32_t party, struct 
     s->starved |= ranges.failed;
     count_closed(d, party, count);
     failure.ranges = letter_view(&ranges);
-    if (count) tell(s, d, failure);
+    if (count) steps_duty_tell(s, d, failure);
     letter_draft_free(&ranges);
 }
 
-static void fail_party(struct steps *s, struct duty *d, uint32_t party, struct letter_answer failure)
+void steps_duty_fail_all(struct steps *s, struct duty *d, uint32_t party, struct letter_answer failure)
 {
-    fail_shards(s, d, party, (struct steps_range){0, d->brief.shards}, NULL, failure);
+    steps_duty_fail(s, d, party, (struct steps_range){0, d->brief.shards}, NULL, failure);
 }
 
-// ---- starting ----
-
-static void return_missing(struct steps *s, struct duty *d)
-{
-    for (uint32_t i = 0; i < d->brief.input_count; i++) {
-        if (d->brief.shared[i]) continue;
-        const struct holding *h = steps_loan_holding(d->loan, d->brief.inputs[i]);
-        const struct letter_answer missing = {.outcome = STEPS_MISSING, .collection = d->brief.inputs[i]};
-        fail_shards(s, d, OWN, (struct steps_range){0, d->brief.shards}, h, missing);
-    }
-}
-
-static void start_own(struct steps *s, struct duty *d)
-{
-    const struct letter_brief *b = &d->brief;
-    if (d->own_open) return_missing(s, d);
-    if (!d->own_open) return;
-    struct letter_draft ranges = {0};
-    for (uint32_t shard = 0, left = d->own_open; left; shard++) {
-        if (d->open_at[shard] != OWN) continue;
-        letter_put_shard(&ranges, 0, shard);
-        left--;
-    }
-    s->starved |= ranges.failed;
-    d->ticket = ++s->tickets;
-    const struct steps_effect fetch = {
-        .kind = STEPS_FETCH, .collection = b->outputs[0], .member = b->source, .pass = b->pass};
-    const struct steps_effect run = {.kind = STEPS_RUN,
-                                     .inputs = b->inputs,
-                                     .outputs = b->outputs,
-                                     .input_count = b->input_count,
-                                     .output_count = b->output_count,
-                                     .each = b->flags & LETTER_EACH};
-    struct steps_effect e = b->flags & LETTER_FETCH ? fetch : run;
-    e.caller = d->loan->caller;
-    e.ticket = d->ticket;
-    e.step = b->step;
-    e.shards = b->shards;
-    steps_emit(s, &e, letter_view(&ranges), d->work);
-    letter_draft_free(&ranges);
-}
-
-static void start_children(struct steps *s, struct duty *d)
-{
-    for (struct child *c = d->children; c < d->children + d->child_count; c++) {
-        if (!c->open) continue;
-        struct letter_draft order = letter_begin(LETTER_ORDER);
-        letter_put_slice(&order, d->brief_bytes);
-        letter_put(&order, c->nodes.data, c->nodes.size);
-        steps_post(s, &c->id, &d->loan->caller, order, d->brief.flags & LETTER_BARE ? no_bytes : d->work);
-        c->heard_us = s->now_us;
-    }
-}
-
-// Fetches the next shared input, or starts the work.
-static void proceed(struct steps *s, struct duty *d)
-{
-    static const uint8_t shard_zero[8] = {0, 0, 0, 0, 1};
-    for (; d->fetching < d->brief.input_count; d->fetching++) {
-        const uint32_t input = d->brief.inputs[d->fetching];
-        if (!d->brief.shared[d->fetching] || steps_holds(steps_loan_holding(d->loan, input), 0)) continue;
-        d->ticket = ++s->tickets;
-        const struct steps_effect e = {.kind = STEPS_FETCH,
-                                       .caller = d->loan->caller,
-                                       .ticket = d->ticket,
-                                       .step = d->brief.step,
-                                       .shards = 1,
-                                       .collection = input,
-                                       .member = d->parent,
-                                       .pass = d->node.pass};
-        steps_emit(s, &e, (struct slice){shard_zero, sizeof shard_zero}, no_bytes);
-        return;
-    }
-    d->working = true;
-    d->ticket = 0;
-    d->began_us = d->answered_us = s->now_us;
-    d->impatient = !d->child_count || steps_is_due(s, s->now_us + (uint64_t)d->node.patience_ms * STEPS_MS);
-    start_children(s, d);
-    start_own(s, d);
-    (void)settle(s, d);
-}
-
-static bool open_shards(struct duty *d, struct slice ranges, uint32_t party, uint32_t *open)
-{
-    const uint32_t count = letter_count_shards(ranges, d->brief.shards);
-    if (count == UINT32_MAX || !letter_claim(d->open_at, ranges, CLOSED, party)) return false;
-    *open += count;
-    d->open += count;
-    return true;
-}
-
-// Reads the nodes below this one. False: they are malformed, or two have the same shard.
-static bool read_children(const struct steps *s, struct duty *d, struct reader r)
-{
-    for (struct letter_node n; r.at < r.size; d->child_count++) {
-        const size_t start = r.at;
-        if (d->child_count == TREE_MEMBERS_MAX || !letter_read_node(&r, &n) || steps_is_self(s, &n.id)) return false;
-        r.at += n.below;
-        if (!d->children) continue;  // the first pass only counts
-        struct child *c = &d->children[d->child_count];
-        *c = (struct child){.id = n.id, .nodes = {r.data + start, r.at - start}};
-        for (struct reader below = reader_over(c->nodes.data, c->nodes.size); below.at < below.size;)
-            if (!letter_read_node(&below, &n) || !open_shards(d, n.ranges, FIRST_CHILD + d->child_count, &c->open))
-                return false;
-    }
-    return true;
-}
-
-// Fills in the duty from its `head`. False: it is malformed; a lack of memory sets `starved`.
-static bool read_order(struct steps *s, struct duty *d)
-{
-    struct reader r = reader_over(d->head.view.data, d->head.view.size);
-    d->brief_bytes = read_slice(&r, LETTER_BYTES_MAX);
-    if (!letter_read_brief(d->brief_bytes, &d->brief) || !letter_read_node(&r, &d->node)) return false;
-    if (d->node.below != r.size - r.at || !steps_is_self(s, &d->node.id) || !read_children(s, d, r)) return false;
-    d->open_at = steps_allocate(s, d->brief.shards * sizeof *d->open_at);
-    d->children = steps_allocate(s, d->child_count * sizeof *d->children);
-    d->child_count = 0;
-    if (!d->open_at || !d->children) return true;
-    return open_shards(d, d->node.ranges, OWN, &d->own_open) && read_children(s, d, r);
-}
-
-static struct duty *find_duty(const struct loan *loan, uint64_t serial)
+struct duty *steps_duty_find(const struct loan *loan, uint64_t serial)
 {
     struct duty *d = loan ? loan->duties : NULL;
     while (d && d->brief.serial != serial) d = d->next;
     return d;
-}
-
-// Checks an order's origin before it costs any memory.
-static bool is_leaders_order(const struct loan *loan, const struct core_id *from, const struct letter *l)
-{
-    if (id_equal(from, &loan->caller.leader)) return true;
-    struct reader r = reader_over(l->head.data, l->head.size);
-    const struct slice brief = read_slice(&r, LETTER_BYTES_MAX);
-    struct letter_node node;
-    if (!letter_read_node(&r, &node)) return false;
-    const struct core_hash order = letter_order_hash(brief, l->tail.view);
-    return node.tag == letter_tag(&loan->secret, &order, from, node.ranges);
-}
-
-// Finds the work of an order without it, and applies the owner's present rules. False: the duty has ended.
-static bool admit(struct steps *s, struct duty *d)
-{
-    const uint32_t flags = d->brief.flags;
-    if (flags & LETTER_BARE && !d->work.view.size)
-        s->starved |= !letter_bytes_keep(&d->work, steps_loan_work(s, d->loan, d->brief.step));
-    if (!(flags & LETTER_FETCH) && !d->work.view.size) {
-        tell(s, d, (struct letter_answer){.outcome = STEPS_MISSING, .ranges = d->node.ranges});
-        end_duty(s, d);
-        return false;
-    }
-    const bool is_root = steps_is_self(s, &d->parent);
-    if (flags & LETTER_DEALT && !is_root) steps_loan_keep_work(s, d->loan, d->brief.step, d->work);
-    if (is_root && !d->own_open) return true;
-    const struct steps_terms terms = s->options.terms(s->options.context, &d->loan->caller);
-    d->loan->slots = terms.slots;
-    if (terms.slots) return true;
-    const struct slice why = {(const uint8_t *)terms.why, strnlen(terms.why, sizeof terms.why)};
-    fail_party(s, d, OWN, (struct letter_answer){.outcome = STEPS_REFUSED, .tail.view = why});
-    // A member that doesn't lend adds no values for others, either.
-    for (uint32_t k = 0; k < d->child_count && !is_root; k++)
-        fail_party(s, d, FIRST_CHILD + k, (struct letter_answer){.outcome = STEPS_SILENT});
-    steps_dropped(s, &d->loan->caller, 0, (struct steps_range){0});  // drops nothing, and asks for a lease
-    return settle(s, d);
-}
-
-bool steps_duty_order(struct steps *s, const struct core_id *from, const struct steps_caller *caller,
-                      const struct letter *l)
-{
-    struct reader r = reader_over(l->head.data, l->head.size);
-    (void)read_u32(&r);
-    const uint64_t serial = read_u64(&r);
-    struct loan *loan = steps_loan_find(s, caller);
-    if (r.failed) return false;
-    if (find_duty(loan, serial)) return true;
-    uint32_t duties = 0;
-    for (const struct duty *d = loan ? loan->duties : NULL; d; d = d->next) duties++;
-    // A false tag costs the sender nothing: it can't check the tags that it passes on.
-    if (!loan || (duties >= DUTIES_MAX && !steps_is_self(s, from)) || !is_leaders_order(loan, from, l)) {
-        const struct letter_answer refusal = {.serial = serial, .outcome = STEPS_SILENT};
-        s->starved |= steps_is_self(s, from);  // only a lack of memory leaves the leader's own peer without a loan
-        steps_post(s, from, caller, letter_of_answer(&refusal), no_bytes);
-        return true;
-    }
-    struct duty *d = steps_allocate(s, sizeof *d);
-    if (!d) return true;
-    *d = (struct duty){.next = loan->duties, .loan = loan, .parent = *from, .told_us = s->now_us};
-    loan->duties = d;
-    const bool kept = letter_bytes_keep(&d->head, (struct letter_bytes){.view = l->head}) &&
-                      letter_bytes_keep(&d->work, l->tail);
-    s->starved |= !kept;
-    const bool sound = !kept || read_order(s, d);
-    if (!sound || s->starved) {
-        end_duty(s, d);
-        return sound;
-    }
-    steps_wake_at(s, s->now_us + STEPS_HEARTBEAT_US);
-    if (admit(s, d)) proceed(s, d);
-    return true;
 }
 
 // ---- the driver's reports ----
@@ -383,9 +149,9 @@ static void fail_fetching(struct steps *s, struct duty *d, struct letter_answer 
     if (is_root && failure.outcome != STEPS_LOST) failure.outcome = STEPS_ERROR;
     failure.collection = d->brief.inputs[d->fetching];
     d->ticket = 0;
-    fail_party(s, d, OWN, failure);
+    steps_duty_fail_all(s, d, OWN, failure);
     for (uint32_t k = 0; k < d->child_count; k++)
-        fail_party(s, d, FIRST_CHILD + k, is_root ? failure : (struct letter_answer){.outcome = STEPS_SILENT});
+        steps_duty_fail_all(s, d, FIRST_CHILD + k, is_root ? failure : (struct letter_answer){.outcome = STEPS_SILENT});
 }
 
 void steps_failed(struct steps *s, uint64_t ticket, struct steps_range range, enum steps_outcome outcome,
@@ -396,10 +162,10 @@ void steps_failed(struct steps *s, uint64_t ticket, struct steps_range range, en
     if (!d) return;
     const struct letter_answer failure = {.outcome = outcome, .tail.view = detail};
     if (d->working)
-        fail_shards(s, d, OWN, range, NULL, failure);
+        steps_duty_fail(s, d, OWN, range, NULL, failure);
     else
         fail_fetching(s, d, failure);
-    (void)settle(s, d);
+    (void)steps_duty_settle(s, d);
 }
 
 static bool is_valid_sum(struct slice sum)
@@ -464,7 +230,7 @@ static bool take_shared(struct steps *s, struct duty *d)
         return false;
     }
     h->held[0] = true;
-    proceed(s, d);
+    steps_duty_proceed(s, d);
     return true;
 }
 
@@ -490,9 +256,9 @@ bool steps_ran(struct steps *s, uint64_t ticket, const uint32_t *shards, uint32_
     if (failure.outcome == STEPS_OK)
         add_own(s, d, shards, count, value, made);
     else
-        tell(s, d, failure);
+        steps_duty_tell(s, d, failure);
     letter_draft_free(&ranges);
-    (void)settle(s, d);
+    (void)steps_duty_settle(s, d);
     return failure.outcome == STEPS_OK;
 }
 
@@ -522,7 +288,7 @@ static void add_answer(struct steps *s, struct duty *d, const struct letter_answ
 bool steps_duty_answer(struct steps *s, const struct core_id *from, const struct steps_caller *caller,
                        const struct letter_answer *a)
 {
-    struct duty *d = find_duty(steps_loan_find(s, caller), a->serial);
+    struct duty *d = steps_duty_find(steps_loan_find(s, caller), a->serial);
     uint32_t k = 0;
     while (d && k < d->child_count && !id_equal(&d->children[k].id, from)) k++;
     if (!d || !d->working || k == d->child_count || !d->children[k].open) {
@@ -537,12 +303,12 @@ bool steps_duty_answer(struct steps *s, const struct core_id *from, const struct
     count_closed(d, party, count);
     d->children[k].heard_us = s->now_us;
     if (!count && !success)
-        fail_party(s, d, party, (struct letter_answer){.outcome = STEPS_SILENT});
+        steps_duty_fail_all(s, d, party, (struct letter_answer){.outcome = STEPS_SILENT});
     else if (count && success && !d->impatient && !(d->brief.flags & LETTER_EACH))
         add_answer(s, d, a);
     else if (count)
-        tell(s, d, *a);
-    (void)settle(s, d);
+        steps_duty_tell(s, d, *a);
+    (void)steps_duty_settle(s, d);
     return true;
 }
 
@@ -550,13 +316,13 @@ bool steps_duty_answer(struct steps *s, const struct core_id *from, const struct
 
 void steps_duty_cancel(struct steps *s, struct loan *loan, const struct core_id *from, uint64_t serial)
 {
-    struct duty *d = find_duty(loan, serial);
-    if (d && id_equal(&d->parent, from)) end_duty(s, d);
+    struct duty *d = steps_duty_find(loan, serial);
+    if (d && id_equal(&d->parent, from)) steps_duty_end(s, d);
 }
 
 void steps_duties_stop(struct steps *s, struct loan *loan)
 {
-    while (loan->duties) end_duty(s, loan->duties);
+    while (loan->duties) steps_duty_end(s, loan->duties);
 }
 
 void steps_duties_heard(struct steps *s, const struct core_id *member)
@@ -572,13 +338,13 @@ void steps_duties_gone(struct steps *s, struct loan *loan, const struct core_id 
     for (struct duty *d = loan->duties, *next; d; d = next) {
         next = d->next;
         if (id_equal(&d->parent, member)) {
-            end_duty(s, d);
+            steps_duty_end(s, d);
             continue;
         }
         for (uint32_t k = 0; k < d->child_count; k++)
             if (d->children[k].open && id_equal(&d->children[k].id, member))
-                fail_party(s, d, FIRST_CHILD + k, (struct letter_answer){.outcome = STEPS_SILENT});
-        (void)settle(s, d);
+                steps_duty_fail_all(s, d, FIRST_CHILD + k, (struct letter_answer){.outcome = STEPS_SILENT});
+        (void)steps_duty_settle(s, d);
     }
 }
 
@@ -592,7 +358,7 @@ static void watch_children(struct steps *s, struct duty *d)
             (uint64_t)d->brief.silence_ms * STEPS_MS + (growth_us < SILENCE_GROWTH_US ? growth_us : SILENCE_GROWTH_US);
         if (!steps_is_due(s, c->heard_us + silence_us)) continue;
         steps_post_cancel(s, &c->id, &d->loan->caller, d->brief.serial);
-        fail_party(s, d, FIRST_CHILD + k, (struct letter_answer){.outcome = STEPS_SILENT});
+        steps_duty_fail_all(s, d, FIRST_CHILD + k, (struct letter_answer){.outcome = STEPS_SILENT});
     }
     if (d->impatient || !steps_is_due(s, d->began_us + (uint64_t)d->node.patience_ms * STEPS_MS)) return;
     d->impatient = true;
@@ -604,8 +370,8 @@ void steps_duties_tick(struct steps *s, struct loan *loan)
     for (struct duty *d = loan->duties, *next; d; d = next) {
         next = d->next;
         if (d->working) watch_children(s, d);
-        if (!settle(s, d)) continue;
-        if (steps_is_due(s, d->told_us + STEPS_HEARTBEAT_US)) tell(s, d, (struct letter_answer){0});
+        if (!steps_duty_settle(s, d)) continue;
+        if (steps_is_due(s, d->told_us + STEPS_HEARTBEAT_US)) steps_duty_tell(s, d, (struct letter_answer){0});
         steps_wake_at(s, d->told_us + STEPS_HEARTBEAT_US);
     }
 }

@@ -7,14 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-
 enum {
     RENEW_US = STEPS_LEASE_MS / 6 * STEPS_MS,
     REPEAT_US = 500 * STEPS_MS,        // after an unanswered lease; it doubles up to RENEW_US
     GRACE_US = 1000 * STEPS_MS,        // a new connection's first step waits so long for all members' terms ..
     LAST_GRACE_US = 15000 * STEPS_MS,  // .. and so long rather than fail: a dial through relays takes that
-    TELL_US = 20 * STEPS_MS,           // between leases that only free memory, and a millisecond more for each lender ..
-    TELL_BYTES = 16 << 20,             // .. unless they free so much
+    TELL_US = 20 * STEPS_MS,  // between leases that only free memory, and a millisecond more for each lender ..
+    TELL_BYTES = 16 << 20,    // .. unless they free so much
     LENDERS_MAX = 2 * TREE_MEMBERS_MAX,
 };
 
@@ -89,6 +88,13 @@ void steps_lender_ask(struct connection *c, uint32_t lender)
     c->leases_due = true;
 }
 
+void steps_lenders_ask(const struct steps *s, struct connection *c)
+{
+    for (uint32_t i = 0; i < c->lender_count; i++)
+        if (c->lenders[i].state == LENDER_ANSWERED) steps_lender_ask(c, i);
+    c->asked_us = s->now_us;
+}
+
 // Takes back the orders that this peer gave the lender itself. Parents in a tree notice on their own.
 static void recall(struct steps *s, const struct connection *c, uint32_t lender)
 {
@@ -158,6 +164,8 @@ uint64_t steps_lenders_awaited(const struct steps *s, const struct connection *c
         const bool may_return = l->state == LENDER_DOUBTED && l->listed && l->terms.slots;
         uint64_t own_us = l->state == LENDER_NEW ? c->began_us + GRACE_US : 0;
         if (desperate && (l->state == LENDER_NEW || may_return)) own_us = l->since_us + LAST_GRACE_US;
+        const bool is_asked = l->state == LENDER_ANSWERED && (l->unanswered || !l->lease_us);
+        if (desperate && is_asked) own_us = c->asked_us + GRACE_US;
         if (own_us > until_us) until_us = own_us;
     }
     return until_us > s->now_us ? until_us : 0;
@@ -258,6 +266,10 @@ bool steps_leader_terms(struct steps *s, const struct core_id *from, uint64_t co
     if (!take_lacking(c, lender, r)) return false;
     const bool was_ready = lender_is_ready(c, lender);
     if (l->state != LENDER_ANSWERED || was_ready != (terms.slots > 0)) wake_steps(c);
+    for (struct step *step = c->steps; step; step = step->next) step->changed |= step->retry_us != 0;
+    // It may have refused programs only because it lent nothing.
+    for (struct program *p = c->programs; !l->terms.slots && p < c->programs + PROGRAMS_KEPT; p++)
+        p->paces[lender].refused_us = 0;
     l->state = LENDER_ANSWERED;
     l->terms = terms;
     l->first_unanswered = serial + 1;

@@ -30,12 +30,12 @@ struct lender {
     bool listed;  // by steps_members
     struct steps_terms terms;
     struct core_hash secret;
-    uint64_t used;      // bytes of the shards that it holds
-    uint64_t since_us;  // of its state
-    uint64_t lease, lease_us;  // serial of the latest lease, and time of the next
-    uint32_t unanswered;       // leases
+    uint64_t used;              // bytes of the shards that it holds
+    uint64_t since_us;          // of its state
+    uint64_t lease, lease_us;   // serial of the latest lease, and time of the next
+    uint32_t unanswered;        // leases
     uint64_t first_unanswered;  // the serial from which on answers are news
-    uint32_t silences;         // direct orders in a row that it left unanswered
+    uint32_t silences;          // direct orders in a row that it left unanswered
 };
 
 struct shard_entry {
@@ -85,10 +85,10 @@ struct program {
     uint32_t uneven;  // steps in a row before which a move would have paid
     struct pace {
         uint64_t slot_ns;
-        uint32_t step;        // of the measurement, as `steps`
+        uint32_t step;  // of the measurement, as `steps`
         uint32_t samples;
         uint64_t refused_us;  // 0: it hasn't
-    } *paces;                 // for each lender
+    } * paces;                // for each lender
 };
 
 enum { WAITING, COUNTED, FIRST_ORDER };  // values of step.state; an ordered shard has its order's mark
@@ -130,8 +130,10 @@ struct step {
     struct order *orders;
     uint32_t marks;
     bool dealt;
-    bool changed;  // since it was last advanced
-    bool placed, ordered, repairs;
+    bool changed;          // since it was last advanced
+    bool placed, ordered;  // at least once
+    bool repairs;          // it has repeated another step's recipe
+    bool asked;            // for fresh terms, since the known ones didn't suffice
     uint64_t began_us, retry_us;
     struct steps_sum sum;
     struct queued_effect *done;  // its effect: the outcome, and the latest refusal meanwhile
@@ -146,7 +148,7 @@ struct connection {
     struct step *steps;
     struct program programs[PROGRAMS_KEPT];
     uint64_t serial;  // of the latest lease or order
-    uint64_t began_us;
+    uint64_t began_us, asked_us;
     uint64_t fetch_rate;  // bytes a microsecond, times 1,024; 0: unknown
     // The latest tree, made for the lenders whose entry isn't NOBODY. The leader is its own parent.
     uint16_t *parents;
@@ -173,7 +175,8 @@ static inline bool shard_is_at(const struct shard_entry *e, uint32_t lender)
 // ---- leader.c ----
 struct connection *steps_connection(const struct steps *s, uint64_t number);  // NULL: none
 void steps_lender_doubt(struct steps *s, struct connection *c, uint32_t lender);
-void steps_lender_ask(struct connection *c, uint32_t lender);  // a lease goes out before the next order
+void steps_lender_ask(struct connection *c, uint32_t lender);         // a lease goes out before the next order
+void steps_lenders_ask(const struct steps *s, struct connection *c);  // all, for their present terms
 // Time until which a step should wait for first answers; 0: it needn't. `desperate`: else it would fail.
 uint64_t steps_lenders_awaited(const struct steps *s, const struct connection *c, bool desperate);
 
@@ -184,7 +187,8 @@ enum core_err steps_collection_add(struct connection *c, const struct steps_coll
 void steps_collection_release(struct connection *c, struct collection *x);
 void steps_recipe_release(struct connection *c, struct recipe *r);
 // Takes a holder's report. False: the shard had other bytes before.
-bool steps_shard_made(struct connection *c, struct collection *x, uint32_t shard, uint32_t lender, struct steps_made made);
+bool steps_shard_made(struct connection *c, struct collection *x, uint32_t shard, uint32_t lender,
+                      struct steps_made made);
 void steps_shard_unplace(struct connection *c, struct collection *x, uint32_t shard, uint32_t lender);
 void steps_lender_unplace(struct connection *c, uint32_t lender);
 uint32_t steps_shard_holder(const struct connection *c, const struct shard_entry *e);  // a ready one, or NOBODY
@@ -196,9 +200,11 @@ void steps_collections_free(struct connection *c);
 
 // ---- placing.c ----
 struct program *steps_program(struct steps *s, struct connection *c, uint64_t key);
-void steps_program_measured(struct program *p, const struct connection *c, uint32_t lender, uint32_t shards, uint64_t us);
+void steps_program_measured(struct program *p, const struct connection *c, uint32_t lender, uint32_t shards,
+                            uint64_t us);
 // May the lender run the recipe? `step` is NULL for another step's recipe.
-bool steps_may_run(struct steps *s, struct connection *c, const struct recipe *r, const struct step *step, uint32_t lender);
+bool steps_may_run(struct steps *s, struct connection *c, const struct recipe *r, const struct step *step,
+                   uint32_t lender);
 // Gives waiting shards a target; dealt ones may stay without. STEPS_REFUSED; STEPS_FULL, with the sizes in `done`.
 enum steps_outcome steps_place(struct steps *s, struct connection *c, struct step *step);
 void steps_target(struct step *step, uint32_t shard, uint32_t lender);

@@ -24,7 +24,15 @@
 
 #include "jobs/steps/steps.h"
 
-enum letter_kind { LETTER_LEASE = 1, LETTER_TERMS, LETTER_ORDER, LETTER_ANSWER, LETTER_CANCEL, LETTER_END, LETTER_ALIVE };
+enum letter_kind {
+    LETTER_LEASE = 1,
+    LETTER_TERMS,
+    LETTER_ORDER,
+    LETTER_ANSWER,
+    LETTER_CANCEL,
+    LETTER_END,
+    LETTER_ALIVE
+};
 
 enum {
     LETTER_PREFIX = 5,  // bytes before the head

@@ -121,7 +121,8 @@ static bool trim_holding(struct steps *s, const struct loan *loan, struct holdin
     bool *kept = steps_allocate(s, h->shards);
     if (!kept) return true;
     uint32_t shard;
-    for (struct letter_shards it = letter_shards_of(named ? entry.ranges : (struct slice){0}); letter_next_shard(&it, &shard);)
+    for (struct letter_shards it = letter_shards_of(named ? entry.ranges : (struct slice){0});
+         letter_next_shard(&it, &shard);)
         if (shard < h->shards) kept[shard] = true;
     struct letter_draft dropped = {0};
     for (shard = 0; shard < h->shards; shard++) {

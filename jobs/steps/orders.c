@@ -10,7 +10,7 @@
 enum {
     SILENCE_MS = 4000,  // eight heartbeats; it doubles with each attempt
     PATIENCE_LEAST_MS = 250,
-    PATIENCE_FIRST_MS = 2000,     // before any step of the program has ended
+    PATIENCE_FIRST_MS = 2000,      // before any step of the program has ended
     RETURN_US = 15000 * STEPS_MS,  // wait for the doubted holder of a shard that can't be made again
 };
 
@@ -32,7 +32,8 @@ static struct collection *first_lacking(const struct recipe *r, uint32_t shard, 
 }
 
 // A lender that may repeat the recipe: `preferred`, if it may.
-static uint32_t repeater(struct steps *s, struct connection *c, const struct recipe *r, uint32_t shard, uint32_t preferred)
+static uint32_t repeater(struct steps *s, struct connection *c, const struct recipe *r, uint32_t shard,
+                         uint32_t preferred)
 {
     if (steps_may_run(s, c, r, NULL, preferred)) return preferred;
     for (uint32_t k = 0; k < c->lender_count; k++)
@@ -41,7 +42,8 @@ static uint32_t repeater(struct steps *s, struct connection *c, const struct rec
 }
 
 // The shard can be neither fetched nor made. The step waits while a member may come back, and then fails.
-static void await_or_fail(struct steps *s, struct connection *c, struct step *step, const struct collection *x, uint32_t shard)
+static void await_or_fail(struct steps *s, struct connection *c, struct step *step, const struct collection *x,
+                          uint32_t shard)
 {
     uint64_t until_us = x->recipe ? steps_lenders_awaited(s, c, true) : 0;
     for (uint32_t place = 0; place < 2; place++) {
@@ -102,9 +104,11 @@ static void link_groups(struct connection *c, const struct tree_plan *plan, uint
     for (uint32_t level = 0; level < plan->levels; level++) {
         for (uint32_t g = 0; g < plan->group_count[level]; g++) {
             uint32_t candidates[TREE_GROUP_MAX], first = 0;
-            const uint32_t count = level ? tree_plan_children(plan, level, g, &first) : tree_plan_slot_count(plan, 0, g);
+            const uint32_t count =
+                level ? tree_plan_children(plan, level, g, &first) : tree_plan_slot_count(plan, 0, g);
             check(count >= 1 && count <= TREE_GROUP_MAX);
-            for (uint32_t i = 0; i < count; i++) candidates[i] = level ? owners[first + i] : tree_plan_slot_at(plan, 0, g, i);
+            for (uint32_t i = 0; i < count; i++)
+                candidates[i] = level ? owners[first + i] : tree_plan_slot_at(plan, 0, g, i);
             owners[g] = choose_owner(c, candidates, count);  // g <= first, so no later group's children are overwritten
             for (uint32_t i = 0; i < count; i++) c->parents[candidates[i]] = (uint16_t)owners[g];
         }
@@ -177,7 +181,8 @@ static void put_subtree(struct writing *w, uint32_t lender, uint32_t patience_ms
     letter_close_slice(&w->letter, start);
 }
 
-static void put_tree(struct steps *s, struct connection *c, const struct step *step, const struct order *o, struct writing *w)
+static void put_tree(struct steps *s, struct connection *c, const struct step *step, const struct order *o,
+                     struct writing *w)
 {
     const uint32_t count = c->lender_count;
     struct letter_draft *ranges = steps_allocate(s, count * sizeof *ranges);
@@ -253,7 +258,8 @@ static void send_order(struct steps *s, struct connection *c, const struct step 
     const struct letter_bytes work = o->recipe ? o->recipe->work : (struct letter_bytes){0};
     struct letter_draft brief_bytes = {0};
     letter_put_brief(&brief_bytes, &brief);
-    struct writing w = {.c = c, .letter = letter_begin(LETTER_ORDER), .brief = letter_view(&brief_bytes), .work = work.view};
+    struct writing w = {
+        .c = c, .letter = letter_begin(LETTER_ORDER), .brief = letter_view(&brief_bytes), .work = work.view};
     letter_put_slice(&w.letter, w.brief);
     if (o->lender == NOBODY)
         put_tree(s, c, step, o, &w);
@@ -294,11 +300,13 @@ void steps_order_free(struct connection *c, struct step *step, struct order *o)
 }
 
 // Finds the unsent order for a need, or opens it. Unsent orders are the first of the list.
-static struct order *order_for(struct steps *s, struct connection *c, struct step *step, struct need need, uint32_t shard)
+static struct order *order_for(struct steps *s, struct connection *c, struct step *step, struct need need,
+                               uint32_t shard)
 {
     struct order *o = step->orders;
     for (; o && !o->serial; o = o->next)
-        if (o->lender == need.lender && o->recipe == need.recipe && o->fetched == need.fetched && o->source == need.source)
+        if (o->lender == need.lender && o->recipe == need.recipe && o->fetched == need.fetched &&
+            o->source == need.source)
             return o;
     if (!(o = steps_allocate(s, sizeof *o))) return NULL;
     *o = (struct order){.next = step->orders,

@@ -32,11 +32,13 @@ struct program *steps_program(struct steps *s, struct connection *c, uint64_t ke
     return p;
 }
 
-void steps_program_measured(struct program *p, const struct connection *c, uint32_t lender, uint32_t shards, uint64_t us)
+void steps_program_measured(struct program *p, const struct connection *c, uint32_t lender, uint32_t shards,
+                            uint64_t us)
 {
     const uint64_t slots = c->lenders[lender].terms.slots, longest_us = (uint64_t)1 << 32;
     if (!slots || !shards) return;
-    const uint64_t rounds = (shards + slots - 1) / slots, slot_ns = (us < longest_us ? us : longest_us) * 1000 / rounds + 1;
+    const uint64_t rounds = (shards + slots - 1) / slots,
+                   slot_ns = (us < longest_us ? us : longest_us) * 1000 / rounds + 1;
     struct pace *pace = &p->paces[lender];
     // The first time includes the start of workers. A slow one is more often noise than a fast one.
     if (pace->samples < 2 || p->steps - pace->step > PACE_STEPS)
@@ -49,7 +51,8 @@ void steps_program_measured(struct program *p, const struct connection *c, uint3
     pace->step = p->steps;
 }
 
-bool steps_may_run(struct steps *s, struct connection *c, const struct recipe *r, const struct step *step, uint32_t lender)
+bool steps_may_run(struct steps *s, struct connection *c, const struct recipe *r, const struct step *step,
+                   uint32_t lender)
 {
     if (!lender_is_ready(c, lender)) return false;
     if (step && (step->lenders[lender].refused || step->lenders[lender].full)) return false;

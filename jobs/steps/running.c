@@ -8,8 +8,8 @@
 enum {
     FAULTS_MAX = 2,
     LOSSES_MAX = 3,
-    SILENCES_MAX = 2,    // of one lender in a row, until it is doubted
-    FAILURES_MAX = 250,  // of one shard, of all kinds: holders that drop it again and again
+    SILENCES_MAX = 2,            // of one lender in a row, until it is doubted
+    FAILURES_MAX = 250,          // of one shard, of all kinds: holders that drop it again and again
     RATE_BYTES_LEAST = 1 << 20,  // a smaller fetch measures only latency
 };
 
@@ -86,7 +86,8 @@ void steps_copy_start(struct steps *s, struct connection *c, struct collection *
 
 static enum core_err check_step(const struct connection *c, const struct steps_step *spec)
 {
-    if (!spec->number || !spec->shards || (!spec->work.size && (spec->output_count || spec->each))) return CORE_ERR_USAGE;
+    if (!spec->number || !spec->shards || (!spec->work.size && (spec->output_count || spec->each)))
+        return CORE_ERR_USAGE;
     if (spec->shards > STEPS_SHARDS_MAX || spec->work.size > STEPS_BYTES_MAX ||
         spec->input_count > STEPS_COLLECTIONS_MAX || spec->output_count > STEPS_COLLECTIONS_MAX)
         return CORE_ERR_LIMIT;
@@ -144,7 +145,8 @@ enum core_err steps_start(struct steps *s, uint64_t connection, const struct ste
         r->only_count = spec->only_count;
         memcpy(r->only, spec->only, r->only_count * sizeof *r->only);
     }
-    const bool copied = (r->only || !spec->only) && letter_bytes_keep(&r->work, (struct letter_bytes){.view = spec->work});
+    const bool copied =
+        (r->only || !spec->only) && letter_bytes_keep(&r->work, (struct letter_bytes){.view = spec->work});
     err = copied ? add_outputs(c, r, spec) : CORE_ERR_NO_MEMORY;
     if (err) steps_step_free(s, c, step);
     return err;
@@ -159,7 +161,8 @@ void steps_step_fail(struct connection *c, struct step *step, enum steps_outcome
     step->changed = true;
     if (e->outcome != STEPS_OK) return;
     if (outcome != STEPS_REFUSED) letter_bytes_drop(&step->done->bytes);
-    if (lender != NOBODY || outcome != STEPS_REFUSED) e->member = lender == NOBODY ? (struct core_id){0} : c->lenders[lender].member.id;
+    if (lender != NOBODY || outcome != STEPS_REFUSED)
+        e->member = lender == NOBODY ? (struct core_id){0} : c->lenders[lender].member.id;
     e->outcome = outcome;
     e->collection = collection;
     e->shard = shard;
@@ -229,6 +232,8 @@ static void place_and_order(struct steps *s, struct connection *c, struct step *
 {
     uint64_t until_us = step->placed ? 0 : steps_lenders_awaited(s, c, false);
     const enum steps_outcome outcome = until_us ? STEPS_OK : steps_place(s, c, step);
+    if (outcome != STEPS_OK && !step->asked) steps_lenders_ask(s, c);
+    step->asked |= outcome != STEPS_OK;
     if (outcome != STEPS_OK) until_us = steps_lenders_awaited(s, c, true);
     if (until_us) {
         step->retry_us = until_us;
@@ -278,7 +283,8 @@ static void drop_used_inputs(struct connection *c, const struct recipe *r, uint3
     }
 }
 
-static void take_times(struct steps *s, struct connection *c, const struct step *step, const struct order *o, struct slice times)
+static void take_times(struct steps *s, struct connection *c, const struct step *step, const struct order *o,
+                       struct slice times)
 {
     for (struct reader r = reader_over(times.data, times.size); r.at < r.size;) {
         const uint32_t shard = read_u32(&r), count = read_u32(&r);
@@ -287,11 +293,13 @@ static void take_times(struct steps *s, struct connection *c, const struct step 
         if (o->recipe == step->recipe)
             steps_program_measured(steps_program(s, c, o->recipe->program), c, step->shard[shard].worker, count, us);
         const uint64_t bytes = o->fetched ? o->fetched->bytes / step->shards * count : 0;
-        if (bytes >= RATE_BYTES_LEAST && us && o->source != o->lender) c->fetch_rate = bytes / us * 1024 + bytes % us * 1024 / us + 1;
+        if (bytes >= RATE_BYTES_LEAST && us && o->source != o->lender)
+            c->fetch_rate = bytes / us * 1024 + bytes % us * 1024 / us + 1;
     }
 }
 
-static void take_success(struct steps *s, struct connection *c, struct step *step, const struct order *o, const struct letter_answer *a)
+static void take_success(struct steps *s, struct connection *c, struct step *step, const struct order *o,
+                         const struct letter_answer *a)
 {
     const bool counts = o->recipe == step->recipe, each = o->recipe && o->recipe->each;
     const uint32_t output_count = o->recipe ? o->recipe->output_count : 1;
@@ -340,31 +348,32 @@ static enum steps_outcome blame(struct steps *s, struct connection *c, struct st
     struct collection *missing;
     if (++e->failures >= FAILURES_MAX) return STEPS_LOST;
     switch (a->outcome) {
-        case STEPS_FAULT: return ++e->faults >= FAULTS_MAX ? STEPS_FAULT : STEPS_OK;
-        case STEPS_SILENT:
-            // In a tree the fault may lie with a node above. One that has merely left isn't the shard's fault, either,
-            // but a shard that kills its holders must stop somewhere.
-            e->silences += e->silences < UINT8_MAX;
-            if (o->lender == NOBODY || lender_is_ready(c, e->worker)) return STEPS_OK;
-            return ++e->losses >= LOSSES_MAX ? STEPS_LOST : STEPS_OK;
-        case STEPS_LOST:
-            if (o->fetched) steps_lender_ask(c, o->source);
-            return ++e->losses >= LOSSES_MAX ? STEPS_LOST : STEPS_OK;
-        case STEPS_MISSING:
-            step->lenders[e->worker].has_work &= a->collection != 0;
-            missing = a->collection ? steps_collection_find(c, a->collection) : NULL;
-            if (missing && shard < missing->shards) steps_shard_unplace(c, missing, shard, e->worker);
-            return STEPS_OK;
-        case STEPS_REFUSED:
-            if (o->recipe) steps_program(s, c, o->recipe->program)->paces[e->worker].refused_us = s->now_us + 1;
-            if (!o->recipe || o->recipe == step->recipe) step->lenders[e->worker].refused = true;
-            return STEPS_OK;
-        case STEPS_FULL: step->lenders[e->target].full = true; return STEPS_OK;
-        default: return STEPS_ERROR;
+    case STEPS_FAULT: return ++e->faults >= FAULTS_MAX ? STEPS_FAULT : STEPS_OK;
+    case STEPS_SILENT:
+        // In a tree the fault may lie with a node above. One that has merely left isn't the shard's fault, either,
+        // but a shard that kills its holders must stop somewhere.
+        e->silences += e->silences < UINT8_MAX;
+        if (o->lender == NOBODY || lender_is_ready(c, e->worker)) return STEPS_OK;
+        return ++e->losses >= LOSSES_MAX ? STEPS_LOST : STEPS_OK;
+    case STEPS_LOST:
+        if (o->fetched) steps_lender_ask(c, o->source);
+        return ++e->losses >= LOSSES_MAX ? STEPS_LOST : STEPS_OK;
+    case STEPS_MISSING:
+        step->lenders[e->worker].has_work &= a->collection != 0;
+        missing = a->collection ? steps_collection_find(c, a->collection) : NULL;
+        if (missing && shard < missing->shards) steps_shard_unplace(c, missing, shard, e->worker);
+        return STEPS_OK;
+    case STEPS_REFUSED:
+        if (o->recipe) steps_program(s, c, o->recipe->program)->paces[e->worker].refused_us = s->now_us + 1;
+        if (!o->recipe || o->recipe == step->recipe) step->lenders[e->worker].refused = true;
+        return STEPS_OK;
+    case STEPS_FULL: step->lenders[e->target].full = true; return STEPS_OK;
+    default: return STEPS_ERROR;
     }
 }
 
-static void take_failure(struct steps *s, struct connection *c, struct step *step, const struct order *o, const struct letter_answer *a)
+static void take_failure(struct steps *s, struct connection *c, struct step *step, const struct order *o,
+                         const struct letter_answer *a)
 {
     if (a->outcome == STEPS_SILENT && o->lender != NOBODY) {
         steps_lender_ask(c, o->lender);  // it may have lost its lease

@@ -101,24 +101,24 @@ bool steps_take_letter(struct steps *s, const struct core_id *from, const struct
     struct reader head = reader_over(l->head.data, l->head.size);
     struct letter_answer answer;
     switch (l->kind) {
-        case LETTER_LEASE: return from_leader && steps_loan_renew(s, caller, l->head);
-        case LETTER_TERMS:
-            return steps_is_self(s, &caller->leader) && steps_leader_terms(s, from, caller->connection, l->head);
-        case LETTER_ORDER: return steps_duty_order(s, from, caller, l);
-        case LETTER_ANSWER:
-            if (!letter_read_answer(l, &answer)) return false;
-            if (!steps_is_self(s, from)) return steps_duty_answer(s, from, caller, &answer);
-            steps_leader_answer(s, caller->connection, &answer);
-            return true;
-        case LETTER_CANCEL: {
-            const uint64_t serial = read_u64(&head);
-            if (loan && reader_finished(&head)) steps_duty_cancel(s, loan, from, serial);
-            return reader_finished(&head);
-        }
-        case LETTER_END:
-            if (loan && from_leader) steps_loan_end(s, loan);
-            return from_leader;
-        case LETTER_ALIVE: steps_duties_heard(s, from); return true;
+    case LETTER_LEASE: return from_leader && steps_loan_renew(s, caller, l->head);
+    case LETTER_TERMS:
+        return steps_is_self(s, &caller->leader) && steps_leader_terms(s, from, caller->connection, l->head);
+    case LETTER_ORDER: return steps_duty_order(s, from, caller, l);
+    case LETTER_ANSWER:
+        if (!letter_read_answer(l, &answer)) return false;
+        if (!steps_is_self(s, from)) return steps_duty_answer(s, from, caller, &answer);
+        steps_leader_answer(s, caller->connection, &answer);
+        return true;
+    case LETTER_CANCEL: {
+        const uint64_t serial = read_u64(&head);
+        if (loan && reader_finished(&head)) steps_duty_cancel(s, loan, from, serial);
+        return reader_finished(&head);
+    }
+    case LETTER_END:
+        if (loan && from_leader) steps_loan_end(s, loan);
+        return from_leader;
+    case LETTER_ALIVE: steps_duties_heard(s, from); return true;
     }
     return false;
 }
@@ -155,7 +155,8 @@ void steps_queue(struct steps *s, struct queued_effect *q)
 void steps_emit(struct steps *s, const struct steps_effect *e, struct slice ranges, struct letter_bytes bytes)
 {
     const size_t words = ranges.size / sizeof(uint32_t);
-    struct queued_effect *q = steps_allocate(s, sizeof *q + (words + e->input_count + e->output_count) * sizeof(uint32_t));
+    struct queued_effect *q =
+        steps_allocate(s, sizeof *q + (words + e->input_count + e->output_count) * sizeof(uint32_t));
     if (!q || !letter_bytes_keep(&q->bytes, bytes)) {
         s->starved = true;
         free(q);

@@ -176,7 +176,7 @@ struct steps_effect {
     uint32_t range_count;
     const uint32_t *inputs, *outputs;  // RUN: collections, in the step's order
     uint32_t input_count, output_count;
-    uint32_t shards;  // RUN, FETCH: of the whole step, or collection
+    uint32_t shards;             // RUN, FETCH: of the whole step, or collection
     bool each;                   // RUN
     uint32_t collection, shard;  // DONE: those that the failure concerns, or 0 and STEPS_NO_SHARD
     struct core_id member;       // DONE: the member that failed last, or zeros

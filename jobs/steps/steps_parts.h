@@ -54,8 +54,8 @@ struct steps {
     uint64_t now_us;
     uint64_t due_us;  // no timer is earlier
     uint64_t salt;
-    uint64_t tickets, letters;  // the latest numbers
-    bool starved;               // an allocation has failed, so a letter or an effect may be lacking
+    uint64_t tickets, letters;     // the latest numbers
+    bool starved;                  // an allocation has failed, so a letter or an effect may be lacking
     struct steps_member *members;  // ascending by id
     uint32_t member_count;
     struct connection *connections;
@@ -132,7 +132,7 @@ static inline bool steps_holds(const struct holding *h, uint32_t shard)
     return h && shard < h->shards && h->held[shard];
 }
 
-// ---- duty.c: an order at one node of its tree. False: the letter is malformed ----
+// ---- duties (duty.h). False: the letter is malformed ----
 bool steps_duty_order(struct steps *s, const struct core_id *from, const struct steps_caller *caller,
                       const struct letter *l);
 bool steps_duty_answer(struct steps *s, const struct core_id *from, const struct steps_caller *caller,

@@ -15,6 +15,7 @@
 #include "sim/peers/mesh.h"
 #include "sim/peers/parse.h"
 #include "sim/peers/sim.h"
+#include "sim/peers/steps.h"
 #include "sim/peers/store.h"
 #include "sim/peers/tasks.h"
 #include "sim/peers/turnover.h"
@@ -57,6 +58,7 @@ static int usage(const char *what, const char *value)
         "       mycel sim ephemeral ... (mycel sim ephemeral --help)\n"
         "       mycel sim life ...   (mycel sim life --help)\n"
         "       mycel sim mesh ...   (mycel sim mesh --help)\n"
+        "       mycel sim steps ...  (mycel sim steps --help)\n"
         "       mycel sim store ...  (mycel sim store --help)\n"
         "       mycel sim tasks ...  (mycel sim tasks --help)\n",
         what, value ? ": " : "", value ? value : "");
@@ -323,6 +325,7 @@ int sim_main(int argc, char **argv)
     if (argc > skip && strcmp(argv[skip], "audits") == 0) return audits_main(argc - skip - 1, argv + skip + 1);
     if (argc > skip && strcmp(argv[skip], "store") == 0) return store_main(argc - skip - 1, argv + skip + 1);
     if (argc > skip && strcmp(argv[skip], "tasks") == 0) return tasks_main(argc - skip - 1, argv + skip + 1);
+    if (argc > skip && strcmp(argv[skip], "steps") == 0) return sim_steps_main(argc - skip - 1, argv + skip + 1);
     if (argc > skip && strcmp(argv[skip], "ephemeral") == 0) return turnover_main(argc - skip - 1, argv + skip + 1);
     if (argc > skip && strcmp(argv[skip], "life") == 0) return life_main(argc - skip - 1, argv + skip + 1);
     struct arguments a;

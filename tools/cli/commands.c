@@ -554,6 +554,8 @@ static const struct command commands[] = {
      "Some peers leave during the task, including the one that started it. Each part must count once, for the "
      "same worker on all peers.",
      command_bench},
+    {"sim", "steps", "", 0, 0, false, FLAGS(sim_steps_flags), "simulate steps over resident shards",
+     "Messages get lost, and peers crash, stall, join and drop shards. Each shard must count once.", command_bench},
     {"sim", "ephemeral", "", 0, 0, false, FLAGS(sim_ephemeral_flags), "simulate members that come and go",
      "Batch jobs join five lasting members, and leave or are killed. No object or decision may be lost.",
      command_bench},

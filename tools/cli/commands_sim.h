@@ -106,6 +106,17 @@ static const struct flag sim_tasks_flags[] = {
     {"seeds", 0, FLAG_COUNT, "N", "number of seeds, from --seed on " USUAL(SIM_SEEDS), false},
 };
 
+static const struct flag sim_steps_flags[] = {
+    {"nodes", 0, FLAG_COUNT, "N", "peers (chosen by the seed: 1 to 60)", false},
+    {"shards", 0, FLAG_COUNT, "N", "shards of a collection (chosen by the seed)", false},
+    {"steps", 0, FLAG_COUNT, "N", "number of steps (20)", false},
+    {"width", 0, FLAG_COUNT, "N", "numbers in a value (3)", false},
+    {"sites", 0, FLAG_COUNT, "N", "sites, 60 ms apart (chosen by the seed: 1 to 4)", false},
+    {"faults", 0, FLAG_NUMBER, "0|1", "0: no faults, and only sums over one collection (1)", false},
+    {"seed", 0, FLAG_SEED, "N", "seed; it determines the whole history " USUAL(SEED), false},
+    {"seeds", 0, FLAG_COUNT, "N", "number of seeds, from --seed on " USUAL(SIM_SEEDS), false},
+};
+
 static const struct flag sim_ephemeral_flags[] = {
     {"count", 0, FLAG_COUNT, "N", "number of ephemeral members " USUAL(SIM_EPHEMERAL), false},
     {"seed", 0, FLAG_SEED, "N", "seed; it determines the whole history " USUAL(SEED), false},
