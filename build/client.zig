@@ -1,4 +1,4 @@
-//! libmycel: client/ with what it uses of core/, as a shared and a static library that need libc alone. All functions but those
+//! libmycel: client/ with what it uses of core/ and of the exact sums, as a shared and a static library that need libc alone. All functions but those
 //! of client/mycel.h get a prefix, so that they never meet a program's own names in the static one.
 const std = @import("std");
 const build = @import("../build.zig");
@@ -6,7 +6,8 @@ const layers = @import("layers.zig");
 const sources = @import("sources.zig");
 const version = @import("version.zig");
 
-const of_core = [_][]const u8{ "core/bytes.c", "core/error.c" };
+const of_core = [_][]const u8{ "core/bytes.c", "core/check.c", "core/error.c" };
+const of_sums = [_][]const u8{ "gossip/reduce/exchange_exact.c", "gossip/reduce/exchange_float.c" };
 
 const Libraries = struct { shared: *std.Build.Step.Compile, static: *std.Build.Step.Compile };
 
@@ -17,7 +18,8 @@ fn libraries(c: *build.Context, strip: bool) Libraries {
     for (sources.filesIn(b, "client", ".h")) |file| {
         if (!std.mem.eql(u8, file, "mycel.h")) prefix(b, b.fmt("client/{s}", .{file}), &flags);
     }
-    for ([_][]const u8{ "core/bytes.h", "core/error.h" }) |file| prefix(b, file, &flags);
+    for ([_][]const u8{ "core/bytes.h", "core/error.h", "gossip/reduce/exchange.h", "gossip/reduce/exchange_parts.h" }) |file| prefix(b, file, &flags);
+    flags.append(b.allocator, "-Dcore_check_failed=libmycel_core_check_failed") catch @panic("OOM");
     // The first number is the soname's. Functions are added, none is removed.
     const numbers = std.SemanticVersion.parse(version.text(b)) catch @panic("MYCEL_VERSION isn't MAJOR.MINOR.PATCH");
     const shared = b.addLibrary(.{ .name = "mycel", .linkage = .dynamic, .version = numbers, .root_module = rootOf(c, flags.items, strip) });
@@ -54,7 +56,9 @@ fn rootOf(c: *build.Context, flags: []const []const u8, strip: bool) *std.Build.
     root.strip = strip;
     for (sources.filesOf(b, module)) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = flags });
     for (of_core) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = flags });
-    root.addCSourceFile(.{ .file = sources.stampOf(b, &.{ "client", "core" }), .flags = flags });
+    const fast = std.mem.concat(b.allocator, []const u8, &.{ flags, &.{"-O2"} }) catch @panic("OOM");
+    for (of_sums) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = fast });
+    root.addCSourceFile(.{ .file = sources.stampOf(b, &.{ "client", "core", "gossip/reduce" }), .flags = flags });
     return root;
 }
 

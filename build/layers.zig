@@ -37,7 +37,7 @@ pub const modules = [_]Module{
     .{ .name = "ledger/chain", .sees = &.{ "core", "ledger" } },
     .{ .name = "ledger/record", .sees = &.{"core"}, .libs = &.{"sodium"} },
     .{ .name = "sandbox", .light = true, .threads = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" } },
-    .{ .name = "client", .light = true, .threads = true, .sees = &.{"core"}, .libs = &.{"pthread"} }, // libmycel, and the command line's talk with its peer
+    .{ .name = "client", .light = true, .threads = true, .sees = &.{ "core", "gossip/reduce" }, .libs = &.{"pthread"} }, // libmycel, and the command line's talk with its peer
     .{ .name = "atlas", .sees = &.{"core"}, .libs = &.{ "m", "jansson" } },
     .{ .name = "hip", .parts = &.{ "cpu", "gpu" }, .threads = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" }, .images = true },
     .{

@@ -1,12 +1,14 @@
 // Functions of client/mycel.h about groups. A vector that isn't in shared memory is copied into a region of the group's
-// own, and the result out of it: once each way.
+// own, and the result out of it: once each way. Ranks that all run on one host add floats themselves (host_sum.h).
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/connection.h"
 #include "client/explain.h"
+#include "client/host_sum.h"
 #include "client/memory.h"
+#include "gossip/reduce/exchange.h"
 
 enum { SMALL = 4096, ALIGN = 64 };  // up to SMALL bytes a vector goes in the frame
 
@@ -17,6 +19,7 @@ struct mycel_group {
     bool busy, left;
     uint8_t *room;  // of mycel_alloc: the vector, then the result
     size_t room_bytes;
+    struct host_sum *host;  // NULL: the peers compute all sums
 };
 
 // ---- one operation at a time ----
@@ -34,6 +37,7 @@ static int begin(struct mycel_group *g)
 
 static int end(struct mycel_group *g, int err)
 {
+    if (g->host) host_sum_ended(g->host, err);
     pthread_mutex_lock(&g->lock);
     g->busy = false;
     g->left |= err == MYCEL_CANCELLED;
@@ -81,6 +85,7 @@ int mycel_group_open(struct mycel *m, const char *name, const struct mycel_group
     }
     *g = (struct mycel_group){.m = m, .session = m->sessions, .number = a->frame.group.group};
     pthread_mutex_init(&g->lock, NULL);
+    if (all.ranks > 1) g->host = host_sum_open(m, g, name, &a->frame.group, all.ranks, all.timeout_ms);
     answer_free(a);
     *out = g;
     return MYCEL_OK;
@@ -94,6 +99,7 @@ int mycel_group_info(struct mycel_group *g, struct mycel_group_info *out)
     struct client_frame f = {.type = FRAME_GROUP_INFO, .group_info = {.group = g->number}};
     const int err = connection_ask(g->m, &f, NO_LIMIT_MS, &a);
     if (err) return err;
+    if (g->host) a->frame.group.operation += host_sum_count(g->host);
     copy_info(&a->frame.group, out);
     answer_free(a);
     return MYCEL_OK;
@@ -142,18 +148,13 @@ void mycel_group_close(struct mycel_group *g)
     struct client_frame f = {.type = FRAME_GROUP_CLOSE, .group_close = {.group = g->number}};
     const int told = connection_tell(g->m, g->session, &f, -1);
     (void)told;  // if not, the session has ended, and the peer knows
+    host_sum_close(g->host);
     mycel_free(g->room);
     pthread_mutex_destroy(&g->lock);
     free(g);
 }
 
 // ---- sums ----
-
-static size_t element_bytes(uint32_t type)
-{
-    static const uint8_t bytes[] = {0, 4, 8, 2, 2, 4, 8};
-    return type < sizeof bytes ? bytes[type] : 0;
-}
 
 // The group's own room for a vector and a result of this size.
 static int make_room(struct mycel_group *g, size_t bytes)
@@ -200,6 +201,7 @@ static int reduce(struct mycel_group *g, struct mycel_operation *o, size_t bytes
                                               .count = o->count,
                                               .label = o->label}};
     int err = MYCEL_OK;
+    if (g->host && host_sum_try(g->host, bytes > SMALL ? o : NULL, &err)) return err;
     if (bytes > SMALL)
         err = share(g, o, bytes, &f.group_reduce, &copied);
     else if (o->in)
@@ -219,7 +221,7 @@ int mycel_all_reduce(struct mycel_group *g, struct mycel_operation *o)
     if (!g || !o || o->size < sizeof *o)
         return explain(MYCEL_USAGE,
                        "mycel_all_reduce needs a group, and an operation whose `size` is sizeof the struct");
-    const size_t bytes = element_bytes(o->type);
+    const size_t bytes = exchange_element_bytes(o->type);
     if (!bytes || !o->count || o->count > ((size_t)1 << 30) / bytes || !o->out)
         return explain(MYCEL_USAGE, "invalid vector: it needs a type of mycel.h, 1 element or more, 1 GiB at most, and "
                                     "a buffer `out` for the result");
@@ -235,7 +237,9 @@ static int gather(struct mycel_group *g, const void *data, size_t bytes,
     struct call c;
     struct client_frame f = {
         .type = FRAME_GROUP_GATHER, .group_gather = {.group = g->number}, .data = {bytes ? data : NULL, bytes}};
-    int err = call_begin(g->m, &c, &f, -1);
+    int err;
+    if (g->host && host_sum_try(g->host, NULL, &err)) return err;
+    err = call_begin(g->m, &c, &f, -1);
     if (err) return err;
     for (bool last = false; !err && !last;) {
         struct answer *a;

@@ -8,12 +8,6 @@ static const uint64_t COUNT_MAX = UINT64_C(1) << 40;
 
 _Static_assert(EXCHANGE_INPUTS_MAX <= SUM_INPUTS_MAX, "sum_reduce takes all inputs");
 
-uint32_t exchange_element_bytes(uint32_t type)
-{
-    static const uint8_t bytes[EXCHANGE_TYPE_END] = {0, 4, 8, 2, 2, 4, 8};
-    return type < EXCHANGE_TYPE_END ? bytes[type] : 0;
-}
-
 bool exchange_may_be_exact(uint32_t type, uint32_t flags)
 {
     return !exchange_is_integer(type) && !(flags & EXCHANGE_8_BITS);

@@ -74,9 +74,10 @@ struct all_reduce {
 
 // Whether the fields are in range and fit together: call it before anything else with numbers from outside.
 bool exchange_valid(const struct all_reduce *x);
-uint32_t exchange_element_bytes(uint32_t type);             // 0: there is no such type
-bool exchange_may_be_exact(uint32_t type, uint32_t flags);  // EXCHANGE_EXACT fits these
-bool exchange_sums_exactly(const struct all_reduce *x);     // a sum or mean with EXCHANGE_EXACT
+uint32_t exchange_element_bytes(uint32_t type);                              // 0: there is no such type
+bool exchange_may_be_exact(uint32_t type, uint32_t flags);                   // EXCHANGE_EXACT fits these
+bool exchange_sums_exactly(const struct all_reduce *x);                      // a sum or mean with EXCHANGE_EXACT
+bool exchange_all_finite(uint32_t type, const uint8_t *in, uint64_t count);  // of floats
 
 // ---- magnitudes: two bytes a block ----
 

@@ -1,5 +1,4 @@
 // Sums to elements: divided by the number of programs where a mean is asked for, and rounded to the type once.
-#include <float.h>
 #include <math.h>
 #ifdef __SSE2__
 #include <emmintrin.h>
@@ -86,55 +85,6 @@ static struct exchange_number quotient(int64_t sum, uint32_t divisor, int unit)
     return e;
 }
 
-// To `digits` digits, but no bit below 2^lowest: to the nearest, half to even.
-static double round_exact(struct exchange_number e, int digits, int lowest)
-{
-    if (e.m == 0) return 0;
-    const int length = 64 - __builtin_clzll(e.m);
-    int drop = length - digits;
-    if (lowest - e.exponent > drop) drop = lowest - e.exponent;
-    if (drop > 64) return 0;
-    if (drop > 0) {
-        const uint64_t half = UINT64_C(1) << (drop - 1), kept = drop == 64 ? 0 : e.m >> drop;
-        const uint64_t rest = e.m & (half | (half - 1));
-        e.m = kept + (rest > half || (rest == half && kept & 1));
-        e.exponent += drop;
-    }
-    const double v = (double)e.m * exchange_power(e.exponent < 1023 ? e.exponent : 1023);
-    return e.negative ? -v : v;
-}
-
-static uint16_t bits_of_f16(double v)
-{
-    // 2^-112 moves the exponents of f16 to those of fp32, so subnormal numbers become subnormal.
-    const float scaled = (float)(v * 0x1p-112);
-    uint32_t bits;
-    memcpy(&bits, &scaled, sizeof bits);
-    const uint32_t most = (bits & 0x7fffffff) >> 13;
-    return (uint16_t)(bits >> 16 & 0x8000) | (uint16_t)(most > 0x7c00 ? 0x7c00 : most);
-}
-
-bool exchange_put_number(uint32_t type, struct exchange_number e, uint8_t *out, uint64_t i)
-{
-    static const struct {
-        int digits, lowest;
-        double most;
-    } forms[EXCHANGE_TYPE_END] = {[EXCHANGE_F16] = {11, -24, 65504},
-                                  [EXCHANGE_BF16] = {8, -133, 0x1.fep127},
-                                  [EXCHANGE_F32] = {24, -149, FLT_MAX},
-                                  [EXCHANGE_F64] = {53, -1074, DBL_MAX}};
-    const double v = round_exact(e, forms[type].digits, forms[type].lowest);
-    const float narrow = (float)v;
-    const uint16_t half = type == EXCHANGE_F16 ? bits_of_f16(v) : 0;
-    switch (type) {
-    case EXCHANGE_F16: memcpy(out + 2 * i, &half, 2); break;
-    case EXCHANGE_BF16: memcpy(out + 2 * i, (const uint8_t *)&narrow + 2, 2); break;
-    case EXCHANGE_F32: memcpy(out + 4 * i, &narrow, 4); break;
-    default: memcpy(out + 8 * i, &v, 8); break;
-    }
-    return fabs(v) <= forms[type].most;
-}
-
 static bool decode_exact(const struct run *r, const uint8_t *sum, uint32_t n, uint8_t *out)
 {
     bool good = true;
@@ -206,42 +156,6 @@ static void load_doubles(const struct run *r, const uint8_t *sum, uint32_t n, do
     }
 }
 
-// To fewer digits: to the nearest, half to even. `normal` is the type's smallest number with all its digits.
-static double round_digits(double v, int digits, double normal)
-{
-    double size = fabs(v);
-    uint64_t bits;
-    size = size > normal ? size : normal;
-    memcpy(&bits, &size, sizeof bits);
-    bits = (bits & UINT64_C(0x7ff0000000000000)) + ((uint64_t)(53 - digits) << 52) + (UINT64_C(1) << 51);
-    memcpy(&size, &bits, sizeof size);
-    return v + size - size;  // a sum of these has no digits to spare
-}
-
-bool exchange_put_doubles(uint32_t type, const double *restrict tile, uint32_t n, uint8_t *restrict out)
-{
-    bool good = true;
-    for (uint32_t i = 0; i < n && type == EXCHANGE_F64; i++) good &= fabs(tile[i]) <= DBL_MAX;
-    if (type == EXCHANGE_F64) memcpy(out, tile, n * sizeof *tile);
-    for (uint32_t i = 0; i < n && type == EXCHANGE_F32; i++) {
-        const float v = (float)tile[i];
-        good &= fabsf(v) <= FLT_MAX;
-        memcpy(out + 4 * i, &v, sizeof v);
-    }
-    for (uint32_t i = 0; i < n && type == EXCHANGE_BF16; i++) {
-        const float v = (float)round_digits(tile[i], 8, 0x1p-126);
-        good &= fabsf(v) <= FLT_MAX;
-        memcpy(out + 2 * i, (const uint8_t *)&v + 2, 2);
-    }
-    for (uint32_t i = 0; i < n && type == EXCHANGE_F16; i++) {
-        const double v = round_digits(tile[i], 11, 0x1p-14);
-        const uint16_t bits = bits_of_f16(v);
-        good &= fabs(v) <= 65504;
-        memcpy(out + 2 * i, &bits, 2);
-    }
-    return good;
-}
-
 static bool decode_doubles(const struct run *r, const uint8_t *sum, uint32_t n, uint8_t *out)
 {
     double tile[EXCHANGE_TILE];
@@ -262,16 +176,6 @@ static bool decode_floats(const struct run *r, int top, const uint8_t *sum, uint
 }
 
 // ---- blocks ----
-
-void exchange_put_nan(uint32_t type, uint32_t n, uint8_t *out)
-{
-    static const uint64_t quiet[EXCHANGE_TYPE_END] = {[EXCHANGE_F16] = 0x7e00,
-                                                      [EXCHANGE_BF16] = 0x7fc0,
-                                                      [EXCHANGE_F32] = 0x7fc00000,
-                                                      [EXCHANGE_F64] = UINT64_C(0x7ff8000000000000)};
-    const uint32_t bytes = exchange_element_bytes(type);
-    for (uint32_t i = 0; i < n; i++) memcpy(out + i * bytes, &quiet[type], bytes);
-}
 
 static bool decode_tile(struct run *r, uint32_t magnitude, const uint8_t *sum, uint32_t n, uint8_t *out)
 {

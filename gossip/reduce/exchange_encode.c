@@ -12,43 +12,6 @@
 
 // ---- magnitudes ----
 
-// The largest of all elements' bits but the sign's.
-#define DEFINE_LARGEST(name, type, unsigned_bits)             \
-    static type name(const uint8_t *in, uint64_t count)       \
-    {                                                         \
-        type largest = 0;                                     \
-        for (uint64_t i = 0; i < count; i++) {                \
-            type bits;                                        \
-            memcpy(&bits, in + i * sizeof bits, sizeof bits); \
-            bits &= (unsigned_bits);                          \
-            largest = bits > largest ? bits : largest;        \
-        }                                                     \
-        return largest;                                       \
-    }
-DEFINE_LARGEST(largest_16, int16_t, INT16_MAX)
-DEFINE_LARGEST(largest_32, int32_t, INT32_MAX)
-DEFINE_LARGEST(largest_64, int64_t, INT64_MAX)
-
-// The exponent's field of the largest element. `nan_only`: infinity counts as a number.
-static uint32_t float_magnitude(uint32_t type, const uint8_t *in, uint64_t count, bool nan_only)
-{
-    uint64_t largest, infinity;
-    uint32_t digits;
-    switch (type) {
-    case EXCHANGE_F16: largest = (uint64_t)largest_16(in, count), digits = 10, infinity = 0x7c00; break;
-    case EXCHANGE_BF16: largest = (uint64_t)largest_16(in, count), digits = 7, infinity = 0x7f80; break;
-    case EXCHANGE_F32: largest = (uint64_t)largest_32(in, count), digits = 23, infinity = 0x7f800000; break;
-    default: largest = (uint64_t)largest_64(in, count), digits = 52, infinity = UINT64_C(0x7ff0000000000000); break;
-    }
-    if (largest >= infinity + nan_only) return EXCHANGE_NOT_FINITE;
-    return nan_only ? 0 : (uint32_t)(largest >> digits);
-}
-
-bool exchange_all_finite(uint32_t type, const uint8_t *in, uint64_t count)
-{
-    return float_magnitude(type, in, count, false) != EXCHANGE_NOT_FINITE;
-}
-
 // The least b with -2^b <= x < 2^b for all elements.
 static uint32_t integer_magnitude(uint32_t type, const uint8_t *in, uint64_t count)
 {
@@ -72,7 +35,8 @@ void exchange_measure(const struct all_reduce *x, const void *in, uint64_t count
     for (uint64_t at = 0, i = 0; at < count || i == 0; at += block, i++) {
         const uint64_t n = count - at < block ? count - at : block;
         uint32_t m = 0;
-        if (!exchange_is_integer(x->type)) m = float_magnitude(x->type, data + at * bytes, n, exchange_is_order(x));
+        if (!exchange_is_integer(x->type))
+            m = exchange_float_magnitude(x->type, data + at * bytes, n, exchange_is_order(x));
         if (exchange_is_integer(x->type) && !exchange_is_order(x)) m = integer_magnitude(x->type, data, count);
         magnitudes[2 * i] = (uint8_t)m;
         magnitudes[2 * i + 1] = (uint8_t)(m >> 8);
@@ -257,7 +221,7 @@ static void let_nan_win(const struct all_reduce *x, const uint8_t *in, uint32_t 
     const uint32_t bytes = exchange_element_bytes(x->type);
     const uint64_t wins = (UINT64_C(1) << (8 * bytes - 1)) - (x->op == EXCHANGE_MAX);
     for (uint32_t i = 0; i < n; i++)
-        if (float_magnitude(x->type, in + i * bytes, 1, true)) memcpy(keys + i * bytes, &wins, bytes);
+        if (exchange_float_magnitude(x->type, in + i * bytes, 1, true)) memcpy(keys + i * bytes, &wins, bytes);
 }
 
 static void encode_tile(const struct all_reduce *x, uint32_t magnitude, uint32_t bits, const uint8_t *in, uint32_t n,

@@ -44,8 +44,8 @@ void exchange_order_keys(const struct all_reduce *x, const uint8_t *in, uint64_t
 // memcpy; with `stream` past the caches.
 void exchange_copy(uint8_t *out, const uint8_t *in, size_t bytes, bool stream);
 
-// Whether all of `count` floats are finite.
-bool exchange_all_finite(uint32_t type, const uint8_t *in, uint64_t count);
+// The exponent's field of the largest element, or EXCHANGE_NOT_FINITE. `nan_only`: infinity counts as a number.
+uint32_t exchange_float_magnitude(uint32_t type, const uint8_t *in, uint64_t count, bool nan_only);
 
 // A positive or negative number m 2^exponent. Its last bit also stands for all lower ones, so that it rounds right.
 struct exchange_number {
