@@ -235,10 +235,10 @@ setup_cloudpickle() {
 # PyTorch and two trainers, some gigabytes, in an environment of their own; in the long cases only.
 setup_torch() {
     [ "$(cat .cache/torch/ready 2>/dev/null)" = "$TORCH_PACKAGES" ] && return 0
-    say "Fetching PyTorch, Transformers and Lightning (PyPI)"
+    say "Fetching PyTorch, Transformers and Lightning (PyPI, 6 GB)"
     # shellcheck disable=SC2086
     .venv/bin/python -m venv .cache/torch &&
-        .cache/torch/bin/pip install -q --disable-pip-version-check "numpy==$NUMPY_VERSION" $TORCH_PACKAGES || return 1
+        .cache/torch/bin/pip install -q --no-compile --disable-pip-version-check "numpy==$NUMPY_VERSION" $TORCH_PACKAGES || return 1
     echo "$TORCH_PACKAGES" >.cache/torch/ready
 }
 

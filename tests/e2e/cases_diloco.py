@@ -1,4 +1,4 @@
-"""DiLoCo from PyTorch. The checks are functions of diloco_program.py, which has PyTorch; only `--full` and `--only long` install that."""
+"""DiLoCo and DDP from PyTorch. The checks are functions of diloco_program.py, which has PyTorch; `--deep` and `--only long` install that."""
 import os
 import re
 import subprocess
@@ -9,7 +9,7 @@ from released import RELEASES
 
 COVERS = ("python",)
 MAIN_CASES = ()
-LONG_CASES = ("diloco_rounds_follow_the_formulas", "diloco_goes_on_without_a_diverged_member", "diloco_refuses_another_model",
+LONG_CASES = ("diloco_goes_on_without_a_diverged_member", "diloco_refuses_another_model",
               "diloco_resumes_without_losing_work", "diloco_survives_a_notebook", "diloco_beside_release_1_0", "diloco_counts_ranks_as_one",
               "diloco_lines_of_the_manual")
 FOLDER = os.path.join(ROOT, ".cache", "torch")
@@ -82,6 +82,13 @@ def diloco_counts_ranks_as_one(world: World) -> None:
     """Two ranks under DDP or FSDP2 weigh as much as a single program, and all get its parameters and errors."""
     anna = world.founder("anna")
     finish(*[start(world, anna, "ranks", anna.home, str(rank)) for rank in (0, 1)])
+
+
+@case
+def ddp_ranks_train_and_join_again(world: World) -> None:
+    """DDP's gradients are the exact means. Ranks meet again over a store that outlives them, and by mycel://; one alone times out."""
+    anna = world.founder("anna")
+    finish(*[start(world, peer, "ddp", str(rank)) for rank, peer in enumerate((anna, world.member("ben", anna)))])
 
 
 @case

@@ -304,6 +304,33 @@ def older(anna: str, olga: str) -> None:
         old(vector(), "eager")
 
 
+def ddp(rank: str) -> None:
+    import datetime
+
+    import torch.distributed as dist
+    me, patience = int(rank), datetime.timedelta(seconds=GUARD)
+    kept = dist.FileStore("store")
+    for attempt, way in enumerate([{"store": kept}] * 2 + [{"init_method": "mycel://again?ranks=2"}] * 2):
+        if attempt == 1 and me == 0:  # rank 1 finds the name of the last group, and waits there
+            until(lambda: any("waits for 2 programs" in text for text in open("warnings-1")), "rank 1 waits")
+        handler = logging.FileHandler(f"warnings-{me}", "w")
+        logging.getLogger("mycel").filters.clear()
+        logging.getLogger("mycel").addHandler(handler)
+        dist.init_process_group("mycel", rank=me, world_size=2, timeout=patience, **way)
+        model = nn.parallel.DistributedDataParallel(nn.Linear(3000, 1, bias=False))
+        for step in range(6):
+            rows = [torch.randn(3000, generator=torch.Generator().manual_seed(2 * step + k)) for k in (0, 1)]
+            model.zero_grad()
+            model(rows[me]).sum().backward()
+            assert torch.equal(model.module.weight.grad[0], ((rows[0].double() + rows[1].double()) / 2).float())
+        open(f"warnings-{me}", "w").close()
+        dist.barrier()
+        dist.destroy_process_group()
+        logging.getLogger("mycel").removeHandler(handler)
+    with raises(mycel.TimedOut, "not all 2 ranks"):
+        dist.init_process_group("mycel", store=dist.FileStore(f"alone-{me}"), rank=0, world_size=2, timeout=datetime.timedelta(seconds=1))
+
+
 def ranks(anna: str, rank: str) -> None:
     import torch.distributed as dist
     from torch.distributed.device_mesh import init_device_mesh

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import logging
+import math
 import secrets
 import struct
 import threading
 import time
 from collections import deque
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Protocol
 from urllib.parse import parse_qs, urlparse
 
@@ -23,6 +25,7 @@ KINDS = {"int32": "i32", "int64": "i64", "float16": "f16", "bfloat16": "bf16", "
 _HEAD = struct.Struct("<IqB")  # sender's rank, tag, whether more of the message follows
 _PIECE = (4 << 20) - 64  # of a request's 4 MiB
 _WAITING = 64 << 20  # bytes of unread messages, above which senders wait
+_LOOK_S = 0.25  # between two looks at the store, while the other ranks are missing
 log = logging.getLogger("mycel")
 
 
@@ -143,19 +146,65 @@ class MeshLink:
         self._group.close()
 
 
+def _open_group(mesh: Mesh, name: str, size: int, rank: int | None, timeout: float | None, gives_up: Callable[[], bool]) -> Group | None:
+    """Waits for the other ranks. None: `gives_up`, which another thread asks meanwhile, has said so."""
+    ended, given_up = threading.Event(), threading.Event()
+
+    def watch() -> None:
+        while not ended.wait(_LOOK_S):
+            try:
+                if not given_up.is_set() and not gives_up():
+                    continue
+            except Exception:  # the store is gone, and with it rank 0
+                pass
+            given_up.set()
+            library.mycel_cancel(mesh._handle)
+
+    watcher = threading.Thread(target=watch, name="mycel rendezvous", daemon=True)
+    watcher.start()
+    try:
+        return mesh.group(name, ranks=size, rank=rank, timeout=timeout)
+    except mycel.Error:
+        if not given_up.is_set():
+            raise
+        return None
+    finally:
+        ended.set()
+        watcher.join()
+
+
+def _meet(mesh: Mesh, store: Store, rank: int, size: int, timeout: float) -> Group:
+    """The store may outlive its ranks, and then has the name of their last group until rank 0 is back."""
+    end = time.monotonic() + timeout
+    while time.monotonic() < end:
+        name = store.get("group")
+
+        def is_over(name: bytes = name) -> bool:
+            return time.monotonic() > end or store.get("group") != name
+
+        try:
+            if group := _open_group(mesh, name.decode(), size, rank, timeout, is_over):
+                return group
+        except (mycel.MemberLost, mycel.Refused):  # the last group, as it ends
+            if rank == 0:
+                raise
+            time.sleep(_LOOK_S)
+    raise mycel.TimedOut(f"timed out: not all {size} ranks came within {timeout:g} s")
+
+
 def open_link(store: Store, rank: int, size: int, timeout: float) -> MeshLink:
     """Opens a mycel group for a process group's ranks; rank 0 chooses its name."""
     if rank == 0:
         store.set("group", f"torch-{secrets.token_hex(8)}")
     mesh = mycel.connect()
-    group = mesh.group(store.get("group").decode(), ranks=size, rank=rank, timeout=timeout)
+    group = _meet(mesh, store, rank, size, timeout)
     with contextlib.suppress(mycel.Unsupported):  # the libmycel of 1.0 can't ask
         if not group.exact:
             log.warning("a peer of this group runs mycel 1.0: until it is upgraded, all_reduce loses small floats beside large ones")
     return MeshLink(mesh, group)
 
 
-def open_rendezvous(url: str) -> Group:
+def open_rendezvous(url: str, timeout: float = math.inf) -> Group:
     """Opens the group of mycel://NAME?ranks=N. PyTorch adds the script's `rank` and `world_size` to the address."""
     parts = urlparse(url)
     query = parse_qs(parts.query)
@@ -167,7 +216,10 @@ def open_rendezvous(url: str) -> Group:
         raise ValueError(f'{url} lacks a group name or size: write init_method="mycel://NAME?ranks=4"')
     if not -1 <= rank < ranks:
         raise ValueError(f"invalid rank {rank}: {ranks} ranks count from 0 to {ranks - 1}")
-    group = mycel.connect().group(parts.netloc, ranks=ranks, rank=None if rank < 0 else rank)
+    end = time.monotonic() + timeout
+    group = _open_group(mycel.connect(), parts.netloc, ranks, None if rank < 0 else rank, None, lambda: time.monotonic() > end)
+    if not group:
+        raise mycel.TimedOut(f"timed out: not all {ranks} ranks of {parts.netloc} came within {timeout:g} s")
     if rank >= 0 and group.rank != rank:
         group.close()
         raise ValueError(f"another program of {parts.netloc} has rank {rank}: give each its own `rank`, or none")

@@ -13,6 +13,7 @@ from base64 import b64decode, b64encode
 from collections.abc import Iterator
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
+from urllib.parse import urlparse
 
 import torch.distributed as dist
 
@@ -21,10 +22,11 @@ import mycel
 from .link import open_rendezvous
 
 if TYPE_CHECKING:
-    from mycel import Mesh, Message
+    from mycel import Group, Mesh, Message
 
 _WAIT = timedelta(minutes=30)
-_opened: list[MeshStore] = []  # torch keeps only the C++ half of a store, which can't work without this one
+# By the group's name. torch keeps only the C++ half of a store, which can't work without this one.
+_opened: dict[str, MeshStore] = {}
 
 
 def _reply(message: Message, answer: Any) -> None:
@@ -41,6 +43,9 @@ class _Keys:
         self._waiting: list[tuple[list[str], Message]] = []
         self._messages = mesh.subscribe(topic, requests=True)
         threading.Thread(target=self._serve, name="mycel store", daemon=True).start()
+
+    def close(self) -> None:
+        self._messages.close()
 
     def _serve(self) -> None:
         for message in self._messages:
@@ -91,10 +96,17 @@ class _Keys:
 class MeshStore(dist.Store):  # type: ignore[misc, unused-ignore]
     """One program's view of the keys that rank 0's program has."""
 
-    def __init__(self, mesh: Mesh, owner: bytes, topic: str, keys: _Keys | None) -> None:
+    def __init__(self, mesh: Mesh, owner: bytes, topic: str, keys: _Keys | None, group: Group | None = None) -> None:
         super().__init__()
         self._mesh, self._owner, self._topic, self._keys = mesh, owner, topic, keys
-        self._timeout = _WAIT
+        self._group, self._timeout = group, _WAIT
+
+    def close(self) -> None:
+        """Frees the name for another rendezvous."""
+        if self._keys:
+            self._keys.close()
+        if self._group:
+            self._group.close()
 
     def _ask(self, do: str, timeout: timedelta | None = None, **fields: Any) -> Any:
         limit = (timeout or self._timeout).total_seconds()
@@ -137,14 +149,16 @@ def _text(value: str | bytes) -> str:
     return b64encode(value.encode() if isinstance(value, str) else value).decode()
 
 
-def rendezvous(url: str, **_: Any) -> Iterator[tuple[dist.Store, int, int]]:
+def rendezvous(url: str, timeout: timedelta = _WAIT, **_: Any) -> Iterator[tuple[dist.Store, int, int]]:
     """Handler of mycel://NAME?ranks=N for torch.distributed."""
-    group = open_rendezvous(url)
+    if before := _opened.pop(urlparse(url).netloc, None):  # after destroy_process_group, which tells no store
+        before.close()
+    group = open_rendezvous(url, timeout.total_seconds())
     mesh, rank, ranks = group.mesh, group.rank, group.size
     topic = f"torch/{group.name}/store"
     keys = _Keys(mesh, topic, {member.key for member in group.members}) if rank == 0 else None
     owner = group.all_gather(mesh.members()[0].key)[0]
-    store = MeshStore(mesh, owner, topic, keys)
-    _opened.append(store)
+    store = MeshStore(mesh, owner, topic, keys, group)
+    _opened[group.name] = store
     yield store, rank, ranks
     raise RuntimeError("mycel:// doesn't support re-rendezvous")
