@@ -1,5 +1,6 @@
 // Steps, each of them a run of Clang or its linker:
 //
+//   source      the file to the text of one kernel (source.h), which all other steps take
 //   signature   the source without optimisation, to LLVM's text (signature.h); its declaration, for the defaults
 //   usage       source and entry to LLVM's text (usage.h)
 //   NVIDIA      source and entry to PTX
@@ -16,23 +17,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "hip/user/advice.h"
 #include "hip/user/cache.h"
 #include "hip/user/dynamic_shared.h"
-#include "hip/user/includes.h"
 #include "hip/user/lanes.h"
-#include "hip/user/macros.h"
 #include "hip/user/marks.h"
 #include "hip/user/races.h"
 #include "hip/user/signature.h"
-#include "hip/user/toolchain.h"
+#include "hip/user/source.h"
 
 enum { FLAGS_SIZE = 1536 };
 
-// The second line fixes the bits.
-static const char language_flags[] =
-    "-std=c++20 -ffreestanding -nostdinc -w -fno-exceptions -fno-rtti -fno-threadsafe-statics -ferror-limit=3 "
-    "-ffp-contract=off -fdenormal-fp-math=ieee -fwrapv -fno-strict-float-cast-overflow -fsigned-char "
-    "-fno-strict-aliasing -fno-math-errno -fno-color-diagnostics";
+static const char language_flags[] = TOOLCHAIN_LANGUAGE;
 static const char gpu_flags[] = "--cuda-device-only -nogpuinc -fuse-cuid=none";
 static const char cpu_flags[] = "-O3 -fPIC -fvisibility=hidden -fno-stack-protector -fno-asynchronous-unwind-tables";
 static const char inline_all[] = "-mllvm -inline-threshold=1000000";
@@ -61,6 +57,7 @@ struct compiled {
 struct findings {
     struct kernel_needs needs;
     struct kernel_usage usage;
+    enum excerpt_reach reach;
 };
 
 struct compilation {
@@ -68,8 +65,8 @@ struct compilation {
     struct toolchain tools;
     struct kernel_bundle bundle;
     struct kernel_needs needs;
-    struct core_hash sources;  // of the source and its headers
-    bool is_cached;            // false: they aren't known
+    struct kernel_source source;
+    enum excerpt_reach reach;  // of the text that compiles
     struct slice text;         // the source, between the runtime and the entry
     struct compiled images[KERNEL_TARGETS];
     _Atomic uint32_t next_row;
@@ -91,27 +88,13 @@ static struct core_hash key_of(const struct compilation *c, const char *what)
     const struct kernel_request *r = c->request;
     struct hash_state state;
     char head[256];
-    const int size =
-        snprintf(head, sizeof head, "%s %.64s %u %u %u %u %u %d %u", what, r->name ? r->name : "", r->block_x,
-                 r->block_y, r->block_index_y, r->block_index_z, block_depth(r), r->rows, r->shared);
+    const int size = snprintf(head, sizeof head, "%s %.64s %u %u %u %u %u %d %u", what, c->source.name, r->block_x,
+                              r->block_y, r->block_index_y, r->block_index_z, block_depth(r), r->rows, r->shared);
     hash_begin(&state);
     hash_add(&state, c->tools.identity.bytes, CORE_HASH_SIZE);
     hash_add(&state, head, (size_t)size + 1);
-    hash_add(&state, c->sources.bytes, CORE_HASH_SIZE);
+    hash_add(&state, c->source.hash.bytes, CORE_HASH_SIZE);
     return hash_end(&state);
-}
-
-static bool recall(const struct compilation *c, const struct core_hash *key, struct slice *bytes)
-{
-    return c->is_cached && kernel_cache_get(key, bytes);
-}
-
-// A header that was edited meanwhile would put its new code under the old key.
-static void remember(const struct compilation *c, const struct core_hash *key, struct slice bytes)
-{
-    struct core_hash now;
-    if (c->is_cached && kernel_includes_hash(&c->tools, c->request->source, &now) && hash_equal(&now, &c->sources))
-        kernel_cache_put(key, bytes);
 }
 
 static bool waits(const struct kernel_needs *needs)
@@ -128,20 +111,20 @@ static enum core_err write_text(struct compilation *c)
     size_t size = 0;
     FILE *to = open_memstream(&text, &size);
     if (!to) return CORE_ERR_NO_MEMORY;
+    if (c->needs.shuffles || c->needs.lockstep) fputs("#define MYCEL_PLACES\n", to);
     fprintf(to, "#define MYCEL_INDEX_Y %u\n#define MYCEL_INDEX_Z %u\n", r->block_index_y, r->block_index_z);
     fprintf(to, "#define MYCEL_BLOCK_Z %u\n#define MYCEL_ROWS %d\n#define MYCEL_SHARED %u\n", block_depth(r), r->rows,
             r->shared);
     if (c->needs.symbols[0]) fprintf(to, "#define MYCEL_SYMBOLS %s\n", c->needs.symbols);
     fprintf(to, "#define MYCEL_BLOCK_X %u\n#define MYCEL_BLOCK_Y %u\n#include <mycel_runtime.h>\n", r->block_x,
             r->block_y);
-    kernel_macros_write(to);
-    fputs("MYCEL_SOURCE_BEGIN\n#line 1 \"", to);
-    for (const char *at = r->file; *at; at++) fprintf(to, "\\%03o", (unsigned char)*at);
-    fputs("\"\n", to);
-    const size_t mark = r->source.size >= 3 && memcmp(r->source.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-    kernel_shared_rewrite(to, (struct slice){r->source.data + mark, r->source.size - mark});
+    fputs("MYCEL_SOURCE_BEGIN\n#define MYCEL_FILE ", to);
+    kernel_source_quote(to, r->file);
+    const char *excerpt = c->source.texts[c->reach];
+    kernel_shared_rewrite(to, (struct slice){(const uint8_t *)excerpt, strlen(excerpt)});
+    if (!s->name[0]) fputs("auto *mycel_chosen = &MYCEL_KERNEL;\n", to);
     if (s->name[0]) {
-        fprintf(to, "\n\n%s#define MYCEL_LAUNCH ::%s(", waits(&c->needs) ? "#define MYCEL_FIBERS\n" : "", s->name);
+        fprintf(to, "%s#define MYCEL_LAUNCH MYCEL_KERNEL(", waits(&c->needs) ? "#define MYCEL_FIBERS\n" : "");
         for (uint32_t i = 0; i < s->count && !s->parameters[i].symbol; i++)
             fprintf(to, "%sMYCEL_ARGUMENT(%u)", i ? ", " : "", i);
         fputs(")\n#include <mycel_entry.h>\n", to);
@@ -191,10 +174,10 @@ static enum core_err compile_signature(struct compilation *c)
     enum core_err err = toolchain_prepare(&c->tools, r->log);
     if (!err) err = write_text(c);
     if (!err) err = probe_source(c, "-O0 -g -fstandalone-debug -S -emit-llvm", &module);
-    if (!err) err = kernel_signature_read(s, &c->needs, module, r->file, r->name, r->log);
+    if (!err) err = kernel_signature_read(s, &c->needs, module, r->file, c->source.name, r->log);
     snprintf(action, sizeof action, "-fsyntax-only -Xclang -ast-print -Xclang -ast-dump-filter -Xclang %s", s->name);
-    if (!err) err = probe_source(c, action, &printed);
-    if (!err) kernel_signature_defaults(s, (const char *)printed.data);
+    if (!err && c->source.has_defaults) err = probe_source(c, action, &printed);
+    if (!err && c->source.has_defaults) kernel_signature_defaults(s, (const char *)printed.data);
     if (!err) err = compile_usage(c);
     s->block_x = r->block_x;
     s->block_y = r->block_y;
@@ -205,23 +188,48 @@ static enum core_err compile_signature(struct compilation *c)
     return err;
 }
 
+// Functions without __device__ may be the kernel's, or host code with the same names, which needn't compile. So the
+// first attempt has them, and the second doesn't.
+static enum core_err choose_reach(struct compilation *c)
+{
+    char *log = c->request->log, first[KERNEL_LOG_SIZE];
+    const bool has_unmarked = *c->source.texts[EXCERPT_ALL];
+    c->reach = has_unmarked ? EXCERPT_ALL : EXCERPT_DEVICE;
+    enum core_err err = compile_signature(c);
+    if (err != CORE_ERR_USAGE) return err;
+    memcpy(first, log, sizeof first);
+    if (has_unmarked) {
+        c->reach = EXCERPT_DEVICE;
+        c->bundle.signature = (struct kernel_signature){0};
+        log[0] = 0;
+        err = compile_signature(c);
+    }
+    if (err == CORE_ERR_USAGE && advice_give(log, c->source.hosts, c->source.missing) && has_unmarked) {
+        memcpy(log, first, sizeof first);  // the kernel does call one
+        (void)advice_give(log, c->source.hosts, c->source.missing);
+    }
+    return err;
+}
+
 static enum core_err find_signature(struct compilation *c)
 {
     const struct core_hash key = key_of(c, "signature");
     struct slice bytes = {0};
     struct findings found = {0};
     enum core_err err = CORE_ERR_OK;
-    if (recall(c, &key, &bytes) && !kernel_bundle_read(&c->bundle, bytes) && c->bundle.source.size == sizeof found) {
+    if (kernel_cache_get(&key, &bytes) && !kernel_bundle_read(&c->bundle, bytes) &&
+        c->bundle.source.size == sizeof found) {
         memcpy(&found, c->bundle.source.data, sizeof found);
         c->needs = found.needs;
+        c->reach = found.reach;
         c->request->usage = found.usage;
     } else {
         release(&bytes);
         c->bundle = (struct kernel_bundle){.source = {(const uint8_t *)&found, sizeof found}};
-        err = compile_signature(c);
-        found = (struct findings){c->needs, c->request->usage};
+        err = choose_reach(c);
+        found = (struct findings){c->needs, c->request->usage, c->reach};
         if (!err) err = kernel_bundle_write(&c->bundle, &bytes);
-        if (!err) remember(c, &key, bytes);
+        if (!err) kernel_cache_put(&key, bytes);
     }
     release(&bytes);
     c->bundle.source = c->request->source;
@@ -383,7 +391,7 @@ static enum core_err compile_image(struct compilation *c, int row)
         write_bytes(&w, code.data, code.size);
         image->bytes = (struct slice){w.data, w.size};
         const struct core_hash key = key_of_image(c, row);
-        remember(c, &key, image->bytes);
+        kernel_cache_put(&key, image->bytes);
     }
     release(&code);
     return err || w.data ? err : CORE_ERR_NO_MEMORY;
@@ -421,7 +429,7 @@ static enum core_err find_images(struct compilation *c)
     int missing = 0, started = 0;
     for (int row = 0; row < KERNEL_TARGETS; row++) {
         const struct core_hash key = key_of_image(c, row);
-        missing += c->request->targets >> row & 1 && !recall(c, &key, &c->images[row].bytes);
+        missing += c->request->targets >> row & 1 && !kernel_cache_get(&key, &c->images[row].bytes);
     }
     if (!missing) return CORE_ERR_OK;
     enum core_err err = toolchain_prepare(&c->tools, c->request->log);
@@ -464,12 +472,19 @@ enum core_err kernel_compile(struct kernel_request *r)
         snprintf(r->log, sizeof r->log, "%s %s", r->file, r->source.size ? "has more than 1 MiB" : "is empty");
     if (r->log[0]) return CORE_ERR_USAGE;
     struct compilation *c = calloc(1, sizeof *c);
-    enum core_err err = c ? toolchain_find(&c->tools, r->file, r->log) : CORE_ERR_NO_MEMORY;
+    enum core_err err = c ? toolchain_find(&c->tools, r) : CORE_ERR_NO_MEMORY;
     if (c) c->request = r;
-    // The compiler would look for headers in these folders, too.
-    const bool has_search_path = getenv("CPATH") || getenv("CPLUS_INCLUDE_PATH");
-    if (!err) c->is_cached = kernel_includes_hash(&c->tools, r->source, &c->sources) && !has_search_path;
+    if (!err) err = kernel_source_open(&c->source, &c->tools, r);
+    if (!err) snprintf(r->missing, sizeof r->missing, "%s", c->source.missing);
     if (!err) err = find_signature(c);
+    if (!err && c->source.launches && r->block_is_guessed) {
+        snprintf(
+            r->log, sizeof r->log,
+            "%s launches its kernels with a block size of its own: give that with --block. 'mycel kernel check %s' "
+            "proposes one",
+            r->file, r->file);
+        err = CORE_ERR_USAGE;
+    }
     if (!err) drop_lacking_targets(c);
     if (!err) err = find_images(c);
     if (!err) err = write_bundle(c);
@@ -478,6 +493,7 @@ enum core_err kernel_compile(struct kernel_request *r)
     if (c->tools.folder[0]) kernel_cache_trim();
     toolchain_close(&c->tools);
     release(&c->text);
+    release(&c->source.bytes);
     for (int row = 0; row < KERNEL_TARGETS; row++) release(&c->images[row].bytes);
     free(c);
     return err;

@@ -5,13 +5,16 @@
 
 #include "hip/user/binding.h"
 
-enum { KERNEL_LOG_SIZE = 8192 };
+enum { KERNEL_LOG_SIZE = 8192, KERNEL_OPTIONS_MAX = 64 };
 
 struct kernel_request {
     // ---- given ----
     struct slice source;
-    const char *file;                    // its name in errors; headers are looked for beside it
-    const char *name;                    // of the kernel; NULL: the only one
+    const char *file;  // its name in errors; headers are looked for beside it
+    const char *name;  // of the kernel, such as "ns::k<float>"; NULL: the only one
+    const char *defines[KERNEL_OPTIONS_MAX], *folders[KERNEL_OPTIONS_MAX];  // -D NAME[=VALUE] and -I
+    uint32_t define_count, folder_count;
+    bool block_is_guessed;  // then a source that launches its kernels is refused: it has its own idea of the block
     uint32_t block_x, block_y, block_z;  // 0 stands for a block_z of 1
     bool rows;                           // the grid has two or three dimensions
     uint32_t shared;                     // bytes of `extern __shared__`
@@ -25,6 +28,7 @@ struct kernel_request {
     char log[KERNEL_LOG_SIZE];      // of an error: the compiler's words, or ours
     char scalar[KERNEL_WHY_SIZE];   // why some CPU code isn't vectorised, or ""
     char lacking[KERNEL_WHY_SIZE];  // why some were taken out of `targets`, or ""
+    char missing[KERNEL_WHY_SIZE];  // headers that weren't found, or ""
 };
 
 // USAGE: the source is wrong. UNSUPPORTED: no compiler. IO, NO_MEMORY.

@@ -31,6 +31,11 @@ bool flow_calls(const struct flow_instruction *i, const char *function)
     return flow_is(i, "call") && strcmp(i->detail, function) == 0;
 }
 
+bool flow_is_ballot(const struct flow_instruction *i)
+{
+    return flow_calls(i, "@mycel_shuffle") && strcmp(i->operands[1].text, "32") == 0;
+}
+
 bool flow_in_loop(const struct flow_block *b, const struct flow_block *head)
 {
     return b->place >= head->place && b->place <= head->last;

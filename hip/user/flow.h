@@ -65,6 +65,7 @@ struct flow {
 void flow_read(struct flow *f, struct ir *m, const char *name);
 bool flow_is(const struct flow_instruction *i, const char *ops);  // one of these, separated by spaces
 bool flow_calls(const struct flow_instruction *i, const char *function);
+bool flow_is_ballot(const struct flow_instruction *i);  // MYCEL_BALLOT of device/runtime.inc
 bool flow_in_loop(const struct flow_block *b, const struct flow_block *head);
 bool flow_constant(const struct flow_operand *o, int64_t *value);  // false: it is no integer constant of 64 bits
 

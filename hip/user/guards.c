@@ -205,7 +205,7 @@ __attribute__((noreturn)) static void blame_address(const struct kernel_guards *
     if (at == KERNEL_ADDRESS_SPLIT_SHUFFLE)
         end_process(
             g, KERNEL_FAULT_TRAP,
-            "two threads shuffle with each other in different branches: call the shuffle once, before the branch",
+            "threads shuffle or vote with each other in different branches: make the call once, outside the branch",
             NULL);
     for (uint32_t i = 0; i < g->launch->count; i++) {
         const struct kernel_argument *a = &g->launch->arguments[i];

@@ -10,6 +10,7 @@
 enum { HEADERS_MAX = 256 };
 
 struct search {
+    const struct kernel_request *request;
     struct hash_state state;
     uint32_t count;
     struct {
@@ -83,6 +84,8 @@ static bool scan_text(struct search *s, const char *folder, struct slice text)
         if (!close || close - name >= PATH_MAX) return false;
         const int size = (int)(close - name);
         if (!scan_file(s, folder, name, size) || !scan_file(s, ".", name, size)) return false;
+        for (uint32_t i = 0; i < s->request->folder_count; i++)
+            if (!scan_file(s, s->request->folders[i], name, size)) return false;
     }
     return true;
 }
@@ -90,9 +93,23 @@ static bool scan_text(struct search *s, const char *folder, struct slice text)
 bool kernel_includes_hash(const struct toolchain *t, struct slice source, struct core_hash *hash)
 {
     struct search *s = calloc(1, sizeof *s);
+    if (s) s->request = t->request;
     if (s) hash_begin(&s->state);
     const bool known = s && scan_text(s, t->sources, source);
     if (known) *hash = hash_end(&s->state);
     free(s);
     return known;
+}
+
+static bool has_file(const char *folder, const char *name)
+{
+    char path[PATH_MAX];
+    return snprintf(path, sizeof path, "%s/%s", *name == '/' ? "" : folder, name) < PATH_MAX && !access(path, R_OK);
+}
+
+bool kernel_includes_find(const struct toolchain *t, const char *beside, const char *name)
+{
+    bool found = has_file(t->folder, name) || (beside && (has_file(beside, name) || has_file(t->working, name)));
+    for (uint32_t i = 0; i < t->request->folder_count && !found; i++) found = has_file(t->request->folders[i], name);
+    return found;
 }

@@ -6,8 +6,10 @@
 
 #include "hip/user/toolchain.h"
 
-// A header is looked for beside the file that names it, and then in the working folder, as the compiler does. False:
-// the headers can't be known, as where a macro names one.
+// A header is looked for beside the file that names it, in the working folder and in those of -I, as the compiler does.
+// False: the headers can't be known, as where a macro names one.
 bool kernel_includes_hash(const struct toolchain *t, struct slice source, struct core_hash *hash);
+// Whether the compiler finds a header. `beside`: the folder of the file that names it in quotes; NULL for <name>.
+bool kernel_includes_find(const struct toolchain *t, const char *beside, const char *name);
 
 #endif

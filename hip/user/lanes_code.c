@@ -315,6 +315,15 @@ static const char *shuffle(struct lanes_code *c, const struct flow_instruction *
     return result;
 }
 
+// A kernel with shuffles has 32 lanes.
+static const char *ballot(struct lanes_code *c, const struct flow_instruction *i)
+{
+    const char *wide = lanes_wide(c, "i32");
+    const char *values = lanes_emit(c, "freeze %s %s", wide, lanes_operand(c, &i->operands[0], LANES_VECTOR));
+    const char *votes = lanes_emit(c, "icmp ne %s %s, zeroinitializer", wide, values);
+    return lanes_emit(c, "and i32 %s, %s", lanes_emit(c, "bitcast <32 x i1> %s to i32", votes), c->lanes);
+}
+
 // x86 would do LLVM's own saturating conversions lane by lane.
 static const char *saturate(struct lanes_code *c, const struct flow_instruction *i)
 {
@@ -456,6 +465,7 @@ void lanes_compute(struct lanes_code *c, const struct flow_instruction *i)
         forms[LANES_FIRST] = flow_is(i, "alloca")
                                  ? lanes_slot(c, NULL, ir_format(c->m, "[%u x %s]", c->width, i->detail))
                              : flow_calls(i, "@mycel_thread") ? "%first"
+                             : flow_is_ballot(i)              ? ballot(c, i)
                                                               : repeat_for_first(c, i);
     if (lanes_has(i, LANES_HOLDS)) forms[LANES_HOLDS] = stride_holds(c, i, forms[LANES_FIRST]);
     if (lanes_has(i, LANES_VECTOR)) forms[LANES_VECTOR] = compute_vector(c, i, forms[LANES_FIRST]);

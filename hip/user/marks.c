@@ -36,8 +36,13 @@ static long label_of(const char *line, long current)
     return *line >= '0' && *line <= '9' ? strtol(line, NULL, 10) : current;
 }
 
+static bool is_step(const char *line, bool lockstep)
+{
+    return lockstep && ir_starts(line, "  store volatile ");
+}
+
 // Finds the places in a function, and returns their number. `all` is by line.
-static int64_t count_places(struct ir *m, struct line_places *all, const char *name)
+static int64_t count_places(struct ir *m, struct line_places *all, const char *name, bool lockstep)
 {
     if (strcmp(name, plain_shuffle) == 0) return 1;
     const int first = ir_starts(name, "@llvm.") ? -1 : ir_function(m, "define ", name);
@@ -48,7 +53,8 @@ static int64_t count_places(struct ir *m, struct line_places *all, const char *n
     for (uint32_t k = (uint32_t)first + 1; k < m->count && m->lines[k][0] != '}'; k++) {
         const char *rest = m->lines[k], *call = strstr(rest, " call "), *callee = call ? strchr(call, '@') : NULL;
         all[k].first = count;
-        if (callee) count += all[k].count = count_places(m, all, ir_name(m, callee));
+        if (callee) count += all[k].count = count_places(m, all, ir_name(m, callee), lockstep);
+        if (is_step(rest, lockstep)) count += all[k].count = 1;
         label = label_of(rest, label);
         for (long target; (target = next_target(&rest)) >= 0;) {
             if (target > label) continue;
@@ -84,16 +90,16 @@ static uint32_t write_function(struct ir *m, FILE *to, uint32_t first, bool lock
         const char *line = m->lines[k], *rest = line;
         if (meeting && !strstr(line, " = phi ")) write_at_place(to, meeting, meet_mark), meeting = 0;
         if (k > first && all[k].meeting) meeting = all[k].meeting;
+        if (is_step(line, lockstep)) line = ir_format(m, "%s%s\n%s", step_mark, line, step_mark);
         if (k > first && all[k].count) {
             write_at_place(to, all[k].first, line);
             continue;
         }
-        const bool steps = lockstep && ir_starts(line, "  store volatile ");
         bool enters = false;
         label = label_of(line, label);
         for (long target; ir_starts(line, "  br ") && (target = next_target(&rest)) >= 0;)
             enters |= target > label && target <= highest && is_head[target];
-        fprintf(to, "%s%s\n%s", enters ? loop_mark : steps ? step_mark : "", line, steps ? step_mark : "");
+        fprintf(to, "%s%s\n", enters ? loop_mark : "", line);
     }
     return last;
 }
@@ -103,12 +109,12 @@ static bool write_or_fail(struct ir *m, FILE *to, struct slice module, bool lock
     if (setjmp(m->failure)) return false;
     ir_open(m, module);
     struct line_places *all = ir_allocate(m, m->count, sizeof *all);
-    const bool has_places = ir_function(m, "define ", "@_ZL15mycel_mark_meetv") >= 0;  // only the plain build
+    const bool has_places = ir_function(m, "define ", "@_ZL15mycel_mark_meetv") >= 0;  // plain builds, and NVIDIA
     for (uint32_t k = 0; k < m->count; k++) {
         // The runtime's own loops wait for nobody, but for the plain build's, which must stay as they are.
         const char *name = ir_starts(m->lines[k], "define ") ? ir_name(m, strchr(m->lines[k], '@')) : NULL;
         const bool is_own = name && ir_starts(name + 1 + strspn(name + 1, "_ZL0123456789"), "mycel_");
-        if (name && !is_own && has_places) (void)count_places(m, all, name);
+        if (name && !is_own && has_places) (void)count_places(m, all, name, lockstep);
         if (name && !is_own)
             k = write_function(m, to, k, lockstep, all);
         else

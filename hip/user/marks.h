@@ -6,8 +6,9 @@
 //                             inner loop early would then reach a barrier or shuffle an iteration before the others.
 //   around a volatile store   Kernels for older GPUs exchange values within a warp so, without any barrier.
 //
-// Threads that run one by one must know who takes part in a shuffle. So all shuffles have places, in the order that
-// they would have if every call were inlined, and of a warp's waiting threads those at the earliest place go on.
+// Threads that run one by one, or on NVIDIA's GPUs, must know who takes part in a shuffle. So all shuffles have
+// places, in the order that they would have if every call were inlined, and of a warp's waiting threads those at the
+// earliest place go on.
 //
 //   around a call that shuffles      The thread moves to the call's first place, and back.
 //   at the head of a loop with one   It waits at a place behind the loop's body, for those that are still in there.

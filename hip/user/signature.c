@@ -38,7 +38,12 @@ static const char *node_of(struct ir *m, const char *line)
 
 __attribute__((noreturn)) static void refuse_at(struct probe *p, const char *node, const char *what)
 {
-    ir_fail(&p->m, "%s:%s: error: %s", p->file, node_field(&p->m, node, "line"), what);
+    struct ir *m = &p->m;
+    const char *scope = *node_field(m, node, "file") ? node : ir_definition(m, node_field(m, node, "scope"));
+    const char *file = node_field(m, ir_definition(m, node_field(m, scope, "file")), "filename");
+    // Debug information escapes names, and cuts them at the working folder.
+    const bool is_header = *file && !strchr(file, '\\') && !strstr(p->file, file);
+    ir_fail(m, "%s:%s: error: %s", is_header ? file : p->file, node_field(m, node, "line"), what);
 }
 
 static void read_parameter(struct probe *p, const char *variable)
@@ -175,33 +180,21 @@ static void visit_function(struct probe *p, int line)
 
 // ---- the kernel ----
 
-static int find_kernel(struct probe *p, const char *wanted)
+// The driver has stored its address.
+static int find_kernel(struct ir *m)
 {
-    struct ir *m = &p->m;
-    const char *names = "";
-    int found = -1, count = 0;
-    for (uint32_t i = 0; i < m->count; i++) {
-        if (!ir_starts(m->lines[i], "define ") || !strstr(m->lines[i], "section \"mycel_kernel\"")) continue;
-        const char *name = node_field(m, node_of(m, m->lines[i]), "name");
-        names = ir_format(m, "%s%s%s", names, *names ? ", " : "", name);
-        if (wanted && strcmp(name, wanted) != 0) continue;
-        found = (int)i;
-        count++;
-    }
-    if (!*names) ir_fail(m, "%s has no kernel: a function that is __global__, and no template", p->file);
-    if (!count) ir_fail(m, "%s has no kernel %s; it has: %s", p->file, wanted, names);
-    if (count > 1) ir_fail(m, "%s has several kernels: choose one of %s with --name", p->file, names);
-    return found;
+    const char *chosen = ir_definition(m, "@mycel_chosen"), *name = chosen ? strchr(chosen, '@') : NULL;
+    const int line = name ? ir_function(m, "define ", ir_name(m, name)) : -1;
+    if (line < 0) ir_fail(m, "this instance of the kernel is declared, but not defined");
+    return line;
 }
 
-static void read_kernel(struct probe *p, const char *wanted)
+static void read_kernel(struct probe *p, const char *name)
 {
     struct ir *m = &p->m;
-    const int line = find_kernel(p, wanted);
-    const char *node = node_of(m, m->lines[line]), *name = node_field(m, node, "name");
+    const int line = find_kernel(m);
+    const char *node = node_of(m, m->lines[line]);
     const char *scope = ir_format(m, "scope: %s,", node_name_of(m, m->lines[line]));
-    if (strlen(name) >= KERNEL_NAME_SIZE || strpbrk(name, "<\\$"))
-        refuse_at(p, node, "a kernel is no template, and has a name of up to 63 ASCII characters");
     snprintf(p->signature->name, sizeof p->signature->name, "%s", name);
     for (uint32_t i = 0; i < m->count; i++) {
         const char *text = m->lines[i], *version = *text == '!' ? strstr(text, "clang version ") : NULL;

@@ -12,7 +12,8 @@ struct kernel_needs {
     char symbols[2048];  // "MYCEL_SYMBOL(name, parameter) " for each __constant__ that is an argument
 };
 
-// Fills all of `s` but its block and defaults. `name`: NULL for the only kernel. USAGE, with `why`.
+// Fills all of `s` but its block and defaults. `name`: the kernel's, whose address is mycel_chosen.
+// USAGE, with `why`.
 CORE_MUST_USE enum core_err kernel_signature_read(struct kernel_signature *s, struct kernel_needs *needs,
                                                   struct slice module, const char *file, const char *name,
                                                   char why[KERNEL_WHY_SIZE]);

@@ -16,40 +16,9 @@
 
 #include "core/check.h"
 #include "core/file.h"
+#include "hip/user/headers.h"
 
 enum { CLANG_NEWEST = 30, CLANG_OLDEST = 14, WORDS_MAX = 96, LAST_WORDS = 9, OUTPUT_MAX = 256 << 20 };
-
-// The condition makes the build know that this file depends on them.
-#if __has_include("hip/user/device/runtime.inc") && __has_include("hip/user/device/math.inc") &&                \
-                                                                  __has_include("hip/user/device/entry.inc") && \
-                                                                                __has_include("hip/polynomial.h")
-#define EMBED(name, file)                                                                                           \
-    __asm__(".pushsection .rodata\n.globl " #name "\n.hidden " #name "\n" #name ": .incbin \"" file "\"\n.byte 0\n" \
-            ".popsection");                                                                                         \
-    extern const char(name)[] __attribute__((visibility("hidden")))
-#endif
-EMBED(kernel_text_runtime, "hip/user/device/runtime.inc");
-EMBED(kernel_text_math, "hip/user/device/math.inc");
-EMBED(kernel_text_entry, "hip/user/device/entry.inc");
-EMBED(kernel_text_polynomial, "hip/polynomial.h");
-
-// The runtime is included before the source, so the usual headers are empty.
-static const struct {
-    const char *name, *text;
-} device_headers[] = {
-    {"mycel_runtime.h", kernel_text_runtime},
-    {"mycel_math.h", kernel_text_math},
-    {"mycel_entry.h", kernel_text_entry},
-    {"mycel_polynomial.h", kernel_text_polynomial},
-    {"hip/hip_runtime.h", ""},
-    {"stdint.h", ""},
-    {"stddef.h", ""},
-    {"limits.h", ""},
-    {"float.h", ""},
-    {"math.h", ""},
-    {"cstdint", ""},
-    {"cmath", ""},
-};
 
 enum core_err toolchain_read(int fd, size_t most, struct slice *bytes)
 {
@@ -165,11 +134,12 @@ static struct core_hash identity_of(const struct toolchain *t)
     return hash_end(&state);
 }
 
-enum core_err toolchain_find(struct toolchain *t, const char *source, char log[KERNEL_LOG_SIZE])
+enum core_err toolchain_find(struct toolchain *t, struct kernel_request *r)
 {
+    char *log = r->log;
     const char *chosen = getenv("MYCEL_CLANG");
     char program[PATH_MAX] = "";
-    *t = (struct toolchain){0};
+    *t = (struct toolchain){.request = r};
     if (readlink("/proc/self/exe", program, sizeof program - 1) < 0) program[0] = 0;
     if (chosen && *chosen ? !take_compiler(t, chosen) : !take_any_compiler(t, program)) {
         if (chosen && *chosen)
@@ -181,9 +151,15 @@ enum core_err toolchain_find(struct toolchain *t, const char *source, char log[K
         return CORE_ERR_UNSUPPORTED;
     }
     t->identity = identity_of(t);
-    snprintf(program, sizeof program, "%s", source);
+    snprintf(program, sizeof program, "%s", r->file);
     if (!getcwd(t->working, sizeof t->working)) snprintf(t->working, sizeof t->working, "/");
     if (!realpath(dirname(program), t->sources)) memcpy(t->sources, t->working, sizeof t->sources);
+    for (uint32_t i = 0; i < r->folder_count; i++) {
+        struct stat facts;
+        if (!stat(r->folders[i], &facts) && S_ISDIR(facts.st_mode)) continue;
+        snprintf(log, KERNEL_LOG_SIZE, "-I takes a folder, and '%s' is none", r->folders[i]);
+        return CORE_ERR_USAGE;
+    }
     return CORE_ERR_OK;
 }
 
@@ -207,9 +183,9 @@ enum core_err toolchain_prepare(struct toolchain *t, char log[KERNEL_LOG_SIZE])
     if (!mkdtemp(t->folder)) t->folder[0] = 0;
     snprintf(path, sizeof path, "%s/hip", t->folder);
     enum core_err err = !t->folder[0] || mkdir(path, 0700) ? CORE_ERR_IO : CORE_ERR_OK;
-    for (size_t i = 0; i < sizeof device_headers / sizeof *device_headers && !err; i++) {
-        const int fd = open_in_folder(t, device_headers[i].name, "", path);
-        err = file_write(fd, (struct slice){(const uint8_t *)device_headers[i].text, strlen(device_headers[i].text)});
+    for (const struct kernel_header *h = kernel_headers; h->name && !err; h++) {
+        const int fd = open_in_folder(t, h->name, "", path);
+        err = file_write(fd, (struct slice){(const uint8_t *)h->text, strlen(h->text)});
         close(fd);
     }
     if (err) snprintf(log, KERNEL_LOG_SIZE, "can't write the compiler's files to %s: %s", base, strerror(errno));
@@ -242,8 +218,8 @@ static void keep_messages(const struct toolchain *t, const char *text, char log[
     bool kept = true;
     log[0] = 0;
     for (size_t size; *text && used < KERNEL_LOG_SIZE; text += size + (text[size] != 0)) {
-        const bool ours = strncmp(text, t->folder, folder) == 0;
-        if (ours) text += folder + 1;
+        if (strncmp(text, t->folder, folder) == 0) text += folder + 1;
+        const bool ours = strncmp(text, "mycel_", 6) == 0 && memmem(text, strcspn(text, " "), ".h:", 3);
         size = strcspn(text, "\n");
         if (ours || memmem(text, size, "error: ", 7) || memmem(text, size, "note: ", 6))
             kept = !ours || !memmem(text, size, " note: ", 7);
@@ -256,7 +232,7 @@ static void keep_messages(const struct toolchain *t, const char *text, char log[
 enum core_err toolchain_run(const struct toolchain *t, enum toolchain_program program, const char *job,
                             const char *flags, struct slice input, struct slice *output, char log[KERNEL_LOG_SIZE])
 {
-    char paths[3][PATH_MAX], copy[2048], *words[WORDS_MAX], *rest = copy;
+    char paths[3][PATH_MAX], copy[2048], *words[WORDS_MAX + KERNEL_OPTIONS_MAX] = {0}, *rest = copy;
     const bool links = program == TOOLCHAIN_LINKER;
     const int files[3] = {open_in_folder(t, job, ".in", paths[0]), open_in_folder(t, job, ".out", paths[1]),
                           open_in_folder(t, job, ".log", paths[2])};
@@ -275,6 +251,15 @@ enum core_err toolchain_run(const struct toolchain *t, enum toolchain_program pr
     check(!rest);
     memcpy(words + count, links ? linking : compiling, sizeof linking);
     enum core_err err = files[1] < 0 || files[2] < 0 ? CORE_ERR_IO : file_write_at(files[0], input, 0);
+    char **folders = words + count + LAST_WORDS - 1;
+    const uint32_t folder_count = program == TOOLCHAIN_PREPROCESSOR ? t->request->folder_count : 0;
+    for (uint32_t i = 0; i < folder_count && !err; i++) {
+        const char *folder = t->request->folders[i];
+        if (asprintf(&folders[i], "-I%s%s%s", *folder == '/' ? "" : t->working, *folder == '/' ? "" : "/", folder) > 0)
+            continue;
+        folders[i] = NULL;
+        err = CORE_ERR_NO_MEMORY;
+    }
     struct slice messages = {0};
     if (!err && !run_program(words, files)) err = CORE_ERR_USAGE;
     const int made = err ? -1 : open(paths[1], O_RDONLY | O_CLOEXEC);  // the linker replaces the file
@@ -284,6 +269,7 @@ enum core_err toolchain_run(const struct toolchain *t, enum toolchain_program pr
     else if (err)
         snprintf(log, KERNEL_LOG_SIZE, "can't use the compiler's files in %s: %s", t->folder, core_error_text(err));
     free((void *)(uintptr_t)messages.data);
+    for (uint32_t i = 0; i < folder_count; i++) free(folders[i]);
     for (int i = 0; i < 3; i++) close(files[i]);
     close(made);
     return err;

@@ -8,7 +8,15 @@
 #include "core/hash.h"
 #include "hip/user/compile.h"
 
+// The first line fixes the bits; the last accepts what nvcc does.
+#define TOOLCHAIN_LANGUAGE                                                                                      \
+    "-ffp-contract=off -fdenormal-fp-math=ieee -fwrapv -fno-strict-float-cast-overflow -fsigned-char "          \
+    "-std=c++20 -ffreestanding -nostdinc -w -fno-exceptions -fno-rtti -fno-threadsafe-statics -ferror-limit=3 " \
+    "-fno-strict-aliasing -fno-math-errno -fno-color-diagnostics -fno-spell-checking "                          \
+    "-Wno-c++11-narrowing -Wno-register -Wno-reserved-user-defined-literal"
+
 struct toolchain {
+    const struct kernel_request *request;
     char clang[PATH_MAX], linker[PATH_MAX];
     bool is_zig;                 // both are one program, whose first argument chooses
     struct core_hash identity;   // changes with the compiler and with this program
@@ -17,11 +25,11 @@ struct toolchain {
     char folder[PATH_MAX - 64];  // "" until toolchain_prepare
 };
 
-enum toolchain_program { TOOLCHAIN_CLANG, TOOLCHAIN_LINKER };
+enum toolchain_program { TOOLCHAIN_PREPROCESSOR, TOOLCHAIN_CLANG, TOOLCHAIN_LINKER };
 
 // Takes MYCEL_CLANG, the Zig of the build or of PyPI's ziglang, or Debian's clang with lld. UNSUPPORTED, with `log`.
-// `source`: the path of the kernel's file.
-CORE_MUST_USE enum core_err toolchain_find(struct toolchain *t, const char *source, char log[KERNEL_LOG_SIZE]);
+// The request must outlive `t`.
+CORE_MUST_USE enum core_err toolchain_find(struct toolchain *t, struct kernel_request *r);
 CORE_MUST_USE enum core_err toolchain_prepare(struct toolchain *t, char log[KERNEL_LOG_SIZE]);  // makes the folder
 void toolchain_close(struct toolchain *t);                                                      // removes it
 

@@ -197,7 +197,7 @@ static struct flow_shape shape_of(struct ir *m, const struct flow_instruction *i
     if (flow_is(i, "phi")) return shape_of_phi(i);
     if (flow_is(i, "alloca")) return shape_with((int64_t)ir_size(m, i->detail), true, 0);
     if (flow_calls(i, "@mycel_thread")) return shape_with(1, true, (uint32_t)__builtin_ctz(width));
-    if (flow_calls(i, "@mycel_shuffle")) return varying_shape;
+    if (flow_calls(i, "@mycel_shuffle")) return flow_is_ballot(i) ? shape_with(0, true, 0) : varying_shape;
     struct flow_shape two[2] = {0};
     bool uniform = true;
     int64_t c = 0;

@@ -66,9 +66,9 @@ def kernels_run_here(world: World) -> None:
 @case
 def wrong_kernels_are_named(world: World) -> None:
     """A compile error shows the user's line; a fault and an endless loop their block; `check` finds a race."""
-    world.file("typo.hip", b"__global__ void k(float *x)\n{\n    x[0] = coshf(1);\n}\n")
+    world.file("typo.hip", b"__global__ void k(float *x)\n{\n    x[0] = tgammaf(1);\n}\n")
     said = here(world, "typo.hip", "--over", "1", "x=out:f32:1").good(2).err
-    expect("typo.hip:3:12: error" in said and "x[0] = coshf(1);" in said and "mycel_math" not in said, said)
+    expect("typo.hip:3:12: error" in said and "x[0] = tgammaf(1);" in said and "mycel_math" not in said, said)
     world.file("bad.hip", b"""__global__ void k(int *out, int wrong) {
         if (blockIdx.x == 0 && wrong == 1) out[1 << 20] = 1;
         while (blockIdx.x == 0 && wrong == 2) atomicAdd(out, 1); }""")

@@ -9,7 +9,9 @@ static const struct flag kernel_run_flags[] = {
     {"grid", 0, FLAG_TEXT, "N", "number of blocks instead, such as 120x68", false},
     {"block", 0, FLAG_TEXT, "X[xY[xZ]]", "threads of a block (" DEFAULT_OF(KERNEL_BLOCK) ", 16x16 or 8x8x4)", false},
     {"shared", 0, FLAG_TEXT, "BYTES", "size of extern __shared__ in a block", false},
-    {"name", 0, FLAG_TEXT, "KERNEL", "the kernel, if the file has several", false},
+    {"name", 0, FLAG_TEXT, "KERNEL", "one of several kernels, or an instance: 'k<float>'", false},
+    {"define", 'D', FLAG_TEXT, "NAME[=VALUE]", "define a macro", true},
+    {"include", 'I', FLAG_FILE, "DIR", "look for headers in this folder, too", true},
     {"output", 'o', FLAG_FILE, "DIR", "folder for arrays, as NAME.npy (the current one)", false},
     {"replace", 0, FLAG_SWITCH, NULL, "let -o overwrite existing files (no)", false},
     {"here", 0, FLAG_SWITCH, NULL, "run on this machine, without a peer", false},
@@ -26,7 +28,9 @@ static const struct flag kernel_check_flags[] = {
     {"grid", 0, FLAG_TEXT, "N", "number of blocks instead, such as 120x68", false},
     {"block", 0, FLAG_TEXT, "X[xY[xZ]]", "threads of a block (" DEFAULT_OF(KERNEL_BLOCK) ", 16x16 or 8x8x4)", false},
     {"shared", 0, FLAG_TEXT, "BYTES", "size of extern __shared__ in a block", false},
-    {"name", 0, FLAG_TEXT, "KERNEL", "the kernel, if the file has several", false},
+    {"name", 0, FLAG_TEXT, "KERNEL", "one of several kernels, or an instance: 'k<float>'", false},
+    {"define", 'D', FLAG_TEXT, "NAME[=VALUE]", "define a macro", true},
+    {"include", 'I', FLAG_FILE, "DIR", "look for headers in this folder, too", true},
     {"timeout", 0, FLAG_DURATION, "TIME", "time limit for a block (" DEFAULT_OF(KERNEL_CHECK_MINUTES) "m)", false},
 };
 

@@ -140,6 +140,7 @@ static void print_check(const struct checking *c)
 int command_kernel_check(struct call *call)
 {
     static struct checking c;
+    if (kernel_run_list(call)) return 0;
     c = (struct checking){.call = call, .targets = json_array(), .runs = json_array()};
     int status = kernel_run_open(call, &c.run, CHECKED_BLOCKS);
     if (!status) status = check_all(&c);

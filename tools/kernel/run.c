@@ -174,11 +174,14 @@ int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks)
     const char *files[KERNEL_PARAMETERS_MAX];
     char why[KERNEL_WHY_SIZE];
     struct kernel_grid grid;
-    *run = (struct kernel_run){.request = {.file = args->words[0], .name = args_text(args, "name", NULL)}};
+    *run = (struct kernel_run){0};
+    kernel_run_name_source(call, &run->request);
     int status = read_grid(call, &run->request, blocks, &grid);
     if (!status) status = read_whole(call, args->words[0], &run->request.source);
     if (!status) status = kernel_run_compile(call, run, 0);
     if (status) return status;
+    if (run->request.missing[0])
+        kernel_run_warn(call, run, "ignored, since not found: %s; -I names a folder of headers", run->request.missing);
     if (kernel_launch_bind_grid(l, &run->bundle.signature, &grid, args->words + 1, args->word_count - 1, files, why))
         return fail_run(call, CORE_ERR_USAGE, why);
     run->blocks = blocks && blocks < kernel_launch_blocks(l) ? blocks : kernel_launch_blocks(l);

@@ -51,8 +51,15 @@ int kernel_run_results(struct call *call, struct kernel_run *run, struct kernel_
 void kernel_run_close(struct kernel_run *run);
 double kernel_run_clock(void);  // seconds
 
+// ---- listing.c ----
+
+void kernel_run_name_source(const struct call *call, struct kernel_request *r);  // FILE, --name, -D and -I
+bool kernel_run_list(struct call *call);  // false: the call is a check, and nothing was printed
+
 // ---- trial.c ----
 
+__attribute__((format(printf, 3, 4))) void kernel_run_warn(const struct call *call, struct kernel_run *run,
+                                                           const char *format, ...);
 // Sets `undivided`, warns, and refuses a launch whose result would be wrong. May replace the bundle.
 int kernel_run_examine(struct call *call, struct kernel_run *run);
 // Runs blocks from all over the grid, each with the buffers of its part on the mesh.

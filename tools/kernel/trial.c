@@ -50,8 +50,7 @@ struct trial {
 };
 
 // Python's launches are quiet, so the results have it, too.
-__attribute__((format(printf, 3, 4))) static void warn(const struct call *call, struct kernel_run *run,
-                                                       const char *format, ...)
+void kernel_run_warn(const struct call *call, struct kernel_run *run, const char *format, ...)
 {
     char text[KERNEL_WHY_SIZE];
     va_list list;
@@ -202,8 +201,8 @@ static int try_second_row(struct call *call, struct kernel_run *run, uint8_t *in
     const uint32_t last = kernel_launch_blocks(&run->launch) - 1;
     const bool leaves_elements = second == STATUS_USED_ARRAY && !run->request.usage.grid_x;
     if (!leaves_elements && !(has_work && last && status_without_out(run, last) == STATUS_IDLE)) {
-        warn(call, run, "%s reads blockIdx.%c, which is 0 in all blocks of this grid", run->bundle.signature.name,
-             axis);
+        kernel_run_warn(call, run, "%s reads blockIdx.%c, which is 0 in all blocks of this grid",
+                        run->bundle.signature.name, axis);
         return 0;
     }
     output_error(&call->out, "USAGE",
@@ -348,8 +347,9 @@ int kernel_run_examine(struct call *call, struct kernel_run *run)
         may_race |= kernel_is_array(&l->arguments[i]) && usage.read >> i & 1 && !kernel_usage_is_own(&usage, l, i);
     }
     if (kernel_launch_blocks_along(l, 0) * usage.signed_scale > UINT64_C(1) << 31)
-        warn(call, run, "%s has an index of type int, which wraps from block %llu on: use int64_t and mycel_index()",
-             run->bundle.signature.name, (1ull << 31) / usage.signed_scale);
+        kernel_run_warn(call, run,
+                        "%s has an index of type int, which wraps from block %llu on: use int64_t and mycel_index()",
+                        run->bundle.signature.name, (1ull << 31) / usage.signed_scale);
     if (kernel_launch_blocks(l) > 1) find_conflict(run);
     int status = usage.block_y && !l->axes[0] ? try_second_row(call, run, &run->request.block_index_y, 'y') : 0;
     if (!status && usage.block_z && axes_given(call) < 3)

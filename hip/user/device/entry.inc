@@ -57,19 +57,22 @@ extern "C" void mycel_fill(void *variable);  // or the optimiser would take it f
 #ifdef MYCEL_MARKS
 MYCEL_MARK void mycel_mark_loop() { asm volatile(""); }
 #if defined(MYCEL_NVIDIA)
-MYCEL_MARK void mycel_mark_step()
-{
-    unsigned present;
-    asm volatile("activemask.b32 %0;" : "=r"(present));
-    __nvvm_bar_warp_sync(present);
-}
+MYCEL_MARK void mycel_mark_step() { mycel_shuffle(0, MYCEL_BALLOT); }
 #elif defined(MYCEL_AMD) || defined(MYCEL_LANES)
 MYCEL_MARK void mycel_mark_step() { asm volatile(""); }
 #else
 MYCEL_INLINE void mycel_yield();
 MYCEL_MARK void mycel_mark_step() { mycel_yield(); }
 #endif
-#if defined(MYCEL_GPU) || defined(MYCEL_LANES)
+#if defined(MYCEL_NVIDIA) && defined(MYCEL_PLACES)
+// The entry declares the register. Its lowest bit is mycel_exchange's.
+MYCEL_MARK void mycel_mark_move(long by)
+{
+    if (by) asm volatile("add.s32 %%mycel_place, %%mycel_place, %0;" : : "r"(2 * (int)by));
+}
+MYCEL_MARK void mycel_mark_meet() { mycel_shuffle(0, 0); }
+#define MYCEL_PLACE_MARKS mycel_mark_move(0), mycel_mark_meet()
+#elif defined(MYCEL_GPU) || defined(MYCEL_LANES)
 #define MYCEL_PLACE_MARKS (void)0
 #else
 MYCEL_MARK void mycel_mark_move(long by);
@@ -96,6 +99,9 @@ mycel_kernel(const mycel_call mycel_this)
 #elif defined(MYCEL_NVIDIA)
 extern "C" __attribute__((global, launch_bounds(MYCEL_THREADS))) void mycel_kernel(const mycel_call mycel_this)
 {
+#ifdef MYCEL_PLACES
+    asm volatile(".reg .b32 %mycel_place;\nmov.b32 %mycel_place, 0;");
+#endif
     MYCEL_FILL;
     MYCEL_RUN;
 }
@@ -164,6 +170,7 @@ static struct mycel_warp {
     unsigned waiting;                         // a bit for each thread at a shuffle
     uint64_t places[32];                      // in the kernel (marks.h)
     int values[32], results[32];
+    unsigned partners[32];                // that a thread's mask names
     unsigned sources[32], missed_by[32];  // the latter: threads that asked this one while it waited at a later place
 } mycel_warps[(MYCEL_UNITS + 31) / 32];
 
@@ -189,12 +196,16 @@ __attribute__((noinline)) static void mycel_exchange(mycel_warp &w)
         if (w.places[lane] == earliest) group |= 1u << lane;
     }
     w.waiting &= ~group;
+    unsigned votes = 0;
+    for (unsigned rest = group; rest; rest &= rest - 1) votes |= w.values[__builtin_ctz(rest)] ? rest & -rest : 0;
     for (unsigned rest = group; rest; rest &= rest - 1) {
         const unsigned lane = __builtin_ctz(rest), source = w.sources[lane];
-        // Two threads ask each other in different calls, which only NVIDIA would pair. guards.h knows the address.
-        if ((w.missed_by[lane] & ~group) >> source & 1) *(volatile char *)1003 = 0;
-        if (w.waiting >> source & 1) w.missed_by[source] |= 1u << lane;
-        w.results[lane] = group >> source & 1 ? w.values[source] : 0;
+        const unsigned asked = source == MYCEL_BALLOT ? w.partners[lane] : 1u << source;
+        // A thread has asked this one in another call, and this one expects it here: only CUDA would pair the calls.
+        // guards.h knows the address.
+        if (w.missed_by[lane] & ~group & (asked | w.partners[lane])) *(volatile char *)1003 = 0;
+        for (unsigned late = asked & w.waiting; late; late &= late - 1) w.missed_by[__builtin_ctz(late)] |= 1u << lane;
+        w.results[lane] = source == MYCEL_BALLOT ? votes : group & asked ? w.values[source] : 0;
         w.missed_by[lane] = 0;
         w.at_shuffle--;
     }
@@ -212,6 +223,10 @@ MYCEL_INLINE int mycel_shuffle(int value, unsigned lane)
 }
 
 #ifdef MYCEL_MARKS
+MYCEL_INLINE void mycel_name_partners(unsigned mask)
+{
+    mycel_warps[mycel_this_unit / 32].partners[mycel_this_unit % 32] = mask;
+}
 MYCEL_MARK void mycel_mark_move(long by) { mycel_warps[mycel_this_unit / 32].places[mycel_this_unit % 32] += by; }
 MYCEL_MARK void mycel_mark_meet() { mycel_shuffle(0, mycel_this_unit % 32); }
 #endif

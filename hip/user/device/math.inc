@@ -2,13 +2,6 @@
 // They have few branches, for warps.
 #pragma once
 
-#define INFINITY __builtin_inff()
-#define NAN      __builtin_nanf("")
-#define FLT_MAX  __FLT_MAX__
-#define DBL_MAX  __DBL_MAX__
-#define M_PI     3.14159265358979323846
-#define M_E      2.7182818284590452354
-
 // As in C++, a function of floats is computed in floats, and any other in doubles.
 #define MYCEL_ONE(name, single)                                     \
     MYCEL_INLINE float name##f(float x) { return single; }          \
@@ -211,14 +204,3 @@ MYCEL_ONE(tan, mycel_tan(x))
 MYCEL_ONE(tanh, mycel_tanh(x))
 MYCEL_TWO(atan2, mycel_atan2(x, y))
 MYCEL_TWO(pow, mycel_pow(x, y))
-
-#define MYCEL_OTHERS                                                                                                \
-    "mycel offers only math functions that give the same bits on all devices: exp, log, pow, sin, cos, tan, atan2, " \
-    "tanh, sqrt, fma, fmin, fmax, fabs, copysign and roundings"
-#define MYCEL_NO(name) MYCEL_REFUSE(name, MYCEL_OTHERS) MYCEL_REFUSE(name##f, MYCEL_OTHERS)
-MYCEL_NO(acos) MYCEL_NO(acosh) MYCEL_NO(asin) MYCEL_NO(asinh) MYCEL_NO(atan) MYCEL_NO(atanh) MYCEL_NO(cbrt)
-MYCEL_NO(cosh) MYCEL_NO(cospi) MYCEL_NO(erf) MYCEL_NO(erfc) MYCEL_NO(erfinv) MYCEL_NO(exp10) MYCEL_NO(exp2)
-MYCEL_NO(expm1) MYCEL_NO(fmod) MYCEL_NO(frexp) MYCEL_NO(hypot) MYCEL_NO(ldexp) MYCEL_NO(lgamma) MYCEL_NO(log10)
-MYCEL_NO(log1p) MYCEL_NO(log2) MYCEL_NO(modf) MYCEL_NO(normcdf) MYCEL_NO(remainder) MYCEL_NO(rsqrt) MYCEL_NO(sincos)
-MYCEL_NO(sinh) MYCEL_NO(sinpi) MYCEL_NO(tgamma) MYCEL_NO(__cos) MYCEL_NO(__exp) MYCEL_NO(__fdivide) MYCEL_NO(__log)
-MYCEL_NO(__pow) MYCEL_NO(__sin) MYCEL_NO(__sincos) MYCEL_NO(__tan)

@@ -14,24 +14,13 @@ using uint32_t = unsigned;
 using uint64_t = unsigned long;
 using size_t = unsigned long;
 using uintptr_t = unsigned long;
-#define INT_MAX     2147483647
-#define INT_MIN     (-INT_MAX - 1)
-#define UINT_MAX    4294967295u
-#define INT32_MAX   INT_MAX
-#define INT32_MIN   INT_MIN
-#define UINT32_MAX  UINT_MAX
-#define INT64_MAX   9223372036854775807l
-#define INT64_MIN   (-INT64_MAX - 1)
-#define UINT64_MAX  18446744073709551615ul
-#define INT64_C(x)  x##l
-#define UINT64_C(x) x##ul
-#define NULL        nullptr
+#include "mycel_constants.h"
 
 #define __host__
 #define __noinline__
 #define __forceinline__ inline
 #define __launch_bounds__(...)
-// The entry needs these, since the compiler's own are hidden from the source on (macros.h).
+#define MYCEL_IN_HIP  // marks members that a CUDA source doesn't get (vectors.inc)
 #if defined(__HIP__)
 #define MYCEL_AMD
 #elif defined(__CUDA__)
@@ -60,7 +49,7 @@ using uintptr_t = unsigned long;
 #define MYCEL_DYNAMIC __attribute__((shared))
 #elif defined(MYCEL_PROBE)
 #define __device__
-#define __global__   __attribute__((used, section("mycel_kernel")))
+#define __global__
 #define __shared__   static __attribute__((section("mycel_shared")))
 #define MYCEL_DYNAMIC
 #else
@@ -91,6 +80,7 @@ __shared__ __attribute__((aligned(16))) char mycel_dynamic_memory[MYCEL_SHARED] 
 #define MYCEL_INLINE  static inline __device__
 #define MYCEL_THREADS (MYCEL_BLOCK_X * MYCEL_BLOCK_Y * MYCEL_BLOCK_Z)
 #define MYCEL_BLOCK_ROWS (MYCEL_BLOCK_Y * MYCEL_BLOCK_Z)  // a GPU's block has y and z as one axis
+#define MYCEL_BALLOT  32  // as the lane of mycel_shuffle: all lanes' values, 0 or 1, as bits. It also orders memory
 
 // ---- threads ----
 
@@ -120,7 +110,11 @@ MYCEL_INLINE void mycel_barrier()
 MYCEL_INLINE int mycel_shuffle(int value, unsigned lane)  // a wave of 64 is two warps
 {
     const unsigned half = __builtin_amdgcn_mbcnt_hi(~0u, __builtin_amdgcn_mbcnt_lo(~0u, 0)) & 32;
-    return __builtin_amdgcn_ds_bpermute((half | lane) * 4, value);
+    if (lane != MYCEL_BALLOT) return __builtin_amdgcn_ds_bpermute((half | lane) * 4, value);
+    __builtin_amdgcn_fence(__ATOMIC_RELEASE, "wavefront");
+    __builtin_amdgcn_wave_barrier();
+    __builtin_amdgcn_fence(__ATOMIC_ACQUIRE, "wavefront");
+    return __builtin_amdgcn_ballot_w64(value) >> half;
 }
 #elif defined(__CUDA__)
 // All functions are inlined into the entry, so each can read its parameter.
@@ -136,13 +130,32 @@ MYCEL_INLINE unsigned mycel_x() { return __nvvm_read_ptx_sreg_tid_x(); }
 MYCEL_INLINE unsigned mycel_row() { return MYCEL_BLOCK_ROWS > 1 ? __nvvm_read_ptx_sreg_tid_y() : 0; }
 MYCEL_INLINE unsigned mycel_thread() { return mycel_row() * MYCEL_BLOCK_X + mycel_x(); }
 MYCEL_INLINE unsigned mycel_block() { return __nvvm_read_ptx_sreg_ctaid_x() + mycel_first(); }
-// Unlike bar.sync, it doesn't need a warp's threads to arrive together.
-MYCEL_INLINE void mycel_barrier() { __nvvm_barrier_sync(0); }
-MYCEL_INLINE int mycel_shuffle(int value, unsigned lane)  // a thread that has ended gives 0, as on AMD
+// From Volta on, a warp's threads don't stay together, and calls in different places pair up. So all threads that
+// haven't ended vote here, also those on their way to a barrier, and those at the earliest place (marks.h) go on.
+MYCEL_INLINE int mycel_exchange(bool waits, int value, unsigned lane)
 {
-    const unsigned present = __nvvm_vote_ballot_sync(~0u, true);
-    value = __nvvm_shfl_sync_idx_i32(~0u, value, lane, 31);
-    return present >> lane & 1 ? value : 0;
+    unsigned place = ~0u;
+    if (waits) asm volatile("mov.b32 %0, %%mycel_place;" : "=r"(place));
+    place |= lane == MYCEL_BALLOT;
+    for (unsigned earlier, earliest; (earlier = __nvvm_vote_ballot_sync(~0u, waits));) {
+        do earliest = __nvvm_shfl_sync_idx_i32(~0u, place, 31 - __builtin_clz(earlier), 31);
+        while ((earlier = __nvvm_vote_ballot_sync(~0u, place < earliest)));
+        const unsigned group = __nvvm_vote_ballot_sync(~0u, place == earliest);
+        if (earliest & 1) __nvvm_bar_warp_sync(~0u);
+        const int got =
+            earliest & 1 ? __nvvm_vote_ballot_sync(~0u, value) : __nvvm_shfl_sync_idx_i32(~0u, value, lane, 31);
+        if (waits && place == earliest) return lane == MYCEL_BALLOT ? got & group : group >> lane & 1 ? got : 0;
+    }
+    return 0;
+}
+MYCEL_INLINE int mycel_shuffle(int value, unsigned lane) { return mycel_exchange(true, value, lane); }
+// Unlike bar.sync, it doesn't need a warp's threads to arrive together.
+MYCEL_INLINE void mycel_barrier()
+{
+#ifdef MYCEL_PLACES
+    mycel_exchange(false, 0, 0);
+#endif
+    __nvvm_barrier_sync(0);
 }
 #else
 #ifdef MYCEL_USAGE
@@ -157,7 +170,7 @@ static unsigned mycel_this_x, mycel_this_y, mycel_this_z;  // of the block, with
 extern "C" {  // the vectoriser replaces these
 __attribute__((const)) unsigned mycel_thread();
 __attribute__((convergent)) void mycel_barrier();
-__attribute__((convergent)) int mycel_shuffle(int value, unsigned lane);
+__attribute__((convergent, nomerge)) int mycel_shuffle(int value, unsigned lane);
 }
 #else
 MYCEL_INLINE unsigned mycel_thread() { return mycel_this_unit; }
@@ -236,6 +249,12 @@ MYCEL_INLINE uint64_t mycel_index() { return (uint64_t)mycel_block() * MYCEL_THR
 // ---- warps ----
 
 MYCEL_INLINE unsigned __lane_id() { return mycel_thread() & 31; }
+#if defined(MYCEL_PLACES) && !defined(MYCEL_GPU) && !defined(MYCEL_LANES) && !defined(MYCEL_PROBE) && \
+    !defined(MYCEL_USAGE)
+MYCEL_INLINE void mycel_name_partners(unsigned mask);
+#else
+MYCEL_INLINE void mycel_name_partners(unsigned) {}
+#endif
 // Kernels for AMD's waves of 64 would get another thread's value. hip/user/guards.h knows the address.
 MYCEL_INLINE void mycel_require_own_warp(bool inside)
 {
@@ -254,6 +273,12 @@ template <class T> MYCEL_INLINE T __shfl(T value, unsigned lane, unsigned width 
         return __builtin_bit_cast(T, (uint64_t)mycel_shuffle(bits >> 32, lane) << 32 | low);
     } else if constexpr (sizeof(T) == 4) {
         return __builtin_bit_cast(T, mycel_shuffle(__builtin_bit_cast(int, value), lane));
+    } else if constexpr (sizeof(T) > 8) {
+        struct mycel_words {
+            int of[sizeof(T) / 4];
+        } words = __builtin_bit_cast(mycel_words, value);
+        for (int &word : words.of) word = mycel_shuffle(word, lane);
+        return __builtin_bit_cast(T, words);
     } else {
         return (T)mycel_shuffle(value, lane);
     }
@@ -287,10 +312,6 @@ template <class T> MYCEL_INLINE T __shfl_down(T value, unsigned by)
     mycel_require_own_warp(by < 32);
     return __shfl_down(value, by, 32);
 }
-#define __shfl_sync(mask, ...)      __shfl(__VA_ARGS__)
-#define __shfl_xor_sync(mask, ...)  __shfl_xor(__VA_ARGS__)
-#define __shfl_down_sync(mask, ...) __shfl_down(__VA_ARGS__)
-#define __shfl_up_sync(mask, ...)   __shfl_up(__VA_ARGS__)
 
 // ---- what isn't offered ----
 

@@ -15,7 +15,7 @@ static void require_words(const char *text, const char *words)
 static void what_isnt_offered_names_its_line(void **state)
 {
     static const char *const cases[][3] = {
-        {"", "*f = sinhf(*f);", "only math functions that give the same bits"},
+        {"", "*f = tgammaf(*f);", "tgammaf isn't offered: mycel has no version with the same bits"},
         {"", "__shared__ float s; atomicAdd(&s, 1.f); *f = s;", "floats in shared memory"},
         {"", "f[atomicAdd(n, 1)] = 1;", "old value"},
         {"", "atomicCAS(n, 0, 1);", "order of threads"},
@@ -127,7 +127,7 @@ static void every_target_sees_the_same_macros(void **state)
 {
     const uint32_t some = 1u << kernel_target_find("gfx90a") | 1u << kernel_target_find("gfx11-generic");
     build(&b,
-          "#if __CUDA_ARCH__ || __HIP_DEVICE_COMPILE__ || __HIPCC__ || __AMDGCN_WAVEFRONT_SIZE || __gfx90a__ \\\n"
+          "#if __CUDA_ARCH__ || __HIP_DEVICE_COMPILE__ || __HIP__ || __AMDGCN_WAVEFRONT_SIZE || __gfx90a__ \\\n"
           "    || __gfx11_generic__ || __GFX11__ || __AVX2__ || __FMA__ || __AVX512F__ || __aarch64__ || !__x86_64__\n"
           "#error other code\n#define BOTH __host__ __device__\n#else\n#define BOTH\n#endif\n"
           "BOTH int twice(int x) { return 2 * x; }\n"

@@ -1,0 +1,12 @@
+// Advice for names that mycel doesn't offer: the compiler only says that they are unknown. Pure; any thread.
+#ifndef HIP_USER_ADVICE_H
+#define HIP_USER_ADVICE_H
+
+#include "hip/user/compile.h"
+
+bool advice_is_type(const char *name);  // one that isn't offered, such as __half
+// Rewrites the compiler's errors about such names. `hosts`: names of host code, as excerpt_keep lists them. `missing`:
+// headers that weren't found, or "". Returns whether the first error is about a function of `hosts`.
+bool advice_give(char log[KERNEL_LOG_SIZE], const char *hosts, const char *missing);
+
+#endif

@@ -1,0 +1,15 @@
+// Check of the #if directives around an excerpt. The preprocessor takes an unknown macro for 0, so a missing header or
+// a test for a GPU could change a kernel in silence. Reads the source's headers; any thread.
+#ifndef HIP_USER_CONDITIONS_H
+#define HIP_USER_CONDITIONS_H
+
+#include "hip/user/excerpt.h"
+#include "hip/user/toolchain.h"
+
+// The headers that weren't found, as "a.h, b.h", but for those of the system and of known libraries.
+const char *conditions_missing_headers(struct excerpt *e, const struct toolchain *tools);
+// After excerpt_keep. Fails where kept code depends on a macro that one of the `missing` headers may define, or where
+// a function loses code that is only for __CUDA_ARCH__.
+void conditions_check(struct excerpt *e, const struct toolchain *tools, struct slice source, const char *missing);
+
+#endif

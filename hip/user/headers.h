@@ -1,0 +1,10 @@
+// The headers that mycel brings for users' kernels: those of device/, and stand-ins for CUDA's, HIP's and C's.
+#ifndef HIP_USER_HEADERS_H
+#define HIP_USER_HEADERS_H
+
+struct kernel_header {
+    const char *name, *text;
+};
+extern const struct kernel_header kernel_headers[];  // the last has no name
+
+#endif

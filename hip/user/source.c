@@ -1,0 +1,205 @@
+// As it is cached: u8 launches | u8 has defaults | name, both texts, hosts and missing headers, each with a NUL
+#include "hip/user/source.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "hip/user/cache.h"
+#include "hip/user/conditions.h"
+#include "hip/user/includes.h"
+
+// -MG: a header that is missing is empty. -dD and -dI: macros and #include directives stay in the output.
+static const char preprocessing[] = "-x c++ --target=x86_64-linux-gnu " TOOLCHAIN_LANGUAGE " -E -dD -dI -Xclang -MG "
+                                    "-Xclang -dependency-file -Xclang /dev/null -Xclang -MT -Xclang kernel";
+
+struct cutting {
+    const struct toolchain *tools;
+    const struct kernel_request *request;
+    const char *name;
+    FILE *to;
+};
+
+void kernel_source_quote(FILE *to, const char *text)
+{
+    fputc('"', to);
+    for (; *text; text++) fprintf(to, "\\%03o", (unsigned char)*text);
+    fputc('"', to);
+}
+
+static bool is_cuda(const char *file)
+{
+    const char *suffix = strrchr(file, '.');
+    return suffix && ir_among(suffix, ".cu .cuh");
+}
+
+// All that stands in front of the source, but for its name.
+static void write_options(FILE *to, const struct kernel_request *r)
+{
+    fprintf(to, "#line 1 \"<command line>\"\n#include <mycel_prelude.h>\n#define %s 1\n",
+            is_cuda(r->file) ? "__CUDACC__" : "__HIPCC__");
+    for (uint32_t i = 0; i < r->define_count; i++) {
+        const char *define = r->defines[i], *value = strchr(define, '=');
+        fprintf(to, "#define %.*s %s\n", (int)strcspn(define, "="), define, value ? value + 1 : "1");
+    }
+}
+
+static enum core_err preprocess(struct toolchain *t, struct kernel_request *r, const char *arguments,
+                                struct slice *output)
+{
+    char *text = NULL;
+    size_t size = 0;
+    FILE *to = open_memstream(&text, &size);
+    if (!to) return CORE_ERR_NO_MEMORY;
+    write_options(to, r);
+    fputs("#line 1 ", to);
+    kernel_source_quote(to, r->file);
+    fputc('\n', to);
+    const size_t mark = r->source.size >= 3 && memcmp(r->source.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+    fwrite(r->source.data + mark, 1, r->source.size - mark, to);
+    fprintf(to, "\n\n#line 1 \"<--name>\"\n" EXCERPT_ARGUMENTS " %s\n", arguments);
+    enum core_err err = fclose(to) ? CORE_ERR_NO_MEMORY : toolchain_prepare(t, r->log);
+    if (!err)
+        err = toolchain_run(t, TOOLCHAIN_PREPROCESSOR, "source", preprocessing,
+                            (struct slice){(const uint8_t *)text, size}, output, r->log);
+    free(text);
+    return err;
+}
+
+struct reading {
+    struct ir m;
+    struct excerpt excerpt;
+    struct slice text;
+};
+
+static bool use_or_fail(struct reading *g, const char *file, const char *ours, void (*use)(struct excerpt *, void *),
+                        void *context)
+{
+    if (setjmp(g->m.failure)) return false;
+    excerpt_open(&g->excerpt, &g->m, (const char *)g->text.data, file, ours);
+    use(&g->excerpt, context);
+    return true;
+}
+
+enum core_err kernel_source_read(struct toolchain *t, struct kernel_request *r, const char *arguments,
+                                 void (*use)(struct excerpt *e, void *context), void *context)
+{
+    struct reading *g = calloc(1, sizeof *g);
+    if (!g) return CORE_ERR_NO_MEMORY;
+    enum core_err err = preprocess(t, r, arguments, &g->text);
+    if (!err && !use_or_fail(g, r->file, t->folder, use, context)) {
+        snprintf(r->log, sizeof r->log, "%s", g->m.why);
+        err = CORE_ERR_USAGE;
+    }
+    ir_close(&g->m);
+    free((void *)(uintptr_t)g->text.data);
+    free(g);
+    return err;
+}
+
+// ---- one kernel ----
+
+static uint32_t count_kept(const struct excerpt *e)
+{
+    uint32_t count = 0;
+    for (const struct declaration *d = e->last; d; d = d->previous) count += d->is_kept;
+    return count;
+}
+
+static bool is_plain_name(const char *name)
+{
+    while (*name && !(*name & 0x80) && *name != '$') name++;
+    return !*name;
+}
+
+static void refuse_launches(struct excerpt *e)
+{
+    const struct tokens *t = &e->tokens;
+    for (const struct token *k = t->all; k < t->all + e->arguments; k++)
+        if (k->owner && k->owner->is_kept && strcmp(k->spelling->text, "<<<") == 0)
+            ir_fail(t->m, "%s:%u: error: a kernel can't launch another: launch one after the other from Python or C",
+                    k->file->path, k->line);
+}
+
+static void cut_kernel(struct excerpt *e, void *context)
+{
+    const struct cutting *c = context;
+    const struct tokens *t = &e->tokens;
+    excerpt_choose(e, c->name);
+    const struct spelling *name = e->kernel->names->spelling;
+    if (strlen(name->text) >= KERNEL_NAME_SIZE || !is_plain_name(name->text))
+        ir_fail(t->m, "%s: error: a kernel has a name of up to 63 ASCII letters, digits and _", e->file);
+    const char *hosts = excerpt_keep(e, EXCERPT_DEVICE), *missing = conditions_missing_headers(e, c->tools);
+    const uint32_t marked = count_kept(e);
+    bool launches = false, has_defaults = false;
+    refuse_launches(e);
+    for (uint32_t at = 0; at < e->arguments; at++) {
+        const struct declaration *d = t->all[at].owner;
+        launches |= tokens_is(t, at, "<<< hipLaunchKernelGGL");
+        has_defaults |= d && d->is_kernel && d->is_kept && at < d->head_end && tokens_is(t, at, "=");
+    }
+    fprintf(c->to, "%c%c%s%c", (int)launches, (int)has_defaults, name->text, 0);
+    excerpt_write(e, c->to);
+    fputc(0, c->to);
+    (void)excerpt_keep(e, EXCERPT_ALL);
+    if (count_kept(e) > marked) excerpt_write(e, c->to);
+    conditions_check(e, c->tools, c->request->source, missing);
+    fprintf(c->to, "%c%s%c%s%c", 0, hosts, 0, missing, 0);
+}
+
+static enum core_err cut(struct toolchain *t, struct kernel_request *r, struct slice *bytes)
+{
+    const char *given = r->name ? r->name : "";
+    const size_t size = strcspn(given, "< ");
+    char name[KERNEL_WHY_SIZE], *text = NULL;
+    snprintf(name, sizeof name, "%.*s", (int)size, given);
+    struct cutting c = {t, r, name + (ir_starts(name, "::") ? 2 : 0), open_memstream(&text, &bytes->size)};
+    enum core_err err = c.to ? kernel_source_read(t, r, given + size, cut_kernel, &c) : CORE_ERR_NO_MEMORY;
+    if (c.to && fclose(c.to) && !err) err = CORE_ERR_NO_MEMORY;
+    bytes->data = (const uint8_t *)text;
+    return err;
+}
+
+// False: the headers can't be known.
+static bool find_key(const struct toolchain *t, const struct kernel_request *r, struct core_hash *key)
+{
+    struct hash_state state;
+    // The compiler would look for headers in these folders, too.
+    if (getenv("CPATH") || getenv("CPLUS_INCLUDE_PATH") || !kernel_includes_hash(t, r->source, key)) return false;
+    hash_begin(&state);
+    hash_add(&state, t->identity.bytes, CORE_HASH_SIZE);
+    hash_add(&state, key->bytes, CORE_HASH_SIZE);
+    hash_add(&state, is_cuda(r->file) ? "c" : "h", 1);
+    hash_add(&state, r->name ? r->name : "", r->name ? strlen(r->name) + 1 : 1);
+    for (uint32_t i = 0; i < r->define_count; i++) hash_add(&state, r->defines[i], strlen(r->defines[i]) + 1);
+    *key = hash_end(&state);
+    return true;
+}
+
+static bool unpack(struct kernel_source *s)
+{
+    const char **const fields[] = {&s->name, &s->texts[0], &s->texts[1], &s->hosts, &s->missing};
+    const char *at = (const char *)s->bytes.data + 2, *end = (const char *)s->bytes.data + s->bytes.size;
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
+        if (at >= end || !memchr(at, 0, (size_t)(end - at))) return false;
+        *fields[i] = at;
+        at += strlen(at) + 1;
+    }
+    s->launches = s->bytes.data[0];
+    s->has_defaults = s->bytes.data[1];
+    s->hash = hash_bytes(s->bytes.data, s->bytes.size);
+    return true;
+}
+
+enum core_err kernel_source_open(struct kernel_source *s, struct toolchain *t, struct kernel_request *r)
+{
+    struct core_hash key, later;
+    *s = (struct kernel_source){0};
+    const bool is_cached = find_key(t, r, &key);
+    if (!is_cached || !kernel_cache_get(&key, &s->bytes)) {
+        const enum core_err err = cut(t, r, &s->bytes);
+        if (err) return err;
+        // A header that was edited meanwhile would put its new code under the old key.
+        if (is_cached && find_key(t, r, &later) && hash_equal(&key, &later)) kernel_cache_put(&key, s->bytes);
+    }
+    return unpack(s) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+}

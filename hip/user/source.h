@@ -1,0 +1,29 @@
+// A user's file as the compiler gets it: preprocessed once for all targets, and cut to one kernel (excerpt.h). It is
+// cached by the hash of the file and its headers. Blocks; any thread.
+#ifndef HIP_USER_SOURCE_H
+#define HIP_USER_SOURCE_H
+
+#include "hip/user/excerpt.h"
+#include "hip/user/toolchain.h"
+
+struct kernel_source {
+    struct slice bytes;  // all that follows lies in them; the caller frees them
+    struct core_hash hash;
+    const char *name;      // of the kernel, without its namespace
+    const char *texts[2];  // by enum excerpt_reach; the second is "" if they are the same
+    const char *hosts;     // as from excerpt_keep
+    const char *missing;   // headers, or ""
+    bool launches;         // the file has <<<
+    bool has_defaults;     // some parameter may have one
+};
+
+// USAGE, IO or NO_MEMORY, with the request's `log`.
+CORE_MUST_USE enum core_err kernel_source_open(struct kernel_source *s, struct toolchain *t, struct kernel_request *r);
+
+// Preprocesses the source, and calls `use` with its outline. That may leave by ir_fail, which gives USAGE.
+// `arguments`: a template's, such as "<float>", or "".
+CORE_MUST_USE enum core_err kernel_source_read(struct toolchain *t, struct kernel_request *r, const char *arguments,
+                                               void (*use)(struct excerpt *e, void *context), void *context);
+void kernel_source_quote(FILE *to, const char *text);  // as a string literal
+
+#endif
