@@ -162,7 +162,7 @@ pub const modules = [_]Module{
         .light = true,
         .threads = true,
         .parts = &.{ "cli", "cluster", "data", "doctor", "hub", "kernel", "look", "open", "record", "serve", "store", "task", "train" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "model", "api", "jobs/task", "hip/user", "hip/launcher", "record", "sandbox", "node", "node/models", "node/inference", "node/train", "node/task", "node/group", "node/serve", "node/council", "node/record", "node/apps", "node/inspect", "node/cluster" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "model", "api", "jobs", "jobs/task", "hip/user", "hip/launcher", "record", "sandbox", "node", "node/models", "node/inference", "node/train", "node/task", "node/group", "node/serve", "node/council", "node/record", "node/apps", "node/inspect", "node/cluster" },
         .libs = &.{ "jansson", "ncursesw", "tinfo", "pthread", "png", "z", "zstd", "zip", "expat" },
     },
     // `mycel lab`: real peers, started as a user starts them.

@@ -14,7 +14,7 @@ enum { TASK_TAIL_FIRST = 32 };  // the lowest tag
 
 enum { TASK_AFTER_MAX = 16 };
 
-// The placeholders that are replaced in a program's words.
+// The placeholders that are replaced in a program's words (node/task/placeholders.h).
 enum task_placeholders {
     TASK_PLACEHOLDERS_1_1,   // {} alone, as plain text also in a shell's script
     TASK_PLACEHOLDERS_ALL,   // {}, {.}, {#}, columns ..

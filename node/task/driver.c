@@ -9,6 +9,7 @@
 #include "node/task/kernel/kernel_slots.h"
 #include "node/driver.h"
 #include "node/look/metrics.h"
+#include "node/task/live_output.h"
 #include "node/task/lost_inputs.h"
 #include "node/task/total/map_tree.h"
 #include "node/task/builtin/run_scores.h"
@@ -48,6 +49,7 @@ static void second(void *own)
     tasks_sweep(own);
     run_scores_second(own);
     lost_inputs_second(own);
+    task_after_second(own);
     tasks_cancel_failed(own);
 }
 static bool news(void *own) { return tasks_have_news(own); }
@@ -75,10 +77,12 @@ static int descriptor(const void *own)
 
 static enum core_err message(void *own, const struct core_id *from, const struct message *m)
 {
+    if (m->type == MESSAGE_OUTPUT_ASK || m->type == MESSAGE_OUTPUT_TELL) return live_output_message(own, from, m);
     return warm_message(own, from, m);
 }
 
-static const enum message_type messages[] = {MESSAGE_WORKER_OPEN, MESSAGE_WORKER_DATA, MESSAGE_WORKER_STATE, 0};
+static const enum message_type messages[] = {MESSAGE_WORKER_OPEN, MESSAGE_WORKER_DATA, MESSAGE_WORKER_STATE,
+                                             MESSAGE_OUTPUT_ASK,  MESSAGE_OUTPUT_TELL, 0};
 
 static const struct driver_verb verbs[] = {
     {"task_run", run},

@@ -22,6 +22,7 @@ void task_inputs_free(struct task_inputs *inputs)
 {
     free_all(inputs->sent, inputs->sent_count);
     free_all(inputs->parts, inputs->part_count);
+    part_table_free(&inputs->table);
     *inputs = (struct task_inputs){0};
 }
 
@@ -62,7 +63,8 @@ static void write_list(struct writer *w, const struct task_input *list, uint32_t
 
 enum core_err task_inputs_write(const struct task_inputs *inputs, uint8_t **bytes, size_t *size)
 {
-    *size = 1 + size_of(inputs->sent, inputs->sent_count) + size_of(inputs->parts, inputs->part_count);
+    *size =
+        1 + size_of(inputs->sent, inputs->sent_count) + size_of(inputs->parts, inputs->part_count) + inputs->table.size;
     if (*size > INPUTS_LIMIT) return CORE_ERR_TOO_LARGE;
     *bytes = malloc(*size);
     if (!*bytes) return CORE_ERR_NO_MEMORY;
@@ -70,6 +72,7 @@ enum core_err task_inputs_write(const struct task_inputs *inputs, uint8_t **byte
     write_u8(&w, VERSION);
     write_list(&w, inputs->sent, inputs->sent_count);
     write_list(&w, inputs->parts, inputs->part_count);
+    if (inputs->table.size) write_bytes(&w, inputs->table.bytes, inputs->table.size);
     check(!w.overflowed && w.size == *size);
     return CORE_ERR_OK;
 }
@@ -103,7 +106,10 @@ enum core_err task_inputs_read(struct slice bytes, struct task_inputs *inputs)
     if (read_u8(&r) != VERSION) return CORE_ERR_UNKNOWN_VERSION;
     enum core_err err = read_list(&r, true, inputs);
     if (!err) err = read_list(&r, false, inputs);
-    return !err && !reader_finished(&r) ? CORE_ERR_MALFORMED : err;
+    if (err || reader_finished(&r)) return err;
+    err = r.failed ? CORE_ERR_MALFORMED : part_table_read((struct slice){r.data + r.at, r.size - r.at}, &inputs->table);
+    const uint32_t files = inputs->table.file_column ? inputs->table.rows : 0;
+    return !err && inputs->part_count != files ? CORE_ERR_MALFORMED : err;
 }
 
 const char *task_part_name(const struct task_inputs *inputs, uint64_t first, uint32_t digits, uint32_t part, char *out)

@@ -1,7 +1,7 @@
 // Input files of a task, each an object of the store: those sent to every part, and one file for each part. The list
 // itself is an object named by the task's description. Pure; any thread.
 //
-//   u8 1 | u32 count, files sent along | u32 count, a file for each part, or none where parts are numbers
+//   u8 1 | u32 count, files sent along | u32 count, a file for each part, or none | perhaps a table (part_table.h)
 //   file: u8 1 for a program, 2 for a folder (pack.h; sent along only) | u64 size | hash object | slice name
 #ifndef NODE_TASK_INPUTS_H
 #define NODE_TASK_INPUTS_H
@@ -11,6 +11,7 @@
 #include "core/bytes.h"
 #include "core/error.h"
 #include "core/hash.h"
+#include "node/task/part_table.h"
 
 enum {
     INPUT_NAME_MAX = 1024,
@@ -29,6 +30,7 @@ struct task_input {
 struct task_inputs {
     struct task_input *sent, *parts;
     uint32_t sent_count, part_count;
+    struct part_table table;
 };
 
 void task_inputs_free(struct task_inputs *inputs);
@@ -47,6 +49,7 @@ enum {
     TASK_STREAM_PROGRAM = 4,
     TASK_STREAM_FOLDER = 8,
     TASK_STREAM_STORED = 16,
+    TASK_STREAM_TABLE = 64,  // the part table, without a name
     TASK_STREAM_HEAD = 13
 };
 

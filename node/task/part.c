@@ -20,11 +20,11 @@
 #include "node/runtime.h"
 #include "node/store/keeper.h"
 #include "node/task/kernel/kernel_batch.h"
+#include "node/task/placeholders.h"
 #include "node/task/program.h"
 #include "node/task/tasks.h"
 
 enum {
-    WORDS_MAX = 256,
     ALONE_MS = 3000,  // how long another member may still find room for a result
     CODE_LATE = 124,  // the same as that of `timeout`
     CODE_MEMORY = 137,
@@ -32,46 +32,6 @@ enum {
 };
 
 // ---- on the part's thread: the program and its output ----
-
-// Replaces every {} by the part's name. If the word would then begin with a dash of the name, it is made a path, so
-// that it can't be taken for an option.
-static char *word_for(const char *word, size_t size, const char *name)
-{
-    const bool dash = name[0] == '-' && size > 1 && word[0] == '{' && word[1] == '}';
-    size_t room = size + 3, used = 0;
-    for (size_t i = 0; i + 1 < size; i++) room += word[i] == '{' && word[i + 1] == '}' ? strlen(name) : 0;
-    char *out = malloc(room);
-    if (out && dash) used = (size_t)snprintf(out, room, "./");
-    for (size_t i = 0; out && i < size; i++) {
-        if (i + 1 < size && word[i] == '{' && word[i + 1] == '}') {
-            memcpy(out + used, name, strlen(name));
-            used += strlen(name);
-            i++;
-        } else {
-            out[used++] = word[i];
-        }
-    }
-    if (out) out[used] = 0;
-    return out;
-}
-
-struct words {
-    char *list[WORDS_MAX + 1];
-    size_t count;
-};
-
-static bool find_words(struct words *w, struct slice program, const char *name)
-{
-    for (size_t at = 0; at < program.size && w->count < WORDS_MAX;) {
-        const char *word = (const char *)program.data + at;
-        const size_t size = strlen(word);
-        w->list[w->count] = word_for(word, size, name);
-        if (!w->list[w->count]) return false;
-        w->count++;
-        at += size + 1;
-    }
-    return w->count < WORDS_MAX;
-}
 
 void part_say(const struct task_part *p, const char *text)
 {
@@ -106,19 +66,20 @@ static const char *part_name(const struct task_part *p, char out[INPUT_NAME_MAX 
 static enum core_err run_program(struct task_part *p)
 {
     char name[INPUT_NAME_MAX + 1];
-    struct words *w = calloc(1, sizeof *w);
-    if (!w) return CORE_ERR_NO_MEMORY;
+    struct part_row row;
+    struct part_command *command = malloc(sizeof *command);
+    if (!command) return CORE_ERR_NO_MEMORY;
     const struct program_order order = {.task = p->task,
                                         .folder = p->folder,
-                                        .words = (const char *const *)w->list,
+                                        .words = command->words,
                                         .whole_paths = p->kind->whole_paths && p->kind->whole_paths(p->program),
                                         .affinity = &p->affinity,
                                         .limits = p->limits,
                                         .cancelled = &p->job.cancelled};
-    const bool named = find_words(w, p->program, part_name(p, name));
-    enum core_err err = named ? program_run(&order, &p->end) : CORE_ERR_NO_MEMORY;
-    for (size_t i = 0; i < w->count; i++) free(w->list[i]);
-    free(w);
+    part_table_row(&p->task->inputs.table, p->input_number, part_name(p, name), &row);
+    const bool named = placeholders_replace(p->program, p->placeholders, &row, command);
+    const enum core_err err = named ? program_run(&order, &p->end) : CORE_ERR_MALFORMED;
+    free(command);
     return err;
 }
 
@@ -461,6 +422,7 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
         .links = spec->replicas < 2 || all_settle_links(t->all),
         .first = spec->first,
         .digits = spec->digits,
+        .placeholders = (enum task_placeholders)spec->tail.placeholders,
         .need = {spec->cpus, spec->memory_bytes, batch ? batch->device != DEVICE_CPU : spec->gpu},
         .device = batch ? batch->device : 0,
         .batch = batch,

@@ -41,7 +41,9 @@ enum core_err task_draft_finish(struct tasks *all, struct task_draft *d)
 {
     const enum core_err err = task_order_finish(all, d);
     if (err) return err;
-    const uint32_t parts = d->inputs.part_count;
+    const uint32_t parts = d->inputs.table.rows ? d->inputs.table.rows : d->inputs.part_count;
+    // Members of 1.1 can't read a table, and placeholders keep them out.
+    if (d->inputs.table.rows && !d->spec.tail.placeholders) d->spec.tail.placeholders = TASK_PLACEHOLDERS_NAME;
     if (parts) d->spec.parts = parts * d->spec.replicas;
     if (d->spec.parts > TASK_PARTS_MAX) return CORE_ERR_TOO_LARGE;
     return parts || d->inputs.sent_count ? store_list(all, d) : CORE_ERR_OK;

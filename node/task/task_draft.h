@@ -11,6 +11,7 @@ struct task_draft {
     struct task_order order;
     struct task_inputs inputs;  // the caller frees them
     uint64_t list_size;
+    struct core_hash after[TASK_AFTER_MAX];  // spec.tail.after points here
 };
 
 // ---- any thread; errors of the store ----

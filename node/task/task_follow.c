@@ -9,6 +9,7 @@
 #include "node/runtime.h"
 #include "node/store/keeper.h"
 #include "node/task/kernel/kernel_report.h"
+#include "node/task/live_output.h"
 #include "node/task/total/total_report.h"
 #include "node/task/verbs_task.h"
 
@@ -20,6 +21,7 @@ enum {
     LACKING_SIZE = 200,
     WAIT_SIZE = 400,
     UNATTENDED_MS = 60000,
+    LIVE_MS = 8000,     // for the output so far, which a program may write faster than it is sent
     MEMBERS_MS = 1000,  // until all have said what they lend
 };
 
@@ -39,11 +41,23 @@ struct following {
     char waited[WAIT_SIZE];     // the reason reported last
     uint64_t told_ms, work_ms;  // work_ms: last time at which a worker was present
     uint64_t members_ms;        // when the client is told who meets the task's needs; 0: it was, or there are none
+    struct live_output *live;   // NULL: running parts aren't reported
+    bool told_halt;
     // ---- of a reduced task ----
+    bool every;  // the parts in its total are reported, too
     struct total_report total;
     uint32_t failed;  // number of failed results when the last of them was reported
     bool takes;       // the task ends once the client has its total
 };
+
+static void add_usage(json_t *part, const struct task_usage *u)
+{
+    json_object_set_new(part, "start_ms", json_integer((json_int_t)u->began_ms));
+    json_object_set_new(part, "end_ms", json_integer((json_int_t)u->began_ms + u->took_ms));
+    json_object_set_new(part, "seconds", json_real((double)u->took_ms / 1000));
+    json_object_set_new(part, "memory_bytes",
+                        u->memory_kib ? json_integer(1024 * (json_int_t)u->memory_kib) : json_null());
+}
 
 static json_t *part_json(const struct tasks *all, enum task_builtin builtin, const struct task_part_result *r)
 {
@@ -54,6 +68,8 @@ static json_t *part_json(const struct tasks *all, enum task_builtin builtin, con
         (int)r->code, "tries", 1 + (int)r->tried, "object", builtin ? json_null() : json_hash(&r->object), "bytes",
         builtin ? (json_int_t)0 : (json_int_t)r->size, "peer", member_name(all->protocol->peer, &r->worker, name));
     json_object_set_new(part, "peer_id", json_id(&r->worker));
+    if (hash_is_zero(&r->object)) json_object_set_new(part, "object", json_null());
+    if (r->usage.began_ms) add_usage(part, &r->usage);
     if (!builtin) return part;
     const struct task_sum sum = task_sum_read(builtin, r);
     json_object_set_new(part, "found", task_sum_json(builtin, &sum));
@@ -66,6 +82,7 @@ static json_t *part_json(const struct tasks *all, enum task_builtin builtin, con
 static bool can_be_had(const struct tasks *all, const struct core_hash *object)
 {
     struct keep_object o;
+    if (hash_is_zero(object)) return true;
     return !keep_find(all->keeper->keep, object, &o) && (o.here || o.copies);
 }
 
@@ -130,6 +147,8 @@ static bool tell_parts(struct following *f, struct session *s, const struct job 
         if (!parts) parts = json_array();
         json_t *part = part_json(f->all, builtin, &r[0]);
         if (spec->replicas > 1) compare(f->all, r, part);
+        if (spec->reduce && r[0].outcome == TASK_PART_DONE)  // its object and size describe its value
+            json_object_update_new(part, json_pack("{s:n, s:i}", "object", "bytes", 0));
         json_array_append_new(parts, part);
         f->reported[p] |= TOLD;
         f->reported_count++;
@@ -314,10 +333,37 @@ static bool tell_failure(struct following *f, struct session *s, const struct jo
     if (!cause) return false;
     if (too_large)
         session_fail(s, CORE_ERR_TOO_LARGE, "reduce fewer, or run the task without --reduce", "%s", cause);
+    else if (task_after_failure(f->all, job, text))
+        session_fail(s, CORE_ERR_REFUSED, "mend that, and run both again", "the task can't begin: %s", cause);
     else
         session_fail(s, CORE_ERR_NOT_FOUND, "run it again; 'mycel store ls' lists the objects for --stored",
                      "the task has failed: %s", cause);
     return true;
+}
+
+// Reports the task that this one waits for. False: there is none.
+static bool tell_awaited(struct following *f, struct session *s, const struct job *job, uint64_t now_ms)
+{
+    char cause[WAIT_SIZE], id[TASKS_DIGITS + 1];
+    const struct job *earlier = task_after_awaited(f->all, job);
+    if (!earlier) return false;
+    hex_encode(id, earlier->run.bytes, TASKS_DIGITS / 2);
+    snprintf(cause, sizeof cause, "task %s comes first", id);
+    if (strcmp(cause, f->waited) != 0) session_wait(s, "", cause, "'mycel task ls' shows how far it is");
+    snprintf(f->waited, sizeof f->waited, "%s", cause);
+    f->work_ms = now_ms;
+    return true;
+}
+
+static void tell_progress(struct session *s, const struct job *job)
+{
+    uint32_t parts;
+    const struct task_status status = task_counts(job, &parts);
+    json_t *progress =
+        json_pack("{s:i, s:i, s:i}", "parts", (int)parts, "counted", (int)status.counted, "failed", (int)status.failed);
+    total_report_preview(job, progress);
+    kernel_report_progress(job, progress);
+    session_send(s, json_pack("{s:o}", "progress", progress));
 }
 
 static void follow_tick(struct session *s, uint64_t now_ms)
@@ -331,13 +377,20 @@ static void follow_tick(struct session *s, uint64_t now_ms)
     }
     task_status(job, &status);
     if (s->output_used > OUTPUT_HELD) return;
-    const bool reduced = status.spec->reduce;
+    const bool reduced = status.spec->reduce && !f->every;
     if (f->early && !reduced) tell_signed(f, s, job, &status);
     const bool all_told = reduced ? tell_reduced(f, s, job, &status) : tell_parts(f, s, job, &status);
     if (f->waits && tell_failure(f, s, job, status.too_large)) return;
-    if ((job_ended(job) && !total_report_is_under_way(&f->total)) || (!f->waits && all_told)) {
+    const bool may_run = f->live && !status.complete && !job_ended(job);
+    const bool live_told = !may_run || live_output_poll(f->live, job) || now_ms >= s->started_ms + LIVE_MS;
+    if ((job_ended(job) && !total_report_is_under_way(&f->total)) || (!f->waits && all_told && live_told)) {
+        if (may_run) session_send(s, json_pack("{s:o}", "running", live_output_running_json(f->live)));
         session_end(s, 0, task_json(f->all, job));
         return;
+    }
+    if (f->waits && status.halted && all_told && !f->told_halt) {
+        session_send(s, json_pack("{s:b}", "halted", true));
+        f->told_halt = true;
     }
     if (f->members_ms && now_ms >= f->members_ms && anybody_works(job)) {
         session_send(s, json_pack("{s:o}", "members", task_workers_json(f->all, job)));
@@ -345,14 +398,9 @@ static void follow_tick(struct session *s, uint64_t now_ms)
     }
     if (now_ms < f->told_ms + TELL_MS) return;
     f->told_ms = now_ms;
-    if ((!all_told || status.counted < status.spec->parts) && !tell_wait(f, s, job, all_told, now_ms)) return;
-    uint32_t parts;
-    status = task_counts(job, &parts);
-    json_t *progress =
-        json_pack("{s:i, s:i, s:i}", "parts", (int)parts, "counted", (int)status.counted, "failed", (int)status.failed);
-    total_report_preview(job, progress);
-    kernel_report_progress(job, progress);
-    session_send(s, json_pack("{s:o}", "progress", progress));
+    const bool may_wait = !all_told || (status.counted < status.spec->parts && !status.halted);
+    if (f->waits && may_wait && !tell_awaited(f, s, job, now_ms) && !tell_wait(f, s, job, all_told, now_ms)) return;
+    tell_progress(s, job);
 }
 
 static void follow_closed(struct session *s)
@@ -363,8 +411,18 @@ static void follow_closed(struct session *s)
     if (f->is_caller) *link = f->next_caller;
     f->all->followers--;
     total_report_close(&f->total);
+    live_output_close(f->live);
     free(f->reported);
     free(f);
+}
+
+// Workers tell only the task's maker what runs.
+static struct live_output *open_live(struct tasks *all, struct session *s, const struct job *job)
+{
+    const bool has_output = session_flag(s, "live"), has_part = json_object_get(s->request, "part");
+    if (!task_made_here(all, job) || (!has_output && !session_flag(s, "running"))) return NULL;
+    const uint64_t one = LIVE_PART + (uint64_t)session_count(s, "part", 0);
+    return live_output_open(all, s, !has_output ? LIVE_NONE : has_part ? one : LIVE_ALL);
 }
 
 static void begin_following(struct tasks *all, struct session *s, const struct core_hash *run, bool waits, bool calls)
@@ -388,8 +446,10 @@ static void begin_following(struct tasks *all, struct session *s, const struct c
                             .next_caller = all->callers,
                             .members_ms = waits && task_spec_has_needs(status.spec) ? all->rt->now_ms + MEMBERS_MS : 0,
                             .early = waits && session_flag(s, "early"),
+                            .every = !waits && session_flag(s, "every"),
                             .takes = session_flag(s, "take"),
                             .unattended = session_flag(s, "unattended")};
+    f->live = open_live(all, s, job);
     all->followers++;
     if (calls) all->callers = f;
     json_t *task = task_json(all, job);

@@ -47,6 +47,7 @@ struct task_part {
     uint32_t input_number;             // with replicas, two parts have the same
     uint64_t first;
     uint32_t digits;
+    enum task_placeholders placeholders;
     struct slice program;  // the words of its program, each followed by a zero byte
     uint8_t *program_copy;
     bool given_back;  // cancelled because this peer rests: the task is told
@@ -89,6 +90,14 @@ struct task {
     char why[TASK_WHY_SIZE];
 };
 
+enum { TASK_AFTER_REMEMBERED = 256 };
+
+// Awaited tasks that have succeeded. A peer removes ended tasks, perhaps before the other awaited ones have ended.
+struct task_successes {
+    struct core_hash ids[TASK_AFTER_REMEMBERED];
+    uint32_t count;  // of all that were added; a new one replaces the oldest
+};
+
 struct tasks {
     bool stopping;
     struct runtime *rt;
@@ -118,9 +127,12 @@ struct tasks {
     struct worker threads[TASK_SLOTS_MAX];
     struct worker files;  // fetches and deletes files
     struct task *first;
-    struct run_scoring *scorings;   // run_scores.h
-    struct input_search *searches;  // lost_inputs.h
-    struct following *callers;      // sessions of task_run that follow their tasks (task_follow.c)
+    struct run_scoring *scorings;      // run_scores.h
+    struct input_search *searches;     // lost_inputs.h
+    struct following *callers;         // sessions of task_run that follow their tasks (task_follow.c)
+    struct live_output *live_outputs;  // live_output.h
+    uint64_t live_questions;
+    struct task_successes successes;
     struct warm warm;
     struct slot_scheduler turns;  // decides which part gets the next thread
     uint32_t folders;             // number of folders created

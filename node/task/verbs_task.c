@@ -35,7 +35,11 @@ static const struct job *task_begins(const struct peer *peer, const char *text, 
 
 const struct job *task_named(const struct tasks *all, struct session *s)
 {
-    const char *text = session_text(s, "task");
+    return task_with_id(all, s, session_text(s, "task"));
+}
+
+const struct job *task_with_id(const struct tasks *all, struct session *s, const char *text)
+{
     struct digits_list list = {0};
     if (!text) text = "";
     const struct job *found = task_begins(all->protocol->peer, text, &list);
@@ -53,6 +57,7 @@ const struct job *task_named(const struct tasks *all, struct session *s)
 static const char *state_of(const struct task_status *status)
 {
     if (status->state == RUN_RUNNING && status->complete) return "ready";
+    if (status->state == RUN_RUNNING && status->halted) return "halted";
     return run_state_name(status->state);
 }
 
@@ -120,10 +125,21 @@ const char *task_failure(const struct tasks *all, const struct job *job, char te
 {
     struct task_status status;
     task_status(job, &status);
+    if (task_after_failure(all, job, text)) return text;
     if (!status.too_large) return lost_inputs_cause(all, &job->run);
     snprintf(text, TASK_FAILURE_SIZE, "the total has more than %d keys or %d numbers, or its keys more than %d MB",
              AGGREGATE_KEYS_MAX, AGGREGATE_NUMBERS_MAX, AGGREGATE_KEY_BYTES >> 20);
     return text;
+}
+
+static json_t *after_json(struct slice ids)
+{
+    json_t *list = json_array();
+    for (struct reader r = reader_over(ids.data, ids.size); r.at < r.size;) {
+        const struct core_hash id = read_hash(&r);
+        json_array_append_new(list, json_hash(&id));
+    }
+    return list;
 }
 
 json_t *task_json(const struct tasks *all, const struct job *job)
@@ -142,6 +158,9 @@ json_t *task_json(const struct tasks *all, const struct job *job)
                              hash_is_zero(&spec->inputs) ? json_null() : json_hash(&spec->inputs), "workers",
                              task_workers_json(all, job), "failure", task_failure(all, job, failure));
     json_object_set_new(task, "has_caller", json_boolean(task_has_caller(all, &job->run)));
+    json_object_set_new(task, "after", after_json(spec->tail.after));
+    json_object_set_new(task, "jobs", spec->tail.jobs ? json_integer((json_int_t)spec->tail.jobs) : json_null());
+    json_object_set_new(task, "halt", spec->tail.halt ? json_integer((json_int_t)spec->tail.halt) : json_null());
     if (spec->targets) json_object_set_new(task, "targets", json_integer(spec->targets));
     return task;
 }
@@ -216,7 +235,13 @@ void verb_task_follow(struct tasks *all, struct session *s)
     const struct job *job = task_named(all, s);
     if (!job) return;
     const struct core_hash run = job->run;
-    task_follow(all, s, &run, session_flag(s, "wait"));
+    if (!session_flag(s, "call"))
+        task_follow(all, s, &run, session_flag(s, "wait"));
+    else if (task_has_caller(all, &run))
+        session_fail(s, CORE_ERR_REFUSED, "end that one, or read along by 'mycel task logs --follow'",
+                     "another command is fetching the task's results");
+    else
+        task_follow_as_caller(all, s, &run, true);
 }
 
 // ---- ending a task ----
@@ -308,7 +333,7 @@ void verb_task_taken(struct tasks *all, struct session *s)
     if (!job) return;
     const struct core_hash run = job->run;
     task_status(job, &status);
-    if (!status.complete) {
+    if (!status.complete && !status.halted) {
         session_fail(s, CORE_ERR_REFUSED, "wait until all parts have one", "not every part has a result yet");
         return;
     }

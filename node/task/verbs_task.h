@@ -31,6 +31,7 @@ json_t *task_total_json(const struct job *job);
 
 // The task that the request names. NULL: the session has failed.
 const struct job *task_named(const struct tasks *all, struct session *s);
+const struct job *task_with_id(const struct tasks *all, struct session *s, const char *text);  // or its first digits
 
 // Active tasks for `status`: which peer runs what for whom.
 json_t *tasks_going_on_json(const struct tasks *all);
@@ -47,5 +48,16 @@ void verb_task_ls(struct tasks *all, struct session *s);
 void verb_task_cancel(struct tasks *all, struct session *s);
 void verb_task_taken(struct tasks *all, struct session *s);
 void verb_film_frame(struct http *http, struct session *s);
+
+// ---- task_after.c ----
+// Reads `after` of a request into `ids`, and lets the description point there. False: the session has failed.
+bool task_after_read(struct tasks *all, struct session *s, struct core_hash ids[TASK_AFTER_MAX],
+                     struct task_spec *spec);
+// Resumes the tasks that may begin. Call it each second.
+void task_after_second(struct tasks *all);
+// The first task that `job` waits for; NULL: none.
+const struct job *task_after_awaited(const struct tasks *all, const struct job *job);
+// The reason why the task can never begin; NULL: there is none, or another peer made it.
+const char *task_after_failure(const struct tasks *all, const struct job *job, char text[TASK_FAILURE_SIZE]);
 
 #endif

@@ -67,6 +67,16 @@ static enum core_err store_small(struct reading *r, uint64_t size, struct core_h
     return err;
 }
 
+static enum core_err read_table(struct reading *r, uint64_t size)
+{
+    if (size > INPUTS_LIMIT || r->draft.inputs.table.bytes) return CORE_ERR_TOO_LARGE;
+    uint8_t *bytes = malloc((size_t)size + 1);
+    enum core_err err = bytes ? read_exactly(r->file, bytes, (size_t)size) : CORE_ERR_NO_MEMORY;
+    if (!err) err = part_table_read((struct slice){bytes, (size_t)size}, &r->draft.inputs.table);
+    free(bytes);
+    return err;
+}
+
 // Reads the next file of the stream; `more` false: there are no more.
 static enum core_err read_file(struct reading *r, bool *more)
 {
@@ -83,6 +93,7 @@ static enum core_err read_file(struct reading *r, bool *more)
     const uint32_t size = read_u32(&in);
     *more = !err && what != 0;
     if (!*more) return err;
+    if (what == TASK_STREAM_TABLE) return read_table(r, input.size);
     if (size > INPUT_NAME_MAX) return CORE_ERR_TOO_LARGE;
     err = read_exactly(r->file, name, size);
     name[size] = 0;
@@ -247,6 +258,7 @@ static const char *what_is_wrong(const struct task_spec *spec)
                                   : "a task has 100000 parts at most";
     if (!spec->seconds || spec->seconds > TASK_SECONDS_MAX) return "--timeout must be 1s to 30d";
     if (spec->digits > TASK_DIGITS_MAX) return "a part's number has 19 digits at most";
+    if (spec->tail.placeholders > TASK_PLACEHOLDERS_NONE) return "placeholders must be 0 to 3";
     if (spec->cpus > TASK_CPUS_MAX) return "--cpus must be 1 to 4096";
     if (spec->short_from && spec->short_from >= spec->parts) return "short_from must be a part's number";
     return spec->retries > TASK_RETRIES_MAX ? "--retries must be 0 to 100" : NULL;
@@ -267,6 +279,7 @@ static const char *read_spec(struct session *s, struct task_spec *spec)
     spec->gpu = session_flag(s, "gpu");
     spec->short_from = session_count(s, "short_from", 0);
     spec->targets = session_count(s, "targets", 0);
+    spec->tail.placeholders = session_count(s, "placeholders", 0);
     spec->tail.jobs = session_count(s, "jobs", 0);
     spec->tail.halt = session_count(s, "halt", 0);
     const char *reduce = session_text(s, "reduce");
@@ -301,7 +314,7 @@ void verb_task_run(struct tasks *all, struct session *s)
             session_fail(s, CORE_ERR_USAGE, "see 'mycel help task run'", "%s", wrong);
         return;
     }
-    if (!task_order_read(all, s, &r->draft.order)) {
+    if (!task_order_read(all, s, &r->draft.order) || !task_after_read(all, s, r->draft.after, &r->draft.spec)) {
         free(r);
         free(w);
         return;

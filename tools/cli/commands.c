@@ -5,6 +5,7 @@
 #include "tools/cli/commands_peer.h"
 #include "tools/cli/commands_serve.h"
 #include "tools/cli/commands_sim.h"
+#include "tools/cli/commands_task.h"
 #include "tools/cli/commands_train.h"
 #include "tools/cli/verbs.h"
 
@@ -147,28 +148,6 @@ static const struct flag ls_flags[] = {
 static const struct flag get_flags[] = {
     {"output", 'o', FLAG_FILE, "PATH", "output path; - is stdout (the object's name)", false},
     REPLACE_FLAG,
-};
-
-static const struct flag task_run_flags[] = {
-    {"each", 0, FLAG_TEXT, "WHAT", "the parts: files ('*.wav'; repeatable), or 1-240", true},
-    {"send", 0, FLAG_FILE, "FILE", "file or folder that all parts need; repeatable", true},
-    {"stored", 0, FLAG_TEXT, "NAME", "the same of the mesh's store; repeatable", true},
-    {"output", 'o', FLAG_FILE, "DIR", "folder for the results (the current one)", false},
-    {"reduce", 0, FLAG_TEXT, "HOW", "print one total: sum, mean, min, max, top:K, bottom:K", false},
-    {"timeout", 0, FLAG_DURATION, "TIME", "time limit for a part (" DEFAULT_OF(PART_HOURS) "h)", false},
-    {"retries", 0, FLAG_NUMBER, "N", "retries for a failed part " USUAL(RETRIES), false},
-    {"cpus", 0, FLAG_COUNT, "N", "processors that each part needs, at each peer", false},
-    {"memory", 0, FLAG_SIZE, "SIZE", "memory that each part needs, such as 4G", false},
-    {"gpu", 0, FLAG_SWITCH, NULL, "each part needs a GPU", false},
-    {"replicas", 0, FLAG_NUMBER, "N", "2: two peers compute each part, and must agree " USUAL(REPLICAS), false},
-    {"detach", 0, FLAG_SWITCH, NULL, "start in the background and print the id", false},
-    {"attached", 0, FLAG_SWITCH, NULL, "cancel the task when standard input ends", false},
-};
-
-static const struct flag task_hold_flags[] = {
-    {"socket", 0, FLAG_FILE, "SOCKET", "socket for the peer's requests", false},
-    {"folder", 0, FLAG_FILE, "DIR", "the peer's folder for tasks: HOME/tasks", false},
-    {"peer", 0, FLAG_TEXT, "USER", "user whose peer may ask, by MYCEL_HOLDER=SOCKET", false},
 };
 
 static const struct flag render_flags[] = {
@@ -401,29 +380,7 @@ static const struct command commands[] = {
     {"store", "unpin", "NAME|HASH", 1, 1, false, NULL, 0, "undo 'store pin'", NULL, command_store_unpin},
     {"store", "rm", "NAME|HASH", 1, 1, false, NULL, 0, "delete an object that this peer stored",
      "All copies are deleted, unless another member wants to keep the object.", command_store_rm},
-    {"task", NULL, "", 0, 0, false, NULL, 0, "run a program over many files, on the members' machines",
-     "Peers that were started with 'mycel up --lend tasks' run the program, in a sandbox without a network "
-     "(docs/tasks.md).",
-     NULL},
-    {"task", "run", "", 0, 0, true, FLAGS(task_run_flags), "run a program for each part of a task",
-     "{} stands for a part's name. The files that the program writes are copied here:\n"
-     "mycel task run --each '*.wav' -- ffmpeg -i {} {}.opus\n"
-     "With --reduce, the last line of each part's output is a JSON number, list or object, and the mesh adds them up "
-     "exactly:\n"
-     "mycel task run --each '*.txt' --reduce sum -- sh -c 'wc -w < \"$0\"' {}\n"
-     "After Ctrl-C the task continues (exit status 130); the same command attaches to it again. Exit status 7: "
-     "some parts failed.\n"
-     "Every peer also runs 'mycel hash {}', 'mycel evaluate MODEL {}' (a text's loss), 'mycel embed MODEL {}' "
-     "(a text's embedding) and 'mycel score MODEL {}' (right answers to a file's questions).",
-     command_task_run},
-    {"task", "ls", "", 0, 0, false, NULL, 0, "list tasks, the newest last", NULL, command_task_ls},
-    {"task", "show", "ID", 1, 1, false, NULL, 0, "show a task, its workers and its failures", NULL, command_task_show},
-    {"task", "logs", "ID [PART]", 1, 2, false, NULL, 0, "show the programs' output", NULL, command_task_logs},
-    {"task", "cancel", "ID", 1, 1, false, NULL, 0, "cancel a task and remove its data",
-     "For the member that started it, and for founders. A majority can do it by 'mycel council propose end ID'.",
-     command_task_cancel},
-    {"task", "hold", "", 0, 0, false, FLAGS(task_hold_flags), "run programs for a peer", args_internal,
-     command_task_hold},
+    TASK_COMMANDS,
     KERNEL_COMMANDS,
     {"render", NULL, "FILE.blend", 1, 1, false, FLAGS(render_flags),
      "render a film's frames with the members' Blenders",

@@ -40,6 +40,7 @@ int command_store_unpin(struct call *call);
 int command_store_rm(struct call *call);
 int command_render(struct call *call);
 int command_task_run(struct call *call);
+int command_task_get(struct call *call);
 int command_task_ls(struct call *call);
 int command_task_show(struct call *call);
 int command_task_logs(struct call *call);

@@ -19,7 +19,7 @@
 enum { LASTS_MOST_S = 3660 * 86400 };
 
 static const char suffix[] = ".cluster";
-static char text[CLUSTER_TEXT_MAX];  // a file's; cleared after each use
+static char file_text[CLUSTER_TEXT_MAX];  // a file's; cleared after each use
 
 int cluster_failed(const struct call *call, enum core_err err, const struct node_failure *why)
 {
@@ -151,20 +151,20 @@ int cluster_found(const struct call *call, const char *home, const char *name, s
 static enum core_err read_file(const char *path, struct cluster_file *out, char why[CLUSTER_WHY_MAX])
 {
     FILE *from = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
-    const size_t size = from ? fread(text, 1, sizeof text, from) : 0;
+    const size_t size = from ? fread(file_text, 1, sizeof file_text, from) : 0;
     enum core_err err = !from || ferror(from) ? core_error_from_errno(errno) : CORE_ERR_OK;
     if (err) snprintf(why, CLUSTER_WHY_MAX, "%s", strerror(errno));
     if (from && from != stdin) fclose(from);
-    if (!err && (size == 0 || size == sizeof text)) {
+    if (!err && (size == 0 || size == sizeof file_text)) {
         err = CORE_ERR_MALFORMED;
         snprintf(why, CLUSTER_WHY_MAX, size ? "it is too large" : "it is empty");
     }
-    if (!err) err = cluster_file_decode((struct slice){(const uint8_t *)text, size}, out, why);
+    if (!err) err = cluster_file_decode((struct slice){(const uint8_t *)file_text, size}, out, why);
     if (!err && id_is_zero(&out->key.id)) {
         err = CORE_ERR_TRUNCATED;
         snprintf(why, CLUSTER_WHY_MAX, "it is cut short: the line 'key' is missing");
     }
-    identity_forget(text, size);
+    identity_forget(file_text, size);
     return err;
 }
 
@@ -226,10 +226,10 @@ static int cannot_write(const struct call *call, const char *path)
 
 int cluster_file_save(const struct call *call, const char *path, const struct cluster_file *file)
 {
-    const struct slice bytes = {(const uint8_t *)text, cluster_file_encode(file, text)};
+    const struct slice bytes = {(const uint8_t *)file_text, cluster_file_encode(file, file_text)};
     const bool written = is_stream(path) ? write_through(path, bytes) : replace_file(path, bytes);
     const int status = written ? 0 : cannot_write(call, path);
-    identity_forget(text, bytes.size);
+    identity_forget(file_text, bytes.size);
     return status;
 }
 

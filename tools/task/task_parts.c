@@ -1,221 +1,154 @@
 #include "tools/task/task_parts.h"
 
-#include <errno.h>
-#include <glob.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/check.h"
-#include "node/task/inputs.h"
-#include "sandbox/pack.h"
+#include "jobs/task/task.h"
+#include "tools/task/task_files.h"
 
-enum { PARTS_MAX = 100000, SHOWN = INPUT_NAME_MAX };
+enum { SOURCES_MAX = 16 };
 static const uint64_t NUMBER_MAX = UINT64_C(1) << 53;  // JSON's whole numbers
 
-__attribute__((format(printf, 2, 3))) static int refuse(const struct call *call, const char *format, ...)
+struct sources {
+    struct task_list lists[SOURCES_MAX];
+    size_t count;
+    size_t of_each;  // the list of --each and --files, from 1; 0: none
+};
+
+// ---- writing the table ----
+
+static void add_number(struct text_buffer *b, uint32_t number)
 {
-    char text[2 * SHOWN];
-    va_list list;
-    va_start(list, format);
-    vsnprintf(text, sizeof text, format, list);
-    va_end(list);
-    output_error(&call->out, "USAGE", "%s", text);
-    return core_error_exit(CORE_ERR_USAGE);
+    uint8_t bytes[sizeof number];
+    struct writer w = writer_over(bytes, sizeof bytes);
+    write_u32(&w, number);
+    text_buffer_add(b, (struct slice){bytes, sizeof bytes});
 }
 
-// ---- numbers ----
-
-bool task_range(const char *text, uint64_t *from, uint64_t *to, uint32_t *digits)
+static void add_texts(struct text_buffer *b, const char *const *texts, uint32_t count)
 {
-    char *end;
-    if (text[strspn(text, "0123456789-")] || text[0] == '-' || !strchr(text, '-')) return false;
-    errno = 0;
-    *from = strtoull(text, &end, 10);
-    if (*end != '-' || !end[1]) return false;
-    const char *last = end + 1;
-    const size_t first_size = (size_t)(end - text), last_size = strlen(last);
-    *to = strtoull(last, &end, 10);
-    const bool zeros = (text[0] == '0' && first_size > 1) || (last[0] == '0' && last_size > 1);
-    if (digits) *digits = zeros ? (uint32_t)(first_size > last_size ? first_size : last_size) : 0;
-    return !*end && !errno;
+    for (uint32_t i = 0; i < count; i++)
+        text_buffer_add(b, (struct slice){(const uint8_t *)texts[i], strlen(texts[i]) + 1});
+}
+
+static void add_head(struct text_buffer *b, const struct part_row *row, uint64_t rows, uint32_t naming_columns)
+{
+    const uint32_t head[] = {row->columns, (uint32_t)rows, row->file_column, naming_columns};
+    for (size_t i = 0; i < sizeof head / sizeof *head; i++) add_number(b, head[i]);
+    add_texts(b, row->names, row->columns);
+}
+
+static void add_row(struct text_buffer *b, const struct part_row *row)
+{
+    add_number(b, row->number);
+    add_texts(b, row->cells, row->columns);
+}
+
+static void set_table(struct task_parts *p, struct text_buffer *b)
+{
+    part_table_free(&p->table);
+    const enum core_err err = part_table_read(text_buffer_from(b, 0), &p->table);
+    check(!err);
+    text_buffer_free(b);
+    p->numbered = false;
+    p->first = p->digits = 0;
+}
+
+// ---- sources ----
+
+static bool is_file(const char *each)
+{
+    return access(each, F_OK) == 0;
 }
 
 static int take_range(struct call *call, struct task_parts *p, const char *each, uint64_t to)
 {
     const uint64_t count = to >= p->first ? to - p->first + 1 : 0;
-    if (args_nth(&call->args, "each", 1)) return refuse(call, "numbers can't be mixed with files: --each %s", each);
-    if (!count || count > PARTS_MAX)
-        return refuse(call, "invalid --each %s: expected 1 to 100000 parts, ascending", each);
+    if (!count || count > TASK_PARTS_MAX)
+        return task_refuse(call, "invalid --each %s: expected 1 to 100000 parts, ascending", each);
     if (to > NUMBER_MAX)
-        return refuse(call, "invalid --each %s: the largest number is %llu", each, (unsigned long long)NUMBER_MAX);
+        return task_refuse(call, "invalid --each %s: the largest number is %llu", each, (unsigned long long)NUMBER_MAX);
     p->numbered = true;
     p->count = count;
     return 0;
 }
 
-// ---- files ----
-
-// Adds the files that it names: one that is called so, whatever pattern that may be, or all that fit.
-static bool find_files(glob_t *found, const char *each)
+// All of --each and --files are one source.
+static int take_each(struct call *call, struct task_parts *p, struct task_list *list)
 {
-    char quoted[2 * SHOWN];
-    size_t used = 0;
-    struct stat st;
-    const int more = found->gl_pathc ? GLOB_APPEND : 0;
-    if (lstat(each, &st) || strlen(each) >= SHOWN) return glob(each, more, NULL, found) == 0;
-    for (const char *c = each; *c; c++) {
-        if (strchr("*?[\\", *c)) quoted[used++] = '\\';
-        quoted[used++] = *c;
-    }
-    quoted[used] = 0;
-    return glob(quoted, more, NULL, found) == 0;
-}
-
-// From the root on, without "." and "..".
-static char *whole_path(const char *folder, const char *path)
-{
-    char *out = malloc(strlen(folder) + strlen(path) + 3), *to = out;
-    check(out);
-    const char *const pieces[] = {path[0] == '/' ? "" : folder, path};
-    for (size_t i = 0; i < 2; i++)
-        for (const char *part = pieces[i]; *(part += strspn(part, "/"));) {
-            const size_t size = strcspn(part, "/");
-            if (size == 2 && memcmp(part, "..", 2) == 0) {
-                while (to > out && *--to != '/') continue;
-            } else if (size != 1 || part[0] != '.') {
-                *to++ = '/';
-                memcpy(to, part, size);
-                to += size;
-            }
-            part += size;
-        }
-    *to = '\0';
-    return out;
-}
-
-// How much of `path` is a folder that holds the other, too: "/a/" of "/a/b" and "/a/c/d".
-static size_t common(const char *path, size_t size, const char *other)
-{
-    size_t end = 0;
-    for (size_t i = 0; i < size && path[i] == other[i]; i++)
-        if (path[i] == '/') end = i + 1;
-    return end;
-}
-
-static bool is_below(const char *path, const char *folder)
-{
-    const size_t size = strlen(folder);
-    return strncmp(path, folder, size) == 0 && path[size] == '/';
-}
-
-struct named {
-    const char *name;
-    size_t at;
-};
-
-static int by_name(const void *a, const void *b)
-{
-    const struct named *x = a, *y = b;
-    const int order = strcmp(x->name, y->name);
-    return order ? order : (x->at > y->at) - (x->at < y->at);
-}
-
-// Several patterns may fit one file, which is one part all the same: where it comes first.
-static void drop_doubles(struct task_parts *p)
-{
-    struct named *sorted = malloc(p->count * sizeof *sorted);
-    check(sorted);
-    for (size_t i = 0; i < p->count; i++) sorted[i] = (struct named){p->names[i], i};
-    qsort(sorted, p->count, sizeof *sorted, by_name);
-    for (size_t i = 1, first = 0; i < p->count; i++) {
-        if (strcmp(sorted[i].name, sorted[first].name) != 0) {
-            first = i;
-            continue;
-        }
-        free(p->paths[sorted[i].at]);
-        p->paths[sorted[i].at] = NULL;
-    }
-    free(sorted);
-    size_t count = 0;
-    for (size_t i = 0; i < p->count; i++) {
-        if (!p->paths[i]) {
-            free(p->names[i]);
-            continue;
-        }
-        p->paths[count] = p->paths[i];
-        p->names[count++] = p->names[i];
-    }
-    p->count = count;
-}
-
-static void name_files(struct task_parts *p, const glob_t *found)
-{
-    char *here = get_current_dir_name();
-    size_t lead = 0;
-    bool inside = here;
-    p->count = found->gl_pathc;
-    p->paths = calloc(p->count, sizeof *p->paths);
-    p->names = calloc(p->count, sizeof *p->names);
-    check(p->paths && p->names);
-    for (size_t i = 0; i < p->count; i++) {
-        p->paths[i] = strdup(found->gl_pathv[i]);
-        p->names[i] = whole_path(here ? here : "", found->gl_pathv[i]);
-        check(p->paths[i]);
-        inside = inside && is_below(p->names[i], here);
-        const char *first = p->names[0];
-        lead = common(first, i ? lead : strlen(first), p->names[i]);
-    }
-    if (inside) lead = strlen(here) + 1;
-    for (size_t i = 0; i < p->count; i++) memmove(p->names[i], p->names[i] + lead, strlen(p->names[i] + lead) + 1);
-    free(here);
-    drop_doubles(p);
-}
-
-// A file that can be sent, under a name that stays in the program's folder.
-static int check_file(const struct call *call, const char *path, const char *name)
-{
-    struct stat st;
-    if (strlen(name) > INPUT_NAME_MAX) return refuse(call, "the name '%.200s..' is too long", name);
-    if (stat(path, &st)) return refuse(call, "'%s' cannot be read", path);
-    if (!S_ISREG(st.st_mode)) return refuse(call, "'%s' isn't a regular file", path);
-    if (!pack_path_stays_inside(name)) return refuse(call, "invalid part name '%s'", path);
-    return access(path, R_OK) ? refuse(call, "'%s' cannot be read: permission denied", path) : 0;
-}
-
-static int refuse_name(const struct call *call, const char *each)
-{
-    const bool number = !each[strspn(each, "0123456789")];
-    return refuse(call, "no file matches '%s'%s", each, number ? "; numbers are given as 1-240" : "");
-}
-
-int task_parts_find(struct call *call, struct task_parts *p)
-{
-    const struct args *args = &call->args;
+    const bool is_alone = !args_nth(&call->args, "each", 1) && !args_has(&call->args, "files");
     const char *each;
     uint64_t to;
-    int status = 0;
-    glob_t found = {0};
-    *p = (struct task_parts){0};
-    if (!args_has(args, "each"))
-        return refuse(call, "missing --each: give the parts as --each '%s' or --each 1-240", "*.wav");
-    for (size_t i = 0; !status && (each = args_nth(args, "each", i)); i++) {
-        if (task_range(each, &p->first, &to, &p->digits))
-            status = take_range(call, p, each, to);
-        else if (!find_files(&found, each))
-            status = refuse_name(call, each);
+    for (size_t i = 0; (each = args_nth(&call->args, "each", i)); i++) {
+        const bool is_range = task_range(each, &p->first, &to, &p->digits);
+        if (!is_range && (!task_list_is_numbers(each) || is_file(each))) continue;
+        if (!is_alone) return task_refuse(call, "numbers can't be mixed with files: --each %s", each);
+        const int status = is_range ? take_range(call, p, each, to) : 0;
+        return status ? status : task_list_of_numbers(call, each, list);
     }
-    if (!status && !p->numbered) name_files(p, &found);
-    globfree(&found);
-    for (size_t i = 0; !status && !p->numbered && i < p->count; i++)
-        status = check_file(call, p->paths[i], p->names[i]);
+    const int status = task_files_find(call, p);
+    for (size_t i = 0; !status && i < p->count; i++) task_list_add(list, text_slice(p->names[i]));
     return status;
 }
 
-void task_parts_free(struct task_parts *p)
+static int take_sources(struct call *call, struct task_parts *p, struct sources *s)
+{
+    static const struct {
+        const char *flag;
+        int (*read)(const struct call *call, const char *value, struct task_list *list);
+    } readers[] = {{"list", task_list_of_commas}, {"lines", task_list_of_lines}, {"table", task_list_of_table}};
+    int status = 0;
+    for (size_t i = 0; !status && i < call->args.set_count; i++) {
+        const char *flag = call->args.set[i].flag->name, *value = call->args.set[i].value;
+        if (s->count == SOURCES_MAX) return task_refuse(call, "the parts have too many lists; write them as a --table");
+        if (!s->of_each && (strcmp(flag, "each") == 0 || strcmp(flag, "files") == 0)) {
+            status = take_each(call, p, &s->lists[s->count++]);
+            s->of_each = s->count;
+        }
+        for (size_t k = 0; k < sizeof readers / sizeof *readers; k++)
+            if (strcmp(flag, readers[k].flag) == 0) status = readers[k].read(call, value, &s->lists[s->count++]);
+    }
+    return status;
+}
+
+// ---- combinations ----
+
+static int by_text(const void *a, const void *b)
+{
+    return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+static bool first_cells_differ(const struct task_list *list)
+{
+    const size_t rows = task_list_rows(list);
+    char **cells = calloc(rows + 1, sizeof *cells);
+    bool differ = true;
+    check(cells);
+    for (size_t i = 0; i < rows; i++) cells[i] = list->cells[i * list->columns];
+    qsort(cells, rows, sizeof *cells, by_text);
+    for (size_t i = 1; i < rows; i++) differ &= strcmp(cells[i - 1], cells[i]) != 0;
+    free(cells);
+    return differ;
+}
+
+// Fills the cells of a combination, and returns its row in the source of --each.
+static size_t combine(const struct sources *s, size_t part, struct part_row *row)
+{
+    size_t of_each = 0;
+    row->number = (uint32_t)part + 1;
+    for (size_t i = s->count, column = row->columns; i-- > 0;) {
+        const struct task_list *list = &s->lists[i];
+        const size_t rows = task_list_rows(list), at = part % rows;
+        part /= rows;
+        column -= list->columns;
+        for (uint32_t k = 0; k < list->columns; k++) row->cells[column + k] = list->cells[at * list->columns + k];
+        if (i + 1 == s->of_each) of_each = at;
+    }
+    return of_each;
+}
+
+static void free_files(struct task_parts *p)
 {
     for (size_t i = 0; p->names && i < p->count; i++) {
         free(p->paths[i]);
@@ -223,5 +156,108 @@ void task_parts_free(struct task_parts *p)
     }
     free(p->paths);
     free(p->names);
+}
+
+// `files` has the index of each new part's file.
+static void pick_files(struct task_parts *p, const size_t *files, size_t count)
+{
+    char **paths = p->paths ? calloc(count, sizeof *paths) : NULL,
+         **names = paths ? calloc(count, sizeof *names) : NULL;
+    check(names || !p->paths);
+    for (size_t i = 0; names && i < count; i++) {
+        paths[i] = strdup(p->paths[files[i]]);
+        names[i] = strdup(p->names[files[i]]);
+        check(paths[i] && names[i]);
+    }
+    free_files(p);
+    p->paths = paths;
+    p->names = names;
+    p->count = count;
+}
+
+static int combine_all(struct call *call, const struct sources *s, struct task_parts *p)
+{
+    struct part_row row = {0};
+    struct text_buffer bytes = {0};
+    size_t count = 1;
+    for (const struct task_list *list = s->lists; list < s->lists + s->count; list++) {
+        count *= task_list_rows(list);
+        if (count > TASK_PARTS_MAX) return task_refuse(call, "a task has %d parts at most", TASK_PARTS_MAX);
+        if (row.columns + list->columns > PART_COLUMNS_MAX) return task_refuse(call, "the parts have too many columns");
+        if (p->paths && list == &s->lists[s->of_each - 1]) row.file_column = row.columns + 1;
+        for (uint32_t k = 0; k < list->columns; k++) row.names[row.columns++] = list->names[k] ? list->names[k] : "";
+    }
+    size_t *files = calloc(count + 1, sizeof *files);
+    check(files);
+    add_head(&bytes, &row, count, s->count == 1 && first_cells_differ(s->lists) ? 1 : row.columns);
+    for (size_t i = 0; i < count && bytes.size <= INPUTS_LIMIT / 2; i++) {
+        files[i] = combine(s, i, &row);
+        add_row(&bytes, &row);
+    }
+    const bool fits = bytes.size <= INPUTS_LIMIT / 2;
+    if (fits) pick_files(p, files, count);
+    if (fits) set_table(p, &bytes);
+    text_buffer_free(&bytes);
+    free(files);
+    return fits ? 0 : task_refuse(call, "the parts' texts have more than %d MB", INPUTS_LIMIT >> 21);
+}
+
+int task_parts_find(struct call *call, struct task_parts *p)
+{
+    struct sources *s = calloc(1, sizeof *s);
+    check(s);
     *p = (struct task_parts){0};
+    int status = take_sources(call, p, s);
+    const bool needs_table = s->count > 1 || (s->count == 1 && !p->numbered && !p->paths);
+    if (!status && needs_table) status = combine_all(call, s, p);
+    if (!s->count) *p = (struct task_parts){.count = 1, .numbered = true, .first = 1, .single = true};
+    for (size_t i = 0; i < s->count; i++) task_list_free(&s->lists[i]);
+    free(s);
+    return status;
+}
+
+void task_parts_free(struct task_parts *p)
+{
+    free_files(p);
+    part_table_free(&p->table);
+    *p = (struct task_parts){0};
+}
+
+// ---- single parts ----
+
+void task_parts_row(const struct task_parts *p, uint64_t part, char number[TEXT_SIZE], struct part_row *row)
+{
+    if (p->numbered) snprintf(number, TEXT_SIZE, "%0*llu", (int)p->digits, (unsigned long long)(p->first + part));
+    part_table_row(&p->table, (uint32_t)part, p->names ? p->names[part] : p->numbered ? number : NULL, row);
+    if (!p->names) row->file_column = 0;
+}
+
+const char *task_parts_name(const struct task_parts *p, uint64_t part, char out[INPUT_NAME_MAX + 1])
+{
+    struct part_row row;
+    char number[TEXT_SIZE];
+    task_parts_row(p, part, number, &row);
+    snprintf(out, INPUT_NAME_MAX + 1, "%s", row.cells[0]);
+    if (p->table.rows) part_table_name(&p->table, (uint32_t)part, out, INPUT_NAME_MAX + 1);
+    return out;
+}
+
+void task_parts_drop(struct task_parts *p, const bool *dropped)
+{
+    struct text_buffer bytes = {0};
+    struct part_row row;
+    char number[TEXT_SIZE];
+    size_t *kept = calloc(p->count, sizeof *kept), count = 0;
+    check(kept);
+    for (size_t i = 0; i < p->count; i++)
+        if (!dropped[i]) kept[count++] = i;
+    check(count > 0);
+    for (size_t i = 0; i < count; i++) {
+        task_parts_row(p, kept[i], number, &row);
+        if (i == 0) add_head(&bytes, &row, count, p->table.rows ? p->table.naming_columns : 1);
+        add_row(&bytes, &row);
+    }
+    pick_files(p, kept, count);
+    set_table(p, &bytes);
+    free(kept);
 }

@@ -48,8 +48,7 @@ void task_object_close(struct task_object *o)
     if (o->fd >= 0) close(o->fd);
 }
 
-// The exit status; `*fd` is the caller's with 0.
-static int task_object(struct call *call, const char *object, int *fd)
+int task_object_fetch(struct call *call, const char *object, int *fd)
 {
     struct task_object o;
     int status = task_object_ask(call, object, &o);
@@ -67,36 +66,34 @@ bool task_is_over(const json_t *task)
     return strcmp(state, "done") == 0 || strcmp(state, "cancelled") == 0;
 }
 
-int task_names(struct call *call, const json_t *task, struct task_inputs *inputs)
+const char *task_state_text(const json_t *task)
 {
-    const char *object = field_text(task, "inputs", NULL);
-    struct stat st;
-    int fd;
-    *inputs = (struct task_inputs){0};
-    if (!object || task_is_over(task)) return 0;
-    const int status = task_object(call, object, &fd);
-    if (status) return status;
-    uint8_t *bytes = fstat(fd, &st) ? NULL : malloc((size_t)st.st_size + 1);
-    enum core_err err = bytes ? file_read_at(fd, bytes, (size_t)st.st_size, 0) : CORE_ERR_NO_MEMORY;
-    if (!err) err = task_inputs_read((struct slice){bytes, (size_t)st.st_size}, inputs);
-    free(bytes);
-    close(fd);
-    if (!err) return 0;
-    output_error(&call->out, core_error_name(err), "the task's list of files cannot be read: %s", core_error_text(err));
-    return core_error_exit(err);
+    const char *state = field_text(task, "state", "");
+    const double halt = field_number(task, "halt", 0);
+    const bool has_halted = halt > 0 && field_number(task, "failed", 0) >= halt && strcmp(state, "cancelled") == 0;
+    const bool waits = strcmp(state, "paused") == 0 && json_array_size(json_object_get(task, "after"));
+    return field_text(task, "failure", NULL) ? "failed" : has_halted ? "halted" : waits ? "waiting" : state;
+}
+
+const char *task_scratch_folder(void)
+{
+    const char *folder = getenv("TMPDIR");
+    return folder && *folder ? folder : "/var/tmp";
 }
 
 int task_result_open(struct call *call, const char *object, const char *beside, struct task_result *r)
 {
     char trouble[256], inner[TASK_PATH + 8];
     int fd;
+    r->folder[0] = 0;
+    if (!object[0]) return 0;
     if (snprintf(r->folder, sizeof r->folder, "%s/.mycel-task-XXXXXX", beside) >= (int)sizeof r->folder ||
         !mkdtemp(r->folder)) {
         output_error(&call->out, "IO", "cannot make a folder in '%s': %s", beside, strerror(errno));
         r->folder[0] = 0;
         return core_error_exit(CORE_ERR_IO);
     }
-    int status = task_object(call, object, &fd);
+    int status = task_object_fetch(call, object, &fd);
     if (status) {
         task_result_drop(r);
         return status;
@@ -151,7 +148,7 @@ void task_result_last_words(const struct task_result *r, char out[TASK_WORDS])
     enum { LINES = 10 };
     char path[TASK_PATH + 16];
     snprintf(path, sizeof path, "%s/part/err", r->folder);
-    FILE *file = fopen(path, "re");
+    FILE *file = r->folder[0] ? fopen(path, "re") : NULL;
     if (file && fseek(file, 1 - TASK_WORDS, SEEK_END)) rewind(file);  // it is shorter
     const size_t size = file ? fread(out, 1, TASK_WORDS - 1, file) : 0;
     size_t at = size;
@@ -165,7 +162,7 @@ void task_result_print(const struct task_result *r, bool err, unsigned lines, FI
 {
     char path[TASK_PATH + 16], buffer[COPY];
     snprintf(path, sizeof path, "%s/part/%s", r->folder, err ? "err" : "out");
-    FILE *file = fopen(path, "re");
+    FILE *file = r->folder[0] ? fopen(path, "re") : NULL;
     if (!file) return;
     if (fseek(file, lines ? last_lines(file, lines) : 0, SEEK_SET)) rewind(file);
     size_t size = 0;
@@ -180,13 +177,46 @@ void task_result_print(const struct task_result *r, bool err, unsigned lines, FI
     fclose(file);
 }
 
+void task_result_texts(const struct task_result *r, struct task_text texts[2])
+{
+    char path[TASK_PATH + 16];
+    struct stat st;
+    for (int i = 0; i < 2; i++) {
+        snprintf(path, sizeof path, "%s/part/%s", r->folder, i ? "err" : "out");
+        texts[i] = (struct task_text){.fd = r->folder[0] ? open(path, O_RDONLY | O_CLOEXEC) : -1};
+        if (texts[i].fd >= 0 && fstat(texts[i].fd, &st) == 0 && S_ISREG(st.st_mode))
+            texts[i].size = (uint64_t)st.st_size;
+    }
+}
+
+void task_texts_close(const struct task_text texts[2])
+{
+    for (int i = 0; i < 2; i++)
+        if (texts[i].fd >= 0) close(texts[i].fd);
+}
+
 // ---- files ----
+
+size_t task_result_files(const struct task_result *r, json_t *names, size_t most)
+{
+    char top[TASK_PATH + 16], *const paths[] = {top, NULL};
+    size_t count = 0;
+    snprintf(top, sizeof top, "%s/part/files", r->folder);
+    FTS *walk = r->folder[0] ? fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR, NULL) : NULL;
+    for (FTSENT *e = walk ? fts_read(walk) : NULL; e && json_array_size(names) < most; e = fts_read(walk)) {
+        count += e->fts_level > 0;
+        if (e->fts_level > 0 && e->fts_info == FTS_F)
+            json_array_append_new(names, json_string(e->fts_path + strlen(top) + 1));
+    }
+    if (walk) fts_close(walk);
+    return count;
+}
 
 void task_result_left(const struct task_result *r, char out[TASK_LEFT])
 {
     char path[TASK_PATH + 16];
     snprintf(path, sizeof path, "%s/part/left", r->folder);
-    FILE *file = fopen(path, "re");
+    FILE *file = r->folder[0] ? fopen(path, "re") : NULL;
     const size_t size = file ? fread(out, 1, TASK_LEFT - 1, file) : 0;
     out[size] = '\0';
     out[strcspn(out, "\n")] = '\0';
@@ -219,7 +249,7 @@ bool task_result_place(const struct task_result *r, const char *to, char *taken,
     char top[TASK_PATH + 16], *const paths[] = {top, NULL};
     snprintf(top, sizeof top, "%s/part/files", r->folder);
     *err = CORE_ERR_OK;
-    FTS *walk = fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+    FTS *walk = r->folder[0] ? fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR, NULL) : NULL;
     for (FTSENT *e = walk ? fts_read(walk) : NULL; e && !*err; e = fts_read(walk)) {
         const char *inside = e->fts_path + strlen(top);
         if (!*inside || (e->fts_info != FTS_D && e->fts_info != FTS_F)) continue;

@@ -6,6 +6,7 @@
 
 #include "node/task/inputs.h"
 #include "tools/cli/client.h"
+#include "tools/task/task_printer.h"
 
 enum { TASK_PATH = 4096, TASK_LEFT = 512, TASK_WORDS = 2048 };
 
@@ -18,13 +19,15 @@ struct task_object {
 int task_object_ask(struct call *call, const char *object, struct task_object *o);
 int task_object_wait(struct task_object *o);
 void task_object_close(struct task_object *o);
+// All three at once. `*fd` is the caller's with 0.
+int task_object_fetch(struct call *call, const char *object, int *fd);
 
-bool task_is_over(const json_t *task);  // so its files and their names aren't available
-// The names of a task's parts, from the daemon's description of the task; free them. None if the task has ended.
-// Returns the exit status.
-int task_names(struct call *call, const json_t *task, struct task_inputs *inputs);
+bool task_is_over(const json_t *task);            // so its files and their names aren't available
+const char *task_state_text(const json_t *task);  // for people: also failed and waiting
+const char *task_scratch_folder(void);            // for results whose files nobody wants
 
-// A result, unpacked into a folder with out, err and files/, which task_result_drop removes.
+// A result, unpacked into a folder with out, err and files/, which task_result_drop removes. Without an object
+// ("") it is empty, and has no folder.
 struct task_result {
     char folder[TASK_PATH];
 };
@@ -48,6 +51,11 @@ int task_run(struct call *call, const struct task_watch *watch);
 void task_found_print(const json_t *found, const char *name);
 // Prints the program's output, or its standard error for `err`: the last `lines` lines; 0: all.
 void task_result_print(const struct task_result *r, bool err, unsigned lines, FILE *to);
+// Opens its stdout and stderr.
+void task_result_texts(const struct task_result *r, struct task_text texts[2]);
+void task_texts_close(const struct task_text texts[2]);
+// Appends the names of its first files. Returns 0 if it has neither files nor folders.
+size_t task_result_files(const struct task_result *r, json_t *names, size_t most);
 // The last lines of its standard error.
 void task_result_last_words(const struct task_result *r, char out[TASK_WORDS]);
 // Files of the program that aren't part of the result, and the reason, as reported by its peer; "" for none.

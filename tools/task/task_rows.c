@@ -13,7 +13,7 @@ int task_rows_read(struct call *call, const struct task_parts *parts, struct tas
     const struct args *args = &call->args;
     const bool scores =
         args->rest_count >= 2 && strcmp(args->rest[0], "mycel") == 0 && strcmp(args->rest[1], "score") == 0;
-    if (!scores || parts->numbered) return 0;
+    if (!scores || !parts->paths) return 0;
     *rows = (struct task_rows){.ends = malloc(parts->count * sizeof *rows->ends), .file = -1};
     check(rows->ends);
     for (size_t i = 0; i < parts->count; i++) {

@@ -1,3 +1,4 @@
+#include "core/text.h"
 #include "node/task/total/total_report.h"
 
 #include <stdlib.h>
@@ -39,12 +40,19 @@ struct total_writing {
     bool kernel;
     struct slice bytes;  // malloc'd
     struct task_inputs inputs;
+    char name[INPUT_NAME_MAX + 1];
     struct aggregate_text text;
 };
 
 static const char *file_name(void *context, uint32_t part)
 {
-    const struct task_inputs *inputs = &((const struct total_writing *)context)->inputs;
+    struct total_writing *w = context;
+    const struct task_inputs *inputs = &w->inputs;
+    if (part < inputs->table.rows) {
+        part_table_name(&inputs->table, part, w->name, sizeof w->name);
+        text_mend(w->name);
+        return w->name;
+    }
     return part < inputs->part_count ? inputs->parts[part].name : NULL;
 }
 

@@ -90,11 +90,51 @@ static void zeros_before_a_number_are_meant(void **state)
     assert_false(task_range("001", &(uint64_t){0}, &(uint64_t){0}, NULL));
 }
 
+// The cells of a table's parts, with a | behind each; "" if it is refused.
+static void table_is(const char *text, const char *word, const char *expected)
+{
+    static const struct flag table = {.name = "table", .kind = FLAG_FILE};
+    char *words[] = {strdup(word), NULL}, cells[256] = "", number[TEXT_SIZE];
+    struct call call = {.out.quiet = true,
+                        .args = {.set = {{&table, "t"}}, .set_count = 1, .rest = words, .rest_count = 1}};
+    struct task_parts parts;
+    struct part_row row;
+    FILE *file = fopen("t", "w");
+    assert_true(file && fputs(text, file) >= 0 && fclose(file) == 0);
+    const int status = task_parts_find(&call, &parts);
+    for (size_t i = 0; !status && i < parts.count; i++) {
+        task_parts_row(&parts, i, number, &row);
+        for (size_t k = 0; k < row.columns; k++)
+            snprintf(cells + strlen(cells), sizeof cells - strlen(cells), "%s|", row.cells[k]);
+    }
+    assert_string_equal(cells, expected);
+    task_parts_free(&parts);
+    free(words[0]);
+}
+
+static void tables_are_read_as_people_save_them(void **state)
+{
+    table_is("id,n\na,1\nb,2", "{id}", "a|1|b|2|");
+    table_is("Runs of May;;\r\n;;\r\nid;n;\r\na;0,5;\r\n;;\r\n\"b\r\n;\"\"\";2;\r\n", "{n}", "a|0,5|b\n;\"|2|");
+    table_is("# a remark\n#id\tn\n#5\ta, b\n# another\n5\"\t\n", "{id}", "#5|a, b|5\"||");
+    table_is("sep=|\nid|n\rx\n", "{id}", "");  // it has no row
+    table_is("id, n\r a , \"b, c\"\r", "{n}", "a|b, c|");
+    table_is("id   n\na    1\n", "{n}", "a|1|");
+    table_is("the id\nx, y\n", "{the id}", "x, y|");
+    table_is("id,n\nK\xf6ln,1\n", "{id}", "Köln|1|");
+    table_is("a,1\nb,2\n", "{1}", "a|1|b|2|");
+    table_is("id,n\na,1,5\n", "{n}", "");
+    table_is("id,n\na\n", "{n}", "");
+    table_is("id,n\na,\"1\nb,2\n", "{n}", "");
+    table_is("id,id\na,b\n", "{id}", "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(files_may_lie_anywhere, set_up, tear_down),
         cmocka_unit_test(zeros_before_a_number_are_meant),
+        cmocka_unit_test_setup_teardown(tables_are_read_as_people_save_them, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,20 @@
+// The command of `task run`: its words, with a shell before them for --shell, and the placeholders that count in them.
+// One thread.
+#ifndef TOOLS_TASK_TASK_COMMAND_H
+#define TOOLS_TASK_TASK_COMMAND_H
+
+#include "jobs/task/tail.h"
+#include "tools/task/task_parts.h"
+
+struct task_command {
+    struct text_buffer words;  // each ends with a zero byte; the caller frees them
+    enum task_placeholders placeholders;
+    bool numbered;  // it has {#}
+};
+
+// Tries the command on every part. It asks for the placeholders of mycel 1.1 wherever they give the same, so that such
+// members take part. Returns the exit status, after printing an error.
+int task_command_read(const struct call *call, const struct task_parts *parts, struct task_command *command);
+json_t *task_command_json(const struct task_command *command);  // a list of the words; NULL: they aren't UTF-8
+
+#endif

@@ -1,0 +1,206 @@
+#include "tools/task/task_resume.h"
+
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "core/check.h"
+
+// ---- keys ----
+
+static void hash_text(struct hash_state *state, const char *text)
+{
+    hash_add(state, text, strlen(text) + 1);
+}
+
+static void end_key(struct hash_state *state, char key[TASK_KEY_SIZE])
+{
+    hex_encode(key, hash_end(state).bytes, TASK_KEY_SIZE / 2);
+}
+
+void task_resume_command_key(const struct call *call, const struct task_command *command, char key[TASK_KEY_SIZE])
+{
+    char *here = getcwd(NULL, 0), *to = realpath(args_text(&call->args, "output", "."), NULL);
+    struct hash_state state;
+    hash_begin(&state);
+    hash_text(&state, here ? here : "");
+    hash_text(&state, to ? to : "");
+    hash_text(&state, args_text(&call->args, "workdir", ""));
+    hash_text(&state, args_has(&call->args, "reduce") ? "reduce" : "");
+    hash_add(&state, command->words.data, command->words.size);
+    end_key(&state, key);
+    free(here);
+    free(to);
+}
+
+static bool has_writable_folder(const struct args *args)
+{
+    const char *folder;
+    for (size_t i = 0; (folder = args_nth(args, "folder", i)); i++)
+        if (text_ends(text_slice(folder), ":rw")) return true;
+    return false;
+}
+
+json_t *task_resume_keys(const struct call *call, const struct task_command *command, const struct task_parts *parts)
+{
+    const bool inputs_count = parts->paths && !has_writable_folder(&call->args);
+    json_t *keys = json_array(), *seen = json_object();
+    char number[TEXT_SIZE], key[TASK_KEY_SIZE];
+    struct part_row row;
+    for (uint64_t p = 0; p < parts->count; p++) {
+        struct hash_state state;
+        struct stat st;
+        hash_begin(&state);
+        task_parts_row(parts, p, number, &row);
+        for (uint32_t i = 0; i < row.columns; i++) hash_text(&state, row.cells[i]);
+        if (command->numbered) hash_add(&state, &row.number, sizeof row.number);
+        if (inputs_count && stat(parts->paths[p], &st) == 0) {
+            const int64_t version[] = {st.st_size, st.st_mtim.tv_sec, st.st_mtim.tv_nsec};
+            hash_add(&state, version, sizeof version);
+        }
+        end_key(&state, key);
+        // A list may have the same text several times.
+        const json_int_t times = json_integer_value(json_object_get(seen, key));
+        json_object_set_new(seen, key, json_integer(times + 1));
+        json_array_append_new(keys, json_sprintf("%s-%lld", key, (long long)times));
+    }
+    json_decref(seen);
+    return keys;
+}
+
+// ---- earlier tasks ----
+
+static bool files_are_there(const json_t *result)
+{
+    char path[2 * TASK_PATH];
+    json_t *file;
+    size_t i;
+    json_array_foreach(json_object_get(result, "files"), i, file)
+    {
+        snprintf(path, sizeof path, "%s/%s", field_text(result, "folder", ""), json_string_value(file));
+        if (access(path, F_OK)) return false;
+    }
+    return true;
+}
+
+static const char *key_of(const struct task_record *record, size_t part)
+{
+    const char *key = json_string_value(json_array_get(json_object_get(record->order, "keys"), part));
+    return key ? key : "";
+}
+
+static bool has_succeeded(const json_t *result)
+{
+    return strcmp(field_text(result, "state", ""), "done") == 0;
+}
+
+static void note_record(struct task_record *record, json_t *done)
+{
+    for (size_t p = 0; p < json_array_size(json_object_get(record->order, "keys")); p++) {
+        const json_t *result = task_record_result(record, p);
+        if (result)
+            json_object_set_new(done, key_of(record, p),
+                                json_boolean(has_succeeded(result) && files_are_there(result)));
+    }
+}
+
+struct unfetched {
+    const struct call *call;
+    struct task_record *record;
+};
+
+// The results of an ended task are deleted, but what its parts wrote to a shared folder is there.
+static bool record_unfetched(void *context, json_t *answer)
+{
+    static const struct task_text none[2] = {{.fd = -1}, {.fd = -1}};
+    const struct unfetched *u = context;
+    json_t *result;
+    size_t i;
+    json_array_foreach(json_object_get(answer, "results"), i, result)
+    {
+        if (!task_record_result(u->record, (uint64_t)field_number(result, "part", 0)))
+            task_record_add(u->call, u->record, result, none, NULL, NULL);
+    }
+    return true;
+}
+
+static int fetch_rest(const struct task_take *take, struct task_view *view, const json_t *done)
+{
+    struct call *call = take->call;
+    const char *state = field_text(view->task, "state", ""), *id = field_text(view->task, "id", "");
+    const bool runs = strcmp(state, "running") == 0 || strcmp(state, "paused") == 0;
+    if (runs && take->detach) {
+        output_error(&call->out, "REFUSED",
+                     "task %.8s of this command still runs; wait for it, or 'mycel task cancel %.8s'", id, id);
+        return core_error_exit(CORE_ERR_REFUSED);
+    }
+    output_note(&call->out, "%s the results of this command's task %.8s first.", runs ? "Waiting for" : "Fetching", id);
+    bool *skipped = calloc(view->parts + 1, sizeof *skipped);
+    check(skipped);
+    for (uint64_t p = 0; p < view->parts; p++) skipped[p] = field_true(done, key_of(&view->record, p));
+    struct task_take earlier = {
+        .call = call, .to = take->to, .skipped = skipped, .resumes = true, .silent = take->detach};
+    const int status = task_take_existing(&earlier, view);
+    free(skipped);
+    return status;
+}
+
+static bool peer_may_have(const struct call *call, const char *id)
+{
+    json_t *answer = client_ask_once(call->home, "task_follow", json_pack("{s:s}", "task", id), CLIENT_PATIENCE_MS);
+    const bool is_removed = strcmp(field_text(answer, "error", ""), "NOT_FOUND") == 0;
+    json_decref(answer);
+    return !is_removed;
+}
+
+static int note_task(const struct task_take *take, const char *id, json_t *done)
+{
+    struct task_record record;
+    if (!task_record_open(take->call, id, &record)) return 0;
+    json_t *ended = task_record_ended(&record);
+    int status = 0;
+    note_record(&record, done);
+    if (!ended && peer_may_have(take->call, id)) {
+        struct task_view view;
+        status = task_view_open(take->call, id, &view);
+        if (!status && !task_is_over(view.task))
+            status = fetch_rest(take, &view, done);
+        else if (!status && has_writable_folder(&take->call->args))
+            status = task_view_follow(take->call, &view, json_object(), record_unfetched,
+                                      &(struct unfetched){take->call, &record});
+        task_view_close(&view);
+        task_record_close(&record);
+        if (task_record_open(take->call, id, &record)) note_record(&record, done);
+    }
+    json_decref(ended);
+    task_record_close(&record);
+    return status;
+}
+
+int task_resume(const struct task_take *take, struct task_parts *parts, json_t *keys)
+{
+    const struct output *out = &take->call->out;
+    json_t *ids = task_records_of(take->call, take->command), *done = json_object(), *left = json_array();
+    bool *dropped = calloc(parts->count, sizeof *dropped);
+    int status = 0;
+    check(dropped);
+    for (size_t i = 0; !status && i < json_array_size(ids); i++)
+        status = note_task(take, json_string_value(json_array_get(ids, i)), done);
+    for (size_t p = 0; p < parts->count; p++) {
+        dropped[p] = field_true(done, json_string_value(json_array_get(keys, p)));
+        if (!dropped[p]) json_array_append(left, json_array_get(keys, p));
+    }
+    const size_t all = (size_t)parts->count, count = json_array_size(left);
+    if (!status && !json_array_size(ids))
+        output_note(out, "This command hasn't run in this folder, so all parts run.");
+    else if (!status)
+        output_note(out, "Done before: %zu of %zu part%s.", all - count, all, all == 1 ? "" : "s");
+    if (count && count < all) task_parts_drop(parts, dropped);
+    json_array_clear(keys);
+    json_array_extend(keys, left);
+    free(dropped);
+    json_decref(ids);
+    json_decref(done);
+    json_decref(left);
+    return status;
+}

@@ -1,0 +1,477 @@
+#include "tools/task/task_take.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "core/check.h"
+#include "core/sign.h"
+#include "jobs/task/task.h"
+#include "tools/cli/verbs.h"
+#include "tools/task/input_watch.h"
+#include "tools/task/task_names.h"
+#include "tools/task/task_total.h"
+
+enum { LAST_WORDS = 10, FILES_RECORDED = 100 };
+
+struct taking {
+    const struct task_take *take;
+    struct call *call;
+    const struct output *out;
+    char id[CORE_ID_HEX];
+    json_t *task;
+    char *folder;  // `to`, from the root on
+    struct task_record record;
+    struct task_printer printer;
+    struct shown_total total;
+    json_t **held;       // for --keep-order: results by part, ..
+    uint64_t next_held;  // .. of which this is the first that wasn't taken
+    uint64_t placed, failed, refused;
+    uint64_t differing;  // two peers did a part, and came to different results
+    bool lost;           // one could not be fetched
+    bool own;            // this peer gave the task; one of version 1.1 may follow another member's
+    bool halted;
+    char empty[CORE_ID_HEX];  // the object of results without output and files, which needn't be fetched again
+};
+
+// The result of one part.
+struct taken {
+    json_t *result;
+    uint64_t part;
+    bool failed;
+    const char *name, *peer;
+    char number[TEXT_SIZE], shown[INPUT_NAME_MAX + 1];
+};
+
+static const struct task_text no_texts[2] = {{.fd = -1}, {.fd = -1}};
+
+int task_take_prepare(struct task_take *t)
+{
+    const struct args *args = &t->call->args;
+    struct stat st;
+    if (t->reduces && args_has(args, "output"))
+        return task_refuse(t->call, "with --reduce no files come back, and the total is printed; leave out -o");
+    if (args_has(args, "live") && (t->reduces || args_has(args, "keep-order")))
+        return task_refuse(t->call,
+                           "--live prints lines as they come, which %s; follow them by 'mycel task logs -f ID'",
+                           t->reduces ? "would mix with the total" : "is in no order");
+    t->to = t->reduces ? task_scratch_folder() : args_text(args, "output", t->to ? t->to : ".");
+    (void)mkdir(t->to, 0777);  // the next step reports the error
+    if (stat(t->to, &st) || !S_ISDIR(st.st_mode) || access(t->to, W_OK))
+        return task_refuse(t->call, "'%s' isn't a writable folder", t->to);
+    return 0;
+}
+
+// ---- one result ----
+
+static const char *name_of(const struct taking *t, uint64_t part, char number[TEXT_SIZE])
+{
+    const struct task_watch *watch = t->take->watch;
+    if (!watch) return task_names_get(t->take->names, part, number);
+    watch->name(watch->context, (uint64_t)field_number(t->take->names, "first", 0) + part, number);
+    return number;
+}
+
+static void print_json(const struct taking *t, const struct taken *p)
+{
+    json_object_set_new(p->result, "name", output_text(p->name));
+    if (!t->take->silent) output_json(json_incref(p->result));
+}
+
+// Of mycel's own code: there is nothing to fetch.
+static void take_found(struct taking *t, const struct taken *p)
+{
+    t->placed++;
+    t->failed += p->failed;
+    task_record_add(t->call, &t->record, p->result, no_texts, NULL, NULL);
+    if (t->out->json)
+        print_json(t, p);
+    else if (p->failed)
+        output_note(t->out, "%s: %s (%s)", p->shown, field_text(p->result, "why", "it failed"), p->peer);
+    else
+        task_found_print(json_object_get(p->result, "found"), isatty(STDOUT_FILENO) ? p->shown : p->name);
+}
+
+// Nobody knows which of them is right, so nothing is made of either.
+static void take_difference(struct taking *t, const struct taken *p)
+{
+    t->placed++;
+    t->differing++;
+    task_record_add(t->call, &t->record, p->result, no_texts, NULL, NULL);
+    if (t->out->json)
+        print_json(t, p);
+    else
+        output_error(t->out, "VERIFY_FAILED", "'%s': %s and %s came to different results", p->shown, p->peer,
+                     field_text(p->result, "checked_by", "?"));
+}
+
+static void add_details(const struct taken *p, const struct task_result *r, const char *left, const char *wrong)
+{
+    char words[TASK_WORDS];
+    if (left[0]) json_object_set_new(p->result, "left_out", output_text(left));
+    if (wrong) json_object_set_new(p->result, "wrong", output_text(wrong));
+    if (p->failed) task_result_last_words(r, words);
+    if (p->failed) json_object_set_new(p->result, "last_words", output_text(words));
+}
+
+// `printed`: all of its output was.
+static void say_failure(const struct taking *t, const struct taken *p, const struct task_result *r, bool printed)
+{
+    const double tries = field_number(p->result, "tries", 1);
+    output_note(t->out, "%s: failed at %s with status %.0f, tried %.0f time%s%s", p->shown, p->peer,
+                field_number(p->result, "status", 0), tries, tries == 1 ? "" : "s",
+                printed ? "" : "; its last output:");
+    if (printed || t->out->quiet || t->out->json) return;
+    task_result_print(r, false, LAST_WORDS, t->take->watch ? stdout : stderr);
+    task_result_print(r, true, LAST_WORDS, stderr);
+}
+
+static bool place_files(struct taking *t, const struct taken *p, const struct task_result *r, const char *left)
+{
+    char taken[TASK_PATH];
+    enum core_err err;
+    if (!task_result_place(r, t->take->to, taken, &err)) {
+        t->refused++;
+        output_error(t->out, core_error_name(err),
+                     err == CORE_ERR_EXISTS ? "'%s' already exists and differs; remove it, or give -o DIR"
+                                            : "'%s' cannot be written",
+                     taken);
+        return false;
+    }
+    output_note(t->out, "%s: done by %s, %llu of %llu", p->shown, p->peer, (unsigned long long)t->placed,
+                (unsigned long long)t->take->parts);
+    if (left[0]) output_note(t->out, "%s: not among its results: %s", p->shown, left);
+    return true;
+}
+
+static void take_output(struct taking *t, const struct taken *p, const struct task_result *r)
+{
+    char left[TASK_LEFT];
+    struct task_text texts[2];
+    const struct task_watch *watch = t->take->watch;
+    const uint64_t number = (uint64_t)field_number(t->take->names, "first", 0) + p->part;
+    const char *wrong = p->failed || !watch ? NULL : watch->look(watch->context, r, number, p->peer);
+    const bool prints = !t->out->json && !watch && !t->take->reduces && !t->take->silent;
+    json_t *files = json_array();
+    t->failed += p->failed || wrong;
+    t->placed++;
+    task_result_left(r, left);
+    task_result_texts(r, texts);
+    const bool has_files = task_result_files(r, files, FILES_RECORDED) > 0;
+    if (r->folder[0] && !watch && !has_files && !left[0] && !texts[0].size && !texts[1].size)
+        snprintf(t->empty, sizeof t->empty, "%s", field_text(p->result, "object", ""));
+    if (t->out->json) add_details(p, r, left, wrong);
+    if (t->out->json) print_json(t, p);
+    if (prints) task_printer_result(&t->printer, p->part, p->name, texts);
+    if (p->failed) say_failure(t, p, r, prints);
+    if (wrong) output_note(t->out, "%s: %s gave no result: %s", p->shown, p->peer, wrong);
+    if (p->failed || (!wrong && place_files(t, p, r, left)))
+        task_record_add(t->call, &t->record, p->result, texts, p->failed ? NULL : files, t->folder);
+    json_decref(files);
+    task_texts_close(texts);
+}
+
+static void take_result(struct taking *t, json_t *result)
+{
+    const char *state = field_text(result, "state", ""), *object = field_text(result, "object", "");
+    struct taken p = {.result = result,
+                      .part = (uint64_t)field_number(result, "part", 0),
+                      .failed = strcmp(state, "failed") == 0,
+                      .peer = field_text(result, "peer", "?")};
+    struct task_result r;
+    p.name = name_of(t, p.part, p.number);
+    snprintf(p.shown, sizeof p.shown, "%s", p.name);
+    output_line(p.shown);
+    if (t->take->reduces) shown_total_leave_out(&t->total, p.name);  // only such parts are reported
+    if (t->take->skipped && p.part < t->take->parts && t->take->skipped[p.part]) {
+        t->placed++;
+    } else if (strcmp(state, "differs") == 0) {
+        take_difference(t, &p);
+    } else if (json_object_get(result, "found")) {
+        take_found(t, &p);
+    } else if (t->lost || task_result_open(t->call, strcmp(object, t->empty) == 0 ? "" : object, t->take->to, &r)) {
+        t->lost = true;
+    } else {
+        take_output(t, &p, &r);
+        task_result_drop(&r);
+    }
+}
+
+// ---- the peer's answers ----
+
+// `all`: also those behind a part without a result.
+static void take_held(struct taking *t, bool all)
+{
+    for (; t->held && t->next_held < t->take->parts && (all || t->held[t->next_held]); t->next_held++) {
+        if (t->held[t->next_held]) take_result(t, t->held[t->next_held]);
+        json_decref(t->held[t->next_held]);
+    }
+}
+
+static void take_results(struct taking *t, json_t *results)
+{
+    size_t i;
+    json_t *result;
+    json_array_foreach(results, i, result)
+    {
+        const uint64_t part = (uint64_t)field_number(result, "part", 0);
+        if (t->held && part >= t->next_held && part < t->take->parts && !t->held[part])
+            t->held[part] = json_incref(result);
+        else
+            take_result(t, result);
+    }
+    take_held(t, t->halted);
+}
+
+static void say_older(const struct taking *t, const json_t *answer)
+{
+    size_t i;
+    json_t *name;
+    json_array_foreach(json_object_get(answer, "older"), i, name)
+        output_note(t->out, "%s takes no part: this task needs mycel %s or later there.", json_string_value(name),
+                    field_text(answer, "needs_version", "?"));
+}
+
+// Who meets the needs of the parts, and who doesn't.
+static void say_members(const struct taking *t, json_t *members)
+{
+    size_t i;
+    json_t *m;
+    if (t->out->json && json_is_array(members)) output_json(json_pack("{s:O}", "members", members));
+    json_array_foreach(members, i, m)
+    {
+        const double parts = field_number(m, "parts", 0);
+        const char *why = field_text(m, "why", "");
+        if (t->out->json || !field_true(m, "alive")) continue;
+        if (parts > 0)
+            output_note(t->out, "%s takes part.", field_text(m, "peer", "?"));
+        else if (why[0])
+            output_note(t->out, "%s takes no part: it %s.", field_text(m, "peer", "?"), why);
+    }
+}
+
+static void take_task(struct taking *t, json_t *task)
+{
+    const struct task_take *take = t->take;
+    snprintf(t->id, CORE_ID_HEX, "%s", field_text(task, "id", ""));
+    t->task = json_incref(task);
+    t->own = field_true(task, "own");
+    if (take->order) task_record_begin(t->call, t->id, take->command, take->order, &t->record);
+    if (take->resumes) return;
+    if (t->out->json)
+        output_json(json_pack("{s:s, s:I}", "id", t->id, "parts", (json_int_t)take->parts));
+    else if (take->detach)
+        printf("%s\n", t->id);
+    else
+        output_note(t->out, "Task %.8s: %llu part%s", t->id, (unsigned long long)take->parts,
+                    take->parts == 1 ? "" : "s");
+}
+
+static void take_answer(struct taking *t, json_t *answer)
+{
+    char number[TEXT_SIZE];
+    json_t *task = json_object_get(answer, "task"), *output = json_object_get(answer, "output");
+    if (t->take->reduces) shown_total_take(&t->total, t->out, answer);
+    if (!t->out->json) client_make_safe(answer);
+    say_older(t, answer);
+    say_members(t, json_object_get(answer, "members"));
+    if (task && !t->id[0]) take_task(t, task);
+    if (t->take->detach) return;
+    if (output && t->out->json)
+        output_json(json_pack("{s:O}", "output", output));
+    else if (output)
+        task_printer_live(&t->printer, output, name_of(t, (uint64_t)field_number(output, "part", 0), number));
+    t->halted |= field_true(answer, "halted");
+    take_results(t, json_object_get(answer, "results"));
+}
+
+// ---- the end ----
+
+// Lets the task's objects go, and notes its last state in the record.
+static int end_task(struct taking *t, json_t **answer)
+{
+    const int status = client_ask(t->call, "task_taken", json_pack("{s:s}", "task", t->id), CLIENT_PATIENCE_MS, answer);
+    const uint64_t counted = t->take->reduces && !t->halted ? t->take->parts : t->placed;
+    json_object_update_new(t->task,
+                           json_pack("{s:s, s:I, s:I, s:i, s:b, s:O?}", "state", t->halted ? "cancelled" : "done",
+                                     "counted", (json_int_t)counted, "failed", (json_int_t)t->failed, "running_here", 0,
+                                     "has_caller", false, "total", json_object_get(*answer, "total")));
+    if (!status && t->own) task_record_end(&t->record, t->task);
+    return status;
+}
+
+static void say_failures(const struct taking *t)
+{
+    const unsigned long long parts = t->take->parts, failed = t->failed + t->differing;
+    char halted[64] = "";
+    if (t->out->json || !t->record.order || t->take->resumes) return;
+    if (t->halted)
+        snprintf(halted, sizeof halted, t->take->reduces ? ", so there is no total" : ", and %llu didn't run",
+                 parts - t->placed);
+    output_error(t->out, "PARTLY", "%llu of %llu part%s failed%s; 'mycel task show %.8s' lists them", failed, parts,
+                 parts == 1 ? "" : "s", halted, t->id);
+    if (!t->take->reduces && !json_is_object(json_object_get(t->task, "total")))
+        output_note(t->out, "The same 'task run' with --resume runs only what is missing.");
+}
+
+// All results have arrived.
+static int finish(struct taking *t)
+{
+    json_t *answer;
+    if (t->lost || t->refused) {
+        output_note(t->out, "The task stays until all its results are here: the same command continues.");
+        return core_error_exit(t->refused ? CORE_ERR_EXISTS : CORE_ERR_PARTLY);
+    }
+    const int status = end_task(t, &answer);
+    const json_t *total = json_object_get(answer, "total");
+    if (t->out->json && json_is_object(total) && !t->halted)
+        output_json(json_pack("{s:O}", "total", total));
+    else if (!t->halted)
+        task_found_print(total, "total");
+    json_decref(answer);
+    if (status || (!t->failed && !t->differing && !t->halted)) return status;
+    say_failures(t);
+    return t->take->resumes ? 0 : core_error_exit(CORE_ERR_PARTLY);
+}
+
+static int finish_total(struct taking *t, bool ended)
+{
+    char number[TEXT_SIZE];
+    json_t *answer = NULL;
+    const uint64_t odd = (uint64_t)field_number(json_object_get(t->total.end, "odd_key"), "first", 0);
+    const int status = shown_total_print(&t->total, t->out, name_of(t, odd, number));
+    if (ended || (status && status != core_error_exit(CORE_ERR_PARTLY))) return status;
+    const int taken = end_task(t, &answer);
+    json_decref(answer);
+    return status ? status : taken;
+}
+
+static void cancel(struct taking *t)
+{
+    json_t *answer;
+    client_forget_interrupt();
+    (void)client_ask(t->call, "task_cancel", json_pack("{s:s}", "task", t->id), 2 * CLIENT_PATIENCE_MS, &answer);
+    json_decref(answer);
+}
+
+static int leave(struct taking *t)
+{
+    if (input_watch_ended() && t->id[0] && t->own)
+        cancel(t);
+    else if (t->id[0] && t->record.order)
+        output_note(t->out,
+                    "The task continues: 'mycel task get %.8s' fetches its results, 'mycel task cancel %.8s' ends it.",
+                    t->id, t->id);
+    else if (t->id[0])
+        output_note(t->out, "The task continues; the same command fetches its results, 'mycel task ls' shows it.");
+    else if (!t->take->by_id)
+        output_note(t->out, "Not all files were read, so no task was created.");
+    return core_error_exit(CORE_ERR_INTERRUPTED);
+}
+
+static int follow(struct taking *t, struct client *c)
+{
+    const struct task_take *take = t->take;
+    int status = 0, final = 0;
+    for (bool last = false; !status && !last;) {
+        json_t *answer;
+        status = client_next(c, -1, &answer, &last, &final);
+        if (!answer) break;
+        take_answer(t, answer);
+        json_decref(answer);
+        if (t->total.end && !t->lost) return finish_total(t, last);
+        if (t->halted) shown_total_clear_line(&t->total);
+        if (!last && !take->detach && (t->halted || (!take->reduces && t->placed == take->parts))) return finish(t);
+        if (t->lost || client_interrupted()) break;
+    }
+    shown_total_clear_line(&t->total);
+    if (client_interrupted() || status == core_error_exit(CORE_ERR_INTERRUPTED)) return leave(t);
+    // Nobody can run it, so it isn't left to wait where nothing came of it.
+    const bool is_hopeless = status == core_error_exit(CORE_ERR_REFUSED) && !t->total.summed && !t->placed;
+    const bool waited = json_array_size(json_object_get(t->task, "after")) > 0;  // then its peer cancels it
+    if (is_hopeless && t->id[0] && t->own && !take->by_id && !waited) cancel(t);
+    if (status || final || take->detach) return status ? status : final;
+    if (t->lost) return finish(t);
+    output_error(t->out, "REFUSED", "the task was cancelled");
+    return core_error_exit(CORE_ERR_REFUSED);
+}
+
+int task_take_all(const struct task_take *take, struct client *c)
+{
+    const struct args *args = &take->call->args;
+    const bool tags = args_has(args, "tag"), keeps_order = args_has(args, "keep-order") && !take->reduces;
+    struct taking t = {.take = take,
+                       .call = take->call,
+                       .out = &take->call->out,
+                       .folder = realpath(take->to, NULL),
+                       .printer = {.out = &take->call->out, .parts = take->parts, .tags = tags},
+                       .held = keeps_order ? calloc(take->parts, sizeof *t.held) : NULL};
+    check(t.held || !keeps_order);
+    const int status = follow(&t, c);
+    for (; t.held && t.next_held < take->parts; t.next_held++) json_decref(t.held[t.next_held]);
+    free(t.held);
+    free(t.folder);
+    json_decref(t.task);
+    shown_total_close(&t.total);
+    task_printer_close(&t.printer);
+    task_record_close(&t.record);
+    return status;
+}
+
+// ---- task get ----
+
+int task_take_existing(struct task_take *take, const struct task_view *view)
+{
+    struct client c;
+    int status = client_open(&c, take->call);
+    if (status) return status;
+    take->parts = view->parts;
+    take->names = view->names;
+    take->by_id = true;
+    take->order = json_pack("{s:O}", "names", view->names);
+    client_catch_interrupts();
+    status = client_send(&c, "task_follow",
+                         json_pack("{s:O, s:b, s:b}", "task", json_object_get(view->task, "id"), "call", true, "live",
+                                   args_has(&take->call->args, "live")));
+    if (!status) status = task_take_all(take, &c);
+    client_close(&c);
+    json_decref(take->order);
+    return status;
+}
+
+static int refuse_to_get(const struct call *call, const struct task_view *view)
+{
+    const char *id = field_text(view->task, "id", "");
+    const char *first = json_string_value(json_array_get(json_object_get(view->task, "program"), 0));
+    json_t *ended = task_record_ended(&view->record);
+    if (ended)
+        output_error(&call->out, "NOT_FOUND",
+                     "the task's results were fetched before; 'mycel task logs %.8s' has its output", id);
+    else if (task_is_over(view->task))
+        output_error(&call->out, "NOT_FOUND", "the task is %s, and its results are deleted%s%s",
+                     field_text(view->task, "state", ""), field_text(view->task, "failure", NULL) ? ": " : "",
+                     field_text(view->task, "failure", ""));
+    else if (first && strcmp(first, TASK_KERNEL_WORD) == 0)
+        output_error(&call->out, "NOT_FOUND",
+                     "the task runs a kernel; the same 'mycel kernel run' fetches its results");
+    else
+        return 0;
+    json_decref(ended);
+    return core_error_exit(CORE_ERR_NOT_FOUND);
+}
+
+int command_task_get(struct call *call)
+{
+    struct task_view view;
+    int status = task_view_open(call, call->args.words[0], &view);
+    struct task_take take = {
+        .call = call, .to = field_text(view.record.order, "to", NULL), .reduces = json_object_get(view.task, "reduce")};
+    if (!status) status = refuse_to_get(call, &view);
+    if (!status) status = task_take_prepare(&take);
+    if (!status && !take.reduces && !args_has(&call->args, "output") && strcmp(take.to, ".") != 0)
+        output_note(&call->out, "The files go to %s.", take.to);
+    if (!status) status = task_take_existing(&take, &view);
+    task_view_close(&view);
+    return status;
+}
