@@ -137,4 +137,11 @@ KERNEL(product)
         for (int i = 0; i < 1024; i++) ADD(totals, bits[i] & 0xffffff);
     }
 }
+
+KERNEL(sum)
+{
+    double x, total = 0;
+    EACH(i) total += *(double *)memcpy(&x, in + 2 * i, sizeof x);
+    memcpy(totals, &total, sizeof total);
+}
 #endif
