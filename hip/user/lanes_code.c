@@ -174,6 +174,9 @@ static void change_memory(struct lanes_code *c, const char *op, const char *type
     lanes_store(c, address, type, value);
 }
 
+// The part of mycel_add that lanes do one by one. It stays a call until here, and is then inlined into their loop.
+static const char add_words[] = "@_ZL15mycel_add_words";
+
 // `type`: that of its value.
 static const char *repeat(struct lanes_code *c, const struct flow_instruction *i, const char *type,
                           const struct operands *o)
@@ -187,7 +190,8 @@ static const char *repeat(struct lanes_code *c, const struct flow_instruction *i
     else if (flow_is(i, "atomicrmw"))
         change_memory(c, i->detail, o->types[1], o->values[0], o->values[1]);
     else if (flow_is(i, "call") && strcmp(type, "void") == 0)
-        fprintf(c->body, "call %svoid %s(%s)\n", i->convention, i->detail, all);
+        fprintf(c->body, "call %svoid %s(%s)%s\n", i->convention, i->detail, all,
+                ir_starts(i->detail, add_words) ? " alwaysinline" : "");
     else if (flow_is(i, "call"))
         return lanes_emit(c, "call %s %s(%s)", type, i->detail, all);
     else if (i->count == 1)
@@ -202,6 +206,36 @@ static const char *repeat_for_first(struct lanes_code *c, const struct flow_inst
 {
     const struct operands first = operands_of(c, i, LANES_FIRST);
     return repeat(c, i, i->type, &first);
+}
+
+// `spilled`: for each operand that differs between lanes, the array of its values.
+static void repeat_for_lane(struct lanes_code *c, const struct flow_instruction *i, struct operands one,
+                            const char *const *spilled, const char *lane)
+{
+    for (uint32_t k = 0; k < i->count; k++) {
+        if (!spilled[k]) continue;
+        const char *at = lanes_emit(c, "getelementptr %s, ptr %s, %s %s", one.types[k], spilled[k], c->bits, lane);
+        one.values[k] = lanes_load(c, at, one.types[k]);
+    }
+    (void)repeat(c, i, "void", &one);
+}
+
+// If no lane is idle, counts through them four at a time and goes to `done`; that saves a third of the instructions.
+static void repeat_for_all(struct lanes_code *c, const struct flow_instruction *i, const struct operands *one,
+                           const char *const *spilled, uint32_t done)
+{
+    enum { AT_ONCE = 4 };
+    const char *next = lanes_slot(c, NULL, c->bits), *all = lanes_emit(c, "icmp eq %s %s, -1", c->bits, c->lanes);
+    lanes_store(c, next, c->bits, "0");
+    fprintf(c->body, "br i1 %s, label %%all%u, label %%some%u\nall%u:\n", all, done, done, done);
+    const char *lane = lanes_load(c, next, c->bits);
+    for (int k = 0; k < AT_ONCE; k++) {
+        repeat_for_lane(c, i, *one, spilled, lane);
+        lane = lanes_emit(c, "add %s %s, 1", c->bits, lane);
+    }
+    lanes_store(c, next, c->bits, lane);
+    const char *more = lanes_emit(c, "icmp ult %s %s, %u", c->bits, lane, c->width);
+    fprintf(c->body, "br i1 %s, label %%all%u, label %%done%u\nsome%u:\n", more, done, done, done);
 }
 
 // For an instruction without a value.
@@ -220,17 +254,13 @@ static void repeat_for_each(struct lanes_code *c, const struct flow_instruction 
         spilled[k] = lanes_slot(c, NULL, ir_format(c->m, "[%u x %s]", c->width, o->type));
         lanes_store(c, spilled[k], lanes_wide(c, o->type), one.values[k]);
     }
+    if (flow_is(i, "call") && ir_starts(i->detail, add_words)) repeat_for_all(c, i, &one, spilled, label);
     lanes_store(c, rest, c->bits, c->lanes);
     fprintf(c->body, "br label %%each%u\neach%u:\n", label, label);
     const char *left = lanes_load(c, rest, c->bits);
     const char *lane = call_intrinsic(c, c->bits, ir_format(c->m, "@llvm.cttz.%s", c->bits),
                                       ir_format(c->m, "%s %s, i1 true", c->bits, left));
-    for (uint32_t k = 0; k < i->count; k++)
-        if (spilled[k])
-            one.values[k] =
-                lanes_load(c, lanes_emit(c, "getelementptr %s, ptr %s, %s %s", one.types[k], spilled[k], c->bits, lane),
-                           one.types[k]);
-    (void)repeat(c, i, "void", &one);
+    repeat_for_lane(c, i, one, spilled, lane);
     left = lanes_emit(c, "and %s %s, %s", c->bits, left, lanes_emit(c, "add %s %s, -1", c->bits, left));
     lanes_store(c, rest, c->bits, left);
     const char *more = lanes_emit(c, "icmp ne %s %s, 0", c->bits, left);
@@ -434,8 +464,8 @@ static void refuse_unknown_call(struct lanes_code *c, const struct flow_instruct
                   ir_format(c->m, "%.*s", (int)strcspn(i->detail + 6, "."), i->detail + 6),
                   "abs bitreverse bswap ceil copysign ctlz ctpop cttz fabs floor fma fptosi fptoui fshl fshr is memcpy "
                   "memmove memset rint sadd scmp smax smin sqrt ssub trap trunc uadd ucmp umax umin usub")
-            : ir_among(i->detail, "@mycel_thread @mycel_shuffle @mycel_barrier") ||
-                  ir_starts(i->detail, "@_ZL9mycel_add") || ir_starts(i->detail, "@_ZL9mycel_hit");
+            : ir_among(i->detail, "@mycel_thread @mycel_shuffle @mycel_barrier") || ir_starts(i->detail, add_words) ||
+                  ir_starts(i->detail, "@_ZL9mycel_hit");
     if (!known) ir_fail(c->m, "a call of %.80s", i->detail + 1);
 }
 

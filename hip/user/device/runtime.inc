@@ -399,23 +399,37 @@ MYCEL_INLINE void mycel_hit(mycel_hits *hits, uint64_t value) { mycel_change<13>
 #define MYCEL_NOW(at)                  (*(at))
 #endif
 
-// Each word's carry is added to the next one by the thread that caused it.
-MYCEL_APART void mycel_add(mycel_fsum *sum, double x)
+// Adds two words at byte `offset` of the sum. Each word's carry is added to the next one by the thread that caused it.
+MYCEL_APART void mycel_add_words(mycel_fsum *sum, uint64_t offset, uint64_t low, uint64_t high, uint64_t field)
 {
-    const uint64_t bits = __builtin_bit_cast(uint64_t, x), fraction = bits << 12 >> 12;
-    const unsigned field = bits >> 52 & 0x7ff, place = field - (field > 0), shift = place % 64;
-    if (field == 0x7ff) {
-        const uint64_t flag = fraction ? 4 : 1 + (bits >> 63);
+    uint64_t *word = (uint64_t *)((char *)sum + offset);
+    if (__builtin_expect(field == 0x7ff, 0)) {
+        const bool is_infinite = !low && high == 1ul << 50;  // only the implicit bit, shifted by 2046 % 64
+        const uint64_t flag = is_infinite ? 1 + (offset >= sizeof sum->words[0]) : 4;
         (void)MYCEL_OLD(or, &sum->flags, flag, old | flag);
         return;
     }
-    const uint64_t mantissa = fraction | (uint64_t)(field > 0) << 52;
-    uint64_t *word = &sum->words[bits >> 63][place / 64];
-    for (uint64_t low = mantissa << shift, high = mantissa >> 1 >> (63 - shift); low | high; word++) {
+#ifdef MYCEL_GPU
+    for (; low | high; word++) {
         const uint64_t before = MYCEL_OLD(add, word, low, old + low);
         low = high + (before + low < low);
         high = 0;
     }
+#else
+    // `high` has at most 52 bits, so the second word carries at most once in 4,096 additions.
+    high += __builtin_add_overflow(word[0], low, &word[0]);
+    if (__builtin_expect(__builtin_add_overflow(word[1], high, &word[1]), 0))
+        for (word += 2; !++*word;) word++;
+#endif
+}
+
+// This part has no branch, so that on CPUs all lanes split their numbers at once.
+MYCEL_INLINE void mycel_add(mycel_fsum *sum, double x)
+{
+    const uint64_t bits = __builtin_bit_cast(uint64_t, x), size = bits << 1 >> 1, field = size >> 52;
+    const uint64_t place = field - (field > 0), shift = place % 64, mantissa = size - (place << 52);
+    const uint64_t offset = (-(bits >> 63) & sizeof sum->words[0]) + place / 64 * 8;
+    mycel_add_words(sum, offset, mantissa << shift, mantissa >> 1 >> (63 - shift), field);
 }
 
 // Insertion into a sorted list: each place keeps the smaller value and passes the larger on. Places only ever get
