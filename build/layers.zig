@@ -113,6 +113,13 @@ pub const modules = [_]Module{
         .threads = true,
         .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "model", "api", "jobs", "jobs/train", "jobs/task", "hip/user", "hip/launcher", "sandbox", "node", "node/models", "node/inference" },
     },
+    // Shards in memory, and steps over them in the workers of node/task.
+    .{
+        .name = "node/steps",
+        .light = true,
+        .threads = true,
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "model", "jobs", "jobs/task", "jobs/steps", "hip/user", "hip/launcher", "sandbox", "node", "node/models", "node/task" },
+    },
     .{
         .name = "node/group",
         .light = true,
@@ -162,7 +169,7 @@ pub const modules = [_]Module{
         .light = true,
         .threads = true,
         .parts = &.{ "cli", "cluster", "data", "doctor", "hub", "kernel", "look", "open", "record", "serve", "store", "task", "train" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "model", "api", "jobs", "jobs/task", "hip/user", "hip/launcher", "record", "sandbox", "node", "node/models", "node/inference", "node/train", "node/task", "node/group", "node/serve", "node/council", "node/record", "node/apps", "node/inspect", "node/cluster" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "model", "api", "jobs", "jobs/task", "hip/user", "hip/launcher", "record", "sandbox", "node", "node/models", "node/inference", "node/train", "node/task", "node/steps", "node/group", "node/serve", "node/council", "node/record", "node/apps", "node/inspect", "node/cluster" },
         .libs = &.{ "jansson", "ncursesw", "tinfo", "pthread", "png", "z", "zstd", "zip", "expat" },
     },
     // `mycel lab`: real peers, started as a user starts them.

@@ -22,6 +22,7 @@ ANTHROPIC_VERSION=2.23.0
 OLLAMA_VERSION=0.6.5
 NUMPY_VERSION=2.4.6
 PANDAS_VERSION=3.1.2
+SKLEARN_VERSION=1.9.1
 TORCH_PACKAGES="torch==2.16.0 transformers==5.27.1 accelerate==1.16.0 lightning==2.6.6"
 OPENAI_NPM_VERSION=6.49.0  # 7 wants a newer node than Debian has
 ZOD_VERSION=4.6.7
@@ -222,6 +223,10 @@ setup_numpy() {
 
 setup_pandas() {
     setup_client pandas "$PANDAS_VERSION"
+}
+
+setup_sklearn() {
+    setup_client scikit_learn "$SKLEARN_VERSION"
 }
 
 setup_pyarrow() {

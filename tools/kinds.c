@@ -4,7 +4,7 @@
 
 // Each stands in its node/KIND/driver.c.
 extern const struct driver models_driver, inference_driver, documents_driver, train_driver, map_driver, serve_driver,
-    council_driver, record_driver, apps_driver, inspect_driver, group_driver, cluster_driver;
+    council_driver, record_driver, apps_driver, inspect_driver, group_driver, cluster_driver, steps_driver;
 
 const struct driver *const kinds_of_work[] = {&models_driver,
                                               &inference_driver,
@@ -18,4 +18,5 @@ const struct driver *const kinds_of_work[] = {&models_driver,
                                               &group_driver,
                                               &inspect_driver,
                                               &cluster_driver,
+                                              &steps_driver,
                                               NULL};

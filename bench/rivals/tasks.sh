@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs what `mycel bench tasks` is measured beside with --compare, into .cache/bench: Ray and Dask, each in an
-# environment of its own; and one with both for `python3 bench/figures calls`. Whatever cannot be had is
+# environment of its own; and one with both for `python3 bench/figures calls` and `steps`. Whatever cannot be had is
 # left out, and said.
 cd "$(dirname "$0")/../.." || exit 1
 mkdir -p .cache/bench

@@ -40,11 +40,12 @@ from mycel._kernels import Array, FSum, Grid, Hits, InOut, Kernel, KernelError, 
 from mycel._local import local
 from mycel._mesh import Member, Mesh, connect
 from mycel._messages import Message, Subscription
+from mycel._steps import Collection
 from mycel._tasks import TaskError
 from mycel.group import Group, GroupInfo, Reduced
 
 __all__ = [
-    "Array", "Cancelled", "Error", "FSum", "Grid", "Group", "GroupInfo", "Hits", "InOut", "Kernel", "KernelError", "KernelResults",
+    "Array", "Cancelled", "Collection", "Error", "FSum", "Grid", "Group", "GroupInfo", "Hits", "InOut", "Kernel", "KernelError", "KernelResults",
     "LimitReached", "Max", "Member", "MemberLost", "Mesh", "Message", "Min", "Mismatch", "NoPeer", "NotFinite", "NotFound", "Out",
     "Reduced", "Refused", "Restarted", "Shared", "Subscription", "Sum", "SumOverflow", "TaskError", "TimedOut", "Unreachable",
     "Unsupported", "UsageError", "connect", "kernel", "local",

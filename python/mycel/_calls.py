@@ -69,14 +69,13 @@ class Shared:
 class Call:
     """`marks` stand for the code that it uses: a new one may need further packages. `pace` names the calls that take about as long."""
 
-    __slots__ = ("alone", "begun", "buffers", "cost", "fold", "function", "future", "job", "losses", "marks", "number", "original", "pace",
+    __slots__ = ("alone", "begun", "buffers", "cost", "function", "future", "job", "losses", "marks", "number", "original", "pace",
                  "pickles", "spare")
 
     def __init__(self, job: "Job", future: Future, pace: str, function: Shared | None, pickles: list[bytes | Shared],
                  buffers: list[bytes | Shared], marks: set[Any]) -> None:
         self.job, self.future, self.pace, self.function, self.pickles, self.buffers, self.marks = job, future, pace, function, pickles, buffers, marks
         self.number = next(_numbers)
-        self.fold: tuple[str, int, list[Call]] | None = None  # it totals calls of map_reduce: the operation, the first one's place, all
         self.original: Original | None = None  # if it may run in the caller
         self.cost = 0.0  # seconds that its worker was expected to need
         self.losses = 0
@@ -85,20 +84,15 @@ class Call:
         self.alone = False  # it gets a part to itself
 
     def shared(self) -> list[Shared]:
-        if self.fold:
-            return [one for call in self.fold[2] for one in call.shared()]
         return [one for one in (self.function, *self.pickles, *self.buffers) if isinstance(one, Shared)]
 
     def body(self) -> tuple[Any, ...]:
         """As mycel/_worker.py reads it."""
         pickles, buffers = ([one.number if isinstance(one, Shared) else one for one in some] for some in (self.pickles, self.buffers))
-        fold = (*self.fold[:2], [call.body() for call in self.fold[2]]) if self.fold else None
-        return self.function and self.function.number, pickles, buffers, fold
+        return self.function and self.function.number, pickles, buffers
 
     def code(self) -> list[bytes]:
         """The pickles in which to look for packages."""
-        if self.fold:
-            return [data for call in {frozenset(call.marks): call for call in self.fold[2]}.values() for data in call.code()]
         return [*([self.function.data] if self.function else []), b"".join(one.data if isinstance(one, Shared) else one for one in self.pickles)]
 
     def begin(self) -> bool:
@@ -183,7 +177,7 @@ def _pickler() -> Any:
     return Marking
 
 
-def _dump(values: list[Any], marks: set[Any], buffers: Callable[[pickle.PickleBuffer], bool] | None = None) -> list[bytes]:
+def dump(values: list[Any], marks: set[Any], buffers: Callable[[pickle.PickleBuffer], bool] | None = None) -> list[bytes]:
     """A pickle for each value, with one memo for all."""
     sink, pickles = _Sink(), []
     pickler = _pickler()(sink, 5, buffer_callback=buffers)
@@ -238,7 +232,7 @@ class Packer:
         marks: set[Any] = set()
         if _batch(function):
             return None, marks, _pace(function)
-        data, = _dump([function], marks)
+        data, = dump([function], marks)
         if len(known) >= FUNCTIONS_KEPT and data not in known:
             known.clear()
         return known.get(data) or known.setdefault(data, Shared(data)), marks, _pace(function)
@@ -273,7 +267,7 @@ class Packer:
                     return False
             return True
         first.sort(key=lambda one: -self._large.get(id(one), 0))
-        return _dump([*((one, None) for one in first), whole], marks, stays_inside), buffers
+        return dump([*((one, None) for one in first), whole], marks, stays_inside), buffers
 
     def _is_large(self, value: Any) -> bool:
-        return len(_dump([value], set(), lambda buffer: memoryview(buffer).nbytes < LARGE)[0]) >= LARGE
+        return len(dump([value], set(), lambda buffer: memoryview(buffer).nbytes < LARGE)[0]) >= LARGE

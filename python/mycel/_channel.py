@@ -57,7 +57,7 @@ os.register_at_fork(after_in_child=_after_fork)
 
 @functools.cache
 def _sources() -> dict[str, bytes]:
-    return {name: pathlib.Path(__file__).with_name(f"_{name}.py").read_bytes() for name in ("worker", "values", "fold", "labels")}
+    return {name: pathlib.Path(__file__).with_name(f"_{name}.py").read_bytes() for name in ("worker", "values", "labels", "totals", "holder")}
 
 
 def greeting(files: dict[str, tuple[bytes, int]], path: list[str], sandboxed: bool) -> bytes:

@@ -160,13 +160,6 @@ class Executor(concurrent.futures.Executor):
             self.job.private = names_of(values)
         return self.pool.packer.call(self.job, future, (*original[:2], {**original[2], SETTINGS: values}), function)
 
-    def submit_fold(self, op: str, first: int, calls: list[Call]) -> Future:
-        """Calls of map_reduce, which one worker runs and totals (mycel/_fold.py)."""
-        call = Call(self.job, self._new_future(), "", None, [], [], set().union(*(call.marks for call in calls)))
-        call.fold = op, first, calls
-        self.pool.submit(self.job, [call])
-        return call.future
-
     def unfinished(self) -> int:
         return len(self._open)
 

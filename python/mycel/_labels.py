@@ -60,7 +60,9 @@ def _plain(value: Any, ranks: bool) -> Any:
     if _is_labelled(value) and not ranks:
         raise TypeError(f"a {type(value).__name__} is merged by its labels only as the result, or as a value of the result's dict")
     if isinstance(value, list | tuple):
-        return value if set(map(type, value)) <= SIMPLE else [_plain(one, ranks) for one in value]
+        return value if set(map(type, value)) <= SIMPLE else (tuple if isinstance(value, tuple) else list)(_plain(one, ranks) for one in value)
+    if isinstance(value, dict):
+        return {key: _plain(one, ranks) for key, one in value.items()}
     if _is_pandas(value):
         return _plain(value.to_numpy(), ranks)
     if why := _why_not_plain(value):
@@ -148,14 +150,15 @@ def flatten(result: Any, op: str, first: bool) -> Any:
     if isinstance(result, dict):
         if set(map(type, result.values())) <= SIMPLE:
             return result
-        if odd := [key for key in result if not isinstance(key, str)]:
-            raise TypeError(f"the result's keys must be texts, not {odd[0]!r}")
+        if odd := [key for key in result if not isinstance(key, str) and not hasattr(key, "__index__")]:
+            raise TypeError(f"the result's keys must be texts or integers, not {odd[0]!r}")
     elif ranks or not _is_labelled(result):
         return _plain(result, ranks)
     flat: dict[Any, Any] = {}
     for key, value in result.items() if isinstance(result, dict) else [(None, result)]:
         if _is_labelled(value) and not ranks:
-            flat |= {MARK + json.dumps([key, *rest], separators=(",", ":")): number for rest, number in _entries(value, first)}
+            name = key if key is None or isinstance(key, str) else int(key)
+            flat |= {MARK + json.dumps([name, *rest], separators=(",", ":")): number for rest, number in _entries(value, first)}
         else:
             flat[key] = _plain(value, ranks)
     return flat
@@ -202,13 +205,14 @@ def _rebuild(entries: dict[str, list[tuple[list[Any], Any]]]) -> Any:
 
 def restore(total: Any) -> Any:
     """The total with its labelled values. ValueError: the results don't fit each other; that or another error for a false total."""
-    if not isinstance(total, dict) or not (marked := [key for key in total if key.startswith(f"{MARK}[")]):
+    if not isinstance(total, dict) or not (marked := [key for key in total if isinstance(key, str) and key.startswith(f"{MARK}[")]):
         return total
-    values: dict[str | None, dict[str, list[tuple[list[Any], Any]]]] = {}
+    values: dict[str | int | None, dict[str, list[tuple[list[Any], Any]]]] = {}
     for written in marked:
         key, role, *rest = json.loads(written[1:])
         values.setdefault(key, {}).setdefault(role, []).append((rest, total.pop(written)))
     if values.keys() & total.keys() or None in values and (total or len(values) > 1):
         raise ValueError("some results have labels, and others don't")
     total |= {key: _rebuild(entries) for key, entries in values.items()}
-    return total[None] if None in total else dict(sorted(total.items()))
+    from mycel._totals import in_order
+    return total[None] if None in total else in_order(total)

@@ -8,10 +8,11 @@ from collections.abc import Callable, Iterable, Iterator
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
-from mycel import _calls, _executor, _kernels, _packages, _pool, _reduce
+from mycel import _calls, _collections, _executor, _functions, _kernels, _packages, _pool, _reduce
 from mycel._errors import NotFound, UsageError
 from mycel._library import EACH, LINE, CMember, CMessage, Pointer, address_of, call, library
 from mycel._messages import Bytes, Subscription, encode, take
+from mycel._steps import Collection
 
 if TYPE_CHECKING:
     from mycel.group import Group
@@ -43,6 +44,13 @@ class Member:
         return f"<member {self.name} {self.id[:8]}{'' if self.alive else ', away'}>"
 
 
+def _check_inputs(inputs: Any, args: Any) -> None:
+    if isinstance(inputs, Collection) and inputs.whole:
+        raise UsageError("a shared value has no shards to run over: pass it in args=")
+    if not isinstance(args, tuple | list):
+        raise UsageError(f"args must be a tuple, such as args=(weights,), not a {type(args).__name__}")
+
+
 class Mesh:
     """A connection to the mesh through this machine's peer; `mycel.connect` makes one. It needs no `close`, but has one."""
 
@@ -51,7 +59,9 @@ class Mesh:
         self._handle = Pointer()
         self._known: dict[bytes, Member] = {}
         self._lock = threading.Lock()
+        self._closing = threading.RLock()  # the garbage collector may close a collection at any time
         self._pool: _pool.Pool | None = None
+        self._steps: _functions.Functions | None = None
         self._reopens = False  # a pool's connection: executors may get calls after the program has closed its own
         self.python_is_lacked = False  # by a member, so that tasks take this one along
         call(None, "mycel_open", ctypes.byref(self._handle), self.home)
@@ -60,7 +70,8 @@ class Mesh:
         """Ends the connection. No other thread may still use it. Its workers end when their calls are done."""
         if self._pool:
             self._pool.close()
-        handle, self._handle = self._handle, Pointer()
+        with self._closing:
+            handle, self._handle = self._handle, Pointer()
         if handle:
             library.mycel_close(handle)
 
@@ -84,6 +95,18 @@ class Mesh:
                 if self._pool is None or self._pool.pid != pool.pid:
                     self._pool = pool
         return self._pool
+
+    def _functions(self) -> "_functions.Functions":
+        """The same."""
+        with self._lock:
+            if self._steps is None or self._steps.pid != os.getpid():
+                self._steps = _functions.Functions(self)
+            return self._steps
+
+    def _options(self, trust: "bool | Iterable[str | Member]", cpus: int | None, memory: int | str | None, gpu: bool,
+                 packages: Iterable[str]) -> "_functions.Options":
+        keys = trust is True or tuple(self.member(who).key for who in trust or ())
+        return _functions.Options(keys, _calls.needs(cpus, memory, gpu), _packages.named(packages))
 
     def _second(self) -> "Mesh":
         """Another connection to the same peer."""
@@ -227,21 +250,50 @@ class Mesh:
         Results are numbers, texts, lists, dicts, bytes, arrays or other values without code. Objects of your own kinds could run code in
         your process: they are opened only from this machine, and from members that you name in `trust`. Only they get variables that your
         script has changed in your modules, such as `settings.SCALE = 10`.
+
+        If the inputs are collections (see `shard`), the function gets their shards where these lie, and there is a result for each shard.
         """
+        if held := [one for one in inputs if isinstance(one, Collection)]:
+            if len(held) < len(inputs) or all(one.whole for one in held):
+                raise UsageError("map takes either collections, of which one has shards, or other inputs; functools.partial adds further arguments")
+            return self._functions().each(self._options(trust, cpus, memory, gpu, packages), function, held)
         here = (0 if chunk else _executor.HERE_SECONDS) if here is None else here
         executor = _executor.Executor(self, trust, _calls.needs(cpus, memory, gpu), here, chunk, _packages.named(packages))
         return _executor.run_map(executor, function, list(zip(*inputs, strict=False)), progress)
 
-    def map_reduce(self, function: Callable[[Any], Any], inputs: Iterable[Any], op: str = "sum", *,
+    def map_reduce(self, function: Callable[..., Any], inputs: Collection | Iterable[Any], op: str = "sum", *, args: tuple[Any, ...] = (),
                    cpus: int | None = None, memory: int | str | None = None, gpu: bool = False, packages: Iterable[str] = (),
                    trust: "bool | Iterable[str | Member]" = ()) -> Any:
-        """The total of `function(x)` for all inputs, added up inside the mesh: the results themselves never come here.
+        """The total of `function(x, *args)` for all inputs, added up inside the mesh: the results themselves never come here. The inputs
+        of a collection (see `shard`) are its shards; a collection in `args` gives its shard of the same number.
 
-        A result is a number, a list or an array of numbers, a Series, DataFrame or named tuple, or a dict of these by texts. Keys and labels
-        are merged. `op` is "sum", "mean", "min" or "max", by element; "top:K" and "bottom:K" give the best K as a list of `(value, input)`.
-        Sums are exact, as those of `math.fsum`. A call that fails raises TaskError. The rest is as for `map` with `here=0`.
+        A result is a number, an array, a Series, DataFrame or named tuple, or lists, tuples and dicts of these, by texts or integers. Keys and
+        labels are merged. `op` is "sum", "mean", "min" or "max", by element; "top:K" and "bottom:K" give the best K as a list of `(value, input)`,
+        or of `(value, shard's number)`. Sums are exact, as those of `math.fsum`. A call that fails raises TaskError. The rest is as for `map` with
+        `here=0`.
         """
-        return _reduce.run(self.executor(trust, cpus=cpus, memory=memory, gpu=gpu, packages=packages), function, list(inputs), op)
+        _check_inputs(inputs, args)
+        return _reduce.run(self, self._options(trust, cpus, memory, gpu, packages), function, inputs, op, tuple(args))
+
+    # ---- data that stays ----
+
+    def shard(self, data: Any) -> Collection:
+        """Spreads data over the memory of the members that lend themselves, for `map_reduce`, `map` and kernels to run over many times: the rows
+        of an array or a .npy file, or the items of a list, each of which is a shard. A shard that was lost is sent again, so leave the data
+        unchanged; otherwise that raises Mismatch. LimitReached: the members lack the memory."""
+        return _collections.shard(self, data)
+
+    def load(self, function: Callable[..., Any], items: Collection | Iterable[Any], *, args: tuple[Any, ...] = (), cpus: int | None = None,
+             memory: int | str | None = None, packages: Iterable[str] = (), trust: "bool | Iterable[str | Member]" = ()) -> Collection:
+        """Makes a shard of `function(item, *args)` for each item, on the member where it stays. An item that is the path of a file takes the
+        file along. The items may be a collection's shards, too. A lost shard is made again, so the function must give the same result each time."""
+        _check_inputs(items, args)
+        options = self._options(trust, cpus, memory, False, packages)
+        return self._functions().load(options, function, items if isinstance(items, Collection) else list(items), tuple(args))
+
+    def share(self, value: Any) -> Collection:
+        """Sends an array, or any other value, to each holder once. As an argument of a step it stands for the whole value."""
+        return _collections.share(self, value)
 
     def executor(self, trust: "bool | Iterable[str | Member]" = (), *, cpus: int | None = None, memory: int | str | None = None,
                  gpu: bool = False, packages: Iterable[str] = ()) -> "_executor.Executor":

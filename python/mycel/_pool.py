@@ -171,7 +171,7 @@ class Pool:
         if self._recruiter.sources.changed(thorough=not streaming):
             self._outdate_workers()
         for call in calls:
-            self._recruiter.note(call)
+            self._recruiter.note(call.marks, call.code, job.packages)
         now = time.monotonic()
         job.mesh_from = job.mesh_from or now + job.here
         self._enlist(job, now)
@@ -233,7 +233,7 @@ class Pool:
         calls, size, most = list[Call](), 0, -(-len(waiting) // len(self.workers))
         while waiting and len(calls) < most:
             call = waiting[0]
-            cost = max(self.paces.get(call.pace, math.inf), COST_LEAST) if not call.fold else math.inf
+            cost = max(self.paces.get(call.pace, math.inf), COST_LEAST)
             if worker.open and (worker.load + cost > window or size > SENT_MOST):
                 break
             if waiting.popleft().begin() and call.number not in worker.open:
@@ -511,7 +511,7 @@ class Pool:
         for worker in self._recruiter.recruit(first, sum(len(job.queue) for job in jobs) if urgent else 0, workers, now):
             self._add(worker)
         refused = not any(one.waits for one in workers) and self._recruiter.is_answered(first)
-        if self._recruiter.older and not first.private and not any(job.queue[0].fold for job in jobs):
+        if self._recruiter.older and not first.private:
             for job in jobs:
                 self._parts.feed(job, self._recruiter.older, None if refused else ready, bool(self._recruiter.lenders(job)), now)
         elif refused and now > since + TOLD_SECONDS:

@@ -2,16 +2,15 @@
 peer or the disk is an errand, which another thread runs."""
 import dataclasses
 import os
-import pathlib
 import socket
 import time
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
-from mycel import _interpreter, _packages, _scratch, _tasks
-from mycel._calls import Call, Job, Needs
-from mycel._channel import BOOT, EXCEEDED, EXITED, Worker, greeting
-from mycel._sources import Sources
+from mycel import _interpreter, _tasks
+from mycel._calls import Job, Needs
+from mycel._channel import BOOT, EXCEEDED, EXITED, Worker
+from mycel._environment import Environment, Environments
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
@@ -23,17 +22,7 @@ MEMBERS_SECONDS = 2.0  # the age of the list of members, while calls wait
 COMING_SECONDS = 0.5  # a worker that has no slot by then may wait for long, so another member is asked, too
 ASKED_MOST = 8  # members whose answers are outstanding
 PAUSES = 0.25, 2.0, 60.0  # after a refusal: the first one, the longest while no member works, and the longest
-MARKS_MOST = 20_000
-KEPT_MOST = 1 << 20  # bytes of a pickle that is kept, to look for packages again when a module has changed
 Errand = Callable[[Callable[[], Any], Callable[[Any], None]], None]  # runs the first; the second gets its result, or its exception
-
-
-class Environment(NamedTuple):
-    """The packages of workers: hashes of those in the store, and the first message, which has the others."""
-
-    packages: dict[str, list[pathlib.Path]]
-    stored: list[str]
-    greeting: bytes
 
 
 @dataclasses.dataclass(eq=False)
@@ -51,21 +40,13 @@ class Lender:
     pause: float = 0.0
 
 
-class Recruiter:
-    """`environment` is None while it must be made anew. `failed` gets the reason why no member can be asked, and `ended` a worker that wasn't."""
+class Recruiter(Environments):
+    """`failed` gets the reason why no member can be asked, and `ended` a worker that wasn't."""
 
     def __init__(self, mesh: "Mesh", errand: Errand, failed: Callable[[BaseException], None], ended: Callable[[Worker, str], None]) -> None:
-        self._mesh, self._errand, self._failed, self._ended = mesh, errand, failed, ended
+        super().__init__(mesh)
+        self._errand, self._failed, self._ended = errand, failed, ended
         self._connection = os.urandom(32).hex()
-        self.sources = Sources()
-        self.environment: Environment | None = None
-        self.latest: Environment | None = None
-        self._marks: set[Any] = set()
-        self._pickles: list[bytes] = []  # of the calls that brought the marks, ..
-        self._searched = 0  # .. and how many of them `latest` covers
-        self._named: tuple[str, ...] = ()
-        self._changes, self._changes_sent = 0, 0
-        self._wishes = 0  # counts the events that outdate the environment
         self._busy = self._listing = False
         self._failed_at = self._listed_at = -MEMBERS_SECONDS
         self._members: list[Any] | None = None  # those with warm workers
@@ -74,56 +55,17 @@ class Recruiter:
 
     # ---- packages ----
 
-    def note(self, call: Call) -> None:
-        if call.marks <= self._marks and all(name in self._named for name in call.job.packages):
-            return
-        if len(self._marks) > MARKS_MOST:
-            self._marks.clear()
-        self._marks |= call.marks
-        self._pickles += call.code()
-        self._named = tuple(dict.fromkeys(self._named + call.job.packages))
-        self._outdate()
-
-    def note_change(self) -> None:
-        self.sources.forget()
-        self._changes += 1
-        self._outdate()
-
-    def _outdate(self) -> None:
-        self.environment = None
-        self._wishes += 1
-
-    def _make(self, pickles: list[bytes], named: tuple[str, ...], changed: bool) -> Environment:
-        """Its packages only grow, so that calls of several functions can take turns in one worker."""
-        before = self.latest.packages if self.latest else {}
-        packages = {name: tops for name, tops in before.items() if tops[0].exists()} | _packages.needed(*pickles, packages=named)
-        if self.latest and packages == before and not changed:
-            return self.latest
-        for tops in packages.values():
-            self.sources.watch(tops)
-        with _scratch.folder("mycel-packages-") as folder:
-            stored = _packages.send(self._mesh, _tasks.command_line(self._mesh), packages, pathlib.Path(folder, "packages"))
-            files = {f"call/{path.relative_to(folder)}": (path.read_bytes(), path.stat().st_mode & 0o777 | 0o644)
-                     for path in sorted(pathlib.Path(folder).rglob("*")) if path.is_file()}
-        made = Environment(packages, stored, greeting(files, ["call/packages", *stored], True))
-        return self.latest if made == self.latest else made  # type: ignore[return-value, unused-ignore]
-
     def _prepare(self) -> None:
-        wishes, changes, count = self._wishes, self._changes, len(self._pickles)
-        changed = changes != self._changes_sent
-        pickles, named = self._pickles[self._searched:] + (self._pickles[:self._searched] if changed else []), self._named
+        make, take = self.begin()
 
         def done(made: Environment | BaseException) -> None:
             self._busy = False
             if isinstance(made, BaseException):
                 self._fail(made)
-                return
-            kept = [one for one in self._pickles[:count] if len(one) < KEPT_MOST][-MARKS_MOST // 100:]
-            self._pickles[:count], self._searched = kept, len(kept)
-            self.latest, self._changes_sent = made, changes
-            self.environment = made if wishes == self._wishes else None
+            else:
+                take(made)
         self._busy = True
-        self._errand(lambda: self._make(pickles, named, changed), done)
+        self._errand(make, done)
 
     def _fail(self, error: BaseException) -> None:
         self._failed_at = time.monotonic()

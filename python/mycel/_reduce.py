@@ -1,36 +1,31 @@
-"""`Mesh.map_reduce`. Short calls with small results run in warm workers, each of which totals many of them (mycel/_fold.py). Others are a
-reduced task (docs/tasks.md): each call is a part, and the members add up the results. The first call decides, and both ways give the same bits."""
-import concurrent.futures
-import contextlib
-import re
-from collections.abc import Callable
-from typing import Any
+"""`Mesh.map_reduce`. It is a step (mycel/_functions.py). While a member runs mycel 1.1 or older, plain inputs are a reduced task instead
+(docs/tasks.md), in which each call is a part. Both add the same flat values (mycel/_totals.py) by the same code, so they give the same bits."""
+import struct
+from collections.abc import Callable, Iterable, Sequence
+from typing import TYPE_CHECKING, Any
 
+from mycel import _labels, _totals
 from mycel._calls import Call, Future, settle
-from mycel._errors import UsageError
+from mycel._errors import Unsupported, UsageError
 from mycel._executor import Executor
-from mycel._fold import Total, Unusual
-from mycel._labels import restore
-from mycel._recruiter import LEVEL
+from mycel._functions import Options, parse_op
+from mycel._steps import Collection
 from mycel._tasks import Task, TaskError, ending, lines, log
 
+if TYPE_CHECKING:
+    from mycel._mesh import Mesh
+
 INPUTS_MOST = 100_000
-BEST_MOST = 10_000
-FIRST_SECONDS = 3.0  # for the first call, with its imports; a longer one is worth a part
-BATCH_SECONDS = 0.1, 2.0  # of the calls that one worker totals at a time: at least, at most
-BATCH_BYTES = 8 << 20
-NUMBERS_MOST = 2 << 20  # in the totals of all members together
-LOOK_SECONDS = 0.1
 
 
 class Reduction(Task):
     """All calls share the future `total`, so the first one that fails settles it. It is its own listener."""
 
-    def __init__(self, executor: Executor, function: Callable[[Any], Any], inputs: list[Any], op: str) -> None:
-        self.inputs, self.ranks, self.flags = inputs, ":" in op, ("--reduce", op)
+    def __init__(self, executor: Executor, function: Callable[..., Any], inputs: list[Any], op: str, args: tuple[Any, ...]) -> None:
+        self.ranks, self.flags = ":" in op, ("--reduce", op)
         self.worker, self.total = (*Task.worker, "value", op), Future()
         packed = executor.pickle(function)
-        parts = [[executor.pack(self.total, (function, (one,), {}), packed)] for one in inputs]
+        parts = [[executor.pack(self.total, (function, (one, *args), {}), packed)] for one in inputs]
         if executor.job.private:  # every member can read a task's files
             raise TaskError(f"{executor.job.why_private()}True")
         super().__init__(executor.mesh, parts, self)
@@ -60,111 +55,46 @@ class Reduction(Task):
         elif self.ranks:
             settle(self.total, {key: self._ranking(best) for key, best in total.items()} if isinstance(total, dict) else self._ranking(total))
         else:
-            settle(self.total, _array(total) if answer["array"] else total)
+            settle(self.total, _totals.array_of(total) if answer["array"] else total)
 
-    def _ranking(self, best: list[dict[str, Any]]) -> list[tuple[Any, Any]]:
-        return [(one["value"], self.inputs[one["part"] - 1]) for one in best]
+    def _ranking(self, best: list[dict[str, Any]]) -> list[tuple[Any, int]]:
+        return [(one["value"], one["part"] - 1) for one in best]
 
 
-def _array(numbers: Any) -> Any:
-    """Of float64 or int64, or of Python's integers if one doesn't fit."""
-    import numpy  # type: ignore[import-not-found, unused-ignore]
-    exact = numpy.array(numbers, dtype=object)
+def _shaped(flat: Callable[[], Any], inputs: Sequence[Any] | None, op: str) -> Any:
+    """The flat total in the results' shape. A ranking gets the inputs instead of their places."""
+    def ranking(best: list[tuple[Any, int]]) -> list[tuple[Any, Any]]:
+        return best if inputs is None else [(value, inputs[place]) for value, place in best]
     try:
-        return exact.astype("float64" if any(isinstance(x, float) for x in exact.flat) else "int64")
-    except OverflowError:
-        return exact
+        total = flat()
+        if ":" in op:
+            total = {key: ranking(best) for key, best in total.items()} if isinstance(total, dict) else ranking(total)
+        return _labels.restore(_totals.restore(total))
+    except (ValueError, TypeError, LookupError, AttributeError, OverflowError, RecursionError, struct.error) as error:
+        raise TaskError(f"the results can't be merged: {error}") from None
 
 
-def by_task(executor: Executor, function: Callable[[Any], Any], inputs: list[Any], op: str) -> Any:
-    task = Reduction(executor, function, inputs, op)
+def by_task(executor: Executor, function: Callable[..., Any], inputs: list[Any], op: str, args: tuple[Any, ...] = ()) -> Any:
+    task = Reduction(executor, function, inputs, op, args)
     try:
         total = task.total.result()
     except BaseException:
         task.cancel()
         raise
     task.thread.join()  # the command still ends the task
-    return total
+    return _shaped(lambda: total, inputs, op)
 
 
-def _merge(total: Total, future: Future) -> None:
-    result = future.result()
+def run(mesh: "Mesh", options: Options, function: Callable[..., Any], inputs: Collection | Iterable[Any], op: str, args: tuple[Any, ...]) -> Any:
+    parse_op(op)
+    if isinstance(inputs, Collection):
+        total = mesh._functions().total(options, function, inputs, args, op)
+        return _shaped(lambda: _totals.read(total, ":" in op), None, op)
+    listed = list(inputs)
+    if not 0 < len(listed) <= INPUTS_MOST:
+        raise UsageError(f"map_reduce takes 1 to {INPUTS_MOST} inputs, not {len(listed)}")
     try:
-        failed, text = result
-        if failed is not None:
-            raise TaskError("\n".join([f"the call for input {int(failed)} failed:", *lines(text)]))
-        if text is None:
-            raise Unusual
-        total.merge(text)
-    except (ValueError, TypeError, AttributeError, LookupError, RecursionError) as error:
-        raise TaskError(f"a member gave no valid total: {error}") from None
-
-
-def _is_short(future: Future) -> bool:
-    """Waits for the call; its time counts while a worker has it."""
-    seconds = 0.0
-    while not future.done() and seconds < FIRST_SECONDS:
-        with contextlib.suppress(concurrent.futures.TimeoutError):
-            future.exception(LOOK_SECONDS)
-        seconds += LOOK_SECONDS * future.running()
-    return future.done()
-
-
-def _by_workers(executor: Executor, function: Callable[[Any], Any], inputs: list[Any], op: str, members: int) -> Any:
-    """Batches shrink towards the end, so that all workers finish together. Unusual: it needs a task."""
-    total, packed, unused = Total(op), executor.pickle(function), Future()
-    going: dict[Future, int] = {}  # with the number of their calls
-    at, seconds, calls = 0, 0.0, 0  # the next input; the time of so many calls
-
-    def send(count: int) -> None:
-        nonlocal at
-        batch, size = list[Call](), 0
-        for one in inputs[at:at + count]:
-            batch.append(executor.pack(unused, (function, (one,), {}), packed))
-            size += sum(len(data if isinstance(data, bytes) else data.data) for data in (*batch[-1].pickles, *batch[-1].buffers))
-            if size > BATCH_BYTES:
-                break
-        going[executor.submit_fold(op, at, batch)] = len(batch)
-        at += len(batch)
-
-    send(1)
-    if not _is_short(*going):
-        raise Unusual
-    while going:
-        for future in concurrent.futures.wait(going, return_when=concurrent.futures.FIRST_COMPLETED).done:
-            _merge(total, future)
-            seconds, calls = seconds / 2 + (executor.seconds or 0), calls // 2 + going.pop(future)
-        if total.size() * members > NUMBERS_MOST and at == 1:
-            raise Unusual
-        workers, each = max(executor.pool.serving, 1), max(seconds / calls, 1e-6)
-        while at < len(inputs) and len(going) <= 2 * workers:
-            share = min(max(each * (len(inputs) - at) / (2 * workers), BATCH_SECONDS[0]), BATCH_SECONDS[1])
-            send(max(1, min(round(share / each), 4 * at)))
-    try:
-        return total.result(inputs)
-    except (TypeError, LookupError, ZeroDivisionError) as error:
-        raise TaskError(f"a member gave no valid total: {error}") from None
-
-
-def _total(executor: Executor, function: Callable[[Any], Any], inputs: list[Any], op: str) -> Any:
-    known = re.fullmatch(r"sum|mean|min|max|(?:top|bottom):([1-9][0-9]*)", op)  # the task says what is wrong with others
-    members = executor.mesh.members()
-    if known and int(known[1] or 0) <= BEST_MOST and members[0].level >= LEVEL:
-        try:
-            return _by_workers(executor, function, inputs, op, sum(member.alive for member in members))
-        except Unusual:
-            pass
-        finally:
-            if executor.unfinished():
-                executor.abort()
-    return by_task(executor, function, inputs, op)
-
-
-def run(executor: Executor, function: Callable[[Any], Any], inputs: list[Any], op: str) -> Any:
-    if not 0 < len(inputs) <= INPUTS_MOST:
-        raise UsageError(f"map_reduce takes 1 to {INPUTS_MOST} inputs, not {len(inputs)}")
-    total = _total(executor, function, inputs, op)
-    try:
-        return restore(total)
-    except (ValueError, TypeError, LookupError, OverflowError, RecursionError) as error:
-        raise TaskError(f"the results can't be merged: {error}") from None
+        total = mesh._functions().total(options, function, listed, args, op)
+    except Unsupported:
+        return by_task(Executor(mesh, options.trust, options.needs, packages=options.packages), function, listed, op, args)
+    return _shaped(lambda: _totals.read(total, ":" in op), listed, op)

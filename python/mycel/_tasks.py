@@ -126,7 +126,7 @@ class Task:
         (call / "has_processors").write_text("1" * self.job.needs.has_processors())
         (call / "inputs").write_bytes(b"".join(items))
         (call / "parts").write_bytes(pickle.dumps(list(map(len, items))))
-        for name in ("worker", "values", "labels"):
+        for name in ("worker", "values", "labels", "totals"):
             shutil.copyfile(pathlib.Path(__file__).with_name(f"_{name}.py"), call / f"{name}.py")
         self.stored = _packages.send(self.mesh, self.program, _packages.needed(*code, packages=self.job.packages), call / "packages")
         if self.mesh.python_is_lacked:

@@ -1,7 +1,7 @@
 """The program that runs Python calls: as a warm worker (mycel/_channel.py), in a member's sandbox or as a child of the caller, or for one part
 of a task, `python3.X call/worker.py NUMBER` (mycel/_tasks.py). It travels as a text, with mycel/_values.py, and needs nothing else of mycel.
 
-A call is (function, pickles, buffers, fold); a number in place of bytes names shared ones (mycel/_calls.py). A part's calls lie in `inputs`, and
+A call is (function, pickles, buffers); a number in place of bytes names shared ones (mycel/_calls.py). A part's calls lie in `inputs`, and
 their results go to result-NUMBER. With the further arguments `value OP` it is one call of a reduced task, and its result is the part's value.
 """
 import contextlib
@@ -92,9 +92,9 @@ def with_settings(values: dict[tuple[str, str], Any], function: Any, /, *argumen
 
 
 def resolve(call: tuple[Any, ...], shared: dict[int, Blob]) -> tuple[Any, ...]:
-    function, pickles, buffers, fold = call
+    function, pickles, buffers = call
     pickles, buffers = ([shared[one] if isinstance(one, int) else Blob(one) for one in some] for some in (pickles, buffers))
-    return shared.get(function), pickles, buffers, fold and (*fold[:2], [resolve(one, shared)[:3] for one in fold[2]])
+    return shared.get(function), pickles, buffers
 
 
 def failure(error: BaseException) -> tuple[bool, BaseException, str]:
@@ -103,11 +103,11 @@ def failure(error: BaseException) -> tuple[bool, BaseException, str]:
     return False, error, "".join(traceback.format_exception(type(error), error, own and own.tb_next or own))
 
 
-def run(modules: dict[str, Any], function: Blob | None, pickles: list[Blob], buffers: list[Blob], fold: Any) -> tuple[int, bytes]:
+def run(modules: dict[str, Any], function: Blob | None, pickles: list[Blob], buffers: list[Blob]) -> tuple[int, bytes]:
     """The call's outcome and its value."""
     outcome = UNLOADABLE
     try:
-        loaded, arguments, named = (modules["fold"].fold, (load, modules["labels"].flatten, *fold), {}) if fold else load(function, pickles, buffers)
+        loaded, arguments, named = load(function, pickles, buffers)
         outcome = RAN
         value: tuple[bool, Any, str] = True, loaded(*arguments, **named), ""
     except BaseException as error:  # whoever waits for the result gets it
@@ -237,7 +237,8 @@ def imported(known: set[str]) -> list[bytes]:
 def serve(calls: io.BufferedReader, answers: int, sources: dict[str, bytes], files: dict[str, tuple[bytes, int]], path: list[str],
           sandboxed: bool) -> None:
     """The arguments after `answers` are the first message, whose answer says that the worker is up."""
-    modules = {name: module_of(name, sources[name]) for name in sources if name != "worker"}
+    runs_steps = sandboxed and "MYCEL_STEPS" in os.environ
+    modules = {name: module_of(name, sources[name]) for name in sources if name == "values" or (runs_steps and name != "worker")}
     put(files)
     if sandboxed:
         enter_member(bool(os.environ.get("MYCEL_HAS_PROCESSORS")))
@@ -246,19 +247,25 @@ def serve(calls: io.BufferedReader, answers: int, sources: dict[str, bytes], fil
     channel = Channel(calls, answers, SAID_MOST if sandboxed else float("inf"))
     outputs = [io.TextIOWrapper(io.BufferedWriter(Output(channel, number)), "utf-8", "backslashreplace", line_buffering=True) for number in (1, 2)]
     sys.stdout, sys.stderr = outputs
-    threading.Thread(target=channel.read, name="mycel-calls", daemon=True).start()
-    channel.answer(0, RAN)
-    pid, folder, known, count = os.getpid(), os.getcwd(), set(sys.modules), len(sys.modules)
-    while True:
-        number, *call = channel.waiting.get()
-        began, channel.said = time.perf_counter(), 0
-        outcome, value = run(modules, *call)
+    pid, folder = os.getpid(), os.getcwd()
+
+    def after_call() -> None:
         if os.getpid() != pid:  # the call has forked, and returned twice
             os._exit(0)
         with contextlib.suppress(ValueError, OSError):  # it has closed them, or removed the folder
             os.chdir(folder)
             for output in outputs:
                 output.flush()
+    if runs_steps:
+        modules["holder"].serve(types.SimpleNamespace(**globals()), modules, channel, after_call)
+    threading.Thread(target=channel.read, name="mycel-calls", daemon=True).start()
+    channel.answer(0, RAN)
+    known, count = set(sys.modules), len(sys.modules)
+    while True:
+        number, *call = channel.waiting.get()
+        began, channel.said = time.perf_counter(), 0
+        outcome, value = run(modules, *call)
+        after_call()
         seconds = time.perf_counter() - began
         if not sandboxed and count != (count := len(sys.modules)):
             channel.note_imports(imported(known))
@@ -289,20 +296,18 @@ def calls_of(number: int) -> list[tuple[Any, ...]]:
 
 
 def plain(value: Any) -> Any:
-    """For JSON, which would make texts of keys, and no numbers of truth values."""
+    """A flat value for JSON, which would make no numbers of truth values."""
     if isinstance(value, dict):
-        for key in value:
-            if not isinstance(key, str):
-                raise TypeError(f"the result's keys must be texts, not {key!r}")
         return {key: plain(one) for key, one in value.items()}
-    value = value.tolist() if hasattr(value, "tolist") else value
+    value = value.ravel().tolist() if hasattr(value, "ravel") else value
     return [plain(one) for one in value] if isinstance(value, (list, tuple)) else int(value) if isinstance(value, bool) else value
 
 
 def give_value(number: int, op: str) -> None:
     import json
-    function, arguments, named = load(*calls_of(number)[0][:3])
+    function, arguments, named = load(*calls_of(number)[0])
     result = module_of("labels", read("labels.py")).flatten(function(*arguments, **named), op, number == 1)
+    result = module_of("totals", read("totals.py")).flatten(result, ":" in op)
     with contextlib.suppress(FileNotFoundError):
         os.unlink("result.npy")
     if getattr(result, "ndim", 0):
@@ -319,7 +324,7 @@ def give_results(number: int) -> None:
     folder, known = os.getcwd(), set(os.listdir())
     began, calls = time.monotonic(), calls_of(number)
     with contextlib.suppress(Exception):  # imports count as loading; each call reports its own error
-        load(*calls[0][:3])
+        load(*calls[0])
     loaded = time.monotonic()
     with contextlib.redirect_stdout(said), contextlib.redirect_stderr(said):
         results = [run(modules, *call)[1] for call in calls]

@@ -109,7 +109,7 @@ assert mesh.map_reduce(collections.Counter, ["abc", "cd"]) == {"a": 1, "b": 1, "
 assert mesh.map_reduce(len, ["a", "abc", "ab"], "top:2") == [(3, "abc"), (2, "ab")]
 total = mesh.map_reduce(calls.grid, [1e100, 1, -1e100])
 assert total.dtype == "float64" and total.tolist() == [[0, 3], [1, 4], [2, 5]], total
-for function, words in ((math.sqrt, "math domain error"), (calls.by_number, "must be texts")):
+for function, words in ((math.sqrt, "math domain error"), (calls.by_number, "must be texts or integers")):
     try:
         mesh.map_reduce(function, [-1])
         raise SystemExit("no error")
@@ -125,7 +125,7 @@ def python_reduces_numbers_arrays_and_dicts(world: World) -> None:
     if not os.path.isdir(folder):
         raise Skipped("NO numpy PACKAGE HERE: ./run-tests --only e2e fetches it from PyPI")
     first, _ = lenders(world, 2)
-    world.file("calls.py", "import numpy\ndef grid(x): return numpy.arange(6.0).reshape(2, 3).T * x\ndef by_number(x): return {x: 1}\n")
+    world.file("calls.py", "import numpy\ndef grid(x): return numpy.arange(6.0).reshape(2, 3).T * x\ndef by_number(x): return {x / 2: 1}\n")
     os.symlink(folder, world.path("site-packages"))  # only an installed package takes its libraries along
     env = environment(world, first)
     ran = subprocess.run([os.path.join(ROOT, ".venv", "bin", "python"), "-c", CALLS], capture_output=True, text=True, timeout=3 * GUARD, check=False,

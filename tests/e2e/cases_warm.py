@@ -146,7 +146,7 @@ def older_members_share_a_map_with_workers(world: World) -> None:
 
 @case
 def workers_reduce_as_tasks_do(world: World) -> None:
-    """Short calls of map_reduce need no task, and their total has a task's bits."""
+    """map_reduce needs no task, and its total has a task's bits."""
     run(world, lenders(world, 2)[0], "totals")
 
 

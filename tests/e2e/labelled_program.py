@@ -1,4 +1,4 @@
-"""A user's program for cases_reduce.py: `map_reduce` of labelled results, in workers and as a task. pandas itself gives the expected totals."""
+"""A user's program for cases_reduce.py: `map_reduce` of labelled results, as a step and as a task. pandas itself gives the expected totals."""
 import collections
 import datetime
 import functools
@@ -9,10 +9,9 @@ import pandas
 from pandas.testing import assert_frame_equal, assert_series_equal
 
 import mycel
-from mycel import _labels, _reduce
+from mycel import _reduce
 
 mesh = mycel.connect()
-_reduce.FIRST_SECONDS = math.inf  # workers, also on a busy machine
 
 
 def same(value):
@@ -57,8 +56,8 @@ assert_frame_equal(mesh.map_reduce(same, [tables[0][["sum"]], tables[1]], "max")
 rows = [collections.namedtuple("Row", fields)(1, 10) for fields in ("low high", "high low")]
 assert mesh.map_reduce(same, [rows[0], *rows]) == [12, 21]
 mixed = [{"rows": 2, "counts": counts[k], "table": tables[k], "row": rows[k]} for k in (0, 1)]
-assert not mesh.command("task_ls")["tasks"], "short calls made a task"
-for total in (mesh.map_reduce(same, mixed, "mean"), _labels.restore(_reduce.by_task(mesh.executor(), same, mixed, "mean"))):
+assert not mesh.command("task_ls")["tasks"], "the calls made a task"
+for total in (mesh.map_reduce(same, mixed, "mean"), _reduce.by_task(mesh.executor(), same, mixed, "mean")):
     assert list(total) == ["counts", "row", "rows", "table"] and (total["row"], total["rows"]) == ([5.5, 5.5], 2), total
     assert_series_equal(total["counts"], added(counts[:2]) / 2)
     assert_frame_equal(total["table"], pandas.DataFrame({"sum": [0.5, 2.75], "count": [1, 3.5]}, ["y", "x"]))

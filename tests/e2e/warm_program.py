@@ -286,15 +286,14 @@ def mixed(new: str) -> None:
 
 
 def totals() -> None:
-    """Workers give the bits of a reduced task."""
-    _reduce.FIRST_SECONDS = math.inf  # also on a busy machine
+    """Steps give the bits of a reduced task."""
     numbers = [1e308, 1, 1e308, -1e308, 0.1, -0.0, 2**62, 5e-324, 2**62, -1e308, 1.0]
     assert mesh.map_reduce(calls.echo, numbers) == math.fsum([1, 0.1, 2**63, 5e-324, 1.0])
     assert mesh.map_reduce(abs, range(-5000, 0)) == 5000 * 5001 // 2
     assert [mesh.map_reduce(calls.echo, [x] * 2, "mean") for x in (1e308, -sys.float_info.max)] == [1e308, -sys.float_info.max]
     texts = ["a rose is a rose", "", "is it"] * 50
     assert mesh.map_reduce(calls.words, texts) == collections.Counter(" ".join(texts).split())
-    assert not mesh.command("task_ls")["tasks"], "short calls made a task"
+    assert not mesh.command("task_ls")["tasks"], "the calls made a task"
     rows = [{"b": 1, "a": 0.1, "long": -0.0, "c": 1.7e308}, {"b": 1.0, "a": True, "c": 1.1e308}, {"a": 1e-17, "b": 2**53 + 1, "c": 0.3}]
     checked = [(rows, "mean"), ([1, 1.0, 1, -0.0], "top:4")]
     if os.environ.get("MYCEL_FULL"):

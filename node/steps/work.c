@@ -1,0 +1,420 @@
+// Works: the machine's orders to run shards, as queues for the kinds (kind.h), and the kind that gathers.
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "core/check.h"
+#include "node/steps/stepping.h"
+
+enum { NODE_SEARCH = 64 };  // queued shards among which a worker looks for one on its memory node
+
+enum stage { QUEUED, TAKEN, REPORTED };
+
+struct work {
+    struct step_work seen;  // first, so that a kind's pointer leads here
+    struct work *next;
+    struct loan *loan;
+    uint64_t ticket;
+    uint32_t kind;
+    uint32_t outputs[STEP_OUTPUTS_MAX];
+    uint32_t count, queued, open;  // shards: all, QUEUED, and not REPORTED
+    uint32_t cursor;               // none before it is QUEUED
+    bool wakes;                    // its kind hasn't heard of its queue
+    uint32_t *shards;              // ascending
+    uint8_t *stages;
+    struct resident **inputs, **made;  // for each shard, a row of its inputs, and of its outputs so far
+    uint8_t arguments[];
+};
+
+static struct slice text_of(const char *text)
+{
+    return (struct slice){(const uint8_t *)text, strlen(text)};
+}
+
+static struct steps *machine_of(struct work *w)
+{
+    w->loan->all->unsettled = true;
+    return stepping_machine(w->loan->all);
+}
+
+// The shard's index in the work; `count`: it has none.
+static uint32_t index_of(const struct work *w, uint32_t shard)
+{
+    uint32_t low = 0, high = w->count;
+    while (low < high) {
+        const uint32_t middle = low + (high - low) / 2;
+        if (w->shards[middle] < shard)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < w->count && w->shards[low] == shard ? low : w->count;
+}
+
+// The same for a shard that its kind may report. After step_work_refuse there is none.
+static uint32_t taken_index(const struct work *w, uint32_t shard)
+{
+    const uint32_t i = index_of(w, shard);
+    check(i < w->count && w->stages[i] != QUEUED);
+    return w->stages[i] == TAKEN ? i : w->count;
+}
+
+static void fail_rest(struct work *w, enum steps_outcome outcome, const char *why)
+{
+    if (w->open)
+        steps_failed(machine_of(w), w->ticket, (struct steps_range){0, STEPS_SHARDS_MAX}, outcome, text_of(why));
+    memset(w->stages, REPORTED, w->count);
+    w->queued = w->open = 0;
+}
+
+static void fail_shard(struct work *w, uint32_t shard, enum steps_outcome outcome, struct slice detail)
+{
+    const uint32_t i = taken_index(w, shard);
+    if (i == w->count) return;
+    w->stages[i] = REPORTED;
+    w->open--;
+    steps_failed(machine_of(w), w->ticket, (struct steps_range){shard, 1}, outcome, detail);
+}
+
+// ---- for the kinds ----
+
+static bool lies_on(const struct work *w, uint32_t index, int node)
+{
+    for (uint32_t k = 0; k < w->seen.input_count; k++)
+        if (!(w->seen.whole >> k & 1)) return w->inputs[(size_t)index * w->seen.input_count + k]->shard.node == node;
+    return true;
+}
+
+bool step_work_take(struct step_work *seen, int node, uint32_t *shard)
+{
+    struct work *w = (struct work *)seen;
+    if (!w->queued) return false;
+    while (w->stages[w->cursor] != QUEUED) w->cursor++;
+    uint32_t chosen = w->cursor;
+    for (uint32_t i = chosen, tried = 0; node != STEP_ANY_NODE && i < w->count && tried < NODE_SEARCH; i++) {
+        tried += w->stages[i] == QUEUED;
+        if (w->stages[i] != QUEUED || !lies_on(w, i, node)) continue;
+        chosen = i;
+        break;
+    }
+    w->stages[chosen] = TAKEN;
+    w->queued--;
+    *shard = w->shards[chosen];
+    return true;
+}
+
+uint32_t step_work_queued(const struct step_work *seen)
+{
+    return ((const struct work *)seen)->queued;
+}
+
+// A kind may ask for a whole input without a shard. A hostile order may call any input whole, so that is no error.
+const struct shard *step_work_input(const struct step_work *seen, uint32_t input, uint32_t shard)
+{
+    const struct work *w = (const struct work *)seen;
+    check(input < seen->input_count);
+    return &w->inputs[(size_t)(index_of(w, shard) % w->count) * seen->input_count + input]->shard;
+}
+
+void step_work_return(struct step_work *seen, uint32_t shard)
+{
+    struct work *w = (struct work *)seen;
+    const uint32_t i = taken_index(w, shard);
+    if (i == w->count) return;
+    w->stages[i] = QUEUED;
+    w->queued++;
+    if (i < w->cursor) w->cursor = i;
+    w->wakes = w->loan->all->unsettled = true;
+}
+
+static bool digest_file(struct resident *r)
+{
+    crypto_onetimeauth_state state;
+    const size_t size = r->shard.bytes;
+    void *data = size ? mmap(NULL, size, PROT_READ, MAP_PRIVATE | MAP_POPULATE, r->shard.file, 0) : NULL;
+    if (data == MAP_FAILED) return false;
+    digest_begin(&state, &r->loan->caller);
+    if (size) crypto_onetimeauth_update(&state, data, size);
+    r->digest = digest_end(&state);
+    if (size) munmap(data, size);
+    return true;
+}
+
+bool step_work_keep(struct step_work *seen, uint32_t output, uint32_t shard, int file)
+{
+    struct work *w = (struct work *)seen;
+    struct stat st;
+    const uint32_t i = taken_index(w, shard);
+    check(output < seen->output_count);
+    struct resident *r =
+        i < w->count && !fstat(file, &st) ? resident_new(w->loan, (uint64_t)st.st_size, shard, false) : NULL;
+    if (!r) {
+        if (file >= 0) close(file);
+        fail_shard(w, shard, STEPS_FULL, text_of("has no memory for an output"));
+        return false;
+    }
+    r->shard.file = file;
+    struct resident **place = &w->made[(size_t)i * seen->output_count + output];
+    resident_release(*place);
+    *place = r;
+    if (resident_seal(r) && digest_file(r)) return true;
+    fail_shard(w, shard, STEPS_LOST, text_of("its output can't be sealed"));
+    return false;
+}
+
+// Moves the shard's outputs from the work to its loan, or frees them.
+static void hand_outputs(struct work *w, uint32_t index, bool counted)
+{
+    for (uint32_t k = 0; k < w->seen.output_count; k++) {
+        struct resident **place = &w->made[(size_t)index * w->seen.output_count + k];
+        if (counted)
+            (void)resident_install(*place, w->outputs[k], w->shards[index]);
+        else
+            resident_release(*place);
+        *place = NULL;
+    }
+}
+
+void step_work_done(struct step_work *seen, const uint32_t *shards, uint32_t count, struct slice aggregate)
+{
+    struct work *w = (struct work *)seen;
+    const uint32_t outputs = seen->output_count;
+    if (!w->open) return;
+    struct steps_made *made = outputs ? malloc((size_t)count * outputs * sizeof *made) : NULL;
+    bool whole = made || !outputs;
+    for (uint32_t n = 0; n < count && whole; n++) {
+        const uint32_t i = taken_index(w, shards[n]);
+        whole = i < w->count;
+        for (uint32_t k = 0; k < outputs && whole; k++) {
+            const struct resident *r = w->made[(size_t)i * outputs + k];
+            if ((whole = r != NULL)) made[(size_t)n * outputs + k] = (struct steps_made){r->shard.bytes, r->digest};
+        }
+    }
+    const bool counted = whole && steps_ran(machine_of(w), w->ticket, shards, count, aggregate, made);
+    for (uint32_t n = 0; n < count; n++) {
+        const uint32_t i = taken_index(w, shards[n]);
+        if (i == w->count) continue;
+        hand_outputs(w, i, counted);
+        if (!whole) fail_shard(w, shards[n], STEPS_LOST, text_of("an output is missing"));
+        w->open -= whole;
+        w->stages[i] = REPORTED;
+    }
+    free(made);
+}
+
+void step_work_error(struct step_work *seen, uint32_t shard, struct slice data)
+{
+    fail_shard((struct work *)seen, shard, STEPS_ERROR, data);
+}
+
+void step_work_fault(struct step_work *seen, uint32_t shard, struct slice data)
+{
+    fail_shard((struct work *)seen, shard, STEPS_FAULT, data);
+}
+
+void step_work_lost(struct step_work *seen, uint32_t shard, const char *why)
+{
+    fail_shard((struct work *)seen, shard, STEPS_LOST, text_of(why));
+}
+
+void step_work_refuse(struct step_work *seen, const char *why)
+{
+    fail_rest((struct work *)seen, STEPS_REFUSED, why);
+}
+
+void step_work_note(struct step_work *seen, uint32_t what, struct slice data)
+{
+    struct stepping *all = ((struct work *)seen)->loan->all;
+    struct message m = {.type = MESSAGE_STEP_NOTE, .bulk = data};
+    m.step_note = (struct message_step_note){seen->connection, seen->step, what};
+    if (stepping_is_self(all, &seen->caller))
+        callers_note(all, &seen->caller, &m);
+    else
+        (void)stepping_send(all, &seen->caller, &m);  // a note that finds no link is dropped
+}
+
+// ---- a work's life ----
+
+void work_head_write(struct writer *w, const struct work_head *h)
+{
+    write_u32(w, h->kind);
+    write_u32(w, h->shards);
+    write_u64(w, h->whole);
+    write_u32(w, h->output_count);
+    for (uint32_t k = 0; k < h->output_count; k++) write_u64(w, h->output_row_bytes[k]);
+}
+
+// Returns why the order can't run here; NULL: it can.
+static const char *read_head(const struct stepping *all, const struct steps_effect *e, struct reader *r,
+                             struct work_head *h)
+{
+    h->kind = read_u32(r);
+    h->shards = read_u32(r);
+    h->whole = read_u64(r);
+    h->output_count = read_u32(r);
+    r->failed |= h->output_count > STEP_OUTPUTS_MAX || h->output_count != e->output_count;
+    for (uint32_t k = 0; k < h->output_count && !r->failed; k++) h->output_row_bytes[k] = read_u64(r);
+    r->failed |= !e->range_count || e->input_count > STEP_INPUTS_MAX || h->shards > FRAME_SHARDS_MAX;
+    for (uint32_t i = 0; i < e->range_count; i++)
+        r->failed |= !e->ranges[i].count || (uint64_t)e->ranges[i].first + e->ranges[i].count > h->shards;
+    if (r->failed) return "got an invalid order";
+    return h->kind < FRAME_KINDS && all->kinds[h->kind] ? NULL : "doesn't know this kind of step; upgrade it";
+}
+
+static void work_free(struct work *w)
+{
+    for (size_t i = 0; w->inputs && i < (size_t)w->count * w->seen.input_count; i++) resident_release(w->inputs[i]);
+    for (size_t i = 0; w->made && i < (size_t)w->count * w->seen.output_count; i++) resident_release(w->made[i]);
+    free(w->shards);
+    free(w->stages);
+    free(w->inputs);
+    free(w->made);
+    free(w);
+}
+
+// NULL: no memory.
+static struct work *work_new(struct loan *l, const struct steps_effect *e, const struct work_head *h,
+                             struct slice arguments)
+{
+    struct work *w = l ? malloc(sizeof *w + arguments.size) : NULL;
+    if (!w) return NULL;
+    *w = (struct work){.loan = l, .ticket = e->ticket, .kind = h->kind, .wakes = true};
+    if (arguments.size) memcpy(w->arguments, arguments.data, arguments.size);
+    w->seen = (struct step_work){.tasks = l->all->parts->tasks,
+                                 .caller = l->caller.leader,
+                                 .connection = l->caller.connection,
+                                 .arguments = {w->arguments, arguments.size},
+                                 .step = e->step,
+                                 .shards = h->shards,
+                                 .input_count = e->input_count,
+                                 .output_count = e->output_count,
+                                 .whole = h->whole,
+                                 .each = e->each};
+    memcpy(w->seen.output_row_bytes, h->output_row_bytes, sizeof h->output_row_bytes);
+    for (uint32_t k = 0; k < e->output_count; k++) w->outputs[k] = e->outputs[k];
+    for (uint32_t i = 0; i < e->range_count; i++) w->count += e->ranges[i].count;
+    w->queued = w->open = w->count;
+    w->shards = calloc(w->count + 1, sizeof *w->shards);
+    w->stages = calloc(w->count + 1, 1);
+    w->inputs = calloc((size_t)w->count * e->input_count + 1, sizeof(struct resident *));
+    w->made = calloc((size_t)w->count * e->output_count + 1, sizeof(struct resident *));
+    if (!w->shards || !w->stages || !w->inputs || !w->made) {
+        work_free(w);
+        return NULL;
+    }
+    for (uint32_t i = 0, n = 0; i < e->range_count; i++)
+        for (uint32_t k = 0; k < e->ranges[i].count; k++) w->shards[n++] = e->ranges[i].first + k;
+    return w;
+}
+
+// The work uses its inputs until its end, whatever is dropped meanwhile. False: one is missing.
+static bool hold_inputs(struct work *w, const uint32_t *collections)
+{
+    for (uint32_t i = 0; i < w->count; i++) {
+        for (uint32_t k = 0; k < w->seen.input_count; k++) {
+            const uint32_t shard = w->seen.whole >> k & 1 ? 0 : w->shards[i];
+            struct resident *r = loan_shard(w->loan, collections[k], shard);
+            if (!r) {
+                steps_dropped(machine_of(w), &w->loan->caller, collections[k], (struct steps_range){shard, 1});
+                return false;
+            }
+            r->users++;
+            w->inputs[(size_t)i * w->seen.input_count + k] = r;
+        }
+    }
+    return true;
+}
+
+void work_begin(struct stepping *all, const struct steps_effect *e)
+{
+    const struct steps_range rest = {0, STEPS_SHARDS_MAX};
+    struct reader r = reader_over(e->bytes.data, e->bytes.size);
+    struct work_head h = {0};
+    char why[STEP_WHY_SIZE] = "";
+    const char *wrong = read_head(all, e, &r, &h);
+    struct work *w =
+        wrong ? NULL : work_new(loan_open(all, &e->caller), e, &h, (struct slice){r.data + r.at, r.size - r.at});
+    if (!w) {
+        steps_failed(all->machine, e->ticket, rest, STEPS_REFUSED, text_of(wrong ? wrong : "is out of memory"));
+        return;
+    }
+    if (!hold_inputs(w, e->inputs))
+        fail_rest(w, STEPS_LOST, "has dropped an input");
+    else if (all->kinds[h.kind]->refuses)
+        all->kinds[h.kind]->refuses(all->states[h.kind], &w->seen, why);
+    if (why[0]) fail_rest(w, STEPS_REFUSED, why);
+    if (!w->open) {
+        work_free(w);
+        return;
+    }
+    struct work **last = &all->works;
+    while (*last) last = &(*last)->next;
+    *last = w;
+}
+
+static void work_end(struct stepping *all, struct work **at)
+{
+    struct work *w = *at;
+    *at = w->next;
+    all->kinds[w->kind]->end(all->states[w->kind], &w->seen);
+    work_free(w);
+}
+
+void work_stop(struct stepping *all, const struct loan *l, uint64_t ticket)
+{
+    for (struct work **at = &all->works, *w; (w = *at);) {
+        if (ticket ? w->ticket != ticket : w->loan != l) {
+            at = &w->next;
+            continue;
+        }
+        if (!ticket) fail_rest(w, STEPS_LOST, "has taken its memory back");
+        work_end(all, at);
+    }
+}
+
+void work_turn(struct stepping *all)
+{
+    for (struct work **at = &all->works, *w; (w = *at);) {
+        const bool wakes = w->wakes && w->queued;
+        w->wakes = false;
+        if (wakes) all->kinds[w->kind]->wake(all->states[w->kind], &w->seen);
+        if (w->open)
+            at = &w->next;
+        else
+            work_end(all, at);
+    }
+}
+
+// ---- the kind whose values are the shards themselves ----
+
+static void gather_refuses(void *state, const struct step_work *w, char why[STEP_WHY_SIZE])
+{
+    (void)state;
+    if (w->input_count != 1 || w->output_count || !w->each) snprintf(why, STEP_WHY_SIZE, "got an invalid order");
+}
+
+static void gather_wake(void *state, struct step_work *w)
+{
+    (void)state;
+    for (uint32_t number; step_work_take(w, STEP_ANY_NODE, &number);) {
+        const struct shard *s = step_work_input(w, 0, number);
+        void *data = s->bytes ? mmap(NULL, s->bytes, PROT_READ, MAP_PRIVATE, s->file, 0) : NULL;
+        if (data == MAP_FAILED) {
+            step_work_lost(w, number, "is out of memory");
+            continue;
+        }
+        step_work_done(w, &number, 1, (struct slice){data, s->bytes});
+        if (data) munmap(data, s->bytes);
+    }
+}
+
+static void gather_end(void *state, struct step_work *w)
+{
+    (void)state;
+    (void)w;
+}
+
+const struct step_kind gather_step_kind = {.refuses = gather_refuses, .wake = gather_wake, .end = gather_end};

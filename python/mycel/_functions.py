@@ -1,0 +1,264 @@
+"""Steps of Python functions: `map_reduce`, and `map` and `load` over collections. A step is the pickled call, in which a collection stands for
+its present shard; node/steps/python.c has its bytes, and mycel/_holder.py runs it. Packages, and large arguments that repeat, are shared
+collections, so they travel once.
+
+Plain inputs become a collection of batches of calls. Sums are exact, so the batches don't show in the total.
+"""
+import collections
+import concurrent.futures
+import contextlib
+import itertools
+import os
+import pickle
+import re
+import struct
+import threading
+import time
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from mycel import _collections, _holder, _interpreter, _steps, _tasks
+from mycel._calls import LARGE, Call, Future, Needs, Shared
+from mycel._channel import BOOT
+from mycel._environment import Environments
+from mycel._errors import Refused, Restarted, UsageError
+from mycel._executor import Executor
+from mycel._steps import Collection, Fault, Listener
+from mycel._tasks import TaskError, lines, log
+
+if TYPE_CHECKING:
+    from mycel._mesh import Mesh
+
+OPS = "sum", "mean", "min", "max", "top", "bottom"  # enum aggregate_op, from 1 on
+BEST_MOST = 10_000
+CALL_SECONDS = 3600
+INLINE_MOST = 4 << 20  # bytes of an argument that goes with the step the first time
+SHARES_MOST = 32  # arguments of a step that are collections of their own
+SHARES_KEPT = 4  # steps for which an unused one stays
+BATCHES = 256  # of plain inputs, or 16 for each member
+HOPELESS_SECONDS = 60.0  # until calls fail whose needs no member meets
+NO_PLACE = 2**32 - 1
+# With one seed, sets have one order in all workers: so sums over them and pickles of them have the same bits everywhere.
+STEPS_BOOT = """import os, sys
+if sys.flags.hash_randomization:
+    os.execve(sys.executable, [sys.executable, *sys.orig_argv[1:]], dict(os.environ, PYTHONHASHSEED="0", MYCEL_STEPS="1"))
+"""
+UNUSED = Future()
+
+
+class Options(NamedTuple):
+    trust: bool | tuple[bytes, ...]
+    needs: Needs
+    packages: tuple[str, ...]
+
+
+class Order(NamedTuple):
+    """`inputs` are what the calls use; without `call`, the first has the calls."""
+
+    options: Options
+    pace: str
+    call: Call | None
+    inputs: list[Collection]
+    shared: list[Shared]
+    members: list[bytes]  # that alone may see it; none: all
+    private: str  # why
+    seconds: int = CALL_SECONDS
+
+
+def parse_op(op: str) -> tuple[int, int]:
+    """Its number, and K."""
+    known = re.fullmatch(r"(sum|mean|min|max)|(top|bottom):([1-9][0-9]*)", op) if isinstance(op, str) else None
+    if not known or int(known[3] or 0) > BEST_MOST:
+        raise UsageError(f"invalid op {op!r}: expected sum, mean, min, max, top:K or bottom:K, with K up to {BEST_MOST}")
+    return OPS.index(known[1] or known[2]) + 1, int(known[3] or 0)
+
+
+def _slice(data: bytes) -> bytes:
+    return struct.pack("<I", len(data)) + data
+
+
+def _view(collection: Collection) -> tuple[str, Any]:
+    if collection.shape is not None:
+        return "array", (collection.dtype, collection.shape if collection.whole else (-1, *collection.shape[1:]))
+    return ("whole", collection.boxed) if collection.whole else ("item", collection.names)
+
+
+def _failure(fault: Fault, what: str) -> TaskError:
+    place, status = struct.unpack_from("<II", fault.data.ljust(8, b"\0"))
+    text = "\n".join(lines(fault.data[8:].decode(errors="replace").strip()))
+    if place != NO_PLACE:
+        return TaskError(f"the call for {what} {place} failed on {fault.member}:\n{text}")
+    how = "was ended" if status == NO_PLACE else _tasks.ending(status)
+    return TaskError(f"Python {how} on {fault.member}{f', in shard {fault.shard}' if what == 'shard' else ''}{': ' + text if text else ''}")
+
+
+class Functions:
+    """The Python steps of one connection, in one process. Any thread."""
+
+    def __init__(self, mesh: "Mesh") -> None:
+        self.pid = os.getpid()
+        self._mesh = mesh
+        self._lock = threading.RLock()
+        self._environments = Environments(self._mesh)
+        self._executors: dict[Options, Executor] = {}  # they pickle
+        self._greeting: tuple[Any, Collection] | None = None  # of an environment
+        self._shares: dict[int, tuple[int, Collection | None]] = {}  # by the numbers of arguments: their last step, and their collection
+        self._python = ""  # the hash of this Python, once a member lacks it
+        self._steps = 0
+        self._refusals = 0  # a holder's refusal holds for a program, so each further try is another one
+
+    # ---- pickling ----
+
+    def _executor(self, options: Options) -> Executor:
+        if options not in self._executors:
+            self._executors[options] = Executor(self._mesh, options.trust, options.needs, packages=options.packages)
+        self._executors[options].job.private = ""
+        return self._executors[options]
+
+    def _pack(self, options: Options, function: Callable[..., Any], arguments: Iterable[tuple[Any, ...]]) -> tuple[Order, list[Call]]:
+        """The order lacks its call and shared bytes."""
+        with self._lock, _steps.pickled_collections() as found:
+            executor = self._executor(options)
+            if self._environments.sources.changed(thorough=True):
+                self._environments.note_change()
+            packed = executor.pickle(function)
+            if not all(one.whole for one in found.values()):
+                raise UsageError("the function itself refers to a collection of shards: pass that in args=, and it gets the shard")
+            calls = [executor.pack(UNUSED, (function, one, {}), packed) for one in arguments]
+            packages = (*options.packages, *{"numpy" for one in found.values() if one.shape is not None})
+            for call in calls:
+                self._environments.note(call.marks, call.code, packages)
+            for one in found.values():
+                self._environments.note(one.code[0], one.code[1].copy, ())
+            private = executor.job.why_private() if executor.job.private else ""
+        members = [self._mesh.members()[0].key, *(options.trust or ())] if private else []  # type: ignore[misc]
+        return Order(options, packed[2], None, list(found.values()), [], members, private), calls
+
+    def _over_shards(self, options: Options, function: Callable[..., Any], arguments: tuple[Any, ...]) -> Order:
+        order, (call,) = self._pack(options, function, [arguments])
+        return order._replace(call=call, shared=call.shared())
+
+    def _over_inputs(self, options: Options, function: Callable[..., Any], inputs: list[Any], args: tuple[Any, ...]) -> Order:
+        order, calls = self._pack(options, function, ((one, *args) for one in inputs))
+        if not all(one.whole for one in order.inputs):
+            raise UsageError("a collection of shards can be in args= only if the inputs are a collection, too")
+        count = min(len(calls), max(BATCHES, 16 * len(self._mesh.members()) if len(calls) > BATCHES else 0))
+        cuts = [len(calls) * at // count for at in range(count + 1)]
+        used = [{one for call in calls[first:end] for one in call.shared()} for first, end in itertools.pairwise(cuts)]
+        common = {one for one, batches in collections.Counter(itertools.chain(*used)).items() if batches > 1}
+
+        def write(batch: int, _count: int, file: int) -> None:
+            own = {one.number: one.data for one in sorted(used[batch] - common, key=lambda one: one.number)}
+            with open(file, "wb", closefd=False) as output:
+                pickler = pickle.Pickler(output, 5)
+                pickler.fast = True  # without a memo, equal batches have equal bytes
+                pickler.dump((cuts[batch], own, [call.body() for call in calls[cuts[batch]:cuts[batch + 1]]]))
+        size = sum(len(one.data) for some in used for one in some - common)
+        size += sum(len(one) for call in calls for one in (*call.pickles, *call.buffers) if isinstance(one, bytes))
+        batches = _steps.open_collection(self._mesh, _steps.ITEMS, count, size, write)
+        return order._replace(inputs=[batches, *order.inputs], shared=list(common), seconds=CALL_SECONDS * -(-len(calls) // count))
+
+    # ---- a step's bytes ----
+
+    def _ways(self, order: Order, stored: list[str]) -> bytes:
+        """To start Python, and the workers' needs."""
+        needs = order.options.needs
+        has_processors = needs.cpus or (needs.gpu and not order.call)  # a shard's floats depend on its threads, so only `cpus` sets these
+        boot = STEPS_BOOT + "os.environ['MYCEL_HAS_PROCESSORS'] = '1'\n" * bool(has_processors) + BOOT
+        if self._mesh.python_is_lacked and not self._python:
+            self._python = _interpreter.store(self._mesh, _tasks.command_line(self._mesh))
+        ways = [([_interpreter.NAME], stored), (_interpreter.command(self._python), [*stored, self._python]) if self._python else ([], [])]
+        written = (_slice("\0".join([*words, "-c", boot, ""]).encode() * bool(words)) + _slice(bytes.fromhex("".join(folders))) for words, folders in ways)
+        return b"".join(written) + struct.pack("<IQB", *needs)
+
+    def _share(self, shared: list[Shared], inputs: list[Collection]) -> dict[int, bytes | int]:
+        """A large argument goes with its first step. If it comes again, or is huge, it is added to the inputs."""
+        self._steps += 1
+        found: dict[int, bytes | int] = {one.number: one.data for one in shared}
+        for one in sorted((one for one in shared if len(one.data) >= LARGE), key=lambda one: -len(one.data))[:SHARES_MOST]:
+            last, collection = self._shares.get(one.number, (0, None))
+            if collection is None and (last or len(one.data) > INLINE_MOST):
+                collection = _steps.share_bytes(self._mesh, one.data)
+            self._shares[one.number] = self._steps, collection
+            if collection is not None:
+                found[one.number] = len(inputs)
+                inputs.append(collection)
+        self._shares = {number: kept for number, kept in self._shares.items() if kept[0] + SHARES_KEPT > self._steps}
+        return found
+
+    def _prepare(self, order: Order, mode: int, op: str) -> tuple[list[Collection], bytes, int]:
+        """The step's inputs, arguments and program."""
+        with self._lock:
+            environment = self._environments.current()
+            if not self._greeting or self._greeting[0] is not environment:
+                self._greeting = environment, _steps.share_bytes(self._mesh, environment.greeting)
+            greeting, inputs = self._greeting[1], list(order.inputs)
+            views = {one.number: (index, _view(one)) for index, one in enumerate(inputs)}
+            plan = mode, op, views, self._share(order.shared, inputs), order.call and order.call.body()
+            ways = self._ways(order, environment.stored)
+        head = struct.pack("<IBI", order.seconds, *(parse_op(op) if op else (0, 0)))
+        return [greeting, *inputs], ways + head + pickle.dumps(plan, 5), hash((order.pace, ways, greeting.number, self._refusals))
+
+    # ---- running ----
+
+    def _note(self, member: bytes, what: int, data: bytes) -> None:
+        if what == _steps.OUTPUT:
+            with contextlib.suppress(OSError, ValueError):  # nobody reads it any more
+                _tasks.show(data.decode(errors="replace"), _steps.name_of(self._mesh, member))
+        elif data == _interpreter.LACKING.encode():
+            self._mesh.python_is_lacked = True
+
+    def _minds_refusal(self, order: Order, error: Refused, began: float) -> bool:
+        """False: the step should wait for a member. Only plain inputs do, as those of `map`."""
+        if _interpreter.LACKING in str(error):
+            self._mesh.python_is_lacked = True
+            return bool(self._python)
+        needs_too_much = any(order.options.needs) and time.monotonic() > began + HOPELESS_SECONDS
+        return bool(order.call or order.private or needs_too_much or "can't start your Python" in str(error))
+
+    def _run(self, order: Order, mode: int, op: str = "", each: Listener | None = None) -> tuple[bytes, list[Collection]]:
+        began, told, restarted = time.monotonic(), "", False
+        or_task = not order.call and len(order.inputs) == 1 and not order.private
+        while True:
+            inputs, arguments, program = self._prepare(order, mode, op)
+            try:
+                return _steps.run(self._mesh, _steps.PYTHON, inputs, arguments, program=program, outputs=[(None, ())] * (mode == _holder.KEEP),
+                                  or_task=or_task, members=order.members, note=self._note, each=each)
+            except Fault as fault:
+                raise _failure(fault, "shard" if order.call else "input") from None
+            except Restarted:
+                self._greeting, self._shares = None, {}
+                if restarted:
+                    raise
+                restarted = True
+            except Refused as error:
+                self._refusals += 1
+                if self._minds_refusal(order, error, began):
+                    raise TaskError("; ".join(filter(None, [order.private, str(error)]))) from None
+                if str(error) != told and time.monotonic() > began + _tasks.LATE_SECONDS:
+                    log.warning("waiting: %s", told := str(error))
+                time.sleep(min(2.0, (time.monotonic() - began) / 2))
+
+    def total(self, options: Options, function: Callable[..., Any], inputs: Collection | list[Any], args: tuple[Any, ...], op: str) -> bytes:
+        """Unsupported: the inputs are plain, and need a task."""
+        if isinstance(inputs, Collection):
+            return self._run(self._over_shards(options, function, (inputs, *args)), _holder.TOTAL, op)[0]
+        order = self._over_inputs(options, function, inputs, args)
+        with order.inputs[0]:
+            return self._run(order, _holder.TOTAL, op)[0]
+
+    def each(self, options: Options, function: Callable[..., Any], inputs: Sequence[Collection]) -> Iterator[Any]:
+        values: dict[int, tuple[bytes, bytes]] = {}
+        self._run(self._over_shards(options, function, tuple(inputs)), _holder.EACH, each=lambda member, shard, data: values.update({shard: (member, data)}))
+        trusted = self._executors[options].job.trusted
+
+        def results() -> Iterator[Any]:
+            for shard in range(len(values)):
+                (member, data), future = values.pop(shard), concurrent.futures.Future[Any]()
+                _tasks.open_result(future, data, trusted({"peer_id": member.hex()}), _steps.name_of(self._mesh, member))
+                yield future.result()
+        return results()
+
+    def load(self, options: Options, function: Callable[..., Any], items: Collection | list[Any], args: tuple[Any, ...]) -> Collection:
+        with contextlib.nullcontext(items) if isinstance(items, Collection) else _collections.of_items(self._mesh, items, files=True) as source:
+            return self._run(self._over_shards(options, function, (source, *args)), _holder.KEEP)[1][0]

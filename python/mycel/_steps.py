@@ -1,0 +1,273 @@
+"""Collections, and steps of any kind over them, by the library's functions of client/steps.h. mycel/_functions.py makes the steps of Python
+functions, and mycel/_kernels.py those of kernels.
+
+The library asks for a shard's bytes whenever a holder lacks them, by calling the collection's *writer* on the thread that waits for a step.
+"""
+import contextlib
+import copy
+import ctypes
+import importlib
+import itertools
+import math
+import operator
+import os
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from types import TracebackType
+from typing import TYPE_CHECKING, Any
+
+from mycel._errors import Error, Refused, UsageError
+from mycel._library import INT, SIZE, U32, U64, Pointer, call, declare, library
+from mycel._tasks import lines, log
+
+if TYPE_CHECKING:
+    from mycel._mesh import Mesh
+
+# client/frame.h
+ROWS, ITEMS, WHOLE = range(1, 4)
+PLACE, PYTHON, KERNEL = range(3)
+OR_TASK, EACH = 1, 2
+OUTPUT, WARNING, KIND_NOTE = range(1, 4)
+STARTING = "is trying its sandbox"  # a member's words, in node/steps/loans.c
+STARTING_SECONDS = 30.0
+Writer = Callable[[int, int, int], None]  # writes so many rows or items, from the first on, to a file
+Listener = Callable[[bytes, int, bytes], None]  # gets a member's key, a note's kind or a value's shard, and the bytes
+
+WRITER = ctypes.CFUNCTYPE(ctypes.c_bool, Pointer, U64, U64, INT)
+READER = ctypes.CFUNCTYPE(None, Pointer, U32, Pointer, Pointer, SIZE)
+NOTER = ctypes.CFUNCTYPE(None, Pointer, Pointer, U32, Pointer, SIZE)
+
+
+class CStep(ctypes.Structure):
+    _fields_ = [("kind", U32), ("flags", U32), ("program", U64), ("shards", U32), ("rows", U64), ("input_count", U32), ("output_count", U32),
+                ("member_count", U32), ("inputs", Pointer), ("output_row_bytes", Pointer), ("outputs", Pointer), ("members", ctypes.c_char_p),
+                ("arguments", ctypes.c_char_p), ("argument_bytes", SIZE), ("note", NOTER), ("each", READER), ("context", Pointer),
+                ("data", Pointer), ("bytes", SIZE), ("faulted", U32), ("shard", U32), ("member", ctypes.c_uint8 * 32)]
+
+
+declare("mycel_collection_open", INT, Pointer, U32, U64, U64, WRITER, Pointer, ctypes.POINTER(Pointer))
+declare("mycel_collection_close", None, Pointer)
+declare("mycel_collection_rows", U64, Pointer)
+declare("mycel_gather", INT, Pointer, Pointer, SIZE)
+declare("mycel_step", INT, Pointer, ctypes.POINTER(CStep))
+
+
+class Fault(Error):
+    """A shard's code has failed. Its kind knows how to read `data`."""
+
+    def __init__(self, member: str, shard: int, data: bytes) -> None:
+        super().__init__(f"shard {shard} failed on {member}")
+        self.member, self.shard, self.data = member, shard, data
+
+
+# ---- callbacks: each finds its Python object by the number that is its context ----
+
+_numbers = itertools.count(1)
+_writers: dict[int, Writer] = {}
+_listeners: dict[int, tuple[Listener | None, Listener | None]] = {}  # of notes, and of values
+_raised: dict[int, BaseException] = {}  # in a callback, by its step's number; 0: by a writer
+
+
+def _write(number: int, first: int, count: int, file: int, writers: dict[int, Writer] = _writers) -> bool:
+    try:
+        if file < 0:
+            del writers[number]
+        else:
+            writers[number](first, count, file)
+    except BaseException as error:  # a callback can't raise through C
+        _raised[0] = error
+        return False
+    return True
+
+
+def _tell(number: int, which: int, member: int, what: int, data: int | None, size: int) -> None:
+    try:
+        got = ctypes.string_at(data, size) if data else b""
+        if (which, what) == (0, WARNING) and not any(ctypes.string_at(member, 32)):  # this machine's peer says it
+            log.warning("%s", " ".join(lines(got.decode(errors="replace"))))
+        elif listener := _listeners[number][which]:
+            listener(ctypes.string_at(member, 32), what, got)
+    except BaseException as error:  # the same
+        _raised.setdefault(number, error)
+
+
+_WRITE = WRITER(_write)
+_NOTE = NOTER(lambda number, member, what, data, size: _tell(number, 0, member, what, data, size))
+_READ = READER(lambda number, shard, member, data, size: _tell(number, 1, member, shard, data, size))
+ctypes.pythonapi.Py_IncRef(ctypes.py_object(_WRITE))  # a connection may be closed while Python ends
+
+
+def write_all(file: int, pieces: Iterable[Any]) -> None:
+    for piece in map(memoryview, pieces):
+        while piece:
+            piece = piece[os.write(file, piece):]
+
+
+# ---- collections ----
+
+class _Holder:
+    """Is unpickled as the module mycel/_holder.py of a worker."""
+
+    def __reduce__(self) -> Any:
+        return importlib.import_module, ("mycel_holder",)
+
+
+_pickling = threading.local()
+
+
+@contextlib.contextmanager
+def pickled_collections() -> Iterator[dict[int, "Collection"]]:
+    """Collects those that this thread pickles meanwhile, by their numbers."""
+    before, _pickling.found = getattr(_pickling, "found", None), {}
+    try:
+        yield _pickling.found
+    finally:
+        _pickling.found = before
+
+
+class Collection:
+    """Data that stays in the members' memory, cut into shards: `Mesh.shard`, `Mesh.load`, `Mesh.share` and kernels make one. It ends with `close`
+    or `with`, with its last reference, or with its connection. `len` counts its rows or items. One of rows has a `shape` and a `dtype`."""
+
+    def __init__(self, mesh: "Mesh", handle: Pointer, form: int, count: int, dtype: Any = None, shape: tuple[int, ...] | None = None) -> None:
+        self.mesh, self.dtype, self.shape, self.whole = mesh, dtype, shape, form == WHOLE
+        self.number = next(_numbers)
+        self.boxed = dtype is None  # its shards are Python objects (mycel/_holder.py)
+        self.names: list[tuple[str, bool] | None] | None = None  # of items that are files, and whether their paths were texts
+        self.code: tuple[set[Any], list[bytes]] = set(), []  # the marks and pickles in which to look for its packages
+        self._handle, self._count = handle, count
+
+    def __len__(self) -> int:
+        return self._count
+
+    def __iter__(self) -> Iterator[Any]:
+        raise UsageError("a collection lies on the members: fetch it with gather(), or give it to map or map_reduce")
+
+    def gather(self) -> Any:
+        """Fetches it: an array, or a list of the items. These arrive as results of `Mesh.map` do."""
+        if self.whole:
+            raise UsageError("a shared value isn't gathered: you have it")
+        if self.shape is None:
+            return list(self.mesh.map(copy.copy, self))
+        rows = numpy().empty(self.shape, self.dtype)
+        _patiently(lambda: call(self.mesh._handle, "mycel_gather", self.handle(), rows.ctypes.data, rows.nbytes))
+        return rows
+
+    def handle(self) -> Pointer:
+        if not self._handle or not self.mesh._handle:
+            raise UsageError("this collection is closed, or its connection is")
+        return self._handle
+
+    def close(self) -> None:
+        """Frees the members' memory."""
+        with self.mesh._closing:
+            handle, self._handle = self._handle, Pointer()
+            if handle and self.mesh._handle:
+                library.mycel_collection_close(handle)
+
+    def __enter__(self) -> "Collection":
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
+        self.close()
+
+    def __del__(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
+        if not is_finalizing():
+            self.close()
+
+    def __reduce__(self) -> Any:
+        found = getattr(_pickling, "found", None)
+        if found is None:
+            raise UsageError("a collection can be an argument only of map_reduce, of a map over collections, and of kernels")
+        found[self.number] = self
+        return operator.methodcaller("argument", self.number), (_Holder(),)
+
+    def __repr__(self) -> str:
+        what = "shared" if self.whole else f"of {self._count} {'rows' if self.shape else 'items'}"
+        return f"<collection {what}{'' if self._handle else ', closed'}>"
+
+
+def numpy() -> Any:
+    try:
+        return importlib.import_module("numpy")
+    except ImportError:
+        raise UsageError("arrays need NumPy: pip install numpy") from None
+
+
+def open_collection(mesh: "Mesh", form: int, count: int, size: int, write: Writer, dtype: Any = None, shape: tuple[int, ...] | None = None) -> Collection:
+    """Nothing travels yet. `count`: of rows or items; `size`: bytes of all."""
+    handle, number = Pointer(), next(_numbers)
+    _writers[number] = write
+    try:
+        mesh._call("mycel_collection_open", form, 1 if form == WHOLE else count, size, _WRITE, number, ctypes.byref(handle))
+    finally:
+        if not handle:
+            del _writers[number]
+    return Collection(mesh, handle, form, count, dtype, shape)
+
+
+def share_bytes(mesh: "Mesh", data: bytes) -> Collection:
+    shared = open_collection(mesh, WHOLE, len(data), len(data), lambda _first, _count, file: write_all(file, [data]))
+    shared.boxed = False
+    return shared
+
+
+# ---- steps ----
+
+def _patiently(step: Callable[[], None]) -> None:
+    """Waits for a member that has just begun to lend, and raises what a writer has raised."""
+    due = time.monotonic() + STARTING_SECONDS
+    while True:
+        try:
+            step()
+            return
+        except Refused as error:
+            if STARTING not in str(error) or time.monotonic() > due:
+                raise
+        except Error as error:
+            if cause := _raised.pop(0, None):
+                raise type(error)(f"cannot read your data for a shard: {cause}") from cause
+            raise
+        time.sleep(0.1)
+
+
+def output(mesh: "Mesh", handle: Pointer, dtype: Any, row_shape: tuple[int, ...]) -> Collection:
+    """Takes over the library's collection. Without a `dtype` it has items."""
+    count = library.mycel_collection_rows(handle)
+    return Collection(mesh, handle, ITEMS, count) if dtype is None else Collection(mesh, handle, ROWS, count, numpy().dtype(dtype), (count, *row_shape))
+
+
+def run(mesh: "Mesh", kind: int, inputs: Sequence[Collection], arguments: bytes, *, shards: int = 0, rows: int = 0, program: int = 0,
+        outputs: Sequence[tuple[Any, tuple[int, ...]]] = (), or_task: bool = False, members: Sequence[bytes] = (),
+        note: Listener | None = None, each: Listener | None = None) -> tuple[bytes, list[Collection]]:
+    """Returns the total, and a collection for each of `outputs`: (dtype, shape of a row), or for items (None, ()). The rest is as in
+    struct mycel_step. Fault: a shard's code has failed."""
+    number = next(_numbers)
+    handles, made = (Pointer * len(inputs))(*[one.handle() for one in inputs]), (Pointer * len(outputs))()
+    sizes = (U64 * len(outputs))(*[0 if dtype is None else numpy().dtype(dtype).itemsize * math.prod(shape) for dtype, shape in outputs])
+    step = CStep(kind, OR_TASK * or_task | EACH * bool(each), program % 2**64, shards, rows, len(inputs), len(outputs), len(members),
+                 ctypes.addressof(handles), ctypes.addressof(sizes), ctypes.addressof(made), b"".join(members), arguments, len(arguments),
+                 _NOTE, _READ, number)
+    _listeners[number] = note, each
+    try:
+        _patiently(lambda: mesh._call("mycel_step", ctypes.byref(step)))
+        data = ctypes.string_at(step.data, step.bytes)
+    finally:
+        del _listeners[number]
+        library.mycel_free(step.data)
+        kept = [output(mesh, Pointer(handle), *asked) for handle, asked in zip(made, outputs, strict=True) if handle]
+        raised = _raised.pop(number, None)
+    if raised:
+        raise raised
+    if step.faulted:
+        raise Fault(name_of(mesh, bytes(step.member)), step.shard, data)
+    return data, kept
+
+
+def name_of(mesh: "Mesh", key: bytes) -> str:
+    try:
+        return mesh.member(key).name
+    except Error:
+        return key.hex()[:8]

@@ -1,0 +1,96 @@
+"""Shards that stay in the members' memory, and Python's steps over them. The programs are in steps_program.py."""
+import os
+import shutil
+import subprocess
+
+from cases_apps import environment
+from cases_task import lenders
+from harness import GUARD, ROOT, Peer, World, c_compiler, case, equal, expect, until
+
+COVERS = ("node/steps", "jobs/steps", "client/steps.c", "python", "examples/steps")
+MAIN_CASES = ("steps_run_over_shards", "lost_shards_are_made_again")
+
+
+def run(world: World, peer: Peer, name: str, *others: Peer, status: int = 0, packages: str = "numpy") -> "subprocess.CompletedProcess[str]":
+    folders = [os.path.join(ROOT, ".cache", one) for one in (packages, "cloudpickle")]
+    expect(all(map(os.path.isdir, folders)), f"{packages} or cloudpickle is missing: ./run-tests --deep fetches them from PyPI")
+    os.symlink(folders[0], world.path("site-packages"))  # only an installed package takes its libraries along
+    shutil.copy(os.path.join(ROOT, "tests", "e2e", "steps_program.py"), world.folder)
+    env = environment(world, peer)
+    path = [world.path("site-packages"), folders[1], os.path.join(ROOT, "examples", "steps"), env["PYTHONPATH"]]
+    ran = subprocess.run([os.path.join(ROOT, ".venv", "bin", "python"), "steps_program.py", name, *(other.home for other in others)],
+                         env={**env, "PYTHONPATH": ":".join(path), "MYCEL_PROGRAM": world.binary}, cwd=world.folder,
+                         capture_output=True, text=True, timeout=6 * GUARD, check=False)
+    equal(ran.returncode, status, f"exit status ({ran.stderr[-2500:]})")
+    return ran
+
+
+def shard_files(peer: Peer) -> int:
+    folder = f"/proc/{peer.pid()}/fd"
+    return sum("mycel-shard" in os.path.realpath(os.path.join(folder, name)) for name in os.listdir(folder))
+
+
+@case
+def steps_run_over_shards(world: World) -> None:
+    """Arrays, files, lists, loaders and shared values; nested results, and errors. The data travels once, and a killed caller leaves nothing."""
+    first, rest = lenders(world, 3)
+    run(world, first, "values", *rest, status=-9)
+    for peer in (first, *rest):
+        until(lambda p=peer: not shard_files(p) and not p.ask("status")["shards"], "the shards have gone with their caller")
+        until(lambda p=peer: p.log().count("task.worker_started") == p.log().count("task.worker_ended"), "and so have the workers")
+    expect(not first.json("task", "ls")["tasks"], "steps made a task")
+
+
+@case
+def lost_shards_are_made_again(world: World) -> None:
+    """After a holder is killed: from the array, and by their loader. A changed array, or a loader that gives other bytes, is an error."""
+    first, rest = lenders(world, 3)
+    run(world, first, "losses", *rest)
+
+
+@case
+def shards_stay_within_lent_memory(world: World) -> None:
+    """Too much is refused before it is sent. A lender that pauses, or lends itself to others, drops its shards."""
+    first, rest = lenders(world, 3, "--memory", "256M", "--lend-share", "100")
+    run(world, first, "memory", *rest)
+
+
+@case
+def an_owners_shards_come_first(world: World) -> None:
+    """They take the place of another member's, which are made again afterwards."""
+    first, rest = lenders(world, 2, "--memory", "256M", "--lend-share", "100")
+    run(world, first, "owner", *rest)
+
+
+@case
+def many_steps_leave_nothing_behind(world: World) -> None:
+    """No process, open file, memory or file on a disk grows with their number."""
+    first, rest = lenders(world, 2)
+    run(world, first, "many", *rest)
+
+
+@case
+def steps_name_members_that_must_upgrade(world: World) -> None:
+    """Beside one, collections go to the others, and plain inputs are a task."""
+    first, rest = lenders(world, 2)
+    world.member("older", first, env={"MYCEL_FAULT": "level25"})
+    until(lambda: list(first.states().values()) == ["alive"] * 3, "the older member is known")
+    equal(run(world, first, "older", *rest).stderr.count("older runs mycel 1.1 or older"), 1, "warnings")
+
+
+@case
+def step_examples_give_scikit_learns_results(world: World) -> None:
+    """k-means has its labels on its digits, and the logistic regression its weights."""
+    said = run(world, lenders(world, 2)[0], "examples", packages="scikit_learn").stdout
+    expect("points of each centre" in said and "of 1797 rows are right" in said, said)
+
+
+@case
+def c_shards_and_gathers(world: World) -> None:
+    """Rows in memory and in a file come back as they were."""
+    first, _ = lenders(world, 2)
+    library = os.path.dirname(environment(world, first)["MYCEL_LIBRARY"])
+    subprocess.run([*c_compiler(), os.path.join(ROOT, "tests", "e2e", "steps_program.c"), "-I", os.path.join(ROOT, "client"), "-o", world.path("rows"),
+                    os.path.join(library, "libmycel.a"), "-pthread"], check=True, timeout=3 * GUARD)
+    ran = subprocess.run([world.path("rows")], env=environment(world, first), capture_output=True, text=True, timeout=GUARD, check=False)
+    equal((ran.returncode, ran.stderr), (0, ""), "exit status and errors")

@@ -1,0 +1,243 @@
+"""A user's programs for cases_steps.py: `steps_program.py NAME HOME...` runs the function NAME, with the homes of the lending peers."""
+import contextlib
+import math
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import time
+
+import numpy as np
+
+import mycel
+
+GUARD = 180
+mesh = mycel.connect()
+homes = sys.argv[2:]
+draw = np.random.default_rng(1)
+
+
+def until(holds, what):
+    end = time.monotonic() + GUARD
+    while not holds():
+        assert time.monotonic() < end, f"it never came to this: {what}"
+        time.sleep(0.05)
+
+
+def command(home, *words):
+    return subprocess.run([os.environ["MYCEL_PROGRAM"], "--home", home, *words], check=True, capture_output=True, timeout=GUARD).stdout
+
+
+def status(home):
+    with mycel.connect(home) as other:
+        return other.command("status")
+
+
+def held(home):
+    return sum(row["bytes"] for row in status(home)["shards"])
+
+
+def pid_of(home):
+    return status(home)["pid"]
+
+
+def sent():
+    return sum(status(home)["tx_bytes"] for home in {*homes, os.environ["MYCEL_HOME"]})
+
+
+def family(pid):
+    found = [pid]
+    for task in pathlib.Path(f"/proc/{pid}/task").glob("*/children"):
+        with contextlib.suppress(OSError):
+            found += [one for child in task.read_text().split() for one in family(int(child))]
+    return found
+
+
+def shard_files(home):
+    """Descriptors and mappings of shards, in the peer and its workers."""
+    count = 0
+    for pid in family(pid_of(home)):
+        with contextlib.suppress(OSError):
+            count += pathlib.Path(f"/proc/{pid}/maps").read_text().count("mycel-shard")
+            count += sum("mycel-shard" in os.readlink(link) for link in pathlib.Path(f"/proc/{pid}/fd").iterdir())
+    return count
+
+
+@contextlib.contextmanager
+def raises(kind, *words):
+    try:
+        yield
+    except kind as error:
+        assert all(word in str(error) for word in words), error
+    else:
+        raise AssertionError(f"no {kind.__name__} with {words}")
+
+
+def by_shards(function, rows, each):
+    """The exact sum of the function's arrays over shards of so many rows."""
+    parts = np.array([function(rows[at:at + each]) for at in range(0, len(rows), each)], float)
+    return np.apply_along_axis(math.fsum, 0, parts)
+
+
+def column_sums(rows, scale=1):
+    return rows.sum(axis=0) * scale
+
+
+def values():
+    rows, labels = draw.normal(size=(5000, 100)), np.arange(5000) % 3
+    X, y = mesh.shard(rows), mesh.shard(labels)
+    assert len(X) == 5000 and np.array_equal(X.gather(), rows)
+    assert all(held(home) > 800_000 for home in homes), "a member holds no shard"
+    assert np.array_equal(mesh.map_reduce(column_sums, X, args=(3,)), by_shards(lambda part: column_sums(part, 3), rows, 1024))
+    before = sent()
+    mesh.map_reduce(column_sums, X, args=(4,))
+    assert sent() - before < 100_000, "the data or the packages were sent again"
+    assert list(mesh.map(len, X)) == [1024] * 4 + [904]
+    assert mesh.map_reduce(len, X, "bottom:2") == [(904, 4), (1024, 0)]
+    assert mesh.map_reduce(lambda _: os.environ["OPENBLAS_NUM_THREADS"] == "1", X) == 5
+
+    def nested(part, its):
+        return np.ones((2, 2), "u1"), {int(label): {"count": int((its == label).sum()), "empty": {}} for label in its}, [0.5, len(part)]
+    ones, classes, pair = total = mesh.map_reduce(nested, X, args=(y,))
+    assert type(total) is tuple and ones.dtype == "int64" and ones.tolist() == [[5, 5], [5, 5]] and repr(pair) == "[2.5, 5000]", total
+    assert classes == {label: {"count": count, "empty": {}} for label, count in enumerate((1667, 1667, 1666))}, classes
+
+    table = np.arange(300_000.0)
+    with mesh.share(table) as shared:
+        assert mesh.map_reduce(lambda its, whole: whole[its + 10].sum(), y, args=(shared,)) == (labels + 10).sum()
+        before = sent()
+        assert mesh.map_reduce(lambda its: shared[-1], y, "max") == 299_999 and sent() - before < 100_000
+    np.save("rows.npy", np.asfortranarray(rows[:2000]))
+    np.save("labels.npy", labels)
+    assert np.array_equal(mesh.shard("rows.npy").gather(), rows[:2000]) and np.array_equal(mesh.shard("labels.npy").gather(), labels)
+    assert mesh.shard([{"a": 1}, "bc", [2]]).gather() == [{"a": 1}, "bc", [2]]
+    pathlib.Path("one.txt").write_text("1 2 3")
+    pathlib.Path("two.txt").write_text("4 5")
+    with mesh.load(np.loadtxt, ["one.txt", pathlib.Path("two.txt")]) as loaded:
+        assert len(loaded) == 2 and mesh.map_reduce(np.sum, loaded) == 15
+
+    with raises(mycel.TaskError, "read-only"):
+        mesh.map_reduce(lambda part: part.fill(0), X)
+    with raises(mycel.TaskError, "shard 4", "ZeroDivisionError"):
+        mesh.map_reduce(lambda part: 1 // (len(part) - 904), X)
+    with raises(mycel.TaskError, "shard 4", "SIGSEGV"):
+        mesh.map_reduce(lambda part: len(part) == 904 and os.kill(os.getpid(), signal.SIGSEGV), X)
+    with raises(mycel.TaskError, "shape"):
+        mesh.map_reduce(lambda part: {"a": part[:, 0]}, X)
+    with raises(mycel.TaskError, "NaN"):
+        mesh.map_reduce(lambda part: part[0] * np.inf, X)
+    with raises(mycel.UsageError, "5000 rows and 4999"):
+        mesh.map_reduce(nested, X, args=(mesh.shard(labels[1:]),))
+    with raises(mycel.UsageError, "args="):
+        mesh.map_reduce(lambda part: len(y), X)
+    X.close()
+    until(lambda: sum(map(held, homes)) < 800_000, "closing frees the memory")
+    with raises(mycel.UsageError, "closed"):
+        mesh.map_reduce(len, X)
+    os.kill(os.getpid(), signal.SIGKILL)
+
+
+def losses():
+    rows = draw.normal(size=(8192, 30))
+    X, changed = mesh.shard(rows), mesh.shard(other := rows.copy())
+    with mesh.shard(rows * 2) as source:
+        loaded = mesh.load(np.negative, source)
+    unsteady = mesh.load(lambda part: os.urandom(8), X)
+    wanted = by_shards(column_sums, rows, 1024)
+    other[:, 0] += 1
+    assert held(homes[0]) and np.array_equal(mesh.map_reduce(column_sums, X), wanted)
+    os.kill(pid_of(homes[0]), signal.SIGKILL)
+    assert np.array_equal(mesh.map_reduce(column_sums, X), wanted), "after a holder's end"
+    assert np.array_equal(mesh.map_reduce(column_sums, loaded), -2 * wanted), "what was made of a closed collection"
+    with raises(mycel.Mismatch, "changed", "array"):
+        mesh.map_reduce(column_sums, changed)
+    with raises(mycel.Mismatch, "same bytes"):
+        mesh.map_reduce(len, unsteady)
+
+
+def memory():
+    """Each lender lends 256 MiB."""
+    before = sent()
+    with raises(mycel.LimitReached, "needs 2.00 GB", "MB"):
+        mesh.shard(np.broadcast_to(np.zeros(1000), (250_000, 1000)))
+    assert sent() - before < 1_000_000, "it was sent first"
+    rows = np.broadcast_to(np.arange(1000.0), (20_480, 1000))
+    X = mesh.shard(rows)
+    assert mesh.map_reduce(np.sum, X) == rows.sum() and all(held(home) > 50e6 for home in homes)
+    command(homes[0], "lend", "pause")
+    until(lambda: not held(homes[0]) and not shard_files(homes[0]), "the owner has the memory back")
+    assert mesh.map_reduce(np.sum, X) == rows.sum() and held(homes[1]) > rows.nbytes
+    command(homes[1], "lend", "tasks", "--lend-to", "p3")
+    until(lambda: not held(homes[1]), "a member that lends itself to others has dropped the shards")
+    with raises(mycel.TaskError, "no member can run the step"):
+        mesh.map_reduce(np.sum, X)
+
+
+def owner():
+    """The lender's own program needs the room that another member's shards have."""
+    rows = np.broadcast_to(np.arange(1000.0), (20_480, 1000))
+    X = mesh.shard(rows)
+    with mycel.connect(homes[0]) as own, own.shard(rows):
+        until(lambda: [row["for"] for row in status(homes[0])["shards"]] == ["p2"], "the owner's shards have replaced the others")
+        with raises(mycel.LimitReached, "needs"):
+            mesh.map_reduce(np.sum, X)
+    until(lambda: not held(homes[0]), "the owner is done")
+    assert mesh.map_reduce(np.sum, X) == rows.sum()
+
+
+def costs(pids):
+    """Resident bytes, open files, and bytes written to disks."""
+    def field(pid, file, name):
+        return int(pathlib.Path(f"/proc/{pid}/{file}").read_text().split(name)[1].split()[0])
+    return [np.array([1024 * field(pid, "status", "RssAnon:"), len(os.listdir(f"/proc/{pid}/fd")), field(pid, "io", "\nwrite_bytes:")]) for pid in pids]
+
+
+def many():
+    X, count = mesh.shard(np.ones((2048, 4))), 10_000 if os.environ.get("MYCEL_FULL") else 1500
+    for step in range(count):
+        if step == 200:
+            pids = [os.getpid(), *(pid for home in (os.environ["MYCEL_HOME"], *homes) for pid in family(pid_of(home)))]
+            before = costs(pids)
+        assert mesh.map_reduce(column_sums, X, args=(step,))[0] == 2048 * step
+        if step % 10 == 0:
+            mesh.load(len, X).close()
+    assert set(pids[1:]) == {pid for home in (os.environ["MYCEL_HOME"], *homes) for pid in family(pid_of(home))}, "steps started processes"
+    for early, late in zip(before, costs(pids), strict=True):
+        assert all(late - early < (600_000, 8, 200_000)), (early, late)
+
+
+def older():
+    """One member runs mycel 1.1."""
+    assert mesh.map_reduce(len, mesh.shard([[1], [2, 3]])) == 3
+    assert not mesh.command("task_ls")["tasks"]
+    total = mesh.map_reduce(lambda x, scale: (np.full((1, 2), x * scale), {7: x}), [1e100, 1, -1e100], args=(2,))
+    assert total[0].tolist() == [[2, 2]] and total[1] == {7: 1} and len(mesh.command("task_ls")["tasks"]) == 1, total
+    command(homes[0], "lend", "none")
+    with raises(mycel.Refused, "older runs mycel 1.1"):
+        mesh.shard([1])
+
+
+def examples():
+    """They give scikit-learn's results."""
+    import cloudpickle
+    import kmeans
+    import logistic
+    from sklearn.cluster import KMeans
+    from sklearn.datasets import load_digits
+    from sklearn.linear_model import LogisticRegression
+    for module in (kmeans, logistic):  # as when they are the script
+        cloudpickle.register_pickle_by_value(module)
+    digits = load_digits()
+    points = mesh.shard(digits.data)
+    labels = kmeans.labels_of(mesh, points, kmeans.fit(mesh, points, digits.data[:10]))
+    assert np.array_equal(labels, KMeans(10, init=digits.data[:10], n_init=1, tol=0, algorithm="lloyd").fit(digits.data).labels_)
+    weights = logistic.fit(mesh, mesh.shard(digits.data / 16), mesh.shard(digits.target % 2), 64)
+    model = LogisticRegression(solver="newton-cholesky", tol=1e-12).fit(digits.data / 16, digits.target % 2)
+    assert np.allclose(weights, [*model.coef_[0], *model.intercept_], atol=1e-7)
+    sys.argv[1:] = []
+    kmeans.main()
+    logistic.main()
+
+
+globals()[sys.argv[1]]()
