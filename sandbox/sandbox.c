@@ -37,6 +37,7 @@ enum {
     FROZEN_LOOK_MS = 1000,
     FROZEN_TICKS = 20,  // of processor time that may pass until all processes have stopped
     STOP_MS = 5000,     // time for killed processes to disappear
+    GRACE_S = 30,       // from SIGTERM to SIGKILL, unless the time limit is shorter
     ASK_S = 120,        // a busy machine needs long to start Blender
     FILES_MAX = 1024,
     COULD_NOT = 125,  // exit status of the child before bubblewrap runs
@@ -225,6 +226,22 @@ static bool freeze(struct bwrap_report *t, struct freezer *f)
     return !f->frozen || ticks <= f->ticks + FROZEN_TICKS;
 }
 
+// Sends SIGTERM to all processes, and waits for them. The namespace's first process is stopped meanwhile: it would end
+// with a shell, and take along the shell's child that is saving its work.
+static void warn(const struct sandbox_order *o, bool grouped, struct bwrap_report *t, pid_t pid, uint64_t *peak_bytes)
+{
+    struct sandbox_order grace = *o;
+    struct pollfd asker = {.fd = o->asker > 0 ? o->asker : -1, .events = POLLIN};
+    const uint64_t since_ms = now_ms();
+    uint32_t first;
+    if (!read_report_number(t, "\"child-pid\"", &first)) return;
+    if (grace.limits.seconds > GRACE_S) grace.limits.seconds = GRACE_S;
+    kill((pid_t)first, unconfined_is_on() ? SIGTERM : SIGSTOP);
+    (void)usage_signal_below((pid_t)first, SIGTERM);
+    for (int wait_ms = SOON_MS; poll(&asker, 1, wait_ms) <= 0; wait_ms = LOOK_MS)
+        if (!usage_lives((pid_t)first, unconfined_is_on()) || judge(&grace, grouped, pid, since_ms, peak_bytes)) return;
+}
+
 // Waits until the program has ended, or exceeded a limit.
 static enum sandbox_how watch(const struct sandbox_order *o, bool grouped, struct bwrap_report *t, pid_t pid,
                               int *status, uint64_t *peak_bytes)
@@ -255,6 +272,7 @@ static enum sandbox_how watch(const struct sandbox_order *o, bool grouped, struc
             how = judge(o, grouped, pid, since_ms, peak_bytes);
         if (due || (!f.frozen && look_ms > now_ms() + LOOK_MS))
             look_ms = now_ms() + (f.frozen ? FROZEN_LOOK_MS : LOOK_MS);
+        if (how == SANDBOX_LATE && !f.frozen) warn(o, grouped, t, pid, peak_bytes);
         if (how != SANDBOX_ENDED) stop(t, pid, fd, status);
     }
     if (fd >= 0) close(fd);

@@ -61,7 +61,7 @@ enum { SANDBOX_FREEZE = 'F', SANDBOX_THAW = 'T' };
 
 enum sandbox_how {
     SANDBOX_ENDED,   // it ended by itself: `code`
-    SANDBOX_LATE,    // it exceeded its time limit ..
+    SANDBOX_LATE,    // it exceeded its time limit, and got SIGTERM before SIGKILL; ..
     SANDBOX_MEMORY,  // .. or another limit
     SANDBOX_DISK,
     SANDBOX_CANCELLED,  // the peer is stopping

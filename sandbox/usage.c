@@ -111,6 +111,18 @@ static uint64_t pages_by_parents(pid_t root)
     return pages;
 }
 
+bool usage_lives(pid_t root, bool with_root)
+{
+    struct process *list;
+    const size_t count = read_all("/proc", NULL, &list);
+    bool lives = false;
+    for (size_t i = 0; i < count; i++) list[i].below = list[i].pid == root;
+    mark_below(list, count);
+    for (size_t i = 0; i < count; i++) lives |= list[i].below && list[i].pages && (with_root || list[i].pid != root);
+    free(list);
+    return lives;
+}
+
 struct family {
     pid_t pids[FAMILY_MOST];
     size_t count;

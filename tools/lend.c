@@ -1,7 +1,9 @@
 // lend: changes what a running peer does for others, and its limits.
 #include <string.h>
+#include <time.h>
 
 #include "core/check.h"
+#include "node/clock.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 
@@ -97,9 +99,42 @@ int command_lend(struct call *call)
     return lend(call, fields);
 }
 
+// Waits until no part runs on the peer, or until `end_ms`. `parts` receives the number of those that still do.
+static int drain(struct call *call, uint64_t end_ms, int *parts)
+{
+    enum { AGAIN_NS = 500000000 };
+    char count[TEXT_SIZE];
+    for (*parts = 0;; nanosleep(&(struct timespec){.tv_nsec = AGAIN_NS}, NULL)) {
+        json_t *answer;
+        const int status = client_ask(call, "task_drain", NULL, CLIENT_PATIENCE_MS, &answer), before = *parts;
+        *parts = (int)field_number(answer, "parts", 0);
+        json_decref(answer);
+        if (status || !*parts || node_clock_ms() >= end_ms) return status;
+        if (*parts != before) output_note(&call->out, "Waiting for %s.", text_things(count, *parts, "running part"));
+    }
+}
+
+int command_lend_drain(struct call *call)
+{
+    char count[TEXT_SIZE];
+    int parts;
+    const uint64_t end_ms = args_has(&call->args, "timeout")
+                                ? node_clock_ms() + 1000 * args_seconds(&call->args, "timeout", 0)
+                                : UINT64_MAX;
+    const int status = drain(call, end_ms, &parts);
+    if (status) return status;
+    if (call->out.json)
+        output_json(json_pack("{s:i}", "parts", parts));
+    else
+        printf("%s running.\n", parts ? text_things(count, parts, "part") : "No part is");
+    return parts ? core_error_exit(CORE_ERR_TIMED_OUT) : 0;
+}
+
 int command_lend_pause(struct call *call)
 {
-    return lend(call, json_pack("{s:s}", "action", "pause"));
+    int parts;
+    const int status = args_has(&call->args, "drain") ? drain(call, UINT64_MAX, &parts) : 0;
+    return status ? status : lend(call, json_pack("{s:s}", "action", "pause"));
 }
 
 int command_lend_resume(struct call *call)

@@ -111,11 +111,6 @@ void task_results_free(struct task_job *m)
     free(m->done);
 }
 
-static bool is_tried_again(const struct task_job *m, const struct task_part_result *r)
-{
-    return r->outcome == TASK_PART_FAILED && r->tried < m->spec.retries;
-}
-
 static bool is_twins_worker(const struct task_job *m, const struct task_part_result *r)
 {
     const uint16_t by = m->run_by ? m->run_by[task_twin(m, r->part)] : TASK_NOBODY;
@@ -126,7 +121,7 @@ static bool is_twins_worker(const struct task_job *m, const struct task_part_res
 
 void task_result_own(struct task_job *m, const struct task_part_result *r, struct slice value, uint64_t now_ms)
 {
-    if (!task_open(m, r->part)) return;
+    if (!task_open(m, r->part) || (!task_is_tried_again(m, r) && !task_lease_covers(m, r))) return;
     if (m->done_count == m->done_room) {
         const uint32_t room = m->done_room ? 2 * m->done_room : ROOM_LEAST;
         struct task_part_result *grown = realloc(m->done, room * sizeof *grown);
@@ -136,11 +131,9 @@ void task_result_own(struct task_job *m, const struct task_part_result *r, struc
     }
     if (m->reduction && r->outcome == TASK_PART_DONE && !task_fold_keep(m, r->part, &r->object, value)) return;
     if (!m->done_count) m->done_ms = now_ms;
-    m->done[m->done_count] = *r;
-    if (!m->spec.tail.measured) m->done[m->done_count].usage = (struct task_usage){0};
-    m->done_count++;
-    if (is_tried_again(m, r)) {
-        task_reassign(m, r->part, r->tried + 1);
+    m->done[m->done_count++] = *r;
+    if (task_is_tried_again(m, r)) {
+        task_failure_note(m, r);
         return;
     }
     m->own_undecided++;
@@ -187,16 +180,13 @@ static void report_all(struct task_job *m, uint64_t now_ms)
 {
     if (!m->done_count) return;
     const uint64_t due_ms = m->done_ms + task_results_gap_ms(m);
-    if (m->running_count > m->ran_count) {
-        if (m->done_count < TASK_REPORT_RESULTS && now_ms < due_ms) {
-            task_wake(m, due_ms);
-            return;
-        }
-        m->said_count = m->done_count;
+    if (m->attempt_count > m->ran_count && m->done_count < TASK_REPORT_RESULTS && now_ms < due_ms) {
+        task_wake(m, due_ms);
+        return;
     }
     uint32_t settled = 0;
     for (uint32_t i = 0; i < m->done_count; i++) {
-        if (is_tried_again(m, &m->done[i])) continue;
+        if (task_is_tried_again(m, &m->done[i])) continue;
         const struct task_part_result r = m->done[i];
         m->done[i] = m->done[settled];
         m->done[settled++] = r;
@@ -206,7 +196,7 @@ static void report_all(struct task_job *m, uint64_t now_ms)
     qsort(m->done, settled, sizeof *m->done, ascending);
     if (again_count) qsort(again, again_count, sizeof *again, ascending);
     const uint32_t kept = report(m, m->done, settled, false, now_ms);
-    (void)report(m, again, again_count, true, now_ms);  // a peer that misses this only takes the part for slow
+    (void)report(m, again, again_count, true, now_ms);  // if it is missed, failures.c repeats it
     m->done_count = settled - kept;
     memmove(m->done, m->done + kept, m->done_count * sizeof *m->done);
     m->done_ms = now_ms;
@@ -221,18 +211,23 @@ bool task_report_known(const struct task_job *m, const struct task_report *repor
     return w && w->checked && !w->retries_only;
 }
 
-// Does the report have a new result that can count: one for an open part, or a failure that this peer doesn't know yet?
+// Can the result count, or is it a failure that this peer doesn't know yet?
+static bool is_new_result(const struct task_job *m, const struct task_report *report, const struct task_part_result *r)
+{
+    if (!task_open(m, r->part) || is_twins_worker(m, r) || task_is_stale(m, report, r->part)) return false;
+    return task_is_tried_again(m, r) ? task_failure_is_news(m, r) : task_lease_covers(m, r);
+}
+
 static bool is_news(const struct task_job *m, const struct task_report *report, bool *passing)
 {
     struct task_results all = task_results_of(report);
     bool news = false, first = true;
     for (struct task_part_result r; task_results_next(&all, &r); first = false) {
         if (!task_result_fits(m, &r)) return false;
-        const bool again = is_tried_again(m, &r);
+        const bool again = task_is_tried_again(m, &r);
         if (first) *passing = again;
         if (again != *passing) return false;
-        news |= task_open(m, r.part) && !is_twins_worker(m, &r) && !task_is_stale(m, report, r.part) &&
-                (!again || r.tried >= m->parts[r.part].tried);
+        news |= is_new_result(m, report, &r);
     }
     return news;
 }
@@ -250,15 +245,21 @@ static bool take_report(struct task_job *m, const struct core_id *author, const 
     if (!passing && !kept) return false;
     if (kept) kept->checked = checked;
     struct task_results all = task_results_of(report);
-    for (struct task_part_result r; task_results_next(&all, &r);) {
-        if (!task_open(m, r.part) || is_twins_worker(m, &r) || task_is_stale(m, report, r.part)) continue;
+    struct task_worker *w = task_worker_find(m, &report->worker);
+    uint32_t count = 0, failed = 0;
+    for (struct task_part_result r; task_results_next(&all, &r); count++) {
+        failed += r.outcome == TASK_PART_FAILED;
+        if (!is_new_result(m, report, &r)) continue;
         if (passing) {
-            if (r.tried >= m->parts[r.part].tried) task_reassign(m, r.part, r.tried + 1);
+            task_failure_note(m, &r);
             continue;
         }
         task_set_open(m, r.part, false);
         task_note_worker(m, r.part, &r.worker);
+        task_others_outcome(m, &r);
     }
+    if (w) w->failing = failed == count;
+    if (w) task_worker_reported(m, w, count, now_ms);
     return kept;
 }
 
@@ -304,7 +305,7 @@ void task_results_settle(struct task_job *m)
     for (uint32_t i = 0; i < m->done_count; i++) {
         if (m->parts[m->done[i].part].report) continue;
         m->done[kept++] = m->done[i];
-        m->own_undecided += !is_tried_again(m, &m->done[i]);
+        m->own_undecided += !task_is_tried_again(m, &m->done[i]);
     }
     m->done_count = kept;
     kept = 0;
@@ -386,6 +387,15 @@ static void say_waiting(struct task_job *m, uint64_t now_ms, struct outbox *out)
     }
     if (size) task_broadcast(m, TASK_STATEMENT_RESULTS, (struct slice){body, size}, out);
     if (passed) forget_failures(m);
+}
+
+void task_results_repeat(struct task_job *m, uint64_t when_ms)
+{
+    for (struct task_waiting *w = m->waiting; w && w < m->waiting + m->waiting_count; w++) {
+        if (!w->own || w->say_ms <= when_ms) continue;
+        w->say_ms = when_ms;
+        if (when_ms < m->say_ms) m->say_ms = when_ms;
+    }
 }
 
 void task_results_say(struct task_job *m, uint64_t now_ms, struct outbox *out)

@@ -251,7 +251,7 @@ static void make_void(struct task_job *m, const struct task_set *set, uint32_t h
     }
     m->unshared = true;
     m->taken = false;
-    m->taken_ms = m->idle_ms = m->seek_ms = 0;
+    m->taken_ms = m->seek_ms = 0;
     r->wants_void = false;
     if (m->job->started)
         event_emit(&m->job->options->events, "task.reopened", EV_HASH("task", &m->job->run),

@@ -3,7 +3,13 @@
 #include "core/check.h"
 #include "ledger/vote.h"
 
-enum { VALUE_VERSION = 1, VALUE_WITH_STEP = 2, HOLDER = 64, RESULT_MOST = 1 + 4 + 1 + 4 + 8 + CORE_HASH_SIZE + 16 };
+enum {
+    VALUE_VERSION = 1,
+    VALUE_HAS_STEP = 1,
+    VALUE_HAS_LEASES = 2,
+    HOLDER = 64,
+    RESULT_MOST = 1 + 4 + 1 + 4 + 8 + CORE_HASH_SIZE + 16
+};
 
 // Flags of the fields present in a result.
 enum { HAS_FAILED = 1, HAS_PART = 2, HAS_TRIED = 4, HAS_CODE = 8, HAS_SIZE = 16, HAS_OBJECT = 32, HAS_TIME = 128 };
@@ -204,25 +210,29 @@ bool task_report_signed(const struct task_report *report, const struct core_hash
 
 void task_value_write(struct writer *w, const struct task_value *v)
 {
-    write_u8(w, v->step.kind ? VALUE_WITH_STEP : VALUE_VERSION);
+    write_u8(w, VALUE_VERSION + (v->step.kind ? VALUE_HAS_STEP : 0) + (v->leases.size ? VALUE_HAS_LEASES : 0));
     write_u64(w, v->height);
     write_u8(w, (uint8_t)v->state);
     write_u8(w, (uint8_t)v->member_count);
     for (uint32_t i = 0; i < v->member_count; i++) write_id(w, &v->members[i]);
     write_u16(w, (uint16_t)v->count);
     if (v->step.kind) task_step_write(w, &v->step);
+    if (v->leases.size) {
+        write_u16(w, (uint16_t)v->leases.size);
+        write_bytes(w, v->leases.data, v->leases.size);
+    }
     write_bytes(w, v->reports.data, v->reports.size);
 }
 
 bool task_value_read(struct slice bytes, struct task_value *v)
 {
     struct reader r = reader_over(bytes.data, bytes.size);
-    const uint8_t version = read_u8(&r);
+    const uint8_t has = read_u8(&r) - VALUE_VERSION;
     *v = (struct task_value){.height = read_u64(&r)};
     const uint8_t state = read_u8(&r);
     v->member_count = read_u8(&r);
-    if ((version != VALUE_VERSION && version != VALUE_WITH_STEP) || state < RUN_RUNNING || state > RUN_CANCELLED ||
-        !v->member_count || v->member_count > TASK_DECIDERS_MAX)
+    if (has > (VALUE_HAS_STEP | VALUE_HAS_LEASES) || state < RUN_RUNNING || state > RUN_CANCELLED || !v->member_count ||
+        v->member_count > TASK_DECIDERS_MAX)
         return false;
     v->state = (enum run_state)state;
     for (uint32_t i = 0; i < v->member_count; i++) {
@@ -231,7 +241,13 @@ bool task_value_read(struct slice bytes, struct task_value *v)
             if (id_equal(&v->members[i], &v->members[k])) return false;
     }
     v->count = read_u16(&r);
-    if (version == VALUE_WITH_STEP) task_step_read(&r, &v->step);
+    if (has & VALUE_HAS_STEP) task_step_read(&r, &v->step);
+    if (has & VALUE_HAS_LEASES) {
+        const uint16_t size = read_u16(&r);
+        if (r.failed || !size || size > r.size - r.at) return false;
+        v->leases = (struct slice){bytes.data + r.at, size};
+        r.at += size;
+    }
     v->reports = (struct slice){bytes.data + r.at, bytes.size - r.at};
     for (uint32_t i = 0; i < v->count && !r.failed; i++) (void)task_report_read(&r);
     return reader_finished(&r);

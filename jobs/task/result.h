@@ -2,7 +2,7 @@
 // count. Pure; any thread.
 //
 //   value    u8 1 | u64 height | u8 state | u8 deciders, ids | u16 count | reports; with a step (step.h): u8 2, and the
-//            step before the reports
+//            step before the reports; with leases (leases.c): 2 more, and u16 size | requests before the reports
 //   report   u16 bytes behind this | id worker | signature | holder, in a reduced task | results, ascending by part
 //   holder   u8 64 | u32 the worker's decisions | 8 bytes of its host | u64 site | 3 i32 coordinates | u8 reachable
 //   result   u8 fields present | u32 part | u8 try | u32 exit status | u64 size | hash object |
@@ -101,7 +101,7 @@ struct task_value {
     struct core_id members[TASK_DECIDERS_MAX];
     uint32_t count;
     struct task_step step;
-    struct slice reports;  // a view into the value's bytes
+    struct slice leases, reports;  // views into the value's bytes
 };
 
 void task_value_write(struct writer *w, const struct task_value *v);

@@ -9,7 +9,7 @@
 //   a part    open -> running on some peer -> its result is heard -> it counts
 //               ^____________|  it failed and may be retried; or its worker was lost
 //
-//   messages  a peer announces what it lends (OFFER), and selects its parts by itself (HELPS, share.c)
+//   messages  a peer announces what it lends (OFFER), and selects its parts by itself (schedule.h)
 //             the peer that ran parts signs their results once the mesh keeps their output, and broadcasts them until
 //               they count (RESULTS, heard.c)
 //             the voters put the results that they have heard into a value and decide it (ledger/chain)
@@ -21,9 +21,10 @@
 // Invariants
 //   1. Each part has one result that counts: the first one, by the order of values and within them. A value whose
 //      reports have nothing to count is invalid.
-//   2. A failure counts only when the part has failed as often as the task allows. If two peers have to run each part,
-//      the second result counts only if it is another peer's.
-//   3. Nobody decides which peer runs a part. Peers that disagree do some work twice, but never get wrong results.
+//   2. A failure counts only when the part has failed as often as the task allows, or has reached its time limit. If
+//      two peers have to run each part, the second result counts only if it is another peer's.
+//   3. Peers that disagree about who runs a part do some work twice, but never get wrong results. Where that would do
+//      harm, the voters decide it (leases.c).
 //   4. Workers needn't vote: at most 7 peers do. A worker replaces a voter that leaves, or is absent for long; an
 //      ephemeral worker only if no lasting voter stays.
 //   5. A voter accepts another state only if it knows the reason itself. Other peers follow the decision. So older
@@ -42,10 +43,11 @@ enum {
     GATHER_MS = 100,
     GATHER_EACH_MS = 1,  // .. plus so much for each worker
     LARGE_MS = 1000,     // .. or this in a task with a large total, whose votes would cost thin lines as much
-    LAST_MS = 5,         // .. or this, if no part is open any more
+    LAST_MS = 5,         // .. or this, if no part is open any more, or parts wait for a place under --jobs
+    LATE_MS = 10000,     // from then on the workers repeat their offers rarely
     GONE_MS = 20000,
     KEPT_MS = 7 * 24 * 3600 * 1000,
-    REPORTS_ROOM = LEDGER_VALUE_LIMIT - TASK_VALUE_HEAD - TASK_STEP_LIMIT,
+    REPORTS_ROOM = LEDGER_VALUE_LIMIT - TASK_VALUE_HEAD - TASK_STEP_LIMIT - 2 - TASK_LEASES_BYTES,
 };
 
 // ---- values ----
@@ -87,7 +89,8 @@ static bool is_twins(const struct task_job *m, const struct task_part_result *r)
 
 static bool may_count(const struct task_job *m, const struct task_report *report, const struct task_part_result *r)
 {
-    return !m->parts[r->part].report && !is_twins(m, r) && !task_is_stale(m, report, r->part);
+    return !m->parts[r->part].report && !is_twins(m, r) && !task_is_stale(m, report, r->part) &&
+           task_lease_covers(m, r);
 }
 
 uint32_t task_count(struct task_job *m, const struct task_report *report)
@@ -123,7 +126,7 @@ static bool is_sound(const struct task_job *m, const struct task_report *report)
 {
     struct task_results all = task_results_of(report);
     for (struct task_part_result r; task_results_next(&all, &r);)
-        if (!task_result_fits(m, &r) || (r.outcome == TASK_PART_FAILED && r.tried != m->spec.retries)) return false;
+        if (!task_result_fits(m, &r) || task_is_tried_again(m, &r)) return false;
     // Voters have checked it; others rely on the decision's certificate, and on their own journal.
     const bool decides = m->job->started && chain_member(m->job->chain, &m->job->options->key->id);
     return !decides || task_report_known(m, report) || task_report_signed(report, &m->job->run);
@@ -155,7 +158,9 @@ static bool follows(void *own, uint64_t height, struct slice value)
     struct task_value v;
     uint32_t at, parts;
     if (!task_value_read(value, &v) || v.height != height) return false;
-    const bool same = same_members(m, &v), changes = v.count || v.state != m->state || !same || v.step.kind;
+    const bool same = same_members(m, &v),
+               changes = v.count || v.state != m->state || !same || v.step.kind || v.leases.size;
+    if (task_leases_judge(m, v.leases) == CONSENSUS_INVALID) return false;
     if (v.step.kind && !task_step_follows(m, &v.step)) return false;
     return changes && (same || changed_member(m, &v, &at)) && results_follow(m, &v, &parts) &&
            state_follows(m, &v, parts);
@@ -188,7 +193,7 @@ static enum consensus_validity judge(void *own, uint64_t height, struct slice va
     struct task_value v;
     uint32_t at;
     if (!follows(own, height, value) || !task_value_read(value, &v)) return CONSENSUS_INVALID;
-    if (!is_wanted(m, v.state)) return CONSENSUS_DOUBTED;
+    if (!is_wanted(m, v.state) || task_leases_judge(m, v.leases) != CONSENSUS_VALID) return CONSENSUS_DOUBTED;
     if (same_members(m, &v)) return CONSENSUS_VALID;
     const bool known = changed_member(m, &v, &at) && (leaves(m, at) || m->gone_ms[at]);
     return known ? CONSENSUS_VALID : CONSENSUS_DOUBTED;
@@ -227,16 +232,19 @@ static bool replace_member(const struct task_job *m, struct task_value *v, uint6
 
 static void propose(struct task_job *m, uint64_t now_ms, struct outbox *out)
 {
-    uint8_t reports[REPORTS_ROOM], bytes[LEDGER_VALUE_LIMIT];
+    uint8_t reports[REPORTS_ROOM], leases[TASK_LEASES_BYTES], bytes[LEDGER_VALUE_LIMIT];
     struct task_value v = {.height = chain_height(m->job->chain), .state = m->state, .member_count = m->member_count};
     memcpy(v.members, m->members, sizeof v.members);
     if (!chain_member(m->job->chain, &m->job->options->key->id) || chain_offered(m->job->chain)) return;
     const bool replaced = replace_member(m, &v, now_ms);
     const uint64_t gap_ms = task_is_large(m) ? LARGE_MS : GATHER_MS + (uint64_t)m->worker_count * GATHER_EACH_MS;
-    const uint64_t due_ms = m->gather_ms + (m->open ? gap_ms : LAST_MS);
+    const uint64_t due_ms = m->gather_ms + (m->open && !m->spec.tail.jobs ? gap_ms : LAST_MS);
+    struct writer requests = writer_over(leases, sizeof leases);
+    task_leases_plan(m, &requests, now_ms);
+    v.leases = (struct slice){leases, requests.size};
     struct writer w = writer_over(reports, sizeof reports);
     uint32_t parts = 0;
-    if (now_ms >= due_ms || m->waiting_bytes >= sizeof reports)
+    if (now_ms >= due_ms || v.leases.size || m->waiting_bytes >= sizeof reports)
         v.count = task_results_batch(m, &w, &parts);
     else if (m->waiting_count)
         task_wake(m, due_ms);
@@ -250,7 +258,7 @@ static void propose(struct task_job *m, uint64_t now_ms, struct outbox *out)
         v.state = RUN_CANCELLED;
     else if (run_requests_state(&m->job->requests, m->state, &wanted))
         v.state = wanted;
-    if (!replaced && !v.count && !v.step.kind && v.state == m->state) return;
+    if (!replaced && !v.count && !v.step.kind && !v.leases.size && v.state == m->state) return;
     w = writer_over(bytes, sizeof bytes);
     task_value_write(&w, &v);
     check(!w.overflowed);
@@ -275,6 +283,9 @@ static void note_counted(struct task_job *m, const struct task_report *report)
         task_set_open(m, r.part, false);
         m->failed += r.outcome == TASK_PART_FAILED;
         task_note_worker(m, r.part, &r.worker);
+        task_lease_release(m, r.part);
+        task_others_outcome(m, &r);
+        if (r.outcome == TASK_PART_DONE && r.usage.began_ms) task_times_add(&m->all_times, r.usage.took_ms);
     }
 }
 
@@ -302,7 +313,7 @@ static void decided(void *own, uint64_t height, struct slice value, const struct
     m->member_count = v.member_count;
     memcpy(m->members, v.members, sizeof m->members);
     m->state = v.state;
-    if (v.count) m->idle_ms = 0;
+    task_leases_decided(m, v.leases, now_ms);
     if (v.count) m->counted_ms = now_ms;
     task_results_settle(m);
     m->gather_ms = now_ms;
@@ -346,6 +357,9 @@ static enum core_err open_job(struct job *job, uint64_t now_ms)
     if (m->spec.replicas > 1) m->run_by = malloc(m->spec.parts * sizeof *m->run_by);
     m->block_count = 1 + task_block_of(m, m->spec.parts - 1);
     m->blocks = malloc(m->block_count * sizeof *m->blocks);
+    m->claimed = calloc(m->spec.parts, sizeof *m->claimed);
+    m->failers = calloc(m->spec.parts, sizeof *m->failers);
+    if (!m->claimed || !m->failers) return CORE_ERR_NO_MEMORY;
     if (!m->parts || !m->open_bits || !m->blocks || (m->spec.replicas > 1 && !m->run_by)) return CORE_ERR_NO_MEMORY;
     for (uint32_t i = 0; i < m->block_count; i++) m->blocks[i].owner = TASK_NOBODY;
     for (uint32_t i = 0; i < m->spec.parts; i++) task_set_open(m, i, true);
@@ -353,7 +367,9 @@ static enum core_err open_job(struct job *job, uint64_t now_ms)
     for (uint32_t i = 0; i < m->spec.parts; i++) m->parts[i].owner = m->parts[i].helper = TASK_NOBODY;
     m->member_count = m->spec.member_count;
     memcpy(m->members, m->spec.members, sizeof m->members);
-    if (task_spec_is_kernel(&m->spec) && task_pace_open(m)) return CORE_ERR_NO_MEMORY;
+    if (task_spec_is_kernel(&m->spec) && task_batches_open(m)) return CORE_ERR_NO_MEMORY;
+    const bool needs_leases = task_spec_has_side_effects(&m->spec) || m->spec.tail.jobs;
+    if (needs_leases && !m->batches && task_leases_open(m)) return CORE_ERR_NO_MEMORY;
     return m->spec.reduce ? task_reduction_open(m, now_ms) : CORE_ERR_OK;
 }
 
@@ -361,13 +377,16 @@ static void close_job(void *own)
 {
     struct task_job *m = own;
     task_reduction_close(m);
-    task_pace_close(m);
+    task_workers_free(m);
+    task_leases_close(m);
+    free(m->batches);
+    free(m->claimed);
+    free(m->failers);
     free(m->parts);
     free(m->open_bits);
     free(m->blocks);
     free(m->run_by);
     task_results_free(m);
-    task_workers_free(m);
     free(m);
 }
 
@@ -382,6 +401,8 @@ static void started(void *own, uint64_t now_ms)
 {
     struct task_job *m = own;
     m->counted_ms = now_ms;
+    const bool has_restarted = m->job->wake_repeats > 0;
+    m->is_late = has_restarted || m->job->options->unix_ms + now_ms > m->spec.created_ms + LATE_MS;
     tell_counted(m);
 }
 
@@ -402,7 +423,7 @@ static void work(struct task_job *m, uint64_t now_ms, struct outbox *out)
     note_gone(m, now_ms);
     // The creator hasn't fetched the results in time.
     if (task_is_complete(m) && now_ms >= m->counted_ms + KEPT_MS) m->taken = true;
-    task_share(m, now_ms, out);
+    task_schedule(m, now_ms, out);
     task_results_say(m, now_ms, out);
     if (m->reduction) {
         task_fold_say(m, now_ms, out);
@@ -420,6 +441,7 @@ static void advance(void *own, uint64_t now_ms, struct outbox *out)
     do {
         height = chain_height(chain);
         m->wake_ms = UINT64_MAX;
+        task_schedule_fence(m, now_ms, out);
         if (chain_advance(chain, now_ms, out) && !chain_ended(chain) && chain_height(chain) == height)
             work(m, now_ms, out);
     } while (chain_height(chain) != height);
@@ -457,8 +479,12 @@ static void statement_heard(void *own, const struct statement *statement, uint64
         task_helps_word(m, &statement->author, statement->body, now_ms);
     else if (statement->what == TASK_STATEMENT_TAKEN && id_equal(&statement->author, &m->spec.creator))
         m->taken |= task_is_complete(m);
-    else if (statement->what == TASK_STATEMENT_CLAIMS && m->pace)
-        task_pace_heard(m, &statement->author, statement->body, now_ms);
+    else if (statement->what == TASK_STATEMENT_CLAIMS)
+        task_claims_word(m, &statement->author, statement->body, now_ms);
+    else if (statement->what == TASK_STATEMENT_ATTEMPTS)
+        task_attempts_word(m, &statement->author, statement->body, now_ms);
+    else if (statement->what == TASK_STATEMENT_LEASE)
+        task_lease_word(m, &statement->author, statement->body);
     else if (m->reduction)
         task_steps_heard(m, statement, now_ms);
     advance(own, now_ms, out);
@@ -513,17 +539,18 @@ const struct job_kind task_kind = {
 void task_status(const struct job *job, struct task_status *status)
 {
     const struct task_job *m = job->own;
-    *status =
-        (struct task_status){.spec = &m->spec,
-                             .state = m->state,
-                             .counted = m->counted,
-                             .failed = m->failed,
-                             .waiting = m->waiting_count,
-                             .running = m->running_count,
-                             .complete = task_is_complete(m),
-                             .too_large = is_too_large(m),
-                             .halted = m->spec.tail.halt && m->failed >= m->spec.tail.halt && !task_is_complete(m),
-                             .taken = m->taken};
+    *status = (struct task_status){.spec = &m->spec,
+                                   .state = m->state,
+                                   .counted = m->counted,
+                                   .failed = m->failed,
+                                   .waiting = m->waiting_count,
+                                   .running = m->attempt_count,
+                                   .complete = task_is_complete(m),
+                                   .too_large = is_too_large(m),
+                                   .halted = task_is_halted(m),
+                                   .left_out = task_is_left_out(m),
+                                   .lease_ms = task_lease_until_ms(m),
+                                   .taken = m->taken};
 }
 
 bool task_part_result(const struct job *job, uint32_t part, struct task_part_result *result)

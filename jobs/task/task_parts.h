@@ -1,5 +1,5 @@
 // Internals of a task, for this folder's files only: task_job.c (decisions), heard.c (results that aren't decided yet),
-// share.c and pace.c (distribution of parts) and workers.c (table of workers).
+// the scheduler (schedule.h) and workers.c (table of workers).
 #ifndef JOBS_TASK_TASK_PARTS_H
 #define JOBS_TASK_TASK_PARTS_H
 
@@ -14,6 +14,9 @@ enum {
     TASK_BLOCKS = 4096,      // maximum number of blocks; all parts of a block have the same owner at first
     TASK_NEIGHBOURS = 1024,  // parts without output are run in groups of so many
     TASK_NOBODY = 0xffff,
+    TASK_FAILERS = 4,
+    TASK_STRIKES_KEPT = 32,
+    TASK_LEASES_BYTES = 8192,  // of requests in a value
 };
 
 struct task_part_state {
@@ -22,7 +25,27 @@ struct task_part_state {
     uint16_t owner;         // index of a worker, or TASK_NOBODY
     uint16_t helper;        // the worker that announced that it takes the part from its owner; also an index
     uint8_t tried;          // known number of failures
-    bool running;           // it runs on this peer
+    uint8_t attempts : 7;   // of this peer
+    uint8_t ran : 1;        // in a batch of this peer, which hasn't reported it yet
+};
+
+// The next two are apart from a part's state, since most stay zero and then take no memory.
+struct task_part_claimed {
+    uint16_t attempts;  // that other present workers claim
+    uint16_t copies;    // speculative ones among these and this peer's
+};
+
+struct task_part_failers {
+    uint16_t workers[TASK_FAILERS];  // 1 + the index of each worker on which it failed, the latest first; 0: no more
+};
+
+struct task_claim {
+    uint32_t first, count;
+    uint32_t expected_ms;  // of a kernel's batch; 0: unknown
+    bool copy;
+    enum { TASK_CLAIM_TOLD, TASK_CLAIM_PRESUMED, TASK_CLAIM_DROPPED } source;
+    uint64_t rank;                // its start by its worker's clock
+    uint64_t since_ms, until_ms;  // its start by this peer's, and its expiry
 };
 
 // A report that isn't decided yet.
@@ -40,11 +63,22 @@ struct task_waiting {
 struct task_worker {
     struct core_id id;
     uint32_t slots;
-    float rate;     // of a kernel: its parts a second; 0: unknown
-    uint32_t open;  // number of its own parts, during distribution
+    uint32_t part_ms;     // of a kernel: a part's time on the fastest slot that it has shown; 0: unknown
+    float rate;           // of a kernel: its parts a second; 0: unknown
+    uint32_t waiting;     // number of its own waiting parts, while this peer looks for some
+    uint32_t results;     // that it had reported recently ..
+    uint64_t results_ms;  // .. at this time
+    uint64_t gained_ms;   // when it last became the owner of a waiting part
     bool alive;
-    bool shares;  // the blocks were distributed to it, too
-    char *why;    // malloc'd reason why it can't work; NULL: it can
+    bool shares;                // the blocks were distributed to it, too
+    bool older;                 // it runs version 1.1
+    bool failing;               // its latest result is a failure
+    bool claims_count;          // they are in `claimed`
+    struct task_claim *claims;  // malloc'd, the oldest first
+    uint32_t claim_count, claim_room;
+    uint64_t claims_ms;                  // Unix time in its latest statement of them; 0: it has made none
+    struct task_lease_request *request;  // malloc'd; NULL: none
+    char *why;                           // malloc'd reason why it can't work; NULL: it can
 };
 
 // A block of neighbouring parts. Its owner is the worker with the highest score, for all parts that haven't failed.
@@ -53,11 +87,33 @@ struct task_block {
     uint16_t owner;  // index of a worker that `shares`, or TASK_NOBODY
 };
 
-struct task_running {
-    uint32_t part, count;  // neighbours that were requested together
+struct task_attempt {
+    uint32_t part, count;        // neighbours that are requested together
+    uint32_t slot, expected_ms;  // of a kernel's batch
     uint8_t tried;
-    uint64_t since_ms;
-    bool asked, ran;
+    uint64_t since_ms;   // since when it has had a slot
+    bool claimed, said;  // it has a slot; the others were told
+    bool copy;
+    bool started, asked;      // the driver has been told to run it; it has the latest request
+    bool began, ran, failed;  // the driver's news
+    bool stopped;
+};
+
+struct task_range {
+    uint32_t first, count;
+};
+
+struct task_times {
+    uint64_t sum_ms;
+    uint32_t count;
+};
+
+// This peer's failures since its last success.
+struct task_strikes {
+    uint32_t count;
+    uint32_t refuted;                               // another worker has finished the part
+    uint32_t parts[TASK_STRIKES_KEPT], part_count;  // the first ones that aren't refuted
+    uint64_t last_ms;
 };
 
 struct task_job {
@@ -75,13 +131,13 @@ struct task_job {
     uint64_t counted_ms;  // time when the last result was counted
     uint64_t wake_ms;
     struct task_reduction *reduction;  // reduction.h; NULL: the task isn't reduced
-    struct task_pace *pace;            // pace.c; NULL: the task isn't a kernel
+    struct task_batches *batches;      // NULL: the task isn't a kernel
+    struct task_leases *leases;        // NULL: its parts need none
 
     // ---- heard.c ----
     struct task_part_result *done;  // results of this peer that aren't in a report yet, unordered
     uint32_t done_count, done_room;
-    uint64_t done_ms;     // since when
-    uint32_t said_count;  // number of results in the last report that waited for more while this peer went on working
+    uint64_t done_ms;  // since when
     struct task_waiting *waiting;
     uint32_t waiting_count, waiting_room;
     struct key_map marks;  // marks of the waiting reports
@@ -92,30 +148,50 @@ struct task_job {
     bool taken;
     uint64_t taken_ms;  // when TAKEN is broadcast again; 0: not by this peer
 
-    // ---- share.c ----
+    // ---- workers.c ----
     struct task_worker *workers;
-    uint32_t worker_count, worker_room;
+    uint32_t worker_count, worker_room, older_count;
     struct key_map places;  // index of the workers by the first bytes of their ids
-    struct task_block *blocks;
-    uint32_t block_count;
-    bool unshared;      // the distribution of blocks is out of date
-    uint16_t self;      // this peer's index among the workers, or TASK_NOBODY
-    uint32_t own_from;  // this peer has no free parts of its own below this number
-    uint64_t alive_ms;
-    struct task_running running[TASK_SLOTS_MAX];
-    uint32_t running_count, ran_count;
-    bool asked;      // the driver was asked how much this peer lends ..
-    uint32_t slots;  // .. and this is the answer
+    uint16_t self;          // this peer's index among the workers, or TASK_NOBODY
+
+    // ---- schedule.c ----
+    struct task_attempt attempts[TASK_SLOTS_MAX];
+    uint32_t attempt_count, ran_count;
+    bool asked;             // the driver was asked how much this peer lends ..
+    uint32_t slots, ahead;  // .. and this is the answer
+    uint64_t usable;
     char why[TASK_WHY_SIZE];
+    uint64_t alive_ms;                // time of the next check which workers are present
     uint64_t offer_ms, offer_gap_ms;  // time of the next offer, and the interval
     uint64_t offered_ms;              // time of the last offer
     uint64_t begin_ms;                // this peer takes parts from then on
+    bool knows_workers;               // their offers have had the time to arrive
     uint64_t lost_ms;                 // until then this peer takes no parts
-    uint64_t spare_ms;                // since when this peer has had no parts of its own; 0: it has some
-    uint64_t idle_ms;                 // since when this peer has found no work; 0: it works, or more was decided
-    uint64_t helped_ms;               // when it last took others' parts
-    uint64_t seek_ms;                 // until then this peer doesn't look for others' parts again
-    uint64_t longest_ms;              // duration of the longest part on this peer
+    uint64_t seek_ms;                 // until then this peer doesn't search all parts again
+    uint64_t copy_yields_ms;          // when a copy gives way to a waiting part; 0: none waits
+
+    // ---- claims.c ----
+    struct task_part_claimed *claimed;
+    struct task_range said[TASK_SLOTS_MAX];  // in this peer's last statement
+    uint32_t said_count;
+    uint64_t claims_said_ms;
+    uint64_t expiry_ms;                      // of the next claim
+    uint64_t late_ms;                        // since when this peer could copy a part
+    struct task_times own_times, all_times;  // of parts that have succeeded
+    bool is_late;  // this peer has restarted or joined long after the task began, and hasn't asked for news yet
+
+    // ---- owners.c ----
+    struct task_block *blocks;
+    uint32_t block_count;
+    bool unshared;       // the distribution of blocks is out of date
+    uint32_t own_from;   // this peer has no waiting parts of its own below this number
+    uint64_t idle_ms;    // since when a slot could steal a part; 0: none can
+    uint64_t helped_ms;  // when this peer last stole
+
+    // ---- failures.c ----
+    struct task_part_failers *failers;
+    struct task_strikes strikes;
+    bool has_failed;
 };
 
 enum task_statement {
@@ -128,12 +204,26 @@ enum task_statement {
     TASK_STATEMENT_HURRIES,  // it is about to stop, and asks for a cut: the same
     TASK_STATEMENT_TOTAL,    // the root's step; empty while it works
     TASK_STATEMENT_LOST,     // the root or the task's maker can't get the total: its hash
-    TASK_STATEMENT_CLAIMS,   // of a kernel: pace.c
+    TASK_STATEMENT_CLAIMS,   // of a kernel, for workers of 1.1: claims.c
+    // From level 26 on, of any task:
+    TASK_STATEMENT_ATTEMPTS,  // claims.c
+    TASK_STATEMENT_LEASE,     // leases.c
 };
 
 static inline void task_wake(struct task_job *m, uint64_t when_ms)
 {
     if (when_ms < m->wake_ms) m->wake_ms = when_ms;
+}
+
+static inline void task_times_add(struct task_times *t, uint64_t ms)
+{
+    t->sum_ms += ms;
+    t->count++;
+}
+
+static inline uint64_t task_times_mean(const struct task_times *t)
+{
+    return t->count ? t->sum_ms / t->count : 0;
 }
 
 static inline uint32_t task_block_of(const struct task_job *m, uint32_t part)
@@ -206,6 +296,7 @@ void task_results_word(struct task_job *m, const struct core_id *author, struct 
 // Maximum time that results of a busy peer wait for more, to be sent together.
 uint64_t task_results_gap_ms(const struct task_job *m);
 void task_results_say(struct task_job *m, uint64_t now_ms, struct outbox *out);
+void task_results_repeat(struct task_job *m, uint64_t when_ms);  // this peer's own, by then
 // After results were counted: removes waiting reports with nothing more to count.
 void task_results_settle(struct task_job *m);
 // Writes as many reports as fit into `w`, and returns their number. `parts` receives the number of results that would
@@ -215,33 +306,52 @@ uint32_t task_results_batch(struct task_job *m, struct writer *w, uint32_t *part
 bool task_report_known(const struct task_job *m, const struct task_report *report);
 void task_results_free(struct task_job *m);
 
-// ---- share.c ----
-// Notes the worker of a part, so that another one runs its copy.
-void task_note_worker(struct task_job *m, uint32_t part, const struct core_id *worker);
-// The part has failed `tried` times, or was lost: another worker gets it, or any.
-void task_reassign(struct task_job *m, uint32_t part, uint8_t tried);
+// ---- schedule.c ----
 void task_offer_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms);
-void task_helps_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms);
-// offers what this peer lends, and takes parts
-void task_share(struct task_job *m, uint64_t now_ms, struct outbox *out);
+// Offers what this peer lends, and takes, starts and stops parts.
+void task_schedule(struct task_job *m, uint64_t now_ms, struct outbox *out);
+// Stops the parts whose lease has ended. Call it also while this peer is behind the chain.
+void task_schedule_fence(struct task_job *m, uint64_t now_ms, struct outbox *out);
 void task_work_replied(struct task_job *m, const struct task_reply *reply, uint64_t now_ms);
 void task_work_again(struct task_job *m);
-// A worker that could vote in place of one of `members`; NULL: none.
-const struct core_id *task_substitute(const struct task_job *m, const struct core_id *members, uint32_t count);
 
-// ---- pace.c ----
-CORE_MUST_USE enum core_err task_pace_open(struct task_job *m);  // NO_MEMORY
-void task_pace_close(struct task_job *m);
-void task_pace_heard(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms);
-void task_pace_release(struct task_job *m, uint32_t part);  // its claim is void
-// Requests work for the slots; `takes`: also new batches.
-void task_pace_advance(struct task_job *m, bool takes, uint64_t now_ms, struct outbox *out);
-// False: the reply is for a batch that has ended before.
-bool task_pace_replied(struct task_job *m, const struct task_reply *reply, uint64_t now_ms);
-void task_pace_again(struct task_job *m);
+// ---- claims.c, owners.c, pace.c ----
+void task_attempts_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms);
+void task_claims_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms);
+void task_helps_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms);
+void task_claims_free(struct task_job *m, struct task_worker *w);
+// Notes the worker of a part, so that another one runs its replica.
+void task_note_worker(struct task_job *m, uint32_t part, const struct core_id *worker);
+void task_worker_reported(struct task_job *m, struct task_worker *w, uint32_t results, uint64_t now_ms);
+// The part has failed `tried` times, or was lost: it gets a new owner.
+void task_reassign(struct task_job *m, uint32_t part, uint8_t tried);
+CORE_MUST_USE enum core_err task_batches_open(struct task_job *m);  // NO_MEMORY
+
+// ---- failures.c ----
+bool task_is_tried_again(const struct task_job *m, const struct task_part_result *r);
+// For a failure that is tried again, of an open part.
+bool task_failure_is_news(const struct task_job *m, const struct task_part_result *r);
+void task_failure_note(struct task_job *m, const struct task_part_result *r);
+void task_own_outcome(struct task_job *m, const struct task_part_result *r, uint64_t now_ms);
+void task_others_outcome(struct task_job *m, const struct task_part_result *r);
+bool task_is_left_out(const struct task_job *m);  // as in task_status
+bool task_is_halted(const struct task_job *m);    // the same
+
+// ---- leases.c: all but the first also for a task without leases ----
+CORE_MUST_USE enum core_err task_leases_open(struct task_job *m);  // NO_MEMORY
+void task_leases_close(struct task_job *m);
+void task_lease_word(struct task_job *m, const struct core_id *author, struct slice body);
+// Writes the requests for this voter's next value.
+void task_leases_plan(struct task_job *m, struct writer *w, uint64_t now_ms);
+enum consensus_validity task_leases_judge(const struct task_job *m, struct slice requests);
+void task_leases_decided(struct task_job *m, struct slice requests, uint64_t now_ms);
+bool task_lease_covers(const struct task_job *m, const struct task_part_result *r);  // so the result may count
+void task_lease_release(struct task_job *m, uint32_t part);
+uint64_t task_lease_until_ms(const struct task_job *m);  // as in task_status
 
 // ---- workers.c ----
-uint32_t task_count_workers(const struct task_job *m);  // that are present and lend slots
+// A worker that could vote in place of one of `members`; NULL: none.
+const struct core_id *task_substitute(const struct task_job *m, const struct core_id *members, uint32_t count);
 struct task_worker *task_worker_find(const struct task_job *m,
                                      const struct core_id *id);                // NULL: it has never offered to work
 bool task_worker_is_here(const struct task_job *m, const struct core_id *id);  // it is alive, according to gossip

@@ -9,14 +9,17 @@
 enum task_work_kind {
     // asks how much this peer lends to tasks; answered by TASK_LENDS, and again whenever that changes
     TASK_WORK_LEND = 0x200,
-    // run the program for `part`; answered by TASK_RAN (optional) and TASK_ENDED, or by TASK_LOST. For parts without
-    // output (builtin.h), `count` neighbours are requested, and answered, together. A kernel's batch of `count` parts
-    // runs on `slot`, and may end early (pace.c)
+    // run the program for `part`; answered by TASK_BEGAN and TASK_RAN (both optional) and TASK_ENDED, or by TASK_LOST.
+    // For parts without output (builtin.h), `count` neighbours are requested, and answered, together. A kernel's batch
+    // of `count` parts runs on `slot`, and may end early (pace.c)
     TASK_WORK_PART,
     // Of a reduced task. Write the bytes that task_total_named has for `total` to disk, and delete the earlier ones but
     // `decided`; answered by TASK_SAVED, also after an error
     TASK_WORK_SAVE,
     TASK_WORK_LOAD,  // read them; answered by TASK_LOADED
+    // kill what was requested for `part`, or for a kernel's `slot`; answered by TASK_STOPPED once nothing of it runs,
+    // unless it ends as usual
+    TASK_WORK_STOP,
 };
 
 struct task_work {
@@ -28,6 +31,7 @@ struct task_work {
 };
 
 enum { TASK_SLOTS_MAX = 64, TASK_WHY_SIZE = 128 };
+enum { TASK_CODE_LATE = 124 };  // status of a part that has reached its time limit, the same as that of `timeout`
 
 enum task_reply_kind {
     TASK_LENDS,   // `slots` parts at a time; if 0, `why` says what this peer lacks for the task, or is empty
@@ -37,14 +41,18 @@ enum task_reply_kind {
     TASK_TAKEN,   // this peer gave the task and has all results: the output needn't be kept
     TASK_SAVED,   // the total `object`
     TASK_LOADED,  // `value` has its bytes, or is empty
+    TASK_BEGAN,   // the program has got a slot
+    TASK_STOPPED,
 };
 
 struct task_reply {
     enum task_reply_kind what;
     uint32_t slots;
+    uint32_t ahead;  // LENDS: so many of these would have to wait for a slot
     uint32_t part;
     enum task_outcome outcome;
-    uint32_t code;
+    uint32_t code;  // also with RAN
+    bool timed_out;
     uint64_t size;
     struct core_hash object;
     struct slice value;  // of a reduced task's part that is done: an aggregate, whose shape and hash are the two above

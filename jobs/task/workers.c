@@ -42,13 +42,20 @@ static bool index_worker(struct task_job *m, uint32_t place)
     return key_map_find(&m->places, key) || key_map_put(&m->places, key, place);
 }
 
+static void close_worker(struct task_job *m, struct task_worker *w)
+{
+    task_claims_free(m, w);
+    free(w->request);
+    free(w->why);
+}
+
 // Replaces a lost worker. Its blocks and its place in the index mustn't pass to the new one.
 static struct task_worker *replace(struct task_job *m, const struct core_id *id)
 {
     uint32_t at = 0;
     while (at < m->worker_count && m->workers[at].alive) at++;
     if (at == m->worker_count) return NULL;
-    free(m->workers[at].why);
+    close_worker(m, &m->workers[at]);
     m->workers[at] = (struct task_worker){.id = *id};
     for (uint32_t i = 0; i < m->worker_count; i++) m->workers[i].shares = false;
     for (uint32_t b = 0; b < m->block_count; b++) m->blocks[b].owner = TASK_NOBODY;
@@ -86,15 +93,8 @@ void task_workers_open(struct task_job *m)
 void task_workers_free(struct task_job *m)
 {
     key_map_close(&m->places);
-    for (uint32_t i = 0; i < m->worker_count; i++) free(m->workers[i].why);
+    for (uint32_t i = 0; i < m->worker_count; i++) close_worker(m, &m->workers[i]);
     free(m->workers);
-}
-
-uint32_t task_count_workers(const struct task_job *m)
-{
-    uint32_t workers = 0;
-    for (uint32_t i = 0; i < m->worker_count; i++) workers += m->workers[i].alive && m->workers[i].slots;
-    return workers;
 }
 
 const char *task_worker_why(const struct task_worker *w)
@@ -114,9 +114,28 @@ bool task_worker_note(struct task_job *m, const struct core_id *id, uint32_t slo
     m->unshared |= !known || w->slots != slots || w->alive != alive;
     w->slots = slots;
     w->alive = alive;
+    if (alive != w->claims_count) m->expiry_ms = 0;  // they are reviewed
     if (strcmp(task_worker_why(w), why) != 0) {
         free(w->why);
         w->why = why[0] ? strdup(why) : NULL;  // without memory the reason is lost
     }
     return !known;
+}
+
+const struct core_id *task_substitute(const struct task_job *m, const struct core_id *members, uint32_t count)
+{
+    const struct core_id *ephemeral = NULL;
+    for (uint32_t i = 0; i < m->worker_count; i++) {
+        const struct task_worker *w = &m->workers[i];
+        const struct run_enter *request = run_requests_of(&m->job->requests, &w->id);
+        bool free = w->alive && !(request && request->leaving) && !chain_gone(m->job->chain, &w->id);
+        for (uint32_t k = 0; k < count && free; k++) free = !id_equal(&members[k], &w->id);
+        if (free && !job_ephemeral(m->job, &w->id)) return &w->id;
+        if (free && !ephemeral) ephemeral = &w->id;
+    }
+    for (uint32_t k = 0; k < count; k++) {
+        const struct run_enter *request = run_requests_of(&m->job->requests, &members[k]);
+        if (!job_ephemeral(m->job, &members[k]) && !(request && request->leaving)) return NULL;
+    }
+    return ephemeral;
 }

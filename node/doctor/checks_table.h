@@ -130,6 +130,9 @@
       "`mycel doctor` there says why; continue it with `kill -CONT`, or end it and start it again")                    \
     X(MEMBER_OUTDATED, "member-outdated", MESH, WARN, "it runs mycel {version}, which doesn't tell its problems",      \
       "upgrade mycel there; until then only `mycel status` there shows them")                                          \
+    X(TASK_LEFT_OUT, "task-left-out", RUNS, WARN, "it is left out of a task, since it fails parts that others finish", \
+      "`mycel task show ID` names the task's workers; install there what its program lacks; the peer tries one "       \
+      "part an hour")                                                                                                  \
     X(MEMBER_UNFIT, "member-unfit", RUNS, FAIL, "it cannot train in a run",                                            \
       "`mycel status` there says why; often it needs more memory: `mycel up --memory SIZE`")                           \
     X(MEMBER_OTHER, "member-other", MESH, WARN, "it reports problem {code}, which this version doesn't know",          \

@@ -91,6 +91,7 @@ static void add_checked(const struct work_parts *p, struct report *r)
     static const uint16_t codes[TROUBLE_COUNT] = {[TROUBLE_DISK_FULL] = PROBLEM_DISK_FULL,
                                                   [TROUBLE_DISK_LOW] = PROBLEM_DISK_LOW,
                                                   [TROUBLE_RUN_UNFIT] = PROBLEM_RUN_UNFIT,
+                                                  [TROUBLE_TASK_LEFT_OUT] = PROBLEM_TASK_LEFT_OUT,
                                                   [TROUBLE_SANDBOX_NONE] = PROBLEM_SANDBOX_NONE};
     struct checks *c = malloc(sizeof *c);
     struct disk_space disk;

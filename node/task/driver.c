@@ -29,6 +29,7 @@ static void follow(void *own, struct session *s) { verb_task_follow(own, s); }
 static void ls(void *own, struct session *s) { verb_task_ls(own, s); }
 static void cancel(void *own, struct session *s) { verb_task_cancel(own, s); }
 static void taken(void *own, struct session *s) { verb_task_taken(own, s); }
+static void drain(void *own, struct session *s) { session_end(s, 0, json_pack("{s:i}", "parts", tasks_drain(own))); }
 static void worker_open(void *own, struct session *s) { verb_worker_open(own, s); }
 static void film_frame(void *own, struct session *s) { verb_film_frame(*((struct tasks *)own)->http, s); }
 
@@ -90,6 +91,7 @@ static const struct driver_verb verbs[] = {
     {"task_ls", ls},
     {"task_cancel", cancel},
     {"task_taken", taken},
+    {"task_drain", drain},
     {"worker_open", worker_open},
     {"film_frame", film_frame},
     {0},
@@ -129,6 +131,14 @@ static void checks(void *own, struct checks *c)
     if (all->sandbox == SANDBOX_NONE && !all->lacks_files)
         checks_add(c, TROUBLE_SANDBOX_NONE, all->self->own.name, "why", all->why, NULL);
     kernel_slots_check(all, c);
+    const struct job *job;
+    for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
+        struct task_status status;
+        task_status(job, &status);
+        if (!status.left_out || job_ended(job)) continue;
+        checks_add(c, TROUBLE_TASK_LEFT_OUT, all->self->own.name, NULL);
+        break;
+    }
     if (all->sandbox == SANDBOX_HOLDS && all->watched[0])
         checks_pass(c, CHECK_LIMITS, "others' programs are looked at four times a second: %s", all->watched);
     else if (all->sandbox == SANDBOX_HOLDS)

@@ -26,7 +26,6 @@
 
 enum {
     ALONE_MS = 3000,  // how long another member may still find room for a result
-    CODE_LATE = 124,  // the same as that of `timeout`
     CODE_MEMORY = 137,
     CODE_DISK = 153,
 };
@@ -49,7 +48,7 @@ static void explain(struct task_part *p)
     static const struct {
         uint32_t code;
         const char *text;
-    } ends[] = {[SANDBOX_LATE] = {CODE_LATE, "ended: it took longer than --timeout says"},
+    } ends[] = {[SANDBOX_LATE] = {TASK_CODE_LATE, "ended: it took longer than --timeout says"},
                 [SANDBOX_MEMORY] = {CODE_MEMORY, "ended: it wanted more memory than this peer lends"},
                 [SANDBOX_DISK] = {CODE_DISK, "ended: it wrote more than this peer has room for"}};
     if (p->end.how == SANDBOX_ENDED && p->end.code == CODE_DISK) p->end.how = SANDBOX_DISK;  // the kernel ended it
@@ -154,7 +153,7 @@ static uint32_t find_queued(const struct tasks *all, struct task_part **found, s
     uint32_t count = 0;
     for (const struct task *t = all->first; t; t = t->next) {
         for (struct task_part *p = t->parts; p && count < QUEUED_MAX; p = p->next) {
-            if (p->stage != PART_QUEUED) continue;
+            if (p->stage != PART_QUEUED || p->stopped) continue;
             found[count] = p;
             parts[count++] = (struct slot_scheduler_part){t->owner, p->queued_ms, task_is_own(t)};
         }
@@ -216,10 +215,14 @@ static void run(struct task_part *p)
     p->usage.began_ms = node_wall_ms();
     p->began_ms = all->rt->now_ms;
     p->job = (struct worker_job){.name = "task", .priority = JOB_NORMAL, .run = part_run, .done = part_done};
+    const struct core_hash task = p->task->run;
+    const struct task_reply began = {.what = TASK_BEGAN, .part = p->number};
+    const bool tells = !p->task->warm && !p->batch;
     if (p->kind->begin)
         p->kind->begin(p);
     else
         part_finish(p);
+    if (tells) tasks_tell(all, &task, &began);
 }
 
 void part_finish(struct task_part *p)
@@ -257,7 +260,7 @@ void part_stored(struct task_part *p)
     p->stage = PART_KEEPING;
     p->kept_ms = all->rt->now_ms;
     const struct core_hash run = p->task->run;
-    tasks_tell(all, &run, &(struct task_reply){.what = TASK_RAN, .part = p->number});
+    tasks_tell(all, &run, &(struct task_reply){.what = TASK_RAN, .part = p->number, .code = p->end.code});
 }
 
 static void report_value(struct task_part *p)
@@ -290,6 +293,10 @@ static void part_done(struct worker_job *job)
     const bool cancelled = job->err == CORE_ERR_INTERRUPTED || p->end.how == SANDBOX_CANCELLED;
     // The part may have seen its worker end before it saw its own cancellation: that is no failure of its program.
     const bool cut_short = cancelled || (had_worker && (job->err || p->end.code || p->batch));
+    if (cut_short && p->stopped && !all->stopping) {
+        part_stopped(p);
+        return;
+    }
     if (cut_short && p->given_back && !all->stopping) {
         part_lose(p, "rests");
         return;
@@ -318,6 +325,10 @@ static void part_done(struct worker_job *job)
 static void start(struct task_part *p)
 {
     struct tasks *all = p->task->all;
+    if (p->stopped) {
+        part_stopped(p);
+        return;
+    }
     if (task_is_withdrawn(p->task)) {  // while its files were fetched
         part_lose(p, "rests");
         return;
@@ -435,9 +446,7 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
 
 void part_begin(struct task *t, const struct task_work *work, const struct task_spec *spec)
 {
-    for (const struct task_part *p = t->parts; p; p = p->next)
-        if (p->batch ? p->batch->slot == work->slot && p->stage != PART_KEEPING : p->number == work->part)
-            return;  // requested again
+    if (part_find(t, work)) return;  // requested again
     struct task_part *p = part_add(t, work, spec);
     if (!p)
         tasks_tell(
@@ -458,6 +467,10 @@ bool part_is_kept(const struct task_part *p, const struct core_hash *object)
 bool part_tick(struct task_part *p)
 {
     struct tasks *all = p->task->all;
+    if (p->stopped && (p->stage == PART_WAITING || p->stage == PART_QUEUED)) {
+        part_stopped(p);
+        return true;
+    }
     if (p->batch) return kernel_batch_tick(p);
     if (p->stage != PART_KEEPING || !part_is_kept(p, &p->object)) return false;
     const struct core_hash run = p->task->run;
@@ -465,6 +478,7 @@ bool part_tick(struct task_part *p)
                                      .part = p->number,
                                      .outcome = p->end.code ? TASK_PART_FAILED : TASK_PART_DONE,
                                      .code = p->end.code,
+                                     .timed_out = p->end.how == SANDBOX_LATE,
                                      .size = p->size,
                                      .usage = p->usage,
                                      .object = p->object};

@@ -73,6 +73,20 @@ static uint64_t free_slots(const struct tasks *all)
     return ~held_slots(all) & (slots < TASK_SLOTS_MAX ? (UINT64_C(1) << slots) - 1 : UINT64_MAX);
 }
 
+uint32_t part_room_now(const struct task *t, const struct task_spec *spec)
+{
+    const struct sched_part_need need = need_of(spec);
+    const struct sched_part_room room = room_of(t->all);
+    char why[TASK_WHY_SIZE], text[SCHED_WHY_SIZE];
+    uint64_t slots = free_slots(t->all);
+    for (const struct task_part *p = t->parts; p; p = p->next) slots |= p->slots;
+    const bool whole = part_kind_of(spec->program)->whole;
+    const uint32_t each = whole ? room.slots : sched_part_slots(&need, &room, text);
+    const uint32_t count = each ? (uint32_t)__builtin_popcountll(slots) / each : 0;
+    const uint32_t most = whole ? 1 : part_room_count(t->all, spec, why);
+    return count < most ? count : most;
+}
+
 static bool is_held(const struct tasks *all, uint32_t device)
 {
     for (const struct task *t = all->first; t; t = t->next)

@@ -92,6 +92,10 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
     why[0] = 0;
     if (builtin ? !builtin_slots(all, builtin) : !o->lend_percent || !kind->is_lent(o)) return 0;
     if (warm_replaces(all, spec->program)) return 0;
+    if (all->rt->now_ms < all->drains_ms) {
+        snprintf(why, TASK_WHY_SIZE, "is being drained");
+        return 0;
+    }
     if (!builtin && !borrowers_serves(all->borrowers, &spec->creator)) {
         snprintf(why, TASK_WHY_SIZE, "lends itself to others");
         return 0;
@@ -131,11 +135,15 @@ void task_say_lent(struct task *t)
     if (!job || job_ended(job)) return;
     task_status(job, &status);
     reply.slots = task_slots_lent(t, status.spec, reply.why, &reply.usable);
-    const bool same = reply.slots == t->slots && (!t->kernel || reply.usable == t->kernel->usable);
+    const uint32_t now = t->builtin || t->kernel ? reply.slots : part_room_now(t, status.spec);
+    reply.ahead = reply.slots > now ? reply.slots - now : 0;
+    const bool same =
+        reply.slots == t->slots && reply.ahead == t->ahead && (!t->kernel || reply.usable == t->kernel->usable);
     if (t->kernel) t->kernel->usable = reply.usable;
     if (!t->asked && same && strcmp(reply.why, t->why) == 0) return;
     t->asked = false;
     t->slots = reply.slots;
+    t->ahead = reply.ahead;
     memcpy(t->why, reply.why, sizeof t->why);
     tasks_tell(all, &t->run, &reply);
 }
@@ -380,6 +388,10 @@ void tasks_work(struct tasks *all, uint32_t kind, struct slice payload)
     if (!job) return;
     if (kind == TASK_WORK_SAVE || kind == TASK_WORK_LOAD) {
         total_files_work(all, job, kind, work);
+        return;
+    }
+    if (kind == TASK_WORK_STOP) {
+        tasks_stop_part(all, work);
         return;
     }
     task_status(job, &status);

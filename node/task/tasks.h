@@ -51,6 +51,7 @@ struct task_part {
     struct slice program;  // the words of its program, each followed by a zero byte
     uint8_t *program_copy;
     bool given_back;  // cancelled because this peer rests: the task is told
+    bool stopped;     // .. or because the task has asked for that
     bool links;       // symbolic links in its output become files
     const struct part_kind *kind;
     struct warm_channel *worker;  // that has its turn (warm_worker.h); NULL: it runs its own program
@@ -86,7 +87,7 @@ struct task {
     struct task_kernel *kernel;  // kernel_slots.h; NULL: it is none, or nothing was lent to it
     struct warm_task *warm;      // its parts are warm workers (warm.h), and it has no job; else NULL
     bool asked;                  // the task has asked how much this peer lends
-    uint32_t slots;
+    uint32_t slots, ahead;
     char why[TASK_WHY_SIZE];
 };
 
@@ -136,6 +137,7 @@ struct tasks {
     struct warm warm;
     struct slot_scheduler turns;  // decides which part gets the next thread
     uint32_t folders;             // number of folders created
+    uint64_t drains_ms;           // until then no part begins
     uint64_t look_ms, second_ms, sweep_ms;
     uint32_t followers;  // number of sessions that follow results
     uint64_t reported;   // number of results at the last report
@@ -192,6 +194,14 @@ void tasks_lent_anew(struct tasks *all);
 // Gives withdrawn tasks' parts back. `gpus_withdrawn`: also all others, since each sandbox may have a GPU open.
 void tasks_review(struct tasks *all, bool gpus_withdrawn);
 
+// TASK_WORK_STOP. The list of parts stays as it is, since a caller may be going through it.
+void tasks_stop_part(struct tasks *all, const struct task_work *work);
+void task_fence(struct task *t);         // stops the task's parts if their lease has ended
+void part_stopped(struct task_part *p);  // reports that, and frees it
+struct task_part *part_find(const struct task *t, const struct task_work *work);  // NULL: it isn't here
+// No part begins for a while from now on. Returns the number of those that are still here.
+uint32_t tasks_drain(struct tasks *all);
+
 // ---- trial.c ----
 // Tests whether programs can be sandboxed: at the start, after deleting old data, and repeatedly while it isn't
 // possible, since the user may install or start what is missing.
@@ -211,6 +221,8 @@ void tasks_sweep(struct tasks *all);  // deletes unpacked folders that no task u
 // ---- part_room.c ----
 // Number of the task's parts that run here at a time. 0: `why` has the reason, unless this peer lends nothing.
 uint32_t part_room_count(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE]);
+// Number of the task's parts that can run beside those of other tasks now.
+uint32_t part_room_now(const struct task *t, const struct task_spec *spec);
 // Does the peer lend too little for the part, whatever runs? `why` has the reason.
 bool part_room_lacks(const struct task_part *p, char why[TASK_WHY_SIZE]);
 // Is there room for the part now?

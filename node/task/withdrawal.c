@@ -1,11 +1,16 @@
-// Withdrawal from tasks: ends the work that this peer's owner doesn't allow any more, or that it does while it rests.
+// Withdrawal from tasks: ends the work that this peer's owner doesn't allow any more, or that it does while it rests,
+// and the parts that their task stops.
 #include <stdatomic.h>
 
 #include "node/borrowers.h"
 #include "node/compute/devices.h"
 #include "node/home/self.h"
 #include "node/protocol.h"
+#include "node/runtime.h"
+#include "node/task/kernel/kernel_batch.h"
 #include "node/task/tasks.h"
+
+enum { DRAIN_MS = 30000 };  // a drain ends by itself when nobody asks for it any more
 
 // Ends the task's programs on this peer, idle ones too. Other members take its parts.
 static void give_back(struct task *t)
@@ -40,6 +45,7 @@ void tasks_review(struct tasks *all, bool gpus_withdrawn)
 {
     for (struct task *t = all->first; t; t = t->next) {
         if (t->warm) continue;
+        task_fence(t);
         // The owner's own parts may finish, but a worker that gets no further ones only holds memory.
         const bool is_done_here = !t->parts && !all->self->options->lend_percent;
         if (task_is_withdrawn(t) || is_done_here || (gpus_withdrawn && !t->builtin)) give_back(t);
@@ -50,6 +56,7 @@ void tasks_lent_anew(struct tasks *all)
 {
     const struct job *job;
     const bool gpus = all->self->options->lends_gpus, gpus_withdrawn = atomic_exchange(&all->gpus, gpus) && !gpus;
+    all->drains_ms = 0;
     if (!all->files.started) tasks_open(all);
     if (!all->files.started) return;  // nothing is lent, and nothing was
     trial_anew(all);
@@ -65,4 +72,64 @@ void tasks_lent_anew(struct tasks *all)
         t->asked = true;
     }
     tasks_review(all, gpus_withdrawn);
+}
+
+uint32_t tasks_drain(struct tasks *all)
+{
+    uint32_t count = 0;
+    all->drains_ms = all->rt->now_ms + DRAIN_MS;
+    for (struct task *t = all->first; t; t = t->next) {
+        if (t->warm) continue;
+        task_say_lent(t);
+        for (const struct task_part *p = t->parts; p; p = p->next) count += !p->stopped;
+    }
+    return count;
+}
+
+// ---- parts that their task stops ----
+
+struct task_part *part_find(const struct task *t, const struct task_work *work)
+{
+    for (struct task_part *p = t->parts; p; p = p->next)
+        if (p->batch ? p->batch->slot == work->slot && p->stage != PART_KEEPING : p->number == work->part) return p;
+    return NULL;
+}
+
+static void stop(struct task_part *p)
+{
+    if (p->stopped || p->stage == PART_KEEPING) return;
+    p->stopped = true;
+    if (p->stage == PART_RUNNING) part_cancel(p);
+    p->task->all->look_ms = 0;
+}
+
+void tasks_stop_part(struct tasks *all, const struct task_work *work)
+{
+    const struct task *t = all->first;
+    while (t && !hash_equal(&t->run, &work->run)) t = t->next;
+    struct task_part *p = t ? part_find(t, work) : NULL;
+    if (p)
+        stop(p);
+    else
+        tasks_tell(all, &work->run, &(struct task_reply){.what = TASK_STOPPED, .part = work->part, .slot = work->slot});
+}
+
+// The task stops them itself, unless a full disk has halted it.
+void task_fence(struct task *t)
+{
+    const struct job *job = t->parts ? peer_job_find(t->all->protocol->peer, &t->run, &task_kind) : NULL;
+    struct task_status status;
+    if (!job) return;
+    task_status(job, &status);
+    for (struct task_part *p = t->parts; p && t->all->rt->now_ms >= status.lease_ms; p = p->next) stop(p);
+}
+
+void part_stopped(struct task_part *p)
+{
+    const struct task_reply reply = {.what = TASK_STOPPED, .part = p->number, .slot = p->batch ? p->batch->slot : 0};
+    struct tasks *all = p->task->all;
+    const struct core_hash run = p->task->run;
+    event_emit(&all->rt->events, "task.stopped", EV_HASH("task", &run), EV_U64("part", p->number));
+    part_drop(p);
+    tasks_tell(all, &run, &reply);
 }

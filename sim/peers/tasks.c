@@ -9,6 +9,7 @@
 
 #include "core/check.h"
 #include "jobs/task/task_job.h"
+#include "sim/peers/task_hosts.h"
 #include "sim/peers/task_values.h"
 #include "sim/world.h"
 
@@ -22,6 +23,7 @@ enum {
     HOST_PEERS = 4,
     LOST_ONE_IN = 50,  // of a reduced task's direct messages
     LEAVE_MS = 3000,   // they have left by then
+    HEAD_MS = 2000,
     LIMIT_MS = 1000 * 1000,
     DESCRIPTION = 1024,
     EFFECTS = 4096,
@@ -38,11 +40,20 @@ struct member {
     struct job_options options;
     struct job *job;
     uint64_t left_ms;
+    uint64_t cut_ms, back_ms;  // it is cut off between these
     uint32_t site;
 };
 
 // `node` is the affected peer, `other` the sender; for statements, `node` is the group. For work, `number` is its kind.
-enum happening_kind { EVENT_WORDS = SIM_OWN, EVENT_MESSAGE, EVENT_WORK };
+enum happening_kind {
+    EVENT_WORDS = SIM_OWN,
+    EVENT_MESSAGE,
+    EVENT_WORK,
+    EVENT_REPLY,
+    EVENT_TIMER,
+    EVENT_HOST,
+    EVENT_NOTICED
+};
 
 // A peer's broadcast statement.
 struct said {
@@ -62,7 +73,8 @@ struct crowd {
     uint32_t heard[GROUPS];  // so many of them
     struct outbox out;
     struct job_counts counts;
-    bool *has_run;  // of a kernel: by part
+    struct task_hosts *hosts;  // NULL: they are equal
+    bool *has_run;             // of a kernel: by part
     uint32_t run_count;
     uint64_t fast_until_us;  // the end of the fast slot's batch
 };
@@ -89,11 +101,25 @@ static bool is_gone(const struct member *p, uint64_t ms)
     return p->left_ms && ms >= p->left_ms;
 }
 
+static bool is_cut_off(const struct member *p, uint64_t ms)
+{
+    return ms >= p->cut_ms && ms < p->back_ms;
+}
+
+static bool are_linked(const struct crowd *w, uint32_t a, uint32_t b)
+{
+    return a == b || (!is_cut_off(&w->peers[a], now_ms(w)) && !is_cut_off(&w->peers[b], now_ms(w)));
+}
+
 static enum gossip_state state_of(void *context, const struct core_id *id)
 {
-    const struct crowd *w = ((const struct member *)context)->world;
+    const struct member *self = context;
+    const struct crowd *w = self->world;
     const uint32_t at = sim_find(&w->sim, id);
-    return at < w->o->nodes && !is_gone(&w->peers[at], now_ms(w) - NOTICE_MS) ? GOSSIP_ALIVE : GOSSIP_DEAD;
+    const uint64_t noticed_ms = now_ms(w) - NOTICE_MS;
+    if (at >= w->o->nodes || is_gone(&w->peers[at], noticed_ms)) return GOSSIP_DEAD;
+    const bool was_apart = is_cut_off(self, noticed_ms) || is_cut_off(&w->peers[at], noticed_ms);
+    return was_apart && !are_linked(w, (uint32_t)(self - w->peers), at) ? GOSSIP_DEAD : GOSSIP_ALIVE;
 }
 
 static void place_of(void *context, uint64_t *site, int32_t at[TREE_AXES])
@@ -184,7 +210,7 @@ static void perform(struct crowd *w, uint32_t from)
         const struct effect *e = &w->out.effects[i];
         struct sim_event next = {.node = from, .other = from};
         if (e->kind == EFFECT_CAST && e->kind_of == TOPIC_STATEMENT) {
-            say(w, from, e->payload);
+            if (!is_cut_off(&w->peers[from], now_ms(w))) say(w, from, e->payload);
         } else if (e->kind == EFFECT_SEND && (!w->o->reduce || rng_below(&w->sim.rng, LOST_ONE_IN))) {
             next.kind = EVENT_MESSAGE;
             next.node = sim_find(&w->sim, &e->to);
@@ -192,7 +218,9 @@ static void perform(struct crowd *w, uint32_t from)
                 w->report->crossed_bytes += aggregate_bytes(&e->message);
             next.wire = wire_make(&e->message);
             sim_push(&w->sim, next, DIRECT_US);
-        } else if (e->kind == EFFECT_WORK) {
+        } else if (e->kind == EFFECT_WORK && w->hosts) {
+            task_hosts_work(w->hosts, from, e->kind_of, (const void *)e->payload.data, now_ms(w));
+        } else if (e->kind == EFFECT_WORK && e->kind_of != TASK_WORK_STOP) {  // short parts end by themselves
             next.kind = EVENT_WORK;
             next.number = e->kind_of;
             struct task_work *asked = next.data = malloc(sizeof *asked);
@@ -207,7 +235,33 @@ static void perform(struct crowd *w, uint32_t from)
     if (next_ms < UINT64_MAX) sim_tick_at(&w->sim, from, 1000 * (next_ms > now_ms(w) ? next_ms : now_ms(w) + 1));
 }
 
+static void host_replies(void *context, uint32_t host, const struct task_reply *reply)
+{
+    struct crowd *w = context;
+    struct task_reply *copy = malloc(sizeof *copy);
+    check(copy);
+    *copy = *reply;
+    sim_push(&w->sim, (struct sim_event){.kind = EVENT_REPLY, .node = host, .data = copy}, 0);
+}
+
+static void host_waits(void *context, uint32_t host, uint64_t serial, uint64_t in_ms)
+{
+    struct crowd *w = context;
+    sim_push(&w->sim, (struct sim_event){.kind = EVENT_TIMER, .node = host, .number = serial}, 1000 * in_ms);
+}
+
 // ---- events ----
+
+// Gossip tells all that a host has gone, or is back.
+static void tell_members(struct crowd *w, uint32_t host)
+{
+    for (uint32_t i = 0; i < w->o->nodes; i++) {
+        if (is_gone(&w->peers[i], now_ms(w))) continue;
+        if (i != host) job_link_up(w->peers[i].job, &w->peers[host].key.id, &w->out);
+        job_members_changed(w->peers[i].job, now_ms(w), &w->out);
+        perform(w, i);
+    }
+}
 
 static void words_come(struct crowd *w, uint32_t group)
 {
@@ -217,7 +271,7 @@ static void words_come(struct crowd *w, uint32_t group)
     w->heard[group] = end;
     expect_words(w, group);
     for (uint32_t i = group; i < w->o->nodes; i += GROUPS) {
-        if (is_gone(&w->peers[i], now_ms(w))) continue;
+        if (is_gone(&w->peers[i], now_ms(w)) || is_cut_off(&w->peers[i], now_ms(w))) continue;
         for (uint32_t k = first; k < end; k++)
             if (w->said[k].from != i) job_statement_heard(w->peers[i].job, &w->said[k].word, now_ms(w), &w->out);
         perform(w, i);
@@ -276,11 +330,15 @@ static void happens(struct crowd *w, const struct sim_event *e)
         words_come(w, e->node);
         return;
     }
+    if (e->kind == EVENT_HOST) task_hosts_set(w->hosts, e->node, (enum task_host_state)e->number, now_ms(w));
+    if (e->kind == EVENT_NOTICED) tell_members(w, e->node);
     struct member *p = &w->peers[e->node];
     if ((e->kind == SIM_TICK && !sim_tick_due(&w->sim, e)) || is_gone(p, now_ms(w))) return;
     if (e->kind == SIM_TICK) job_tick(p->job, now_ms(w), &w->out);
     if (e->kind == EVENT_WORK) work_ends(w, e);
-    if (e->kind == EVENT_MESSAGE &&
+    if (e->kind == EVENT_REPLY) job_work_done(p->job, e->data, now_ms(w), &w->out);
+    if (e->kind == EVENT_TIMER) task_hosts_timer(w->hosts, e->node, e->number, now_ms(w));
+    if (e->kind == EVENT_MESSAGE && are_linked(w, e->node, e->other) &&
         job_message(p->job, &w->peers[e->other].key.id, &e->wire->message, now_ms(w), &w->out))
         fail(w, "peer %u refuses what %u says", e->node, e->other);
     perform(w, e->node);
@@ -297,6 +355,61 @@ static void make_kernel(struct crowd *w, struct task_spec *spec)
     check(w->has_run && spec->reduce);
 }
 
+static void make_unequal(struct crowd *w, struct task_spec *spec)
+{
+    spec->seconds = TASK_SECONDS_MAX;
+    spec->tail =
+        (struct task_tail){.reach.network = w->o->effects, .jobs = w->o->jobs, .halt = w->o->halt, .measured = 1};
+    w->hosts = task_hosts_open(w->o, w->report, (struct task_hosts_world){host_replies, host_waits, w});
+}
+
+static void plan_change(struct crowd *w, uint32_t host, enum task_host_state state, uint64_t at_ms)
+{
+    const uint64_t in_us = 1000 * at_ms - w->sim.now_us;
+    sim_push(&w->sim, (struct sim_event){.kind = EVENT_HOST, .node = host, .number = state}, in_us);
+    sim_push(&w->sim, (struct sim_event){.kind = EVENT_NOTICED, .node = host},
+             in_us + (state == HOST_LINKED ? 0 : 1000 * NOTICE_MS));
+}
+
+// Hosts leave, and are cut off one after the other, while parts run.
+static void plan_faults(struct crowd *w)
+{
+    uint64_t at_ms = now_ms(w);
+    for (uint32_t i = 0, cut = 0; i < w->o->nodes; i++) {
+        struct member *p = &w->peers[i];
+        if (p->left_ms) p->left_ms += now_ms(w) + (w->hosts ? rng_below(&w->sim.rng, 2 * w->o->part_ms) : 0);
+        if (p->left_ms && w->hosts) plan_change(w, i, HOST_GONE, p->left_ms);
+        if (p->left_ms || cut == w->o->cut) continue;
+        p->cut_ms = at_ms + 1 + rng_below(&w->sim.rng, w->o->part_ms);
+        p->back_ms = at_ms = p->cut_ms + 1 + rng_below(&w->sim.rng, 2 * w->o->part_ms);
+        plan_change(w, i, HOST_CUT_OFF, p->cut_ms);
+        plan_change(w, i, HOST_LINKED, p->back_ms);
+        cut++;
+    }
+}
+
+static void start_peer(struct crowd *w, uint32_t i, const struct core_hash *run, struct slice description)
+{
+    const struct tasks_options *o = w->o;
+    struct member *p = &w->peers[i];
+    // Heads only mend lost messages, and hours of them would cost more than all else.
+    p->options = (struct job_options){.key = &p->key,
+                                      .resend_ms = 500,
+                                      .head_ms = o->part_ms / 20 > HEAD_MS ? o->part_ms / 20 : HEAD_MS,
+                                      .bytes_per_ms = 1000,
+                                      .state_of = state_of,
+                                      .place_of = place_of,
+                                      .members_of_level = nobody,
+                                      .context = p,
+                                      .counts = &w->counts};
+    const uint32_t host[] = {p->site, i / (o->sites + !o->sites) / HOST_PEERS};
+    if (o->reduce) p->options.host = hash_bytes(host, sizeof host);
+    p->options.dialable = o->reduce;
+    check(!job_open(&p->job, &task_kind, &p->options, run, description, 0));
+    job_start(p->job, i ? CHAIN_HEARD : CHAIN_MADE, 0, &w->out);
+    perform(w, i);
+}
+
 // Fewer than half of the initial deciding members leave: the task's submitter, and others.
 static void open_world(struct crowd *w)
 {
@@ -311,11 +424,12 @@ static void open_world(struct crowd *w)
                              .program = {(const uint8_t *)"program\0{}", 11},
                              .first = 1,
                              .seconds = 60,
-                             .retries = 2,
+                             .retries = TASKS_RETRIES,
                              .reduce = o->reduce ? AGGREGATE_SUM : 0,
                              .short_from = o->last && !o->unsaid ? o->parts - o->last : 0,
                              .member_count = o->nodes < TASK_DECIDERS_MAX ? (o->nodes - 1) | 1 : TASK_DECIDERS_MAX};
     if (o->fast) make_kernel(w, &spec);
+    if (o->unequal) make_unequal(w, &spec);
     uint32_t leaving = o->nodes * o->leaving / 100, deciders = (spec.member_count - 1) / 2;
     for (uint32_t i = 0; i < o->nodes; i++) {
         uint8_t seed[CORE_SEED_SIZE];
@@ -337,24 +451,8 @@ static void open_world(struct crowd *w)
     struct writer description = writer_over(bytes, sizeof bytes);
     task_spec_encode(&description, &spec, &w->peers[0].key, &run);
     check(!description.overflowed);
-    for (uint32_t i = 0; i < o->nodes; i++) {
-        struct member *p = &w->peers[i];
-        p->options = (struct job_options){.key = &p->key,
-                                          .resend_ms = 500,
-                                          .head_ms = 2000,
-                                          .bytes_per_ms = 1000,
-                                          .state_of = state_of,
-                                          .place_of = place_of,
-                                          .members_of_level = nobody,
-                                          .context = p,
-                                          .counts = &w->counts};
-        const uint32_t host[] = {p->site, i / (o->sites + !o->sites) / HOST_PEERS};
-        if (o->reduce) p->options.host = hash_bytes(host, sizeof host);
-        p->options.dialable = o->reduce;
-        check(!job_open(&p->job, &task_kind, &p->options, &run, (struct slice){bytes, description.size}, 0));
-        job_start(p->job, i ? CHAIN_HEARD : CHAIN_MADE, 0, &w->out);
-        perform(w, i);
-    }
+    plan_faults(w);
+    for (uint32_t i = 0; i < o->nodes; i++) start_peer(w, i, &run, (struct slice){bytes, description.size});
 }
 
 static void close_world(struct crowd *w)
@@ -362,6 +460,7 @@ static void close_world(struct crowd *w)
     for (uint32_t i = 0; i < w->said_count; i++) free(w->said[i].bytes);
     free(w->said);
     free(w->has_run);
+    task_hosts_close(w->hosts);
     for (uint32_t i = 0; i < w->o->nodes; i++) job_close(w->peers[i].job);
     sim_close(&w->sim);
     outbox_close(&w->out);
@@ -374,9 +473,21 @@ static bool all_count(const struct crowd *w)
     for (uint32_t i = 0; i < w->o->nodes; i++) {
         struct task_status status;
         task_status(w->peers[i].job, &status);
-        if (!status.complete && !w->peers[i].left_ms) return false;
+        if (!status.complete && !status.halted && !w->peers[i].left_ms) return false;
     }
     return true;
+}
+
+static void note_failures(struct crowd *w)
+{
+    for (uint32_t i = 0; i < w->o->nodes; i++) {
+        struct task_status status;
+        task_status(w->peers[i].job, &status);
+        if (w->peers[i].left_ms) continue;
+        w->report->failed_parts = status.failed;
+        w->report->left_out += status.left_out;
+        if (status.left_out && !task_host_is_broken(w->o, i)) fail(w, "peer %u is left out, though it is sound", i);
+    }
 }
 
 // The worker of each part, from the decided values alone: a part's first result counts. Returns the number of parts
@@ -414,6 +525,10 @@ static void compare(struct crowd *w)
     const struct chain *chain = w->peers[first].job->chain;
     w->report->decisions = chain_count(chain);
     const uint32_t counted = recount(w, chain, by);
+    if (w->o->halt) {
+        free(by);
+        return;
+    }
     if (counted != parts) fail(w, "%u of %u parts have a result that was decided", counted, parts);
     for (uint32_t i = first; i < w->o->nodes && !w->report->failed; i++) {
         struct task_status status;
@@ -456,8 +571,7 @@ bool tasks_run(const struct tasks_options *options, struct tasks_report *report)
     *report = (struct tasks_report){0};
     open_world(&w);
     const uint64_t from_ms = now_ms(&w);
-    for (uint32_t i = 0; i < options->nodes; i++)
-        if (w.peers[i].left_ms) w.peers[i].left_ms += from_ms;
+    const uint64_t limit_ms = LIMIT_MS + (options->unequal ? 2 * (uint64_t)options->parts * options->part_ms : 0);
     while (!report->failed && sim_take(&w.sim, &e)) {
         happens(&w, &e);
         sim_done(&e);
@@ -465,8 +579,10 @@ bool tasks_run(const struct tasks_options *options, struct tasks_report *report)
         look_ms = now_ms(&w) + 100;
         report->took_ms = now_ms(&w) - from_ms;
         if (all_count(&w)) break;
-        if (report->took_ms > LIMIT_MS) fail(&w, "not all parts count after %u s", LIMIT_MS / 1000);
+        if (report->took_ms > limit_ms)
+            fail(&w, "not all parts count after %llu s", (unsigned long long)limit_ms / 1000);
     }
+    note_failures(&w);
     if (!report->failed) (options->reduce ? compare_totals : compare)(&w);
     close_world(&w);
     return !report->failed;

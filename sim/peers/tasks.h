@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+enum { TASKS_HOSTS_MAX = 64, TASKS_RETRIES = 2 };
+
 struct tasks_options {
     uint64_t seed;
     uint32_t nodes, parts;
@@ -18,6 +20,14 @@ struct tasks_options {
     uint32_t sites;     // each has hosts of four peers; 0: one
     uint32_t fast;      // the task is a kernel, and one slot is so many times as fast as the others; 0: it is none
     uint32_t replicas;  // of a kernel; 0: one
+    // Hosts have 1 to 8 slots, the slowest takes so many times as long as the fastest, and the longest part ten times
+    // as long as the shortest (task_hosts.h). 0: all have two equal slots, and the following are 0, too.
+    uint32_t unequal;
+    uint32_t broken;  // hosts that fail every part at once
+    uint32_t cut;     // hosts that are cut off for a while
+    bool bad_parts;   // a tenth of the parts fails everywhere
+    bool effects;     // the parts have side effects
+    uint32_t jobs, halt;
 };
 
 struct tasks_report {
@@ -32,6 +42,11 @@ struct tasks_report {
     uint64_t work_us;        // of a kernel: until each part had run ..
     uint64_t fast_us;        // .. and how much of that time the fast slot computed
     uint32_t fast_parts;     // parts that it ran first
+    uint32_t failed_parts;
+    // ---- with unequal hosts ----
+    uint64_t list_ms;               // time that a central list scheduler needs
+    uint64_t busy_ms, useful_ms;    // of all slots: in all, and for the first success of each part
+    uint32_t broken_ran, left_out;  // attempts on broken hosts; hosts that are left out at the end
 };
 
 // False, with `what`, if a check failed.

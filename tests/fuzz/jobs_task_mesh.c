@@ -1,5 +1,5 @@
-// A reduced task, or a kernel's, among members that lie (job_mesh.h): its description, reports, claims, decided values
-// with their steps, and aggregates that travel whole or in pieces. The first byte chooses the task.
+// A reduced task, or a kernel's, among members that lie (job_mesh.h): its description, reports, claims, leases, decided
+// values with their steps, and aggregates that travel whole or in pieces. The first byte chooses the task.
 #include "fuzz/job_mesh.h"
 #include "jobs/task/aggregate_text.h"
 #include "jobs/task/reduction.h"
@@ -44,6 +44,8 @@ static void driver_work(struct member *m, uint32_t kind, struct slice payload)
     const struct task_work *work = (const void *)payload.data;
     if (kind == TASK_WORK_LEND) mesh_reply(m, &(struct task_reply){.what = TASK_LENDS, .slots = 1, .usable = 1});
     if (kind == TASK_WORK_PART) run_parts(m, work);
+    if (kind == TASK_WORK_STOP)
+        mesh_reply(m, &(struct task_reply){.what = TASK_STOPPED, .part = work->part, .slot = work->slot});
     if (kind == TASK_WORK_SAVE) mesh_reply(m, &(struct task_reply){.what = TASK_SAVED, .object = work->total});
     if (kind == TASK_WORK_LOAD) mesh_reply(m, &(struct task_reply){.what = TASK_LOADED, .object = work->total});
 }
@@ -103,10 +105,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                               .reduce = AGGREGATE_SUM,
                               .program = {(const uint8_t *)program, strlen(program) + 1},
                               .member_count = 1};
+    spec.tail.jobs = form & 16 ? 2 : 0;
     spec.members[0] = mesh.members[form >> 3 & 1].key.id;
     task_spec_encode(&w, &spec, &mesh.members[0].key, &run);
     read_description(in, (struct slice){bytes, w.size});
     const bool ended = mesh_run(&task_kind, &run, (struct slice){bytes, w.size}, &in);
-    check(ended || size > 2);  // without faults the fuzzer must reach the end
+    // Without faults the fuzzer must reach the end, unless leases take more deliveries than it makes.
+    check(ended || size > 2 || spec.tail.jobs);
     return 0;
 }

@@ -1,6 +1,7 @@
 #include "tools/cli/commands.h"
 
 #include "tools/cli/commands_cluster.h"
+#include "tools/cli/commands_drain.h"
 #include "tools/cli/commands_kernel.h"
 #include "tools/cli/commands_peer.h"
 #include "tools/cli/commands_serve.h"
@@ -238,8 +239,7 @@ static const struct command commands[] = {
      "computes only for you), as in 'mycel up --lend'. Changes apply at once and survive restarts, until you "
      "change the same setting in mycel.conf or in the flags of 'mycel up'. Other settings stay as they are.",
      command_lend},
-    {"lend", "pause", "", 0, 0, false, NULL, 0, "stop all computing until 'lend resume'",
-     "This includes your own runs. The peer still votes, stores objects and answers you.", command_lend_pause},
+    DRAIN_COMMANDS,
     {"lend", "resume", "", 0, 0, false, NULL, 0, "continue", NULL, command_lend_resume},
     {"lend", "reset", "", 0, 0, false, NULL, 0, "return to the settings of 'up' and mycel.conf", NULL,
      command_lend_reset},

@@ -54,7 +54,11 @@ static const struct flag cluster_up_flags[] = {
     {"replace", 0, FLAG_SWITCH, NULL, "let -o overwrite existing files (no)", false},
 };
 
-static const struct flag cluster_upgrade_flags[] = {HOSTS_FLAG, WAIT_FLAG};
+static const struct flag cluster_upgrade_flags[] = {
+    HOSTS_FLAG,
+    WAIT_FLAG,
+    {"now", 0, FLAG_SWITCH, NULL, "don't wait for running parts; they begin again", false},
+};
 static const struct flag cluster_down_flags[] = {HOSTS_FLAG};
 
 static const struct flag cluster_run_flags[] = {
@@ -85,8 +89,8 @@ static const struct flag cluster_run_flags[] = {
      command_cluster_up},                                                                                              \
     {"cluster", "upgrade", "NAME HOSTS..", 1, ARGS_WORDS_MAX, false, FLAGS(cluster_upgrade_flags),                     \
      "restart the hosts' peers with this program",                                                                     \
-     "Goes host by host, so training runs continue, and stops at a host whose peer doesn't come back. Without hosts "  \
-     "it takes all of 'cluster up'.",                                                                                  \
+     "Goes host by host, so training runs continue, and stops at a host whose peer doesn't come back. Each host "      \
+     "first finishes its running parts of tasks. Without hosts it takes all of 'cluster up'.",                         \
      command_cluster_upgrade},                                                                                         \
     {"cluster", "down", "NAME HOSTS..", 1, ARGS_WORDS_MAX, false, FLAGS(cluster_down_flags),                           \
      "stop the hosts' peers, also for later boots",                                                                    \

@@ -102,6 +102,11 @@ static const struct flag sim_tasks_flags[] = {
     {"reduce", 0, FLAG_NUMBER, "N", "sum values of N numbers, and lose 2% of messages (0)", false},
     {"sites", 0, FLAG_NUMBER, "N", "sites, with hosts of four peers (0)", false},
     {"fast", 0, FLAG_NUMBER, "N", "a kernel, with one slot N times as fast (0)", false},
+    {"unequal", 0, FLAG_NUMBER, "N", "hosts of 1 to 8 slots, up to N times as slow (0)", false},
+    {"broken", 0, FLAG_NUMBER, "N", "with --unequal: hosts that fail every part (0)", false},
+    {"cut", 0, FLAG_NUMBER, "N", "with --unequal: hosts that are cut off a while (0)", false},
+    {"side-effects", 0, FLAG_NUMBER, "N", "with --unequal: 1: parts have side effects (0)", false},
+    {"jobs", 0, FLAG_NUMBER, "N", "with --unequal: most parts at a time (any)", false},
     {"seed", 0, FLAG_SEED, "N", "seed; it determines the whole history " USUAL(SEED), false},
     {"seeds", 0, FLAG_COUNT, "N", "number of seeds, from --seed on " USUAL(SIM_SEEDS), false},
 };

@@ -89,6 +89,7 @@ int command_mine(struct call *call);
 int command_mine_ls(struct call *call);
 int command_mine_remove(struct call *call);
 int command_lend_pause(struct call *call);
+int command_lend_drain(struct call *call);
 int command_lend_resume(struct call *call);
 int command_lend_reset(struct call *call);
 int command_completion(struct call *call);

@@ -3,7 +3,7 @@
 //
 //   up        connect and copy; restart peers of an older version; start; choose seeds and certify administrators, then
 //             hand over the changed file; wait until all see all
-//   upgrade   connect and copy; restart host by host, and stop at a host that doesn't come back
+//   upgrade   connect and copy; drain and restart host by host, and stop at a host that doesn't come back
 //   down      connect; stop
 //
 // HOME/hosts of the administrator lists the hosts on which `up` has started a peer, for commands that name none.
@@ -247,6 +247,22 @@ static void await(struct fleet *f, struct remote *host)
     remote_await(host, f->ids, f->end_ms);
 }
 
+static void finish_parts(struct fleet *f, struct remote *host)
+{
+    char count[TEXT_SIZE];
+    bool drains = f->plan.drains;
+    for (uint32_t before = 0, parts; (parts = remote_drain(host, &drains)); before = parts) {
+        text_things(count, parts, "running part");
+        if (!drains) {
+            output_note(&f->call->out, "Ending %s on %s%s.", count, host->destination,
+                        f->plan.drains ? ", whose mycel is too old to drain" : "");
+            return;
+        }
+        if (parts != before)
+            output_note(&f->call->out, "Waiting for %s on %s (--now doesn't).", count, host->destination);
+    }
+}
+
 // A program that fails on one host may fail on all, so the others keep theirs.
 static void replace_programs(struct fleet *f)
 {
@@ -257,6 +273,7 @@ static void replace_programs(struct fleet *f)
             remote_fail(host, "not upgraded, since that failed on %s; its peer runs as before", failed);
             continue;
         }
+        finish_parts(f, host);
         output_note(&f->call->out, "Restarting %s.", host->destination);
         remote_replace(host);
         if (host->cause[0]) failed = host->destination;
@@ -429,6 +446,7 @@ static int run_verb(struct call *call, enum remote_verb verb)
     f->plan = (struct remote_plan){.verb = verb,
                                    .folder = f->folder,
                                    .per_gpu = args_has(&call->args, "per-gpu"),
+                                   .drains = !args_has(&call->args, "now"),
                                    .wait_ms = 1000 * args_seconds(&call->args, "timeout", DEFAULT_CLUSTER_WAIT_S)};
     const bool exists = cluster_place_find(call, call->args.words[0]);
     if (name_hosts(f, error) || ((exists || verb == REMOTE_UP) && recall_hosts(f, exists, error)))

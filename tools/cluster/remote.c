@@ -350,6 +350,35 @@ static void await_runs(struct remote *r, const struct remote_peer *peer, const j
     json_decref(back);
 }
 
+// A peer of 1.1 can't be drained, but tells what it runs.
+static uint32_t count_parts(struct remote *r, const struct remote_peer *peer)
+{
+    json_t *status = ask(r, peer, "status"), *task;
+    uint32_t parts = 0;
+    size_t i;
+    json_array_foreach(json_object_get(status, "tasks"), i, task) parts +=
+        (uint32_t)field_number(task, "running_here", 0);
+    json_decref(status);
+    return parts;
+}
+
+static uint32_t drain_peer(struct remote *r, const struct remote_peer *peer, bool *drains)
+{
+    json_t *answer = *drains ? ask(r, peer, "lend drain --timeout 1s") : NULL;
+    const uint32_t parts = answer ? (uint32_t)field_number(answer, "parts", 0) : count_parts(r, peer);
+    *drains = answer;
+    json_decref(answer);
+    return parts;
+}
+
+uint32_t remote_drain(struct remote *r, bool *drains)
+{
+    uint32_t parts = 0;
+    for (size_t i = 0; i < r->peer_count; i++)
+        if (r->peers[i].pid) parts += drain_peer(r, &r->peers[i], drains);
+    return parts;
+}
+
 void remote_replace(struct remote *r)
 {
     const bool as_service = run(r, no_input, "has_services") == 0;
@@ -357,6 +386,8 @@ void remote_replace(struct remote *r)
     for (size_t i = 0; i < r->peer_count && !r->cause[0]; i++) {
         struct remote_peer *peer = &r->peers[i];
         if (!peer->pid) continue;
+        // Its drain may have ended while the host's other peers restarted.
+        for (bool drains = r->plan->drains && i; drains && drain_peer(r, peer, &drains);) continue;
         json_t *members = list_alive(r, peer, NULL), *rounds = list_rounds(r, peer);
         if (run(r, no_input, "ask %s down --if-needed", peer->index)) fail_with(r, "cannot stop its peer");
         start_peer(r, peer, as_service);

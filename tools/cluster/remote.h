@@ -17,6 +17,7 @@ struct remote_plan {
     struct program_archive program;
     struct slice file;  // the cluster file's text
     bool per_gpu;
+    bool drains;  // an upgrade lets running parts finish
     uint64_t wait_ms;
 };
 
@@ -48,6 +49,9 @@ void remote_prepare(struct remote *r);
 bool remote_runs(const struct remote *r);
 // Hands over the file, starts the peers that don't run, and arranges their start after a reboot.
 void remote_start(struct remote *r);
+// Returns the number of parts that run on the host, after a second at most. With `*drains` no further ones begin for a
+// while; it is cleared if a peer is too old for that.
+uint32_t remote_drain(struct remote *r, bool *drains);
 // Restarts the peers one by one with the new program. Each is back in the mesh and in its runs before the next stops.
 void remote_replace(struct remote *r);
 // Waits until its peers see all these ids (keys of an object) alive, or until that time. Sets `seen`, never `cause`.

@@ -43,7 +43,7 @@ static const char troubles[] =
     "mesh-nobody mesh-split mesh-older mesh-offline member-expired member-dead member-suspect lend-shared "
     "lend-namesake lend-damaged founder-alone founder-missed founder-away run-stalled run-unfit disk-full "
     "disk-refuses disk-low limit-reached limit-files files-used-up limit-locked limit-memory limit-cpus sandbox-none "
-    "device-lost "
+    "task-left-out device-lost "
     "driver-broken driver-forbidden driver-missing driver-silent ";
 
 // Fields of events, by the event's name or its first part.

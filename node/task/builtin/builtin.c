@@ -50,6 +50,10 @@ static void report_outcome(struct task_part *p, enum core_err err, const struct 
     struct tasks *all = p->task->all;
     const struct core_hash run = p->task->run;
     char why[TASK_WHY_SIZE];
+    if (err == CORE_ERR_INTERRUPTED && p->stopped && !all->stopping) {
+        part_stopped(p);
+        return;
+    }
     if (err == CORE_ERR_INTERRUPTED && p->given_back && !all->stopping) {
         part_lose(p, "rests");
         return;

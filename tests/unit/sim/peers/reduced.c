@@ -119,7 +119,8 @@ static void work(struct node *n, uint32_t kind, struct slice payload)
     const uint32_t slow = sim_chance(&n->world->sim, 50) == 0 ? 30000000 : 0;
     const uint32_t us =
         kind == TASK_WORK_PART ? slow + sim_chance(&n->world->sim, 4000000) : sim_chance(&n->world->sim, 100000);
-    later(n, kind, (const void *)payload.data, 1000 + (uint64_t)us);
+    // A part isn't killed: a stop is answered when it must have ended.
+    later(n, kind, (const void *)payload.data, kind == TASK_WORK_STOP ? 35000000 : 1000 + (uint64_t)us);
 }
 
 // The command that waits for the total.
@@ -180,6 +181,8 @@ static void work_due(struct node *n, uint32_t kind, const void *data)
         reply = (struct task_reply){.what = TASK_SAVED, .object = asked->total};
     } else if (kind == TASK_WORK_LOAD) {
         reply = (struct task_reply){.what = TASK_LOADED, .object = asked->total, .value = load(n, &asked->total)};
+    } else if (kind == TASK_WORK_STOP) {
+        reply = (struct task_reply){.what = TASK_STOPPED, .part = asked->part};
     } else if (kind == TASK_WORK_PART) {
         reply = run_part(w, asked);
     }

@@ -97,6 +97,84 @@ static void a_kernel_outlives_its_workers(void **state)
                                       .replicas = 1 + seed % 2});
 }
 
+enum { HOURS_MS = 5 * 3600 * 1000 + 1800 * 1000, SECONDS_MS = 55000 };  // parts of 1 to 10 h, and of 10 to 100 s
+
+// task_hosts.c checks the scheduler's invariants in each of the following.
+static void long_parts_end_as_with_a_central_scheduler(void **state)
+{
+    const struct tasks_report r =
+        holds(&(struct tasks_options){.seed = 1, .nodes = 20, .parts = 1000, .part_ms = HOURS_MS, .unequal = 3});
+    assert_in_range(r.took_ms, 1, r.list_ms * 110 / 100);
+    assert_in_range(r.busy_ms, r.useful_ms, r.useful_ms * 103 / 100);
+}
+
+static void fewer_parts_than_slots_all_begin(void **state)
+{
+    for (uint32_t seed = 1; seed <= 12; seed++)
+        holds(&(struct tasks_options){.seed = seed,
+                                      .nodes = 3 + seed % 4,
+                                      .parts = 2 * seed,
+                                      .part_ms = seed % 4 ? SECONDS_MS : HOURS_MS,
+                                      .unequal = 8});
+}
+
+static void parts_outlive_their_hosts(void **state)
+{
+    for (uint32_t seed = 1; seed <= 6; seed++)
+        holds(&(struct tasks_options){
+            .seed = seed, .nodes = 6, .parts = 60, .part_ms = SECONDS_MS, .unequal = 4, .leaving = 20, .cut = 2});
+}
+
+static void a_broken_host_costs_no_part(void **state)
+{
+    for (uint32_t seed = 1; seed <= 4; seed++) {
+        const struct tasks_options o = {.seed = seed,
+                                        .nodes = 6,
+                                        .parts = 150,
+                                        .part_ms = seed > 1 ? SECONDS_MS : HOURS_MS,
+                                        .unequal = 2,
+                                        .broken = 1 + seed % 2,
+                                        .bad_parts = seed == 4};
+        const struct tasks_report r = holds(&o);
+        assert_int_equal(r.failed_parts, o.bad_parts ? o.parts / 10 : 0);
+        assert_int_equal(r.left_out, o.broken);
+    }
+}
+
+// A cut of up to 110 s outlasts a lease in some seeds.
+static void a_part_with_side_effects_never_runs_twice_at_a_time(void **state)
+{
+    uint64_t repeated = 0;
+    for (uint32_t seed = 1; seed <= 6; seed++) {
+        const struct tasks_options o = {.seed = seed,
+                                        .nodes = 4,
+                                        .parts = 24,
+                                        .part_ms = SECONDS_MS,
+                                        .unequal = 4,
+                                        .effects = true,
+                                        .cut = seed > 1 ? 2 : 0};
+        const struct tasks_report r = holds(&o);
+        if (!o.cut) assert_int_equal(r.ran, o.parts);
+        repeated += r.ran - o.parts;
+    }
+    assert_true(repeated > 0);
+}
+
+static void jobs_and_halt_hold_for_the_whole_mesh(void **state)
+{
+    struct tasks_options o = {.seed = 1, .nodes = 4, .parts = 30, .part_ms = 11000, .unequal = 2, .jobs = 3};
+    holds(&o);
+    o.cut = 2;
+    holds(&o);
+    // Part 9 is the first bad one.
+    struct tasks_report r;
+    o = (struct tasks_options){
+        .seed = 1, .nodes = 4, .parts = 30, .part_ms = 11000, .unequal = 2, .jobs = 1, .halt = 1, .bad_parts = true};
+    assert_true(tasks_run(&o, &r));
+    assert_int_equal(r.failed_parts, 1);
+    assert_in_range(r.ran, 9 + 3, 20);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -108,6 +186,12 @@ int main(void)
         cmocka_unit_test(a_fast_slot_is_busy_until_the_end),
         cmocka_unit_test(equal_slots_repeat_little_of_a_kernel),
         cmocka_unit_test(a_kernel_outlives_its_workers),
+        cmocka_unit_test(long_parts_end_as_with_a_central_scheduler),
+        cmocka_unit_test(fewer_parts_than_slots_all_begin),
+        cmocka_unit_test(parts_outlive_their_hosts),
+        cmocka_unit_test(a_broken_host_costs_no_part),
+        cmocka_unit_test(a_part_with_side_effects_never_runs_twice_at_a_time),
+        cmocka_unit_test(jobs_and_halt_hold_for_the_whole_mesh),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);

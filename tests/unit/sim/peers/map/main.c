@@ -179,7 +179,8 @@ static void later(struct node *n, uint32_t kind, const struct task_work *work, u
 
 static void work(struct node *n, uint32_t kind, struct slice payload)
 {
-    const uint32_t slow = sim_chance(&n->world->sim, 50) == 0 ? 30000000 : 0;
+    // A part isn't killed: a stop is answered when it must have ended.
+    const uint32_t slow = kind == TASK_WORK_STOP ? 31000000 : sim_chance(&n->world->sim, 50) == 0 ? 30000000 : 0;
     later(n, kind, (const void *)payload.data,
           kind == TASK_WORK_LEND ? 1000 : 20000 + (uint64_t)slow + sim_chance(&n->world->sim, 400000));
 }
@@ -210,6 +211,8 @@ static void work_due(struct node *n, uint32_t kind, const void *data)
     if (kind == TASK_WORK_LEND) {
         reply.what = TASK_LENDS;
         reply.slots = 1 + n->index % 2;
+    } else if (kind == TASK_WORK_STOP) {
+        reply = (struct task_reply){.what = TASK_STOPPED, .part = asked->part};
     } else if (kind == TASK_WORK_PART && asked->part % 3 == 0) {  // what it wrote is kept a little later
         reply = (struct task_reply){.what = TASK_RAN, .part = asked->part};
         later(n, WORK_KEPT, asked, 200000);

@@ -1,0 +1,75 @@
+"""The scheduler of tasks with real programs: idle and broken members, time limits, draining."""
+import contextlib
+import os
+import random
+import signal
+
+from cases_task import lenders
+from harness import GUARD, Peer, World, case, equal, expect, until
+
+COVERS = ("jobs/task", "node/task", "sandbox")
+MAIN_CASES = ("long_parts_begin_at_once_and_are_drained",)
+WAITS = 'trap "exit 0" USR1; sleep 600 & wait'
+
+
+def programs(mark: str) -> dict[str, int]:
+    """The shells that run WAITS with a last word MARK.PART: their pids by part."""
+    found = {}
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError), open(f"/proc/{pid}/cmdline", "rb") as line, open(f"/proc/{pid}/task/{pid}/children") as children:
+            words = line.read().decode(errors="replace").split("\0")[:-1]
+            if words[:1] == ["sh"] and words[-1].startswith(mark) and children.read():
+                found[words[-1].removeprefix(mark)] = int(pid)
+    return found
+
+
+def results(peer: Peer, task: str) -> list[dict]:
+    return peer.json("task", "show", task, status=None)["results"]
+
+
+@case
+def long_parts_begin_at_once_and_are_drained(world: World) -> None:
+    """Three parts fill three members, whoever owns them; a drained member finishes its part and takes no other."""
+    first, rest = lenders(world, 4)
+    mark = f"part{random.getrandbits(64)}."
+    task = first.run("task", "run", "--detach", "--each", "1-3", "--", "sh", "-c", WAITS, mark + "{}").out.strip()
+    until(lambda: sorted(programs(mark)) == ["1", "2", "3"], lambda: f"all parts run: {programs(mark)}")
+    first.run("task", "cancel", task)
+    until(lambda: not programs(mark), "the parts have ended")
+
+    for peer in rest[1:]:
+        peer.run("lend", "pause")
+    task = first.run("task", "run", "--detach", "--each", "1-2", "--", "sh", "-c", WAITS, mark + "{}").out.strip()
+    (pid,) = until(lambda: programs(mark), "a part runs").values()
+    equal(rest[0].json("lend", "drain", "--timeout", "1s", status=5)["parts"], 1, "parts that still run")
+    pausing = world.start("--home", rest[0].home, "lend", "pause", "--drain")
+    os.kill(pid, signal.SIGUSR1)
+    equal(pausing.wait(timeout=GUARD), 0, "the exit status of lend pause --drain")
+    equal((rest[0].json("lend")["paused"], programs(mark)), (True, {}), "the pause, and what runs")
+    done = until(lambda: results(first, task), "the part's result")
+    equal([(r["state"], r["tries"], r["peer"]) for r in done], [("done", 1, "p2")], "the drained part")
+
+
+@case
+def a_time_limit_warns_and_is_not_retried(world: World) -> None:
+    """SIGTERM reaches a shell's child, which may save its work after the shell has died; SIGKILL follows for one that stays."""
+    first, _ = lenders(world, 2)
+    saves = "sh -c 'trap \"sleep 0.3; echo saved >&2; exit\" TERM; sleep 600 & wait'; : {}"
+    late = first.run("task", "run", "--each", "1-1", "--timeout", "4s", "--", "sh", "-c", saves, status=7)
+    expect("saved" in late.err and "tried 1 time" in late.err, late.err)
+    stays = first.run("task", "run", "--each", "1-1", "--timeout", "1s", "--", "sh", "-c", "trap '' TERM; sleep 600; : {}", status=7)
+    expect("longer than --timeout" in stays.err, stays.err)
+    own = first.run("task", "run", "--each", "1-1", "--retries", "1", "--", "sh", "-c", "exit 124; : {}", status=7)
+    expect("tried 2 times" in own.err, f"a program's own status 124 is an ordinary failure: {own.err}")
+
+
+@case
+def jobs_and_halt_hold_for_a_detached_task(world: World) -> None:
+    """With --jobs 1 no two parts overlap on three members, and with --halt 1 none begins after the failure."""
+    first, _ = lenders(world, 4)
+    script = "sleep 0.1; test {} != 5"
+    task = first.run("task", "run", "--detach", "--each", "1-40", "--jobs", "1", "--halt", "1", "--retries", "0", "--", "sh", "-c", script).out.strip()
+    until(lambda: first.json("task", "ls")["tasks"][0]["state"] == "halted", "the task has halted")
+    ran = sorted(results(first, task), key=lambda r: r["start_ms"])
+    equal([r["state"] for r in ran], ["done"] * (len(ran) - 1) + ["failed"], "the parts in the order of their start")
+    expect(all(a["end_ms"] <= b["start_ms"] for a, b in zip(ran, ran[1:])), f"one part at a time: {ran}")
