@@ -54,11 +54,17 @@ bool opencl_choose(struct opencl *o, const char *kernel)
     return o->kernel != NULL;
 }
 
-void opencl_run(struct opencl *o, uint64_t over, size_t x, size_t y, void *totals, size_t size)
+void opencl_run(struct opencl *o, uint64_t over, size_t rows, size_t x, size_t y, void *totals, size_t size)
 {
     check(!clSetKernelArg(o->kernel, 0, sizeof over, &over));
     check(!clEnqueueWriteBuffer(o->queue, o->buffers[2], true, 0, size, totals, 0, NULL, NULL));
-    check(!clEnqueueNDRangeKernel(o->queue, o->kernel, 2, NULL, (size_t[]){over / y, y}, (size_t[]){x, y}, 0, NULL,
-                                  NULL));
+    check(!clEnqueueNDRangeKernel(o->queue, o->kernel, 2, NULL, (size_t[]){over / rows, rows}, (size_t[]){x, y}, 0,
+                                  NULL, NULL));
     check(!clEnqueueReadBuffer(o->queue, o->buffers[2], true, 0, size, totals, 0, NULL, NULL));
+}
+
+void opencl_move_out(struct opencl *o, void *bytes, size_t size, bool there)
+{
+    check(!(there ? clEnqueueWriteBuffer : clEnqueueReadBuffer)(o->queue, o->buffers[1], true, 0, size, bytes, 0, NULL,
+                                                                NULL));
 }

@@ -12,23 +12,28 @@
 #include "core/check.h"
 #include "core/library.h"
 #include "hip/user/cpu_image.h"
+#include "hip/user/guards.h"
 #include "hip/user/toolchain.h"
 
-enum { SIDE = 512, INPUT_BYTES = SIDE * SIDE * 4, OUT_BYTES = SIDE * SIDE * 3, RIVAL_TOTALS = 12 };
+enum { SIDE = 512, INPUT_BYTES = SIDE * SIDE * 4, OUT_BYTES = SIDE * SIDE * 4, RIVAL_TOTALS = 128 };
 
-// The last argument is a total whose first word the rivals must get, too.
+// The last argument is a total whose first word the rivals must get, too, or an array.
 static const struct example {
     const char *name;
     uint64_t over;
     uint32_t block_x, block_y;
     const char *words[4];
+    uint32_t rows;  // of the grid; 0: it has one dimension
 } examples[] = {
-    {"primes", 240 * 1024, 256, 1, {"from=9e8", "count=sum:1"}},
-    {"ep", 4096, 256, 1, {"sums=fsum:2", "rings=sum:10"}},
-    {"mandelbrot", SIDE * 384, 256, 1, {"width=512", "picture=out:u8:3", "steps=sum:1"}},
-    {"collatz", 1 << 18, 256, 1, {"least=400", "found=hits:10", "longest=max:1"}},
-    {"product", SIDE *SIDE, 32, 32, {"n=512", "a=@-", "b=@-", "checksum=sum:1"}},
-    {"sum", INPUT_BYTES / 8, 256, 1, {"x=@-", "total=fsum:1"}},  // its rival rounds at each addition
+    {"primes", 240 * 1024, 256, 1, {"from=9e8", "count=sum:1"}, 0},
+    {"ep", 4096, 256, 1, {"sums=fsum:2", "rings=sum:10"}, 0},
+    {"mandelbrot", SIDE * 384, 256, 1, {"width=512", "picture=out:u8:3", "steps=sum:1"}, 0},
+    {"collatz", 1 << 18, 256, 1, {"least=400", "found=hits:10", "longest=max:1"}, 0},
+    {"product", SIDE *SIDE, 32, 32, {"n=512", "a=@-", "b=@-", "checksum=sum:1"}, 0},
+    {"sum", INPUT_BYTES / 8, 256, 1, {"x=@-", "total=fsum:1"}, 0},  // its rival rounds at each addition
+    {"saxpy", SIDE *SIDE, 256, 1, {"n=262144", "a=2.5", "x=@-", "y=inout:@-"}, 0},
+    {"stencil", SIDE *SIDE, 64, 4, {"width=512", "height=512", "now=@-", "next=out:1"}, SIDE},
+    {"histogram", INPUT_BYTES, 256, 1, {"bytes=@-", "bins=sum:256"}, 0},
 };
 
 struct contest {
@@ -37,6 +42,7 @@ struct contest {
     float *input;
     // ---- ours ----
     struct kernel_launch launch;
+    const struct kernel_signature *signature;
     struct kernel_cpu cpu;
     void *buffers[KERNEL_PARAMETERS_MAX];
     const uint64_t *total;
@@ -61,6 +67,30 @@ static void run_ours(void *context)
     kernel_cpu_run(&c->cpu, &call, blocks, false);
 }
 
+// As a launch runs it: on a copy of the arrays, whose changes are found and merged.
+static void run_and_merge(void *context)
+{
+    static uint8_t bytes[2 * OUT_BYTES];
+    static struct kernel_guards guards;
+    struct contest *c = context;
+    const uint32_t blocks = kernel_launch_blocks(&c->launch);
+    struct writer changes = writer_over(bytes, sizeof bytes);
+    struct kernel_merge merge;
+    void *given[KERNEL_PARAMETERS_MAX];
+    char why[KERNEL_WHY_SIZE];
+    for (uint32_t i = 0; i < c->launch.count; i++) given[i] = kernel_is_sent(&c->launch.arguments[i]) ? c->input : NULL;
+    check(!kernel_guards_open(&guards, &c->launch, given, blocks));
+    check(!kernel_merge_open(&merge, &c->launch, c->signature, given));
+    kernel_guards_catch(&guards);
+    const struct kernel_call call = kernel_guards_begin(&guards, 0, blocks);
+    kernel_cpu_run(&c->cpu, &call, blocks, false);
+    kernel_guards_take_changes(&guards, c->signature, &changes);
+    check(!kernel_merge_add(&merge, (struct slice){bytes, changes.size}, 0, blocks, why));
+    (void)kernel_merge_finish(&merge, c->launch.count - 1);
+    kernel_merge_close(&merge);
+    kernel_guards_close(&guards);
+}
+
 static void run_plain(void *context)
 {
     struct contest *c = context;
@@ -73,7 +103,8 @@ static void run_opencl(void *context)
     struct contest *c = context;
     const struct example *e = c->example;
     memset(c->totals[1], 0, sizeof c->totals[1]);
-    opencl_run(&c->opencl, e->over, e->block_x, e->block_y, c->totals[1], sizeof c->totals[1]);
+    opencl_run(&c->opencl, e->over, e->rows ? e->rows : e->block_y, e->block_x, e->block_y, c->totals[1],
+               sizeof c->totals[1]);
 }
 
 static bool read_repository_file(const char *name, char path[RIVALS_PATH_MAX], struct slice *text)
@@ -97,15 +128,20 @@ static bool open_ours(struct bench *b, struct contest *c)
     r = (struct kernel_request){.file = path,
                                 .block_x = e->block_x,
                                 .block_y = e->block_y,
+                                .rows = e->rows,
                                 .targets = 1u << kernel_target_find(c->isa),
                                 .log = "it needs mycel's repository"};
-    const bool opened = read_repository_file(name, path, &r.source) && !kernel_compile(&r) &&
-                        !kernel_bundle_read(&bundle, r.bundle) &&
-                        !kernel_launch_bind(&c->launch, &bundle.signature, e->over, e->words, count, files, r.log) &&
-                        !kernel_cpu_open(&c->cpu, bundle.images[0].code);
+    const struct kernel_grid grid = {.over = e->over,
+                                     .axes = {e->rows ? (uint32_t)e->over / e->rows : 0, e->rows, e->rows > 0}};
+    c->signature = &bundle.signature;
+    const bool opened =
+        read_repository_file(name, path, &r.source) && !kernel_compile(&r) && !kernel_bundle_read(&bundle, r.bundle) &&
+        !kernel_launch_bind_grid(&c->launch, &bundle.signature, &grid, e->words, count, files, r.log) &&
+        !kernel_launch_settle(&c->launch, &r.usage, r.log) && !kernel_cpu_open(&c->cpu, bundle.images[0].code);
     if (!opened || r.scalar[0]) bench_say(b, "bench: %s: %s\n", e->name, opened ? r.scalar : r.log);
     for (uint32_t i = 0; opened && i < c->launch.count; i++) {
-        c->buffers[i] = malloc(kernel_buffer_size(&c->launch, i, kernel_launch_blocks(&c->launch)) + 1);
+        if (files[i]) c->launch.arguments[i].value = INPUT_BYTES;
+        c->buffers[i] = kernel_memory_map(kernel_buffer_size(&c->launch, i, kernel_launch_blocks(&c->launch)), false);
         check(c->buffers[i]);
         if (c->launch.arguments[i].kind != KERNEL_NUMBER) c->total = c->buffers[i];
     }
@@ -133,6 +169,28 @@ static void take_turns(struct bench *b, struct contest *c, bench_work *const *wo
     bench_summary((double *[]){samples[0] + 1, samples[1] + 1, samples[2] + 1}, count, turn - 1, times);
 }
 
+// Each has had the same number of turns on an array of zeros.
+static bool has_same_array(struct contest *c, bench_work *rival)
+{
+    if (rival == run_opencl) opencl_move_out(&c->opencl, c->out, OUT_BYTES, false);
+    return memcmp(c->out, c->total, OUT_BYTES) == 0;
+}
+
+static void measure_merge(struct bench *b, struct contest *c)
+{
+    static char note[64];
+    struct bench_time times[3];
+    take_turns(b, c, (bench_work *[]){run_ours, run_and_merge}, 2, times);
+    struct bench_row row = {.value = 1e3 * (times[1].median - times[0].median),
+                            .unit = "ms",
+                            .spread = times[1].spread,
+                            .less_is_better = true,
+                            .note = note};
+    snprintf(row.name, sizeof row.name, "kernel %s, %s: copy and merge 1 MiB", c->example->name, c->isa);
+    snprintf(note, sizeof note, "the kernel takes %.3f ms", 1e3 * times[0].median);
+    bench_report(b, &row);
+}
+
 static int measure_example(struct bench *b, struct contest *c)
 {
     const char *names[] = {NULL, "gcc", "PoCL"}, *rivals[3] = {0};
@@ -150,6 +208,9 @@ static int measure_example(struct bench *b, struct contest *c)
         totals[count] = c->totals[k - 1];
         works[count++] = k == 1 ? run_plain : run_opencl;
     }
+    const bool has_array = kernel_launch_has_arrays(&c->launch);
+    memset(c->out, 0, OUT_BYTES);
+    if (c->opencl.program) opencl_move_out(&c->opencl, c->out, OUT_BYTES, true);
     take_turns(b, c, works, count, times);
     for (uint32_t k = count > 1; k < count; k++) {
         const double millions = 1e-6 * (double)c->example->over;
@@ -161,13 +222,16 @@ static int measure_example(struct bench *b, struct contest *c)
                                 .ratio = k ? times[k].ratio : 0,
                                 .ratio_spread = times[k].ratio_spread};
         snprintf(row.name, sizeof row.name, "kernel %s, %s", c->example->name, c->isa);
-        if (k && *totals[k] != *c->total && strcmp(c->example->name, "sum") != 0) {
+        if (k && strcmp(c->example->name, "sum") != 0 &&
+            (has_array ? !has_same_array(c, works[k]) : *totals[k] != *c->total)) {
             row.rival_note = "another result";
             status = 1;
         }
         bench_report(b, &row);
     }
-    for (uint32_t i = 0; i < c->launch.count; i++) free(c->buffers[i]);
+    if (has_array) measure_merge(b, c);
+    for (uint32_t i = 0; i < c->launch.count; i++)
+        kernel_memory_unmap(c->buffers[i], kernel_buffer_size(&c->launch, i, kernel_launch_blocks(&c->launch)));
     kernel_cpu_close(&c->cpu);
     return status;
 }
@@ -205,7 +269,7 @@ static int measure_isa(struct bench *b, void *context)
     char path[RIVALS_PATH_MAX];
     struct slice source = {0};
     int status = 0;
-    c = (struct contest){.isa = context, .input = aligned_alloc(64, INPUT_BYTES), .out = malloc(OUT_BYTES)};
+    c = (struct contest){.isa = context, .input = aligned_alloc(64, INPUT_BYTES), .out = aligned_alloc(64, OUT_BYTES)};
     check(c.input && c.out);
     for (uint32_t i = 0; i < SIDE * SIDE; i++) c.input[i] = (float)(int32_t)(i * 2654435761u) * 0x1p-31f;
     if (bench_compare(b) && read_repository_file("kernels.cl", path, &source)) {

@@ -5,7 +5,7 @@
 
 #include "bench/bench.h"
 
-#define BENCH_USER_KERNELS_NAMES "primes ep mandelbrot collatz product sum"
+#define BENCH_USER_KERNELS_NAMES "primes ep mandelbrot collatz product sum saxpy stencil histogram"
 #define BENCH_USER_KERNELS_ISAS  "avx512 avx2 neon"
 
 int bench_user_kernels(struct bench *b);

@@ -145,3 +145,39 @@ KERNEL(sum)
     memcpy(totals, &total, sizeof total);
 }
 #endif
+
+#ifndef __OPENCL_VERSION__
+#define global
+#define atomic_inc(at) (++*(at))
+#endif
+
+#ifndef __OPENCL_VERSION__
+__attribute__((optimize("fp-contract=off")))  // or its bits would differ
+#endif
+KERNEL(saxpy)
+{
+    global float *y = (global float *)out;
+    EACH(i) if (i < over) y[i] = 2.5f * in[i] + y[i];
+}
+
+KERNEL(stencil)
+{
+    const int width = 512, height = over / width;
+    global float *next = (global float *)out;
+#ifdef __OPENCL_VERSION__
+    const int x = get_global_id(0), y = get_global_id(1);
+    if (x >= 1 && y >= 1 && x < width - 1 && y < height - 1)
+#else
+    for (int y = 1; y < height - 1; y++)
+        for (int x = 1; x < width - 1; x++)
+#endif
+    {
+        const int i = y * width + x;
+        next[i] = 0.2f * (in[i] + in[i - 1] + in[i + 1] + in[i - width] + in[i + width]);
+    }
+}
+
+KERNEL(histogram)
+{
+    EACH(i) atomic_inc((global unsigned *)totals + ((global const unsigned char *)in)[i]);
+}

@@ -1,11 +1,11 @@
 // Engine for one GPU. Each part needs totals of its own, and one part may be too small to fill the GPU. So several run
 // side by side, each on a stream with its own buffers; a large part takes several launches.
 //
-//   device memory   the inputs | for each stream: gap, buffer, gap, buffer .. gap
+//   device memory   marks | the inputs | for each stream: gap, buffer, gap, buffer .. gap
 //
 // All of it is zeroed first, so the kernel's buffers never show what another program left. A GPU has no guard pages:
 // the gaps hold a pattern, which is checked after each part. Each stream has its own copy of the arrays that are
-// written anywhere, in which the host seeks a part's changes.
+// written anywhere. After a part the GPU marks the chunks that differ, and only these are fetched and restored.
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -19,6 +19,10 @@ enum {
     STREAMS_BYTES = 256 << 20,  // of all streams' buffers, unless one stream needs more
     GAP = 1024,
     PATTERN = 0x5a,
+    CHUNKS_MAX = 1024,  // of an array
+    CHUNK_LEAST = 4096,
+    SCAN_WORDS = 64,  // of a thread, unless the array needs more than SCAN_BLOCKS
+    SCAN_BLOCKS = 1 << 16,
     ALIGNMENT = 256,
     PAGE = 2 << 20,  // drivers allocate whole ones
     WINDOW_US = 100000,
@@ -37,9 +41,10 @@ struct gpu_engine {
     void *function, *streams[STREAMS_MAX];
     uint32_t stream_count;
     uint8_t *memory;                         // on the device
-    uint64_t places[KERNEL_PARAMETERS_MAX];  // an input's start in `memory`; another buffer's end in a stream's bytes
+    uint64_t starts[KERNEL_PARAMETERS_MAX];  // of an input or inout, as it is given, in `memory`
+    uint64_t places[KERNEL_PARAMETERS_MAX];  // the end of a result's buffer in a stream's bytes
     uint64_t input_bytes, stream_bytes;
-    uint8_t *neutral, *copy;  // a stream's bytes on the host: before and after a part
+    uint8_t *neutral, *copy;  // a stream's bytes on the host: with neutral totals, and after a part
     struct launcher_window window;
 };
 
@@ -86,11 +91,11 @@ static struct kernel_call begin_part(struct launcher *l, uint32_t stream, uint32
     for (uint32_t i = 0; i < l->plan.launch.count; i++) {
         const enum kernel_kind kind = l->plan.launch.arguments[i].kind;
         const uint64_t size = size_in_stream(&l->plan, i, launcher_blocks(&l->plan, part));
-        uint8_t *at = kind == KERNEL_INPUT ? e->memory + e->places[i] : stream_memory(e, stream) + e->places[i] - size;
+        uint8_t *at = kind == KERNEL_INPUT ? e->memory + e->starts[i] : stream_memory(e, stream) + e->places[i] - size;
         addresses[i] = (uintptr_t)at;
-        if (kind >= KERNEL_OUT && kind != KERNEL_INOUT)
+        if (kind == KERNEL_OUT)
             CALL(e, set, at, 0, size, e->streams[stream]);
-        else if (size)
+        else if (kernel_is_total(&l->plan.launch.arguments[i]))
             CALL(e, upload, at, e->neutral + e->places[i] - size, size, e->streams[stream]);
     }
     return kernel_call_of(&l->plan.launch, launcher_first_block(&l->plan, part), addresses);
@@ -110,11 +115,77 @@ static bool is_gap(const uint8_t *at)
     return at[0] == PATTERN && memcmp(at, at + 1, GAP - 1) == 0;
 }
 
+// Makes these bytes of a stream's array as they were given.
+static void restore(struct launcher *l, uint32_t stream, uint32_t argument, uint64_t begin, uint64_t end)
+{
+    struct gpu_engine *e = l->engine;
+    uint8_t *at = stream_memory(e, stream) + e->places[argument] - size_in_stream(&l->plan, argument, 0) + begin;
+    if (l->plan.launch.arguments[argument].kind == KERNEL_INOUT)
+        CALL(e, copy, at, e->memory + e->starts[argument] + begin, end - begin, e->streams[stream]);
+    else
+        CALL(e, set, at, 0, end - begin, e->streams[stream]);
+}
+
+// Returns the bytes of a chunk. The last word may reach into the gap, which only marks its chunk.
+static uint64_t mark_chunks(struct launcher *l, uint32_t stream, uint32_t argument, uint8_t marks[CHUNKS_MAX])
+{
+    struct gpu_engine *e = l->engine;
+    const uint64_t size = size_in_stream(&l->plan, argument, 0), words = (size + 7) / 8;
+    const uint64_t blocks = words / SCAN_WORDS / kernel_launch_threads(&l->plan.launch) + 1;
+    const bool is_given = l->plan.launch.arguments[argument].kind == KERNEL_INOUT;
+    uint64_t chunk = CHUNK_LEAST;
+    while (chunk * CHUNKS_MAX < size) chunk *= 2;
+    struct kernel_call scan = {.first_block = blocks < SCAN_BLOCKS ? (uint32_t)blocks : SCAN_BLOCKS,
+                               .values = {(uintptr_t)(stream_memory(e, stream) + e->places[argument] - size),
+                                          is_given ? (uintptr_t)(e->memory + e->starts[argument]) : 0, words,
+                                          (uint64_t)__builtin_ctzll(chunk / 8), (uintptr_t)e->memory}};
+    CALL(e, set, e->memory, 0, CHUNKS_MAX, e->streams[stream]);
+    launch(l, stream, &scan, scan.first_block);
+    CALL(e, download, marks, e->memory, CHUNKS_MAX, e->streams[stream]);
+    CALL(e, stream_wait, e->streams[stream]);
+    return chunk;
+}
+
+static void take_changes(struct launcher *l, uint32_t stream, uint32_t argument)
+{
+    struct gpu_engine *e = l->engine;
+    uint8_t marks[CHUNKS_MAX] = {0};
+    const uint64_t size = size_in_stream(&l->plan, argument, 0), start = e->places[argument] - size;
+    const uint64_t chunk = mark_chunks(l, stream, argument, marks);
+    for (uint64_t k = 0; k * chunk < size; k++) {
+        const uint64_t begin = k * chunk;
+        if (!marks[k]) continue;
+        while (k * chunk < size && marks[k]) k++;
+        const uint64_t end = k * chunk < size ? k * chunk : size;
+        CALL(e, download, e->copy + start + begin, stream_memory(e, stream) + start + begin, end - begin,
+             e->streams[stream]);
+        restore(l, stream, argument, begin, end);
+        if (CALL(e, stream_wait, e->streams[stream])) return;
+        kernel_changes_find(&l->changes, &l->plan.launch, &l->bundle.signature, argument, e->copy + start,
+                            l->inputs[argument], begin, end);
+    }
+}
+
+// Fetches all of the stream's bytes but its arrays, and their changes.
+static void fetch_part(struct launcher *l, uint32_t stream)
+{
+    struct gpu_engine *e = l->engine;
+    uint64_t at = 0;
+    for (uint32_t i = 0; i < l->plan.launch.count; i++) {
+        if (!kernel_is_array(&l->plan.launch.arguments[i])) continue;
+        const uint64_t start = e->places[i] - size_in_stream(&l->plan, i, 0);
+        CALL(e, download, e->copy + at, stream_memory(e, stream) + at, start - at, e->streams[stream]);
+        take_changes(l, stream, i);
+        at = e->places[i];
+    }
+    CALL(e, download, e->copy + at, stream_memory(e, stream) + at, e->stream_bytes - at, e->streams[stream]);
+}
+
 static bool end_part(struct launcher *l, uint32_t stream, uint32_t part, uint64_t took_us)
 {
     struct gpu_engine *e = l->engine;
     void *buffers[KERNEL_PARAMETERS_MAX] = {0};
-    CALL(e, download, e->copy, stream_memory(e, stream), e->stream_bytes, e->streams[stream]);
+    fetch_part(l, stream);
     if (CALL(e, stream_wait, e->streams[stream])) return fail(l, "the kernel failed on the GPU");
     if (!is_gap(e->copy)) return launcher_fail(l, "the kernel accessed memory outside its buffers");
     for (uint32_t i = 0; i < l->plan.launch.count; i++) {
@@ -124,9 +195,6 @@ static bool end_part(struct launcher *l, uint32_t stream, uint32_t part, uint64_
         if (!is_gap(e->copy + e->places[i]))
             return launcher_fail(l, "the kernel accessed memory outside its buffers: past the end of '%s'",
                                  l->plan.launch.arguments[i].name);
-        if (kernel_is_array(&l->plan.launch.arguments[i]))
-            kernel_changes_find(&l->changes, &l->plan.launch, &l->bundle.signature, i, buffers[i], l->inputs[i], 0,
-                                size);
     }
     return launcher_answer_part(l, part, took_us, buffers);
 }
@@ -221,13 +289,14 @@ static uint64_t round_up(uint64_t size, uint64_t unit)
 static void lay_out(struct launcher *l)
 {
     struct gpu_engine *e = l->engine;
-    e->input_bytes = 0;
+    e->input_bytes = CHUNKS_MAX;
     e->stream_bytes = GAP;
     for (uint32_t i = 0; i < l->plan.launch.count; i++) {
         const struct kernel_argument *a = &l->plan.launch.arguments[i];
         const uint64_t size = size_in_stream(&l->plan, i, launcher_blocks_most(&l->plan));
-        e->places[i] = a->kind == KERNEL_INPUT ? e->input_bytes : e->stream_bytes + size;
-        if (a->kind == KERNEL_INPUT) e->input_bytes += round_up(a->value, ALIGNMENT);
+        e->starts[i] = e->input_bytes;
+        e->places[i] = e->stream_bytes + size;
+        if (kernel_is_sent(a)) e->input_bytes += round_up(a->value, ALIGNMENT);
         if (size) e->stream_bytes += round_up(size + GAP, ALIGNMENT);
     }
     const uint64_t streams = STREAMS_BYTES / e->stream_bytes;
@@ -252,13 +321,16 @@ static bool fill_memory(struct launcher *l)
     for (uint32_t i = 0; i < l->plan.launch.count; i++) {
         const struct kernel_argument *a = &l->plan.launch.arguments[i];
         const uint64_t total = kernel_is_total(a) ? size_in_stream(&l->plan, i, 0) : 0;
-        if (a->kind == KERNEL_INOUT) memcpy(e->neutral + e->places[i] - a->value, l->inputs[i], a->value);
         if (total) kernel_buffer_reset(&l->plan.launch, i, 0, e->neutral + e->places[i] - total);
-        if (a->kind == KERNEL_INPUT && !e->error)
+        if (kernel_is_sent(a) && !e->error)
             e->error =
-                gpu_stage_upload(&stage, &e->driver, e->streams[0], e->memory + e->places[i], l->inputs[i], a->value);
+                gpu_stage_upload(&stage, &e->driver, e->streams[0], e->memory + e->starts[i], l->inputs[i], a->value);
     }
-    if (CALL(e, stream_wait, e->streams[0])) return fail(l, "can't take the kernel's inputs");
+    CALL(e, stream_wait, e->streams[0]);
+    for (uint32_t s = 0; s < e->stream_count; s++)
+        for (uint32_t i = 0; i < l->plan.launch.count; i++)
+            if (kernel_is_array(&l->plan.launch.arguments[i])) restore(l, s, i, 0, size_in_stream(&l->plan, i, 0));
+    if (e->error) return fail(l, "can't take the kernel's inputs");
     gpu_stage_close(&stage, &e->driver);
     return true;
 }
@@ -291,7 +363,8 @@ uint64_t launcher_gpu_memory(const struct launcher_plan *plan)
     const uint64_t driver = UINT64_C(2) << 30;
     uint64_t bytes = driver + launcher_changes_most(plan);
     for (uint32_t i = 0; i < plan->launch.count; i++) {
-        bytes += 2 * size_in_stream(plan, i, launcher_blocks_most(plan));
+        bytes +=
+            (kernel_is_array(&plan->launch.arguments[i]) ? 1 : 2) * size_in_stream(plan, i, launcher_blocks_most(plan));
         if (kernel_is_sent(&plan->launch.arguments[i])) bytes += plan->launch.arguments[i].value;
     }
     return bytes;

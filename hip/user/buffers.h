@@ -15,8 +15,12 @@
 #include "hip/user/launch.h"
 
 // A GPU's image has this one kernel. Its one parameter is a struct kernel_call, by value. Its grid is `count` x 1 x 1,
-// its block block_x x (block_y * block_z) x 1, without dynamic shared memory. If the kernel has __constant__ arguments,
-// a launch of one block whose `blocks` is 0 copies them to their variables, and does nothing else.
+// its block block_x x (block_y * block_z) x 1, without dynamic shared memory. A call whose `blocks` is 0 runs a
+// helper instead of the kernel:
+//
+//   fill   copies each __constant__ argument to its variable; for one block
+//   scan   if `over` is 0, too: compares two arrays, and sets a byte to 1 for each chunk that differs; for `first_block`
+//          blocks. `values` are the array, the other or 0 for zeros, their words, log2 of a chunk's words, the marks
 #define KERNEL_ENTRY "mycel_kernel"
 
 struct kernel_call {

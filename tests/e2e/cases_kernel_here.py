@@ -39,11 +39,15 @@ def npy(descr: str, count: int, data: bytes) -> bytes:
 @case
 def kernels_run_here(world: World) -> None:
     """The manual's first kernel works as pasted, and isn't compiled twice. Arrays go in and come out."""
-    world.file("pi.hip", Path(ROOT, "docs", "kernels.md").read_text().split("```cpp\n")[1].split("```")[0].encode())
-    first = here(world, "pi.hip", "--over", "1e6", "inside=sum:1", "--json").good().json
-    expect(abs(first["results"]["inside"][0] - 785398) < 4 * 411, f"that isn't pi / 4 within four deviations: {first}")
-    again = here(world, "pi.hip", "--over", "1e6", "inside=sum:1", env={"TMPDIR": world.path("none")}).good()  # a compiler needs it
-    equal(again.out.splitlines()[:2], [f"inside = {first['results']['inside'][0]}", f"hash {first['hash']}"], "the second run")
+    manual, n = Path(ROOT, "docs", "kernels.md").read_text(), 10**6
+    world.file("saxpy.hip", manual.split("```cpp\n")[1].split("```")[0].encode())
+    world.file("x.npy", npy("<f4", n, struct.pack(f"<{n}f", *range(n))))
+    world.file("y.npy", npy("<f4", n, struct.pack("<f", 1) * n))
+    pasted = (*manual.split('A="')[1].split('"')[0].split(), "-o", "result")
+    first = here(world, *pasted, "--json").good().json
+    expect(Path(world.path("result", "y.npy")).read_bytes()[128:] == struct.pack(f"<{n}f", *range(1, 2 * n, 2)), "y isn't 2 x + 1")
+    again = here(world, *pasted, env={"TMPDIR": world.path("none")}).good()  # a compiler needs it
+    equal(again.out.splitlines()[:2], ["y = 1000000 f32 in result/y.npy", f"hash {first['hash']}"], "the second run")
 
     world.file("two.hip", b"""__global__ void other() {}
         __global__ void scale(const short *x, float by, float *y) {

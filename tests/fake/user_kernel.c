@@ -50,6 +50,15 @@ static void forge_answer(void)
     close(fd);
 }
 
+// The helper of hip/user/buffers.h, which a CPU's image lacks.
+static void scan(const struct kernel_call *call)
+{
+    const uint64_t *now = (const uint64_t *)(uintptr_t)call->values[0],
+                   *before = (const uint64_t *)(uintptr_t)call->values[1];
+    for (uint64_t k = 0; k < call->values[2]; k++)
+        if (now[k] != (before ? before[k] : 0)) ((char *)(uintptr_t)call->values[4])[k >> call->values[3]] = 1;
+}
+
 bool user_kernel_launch(const unsigned grid[3], const unsigned block[3], const void *parameters)
 {
     struct sigaction before;
@@ -64,6 +73,8 @@ bool user_kernel_launch(const unsigned grid[3], const unsigned block[3], const v
     }
     if (kernel.grid.entry.run)
         emulator_launch(&kernel.grid);
+    else if (!((const struct kernel_call *)parameters)->over)
+        scan(parameters);
     else
         kernel_cpu_run(&kernel.cpu, parameters, grid[0], false);
     sigaction(SIGSEGV, &before, NULL);

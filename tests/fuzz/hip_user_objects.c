@@ -1,7 +1,8 @@
-// Any bytes as a bundle, as a CPU image, and as a launch followed by its totals. No image is run.
+// Any bytes as a bundle, as a CPU image, and as a launch followed by its totals or changes. No image is run.
 #include <stdlib.h>
 
 #include "core/check.h"
+#include "hip/user/changes.h"
 #include "hip/user/cpu_image.h"
 #include "hip/user/results.h"
 
@@ -15,6 +16,20 @@ static void read_totals(const struct kernel_launch *l, struct slice totals)
     (void)kernel_results_hash(&results, l);
     fclose(nowhere);
     kernel_results_free(&results);
+}
+
+// Twice, so that each tile meets itself.
+static void merge_changes(const struct kernel_launch *l, struct slice changes)
+{
+    static const struct kernel_signature signature;
+    static uint8_t zeros[1 << 16];
+    void *given[KERNEL_PARAMETERS_MAX];
+    struct kernel_merge merge;
+    char why[KERNEL_WHY_SIZE];
+    for (uint32_t i = 0; i < KERNEL_PARAMETERS_MAX; i++) given[i] = zeros;
+    if (kernel_changes_most(l) > sizeof zeros || kernel_merge_open(&merge, l, &signature, given)) return;
+    if (!kernel_merge_add(&merge, changes, 0, 1, why)) check(!kernel_merge_add(&merge, changes, 1, 1, why));
+    kernel_merge_close(&merge);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -34,5 +49,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (uint32_t i = 0; i < launch.count; i++)
         check(kernel_buffer_size(&launch, i, kernel_launch_blocks(&launch)) <= KERNEL_BUFFER_MAX);
     read_totals(&launch, (struct slice){data + r.at, size - r.at});
+    merge_changes(&launch, (struct slice){data + r.at, size - r.at});
     return 0;
 }

@@ -29,7 +29,18 @@ struct mycel_argument {
 };
 #define MYCEL_ARGUMENT(i) mycel_argument{mycel_this.values[i], i}
 
-// MYCEL_FILL copies each __constant__ that is an argument to its variable. A call without blocks does only that.
+// The helpers of hip/user/buffers.h. CPUs need no scan, and fill at each call.
+#ifdef MYCEL_GPU
+#define MYCEL_SCAN                                                                                                  \
+    if (!mycel_this.blocks && !mycel_this.over) {                                                                   \
+        const uint64_t *now = MYCEL_ARGUMENT(0), *before = MYCEL_ARGUMENT(1), words = mycel_this.values[2];         \
+        char *marks = MYCEL_ARGUMENT(4);                                                                            \
+        const unsigned blocks = mycel_this.first_block, first = (mycel_block() - blocks) * MYCEL_THREADS;           \
+        _Pragma("nounroll") for (uint64_t k = first + mycel_thread(); k < words; k += blocks * MYCEL_THREADS)       \
+            if (now[k] != (mycel_this.values[1] ? before[k] : 0)) marks[k >> mycel_this.values[3]] = 1;             \
+        return;                                                                                                     \
+    }
+#endif
 #ifndef MYCEL_SYMBOLS
 #define MYCEL_FILL
 #elif defined(MYCEL_USAGE)
@@ -93,6 +104,7 @@ extern "C" void mycel_one_thread() { MYCEL_FILL; MYCEL_RUN; }
 extern "C" __attribute__((global, amdgpu_flat_work_group_size(MYCEL_THREADS, MYCEL_THREADS))) void
 mycel_kernel(const mycel_call mycel_this)
 {
+    MYCEL_SCAN;
     MYCEL_FILL;
     MYCEL_RUN;
 }
@@ -102,6 +114,7 @@ extern "C" __attribute__((global, launch_bounds(MYCEL_THREADS))) void mycel_kern
 #ifdef MYCEL_PLACES
     asm volatile(".reg .b32 %mycel_place;\nmov.b32 %mycel_place, 0;");
 #endif
+    MYCEL_SCAN;
     MYCEL_FILL;
     MYCEL_RUN;
 }

@@ -56,6 +56,40 @@ static void signed_indices_are_found(void **state)
     }
 }
 
+static void an_out_keeps_its_slices_only_if_that_is_proven(void **state)
+{
+    static const struct {
+        const char *word;
+        enum kernel_kind kind;
+    } cases[] = {
+        {"own=out:1", KERNEL_OUT},          {"three=out:3", KERNEL_OUT},         {"turned=out:1", KERNEL_OUT},
+        {"next=out:1", KERNEL_SCATTERED},   {"blocks=out:1", KERNEL_SCATTERED},  {"four=out:3", KERNEL_SCATTERED},
+        {"seldom=out:1", KERNEL_SCATTERED}, {"wrapped=out:1", KERNEL_SCATTERED}, {"strided=out:1", KERNEL_SCATTERED},
+        {"wide=out:1", KERNEL_SCATTERED},   {"behind=out:1", KERNEL_SCATTERED},
+    };
+    enum { COUNT = sizeof cases / sizeof *cases };
+    const char *words[COUNT], *files[KERNEL_PARAMETERS_MAX];
+    struct kernel_launch l;
+    char why[KERNEL_WHY_SIZE];
+    build(&b,
+          "__global__ void k(float *own, char *three, long *turned, int *next, int *blocks, int *four, int *seldom,\n"
+          "                  int *wrapped, int *strided, int *wide, int *behind) {\n"
+          "    const int i = blockIdx.x * blockDim.x + threadIdx.x;\n"
+          "    for (int k = 0; k < 3; k++) three[3 * i + k] = i + k, four[3 * i + k + 1] = i;\n"
+          "    own[i] += 1, turned[blockIdx.x * 64ul + threadIdx.x / 2] = 1, next[i + 1] = 1;\n"
+          "    blocks[blockIdx.x] = 1, seldom[i] = 1, wrapped[(uint8_t)i] = 1, *(long *)&wide[i] = 1;\n"
+          "    if (i == 1300) seldom[4] = 7;\n"
+          "    for (int k = i; k < mycel_over; k += 7) strided[k] = 1;\n"
+          "    if (i) behind[i - 1] = 1; }",
+          64, 1, 0, false);
+    for (size_t i = 0; i < COUNT; i++) words[i] = cases[i].word;
+    assert_int_equal(kernel_launch_bind(&l, &b.bundle.signature, 4096, words, COUNT, files, why), CORE_ERR_OK);
+    assert_int_equal(kernel_launch_settle(&l, &b.request.usage, why), CORE_ERR_OK);
+    for (uint32_t i = 0; i < COUNT; i++)
+        if (l.arguments[i].kind != cases[i].kind) fail_msg("%s", cases[i].word);
+    built_free(&b);
+}
+
 static void a_floats_default_keeps_its_bits_as_a_double(void **state)
 {
     double got;
@@ -95,6 +129,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_parameter_has_its_own_changes),
         cmocka_unit_test(signed_indices_are_found),
+        cmocka_unit_test(an_out_keeps_its_slices_only_if_that_is_proven),
         cmocka_unit_test(a_floats_default_keeps_its_bits_as_a_double),
         cmocka_unit_test(only_a_mistaken_format_is_refused),
     };
