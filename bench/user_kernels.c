@@ -32,7 +32,7 @@ static const struct example {
     {"product", SIDE *SIDE, 32, 32, {"n=512", "a=@-", "b=@-", "checksum=sum:1"}, 0},
     {"sum", INPUT_BYTES / 8, 256, 1, {"x=@-", "total=fsum:1"}, 0},  // its rival rounds at each addition
     {"saxpy", SIDE *SIDE, 256, 1, {"n=262144", "a=2.5", "x=@-", "y=inout:@-"}, 0},
-    {"stencil", SIDE *SIDE, 64, 4, {"width=512", "height=512", "now=@-", "next=out:1"}, SIDE},
+    {"stencil", SIDE *SIDE, 256, 1, {"width=512", "height=512", "now=@-", "next=out:1"}, SIDE},
     {"histogram", INPUT_BYTES, 256, 1, {"bytes=@-", "bins=sum:256"}, 0},
 };
 

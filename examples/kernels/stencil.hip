@@ -1,5 +1,5 @@
 // One step of heat on a plate whose edge is cold, with a thread for each point:
-//   mycel kernel run stencil.hip --over 1920x1080 --block 64x4 width=1920 height=1080 now=@plate.npy next=out:1
+//   mycel kernel run stencil.hip --over 1920x1080 --block 256x1 width=1920 height=1080 now=@plate.npy next=out:1
 #include <hip/hip_runtime.h>
 
 __global__ void stencil(int width, int height, const float *now, float *next)

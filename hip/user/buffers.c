@@ -81,7 +81,9 @@ void kernel_nans_make_canonical(enum kernel_type type, void *numbers, uint64_t s
 {
     uint32_t *singles = numbers;
     uint64_t *doubles = numbers;
-    for (uint64_t i = 0; type == KERNEL_F32 && i < size / 4; i++)
+    uint32_t found = 0;  // a loop that only reads is vectorised
+    for (uint64_t i = 0; type == KERNEL_F32 && i < size / 4; i++) found |= singles[i] << 1 > 0xff000000;
+    for (uint64_t i = 0; found && i < size / 4; i++)
         if (singles[i] << 1 > 0xff000000) singles[i] = 0x7fc00000;
     for (uint64_t i = 0; type == KERNEL_F64 && i < size / 8; i++)
         if (doubles[i] << 1 > UINT64_C(0xffe) << 52) doubles[i] = UINT64_C(0x7ff8) << 48;
@@ -123,6 +125,12 @@ void kernel_memory_unmap_apart(void *memory, uint64_t size, uint64_t reach)
 void *kernel_memory_map(uint64_t size, bool shared)
 {
     return kernel_memory_map_apart(size, 0, shared);
+}
+
+void kernel_memory_populate(void *memory, uint64_t size)
+{
+    enum { POPULATE_WRITE = 23 };  // since Linux 5.14
+    (void)madvise((uint8_t *)memory - kernel_memory_padding(size), whole_pages(size), POPULATE_WRITE);
 }
 
 bool kernel_memory_seal(void *memory, uint64_t size)

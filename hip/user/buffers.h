@@ -19,8 +19,8 @@
 // helper instead of the kernel:
 //
 //   fill   copies each __constant__ argument to its variable; for one block
-//   scan   if `over` is 0, too: compares two arrays, and sets a byte to 1 for each chunk that differs; for `first_block`
-//          blocks. `values` are the array, the other or 0 for zeros, their words, log2 of a chunk's words, the marks
+//   scan   if `over` is 0, too, for `first_block` blocks: compares two arrays, and sets a mark to 1 for each chunk that
+//          differs. `values` are the array, the other or 0 for zeros, their words, log2 of a chunk's words, the marks
 #define KERNEL_ENTRY "mycel_kernel"
 
 struct kernel_call {
@@ -53,7 +53,8 @@ void kernel_nans_make_canonical(enum kernel_type type, void *numbers, uint64_t s
 // Zeroed memory between guards that fault. It ends at the guard, so it is aligned as its size is. `shared`: with child
 // processes. NULL: no memory.
 void *kernel_memory_map(uint64_t size, bool shared);
-bool kernel_memory_seal(void *memory, uint64_t size);  // makes it read-only
+void kernel_memory_populate(void *memory, uint64_t size);  // spares a fault for each page, where Linux can
+bool kernel_memory_seal(void *memory, uint64_t size);      // makes it read-only
 void kernel_memory_unmap(void *memory, uint64_t size);
 // The same with guards that are wider by `reach` bytes.
 void *kernel_memory_map_apart(uint64_t size, uint64_t reach, bool shared);

@@ -74,8 +74,13 @@ static inline __attribute__((always_inline)) uint64_t differing(const struct pie
 {
     uint8_t differs[TILE] = {0};
     uint64_t mask = 0;
-    for (size_t k = 0; k < p->size / granule; k++)
-        differs[k] = memcmp(p->now + k * granule, p->before + k * granule, granule) != 0;
+    const uint8_t *now = p->now, *before = p->before;
+    for (size_t k = 0, count = p->size / granule; k < count; k++) {
+        uint64_t a = 0, b = 0;
+        memcpy(&a, now + k * granule, granule);
+        memcpy(&b, before + k * granule, granule);
+        differs[k] = a != b;
+    }
     for (int k = 0; k < TILE; k += 8) {  // the product gathers the low bits of eight bytes in its highest byte
         uint64_t eight;
         memcpy(&eight, differs + k, 8);
@@ -148,7 +153,9 @@ enum core_err kernel_merge_open(struct kernel_merge *m, const struct kernel_laun
             kernel_merge_close(m);
             return CORE_ERR_NO_MEMORY;
         }
-        if (l->arguments[i].kind == KERNEL_INOUT) memcpy(m->arrays[i], given[i], kernel_array_length(l, i));
+        if (l->arguments[i].kind != KERNEL_INOUT) continue;
+        kernel_memory_populate(m->arrays[i], kernel_array_length(l, i));
+        memcpy(m->arrays[i], given[i], kernel_array_length(l, i));
     }
     return CORE_ERR_OK;
 }

@@ -363,6 +363,13 @@ static struct core_hash key_of_image(const struct compilation *c, int row)
     return key_of(c, what);
 }
 
+static uint32_t lanes_of(const struct compilation *c, int row)
+{
+    if (c->needs.shuffles || c->needs.lockstep) return 32;
+    // Lanes that lie in two rows of a block would gather.
+    return c->request->rows && c->request->block_x % 32 == 16 ? 16 : cpu_targets[row].lanes;
+}
+
 static enum core_err compile_image(struct compilation *c, int row)
 {
     const enum kernel_vendor vendor = kernel_targets[row].vendor;
@@ -370,8 +377,7 @@ static enum core_err compile_image(struct compilation *c, int row)
     struct slice code = {0};
     char scalar[KERNEL_WHY_SIZE] = "";
     bool vectorised = vendor == KERNEL_CPU && cpu_targets[row].lanes && !c->request->plain;
-    if (vectorised &&
-        compile_cpu(c, row, c->needs.shuffles || c->needs.lockstep ? 32 : cpu_targets[row].lanes, &code)) {
+    if (vectorised && compile_cpu(c, row, lanes_of(c, row), &code)) {
         snprintf(scalar, sizeof scalar, "%.*s", (int)strcspn(image->log, "\n"), image->log);
         vectorised = false;
     }

@@ -42,6 +42,7 @@ static bool open_chunk(const struct kernel_guards *g, uintptr_t at)
         const uint64_t end = begin + c.each < c.size ? begin + c.each : c.size, data = begin ? begin : c.margin;
         if (mprotect(c.pages + begin, end - begin, PROT_READ | PROT_WRITE))
             kernel_guards_fail(g, KERNEL_FAULT_OTHER, "out of memory for the kernel's arrays");
+        if (g->given[i] || c.each == CHUNK_LEAST) kernel_memory_populate(c.pages + begin, end - begin);
         memset(c.pages + begin, MARGIN_PATTERN, data - begin);
         if (g->given[i]) memcpy(c.pages + data, g->given[i] + data - c.margin, end - data);
         return g->opened[i][offset / c.each] = true;

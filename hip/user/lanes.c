@@ -7,6 +7,8 @@
 //   3. A block that has the lanes of another (uniformity.h) takes them from there, and its own slot only says whether
 //      it runs. So code without divergence has a constant mask, and keeps its branches and loops.
 //   4. A slot whose value is dead gets poison, or it would be carried round every loop in a register.
+//   5. A block outside of loops that accesses memory has a second copy for when all lanes are there, as they mostly are
+//      behind `if (i < n)`. Masked accesses are slow without AVX-512.
 #include "hip/user/lanes.h"
 
 #include <stdlib.h>
@@ -110,6 +112,80 @@ static void follow_edge(struct lanes_code *c, const struct flow_block *to, const
     }
 }
 
+static bool has_copy_for_all(const struct flow_block *b)
+{
+    bool accesses = false;
+    for (const struct flow_instruction *i = b->code; i < b->code + b->size; i++) {
+        if (flow_is(i, "alloca")) return false;
+        if (flow_is(i, "load store atomicrmw"))
+            accesses |= !uniformity_is_uniform(uniformity_of(&i->operands[flow_is(i, "store")], b));
+    }
+    return accesses && !b->loop && uniformity_lanes_of(b)->place;
+}
+
+// An aligned value grows from lane to lane without wrapping, so the first and the last lane decide for all.
+static const char *all_compare(struct lanes_code *c, const struct flow_instruction *i, const char *wanted)
+{
+    const char *type = i->operands[0].type, *ends[2][2], *all = "true";
+    for (int k = 0; k < 2; k++) {
+        const struct flow_shape s = uniformity_of(&i->operands[k], c->block);
+        if (*type != 'i' || (!uniformity_is_uniform(s) && !uniformity_is_aligned(s, c->width))) return NULL;
+        ends[0][k] = lanes_operand(c, &i->operands[k], LANES_FIRST);
+        ends[1][k] = lanes_emit(c, "add %s %s, %u", type, ends[0][k], s.stride ? c->width - 1 : 0);
+    }
+    for (int end = 0; end < 2; end++) {
+        const char *result = lanes_emit(c, "icmp %s %s %s, %s", i->detail, type, ends[end][0], ends[end][1]);
+        all = lanes_emit(c, "and i1 %s, %s", all, lanes_emit(c, "icmp eq i1 %s, %s", result, wanted));
+    }
+    return lanes_emit(c, "freeze i1 %s", all);
+}
+
+// An i1 without vectors that is true only if the condition is `wanted` in all lanes; NULL: there is none.
+static const char *all_agree(struct lanes_code *c, const struct flow_operand *o, bool wanted)
+{
+    const struct flow_instruction *i = o->made;
+    const char *text = wanted ? "true" : "false";
+    if (uniformity_is_uniform(uniformity_of(o, c->block)))
+        return lanes_emit(c, "freeze i1 %s",
+                          lanes_emit(c, "icmp eq i1 %s, %s", lanes_operand(c, o, LANES_FIRST), text));
+    if (!i || i->block != c->block) return NULL;
+    if (flow_is(i, "icmp")) return ir_among(i->detail, "eq ne") ? NULL : all_compare(c, i, text);
+    // a && b is `select a, b, false`, and a || b is `select a, true, b`.
+    const bool selects = flow_is(i, "select");
+    const bool is_joint = selects ? strcmp(i->operands[1 + wanted].text, wanted ? "false" : "true") == 0
+                                  : flow_is(i, wanted ? "and" : "or");
+    const char *a = is_joint ? all_agree(c, &i->operands[0], wanted) : NULL;
+    const char *b = a ? all_agree(c, &i->operands[selects && !wanted ? 2 : 1], wanted) : NULL;
+    return b ? lanes_emit(c, "and i1 %s, %s", a, b) : NULL;
+}
+
+// The bits of the lanes whose `value` is that of case k. In front of a block with a copy for all lanes, scalars
+// mostly show that all go there, and Clang moves the vectors to the other way.
+static const char *lanes_of_case(struct lanes_code *c, const struct flow_operand *o, const char *value, uint32_t k)
+{
+    const struct flow_block *b = c->block;
+    const bool is_plain = b->after_count == 2 && strcmp(o->type, "i1") == 0 && !b->loop;
+    const bool to_case = is_plain && b->after[1]->place < b->after[0]->place;
+    const char *all = is_plain && has_copy_for_all(b->after[to_case])
+                          ? all_agree(c, o, to_case == (strcmp(b->cases[1], "true") == 0))
+                          : NULL;
+    const char *slot = all ? lanes_slot(c, NULL, c->bits) : NULL;
+    const uint32_t label = c->names++;
+    if (all) {
+        lanes_store(c, slot, c->bits, to_case ? "-1" : "0");
+        fprintf(c->body, "br i1 %s, label %%done%u, label %%mixed%u" LANES_LIKELY "\nmixed%u:\n", all, label, label,
+                label);
+    }
+    const char *wanted = lanes_splat(c, o->type, b->cases[k]);
+    const char *going = lanes_emit(c, "icmp eq %s %s, %s", lanes_wide(c, o->type), value, wanted);
+    going = lanes_emit(c, "freeze <%u x i1> %s", c->width, going);
+    going = lanes_emit(c, "bitcast <%u x i1> %s to %s", c->width, going, c->bits);
+    if (!all) return going;
+    lanes_store(c, slot, c->bits, going);
+    fprintf(c->body, "br label %%done%u\ndone%u:\n", label, label);
+    return lanes_load(c, slot, c->bits);
+}
+
 static void write_branch(struct lanes_code *c, const struct flow_instruction *branch)
 {
     const struct flow_block *b = c->block;
@@ -122,11 +198,7 @@ static void write_branch(struct lanes_code *c, const struct flow_instruction *br
         if (uniform) {
             going = lanes_emit(c, "icmp eq %s %s, %s", o->type, value, b->cases[k]);
         } else {
-            const char *wanted = lanes_splat(c, o->type, b->cases[k]);
-            going = lanes_emit(c, "icmp eq %s %s, %s", lanes_wide(c, o->type), value, wanted);
-            going = lanes_emit(c, "freeze <%u x i1> %s", c->width, going);
-            going = lanes_emit(c, "bitcast <%u x i1> %s to %s", c->width, going, c->bits);
-            going = lanes_emit(c, "and %s %s, %s", c->bits, going, c->lanes);
+            going = lanes_emit(c, "and %s %s, %s", c->bits, lanes_of_case(c, o, value, k), c->lanes);
         }
         rest = lanes_emit(c, "xor %s %s, %s", uniform ? "i1" : c->bits, rest, going);
         follow_edge(c, b->after[k], uniform ? going : NULL, going);
@@ -142,6 +214,30 @@ static void branch_if_any(struct lanes_code *c, const char *lanes, const struct 
     fprintf(c->body, "br i1 %s, label %%b%u.run, label %%b%u.end\n", any, b->place, b->place);
 }
 
+static void write_code(struct lanes_code *c, const struct flow_block *b, const char *lanes)
+{
+    c->block = b;
+    c->lanes = lanes;
+    c->mask = lanes_emit(c, "bitcast %s %s to <%u x i1>", c->bits, c->lanes, c->width);
+    for (struct flow_instruction *i = b->code; i < b->code + b->size - 1; i++) {
+        if (!flow_is(i, "phi")) lanes_compute(c, i);
+        save_value(c, i);
+    }
+    write_branch(c, &b->code[b->size - 1]);
+}
+
+static void write_copies(struct lanes_code *c, const struct flow_block *b, const char *lanes)
+{
+    const char *all = lanes_emit(c, "icmp eq %s %s, -1", c->bits, lanes);
+    fprintf(c->body, "br i1 %s, label %%b%u.all, label %%b%u.some" LANES_LIKELY "\nb%u.all:\n", all, b->place, b->place,
+            b->place);
+    c->retreat = block_slot(c, b, "some");
+    write_code(c, b, "-1");
+    c->retreat = NULL;
+    fprintf(c->body, "br label %%b%u.end\nb%u.some:\n", b->place, b->place);
+    write_code(c, b, lanes);
+}
+
 // Writes a block, or the loop of which it is the head. Returns the place behind it.
 static uint32_t write_blocks(struct lanes_code *c, const struct flow_block *b)
 {
@@ -155,14 +251,7 @@ static uint32_t write_blocks(struct lanes_code *c, const struct flow_block *b)
     fprintf(c->body, "b%u.run:\n", b->place);
     if (head) waiting = take_arrivals(c, b);
     if (head && !b->together) lanes_store(c, block_slot(c, b, "lanes"), c->bits, waiting);
-    c->block = b;
-    c->lanes = lanes_load(c, block_slot(c, owner, "lanes"), c->bits);
-    c->mask = lanes_emit(c, "bitcast %s %s to <%u x i1>", c->bits, c->lanes, c->width);
-    for (struct flow_instruction *i = b->code; i < b->code + b->size - 1; i++) {
-        if (!flow_is(i, "phi")) lanes_compute(c, i);
-        save_value(c, i);
-    }
-    write_branch(c, &b->code[b->size - 1]);
+    (has_copy_for_all(b) ? write_copies : write_code)(c, b, lanes_load(c, block_slot(c, owner, "lanes"), c->bits));
     while (head && next <= b->last) next = write_blocks(c, c->flow.order[next]);
     if (head)
         branch_if_any(c, lanes_load(c, block_slot(c, b, "waiting"), c->bits), b);

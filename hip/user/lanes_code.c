@@ -255,6 +255,10 @@ static void repeat_for_each(struct lanes_code *c, const struct flow_instruction 
         lanes_store(c, spilled[k], lanes_wide(c, o->type), one.values[k]);
     }
     if (flow_is(i, "call") && ir_starts(i->detail, add_words)) repeat_for_all(c, i, &one, spilled, label);
+    const bool unrolled = flow_is(i, "atomicrmw") && strcmp(c->lanes, "-1") == 0;
+    for (uint32_t lane = 0; unrolled && lane < c->width; lane++)
+        repeat_for_lane(c, i, one, spilled, ir_format(c->m, "%u", lane));
+    if (unrolled) return;
     lanes_store(c, rest, c->bits, c->lanes);
     fprintf(c->body, "br label %%each%u\neach%u:\n", label, label);
     const char *left = lanes_load(c, rest, c->bits);
@@ -293,12 +297,17 @@ static const char *access_memory(struct lanes_code *c, const struct flow_instruc
     const struct flow_shape address = uniformity_of(&i->operands[!loads], c->block);
     if (!ir_among(type, "i8 i16 i32 i64 i128 float double ptr")) ir_fail(c->m, "memory of the type %s", type);
     const bool whole = address.stride == (int64_t)ir_size(c->m, type);
-    if (!whole || address.exact) return access_lanes(c, i, type, whole);
+    if (whole && !address.exact && c->retreat) {
+        const char *holds = lanes_operand(c, &i->operands[!loads], LANES_HOLDS);
+        fprintf(c->body, "br i1 %s, label %%holds%u, label %s" LANES_LIKELY "\nholds%u:\n", holds, c->names, c->retreat,
+                c->names);
+        c->names++;
+    }
+    if (!whole || address.exact || c->retreat) return access_lanes(c, i, type, whole);
     const char *slot = loads ? lanes_slot(c, NULL, wide) : NULL,
                *holds = lanes_operand(c, &i->operands[!loads], LANES_HOLDS);
     const uint32_t label = c->names++;
-    fprintf(c->body, "br i1 %s, label %%way%u.1, label %%way%u.0, !prof !{!\"branch_weights\", i32 2000, i32 1}\n",
-            holds, label, label);
+    fprintf(c->body, "br i1 %s, label %%way%u.1, label %%way%u.0" LANES_LIKELY "\n", holds, label, label);
     for (int way = 0; way < 2; way++) {
         fprintf(c->body, "way%u.%d:\n", label, way);
         const char *value = access_lanes(c, i, type, way);
@@ -449,6 +458,11 @@ static const char *stride_holds(struct lanes_code *c, const struct flow_instruct
     if (!uniformity_may_wrap(i)) return holds;
     struct operands last = operands_of(c, i, LANES_FIRST);
     const int64_t steps = c->width - 1;
+    if (flow_is(i, "sext") && strcmp(last.types[0], "i32") == 0 && i->shape.stride > 0) {  // the usual index
+        const char *fits =
+            lanes_emit(c, "icmp sle i32 %s, %" PRId64, last.values[0], INT32_MAX - steps * i->shape.stride);
+        return lanes_emit(c, "freeze i1 %s", lanes_emit(c, "and i1 %s, %s", holds, fits));
+    }
     last.values[0] = lanes_emit(c, "add %s %s, %" PRId64, last.types[0], last.values[0],
                                 steps * uniformity_of(&i->operands[0], c->block).stride);
     const char *apart = lanes_emit(c, "sub %s %s, %s", i->type, repeat(c, i, i->type, &last), first);
@@ -489,7 +503,7 @@ void lanes_compute(struct lanes_code *c, const struct flow_instruction *i)
 {
     const char **forms = c->forms[i - c->flow.code];
     if (flow_is(i, "call")) refuse_unknown_call(c, i);
-    if (strcmp(i->type, "void") == 0) compute_effect(c, i);
+    if (strcmp(i->type, "void") == 0) compute_effect(c, i), c->retreat = NULL;
     if (flow_is(i, "alloca") && (i->count || !lanes_has(i, LANES_FIRST))) ir_fail(c->m, "an array of this size");
     if (lanes_has(i, LANES_FIRST))
         forms[LANES_FIRST] = flow_is(i, "alloca")

@@ -16,6 +16,8 @@ enum lanes_form {
     LANES_FORMS,
 };
 
+#define LANES_LIKELY ", !prof !{!\"branch_weights\", i32 2000, i32 1}"  // of a branch: its first label
+
 struct lanes_code {
     struct ir *m;
     struct flow flow;
@@ -27,6 +29,7 @@ struct lanes_code {
     const struct flow_block *block;     // that is being written
     const char *bits;                   // the type with a bit for each lane
     const char *lanes, *mask;           // the block's, as that type and as a vector of i1
+    const char *retreat;  // label of the block's general copy, until its copy for all lanes has had an effect; or NULL
 };
 
 // Writes an instruction and returns the name of its value.
