@@ -12,12 +12,15 @@
 #include "node/compute/devices.h"
 #include "node/driver.h"
 #include "node/home/home.h"
+#include "node/lent_reach.h"
 #include "node/node.h"
 #include "node/parts.h"
 #include "node/rest_control.h"
 #include "node/runtime.h"
 
 enum { FILE_MAX = 1 << 16, WORD_MAX = 64, HEX = 2 * CORE_HASH_SIZE + 1 };
+
+_Static_assert((int)LENDING_WHY == (int)LENT_WHY_SIZE, "its sentences are passed on");
 
 static const char file_name[] = "lending";
 
@@ -55,6 +58,26 @@ static bool take_to(struct node_options *o, const json_t *value)
         o->lend_to[o->lend_to_count++] = text;
     }
     return true;
+}
+
+static bool take_folders(struct node_options *o, const json_t *value)
+{
+    const json_t *word;
+    size_t i;
+    if (!json_is_array(value) || json_array_size(value) > NODE_LEND_FOLDERS_MAX) return false;
+    o->lend_folder_count = 0;
+    json_array_foreach(value, i, word)
+    {
+        if (!json_is_string(word)) return false;
+        o->lend_folders[o->lend_folder_count++] = json_string_value(word);
+    }
+    return true;
+}
+
+static bool take_network(struct node_options *o, const json_t *value)
+{
+    o->lends_network = json_is_true(value);
+    return json_is_boolean(value);
 }
 
 static bool read_number(const json_t *value, uint64_t most, uint64_t *out)
@@ -119,6 +142,8 @@ static const struct {
     {"lend_to", "a list of members and roles", take_to},
     {"lend_share", "1 to 100", take_share},
     {"lend_gpu", "true or false", take_gpus},
+    {"lend_folders", "a list of at most 16 folders", take_folders},
+    {"lend_network", "true or false", take_network},
     {"when", "always or idle", take_when},
     {"cpus", "a number above 0", take_cpus},
     {"memory", "a number of bytes above 0", take_memory},
@@ -140,6 +165,7 @@ static enum core_err apply_changes(const struct node_options *given, const json_
         if (i == sizeof fields / sizeof *fields) return refuse(why, name, "a known field");
         if (!fields[i].take(out, value)) return refuse(why, name, fields[i].rule);
     }
+    if (!lent_reach_read(&(struct lent_reach){0}, out, why)) return CORE_ERR_USAGE;
     if (!out->lends_tasks && !out->lends_render)
         out->lend_percent = 0;
     else if (!out->lend_percent)
@@ -164,7 +190,14 @@ static void given_hash(const struct node_options *o, char out[HEX])
                         (unsigned long long)o->memory_bytes, o->share_percent, o->gpus ? o->gpus : "all");
     for (uint32_t i = 0; i < o->lend_to_count && size < (int)sizeof text; i++)
         size += snprintf(text + size, sizeof text - (size_t)size, " %s", o->lend_to[i]);
-    const struct core_hash hash = hash_bytes(text, strlen(text));
+    struct hash_state state;
+    hash_begin(&state);
+    hash_add(&state, text, strlen(text));
+    // Without these the hash is that of 1.1, whose homes have it.
+    for (uint32_t i = 0; i < o->lend_folder_count; i++)
+        hash_add(&state, o->lend_folders[i], strlen(o->lend_folders[i]) + 1);
+    if (o->lends_network) hash_add(&state, " network", sizeof " network");
+    const struct core_hash hash = hash_end(&state);
     hex_encode(out, hash.bytes, CORE_HASH_SIZE);
 }
 
@@ -250,6 +283,7 @@ enum core_err lending_change(struct lending *l, const struct work_parts *p, cons
     json_t *said = json_copy(l->changes);
     check(said && json_object_update(said, (json_t *)(uintptr_t)request) == 0);
     enum core_err err = apply_changes(l->given, said, &next, why);
+    if (!err && json_object_get(request, "lend_folders") && !lent_reach_check(&next, why)) err = CORE_ERR_USAGE;
     if (!err) err = devices_limit(p->devices, &next, why);
     if (err) {
         json_decref(said);
@@ -277,15 +311,18 @@ json_t *lending_json(const struct lending *l)
     const bool tasks = o->lend_percent && o->lends_tasks, render = o->lend_percent && o->lends_render;
     json_t *to = json_array();
     for (uint32_t i = 0; i < o->lend_to_count; i++) json_array_append_new(to, json_string(o->lend_to[i]));
-    return json_pack("{s:s,s:o,s:i,s:b,s:s,s:i,s:I,s:s,s:i,s:b}", "lend",
+    json_t *folders = json_array();
+    for (uint32_t i = 0; i < o->lend_folder_count; i++) json_array_append_new(folders, json_string(o->lend_folders[i]));
+    return json_pack("{s:s,s:o,s:i,s:b,s:o,s:b,s:s,s:i,s:I,s:s,s:i,s:b}", "lend",
                      l->nothing || o->no_models ? "none"
                      : tasks && render          ? "tasks,render"
                      : tasks                    ? "tasks"
                      : render                   ? "render"
                                                 : "models",
                      "lend_to", to, "lend_share", (int)(o->lend_percent ? o->lend_percent : DEFAULT_LEND_SHARE_PERCENT),
-                     "lend_gpu", o->lends_gpus, "when", o->when_idle ? "idle" : "always", "cpus", (int)o->cpus,
-                     "memory", (json_int_t)o->memory_bytes, "gpus", o->gpus ? o->gpus : "all", "share",
+                     "lend_gpu", o->lends_gpus, "lend_folders", folders, "lend_network", o->lends_network, "when",
+                     o->when_idle ? "idle" : "always", "cpus", (int)o->cpus, "memory", (json_int_t)o->memory_bytes,
+                     "gpus", o->gpus ? o->gpus : "all", "share",
                      (int)(o->share_percent ? o->share_percent : DEFAULT_SHARE_PERCENT), "changed",
                      json_object_size(l->changes) > 0);
 }

@@ -18,7 +18,7 @@ struct home;
 struct node_options;
 struct work_parts;
 
-enum { LENDING_WHY = 256 };
+enum { LENDING_WHY = 512 };
 
 struct lending {
     struct node_options *options;  // the node's options

@@ -13,7 +13,7 @@
 #include "core/hash.h"
 #include "core/sign.h"
 
-enum { NODE_ADVERTISE_MAX = 8, NODE_LEND_TO_MAX = 32, NODE_PORT = DEFAULT_PORT };
+enum { NODE_ADVERTISE_MAX = 8, NODE_LEND_TO_MAX = 32, NODE_LEND_FOLDERS_MAX = 16, NODE_PORT = DEFAULT_PORT };
 
 // A failure: what failed and why, and what to do next, as two sentences for the user.
 struct node_failure {
@@ -56,6 +56,9 @@ struct node_options {
     bool lends_render;                      // .. or Blender for films
     const char *lend_to[NODE_LEND_TO_MAX];  // borrowers: members and roles (node/borrowers.h); none: all members
     uint32_t lend_to_count;
+    const char *lend_folders[NODE_LEND_FOLDERS_MAX];  // that those programs see: PATH or PATH:rw (node/lent_reach.h)
+    uint32_t lend_folder_count;
+    bool lends_network;
     bool lends_gpus;      // those programs may use GPUs, too
     bool when_idle;       // others' tasks begin only while no person is using the machine
     bool shows_load;      // every member may see this machine's load ..

@@ -14,10 +14,6 @@ enum { PATH_ROOM = 4096 };
 static const char *const program_folders[] = {"/usr/local/bin", "/usr/bin", "/bin", "/usr/games", "/usr/sbin", "/sbin"};
 static const char path_variable[] = "/usr/local/bin:/usr/bin:/bin:/usr/games";
 
-// Files outside /usr that programs need to start, if the system has them; none of them is private.
-static const char *const shown[] = {"/etc/alternatives", "/etc/ld.so.cache", "/etc/fonts", "/etc/localtime",
-                                    "/etc/mime.types"};
-
 static const char *const system_folders[] = {"/bin", "/sbin", "/lib", "/lib32", "/lib64", "/libx32"};
 
 // This runs inside the sandbox, since a limit set outside would count all processes of this user. dash has the option
@@ -63,6 +59,8 @@ unsigned bwrap_lacks(const char *message)
 void bwrap_free(struct bwrap *b)
 {
     for (size_t i = 0; i < b->count; i++) free(b->words[i]);
+    etc_files_close(&b->etc);
+    shown_free(b->shown);
 }
 
 bool sandbox_has_program(const char *name)
@@ -107,8 +105,45 @@ static void add_system(struct bwrap *b)
             add_all(b, (const char *const[]){"--ro-bind-try", system_folders[i], system_folders[i], NULL});
         }
     }
-    for (size_t i = 0; i < sizeof shown / sizeof *shown; i++)
-        add_all(b, (const char *const[]){"--ro-bind-try", shown[i], shown[i], NULL});
+}
+
+static void add_etc(struct bwrap *b, bool network)
+{
+    glob_t found;
+    etc_find_shown(&found);
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        add_all(b, (const char *const[]){"--ro-bind-try", found.gl_pathv[i], found.gl_pathv[i], NULL});
+    globfree(&found);
+    b->failed |= !etc_files_make(&b->etc, network);
+    for (size_t i = 0; i < b->etc.count; i++) {
+        char fd[16];
+        snprintf(fd, sizeof fd, "%d", BWRAP_ETC_FD + (int)i);
+        add_all(b, (const char *const[]){"--file", fd, b->etc.paths[i], NULL});
+    }
+}
+
+// A hidden file or folder gives "Permission denied", so that no program takes it for empty.
+static void add_shown(struct bwrap *b, const struct sandbox_reach *reach)
+{
+    b->shown = shown_plan(reach);
+    b->failed |= !b->shown;
+    for (size_t i = 0; b->shown && i < b->shown->mount_count; i++) {
+        const struct shown_mount *m = &b->shown->mounts[i];
+        const char *real = b->shown->folders[m->folder].real, *from = m->at;
+        char staged[PATH_ROOM + 8];
+        if (m->how == SHOWN_LINK) {
+            if (sandbox_shows(m->at, false)) continue;  // the link itself is there
+            add_all(b, (const char *const[]){"--symlink", real, m->at, NULL});
+        } else if (m->how == SHOWN_HIDE_FOLDER) {
+            add_all(b, (const char *const[]){"--perms", "0", "--tmpfs", m->at, "--remount-ro", m->at, NULL});
+        } else if (m->how == SHOWN_HIDE_FILE) {
+            add_all(b, (const char *const[]){"--ro-bind", "/dev/null", m->at, NULL});  // mounted without devices
+        } else {
+            snprintf(staged, sizeof staged, BWRAP_STAGE "/%c%s", 'a' + (int)m->folder, m->at + strlen(real));
+            if (geteuid() == 0) from = staged;
+            add_all(b, (const char *const[]){m->how == SHOWN_WRITE ? "--bind" : "--ro-bind", from, m->at, NULL});
+        }
+    }
 }
 
 // The GPUs' device files, the files that their drivers read about the cards, and ROCm, which is outside /usr.
@@ -138,11 +173,13 @@ void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *prog
     add(b, program);
     if (!(without & BWRAP_WITHOUT_NO_NAMESPACES)) add(b, BWRAP_NO_NAMESPACES);
     add_all(b, (const char *const[]){"--unshare-user", "--unshare-all", "--die-with-parent", "--new-session",
-                                     "--cap-drop", "ALL", "--hostname", "mycel", "--clearenv", "--json-status-fd",
+                                     "--cap-drop", "ALL", "--hostname", ETC_USER, "--clearenv", "--json-status-fd",
                                      tells, "--seccomp", calls, NULL});
     add_all(b, (const char *const[]){"--setenv", "PATH", path_variable, "--setenv", "HOME", "/task", "--setenv", "LANG",
                                      "C.UTF-8", "--setenv", "XDG_CACHE_HOME", "/tmp", NULL});
+    add_all(b, (const char *const[]){"--setenv", "USER", ETC_USER, "--setenv", "LOGNAME", ETC_USER, NULL});
     add_system(b);
+    add_etc(b, o->reach && o->reach->network);
     if (!(without & BWRAP_WITHOUT_PROC)) add_all(b, (const char *const[]){"--proc", "/proc", NULL});
     add_all(b, (const char *const[]){"--dev", "/dev", NULL});
     if (o->gpus) add_gpus(b, o->affinity);
@@ -156,6 +193,7 @@ void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *prog
     }
     for (size_t i = 0; sent && i < o->place_count; i++)
         add_bind(b, "--ro-bind", sent, o->places[i].name, o->places[i].at);
+    if (o->reach && o->reach->folder_count) add_shown(b, o->reach);
     // Both are in memory, so nothing may be written there.
     add_all(b, (const char *const[]){"--remount-ro", "/dev", "--remount-ro", "/", "--chdir", "/task", "--", "/bin/sh",
                                      "-c", limit_script, "mycel", number, NULL});

@@ -2,10 +2,17 @@
 #ifndef SANDBOX_BWRAP_H
 #define SANDBOX_BWRAP_H
 
+#include "sandbox/etc.h"
 #include "sandbox/sandbox.h"
+#include "sandbox/shown.h"
 
 // File descriptors for bubblewrap: it reports to the first, and reads the system call filter (calls.h) from the second.
-enum { BWRAP_TELLS_FD = 3, BWRAP_CALLS_FD = 4, BWRAP_ASKS_FD = 5, BWRAP_WORDS_MAX = 1024 };
+enum { BWRAP_TELLS_FD = 3, BWRAP_CALLS_FD = 4, BWRAP_ASKS_FD = 5, BWRAP_WORDS_MAX = 2048 };
+enum { BWRAP_ETC_FD = 6 };  // the first of bwrap.etc
+
+// Root's programs run as nobody, who may not reach a lent folder by its path. The new process mounts each at this path
+// and its index, as a letter from 'a' on.
+#define BWRAP_STAGE "/run"
 
 // Stops programs from creating namespaces. bubblewrap supports it since 0.8; before, only the filter prevents them.
 #define BWRAP_NO_NAMESPACES "--disable-userns"
@@ -19,7 +26,9 @@ unsigned bwrap_lacks(const char *message);
 struct bwrap {
     char *words[BWRAP_WORDS_MAX];  // ends with NULL
     size_t count;
-    bool failed;  // too many words, or no memory
+    struct etc_files etc;
+    struct shown *shown;  // NULL: no folder is lent
+    bool failed;          // too many words, or no memory
 };
 
 // `folder` and `sent` are the order's paths as the new process sees them. `program` is bubblewrap, `without` has the

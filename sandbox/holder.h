@@ -55,6 +55,7 @@ CORE_MUST_USE enum core_err holder_serve(const struct holder *holder);
 struct holder_order {
     struct sandbox_order order;
     struct sandbox_affinity affinity;
+    struct sandbox_reach reach;
     struct sandbox_place places[HOLDER_PLACES_MAX];
     const char *names[HOLDER_WORDS_MAX], *words[HOLDER_WORDS_MAX + 1];
     char text[HOLDER_ORDER_MAX];

@@ -5,19 +5,36 @@
 //   u32 count, and the program's words   u64 bytes of memory   u64 of disk   u32 processes   u32 seconds   u32 cpus
 //   u8 1: it may use GPUs; plus 2: it belongs to the peer's owner; plus 4: it has an affinity, which follows:
 //   16 u64, bitmap of its processors   its GPU, or empty
+//   plus 8: it has normal priority; plus 16: it has a reach, which follows: u8 1: the network   u32 count, and pairs:
+//   u8 1: lent writable, plus 2: writable now, plus 4: needed; the folder   u32 count, and the hidden paths
 //
 // Texts are a u32 size and the bytes, without a zero byte.
 #include <string.h>
 
 #include "core/bytes.h"
+#include "core/path.h"
 #include "sandbox/holder.h"
 #include "sandbox/pack.h"
 
-enum { VERSION = 1, GPUS = 1, OWN = 2, PINNED = 4 };
+enum { VERSION = 1, GPUS = 1, OWN = 2, PINNED = 4, DEDICATED = 8, REACHES = 16 };
+enum { LENT_WRITABLE = 1, WRITABLE = 2, NEEDED = 4 };
 
 static void write_text(struct writer *w, const char *text)
 {
     write_slice(w, (struct slice){(const uint8_t *)text, strlen(text)});
+}
+
+static void write_reach(struct writer *w, const struct sandbox_reach *reach)
+{
+    write_u8(w, reach->network);
+    write_u32(w, (uint32_t)reach->folder_count);
+    for (size_t i = 0; i < reach->folder_count; i++) {
+        const struct sandbox_folder *f = &reach->folders[i];
+        write_u8(w, (uint8_t)(f->lent_writable * LENT_WRITABLE | f->writable * WRITABLE | f->needed * NEEDED));
+        write_text(w, f->path);
+    }
+    write_u32(w, (uint32_t)reach->hidden_count);
+    for (size_t i = 0; i < reach->hidden_count; i++) write_text(w, reach->hidden[i]);
 }
 
 size_t holder_order_write(const struct sandbox_order *o, uint8_t *out)
@@ -42,9 +59,11 @@ size_t holder_order_write(const struct sandbox_order *o, uint8_t *out)
     write_u32(&w, o->limits.processes);
     write_u32(&w, o->limits.seconds);
     write_u32(&w, o->limits.cpus);
-    write_u8(&w, (uint8_t)(o->gpus * GPUS | o->own * OWN | (o->affinity ? PINNED : 0)));
+    write_u8(&w, (uint8_t)(o->gpus * GPUS | o->own * OWN | (o->affinity ? PINNED : 0) | o->dedicated * DEDICATED |
+                           (o->reach ? REACHES : 0)));
     for (size_t i = 0; o->affinity && i < SANDBOX_CPUS / 64; i++) write_u64(&w, o->affinity->cpus[i]);
     if (o->affinity) write_text(&w, o->affinity->gpu);
+    if (o->reach) write_reach(&w, o->reach);
     return w.overflowed || words > HOLDER_WORDS_MAX || o->sent_count > HOLDER_WORDS_MAX ||
                    o->place_count > HOLDER_PLACES_MAX
                ? 0
@@ -101,6 +120,27 @@ static void read_affinity(struct reader *r, struct holder_order *out)
     out->order.affinity = affinity;
 }
 
+static void read_reach(struct reader *r, struct holder_order *out, size_t *used)
+{
+    struct sandbox_reach *reach = &out->reach;
+    const uint8_t network = read_u8(r);
+    reach->network = network;
+    reach->folder_count = read_u32(r);
+    r->failed |= network > 1 || reach->folder_count > SANDBOX_FOLDERS_MAX;
+    for (size_t i = 0; i < reach->folder_count && !r->failed; i++) {
+        const uint8_t mode = read_u8(r);
+        const char *path = read_text(r, out, used, SANDBOX_FOLDER_SIZE - 1);
+        reach->folders[i] = (struct sandbox_folder){path, mode & LENT_WRITABLE, mode & WRITABLE, mode & NEEDED};
+        const bool is_known = mode < 2 * NEEDED && (mode & (LENT_WRITABLE | WRITABLE)) != WRITABLE;
+        r->failed = r->failed || !is_known || !path_is_clean(path);
+    }
+    reach->hidden_count = read_u32(r);
+    r->failed |= reach->hidden_count > SANDBOX_HIDDEN_MAX;
+    for (size_t i = 0; i < reach->hidden_count && !r->failed; i++)
+        reach->hidden[i] = read_text(r, out, used, HOLDER_ORDER_MAX);
+    out->order.reach = reach;
+}
+
 // Is it a path of the form "TOP/a/b" without parts that lead up?
 static bool lies_in(const char *folder, const char *top)
 {
@@ -131,8 +171,10 @@ bool holder_order_read(const uint8_t *data, size_t size, const char *top, struct
     const uint8_t may = read_u8(&r);
     o->gpus = may & GPUS;
     o->own = may & OWN;
+    o->dedicated = may & DEDICATED;
     if (may & PINNED) read_affinity(&r, out);
-    if (!reader_finished(&r) || !words || may > (GPUS | OWN | PINNED) || !lies_in(o->folder, top)) return false;
+    if (may & REACHES) read_reach(&r, out, &used);
+    if (!reader_finished(&r) || !words || may >= 2 * REACHES || !lies_in(o->folder, top)) return false;
     if (!o->sent[0]) o->sent = NULL;
     if (o->sent ? !lies_in(o->sent, top) : o->sent_count || o->place_count) return false;
     for (size_t i = 0; i < o->sent_count; i++)

@@ -240,7 +240,7 @@ bool pack_is(int fd)
 
 bool pack_path_stays_inside(const char *path)
 {
-    if (!*path) return false;
+    if (!*path || *path == '/') return false;
     for (const char *part = path; part; part = strchr(part, '/')) {
         if (*part == '/') part++;
         const size_t size = strcspn(part, "/");

@@ -26,6 +26,7 @@
 #include "sandbox/gpu_nodes.h"
 #include "sandbox/groups.h"
 #include "sandbox/holder.h"
+#include "sandbox/network.h"
 #include "sandbox/session.h"
 #include "sandbox/unconfined.h"
 #include "sandbox/usage.h"
@@ -47,14 +48,16 @@ static _Atomic unsigned unsupported;  // options of bubblewrap that have failed 
 
 static int nice_of(const struct sandbox_order *o)
 {
-    return o->own ? NICE_OWN : NICE_LENT;
+    return o->dedicated ? 0 : o->own ? NICE_OWN : NICE_LENT;
 }
 
 // ---- the child, between fork and exec: system calls only ----
 
 struct child {
     char *const *words;
-    const char *top;  // for root: the folder shown as /tmp, since nobody can't reach its real path; else NULL
+    const struct bwrap *bwrap;  // NULL: the program is unconfined
+    bool writes_outside;        // to a lent folder, where the limit of its disk doesn't hold
+    const char *top;            // for root: the folder shown as /tmp, since nobody can't reach its real path; else NULL
     int null, out, err, tells, calls, asks;
     int group;  // file for entering it; -1: no group
     int nice;
@@ -73,10 +76,23 @@ static bool limit(int what, uint64_t most)
     return setrlimit(what, &r) == 0;
 }
 
+static bool stage_folders(const struct shown *shown)
+{
+    char path[] = BWRAP_STAGE "/a";
+    if (shown && mount("tmpfs", BWRAP_STAGE, "tmpfs", 0, "mode=755")) return false;
+    for (size_t i = 0; shown && i < SANDBOX_FOLDERS_MAX; i++, path[sizeof path - 2]++) {
+        const struct shown_folder *f = &shown->folders[i];
+        if (!f->real[0] || f->verdict != SHOWN_FITS) continue;
+        if (mkdir(path, 0755) || mount(f->real, path, NULL, MS_BIND | MS_REC, NULL)) return false;
+    }
+    return true;
+}
+
 static bool become_nobody(const struct child *c)
 {
     return unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
-           mount(c->top, "/tmp", NULL, MS_BIND, NULL) == 0 && syscall(SYS_setgroups, c->group_count, c->groups) == 0 &&
+           stage_folders(c->bwrap->shown) && mount(c->top, "/tmp", NULL, MS_BIND, NULL) == 0 &&
+           syscall(SYS_setgroups, c->group_count, c->groups) == 0 &&
            syscall(SYS_setresgid, SANDBOX_UID, SANDBOX_UID, SANDBOX_UID) == 0 &&
            syscall(SYS_setresuid, SANDBOX_UID, SANDBOX_UID, SANDBOX_UID) == 0;
 }
@@ -101,11 +117,16 @@ static void run_child(const struct child *c)
     const int tells = fcntl(c->tells, F_DUPFD, 10), null = fcntl(c->null, F_DUPFD, 10),
               out = fcntl(c->out, F_DUPFD, 10), err = fcntl(c->err, F_DUPFD, 10), calls = fcntl(c->calls, F_DUPFD, 10),
               asks = fcntl(c->asks, F_DUPFD, 10), group = c->group >= 0 ? fcntl(c->group, F_DUPFD, 10) : -1;
+    const int etc_count = c->bwrap ? (int)c->bwrap->etc.count : 0;
+    int etc[ETC_FILES_MAX];
+    for (int i = 0; i < etc_count; i++) etc[i] = fcntl(c->bwrap->etc.fds[i], F_DUPFD, 10);
+    for (int i = 0; i < etc_count; i++)
+        if (dup2(etc[i], BWRAP_ETC_FD + i) < 0) _exit(COULD_NOT);
     if (dup2(null, 0) < 0 || dup2(out, 1) < 0 || dup2(err, 2) < 0 || dup2(tells, BWRAP_TELLS_FD) < 0 ||
         dup2(calls, BWRAP_CALLS_FD) < 0 || dup2(asks, BWRAP_ASKS_FD) < 0)
         _exit(COULD_NOT);
     if (group >= 0 && write(group, "0", 1) != 1) _exit(COULD_NOT);
-    file_close_range(BWRAP_ASKS_FD + 1, ~0u);
+    file_close_range(BWRAP_ETC_FD + (unsigned)etc_count, ~0u);
     // the first process to be killed if the machine runs out of memory
     const int score = open("/proc/self/oom_score_adj", O_WRONLY);
     if (score >= 0 && write(score, "1000", 4) < 0) _exit(COULD_NOT);
@@ -113,8 +134,9 @@ static void run_child(const struct child *c)
     (void)setpriority(PRIO_PROCESS, 0, c->nice);
     if (c->limits.cpus && sched_setaffinity(0, sizeof c->cpus, &c->cpus)) _exit(COULD_NOT);
     if (!limit(RLIMIT_CORE, 0) || !limit(RLIMIT_NOFILE, FILES_MAX) ||
-        (c->group < 0 && !limit(RLIMIT_DATA, c->limits.memory_bytes)) || !limit(RLIMIT_FSIZE, c->limits.disk_bytes) ||
-        (c->top && !become_nobody(c)) || (unconfined_is_on() && !stand_alone(c->peer)))
+        (c->group < 0 && !limit(RLIMIT_DATA, c->limits.memory_bytes)) ||
+        (!c->writes_outside && !limit(RLIMIT_FSIZE, c->limits.disk_bytes)) || (c->top && !become_nobody(c)) ||
+        (unconfined_is_on() && !stand_alone(c->peer)))
         _exit(COULD_NOT);
     execve(c->words[0], c->words, no_environment);
     _exit(COULD_NOT);
@@ -147,6 +169,8 @@ struct bwrap_report {
     bool asked;
     char text[1024];
     size_t used;
+    struct sandbox_network *network;
+    char no_network[SANDBOX_WHY_SIZE];  // why the program wasn't let run
 };
 
 static bool read_report_number(struct bwrap_report *t, const char *key, uint32_t *number)
@@ -187,12 +211,14 @@ static bool gives_way(struct bwrap_report *t, int nice)
 // The program waits for a message of this process. By then bubblewrap ends if this process does. The namespace's first
 // process, with which the program ends, asks the kernel to end with bubblewrap only after it forked the program: it has
 // done so once it sleeps, which it first does to wait for the program.
-static void let_it_run(struct bwrap_report *t)
+static void let_it_run(const struct sandbox_order *o, struct bwrap_report *t)
 {
-    uint32_t first;
+    uint32_t first = 0;
     if (read_report_number(t, "\"child-pid\"", &first) && !usage_sleeps((pid_t)first)) return;
     char asked;
-    if (recv(t->asks, &asked, 1, MSG_DONTWAIT) == 1) (void)!send(t->asks, "\n", 1, MSG_NOSIGNAL);
+    const bool waits = recv(t->asks, &asked, 1, MSG_DONTWAIT) == 1;
+    if (waits && o->reach && o->reach->network) t->network = network_begin((pid_t)first, t->no_network);
+    if (waits && !t->no_network[0]) (void)!send(t->asks, "\n", 1, MSG_NOSIGNAL);
     close(t->asks);
     t->asks = -1;
 }
@@ -251,7 +277,7 @@ static enum sandbox_how watch(const struct sandbox_order *o, bool grouped, struc
     enum sandbox_how how = SANDBOX_ENDED;
     uint64_t look_ms = since_ms + LOOK_MS;
     struct freezer f = {0};
-    for (bool yields = false; how == SANDBOX_ENDED;) {
+    for (bool yields = o->dedicated; how == SANDBOX_ENDED;) {
         struct pollfd p[] = {{.fd = fd, .events = POLLIN},
                              {.fd = t->asked ? -1 : t->asks, .events = POLLIN},
                              {.fd = o->asker > 0 ? o->asker : -1, .events = POLLIN}};
@@ -260,7 +286,7 @@ static enum sandbox_how watch(const struct sandbox_order *o, bool grouped, struc
         const bool soon = !yields || t->asks >= 0;
         if (poll(p, 3, soon && left > SOON_MS ? SOON_MS : left) < 0 && errno != EINTR) break;
         t->asked = t->asked || p[1].revents;
-        if (t->asked && t->asks >= 0) let_it_run(t);
+        if (t->asked && t->asks >= 0) let_it_run(o, t);
         if (waitpid(pid, status, WNOHANG) == pid) break;
         yields = yields || gives_way(t, nice_of(o));
         const bool due = now_ms() >= look_ms;
@@ -320,11 +346,12 @@ static void choose_cpus(struct child *c, const struct sandbox_affinity *affinity
 }
 
 // `calls`: file with the filter; `group`: file for entering the control group, or -1.
-static enum core_err start(const struct sandbox_order *o, char *const *words, const char *top, int calls, int group,
-                           struct bwrap_report *tells, pid_t *pid)
+static enum core_err start(const struct sandbox_order *o, char *const *words, const struct bwrap *bwrap,
+                           const char *top, int calls, int group, struct bwrap_report *tells, pid_t *pid)
 {
     int ends[2] = {-1, -1}, asks[2] = {-1, -1};
     struct child c = {.words = words,
+                      .bwrap = bwrap,
                       .top = top,
                       .null = open("/dev/null", O_RDONLY | O_CLOEXEC),
                       .out = make_file(o->folder, "out"),
@@ -336,6 +363,7 @@ static enum core_err start(const struct sandbox_order *o, char *const *words, co
                       .limits = o->limits};
     enum core_err err = CORE_ERR_OK;
     choose_cpus(&c, o->affinity);
+    for (size_t i = 0; o->reach && i < o->reach->folder_count; i++) c.writes_outside |= o->reach->folders[i].writable;
     if (o->gpus) c.group_count = gpu_nodes_groups("/dev", c.groups);
     if (c.null < 0 || c.out < 0 || c.err < 0 || pipe2(ends, O_CLOEXEC | O_NONBLOCK) ||
         socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, asks))
@@ -370,7 +398,7 @@ static void give_to_nobody(const char *folder, const char *name)
 }
 
 // Runs the program from start to end.
-static enum core_err run_program(const struct sandbox_order *o, char *const *words, const char *top,
+static enum core_err run_program(const struct sandbox_order *o, const struct bwrap *bwrap, const char *top,
                                  struct sandbox_end *end)
 {
     struct group group = {.enter = -1};
@@ -384,13 +412,18 @@ static enum core_err run_program(const struct sandbox_order *o, char *const *wor
         err = group_begin(&group, o->limits.memory_bytes, o->limits.processes);
         if (err) snprintf(end->why, sizeof end->why, "its control group can't be made: %s", core_error_text(err));
     }
-    if (!err) err = start(o, words, top, calls, group.enter, &tells, &pid);
+    if (!err) err = start(o, bwrap->words, bwrap, top, calls, group.enter, &tells, &pid);
     if (calls >= 0) close(calls);
     if (!err) end->how = watch(o, grouped, &tells, pid, &status, &end->memory_bytes);
+    network_end(tells.network);
     const bool starved = group_end(&group), ran = !err && read_report_number(&tells, "\"exit-code\"", &end->code);
     if (tells.fd >= 0) close(tells.fd);
     if (tells.asks >= 0) close(tells.asks);
     if (err) return err;
+    if (tells.no_network[0]) {
+        memcpy(end->why, tells.no_network, sizeof end->why);
+        return CORE_ERR_FAILED;
+    }
     if (starved && end->how == SANDBOX_ENDED) end->how = SANDBOX_MEMORY;
     snprintf(end->why, sizeof end->why, "%s", not_grouped);
     if (end->how != SANDBOX_ENDED || ran) return CORE_ERR_OK;
@@ -414,7 +447,9 @@ static enum core_err run(const struct sandbox_order *o, const char *bwrap, unsig
     struct bwrap *c = calloc(1, sizeof *c);
     if (!c) return CORE_ERR_NO_MEMORY;
     bwrap_fill(c, o, bwrap, without, root ? inside : o->folder, root && slash ? sent : o->sent);
-    enum core_err err = c->failed ? CORE_ERR_TOO_LARGE : run_program(o, c->words, root ? top : NULL, end);
+    enum core_err err = c->failed ? CORE_ERR_TOO_LARGE : CORE_ERR_OK;
+    if (!err && c->shown && shown_lacks(c->shown, o->reach, end->why, sizeof end->why)) err = CORE_ERR_FAILED;
+    if (!err) err = run_program(o, c, root ? top : NULL, end);
     bwrap_free(c);
     free(c);
     return err;
@@ -427,10 +462,11 @@ static enum core_err run_unconfined(const struct sandbox_order *o, struct sandbo
     pid_t pid;
     *end = (struct sandbox_end){.why = "there is no sandbox, so only this lab's members run programs"};
     if (o->place_count) return CORE_ERR_USAGE;  // only a mount can show a file at another path
-    char **command = unconfined_command(o->folder, o->words);
+    char **command = unconfined_command(o->folder, o->words, o->reach);
     if (!command) return CORE_ERR_NO_MEMORY;
     enum core_err err = unconfined_link_sent(o->folder, o->sent, o->sent_names, o->sent ? o->sent_count : 0);
-    if (!err) err = start(o, command, NULL, STDERR_FILENO, -1, &tells, &pid);  // the filter's descriptor isn't read
+    if (!err)
+        err = start(o, command, NULL, NULL, STDERR_FILENO, -1, &tells, &pid);  // the filter's descriptor isn't read
     if (tells.asks >= 0) close(tells.asks);
     tells.asks = -1;
     if (!err) {
@@ -455,7 +491,8 @@ enum core_err sandbox_run(const struct sandbox_order *order, struct sandbox_end 
         for (unsigned without = atomic_load(&unsupported);;) {
             const enum core_err err = run(order, places[i], without, end);
             const unsigned lacking = err == CORE_ERR_REFUSED ? bwrap_lacks(end->why) & ~without : 0;
-            if (!lacking) return err;
+            // A folder that can't be mounted says nothing about other programs' sandboxes.
+            if (!lacking) return err == CORE_ERR_REFUSED && order->reach ? CORE_ERR_FAILED : err;
             without = atomic_fetch_or(&unsupported, lacking) | lacking;
         }
     }

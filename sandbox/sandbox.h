@@ -1,5 +1,5 @@
-// Runs an untrusted program so that it can reach only its own folder: through bubblewrap, in its own namespaces,
-// without a network, without privileges, and within limits. If that isn't possible, nothing is run, except in a closed
+// Runs an untrusted program so that it can reach only its own folder and what is lent to it: through bubblewrap, in its
+// own namespaces, without privileges, and within limits. If that isn't possible, nothing is run, except in a closed
 // lab (unconfined.h). docs/tasks.md describes what the sandbox protects, and what it doesn't. Worker threads.
 //
 //   FOLDER/files   the program's working folder with its input; the program sees it as /task
@@ -14,12 +14,11 @@
 #include <stdint.h>
 
 #include "core/error.h"
+#include "sandbox/reach.h"
 
 enum {
-    SANDBOX_WHY_SIZE = 120,
     SANDBOX_CPUS = 1024,
     SANDBOX_PCI_SIZE = 16,
-    SANDBOX_UID = 65534,  // nobody, if this peer runs as root
 };
 
 struct sandbox_limits {
@@ -51,8 +50,10 @@ struct sandbox_order {
     struct sandbox_limits limits;
     const struct sandbox_affinity *affinity;  // NULL: the first `limits.cpus` processors, and all GPUs
     bool gpus;                                // the program may use this machine's GPUs
-    bool own;                       // the program is this peer's owner's, and gets more processor time than others'
-    const _Atomic bool *cancelled;  // may be NULL
+    bool own;                           // the program is this peer's owner's, and gets more processor time than others'
+    bool dedicated;                     // the machine is there for such programs: they have normal priority
+    const struct sandbox_reach *reach;  // NULL: none
+    const _Atomic bool *cancelled;      // may be NULL
     int asker;  // a socket that ends the program when its other end closes, and takes the bytes below; 0: none
 };
 
@@ -74,7 +75,7 @@ struct sandbox_end {
     char why[SANDBOX_WHY_SIZE];  // REFUSED: why there is no sandbox; otherwise why control groups can't hold it, or ""
 };
 
-// REFUSED: nothing was run, since no sandbox is possible; IO, NO_MEMORY.
+// REFUSED: nothing was run, since no sandbox is possible; FAILED: none with this reach; IO, NO_MEMORY.
 CORE_MUST_USE enum core_err sandbox_run(const struct sandbox_order *order, struct sandbox_end *end);
 // Can programs be sandboxed here? Runs one that does nothing, in `folder` (created and removed). `why` as above.
 CORE_MUST_USE enum core_err sandbox_try(const char *folder, char why[SANDBOX_WHY_SIZE]);

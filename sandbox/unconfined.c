@@ -40,19 +40,21 @@ static const char *behind(const char *path, const char *top)
     return strncmp(path, top, size) == 0 && (!path[size] || path[size] == '/') ? path + size : NULL;
 }
 
-static char *translate(const char *folder, const char *word)
+static char *translate(const char *folder, const char *word, const struct sandbox_reach *reach)
 {
     const size_t name = strcspn(word, "=/ ");
     const char *path = word[name] == '=' ? word + name + 1 : word;
     const char *in_task = behind(path, "/task"), *in_tmp = behind(path, "/tmp");
     char *real;
+    for (size_t i = 0; reach && i < reach->folder_count; i++)
+        if (behind(path, reach->folders[i].path)) in_tmp = NULL;  // a lent folder below /tmp
     if (!in_task && !in_tmp) return strdup(word);
     const int size = asprintf(&real, "%.*s%s/%s%s", (int)(path - word), word, folder, in_task ? "files" : "tmp",
                               in_task ? in_task : in_tmp);
     return size < 0 ? NULL : real;
 }
 
-char **unconfined_command(const char *folder, const char *const *words)
+char **unconfined_command(const char *folder, const char *const *words, const struct sandbox_reach *reach)
 {
     // The variables are those of sandbox/bwrap.c. The shell reports a missing program as it does in a sandbox.
     static const char *const start[] = {
@@ -65,7 +67,7 @@ char **unconfined_command(const char *folder, const char *const *words)
     while (words[count - first]) count++;
     char **command = calloc(count + 1, sizeof *command);
     for (size_t i = 0; command && i < count; i++) {
-        command[i] = translate(folder, i < first ? start[i] : words[i - first]);
+        command[i] = translate(folder, i < first ? start[i] : words[i - first], reach);
         if (command[i]) continue;
         unconfined_command_free(command);
         return NULL;

@@ -12,6 +12,7 @@
 #include <stddef.h>
 
 #include "core/error.h"
+#include "sandbox/reach.h"
 
 // From now on sandbox_run confines no program of this process. Call it before the first thread starts.
 void unconfined_begin(void);
@@ -21,8 +22,8 @@ bool unconfined_is_on(void);
 CORE_MUST_USE enum core_err unconfined_link_sent(const char *folder, const char *sent, const char *const *names,
                                                  size_t count);
 // The command line that runs `words` from an empty environment; both end with NULL. A word that is a path in /task or
-// /tmp, also as NAME=PATH, gets the real path. NULL: no memory.
-char **unconfined_command(const char *folder, const char *const *words);
+// /tmp, also as NAME=PATH, gets the real path, unless it is in a folder of `reach`. NULL: no memory.
+char **unconfined_command(const char *folder, const char *const *words, const struct sandbox_reach *reach);
 void unconfined_command_free(char **command);
 
 #endif

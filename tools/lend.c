@@ -1,11 +1,42 @@
 // lend: changes what a running peer does for others, and its limits.
+#include "tools/lend.h"
+
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "core/check.h"
 #include "node/clock.h"
+#include "node/lent_reach.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
+
+void lend_options(struct node_options *o, const struct args *args)
+{
+    const char *what = args_text(args, "lend", "models");
+    o->lends_tasks = strstr(what, "tasks");
+    o->lends_render = strstr(what, "render");
+    o->when_idle = strcmp(args_text(args, "when", "always"), "idle") == 0;
+    o->lends_gpus = args_has(args, "lend-gpu");
+    o->lends_network = args_has(args, "lend-network");
+    const char *whom, *folder;
+    while (o->lend_folder_count < NODE_LEND_FOLDERS_MAX &&
+           (folder = args_nth(args, "lend-folder", o->lend_folder_count)) != NULL)
+        o->lend_folders[o->lend_folder_count++] = folder;
+    while (o->lend_to_count < NODE_LEND_TO_MAX && (whom = args_nth(args, "lend-to", o->lend_to_count)) != NULL)
+        o->lend_to[o->lend_to_count++] = whom;
+    o->lend_percent =
+        o->lends_tasks || o->lends_render ? (uint32_t)args_share(args, "lend-share", DEFAULT_LEND_SHARE_PERCENT) : 0;
+}
+
+bool lend_folders_fit(const struct args *args, const struct node_options *o, struct node_failure *why)
+{
+    if (!args_nth(args, "lend-folder", NODE_LEND_FOLDERS_MAX)) return lent_reach_check(o, why->what);
+    snprintf(why->what, sizeof why->what, "a peer lends %d folders at most", NODE_LEND_FOLDERS_MAX);
+    return false;
+}
 
 static void put(json_t *fields, const char *key, json_t *value)
 {
@@ -41,6 +72,9 @@ static void print_lending(const json_t *answer)
                strcmp(field_text(answer, "when", ""), "idle") == 0 ? ", while nobody uses the machine" : "");
     }
     printf("\n");
+    json_array_foreach(json_object_get(answer, "lend_folders"), i, word)
+        printf("%-8s %s\n", i ? "" : "folders", json_string_value(word));
+    if (field_true(answer, "lend_network")) printf("network  for tasks that ask for it\n");
     print_limits(answer);
     const json_t *resting = json_object_get(answer, "resting");
     if (!json_is_object(resting)) {
@@ -76,6 +110,23 @@ static void put_numbers(json_t *fields, const struct args *args)
     if (args_has(args, "share")) put(fields, "share", json_integer((json_int_t)args_share(args, "share", 0)));
 }
 
+// The peer has another current folder, so relative paths are completed here.
+static void put_reach(json_t *fields, const struct args *args)
+{
+    char *here = get_current_dir_name(), whole[2 * PATH_MAX];
+    const char *folder;
+    if (args_has(args, "lend-folder")) put(fields, "lend_folders", json_array());
+    for (size_t i = 0; (folder = args_nth(args, "lend-folder", i)); i++) {
+        const bool is_relative = here && !strchr("/~", folder[0]);
+        snprintf(whole, sizeof whole, "%s%s%s", is_relative ? here : "", is_relative ? "/" : "", folder);
+        if (strcmp(folder, "none") != 0)
+            json_array_append_new(json_object_get(fields, "lend_folders"), output_text(whole));
+    }
+    free(here);
+    if (args_has(args, "lend-network") || args_has(args, "no-network"))
+        put(fields, "lend_network", json_boolean(!args_has(args, "no-network")));
+}
+
 int command_lend(struct call *call)
 {
     const struct args *args = &call->args;
@@ -88,6 +139,7 @@ int command_lend(struct call *call)
     if (json_array_size(to)) json_object_set(fields, "lend_to", to);
     json_decref(to);
     put_numbers(fields, args);
+    put_reach(fields, args);
     if (args_has(args, "lend-gpu"))
         put(fields, "lend_gpu", json_boolean(strcmp(args_text(args, "lend-gpu", ""), "yes") == 0));
     if (args_has(args, "gpus")) put(fields, "gpus", output_text(args_text(args, "gpus", "")));

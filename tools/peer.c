@@ -15,6 +15,7 @@
 #include "tools/cluster/enrol.h"
 #include "tools/data/utf16.h"
 #include "tools/kinds.h"
+#include "tools/lend.h"
 #include "tools/login.h"
 #include "tools/running_flags.h"
 #include "tools/service.h"
@@ -86,20 +87,6 @@ int command_init(struct call *call)
 static enum node_store store_mode(const char *text)
 {
     return strcmp(text, "none") == 0 ? NODE_STORE_NONE : strcmp(text, "mine") == 0 ? NODE_STORE_MINE : NODE_STORE_ALL;
-}
-
-static void lend_options(struct node_options *o, const struct args *args)
-{
-    const char *what = args_text(args, "lend", "models");
-    o->lends_tasks = strstr(what, "tasks");
-    o->lends_render = strstr(what, "render");
-    o->when_idle = strcmp(args_text(args, "when", "always"), "idle") == 0;
-    o->lends_gpus = args_has(args, "lend-gpu");
-    const char *whom;
-    while (o->lend_to_count < NODE_LEND_TO_MAX && (whom = args_nth(args, "lend-to", o->lend_to_count)) != NULL)
-        o->lend_to[o->lend_to_count++] = whom;
-    o->lend_percent =
-        o->lends_tasks || o->lends_render ? (uint32_t)args_share(args, "lend-share", DEFAULT_LEND_SHARE_PERCENT) : 0;
 }
 
 // Flags from the command line are stored in the home; settings in a file apply while they are there.
@@ -292,6 +279,7 @@ static int run_peer(struct call *call, bool if_needed, bool changed)
     const int refused = refuse_rate(call);
     if (refused) return refused;
     run_options(&options, call);
+    if (!lend_folders_fit(&call->args, &options, &why)) return failed(call, CORE_ERR_USAGE, &why);
     fflush(stdout);
     enum core_err err = machine_as_root();
     if (!err && if_needed && is_running(call->home)) return keep_running(call, changed);

@@ -14,6 +14,7 @@
 #include "node/task/total/map_tree.h"
 #include "node/task/builtin/run_scores.h"
 #include "node/task/tasks.h"
+#include "node/task/reach.h"
 #include "node/task/verbs_task.h"
 #include "node/parts.h"
 #include "node/protocol.h"
@@ -78,12 +79,14 @@ static int descriptor(const void *own)
 
 static enum core_err message(void *own, const struct core_id *from, const struct message *m)
 {
+    if (m->type == MESSAGE_VARIABLES_ASK || m->type == MESSAGE_VARIABLES_TELL) return variables_message(own, from, m);
     if (m->type == MESSAGE_OUTPUT_ASK || m->type == MESSAGE_OUTPUT_TELL) return live_output_message(own, from, m);
     return warm_message(own, from, m);
 }
 
-static const enum message_type messages[] = {MESSAGE_WORKER_OPEN, MESSAGE_WORKER_DATA, MESSAGE_WORKER_STATE,
-                                             MESSAGE_OUTPUT_ASK,  MESSAGE_OUTPUT_TELL, 0};
+static const enum message_type messages[] = {
+    MESSAGE_WORKER_OPEN, MESSAGE_WORKER_DATA,   MESSAGE_WORKER_STATE,   MESSAGE_OUTPUT_ASK,
+    MESSAGE_OUTPUT_TELL, MESSAGE_VARIABLES_ASK, MESSAGE_VARIABLES_TELL, 0};
 
 static const struct driver_verb verbs[] = {
     {"task_run", run},

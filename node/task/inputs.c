@@ -9,8 +9,8 @@
 #include "jobs/task/task.h"
 #include "sandbox/pack.h"
 
-enum { VERSION = 1, ENTRY_SIZE = 1 + 8 + CORE_HASH_SIZE + 4, ROOM_LEAST = 16 };
-enum { KIND_FILE, KIND_PROGRAM, KIND_FOLDER };
+enum { VERSION = 1, ENTRY_SIZE = 1 + 8 + 4, ROOM_LEAST = 16 };
+enum { KIND_FILE, KIND_PROGRAM, KIND_FOLDER, KIND_IN_PLACE };
 
 static void free_all(struct task_input *list, uint32_t count)
 {
@@ -46,7 +46,8 @@ enum core_err task_inputs_add(struct task_inputs *inputs, bool sent, const struc
 static size_t size_of(const struct task_input *list, uint32_t count)
 {
     size_t size = 4;
-    for (uint32_t i = 0; i < count; i++) size += ENTRY_SIZE + strlen(list[i].name);
+    for (uint32_t i = 0; i < count; i++)
+        size += ENTRY_SIZE + (list[i].in_place ? INPUT_TIME_SIZE : CORE_HASH_SIZE) + strlen(list[i].name);
     return size;
 }
 
@@ -54,9 +55,17 @@ static void write_list(struct writer *w, const struct task_input *list, uint32_t
 {
     write_u32(w, count);
     for (uint32_t i = 0; i < count; i++) {
-        write_u8(w, list[i].folder ? KIND_FOLDER : list[i].program ? KIND_PROGRAM : KIND_FILE);
+        write_u8(w, list[i].in_place  ? KIND_IN_PLACE
+                    : list[i].folder  ? KIND_FOLDER
+                    : list[i].program ? KIND_PROGRAM
+                                      : KIND_FILE);
         write_u64(w, list[i].size);
-        write_hash(w, &list[i].object);
+        if (list[i].in_place) {
+            write_u64(w, (uint64_t)list[i].changed_s);
+            write_u32(w, list[i].changed_ns);
+        } else {
+            write_hash(w, &list[i].object);
+        }
         write_slice(w, (struct slice){(const uint8_t *)list[i].name, strlen(list[i].name)});
     }
 }
@@ -86,12 +95,19 @@ static enum core_err read_list(struct reader *r, bool sent, struct task_inputs *
         const uint8_t kind = read_u8(r);
         struct task_input input = {.name = name, .program = kind == KIND_PROGRAM, .folder = kind == KIND_FOLDER};
         input.size = read_u64(r);
-        input.object = read_hash(r);
+        input.in_place = !sent && kind == KIND_IN_PLACE;
+        if (input.in_place) {
+            input.changed_s = (int64_t)read_u64(r);
+            input.changed_ns = read_u32(r);
+        } else {
+            input.object = read_hash(r);
+        }
         const struct slice text = read_slice(r, INPUT_NAME_MAX);
-        if (r->failed || kind > (sent ? KIND_FOLDER : KIND_PROGRAM)) return CORE_ERR_MALFORMED;
+        if (r->failed || (!input.in_place && kind > (sent ? KIND_FOLDER : KIND_PROGRAM))) return CORE_ERR_MALFORMED;
         memcpy(name, text.data, text.size);
         name[text.size] = 0;
-        if (memchr(name, 0, text.size) || !pack_path_stays_inside(name) || (sent && strchr(name, '/')))
+        const char *relative = name + (input.in_place && name[0] == '/');
+        if (memchr(name, 0, text.size) || !pack_path_stays_inside(relative) || (sent && strchr(name, '/')))
             return CORE_ERR_MALFORMED;
         enum core_err err = task_inputs_add(inputs, sent, &input);
         if (err) return err;

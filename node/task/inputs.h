@@ -3,6 +3,8 @@
 //
 //   u8 1 | u32 count, files sent along | u32 count, a file for each part, or none | perhaps a table (part_table.h)
 //   file: u8 1 for a program, 2 for a folder (pack.h; sent along only) | u64 size | hash object | slice name
+//   a part's file that stays in a lent folder: u8 3 | u64 size | u64 s, u32 ns of its last change | slice path, which
+//   is absolute or begins at the working folder
 #ifndef NODE_TASK_INPUTS_H
 #define NODE_TASK_INPUTS_H
 
@@ -16,6 +18,7 @@
 enum {
     INPUT_NAME_MAX = 1024,
     INPUTS_SENT_MAX = 64,
+    INPUT_TIME_SIZE = 8 + 4,
     INPUTS_LIMIT = 256 << 20,  // bytes of a list
 };
 
@@ -24,6 +27,9 @@ struct task_input {
     struct core_hash object;
     uint64_t size;
     bool program, folder;
+    bool in_place;      // it stays in a lent folder, and has no object, but ..
+    int64_t changed_s;  // .. the time of its last change
+    uint32_t changed_ns;
     bool stored;  // only where the task is made: the store has it under another name
 };
 
@@ -48,6 +54,7 @@ enum {
     TASK_STREAM_PART = 2,
     TASK_STREAM_PROGRAM = 4,
     TASK_STREAM_FOLDER = 8,
+    TASK_STREAM_IN_PLACE = 32,  // in place of its bytes, its time as in the list
     TASK_STREAM_STORED = 16,
     TASK_STREAM_TABLE = 64,  // the part table, without a name
     TASK_STREAM_HEAD = 13

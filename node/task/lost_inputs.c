@@ -142,7 +142,7 @@ static void listing_run(struct worker_job *job, struct worker *w)
     if (!job->err) job->err = task_inputs_read((struct slice){bytes, size}, &s->inputs);
     free(bytes);
     for (uint32_t i = 0; !job->err && (input = input_at(s, i)); i++)
-        input->stored = shared_store_has(s->all->store, &input->object);
+        input->stored = input->in_place || shared_store_has(s->all->store, &input->object);
 }
 
 static void listing_done(struct worker_job *job)

@@ -21,13 +21,16 @@
 #include "node/store/keeper.h"
 #include "node/task/kernel/kernel_batch.h"
 #include "node/task/placeholders.h"
+#include "node/task/reach.h"
 #include "node/task/program.h"
 #include "node/task/tasks.h"
 
 enum {
     ALONE_MS = 3000,  // how long another member may still find room for a result
+    CODE_STALE = 66,  // EX_NOINPUT
     CODE_MEMORY = 137,
     CODE_DISK = 153,
+    NAME_SIZE = sizeof "/task/" + INPUT_NAME_MAX,
 };
 
 // ---- on the part's thread: the program and its output ----
@@ -57,14 +60,18 @@ static void explain(struct task_part *p)
     part_say(p, ends[p->end.how].text);
 }
 
-static const char *part_name(const struct task_part *p, char out[INPUT_NAME_MAX + 1])
+static const char *part_name(const struct task_part *p, char out[NAME_SIZE])
 {
-    return task_part_name(&p->task->inputs, p->first, p->digits, p->input_number, out);
+    const bool works_elsewhere = p->task->reach && p->task->reach->needs.reach.workdir.size;
+    const bool is_copied = p->input.name && !p->input.in_place;
+    const int lead = snprintf(out, NAME_SIZE, "%s", works_elsewhere && is_copied ? "/task/" : "");
+    task_part_name(&p->task->inputs, p->first, p->digits, p->input_number, out + lead);
+    return out;
 }
 
 static enum core_err run_program(struct task_part *p)
 {
-    char name[INPUT_NAME_MAX + 1];
+    char name[NAME_SIZE];
     struct part_row row;
     struct part_command *command = malloc(sizeof *command);
     if (!command) return CORE_ERR_NO_MEMORY;
@@ -82,12 +89,22 @@ static enum core_err run_program(struct task_part *p)
     return err;
 }
 
+// VERIFY_FAILED: other members may have the right file.
+static enum core_err run_if_fresh(struct task_part *p)
+{
+    if (!part_reach_is_stale(p)) return run_program(p);
+    if (!p->task->reach || !atomic_load(&p->task->reach->stale_fails)) return CORE_ERR_VERIFY_FAILED;
+    p->end = (struct sandbox_end){.code = CODE_STALE};
+    part_say(p, "not run: no member has its input with the size and time that it had when the task began");
+    return CORE_ERR_OK;
+}
+
 static void part_run(struct worker_job *job, struct worker *w)
 {
     (void)w;
     struct task_part *p = (struct task_part *)job;
     const uint64_t began_ms = p->worker ? p->began_ms : node_clock_ms();
-    if (!job->err) job->err = p->worker ? p->kind->make(p) : p->batch ? CORE_ERR_NO_MEMORY : run_program(p);
+    if (!job->err) job->err = p->worker ? p->kind->make(p) : p->batch ? CORE_ERR_NO_MEMORY : run_if_fresh(p);
     if (job->err || p->end.how == SANDBOX_CANCELLED) return;
     p->usage.took_ms = (uint32_t)MIN(node_clock_ms() - began_ms, UINT32_MAX);
     p->usage.memory_kib = (uint32_t)MIN(p->end.memory_bytes / 1024, UINT32_MAX);
@@ -309,6 +326,10 @@ static void part_done(struct worker_job *job)
         part_drop(p);  // the peer is stopping, or the task has ended
         return;
     }
+    if (job->err == CORE_ERR_VERIFY_FAILED && p->input.in_place && p->task->reach) {
+        part_reach_leave(p);
+        return;
+    }
     if (job->err == CORE_ERR_NO_SPACE) runtime_disk_failed(all->rt, job->err, "a part's result");
     if (job->err == CORE_ERR_REFUSED) trial_failed(all, p->end.why);
     if (job->err) {
@@ -368,6 +389,7 @@ static bool make_folders(struct task_part *p)
 {
     char path[TASKS_PATH + INPUT_NAME_MAX];
     if (!program_make_folder(p->folder)) return false;
+    if (p->input.in_place) return true;
     for (const char *at = p->input.name ? strchr(p->input.name, '/') : NULL; at; at = strchr(at + 1, '/')) {
         char name[INPUT_NAME_MAX + 8];
         snprintf(name, sizeof name, "files/%.*s", (int)(at - p->input.name), p->input.name);
@@ -387,7 +409,7 @@ void part_go_on(struct task_part *p)
         part_lose(p, "can't make a folder for it");
         return;
     }
-    if (!p->input.name) {
+    if (!p->input.name || p->input.in_place) {
         start(p);
         return;
     }
@@ -415,7 +437,7 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
     struct task_part *p = calloc(1, sizeof *p);
     uint8_t *program = malloc(spec->program.size);
     struct kernel_batch *batch = t->kernel ? kernel_batch_open(t, work) : NULL;
-    if (!p || !program || (t->kernel && !batch)) {
+    if (!p || !program || (t->kernel && !batch) || !part_reach_open(t, spec)) {
         kernel_batch_close(batch);
         free(p);
         free(program);

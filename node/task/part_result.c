@@ -35,6 +35,7 @@ void part_path(const struct task_part *p, const char *name, char out[TASKS_PATH 
 int part_find_input(const struct task_part *p, const char **name, struct stat *st)
 {
     char path[TASKS_PATH + INPUT_NAME_MAX];
+    if (p->input.in_place) return -1;
     part_path(p, "files", path);
     const int top = open(path, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     const int at = top >= 0 ? folder_holding(top, p->input.name, name) : -1;

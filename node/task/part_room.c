@@ -5,6 +5,7 @@
 #include "core/check.h"
 #include "node/compute/devices.h"
 #include "node/home/self.h"
+#include "node/task/reach.h"
 #include "node/task/tasks.h"
 
 enum { PROCESSES = 512 };
@@ -20,10 +21,12 @@ static struct sched_part_room room_of(const struct tasks *all)
 {
     const uint32_t slots = tasks_slots(all), share = all->self->options->lend_percent;
     const uint32_t cpus = all->devices->placement.cpus * share / 100;
+    // Unless its owner sets a limit, a peer has its share of half the machine's memory. Tasks get 85 % here.
+    const bool gets_most = part_reach_is_dedicated(all) && !all->self->options->memory_bytes;
     return (struct sched_part_room){.slots = slots ? slots : 1,
                                     .cpus = cpus ? cpus : 1,
                                     .gpus = all->self->options->lends_gpus ? all->devices->count - 1 : 0,
-                                    .memory_bytes = all->devices->memory_bytes / 100 * share};
+                                    .memory_bytes = all->devices->memory_bytes / 100 * (gets_most ? 2 * 85 : share)};
 }
 
 uint64_t part_room_memory(const struct tasks *all)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "node/task/film/render_places.h"
+#include "node/task/reach.h"
 #include "node/task/tasks.h"
 
 enum core_err program_run(const struct program_order *o, struct sandbox_end *end)
@@ -16,20 +17,23 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
     snprintf(sent, sizeof sent, "%s/sent", o->task->folder);
     for (uint32_t i = 0; i < inputs->sent_count; i++) names[i] = inputs->sent[i].name;
     enum core_err err = o->whole_paths && !render_places_find(&places, sent) ? CORE_ERR_NO_MEMORY : CORE_ERR_OK;
-    const struct sandbox_order order = {.folder = o->folder,
-                                        .sent = inputs->sent_count ? sent : NULL,
-                                        .sent_names = names,
-                                        .sent_count = inputs->sent_count,
-                                        .places = places.list,
-                                        .place_count = places.count,
-                                        .words = o->words,
-                                        .limits = o->limits,
-                                        .affinity = o->affinity,
-                                        .own = task_is_own(o->task),
-                                        .gpus = atomic_load(&o->task->all->gpus),
-                                        .cancelled = o->cancelled,
-                                        .asker = o->asker};
+    struct program_reach reach = {0};
+    struct sandbox_order order = {.folder = o->folder,
+                                  .sent = inputs->sent_count ? sent : NULL,
+                                  .sent_names = names,
+                                  .sent_count = inputs->sent_count,
+                                  .places = places.list,
+                                  .place_count = places.count,
+                                  .words = o->words,
+                                  .limits = o->limits,
+                                  .affinity = o->affinity,
+                                  .own = task_is_own(o->task),
+                                  .gpus = atomic_load(&o->task->all->gpus),
+                                  .cancelled = o->cancelled,
+                                  .asker = o->asker};
+    if (!err) err = program_reach_open(&reach, o->task, &order);
     if (!err) err = sandbox_run(&order, end);
+    program_reach_close(&reach);
     render_places_free(&places);
     return err;
 }

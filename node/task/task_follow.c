@@ -292,6 +292,9 @@ static bool tell_wait(struct following *f, struct session *s, const struct job *
         who_lends_too_little(f->all, job, "no peer can run the kernel", cause);
         snprintf(remedy, sizeof remedy,
                  "lend more by 'mycel lend tasks', a GPU with --lend-gpu; or use your own GPU with --here --on gpu");
+    } else if (wants && !task_reach_is_empty(&status.spec->tail.reach)) {
+        who_lends_too_little(f->all, job, "no peer has what a part needs", cause);
+        snprintf(remedy, sizeof remedy, "lend it by 'mycel lend tasks --lend-folder DIR[:rw] --lend-network'");
     } else if (wants) {
         who_lends_too_little(f->all, job, "no peer lends enough for a part", cause);
         snprintf(remedy, sizeof remedy, "ask for less, or lend more by 'mycel lend tasks --lend-share PERCENT'");

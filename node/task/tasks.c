@@ -23,6 +23,7 @@
 #include "node/home/self.h"
 #include "node/task/kernel/kernel_slots.h"
 #include "node/task/builtin/model_sent.h"
+#include "node/task/reach.h"
 #include "node/borrowers.h"
 #include "sandbox/folder.h"
 
@@ -117,7 +118,9 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
         snprintf(why, TASK_WHY_SIZE, "%s", disk_full);
     else if (strcmp(program, TASK_KERNEL_WORD) == 0)
         return (uint32_t)__builtin_popcountll(*usable = kernel_slots(t, spec, why));
-    else if (!sandbox_has_program(program))
+    else if (!part_reach_is_lent(t, spec, why))
+        return 0;
+    else if (!sandbox_has_program(program) && !part_reach_has_program(all, spec))
         snprintf(why, TASK_WHY_SIZE, "has no '%.80s'", program);
     else if (kind->lacks)
         kind->lacks(all, spec->program, why);
@@ -153,7 +156,8 @@ void task_say_lent(struct task *t)
 // These threads may read, pack and write for long, so the peer's other work has priority.
 static void lower_priority(struct worker *w)
 {
-    (void)w;
+    // Programs inherit it, and only root may raise it again.
+    if (atomic_load(&((struct tasks *)w->state)->dedicated)) return;
     if (setpriority(PRIO_PROCESS, (id_t)syscall(SYS_gettid), NICE_OWN)) return;  // if refused, it only competes more
 }
 
@@ -209,6 +213,7 @@ void tasks_clear(struct tasks *all, const char *folder)
 void tasks_open(struct tasks *all)
 {
     atomic_store(&all->gpus, all->self->options->lends_gpus);
+    (void)part_reach_lend(all);
     if (!all->self->options->lend_percent && all->self->options->no_models) return;
     all->sandbox = SANDBOX_TRYING;
     if (worker_start(&all->files, "task", &all->rt->inbox, lower_priority, NULL, all))
@@ -235,6 +240,7 @@ static void forget(struct task *t)
     }
     task_inputs_free(&t->inputs);
     model_sent_free(t->model);
+    part_reach_close(t);
     free(t->kernel);
     free(t->warm);
     free(t);
@@ -266,6 +272,7 @@ static void lose_all(struct task *t, const char *why)
 
 static void ready(struct task *t)
 {
+    if (!variables_are_here(t)) return;
     t->state = TASK_READY;
     for (struct task_part *p = t->parts; p;) {
         const bool waits = p->stage == PART_WAITING;
@@ -556,6 +563,7 @@ void tasks_second(struct tasks *all)
     tasks_review(all, false);
     if (all->self->options->when_idle) look_whether_idle(all);
     trial_second(all);
+    variables_second(all);
     if (all->rt->now_ms < all->second_ms) return;
     all->second_ms = all->rt->now_ms + LOOKED_AT_MS;
     end_tasks(all);

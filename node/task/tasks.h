@@ -17,6 +17,7 @@
 #include "jobs/task/task_job.h"
 #include "node/compute/worker.h"
 #include "node/home/home.h"
+#include "node/lent_reach.h"
 #include "node/task/film/blender.h"
 #include "node/task/inputs.h"
 #include "node/task/total/part_value.h"
@@ -82,6 +83,7 @@ struct task {
     struct task_inputs inputs;
     uint32_t sent;  // number of the files for every part that have arrived
     struct task_part *parts;
+    struct part_reach *reach;  // reach.h; NULL: it names none
     enum task_builtin builtin;
     struct model_sent *model;    // model for a built-in part; NULL: none, or not read yet
     struct task_kernel *kernel;  // kernel_slots.h; NULL: it is none, or nothing was lent to it
@@ -122,6 +124,9 @@ struct tasks {
     bool trying;
     char watched[SANDBOX_WHY_SIZE];  // why control groups can't hold programs here; empty: they can
     _Atomic bool gpus;               // programs may use GPUs; read by their threads
+    struct lent_reach lent;          // read by them under a mutex (part_reach.c)
+    _Atomic bool dedicated;          // as part_reach_is_dedicated, for them
+    bool no_variables;               // HOME/variables is empty
     struct idle idle;                // for --when idle
     bool looking;                    // a thread is checking whether the machine is idle
     struct blender blender;

@@ -15,6 +15,7 @@
 #include "gossip/level.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
+#include "node/task/reach.h"
 #include "node/task/task_draft.h"
 #include "node/task/verbs_task.h"
 #include "node/job_limits.h"
@@ -33,6 +34,7 @@ struct reading {
     uint64_t session;
     int file;
     struct task_draft draft;
+    struct reach_order reach;  // the draft's points here
     _Atomic uint64_t stored;
 };
 
@@ -55,6 +57,19 @@ static enum core_err read_exactly(int fd, void *out, size_t size)
         at += (size_t)n;
     }
     return CORE_ERR_OK;
+}
+
+static enum core_err read_time(const struct reading *r, struct task_input *input)
+{
+    uint8_t bytes[INPUT_TIME_SIZE] = {0};
+    // Members of 1.1 can't read such an input, and a folder keeps them out.
+    if (!r->reach.owned.reach.folders.size) return CORE_ERR_MALFORMED;
+    const enum core_err err = read_exactly(r->file, bytes, sizeof bytes);
+    struct reader in = reader_over(bytes, sizeof bytes);
+    input->in_place = true;
+    input->changed_s = (int64_t)read_u64(&in);
+    input->changed_ns = read_u32(&in);
+    return err;
 }
 
 static enum core_err store_small(struct reading *r, uint64_t size, struct core_hash *object)
@@ -97,7 +112,9 @@ static enum core_err read_file(struct reading *r, bool *more)
     if (size > INPUT_NAME_MAX) return CORE_ERR_TOO_LARGE;
     err = read_exactly(r->file, name, size);
     name[size] = 0;
-    if (!err && input.stored)
+    if (!err && what == (TASK_STREAM_PART | TASK_STREAM_IN_PLACE))
+        err = read_time(r, &input);
+    else if (!err && input.stored)
         err = read_exactly(r->file, input.object.bytes, CORE_HASH_SIZE);
     else if (!err)
         err = input.size < STORE_FILE_LEAST
@@ -210,6 +227,8 @@ static void read_done(struct worker_job *job)
     struct waiting *waiting = s ? s->state : NULL;
     struct core_hash run;
     enum core_err err = s ? job->err : CORE_ERR_INTERRUPTED;  // the client is gone, so it isn't started
+    if (!err && r->reach.values_size)
+        err = variables_keep(r->all, (struct slice){r->reach.values, r->reach.values_size});
     const struct job *same = err ? NULL : same_task(r->all, &r->draft.spec);
     if (waiting) waiting->job = NULL;
     if (same) {
@@ -288,6 +307,20 @@ static const char *read_spec(struct session *s, struct task_spec *spec)
     return what_is_wrong(spec);
 }
 
+// As read_spec, after it.
+static const char *read_reach(struct reading *r, struct session *s)
+{
+    struct task_spec *spec = &r->draft.spec;
+    const char *wrong = reach_order_read(&r->reach, s->request, &r->all->self->key);
+    if (wrong) return wrong;
+    spec->tail.reach = r->reach.owned.reach;
+    if (!json_object_get(s->request, "seconds") && charter_is_cluster(&r->all->self->charter))
+        spec->seconds = TASK_SECONDS_MAX;
+    const bool would_repeat_effects = spec->replicas > 1 && task_spec_has_side_effects(spec);
+    return would_repeat_effects ? "--replicas 2 would repeat what a part does to a writable folder or the network"
+                                : NULL;
+}
+
 void verb_task_run(struct tasks *all, struct session *s)
 {
     struct reading *r = calloc(1, sizeof *r);
@@ -304,6 +337,7 @@ void verb_task_run(struct tasks *all, struct session *s)
                           .session = s->serial,
                           .file = -1};
     const char *wrong = read_spec(s, &r->draft.spec);
+    if (!wrong) wrong = read_reach(r, s);
     if (wrong || all->self->options->store == NODE_STORE_NONE) {
         free(r);
         free(w);
@@ -324,7 +358,7 @@ void verb_task_run(struct tasks *all, struct session *s)
     if (r->draft.order.builtin && (task_spec_has_needs(&r->draft.spec) || r->draft.spec.reduce)) {
         free(r);
         free(w);
-        session_fail(s, CORE_ERR_USAGE, "leave out --cpus, --memory, --gpu and --reduce",
+        session_fail(s, CORE_ERR_USAGE, "leave out --cpus, --memory, --gpu, --folder, --env and --reduce",
                      "built-in programs take no resource requirements, and have totals of their own");
         return;
     }

@@ -8,6 +8,7 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/task/kernel/kernel_batch.h"
+#include "node/task/reach.h"
 #include "node/task/tasks.h"
 
 enum { DRAIN_MS = 30000 };  // a drain ends by itself when nobody asks for it any more
@@ -55,12 +56,14 @@ void tasks_review(struct tasks *all, bool gpus_withdrawn)
 void tasks_lent_anew(struct tasks *all)
 {
     const struct job *job;
-    const bool gpus = all->self->options->lends_gpus, gpus_withdrawn = atomic_exchange(&all->gpus, gpus) && !gpus;
+    const bool gpus = all->self->options->lends_gpus, reach_withdrawn = part_reach_lend(all);
+    // Each sandbox may have a GPU or a lent folder open.
+    const bool ends_all = (atomic_exchange(&all->gpus, gpus) && !gpus) || reach_withdrawn;
     all->drains_ms = 0;
     if (!all->files.started) tasks_open(all);
     if (!all->files.started) return;  // nothing is lent, and nothing was
     trial_anew(all);
-    if (gpus_withdrawn) warm_lender_withdraw(all);
+    if (ends_all) warm_lender_withdraw(all);
     warm_lender_review(all, true);
     for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
         struct task_status status;
@@ -71,7 +74,7 @@ void tasks_lent_anew(struct tasks *all)
         t->owner = status.spec->creator;
         t->asked = true;
     }
-    tasks_review(all, gpus_withdrawn);
+    tasks_review(all, ends_all);
 }
 
 uint32_t tasks_drain(struct tasks *all)

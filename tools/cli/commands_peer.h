@@ -53,6 +53,8 @@
         {"lend-share", 0, FLAG_SHARE, "PERCENT", "share of limits for others' programs " USUAL(LEND_SHARE_PERCENT), \
          false},                                                                                                    \
         {"lend-gpu", 0, FLAG_SWITCH, NULL, "let others' programs use the GPUs (docs/tasks.md)", false},             \
+        {"lend-folder", 0, FLAG_TEXT, "DIR[:rw]", "show a folder to others' programs; repeatable", true},           \
+        {"lend-network", 0, FLAG_SWITCH, NULL, "let others' programs use the network", false},                      \
     {                                                                                                               \
         "when", 0, FLAG_CHOICE, "always|idle", "when others' tasks may start (always)", false                       \
     }
@@ -62,6 +64,9 @@ static const struct flag lend_flags[] = {
     {"lend-to", 0, FLAG_TEXT, "WHOM", "a member, or founder, sponsor; repeatable (all)", true},
     {"lend-share", 0, FLAG_SHARE, "PERCENT", "share of this peer's limits for others' programs", false},
     {"lend-gpu", 0, FLAG_CHOICE, "yes|no", "let others' programs use the GPUs", false},
+    {"lend-folder", 0, FLAG_TEXT, "DIR[:rw]", "folders that they see, or none; repeatable", true},
+    {"lend-network", 0, FLAG_SWITCH, NULL, "let them use the network", false},
+    {"no-network", 0, FLAG_SWITCH, NULL, "take the network back", false},
     {"when", 0, FLAG_CHOICE, "always|idle", "when others' tasks may start", false},
     {"cpus", 0, FLAG_COUNT, "N", "CPUs to compute with", false},
     {"memory", 0, FLAG_SIZE, "SIZE", "memory limit: 4GB", false},

@@ -3,6 +3,7 @@
 #define TOOLS_CLI_COMMANDS_TASK_H
 
 #include "tools/cli/args.h"
+#include "tools/task/task_reach.h"
 
 // clang-format off
 #define TASK_TAG_FLAG {"tag", 0, FLAG_SWITCH, NULL, "begin each line of output with its part's name", false}
@@ -26,7 +27,8 @@ static const struct flag task_run_flags[] = {
     {"output", 'o', FLAG_FILE, "DIR", "folder for the results (the current one)", false},
     TASK_OUTPUT_FLAGS,
     {"reduce", 0, FLAG_TEXT, "HOW", "print one total: sum, mean, min, max, top:K, bottom:K", false},
-    {"timeout", 0, FLAG_DURATION, "TIME", "time limit for a part (" DEFAULT_OF(PART_HOURS) "h)", false},
+    {"timeout", 0, FLAG_DURATION, "TIME", "time limit for a part (" DEFAULT_OF(PART_HOURS) "h; 30d in a cluster)",
+     false},
     {"retries", 0, FLAG_NUMBER, "N", "retries for a failed part " USUAL(RETRIES), false},
     {"jobs", 'j', FLAG_COUNT, "N", "run at most N parts at a time, on all peers", false},
     {"halt", 0, FLAG_COUNT, "N", "begin no more parts once N have failed", false},
@@ -35,6 +37,7 @@ static const struct flag task_run_flags[] = {
     {"cpus", 0, FLAG_COUNT, "N", "processors that each part needs, at each peer", false},
     {"memory", 0, FLAG_SIZE, "SIZE", "memory that each part needs, such as 4G", false},
     {"gpu", 0, FLAG_SWITCH, NULL, "each part needs a GPU", false},
+    TASK_REACH_FLAGS,
     {"replicas", 0, FLAG_NUMBER, "N", "2: two peers compute each part, and must agree " USUAL(REPLICAS), false},
     {"detach", 0, FLAG_SWITCH, NULL, "start in the background and print the id", false},
     {"attached", 0, FLAG_SWITCH, NULL, "cancel the task when standard input ends", false},

@@ -20,7 +20,7 @@
 #include "node/home/home.h"
 #include "tools/cli/args.h"
 
-enum { CONF_KEYS_MAX = 40, CONF_LINES_MAX = 128, CONF_TEXT_MAX = 1 << 16 };
+enum { CONF_KEYS_MAX = 48, CONF_LINES_MAX = 128, CONF_TEXT_MAX = 1 << 16 };
 
 enum conf_from { CONF_ENVIRONMENT, CONF_HOME, CONF_SYSTEM, CONF_CLUSTER, CONF_SETTINGS, CONF_FROM_COUNT };
 

@@ -12,8 +12,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "core/path.h"
 #include "node/clock.h"
 #include "node/home/settings.h"
+#include "node/lent_reach.h"
 #include "sandbox/folder.h"
 #include "tools/cli/client.h"
 #include "tools/cli/commands.h"
@@ -203,6 +205,24 @@ static void choose_address(const struct batch_peer *p, bool seed, char out[ADDRE
     address_format(&address, out);
 }
 
+void batch_peer_show(struct batch_peer *p, const char *folder)
+{
+    static const char *const modes[] = {":rw", ":ro"};
+    struct node_options o = {.home = p->call->home};
+    char *here = get_current_dir_name(), path[SANDBOX_FOLDER_SIZE - 4], why[LENT_WHY_SIZE] = "";
+    while (o.lend_folder_count < NODE_LEND_FOLDERS_MAX - 1 &&
+           (o.lend_folders[o.lend_folder_count] = args_nth(&p->call->args, "lend-folder", o.lend_folder_count)))
+        o.lend_folder_count++;
+    o.lend_folders[o.lend_folder_count++] = p->shown;
+    const bool named = here && path_make_clean(here, folder, path, sizeof path);
+    free(here);
+    for (size_t i = 0; named && i < sizeof modes / sizeof *modes; i++) {
+        snprintf(p->shown, sizeof p->shown, "%s%s", path, modes[i]);
+        if (lent_reach_check(&o, why)) return;
+    }
+    p->shown[0] = '\0';
+}
+
 static int spawn_peer(struct batch_peer *p, const char *file, bool seed)
 {
     const struct args *args = &p->call->args;
@@ -224,6 +244,10 @@ static int spawn_peer(struct batch_peer *p, const char *file, bool seed)
         snprintf(flags[i], sizeof flags[i], "--%s", flag->name);
         words[count++] = flags[i];
         if (flag->kind != FLAG_SWITCH) words[count++] = args->set[i].value;
+    }
+    if (p->shown[0]) {
+        words[count++] = "--lend-folder";
+        words[count++] = p->shown;
     }
     path_in(p, "log", path);
     const int log = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);

@@ -7,6 +7,7 @@
 #include <sys/types.h>
 
 #include "client/mycel.h"
+#include "sandbox/sandbox.h"
 #include "tools/cluster/batch.h"
 #include "tools/cluster/file.h"
 
@@ -20,6 +21,7 @@ struct batch_peer {
     struct call *call;
     const struct batch *job;
     char folder[HOME_PATH_SIZE - 32];  // holds the home; "": not made
+    char shown[SANDBOX_FOLDER_SIZE];   // a further --lend-folder; "": none
     struct batch_child process;
     struct mycel *mesh;           // connection to the peer; NULL: it hasn't started
     char host[ADDRESS_TEXT_MAX];  // the address at which other nodes reach this one
@@ -41,6 +43,8 @@ uint16_t batch_free_port(void);
 
 // Makes the folder, and its "home" the call's home.
 int batch_peer_open(struct batch_peer *p, struct call *call, const struct batch *job);
+// Lends the folder to tasks: writable, else read-only, else not, as the rules of sandbox/shown.h allow.
+void batch_peer_show(struct batch_peer *p, const char *folder);
 // Founds a mesh for this job, and forgets its founder.
 int batch_peer_found(const struct batch_peer *p, struct cluster_file *file);
 // Starts the peer as a member of the file's cluster, and waits until it answers. `seed`: its addresses are added to the

@@ -49,8 +49,10 @@ static int enrol(struct call *call, const struct cluster_file *file, int stop(st
 {
     struct cluster_enrolled enrolled;
     int status = enrol_home(call, file, &enrolled);
+    if (!status) status = cluster_file_hide(call, args_text(&call->args, "cluster", "-"));
     if (status) return status;
     if (!enrolled.home.before) output_note(&call->out, "Enrolled in the cluster %s.", enrolled.home.name);
+    cluster_file_say_reach(call, file);
     if (enrolled.outdated)
         output_note(&call->out, "The cluster file was rotated or has expired; this peer stays a member without it.");
     json_t *answer = NULL;

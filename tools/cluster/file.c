@@ -11,7 +11,9 @@
 #include "core/file.h"
 #include "core/json_values.h"
 #include "mesh/identity/identity.h"
+#include "node/lent_reach.h"
 #include "node/machine.h"
+#include "sandbox/shown.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/conf.h"
 #include "tools/cli/output_path.h"
@@ -37,6 +39,11 @@ static int refuse(const struct call *call, const char *error)
 
 // ---- settings and seeds ----
 
+static bool lends_folder(const struct conf_line *line)
+{
+    return strcmp(line->key->name, "lend-folder") == 0 && line->value[0];
+}
+
 // `where` names the settings in an error.
 static int check_settings(const struct call *call, const char *where, const struct cluster_file *file)
 {
@@ -51,7 +58,36 @@ static int check_settings(const struct call *call, const char *where, const stru
             if (strcmp(conf.lines[i].key->name, of_one_machine[k]) == 0)
                 err = args_refuse(error, "%s: '%s' can't be set for all machines; write it into one's mycel.conf",
                                   where, of_one_machine[k]);
+    for (size_t i = 0; i < conf.line_count && !err; i++) {
+        const struct conf_line *line = &conf.lines[i];
+        char path[SANDBOX_FOLDER_SIZE];
+        bool writable;
+        const char *wrong = lends_folder(line) ? shown_folder_read(line->value, path, &writable) : NULL;
+        if (wrong) err = args_refuse(error, "%s: lend-folder '%.200s' %s", where, line->value, wrong);
+    }
     return err ? refuse(call, error) : 0;
+}
+
+void cluster_file_say_reach(const struct call *call, const struct cluster_file *file)
+{
+    static struct conf conf;
+    char copy[CLUSTER_SETTINGS_MAX], error[ARGS_ERROR_SIZE];
+    memcpy(copy, file->settings, sizeof copy);
+    conf_open(&conf, &command_table);
+    if (conf_parse(&conf, CONF_CLUSTER, "", copy, error)) return;
+    for (const struct conf_line *line = conf.lines; line < conf.lines + conf.line_count; line++) {
+        char path[SANDBOX_FOLDER_SIZE];
+        bool writable;
+        if (lends_folder(line) && !shown_folder_read(line->value, path, &writable)) {
+            snprintf(path, sizeof path, "%s", line->value);  // "~" differs between machines
+            (void)shown_take_mode(path);
+            output_line(path);
+            output_note(&call->out, "The cluster's file lets members' programs read %s%s.",
+                        writable ? "and write " : "", path);
+        }
+        if (strcmp(line->key->name, "lend-network") == 0 && strcmp(line->value, "yes") == 0)
+            output_note(&call->out, "The cluster's file lets members' programs use the network.");
+    }
 }
 
 static size_t key_length(const char *line)
@@ -233,6 +269,14 @@ int cluster_file_save(const struct call *call, const char *path, const struct cl
     return status;
 }
 
+int cluster_file_hide(const struct call *call, const char *path)
+{
+    const enum core_err err = is_stream(path) ? CORE_ERR_OK : lent_reach_hide(call->home, path);
+    if (err)
+        output_error(&call->out, core_error_name(err), "cannot write %s/hidden: %s", call->home, core_error_text(err));
+    return core_error_exit(err);
+}
+
 // ---- a command's files ----
 
 // Reads `path` silently, without its key. NULL: it is no file of that cluster.
@@ -304,8 +348,11 @@ int cluster_paths_save(const struct call *call, const struct cluster_paths *path
     static struct cluster_file file;
     int status = 0;
     for (int ephemeral = 0; ephemeral <= (paths->ephemeral[0] != '\0') && !status; ephemeral++) {
-        status = cluster_file_current(call, ephemeral, &file);
-        if (!status) status = cluster_file_save(call, ephemeral ? paths->ephemeral : paths->lasting, &file);
+        const char *path = ephemeral ? paths->ephemeral : paths->lasting;
+        // Without the owner's rights the next step fails.
+        if (!machine_as_owner(call->home, false)) status = cluster_file_hide(call, path);
+        if (!status) status = cluster_file_current(call, ephemeral, &file);
+        if (!status) status = cluster_file_save(call, path, &file);
     }
     identity_forget(&file.key, sizeof file.key);
     return status;

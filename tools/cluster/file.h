@@ -17,6 +17,10 @@ int cluster_file_current(const struct call *call, bool ephemeral, struct cluster
 void cluster_file_keep_edits(const char *path, struct cluster_file *file);
 // Replaces `path` in one step, with mode 0600; "-" is standard output.
 int cluster_file_save(const struct call *call, const char *path, const struct cluster_file *file);
+// Keeps the file at `path` from the programs that the call's home runs (node/lent_reach.h).
+int cluster_file_hide(const struct call *call, const char *path);
+// Tells which folders the file's settings open to programs, and whether the network.
+void cluster_file_say_reach(const struct call *call, const struct cluster_file *file);
 // Applies the call's --seeds, which replace the file's, and its --set.
 int cluster_file_edit(const struct call *call, struct cluster_file *file);
 // Reads the call's --for, if it has one; 'ever' is 0.

@@ -14,6 +14,7 @@ static void print_cluster(const struct call *call, const struct cluster_paths *p
         printf("mesh  %s  %s\nhome  %s\nfile  %s\n", mesh, file->charter.name, call->home, paths->lasting);
     if (paths->ephemeral[0]) printf("file  %s  (ephemeral members only)\n", paths->ephemeral);
     output_note(&call->out, "The file is a secret: whoever has it can join, read the store and run tasks.");
+    cluster_file_say_reach(call, file);
     if (file->enrolment.expires_s && time_text(until, file->enrolment.expires_s))
         output_note(&call->out, "It expires at %s, and its members with it; 'mycel cluster rotate' renews it.", until);
     if (!file->seeds.count) output_note(&call->out, "It names no seeds, so the machines must be in one LAN.");

@@ -168,6 +168,7 @@ static int open_cluster(struct fleet *f, bool exists)
     hex_encode(id, f->file.charter.id.bytes, sizeof id / 2);
     snprintf(f->folder, sizeof f->folder, "%s-%s", name, id);
     status = cluster_file_edit(call, &f->file);
+    if (!status && f->plan.verb == REMOTE_UP) cluster_file_say_reach(call, &f->file);
     return status ? status : store_file(f);
 }
 
@@ -245,6 +246,7 @@ static void stop(struct fleet *f, struct remote *host)
 static void await(struct fleet *f, struct remote *host)
 {
     remote_await(host, f->ids, f->end_ms);
+    remote_ask_lending(host);
 }
 
 static void finish_parts(struct fleet *f, struct remote *host)
@@ -342,10 +344,10 @@ static json_t *host_json(const struct remote *host)
             json_array_append_new(peers,
                                   json_pack("{s:s,s:s,s:i,s:i,s:s?}", "name", p->name, "id", p->id, "pid", p->pid,
                                             "port", (int)p->port, "gpu", p->gpu[0] == '-' ? NULL : p->gpu));
-    return json_pack("{s:s,s:s,s:s?,s:b,s:b,s:b,s:s?,s:s?,s:o}", "host", host->destination, "state", state_of(host),
-                     "cause", host->cause[0] ? host->cause : NULL, "changed", host->changed, "copied", host->copied,
-                     "upgraded", host->upgraded, "version", host->version[0] ? host->version : NULL, "boot", host->boot,
-                     "peers", peers);
+    return json_pack("{s:s,s:s,s:s?,s:b,s:b,s:b,s:s?,s:s?,s:s?,s:o}", "host", host->destination, "state",
+                     state_of(host), "cause", host->cause[0] ? host->cause : NULL, "changed", host->changed, "copied",
+                     host->copied, "upgraded", host->upgraded, "version", host->version[0] ? host->version : NULL,
+                     "boot", host->boot, "no_tasks", host->no_tasks[0] ? host->no_tasks : NULL, "peers", peers);
 }
 
 static void print_host(const struct fleet *f, const struct remote *host, int width)
@@ -367,6 +369,8 @@ static void print_host(const struct fleet *f, const struct remote *host, int wid
     if (!host->cause[0] && host->boot) printf("; %s starts it at boot", host->boot);
     if (!host->cause[0] && !host->boot && f->plan.verb == REMOTE_UP)
         printf("; nothing starts it at boot (no cron, no systemd)");
+    if (!host->cause[0] && host->no_tasks[0])
+        printf("; %sit runs no tasks%s: %s", output_tint(out, TINT_BAD), output_plain(out), host->no_tasks);
     printf("\n");
 }
 

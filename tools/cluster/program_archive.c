@@ -2,6 +2,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
+#include <limits.h>
 #include <link.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/mycel.h"
 #include "core/hash.h"
 #include "core/library.h"
 #include "tools/doctor/tar.h"
@@ -36,8 +39,9 @@ static void add_file(struct packing *p, const char *path, const char *name, stru
 {
     struct stat st;
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    void *bytes = fd < 0 || fstat(fd, &st) ? MAP_FAILED
-                                           : mmap(NULL, (size_t)st.st_size, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0);
+    const bool is_open = fd >= 0 && fstat(fd, &st) == 0;
+    const size_t mapped = is_open && st.st_size ? (size_t)st.st_size : 1;  // an empty file can't be mapped as such
+    void *bytes = is_open ? mmap(NULL, mapped, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0) : MAP_FAILED;
     if (bytes == MAP_FAILED) {
         p->err = core_error_from_errno(errno);
         p->failed = path;
@@ -45,7 +49,7 @@ static void add_file(struct packing *p, const char *path, const char *name, stru
         if (hash) widen_search_path(bytes);
         tar_add(p->out, name, bytes, (size_t)st.st_size, 0);
         if (hash) *hash = hash_bytes(bytes, (size_t)st.st_size);
-        munmap(bytes, (size_t)st.st_size);
+        munmap(bytes, mapped);
     }
     if (fd >= 0) close(fd);
 }
@@ -72,6 +76,43 @@ static int add_library(struct dl_phdr_info *info, size_t size, void *context)
     return p->err != CORE_ERR_OK;
 }
 
+// Finds the matches of `pattern` behind the folder, whose own name is no pattern. The caller calls globfree.
+static bool find_below(const char *folder, const char *pattern, glob_t *found)
+{
+    char whole[2 * PATH_MAX + 256];
+    size_t size = 0;
+    for (const char *c = folder; *c && size < 2 * PATH_MAX - 2; whole[size++] = *c++)
+        if (strchr("*?[\\{},", *c)) whole[size++] = '\\';
+    snprintf(whole + size, sizeof whole - size, "/%s", pattern);
+    *found = (glob_t){0};
+    return glob(whole, GLOB_BRACE, NULL, found) == 0;
+}
+
+// The Python package and its library, if they lie beside this program: in an archive, Debian's package, a wheel, or a
+// build of the source. On a host they lie as in an archive.
+static void add_python(struct packing *p)
+{
+    static char failed[PATH_MAX];
+    char top[PATH_MAX], name[NAME_SIZE];
+    glob_t library = {0}, package = {0}, files = {0};
+    if (!realpath("/proc/self/exe", top)) return;
+    *strrchr(top, '/') = 0;
+    if (find_below(top, "../lib/{,*-linux-gnu/,python3*/*-packages/mycel/}libmycel.so.1", &library) &&
+        find_below(top, "../{lib/mycel/python,lib/python3*/*-packages,../python}/mycel", &package) &&
+        find_below(package.gl_pathv[0], "{,*/}*.py", &files))
+        add_file(p, library.gl_pathv[0], "lib/libmycel.so.1", NULL);
+    for (size_t i = 0; i < files.gl_pathc && !p->err; i++) {
+        const char *inner = files.gl_pathv[i] + strlen(package.gl_pathv[0]);
+        if (snprintf(name, sizeof name, "lib/mycel/python/mycel%s", inner) < NAME_SIZE)
+            add_file(p, files.gl_pathv[i], name, NULL);
+    }
+    if (files.gl_pathc) tar_add(p->out, "lib/mycel/python/mycel/VERSION", MYCEL_VERSION, strlen(MYCEL_VERSION), 0);
+    if (p->err && snprintf(failed, sizeof failed, "%s", p->failed) > 0) p->failed = failed;
+    globfree(&library);
+    globfree(&package);
+    globfree(&files);
+}
+
 enum core_err program_archive_make(struct program_archive *a, const char **failed)
 {
     struct core_hash hash = {0};
@@ -84,6 +125,7 @@ enum core_err program_archive_make(struct program_archive *a, const char **faile
     (void)library_open("libseccomp.so.2", "seccomp_init");
     add_file(&p, *failed, "bin/mycel", &hash);
     if (!p.err) dl_iterate_phdr(add_library, &p);
+    if (!p.err) add_python(&p);
     tar_end(p.out);
     const bool whole = !ferror(p.out);
     if ((fclose(p.out) || !whole) && !p.err) p.err = CORE_ERR_NO_MEMORY;

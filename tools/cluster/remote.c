@@ -12,7 +12,7 @@
 #include "tools/cli/client.h"
 #include "tools/cluster/remote_script.h"
 
-enum { AGAIN_NS = 200000000, LIST_SIZE = REMOTE_PEERS_MAX * 64 };
+enum { AGAIN_NS = 200000000, TRIAL_MS = 5000, LIST_SIZE = REMOTE_PEERS_MAX * 64 };
 
 static const struct slice no_input;
 
@@ -254,6 +254,7 @@ static void record_peers(struct remote *r, bool as_service)
     r->boot = as_service ? "systemd" : by_cron ? "cron" : NULL;
     list_gpus(r, gpus);
     if (run(r, no_input, "record '%s'", gpus)) fail_with(r, "cannot write to its home folder");
+    run(r, no_input, "offer_program; offer_package");  // the peers work without them
 }
 
 void remote_start(struct remote *r)
@@ -311,6 +312,18 @@ void remote_await(struct remote *r, const json_t *ids, uint64_t end_ms)
     for (size_t i = 0; i < r->peer_count; i++) {
         const size_t seen = await_members(r, &r->peers[i], ids, end_ms);
         if (seen < r->seen) r->seen = seen;
+    }
+}
+
+void remote_ask_lending(struct remote *r)
+{
+    const uint64_t end_ms = node_clock_ms() + TRIAL_MS;
+    for (bool tries = true; tries; tries = tries && pause_until(r, end_ms)) {
+        json_t *status = ask(r, &r->peers[0], "status");
+        const json_t *lending = json_object_get(status, "lending");
+        copy_text(r->no_tasks, sizeof r->no_tasks, field_text(lending, "why", ""));
+        tries = field_number(lending, "parts", 1) == 0 && !r->no_tasks[0];
+        json_decref(status);
     }
 }
 

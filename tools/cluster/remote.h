@@ -40,7 +40,8 @@ struct remote {
     const char *boot;               // "systemd" or "cron" starts its peers after a reboot; NULL: nothing does
     bool replaces;                  // its running peers have to restart with a new program
     bool copied, upgraded, changed;
-    size_t seen;  // by remote_await: peers that all of its own see
+    size_t seen;         // by remote_await: peers that all of its own see
+    char no_tasks[160];  // why its peer lends itself to tasks, but can't run any
     char cause[REMOTE_CAUSE_SIZE];
 };
 
@@ -56,6 +57,8 @@ uint32_t remote_drain(struct remote *r, bool *drains);
 void remote_replace(struct remote *r);
 // Waits until its peers see all these ids (keys of an object) alive, or until that time. Sets `seen`, never `cause`.
 void remote_await(struct remote *r, const json_t *ids, uint64_t end_ms);
+// Sets `no_tasks`, once its peer has tried its sandbox.
+void remote_ask_lending(struct remote *r);
 // Stops the peers, also for later reboots.
 void remote_stop(struct remote *r);
 __attribute__((format(printf, 2, 3))) void remote_fail(struct remote *r, const char *format, ...);

@@ -68,6 +68,26 @@ static const char remote_script[] =
     "    printf '%s\\n' \"$1\"; } | crontab -\n"
     "}\n"
 
+    // ssh's commands run in a shell that reads no profile; bash reads .bashrc, which may return early.
+    "offer_program() {\n"
+    "  ! command -v mycel >/dev/null || return 0\n"
+    "  [ \"$(id -u)\" != 0 ] || ! ln -s \"$HOME/.local/bin/mycel\" /usr/local/bin/mycel || return 0\n"
+    "  l='export PATH=\"$PATH:$HOME/.local/bin\" # mycel cluster up'\n"
+    "  case $SHELL in */bash) s='.bashrc .profile' ;; */zsh) s=.zshenv ;; *) s=.profile ;; esac\n"
+    "  for f in $s; do\n"
+    "    f=$HOME/$f\n"
+    "    if [ ! -s \"$f\" ]; then echo \"$l\" >>\"$f\"\n"
+    "    elif ! grep -qF \"$l\" \"$f\"; then sed -i --follow-symlinks \"1i $l\" \"$f\"; fi\n"
+    "  done\n"
+    "}\n"
+    // Python searches the folders of .pth files last, so a package that the user has installed goes first.
+    "offer_package() {\n"
+    "  k=${P%/bin/mycel}/lib/mycel/python\n"
+    "  [ -d \"$k/mycel\" ] && s=$(python3 -m site --user-site) && mkdir -p \"$s\" || return 0\n"
+    "  [ \"$(cat \"$s/mycel-cluster.pth\" 2>/dev/null)\" = \"$k\" ] ||\n"
+    "    printf '%s\\n' \"$k\" >\"$s/mycel-cluster.pth\"\n"
+    "}\n"
+
     "record() {\n"
     "  mkdir -p \"$D/.hosts\" && printf '%s\\n%s\\n' \"$P\" \"$1\" >\"$RECORD.new\" &&\n"
     "    mv \"$RECORD.new\" \"$RECORD\" || return\n"

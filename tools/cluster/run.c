@@ -245,6 +245,10 @@ int command_cluster_run(struct call *call)
     batch_catch_signals();
     do {
         status = batch_peer_open(&r.peer, call, &r.job);
+        if (!status) (void)mkdir(call->home, 0700);  // the next step reports a failure
+        if (!status) status = cluster_file_hide(call, r.cluster ? r.cluster : r.published);
+        // The members of a lasting cluster are other people.
+        if (!status && !r.cluster) batch_peer_show(&r.peer, r.job.folder);
         if (!status) status = r.job.rank ? run_other(&r, &file) : run_first(&r, &file);
         // In a mesh that ends with the job, nobody is left to take anything over.
         batch_peer_close(&r.peer, r.over && !r.cluster ? SIGINT : SIGTERM);

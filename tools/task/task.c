@@ -21,6 +21,7 @@
 #include "tools/cli/verbs.h"
 #include "tools/task/input_watch.h"
 #include "tools/task/task_names.h"
+#include "tools/task/task_reach.h"
 #include "tools/task/task_resume.h"
 #include "tools/task/task_rows.h"
 #include "tools/task/task_stream.h"
@@ -41,6 +42,7 @@ struct order {
     struct stored stored[INPUTS_SENT_MAX];
     int packed[INPUTS_SENT_MAX];  // of a folder of --send: a nameless file with its stream; else -1
     struct task_rows rows;
+    struct reach_flags reach;
     struct task_command command;
     struct task_take take;
 };
@@ -107,6 +109,10 @@ static int send_all(const struct order *o, int to)
     for (size_t i = o->stored_from; good && i < o->sent_count; i++) good = send_stored(to, &o->stored[i], o->sent[i]);
     for (size_t i = 0; good && o->parts.paths && i < o->parts.count; i++) {
         path = o->parts.paths[i];
+        if (o->reach.in_place && o->reach.in_place[i]) {
+            good = task_reach_send(to, path, o->parts.names[i]);
+            continue;
+        }
         good = o->rows.ends ? task_stream_head(to, TASK_STREAM_PART, task_rows_size(&o->rows, i), o->parts.names[i]) &&
                                   task_rows_send(&o->rows, i, to, buffer, TASK_STREAM_COPY)
                             : task_stream_file(to, TASK_STREAM_PART, path, o->parts.names[i], buffer);
@@ -180,6 +186,7 @@ static int check_program(const struct order *o)
     const char *program = (const char *)o->command.words.data;
     if (program[strcspn(program, " |>")] && !o->call->args.rest[1] && !is_part(o, program) && access(program, F_OK))
         return task_refuse(o->call, "'%.200s' looks like a shell's command; give --shell", program);
+    if (args_has(&o->call->args, "workdir")) return 0;
     if (program[0] == '/' || !strchr(program, '/') || strchr(program, '{')) return 0;
     const char *name = program + 2 * (strncmp(program, "./", 2) == 0);
     const size_t size = strcspn(name, "/");
@@ -229,6 +236,8 @@ static int run(struct order *o)
     json_t *fields = request(o);
     if (!fields) return task_refuse(o->call, "the program's arguments must be valid UTF-8");
     json_object_update_new(fields, batch_fields(o));
+    json_object_update(fields, o->reach.fields);
+    if (!args_has(&o->call->args, "timeout")) json_object_del(fields, "seconds");  // the peer knows the default
     client_catch_interrupts();
     if (args_has(&o->call->args, "attached")) input_watch_begin();
     int status = client_open(&c, o->call);
@@ -287,7 +296,8 @@ static int plan_record(struct order *o, char key[TASK_KEY_SIZE])
 
 static int send_and_take(struct order *o)
 {
-    int status = task_rows_read(o->call, &o->parts, &o->rows);
+    int status = task_reach_read(o->call, &o->parts, &o->reach);
+    if (!status) status = task_rows_read(o->call, &o->parts, &o->rows);
     if (!status) status = pack_folders(o);
     json_t *names = task_names_of_parts(&o->parts);
     json_object_set(o->take.order, "names", names);
@@ -323,6 +333,7 @@ int task_run(struct call *call, const struct task_watch *watch)
     if (!status && !is_done) status = send_and_take(&o);
     close_packed(&o);
     task_rows_free(&o.rows);
+    task_reach_free(&o.reach);
     json_decref(o.take.order);
     text_buffer_free(&o.command.words);
     task_parts_free(&o.parts);

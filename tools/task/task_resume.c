@@ -27,6 +27,12 @@ void task_resume_command_key(const struct call *call, const struct task_command 
     hash_text(&state, to ? to : "");
     hash_text(&state, args_text(&call->args, "workdir", ""));
     hash_text(&state, args_has(&call->args, "reduce") ? "reduce" : "");
+    const char *text;
+    for (size_t i = 0; (text = args_nth(&call->args, "folder", i)); i++) hash_text(&state, text);
+    for (size_t i = 0; (text = args_nth(&call->args, "env", i)); i++) {
+        hash_text(&state, text);
+        hash_text(&state, !strchr(text, '=') && getenv(text) ? getenv(text) : "");
+    }
     hash_add(&state, command->words.data, command->words.size);
     end_key(&state, key);
     free(here);
@@ -38,7 +44,7 @@ static bool has_writable_folder(const struct args *args)
     const char *folder;
     for (size_t i = 0; (folder = args_nth(args, "folder", i)); i++)
         if (text_ends(text_slice(folder), ":rw")) return true;
-    return false;
+    return text_ends(text_slice(args_text(args, "workdir", "")), ":rw");
 }
 
 json_t *task_resume_keys(const struct call *call, const struct task_command *command, const struct task_parts *parts)

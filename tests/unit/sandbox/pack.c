@@ -71,9 +71,30 @@ static void streams_hold_names(void **state)
     folder_remove(folder);
 }
 
+// A part's result comes from another member.
+static void no_file_is_unfolded_outside(void **state)
+{
+    char folder[] = "/tmp/mycel-pack-XXXXXX", outside[80], to[80], trouble[256];
+    uint8_t head[PACK_ONE_SIZE];
+    assert_non_null(mkdtemp(folder));
+    snprintf(outside, sizeof outside, "%s/outside", folder);
+    snprintf(to, sizeof to, "%s/to", folder);
+    FILE *stream = tmpfile();
+    assert_non_null(stream);
+    const size_t size = pack_one(outside, 0, head);
+    assert_int_equal(write(fileno(stream), head, size), size);
+    const enum core_err err = pack_unfold(fileno(stream), to, trouble);
+    const bool is_written = access(outside, F_OK) == 0;
+    fclose(stream);
+    folder_remove(folder);
+    assert_false(is_written);
+    assert_int_equal(err, CORE_ERR_MALFORMED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(an_unreadable_file_is_named),
-                                       cmocka_unit_test(streams_hold_names)};
+                                       cmocka_unit_test(streams_hold_names),
+                                       cmocka_unit_test(no_file_is_unfolded_outside)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,189 @@
+// Values of a task's variables. They may be secrets, so a description has only their names and a salted hash. A worker
+// asks for the values when it gets its first part. Loop's thread.
+//
+//   worker                                       the task's maker, or another worker while the maker is away
+//   VARIABLES_ASK, each second        ->         no answer, unless the asker has offered slots to the task
+//   checks the hash                   <-         VARIABLES_TELL, sealed for the asker's key
+//
+// The maker keeps them in HOME/variables/HASH, and workers in memory, until the task has ended.
+#include <dirent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "gossip/gossip.h"
+#include "mesh/identity/sealed_box.h"
+#include "node/home/self.h"
+#include "node/net/send_queue.h"
+#include "node/protocol.h"
+#include "node/runtime.h"
+#include "node/task/reach.h"
+#include "node/task/tasks.h"
+
+enum { ASKS_MAX = 20, TURNS = 4, NAME_SIZE = 16 + 2 * CORE_HASH_SIZE };
+
+static const char folder_name[] = "variables";
+
+// ---- the maker's files ----
+
+static void file_name(const uint8_t *hash, char out[NAME_SIZE])
+{
+    hex_encode(out + snprintf(out, NAME_SIZE, "%s/", folder_name), hash, CORE_HASH_SIZE);
+}
+
+enum core_err variables_keep(struct tasks *all, struct slice values)
+{
+    char name[NAME_SIZE];
+    file_name(hash_bytes(values.data, values.size).bytes, name);
+    all->no_variables = false;
+    return home_write(&all->rt->home, name, values);
+}
+
+// Anybody can copy a hash into a task of their own, so only this peer's tasks get its files. Empty: there is none.
+static struct slice read_kept(const struct tasks *all, const struct core_id *maker, const struct task_reach *reach)
+{
+    char name[NAME_SIZE];
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+    if (!reach->variables.size || !id_equal(maker, &all->self->key.id)) return (struct slice){0};
+    file_name(reach->values_hash.data, name);
+    if (home_read(&all->rt->home, name, VARIABLES_BYTES, &bytes, &size)) return (struct slice){0};
+    if (variables_match((struct slice){bytes, size}, reach)) return (struct slice){bytes, size};
+    free(bytes);
+    return (struct slice){0};
+}
+
+static bool is_wanted(const struct tasks *all, const char *hex)
+{
+    struct core_hash hash;
+    const struct job *job;
+    if (!hex_decode(hash.bytes, CORE_HASH_SIZE, hex)) return false;
+    for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
+        struct task_status status;
+        task_status(job, &status);
+        const struct slice named = status.spec->tail.reach.values_hash;
+        const bool is_own = id_equal(&status.spec->creator, &all->self->key.id);
+        if (is_own && !job_ended(job) && named.size && memcmp(named.data, hash.bytes, named.size) == 0) return true;
+    }
+    return false;
+}
+
+static void sweep(struct tasks *all)
+{
+    char path[HOME_PATH_SIZE + 256];
+    home_file(&all->rt->home, folder_name, path);
+    DIR *dir = opendir(path);
+    all->no_variables = true;
+    for (const struct dirent *e; dir && (e = readdir(dir));) {
+        if (e->d_name[0] == '.') continue;
+        if (is_wanted(all, e->d_name) || unlinkat(dirfd(dir), e->d_name, 0)) all->no_variables = false;
+    }
+    if (dir) closedir(dir);
+}
+
+// ---- asking ----
+
+static bool is_alive(const struct tasks *all, const struct core_id *id)
+{
+    struct gossip_member m;
+    return gossip_member_find(peer_gossip(all->protocol->peer), id, &m) && !m.self && m.state == GOSSIP_ALIVE;
+}
+
+// The maker, and from the second time on also a quarter of the other workers.
+static void ask(struct task *t)
+{
+    const struct job *job = peer_job_find(t->all->protocol->peer, &t->run, &task_kind);
+    const struct message m = {.type = MESSAGE_VARIABLES_ASK, .variables_ask = {t->run}};
+    struct task_worker_status w;
+    if (is_alive(t->all, &t->owner)) send_queue_send(t->all->network, &t->owner, &m);
+    if (!t->reach->asks++ || !job) return;
+    for (uint32_t i = t->reach->asks % TURNS; task_worker_at(job, i, &w); i += TURNS)
+        if (w.slots && is_alive(t->all, &w.id) && !id_equal(&w.id, &t->owner))
+            send_queue_send(t->all->network, &w.id, &m);
+}
+
+bool variables_are_here(struct task *t)
+{
+    struct part_reach *r = t->reach;
+    if (!r || !r->needs.reach.variables.size || r->values.size) return true;
+    r->values = read_kept(t->all, &t->owner, &r->needs.reach);
+    if (r->values.size) return true;
+    t->state = TASK_FETCHING;
+    ask(t);
+    return false;
+}
+
+void variables_second(struct tasks *all)
+{
+    if (!all->no_variables) sweep(all);
+    for (struct task *t = all->first; t; t = t->next) {
+        if (!t->reach || !t->reach->asks) continue;
+        if (t->reach->asks < ASKS_MAX) {
+            ask(t);
+            continue;
+        }
+        t->reach->asks = 0;
+        task_prepared(t, "get the values of --env from the task's maker", CORE_ERR_TIMED_OUT);
+    }
+}
+
+// ---- messages ----
+
+static struct task *task_of(const struct tasks *all, const struct core_hash *run)
+{
+    struct task *t = all->first;
+    while (t && !hash_equal(&t->run, run)) t = t->next;
+    return t && t->reach ? t : NULL;
+}
+
+static bool works_for(const struct job *job, const struct core_id *member)
+{
+    struct task_worker_status w;
+    for (uint32_t i = 0; task_worker_at(job, i, &w); i++)
+        if (id_equal(&w.id, member)) return w.slots > 0;
+    return false;
+}
+
+static void answer(struct tasks *all, const struct core_id *to, const struct core_hash *run)
+{
+    const struct job *job = peer_job_find(all->protocol->peer, run, &task_kind);
+    const struct task *t = task_of(all, run);
+    struct task_status status;
+    uint8_t box[VARIABLES_BYTES + SEALED_BOX_MORE];
+    if (!job || job_ended(job) || !works_for(job, to)) return;
+    task_status(job, &status);
+    const struct slice kept = read_kept(all, &status.spec->creator, &status.spec->tail.reach);
+    const struct slice values = kept.size || !t ? kept : t->reach->values;
+    const struct message m = {.type = MESSAGE_VARIABLES_TELL,
+                              .variables_tell = {*run, {box, values.size + SEALED_BOX_MORE}}};
+    if (values.size && !sealed_box_make(to, values.data, values.size, box)) send_queue_send(all->network, to, &m);
+    free((void *)(uintptr_t)kept.data);
+}
+
+static enum core_err take(struct task *t, struct slice box)
+{
+    if (box.size <= SEALED_BOX_MORE || box.size > VARIABLES_BYTES + SEALED_BOX_MORE) return CORE_ERR_MALFORMED;
+    const size_t size = box.size - SEALED_BOX_MORE;
+    uint8_t *bytes = malloc(size);
+    if (!bytes) return CORE_ERR_OK;  // it asks again
+    if (sealed_box_open(&t->all->self->key, box, bytes) ||
+        !variables_match((struct slice){bytes, size}, &t->reach->needs.reach)) {
+        free(bytes);
+        return CORE_ERR_MALFORMED;
+    }
+    t->reach->values = (struct slice){bytes, size};
+    t->reach->asks = 0;
+    task_prepared(t, "", CORE_ERR_OK);
+    return CORE_ERR_OK;
+}
+
+enum core_err variables_message(struct tasks *all, const struct core_id *from, const struct message *m)
+{
+    if (m->type == MESSAGE_VARIABLES_ASK) {
+        answer(all, from, &m->variables_ask.task);
+        return CORE_ERR_OK;
+    }
+    struct task *t = task_of(all, &m->variables_tell.task);
+    return t && t->reach->asks ? take(t, m->variables_tell.sealed) : CORE_ERR_OK;
+}

@@ -1,0 +1,26 @@
+// A sandbox's /etc: the machine's files that installed programs need, and made-up ones in place of those that would
+// tell its users and hosts. Any thread.
+#ifndef SANDBOX_ETC_H
+#define SANDBOX_ETC_H
+
+#include <glob.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+#define ETC_USER "mycel"  // the name of a program's user, group and host
+
+enum { ETC_FILES_MAX = 4 };
+
+struct etc_files {
+    size_t count;
+    int fds[ETC_FILES_MAX];  // files in memory, positioned at their start
+    const char *paths[ETC_FILES_MAX];
+};
+
+// Finds the machine's files and folders to show; none of them is private. The caller calls globfree.
+void etc_find_shown(glob_t *found);
+// With `network`, programs also get the machine's names of hosts. Close them also after a failure.
+bool etc_files_make(struct etc_files *files, bool network);
+void etc_files_close(struct etc_files *files);
+
+#endif

@@ -1,0 +1,12 @@
+// The flags of `up` and `join` that lend a peer to others' programs.
+#ifndef TOOLS_LEND_H
+#define TOOLS_LEND_H
+
+#include "node/node.h"
+#include "tools/cli/args.h"
+
+void lend_options(struct node_options *o, const struct args *args);
+// False: a folder must never be lent so, and `why` says which.
+bool lend_folders_fit(const struct args *args, const struct node_options *o, struct node_failure *why);
+
+#endif
