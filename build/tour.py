@@ -5,10 +5,12 @@ function of a Tour that begins with `tour.heading`; STEPS has their order. Train
 gets a weaker model in the same time. The mesh stays up after the last step; Ctrl-C or a failure stops it.
 """
 import argparse
+import array
 import contextlib
 import json
 import math
 import os
+import random
 import re
 import shlex
 import signal
@@ -218,6 +220,22 @@ def count_primes(tour: Tour) -> None:
     tour.screen.say("Any mix of CPUs and GPUs gives this hash. Write your own: docs/kernels.md")
 
 
+def move_centres(tour: Tour) -> None:
+    """Runs one step of k-means over rows that are split among the peers."""
+    tour.heading("A step of k-means, in which each peer gets only its own rows", "the step")
+    rows, draw, start = 100_000, random.Random(1), (0.4, 0.4, 0.6, 0.6)
+    points, centres = (Path(os.path.relpath(tour.home / name)) for name in ("points.bin", "centres.bin"))
+    points.write_bytes(array.array("f", (draw.gauss(k // 2 % 2, 0.1) for k in range(2 * rows))))
+    centres.write_bytes(array.array("f", start))
+    done = tour.ask("kernel", "run", "examples/kernels/kmeans.hip", "--name", "assign", "-D", "K=2", "-D", "D=2", "--over", str(rows),
+                    f"x=rows:@{points}", f"centres=@{centres}", "sums=fsum:4", "counts=sum:2", show=True)
+    sums, counts = done["results"]["sums"], done["results"]["counts"]
+    for k, count in enumerate(counts):
+        x, y = (abs(round(total / count, 2)) for total in sums[2 * k:2 * k + 2])
+        tour.screen.write(f"  centre ({start[2 * k]}, {start[2 * k + 1]}) moves to ({x}, {y}), amid {count:,} points")
+    tour.screen.say("From Python or C the rows stay where they are, and each further step sends only the centres: docs/steps.md")
+
+
 class Training:
     """Follows a run, kills a peer and starts it again."""
 
@@ -332,7 +350,7 @@ def suggest(tour: Tour) -> None:
   mycel help                       all commands; by hand: docs/tutorial.md""")
 
 
-STEPS: tuple[Callable[[Tour], None], ...] = (form_mesh, show_placement, count_words, count_primes, train, replay, write, suggest)
+STEPS: tuple[Callable[[Tour], None], ...] = (form_mesh, show_placement, count_words, count_primes, move_centres, train, replay, write, suggest)
 
 
 def interrupt(number: int, _: FrameType | None) -> None:

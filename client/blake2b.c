@@ -52,15 +52,36 @@ static void compress(uint64_t h[WORDS], const uint8_t *block, uint64_t counted, 
     for (int i = 0; i < WORDS; i++) h[i] ^= v[i] ^ v[i + WORDS];
 }
 
+struct blake2b blake2b_begin(void)
+{
+    struct blake2b s = {0};
+    memcpy(s.words, start, sizeof start);
+    s.words[0] ^= 0x01010000 ^ 32;
+    return s;
+}
+
+// A full block waits, since the last one is marked.
+void blake2b_add(struct blake2b *s, const void *data, size_t size)
+{
+    for (const uint8_t *p = data; size;) {
+        if (s->used == BLOCK) compress(s->words, s->block, s->counted, false);
+        s->used %= BLOCK;
+        const size_t now = size < BLOCK - s->used ? size : BLOCK - s->used;
+        memcpy(s->block + s->used, p, now);
+        s->used += now, s->counted += now, p += now, size -= now;
+    }
+}
+
+void blake2b_end(struct blake2b *s, uint8_t out[32])
+{
+    memset(s->block + s->used, 0, BLOCK - s->used);
+    compress(s->words, s->block, s->counted, true);
+    for (int i = 0; i < 32; i++) out[i] = (uint8_t)(s->words[i / 8] >> (8 * (i % 8)));
+}
+
 void blake2b_256(uint8_t out[32], const void *data, size_t size)
 {
-    const uint8_t *p = data;
-    uint64_t h[WORDS], counted = 0;
-    uint8_t tail[BLOCK] = {0};
-    memcpy(h, start, sizeof h);
-    h[0] ^= 0x01010000 ^ 32;
-    for (; size > BLOCK; size -= BLOCK, p += BLOCK) compress(h, p, counted += BLOCK, false);
-    if (size) memcpy(tail, p, size);
-    compress(h, tail, counted + size, true);
-    for (int i = 0; i < 32; i++) out[i] = (uint8_t)(h[i / 8] >> (8 * (i % 8)));
+    struct blake2b s = blake2b_begin();
+    blake2b_add(&s, data, size);
+    blake2b_end(&s, out);
 }

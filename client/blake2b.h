@@ -1,11 +1,20 @@
-// BLAKE2b-256 (RFC 7693) of short texts. The library computes the name of its peer's socket with it, and so needs no
-// other library than libc; everything else uses core/hash.h. Any thread.
+// BLAKE2b-256 (RFC 7693) for the library, which computes the name of its peer's socket and a kernel's hash with it, and
+// so needs no other library than libc; everything else uses core/hash.h. Any thread.
 #ifndef CLIENT_BLAKE2B_H
 #define CLIENT_BLAKE2B_H
 
 #include <stddef.h>
 #include <stdint.h>
 
+struct blake2b {
+    uint64_t words[8], counted;
+    uint8_t block[128];
+    size_t used;
+};
+
+struct blake2b blake2b_begin(void);
+void blake2b_add(struct blake2b *s, const void *data, size_t size);
+void blake2b_end(struct blake2b *s, uint8_t out[32]);
 void blake2b_256(uint8_t out[32], const void *data, size_t size);
 
 #endif

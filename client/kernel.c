@@ -1,5 +1,7 @@
-// Functions of client/mycel.h for users' kernels. The caller's machine compiles, so a launch runs `mycel kernel run` in
-// a child process. They share a temporary folder: the source, the inputs, and each `out` as a .npy file.
+// Functions of client/mycel.h for users' kernels. The caller's machine compiles, by the program mycel in a child
+// process. They share a temporary folder: the source, the inputs, and each `out` as a .npy file. A launch on the mesh
+// is a step (kernel_step.h), for which only the first of its shape needs the child. Any other launch is `mycel kernel
+// run`.
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
@@ -20,18 +22,32 @@
 #include "client/connection.h"
 #include "client/explain.h"
 #include "client/json_field.h"
+#include "client/kernel_step.h"
 #include "core/bytes.h"
 
 enum { ARGUMENTS_MAX = 32, WORDS_MAX = ARGUMENTS_MAX + 28, PATH_SIZE = 4096, NPY_START = 10, READ_SIZE = 1 << 16 };
 enum { GUARD_FD = 3 };  // where the command holds the guard's pipe
 
+enum { SHAPES_MAX = 16, NPY_SHAPE = 128 };  // bytes of a .npy file that have its type and shape
+
+struct shape {
+    struct shape *next;
+    char *key, *prepared;
+    size_t key_size, prepared_size;  // the latter 0: it needs a task
+    struct mycel_collection *code;
+    uint32_t users;  // its kernel, and launches
+};
+
 struct mycel_kernel {
     struct mycel *m;  // NULL: it runs on this machine, without a peer
     char *source, *name;
+    pthread_mutex_t lock;
+    struct shape *shapes;  // the latest first
 };
 
 struct launching {
     const struct mycel_kernel *k;
+    struct shape *shape;  // to be prepared; NULL: the command runs the launch
     char folder[PATH_SIZE];
     char *words[WORDS_MAX + 1];
     size_t count;
@@ -46,15 +62,25 @@ int mycel_kernel_open(struct mycel *m, const char *source, const char *name, str
 {
     if (!source || !out) return explain(MYCEL_USAGE, "mycel_kernel_open needs a source and a place for the kernel");
     struct mycel_kernel *k = *out = calloc(1, sizeof *k);
-    if (k) *k = (struct mycel_kernel){m, strdup(source), name ? strdup(name) : NULL};
+    if (k) *k = (struct mycel_kernel){m, strdup(source), name ? strdup(name) : NULL, PTHREAD_MUTEX_INITIALIZER, NULL};
     if (k && k->source && (!name || k->name)) return MYCEL_OK;
     mycel_kernel_close(k);
     *out = NULL;
     return explain(MYCEL_NO_MEMORY, "out of memory");
 }
 
+static void shape_release(struct shape *s)
+{
+    if (!s || __atomic_sub_fetch(&s->users, 1, __ATOMIC_ACQ_REL)) return;
+    mycel_collection_close(s->code);
+    free(s->key);
+    free(s->prepared);
+    free(s);
+}
+
 void mycel_kernel_close(struct mycel_kernel *k)
 {
+    for (struct shape *s; k && (s = k->shapes); shape_release(s)) k->shapes = s->next;
     if (k) free(k->source);
     if (k) free(k->name);
     free(k);
@@ -160,6 +186,20 @@ static void add_grid(struct launching *l, const struct mycel_launch *launch)
     if (more->shared) add_word(l, "--shared=%u", more->shared);
 }
 
+// A collection stands in the command as a file of its size.
+static int add_collection(struct launching *l, const struct mycel_kernel_argument *a, const char *path)
+{
+    uint64_t row_bytes;
+    uint32_t is_blank = 0;
+    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    const int err = mycel_collection_sample(a->data, fd, &is_blank);
+    if (fd >= 0) close(fd);
+    if (err) return err;
+    const bool is_whole = collection_form(a->data, &row_bytes) == FRAME_FORM_WHOLE;
+    add_word(l, "%s=%s@%s", a->name, is_whole ? "" : is_blank ? "blank:" : "head:", path);
+    return MYCEL_OK;
+}
+
 static int make_command(struct launching *l, const struct mycel_launch *launch)
 {
     static const char *const devices[] = {"both", "cpu", "gpu"};
@@ -167,7 +207,8 @@ static int make_command(struct launching *l, const struct mycel_launch *launch)
     snprintf(path, sizeof path, "%s/kernel.hip", l->folder);
     int err = write_file(path, l->k->source, strlen(l->k->source));
     add_program(l);
-    const char *const words[] = {"kernel", "run", path, "--json", "--quiet", "--attached", "-o", l->folder};
+    const char *const words[] = {"kernel", l->shape ? "prepare" : "run", path, "--json", "--quiet", "--attached", "-o",
+                                 l->folder};
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) add_word(l, "%s", words[i]);
     if (!l->k->m) add_word(l, "--here");
     add_grid(l, launch);
@@ -179,11 +220,11 @@ static int make_command(struct launching *l, const struct mycel_launch *launch)
         const struct mycel_kernel_argument *a = &launch->arguments[i];
         const bool inout = a->value && strcmp(a->value, "inout") == 0, is_file = !a->value || inout;
         snprintf(path, sizeof path, "%s/input-%u", l->folder, i);
-        if (!a->name || a->name[0] == '-' || (a->bytes && !a->data))
-            err = explain(MYCEL_USAGE, "argument %u needs a name, and `data` for its `bytes`", i);
-        else if (is_file)
-            err = write_file(path, a->data, a->bytes);
-        if (!err) add_word(l, "%s=%s%s", a->name, inout ? "inout:@" : is_file ? "@" : "", is_file ? path : a->value);
+        if (is_file) err = write_file(path, a->data, a->bytes);
+        if (kernel_argument_is_collection(a))
+            err = add_collection(l, a, path);
+        else if (!err)
+            add_word(l, "%s=%s%s", a->name, inout ? "inout:@" : is_file ? "@" : "", is_file ? path : a->value);
     }
     return !err && l->failed ? explain(MYCEL_NO_MEMORY, "out of memory") : err;
 }
@@ -276,6 +317,21 @@ static int take_numbers(const char *list, struct mycel_kernel_argument *a)
     return err;
 }
 
+static int take_prepared(const struct launching *l)
+{
+    struct shape *s = l->shape;
+    char path[PATH_SIZE + 16];
+    snprintf(path, sizeof path, "%s/prepared", l->folder);
+    FILE *file = fopen(path, "re");
+    const long size = file && !fseek(file, 0, SEEK_END) ? ftell(file) : -1;
+    s->prepared_size = size > 0 ? (size_t)size : 0;
+    const bool is_read = size >= 0 && (s->prepared = malloc(s->prepared_size + 1)) && !fseek(file, 0, SEEK_SET) &&
+                         fread(s->prepared, 1, s->prepared_size, file) == s->prepared_size;
+    if (file) fclose(file);
+    if (!is_read) return explain(MYCEL_UNSUPPORTED, "%s can't prepare a step; is it mycel 1.2 or later?", l->words[0]);
+    return size ? mycel_kernel_share(l->k->m, s->prepared, s->prepared_size, &s->code) : MYCEL_OK;
+}
+
 static int take_results(const struct launching *l, struct mycel_launch *launch)
 {
     char name[64], text[2000], hex[2 * sizeof launch->hash + 8];
@@ -284,6 +340,7 @@ static int take_results(const struct launching *l, struct mycel_launch *launch)
     int err = MYCEL_OK;
     if (json_field_text(json, "error", name, sizeof name) && json_field_text(json, "message", text, sizeof text))
         return explain(error_of_name(name), "%s", text);
+    if (l->shape) return take_prepared(l);
     if (!results || !json_field_text(json, "hash", hex, sizeof hex) ||
         !hex_decode(launch->hash, sizeof launch->hash, hex))
         return explain(MYCEL_UNSUPPORTED, "%s ended without results; is it mycel 1.1 or later?", l->words[0]);
@@ -300,14 +357,8 @@ static int take_results(const struct launching *l, struct mycel_launch *launch)
     return err;
 }
 
-int mycel_kernel_launch(struct mycel_kernel *k, struct mycel_launch *launch)
+static int run_child(struct launching l, struct mycel_launch *launch)
 {
-    if (!k || !launch || launch->size < offsetof(struct mycel_launch, over_y) || launch->on > MYCEL_ON_GPUS ||
-        launch->argument_count > ARGUMENTS_MAX || (launch->argument_count && !launch->arguments))
-        return explain(MYCEL_USAGE,
-                       "mycel_kernel_launch needs a kernel, and a launch with its `size` and at most %d arguments",
-                       ARGUMENTS_MAX);
-    struct launching l = {.k = k};
     const char *tmp = getenv("TMPDIR");
     snprintf(l.folder, sizeof l.folder, "%s/mycel-kernel-XXXXXX", tmp && *tmp == '/' ? tmp : "/var/tmp");
     if (!mkdtemp(l.folder)) return explain(MYCEL_IO, "cannot make the folder '%s': %s", l.folder, strerror(errno));
@@ -319,4 +370,122 @@ int mycel_kernel_launch(struct mycel_kernel *k, struct mycel_launch *launch)
     while (l.count) free(l.words[--l.count]);
     free(l.output);
     return err;
+}
+
+// ---- shapes ----
+
+// All that `prepare` looks at. Another number may well be bound as the first one was.
+static void write_key(FILE *to, const struct mycel_launch *launch)
+{
+    const size_t grid = offsetof(struct mycel_launch, over_y),
+                 end = launch->size < sizeof *launch ? launch->size : sizeof *launch;
+    fprintf(to, "%u %llu %u %u", launch->on, (unsigned long long)launch->over, launch->block_x, launch->block_y);
+    fwrite((const char *)launch + grid, 1, end - grid, to);
+    for (const struct mycel_kernel_argument *a = launch->arguments; a < launch->arguments + launch->argument_count;
+         a++) {
+        const bool is_number = a->value && strchr("+-.0123456789", a->value[0]);
+        const bool is_npy = !a->value && a->bytes >= 6 && memcmp(a->data, "\x93NUMPY", 6) == 0;
+        uint64_t row_bytes = 0;
+        const uint32_t form = kernel_argument_is_collection(a) ? collection_form(a->data, &row_bytes) : 0;
+        fprintf(to, "%c%s=%s %zu %u %llu %llu", 0, a->name,
+                is_number  ? "0"
+                : a->value ? a->value
+                           : "",
+                a->value ? 0 : a->bytes, form, (unsigned long long)row_bytes,
+                (unsigned long long)(form ? mycel_collection_rows(a->data) : 0));
+        if (is_npy) fwrite(a->data, 1, a->bytes < NPY_SHAPE ? a->bytes : NPY_SHAPE, to);
+    }
+}
+
+// Takes the shape with the same key out of the list, or else its last one if it is full.
+static struct shape *unlink_shape(struct mycel_kernel *k, const struct shape *like, bool *is_same)
+{
+    struct shape **at = &k->shapes;
+    for (uint32_t count = 1; *at; count++, at = &(*at)->next) {
+        *is_same = (*at)->key_size == like->key_size && memcmp((*at)->key, like->key, like->key_size) == 0;
+        if (*is_same || count == SHAPES_MAX) break;
+    }
+    struct shape *found = *at;
+    if (found) *at = found->next;
+    return found;
+}
+
+// Puts `s` first in the list, or unless it `replaces` that, the one with its key. Returns that one, for shape_release;
+// NULL: there is none.
+static struct shape *use_shape(struct mycel_kernel *k, struct shape *s, bool replaces)
+{
+    bool is_same = false;
+    pthread_mutex_lock(&k->lock);
+    struct shape *old = unlink_shape(k, s, &is_same), *first = replaces ? s : is_same ? old : NULL;
+    if (first) {
+        __atomic_add_fetch(&first->users, 1, __ATOMIC_RELAXED);
+        first->next = k->shapes;
+        k->shapes = first;
+    }
+    pthread_mutex_unlock(&k->lock);
+    if (first != old) shape_release(old);
+    return first;
+}
+
+static int run_shape(struct mycel_kernel *k, const struct shape *s, struct mycel_launch *launch, uint32_t *advice)
+{
+    struct mycel_kernel_step step = {.prepared = s->prepared,
+                                     .prepared_bytes = s->prepared_size,
+                                     .code = s->code,
+                                     .arguments = launch->arguments,
+                                     .argument_count = launch->argument_count,
+                                     .on = launch->on,
+                                     .timeout_s = launch->timeout_s,
+                                     .advice = KERNEL_STEP_GIVE_TASK};
+    const int err = s->prepared_size ? mycel_kernel_step(k->m, &step) : MYCEL_UNSUPPORTED;
+    memcpy(launch->hash, step.hash, sizeof launch->hash);
+    mycel_free(step.total);
+    *advice = step.advice;
+    return err;
+}
+
+// `is_bound`: it has rows, or an output that stays, so no task can run it.
+static int launch_as_step(struct mycel_kernel *k, struct mycel_launch *launch, bool is_bound, uint32_t *advice)
+{
+    struct shape *fresh = calloc(1, sizeof *fresh);
+    FILE *key = fresh ? open_memstream(&fresh->key, &fresh->key_size) : NULL;
+    if (fresh) fresh->users = 1;
+    if (key) write_key(key, launch);
+    int err = key && !fclose(key) ? MYCEL_OK : explain(MYCEL_NO_MEMORY, "out of memory");
+    struct shape *known = err ? NULL : use_shape(k, fresh, false);
+    *advice = err ? KERNEL_STEP_REPORT : KERNEL_STEP_PREPARE;
+    if (known) err = run_shape(k, known, launch, advice);
+    shape_release(known);
+    if (*advice == KERNEL_STEP_PREPARE) {
+        err = run_child((struct launching){.k = k, .shape = fresh}, launch);
+        // The peer or its program may be of release 1.1. A mistake of the caller shows again.
+        *advice = is_bound || err == MYCEL_CANCELLED ? KERNEL_STEP_REPORT : KERNEL_STEP_GIVE_TASK;
+        if (!err) err = run_shape(k, use_shape(k, fresh, true), launch, advice);
+    }
+    shape_release(fresh);
+    return err;
+}
+
+int mycel_kernel_launch(struct mycel_kernel *k, struct mycel_launch *launch)
+{
+    if (!k || !launch || launch->size < offsetof(struct mycel_launch, over_y) || launch->on > MYCEL_ON_GPUS ||
+        launch->argument_count > ARGUMENTS_MAX || (launch->argument_count && !launch->arguments))
+        return explain(MYCEL_USAGE,
+                       "mycel_kernel_launch needs a kernel, and a launch with its `size` and at most %d arguments",
+                       ARGUMENTS_MAX);
+    bool is_bound = false;
+    for (uint32_t i = 0; i < launch->argument_count; i++) {
+        const struct mycel_kernel_argument *a = &launch->arguments[i];
+        const bool is_collection = kernel_argument_is_collection(a), is_kept = kernel_argument_is_kept(a);
+        uint64_t row_bytes;
+        if (!a->name || a->name[0] == '-' || ((a->bytes || is_collection || is_kept) && !a->data))
+            return explain(MYCEL_USAGE, "argument %u needs a name, and `data` for its `bytes`", i);
+        is_bound |= is_kept || (is_collection && collection_form(a->data, &row_bytes) != FRAME_FORM_WHOLE);
+    }
+    const bool may_step = k->m && launch->replicas <= 1;
+    if (is_bound && !may_step)
+        return explain(MYCEL_USAGE, "rows and outputs that stay need a mesh, and have no replicas");
+    uint32_t advice = KERNEL_STEP_GIVE_TASK;
+    const int err = may_step ? launch_as_step(k, launch, is_bound, &advice) : MYCEL_OK;
+    return advice == KERNEL_STEP_GIVE_TASK ? run_child((struct launching){.k = k}, launch) : err;
 }

@@ -106,7 +106,8 @@ struct mycel_kernel;
 struct mycel_kernel_argument {
     const char *name;
     const char *value;  // as on the command line: "1000", "sum:12", "array:500". NULL: the kernel reads `data`;
-                        // "inout": it writes it, too
+                        // "inout": it writes it, too. "collection": `data` is one, of rows or shared.
+                        // "keep:f32:3": an out that stays; `data` points to the place for its collection
     void *data;         // of a result: gets its integers in 64 bits, the doubles of an fsum, or an array's elements
     size_t bytes;
     uint64_t hits;  // answer, of hits: the number of all; `data` has the smallest
@@ -120,7 +121,7 @@ struct mycel_launch {
     uint32_t timeout_s;         // of a part; 0: an hour
     struct mycel_kernel_argument *arguments;
     uint32_t argument_count;
-    uint8_t hash[32];  // answer: of all results
+    uint8_t hash[32];          // answer: of all results
     uint64_t over_y, over_z;   // threads along these axes, and `over` along x; 0: the grid lacks the axis
     uint32_t block_z, shared;  // 0: 1; bytes of `extern __shared__`
 };

@@ -193,6 +193,27 @@ static int send_shard(struct mycel_collection *c, uint32_t shard, int file)
     return connection_tell(c->m, c->session, &f, file);
 }
 
+uint32_t collection_form(const struct mycel_collection *c, uint64_t *row_bytes)
+{
+    *row_bytes = c->row_bytes;
+    return c->form;
+}
+
+int mycel_collection_sample(struct mycel_collection *c, int file, uint32_t *is_blank)
+{
+    uint64_t count;
+    if (!c || c->form == FRAME_FORM_ITEMS)
+        return explain(MYCEL_USAGE, "a kernel takes collections of rows, not of items");
+    const off_t begin = lseek(file, 0, SEEK_END);
+    (void)shard_span(c, 0, &count);
+    *is_blank = !c->write;
+    errno = 0;
+    if (begin >= 0 && (*is_blank || c->write(c->context, 0, count, file)) &&
+        !ftruncate(file, begin + (off_t)(c->count * c->row_bytes)))
+        return MYCEL_OK;
+    return explain(MYCEL_IO, "cannot write the first rows of your data to a temporary file: %s", strerror(errno));
+}
+
 static int supply_shard(struct mycel *m, const struct frame_shard_want *want)
 {
     struct mycel_collection *c = source_take(m, want->collection, false);

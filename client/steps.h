@@ -44,6 +44,11 @@ int mycel_step(struct mycel *m, struct mycel_step *step);
 // Fetches all shards, in any order.
 int mycel_collection_read(struct mycel_collection *c, mycel_shard_reader *each, void *context);
 
+// Appends a stand-in for the collection to a file: its size, its first shard if this program has that, and zeros.
+// `is_blank` says that it has only zeros.
+int mycel_collection_sample(struct mycel_collection *c, int file, uint32_t *is_blank);
+uint32_t collection_form(const struct mycel_collection *c, uint64_t *row_bytes);  // enum frame_form; a whole is one row
+
 // Frees the collections of a connection that is being closed.
 void collections_free(struct mycel *m);
 

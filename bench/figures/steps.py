@@ -1,7 +1,8 @@
 """Steps over data that stays, on two peers beside Ray's actors, Dask's persisted data and scikit-learn: an empty step, k-means, bytes, memory.
 
-One system runs at a time on two cores (bench/rivals/steps.py). k-means has 32 centres over 8 M random rows of 32 floats, and 20 steps; all
-but scikit-learn's Lloyd run the NumPy function of examples/steps/kmeans.py, and all must find about the same centres. The empty step runs over
+One system runs at a time on two cores (bench/rivals/steps.py). k-means has 32 centres over 8 M random rows of 32 floats, and 20 steps.
+mycel-kernel runs examples/kernels/kmeans.hip, scikit-learn its Lloyd, and the others the NumPy function of examples/steps/kmeans.py. All must
+find about the same centres. The empty step runs over
 two shards, with an array as its value. Memory is the PSS of all processes of a system, without the program unless it computes itself, and
 with the shards that no process maps. bench/rivals/tasks.sh installs a Python with all packages."""
 import argparse
@@ -20,7 +21,7 @@ from harness import ROOT, Peer, expect, until
 from figures.calls import MARK, memory, processes
 from figures.common import load, open_world, print_head, print_machine, print_row, start_lab
 
-SYSTEMS = "mycel", "ray", "dask", "scikit-learn"
+SYSTEMS = "mycel-kernel", "mycel", "ray", "dask", "scikit-learn"
 ROWS = {"empty": ("an empty warm step, median, ms", 1000, 2), "place": ("placing the data, s", 1, 2), "steps": ("20 steps of k-means, s", 1, 2),
         "place sent": ("sent while placing, MB", 1e-6, 0), "steps sent": ("sent for each step, KB", 1e-3 / 20, 0), "memory": ("memory, GB", 1e-9, 2)}
 POINTS = "import sys, numpy; numpy.save(sys.argv[1], numpy.random.default_rng(1).random((int(sys.argv[2]), 32), 'f4'))"

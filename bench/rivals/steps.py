@@ -17,9 +17,11 @@ import numpy as np
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "examples", "steps"))
 import cloudpickle
 import kmeans
+import kmeans_kernel
 
 CENTRES, STEPS, EMPTY_STEPS = 32, 20, 500
 SHARD_ROWS = 32_768  # as mycel cuts 8 M rows. The rivals loop over such pieces inside one task for each worker, which is their fastest way
+EMPTY_KERNEL = "__global__ void nothing(const double *x, const double *argument, mycel_fsum *sums) {}"
 Step = Callable[[Callable[..., Any], Any], Any]  # of a function and its argument, over placed data
 System = Callable[[str], Step]  # places the rows of a file
 
@@ -47,6 +49,24 @@ def with_mycel() -> System:
     def place(path: str) -> Step:
         points = mesh.shard(path)
         return lambda function, argument: mesh.map_reduce(function, points, "sum", args=(argument,))
+    return place
+
+
+def with_kernel() -> System:
+    import mycel
+    mesh = mycel.connect()
+    empty, assign = mesh.kernel(EMPTY_KERNEL), kmeans_kernel.kernel(mesh, "assign", np.zeros((CENTRES, 32)))
+
+    def place(path: str) -> Step:
+        points = mesh.shard(path)
+
+        def step(function: Callable[..., Any], argument: Any) -> Any:
+            if function is nothing:
+                return empty.launch(over=len(points), x=points, argument=argument, sums=mycel.FSum(len(argument))).sums
+            r = assign.launch(over=len(points), block=kmeans_kernel.BLOCK, x=points, centres=argument, sums=mycel.FSum(argument.size),
+                              counts=mycel.Sum(CENTRES))
+            return r.sums.reshape(argument.shape), r.counts
+        return step
     return place
 
 
@@ -106,7 +126,7 @@ def main() -> None:
     name, path = sys.argv[1:]
     cloudpickle.register_pickle_by_value(kmeans)
     start = np.array(np.load(path, mmap_mode="r")[:CENTRES])
-    place = None if name == "scikit-learn" else {"mycel": with_mycel, "ray": with_ray, "dask": with_dask}[name]()
+    place = None if name == "scikit-learn" else {"mycel-kernel": with_kernel, "mycel": with_mycel, "ray": with_ray, "dask": with_dask}[name]()
     fit: Callable[[Any, int], Any]
     for line in map(str.strip, sys.stdin):
         began, check = time.perf_counter(), 0.0

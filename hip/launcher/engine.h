@@ -5,6 +5,8 @@
 
 #include "hip/launcher/launcher.h"
 
+struct driver;
+
 struct launcher {
     struct launcher_plan plan;
     struct kernel_bundle bundle;
@@ -23,6 +25,10 @@ struct launcher {
 // Each loads the bundle's image, and sets `bind`, `run` and `engine`. False, with `why`.
 bool launcher_cpu_open(struct launcher *l);
 bool launcher_gpu_open(struct launcher *l, enum kernel_vendor vendor, const char *pci, bool short_launches);
+// The two halves of the latter, for steps, which load many bundles. The second returns the kernel's function. NULL,
+// with `why`.
+const struct driver *launcher_gpu_attach(struct launcher *l, enum kernel_vendor vendor, const char *pci);
+void *launcher_gpu_load(struct launcher *l, enum kernel_vendor vendor, void **module);
 
 __attribute__((format(printf, 2, 3))) bool launcher_fail(struct launcher *l, const char *format, ...);  // returns false
 uint64_t launcher_now_us(void);

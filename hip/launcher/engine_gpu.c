@@ -264,21 +264,24 @@ static bool select_device(struct launcher *l, const char *pci)
 }
 
 // The driver gets a copy: AMD's mustn't lie in a mapped file (gpu_device.c), and NVIDIA's must end with a zero byte.
-static bool load_image(struct launcher *l, enum kernel_vendor vendor)
+void *launcher_gpu_load(struct launcher *l, enum kernel_vendor vendor, void **module)
 {
     struct gpu_engine *e = l->engine;
     for (uint32_t i = 0; i < KERNEL_TARGETS; i++) {
         const uint32_t row = vendor == KERNEL_NVIDIA ? i : KERNEL_TARGETS - 1 - i;  // the best first
         const struct kernel_image *image = kernel_bundle_image(&l->bundle, kernel_targets_of(vendor) & 1u << row);
         uint8_t *copy = image ? kernel_memory_map((image->code.size + PAGE) / PAGE * PAGE, false) : NULL;
-        void *module;
         if (!copy) continue;
         memcpy(copy, image->code.data, image->code.size);
         e->error = 0;
-        if (!CALL(e, module_open, &module, copy) && !CALL(e, function, &e->function, module, KERNEL_ENTRY)) return true;
+        if (!CALL(e, module_open, module, copy) && !CALL(e, function, &e->function, *module, KERNEL_ENTRY))
+            return e->function;
     }
-    return e->error ? fail(l, "takes none of the kernel's images")
-                    : launcher_fail(l, "got no image; run the kernel again");
+    if (e->error)
+        fail(l, "takes none of the kernel's images");
+    else
+        launcher_fail(l, "got no image; run the kernel again");
+    return NULL;
 }
 
 static uint64_t round_up(uint64_t size, uint64_t unit)
@@ -370,14 +373,22 @@ uint64_t launcher_gpu_memory(const struct launcher_plan *plan)
     return bytes;
 }
 
-bool launcher_gpu_open(struct launcher *l, enum kernel_vendor vendor, const char *pci, bool short_launches)
+const struct driver *launcher_gpu_attach(struct launcher *l, enum kernel_vendor vendor, const char *pci)
 {
     static struct gpu_engine e;
-    e.window.short_launches = short_launches;
     l->engine = &e;
+    if (!driver_open(vendor == KERNEL_AMD, &e.driver, l->why, sizeof l->why))
+        return select_device(l, pci) ? &e.driver : NULL;
+    if (!l->why[0]) launcher_fail(l, "isn't found by its driver in the sandbox");
+    return NULL;
+}
+
+bool launcher_gpu_open(struct launcher *l, enum kernel_vendor vendor, const char *pci, bool short_launches)
+{
+    void *module;
+    if (!launcher_gpu_attach(l, vendor, pci)) return false;
+    ((struct gpu_engine *)l->engine)->window.short_launches = short_launches;
     l->bind = bind;
     l->run = run;
-    if (driver_open(vendor == KERNEL_AMD, &e.driver, l->why, sizeof l->why))
-        return l->why[0] ? false : launcher_fail(l, "isn't found by its driver in the sandbox");
-    return select_device(l, pci) && load_image(l, vendor);
+    return launcher_gpu_load(l, vendor, &module);
 }

@@ -15,7 +15,7 @@
 #include "core/file.h"
 #include "core/text.h"
 #include "hip/device.h"
-#include "hip/launcher/engine.h"
+#include "hip/launcher/step_engine.h"
 
 enum { GUARD = 1 << 30, STATUS_BROKEN = 1, STATUS_FAULT = 139 };
 
@@ -239,6 +239,14 @@ static int run_parts(struct launcher *l, struct slice call, const char *device, 
     return 0;
 }
 
+static int run_step(struct launcher *l, struct slice call, const char *device, const char *pci, const char *calls)
+{
+    const enum step_end end = launcher_step_serve(l, call, device, pci, calls);
+    if (end == STEP_REFUSED) put(l, l->why, strlen(l->why), WARM_NOTE);
+    if (end == STEP_FAULTED) fprintf(stderr, "%s\n", l->why);
+    return end == STEP_RAN ? 0 : end == STEP_REFUSED ? STATUS_BROKEN : STATUS_FAULT;
+}
+
 int launcher_main(const char *device, const char *pci, const char *calls, const char *answers)
 {
     static struct launcher l;
@@ -252,7 +260,9 @@ int launcher_main(const char *device, const char *pci, const char *calls, const 
     int status = 0;
     for (enum warm_frame_kind kind; !status && !warm_frame_read(from, &call, &kind);) {
         if (kind != WARM_LAST) continue;
-        status = run_parts(&l, (struct slice){call.data, call.size}, device, pci);
+        const struct slice bytes = {call.data, call.size};
+        const bool is_step = read_u32(&(struct reader){.data = call.data, .size = call.size}) == LAUNCHER_STEP_CALL;
+        status = is_step ? run_step(&l, bytes, device, pci, calls) : run_parts(&l, bytes, device, pci);
         call.size = 0;
     }
     return status;

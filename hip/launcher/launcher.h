@@ -7,7 +7,8 @@
 //            `out` (hip/user/buffers.h), each filled up likewise, and the arrays' changes (hip/user/changes.h)
 //   note     empty: a launch on a GPU has ended, but no part. A text: this device can't run the plan, and it exits
 //
-// A fault ends the process, with its cause on standard error. It is the fault of the first part without a record.
+// Steps have calls of their own (step.h). A fault ends the process, with its cause on standard error. It is the fault
+// of the first part without a record.
 #ifndef HIP_LAUNCHER_LAUNCHER_H
 #define HIP_LAUNCHER_LAUNCHER_H
 

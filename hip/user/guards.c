@@ -213,6 +213,8 @@ __attribute__((noreturn)) static void blame_address(const struct kernel_guards *
         const uintptr_t begin = (uintptr_t)g->buffers[i] - bytes_before(g, i);
         const uint64_t size = kernel_buffer_size(g->launch, i, kernel_launch_blocks(g->launch)), offset = at - begin;
         if (a->kind == KERNEL_NUMBER) continue;
+        if (offset < size && g->split >> i & 1)
+            end_process(g, KERNEL_FAULT_OTHER, "the kernel read other blocks' rows of, or wrote to,", a->name);
         if (offset < size && a->kind == KERNEL_OUT)
             end_process(g, KERNEL_FAULT_FOREIGN, "the kernel accessed other blocks' elements of", a->name);
         if (offset < size)

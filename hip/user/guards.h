@@ -35,6 +35,7 @@ struct kernel_guards {
     const uint8_t *given[KERNEL_PARAMETERS_MAX];  // of an inout
     bool *opened[KERNEL_PARAMETERS_MAX];          // of an array, by chunk
     uint32_t most, first, count;                  // blocks
+    uint32_t split;  // a bit for each input of which the caller gives only some blocks' rows
     bool used;
 };
 

@@ -290,6 +290,24 @@ static const char *access_lanes(struct lanes_code *c, const struct flow_instruct
     return call_intrinsic(c, "void", name, ir_format(c->m, "%s %s, %s", wide, value, where));
 }
 
+// Loads for all lanes, whose elements lie `stride` bytes apart, as those of rows do. One by one, that takes a quarter
+// of a gather's time on AMD's Zen 3.
+static const char *load_apart(struct lanes_code *c, const struct flow_instruction *i, int64_t stride)
+{
+    const char *wide = lanes_wide(c, i->type), *first = lanes_operand(c, &i->operands[0], LANES_FIRST), *all = "poison";
+    for (uint32_t lane = 0; lane < c->width; lane++) {
+        const char *at =
+            lanes_emit(c, "getelementptr i8, ptr %s, i64 %" PRId64, first, (int64_t)((uint64_t)stride * lane));
+        const char *one = lanes_emit(c, "load %s, ptr %s, align 1", i->type, at);
+        all = lanes_emit(c, "insertelement %s %s, %s %s, i32 %u", wide, all, i->type, one, lane);
+    }
+    // Processors don't foresee such reads. So each one asks for a row of the next lanes.
+    const uint64_t ahead = (uint64_t)stride * (c->width + c->rows_loaded++ % c->width);
+    const char *next = lanes_emit(c, "getelementptr i8, ptr %s, i64 %" PRId64, first, (int64_t)ahead);
+    (void)call_intrinsic(c, "void", "@llvm.prefetch.p0", ir_format(c->m, "ptr %s, i32 0, i32 3, i32 1", next));
+    return all;
+}
+
 static const char *access_memory(struct lanes_code *c, const struct flow_instruction *i)
 {
     const bool loads = flow_is(i, "load");
@@ -303,14 +321,16 @@ static const char *access_memory(struct lanes_code *c, const struct flow_instruc
                 c->names);
         c->names++;
     }
-    if (!whole || address.exact || c->retreat) return access_lanes(c, i, type, whole);
+    const bool apart = loads && !whole && !address.varying && address.stride && ir_among(type, "i32 i64 float double");
+    if (!apart && (!whole || address.exact || c->retreat)) return access_lanes(c, i, type, whole);
     const char *slot = loads ? lanes_slot(c, NULL, wide) : NULL,
                *holds = lanes_operand(c, &i->operands[!loads], LANES_HOLDS);
+    if (apart) holds = lanes_emit(c, "and i1 %s, %s", holds, lanes_emit(c, "icmp eq %s %s, -1", c->bits, c->lanes));
     const uint32_t label = c->names++;
     fprintf(c->body, "br i1 %s, label %%way%u.1, label %%way%u.0" LANES_LIKELY "\n", holds, label, label);
     for (int way = 0; way < 2; way++) {
         fprintf(c->body, "way%u.%d:\n", label, way);
-        const char *value = access_lanes(c, i, type, way);
+        const char *value = apart && way ? load_apart(c, i, address.stride) : access_lanes(c, i, type, way);
         if (loads) lanes_store(c, slot, wide, value);
         fprintf(c->body, "br label %%done%u\n", label);
     }

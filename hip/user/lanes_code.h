@@ -24,6 +24,7 @@ struct lanes_code {
     uint32_t width;
     FILE *body, *slots;
     const char *declarations;
+    uint32_t rows_loaded;               // number of loads whose lanes lie apart
     uint32_t names;                     // used so far
     const char *(*forms)[LANES_FORMS];  // by instruction, within its block
     const struct flow_block *block;     // that is being written

@@ -186,6 +186,18 @@ void kernel_results_free(struct kernel_results *r)
     *r = (struct kernel_results){0};
 }
 
+struct slice kernel_result_head(const struct kernel_argument *a, uint64_t hits, uint64_t size,
+                                uint8_t head[KERNEL_RESULT_HEAD])
+{
+    struct writer w = writer_over(head, KERNEL_RESULT_HEAD);
+    kernel_name_write(&w, a->name);
+    write_u8(&w, (uint8_t)(a->kind == KERNEL_SCATTERED ? KERNEL_OUT : a->kind));
+    write_u8(&w, (uint8_t)a->type);
+    write_u64(&w, hits);
+    write_u64(&w, size);
+    return (struct slice){head, w.size};
+}
+
 struct core_hash kernel_results_hash(const struct kernel_results *r, const struct kernel_launch *l)
 {
     struct hash_state state;
@@ -195,15 +207,10 @@ struct core_hash kernel_results_hash(const struct kernel_results *r, const struc
         const struct kernel_result *result = &r->of[i];
         const struct slice data =
             kernel_is_saved(a) ? result->out : (struct slice){(uint8_t *)result->values, 8 * (size_t)result->count};
-        uint8_t head[KERNEL_NAME_SIZE + 24];
-        struct writer w = writer_over(head, sizeof head);
+        uint8_t bytes[KERNEL_RESULT_HEAD];
         if (a->kind <= KERNEL_INPUT) continue;
-        kernel_name_write(&w, a->name);
-        write_u8(&w, (uint8_t)(a->kind == KERNEL_SCATTERED ? KERNEL_OUT : a->kind));
-        write_u8(&w, (uint8_t)a->type);
-        write_u64(&w, result->hits);
-        write_u64(&w, data.size);
-        hash_add(&state, head, w.size);
+        const struct slice head = kernel_result_head(a, result->hits, data.size, bytes);
+        hash_add(&state, head.data, head.size);
         if (data.size) hash_add(&state, data.data, data.size);
     }
     return hash_end(&state);

@@ -34,6 +34,10 @@ struct kernel_results {
 CORE_MUST_USE enum core_err kernel_results_read(struct kernel_results *r, const struct kernel_launch *l,
                                                 struct slice bytes);
 void kernel_results_free(struct kernel_results *r);
+enum { KERNEL_RESULT_HEAD = KERNEL_NAME_SIZE + 24 };
+// The bytes that are hashed in front of a result's `size` bytes: text name | u8 kind | u8 type | u64 hits | u64 size.
+struct slice kernel_result_head(const struct kernel_argument *a, uint64_t hits, uint64_t size,
+                                uint8_t head[KERNEL_RESULT_HEAD]);
 // Of all results, with `out`: their names, kinds, types and values.
 struct core_hash kernel_results_hash(const struct kernel_results *r, const struct kernel_launch *l);
 

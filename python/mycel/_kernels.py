@@ -1,4 +1,6 @@
-"""Your own HIP kernel on the mesh's GPUs and CPUs (docs/kernels.md). This machine compiles, so a launch runs `mycel kernel run`."""
+"""Your own HIP kernel on the mesh's GPUs and CPUs (docs/kernels.md). This machine compiles, by the program mycel. A launch on the mesh is a step
+(mycel/_kernel_steps.py), for which only the first of its shape needs that program. Any other launch is `mycel kernel run`."""
+import contextlib
 import importlib.util
 import json
 import logging
@@ -8,17 +10,20 @@ import os
 import pathlib
 import subprocess
 import tempfile
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from mycel import _program, _scratch
+from mycel import _kernel_steps, _program, _scratch
 from mycel._errors import Error, NoPeer, Refused, TimedOut, Unsupported, UsageError
+from mycel._kernel_steps import Argument, Shape
+from mycel._steps import Collection, output
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
 
 ERRORS: dict[str, type[Error]] = {"USAGE": UsageError, "NO_DAEMON": NoPeer, "REFUSED": Refused, "TIMED_OUT": TimedOut, "UNSUPPORTED": Unsupported}
+SHAPES_MOST = 16
 log = logging.getLogger("mycel")
 
 
@@ -49,9 +54,10 @@ class Hits(_Totals):
 
 @dataclass(frozen=True)
 class Out:
-    """`count` elements for each thread, of a NumPy type such as "u1" or "float32"."""
+    """`count` elements for each thread, of a NumPy type such as "u1" or "float32". With `keep` they stay on the members, as a collection."""
     dtype: Any
     count: int = 1
+    keep: bool = False
 
 
 @dataclass(frozen=True)
@@ -129,32 +135,46 @@ def _elements(dtype: Any, count: int) -> str:
     return f"{'bool' if kind.kind == 'b' else f'{kind.kind}{8 * kind.itemsize}'}:{count}"
 
 
+def _text(value: Any) -> str | None:
+    """A number or a result, as the command line takes it."""
+    if isinstance(value, _Totals):
+        return f"{type(value).__name__.lower()}:{value.count}"
+    if isinstance(value, Out):
+        return f"{'keep' if value.keep else 'out'}:{_elements(value.dtype, value.count)}"
+    np = _numpy()
+    if isinstance(value, numbers.Real | np.bool_):
+        return repr(int(value) if isinstance(value, numbers.Integral | np.bool_) else float(value))
+    return None
+
+
+def _array(name: str, value: Any) -> Any:
+    array = _numpy().ascontiguousarray(value)
+    if array.dtype.hasobject or array.dtype.kind in "SU":
+        raise UsageError(f"invalid argument {name}: expected a number, an array of numbers, bytes, or a result such as mycel.Sum(1)")
+    return array.astype(array.dtype.newbyteorder("<"), copy=False)
+
+
 def _word(name: str, value: Any, folder: pathlib.Path) -> str:
     """The argument as the command line takes it."""
     np = _numpy()
     if not name.isidentifier():
         raise UsageError(f"invalid name of an argument: {name!r}")
-    if isinstance(value, _Totals):
-        return f"{name}={type(value).__name__.lower()}:{value.count}"
-    if isinstance(value, Out):
-        return f"{name}=out:{_elements(value.dtype, value.count)}"
+    if text := _text(value):
+        return f"{name}={text}"
     if isinstance(value, Array):
         return f"{name}=array:{_elements(value.dtype, int(np.prod(value.shape)))}"
     if isinstance(value, InOut):
         return _word(name, np.asarray(value.array), folder).replace("=@", "=inout:@", 1)
     if isinstance(value, Shared):
         return f"--shared={value.size}"
-    if isinstance(value, numbers.Real | np.bool_):
-        return f"{name}={int(value) if isinstance(value, numbers.Integral | np.bool_) else float(value)!r}"
     path = folder / f"input-{name}"
+    if isinstance(value, Collection):
+        return f"{name}={_kernel_steps.write_sample(name, value, path)}@{path}"
     if isinstance(value, bytes | bytearray | memoryview):
         path.write_bytes(value)
         return f"{name}=@{path}"
-    array = np.ascontiguousarray(value)
-    if array.dtype.hasobject or array.dtype.kind in "SU":
-        raise UsageError(f"invalid argument {name}: expected a number, an array of numbers, bytes, or a result such as mycel.Sum(1)")
     with path.open("wb") as file:
-        np.save(file, array.astype(array.dtype.newbyteorder("<"), copy=False))
+        np.save(file, _array(name, value))
     return f"{name}=@{path}"
 
 
@@ -173,6 +193,46 @@ def _result(asked: Any, got: Any) -> Any:
     if isinstance(asked, FSum):
         return np.array([np.nan if x is None else x for x in got], np.float64)
     return np.array(got, np.uint64 if max(got) >= 2**63 else np.int64)
+
+
+def _argument(name: str, value: Any) -> Argument:
+    """For a step. A result gets its memory later."""
+    if text := _text(value):
+        return Argument(name, text, text if isinstance(value, _Totals | Out) else None)
+    if isinstance(value, Collection):
+        return Argument(name, "collection", (value.whole, value.dtype, value.shape), value)
+    if isinstance(value, bytes | bytearray | memoryview):
+        data = _numpy().frombuffer(bytes(value), "u1")
+        return Argument(name, None, (data.size, data[:6].tobytes() == b"\x93NUMPY" and data[:128].tobytes()), data)
+    array = _array(name, value)
+    return Argument(name, None, (array.dtype, array.shape), array)
+
+
+def _run_step(mesh: "Mesh", shape: Shape, given: dict[str, Any], arguments: list[Argument], flags: dict[str, Any]) -> "KernelResults":
+    np = _numpy()
+    rows = {}
+    for one in arguments:
+        asked = given[one.name]
+        if isinstance(asked, _Totals):
+            one.data = np.empty(asked.count, np.uint64)
+        elif isinstance(asked, Out):
+            kind = np.dtype(asked.dtype)
+            count = asked.count * math.prod(kind.shape)
+            rows[one.name] = kind.base.newbyteorder("<"), (count,) * (count > 1)
+            one.data = np.zeros(1, np.uintp) if asked.keep else np.empty((shape.over, *rows[one.name][1]), rows[one.name][0])
+    answer = _kernel_steps.run(mesh, shape, arguments, flags["on"], flags["timeout"], KernelError)
+    results: dict[str, Any] = {}
+    for one in arguments:
+        asked = given[one.name]
+        if isinstance(asked, Out):
+            results[one.name] = output(mesh, _kernel_steps.Pointer(int(one.data[0])), *rows[one.name]) if asked.keep else one.data
+        elif isinstance(asked, Hits):
+            results[one.name] = Found(one.hits, one.data[:one.hits])
+        elif isinstance(asked, FSum):
+            results[one.name] = one.data.view(np.float64)
+        elif isinstance(asked, _Totals):
+            results[one.name] = one.data.view(np.int64) if one.is_signed or one.data.max() < 2**63 else one.data
+    return KernelResults(results, answer)
 
 
 def _environment() -> dict[str, str]:
@@ -207,6 +267,7 @@ class Kernel:
 
     def __init__(self, mesh: "Mesh | None", source: str, name: str | None) -> None:
         self.mesh, self.source, self.name = mesh, source, name
+        self._shapes: dict[Any, Shape] = {}
 
     def launch(self, arguments: Mapping[str, Any] | None = None, /, *, over: int | tuple[int, ...], block: int | tuple[int, ...] | None = None, on: str | None = None,
                replicas: int = 1, timeout: int | None = None, **named: Any) -> KernelResults:
@@ -214,21 +275,53 @@ class Kernel:
         or only `on` "cpu" or "gpu".
         Without a mesh it runs on this machine's cores, or `on` its "gpu" or "all" of its devices.
 
-        Arguments go by the kernel's names: numbers, arrays or bytes to read, and results, which are `Sum`, `Min`, `Max`, `FSum`, `Hits`, `Out`,
+        Arguments go by the kernel's names: numbers; arrays, bytes or collections to read; and results, which are `Sum`, `Min`, `Max`, `FSum`, `Hits`, `Out`,
         `Array` or `InOut`.
+        Of a collection's rows, thread i may read row i and those of its block.
         Those that are called like an option here go into the dict `arguments`. With `replicas=2` two members run each part and must agree.
         `timeout` is a part's limit in seconds. A part that faults raises KernelError, a late one TimedOut.
         """
         given = {**(arguments or {}), **named}
+        flags = {"grid" if isinstance(over, Grid) else "over": _sizes(over), "block": _sizes(block), "on": on, "timeout": timeout,
+                 "replicas": replicas if self.mesh or replicas != 1 else None}
+        is_bound = any(isinstance(one, Collection) and not one.whole or isinstance(one, Out) and one.keep for one in given.values())
+        if is_bound and (not self.mesh or replicas != 1):
+            raise UsageError("rows and outputs that stay need a mesh, and have no replicas")
+        if is_bound and (name := next((name for name, one in given.items() if isinstance(one, Array | InOut)), None)):
+            raise UsageError(f"{name}: beside rows and outputs that stay, a kernel writes only totals and mycel.Out")
+        if self.mesh and replicas == 1 and not any(isinstance(one, Array | InOut) for one in given.values()):
+            with contextlib.suppress(_kernel_steps.NeedsTask):
+                return self._step(self.mesh, given, flags, is_bound)
+        with self._command("run", given, flags) as (answer, _):
+            return KernelResults({name: _result(given[name], got) for name, got in answer["results"].items()}, answer)
+
+    @contextlib.contextmanager
+    def _command(self, verb: str, given: dict[str, Any], flags: dict[str, Any]) -> Iterator[tuple[dict[str, Any], pathlib.Path]]:
+        """Its answer, and the folder with its files."""
         home = self.mesh.home if self.mesh else None
         with tempfile.TemporaryDirectory(prefix="mycel-kernel-") as folder, _scratch.guarded(folder) as guard:
             pathlib.Path(folder, "kernel.hip").write_text(self.source)
-            flags = {"grid" if isinstance(over, Grid) else "over": _sizes(over), "block": _sizes(block), "on": on, "replicas": replicas if self.mesh or replicas != 1 else None,
-                     "timeout": timeout, "name": self.name, "output": folder, "home": home and os.path.abspath(os.fsdecode(home))}
-            answer = _run([_program.program(), "kernel", "run", "kernel.hip", "--json", "--quiet", "--attached", *([] if self.mesh else ["--here"]),
-                           *(f"--{flag}={value}" for flag, value in flags.items() if value is not None),
-                           *(_word(name, value, pathlib.Path(folder)) for name, value in given.items())], folder, guard)
-            return KernelResults({name: _result(given[name], got) for name, got in answer["results"].items()}, answer)
+            flags = {**flags, "name": self.name, "output": folder, "home": home and os.path.abspath(os.fsdecode(home))}
+            yield _run([_program.program(), "kernel", verb, "kernel.hip", "--json", "--quiet", "--attached", *([] if self.mesh else ["--here"]),
+                        *(f"--{flag}={value}" for flag, value in flags.items() if value is not None),
+                        *(_word(name, value, pathlib.Path(folder)) for name, value in given.items())], folder, guard), pathlib.Path(folder)
+
+    def _step(self, mesh: "Mesh", given: dict[str, Any], flags: dict[str, Any], is_bound: bool) -> KernelResults:
+        """`is_bound`: it has rows or an output that stays, so no task can run it."""
+        arguments = [_argument(name, value) for name, value in given.items() if not isinstance(value, Shared)]
+        key = self.source, self.name, *flags.items(), *[(one.name, one.shape) for one in arguments], *[one for one in given.values() if isinstance(one, Shared)]
+        if shape := self._shapes.get(key):
+            with contextlib.suppress(_kernel_steps.Outdated):
+                return _run_step(mesh, shape, given, arguments, flags)
+        try:
+            with self._command("prepare", given, flags) as (_, folder):
+                shape = Shape(mesh, (folder / "prepared").read_bytes())
+        except Unsupported:  # the peer is of release 1.1
+            if is_bound:
+                raise
+            raise _kernel_steps.NeedsTask from None
+        self._shapes = {**dict(list(self._shapes.items())[1 - SHAPES_MOST:]), key: shape}
+        return _run_step(mesh, shape, given, arguments, flags)
 
     def __repr__(self) -> str:
         return f"<kernel {self.name}>" if self.name else "<kernel>"

@@ -72,7 +72,7 @@ def quickstart_tours_the_mesh(world: World) -> None:
 
 
 def ran_whole(said: str, how: str) -> None:
-    for shown in (r"[\d,]+ words, [\d,]+ different", "664,579 primes", r"signed +(\w{64})\n +replayed +\1", "Try next"):
+    for shown in (r"[\d,]+ words, [\d,]+ different", "664,579 primes", r"moves to \(1.0, 1.0\), amid 50,000 points", r"signed +(\w{64})\n +replayed +\1", "Try next"):
         expect(re.search(shown, said), f"no {shown!r} in:\n{said}")
     equal([way for way in (SANDBOXED, UNCONFINED) if way in said], [how], f"how the programs ran:\n{said}")
 

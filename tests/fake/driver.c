@@ -480,7 +480,8 @@ static int fake_launch(void *function, unsigned gx, unsigned gy, unsigned gz, un
         return INVALID;
     if (user_kernel_is(function)) {
         jobs_run();
-        return user_kernel_launch((unsigned[]){gx, gy, gz}, (unsigned[]){bx, by, bz}, args[0]) ? 0 : BAD_ADDRESS;
+        return user_kernel_launch(function, (unsigned[]){gx, gy, gz}, (unsigned[]){bx, by, bz}, args[0]) ? 0
+                                                                                                         : BAD_ADDRESS;
     }
     struct job j = {.kind = JOB_LAUNCH, .kernel = function, .grid = {gx, gy, gz}};
     if (bx != GPU_BLOCK || by != 1 || j.kernel->entry.size > sizeof j.args) return INVALID;

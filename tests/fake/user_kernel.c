@@ -8,14 +8,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "hip/user/cpu_image.h"
 #include "tests/fake/run.h"
 
-enum { PATH_SIZE = 64 };
+enum { PATH_SIZE = 64, KERNELS_MAX = 64 };
 
 // The sandbox hides the repository, so the translator comes along. The condition makes the build depend on it.
 #if __has_include("tests/fake/ptx2c.py") && __has_include("tests/fake/ptx.h")
@@ -24,25 +22,25 @@ __asm__(".section .rodata\n.hidden translator\ntranslator:\n.incbin \"tests/fake
 #endif
 extern const char translator[], translator_header[];
 
-static struct {
-    struct kernel_cpu cpu;      // AMD's
-    struct emulator_grid grid;  // NVIDIA's
-    sigjmp_buf faulted;
-    bool open;
-} kernel;
+static struct user_kernel {
+    struct kernel_cpu cpu;        // AMD's
+    struct emulator_grid grid;    // NVIDIA's
+} kernels[KERNELS_MAX], *kernel;  // the one that is being opened or launched
+static unsigned kernel_count;
+static sigjmp_buf faulted;
 
 // ---- launches ----
 
 static void on_fault(int number)
 {
-    siglongjmp(kernel.faulted, number);
+    siglongjmp(faulted, number);
 }
 
 // As a kernel that has taken over its launcher would.
 static void forge_answer(void)
 {
     const char *path = getenv("MYCEL_FAKE_FORGE");
-    const struct kernel_call *call = kernel.grid.parameters;
+    const struct kernel_call *call = kernel->grid.parameters;
     const uint64_t head[] = {call->values[1], 0, call->values[2]};
     const int fd = path ? open(path, O_WRONLY | O_CLOEXEC) : -1;
     if (fd < 0) return;
@@ -59,36 +57,37 @@ static void scan(const struct kernel_call *call)
         if (now[k] != (before ? before[k] : 0)) ((char *)(uintptr_t)call->values[4])[k >> call->values[3]] = 1;
 }
 
-bool user_kernel_launch(const unsigned grid[3], const unsigned block[3], const void *parameters)
+bool user_kernel_launch(void *function, const unsigned grid[3], const unsigned block[3], const void *parameters)
 {
     struct sigaction before;
-    kernel.grid.parameters = parameters;
-    memcpy(kernel.grid.blocks, grid, sizeof kernel.grid.blocks);
-    memcpy(kernel.grid.threads, block, sizeof kernel.grid.threads);
+    kernel = function;
+    kernel->grid.parameters = parameters;
+    memcpy(kernel->grid.blocks, grid, sizeof kernel->grid.blocks);
+    memcpy(kernel->grid.threads, block, sizeof kernel->grid.threads);
     forge_answer();
     sigaction(SIGSEGV, &(struct sigaction){.sa_handler = on_fault}, &before);
-    if (sigsetjmp(kernel.faulted, 1)) {
+    if (sigsetjmp(faulted, 1)) {
         sigaction(SIGSEGV, &before, NULL);
         return false;
     }
-    if (kernel.grid.entry.run)
-        emulator_launch(&kernel.grid);
+    if (kernel->grid.entry.run)
+        emulator_launch(&kernel->grid);
     else if (!((const struct kernel_call *)parameters)->over)
         scan(parameters);
     else
-        kernel_cpu_run(&kernel.cpu, parameters, grid[0], false);
+        kernel_cpu_run(&kernel->cpu, parameters, grid[0], false);
     sigaction(SIGSEGV, &before, NULL);
     return true;
 }
 
 bool user_kernel_is(const void *function)
 {
-    return function == &kernel;
+    return (uintptr_t)function - (uintptr_t)kernels < sizeof kernels;
 }
 
 bool user_kernel_is_open(void)
 {
-    return kernel.open;
+    return kernel_count;
 }
 
 // ---- opening ----
@@ -126,29 +125,42 @@ static bool open_ptx(const char *ptx, const char *name)
     const struct ptx_entry *entry = library ? dlsym(library, "ptx_entries") : NULL;
     while (entry && entry->name && strcmp(entry->name, name)) entry++;
     if (!entry || !entry->name) return false;
-    kernel.grid = (struct emulator_grid){.entry = *entry, .host = dlsym(library, "ptx_host")};
+    kernel->grid = (struct emulator_grid){.entry = *entry, .host = dlsym(library, "ptx_host")};
     return true;
+}
+
+// A bundle fills a mapped file, and has the code object.
+static const struct kernel_image *find_source(const Elf64_Ehdr *object, struct slice mapping)
+{
+    static struct kernel_bundle bundle;
+    bool is_bundle = false, has_object = false;
+    if (memcmp(mapping.data, "MYCK", 4)) return NULL;
+    for (size_t zeros = 0; zeros < (size_t)getpagesize() && !is_bundle; zeros++)
+        is_bundle = !kernel_bundle_read(&bundle, (struct slice){mapping.data, mapping.size - zeros});
+    for (const struct kernel_image *image = bundle.images; is_bundle && image < bundle.images + bundle.image_count;
+         image++)
+        has_object |= !memcmp(image->code.data, object, image->code.size);
+    return has_object ? kernel_bundle_image(&bundle, kernel_cpu_targets()) : NULL;
 }
 
 static bool open_source(const Elf64_Ehdr *object)
 {
-    static struct kernel_bundle bundle;
-    struct stat st;
-    const int fd = open("bundle", O_RDONLY | O_CLOEXEC);
-    void *bytes = fd < 0 || fstat(fd, &st) ? MAP_FAILED : mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
-    if (fd >= 0) close(fd);
-    if (object->e_machine != EM_AMDGPU || bytes == MAP_FAILED ||
-        kernel_bundle_read(&bundle, (struct slice){bytes, (size_t)st.st_size}))
-        return false;
-    const struct kernel_image *image = kernel_bundle_image(&bundle, kernel_cpu_targets());
-    kernel.grid.entry.run = NULL;
-    return image && !kernel_cpu_open(&kernel.cpu, image->code);
+    const struct kernel_image *image = NULL;
+    FILE *maps = fopen("/proc/self/maps", "re");
+    for (char line[4096], *at; maps && !image && fgets(line, sizeof line, maps);) {
+        const uintptr_t begin = strtoul(line, &at, 16), end = strtoul(at + 1, &at, 16);
+        if (strstr(line, "/bundle\n") || strstr(line, "/memfd:mycel"))
+            image = find_source(object, (struct slice){(const uint8_t *)begin, end - begin});
+    }
+    if (maps) fclose(maps);
+    return object->e_machine == EM_AMDGPU && image && !kernel_cpu_open(&kernel->cpu, image->code);
 }
 
 void *user_kernel_open(const void *image, bool amd, const char *name)
 {
-    kernel.open = amd ? open_source(image) : open_ptx(image, name);
-    if (kernel.open) return &kernel;
+    kernel = &kernels[kernel_count];
+    if (kernel_count < KERNELS_MAX && (amd ? open_source(image) : open_ptx(image, name)))
+        return &kernels[kernel_count++];
     fprintf(stderr, "the emulated GPU can't run %s\n", name);
     return NULL;
 }

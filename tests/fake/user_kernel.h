@@ -1,6 +1,6 @@
 // Users' kernels (hip/user/buffers.h) on the emulated GPU. NVIDIA's side runs the PTX that it gets, translated by
 // ptx2c.py and compiled by this machine's C compiler. AMD's side checks that it got a code object for a GPU, and runs
-// the kernel's source as it was compiled for this CPU: it finds that in the file `bundle` of a launcher's folder.
+// the kernel's source as it was compiled for this CPU: it finds that in the bundle that the launcher has mapped.
 #ifndef TESTS_FAKE_USER_KERNEL_H
 #define TESTS_FAKE_USER_KERNEL_H
 
@@ -10,7 +10,7 @@
 void *user_kernel_open(const void *image, bool amd, const char *name);
 bool user_kernel_is(const void *function);
 // Runs the launch on the calling thread. False: it faulted.
-bool user_kernel_launch(const unsigned grid[3], const unsigned block[3], const void *parameters);
+bool user_kernel_launch(void *function, const unsigned grid[3], const unsigned block[3], const void *parameters);
 bool user_kernel_is_open(void);
 
 #endif

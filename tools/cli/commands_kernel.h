@@ -42,6 +42,7 @@ static const struct flag kernel_check_flags[] = {
      "compile a kernel, run it and print its results", \
      "mycel kernel run primes.hip --over 1e9 count=sum:1\n" \
      "A VALUE is a number, or 1,2,3 for a struct or __constant__; @FILE, an input (.npy or raw bytes); " \
+     "rows:@FILE, one with a row for each thread, of which a member gets only its rows; " \
      "inout:@FILE, an array that is read and written; array:N, one of N zeros; out:K, one of K elements for each " \
      "thread; sum:N, min:N or max:N, integers; fsum:N, exact sums of floats; or hits:N, the N smallest values found.", \
      command_kernel_run}, \
@@ -50,6 +51,8 @@ static const struct flag kernel_check_flags[] = {
      "Traces accesses to arrays, and runs the first 8 blocks on this machine's devices, also with threads in " \
      "reverse order. Exit status 6: a race, or the results differ.", \
      command_kernel_check}, \
+    {"kernel", "prepare", "FILE [ARG=VALUE ...]", 1, ARGS_WORDS_MAX, false, FLAGS(kernel_run_flags), \
+     "compile and bind a launch for libmycel", args_internal, command_kernel_prepare}, \
     {"kernel", "launcher", "DEVICE PCI CALLS ANSWERS", 4, 4, false, NULL, 0, "run a kernel's parts for a peer", \
      args_internal, command_kernel_launcher}
 // clang-format on

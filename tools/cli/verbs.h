@@ -48,6 +48,7 @@ int command_task_cancel(struct call *call);
 int command_task_hold(struct call *call);
 int command_kernel_run(struct call *call);
 int command_kernel_check(struct call *call);
+int command_kernel_prepare(struct call *call);
 int command_kernel_launcher(struct call *call);
 int command_generate(struct call *call);
 int command_chat(struct call *call);

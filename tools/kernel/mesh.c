@@ -77,7 +77,7 @@ static uint32_t earlier_targets(struct mesh_run *m)
 }
 
 // This machine's CPU and NVIDIA cost little, and are the likeliest for members that come later.
-static int compile_for_members(struct mesh_run *m)
+static int compile_for_members(struct mesh_run *m, bool for_task)
 {
     json_t *answer;
     int status = client_ask(m->call, "map", json_pack("{s:b, s:i}", "targets", true, "patience_ms", TARGETS_MS),
@@ -89,13 +89,22 @@ static int compile_for_members(struct mesh_run *m)
     targets |= kernel_targets_of(KERNEL_NVIDIA) | (field_number(answer, "silent", 0) > 0 ? KERNEL_ALL_TARGETS : 0);
     const double older = field_number(answer, "older", -1);  // members; unknown if this machine's peer is one
     json_decref(answer);
-    if (!status && older != 0) status = kernel_run_try_older(m->call, m->run);
+    if (!status && older != 0 && for_task) status = kernel_run_try_older(m->call, m->run);
     if (status) return status;
     if (!known || (older < 0 && kernel_launch_is_new(&m->run->launch)))
         return fail(m, CORE_ERR_UNSUPPORTED, "this machine's peer is too old for this kernel; restart it");
-    if ((m->targets = earlier_targets(m))) return kernel_run_compile(m->call, m->run, m->targets);
+    if (for_task && (m->targets = earlier_targets(m))) return kernel_run_compile(m->call, m->run, m->targets);
     m->targets = own | (targets & (m->task.on_cpus ? cpus : 0)) | (targets & (m->task.on_gpus ? ~cpus : 0));
     return kernel_run_compile(m->call, m->run, m->targets);
+}
+
+int kernel_run_compile_for_steps(struct call *call, struct kernel_run *run)
+{
+    static struct mesh_run m;
+    const char *on = args_text(&call->args, "on", "both");
+    m = (struct mesh_run){
+        .call = call, .run = run, .task = {.on_cpus = strcmp(on, "gpu") != 0, .on_gpus = strcmp(on, "cpu") != 0}};
+    return compile_for_members(&m, false);
 }
 
 static bool send_file(int to, const char *name, struct slice bytes)
@@ -392,7 +401,7 @@ int kernel_run_on_mesh(struct call *call, struct kernel_run *run)
     m.task.on_gpus = strcmp(on, "cpu") != 0;
     memcpy(m.task.name, run->bundle.signature.name, sizeof m.task.name);
     if (replicas > 2) return fail(&m, CORE_ERR_USAGE, "--replicas takes 1 or 2");
-    int status = compile_for_members(&m);
+    int status = compile_for_members(&m, true);
     if (status) return status;
     if (run->request.scalar[0] && m.task.on_cpus) output_note(&call->out, "not vectorised: %s", run->request.scalar);
     client_catch_interrupts();

@@ -111,12 +111,14 @@ static int load_input(const struct call *call, struct kernel_run *run, uint32_t 
 {
     struct kernel_argument *a = &run->launch.arguments[argument];
     const uint32_t alignment = run->request.usage.alignments[argument];
-    struct slice file, data;
+    struct slice file, data = {0};
     char why[KERNEL_WHY_SIZE], description[KERNEL_DESCRIPTION_SIZE];
+    if (run->steps.split >> argument & 1) return kernel_run_map_rows(call, run, argument, path);
     int status = read_whole(call, path, &file);
     if (!status &&
         kernel_argument_take(&run->launch, &run->bundle.signature, argument, path, alignment, file, &data, why))
         status = fail_run(call, CORE_ERR_USAGE, why);
+    run->steps.bytes[argument] = data.size;
     if (!status && a->as_records &&
         kernel_format_description((struct slice){file.data, file.size - data.size}, description))
         run->descriptions[argument] = strdup(description);
@@ -171,7 +173,7 @@ int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks)
 {
     const struct args *args = &call->args;
     struct kernel_launch *l = &run->launch;
-    const char *files[KERNEL_PARAMETERS_MAX];
+    const char *files[KERNEL_PARAMETERS_MAX], *words[ARGS_WORDS_MAX];
     char why[KERNEL_WHY_SIZE];
     struct kernel_grid grid;
     *run = (struct kernel_run){0};
@@ -182,19 +184,22 @@ int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks)
     if (status) return status;
     if (run->request.missing[0])
         kernel_run_warn(call, run, "ignored, since not found: %s; -I names a folder of headers", run->request.missing);
-    if (kernel_launch_bind_grid(l, &run->bundle.signature, &grid, args->words + 1, args->word_count - 1, files, why))
+    kernel_run_plain_words(call, run, words);
+    if (kernel_launch_bind_grid(l, &run->bundle.signature, &grid, words, args->word_count - 1, files, why))
         return fail_run(call, CORE_ERR_USAGE, why);
     run->blocks = blocks && blocks < kernel_launch_blocks(l) ? blocks : kernel_launch_blocks(l);
     for (uint32_t i = 0; i < l->count && !status; i++)
         if (files[i]) status = (l->arguments[i].listed ? load_list : load_input)(call, run, i, files[i]);
     if (!status && kernel_launch_settle(l, &run->request.usage, why)) status = fail_run(call, CORE_ERR_USAGE, why);
-    if (!status) status = kernel_run_map_outs(call, run, run->blocks);
+    if (!status) status = kernel_run_settle_rows(call, run);
+    if (!status && !run->steps.kept) status = kernel_run_map_outs(call, run, run->blocks);
     if (!status) status = kernel_run_examine(call, run);
     return status || blocks ? status : kernel_run_try_shared(call, run);
 }
 
 void kernel_run_close(struct kernel_run *run)
 {
+    kernel_run_close_rows(run);
     kernel_merge_close(&run->merge);
     for (uint32_t i = 0; i < run->launch.count; i++) {
         if (run->buffers[i]) kernel_memory_unmap(run->buffers[i], kernel_buffer_size(&run->launch, i, run->room));
@@ -396,6 +401,7 @@ int kernel_run_on_own_cores(struct call *call, struct kernel_run *run)
 static int run_anywhere(struct call *call, struct kernel_run *run)
 {
     const char *on = args_text(&call->args, "on", "cpu");
+    if (run->steps.split) return kernel_run_on_shards(call, run);
     if (!args_has(&call->args, "here")) return kernel_run_on_mesh(call, run);
     if (args_has(&call->args, "attached")) input_watch_begin();
     if (strcmp(on, "cpu") == 0) return kernel_run_on_own_cores(call, run);

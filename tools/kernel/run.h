@@ -19,6 +19,14 @@ struct kernel_run {
     uint32_t room;                              // blocks whose elements each `out` holds
     char undivided[KERNEL_WHY_SIZE];            // why the grid must be one part, on one core or GPU; or ""
     json_t *warnings;                           // texts for --json, or NULL
+    struct {                                    // for steps.c; each by argument
+        uint32_t split, kept;
+        bool is_blank;                              // a split input has zeros in place of its rows
+        char *words[KERNEL_PARAMETERS_MAX];         // as binding takes them
+        uint64_t bytes[KERNEL_PARAMETERS_MAX];      // of an input's elements
+        struct slice files[KERNEL_PARAMETERS_MAX];  // a split input's, mapped
+        int descriptors[KERNEL_PARAMETERS_MAX];
+    } steps;
     // ---- filled by whoever runs it, with each `out` ----
     struct kernel_merge merge;
     struct slice totals;  // the merged aggregate (hip/user/results.h); malloc'd
@@ -74,6 +82,15 @@ int kernel_run_try_older(struct call *call, struct kernel_run *run);
 // Cuts the launch into at most `most` parts, or one if it is `undivided`. False: a part is too large.
 bool kernel_run_cut(const struct kernel_run *run, struct launcher_plan *plan, uint32_t most);
 
+// ---- steps.c ----
+
+// Writes the arguments' words as binding takes them, and notes the inputs that are split and the outputs that stay.
+void kernel_run_plain_words(const struct call *call, struct kernel_run *run, const char **words);
+int kernel_run_map_rows(const struct call *call, struct kernel_run *run, uint32_t argument, const char *path);
+int kernel_run_settle_rows(const struct call *call, struct kernel_run *run);  // refuses what can't run over shards
+void kernel_run_close_rows(struct kernel_run *run);
+int kernel_run_on_shards(struct call *call, struct kernel_run *run);
+
 // ---- devices ----
 
 int kernel_run_refuse_size(const struct call *call, const struct kernel_run *run);  // after kernel_run_cut (mesh.c)
@@ -90,5 +107,6 @@ int kernel_run_here(struct call *call, struct kernel_run *run, const struct kern
 int kernel_run_on_own_cores(struct call *call, struct kernel_run *run);
 // Compiles for the members' devices, and runs all blocks there (mesh.c).
 int kernel_run_on_mesh(struct call *call, struct kernel_run *run);
+int kernel_run_compile_for_steps(struct call *call, struct kernel_run *run);  // only the former
 
 #endif

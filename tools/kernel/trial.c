@@ -354,6 +354,7 @@ int kernel_run_examine(struct call *call, struct kernel_run *run)
     int status = usage.block_y && !l->axes[0] ? try_second_row(call, run, &run->request.block_index_y, 'y') : 0;
     if (!status && usage.block_z && axes_given(call) < 3)
         status = try_second_row(call, run, &run->request.block_index_z, 'z');
+    if (run->steps.is_blank) return status;  // zeros may be no valid rows
     if (!status && (usage.arrays || usage.shuffles)) status = try_plain_build(call, run);
     if (!status && has_input) status = compile_for_trials(call, run);
     if (!status && has_input) status = try_inputs(call, run);

@@ -99,29 +99,36 @@ static const char *why_no_gpu(const struct tasks *all)
     return gpu_count(all) && !all->self->options->lends_gpus ? "lends no GPU (--lend-gpu)" : "lends no GPU";
 }
 
-uint64_t kernel_slots(struct task *t, const struct task_spec *spec, char why[TASK_WHY_SIZE])
+uint64_t kernel_slots_for(const struct tasks *all, const struct kernel_wish *wish, char why[TASK_WHY_SIZE])
 {
-    const struct tasks *all = t->all;
     uint32_t cores = tasks_slots(all);
     uint64_t usable = 0;
+    const uint64_t bytes = 2 * wish->part_bytes;  // the launcher has them, and this process a copy
+    const bool fits_core = bytes <= part_room_slot_memory(all), fits_gpu = bytes <= part_room_memory(all);
+    for (uint32_t i = 1; i <= gpu_count(all) && cores && wish->on_gpus && fits_gpu; i++) {
+        if (!is_lent(all, i) || wish->barred >> i & 1) continue;
+        usable |= UINT64_C(1) << (TASK_SLOTS_MAX - i);
+        cores--;
+    }
+    for (uint32_t i = 0; i < cores && wish->on_cpus && fits_core && !(wish->barred >> DEVICE_CPU & 1); i++)
+        if (kernel_slot_device(all, i) == DEVICE_CPU) usable |= UINT64_C(1) << i;
+    snprintf(why, TASK_WHY_SIZE, "%s", !usable && !wish->on_cpus ? why_no_gpu(all) : "");
+    if (cores && !usable && !(wish->on_cpus ? fits_core : fits_gpu))
+        snprintf(why, TASK_WHY_SIZE, "lends too little memory: a part needs %llu MiB", (unsigned long long)bytes >> 20);
+    return usable;
+}
+
+uint64_t kernel_slots(struct task *t, const struct task_spec *spec, char why[TASK_WHY_SIZE])
+{
     if (!open_kernel(t, spec)) {
         snprintf(why, TASK_WHY_SIZE, "got an invalid kernel");
         return 0;
     }
     const struct task_kernel *k = t->kernel;
-    // The launcher has a part's buffers, and this process a copy.
-    const uint64_t bytes = 2 * launcher_part_size(&k->order.plan, launcher_blocks_most(&k->order.plan));
-    const bool fits_core = bytes <= part_room_slot_memory(all), fits_gpu = bytes <= part_room_memory(all);
-    for (uint32_t i = 1; i <= gpu_count(all) && cores && k->order.on_gpus && fits_gpu; i++) {
-        if (!is_lent(all, i) || k->barred >> i & 1) continue;
-        usable |= UINT64_C(1) << (TASK_SLOTS_MAX - i);
-        cores--;
-    }
-    for (uint32_t i = 0; i < cores && k->order.on_cpus && fits_core && !(k->barred >> DEVICE_CPU & 1); i++)
-        if (kernel_slot_device(all, i) == DEVICE_CPU) usable |= UINT64_C(1) << i;
-    snprintf(why, TASK_WHY_SIZE, "%s", k->barred ? k->why : !usable && !k->order.on_cpus ? why_no_gpu(all) : "");
-    if (cores && !usable && !(k->order.on_cpus ? fits_core : fits_gpu))
-        snprintf(why, TASK_WHY_SIZE, "lends too little memory: a part needs %llu MiB", (unsigned long long)bytes >> 20);
+    const struct kernel_wish wish = {k->order.on_cpus, k->order.on_gpus, k->barred,
+                                     launcher_part_size(&k->order.plan, launcher_blocks_most(&k->order.plan))};
+    const uint64_t usable = kernel_slots_for(t->all, &wish, why);
+    if (k->barred) snprintf(why, TASK_WHY_SIZE, "%s", k->why);
     return usable;
 }
 

@@ -24,6 +24,13 @@ struct task_kernel {
     uint32_t file_count;
 };
 
+struct kernel_wish {
+    bool on_cpus, on_gpus;
+    uint64_t barred;      // bit set of devices
+    uint64_t part_bytes;  // of a part's buffers
+};
+// The slots for a launch, as a bit set. `why` says what is missing if there are none.
+uint64_t kernel_slots_for(const struct tasks *all, const struct kernel_wish *wish, char why[TASK_WHY_SIZE]);
 // The slots for the task, as a bit set; opens `t->kernel`. `why` says what is missing, also if some slots are left.
 uint64_t kernel_slots(struct task *t, const struct task_spec *spec, char why[TASK_WHY_SIZE]);
 // The device takes no more of the task. `why` continues a sentence that begins with the device.

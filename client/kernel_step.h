@@ -1,0 +1,55 @@
+// Launches of kernels as steps (hip/launcher/step.h), for the library, the Python package and `mycel kernel run`. Any
+// thread. libmycel exports these functions for the package that it comes with; they may change with each release.
+//
+// The library can't compile or bind arguments. So `mycel kernel prepare` does both once for each *shape* of a launch:
+// all but its numbers and the bytes of its inputs. Later launches of that shape only add these.
+//
+//   prepared   empty: it needs a task; or u64 over | u32 blocks | u32 threads of a block | slice bundle |
+//              slice launch | u8 count | each argument
+//   argument   slice name | u8 role | u8 is signed | u64 size | u64 bytes | slice text | slice data
+//              INPUT: the last `bytes` that the caller gives, filled up to `size`. LISTED: `data`, which `text` says.
+//              OUT: `size` bytes for each thread
+#ifndef CLIENT_KERNEL_STEP_H
+#define CLIENT_KERNEL_STEP_H
+
+#include "client/steps.h"
+
+enum kernel_role { KERNEL_ROLE_NUMBER, KERNEL_ROLE_INPUT, KERNEL_ROLE_LISTED, KERNEL_ROLE_TOTAL, KERNEL_ROLE_OUT };
+// The first byte of a fault's report; a sentence follows.
+enum kernel_step_fault { KERNEL_STEP_CRASHED = 1, KERNEL_STEP_LATE, KERNEL_STEP_FOREIGN, KERNEL_STEP_UNBOUND };
+// As in hip/launcher/step.h.
+enum { KERNEL_STEP_ON_CPUS = 1, KERNEL_STEP_ON_GPUS = 2, KERNEL_STEP_RAW_TOTAL = 4 };
+enum { KERNEL_STEP_INLINE, KERNEL_STEP_WHOLE, KERNEL_STEP_ROWS, KERNEL_STEP_PADDED = 64 << 10 };
+
+// After an error: what the caller should do about it.
+enum kernel_step_advice {
+    KERNEL_STEP_REPORT,
+    KERNEL_STEP_REPORT_FAULT,  // of the kernel
+    KERNEL_STEP_PREPARE,       // again, and with a new `code`
+    KERNEL_STEP_GIVE_TASK,     // never for a launch with collections
+};
+
+struct mycel_kernel_step {
+    const void *prepared;
+    size_t prepared_bytes;
+    struct mycel_collection *code;  // of mycel_kernel_share
+    struct mycel_kernel_argument *arguments;
+    uint32_t argument_count;
+    uint32_t on, timeout_s;  // as a mycel_launch's
+    uint32_t is_raw;         // totals stay an aggregate, and there is no hash
+    // ---- answers ----
+    uint32_t advice;
+    uint32_t signed_totals;  // a bit for each of `arguments`
+    uint8_t hash[32];
+    void *total;  // as node/steps/kernel_total.h says; free it by mycel_free
+    size_t total_bytes;
+};
+
+// Makes a collection of a prepared launch's bundle, which is copied.
+int mycel_kernel_share(struct mycel *m, const void *prepared, size_t bytes, struct mycel_collection **code);
+int mycel_kernel_step(struct mycel *m, struct mycel_kernel_step *step);
+
+bool kernel_argument_is_collection(const struct mycel_kernel_argument *a);
+bool kernel_argument_is_kept(const struct mycel_kernel_argument *a);
+
+#endif

@@ -1,0 +1,63 @@
+// A launch as a step (docs/steps.md): its grid is cut into shards, and an input may be split, so that each shard of the
+// grid has only its own rows. One launcher serves all steps of a connection on its core or GPU, and keeps their inputs.
+//
+//   arguments  u8 flags | slice launch (hip/user/launch.h) | u32 shards | u32 blocks of a shard, 0 for an even cut |
+//              u32 seconds | for each number: slice text with its zero byte, empty for the launch's own |
+//              for each input: u8 source | INLINE: slice bytes; ROWS: u64 bytes of a row
+//   inputs     the bundle, and then each input that isn't INLINE.  outputs: each `out`
+//
+//   call       u32 LAUNCHER_STEP_CALL | u32 descriptors | u32 count, and so many u64 serials to forget | u32 shards |
+//              if there are shards: u32 bytes of the arguments | a memory for the bundle and each WHOLE input |
+//              for each shard: u32 number, a memory for each ROWS input, a descriptor for each `out` | the arguments
+//   memory     u64 serial | u8 its descriptor comes along, since the launcher doesn't have it
+//   answer     empty without shards; else u32 shards that ran, the first ones | u64 microseconds | u64 bytes uploaded |
+//              the aggregate of their totals (hip/user/results.h)
+//
+// Notes and faults are those of launcher.h. A GPU's launcher also sends an empty note when it begins to run shards.
+#ifndef HIP_LAUNCHER_STEP_H
+#define HIP_LAUNCHER_STEP_H
+
+#include "hip/launcher/launcher.h"
+
+enum launcher_step_flag { LAUNCHER_ON_CPUS = 1, LAUNCHER_ON_GPUS = 2, LAUNCHER_RAW_TOTAL = 4 };
+enum launcher_source { LAUNCHER_INLINE, LAUNCHER_WHOLE, LAUNCHER_ROWS };
+
+enum {
+    LAUNCHER_STEP_SHARDS = 256,  // of a call
+    LAUNCHER_STEP_FILES = 128,
+    LAUNCHER_STEP_MS = 200,  // after which a call begins no more shards, so that idle launchers can take them
+    LAUNCHER_STEP_HEAD = 20,
+    // A WHOLE input may have zeros in front, so that it ends with a page of any size.
+    LAUNCHER_PADDED = 64 << 10,
+};
+#define LAUNCHER_STEP_CALL UINT32_MAX  // no first part
+
+// ---- step_order.c: pure ----
+
+struct launcher_step {
+    struct kernel_launch launch;
+    uint32_t flags, shards, shard_blocks, seconds;
+    uint32_t split;  // a bit for each argument that is ROWS
+    uint32_t input_count, output_count;
+    struct launcher_input {
+        enum launcher_source source;
+        uint32_t index;      // among the step's inputs
+        struct slice bytes;  // INLINE: within the arguments; zeros follow up to the argument's size
+        uint64_t row_bytes;
+    } inputs[KERNEL_PARAMETERS_MAX];  // by argument
+};
+
+// Can a step run the launch? Arrays that are written anywhere need a task.
+bool launcher_step_takes(const struct kernel_launch *l);
+// Reads the flags and the launch of untrusted arguments.
+void launcher_step_read_head(struct reader *r, uint32_t *flags, struct kernel_launch *l);
+// Reads untrusted arguments, and binds their numbers. MALFORMED; USAGE: a number doesn't fit its parameter.
+CORE_MUST_USE enum core_err launcher_step_read(struct launcher_step *s, struct slice arguments);
+uint32_t launcher_step_first_block(const struct launcher_step *s, uint32_t shard);  // `shards` gives the grid's size
+uint32_t launcher_step_blocks(const struct launcher_step *s, uint32_t shard);
+uint32_t launcher_step_blocks_most(const struct launcher_step *s);
+// Bytes of a ROWS input or of an `out` that lie before the shard; `shards` gives all.
+uint64_t launcher_step_offset(const struct launcher_step *s, uint32_t argument, uint32_t shard);
+uint64_t launcher_step_bytes(const struct launcher_step *s, uint32_t argument, uint32_t shard);
+
+#endif

@@ -1,0 +1,279 @@
+// A step's call in the launcher: takes over its memory, lets an engine run its shards, and answers. Calls come from the
+// peer, which has checked them.
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "core/check.h"
+#include "core/file.h"
+#include "hip/launcher/step_engine.h"
+#include "hip/user/results.h"
+
+enum {
+    GUARD = 16 << 20,
+    COPIED_MOST = 1 << 20,  // bytes of a shared array that is copied so that it ends at a guard
+};
+
+static struct {
+    struct step_memory **of;  // ascending by serial
+    size_t count, room;
+} kept;
+
+static struct {
+    int socket;  // 0: not connected
+    int of[LAUNCHER_STEP_FILES];
+    uint32_t count, taken;
+} files;
+
+// ---- descriptors ----
+
+// The socket lies beside the pipe, whose path may be too long for an address.
+static bool connect_to_peer(const char *calls)
+{
+    const struct sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = "memory"};
+    char folder[PATH_MAX];
+    snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(calls, '/') - calls), calls);
+    const int here = open(".", O_PATH | O_CLOEXEC);
+    files.socket = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+    const bool connected =
+        !chdir(folder) && !connect(files.socket, (const struct sockaddr *)&address, sizeof address) && !fchdir(here);
+    if (here >= 0) close(here);
+    return connected;
+}
+
+static bool receive_files(uint32_t count)
+{
+    union {
+        struct cmsghdr head;
+        char bytes[CMSG_SPACE(sizeof files.of)];
+    } control = {0};
+    char byte;
+    struct msghdr packet = {.msg_iov = &(struct iovec){&byte, 1},
+                            .msg_iovlen = 1,
+                            .msg_control = &control,
+                            .msg_controllen = sizeof control};
+    files.count = files.taken = 0;
+    if (!count) return true;
+    if (recvmsg(files.socket, &packet, MSG_CMSG_CLOEXEC) != 1 || control.head.cmsg_len != CMSG_LEN(count * sizeof(int)))
+        return false;
+    memcpy(files.of, control.bytes + CMSG_LEN(0), count * sizeof(int));
+    files.count = count;
+    return true;
+}
+
+static int next_file(void)
+{
+    check(files.taken < files.count);
+    return files.of[files.taken++];
+}
+
+// ---- memory ----
+
+static size_t place_of(uint64_t serial)
+{
+    size_t low = 0, high = kept.count;
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+        if (kept.of[middle]->serial < serial)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static void forget(uint64_t serial)
+{
+    const size_t at = place_of(serial);
+    check(at < kept.count && kept.of[at]->serial == serial);
+    struct step_memory *m = kept.of[at];
+    memmove(kept.of + at, kept.of + at + 1, (--kept.count - at) * sizeof(struct step_memory *));
+    step_gpu_forget(m);
+    if (m->cpu.memory) kernel_cpu_close(&m->cpu);
+    munmap(m->room, m->room_size);
+    free(m);
+}
+
+// The guards cover `before` and `after` further bytes.
+static bool map_between_guards(struct step_memory *m, int fd, uint64_t before, uint64_t after)
+{
+    struct stat st;
+    if (fstat(fd, &st)) return false;
+    const uint64_t front = GUARD + before + kernel_memory_padding(before);
+    m->size = (uint64_t)st.st_size;
+    m->room_size = front + m->size + after + GUARD;
+    m->room = mmap(NULL, m->room_size, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (m->room == MAP_FAILED) return false;
+    uint8_t *at = (uint8_t *)m->room + front;
+    m->data = at;
+    return !m->size || mmap(at, m->size, PROT_READ, MAP_PRIVATE | MAP_FIXED, fd, 0) != MAP_FAILED;
+}
+
+// NULL: no memory.
+static struct step_memory *read_memory(struct reader *r, uint64_t before, uint64_t after)
+{
+    const uint64_t serial = read_u64(r);
+    const size_t at = place_of(serial);
+    if (!read_u8(r)) {
+        check(at < kept.count && kept.of[at]->serial == serial);
+        return kept.of[at];
+    }
+    if (kept.count == kept.room) {
+        struct step_memory **grown = realloc(kept.of, (2 * kept.room + 64) * sizeof(struct step_memory *));
+        if (!grown) return NULL;
+        kept.of = grown;
+        kept.room = 2 * kept.room + 64;
+    }
+    struct step_memory *m = calloc(1, sizeof *m);
+    if (!m || !map_between_guards(m, next_file(), before, after)) {
+        free(m);
+        return NULL;
+    }
+    m->serial = serial;
+    memmove(kept.of + at + 1, kept.of + at, (kept.count++ - at) * sizeof(struct step_memory *));
+    return kept.of[at] = m;
+}
+
+// The last one, since steps go through their shards in the same order again and again.
+struct step_memory *step_memory_spare(uint64_t round)
+{
+    for (size_t i = kept.count; i-- > 0;)
+        if (kept.of[i]->on_gpu && kept.of[i]->used != round) return kept.of[i];
+    return NULL;
+}
+
+static bool read_memories(struct step_call *c, struct reader *r)
+{
+    const struct launcher_step *s = &c->step;
+    if (!(c->bundle = read_memory(r, 0, 0))) return false;
+    for (uint32_t i = 0; i < s->launch.count; i++) {
+        const bool is_whole = s->inputs[i].source == LAUNCHER_WHOLE;
+        c->wholes[i] = is_whole ? read_memory(r, 0, 0) : NULL;
+        if (is_whole && !c->wholes[i]) return false;
+    }
+    for (struct step_shard *shard = c->shards; shard < c->shards + c->count; shard++) {
+        shard->number = read_u32(r);
+        for (uint32_t i = 0; i < s->launch.count; i++) {
+            const struct kernel_argument *a = &s->launch.arguments[i];
+            if (a->kind == KERNEL_OUT) shard->outs[i] = next_file();
+            if (!(s->split >> i & 1)) continue;
+            const uint64_t after = a->value - launcher_step_offset(s, i, shard->number + 1);
+            if (!(shard->rows[i] = read_memory(r, launcher_step_offset(s, i, shard->number), after))) return false;
+        }
+    }
+    return true;
+}
+
+// ---- buffers ----
+
+// Can the kernel read the mapping itself? A copy of a large array on each core would take too much memory.
+static bool is_read_in_place(const struct step_call *c, uint32_t argument)
+{
+    const struct step_memory *m = c->wholes[argument];
+    const uint64_t size = c->step.launch.arguments[argument].value;
+    return m && (size > COPIED_MOST || (m->size >= size && !kernel_memory_padding(m->size)));
+}
+
+static bool has_own_buffer(const struct step_call *c, uint32_t argument)
+{
+    const struct kernel_argument *a = &c->step.launch.arguments[argument];
+    const bool is_unsplit_input = a->kind == KERNEL_INPUT && !(c->step.split >> argument & 1);
+    return kernel_is_total(a) || (is_unsplit_input && !is_read_in_place(c, argument));
+}
+
+static bool open_buffers(struct step_call *c)
+{
+    const struct kernel_launch *l = &c->step.launch;
+    for (uint32_t i = 0; i < l->count; i++) {
+        const struct step_memory *m = c->wholes[i];
+        const uint64_t size = kernel_buffer_size(l, i, 0), zeros = m && m->size > size ? m->size - size : 0;
+        const struct slice bytes = m ? (struct slice){m->data + zeros, m->size - zeros} : c->step.inputs[i].bytes;
+        c->buffers[i] = has_own_buffer(c, i) ? kernel_memory_map(size, false) : (void *)(uintptr_t)bytes.data;
+        if (!has_own_buffer(c, i)) continue;
+        if (!c->buffers[i]) return launcher_fail(c->l, "lends too little memory for '%s'", l->arguments[i].name);
+        if (bytes.size) memcpy(c->buffers[i], bytes.data, bytes.size);
+        if (l->arguments[i].kind == KERNEL_INPUT) (void)kernel_memory_seal(c->buffers[i], size);
+        kernel_buffer_reset(l, i, 0, c->buffers[i]);
+    }
+    return true;
+}
+
+static void close_buffers(const struct step_call *c)
+{
+    for (uint32_t i = 0; i < c->step.launch.count; i++)
+        if (has_own_buffer(c, i)) kernel_memory_unmap(c->buffers[i], kernel_buffer_size(&c->step.launch, i, 0));
+}
+
+bool step_out_save(struct step_call *c, const struct step_shard *shard, uint32_t argument, void *elements)
+{
+    const struct launcher_step *s = &c->step;
+    const uint64_t size = kernel_out_finish(&s->launch, argument, launcher_step_first_block(s, shard->number),
+                                            launcher_step_blocks(s, shard->number), elements);
+    const enum core_err err = file_write_at(shard->outs[argument], (struct slice){elements, size}, 0);
+    return !err || launcher_fail(c->l, "can't keep '%s': %s", s->launch.arguments[argument].name, core_error_text(err));
+}
+
+// ---- a call ----
+
+static bool answer(struct step_call *c)
+{
+    uint8_t head[LAUNCHER_STEP_HEAD];
+    struct writer w = writer_over(head, sizeof head), frames = {0};
+    struct slice totals = {0};
+    write_u32(&w, c->ran);
+    write_u64(&w, c->took_us);
+    write_u64(&w, c->uploaded);
+    // One write, so that the peer wakes once.
+    const bool sent = !kernel_totals_write(&c->step.launch, c->buffers, c->shards->number, c->ran, &totals) &&
+                      warm_frames_add(&frames, (struct slice){head, sizeof head}, WARM_PIECE) &&
+                      warm_frames_add(&frames, totals, WARM_LAST) &&
+                      !file_write(c->l->answers, (struct slice){frames.data, frames.size});
+    free((void *)(uintptr_t)totals.data);
+    free(frames.data);
+    return sent || launcher_fail(c->l, "lends too little memory for the totals");
+}
+
+static bool open_call(struct step_call *c, struct reader *r)
+{
+    struct launcher *l = c->l;
+    const uint32_t size = read_u32(r);
+    check(c->count <= LAUNCHER_STEP_SHARDS && size <= r->size - r->at);
+    check(!launcher_step_read(&c->step, (struct slice){r->data + r->size - size, size}));
+    if (!read_memories(c, r)) return launcher_fail(l, "can't map the kernel's inputs: %s", strerror(errno));
+    if (kernel_bundle_read(&l->bundle, (struct slice){c->bundle->data, c->bundle->size}) ||
+        !kernel_launch_fits(&c->step.launch, &l->bundle.signature))
+        return launcher_fail(l, "got an invalid bundle");
+    c->ran = 0;
+    c->took_us = c->uploaded = 0;
+    return open_buffers(c);
+}
+
+enum step_end launcher_step_serve(struct launcher *l, struct slice call, const char *device, const char *pci,
+                                  const char *calls)
+{
+    static struct step_call c;
+    struct reader r = reader_over(call.data, call.size);
+    (void)read_u32(&r);
+    if ((!files.socket && !connect_to_peer(calls)) || !receive_files(read_u32(&r))) {
+        launcher_fail(l, "can't get memory from its peer: %s", strerror(errno));
+        return STEP_REFUSED;
+    }
+    for (uint32_t count = read_u32(&r); count; count--) forget(read_u64(&r));
+    c.l = l;
+    c.count = read_u32(&r);
+    if (!c.count) return warm_frames_write(l->answers, (struct slice){0}, WARM_LAST) ? STEP_REFUSED : STEP_RAN;
+    if (!open_call(&c, &r)) return STEP_REFUSED;
+    const enum step_end end = strcmp(device, "cpu") == 0 ? step_cpu_run(&c) : step_gpu_run(&c, device, pci);
+    if (end != STEP_RAN) return end;
+    while (files.count) close(files.of[--files.count]);
+    if (!answer(&c)) return STEP_REFUSED;
+    close_buffers(&c);
+    return STEP_RAN;
+}

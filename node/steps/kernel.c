@@ -1,0 +1,286 @@
+#include "node/steps/kernel.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/text.h"
+#include "node/compute/devices.h"
+#include "node/runtime.h"
+#include "node/task/kernel/kernel_slots.h"
+
+enum { ORPHAN_MS = 1000 };  // for a call whose step is over, before its launcher is killed
+
+_Static_assert((int)KERNEL_STEP_ON_CPUS == LAUNCHER_ON_CPUS && (int)KERNEL_STEP_ON_GPUS == LAUNCHER_ON_GPUS &&
+                   (int)KERNEL_STEP_RAW_TOTAL == LAUNCHER_RAW_TOTAL && (int)KERNEL_STEP_WHOLE == LAUNCHER_WHOLE &&
+                   (int)KERNEL_STEP_ROWS == LAUNCHER_ROWS && (int)KERNEL_STEP_PADDED == LAUNCHER_PADDED,
+               "libmycel writes the arguments that launchers read");
+
+struct kernel_steps {
+    struct kernel_connection *first;
+};
+
+// ---- launchers ----
+
+void kernel_work_bar(struct kernel_work *k, uint32_t device, const char *why)
+{
+    if (k->barred >> device & 1) return;
+    k->barred |= UINT64_C(1) << device;
+    snprintf(k->why, sizeof k->why, "gave up %s, which %.150s", k->w->tasks->devices->device[device].name, why);
+    text_mend(k->why);
+    event_emit(&k->w->tasks->rt->events, "step.barred", EV_ID("peer", &k->w->caller), EV_TEXT("why", k->why));
+}
+
+// `why` says what is missing.
+static uint64_t slots_of(struct kernel_work *k, char why[STEP_WHY_SIZE])
+{
+    const struct launcher_step *s = &k->step;
+    struct kernel_wish wish = {.on_cpus = s->flags & LAUNCHER_ON_CPUS, .on_gpus = s->flags & LAUNCHER_ON_GPUS};
+    for (uint32_t i = 0; i < s->launch.count; i++)
+        if (s->launch.arguments[i].kind != KERNEL_INPUT)
+            wish.part_bytes += kernel_buffer_size(&s->launch, i, launcher_step_blocks_most(s));
+    for (uint32_t slot = 0; slot < TASK_SLOTS_MAX; slot++) {
+        const struct step_launcher *l = k->connection->launchers[slot];
+        if (l && l->has_failed && l->failed_bundle == k->bundle) kernel_work_bar(k, l->device, l->refusal);
+    }
+    wish.barred = k->barred;
+    const uint64_t usable = kernel_slots_for(k->w->tasks, &wish, why);
+    if (k->barred) snprintf(why, STEP_WHY_SIZE, "%s", k->why);
+    return usable;
+}
+
+static int node_of(const struct tasks *tasks, const struct sandbox_affinity *affinity)
+{
+    struct sched_cpus cpus;
+    for (uint32_t part = 0; part < TASK_SLOTS_MAX; part++) {
+        const int node = step_node_of(tasks, part, TASK_SLOTS_MAX, &cpus);
+        for (size_t k = 0; k < sizeof cpus.bits / sizeof *cpus.bits; k++)
+            if (node == STEP_ANY_NODE || cpus.bits[k] & affinity->cpus[k]) return node;
+    }
+    return STEP_ANY_NODE;
+}
+
+// The slot's launcher, with a worker. NULL: `why`.
+static struct step_launcher *launcher_at(struct kernel_connection *c, uint64_t usable, uint32_t slot,
+                                         char why[STEP_WHY_SIZE])
+{
+    static const uint8_t program[] = "env";  // the first word of a launcher's command
+    struct sandbox_affinity affinity;
+    if (!c->launchers[slot]) c->launchers[slot] = calloc(1, sizeof **c->launchers);
+    struct step_launcher *l = c->launchers[slot];
+    if (!l) snprintf(why, STEP_WHY_SIZE, "is out of memory");
+    if (!l || l->worker) return l;
+    l->connection = c;
+    l->device = kernel_slot_device(c->tasks, slot);
+    l->has_failed = false;
+    l->refusal[0] = 0;
+    kernel_slot_affinity(c->tasks, usable, slot, &affinity);
+    l->node = node_of(c->tasks, &affinity);
+    // All connections of a member share the launcher's files, but no process.
+    const struct warm_order order = {.member = c->caller,
+                                     .program = {program, sizeof program},
+                                     .gpu = l->device != DEVICE_CPU,
+                                     .device = l->device,
+                                     .affinity = &affinity,
+                                     .idle_s = WARM_IDLE_S};
+    l->worker = warm_worker_take(c->tasks, &order, ++c->tasks->folders, &step_launcher_user, l, why);
+    if (l->worker) kernel_launcher_announce(l->worker);
+    return l->worker ? l : NULL;
+}
+
+// ---- dealing ----
+
+// 0: unknown.
+static double speed_of(const struct step_launcher *l, const struct kernel_work *k)
+{
+    return l->speeds[k->bundle % KERNEL_SPEEDS].bundle == k->bundle ? l->speeds[k->bundle % KERNEL_SPEEDS].blocks_per_us
+                                                                    : 0;
+}
+
+struct crew {
+    struct step_launcher *of[TASK_SLOTS_MAX];  // NULL: it has got its share
+    uint32_t count;
+    bool has_gpu;
+    double fastest_busy;  // speed of a launcher that runs shards of the work
+};
+
+// Cores are alike, so they share equally. Beside a GPU, speeds count, and a launcher first runs one shard to show its
+// own. A much slower one gets nothing if its share is less than a shard.
+static uint32_t share_of(const struct crew *crew, const struct step_launcher *l, const struct kernel_work *k)
+{
+    const bool weighs = crew->has_gpu && crew->count > 1;
+    const double own = weighs ? speed_of(l, k) : 1;
+    double all = 0;
+    if (k->is_careful || own <= 0) return 1;
+    for (uint32_t i = 0; i < crew->count; i++) {
+        const double speed = crew->of[i] && weighs ? speed_of(crew->of[i], k) : 0;
+        all += !crew->of[i] ? 0 : speed > 0 ? speed : own;
+    }
+    const double share = step_work_queued(k->w) * own / all;
+    const bool rounds_up = share > (uint32_t)share && crew->fastest_busy < 2 * own;
+    return (uint32_t)share + (rounds_up || (!weighs && share < 1));
+}
+
+// As many launchers as there are queued shards, GPUs first.
+static void gather_crew(struct kernel_work *k, struct crew *crew, char why[STEP_WHY_SIZE])
+{
+    struct kernel_connection *c = k->connection;
+    const uint64_t usable = slots_of(k, why);
+    uint32_t idle = 0;
+    for (int gpus = 1; gpus >= 0; gpus--) {
+        for (uint32_t slot = 0; slot < TASK_SLOTS_MAX && idle < step_work_queued(k->w); slot++) {
+            if (!(usable >> slot & 1) || (kernel_slot_device(c->tasks, slot) != DEVICE_CPU) != gpus) continue;
+            struct step_launcher *l = launcher_at(c, usable, slot, why);
+            if (!l) continue;
+            crew->of[crew->count++] = l;
+            crew->has_gpu |= gpus;
+            idle += !l->count;
+        }
+    }
+}
+
+static void deal(struct kernel_work *k)
+{
+    char why[STEP_WHY_SIZE] = "";
+    struct crew crew = {0};
+    gather_crew(k, &crew, why);
+    if (!crew.count) step_work_refuse(k->w, why[0] ? why : "lends nothing to kernels");
+    for (uint32_t i = 0; i < crew.count && step_work_queued(k->w); i++) {
+        struct step_launcher *l = crew.of[i];
+        if (warm_worker_wake(l->worker)) {
+            const uint32_t share = l->worker->answers ? share_of(&crew, l, k) : 0;
+            if (share || !l->worker->answers) step_launcher_call(l, share ? k : NULL, share);
+            if (l->worker->answers) crew.of[i] = NULL;
+        }
+        if (crew.has_gpu && l->work == k && speed_of(l, k) > crew.fastest_busy) crew.fastest_busy = speed_of(l, k);
+    }
+}
+
+void kernel_connection_serve(struct kernel_connection *c)
+{
+    for (struct kernel_work *k = c->works; k; k = k->next)
+        if (step_work_queued(k->w)) deal(k);
+    for (uint32_t slot = 0; slot < TASK_SLOTS_MAX; slot++) {
+        struct step_launcher *l = c->launchers[slot];
+        if (l && l->drops.count && warm_worker_wake(l->worker)) step_launcher_call(l, NULL, 0);
+    }
+}
+
+// ---- works ----
+
+static struct kernel_connection **connection_of(struct kernel_steps *steps, const struct core_id *caller,
+                                                uint64_t number)
+{
+    struct kernel_connection **at = &steps->first;
+    while (*at && !((*at)->number == number && id_equal(&(*at)->caller, caller))) at = &(*at)->next;
+    return at;
+}
+
+// Do the step's collections have the forms and sizes that its arguments say?
+static bool fits_collections(const struct launcher_step *s, const struct step_work *w)
+{
+    if (s->shards != w->shards || s->input_count != w->input_count || s->output_count != w->output_count || w->each ||
+        !(w->whole & 1))
+        return false;
+    for (uint32_t i = 0; i < s->launch.count; i++) {
+        const struct launcher_input *input = &s->inputs[i];
+        if (input->source == LAUNCHER_INLINE) continue;
+        if ((input->source == LAUNCHER_WHOLE) != (w->whole >> input->index & 1)) return false;
+        const uint64_t has = step_work_input(w, input->index, 0)->bytes, size = s->launch.arguments[i].value;
+        if (input->source == LAUNCHER_WHOLE && (has > size ? has - size : size - has) > LAUNCHER_PADDED) return false;
+    }
+    return true;
+}
+
+// NULL: the work has been reported.
+static struct kernel_work *open_work(struct kernel_steps *steps, struct step_work *w)
+{
+    struct kernel_connection **at = connection_of(steps, &w->caller, w->connection);
+    if (!*at && (*at = calloc(1, sizeof **at)))
+        **at = (struct kernel_connection){.tasks = w->tasks, .caller = w->caller, .number = w->connection};
+    struct kernel_work *k = *at ? calloc(1, sizeof *k) : NULL;
+    const enum core_err err = k ? launcher_step_read(&k->step, w->arguments) : CORE_ERR_NO_MEMORY;
+    uint32_t shard;
+    if (!err && fits_collections(&k->step, w)) {
+        if (k->step.seconds > TASK_SECONDS_MAX) k->step.seconds = TASK_SECONDS_MAX;
+        k->w = w;
+        k->connection = *at;
+        k->bundle = step_work_input(w, 0, 0)->serial;
+        struct kernel_work **last = &(*at)->works;
+        while (*last) last = &(*last)->next;
+        return *last = k;
+    }
+    free(k);
+    if (err == CORE_ERR_USAGE && step_work_take(w, STEP_ANY_NODE, &shard))
+        step_work_error(w, shard, (struct slice){(const uint8_t[]){KERNEL_STEP_UNBOUND}, 1});
+    else
+        step_work_refuse(w, err == CORE_ERR_NO_MEMORY ? "is out of memory" : "got an invalid launch");
+    return NULL;
+}
+
+static void wake(void *state, struct step_work *w)
+{
+    if (!w->own) w->own = open_work(state, w);
+    if (w->own) kernel_connection_serve(((struct kernel_work *)w->own)->connection);
+}
+
+static void end(void *state, struct step_work *w)
+{
+    (void)state;
+    struct kernel_work *k = w->own;
+    if (!k) return;
+    const uint64_t due_ms = w->tasks->rt->now_ms + ORPHAN_MS;
+    for (uint32_t slot = 0; slot < TASK_SLOTS_MAX; slot++) {
+        struct step_launcher *l = k->connection->launchers[slot];
+        if (!l || l->work != k) continue;
+        l->work = NULL;
+        // A GPU that still loads the kernel would begin again with each step.
+        if (l->has_begun && due_ms < l->worker->due_ms) l->worker->due_ms = due_ms;
+    }
+    struct kernel_work **at = &k->connection->works;
+    while (*at != k) at = &(*at)->next;
+    *at = k->next;
+    free(k);
+}
+
+static void dropped(void *state, uint64_t serial)
+{
+    for (struct kernel_connection *c = ((struct kernel_steps *)state)->first; c; c = c->next)
+        for (uint32_t slot = 0; slot < TASK_SLOTS_MAX; slot++)
+            if (c->launchers[slot]) step_launcher_drop(c->launchers[slot], serial);
+}
+
+// Drops that no call has taken along.
+static void second(void *state, uint64_t now_ms)
+{
+    (void)now_ms;
+    for (struct kernel_connection *c = ((struct kernel_steps *)state)->first; c; c = c->next)
+        kernel_connection_serve(c);
+}
+
+static void detached(void *state, const struct core_id *caller, uint64_t connection)
+{
+    struct kernel_connection **at = connection_of(state, caller, connection), *c = *at;
+    if (!c) return;
+    while (c->works) {
+        struct step_work *w = c->works->w;
+        end(state, w);
+        w->own = NULL;
+    }
+    for (uint32_t slot = 0; slot < TASK_SLOTS_MAX; slot++) {
+        struct step_launcher *l = c->launchers[slot];
+        if (l && l->worker) warm_worker_close(l->worker);
+        if (l) step_launcher_clear(l);
+        free(l);
+    }
+    *at = c->next;
+    free(c);
+}
+
+const struct step_kind kernel_step_kind = {.size = sizeof(struct kernel_steps),
+                                           .wake = wake,
+                                           .end = end,
+                                           .dropped = dropped,
+                                           .detached = detached,
+                                           .second = second,
+                                           .total = kernel_total_make};

@@ -1,0 +1,106 @@
+"""A kernel's launch as a step, by the library's functions of client/kernel_step.h."""
+import ctypes
+import importlib
+import json
+import math
+import pathlib
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from mycel._errors import Error, TimedOut, UsageError
+from mycel._library import INT, SIZE, U32, U64, Pointer, declare, library
+from mycel._steps import WHOLE, Collection
+
+if TYPE_CHECKING:
+    from mycel._mesh import Mesh
+
+REPORT_FAULT, PREPARE, GIVE_TASK = range(1, 4)  # enum kernel_step_advice
+DEVICES = {"cpu": 1, "gpu": 2}  # enum mycel_on
+
+
+class CArgument(ctypes.Structure):
+    _fields_ = [("name", ctypes.c_char_p), ("value", ctypes.c_char_p), ("data", Pointer), ("bytes", SIZE), ("hits", U64)]
+
+
+class CKernelStep(ctypes.Structure):
+    _fields_ = [("prepared", ctypes.c_char_p), ("prepared_bytes", SIZE), ("code", Pointer), ("arguments", ctypes.POINTER(CArgument)),
+                ("argument_count", U32), ("on", U32), ("timeout_s", U32), ("is_raw", U32), ("advice", U32), ("signed_totals", U32),
+                ("hash", ctypes.c_uint8 * 32), ("total", Pointer), ("total_bytes", SIZE)]
+
+
+declare("mycel_collection_sample", INT, Pointer, INT, ctypes.POINTER(U32))
+declare("mycel_kernel_share", INT, Pointer, ctypes.c_char_p, SIZE, ctypes.POINTER(Pointer))
+declare("mycel_kernel_step", INT, Pointer, ctypes.POINTER(CKernelStep))
+
+
+class NeedsTask(Exception):  # noqa: N818
+    """The launch, or one of the members, can't be part of a step."""
+
+
+class Outdated(UsageError):
+    """The launch must be prepared again."""
+
+
+@dataclass
+class Argument:
+    name: str
+    text: str | None  # as `value` of struct mycel_kernel_argument
+    shape: Any  # all of it that `mycel kernel prepare` looks at
+    data: Any = None  # an array or a collection
+    hits: int = 0  # answers, as the next one
+    is_signed: bool = False
+
+
+class Shape:
+    """The answer of `mycel kernel prepare`, for all launches that differ only in their numbers and their inputs' bytes."""
+
+    def __init__(self, mesh: "Mesh", prepared: bytes) -> None:
+        self.prepared, self.over = prepared, int.from_bytes(prepared[:8], "little")
+        handle = Pointer()
+        if prepared:
+            mesh._call("mycel_kernel_share", prepared, len(prepared), ctypes.byref(handle))
+        self.code = Collection(mesh, handle, WHOLE, 1)
+
+
+def write_sample(name: str, collection: Collection, path: pathlib.Path) -> str:
+    """Writes a .npy file that stands for the collection. Returns the beginning of its word."""
+    if collection.shape is None:
+        raise UsageError(f"invalid argument {name}: a kernel reads collections that are made of arrays, not of lists or other objects")
+    npy, is_blank = importlib.import_module("numpy.lib.format"), U32()
+    with path.open("wb", 0) as file:
+        npy.write_array_header_1_0(file, {"descr": npy.dtype_to_descr(collection.dtype), "fortran_order": False, "shape": collection.shape})
+        if library.mycel_collection_sample(collection.handle(), file.fileno(), ctypes.byref(is_blank)):
+            raise Error(library.mycel_explain().decode(errors="replace"))
+    return "" if collection.whole else "blank:" if is_blank else "head:"
+
+
+def _for_c(one: Argument) -> CArgument:
+    text = one.text.encode() if one.text else None
+    if one.data is None or isinstance(one.data, Collection):
+        return CArgument(one.name.encode(), text, None if one.data is None else one.data.handle())
+    return CArgument(one.name.encode(), text, one.data.ctypes.data, one.data.nbytes)
+
+
+def run(mesh: "Mesh", shape: Shape, arguments: Sequence[Argument], on: str | None, timeout: int | None, fault: type[Error]) -> dict[str, Any]:
+    """Fills the arguments' results, and returns `hash` and `devices`. A kernel that has crashed raises `fault`."""
+    if not shape.prepared:
+        raise NeedsTask
+    given = (CArgument * len(arguments))(*map(_for_c, arguments))
+    step = CKernelStep(shape.prepared, len(shape.prepared), shape.code.handle(), given, len(arguments), DEVICES.get(on or "", 0), math.ceil(timeout or 0))
+    try:
+        mesh._call("mycel_kernel_step", ctypes.byref(step))
+        devices = ctypes.string_at(step.total + 4, U32.from_address(step.total).value)
+    except Error as error:
+        if step.advice == GIVE_TASK:
+            raise NeedsTask from None
+        if step.advice == PREPARE:
+            raise Outdated(str(error)) from None
+        if step.advice == REPORT_FAULT and not isinstance(error, TimedOut):
+            raise fault(str(error)) from None
+        raise
+    finally:
+        library.mycel_free(step.total)
+    for index, one in enumerate(arguments):
+        one.hits, one.is_signed = given[index].hits, bool(step.signed_totals >> index & 1)
+    return {"hash": bytes(step.hash).hex(), "devices": json.loads(devices)}
