@@ -6,9 +6,10 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "gossip/reduce/accumulator.h"
 
 enum {
-    LOWEST = -1074,
+    LOWEST = ACCUMULATOR_UNIT,
     HIGHEST = 1024,
     LONG_BITS = 64 * EXACT_WORDS,
     SHORT_BITS = 125,
@@ -22,6 +23,7 @@ struct term {
     uint32_t size;
     int exponent;
     bool is_float;
+    bool padded;  // 16 bytes may be read at `bytes`
 };
 
 static __int128 mantissa_of(const struct exact *x)
@@ -29,9 +31,9 @@ static __int128 mantissa_of(const struct exact *x)
     return (__int128)((unsigned __int128)x->high << 64 | x->low);
 }
 
-static uint64_t *words_of(const struct exact *x)
+static struct accumulator *accumulator_of(const struct exact *x)
 {
-    return (uint64_t *)(uintptr_t)x->low;
+    return (struct accumulator *)(uintptr_t)x->low;
 }
 
 static __int128 shifted(__int128 m, int bits)
@@ -40,11 +42,11 @@ static __int128 shifted(__int128 m, int bits)
 }
 
 // Bits without the sign.
-static int width_of(__int128 m)
+static inline int width_of(__int128 m)
 {
-    const unsigned __int128 u = (unsigned __int128)(m < 0 ? ~m : m);
-    const uint64_t high = (uint64_t)(u >> 64), low = (uint64_t)u;
-    return high ? 128 - __builtin_clzll(high) : low ? 64 - __builtin_clzll(low) : 0;
+    const uint64_t sign = (uint64_t)(m >> 127), high = (uint64_t)(m >> 64) ^ sign, low = (uint64_t)m ^ sign;
+    const uint64_t top = high ? high : low;
+    return 64 * (high != 0) + 63 - __builtin_clzll(top | 1) + (top != 0);
 }
 
 // With an odd mantissa.
@@ -60,10 +62,10 @@ struct exact exact_of_double(double finite)
 {
     uint64_t bits;
     memcpy(&bits, &finite, sizeof bits);
-    const int field = (int)(bits >> 52 & 0x7ff);
-    const int64_t m = (int64_t)((bits & ((UINT64_C(1) << 52) - 1)) | (uint64_t)(field > 0) << 52);
-    check(field != 0x7ff);
-    return make(bits >> 63 ? -m : m, LOWEST + (field ? field - 1 : 0), true);
+    int place;
+    const int64_t m = accumulator_split(bits, &place);
+    check(isfinite(finite));
+    return make(m, LOWEST + place, true);
 }
 
 struct exact exact_of_integer(__int128 number)
@@ -73,13 +75,13 @@ struct exact exact_of_integer(__int128 number)
 
 void exact_free(struct exact *x)
 {
-    if (x->is_long) free(words_of(x));
+    if (x->is_long) free(accumulator_of(x));
     *x = (struct exact){0};
 }
 
 // ---- reading ----
 
-static struct term read_term(struct reader *r)
+static inline struct term read_term(struct reader *r)
 {
     if (r->failed || r->size - r->at < 3) {
         r->failed = true;
@@ -87,28 +89,47 @@ static struct term read_term(struct reader *r)
     }
     const uint8_t *at = r->data + r->at;
     const uint32_t head = at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16;
-    const struct term t = {at + 3, head >> 12 & 0x1ff, (int)(head & 0xfff) + LOWEST, head & FLOAT_BIT};
+    const struct term t = {at + 3, head >> 12 & 0x1ff, (int)(head & 0xfff) + LOWEST, head & FLOAT_BIT,
+                           r->size - r->at >= 3 + 16};
     r->failed = head >= 2 * FLOAT_BIT || r->size - r->at - 3 < t.size;
     if (r->failed) return (struct term){0};
     r->at += 3 + t.size;
     return t;
 }
 
-static __int128 short_mantissa(const struct term *t)
+static inline __int128 short_mantissa(const struct term *t)
 {
+    if (t->padded && t->size >= 1 && t->size <= 16) {
+        // No branch depends on the size. All supported processors are little-endian.
+        static const uint8_t ones[32] = {255, 255, 255, 255, 255, 255, 255, 255,
+                                         255, 255, 255, 255, 255, 255, 255, 255};
+        __int128 bytes, used;
+        memcpy(&bytes, t->bytes, sizeof bytes);
+        memcpy(&used, ones + 16 - t->size, sizeof used);
+        return (bytes & used) | (~used & (int8_t)t->bytes[t->size - 1] >> 7);
+    }
     unsigned __int128 m = t->size && t->bytes[t->size - 1] & 0x80 ? ~(unsigned __int128)0 : 0;
     for (uint32_t i = t->size; i-- > 0;) m = m << 8 | t->bytes[i];
     return (__int128)m;
 }
 
 // Whatever passes does so again after it was added and written.
+void exact_skip_many(struct reader *r, uint32_t count, bool single)
+{
+    struct reader in = *r;  // a copy stays in registers
+    for (uint32_t i = 0; i < count && !in.failed; i++) {
+        const struct term t = read_term(&in);
+        if (single)
+            in.failed |= t.size > EXACT_SINGLE_MAX - 3 || t.exponent + width_of(short_mantissa(&t)) > HIGHEST;
+        else  // a long accumulator's highest byte may begin in its last seven bits
+            in.failed |= t.size > EXACT_SIZE_MAX - 3 || t.exponent - LOWEST + 8 * (int)t.size > LONG_BITS + 7;
+    }
+    *r = in;
+}
+
 void exact_skip(struct reader *r, bool single)
 {
-    const struct term t = read_term(r);
-    if (single)
-        r->failed |= t.size > EXACT_SINGLE_MAX - 3 || t.exponent + width_of(short_mantissa(&t)) > HIGHEST;
-    else  // a long accumulator's highest byte may begin in its last seven bits
-        r->failed |= t.size > EXACT_SIZE_MAX - 3 || t.exponent - LOWEST + 8 * (int)t.size > LONG_BITS + 7;
+    exact_skip_many(r, 1, single);
 }
 
 struct exact exact_read_single(struct reader *r)
@@ -117,91 +138,166 @@ struct exact exact_read_single(struct reader *r)
     return make(short_mantissa(&t), t.exponent, t.is_float);
 }
 
-// ---- long accumulators: two's complement; bit 0 is worth 2^LOWEST ----
-
-// Byte `index` of the mantissa, continued by zeros below and by its sign above.
-static uint64_t byte_at(const struct term *t, int index)
-{
-    if (index < 0 || !t->size) return 0;
-    return index < (int)t->size ? t->bytes[index] : t->bytes[t->size - 1] & 0x80 ? 0xff : 0;
-}
-
-static void long_add(uint64_t words[EXACT_WORDS], const struct term *t)
-{
-    const int at = t->exponent - LOWEST, first = at / 8, shift = at % 8;
-    unsigned __int128 carry = 0;
-    for (int i = at / 64; i < EXACT_WORDS; i++) {
-        unsigned __int128 window = 0;  // nine bytes, from the one below the word
-        for (int k = 7; k >= -1; k--) window = window << 8 | byte_at(t, 8 * i + k - first);
-        carry += (unsigned __int128)words[i] + (uint64_t)(window >> (8 - shift));
-        words[i] = (uint64_t)carry;
-        carry >>= 64;
-    }
-}
-
-static struct term short_term(const struct exact *x, uint8_t bytes[16])
-{
-    const __int128 m = mantissa_of(x);
-    for (int i = 0; i < 16; i++) bytes[i] = (uint8_t)(m >> 8 * i);
-    return (struct term){bytes, m ? (uint32_t)width_of(m) / 8 + 1 : 0, x->exponent, x->is_float};
-}
-
-static struct term long_term(const uint64_t words[EXACT_WORDS], bool is_float, uint8_t bytes[8 * EXACT_WORDS])
-{
-    const uint64_t sign = words[EXACT_WORDS - 1] >> 63 ? UINT64_MAX : 0;
-    int first = 0;
-    while (first < EXACT_WORDS && !words[first]) first++;
-    if (first == EXACT_WORDS) return (struct term){.bytes = bytes, .is_float = is_float};
-    const int shift = __builtin_ctzll(words[first]);
-    uint32_t size = 0;
-    for (int i = first; i < EXACT_WORDS; i++) {
-        const unsigned __int128 pair = (unsigned __int128)(i + 1 < EXACT_WORDS ? words[i + 1] : sign) << 64 | words[i];
-        for (int k = 0; k < 8; k++) bytes[size++] = (uint8_t)(pair >> (shift + 8 * k));
-    }
-    while (size > 1 && bytes[size - 1] == (uint8_t)sign && (bytes[size - 2] & 0x80) == (sign & 0x80)) size--;
-    return (struct term){bytes, size, LOWEST + 64 * first + shift, is_float};
-}
-
 // ---- adding ----
 
-// False: the sum needs more bits, or is near the long accumulator's end, where it must wrap as that does.
-static bool short_add(struct exact *sum, const struct term *t)
+static inline void set_short(struct exact *sum, __int128 m, int exponent)
 {
-    if (sum->is_long || t->size > SHORT_BYTES) return false;
-    const __int128 a = mantissa_of(sum), b = short_mantissa(t);
-    const int low = !a || t->exponent < sum->exponent ? t->exponent : sum->exponent;
-    const int a_up = a ? sum->exponent - low : 0, b_up = t->exponent - low;
-    if (width_of(a) + a_up > SHORT_BITS || width_of(b) + b_up > SHORT_BITS || low - LOWEST + 128 > LONG_BITS)
-        return false;
-    *sum = make(shifted(a, a_up) + shifted(b, b_up), low, sum->is_float);
+    sum->low = (uint64_t)m;
+    sum->high = (uint64_t)(m >> 64);
+    sum->exponent = (int16_t)exponent;
+}
+
+// Adds at the lower of both exponents, less some bits, so that quick_add takes somewhat smaller numbers, too. False: the
+// sum needs more bits, or is near the long accumulator's end, where it must wrap as that does.
+static bool short_add(struct exact *sum, __int128 b, int exponent)
+{
+    const struct exact odd = make(mantissa_of(sum), sum->exponent, false);
+    const __int128 a = mantissa_of(&odd);
+    const int own = a ? odd.exponent : exponent, low = exponent < own ? exponent : own;
+    const int a_width = width_of(a) + own - low, b_width = width_of(b) + exponent - low;
+    const int left = SHORT_BITS - (a_width > b_width ? a_width : b_width);
+    if (left < 0 || low - LOWEST + 128 > LONG_BITS) return false;
+    const int spare = low - LOWEST < left / 2 ? low - LOWEST : left / 2;
+    set_short(sum, shifted(a, own - low + spare) + shifted(b, exponent - low + spare), low - spare);
     return true;
 }
 
-enum core_err exact_add(struct exact *sum, struct reader *number)
+// The usual case: the number has no bit below the sum's last one, and both leave room at the top.
+static inline bool quick_add(struct exact *sum, __int128 b, int exponent)
 {
-    const struct term t = read_term(number);
-    if (t.size && !short_add(sum, &t)) {
-        if (!sum->is_long) {
-            uint8_t bytes[16];
-            uint64_t *words = calloc(EXACT_WORDS, sizeof *words);
-            if (!words) return CORE_ERR_NO_MEMORY;
-            const struct term before = short_term(sum, bytes);
-            long_add(words, &before);
-            *sum = (struct exact){.low = (uintptr_t)words, .is_float = sum->is_float, .is_long = true};
-        }
-        long_add(words_of(sum), &t);
+    const unsigned up = (unsigned)(exponent - sum->exponent);
+    const bool sum_fits = sum->high + ((uint64_t)1 << 61) < (uint64_t)1 << 62;
+    if (up > 62 || !sum_fits || sum->is_long) return false;
+    const uint64_t b_high = (uint64_t)(b >> 64) ^ (uint64_t)(b >> 127);
+    if (b_high >> (62 - up)) return false;
+    set_short(sum, mantissa_of(sum) + (__int128)((unsigned __int128)b * ((uint64_t)1 << up)), sum->exponent);
+    return true;
+}
+
+// Sums are modulo 2^LONG_BITS, so pieces above that are left out.
+static void long_add(struct accumulator *a, __int128 m, int place)
+{
+    for (; place < LONG_BITS; m >>= 32, place += 32) {
+        const bool is_last = m == (int64_t)m;
+        accumulator_add(a, is_last ? (int64_t)m : (uint32_t)m, place);
+        if (is_last) return;
     }
-    sum->is_float |= t.is_float;
+}
+
+static enum core_err make_long(struct exact *sum)
+{
+    if (sum->is_long) return CORE_ERR_OK;
+    struct accumulator *a = calloc(1, sizeof *a);
+    if (!a) return CORE_ERR_NO_MEMORY;
+    long_add(a, mantissa_of(sum), sum->exponent - LOWEST);
+    *sum = (struct exact){.low = (uintptr_t)a, .is_float = sum->is_float, .is_long = true};
     return CORE_ERR_OK;
+}
+
+static enum core_err add_long_term(struct exact *sum, const struct term *t)
+{
+    enum { PIECE = 7 };  // bytes; all pieces but the highest have no sign
+    const enum core_err err = make_long(sum);
+    for (uint32_t at = 0; at < t->size && !err; at += PIECE) {
+        const bool is_last = t->size - at <= PIECE;
+        const __int128 m =
+            short_mantissa(&(struct term){.bytes = t->bytes + at, .size = is_last ? t->size - at : PIECE});
+        long_add(accumulator_of(sum), is_last ? m : m & (((int64_t)1 << 8 * PIECE) - 1),
+                 t->exponent - LOWEST + 8 * (int)at);
+    }
+    return err;
+}
+
+static enum core_err add_slowly(struct exact *sum, __int128 m, int exponent)
+{
+    if (!m || (!sum->is_long && short_add(sum, m, exponent))) return CORE_ERR_OK;
+    const enum core_err err = make_long(sum);
+    if (!err) long_add(accumulator_of(sum), m, exponent - LOWEST);
+    return err;
+}
+
+static inline enum core_err add_number(struct exact *sum, __int128 m, int exponent)
+{
+    return quick_add(sum, m, exponent) ? CORE_ERR_OK : add_slowly(sum, m, exponent);
+}
+
+enum core_err exact_add(struct exact *sums, uint32_t count, struct reader *numbers)
+{
+    struct reader in = *numbers;
+    for (struct exact *sum = sums; sum < sums + count; sum++) {
+        const struct term t = read_term(&in);
+        const enum core_err err =
+            t.size > SHORT_BYTES ? add_long_term(sum, &t) : add_number(sum, short_mantissa(&t), t.exponent);
+        if (err) return err;
+        sum->is_float |= t.is_float;
+    }
+    *numbers = in;
+    return CORE_ERR_OK;
+}
+
+enum core_err exact_add_doubles(struct exact *sums, uint32_t count, const uint8_t *doubles)
+{
+    for (struct exact *sum = sums; sum < sums + count; sum++, doubles += sizeof(double)) {
+        uint64_t bits;
+        int place;
+        memcpy(&bits, doubles, sizeof bits);
+        if ((bits >> 52 & 0x7ff) == 0x7ff) return CORE_ERR_NON_FINITE;
+        const int64_t m = accumulator_split(bits, &place);
+        const enum core_err err = add_number(sum, m, LOWEST + place);
+        if (err) return err;
+        sum->is_float = true;
+    }
+    return CORE_ERR_OK;
+}
+
+// ---- writing ----
+
+static void put_head(uint8_t *bytes, uint32_t size, int exponent, bool is_float)
+{
+    const uint32_t head = (size ? (uint32_t)(exponent - LOWEST) : 0) | size << 12 | (is_float ? FLOAT_BIT : 0);
+    for (int i = 0; i < 3; i++) bytes[i] = (uint8_t)(head >> 8 * i);
+}
+
+void exact_write_words(struct writer *w, const uint64_t words[EXACT_WORDS], bool is_float)
+{
+    uint8_t number[EXACT_SIZE_MAX], *bytes = number + 3;
+    const uint64_t sign = words[EXACT_WORDS - 1] >> 63 ? UINT64_MAX : 0;
+    int first = 0, end = EXACT_WORDS;
+    while (first < end && !words[first]) first++;
+    while (end > first + 2 && words[end - 1] == sign && words[end - 2] == sign) end--;
+    const int shift = first < end ? __builtin_ctzll(words[first]) : 0;
+    uint32_t size = 0;
+    for (int i = first; i < end; i++, size += 8) {
+        const unsigned __int128 pair = (unsigned __int128)(i + 1 < end ? words[i + 1] : sign) << 64 | words[i];
+        const uint64_t word = (uint64_t)(pair >> shift);
+        memcpy(bytes + size, &word, sizeof word);
+    }
+    while (size > 1 && bytes[size - 1] == (uint8_t)sign && (bytes[size - 2] & 0x80) == (sign & 0x80)) size--;
+    put_head(number, size, LOWEST + 64 * first + shift, is_float);
+    write_bytes(w, number, 3 + size);
 }
 
 void exact_write(struct writer *w, const struct exact *x)
 {
-    uint8_t bytes[EXACT_SIZE_MAX];
-    const struct term t = x->is_long ? long_term(words_of(x), x->is_float, bytes + 3) : short_term(x, bytes + 3);
-    const uint32_t head = (t.size ? (uint32_t)(t.exponent - LOWEST) : 0) | t.size << 12 | (t.is_float ? FLOAT_BIT : 0);
-    for (int i = 0; i < 3; i++) bytes[i] = (uint8_t)(head >> 8 * i);
-    write_bytes(w, bytes, 3 + t.size);
+    if (x->is_long) {
+        uint64_t words[EXACT_WORDS];
+        accumulator_words(accumulator_of(x), words, EXACT_WORDS);
+        exact_write_words(w, words, x->is_float);
+        return;
+    }
+    const struct exact odd = make(mantissa_of(x), x->exponent, x->is_float);
+    const __int128 m = mantissa_of(&odd);
+    const uint32_t size = m ? (uint32_t)width_of(m) / 8 + 1 : 0;
+    // With room to spare, all 16 bytes are written in place; the next number overwrites the unused ones.
+    uint8_t spare[3 + sizeof m];
+    const bool in_place = w->capacity - w->size >= sizeof spare && !w->overflowed;
+    uint8_t *bytes = in_place ? w->data + w->size : spare;
+    put_head(bytes, size, odd.exponent, x->is_float);
+    memcpy(bytes + 3, &m, sizeof m);
+    if (in_place)
+        w->size += 3 + size;
+    else
+        write_bytes(w, spare, 3 + size);
 }
 
 size_t exact_size_most(const struct exact *x)
@@ -228,6 +324,12 @@ int exact_compare(const struct exact *a, const struct exact *b)
 static int64_t shorten_term(const struct term *t, int *scale)
 {
     enum { KEPT = 12 };  // the highest bytes: more than a double's bits. One more bit stands for all below
+    if (t->size <= SHORT_BYTES) {
+        const __int128 m = short_mantissa(t);
+        const int width = width_of(m), excess = width > 62 ? width - 62 : 0;
+        *scale = t->exponent + excess;
+        return (int64_t)(m >> excess) | (shifted(m >> excess, excess) != m);
+    }
     uint32_t size = t->size;
     while (size > KEPT && t->bytes[size - 1] == (t->bytes[size - 2] & 0x80 ? 0xff : 0)) size--;
     const uint32_t below = size > KEPT ? size - KEPT : 0;
@@ -245,7 +347,11 @@ static double round_term(const struct term *t)
     int exponent;
     const int64_t m = shorten_term(t, &exponent);
     // The conversion rounds to even. ldexp doesn't round again, since a subnormal result has fewer than 53 bits.
-    return ldexp((double)m, exponent);
+    if (exponent < -1022 || exponent > 1023) return ldexp((double)m, exponent);
+    const uint64_t bits = (uint64_t)(exponent + 1023) << 52;
+    double power;
+    memcpy(&power, &bits, sizeof power);
+    return (double)m * power;
 }
 
 float exact_read_float(struct reader *r)
@@ -270,6 +376,13 @@ double exact_read_mean(struct reader *r, uint32_t count)
     if (isfinite(sum)) return sum / count;
     t.exponent -= SCALE;
     return ldexp(round_term(&t) / count, SCALE);
+}
+
+// Byte `index` of the mantissa, continued by zeros below and by its sign above.
+static uint64_t byte_at(const struct term *t, int index)
+{
+    if (index < 0 || !t->size) return 0;
+    return index < (int)t->size ? t->bytes[index] : t->bytes[t->size - 1] & 0x80 ? 0xff : 0;
 }
 
 uint64_t exact_read_wrapped(struct reader *r)

@@ -1,6 +1,6 @@
 // Exact sums of integers and doubles. A number is a two's-complement mantissa times a power of two, so additions don't
 // round, and any order gives the same bits. A sum stays in 128 bits while it fits, and then moves to a long accumulator
-// that covers all doubles (Kulisch, "Computer Arithmetic and Validity", 2008).
+// (accumulator.h).
 //
 //   number   head | mantissa
 //   head     3 bytes, low bits first: 12 exponent + 1074 | 9 bytes of the mantissa | 1 is a float | 2 zero
@@ -15,7 +15,7 @@
 #include "core/error.h"
 
 enum {
-    EXACT_WORDS = 34,                      // of a long accumulator; 77 bits are left above the largest double
+    EXACT_WORDS = 34,                      // of the longest number; 77 bits are left above the largest double
     EXACT_SIZE_MAX = 3 + 8 * EXACT_WORDS,  // bytes of a number
     EXACT_SINGLE_MAX = 3 + 9,              // bytes of one double or 64-bit integer
     EXACT_TEXT_SIZE = 48,
@@ -33,12 +33,18 @@ struct exact exact_of_double(double finite);
 struct exact exact_of_integer(__int128 number);
 void exact_free(struct exact *x);
 
-// Adds a written number. NO_MEMORY: `sum` is unchanged. The reader must have passed exact_skip.
-CORE_MUST_USE enum core_err exact_add(struct exact *sum, struct reader *number);
+// Add a number to each of `count` sums: written ones, which have passed exact_skip, or unaligned doubles. After
+// NO_MEMORY, or NON_FINITE, only some sums have theirs.
+CORE_MUST_USE enum core_err exact_add(struct exact *sums, uint32_t count, struct reader *numbers);
+CORE_MUST_USE enum core_err exact_add_doubles(struct exact *sums, uint32_t count, const uint8_t *doubles);
 // Checks untrusted bytes; the reader fails at a false number. `single`: it must fit EXACT_SINGLE_MAX.
 void exact_skip(struct reader *r, bool single);
+void exact_skip_many(struct reader *r, uint32_t count, bool single);
 struct exact exact_read_single(struct reader *r);  // of a checked number
-void exact_write(struct writer *w, const struct exact *x);
+void exact_write(struct writer *w,
+                 const struct exact *x);  // may change the 16 bytes behind the number, if there is room
+// Writes a number in two's complement, whose lowest bit is worth 2^-1074.
+void exact_write_words(struct writer *w, const uint64_t words[EXACT_WORDS], bool is_float);
 size_t exact_size_most(const struct exact *x);  // bytes that exact_write needs at most
 
 // Compares two single numbers by value; of equal ones the float is the greater.

@@ -14,69 +14,39 @@
 #endif
 
 #include "core/check.h"
+#include "gossip/reduce/accumulator.h"
 #include "gossip/reduce/exchange_parts.h"
 
 enum {
     TILE = 512,
-    UNIT = -1074,   // exponent of the accumulator's last bit, and of a double's
     LIMB_MAX = 66,  // of a term: 1,024 doubles stay below 2^1034
-    LIMBS = 70,     // .. and room for carries
     TERM_BYTES = 9,
 };
 
-// ---- the long accumulator ----
+// ---- one element's sum ----
 
-// The sum of limb[i] 2^(32 i + UNIT). Limbs outside of `low` to `high` are 0.
-struct accumulator {
-    int64_t limb[LIMBS];
-    int low, high;
+struct element {
+    struct accumulator finite;
     double special;  // the sum of all addends that aren't finite
 };
 
-static void clear(struct accumulator *a)
-{
-    for (int i = a->low; i <= a->high; i++) a->limb[i] = 0;
-    a->low = LIMBS;
-    a->high = -1;
-    a->special = 0;
-}
-
-static void add_digit(struct accumulator *a, int limb, int64_t digit)
-{
-    a->limb[limb] += digit;
-    if (limb < a->low) a->low = limb;
-    if (limb > a->high) a->high = limb;
-}
-
-static void add_double(struct accumulator *a, double v)
+static void add_double(struct element *e, double v)
 {
     uint64_t bits;
+    int place;
     memcpy(&bits, &v, sizeof bits);
-    const int field = (int)(bits >> 52 & 0x7ff), place = field ? field - 1 : 0;
-    if (field == 0x7ff) a->special += v;
-    if (field == 0x7ff || v == 0) return;
-    const uint64_t digits = (bits & ((UINT64_C(1) << 52) - 1)) | (uint64_t)(field != 0) << 52;
-    const unsigned __int128 moved = (unsigned __int128)digits << place % 32;
-    const int64_t sign = bits >> 63 ? -1 : 1;
-    for (int i = 0; i < 3; i++) add_digit(a, place / 32 + i, sign * (int64_t)(uint32_t)(moved >> 32 * i));
-}
-
-// Carries, until each limb fits an i32. The highest limb that isn't 0 then has the sum's sign.
-static void balance(struct accumulator *a)
-{
-    for (int i = a->low; i <= a->high; i++) {
-        const int32_t digit = (int32_t)(uint32_t)a->limb[i];
-        const int64_t carry = (a->limb[i] - digit) >> 32;
-        a->limb[i] = digit;
-        if (carry) add_digit(a, i + 1, carry);
+    if (!isfinite(v)) {
+        e->special += v;
+    } else if (v != 0) {
+        const int64_t m = accumulator_split(bits, &place);
+        accumulator_add(&e->finite, m, place);
     }
-    while (a->high >= a->low && !a->limb[a->high]) a->high--;
 }
 
 // The sum divided by `divisor`, to 64 bits.
 static struct exchange_number quotient(struct accumulator *a, uint32_t divisor)
 {
-    balance(a);
+    accumulator_balance(a);
     if (a->high < a->low) return (struct exchange_number){0};
     const bool negative = a->limb[a->high] < 0;
     int64_t borrow = 0;
@@ -97,8 +67,9 @@ static struct exchange_number quotient(struct accumulator *a, uint32_t divisor)
     for (int i = a->low; i < last; i++) rest |= (uint64_t)a->limb[i];
     const int up = __builtin_clzll((uint64_t)(q >> 64));
     q <<= up;
-    return (struct exchange_number){
-        .m = (uint64_t)(q >> 64) | (rest || (uint64_t)q), .exponent = 32 * last + UNIT + 64 - up, .negative = negative};
+    return (struct exchange_number){.m = (uint64_t)(q >> 64) | (rest || (uint64_t)q),
+                                    .exponent = 32 * last + ACCUMULATOR_UNIT + 64 - up,
+                                    .negative = negative};
 }
 
 // ---- elements ----
@@ -178,7 +149,7 @@ static bool read_addend(uint32_t type, uint64_t count, struct slice bytes, struc
 }
 
 // Another process may change an addend after read_addend, so the limb is checked again.
-static void add_element(struct accumulator *sum, struct addend *a, uint64_t i)
+static void add_element(struct element *sum, struct addend *a, uint64_t i)
 {
     switch (a->type) {
     case EXCHANGE_F16: add_double(sum, load_f16(a->data, i)); break;
@@ -191,7 +162,7 @@ static void add_element(struct accumulator *sum, struct addend *a, uint64_t i)
         const uint8_t limb = a->term[4];
         int32_t digit;
         memcpy(&digit, a->term + 5, sizeof digit);
-        if (limb <= LIMB_MAX) add_digit(sum, limb, digit);
+        if (limb <= LIMB_MAX) accumulator_add_digit(&sum->finite, limb, digit);
     }
 }
 
@@ -326,19 +297,19 @@ static bool has_nan(const struct tile *t)
 
 // ---- elements out of the accumulator ----
 
-static void put_result(struct accumulator *sum, uint32_t type, uint32_t divisor, uint8_t *out)
+static void put_result(struct element *sum, uint32_t type, uint32_t divisor, uint8_t *out)
 {
     if (isnan(sum->special)) {
         exchange_put_nan(type, 1, out);
         return;
     }
     const struct exchange_number infinity = {.m = UINT64_C(1) << 63, .exponent = 1000, .negative = sum->special < 0};
-    const struct exchange_number number = isinf(sum->special) ? infinity : quotient(sum, divisor);
+    const struct exchange_number number = isinf(sum->special) ? infinity : quotient(&sum->finite, divisor);
     (void)exchange_put_number(type, number, out, 0);
     if (number.negative) out[exchange_element_bytes(type) - 1] |= 0x80;
 }
 
-static enum core_err put_terms(struct accumulator *sum, uint32_t type, uint32_t element, uint8_t *head,
+static enum core_err put_terms(struct element *sum, uint32_t type, uint32_t element, uint8_t *head,
                                struct exchange_terms *terms)
 {
     const float narrow = (float)sum->special;
@@ -349,16 +320,16 @@ static enum core_err put_terms(struct accumulator *sum, uint32_t type, uint32_t 
         memcpy(head, &sum->special, sizeof sum->special);
     if (!isfinite(sum->special)) return CORE_ERR_OK;
     if (terms->size > terms->limit) return CORE_ERR_LIMIT;
-    if (terms->size + (size_t)LIMBS * TERM_BYTES > terms->room) {
-        const size_t room = 2 * terms->room + (size_t)LIMBS * TERM_BYTES;
+    if (terms->size + (size_t)ACCUMULATOR_LIMBS * TERM_BYTES > terms->room) {
+        const size_t room = 2 * terms->room + (size_t)ACCUMULATOR_LIMBS * TERM_BYTES;
         uint8_t *data = realloc(terms->data, room);
         if (!data) return CORE_ERR_NO_MEMORY;
         terms->data = data;
         terms->room = room;
     }
-    balance(sum);
-    for (int i = sum->low; i <= sum->high; i++) {
-        const int32_t digit = (int32_t)sum->limb[i];
+    accumulator_balance(&sum->finite);
+    for (int i = sum->finite.low; i <= sum->finite.high; i++) {
+        const int32_t digit = (int32_t)sum->finite.limb[i];
         uint8_t *term = terms->data + terms->size;
         if (!digit) continue;
         memcpy(term, &element, sizeof element);
@@ -426,7 +397,7 @@ static enum core_err add_all(uint32_t type, const struct slice *inputs, uint32_t
                              uint32_t divisor, uint8_t *out, struct exchange_terms *terms)
 {
     struct addend addends[EXCHANGE_PROGRAMS_MAX];
-    struct accumulator sum = {0};
+    struct element sum = {0};
     struct tile t;
     const uint32_t bytes = exchange_element_bytes(type) * (terms ? 2 : 1);
     check(inputs_count >= 1 && inputs_count <= EXCHANGE_PROGRAMS_MAX && count <= UINT32_MAX);
@@ -448,7 +419,8 @@ static enum core_err add_all(uint32_t type, const struct slice *inputs, uint32_t
         if (near || !has_nan(&t)) continue;
         for (uint32_t i = 0; i < t.n; i++, to += bytes) {
             if (!isnan(t.high[i])) continue;
-            clear(&sum);
+            accumulator_clear(&sum.finite);
+            sum.special = 0;
             for (uint32_t k = 0; k < inputs_count; k++) add_element(&sum, &addends[k], t.first + i);
             if (!terms) put_result(&sum, type, divisor, to);
             const enum core_err err = terms ? put_terms(&sum, type, (uint32_t)t.first + i, to, terms) : CORE_ERR_OK;

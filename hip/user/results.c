@@ -62,7 +62,7 @@ static void write_fsum(struct writer *w, const uint64_t *sum)
         const bool first = __builtin_sub_overflow(sum[i], sum[EXACT_WORDS + i], &words[i]);
         borrow = __builtin_sub_overflow(words[i], borrow, &words[i]) || first;
     }
-    exact_write(w, &(struct exact){.low = (uintptr_t)words, .is_float = true, .is_long = true});
+    exact_write_words(w, words, true);
 }
 
 static void write_total(struct writer *w, const struct kernel_argument *a, const void *buffer, uint32_t part,

@@ -128,9 +128,10 @@ bool aggregate_read_field(struct aggregate_reader *r, struct aggregate_field *f)
     f->count = aggregate_is_ranking(f->op) ? aggregate_read_count(in) : f->length;
     in->failed |= !head_is_sound(f);
     f->numbers = *in;
-    for (uint32_t i = 0; i < f->count && !in->failed; i++) {
-        exact_skip(in, f->op > AGGREGATE_MEAN);
-        if (aggregate_is_ranking(f->op)) (void)aggregate_read_count(in);
+    if (!aggregate_is_ranking(f->op)) exact_skip_many(in, f->count, f->op > AGGREGATE_MEAN);
+    for (uint32_t i = 0; aggregate_is_ranking(f->op) && i < f->count && !in->failed; i++) {
+        exact_skip(in, true);
+        (void)aggregate_read_count(in);
     }
     return !in->failed;
 }
@@ -283,21 +284,37 @@ static enum core_err add_ranked(struct aggregate_sum *s, struct aggregate_field 
     return CORE_ERR_OK;
 }
 
+static void count_field(struct aggregate_sum *s, const struct aggregate_field *f)
+{
+    s->head.parts = s->head.parts > UINT32_MAX - f->parts ? UINT32_MAX : s->head.parts + f->parts;
+    s->head.from_array |= f->from_array;
+    if (f->first < s->head.first) s->head.first = f->first;
+}
+
 static enum core_err add_field(struct aggregate_sum *s, struct aggregate_field *f)
 {
     enum core_err err = aggregate_is_ranking(f->op) ? add_ranked(s, f) : CORE_ERR_OK;
-    for (uint32_t i = 0; s->numbers && i < f->length && !err; i++) {
-        if (f->op <= AGGREGATE_MEAN) {
-            err = exact_add(&s->numbers[i], &f->numbers);
-            continue;
-        }
+    if (f->op <= AGGREGATE_MEAN) err = exact_add(s->numbers, f->length, &f->numbers);
+    for (uint32_t i = 0; (f->op == AGGREGATE_MIN || f->op == AGGREGATE_MAX) && i < f->length; i++) {
         const struct exact x = exact_read_single(&f->numbers);
         const int order = exact_compare(&x, &s->numbers[i]);
         if (!s->head.parts || (f->op == AGGREGATE_MAX ? order > 0 : order < 0)) s->numbers[i] = x;
     }
-    s->head.parts = s->head.parts > UINT32_MAX - f->parts ? UINT32_MAX : s->head.parts + f->parts;
-    s->head.from_array |= f->from_array;
-    if (f->first < s->head.first) s->head.first = f->first;
+    count_field(s, f);
+    return err;
+}
+
+enum core_err aggregate_add_doubles(struct aggregate *a, const struct aggregate_field *f, const uint8_t *doubles)
+{
+    const bool is_sum = f->op <= AGGREGATE_MEAN && f->form == AGGREGATE_LIST && f->count == f->length;
+    if (!is_sum || !head_is_sound(f) || f->key.size > AGGREGATE_KEY_MAX) return CORE_ERR_MALFORMED;
+    struct aggregate_sum *s = a->too_large ? NULL : sum_for(a, f);
+    if (a->too_large) return CORE_ERR_OK;
+    const enum core_err err = s ? exact_add_doubles(s->numbers, f->length, doubles) : CORE_ERR_NO_MEMORY;
+    if (err)
+        aggregate_clear(a);
+    else
+        count_field(s, f);
     return err;
 }
 

@@ -89,6 +89,10 @@ void aggregate_open(struct aggregate *a, uint64_t salt);
 void aggregate_clear(struct aggregate *a);  // frees everything; it is empty then
 // Merges valid bytes. After NO_MEMORY the aggregate is empty.
 CORE_MUST_USE enum core_err aggregate_add(struct aggregate *a, struct slice bytes);
+// Adds a list of doubles to a sum or mean, as aggregate_add would add the field, but without encoding it. It counts no
+// part of the whole: add that to `parts`. MALFORMED: no such field. After NON_FINITE and NO_MEMORY it is empty.
+CORE_MUST_USE enum core_err aggregate_add_doubles(struct aggregate *a, const struct aggregate_field *f,
+                                                  const uint8_t *doubles);
 // Writes it to memory that the caller frees, and clears it, also after NO_MEMORY.
 CORE_MUST_USE enum core_err aggregate_take(struct aggregate *a, struct slice *bytes);
 
