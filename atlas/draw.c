@@ -316,6 +316,7 @@ static void legend(const struct drawing *d)
     if (!has_arrows(d)) return;
     char model[ATLAS_LABEL_MAX + 1], label[64] = "arrows: sums of the round";
     atlas_label(model, d->s->path_of, ATLAS_LABEL_MAX);
+    if (d->s->of_step) snprintf(label, sizeof label, "arrows: sums of the step");
     if (d->s->of_task) snprintf(label, sizeof label, "arrows: sums of the task");
     if (model[0]) snprintf(label, sizeof label, "arrows: a token's path through %s", model);
     text(d, x + DISC, y + 4, PAINT_FLOW, false, label);

@@ -120,6 +120,38 @@ static void add_summary(const struct machine *m, uint32_t box, const char *place
     }
 }
 
+// A line for each member that has shards at the peers' place: a GPU, or with NULL the memory `node`. A shard without a
+// node lies on a machine that has only one.
+static void add_shards(const struct machine *m, uint32_t box, const char *gpu, double node)
+{
+    struct {
+        const char *owner;
+        double count, bytes;
+    } sums[USERS_MAX + 1] = {[USERS_MAX].owner = "others"};
+    const json_t *row, *at;
+    for (uint32_t i = 0; i < m->peer_count; i++) {
+        const struct atlas_peer *p = &m->s->peers[m->peers[i]];
+        const char *device = gpu ? text_of(use_of(p, gpu).device, "name") : "cpu";
+        for (size_t k = 0; (row = entry_at(p->hw, "shards", k)); k++) {
+            for (size_t j = 0; (at = entry_at(row, "places", j)); j++) {
+                if (strcmp(text_of(at, "device"), device) != 0 || number_of(at, "node", node) != node) continue;
+                uint32_t n = 0;
+                while (n < USERS_MAX && sums[n].owner && strcmp(sums[n].owner, text_of(row, "for")) != 0) n++;
+                if (!sums[n].owner) sums[n].owner = text_of(row, "for");
+                sums[n].count += number_of(at, "count", 0);
+                sums[n].bytes += number_of(at, "bytes", 0);
+            }
+        }
+    }
+    for (uint32_t n = 0; n <= USERS_MAX; n++) {
+        char name[ATLAS_LABEL_MAX + 1], size[ATLAS_LABEL_MAX + 1];
+        if (!sums[n].owner || sums[n].count <= 0) continue;
+        atlas_label(name, sums[n].owner, ATLAS_LABEL_MAX);
+        atlas_boxes_add(m->b, box, ITEM_LINE, "%s: %.7g shard%s, %s", name, sums[n].count, sums[n].count == 1 ? "" : "s",
+                        atlas_bytes(size, sums[n].bytes));
+    }
+}
+
 static void add_gpu(const struct machine *m, uint32_t parent, const char *place, const char *model)
 {
     char memory[ATLAS_LABEL_MAX + 1] = "";
@@ -135,6 +167,7 @@ static void add_gpu(const struct machine *m, uint32_t parent, const char *place,
                         memory[0] ? ", " : "", memory);
     atlas_boxes_add(m->b, box, ITEM_LINE, "%.28s", model[0] ? model : "GPU");
     if (!users) atlas_boxes_add(m->b, box, ITEM_LINE, "not used");
+    add_shards(m, box, place, NONE);
     if (m->folded || users > USERS_MAX) {
         add_summary(m, box, place);
         return;
@@ -261,6 +294,7 @@ static void add_sockets(const struct machine *m, uint32_t host)
             drawn[k] = true;
             atlas_boxes_add(m->b, box, ITEM_MEMORY, "memory %.4g: %s%s%.24s", number_of(other, "node", 0),
                             atlas_bytes(size, number_of(other, "memory_bytes", 0)), cpus[0] ? ", cpus " : "", cpus);
+            add_shards(m, box, NULL, number_of(other, "node", 0));
             add_gpus_near(m, box, (int)k);
         }
     }

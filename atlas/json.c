@@ -69,6 +69,7 @@ json_t *atlas_json_make(const struct atlas_snapshot *s)
     json_t *all = json_pack("{s:s,s:I,s:o,s:o,s:o}", "mesh", s->mesh, "taken_s", (json_int_t)s->taken_s, "peers", peers,
                             "links", links, "flows", flows);
     if (all && s->path_of[0]) json_object_set_new(all, "path_of", json_string(s->path_of));
+    if (all && s->of_step) json_object_set_new(all, "of_step", json_true());
     if (all && s->of_task) json_object_set_new(all, "of_task", json_true());
     return all;
 }
@@ -253,6 +254,7 @@ enum core_err atlas_json_read(const json_t *json, struct atlas_snapshot *out, ch
         out->taken_s = number(json, "taken_s");
         text(out->mesh, sizeof out->mesh, json, "mesh");
         text(out->path_of, sizeof out->path_of, json, "path_of");
+        out->of_step = json_is_true(json_object_get(json, "of_step"));
         out->of_task = json_is_true(json_object_get(json, "of_task"));
         if (!read_lists(&r, peers, links, flows)) err = CORE_ERR_MALFORMED;
     }

@@ -124,6 +124,8 @@ struct driver {
     void (*findings)(void *own, struct checks *c);  // for `doctor` alone: they leave this peer's health as it is
     void (*lends)(void *own, struct writer *w);     // what it lends beside this peer's devices (node/look/map.c)
     uint32_t (*targets)(const void *own);           // of the devices that it lends to kernels (hip/user/bundle.h)
+    // The shards in its memory, as `status` lists them. `only`: those of this member; NULL: all.
+    json_t *(*shards)(void *own, const struct core_id *only);
     // A file that the live page offers to programs (docs/json.md, HTTP); the caller frees `out->data`.
     enum core_err (*file)(void *own, const char *run, const char *name, struct writer *out);
     // Selects the runs whose data flows the map of the mesh shows: those that the request names, or with NULL all

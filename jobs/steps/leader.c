@@ -72,6 +72,7 @@ static bool add_lender(struct steps *s, struct connection *c, const struct steps
     hash_add(&secret, &member->id, sizeof member->id);
     l->secret = hash_end(&secret);
     for (struct program *p = c->programs; p < c->programs + PROGRAMS_KEPT; p++) p->paces[i] = (struct pace){0};
+    c->parents[i] = NOBODY;
     c->leases_due = c->tree_is_stale = true;
     return true;
 }

@@ -27,6 +27,7 @@ struct lender {
         LENDER_ANSWERED,  // `terms` hold
         LENDER_DOUBTED,   // its link or an order has failed; it gets nothing until it answers a lease
     } state;
+    uint32_t level;  // at which it meets its parent in the connection's tree
     bool listed;  // by steps_members
     struct steps_terms terms;
     struct core_hash secret;
@@ -153,6 +154,7 @@ struct connection {
     // The latest tree, made for the lenders whose entry isn't NOBODY. The leader is its own parent.
     uint16_t *parents;
     bool tree_is_stale;
+    uint64_t tree_us, total_bytes;  // when it was last used; 0: never
     // Work for steps_leader_advance.
     bool leases_due;
     bool unswept;    // a collection may have lost its last reference

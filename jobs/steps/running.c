@@ -207,6 +207,7 @@ static void succeed(struct steps *s, struct connection *c, struct step *step)
     }
     for (uint32_t i = 0; i < c->lender_count; i++) done->effect.members += step->lenders[i].counted;
     if (!step->recipe->work.view.size) return;
+    if (done->bytes.view.size) c->total_bytes = done->bytes.view.size;
     struct program *p = steps_program(s, c, step->recipe->program);
     p->took_us = s->now_us - step->began_us + 1;
     p->steps++;

@@ -132,6 +132,16 @@ void steps_cancel(struct steps *s, uint64_t connection, uint64_t step);
 void steps_forget(struct steps *s, uint64_t connection, uint32_t collection);  // the caller has closed it
 void steps_disconnect(struct steps *s, uint64_t connection);
 
+// A member and its parent in the tree of the latest step that had one.
+struct steps_edge {
+    struct core_id from, to;
+    uint32_t level;  // of the group in which they meet (gossip/reduce/tree.h)
+    uint64_t bytes;  // of the connection's latest total
+};
+
+// Iterates over that tree, for `mycel map`; `*at` starts as 0. False: there are no more edges.
+bool steps_next_edge(const struct steps *s, uint32_t *at, struct steps_edge *edge);
+
 // ---- effects ----
 
 enum steps_outcome {

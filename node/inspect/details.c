@@ -13,6 +13,7 @@
 #include "node/control/names.h"
 #include "node/doctor/checks_daemon.h"
 #include "node/doctor/doctor_home.h"
+#include "node/driver.h"
 #include "node/home/self.h"
 #include "node/inspect/details_filter.h"
 #include "node/inspect/inspect.h"
@@ -47,14 +48,23 @@ static json_t *checks_json(struct inspect *all)
     return o;
 }
 
-static json_t *own_json(struct inspect *all, enum details kind, uint64_t lines)
+// Others' shards tell of load, and are as private. `asker` NULL: this peer's owner.
+static json_t *hardware_json(const struct work_parts *p, const struct core_id *asker)
+{
+    json_t *o = json_pack("{s:o, s:o, s:o}", "machine", hw_machine_json(p->devices->topology), "devices",
+                          hw_devices_json(p->devices), "peer", hw_peer_json(p->devices, p->self->own.name));
+    const struct core_id *only = inspect_shows_load(p->self) ? NULL : asker;
+    DRIVERS_EACH(p->drivers, shards, json_object_set_new(o, "shards", row->shards(own, only)));
+    return o;
+}
+
+static json_t *own_json(struct inspect *all, enum details kind, uint64_t lines, const struct core_id *asker)
 {
     const struct work_parts *p = all->parts;
     json_t *whole = kind == DETAILS_CHECKS ? checks_json(all)
                     : kind == DETAILS_LOG
                         ? log_tail(p->rt->home.path, lines, LOG_BYTES)
-                        : json_pack("{s:o, s:o, s:o}", "machine", hw_machine_json(p->devices->topology), "devices",
-                                    hw_devices_json(p->devices), "peer", hw_peer_json(p->devices, p->self->own.name));
+: hardware_json(p, asker);
     json_t *filtered = details_filter(whole, kind);
     json_decref(whole);
     return filtered;
@@ -75,7 +85,7 @@ void details_asked(struct inspect *all, const struct core_id *from, const struct
 {
     const enum details kind = (enum details)(ask->what - INSPECT_HW);
     const bool allowed = kind == DETAILS_HW || may_read(all, from);
-    json_t *o = allowed ? own_json(all, kind, ask->argument) : NULL;
+    json_t *o = allowed ? own_json(all, kind, ask->argument, from) : NULL;
     char *text = o ? json_dumps(o, JSON_COMPACT) : NULL;
     const size_t size = text ? strlen(text) : 0;
     const enum core_err err = !allowed                  ? CORE_ERR_REFUSED
@@ -157,7 +167,7 @@ void verb_member(struct inspect *all, struct session *s)
     q->wait.told = told;
     q->wait.until_ms = all->parts->rt->now_ms + SEND_QUEUE_REACH_MS;
     if (m.self) {
-        end(q, CORE_ERR_NOT_FOUND, own_json(all, kind, q->lines));
+        end(q, CORE_ERR_NOT_FOUND, own_json(all, kind, q->lines, NULL));
     } else if (m.state >= GOSSIP_DEAD) {
         end(q, CORE_ERR_UNREACHABLE, NULL);
     } else if (m.level < LEVEL_1_1) {

@@ -314,7 +314,7 @@ static void finish(struct map_state *m)
         return;
     }
     const bool layout = session_flag(m->session, "layout");
-    if (layout && !hw && !m->runs.count)
+    if (layout && !hw && !m->runs.count && !m->runs.step)
         DRIVERS_EACH(m->all->drivers, find_flows, row->find_flows(own, NULL, &m->runs));
     enum core_err err = CORE_ERR_OK;
     DRIVERS_EACH(m->all->drivers, flows, if (!err) err = row->flows(own, &m->runs, &m->s));

@@ -42,6 +42,7 @@ struct map_runs {
     struct core_hash run[MAP_RUNS_MAX + MAP_SERVED_MAX];             // for a served model: its file
     char served[MAP_RUNS_MAX + MAP_SERVED_MAX][ATLAS_NAME_MAX + 1];  // the model's name; "": a run
     uint32_t count;
+    bool step;  // the tree of this peer's latest step, instead
 };
 
 void verb_map(struct maps *all, struct session *s);

@@ -220,7 +220,7 @@ static void second(void *own)
 
 static void status(void *own, json_t *status)
 {
-    json_object_set_new(status, "shards", loans_json(own));
+    json_object_set_new(status, "shards", views_shards(own, NULL));
 }
 
 static const struct driver_frame frames[] = {{FRAME_COLLECTION_OPEN, callers_open_collection},
@@ -248,4 +248,7 @@ const struct driver steps_driver = {
     .cancelled = callers_cancel,
     .detached = callers_detach,
     .status = status,
+    .shards = views_shards,
+    .find_flows = views_find_tree,
+    .flows = views_tree,
 };

@@ -52,6 +52,7 @@ struct step_kind {
     // ---- each may be NULL ----
     void (*dropped)(void *state, uint64_t serial);  // workers must unmap that shard, so that its memory is freed
     void (*detached)(void *state, const struct core_id *caller, uint64_t connection);  // the program has ended
+    uint64_t (*gpus)(const void *state, uint64_t serial);  // a bit for each device that has a copy of that shard
     void (*second)(void *state, uint64_t now_ms);
     void (*close)(void *state);  // after `detached` for each connection
     // On the leader: makes the TOTAL's data of a valid aggregate, in memory that the caller frees. NULL: the aggregate.

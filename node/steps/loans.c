@@ -13,7 +13,6 @@
 #include "node/borrowers.h"
 #include "node/compute/devices.h"
 #include "node/control/control_server.h"
-#include "node/control/names.h"
 #include "node/home/self.h"
 #include "node/open_files.h"
 #include "node/protocol.h"
@@ -345,17 +344,4 @@ void loan_end(struct loan *l)
     while (*at != l) at = &(*at)->next;
     *at = l->next;
     free(l);
-}
-
-json_t *loans_json(const struct stepping *all)
-{
-    json_t *rows = json_array();
-    for (const struct loan *l = all->loans; l; l = l->next) {
-        char name[64];
-        if (!l->shards) continue;
-        json_array_append_new(rows, json_pack("{s:s, s:I, s:I}", "for",
-                                              member_name(all->parts->protocol->peer, &l->caller.leader, name), "count",
-                                              (json_int_t)l->shards, "bytes", (json_int_t)l->bytes));
-    }
-    return rows;
 }

@@ -65,7 +65,7 @@ static bool put_number(struct conversion *c, struct block *b, uint32_t index)
 }
 
 // In a ranking every number of a list competes.
-static void begin_field(struct conversion *c, enum python_block shape, bool named, struct slice key, uint32_t count)
+static struct aggregate_field field_of(const struct conversion *c, enum python_block shape, bool named, struct slice key, uint32_t count)
 {
     struct aggregate_field f = {.named = named,
                                 .key = key,
@@ -81,6 +81,12 @@ static void begin_field(struct conversion *c, enum python_block shape, bool name
         f.length = c->best;
         f.key.size *= named;
     }
+    return f;
+}
+
+static void begin_field(struct conversion *c, enum python_block shape, bool named, struct slice key, uint32_t count)
+{
+    const struct aggregate_field f = field_of(c, shape, named, key, count);
     aggregate_write_field(&c->out, &f);
 }
 
@@ -104,6 +110,13 @@ static bool put_block(struct conversion *c, struct block *b)
 // Each block becomes an aggregate of its own; the first one counts the value as a part.
 static enum core_err add_block(struct aggregate *sum, struct conversion *c, struct block *b, bool first)
 {
+    const bool is_list = b->shape == PYTHON_LIST || b->shape == PYTHON_ARRAY;
+    if (is_list && b->type == 'd' && c->op <= AGGREGATE_MEAN) {  // the large ones aren't encoded first
+        const struct aggregate_field f = field_of(c, b->shape, b->named, b->key, b->count);
+        const enum core_err err = aggregate_add_doubles(sum, &f, b->numbers.data);
+        sum->parts += first;
+        return err == CORE_ERR_NON_FINITE ? CORE_ERR_MALFORMED : err;
+    }
     const uint32_t fields = b->shape == PYTHON_KEYS ? b->count : 1;
     const size_t size = (2 + 2 * (size_t)fields) * AGGREGATE_HEAD_MAX + b->key.size + (size_t)b->count * NUMBER_MOST;
     uint8_t *bytes = malloc(size);

@@ -4,6 +4,7 @@
 //   callers.c    the leader's half: this machine's programs, their frames and answers
 //   loans.c      the holder's half: the shards that this peer holds for each caller, within its lent memory
 //   pulls.c      shards on their way: a holder pulls pieces from another holder, or through the leader from its program
+//   views.c      shards and trees for `status`, `top` and `map`
 //   work.c       orders to run shards, as queues for the kinds (kind.h)
 //
 // Invariants
@@ -25,6 +26,9 @@
 #include "node/steps/kind.h"
 
 struct app;
+struct atlas_snapshot;
+struct map_runs;
+struct session;
 
 // A shard with its bookkeeping.
 struct resident {
@@ -114,7 +118,6 @@ bool resident_seal(struct resident *r);
 bool resident_install(struct resident *r, uint32_t collection, uint32_t shard);
 void resident_release(struct resident *r);  // NULL is fine
 void loans_review(struct stepping *all);    // gives back the memory that the owner wants
-json_t *loans_json(const struct stepping *all);
 
 // A shard's digest: 8 bytes of Poly1305, which finds accidental changes several times as fast as BLAKE2b.
 void digest_begin(crypto_onetimeauth_state *state, const struct steps_caller *caller);
@@ -131,6 +134,11 @@ void pulls_gone(struct stepping *all, const struct core_id *member);
 void pulls_wake(struct stepping *all);  // something may go on
 void pulls_turn(struct stepping *all);
 void pulls_close(struct stepping *all);
+
+// ---- views.c: hooks of the driver's row ----
+json_t *views_shards(void *own, const struct core_id *only);
+bool views_find_tree(void *own, struct session *s, struct map_runs *found);
+enum core_err views_tree(void *own, const struct map_runs *found, struct atlas_snapshot *s);
 
 // ---- work.c ----
 // The head of a step's work, before its arguments.

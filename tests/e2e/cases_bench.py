@@ -6,7 +6,7 @@ import sys
 
 from harness import GUARD, ROOT, case, equal, expect, until
 
-COVERS = ("bench", "jobs/steps", "sim", "sim/peers")
+COVERS = ("bench", "sim", "sim/peers")
 MAIN_CASES = ("bench_says_what_it_cannot",)
 
 

@@ -33,6 +33,7 @@ static const struct flag map_flags[] = {
     {"hw", 0, FLAG_SWITCH, NULL, "draw hosts, sockets, memory and GPUs, and their work", false},
     {"run", 0, FLAG_TEXT, "RUN", "draw this run's aggregation tree", false},
     {"task", 0, FLAG_TEXT, "TASK", "the same for a task with --reduce", false},
+    {"step", 0, FLAG_SWITCH, NULL, "the same for a running program's latest step", false},
     {"serve", 0, FLAG_TEXT, "NAME", "show a served model's pipeline through the peers", false},
     {"all", 0, FLAG_SWITCH, NULL, "show every peer, host, link and flow", false},
     {"from", 0, FLAG_FILE, "FILE", "draw a saved snapshot (--as json); - is stdin", false},

@@ -58,6 +58,24 @@ static int read_file(struct call *call, const char *path, struct atlas_snapshot 
     return PICTURE_EXIT_BAD;
 }
 
+// At most one flag chooses the flows, and none for a saved snapshot.
+static bool flags_fit(struct call *call, const char *from)
+{
+    static const char *const flows[] = {"run", "task", "step", "serve"};
+    const char *first = NULL;
+    for (size_t i = 0; i < sizeof flows / sizeof *flows; i++) {
+        if (!args_has(&call->args, flows[i])) continue;
+        if (from)
+            output_error(&call->out, "USAGE",
+                         "--%s can't be combined with --from: a snapshot keeps the options that it was made with", flows[i]);
+        else if (first)
+            output_error(&call->out, "USAGE", "--%s and --%s are mutually exclusive; give one of them", first, flows[i]);
+        if (from || first) return false;
+        first = flows[i];
+    }
+    return true;
+}
+
 int command_map(struct call *call)
 {
     struct atlas_snapshot s = {0};
@@ -65,27 +83,15 @@ int command_map(struct call *call)
     int status;
     const char *run = args_text(&call->args, "run", NULL), *served = args_text(&call->args, "serve", NULL);
     const char *task = args_text(&call->args, "task", NULL);
-    if (from && (run || served || task)) {
-        output_error(&call->out, "USAGE",
-                     "--%s can't be combined with --from: a snapshot keeps the options that it was made with",
-                     run    ? "run"
-                     : task ? "task"
-                            : "serve");
-        return core_error_exit(CORE_ERR_USAGE);
-    }
-    if (!!run + !!served + !!task > 1) {
-        output_error(&call->out, "USAGE", "--%s and --%s are mutually exclusive; give one of them",
-                     run ? "run" : "task", served ? "serve" : "task");
-        return core_error_exit(CORE_ERR_USAGE);
-    }
+    if (!flags_fit(call, from)) return core_error_exit(CORE_ERR_USAGE);
     if (from) {
         status = read_file(call, from, &s);
     } else {
         json_t *answer;
         char why[ATLAS_WHY_SIZE] = "";
         status = client_ask_verbatim(call, "map",
-                                     json_pack("{s:s*, s:s*, s:s*, s:b}", "run", run, "serve", served, "task", task,
-                                               "hw", args_has(&call->args, "hw")),
+                                     json_pack("{s:s*, s:s*, s:s*, s:b, s:b}", "run", run, "serve", served, "task", task,
+                                               "step", args_has(&call->args, "step"), "hw", args_has(&call->args, "hw")),
                                      MAP_PATIENCE_MS, &answer);
         if (!answer) return status;
         if (atlas_json_read(answer, &s, why)) {

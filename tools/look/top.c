@@ -82,10 +82,11 @@ static json_t *ask_load(const char *home, json_t *ids)
     return client_ask_quietly(home, "load", json_pack("{s:O*}", "peers", ids), LOAD_PATIENCE_MS);
 }
 
-// With the mutex, which it releases while it asks. A member that doesn't answer is asked once, too.
+// With the mutex, which it releases while it asks. A member that doesn't tell its shards is asked only once.
 static void refresh_hardware(struct top *t)
 {
-    if (!t->member[0] || strcmp(field_text(t->data.hw, "id", ""), t->member) == 0) return;
+    const bool is_known = strcmp(field_text(t->data.hw, "id", ""), t->member) == 0;
+    if (!t->member[0] || (is_known && !json_object_get(t->data.hw, "shards"))) return;
     json_t *hw = json_pack("{s:s}", "id", t->member),
            *request = json_pack("{s:s, s:s}", "peer", t->member, "what", "hw");
     pthread_mutex_unlock(&t->mutex);

@@ -128,6 +128,7 @@ void top_view(const struct top_data *d, const struct top_display *display, struc
 
 // top_peers.c
 void top_peers(const struct top_data *d, const struct top_display *display, struct top_lines *out);
+void top_shards(const json_t *shards, struct top_lines *out);  // a line for each owner and place
 void top_peer_details(const struct top_data *d, const json_t *peer, const struct top_display *display,
                       struct top_lines *out);
 // Bars for CPUs, memory, GPUs and disk, of the totals or a row.

@@ -268,6 +268,23 @@ static void add_devices(const json_t *load, const json_t *hw, const struct top_d
     }
 }
 
+void top_shards(const json_t *shards, struct top_lines *out)
+{
+    const json_t *row, *at;
+    size_t i, k;
+    json_array_foreach(shards, i, row)
+    {
+        json_array_foreach(json_object_get(row, "places"), k, at)
+        {
+            char name[ATLAS_LABEL_MAX + 1], place[TEXT_SIZE], count[TEXT_SIZE], bytes[TEXT_SIZE];
+            if (strcmp(top_safe(place, at, "device", "?"), "cpu") == 0) snprintf(place, sizeof place, "memory");
+            if (field_number(at, "node", -1) >= 0) snprintf(place, sizeof place, "memory %.4g", field_number(at, "node", 0));
+            top_lines_add(out, "%-9s %s of %s, %s", place, text_things(count, field_number(at, "count", 0), "shard"),
+                          top_safe(name, row, "for", "?"), text_bytes(bytes, field_number(at, "bytes", 0)));
+        }
+    }
+}
+
 static void add_graph(const json_t *load, const struct top_display *display, struct top_lines *out)
 {
     const json_t *history = json_object_get(load, "history");
@@ -326,5 +343,6 @@ void top_peer_details(const struct top_data *d, const json_t *peer, const struct
     }
     top_lines_add(out, "%s", "");
     add_devices(load, hw, display, out);
+    top_shards(json_object_get(hw, "shards"), out);
     if (!why) add_graph(load, display, out);
 }

@@ -154,6 +154,9 @@ void top_work(const struct top_data *d, const struct top_display *display, struc
     if (json_array_size(all) == 0) top_lines_add(out, DIM "no runs yet; 'mycel train --data FILE' starts one");
     tasks(d, display, out);
     groups(d, display, out);
+    const json_t *shards = json_object_get(d->last.status, "shards");
+    if (json_array_size(shards)) top_lines_add(out, "%s", "");
+    top_shards(shards, out);
     curve(d, display, out);
 }
 

@@ -1,0 +1,105 @@
+// Shards and trees of steps, for `status`, `top` and `map` (stepping.h).
+#include <stdlib.h>
+
+#include "node/compute/devices.h"
+#include "node/control/control_server.h"
+#include "node/control/names.h"
+#include "node/look/map.h"
+#include "node/protocol.h"
+#include "node/steps/stepping.h"
+
+// ---- shards ----
+
+enum { PLACES_MAX = 128 };
+
+struct places {
+    struct place {
+        uint32_t device;
+        int node;
+        uint64_t count, bytes;
+    } of[PLACES_MAX];
+    uint32_t count;
+};
+
+static void count_at(struct places *p, uint32_t device, int node, uint64_t bytes)
+{
+    uint32_t i = 0;
+    while (i < p->count && (p->of[i].device != device || p->of[i].node != node)) i++;
+    if (i == PLACES_MAX) return;
+    if (i == p->count) p->of[p->count++] = (struct place){.device = device, .node = node};
+    p->of[i].count++;
+    p->of[i].bytes += bytes;
+}
+
+static void count_shard(const struct stepping *all, struct places *p, const struct shard *s)
+{
+    uint64_t gpus = 0;
+    for (uint32_t k = 0; k < FRAME_KINDS; k++)
+        if (all->kinds[k] && all->kinds[k]->gpus) gpus |= all->kinds[k]->gpus(all->states[k], s->serial);
+    count_at(p, DEVICE_CPU, s->node, s->bytes);
+    for (; gpus; gpus &= gpus - 1) count_at(p, (uint32_t)__builtin_ctzll(gpus), STEP_ANY_NODE, s->bytes);
+}
+
+static json_t *places_json(const struct loan *l)
+{
+    struct places p = {0};
+    for (const struct holding *h = l->holdings; h; h = h->next)
+        for (uint32_t i = 0; i < h->room; i++)
+            if (h->shards[i]) count_shard(l->all, &p, &h->shards[i]->shard);
+    json_t *rows = json_array();
+    for (const struct place *at = p.of; at < p.of + p.count; at++)
+        json_array_append_new(rows, json_pack("{s:s, s:o, s:I, s:I}", "device", l->all->parts->devices->device[at->device].name,
+                                              "node", at->node == STEP_ANY_NODE ? json_null() : json_integer(at->node),
+                                              "count", (json_int_t)at->count, "bytes", (json_int_t)at->bytes));
+    return rows;
+}
+
+json_t *views_shards(void *own, const struct core_id *only)
+{
+    const struct stepping *all = own;
+    json_t *rows = json_array();
+    for (const struct loan *l = all->loans; l; l = l->next) {
+        char name[64];
+        if (!l->shards || (only && !id_equal(only, &l->caller.leader))) continue;
+        json_array_append_new(rows, json_pack("{s:s, s:I, s:I, s:o}", "for",
+                                              member_name(all->parts->protocol->peer, &l->caller.leader, name), "count",
+                                              (json_int_t)l->shards, "bytes", (json_int_t)l->bytes, "places", places_json(l)));
+    }
+    return rows;
+}
+
+// ---- the tree ----
+
+bool views_find_tree(void *own, struct session *s, struct map_runs *found)
+{
+    const struct stepping *all = own;
+    if (!s || !session_flag(s, "step")) return true;
+    struct steps_edge edge;
+    found->step = all->machine && steps_next_edge(all->machine, &(uint32_t){0}, &edge);
+    if (!found->step)
+        session_fail(s, CORE_ERR_NOT_FOUND, "ask while the program runs, on the peer that it is connected to",
+                     "no program of this peer has run a step on other members");
+    return found->step;
+}
+
+// Settling drops a flow with an index beyond the peers.
+static uint32_t index_of(const struct atlas_snapshot *s, const struct core_id *id)
+{
+    uint32_t i = 0;
+    while (i < s->peer_count && !id_equal(&s->peers[i].id, id)) i++;
+    return i;
+}
+
+enum core_err views_tree(void *own, const struct map_runs *found, struct atlas_snapshot *s)
+{
+    const struct stepping *all = own;
+    struct steps_edge e;
+    s->of_step = found->step;
+    for (uint32_t at = 0; found->step && steps_next_edge(all->machine, &at, &e);) {
+        struct atlas_flow *larger = realloc(s->flows, (s->flow_count + 1) * sizeof *larger);
+        if (!larger) return CORE_ERR_NO_MEMORY;
+        s->flows = larger;
+        larger[s->flow_count++] = (struct atlas_flow){index_of(s, &e.from), index_of(s, &e.to), e.level, 0, e.bytes};
+    }
+    return CORE_ERR_OK;
+}

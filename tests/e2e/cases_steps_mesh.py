@@ -1,0 +1,42 @@
+"""Steps on meshes of several sizes and sites, and the views of their shards. The programs are in steps_mesh_program.py."""
+import os
+
+from cases_steps import run
+from cases_task import lenders
+from harness import Peer, World, case, equal, until
+
+COVERS = ("jobs/steps", "node/steps/views.c", "sched/shares.c")
+PROGRAM = "steps_mesh_program.py"
+
+
+def add_lenders(world: World, first: Peer, names: range, *flags: str) -> list[Peer]:
+    before = sum(state == "alive" for state in first.states().values())
+    added = [world.member(f"p{k}", first, "--lend", "tasks", *flags) for k in names]
+    for peer in added:
+        until(lambda p=peer: "task.lends" in p.log(), "a sandbox is tried")
+    until(lambda: sum(state == "alive" for state in first.states().values()) == before + len(added), "all are known")
+    return added
+
+
+@case
+def views_show_shards_and_the_tree(world: World) -> None:
+    """`map --hw` and `top` show whose shards lie where, to whom may see that; `map --step` shows one sum from another site."""
+    first, near = lenders(world, 2, "--show", "load")
+    far = add_lenders(world, first, range(3, 5), "--site", "far")
+    equal("no program of this peer" in first.run("map", "--step", status=1).err, True, "the error without a program")
+    run(world, first, "views", *near, *far, program=PROGRAM)
+
+
+@case
+def twenty_steps_have_one_hash(world: World) -> None:
+    """On 1, 3 and 7 lenders; with 3 and 7, one is killed in step 5 and another joins in step 9, and gets shards."""
+    first, rest = lenders(world, 2)
+    hashes = [run(world, first, "iterate", program=PROGRAM).stdout]
+    for names in (range(3, 6), range(6, 11)):
+        *added, late = add_lenders(world, first, names)
+        late.run("down")
+        victim, rest = added[0], [*rest, *added[1:]]
+        os.unlink(world.path("site-packages"))
+        hashes.append(run(world, first, "iterate", victim, late, *rest, program=PROGRAM).stdout)
+        rest.append(late)
+    equal(len(set(hashes)), 1, f"different hashes in {hashes}")

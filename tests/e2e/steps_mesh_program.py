@@ -1,0 +1,84 @@
+"""A user's programs for cases_steps_mesh.py: `steps_mesh_program.py NAME HOME...`."""
+import hashlib
+import json
+import math
+import os
+import signal
+import subprocess
+import sys
+import threading
+import time
+
+import numpy as np
+
+import mycel
+
+GUARD = 180
+mesh = mycel.connect()
+homes = sys.argv[2:]
+own = os.environ["MYCEL_HOME"]
+
+
+def command(home, *words):
+    return subprocess.run([os.environ["MYCEL_PROGRAM"], "--home", home, *words], check=True, capture_output=True, timeout=GUARD, text=True).stdout
+
+
+def status(home):
+    with mycel.connect(home) as other:
+        return other.command("status")
+
+
+def assign(points, centres, seconds=0.0):
+    time.sleep(seconds)
+    members = np.eye(len(centres))[((points[:, None] - centres) ** 2).sum(2).argmin(1)]
+    return np.column_stack([(members[:, :, None] * points[:, None]).sum(0), members.sum(0)])
+
+
+def iterate():
+    """k-means. With homes: the first one's peer dies in step 5, and the second one's starts in step 9."""
+    points = np.random.default_rng(1).normal(size=(42 * 1024, 3))
+    centres = points[:5]
+    X = mesh.shard(points)
+    assert all(status(home)["shards"] for home in homes[:1] + homes[2:]), "each lender has shards"
+    for step in range(1, 21):
+        if homes and step == 5:  # it is stopped first, so the step can't end before its death
+            victim = status(homes[0])["pid"]
+            os.kill(victim, signal.SIGSTOP)
+            threading.Timer(0.1, os.kill, (victim, signal.SIGKILL)).start()
+        if homes and step == 9:
+            command(homes[1], "up", "--detach", "--cpus", "1", "--lend", "tasks")
+        sums = mesh.map_reduce(assign, X, "sum", args=(centres,))
+        parts = [assign(points[at:at + 1024], centres) for at in range(0, len(points), 1024)]
+        assert np.array_equal(sums, np.apply_along_axis(math.fsum, 0, parts)), f"step {step}"
+        before, centres = centres, sums[:, :-1] / sums[:, -1:]
+    print(hashlib.sha256(centres.tobytes()).hexdigest())
+    end = time.monotonic() + GUARD
+    while homes and not status(homes[1])["shards"]:  # shards move once that pays
+        assert time.monotonic() < end, "the newcomer gets no shards"
+        assert np.array_equal(mesh.map_reduce(assign, X, "sum", args=(before, 0.01)), sums)
+
+
+def views():
+    near, far, _ = homes
+    X = mesh.shard(np.ones((6 * 1024, 100)))
+    assert mesh.map_reduce(len, X) == 6 * 1024
+    owner = status(own)["name"]
+
+    def told(home):
+        peers = json.loads(command(home, "map", "--hw", "--as", "json"))["peers"]
+        return {p["name"]: [(row["for"], sum(at["bytes"] for at in row["places"])) for row in p["hw"]["shards"]] for p in peers}
+
+    two = [(owner, 2 * 1024 * 800)]
+    assert told(own) == {owner: [], "p2": two, "p3": two, "p4": two}, told(own)
+    assert told(far) == {owner: [], "p2": two, "p3": two, "p4": []}, "only p2 shows its load"
+    assert f"{owner}: 4 shards, 3.3 MB" in command(own, "map", "--hw"), command(own, "map", "--hw")
+    assert f"2 shards of {owner}, 1.6" in command(near, "top", "--once"), command(near, "top", "--once")
+
+    tree = json.loads(command(own, "map", "--step", "--as", "json"))
+    site = {p["id"]: p["site"] for p in tree["peers"]}
+    assert tree["of_step"] and len(tree["flows"]) == 3, tree["flows"]
+    assert sum(site[f["from"]] != site[f["to"]] for f in tree["flows"]) == 1, tree["flows"]
+    assert "aggregation tree of the latest step" in command(own, "map", "--step")
+
+
+globals()[sys.argv[1]]()
