@@ -147,8 +147,8 @@ static void add_shards(const struct machine *m, uint32_t box, const char *gpu, d
         char name[ATLAS_LABEL_MAX + 1], size[ATLAS_LABEL_MAX + 1];
         if (!sums[n].owner || sums[n].count <= 0) continue;
         atlas_label(name, sums[n].owner, ATLAS_LABEL_MAX);
-        atlas_boxes_add(m->b, box, ITEM_LINE, "%s: %.7g shard%s, %s", name, sums[n].count, sums[n].count == 1 ? "" : "s",
-                        atlas_bytes(size, sums[n].bytes));
+        atlas_boxes_add(m->b, box, ITEM_LINE, "%s: %.7g shard%s, %s", name, sums[n].count,
+                        sums[n].count == 1 ? "" : "s", atlas_bytes(size, sums[n].bytes));
     }
 }
 

@@ -68,7 +68,7 @@ struct atlas_snapshot {
     uint32_t flow_count;
     char path_of[ATLAS_NAME_MAX + 1];  // served model, if the flows are a token's path; "": they are sums
     bool of_task;                      // the sums are a task's, not a run's, ..
-    bool of_step;  // .. or a step's
+    bool of_step;                      // .. or a step's
 };
 
 void atlas_snapshot_free(struct atlas_snapshot *s);

@@ -68,7 +68,9 @@ void atlas_boxes_sum_tree(struct atlas_boxes *b, const struct atlas_snapshot *s)
     b->failed |= !nodes;
     if (!nodes) return;
     atlas_boxes_add(b, ATLAS_ROOT, ITEM_LINE, "aggregation tree of %s",
-                    s->of_step ? "the latest step" : s->of_task ? "the task's latest total" : "the round, with the bytes that go up");
+                    s->of_step   ? "the latest step"
+                    : s->of_task ? "the task's latest total"
+                                 : "the round, with the bytes that go up");
     for (uint32_t level = 0; level < levels; level++) join_level(s, nodes + (size_t)level * s->peer_count, level);
     for (uint32_t i = 0; i < s->peer_count; i++) {
         char name[ATLAS_LABEL_MAX + 1];

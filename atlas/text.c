@@ -423,7 +423,8 @@ static enum core_err write_sums(const struct map *m, FILE *out)
     if (!list) return CORE_ERR_NO_MEMORY;
     if (n) memcpy(list, m->s->flows, n * sizeof *list);
     if (n) qsort(list, n, sizeof *list, by_sum);
-    if (n) fprintf(out, "sums of the %s, who sends to whom:\n", m->s->of_step ? "step" : m->s->of_task ? "task" : "round");
+    if (n)
+        fprintf(out, "sums of the %s, who sends to whom:\n", m->s->of_step ? "step" : m->s->of_task ? "task" : "round");
     for (uint32_t first = 0, end = 0; first < n; first = end) {
         while (end < n && list[end].level == list[first].level && list[end].to == list[first].to) end++;
         write_sum(m, &list[first], end - first, first == 0 || list[first - 1].level != list[first].level, out);

@@ -28,7 +28,7 @@ struct lender {
         LENDER_DOUBTED,   // its link or an order has failed; it gets nothing until it answers a lease
     } state;
     uint32_t level;  // at which it meets its parent in the connection's tree
-    bool listed;  // by steps_members
+    bool listed;     // by steps_members
     struct steps_terms terms;
     struct core_hash secret;
     uint64_t used;              // bytes of the shards that it holds

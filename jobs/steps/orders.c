@@ -157,7 +157,8 @@ bool steps_next_edge(const struct steps *s, uint32_t *at, struct steps_edge *edg
     while (latest && latest->tree_us && ++*at < latest->lender_count) {
         const struct lender *l = &latest->lenders[*at];
         if (latest->parents[*at] == NOBODY) continue;
-        *edge = (struct steps_edge){l->member.id, latest->lenders[latest->parents[*at]].member.id, l->level, latest->total_bytes};
+        *edge = (struct steps_edge){l->member.id, latest->lenders[latest->parents[*at]].member.id, l->level,
+                                    latest->total_bytes};
         return true;
     }
     return false;

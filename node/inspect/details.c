@@ -62,9 +62,8 @@ static json_t *own_json(struct inspect *all, enum details kind, uint64_t lines, 
 {
     const struct work_parts *p = all->parts;
     json_t *whole = kind == DETAILS_CHECKS ? checks_json(all)
-                    : kind == DETAILS_LOG
-                        ? log_tail(p->rt->home.path, lines, LOG_BYTES)
-: hardware_json(p, asker);
+                    : kind == DETAILS_LOG  ? log_tail(p->rt->home.path, lines, LOG_BYTES)
+                                           : hardware_json(p, asker);
     json_t *filtered = details_filter(whole, kind);
     json_decref(whole);
     return filtered;

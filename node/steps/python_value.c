@@ -65,7 +65,8 @@ static bool put_number(struct conversion *c, struct block *b, uint32_t index)
 }
 
 // In a ranking every number of a list competes.
-static struct aggregate_field field_of(const struct conversion *c, enum python_block shape, bool named, struct slice key, uint32_t count)
+static struct aggregate_field field_of(const struct conversion *c, enum python_block shape, bool named,
+                                       struct slice key, uint32_t count)
 {
     struct aggregate_field f = {.named = named,
                                 .key = key,

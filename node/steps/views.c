@@ -48,9 +48,10 @@ static json_t *places_json(const struct loan *l)
             if (h->shards[i]) count_shard(l->all, &p, &h->shards[i]->shard);
     json_t *rows = json_array();
     for (const struct place *at = p.of; at < p.of + p.count; at++)
-        json_array_append_new(rows, json_pack("{s:s, s:o, s:I, s:I}", "device", l->all->parts->devices->device[at->device].name,
-                                              "node", at->node == STEP_ANY_NODE ? json_null() : json_integer(at->node),
-                                              "count", (json_int_t)at->count, "bytes", (json_int_t)at->bytes));
+        json_array_append_new(rows, json_pack("{s:s, s:o, s:I, s:I}", "device",
+                                              l->all->parts->devices->device[at->device].name, "node",
+                                              at->node == STEP_ANY_NODE ? json_null() : json_integer(at->node), "count",
+                                              (json_int_t)at->count, "bytes", (json_int_t)at->bytes));
     return rows;
 }
 
@@ -63,7 +64,8 @@ json_t *views_shards(void *own, const struct core_id *only)
         if (!l->shards || (only && !id_equal(only, &l->caller.leader))) continue;
         json_array_append_new(rows, json_pack("{s:s, s:I, s:I, s:o}", "for",
                                               member_name(all->parts->protocol->peer, &l->caller.leader, name), "count",
-                                              (json_int_t)l->shards, "bytes", (json_int_t)l->bytes, "places", places_json(l)));
+                                              (json_int_t)l->shards, "bytes", (json_int_t)l->bytes, "places",
+                                              places_json(l)));
     }
     return rows;
 }

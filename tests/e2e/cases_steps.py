@@ -11,14 +11,15 @@ COVERS = ("node/steps", "jobs/steps", "client/steps.c", "python", "examples/step
 MAIN_CASES = ("steps_run_over_shards", "lost_shards_are_made_again")
 
 
-def run(world: World, peer: Peer, name: str, *others: Peer, status: int = 0, packages: str = "numpy") -> "subprocess.CompletedProcess[str]":
+def run(world: World, peer: Peer, name: str, *others: Peer, status: int = 0, packages: str = "numpy",
+        program: str = "steps_program.py") -> "subprocess.CompletedProcess[str]":
     folders = [os.path.join(ROOT, ".cache", one) for one in (packages, "cloudpickle")]
     expect(all(map(os.path.isdir, folders)), f"{packages} or cloudpickle is missing: ./run-tests --deep fetches them from PyPI")
     os.symlink(folders[0], world.path("site-packages"))  # only an installed package takes its libraries along
-    shutil.copy(os.path.join(ROOT, "tests", "e2e", "steps_program.py"), world.folder)
+    shutil.copy(os.path.join(ROOT, "tests", "e2e", program), world.folder)
     env = environment(world, peer)
     path = [world.path("site-packages"), folders[1], os.path.join(ROOT, "examples", "steps"), env["PYTHONPATH"]]
-    ran = subprocess.run([os.path.join(ROOT, ".venv", "bin", "python"), "steps_program.py", name, *(other.home for other in others)],
+    ran = subprocess.run([os.path.join(ROOT, ".venv", "bin", "python"), program, name, *(other.home for other in others)],
                          env={**env, "PYTHONPATH": ":".join(path), "MYCEL_PROGRAM": world.binary}, cwd=world.folder,
                          capture_output=True, text=True, timeout=6 * GUARD, check=False)
     equal(ran.returncode, status, f"exit status ({ran.stderr[-2500:]})")

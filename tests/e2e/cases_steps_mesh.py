@@ -10,11 +10,10 @@ PROGRAM = "steps_mesh_program.py"
 
 
 def add_lenders(world: World, first: Peer, names: range, *flags: str) -> list[Peer]:
-    before = sum(state == "alive" for state in first.states().values())
     added = [world.member(f"p{k}", first, "--lend", "tasks", *flags) for k in names]
     for peer in added:
         until(lambda p=peer: "task.lends" in p.log(), "a sandbox is tried")
-    until(lambda: sum(state == "alive" for state in first.states().values()) == before + len(added), "all are known")
+    until(lambda: all(first.states().get(f"p{k}") == "alive" for k in names), "all are known")
     return added
 
 

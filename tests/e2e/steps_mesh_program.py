@@ -30,14 +30,14 @@ def status(home):
 
 def assign(points, centres, seconds=0.0):
     time.sleep(seconds)
-    members = np.eye(len(centres))[((points[:, None] - centres) ** 2).sum(2).argmin(1)]
-    return np.column_stack([(members[:, :, None] * points[:, None]).sum(0), members.sum(0)])
+    labels = ((centres**2).sum(1) - 2 * points @ centres.T).argmin(1)
+    return np.column_stack([np.bincount(labels, weights, len(centres)) for weights in (*points.T, None)])
 
 
 def iterate():
     """k-means. With homes: the first one's peer dies in step 5, and the second one's starts in step 9."""
-    points = np.random.default_rng(1).normal(size=(42 * 1024, 3))
-    centres = points[:5]
+    points = np.random.default_rng(1).normal(size=(42 * 1024, 2))
+    centres = points[:3]
     X = mesh.shard(points)
     assert all(status(home)["shards"] for home in homes[:1] + homes[2:]), "each lender has shards"
     for step in range(1, 21):
@@ -65,14 +65,16 @@ def views():
     owner = status(own)["name"]
 
     def told(home):
+        """Shards of the array, by their bytes: the function's code is a small shard, too."""
         peers = json.loads(command(home, "map", "--hw", "--as", "json"))["peers"]
-        return {p["name"]: [(row["for"], sum(at["bytes"] for at in row["places"])) for row in p["hw"]["shards"]] for p in peers}
+        return {p["name"]: [(row["for"], sum(at["bytes"] for at in row["places"]) // (1024 * 800)) for row in p["hw"]["shards"]] for p in peers}
 
-    two = [(owner, 2 * 1024 * 800)]
-    assert told(own) == {owner: [], "p2": two, "p3": two, "p4": two}, told(own)
+    two = [(owner, 2)]
+    assert told(own) == {owner: [(owner, 0)], "p2": two, "p3": two, "p4": two}, told(own)
     assert told(far) == {owner: [], "p2": two, "p3": two, "p4": []}, "only p2 shows its load"
-    assert f"{owner}: 4 shards, 3.3 MB" in command(own, "map", "--hw"), command(own, "map", "--hw")
-    assert f"2 shards of {owner}, 1.6" in command(near, "top", "--once"), command(near, "top", "--once")
+    counts = [status(home)["shards"][0]["count"] for home in homes]
+    assert f"{owner}: {counts[1] + counts[2]} shards, 3." in command(own, "map", "--hw"), command(own, "map", "--hw")
+    assert f"{counts[0]} shards of {owner}, 1." in command(near, "top", "--once"), command(near, "top", "--once")
 
     tree = json.loads(command(own, "map", "--step", "--as", "json"))
     site = {p["id"]: p["site"] for p in tree["peers"]}

@@ -67,9 +67,11 @@ static bool flags_fit(struct call *call, const char *from)
         if (!args_has(&call->args, flows[i])) continue;
         if (from)
             output_error(&call->out, "USAGE",
-                         "--%s can't be combined with --from: a snapshot keeps the options that it was made with", flows[i]);
+                         "--%s can't be combined with --from: a snapshot keeps the options that it was made with",
+                         flows[i]);
         else if (first)
-            output_error(&call->out, "USAGE", "--%s and --%s are mutually exclusive; give one of them", first, flows[i]);
+            output_error(&call->out, "USAGE", "--%s and --%s are mutually exclusive; give one of them", first,
+                         flows[i]);
         if (from || first) return false;
         first = flows[i];
     }
@@ -89,10 +91,11 @@ int command_map(struct call *call)
     } else {
         json_t *answer;
         char why[ATLAS_WHY_SIZE] = "";
-        status = client_ask_verbatim(call, "map",
-                                     json_pack("{s:s*, s:s*, s:s*, s:b, s:b}", "run", run, "serve", served, "task", task,
-                                               "step", args_has(&call->args, "step"), "hw", args_has(&call->args, "hw")),
-                                     MAP_PATIENCE_MS, &answer);
+        status =
+            client_ask_verbatim(call, "map",
+                                json_pack("{s:s*, s:s*, s:s*, s:b, s:b}", "run", run, "serve", served, "task", task,
+                                          "step", args_has(&call->args, "step"), "hw", args_has(&call->args, "hw")),
+                                MAP_PATIENCE_MS, &answer);
         if (!answer) return status;
         if (atlas_json_read(answer, &s, why)) {
             output_error(&call->out, "MALFORMED",

@@ -278,7 +278,8 @@ void top_shards(const json_t *shards, struct top_lines *out)
         {
             char name[ATLAS_LABEL_MAX + 1], place[TEXT_SIZE], count[TEXT_SIZE], bytes[TEXT_SIZE];
             if (strcmp(top_safe(place, at, "device", "?"), "cpu") == 0) snprintf(place, sizeof place, "memory");
-            if (field_number(at, "node", -1) >= 0) snprintf(place, sizeof place, "memory %.4g", field_number(at, "node", 0));
+            if (field_number(at, "node", -1) >= 0)
+                snprintf(place, sizeof place, "memory %.4g", field_number(at, "node", 0));
             top_lines_add(out, "%-9s %s of %s, %s", place, text_things(count, field_number(at, "count", 0), "shard"),
                           top_safe(name, row, "for", "?"), text_bytes(bytes, field_number(at, "bytes", 0)));
         }
