@@ -147,7 +147,7 @@ static inline void set_short(struct exact *sum, __int128 m, int exponent)
     sum->exponent = (int16_t)exponent;
 }
 
-// Adds at the lower of both exponents, less some bits, so that quick_add takes somewhat smaller numbers, too. False: the
+// Adds some bits below the lower of both exponents, so that quick_add takes smaller numbers, too. False: the
 // sum needs more bits, or is near the long accumulator's end, where it must wrap as that does.
 static bool short_add(struct exact *sum, __int128 b, int exponent)
 {
