@@ -77,6 +77,7 @@ static struct slice read_lines(const struct task_part *p, const char *name, uint
     if (fd >= 0) close(fd);
     size_t size = got > 0 ? (size_t)got : 0;
     while (size && buffer[size - 1] != '\n' && buffer[size - 1] != '\r') size--;
+    if (size == 1 && buffer[0] == '\r') size = 0;  // a bar's first state hasn't ended
     if (!size && got == (ssize_t)room) size = utf8_whole((struct slice){buffer, room});
     return (struct slice){buffer, size};
 }

@@ -117,6 +117,7 @@ static bool read_placeholder(struct expansion *e, const char *word, size_t at, s
         p->is_path = column == e->row->file_column;
     }
     e->command->needs_1_2 |= inside.size > 0;
+    e->command->has_empty |= !p->value.size;
     return true;
 }
 

@@ -103,11 +103,9 @@ void shell_scan_step(struct shell_scan *s)
         leave(s, 1);
     else if (!is_literal && rest[0] == '\\' && rest[1])
         s->at += 2;
-    else if (is_literal || in == ESCAPES)
-        s->at++;
-    else if (enter_substitution(s))
+    else if (!is_literal && in != ESCAPES && enter_substitution(s))
         return;
-    else if (in == DOUBLE)
+    else if (is_literal || in == ESCAPES || in == DOUBLE)
         s->at++;
     else
         step_in_code(s);

@@ -11,6 +11,7 @@ import time
 
 from cases_task import came, lenders
 from harness import GUARD, case, equal, expect, next_line, until
+from reach_world import give, on_disk, ready
 
 COVERS = ("tools/task", "node/task")
 MAIN_CASES = ("parts_come_from_lists_and_tables", "results_and_logs_outlive_their_command")
@@ -55,6 +56,7 @@ def parts_come_from_lists_and_tables(world):
     world.file("runs.csv", '\ufeffid;rate\r\nfast;0,5\r\n"a;b";-1\r\n')
     equal(run("--table", "runs.csv", "--", "echo", "{rate}:{id}").out, "0,5:fast\n-1:a;b\n", "a table")
     equal(run("--", "echo", "once").out, "once\n", "a single command")
+    equal(run("--dry-run", "--list", "it's", "--", "echo", "{}", "{#}").out, "echo 'it'\\''s' 1\n", "a dry run")
     total = run("--list", "3,9,5", "--reduce", "top:1", "--", "echo", "{}").out
     equal(json.loads(total), [{"value": 9, "part": "9"}], "the best of a list")
     names_stay_text(world, run)
@@ -172,3 +174,35 @@ def a_task_waits_for_another(world):
     shown = first.json("task", "show", never)
     expect(bad[:8] in shown["task"]["failure"] and not shown["results"], f"why: {shown}")
     expect("has failed parts" in first.run("task", "run", "--after", bad, "--", "true", status=4).err, "after a task that has failed")
+
+
+@case
+def parts_write_a_shared_folder_once(world):
+    """After --halt, and after a cancelled task that nobody fetched, --resume runs no part again that has written its line."""
+    on_disk(world)
+    os.mkdir(world.path("shared"))
+    give(world.folder)
+    first = world.founder()
+    ready(world.member("lender", first, "--lend", "tasks", "--lend-folder", world.path("shared") + ":rw"))
+    command = ("task", "run", "--list", "a,b,c,d,e", "--folder", "shared:rw", "--workdir", "shared", "--jobs", "1", "--halt", "1", "--retries", "0")
+    script = ("--shell", "--", "test ! -e {}.bad && echo {} >> done")
+
+    def fails_only(name):
+        for path in glob.glob(world.path("shared/*.bad")):
+            os.remove(path)
+        world.file(f"shared/{name}.bad", "")
+
+    def written():
+        return came(world, ["done"], "shared").get("done", "").split()
+
+    fails_only("b")
+    halted = first.run(*command, *script, status=7)
+    expect(f"1 of 5 parts failed, and {4 - len(written())} didn't run" in halted.err, halted.err)
+    until(lambda: state_of(first, last_task(first)) == "cancelled", "the halted task ends")
+    fails_only("d" if "d" not in written() else "b")
+    task = first.run(*command, "--resume", "--detach", *script).out.strip()
+    until(lambda: state_of(first, task) in ("halted", "ready"), "it halts")
+    first.run("task", "cancel", task)
+    fails_only("none")
+    first.run(*command, "--resume", *script)
+    equal(sorted(written()), list("abcde"), "the lines")

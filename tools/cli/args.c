@@ -500,11 +500,15 @@ enum core_err args_parse(struct args *args, const struct command_table *table, i
         if (args->word_count == args->command->max_words || args->word_count == ARGS_WORDS_MAX) {
             char text[48];
             const struct flag *before = args->set_count ? args->set[args->set_count - 1].flag : NULL;
+            if (before && before->value && strcmp(before->value, "A,B,C") == 0)
+                return args_refuse(args->error, "unexpected argument '%.60s'; write --%s A,B,C", given, before->name);
             if (before && before->repeat)  // a pattern that the shell has made several words of
                 return args_refuse(args->error, "unexpected argument '%.60s'; quote the value of --%s, or repeat --%s",
                                    given, before->name, before->name);
             const char *file = file_flag(args->command);
             command_text(args->command, text, sizeof text);
+            if (args->command->takes_rest && !args->command->max_words && access(given, F_OK))
+                return args_refuse(args->error, "unexpected argument '%.60s'; put -- before the command", given);
             if (file && access(given, F_OK) == 0)
                 return args_refuse(args->error, "'%s' got an unexpected argument '%.60s'; did you mean --%s %.60s?",
                                    text, given, file, given);

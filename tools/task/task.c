@@ -44,6 +44,7 @@ struct order {
     struct task_rows rows;
     struct reach_flags reach;
     struct task_command command;
+    char key[TASK_KEY_SIZE];  // of the command
     struct task_take take;
 };
 
@@ -187,6 +188,10 @@ static int check_program(const struct order *o)
     if (program[strcspn(program, " |>")] && !o->call->args.rest[1] && !is_part(o, program) && access(program, F_OK))
         return task_refuse(o->call, "'%.200s' looks like a shell's command; give --shell", program);
     if (args_has(&o->call->args, "workdir")) return 0;
+    char first[NAME_MAX + 1];  // of a shell's script, the word that it begins with
+    snprintf(first, sizeof first, "%.*s", (int)strcspn(o->call->args.rest[0], " \t\n;&|<>$\"'*?"),
+             o->call->args.rest[0]);
+    if (args_has(&o->call->args, "shell") && strncmp(first, "./", 2) == 0 && access(first, F_OK) == 0) program = first;
     if (program[0] == '/' || !strchr(program, '/') || strchr(program, '{')) return 0;
     const char *name = program + 2 * (strncmp(program, "./", 2) == 0);
     const size_t size = strcspn(name, "/");
@@ -194,6 +199,19 @@ static int check_program(const struct order *o)
         if (strncmp(o->sent[i], name, size) == 0 && !o->sent[i][size]) return 0;
     if (is_part(o, name)) return 0;
     return task_refuse(o->call, "the peers don't have '%s'; send it along: --send %.*s", program, (int)size, name);
+}
+
+// A pipe from `find` names files, but --lines sends only their names.
+static void hint_at_files(const struct order *o)
+{
+    const struct args *args = &o->call->args;
+    char name[INPUT_NAME_MAX + 1];
+    struct stat st;
+    const bool may_reach = o->sent_count || args_has(args, "folder") || args_has(args, "workdir");
+    if (!args_has(args, "lines") || o->parts.paths || may_reach) return;
+    if (stat(task_parts_name(&o->parts, 0, name), &st) == 0 && S_ISREG(st.st_mode))
+        output_note(&o->call->out,
+                    "The lines name files, which --lines doesn't send: give --files, or their --folder.");
 }
 
 // ---- the request ----
@@ -275,20 +293,22 @@ static int check_flags(const struct order *o)
     if (replicas < 1 || replicas > 2) return task_refuse(call, "--replicas takes 1 or 2");
     if (has_total && args_has(&call->args, "resume"))
         return task_refuse(call, "a total needs all its parts in one task; leave out --resume");
+    if (args_has(&call->args, "dry-run") && args_has(&call->args, "resume"))
+        return task_refuse(call, "--resume fetches results, which a dry run must not; leave one of them out");
     if (args_has(&call->args, "attached") && args_has(&call->args, "resume"))
         return task_refuse(call, "an --attached task keeps no record; leave out --resume");
     return 0;
 }
 
 // Programs that run the command, such as Python's calls and films, keep their results themselves.
-static int plan_record(struct order *o, char key[TASK_KEY_SIZE])
+static int plan_record(struct order *o)
 {
     const struct args *args = &o->call->args;
     if (o->take.watch || args_has(args, "attached")) return 0;
     char *to = args_has(args, "output") ? realpath(o->take.to, NULL) : NULL;
     json_t *keys = task_resume_keys(o->call, &o->command, &o->parts);
-    task_resume_command_key(o->call, &o->command, key);
-    o->take.command = key;
+    task_resume_command_key(o->call, &o->command, o->key);
+    o->take.command = o->key;
     o->take.order = json_pack("{s:o, s:o*}", "keys", keys, "to", json_string(to));
     free(to);
     return args_has(args, "resume") ? task_resume(&o->take, &o->parts, keys) : 0;
@@ -297,6 +317,7 @@ static int plan_record(struct order *o, char key[TASK_KEY_SIZE])
 static int send_and_take(struct order *o)
 {
     int status = task_reach_read(o->call, &o->parts, &o->reach);
+    if (!status) hint_at_files(o);
     if (!status) status = task_rows_read(o->call, &o->parts, &o->rows);
     if (!status) status = pack_folders(o);
     json_t *names = task_names_of_parts(&o->parts);
@@ -308,6 +329,21 @@ static int send_and_take(struct order *o)
     return status;
 }
 
+static int print_commands(struct order *o)
+{
+    const int status = task_reach_read(o->call, &o->parts, &o->reach);
+    if (!status) task_command_print(&o->command, &o->parts);
+    return status;
+}
+
+static int run_missing_parts(struct order *o)
+{
+    int status = task_take_prepare(&o->take);
+    if (!status) status = plan_record(o);
+    const bool is_done = o->take.order && !json_array_size(json_object_get(o->take.order, "keys"));
+    return status || is_done ? status : send_and_take(o);
+}
+
 int command_task_run(struct call *call)
 {
     return task_run(call, NULL);
@@ -315,7 +351,6 @@ int command_task_run(struct call *call)
 
 int task_run(struct call *call, const struct task_watch *watch)
 {
-    char key[TASK_KEY_SIZE];
     struct order o = {.call = call,
                       .take = {.call = call,
                                .detach = args_has(&call->args, "detach"),
@@ -327,10 +362,7 @@ int task_run(struct call *call, const struct task_watch *watch)
     if (!status) status = task_command_read(call, &o.parts, &o.command);
     if (!status) status = check_program(&o);
     if (!status) status = check_flags(&o);
-    if (!status) status = task_take_prepare(&o.take);
-    if (!status) status = plan_record(&o, key);
-    const bool is_done = o.take.order && !json_array_size(json_object_get(o.take.order, "keys"));
-    if (!status && !is_done) status = send_and_take(&o);
+    if (!status) status = args_has(&call->args, "dry-run") ? print_commands(&o) : run_missing_parts(&o);
     close_packed(&o);
     task_rows_free(&o.rows);
     task_reach_free(&o.reach);

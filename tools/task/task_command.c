@@ -5,6 +5,7 @@
 #include "core/check.h"
 #include "jobs/task/task.h"
 #include "node/task/placeholders.h"
+#include "node/task/shell_script.h"
 
 enum { NAME_SIZE = 64, NAMES_SIZE = 200 };
 
@@ -92,6 +93,7 @@ static int try_parts(const struct call *call, const struct task_parts *parts, st
 {
     char number[TEXT_SIZE], name[INPUT_NAME_MAX + 1];
     struct part_row row;
+    size_t empty = 0, first_empty = 0;
     // Files that stay in a shared folder get other names later.
     bool needs_1_2 = parts->table.rows > 0 || args_has(&call->args, "folder") || args_has(&call->args, "workdir");
     task_parts_row(parts, 0, number, &row);
@@ -107,7 +109,11 @@ static int try_parts(const struct call *call, const struct task_parts *parts, st
         }
         if (!tried->replaced && !parts->single) return refuse_unused(call, &row);
         needs_1_2 |= tried->needs_1_2;
+        if (tried->has_empty && !empty++) first_empty = i + 1;
     }
+    if (empty)  // such as a table's row of units or totals
+        output_note(&call->out, "A placeholder is empty in %zu part%s, first in #%zu.", empty, empty == 1 ? "" : "s",
+                    first_empty);
     if (parts->single && tried->replaced)
         return task_refuse(call, "missing --each: give the parts as --each '*.wav', --each 1-240, --list a,b,c or "
                                  "--lines FILE (- for a pipe); for one command with braces, give --literal");
@@ -123,6 +129,10 @@ int task_command_read(const struct call *call, const struct task_parts *parts, s
                       : parts->single ? TASK_PLACEHOLDERS_NONE
                                       : TASK_PLACEHOLDERS_NAME;
     if (!call->args.rest[0][0]) return task_refuse(call, "the program's name is empty");
+    for (size_t i = 0; parts->single && !literal && i < call->args.rest_count; i++)
+        if (strcmp(call->args.rest[i], ":::") == 0 || strcmp(call->args.rest[i], "::::") == 0)
+            return task_refuse(call,
+                               "give the parts before the command: --list a,b for ::: a b, --lines FILE for ::::");
     write_words(&call->args, &c->words);
     if (c->words.size > TASK_PROGRAM_MAX)
         return task_refuse(call, "the command has more than %d bytes; --send it as a script", TASK_PROGRAM_MAX);
@@ -131,6 +141,37 @@ int task_command_read(const struct call *call, const struct task_parts *parts, s
     const int status = try_parts(call, parts, c, tried);
     free(tried);
     return status;
+}
+
+// ---- showing it ----
+
+static void print_word(const char *word)
+{
+    const bool is_plain = shell_text_is_plain(text_slice(word));
+    if (!is_plain) putchar('\'');
+    for (size_t size; *word; word += size + (word[size] != 0)) {
+        size = strcspn(word, "'");
+        output_written(stdout, word, size);
+        if (word[size]) fputs("'\\''", stdout);
+    }
+    if (!is_plain) putchar('\'');
+}
+
+void task_command_print(const struct task_command *c, const struct task_parts *parts)
+{
+    char number[TEXT_SIZE];
+    struct part_row row;
+    struct part_command *command = calloc(1, sizeof *command);
+    check(command);
+    for (uint64_t p = 0; p < parts->count; p++) {
+        task_parts_row(parts, p, number, &row);
+        if (!placeholders_replace(text_buffer_from(&c->words, 0), c->placeholders, &row, command)) continue;
+        for (size_t i = 0; command->words[i]; i++) {
+            print_word(command->words[i]);
+            putchar(command->words[i + 1] ? ' ' : '\n');
+        }
+    }
+    free(command);
 }
 
 json_t *task_command_json(const struct task_command *c)

@@ -15,6 +15,8 @@ struct task_command {
 // Tries the command on every part. It asks for the placeholders of mycel 1.1 wherever they give the same, so that such
 // members take part. Returns the exit status, after printing an error.
 int task_command_read(const struct call *call, const struct task_parts *parts, struct task_command *command);
+// Prints each part's command, quoted for a shell.
+void task_command_print(const struct task_command *command, const struct task_parts *parts);
 json_t *task_command_json(const struct task_command *command);  // a list of the words; NULL: they aren't UTF-8
 
 #endif

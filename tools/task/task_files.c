@@ -139,8 +139,9 @@ static int check_file(const struct call *call, const char *path, const char *nam
 
 static int refuse_name(const struct call *call, const char *each)
 {
-    const bool number = !each[strspn(each, "0123456789")];
-    const char *hint = number              ? "; numbers are given as 1-240"
+    const bool is_number = !each[strspn(each, "0123456789.")], has_limit = !each[strspn(each, "0123456789-:,%")];
+    const char *hint = is_number           ? "; numbers are given as 1-240"
+                       : has_limit         ? "; numbers are given as 1-240, and a limit as --jobs N"
                        : strchr(each, ',') ? "; texts are given as --list a,b,c"
                                            : "";
     return task_refuse(call, "no file matches '%s'%s", each, hint);

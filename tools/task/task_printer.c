@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/check.h"
@@ -75,10 +76,13 @@ static void write_text(const struct task_printer *p, struct sink *s, struct slic
     }
 }
 
-static void end_text(struct sink *s)
+// A reader that closes its pipe, as `head` does, wants no more.
+static void end_text(struct task_printer *p, struct sink *s)
 {
+    struct stat st;
     if (s->in_line) fputc('\n', s->file);
     fflush(s->file);
+    p->failed |= ferror(stdout) && fstat(STDOUT_FILENO, &st) == 0 && !S_ISFIFO(st.st_mode) && !S_ISSOCK(st.st_mode);
 }
 
 static void start_anew(struct task_printer *p, struct printed_part *printed, const char *name)
@@ -105,7 +109,7 @@ void task_printer_live(struct task_printer *p, const json_t *output, const char 
     if (hex_decode(bytes, size, digits)) {
         begin_text(p, part, name, stream, &sink);
         write_text(p, &sink, (struct slice){bytes, size});
-        end_text(&sink);
+        end_text(p, &sink);
         printed->size[stream] += size;
         printed->hash[stream] = hash_more(printed->hash[stream], bytes, size);
     }
@@ -146,7 +150,7 @@ void task_printer_result(struct task_printer *p, uint64_t part, const char *name
         if (texts[i].size <= printed->size[i]) continue;
         begin_text(p, part, name, i, &sink);
         write_file(p, &sink, texts[i], printed->size[i], buffer);
-        end_text(&sink);
+        end_text(p, &sink);
     }
     printed->ended = true;
 }

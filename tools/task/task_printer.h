@@ -18,6 +18,7 @@ struct task_printer {
     bool tags;      // each line begins with the part's name and a tab
     bool headings;  // a note names the part whenever another one's output follows
     uint64_t last;  // that part, from 1
+    bool failed;    // stdout is a file that can't be written
     struct printed_part *printed;
 };
 

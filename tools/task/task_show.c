@@ -189,7 +189,7 @@ int command_task_show(struct call *call)
     else if (!status)
         status =
             task_view_follow(call, &s.view, json_pack("{s:b, s:b}", "running", true, "every", every), take_answer, &s);
-    s.of_part = calloc(s.view.parts + 1, sizeof *s.of_part);
+    s.of_part = calloc(s.view.parts + 1, sizeof(json_t *));
     check(s.of_part);
     name_parts(&s, s.running);
     name_parts(&s, s.results);

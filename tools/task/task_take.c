@@ -29,7 +29,7 @@ struct taking {
     uint64_t next_held;  // .. of which this is the first that wasn't taken
     uint64_t placed, failed, refused;
     uint64_t differing;  // two peers did a part, and came to different results
-    bool lost;           // one could not be fetched
+    bool lost;           // one could not be fetched, or printed
     bool own;            // this peer gave the task; one of version 1.1 may follow another member's
     bool halted;
     char empty[CORE_ID_HEX];  // the object of results without output and files, which needn't be fetched again
@@ -166,7 +166,8 @@ static void take_output(struct taking *t, const struct taken *p, const struct ta
     if (prints) task_printer_result(&t->printer, p->part, p->name, texts);
     if (p->failed) say_failure(t, p, r, prints);
     if (wrong) output_note(t->out, "%s: %s gave no result: %s", p->shown, p->peer, wrong);
-    if (p->failed || (!wrong && place_files(t, p, r, left)))
+    t->lost |= t->printer.failed;
+    if (!t->lost && (p->failed || (!wrong && place_files(t, p, r, left))))
         task_record_add(t->call, &t->record, p->result, texts, p->failed ? NULL : files, t->folder);
     json_decref(files);
     task_texts_close(texts);
@@ -406,7 +407,7 @@ int task_take_all(const struct task_take *take, struct client *c)
                        .out = &take->call->out,
                        .folder = realpath(take->to, NULL),
                        .printer = {.out = &take->call->out, .parts = take->parts, .tags = tags},
-                       .held = keeps_order ? calloc(take->parts, sizeof *t.held) : NULL};
+                       .held = keeps_order ? calloc(take->parts, sizeof(json_t *)) : NULL};
     check(t.held || !keeps_order);
     const int status = follow(&t, c);
     for (; t.held && t.next_held < take->parts; t.next_held++) json_decref(t.held[t.next_held]);
