@@ -394,7 +394,7 @@ void task_work_replied(struct task_job *m, const struct task_reply *reply, uint6
         m->usable = reply->usable;
         snprintf(m->why, sizeof m->why, "%.*s", TASK_WHY_SIZE - 2, reply->why);
     } else if (reply->what == TASK_TAKEN) {
-        if (!task_is_complete(m) || !id_equal(&m->spec.creator, &m->job->options->key->id)) return;
+        if (!task_may_be_taken(m) || !id_equal(&m->spec.creator, &m->job->options->key->id)) return;
         m->taken = true;
         if (!m->taken_ms) m->taken_ms = now_ms ? now_ms : 1;
     } else if (reply->what == TASK_ENDED && m->batches) {  // its batch has ended with TASK_RAN

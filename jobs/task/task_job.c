@@ -4,7 +4,8 @@
 //   state     RUNNING <-> PAUSED    by a command (jobs/run_requests.h) of the task's creator, or of a member that may
 //                                   command others' tasks. A task that comes after others begins PAUSED
 //             RUNNING -> DONE       every part has a counted result, and the creator has all of them
-//             any     -> CANCELLED  by a command, as above; or the decided total is too large
+//             any     -> CANCELLED  by a command, as above; or the decided total is too large; or it has halted, and
+//                                   the creator has its results
 //
 //   a part    open -> running on some peer -> its result is heard -> it counts
 //               ^____________|  it failed and may be retried; or its worker was lost
@@ -179,11 +180,22 @@ static bool is_too_large(const struct task_job *m)
     return m->reduction && task_total_bytes(m, &total) && total.size && aggregate_read(total).too_large;
 }
 
+bool task_may_be_taken(const struct task_job *m)
+{
+    return task_is_complete(m) || task_is_halted(m);
+}
+
+// No further part can make a total smaller, and a halted task has nothing more to give.
+static bool is_futile(const struct task_job *m)
+{
+    return is_too_large(m) || (m->taken && task_is_halted(m));
+}
+
 // Does this peer know a reason for the change of state?
 static bool is_wanted(const struct task_job *m, enum run_state state)
 {
     enum run_state wanted;
-    if (state == m->state || (state == RUN_CANCELLED && is_too_large(m))) return true;
+    if (state == m->state || (state == RUN_CANCELLED && is_futile(m))) return true;
     return state == RUN_DONE ? m->taken : run_requests_state(&m->job->requests, m->state, &wanted) && wanted == state;
 }
 
@@ -254,7 +266,7 @@ static void propose(struct task_job *m, uint64_t now_ms, struct outbox *out)
     if (m->reduction && !done) task_steps_plan(m, parts, now_ms, &v.step);
     if (done)
         v.state = RUN_DONE;
-    else if (is_too_large(m))  // no further part can make it smaller
+    else if (is_futile(m))
         v.state = RUN_CANCELLED;
     else if (run_requests_state(&m->job->requests, m->state, &wanted))
         v.state = wanted;
@@ -422,7 +434,7 @@ static void work(struct task_job *m, uint64_t now_ms, struct outbox *out)
 {
     note_gone(m, now_ms);
     // The creator hasn't fetched the results in time.
-    if (task_is_complete(m) && now_ms >= m->counted_ms + KEPT_MS) m->taken = true;
+    if (now_ms >= m->counted_ms + KEPT_MS && task_may_be_taken(m)) m->taken = true;
     task_schedule(m, now_ms, out);
     task_results_say(m, now_ms, out);
     if (m->reduction) {
@@ -478,7 +490,7 @@ static void statement_heard(void *own, const struct statement *statement, uint64
     else if (statement->what == TASK_STATEMENT_HELPS)
         task_helps_word(m, &statement->author, statement->body, now_ms);
     else if (statement->what == TASK_STATEMENT_TAKEN && id_equal(&statement->author, &m->spec.creator))
-        m->taken |= task_is_complete(m);
+        m->taken |= task_may_be_taken(m);
     else if (statement->what == TASK_STATEMENT_CLAIMS)
         task_claims_word(m, &statement->author, statement->body, now_ms);
     else if (statement->what == TASK_STATEMENT_ATTEMPTS)

@@ -275,6 +275,7 @@ static inline void task_set_open(struct task_job *m, uint32_t part, bool open)
 }
 
 // ---- task_job.c ----
+bool task_may_be_taken(const struct task_job *m);  // no more results will come
 // Counts those results of a report that can count, in their order, and returns their number. A result can't count if
 // its part has one already, or if two peers must run the part and this worker ran the other copy.
 uint32_t task_count(struct task_job *m, const struct task_report *report);

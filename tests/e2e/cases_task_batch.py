@@ -107,13 +107,18 @@ def results_and_logs_outlive_their_command(world):
         said = first.run(*command, "--resume", *flags, "--", script).err
         return sorted(line for line in said.splitlines() if line.startswith("warning"))
 
+    with open("/dev/full", "w") as full:
+        unprinted = subprocess.run([world.binary, "--home", first.home, "task", "run", "--", "echo", "once"], env=world.env, stdout=full,
+                                   stderr=subprocess.DEVNULL, timeout=GUARD, cwd=world.folder, check=False)
+    equal((unprinted.returncode, first.run("task", "get", last_task(first)).out), (7, "once\n"), "output that a full disk has refused")
+
     kept = came(world, ["1.out"], "out")
     world.file("2.in", "good now")
     os.remove(world.path("out/3.out"))
     equal(resumed("--detach"), [], "output of a detached task")
     until(lambda: state_of(first, last_task(first)) == "ready", "it has run")
     equal(resumed(), ["warning 2", "warning 3", "warning 4"], "the parts that ran again, by their first numbers")
-    equal((resumed(), len(first.json("task", "ls")["tasks"])), ([], 2), "parts and tasks, when all is done")
+    equal((resumed(), len(first.json("task", "ls")["tasks"])), ([], 3), "parts and tasks, when all is done")
     equal((came(world, ["1.out"], "out"), len(os.listdir(world.path("out")))), (kept, 4), "the results")
     first.run("down")
     expect("warning 1" in first.run("task", "logs", task).err, "logs without a peer")
@@ -192,17 +197,14 @@ def parts_write_a_shared_folder_once(world):
             os.remove(path)
         world.file(f"shared/{name}.bad", "")
 
-    def written():
-        return came(world, ["done"], "shared").get("done", "").split()
-
     fails_only("b")
     halted = first.run(*command, *script, status=7)
-    expect(f"1 of 5 parts failed, and {4 - len(written())} didn't run" in halted.err, halted.err)
+    expect("1 of 5 parts failed, and 3 didn't run" in halted.err, halted.err)
     until(lambda: state_of(first, last_task(first)) == "cancelled", "the halted task ends")
-    fails_only("d" if "d" not in written() else "b")
+    fails_only("d")
     task = first.run(*command, "--resume", "--detach", *script).out.strip()
-    until(lambda: state_of(first, task) in ("halted", "ready"), "it halts")
+    until(lambda: state_of(first, task) == "halted", "it halts")
     first.run("task", "cancel", task)
     fails_only("none")
     first.run(*command, "--resume", *script)
-    equal(sorted(written()), list("abcde"), "the lines")
+    equal(came(world, ["done"], "shared")["done"].split(), list("abcde"), "the lines")

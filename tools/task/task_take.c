@@ -320,6 +320,7 @@ static void say_failures(const struct taking *t)
 static int finish(struct taking *t)
 {
     json_t *answer;
+    if (t->printer.failed) output_error(t->out, "IO", "cannot write to standard output");
     if (t->lost || t->refused) {
         output_note(t->out, "The task stays until all its results are here: the same command continues.");
         return core_error_exit(t->refused ? CORE_ERR_EXISTS : CORE_ERR_PARTLY);
