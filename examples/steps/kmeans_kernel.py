@@ -6,13 +6,13 @@
 import hashlib
 import pathlib
 import sys
-from typing import Any
+from typing import Any, TypeAlias
 
 import numpy as np
 
 import mycel
 
-Array = np.ndarray[Any, Any]
+Array: TypeAlias = np.ndarray[Any, Any]
 SOURCE = pathlib.Path(__file__).resolve().parent.parent / "kernels" / "kmeans.hip"
 STEPS_MOST = 300
 BLOCK = 1024

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from mycel import _kernel_steps, _program, _scratch
 from mycel._errors import Error, NoPeer, Refused, TimedOut, Unsupported, UsageError
 from mycel._kernel_steps import Argument, Shape
+from mycel._library import Pointer
 from mycel._steps import Collection, output
 
 if TYPE_CHECKING:
@@ -225,7 +226,7 @@ def _run_step(mesh: "Mesh", shape: Shape, given: dict[str, Any], arguments: list
     for one in arguments:
         asked = given[one.name]
         if isinstance(asked, Out):
-            results[one.name] = output(mesh, _kernel_steps.Pointer(int(one.data[0])), *rows[one.name]) if asked.keep else one.data
+            results[one.name] = output(mesh, Pointer(int(one.data[0])), *rows[one.name]) if asked.keep else one.data
         elif isinstance(asked, Hits):
             results[one.name] = Found(one.hits, one.data[:one.hits])
         elif isinstance(asked, FSum):

@@ -125,6 +125,22 @@ def a_faulty_kernel_names_its_part(world: World) -> None:
 
 
 @case
+def a_launcher_serves_a_members_next_task(world: World) -> None:
+    """With other numbers, but only with the same files. On a busy machine it may have been idle for too long, so that is tried again."""
+    first, (lender,) = lenders(world, 2)
+
+    def new_launchers(work: int) -> int:
+        before = lender.log().count("task.launcher")
+        check(world, first.json(*mix(world, work=work)), work=work)
+        return lender.log().count("task.launcher") - before
+    equal(new_launchers(work=5), 1, "launchers of the first task")
+    expect(any(new_launchers(work=work) == 0 for work in range(6, 12)), "each task started a launcher")
+    words = mix(world)
+    world.file("table", bytes(4 * len(TABLE)))
+    expect(first.json(*words)["results"]["sums"] != expected(OVER, 5)[0]["sums"], "a launcher kept the former input")
+
+
+@case
 def a_launchers_answers_are_checked(world: World) -> None:
     """Forged answers fail the part, and a task without a bundle or a valid launch leaves the sandbox working."""
     first, (lender,) = lenders(world, 2)

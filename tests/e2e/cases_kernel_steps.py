@@ -17,14 +17,14 @@ def settings(world: World, peer: Peer) -> dict[str, str]:
     return {**environment(world, peer), "MYCEL_PROGRAM": world.binary, "XDG_CACHE_HOME": os.path.join(ROOT, "zig-out", "tests", "kernel-cache")}
 
 
-def run(world: World, peer: Peer, name: str, *others: Peer, packages: str = "numpy") -> None:
+def run(world: World, peer: Peer, name: str, *others: Peer, packages: str = "numpy", tasks: int = 0) -> None:
     folder, env = os.path.join(ROOT, ".cache", packages), settings(world, peer)
     expect(os.path.isdir(folder), f"{packages} is missing: ./run-tests --deep fetches it from PyPI")
     env["PYTHONPATH"] += f":{folder}:{os.path.join(ROOT, 'examples', 'steps')}"
     ran = subprocess.run([os.path.join(ROOT, ".venv", "bin", "python"), os.path.join(ROOT, "tests", "e2e", "kernel_steps_program.py"), name,
                           *(other.home for other in others)], env=env, cwd=world.folder, capture_output=True, text=True, timeout=6 * GUARD, check=False)
     equal(ran.returncode, 0, f"exit status ({ran.stderr[-2500:]})")
-    expect(not peer.json("task", "ls")["tasks"], "a launch was a task")
+    equal(len(peer.json("task", "ls")["tasks"]), tasks, "launches that were tasks")
 
 
 @case
@@ -52,6 +52,15 @@ def kernel_steps_have_one_hash_on_all_vendors(world: World) -> None:
 
 
 @case
+def launches_beside_an_older_lender_are_tasks(world: World) -> None:
+    """With the bits of a step over rows, which leaves that member out."""
+    first, _ = lenders(world, 2)
+    older = world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level25"})
+    until(lambda: "task.lends" in older.log() and first.states().get("older") == "alive", "the older member lends")
+    run(world, first, "older", tasks=1)
+
+
+@case
 def the_kmeans_kernel_gives_scikit_learns_labels(world: World) -> None:
     """On its digits, from the same start."""
     run(world, lenders(world, 2)[0], "digits", packages="scikit_learn")
@@ -62,7 +71,7 @@ def c_launches_over_collections(world: World) -> None:
     """Rows, a shared array and an output that stays. Only the first launch needs the program."""
     first, _ = lenders(world, 2)
     env = settings(world, first)
-    subprocess.run([*c_compiler(), os.path.join(ROOT, "tests", "e2e", "kernel_steps_program.c"), "-I", os.path.join(ROOT, "client"), "-o", world.path("launch"),
+    subprocess.run([*c_compiler(), os.path.join(ROOT, "tests", "e2e", "kernel_steps_program.c"), "-I", ROOT, "-o", world.path("launch"),
                     os.path.join(os.path.dirname(env["MYCEL_LIBRARY"]), "libmycel.a"), "-pthread"], check=True, timeout=3 * GUARD)
     ran = subprocess.run([world.path("launch")], env=env, capture_output=True, text=True, timeout=3 * GUARD, check=False)
     equal((ran.returncode, ran.stderr), (0, ""), "exit status and errors")

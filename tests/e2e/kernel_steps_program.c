@@ -1,8 +1,9 @@
 // A user's program for cases_kernel_steps.py: a launch over rows, whose output stays and feeds the next launch.
-#include <mycel.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "client/mycel.h"
 
 enum { ROWS = 5000 };
 

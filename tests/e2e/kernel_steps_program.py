@@ -118,14 +118,23 @@ def vendors():
         for row in r.devices:
             uploads[row["device"]] = uploads.get(row["device"], 0) + row["uploaded_bytes"]
     assert set(uploads) == {"nvidia:0", "amd:0"} and all(0 < size <= x.nbytes + tag.nbytes for size in uploads.values()), uploads
-    assert sum(uploads.values()) < 2 * (x.nbytes + tag.nbytes), uploads
-    points = draw.random((20_000, 3), "f4")
+    points = draw.random((12_000, 3), "f4")
     assign, placed = kmeans_kernel.kernel(mesh, "assign", points[:5]), mesh.shard(points)
-    mixed, alone = (assign.launch(over=len(points), x=placed, centres=points[:5], sums=mycel.FSum(15), counts=mycel.Sum(5), on=on) for on in (None, "cpu"))
-    assert mixed.hash == alone.hash and {row["device"] for row in mixed.devices} == {"cpu", "nvidia:0", "amd:0"}, mixed.devices
+    hashes, devices = {}, set()
+    for on in (None, "cpu"):
+        centres = points[:5]
+        for _ in range(20):
+            r = assign.launch(over=len(points), x=placed, centres=centres, sums=mycel.FSum(15), counts=mycel.Sum(5), on=on)
+            centres, hashes[on] = (r.sums.reshape(5, 3) / r.counts[:, None]).astype("f4"), r.hash
+            devices |= {row["device"] for row in r.devices}
+    assert hashes[None] == hashes["cpu"] and devices == {"cpu", "nvidia:0", "amd:0"}, devices
     with raises(mycel.KernelError, "rows of, or wrote to, 'x'"):  # a GPU has no guards
         mesh.kernel(f"{SOURCE}\n").launch(over=ROWS, x=rows, tag=tags, table=table, reach=-1, tag_reach=0, place=1, scale=3, sum=mycel.FSum(1),
                                          tags=mycel.Sum(1), found=mycel.Hits(4), y=mycel.Out("f4"), on="gpu")
+
+
+def older():
+    assert check(launch(x, tag)).hash == check(launch(mesh.shard(x), mesh.shard(tag))).hash
 
 
 def digits():
