@@ -144,6 +144,11 @@
       "check the firewalls (`nft list ruleset`) and routes (`ip route get ADDRESS`) of both ends")                     \
     X(PATH_SLOW, "path-slow", MESH, WARN, "its line is slow: data {way} {others} waits, at {rate} kbit/s or less",     \
       "check its cable or Wi-Fi, and traffic limits (`tc qdisc`); `mycel ping PEER --path` measures the line")         \
+    X(PATH_LOSS, "path-loss", MESH, WARN, "packets between it and {others} are lost: {percent} % are sent again",      \
+      "check its cable, switch port or Wi-Fi, and the errors of its network card (`ip -s link`)")                      \
+    X(PATH_BULK, "path-bulk", MESH, WARN,                                                                              \
+      "its port {port} for bulk data is closed to {others}, so transfers are slow",                                    \
+      "open TCP port {port} in its firewall")                                                                          \
     X(CLOCK_APART, "clock-apart", CLOCK, WARN, "its clock is {offset} that of {others}",                               \
       "compare them (`date -u`), and set the wrong one: `timedatectl set-ntp true`")                                   \
     X(LEND_SHARED, "lend-shared", MESH, WARN, "--lend-to lends to nobody by this name, since several members had it",  \

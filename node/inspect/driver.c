@@ -157,6 +157,8 @@ static void close_all(void *own)
 static void second(void *own)
 {
     paths_second(own);
+    losses_second(own);
+    bulk_ports_second(own);
     clocks_second(own);
     health_second(own);
 }

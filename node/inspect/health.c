@@ -127,6 +127,8 @@ static void gather(const struct inspect *all, struct report *r)
             report_add(r, (struct problem){.code = PROBLEM_DEVICE_LOST, .a = device_number(d->name)});
     }
     paths_report(&all->paths, r);
+    losses_report(&all->losses, r);
+    bulk_ports_report(&all->bulk_ports, r);
     clocks_report(&all->clocks, r);
 }
 

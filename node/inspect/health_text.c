@@ -36,7 +36,7 @@ struct findings {
 
 static bool is_between(const struct problem *p)
 {
-    return p->code >= PROBLEM_HUNG && p->code <= PROBLEM_CLOCK;
+    return p->code >= PROBLEM_HUNG && p->code <= PROBLEM_BULK_PORT;
 }
 
 static uint32_t degree(const struct findings *f, uint16_t code, const struct core_id *id)
@@ -71,7 +71,8 @@ static struct findings *findings_open(struct inspect *all)
     for (struct finding *x = f->items; x < f->items + f->count; x++) {
         const uint16_t code = x->problem->code;
         if (!is_between(x->problem)) continue;
-        if (code != PROBLEM_HUNG && degree(f, code, x->teller) > degree(f, code, x->other)) continue;
+        const bool is_others_fault = code == PROBLEM_HUNG || code == PROBLEM_BULK_PORT;
+        if (!is_others_fault && degree(f, code, x->teller) > degree(f, code, x->other)) continue;
         x->at = x->other;
         x->other = x->teller;
     }
@@ -117,6 +118,10 @@ static void add_between(struct findings *f, struct finding *x, struct checks *c,
     if (p->code == PROBLEM_SLOW)
         checks_add(c, TROUBLE_PATH_SLOW, name, "rate", checks_number(number, p->a / 1000), "way", way, "others", others,
                    NULL);
+    if (p->code == PROBLEM_LOSS)
+        checks_add(c, TROUBLE_PATH_LOSS, name, "percent", checks_number(number, p->a), "others", others, NULL);
+    if (p->code == PROBLEM_BULK_PORT)
+        checks_add(c, TROUBLE_PATH_BULK, name, "port", checks_number(number, p->a), "others", others, NULL);
     if (p->code == PROBLEM_CLOCK)
         checks_add(c, TROUBLE_CLOCK_APART, name, "offset", checks_offset(number, ahead_ms), "others", others, NULL);
 }
@@ -177,7 +182,8 @@ static json_t *problems_json(struct inspect *all, bool own)
         if (x->shown || (is_own && !own)) continue;
         f->lines.count = 0;
         add_line(f, x, &f->lines);
-        json_array_append_new(list, take_line(&f->lines, x->at, is_between(x->problem) && code != PROBLEM_SLOW));
+        const bool only_slows = code == PROBLEM_SLOW || code == PROBLEM_BULK_PORT;
+        json_array_append_new(list, take_line(&f->lines, x->at, is_between(x->problem) && !only_slows));
     }
     free(f);
     return list;

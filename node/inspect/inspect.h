@@ -1,8 +1,8 @@
 // One peer's part in inspecting the mesh. Problems are pushed, since an administrator must find them without knowing
 // where to look; everything else is asked for while somebody looks. A mesh without problems and watchers sends nothing
-// here, but for one question about clocks after a start. Loop's thread.
+// here, but for one question about clocks after a start, and a cluster's tries of bulk ports. Loop's thread.
 //
-//   problems   health.c gathers this peer's own, and those that paths.c and clocks.c have found --> TOPIC_HEALTH
+//   problems   health.c gathers this peer's own, and those found between it and others --> TOPIC_HEALTH
 //   questions  INSPECT_ASK --> INSPECT_TELL with the same nonce, only to members of LEVEL_1_1
 //
 // What members tell is their own word: it changes neither this peer's health nor any decision.
@@ -17,6 +17,7 @@
 #include "node/inspect/load.h"
 #include "node/inspect/report.h"
 #include "node/inspect/tcp_probe.h"
+#include "node/net/network.h"
 #include "node/parts.h"
 
 struct checks;
@@ -66,6 +67,26 @@ struct paths {
     uint32_t slow_count;
 };
 
+struct losses {
+    struct loss_watch {
+        struct core_id member;
+        uint64_t sampled_ms;
+        uint64_t delivered_total, repeated_total;  // segments, at that time
+        float delivered, repeated;                 // moving sums
+        uint16_t samples;                          // a bit for each one with repeated data, the newest lowest
+    } watched[NODE_LINKS_MAX];
+    uint64_t sampled_ms;
+};
+
+enum { BULK_PORTS_MAX = 4 };
+
+struct bulk_ports {
+    struct problem closed[BULK_PORTS_MAX];
+    uint32_t count;
+    uint32_t next, tries;  // the link whose turn it is; number of turns
+    uint64_t due_ms;
+};
+
 enum { CLOCKS_ASKED = 4 };
 
 struct clocks {
@@ -79,6 +100,8 @@ struct inspect {
     struct worker prober;  // started with the first probe
     struct health health;
     struct paths paths;
+    struct losses losses;
+    struct bulk_ports bulk_ports;
     struct clocks clocks;
     struct load_meter meter;
     struct load_asking *loads;      // open questions for load
@@ -127,6 +150,14 @@ bool paths_probe(struct inspect *all, const struct core_id *member, enum probe_r
                  void (*done)(struct inspect *all, const struct core_id *member, uint64_t mark, const struct probe *p));
 void paths_second(struct inspect *all);
 void paths_report(const struct paths *paths, struct report *r);
+bool paths_prober_starts(struct inspect *all);                             // false: there is no thread for it
+void paths_link_host(const struct link_stats *link, struct address *out);  // the other end, perhaps without a port
+
+// ---- losses.c, bulk_ports.c ----
+void losses_second(struct inspect *all);
+void losses_report(const struct losses *losses, struct report *r);  // after paths_report
+void bulk_ports_second(struct inspect *all);
+void bulk_ports_report(const struct bulk_ports *ports, struct report *r);
 
 // ---- clocks.c ----
 void clocks_second(struct inspect *all);

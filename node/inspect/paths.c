@@ -69,13 +69,17 @@ static void addresses_of(const struct inspect *all, const struct gossip_member *
         if (here || (!address_is_loopback(a) && !address_is_local(a))) out->items[out->count++] = *a;
 }
 
+bool paths_prober_starts(struct inspect *all)
+{
+    return all->prober.started || !worker_start(&all->prober, "probe", &all->parts->rt->inbox, NULL, NULL, NULL);
+}
+
 bool paths_probe(struct inspect *all, const struct core_id *member, enum probe_reader reader, uint64_t mark,
                  void (*done)(struct inspect *all, const struct core_id *member, uint64_t mark, const struct probe *p))
 {
     struct gossip_member m;
     if (!gossip_member_find(inspect_gossip(all), member, &m) || all->parts->rt->state != NODE_UP) return false;
-    if (!all->prober.started && worker_start(&all->prober, "probe", &all->parts->rt->inbox, NULL, NULL, NULL))
-        return false;
+    if (!paths_prober_starts(all)) return false;
     struct probe_job *j = worker_load(&all->prober) < PROBES_MAX ? malloc(sizeof *j) : NULL;
     if (!j) return false;
     *j = (struct probe_job){.job = {.name = "probe", .priority = JOB_NORMAL, .run = probe_run, .done = probe_done},
@@ -119,7 +123,7 @@ static void probed(struct inspect *all, const struct core_id *member, uint64_t m
 }
 
 // The address of a link that came in has no port.
-static void link_host(const struct link_stats *link, struct address *out)
+void paths_link_host(const struct link_stats *link, struct address *out)
 {
     if (address_parse(link->address, out))
         snprintf(out->host, sizeof out->host, "%.*s", ADDRESS_HOST_MAX, link->address);
@@ -137,7 +141,7 @@ static void watch(struct inspect *all, const struct gossip_member *m)
     if (!free_one) return;
     struct link_stats link;
     struct address at = {0};
-    if (links_stats_of(all->parts->network->links, &m->id, &link) && !link.relayed) link_host(&link, &at);
+    if (links_stats_of(all->parts->network->links, &m->id, &link) && !link.relayed) paths_link_host(&link, &at);
     *free_one = (struct path_watch){.member = m->id, .due_ms = now_ms};
     memcpy(free_one->host, at.host, sizeof free_one->host);
 }

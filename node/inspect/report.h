@@ -22,10 +22,12 @@ enum problem_code {
     PROBLEM_TASK_LEFT_OUT = 9,
     // ---- about `other` ----
     PROBLEM_HUNG = 32,
-    PROBLEM_PACKETS = 33,  // a: the largest packet that reaches it
-    PROBLEM_ONE_WAY = 34,  // its packets arrive here, but none from here arrive there
-    PROBLEM_SLOW = 35,     // a: bits a second that leave here while data for it waits
-    PROBLEM_CLOCK = 36,    // a, b: seconds by which its clock is ahead, behind
+    PROBLEM_PACKETS = 33,    // a: the largest packet that reaches it
+    PROBLEM_ONE_WAY = 34,    // its packets arrive here, but none from here arrive there
+    PROBLEM_SLOW = 35,       // a: bits a second that leave here while data for it waits
+    PROBLEM_CLOCK = 36,      // a, b: seconds by which its clock is ahead, behind
+    PROBLEM_LOSS = 37,       // a: percent of the data for it that TCP sends again
+    PROBLEM_BULK_PORT = 38,  // a: its port that is closed
 };
 
 enum {

@@ -41,13 +41,12 @@ static bool await(int fd, short events, uint64_t wait_ms, const atomic_bool *sto
     return false;
 }
 
-// Whatever the result, the caller closes `c->fd` unless that is -1.
-static enum probe_result greet(struct connection *c, const struct address *a, const atomic_bool *stop)
+// SILENT: there is a connection. Whatever the result, the caller closes `c->fd` unless that is -1.
+static enum probe_result connect_to(struct connection *c, const struct address *a, const atomic_bool *stop)
 {
     struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM}, *found = NULL;
     struct tcp_info info;
     char port[8];
-    uint8_t first;
     int failed = 0;
     *c = (struct connection){.fd = -1};
     snprintf(port, sizeof port, "%u", a->port);
@@ -63,6 +62,15 @@ static enum probe_result greet(struct connection *c, const struct address *a, co
     c->rtt_ms = info.tcpi_rtt / 1000;
     c->headers = (a->v6 ? 60u : 40u) + (info.tcpi_options & TCPI_OPT_TIMESTAMPS ? 12u : 0u);
     c->most = info.tcpi_snd_mss + c->headers < PACKET_MOST ? info.tcpi_snd_mss + c->headers : PACKET_MOST;
+    return PROBE_SILENT;
+}
+
+// As connect_to, and waits for the program's first byte.
+static enum probe_result greet(struct connection *c, const struct address *a, const atomic_bool *stop)
+{
+    const enum probe_result result = connect_to(c, a, stop);
+    uint8_t first;
+    if (result != PROBE_SILENT) return result;
     if (!await(c->fd, POLLIN, GREETING_MS + 4 * c->rtt_ms, stop)) return PROBE_SILENT;
     return recv(c->fd, &first, 1, 0) == 1 && first == 0xff ? PROBE_ANSWERS : PROBE_REFUSED;
 }
@@ -134,6 +142,26 @@ struct probe tcp_probe(const struct address_list *addresses, uint16_t port, cons
         best.half_open |= result == PROBE_TIMED_OUT && tcp_half_open(a->host, port);
     }
     return best;
+}
+
+static bool accepts(const struct address *a, const atomic_bool *stop)
+{
+    struct connection c;
+    const bool connected = connect_to(&c, a, stop) == PROBE_SILENT;
+    if (c.fd >= 0) close(c.fd);
+    return connected;
+}
+
+// A line that loses packets must not look like this, so both ports are tried in turn.
+enum probe_result tcp_probe_next_port(const struct address *address, const atomic_bool *stop)
+{
+    struct address next = *address;
+    next.port++;
+    for (int i = 0; i < 2; i++) {
+        if (accepts(&next, stop)) return PROBE_ANSWERS;
+        if (!accepts(address, stop)) return PROBE_TIMED_OUT;
+    }
+    return PROBE_REFUSED;
 }
 
 // All addresses are tried at once, so that the time of one's answer says nothing about another.

@@ -35,6 +35,8 @@ struct probe {
 // `port`: where this peer listens. `host`: the only one at which a port counts as SILENT; NULL: any. Ends soon after
 // `stop` is set.
 struct probe tcp_probe(const struct address_list *addresses, uint16_t port, const char *host, const atomic_bool *stop);
+// REFUSED: the address accepts connections, but the port after it doesn't.
+enum probe_result tcp_probe_next_port(const struct address *address, const atomic_bool *stop);
 // A probe whose result the member may learn: only of an address at which it proves its key (node/net/key_probe.h).
 // Without one, the result is TIMED_OUT, and always takes the same time.
 struct probe tcp_probe_for(const struct core_id *member, const struct address_list *addresses, const atomic_bool *stop);

@@ -38,12 +38,17 @@ static bool remote_of(int fd, struct in6_addr *out)
     return true;
 }
 
+static bool is_queued(const struct tcp_info *i)
+{
+    return i->tcpi_rtt > (uint64_t)i->tcpi_min_rtt + QUEUE_US;
+}
+
 // Packets wait in a queue on the way, or data waits here although the reader has room for it.
 static bool is_congested(const struct tcp_info *i)
 {
     if (i->tcpi_last_data_sent > RECENT_MS + i->tcpi_rto / 1000 || i->tcpi_backoff > 2) return false;
     const bool has_room = i->tcpi_snd_wnd > (i->tcpi_unacked + 1) * i->tcpi_snd_mss;
-    return i->tcpi_rtt > (uint64_t)i->tcpi_min_rtt + QUEUE_US || (i->tcpi_notsent_bytes && has_room);
+    return is_queued(i) || (i->tcpi_notsent_bytes && has_room);
 }
 
 uint32_t tcp_hosts(struct tcp_host *hosts, uint32_t max)
@@ -62,6 +67,8 @@ uint32_t tcp_hosts(struct tcp_host *hosts, uint32_t max)
         if (at == count) hosts[count++] = (struct tcp_host){.address = address};
         hosts[at].sent += info.tcpi_segs_out;
         hosts[at].repeated += info.tcpi_total_retrans;
+        hosts[at].delivered += info.tcpi_delivered;
+        hosts[at].queued |= is_queued(&info) && info.tcpi_last_data_sent <= RECENT_MS;
         hosts[at].stuck |= info.tcpi_retransmits >= UNANSWERED;
         hosts[at].congested |= is_congested(&info);
     }

@@ -8,10 +8,11 @@
 
 // All connections of this process with one host.
 struct tcp_host {
-    struct in6_addr address;  // IPv4 is mapped
-    uint64_t sent, repeated;  // segments
-    bool stuck;               // a segment was sent several times in vain
-    bool congested;           // data waits for the network, not for its reader
+    struct in6_addr address;             // IPv4 is mapped
+    uint64_t sent, repeated, delivered;  // segments; the last only those with data
+    bool queued;                         // packets wait in a queue on the way
+    bool stuck;                          // a segment was sent several times in vain
+    bool congested;                      // data waits for the network, not for its reader
 };
 
 // Returns their number, at most `max`.
