@@ -82,7 +82,7 @@ def a_host_that_loses_packets_is_named(world: World) -> None:
     with ssh_hosts(world, 3) as hosts:
         cluster_up(world, hosts)
         must(*hosts.inside("n3"), "nft", "table inet loss { chain in { type filter hook input priority 0; iif eth0 numgen random mod 5 0 drop; }; }")
-        until(lambda: ("n3", "path-loss") in troubles(hosts), lambda: f"n3 is among {troubles(hosts)}", guard=3 * GUARD, every=2)
+        until(lambda: troubles(hosts) == {("n3", "path-loss")}, lambda: f"n3 alone is named: {troubles(hosts)}", guard=3 * GUARD, every=2)
         print("    ", hosts.on_head("ssh", "n1", ".local/bin/mycel status --all").out, flush=True)
         must(*hosts.inside("n3"), "nft", "delete table inet loss")
         until(lambda: not troubles(hosts), lambda: f"nothing is left of {troubles(hosts)}", guard=3 * GUARD, every=2)
@@ -118,7 +118,7 @@ def a_labs_job_survives_a_killed_and_a_broken_host(world: World) -> None:
         task = hosts.on_head("ssh", "n1", job).good().out.strip()
         results = world.path("shared/lab/results")
         until(lambda: sum(name.endswith(".sum") for name in os.listdir(results)) >= FILES // 4, "a quarter is done", guard=3 * GUARD, every=0.5)
-        until(lambda: ("n5", "member-left-out") in troubles(hosts, "n2"), lambda: f"n5 is among {troubles(hosts, 'n2')}", every=1)
+        until(lambda: ("n5", "task-left-out") in troubles(hosts, "n2"), lambda: f"n5 is among {troubles(hosts, 'n2')}", every=1)
         hosts.power_off("n3")
 
         got = hosts.on_head("ssh", "n1", f".local/bin/mycel task get {task}", guard=10 * GUARD).good()

@@ -62,7 +62,8 @@ static int check_settings(const struct call *call, const char *where, const stru
         const struct conf_line *line = &conf.lines[i];
         char path[SANDBOX_FOLDER_SIZE];
         bool writable;
-        const char *wrong = lends_folder(line) ? shown_folder_read(line->value, path, &writable) : NULL;
+        const bool is_same_for_all = lends_folder(line) && line->value[0] != '~';
+        const char *wrong = is_same_for_all ? shown_folder_read(line->value, path, &writable) : NULL;
         if (wrong) err = args_refuse(error, "%s: lend-folder '%.200s' %s", where, line->value, wrong);
     }
     return err ? refuse(call, error) : 0;
@@ -77,10 +78,9 @@ void cluster_file_say_reach(const struct call *call, const struct cluster_file *
     if (conf_parse(&conf, CONF_CLUSTER, "", copy, error)) return;
     for (const struct conf_line *line = conf.lines; line < conf.lines + conf.line_count; line++) {
         char path[SANDBOX_FOLDER_SIZE];
-        bool writable;
-        if (lends_folder(line) && !shown_folder_read(line->value, path, &writable)) {
-            snprintf(path, sizeof path, "%s", line->value);  // "~" differs between machines
-            (void)shown_take_mode(path);
+        if (lends_folder(line)) {
+            snprintf(path, sizeof path, "%s", line->value);
+            const bool writable = shown_take_mode(path);
             output_line(path);
             output_note(&call->out, "The cluster's file lets members' programs read %s%s.",
                         writable ? "and write " : "", path);
