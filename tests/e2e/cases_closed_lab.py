@@ -2,7 +2,9 @@
 import contextlib
 import glob
 import os
+import shutil
 import subprocess
+import tempfile
 
 from fresh_system import without_sandbox
 from harness import GUARD, Peer, Result, World, case, equal, expect, free_port, next_line, until
@@ -47,6 +49,10 @@ def a_closed_lab_runs_its_own_programs(world: World) -> None:
     long = f"3000.{os.getpid()}"
     total = first.run("task", "run", "--each", "1-4", "--send", "numbers", "--reduce", "sum", "--", "sh", "-c", f"sleep {long} & expr $(cat numbers) + {{}}")
     equal(total.json, 90, "the total")
+    with tempfile.TemporaryDirectory(dir="/tmp") as data:  # not the part's own /tmp
+        shutil.copy(world.path("numbers"), data)
+        reached = first.run("task", "run", "--each", f"{data}/numbers", "--workdir", data, "--env", "A=b c", "--", "sh", "-c", 'pwd; echo $A; cat "$0"', "{}")
+        equal(reached.out, f"{data}\nb c\n20\n", "a folder and a variable")
     for flags, script, told in (((), "exit 3", "status 3"), (("--timeout", "1s"), f"setsid sleep {long} & sleep {long}", "time")):
         failed = first.run("task", "run", "--each", "1-1", "--retries", "0", *flags, "--", "sh", "-c", script, "{}", status=None)
         expect(failed.status and told in failed.err, f"exit {failed.status} of '{script}': {failed.err}")

@@ -268,11 +268,11 @@ def the_network_leads_past_its_host(world):
 @case
 def installed_programs_work_in_a_part(world):
     """A user's name, localhost, and Debian's R and Java, which keep settings in /etc."""
-    first = world.founder()
-    ready(world.member("lender", first, "--lend", "tasks"))
+    first = world.member("lender", world.founder(), "--lend", "tasks")  # its own parts get more of a busy machine
+    ready(first)
     script = ("whoami; id -gn; python3 -c 'import getpass, socket; print(getpass.getuser(), socket.gethostbyname(\"localhost\"), socket.gethostbyname(socket.gethostname()))'; "
               "wc -l < /etc/passwd; Rscript -e 'cat(sum(1:4), fill=TRUE)'; keytool -genseckey -keyalg AES -keysize 128 -keystore /tmp/keys -storepass secret && echo key")
-    done = part(first, script)
+    done = part(first, script, guard=3 * GUARD)
     equal(done.out.split(), ["mycel", "mycel", "mycel", "127.0.0.1", "127.0.0.1", "1", "10", "key"], f"their output ({done.err})")
 
 

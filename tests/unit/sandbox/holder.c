@@ -69,6 +69,26 @@ static void an_order_comes_through_whole(void **state)
     assert_true(back.order.gpus && !back.order.own);
 }
 
+static void a_reach_comes_through(void **state)
+{
+    struct sandbox_reach reach = {.folders = {{.path = "/data"}, {"/results", true, true, true}},
+                                  .folder_count = 2,
+                                  .hidden = {"/var/lib/mycel"},
+                                  .hidden_count = 1,
+                                  .network = true};
+    const struct sandbox_order order = {
+        .folder = "/top/run/1-1", .words = (const char *const[]){"true", NULL}, .dedicated = true, .reach = &reach};
+    assert_true(holder_order_read(packet, holder_order_write(&order, packet), "/top", &back));
+    const struct sandbox_reach *came = back.order.reach;
+    assert_true(back.order.dedicated && came->network && came->folder_count == 2 && came->hidden_count == 1);
+    assert_false(came->folders[0].lent_writable || came->folders[0].writable || came->folders[0].needed);
+    assert_true(came->folders[1].lent_writable && came->folders[1].writable && came->folders[1].needed);
+    assert_string_equal(came->folders[1].path, "/results");
+    assert_string_equal(came->hidden[0], "/var/lib/mycel");
+    reach.folders[0].writable = true;  // but not lent so, which would skip the checks
+    assert_false(holder_order_read(packet, holder_order_write(&order, packet), "/top", &back));
+}
+
 static bool takes(const char *folder, const char *sent, const char *name)
 {
     const char *const words[] = {"true", NULL};
@@ -256,6 +276,7 @@ int main(void)
     if (mkdir(tasks, 0755)) return 1;
     const struct CMUnitTest pure[] = {
         cmocka_unit_test(an_order_comes_through_whole),
+        cmocka_unit_test(a_reach_comes_through),
         cmocka_unit_test(an_order_leads_nowhere_else),
         cmocka_unit_test(others_are_not_served),
     };
