@@ -13,6 +13,7 @@ enum {
     NOTICED_US = 3 * SECOND_US,  // until gossip lists a crashed peer no more
     STUCK_S = 3600,              // without a finished step, beyond the step's own time
     HOST_PEERS = 4,
+    CALM_AFTER = 100,  // failed steps; a lone lender that withdraws during each long step would never finish one
 };
 
 void steps_sim_fail(struct steps_world *w, const char *format, ...)
@@ -229,7 +230,7 @@ static void handle(struct steps_world *w, struct sim_event *e)
         steps_sim_perform(w->nodes);
     } else if (e->kind == STEPS_SIM_RESTART) {
         steps_sim_start(w, e->other);
-    } else if (e->kind == STEPS_SIM_FAULT && !w->ended) {
+    } else if (e->kind == STEPS_SIM_FAULT && !w->ended && w->report->given_up < CALM_AFTER) {
         for (uint32_t i = 0; i <= w->options->nodes / 100; i++) cause_fault(w);
         plan_fault(w);
     }
