@@ -14,6 +14,7 @@ enum {
     LAST_GRACE_US = 15000 * STEPS_MS,  // .. and so long rather than fail: a dial through relays takes that
     TELL_US = 20 * STEPS_MS,  // between leases that only free memory, and a millisecond more for each lender ..
     TELL_BYTES = 16 << 20,    // .. unless they free so much
+    REFUSALS_MAX = 5,         // 80 s between leases
     LENDERS_MAX = 2 * TREE_MEMBERS_MAX,
 };
 
@@ -276,7 +277,9 @@ bool steps_leader_terms(struct steps *s, const struct core_id *from, uint64_t co
     l->first_unanswered = serial + 1;
     if (serial == l->lease) {
         l->unanswered = 0;
-        if (l->lease_us) l->lease_us = s->now_us + RENEW_US;
+        // A member that lends nothing is asked ever more rarely, so that its link closes and makes room for a lender's.
+        l->refusals = terms.slots || lender == SELF ? 0 : l->refusals + (l->refusals < REFUSALS_MAX);
+        if (l->lease_us) l->lease_us = s->now_us + ((uint64_t)RENEW_US << l->refusals) / (l->refusals ? 2 : 1);
     }
     if (terms.slots) return true;
     steps_lender_unplace(c, lender);

@@ -36,6 +36,7 @@ struct lender {
     uint64_t lease, lease_us;   // serial of the latest lease, and time of the next
     uint32_t unanswered;        // leases
     uint64_t first_unanswered;  // the serial from which on answers are news
+    uint32_t refusals;          // answers in a row without slots
     uint32_t silences;          // direct orders in a row that it left unanswered
 };
 

@@ -36,6 +36,8 @@ struct send_queue {
 void send_queue_send(struct network *net, const struct core_id *to, const struct message *m);
 // True if there is a link to `peer`. Otherwise dials, again a second after each failure: call it until it is true.
 bool send_queue_reach(struct network *net, const struct core_id *peer);
+// False if a new link to `peer` would take from the last quarter of the links, which gossip and other work need.
+bool send_queue_may_link(const struct network *net, const struct core_id *peer);
 // Takes the first peer for which a message was dropped. False: there is none.
 bool send_queue_missed(struct send_queue *o, struct core_id *out);
 void send_queue_link_up(struct network *net, const struct core_id *peer);

@@ -37,7 +37,7 @@ bool stepping_is_self(const struct stepping *all, const struct core_id *member)
 bool stepping_send(struct stepping *all, const struct core_id *to, const struct message *m)
 {
     struct network *net = all->parts->network;
-    if (!send_queue_reach(net, to) || links_send(net->links, to, m)) return false;
+    if (!send_queue_may_link(net, to) || !send_queue_reach(net, to) || links_send(net->links, to, m)) return false;
     struct node_link *link = node_link_find(net, to);
     if (link) link->kept_ms = all->parts->rt->now_ms;  // a link that gossip doesn't need closes when it seems idle
     return true;

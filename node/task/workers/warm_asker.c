@@ -13,8 +13,6 @@
 #include "node/runtime.h"
 #include "node/task/tasks.h"
 
-enum { LINKS_MOST = NODE_LINKS_MAX * 3 / 4 };  // gossip and other work need the rest
-
 struct order {
     struct message message;
     uint8_t program[TASK_PROGRAM_MAX], folders[INPUTS_SENT_MAX * CORE_HASH_SIZE];
@@ -107,19 +105,11 @@ void verb_worker_open(struct tasks *all, struct session *s)
     session_end(s, 0, NULL);
 }
 
-static bool has_room_for_link(const struct network *net, const struct core_id *member)
-{
-    struct links_stats all;
-    struct link_stats one;
-    links_stats(net->links, &all);
-    return links_stats_of(net->links, member, &one) || all.up + all.dialling < LINKS_MOST;
-}
-
 void warm_asker_dial(struct warm_channel *c)
 {
     struct tasks *all = c->all;
     const bool own = id_equal(&c->peer, &all->self->key.id);
-    if (!own && !has_room_for_link(all->network, &c->peer)) {
+    if (!own && !send_queue_may_link(all->network, &c->peer)) {
         warm_channel_end(c, WARM_REFUSED, 0, "wasn't asked, since this peer has too many links");
     } else if (own || send_queue_reach(all->network, &c->peer)) {
         if (!warm_send(all, &c->peer, &c->order->message))
