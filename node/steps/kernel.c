@@ -243,6 +243,18 @@ static void end(void *state, struct step_work *w)
     free(k);
 }
 
+static uint64_t gpus_with(const void *state, uint64_t serial)
+{
+    uint64_t devices = 0;
+    for (const struct kernel_connection *c = ((const struct kernel_steps *)state)->first; c; c = c->next) {
+        for (uint32_t slot = 0; slot < TASK_SLOTS_MAX; slot++) {
+            const struct step_launcher *l = c->launchers[slot];
+            if (l && l->device != DEVICE_CPU && step_launcher_holds(l, serial)) devices |= UINT64_C(1) << l->device;
+        }
+    }
+    return devices;
+}
+
 static void dropped(void *state, uint64_t serial)
 {
     for (struct kernel_connection *c = ((struct kernel_steps *)state)->first; c; c = c->next)
@@ -281,6 +293,7 @@ const struct step_kind kernel_step_kind = {.size = sizeof(struct kernel_steps),
                                            .wake = wake,
                                            .end = end,
                                            .dropped = dropped,
+                                           .gpus = gpus_with,
                                            .detached = detached,
                                            .second = second,
                                            .total = kernel_total_make};

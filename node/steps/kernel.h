@@ -77,6 +77,7 @@ void kernel_work_bar(struct kernel_work *k, uint32_t device, const char *why);
 extern const struct warm_user step_launcher_user;
 // Calls the launcher, which is awake, with up to `most` shards of the work's queue. `k` may be NULL.
 void step_launcher_call(struct step_launcher *l, struct kernel_work *k, uint32_t most);
+bool step_launcher_holds(const struct step_launcher *l, uint64_t serial);
 void step_launcher_drop(struct step_launcher *l, uint64_t serial);
 void step_launcher_clear(struct step_launcher *l);  // its worker is gone
 // Reports a shard's fault. `ends`: the step fails at once.

@@ -48,6 +48,12 @@ static bool insert(struct serials *s, uint32_t at, uint64_t serial)
     return true;
 }
 
+bool step_launcher_holds(const struct step_launcher *l, uint64_t serial)
+{
+    const uint32_t at = place_of(&l->held, serial);
+    return at < l->held.count && l->held.of[at] == serial;
+}
+
 void step_launcher_drop(struct step_launcher *l, uint64_t serial)
 {
     struct serials *s = &l->held;

@@ -118,6 +118,9 @@ def vendors():
         for row in r.devices:
             uploads[row["device"]] = uploads.get(row["device"], 0) + row["uploaded_bytes"]
     assert set(uploads) == {"nvidia:0", "amd:0"} and all(0 < size <= x.nbytes + tag.nbytes for size in uploads.values()), uploads
+    peers = mesh.command("map", hw=True)["peers"]
+    copies = {at["device"]: at["bytes"] for peer in peers for row in peer["hw"]["shards"] for at in row["places"] if at["device"] != "cpu"}
+    assert set(copies) == set(uploads) and sum(copies.values()) >= x.nbytes + tag.nbytes, copies
     points = draw.random((12_000, 3), "f4")
     assign, placed = kmeans_kernel.kernel(mesh, "assign", points[:5]), mesh.shard(points)
     hashes, devices = {}, set()
