@@ -39,3 +39,10 @@ def twenty_steps_have_one_hash(world: World) -> None:
         hashes.append(run(world, first, "iterate", victim, late, *rest, program=PROGRAM).stdout)
         rest.append(late)
     equal(len(set(hashes)), 1, f"different hashes in {hashes}")
+
+
+@case
+def large_values_pass_a_stalled_holder(world: World) -> None:
+    """Arguments and values of 8 MB stream through another site's tree, also while one of its two members is stopped."""
+    first, _ = lenders(world, 2)
+    run(world, first, "large", *add_lenders(world, first, range(3, 5), "--site", "far"), program=PROGRAM)

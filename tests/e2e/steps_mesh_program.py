@@ -58,6 +58,25 @@ def iterate():
         assert np.array_equal(mesh.map_reduce(assign, X, "sum", args=(before, 0.01)), sums)
 
 
+def scaled(item, weights):
+    return weights * item[0, 0]
+
+
+def large():
+    """The first home's peer stalls for a whole step."""
+    weights = np.random.default_rng(1).integers(1 << 40, size=1_000_000) / 1024
+    X = mesh.shard(np.repeat(np.arange(6.0), 1024).reshape(-1, 1))
+    assert np.array_equal(mesh.map_reduce(scaled, X, "sum", args=(weights,)), 15 * weights)
+    stalled = status(homes[0])["pid"]
+    os.kill(stalled, signal.SIGSTOP)
+    try:
+        assert np.array_equal(mesh.map_reduce(scaled, X, "sum", args=(-weights,)), -15 * weights)
+    finally:
+        os.kill(stalled, signal.SIGCONT)
+    for k, result in enumerate(mesh.map(lambda rows: scaled(rows, weights), X)):
+        assert np.array_equal(result, k * weights)
+
+
 def views():
     near, far, _ = homes
     X = mesh.shard(np.ones((6 * 1024, 100)))
