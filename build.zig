@@ -28,6 +28,7 @@ const device = @import("build/device.zig");
 const fake = @import("build/fake.zig");
 const gpu = @import("build/gpu.zig");
 const page = @import("build/page.zig");
+const sandbox_runner = @import("build/runner.zig");
 const portable = @import("build/portable.zig");
 const sources = @import("build/sources.zig");
 const version = @import("build/version.zig");
@@ -55,6 +56,7 @@ pub const Context = struct {
         sources.addModule(b, root, module, if (module.light) c.lightFlags() else c.flags(), c.optimize != .Debug and !(c.tsan and sources.full(b)));
         if (module.images) root.addObjectFile(c.images);
         if (module.page) root.addObjectFile(c.page);
+        if (module.runner) root.addObjectFile(sandbox_runner.object(b, c.target));
         for (sources.filesOf(b, module)) |file| {
             const isa = sources.isaOf(file) orelse continue;
             if (isa.arch != c.target.result.cpu.arch) continue;
@@ -254,9 +256,10 @@ pub fn build(b: *std.Build) void {
     if (b.option([]const u8, "aarch64", "Folder with Debian's arm64 libraries (build/setup.sh), for zig build aarch64")) |sysroot|
         aarch64(b, b.step("aarch64", "Kernels, sums and training on aarch64, by qemu-user"), sysroot, sources.full(b));
 
-    clang.asanTests(b, b.step("asan", "Unit tests under ASan and UBSan"), only, .{ .images = images, .page = live_page }, fake_driver);
-    clang.asanProgram(b, b.step("asan-program", "The program with ASan and UBSan, into zig-out/tests"), &main_sees, .{ .images = images, .page = live_page });
-    clang.fuzzers(b, b.step("fuzz", "Build the fuzzers into zig-out/fuzz"), only, .{ .images = images, .page = live_page });
+    const held = clang.Held{ .images = images, .page = live_page, .runner = sandbox_runner.object(b, target) };
+    clang.asanTests(b, b.step("asan", "Unit tests under ASan and UBSan"), only, held, fake_driver);
+    clang.asanProgram(b, b.step("asan-program", "The program with ASan and UBSan, into zig-out/tests"), &main_sees, held);
+    clang.fuzzers(b, b.step("fuzz", "Build the fuzzers into zig-out/fuzz"), only, held);
 
     compile_commands.step(b);
 

@@ -15,12 +15,14 @@
 #include "core/check.h"
 #include "client/control.h"
 
-enum { PEERS = 2, RIVALS = 2, TURNS = 5, MANY = 20000, PROCESSES = 500, ONES = 20, WAIT_MS = 60000, SETTLE_S = 3 };
+enum { PEERS = 2, RIVALS = 4, TURNS = 5, MANY = 20000, ONES = 20, WAIT_MS = 60000, SETTLE_S = 3 };
+enum { PROCESSES = 500, PROCESSES_FULL = 10000 };
 
 static const struct {
     const char *name, *word;
-    uint32_t many;  // that it does at once
-} rivals[RIVALS] = {{"Ray", "ray", 3000}, {"Dask", "dask", 1500}};
+    uint32_t many;  // that it does at once; 0: it only starts processes
+} rivals[RIVALS] = {
+    {"HyperQueue", "hyperqueue", 0}, {"GNU parallel", "parallel", 0}, {"Ray", "ray", 3000}, {"Dask", "dask", 1500}};
 
 struct stand {
     struct lab lab;
@@ -75,8 +77,11 @@ static bool run(const struct stand *s, const char *program, uint32_t parts, stru
         const size_t early = json_array_size(json_object_get(answer, "signed"));
         if (early && taken->signed_s <= 0) taken->signed_s = bench_now() - from;
         if (named) snprintf(id, sizeof id, "%s", named);
-        counted += json_array_size(json_object_get(answer, "results"));
+        const json_t *results = json_object_get(answer, "results");
+        counted += json_array_size(results);
         good = answer && !json_object_get(answer, "exit");
+        for (size_t i = 0; i < json_array_size(results); i++)
+            good = good && !json_integer_value(json_object_get(json_array_get(results, i), "status"));
         json_decref(answer);
     }
     taken->counted_s = bench_now() - from;
@@ -112,7 +117,7 @@ static void open_rivals(struct bench *b, struct stand *s)
         }
         char *argv[] = {python, script, word, NULL};
         rivals_start(&s->rivals[i], argv, log);
-        s->beside[i] = ask(&s->rivals[i], "one", 1) > 0;
+        s->beside[i] = ask(&s->rivals[i], "processes", 1) > 0;
         if (s->beside[i]) continue;
         bench_say(b, "%s is left out: see %s", rivals[i].name, log);
         rivals_end(&s->rivals[i]);
@@ -126,18 +131,23 @@ static const char *const figure_names[] = {[FIGURE_PROCESSES] = "parts that star
                                            [FIGURE_MANY] = "parts that do nothing, 2 peers",
                                            [FIGURE_ONE] = "one part, until its signed result is here"};
 
+static bool takes_part(const struct stand *s, int rival, bool starts_processes)
+{
+    return s->beside[rival] && (starts_processes || rivals[rival].many);
+}
+
 // A row for each rival, or one alone; samples are seconds a part, ours first.
 static void report(struct bench *b, const struct stand *s, enum figure figure, double samples[1 + RIVALS][TURNS],
-                   const char *note)
+                   uint32_t turns, const char *note)
 {
     struct bench_time times[2];
     bool any = false;
     for (int i = 0; i <= RIVALS; i++) {
-        if (i < RIVALS ? !s->beside[i] : any) continue;
+        if (i < RIVALS ? !takes_part(s, i, figure == FIGURE_PROCESSES) : any) continue;
         double ours[TURNS], theirs[TURNS];
         memcpy(ours, samples[0], sizeof ours);
         if (i < RIVALS) memcpy(theirs, samples[1 + i], sizeof theirs);
-        bench_summary((double *const[]){ours, theirs}, i < RIVALS ? 2 : 1, TURNS, times);
+        bench_summary((double *const[]){ours, theirs}, i < RIVALS ? 2 : 1, turns, times);
         const bool many = figure != FIGURE_ONE;
         struct bench_row row = {.value = many ? 1 / times[0].median : 1e3 * times[0].median,
                                 .unit = many ? "parts/s" : "ms",
@@ -159,18 +169,19 @@ static void report(struct bench *b, const struct stand *s, enum figure figure, d
 static bool measure_many(struct bench *b, struct stand *s, enum figure figure)
 {
     const bool starts = figure == FIGURE_PROCESSES;
-    const uint32_t parts = starts ? PROCESSES : MANY;
-    double samples[1 + RIVALS][TURNS];
+    const uint32_t parts = !starts ? MANY : bench_full(b) ? PROCESSES_FULL : PROCESSES;
+    const uint32_t turns = bench_runs(b) && bench_runs(b) < TURNS ? bench_runs(b) : TURNS;
+    double samples[1 + RIVALS][TURNS] = {{0}};
     struct taken taken;
-    for (int turn = 0; turn < TURNS; turn++) {
+    for (uint32_t turn = 0; turn < turns; turn++) {
         if (!run(s, starts ? process : built_in, parts, &taken)) return false;
         samples[0][turn] = taken.counted_s / parts;
         for (int i = 0; i < RIVALS; i++)
-            if (s->beside[i])
+            if (takes_part(s, i, starts))
                 samples[1 + i][turn] =
                     ask(&s->rivals[i], starts ? "processes" : "many", starts ? parts : rivals[i].many);
     }
-    report(b, s, figure, samples, starts ? "each in a sandbox of its own" : NULL);
+    report(b, s, figure, samples, turns, starts ? "in sandboxes" : NULL);
     return true;
 }
 
@@ -197,11 +208,11 @@ static bool measure_one(struct bench *b, struct stand *s)
         samples[0][turn] = early[ONES / 2];
         counted[turn] = late[ONES / 2];
         for (int i = 0; i < RIVALS; i++)
-            if (s->beside[i]) samples[1 + i][turn] = ask(&s->rivals[i], "one", ONES);
+            if (takes_part(s, i, false)) samples[1 + i][turn] = ask(&s->rivals[i], "one", ONES);
     }
     qsort(counted, TURNS, sizeof *counted, ascending);
     snprintf(note, sizeof note, "it counts after %.0f ms, with all that came meanwhile", 1e3 * counted[TURNS / 2]);
-    report(b, s, FIGURE_ONE, samples, note);
+    report(b, s, FIGURE_ONE, samples, TURNS, note);
     return true;
 }
 
@@ -212,7 +223,7 @@ static void measure_memory(struct bench *b, struct stand *s)
     sleep(SETTLE_S);
     for (uint32_t i = 0; i < s->lab.count; i++) bytes += (double)usage_shared_bytes(s->lab.pids[i]) / s->lab.count;
     for (int i = 0; i <= RIVALS; i++) {
-        if (i < RIVALS ? !s->beside[i] : any) continue;
+        if (i < RIVALS ? !takes_part(s, i, false) : any) continue;
         struct bench_row row = {.name = "memory of a peer that waits for tasks",
                                 .value = bytes / (1 << 20),
                                 .unit = "MiB",

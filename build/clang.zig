@@ -16,7 +16,7 @@ const without_coverage = [_][]const u8{ "hip/cpu/", "sim/", "bench/", "tests/uni
 const of_wide = [_][]const u8{ "-fsanitize=address", "-fno-omit-frame-pointer" };
 
 /// Objects that modules hold beside their sources.
-pub const Held = struct { images: std.Build.LazyPath, page: std.Build.LazyPath };
+pub const Held = struct { images: std.Build.LazyPath, page: std.Build.LazyPath, runner: std.Build.LazyPath };
 
 const Objects = struct {
     b: *std.Build,
@@ -63,6 +63,7 @@ const Objects = struct {
             list.append(b.allocator, object) catch @panic("OOM");
         }
         if (m.images) list.append(b.allocator, o.held.images) catch @panic("OOM");
+        if (m.runner) list.append(b.allocator, o.held.runner) catch @panic("OOM");
         if (m.page) list.append(b.allocator, o.held.page) catch @panic("OOM");
         o.built.put(b.allocator, m.name, list.items) catch @panic("OOM");
         return list.items;

@@ -22,6 +22,8 @@ pub const Module = struct {
     images: bool = false,
     /// Holds the live page (build/page.zig).
     page: bool = false,
+    /// Holds the first process of reused sandboxes (build/runner.zig).
+    runner: bool = false,
 };
 
 /// In link order: a module stands after everything that it sees.
@@ -36,7 +38,7 @@ pub const modules = [_]Module{
     .{ .name = "ledger", .sees = &.{"core"} },
     .{ .name = "ledger/chain", .sees = &.{ "core", "ledger" } },
     .{ .name = "ledger/record", .sees = &.{"core"}, .libs = &.{"sodium"} },
-    .{ .name = "sandbox", .light = true, .threads = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" } },
+    .{ .name = "sandbox", .light = true, .threads = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" }, .runner = true },
     .{ .name = "client", .light = true, .threads = true, .sees = &.{ "core", "gossip/reduce" }, .libs = &.{"pthread"} }, // libmycel, and the command line's talk with its peer
     .{ .name = "atlas", .sees = &.{"core"}, .libs = &.{ "m", "jansson" } },
     .{ .name = "hip", .parts = &.{ "cpu", "gpu" }, .threads = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" }, .images = true },

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "sandbox/gpu_nodes.h"
+#include "sandbox/runner.h"
 
 enum { PATH_ROOM = 4096 };
 
@@ -23,10 +24,10 @@ static const char *const system_folders[] = {"/bin", "/sbin", "/lib", "/lib32", 
 // notice.
 static const char limit_script[] = "ulimit -p \"$1\" 2>/dev/null || ulimit -u \"$1\" || exit 126\n"
                                    "echo >&5 && read -r answer <&5 || exit 126\n"
-                                   "exec 5>&-\n"
+                                   "[ \"$2\" = " RUNNER_PATH " ] || exec 5>&-\n"
                                    "shift\n"
                                    "exec \"$@\"";
-_Static_assert(BWRAP_ASKS_FD == 5, "its number in the script");
+_Static_assert(BWRAP_ASKS_FD == 5 && RUNNER_FD == 5, "its number in the script");
 
 static void add(struct bwrap *b, const char *word)
 {
@@ -183,6 +184,10 @@ void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *prog
     if (!(without & BWRAP_WITHOUT_PROC)) add_all(b, (const char *const[]){"--proc", "/proc", NULL});
     add_all(b, (const char *const[]){"--dev", "/dev", NULL});
     if (o->gpus) add_gpus(b, o->affinity);
+    if (without & BWRAP_WITHOUT_INIT) {
+        add(b, "--as-pid-1");
+        add_bind(b, "--ro-bind", folder, BWRAP_RUNNER, RUNNER_PATH);
+    }
     add_bind(b, "--bind", folder, "tmp", "/dev/shm");
     add_bind(b, "--bind", folder, "tmp", "/tmp");
     add_bind(b, "--bind", folder, "files", "/task");

@@ -20,6 +20,9 @@ enum { BWRAP_ETC_FD = 6 };  // the first of bwrap.etc
 // Options that a machine may not support, as bits. Linux mounts no new /proc where a part of the outer one is covered,
 // as in NVIDIA's containers. Programs then get none: the outer one would show them this machine's processes.
 enum { BWRAP_WITHOUT_NO_NAMESPACES = 1, BWRAP_WITHOUT_PROC = 2 };
+// The program is the namespace's first process in place of bubblewrap's: the runner (runner.h), in the order's folder.
+enum { BWRAP_WITHOUT_INIT = 4 };
+#define BWRAP_RUNNER "runner"
 // The option that bubblewrap's error message complains of, or 0.
 unsigned bwrap_lacks(const char *message);
 

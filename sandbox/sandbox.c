@@ -26,6 +26,7 @@
 #include "sandbox/gpu_nodes.h"
 #include "sandbox/groups.h"
 #include "sandbox/holder.h"
+#include "sandbox/launch.h"
 #include "sandbox/network.h"
 #include "sandbox/session.h"
 #include "sandbox/unconfined.h"
@@ -39,11 +40,13 @@ enum {
     FROZEN_TICKS = 20,  // of processor time that may pass until all processes have stopped
     STOP_MS = 5000,     // time for killed processes to disappear
     GRACE_S = 30,       // from SIGTERM to SIGKILL, unless the time limit is shorter
-    ASK_S = 120,        // a busy machine needs long to start Blender
     FILES_MAX = 1024,
     COULD_NOT = 125,  // exit status of the child before bubblewrap runs
 };
 
+_Static_assert((int)LAUNCH_WHY_SIZE == (int)SANDBOX_WHY_SIZE, "network_begin writes so much");
+
+static const struct launch no_launch = {.pid_fd = -1, .group.enter = -1, .fd = -1, .asks = -1, .runner = -1};
 static _Atomic unsigned unsupported;  // options of bubblewrap that have failed here
 
 static int nice_of(const struct sandbox_order *o)
@@ -144,36 +147,26 @@ static void run_child(const struct child *c)
 
 // ---- the parent ----
 
-static uint64_t now_ms(void)
+uint64_t launch_now_ms(void)
 {
     struct timespec t;
     clock_gettime(CLOCK_MONOTONIC, &t);
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 
-static enum sandbox_how judge(const struct sandbox_order *o, bool grouped, pid_t pid, uint64_t since_ms,
+static enum sandbox_how judge(const struct sandbox_order *o, const struct launch *t, uint64_t since_ms,
                               uint64_t *peak_bytes)
 {
-    const uint64_t memory_bytes = usage_memory(pid);
+    const uint64_t memory_bytes = usage_memory(t->pid);
     if (memory_bytes > *peak_bytes) *peak_bytes = memory_bytes;
     if (o->cancelled && atomic_load(o->cancelled)) return SANDBOX_CANCELLED;
-    if (now_ms() >= since_ms + o->limits.seconds * UINT64_C(1000)) return SANDBOX_LATE;
-    if (!grouped && memory_bytes > o->limits.memory_bytes) return SANDBOX_MEMORY;
-    return usage_disk(o->folder) > o->limits.disk_bytes ? SANDBOX_DISK : SANDBOX_ENDED;
+    if (launch_now_ms() >= since_ms + o->limits.seconds * UINT64_C(1000)) return SANDBOX_LATE;
+    if (t->not_grouped[0] && memory_bytes > o->limits.memory_bytes) return SANDBOX_MEMORY;
+    const uint64_t disk_bytes = usage_disk(o->folder) + (t->folder ? usage_disk(t->folder) : 0);
+    return disk_bytes > o->limits.disk_bytes ? SANDBOX_DISK : SANDBOX_ENDED;
 }
 
-// bubblewrap's report: the pid of the namespace's first process, and later the program's exit status.
-struct bwrap_report {
-    int fd;
-    int asks;  // a socket, until the program runs
-    bool asked;
-    char text[1024];
-    size_t used;
-    struct sandbox_network *network;
-    char no_network[SANDBOX_WHY_SIZE];  // why the program wasn't let run
-};
-
-static bool read_report_number(struct bwrap_report *t, const char *key, uint32_t *number)
+static bool read_report_number(struct launch *t, const char *key, uint32_t *number)
 {
     for (ssize_t n; t->used + 1 < sizeof t->text;) {
         n = read(t->fd, t->text + t->used, sizeof t->text - 1 - t->used);
@@ -190,18 +183,19 @@ static bool read_report_number(struct bwrap_report *t, const char *key, uint32_t
 
 // All processes of a namespace end before its first one does, and bubblewrap ends after that: then no process writes
 // any more.
-static void stop(struct bwrap_report *t, pid_t pid, int fd, int *status)
+static void stop(struct launch *t)
 {
-    struct pollfd p = {.fd = fd, .events = POLLIN};
+    struct pollfd p = {.fd = t->pid_fd, .events = POLLIN};
     uint32_t first;
-    if (unconfined_is_on()) usage_signal_below(pid, SIGKILL);
-    if (fd < 0 || !read_report_number(t, "\"child-pid\"", &first) || kill((pid_t)first, SIGKILL) ||
+    if (unconfined_is_on()) usage_signal_below(t->pid, SIGKILL);
+    if (t->pid_fd < 0 || !read_report_number(t, "\"child-pid\"", &first) || kill((pid_t)first, SIGKILL) ||
         poll(&p, 1, STOP_MS) != 1)
-        kill(pid, SIGKILL);
-    while (waitpid(pid, status, 0) < 0 && errno == EINTR) continue;
+        kill(t->pid, SIGKILL);
+    while (waitpid(t->pid, &t->status, 0) < 0 && errno == EINTR) continue;
+    t->has_ended = true;
 }
 
-static bool gives_way(struct bwrap_report *t, int nice)
+static bool gives_way(struct launch *t, int nice)
 {
     uint32_t first;
     return !session_is_shared("/proc") ||
@@ -211,7 +205,7 @@ static bool gives_way(struct bwrap_report *t, int nice)
 // The program waits for a message of this process. By then bubblewrap ends if this process does. The namespace's first
 // process, with which the program ends, asks the kernel to end with bubblewrap only after it forked the program: it has
 // done so once it sleeps, which it first does to wait for the program.
-static void let_it_run(const struct sandbox_order *o, struct bwrap_report *t)
+static void let_it_run(const struct sandbox_order *o, struct launch *t)
 {
     uint32_t first = 0;
     if (read_report_number(t, "\"child-pid\"", &first) && !usage_sleeps((pid_t)first)) return;
@@ -219,7 +213,10 @@ static void let_it_run(const struct sandbox_order *o, struct bwrap_report *t)
     const bool waits = recv(t->asks, &asked, 1, MSG_DONTWAIT) == 1;
     if (waits && o->reach && o->reach->network) t->network = network_begin((pid_t)first, t->no_network);
     if (waits && !t->no_network[0]) (void)!send(t->asks, "\n", 1, MSG_NOSIGNAL);
-    close(t->asks);
+    if (t->has_runner)
+        t->runner = t->asks;
+    else
+        close(t->asks);
     t->asks = -1;
 }
 
@@ -240,7 +237,7 @@ static bool hear(int asker, struct freezer *f)
 
 // Stops or continues the processes below the namespace's first one. False: they have computed while frozen. That counts
 // from the second stop on, since the first may miss a process that is being born.
-static bool freeze(struct bwrap_report *t, struct freezer *f)
+static bool freeze(struct launch *t, struct freezer *f)
 {
     uint32_t first;
     if (t->asks >= 0 || !read_report_number(t, "\"child-pid\"", &first)) return true;
@@ -254,55 +251,76 @@ static bool freeze(struct bwrap_report *t, struct freezer *f)
 
 // Sends SIGTERM to all processes, and waits for them. The namespace's first process is stopped meanwhile: it would end
 // with a shell, and take along the shell's child that is saving its work.
-static void warn(const struct sandbox_order *o, bool grouped, struct bwrap_report *t, pid_t pid, uint64_t *peak_bytes)
+static void warn(const struct sandbox_order *o, struct launch *t, uint64_t *peak_bytes)
 {
     struct sandbox_order grace = *o;
     struct pollfd asker = {.fd = o->asker > 0 ? o->asker : -1, .events = POLLIN};
-    const uint64_t since_ms = now_ms();
+    const uint64_t since_ms = launch_now_ms();
     uint32_t first;
     if (!read_report_number(t, "\"child-pid\"", &first)) return;
     if (grace.limits.seconds > GRACE_S) grace.limits.seconds = GRACE_S;
     kill((pid_t)first, unconfined_is_on() ? SIGTERM : SIGSTOP);
     (void)usage_signal_below((pid_t)first, SIGTERM);
     for (int wait_ms = SOON_MS; poll(&asker, 1, wait_ms) <= 0; wait_ms = LOOK_MS)
-        if (!usage_lives((pid_t)first, unconfined_is_on()) || judge(&grace, grouped, pid, since_ms, peak_bytes)) return;
+        if (!usage_lives((pid_t)first, unconfined_is_on()) || judge(&grace, t, since_ms, peak_bytes)) return;
 }
 
-// Waits until the program has ended, or exceeded a limit.
-static enum sandbox_how watch(const struct sandbox_order *o, bool grouped, struct bwrap_report *t, pid_t pid,
-                              int *status, uint64_t *peak_bytes)
+// A runner that has closed its socket is ending, which the sandbox's own end will show.
+static bool runner_speaks(struct launch *t)
 {
-    const uint64_t since_ms = now_ms();
-    const int fd = (int)syscall(SYS_pidfd_open, pid, 0);
+    char byte;
+    if (recv(t->runner, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 1) return true;
+    close(t->runner);
+    t->runner = -1;
+    return false;
+}
+
+void launch_watch(const struct sandbox_order *o, struct launch *t, struct sandbox_end *end)
+{
+    const uint64_t since_ms = launch_now_ms();
     enum sandbox_how how = SANDBOX_ENDED;
     uint64_t look_ms = since_ms + LOOK_MS;
     struct freezer f = {0};
-    for (bool yields = o->dedicated; how == SANDBOX_ENDED;) {
-        struct pollfd p[] = {{.fd = fd, .events = POLLIN},
+    while (how == SANDBOX_ENDED) {
+        struct pollfd p[] = {{.fd = t->pid_fd, .events = POLLIN},
                              {.fd = t->asked ? -1 : t->asks, .events = POLLIN},
-                             {.fd = o->asker > 0 ? o->asker : -1, .events = POLLIN}};
-        const uint64_t now = now_ms();
+                             {.fd = o->asker > 0 ? o->asker : -1, .events = POLLIN},
+                             {.fd = t->runner, .events = POLLIN}};
+        const uint64_t now = launch_now_ms();
         const int left = now < look_ms ? (int)(look_ms - now) : 0;
-        const bool soon = !yields || t->asks >= 0;
-        if (poll(p, 3, soon && left > SOON_MS ? SOON_MS : left) < 0 && errno != EINTR) break;
+        const bool soon = !t->yields || t->asks >= 0;
+        if (poll(p, 4, soon && left > SOON_MS ? SOON_MS : left) < 0 && errno != EINTR) break;
         t->asked = t->asked || p[1].revents;
         if (t->asked && t->asks >= 0) let_it_run(o, t);
-        if (waitpid(pid, status, WNOHANG) == pid) break;
-        yields = yields || gives_way(t, nice_of(o));
-        const bool due = now_ms() >= look_ms;
+        t->yields = t->yields || gives_way(t, nice_of(o));
+        if (p[3].revents && runner_speaks(t)) break;
+        t->has_ended = waitpid(t->pid, &t->status, WNOHANG) == t->pid;
+        if (t->has_ended) break;
+        const bool due = launch_now_ms() >= look_ms;
         if (p[2].revents && !hear(o->asker, &f))
             how = SANDBOX_CANCELLED;
         else if ((f.wanted != f.frozen || (due && f.frozen)) && !freeze(t, &f))
             how = SANDBOX_LATE;
         else if (due)
-            how = judge(o, grouped, pid, since_ms, peak_bytes);
-        if (due || (!f.frozen && look_ms > now_ms() + LOOK_MS))
-            look_ms = now_ms() + (f.frozen ? FROZEN_LOOK_MS : LOOK_MS);
-        if (how == SANDBOX_LATE && !f.frozen) warn(o, grouped, t, pid, peak_bytes);
-        if (how != SANDBOX_ENDED) stop(t, pid, fd, status);
+            how = judge(o, t, since_ms, &end->memory_bytes);
+        if (due || (!f.frozen && look_ms > launch_now_ms() + LOOK_MS))
+            look_ms = launch_now_ms() + (f.frozen ? FROZEN_LOOK_MS : LOOK_MS);
+        if (how == SANDBOX_LATE && !f.frozen) warn(o, t, &end->memory_bytes);
+        if (how != SANDBOX_ENDED) stop(t);
     }
-    if (fd >= 0) close(fd);
-    return how;
+    end->how = how;
+}
+
+bool launch_close(struct launch *t)
+{
+    if (t->pid > 0 && !t->has_ended) stop(t);
+    network_end(t->network);
+    const bool starved = group_end(&t->group);
+    const int opened[] = {t->pid_fd, t->fd, t->asks, t->runner};
+    for (size_t i = 0; i < sizeof opened / sizeof *opened; i++)
+        if (opened[i] >= 0) close(opened[i]);
+    *t = no_launch;
+    return starved;
 }
 
 // Gets the first line of bubblewrap's error output.
@@ -323,7 +341,7 @@ static void say_why(const struct sandbox_order *o, int status, char why[SANDBOX_
         snprintf(why, SANDBOX_WHY_SIZE, "bubblewrap exited without a message");
 }
 
-static int make_file(const char *folder, const char *name)
+int launch_make_file(const char *folder, const char *name)
 {
     char path[PATH_ROOM];
     snprintf(path, sizeof path, "%s/%s", folder, name);
@@ -345,19 +363,19 @@ static void choose_cpus(struct child *c, const struct sandbox_affinity *affinity
     if (!taken) c->limits.cpus = 0;
 }
 
-// `calls`: file with the filter; `group`: file for entering the control group, or -1.
+// `calls`: file with the filter.
 static enum core_err start(const struct sandbox_order *o, char *const *words, const struct bwrap *bwrap,
-                           const char *top, int calls, int group, struct bwrap_report *tells, pid_t *pid)
+                           const char *top, int calls, struct launch *t)
 {
     int ends[2] = {-1, -1}, asks[2] = {-1, -1};
     struct child c = {.words = words,
                       .bwrap = bwrap,
                       .top = top,
                       .null = open("/dev/null", O_RDONLY | O_CLOEXEC),
-                      .out = make_file(o->folder, "out"),
-                      .err = make_file(o->folder, "err"),
+                      .out = launch_make_file(o->folder, "out"),
+                      .err = launch_make_file(o->folder, "err"),
                       .calls = calls,
-                      .group = group,
+                      .group = t->group.enter,
                       .nice = nice_of(o),
                       .peer = getpid(),
                       .limits = o->limits};
@@ -370,14 +388,17 @@ static enum core_err start(const struct sandbox_order *o, char *const *words, co
         err = core_error_from_errno(errno);
     c.tells = ends[1];
     c.asks = asks[1];
-    *pid = err ? -1 : fork();
-    if (*pid == 0) run_child(&c);
-    if (!err && *pid < 0) err = core_error_from_errno(errno);
+    const pid_t pid = err ? -1 : fork();
+    if (pid == 0) run_child(&c);
+    if (!err && pid < 0) err = core_error_from_errno(errno);
+    if (!err) t->pid = pid;
+    if (!err) t->pid_fd = (int)syscall(SYS_pidfd_open, pid, 0);
+    t->yields = o->dedicated;
     const int opened[] = {c.null, c.out, c.err, ends[1], asks[1]};
     for (size_t i = 0; i < sizeof opened / sizeof *opened; i++)
         if (opened[i] >= 0) close(opened[i]);
-    tells->fd = ends[0];
-    tells->asks = asks[0];
+    t->fd = ends[0];
+    t->asks = asks[0];
     return err;
 }
 
@@ -397,41 +418,23 @@ static void give_to_nobody(const char *folder, const char *name)
     folder_give(path, SANDBOX_UID);
 }
 
-// Runs the program from start to end.
-static enum core_err run_program(const struct sandbox_order *o, const struct bwrap *bwrap, const char *top,
-                                 struct sandbox_end *end)
+static enum core_err start_confined(const struct sandbox_order *o, const struct bwrap *bwrap, const char *top,
+                                    struct launch *t, struct sandbox_end *end)
 {
-    struct group group = {.enter = -1};
-    struct bwrap_report tells = {.fd = -1, .asks = -1};
-    char not_grouped[GROUPS_WHY_SIZE];
-    int status = 0, calls = -1;
-    pid_t pid;
-    const bool grouped = groups_hold(not_grouped);
+    int calls = -1;
+    const bool grouped = groups_hold(t->not_grouped);
     enum core_err err = calls_filter(&calls, end->why, sizeof end->why);
     if (!err && grouped) {
-        err = group_begin(&group, o->limits.memory_bytes, o->limits.processes);
+        err = group_begin(&t->group, o->limits.memory_bytes, o->limits.processes);
         if (err) snprintf(end->why, sizeof end->why, "its control group can't be made: %s", core_error_text(err));
     }
-    if (!err) err = start(o, bwrap->words, bwrap, top, calls, group.enter, &tells, &pid);
+    if (!err) err = start(o, bwrap->words, bwrap, top, calls, t);
     if (calls >= 0) close(calls);
-    if (!err) end->how = watch(o, grouped, &tells, pid, &status, &end->memory_bytes);
-    network_end(tells.network);
-    const bool starved = group_end(&group), ran = !err && read_report_number(&tells, "\"exit-code\"", &end->code);
-    if (tells.fd >= 0) close(tells.fd);
-    if (tells.asks >= 0) close(tells.asks);
-    if (err) return err;
-    if (tells.no_network[0]) {
-        memcpy(end->why, tells.no_network, sizeof end->why);
-        return CORE_ERR_FAILED;
-    }
-    if (starved && end->how == SANDBOX_ENDED) end->how = SANDBOX_MEMORY;
-    snprintf(end->why, sizeof end->why, "%s", not_grouped);
-    if (end->how != SANDBOX_ENDED || ran) return CORE_ERR_OK;
-    say_why(o, status, end->why);
-    return CORE_ERR_REFUSED;
+    return err;
 }
 
-static enum core_err run(const struct sandbox_order *o, const char *bwrap, unsigned without, struct sandbox_end *end)
+static enum core_err open_launch(const struct sandbox_order *o, const char *bwrap, unsigned without, struct launch *t,
+                                 struct sandbox_end *end)
 {
     char top[PATH_ROOM], inside[PATH_ROOM], sent[PATH_ROOM];
     const bool root = geteuid() == 0;
@@ -446,104 +449,97 @@ static enum core_err run(const struct sandbox_order *o, const char *bwrap, unsig
     if (slash) snprintf(sent, sizeof sent, "/tmp%s", slash);  // it is beside the folder
     struct bwrap *c = calloc(1, sizeof *c);
     if (!c) return CORE_ERR_NO_MEMORY;
-    bwrap_fill(c, o, bwrap, without, root ? inside : o->folder, root && slash ? sent : o->sent);
+    bwrap_fill(c, o, bwrap, without | (t->has_runner ? BWRAP_WITHOUT_INIT : 0), root ? inside : o->folder,
+               root && slash ? sent : o->sent);
     enum core_err err = c->failed ? CORE_ERR_TOO_LARGE : CORE_ERR_OK;
     if (!err && c->shown && shown_lacks(c->shown, o->reach, end->why, sizeof end->why)) err = CORE_ERR_FAILED;
-    if (!err) err = run_program(o, c, root ? top : NULL, end);
+    if (!err) err = start_confined(o, c, root ? top : NULL, t, end);
     bwrap_free(c);
     free(c);
     return err;
 }
 
+// Runs the program from start to end.
+static enum core_err run(const struct sandbox_order *o, const char *bwrap, unsigned without, struct sandbox_end *end)
+{
+    struct launch t = no_launch;
+    enum core_err err = open_launch(o, bwrap, without, &t, end);
+    if (!err) {
+        launch_watch(o, &t, end);
+        snprintf(end->why, sizeof end->why, "%s", t.no_network[0] ? t.no_network : t.not_grouped);
+    }
+    const bool ran = !err && read_report_number(&t, "\"exit-code\"", &end->code);
+    const int status = t.status;
+    if (t.no_network[0]) err = CORE_ERR_FAILED;
+    const bool starved = launch_close(&t);
+    if (err) return err;
+    if (starved && end->how == SANDBOX_ENDED) end->how = SANDBOX_MEMORY;
+    if (end->how != SANDBOX_ENDED || ran) return CORE_ERR_OK;
+    say_why(o, status, end->why);
+    return CORE_ERR_REFUSED;
+}
+
 static enum core_err run_unconfined(const struct sandbox_order *o, struct sandbox_end *end)
 {
-    struct bwrap_report tells = {.fd = -1, .asks = -1};
-    int status = 0;
-    pid_t pid;
+    struct launch t = no_launch;
     *end = (struct sandbox_end){.why = "there is no sandbox, so only this lab's members run programs"};
+    snprintf(t.not_grouped, sizeof t.not_grouped, "there is no sandbox");
     if (o->place_count) return CORE_ERR_USAGE;  // only a mount can show a file at another path
     char **command = unconfined_command(o->folder, o->words, o->reach);
     if (!command) return CORE_ERR_NO_MEMORY;
     enum core_err err = unconfined_link_sent(o->folder, o->sent, o->sent_names, o->sent ? o->sent_count : 0);
-    if (!err)
-        err = start(o, command, NULL, NULL, STDERR_FILENO, -1, &tells, &pid);  // the filter's descriptor isn't read
-    if (tells.asks >= 0) close(tells.asks);
-    tells.asks = -1;
+    if (!err) err = start(o, command, NULL, NULL, STDERR_FILENO, &t);  // the filter's descriptor isn't read
+    if (t.asks >= 0) close(t.asks);
+    t.asks = -1;
     if (!err) {
-        tells.used = (size_t)snprintf(tells.text, sizeof tells.text, "\"child-pid\": %ld", (long)pid);
-        end->how = watch(o, false, &tells, pid, &status, &end->memory_bytes);
-        end->code = (uint32_t)(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
-        kill(-pid, SIGKILL);  // its background processes
+        t.used = (size_t)snprintf(t.text, sizeof t.text, "\"child-pid\": %ld", (long)t.pid);
+        launch_watch(o, &t, end);
+        end->code = (uint32_t)(WIFEXITED(t.status) ? WEXITSTATUS(t.status) : 128 + WTERMSIG(t.status));
+        kill(-t.pid, SIGKILL);  // its background processes
     }
-    if (tells.fd >= 0) close(tells.fd);
+    (void)launch_close(&t);
     unconfined_command_free(command);
     return err;
+}
+
+// NULL: it isn't installed.
+static const char *find_bwrap(void)
+{
+    static const char *const places[] = {"/usr/bin/bwrap", "/bin/bwrap", "/usr/local/bin/bwrap"};
+    for (size_t i = 0; i < sizeof places / sizeof *places; i++)
+        if (access(places[i], X_OK) == 0) return places[i];
+    return NULL;
+}
+
+enum core_err launch_runner(const struct sandbox_order *order, struct slice image, struct launch *l,
+                            struct sandbox_end *end)
+{
+    const char *bwrap = find_bwrap();
+    const unsigned without = atomic_load(&unsupported);
+    *l = no_launch;
+    l->has_runner = true;
+    if (!bwrap || without & BWRAP_WITHOUT_PROC) return CORE_ERR_UNSUPPORTED;  // the runner needs /proc
+    const int fd = launch_make_file(order->folder, BWRAP_RUNNER);
+    enum core_err err = fd < 0 || fchmod(fd, 0555) ? core_error_from_errno(errno) : file_write(fd, image);
+    if (fd >= 0) close(fd);
+    return err ? err : open_launch(order, bwrap, without, l, end);
 }
 
 enum core_err sandbox_run(const struct sandbox_order *order, struct sandbox_end *end)
 {
     if (unconfined_is_on()) return run_unconfined(order, end);
     if (holder_socket()) return holder_run(holder_socket(), order, end);
-    static const char *const places[] = {"/usr/bin/bwrap", "/bin/bwrap", "/usr/local/bin/bwrap"};
+    const char *bwrap = find_bwrap();
     *end = (struct sandbox_end){0};
-    for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
-        if (access(places[i], X_OK)) continue;
-        for (unsigned without = atomic_load(&unsupported);;) {
-            const enum core_err err = run(order, places[i], without, end);
-            const unsigned lacking = err == CORE_ERR_REFUSED ? bwrap_lacks(end->why) & ~without : 0;
-            // A folder that can't be mounted says nothing about other programs' sandboxes.
-            if (!lacking) return err == CORE_ERR_REFUSED && order->reach ? CORE_ERR_FAILED : err;
-            without = atomic_fetch_or(&unsupported, lacking) | lacking;
-        }
+    if (!bwrap) {
+        snprintf(end->why, sizeof end->why, "bubblewrap isn't installed");
+        return CORE_ERR_REFUSED;
     }
-    snprintf(end->why, sizeof end->why, "bubblewrap isn't installed");
-    return CORE_ERR_REFUSED;
-}
-
-// Gets the first bytes of its output.
-static void read_said(const char *folder, char *said, size_t size)
-{
-    char path[PATH_ROOM];
-    snprintf(path, sizeof path, "%s/out", folder);
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    const ssize_t n = fd >= 0 ? read(fd, said, size - 1) : -1;
-    if (fd >= 0) close(fd);
-    said[n > 0 ? n : 0] = 0;
-}
-
-enum core_err sandbox_try(const char *folder, char why[SANDBOX_WHY_SIZE])
-{
-    static const char *const words[] = {"/bin/true", NULL};
-    char said[1];
-    const enum core_err err = sandbox_ask(folder, words, false, said, sizeof said, why);
-    folder_remove(folder);
-    return err;
-}
-
-enum core_err sandbox_ask(const char *folder, const char *const *words, bool gpus, char *said, size_t size,
-                          char why[SANDBOX_WHY_SIZE])
-{
-    char path[PATH_ROOM];
-    const struct sandbox_order order = {
-        .folder = folder,
-        .words = words,
-        .gpus = gpus,
-        .own = true,  // a request of the peer itself
-        .limits = {.memory_bytes = 1 << 30, .disk_bytes = 1 << 26, .processes = 512, .seconds = ASK_S}};
-    struct sandbox_end end = {0};
-    enum core_err err = CORE_ERR_OK;
-    folder_remove(folder);
-    if (mkdir(folder, 0755)) err = core_error_from_errno(errno);
-    static const char *const inner[] = {"files", "tmp"};
-    for (size_t i = 0; i < 2 && !err; i++)
-        if (snprintf(path, sizeof path, "%s/%s", folder, inner[i]) >= (int)sizeof path || mkdir(path, 0755))
-            err = core_error_from_errno(errno);
-    if (!err) err = sandbox_run(&order, &end);
-    if (!err && (end.how != SANDBOX_ENDED || end.code)) {
-        snprintf(end.why, sizeof end.why, "%s ended with status %u", words[0], end.code);
-        err = CORE_ERR_REFUSED;
+    for (unsigned without = atomic_load(&unsupported);;) {
+        const enum core_err err = run(order, bwrap, without, end);
+        const unsigned lacking = err == CORE_ERR_REFUSED ? bwrap_lacks(end->why) & ~without : 0;
+        // A folder that can't be mounted says nothing about other programs' sandboxes.
+        if (!lacking) return err == CORE_ERR_REFUSED && order->reach ? CORE_ERR_FAILED : err;
+        without = atomic_fetch_or(&unsupported, lacking) | lacking;
     }
-    read_said(folder, said, size);
-    snprintf(why, SANDBOX_WHY_SIZE, "%s", err && !end.why[0] ? core_error_text(err) : end.why);
-    return err;
 }

@@ -72,6 +72,7 @@ struct sandbox_end {
     enum sandbox_how how;
     uint32_t code;               // exit status; from 128 on: the signal that ended it
     uint64_t memory_bytes;       // the most that its processes were seen to have together; 0: it ended before a look
+    bool was_apart;              // it has had the entries of its folders, but never the folders themselves (reused.h)
     char why[SANDBOX_WHY_SIZE];  // REFUSED: why there is no sandbox; otherwise why control groups can't hold it, or ""
 };
 

@@ -1,18 +1,19 @@
 #!/usr/bin/env python3
-"""Tasks that do nothing, or start `true`, by Ray or Dask on two workers, for `mycel bench tasks --compare`.
+"""Tasks that do nothing, or start `true`, by Ray or Dask on two workers; the latter also by HyperQueue or GNU parallel, for `mycel bench tasks --compare`.
 
-    tasks.py ray|dask
+    tasks.py ray|dask|hyperqueue|parallel
 
 Reads lines: `many N` and `processes N` run N at once, `one N` one after the other; each is answered by TIME and the seconds of one
 (the median of `one`). `memory` is answered by MEMORY and the bytes that all its processes take (PSS).
 """
 
+import contextlib
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Callable
-
-import psutil
+from pathlib import Path
 
 Runs = tuple[Callable[[int], object], Callable[[int], object], Callable[[int], object]]  # one; so many at once; so many processes
 
@@ -48,8 +49,31 @@ def with_dask() -> Runs:
     )
 
 
+def with_hyperqueue(stack: contextlib.ExitStack) -> Runs:
+    """The programs' output is thrown away, which is its fastest way."""
+    from hyperqueue import Job, LocalCluster
+    from hyperqueue.cluster import WorkerConfig
+
+    folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+    client = stack.enter_context(LocalCluster(str(folder), WorkerConfig(cores=2))).client()
+
+    def processes(count: int) -> None:
+        job = Job(default_workdir=folder)
+        for number in range(count):
+            job.program(["true", str(number)], stdout=None, stderr=None)
+        client.wait_for_jobs([client.submit(job)])
+
+    return nothing, nothing, processes
+
+
+def start_by_parallel(count: int) -> None:
+    subprocess.run(["parallel", "--will-cite", "-j", "2", "true"], input="".join(f"{n}\n" for n in range(count)), text=True, check=True)
+
+
 def memory() -> int:
     """Ray's processes are nobody's children; they name it."""
+    import psutil
+
     me = psutil.Process()
     family = {me.pid} | {child.pid for child in me.children(recursive=True)}
     total = 0
@@ -63,8 +87,14 @@ def memory() -> int:
     return total
 
 
-def main() -> None:
-    one, many, processes = with_ray() if sys.argv[1] == "ray" else with_dask()
+def main(stack: contextlib.ExitStack) -> None:
+    rivals: dict[str, Callable[[], Runs]] = {
+        "ray": with_ray,
+        "dask": with_dask,
+        "hyperqueue": lambda: with_hyperqueue(stack),
+        "parallel": lambda: (nothing, nothing, start_by_parallel),
+    }
+    one, many, processes = rivals[sys.argv[1]]()
     many(200)
     for line in sys.stdin:
         what, _, count = line.partition(" ")
@@ -83,4 +113,5 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    with contextlib.ExitStack() as cleanup:
+        main(cleanup)

@@ -1,6 +1,7 @@
 #!/bin/sh
-# Installs what `mycel bench tasks` is measured beside with --compare, into .cache/bench: Ray and Dask, each in an
-# environment of its own; and one with both for `python3 bench/figures calls` and `steps`. Whatever cannot be had is
+# Installs what `mycel bench tasks` is measured beside with --compare, into .cache/bench: Ray, Dask and HyperQueue, each in
+# an environment of its own; an empty one for the system's GNU parallel; and one with Ray and Dask for
+# `python3 bench/figures calls` and `steps`. Whatever cannot be had is
 # left out, and said.
 cd "$(dirname "$0")/../.." || exit 1
 mkdir -p .cache/bench
@@ -19,6 +20,8 @@ install() {
 
 install ray 'import ray, psutil' ray==2.61.0 psutil==7.2.2
 install dask 'import dask.distributed' distributed==2026.11.0
+install hyperqueue 'import hyperqueue' hyperqueue==0.27.0
+install parallel 'import shutil; assert shutil.which("parallel")' pip
 # Workers in a sandbox run the Python of /usr, so the rivals get that one, too.
 PATH=/usr/bin:$PATH
 install calls 'import ray, dask.distributed, sklearn' ray==2.61.0 distributed==2026.11.0 scikit-learn==1.9.1

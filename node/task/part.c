@@ -81,7 +81,8 @@ static enum core_err run_program(struct task_part *p)
                                         .whole_paths = p->kind->whole_paths && p->kind->whole_paths(p->program),
                                         .affinity = &p->affinity,
                                         .limits = p->limits,
-                                        .cancelled = &p->job.cancelled};
+                                        .cancelled = &p->job.cancelled,
+                                        .reused = p->reuses ? &p->task->all->reused[p->slot].sandbox : NULL};
     part_table_row(&p->task->inputs.table, p->input_number, part_name(p, name), &row);
     const bool named = placeholders_replace(p->program, p->placeholders, &row, command);
     const enum core_err err = named ? program_run(&order, &p->end) : CORE_ERR_MALFORMED;
@@ -133,7 +134,10 @@ void part_drop(struct task_part *p)
     // The part after those that ran may have failed when its object was put.
     for (uint32_t i = 0; p->batch && i <= p->batch->ran && i < p->batch->count; i++)
         keeper_release(p->task->all->keeper, &p->batch->parts[i].out);
-    if (!p->task->warm) tasks_clear(p->task->all, p->folder);
+    if (p->keeps_folder && p->task->spare_count < TASK_SLOTS_MAX)
+        p->task->spare_folders[p->task->spare_count++] = p->folder_number;
+    else if (!p->task->warm)
+        tasks_clear(p->task->all, p->folder);
     part_free(p);
 }
 
@@ -270,9 +274,29 @@ void parts_start(struct tasks *all)
     }
 }
 
+static void report_object(struct task_part *p)
+{
+    struct tasks *all = p->task->all;
+    const struct core_hash run = p->task->run;
+    const struct task_reply reply = {.what = TASK_ENDED,
+                                     .part = p->number,
+                                     .outcome = p->end.code ? TASK_PART_FAILED : TASK_PART_DONE,
+                                     .code = p->end.code,
+                                     .timed_out = p->end.how == SANDBOX_LATE,
+                                     .size = p->size,
+                                     .usage = p->usage,
+                                     .object = p->object};
+    part_drop(p);
+    tasks_tell(all, &run, &reply);
+}
+
 void part_stored(struct task_part *p)
 {
     struct tasks *all = p->task->all;
+    if (hash_is_zero(&p->object)) {
+        report_object(p);
+        return;
+    }
     tasks_keep(all, &p->task->run, &p->object, p->size, "out", p->number);
     p->stage = PART_KEEPING;
     p->kept_ms = all->rt->now_ms;
@@ -305,6 +329,7 @@ static void part_done(struct worker_job *job)
     const bool had_worker = p->worker;
     if (had_worker) p->worker->part = NULL;
     p->worker = NULL;
+    all->reused[p->slot].used_ms = all->rt->now_ms;
     part_leave_slot(p);
     parts_start(all);
     const bool cancelled = job->err == CORE_ERR_INTERRUPTED || p->end.how == SANDBOX_CANCELLED;
@@ -388,7 +413,7 @@ static void input_here(void *context, enum core_err err)
 static bool make_folders(struct task_part *p)
 {
     char path[TASKS_PATH + INPUT_NAME_MAX];
-    if (!program_make_folder(p->folder)) return false;
+    if (!p->has_folder && !program_make_folder(p->folder)) return false;
     if (p->input.in_place) return true;
     for (const char *at = p->input.name ? strchr(p->input.name, '/') : NULL; at; at = strchr(at + 1, '/')) {
         char name[INPUT_NAME_MAX + 8];
@@ -453,6 +478,8 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
         .program_copy = program,
         .kind = t->warm ? &warm_part_kind : part_kind_of(spec->program),
         .links = spec->replicas < 2 || all_settle_links(t->all),
+        .reuses = spec->replicas < 2,  // otherwise the process ids would differ between the replicas
+        .may_lack_object = spec->tail.measured,
         .first = spec->first,
         .digits = spec->digits,
         .placeholders = (enum task_placeholders)spec->tail.placeholders,
@@ -461,7 +488,9 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
         .batch = batch,
         .value = {.op = spec->reduce, .best = spec->best, .part = work->part % task_spec_distinct(spec)},
         .seconds = spec->seconds};
-    snprintf(p->folder, sizeof p->folder, "%s/%u-%u", t->folder, work->part, ++t->all->folders);
+    p->has_folder = t->spare_count > 0;
+    p->folder_number = p->has_folder ? t->spare_folders[--t->spare_count] : ++t->all->folders;
+    snprintf(p->folder, sizeof p->folder, "%s/part-%u", t->folder, p->folder_number);
     t->parts = p;
     return p;
 }
@@ -488,23 +517,12 @@ bool part_is_kept(const struct task_part *p, const struct core_hash *object)
 
 bool part_tick(struct task_part *p)
 {
-    struct tasks *all = p->task->all;
     if (p->stopped && (p->stage == PART_WAITING || p->stage == PART_QUEUED)) {
         part_stopped(p);
         return true;
     }
     if (p->batch) return kernel_batch_tick(p);
     if (p->stage != PART_KEEPING || !part_is_kept(p, &p->object)) return false;
-    const struct core_hash run = p->task->run;
-    const struct task_reply reply = {.what = TASK_ENDED,
-                                     .part = p->number,
-                                     .outcome = p->end.code ? TASK_PART_FAILED : TASK_PART_DONE,
-                                     .code = p->end.code,
-                                     .timed_out = p->end.how == SANDBOX_LATE,
-                                     .size = p->size,
-                                     .usage = p->usage,
-                                     .object = p->object};
-    part_drop(p);
-    tasks_tell(all, &run, &reply);
+    report_object(p);
     return true;
 }

@@ -4,7 +4,8 @@
 //   files/     files that it created or changed
 //   left       names of files that can't be included, for the user; only if there are some
 //
-// In a reduced task, a part that has a value (part_value.h) has no object.
+// In a reduced task, a part that has a value (part_value.h) has no object. Neither has one that succeeds without
+// output and files, unless members of 1.1 take part.
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -61,8 +62,6 @@ static void remove_inputs(const struct task_part *p)
     const struct task_inputs *inputs = &p->task->inputs;
     const char *name;
     struct stat st;
-    part_path(p, "tmp", path);
-    folder_remove(path);
     // removes the empty files and folders on which they were mounted
     for (uint32_t i = 0; i < inputs->sent_count; i++) {
         snprintf(inner, sizeof inner, "files/%s", inputs->sent[i].name);  // a name without folders
@@ -153,12 +152,48 @@ static enum core_err find_value(struct task_part *p)
     return CORE_ERR_OK;
 }
 
+static bool is_empty(const struct task_part *p, const char *name)
+{
+    char path[TASKS_PATH + INPUT_NAME_MAX];
+    struct stat st;
+    part_path(p, name, path);
+    if (lstat(path, &st)) return false;
+    if (!S_ISDIR(st.st_mode)) return !st.st_size;
+    DIR *d = opendir(path);
+    const bool empty = d && !folder_next(d);
+    if (d) closedir(d);
+    return empty;
+}
+
+// Making and removing three folders costs more than a short program, so the task's next part gets them.
+static void keep_folder(struct task_part *p)
+{
+    char out[TASKS_PATH + INPUT_NAME_MAX], err[TASKS_PATH + INPUT_NAME_MAX];
+    part_path(p, "out", out);
+    part_path(p, "err", err);
+    p->keeps_folder = p->end.was_apart && is_empty(p, "tmp") && is_empty(p, "files") && !unlink(out) && !unlink(err);
+}
+
+static bool has_left_nothing(const struct task_part *p)
+{
+    return !p->end.code && is_empty(p, "out") && is_empty(p, "err") && is_empty(p, "files");
+}
+
 enum core_err part_store(struct task_part *p)
 {
+    char tmp[TASKS_PATH + INPUT_NAME_MAX];
+    enum core_err err = CORE_ERR_OK;
+    part_path(p, "tmp", tmp);
+    if (p->end.was_apart)
+        folder_empty(tmp);
+    else
+        folder_remove(tmp);
     remove_inputs(p);
-    if (p->value.op && !p->end.code) {
-        const enum core_err err = find_value(p);
-        if (err || p->value.bytes.size) return err;
+    if (p->value.op && !p->end.code) err = find_value(p);
+    if (!err && !p->value.bytes.size && !(p->may_lack_object && has_left_nothing(p))) {
+        folder_remove(tmp);
+        err = store_result(p);
     }
-    return store_result(p);
+    if (!err) keep_folder(p);
+    return err;
 }

@@ -1,14 +1,16 @@
 // Room for parts on this peer: its slots, processors, memory and GPUs, and which of them each running part holds. A
 // part without needs takes one slot, a film's frame all of them, others as many as sched/parts.h says.
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "core/check.h"
 #include "node/compute/devices.h"
 #include "node/home/self.h"
 #include "node/task/reach.h"
+#include "node/runtime.h"
 #include "node/task/tasks.h"
 
-enum { PROCESSES = 512 };
+enum { PROCESSES = 512, REUSE_MS = 500 };
 
 _Static_assert(TASK_SLOTS_MAX == 64, "slots are the bits of a number");
 
@@ -210,4 +212,35 @@ void part_room_take(struct task_part *p)
 void part_room_free(struct task_part *p)
 {
     p->slots = 0;
+}
+
+// ---- idle sandboxes ----
+
+struct closing {
+    struct worker_job job;
+    struct reused_sandbox **sandbox;
+};
+
+static void close_run(struct worker_job *job, struct worker *w)
+{
+    (void)w;
+    reused_close(((struct closing *)job)->sandbox);
+}
+
+static void close_done(struct worker_job *job)
+{
+    free(job);
+}
+
+void part_room_second(struct tasks *all)
+{
+    for (uint32_t i = 0; i < TASK_SLOTS_MAX; i++) {
+        const uint64_t used_ms = all->reused[i].used_ms;
+        struct closing *c = used_ms && all->rt->now_ms >= used_ms + REUSE_MS ? malloc(sizeof *c) : NULL;
+        if (!c) continue;
+        *c = (struct closing){{.name = "sandbox", .priority = JOB_NORMAL, .run = close_run, .done = close_done},
+                              &all->reused[i].sandbox};
+        all->reused[i].used_ms = 0;
+        worker_submit(&all->threads[i], &c->job);
+    }
 }

@@ -32,7 +32,7 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
                                   .cancelled = o->cancelled,
                                   .asker = o->asker};
     if (!err) err = program_reach_open(&reach, o->task, &order);
-    if (!err) err = sandbox_run(&order, end);
+    if (!err) err = o->reused ? reused_run(o->reused, &order, end) : sandbox_run(&order, end);
     program_reach_close(&reach);
     render_places_free(&places);
     return err;

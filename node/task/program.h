@@ -2,7 +2,7 @@
 #ifndef NODE_TASK_PROGRAM_H
 #define NODE_TASK_PROGRAM_H
 
-#include "sandbox/sandbox.h"
+#include "sandbox/reused.h"
 
 struct task;
 
@@ -14,7 +14,8 @@ struct program_order {
     const struct sandbox_affinity *affinity;  // NULL: none
     struct sandbox_limits limits;
     const _Atomic bool *cancelled;
-    int asker;  // as sandbox_order's
+    int asker;                       // as sandbox_order's
+    struct reused_sandbox **reused;  // of the calling thread; NULL: the program gets a sandbox of its own
 };
 
 // As sandbox_run.

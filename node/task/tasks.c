@@ -253,6 +253,7 @@ void tasks_close(struct tasks *all)
         all->first = t->next;
         forget(t);
     }
+    for (uint32_t i = 0; i < TASK_SLOTS_MAX; i++) reused_close(&all->reused[i].sandbox);
     warm_close(all);
     slot_scheduler_close(&all->turns);
 }
@@ -563,6 +564,7 @@ void tasks_second(struct tasks *all)
     tasks_review(all, false);
     if (all->self->options->when_idle) look_whether_idle(all);
     trial_second(all);
+    part_room_second(all);
     variables_second(all);
     if (all->rt->now_ms < all->second_ms) return;
     all->second_ms = all->rt->now_ms + LOOKED_AT_MS;

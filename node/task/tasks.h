@@ -24,7 +24,7 @@
 #include "node/task/slot_scheduler.h"
 #include "node/task/workers/warm.h"
 #include "sandbox/idle.h"
-#include "sandbox/sandbox.h"
+#include "sandbox/reused.h"
 #include "sched/parts.h"
 
 enum { TASKS_PATH = HOME_PATH_SIZE + 512, TASKS_DIGITS = 8 };
@@ -51,9 +51,11 @@ struct task_part {
     enum task_placeholders placeholders;
     struct slice program;  // the words of its program, each followed by a zero byte
     uint8_t *program_copy;
-    bool given_back;  // cancelled because this peer rests: the task is told
-    bool stopped;     // .. or because the task has asked for that
-    bool links;       // symbolic links in its output become files
+    bool given_back;       // cancelled because this peer rests: the task is told
+    bool stopped;          // .. or because the task has asked for that
+    bool reuses;           // it may run in the sandbox of the part before
+    bool may_lack_object;  // if it leaves nothing
+    bool links;            // symbolic links in its output become files
     const struct part_kind *kind;
     struct warm_channel *worker;  // that has its turn (warm_worker.h); NULL: it runs its own program
     enum { PART_WAITING, PART_FETCHING, PART_QUEUED, PART_RUNNING, PART_KEEPING } stage;
@@ -61,8 +63,10 @@ struct task_part {
     uint64_t began_ms;   // .. and when it got one
     uint64_t kept_ms;    // since when its result has been waiting to be kept
     char folder[TASKS_PATH];
-    struct task_input input;    // its input from the task; without a name: none
-    int64_t input_s, input_ns;  // time of the input file's last change
+    uint32_t folder_number;
+    bool has_folder, keeps_folder;  // empty, from an earlier part; for a later one
+    struct task_input input;        // its input from the task; without a name: none
+    int64_t input_s, input_ns;      // time of the input file's last change
     struct sandbox_limits limits;
     struct sandbox_end end;
     struct task_usage usage;  // its start is set on the loop, the rest on its thread
@@ -83,7 +87,8 @@ struct task {
     struct task_inputs inputs;
     uint32_t sent;  // number of the files for every part that have arrived
     struct task_part *parts;
-    struct part_reach *reach;  // reach.h; NULL: it names none
+    struct part_reach *reach;                             // reach.h; NULL: it names none
+    uint32_t spare_folders[TASK_SLOTS_MAX], spare_count;  // numbers of parts' folders that are empty
     enum task_builtin builtin;
     struct model_sent *model;    // model for a built-in part; NULL: none, or not read yet
     struct task_kernel *kernel;  // kernel_slots.h; NULL: it is none, or nothing was lent to it
@@ -131,6 +136,10 @@ struct tasks {
     bool looking;                    // a thread is checking whether the machine is idle
     struct blender blender;
     struct worker threads[TASK_SLOTS_MAX];
+    struct {
+        struct reused_sandbox *sandbox;  // belongs to the thread of the same number
+        uint64_t used_ms;                // when its last part ended; 0: the thread was told to close it
+    } reused[TASK_SLOTS_MAX];
     struct worker files;  // fetches and deletes files
     struct task *first;
     struct run_scoring *scorings;      // run_scores.h
@@ -235,6 +244,7 @@ bool part_room_fits(const struct task_part *p);
 // Takes the room, which must fit, and sets the part's slot, limits and affinity.
 void part_room_take(struct task_part *p);
 void part_room_free(struct task_part *p);
+void part_room_second(struct tasks *all);  // ends the sandboxes of slots that have been free for a while
 uint64_t part_room_slot_memory(const struct tasks *all);
 uint64_t part_room_memory(const struct tasks *all);           // of all slots
 struct sched_cpus part_room_cpus(const struct tasks *tasks);  // of this peer's part of the machine; empty: all

@@ -1,8 +1,10 @@
 """The scheduler of tasks with real programs: idle and broken members, time limits, draining."""
 import contextlib
+import itertools
 import os
 import random
 import signal
+import tempfile
 
 from cases_task import lenders
 from harness import GUARD, Peer, World, case, equal, expect, until
@@ -72,4 +74,24 @@ def jobs_and_halt_hold_for_a_detached_task(world: World) -> None:
     until(lambda: first.json("task", "ls")["tasks"][0]["state"] == "halted", "the task has halted")
     ran = sorted(results(first, task), key=lambda r: r["start_ms"])
     equal([r["state"] for r in ran], ["done"] * (len(ran) - 1) + ["failed"], "the parts in the order of their start")
-    expect(all(a["end_ms"] <= b["start_ms"] for a, b in zip(ran, ran[1:])), f"one part at a time: {ran}")
+    expect(all(a["end_ms"] <= b["start_ms"] for a, b in itertools.pairwise(ran)), f"one part at a time: {ran}")
+
+
+@case
+def a_broken_member_is_left_out_and_named(world: World) -> None:
+    """One member of three lacks a file. No part fails for good, none runs twice at a time or succeeds twice, and all hear of it."""
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as top:
+        results_folder, library = os.path.join(top, "results"), os.path.join(top, "library")
+        for folder in (top, results_folder, library):
+            os.makedirs(folder, exist_ok=True)
+            os.chmod(folder, 0o777)
+        first, rest = lenders(world, 4, "--lend-folder", results_folder + ":rw")
+        for peer in rest[:2]:
+            peer.run("lend", "tasks", "--lend-folder", results_folder + ":rw", "--lend-folder", library)
+        script = f"test -d {library} && sleep 0.2 && echo {{}} >> {results_folder}/log"
+        task = first.run("task", "run", "--detach", "--each", "1-40", "--folder", results_folder + ":rw", "--", "sh", "-c", script).out.strip()
+        until(lambda: first.json("task", "ls")["tasks"][0]["state"] == "ready", "all parts have a result")
+        equal({(r["state"], r["peer"] == "p4") for r in results(first, task)}, {("done", False)}, "the results")
+        with open(os.path.join(results_folder, "log")) as log:
+            equal(sorted(map(int, log)), list(range(1, 41)), "what the parts wrote")
+        until(lambda: "p4: it is left out of a task" in " ".join(first.run("status", "--all", status=None).out.split()), "p4 is named")

@@ -1,0 +1,31 @@
+//! The first process of a reused sandbox (sandbox/runner/main.c): a program of its own, as bytes in an object.
+const std = @import("std");
+
+pub fn object(b: *std.Build, target: std.Build.ResolvedTarget) std.Build.LazyPath {
+    const root = b.createModule(.{ .target = target, .optimize = .ReleaseSmall, .link_libc = true, .strip = true });
+    // Copies, so that a change of either file, and of no other, builds it again.
+    const files = b.addWriteFiles();
+    _ = files.addCopyFile(b.path("sandbox/runner.h"), "sandbox/runner.h");
+    const main = files.addCopyFile(b.path("sandbox/runner/main.c"), "main.c");
+    root.addIncludePath(files.getDirectory());
+    root.addCSourceFile(.{ .file = main, .flags = &.{ "-std=gnu11", "-D_GNU_SOURCE", "-Wall", "-Wextra", "-Werror" } });
+    const program = b.addExecutable(.{ .name = "runner", .root_module = root });
+
+    const text =
+        \\.section .rodata
+        \\.globl runner_image, runner_image_size
+        \\runner_image: .incbin "runner"
+        \\runner_image_end: .byte 0
+        \\.balign 8
+        \\runner_image_size: .quad runner_image_end - runner_image
+        \\.section .note.GNU-stack,"",%progbits
+        \\
+    ;
+    const run = b.addSystemCommand(&.{ b.graph.zig_exe, "clang", "-c", b.fmt("--target={s}-linux-gnu", .{@tagName(target.result.cpu.arch)}) });
+    run.setName("the sandbox's runner");
+    run.addPrefixedDirectoryArg("-I", program.getEmittedBinDirectory());
+    run.addFileInput(program.getEmittedBin());
+    run.addFileArg(b.addWriteFiles().add("runner.S", text));
+    run.addArg("-o");
+    return run.addOutputFileArg("runner.o");
+}

@@ -1,0 +1,48 @@
+// A launch: the processes of one sandbox, from their start to their end. Internals of sandbox.c, for reused.c only.
+#ifndef SANDBOX_LAUNCH_H
+#define SANDBOX_LAUNCH_H
+
+#include <sys/types.h>
+
+#include "core/bytes.h"
+#include "sandbox/groups.h"
+
+struct sandbox_end;
+struct sandbox_order;
+
+enum { LAUNCH_WHY_SIZE = 120 };
+
+struct launch {
+    pid_t pid;   // bubblewrap's; 0: nothing was started, or it is closed
+    int pid_fd;  // -1: the kernel has none
+    bool has_ended;
+    int status;
+    bool yields;  // its session has its priority
+    struct group group;
+    char not_grouped[GROUPS_WHY_SIZE];  // empty: it has a control group
+    // bubblewrap's report: the pid of the namespace's first process, and later the program's exit status
+    int fd;
+    char text[1024];
+    size_t used;
+    int asks;  // a socket, until the program runs
+    bool asked;
+    struct sandbox_network *network;
+    char no_network[LAUNCH_WHY_SIZE];  // why the program wasn't let run
+    // ---- of a reused sandbox ----
+    bool has_runner;
+    int runner;          // that socket from then on; else -1
+    const char *folder;  // its disk space counts, too; NULL: none
+};
+
+// Starts a sandbox whose first process is `image`, the runner (runner.h). Close it also after an error.
+CORE_MUST_USE enum core_err launch_runner(const struct sandbox_order *order, struct slice image, struct launch *l,
+                                          struct sandbox_end *end);
+// Waits until the sandbox has ended, or its runner has something to say. Ends it if it exceeds a limit. Sets
+// `how` and `memory_bytes`.
+void launch_watch(const struct sandbox_order *order, struct launch *l, struct sandbox_end *end);
+// Ends what still runs. True: the kernel had killed it for want of memory.
+bool launch_close(struct launch *l);
+int launch_make_file(const char *folder, const char *name);  // for a program's output; -1 and errno
+uint64_t launch_now_ms(void);
+
+#endif

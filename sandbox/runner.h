@@ -1,0 +1,22 @@
+// Protocol between a peer (reused.c) and the runner, the first process of a reused sandbox (runner/main.c). Both run on
+// one machine, so numbers have its byte order. The socket is a stream.
+//
+//   runner   a runner_end, all zero but `is_clean`: it is ready
+//   peer     u32 size, with the descriptors for stdout and stderr | the program's words, each ended by a zero byte
+//   runner   a runner_end, once no other process of the sandbox is left; then the peer again
+#ifndef SANDBOX_RUNNER_H
+#define SANDBOX_RUNNER_H
+
+#include <stdint.h>
+
+#define RUNNER_PATH "/mycel-runner"  // inside the sandbox
+
+enum { RUNNER_FD = 5, RUNNER_WORDS_BYTES = 128 * 1024, RUNNER_WORDS_MAX = 1024 };
+
+struct runner_end {
+    uint32_t code;  // exit status; from 128 on: the signal that ended it
+    uint32_t memory_kib;
+    uint32_t is_clean;  // 1: the program has left nothing in the kernel that the next one could notice
+};
+
+#endif
