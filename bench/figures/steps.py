@@ -53,7 +53,8 @@ def measure_system(args: argparse.Namespace, name: str, points: str, checks: dic
         for peer in peers:
             peer.run("lend", "tasks", "--rest", "never", "--lend-share", "100")
         until(lambda: all("task.lends" in peer.log() for peer in peers), "all peers have a sandbox")
-        env = (environment(world, peers[0]) if peers else dict(os.environ)) | {MARK: world.folder, "OMP_NUM_THREADS": "2" if name == "scikit-learn" else "1"}
+        env = environment(world, peers[0] if peers else world.peer("none"))  # the example imports mycel
+        env |= {MARK: world.folder, "OMP_NUM_THREADS": "2" if name == "scikit-learn" else "1"}
         program = subprocess.Popen([args.python, os.path.join(ROOT, "bench", "rivals", "steps.py"), name, points], text=True, env=env,
                                    stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         assert program.stdin and program.stdout

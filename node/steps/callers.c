@@ -167,6 +167,12 @@ static struct caller *caller_of_connection(const struct stepping *all, uint64_t 
     return c;
 }
 
+uint64_t callers_waiting_bytes(const struct stepping *all, uint64_t connection)
+{
+    const struct caller *c = caller_of_connection(all, connection);
+    return c ? c->answer_bytes : 0;
+}
+
 // NULL: the call has failed.
 static struct caller *caller_open(struct stepping *all, struct app *app, uint64_t call)
 {

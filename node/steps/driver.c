@@ -12,6 +12,7 @@
 #include "node/steps/kernel.h"
 #include "node/steps/python.h"
 #include "node/steps/stepping.h"
+#include "node/task/tasks.h"
 
 enum { MEMBERS_MS = 1000 };
 
@@ -109,6 +110,7 @@ void stepping_settle(struct stepping *all)
         if (all->crowded) loans_review(all);
     } while (all->unsettled);
     all->settling = false;
+    all->parts->tasks->shard_bytes = loans_bytes(all, false);
 }
 
 // ---- the row ----
@@ -195,8 +197,10 @@ static uint64_t next_ms(const void *own)
     const struct stepping *all = own;
     if (all->unsettled || callers_can_flush(all)) return 0;
     const uint64_t us = all->machine ? steps_next_us(all->machine) : UINT64_MAX;
-    const uint64_t ms = us == UINT64_MAX ? us : us / 1000 + (us % 1000 != 0);
-    return all->turn_ms && all->turn_ms < ms ? all->turn_ms : ms;
+    uint64_t ms = us == UINT64_MAX ? us : us / 1000 + (us % 1000 != 0);
+    if (all->turn_ms && all->turn_ms < ms) ms = all->turn_ms;
+    const uint64_t work_ms = work_next_ms(all);
+    return work_ms < ms ? work_ms : ms;
 }
 
 static void review(void *own)

@@ -37,8 +37,7 @@ static bool is_own(const struct loan *l)
     return stepping_is_self(l->all, &l->caller.leader);
 }
 
-// `own`: only the shards of this machine's programs.
-static uint64_t held_bytes(const struct stepping *all, bool own)
+uint64_t loans_bytes(const struct stepping *all, bool own)
 {
     uint64_t bytes = 0;
     for (const struct loan *l = all->loans; l; l = l->next) bytes += !own || is_own(l) ? l->bytes : 0;
@@ -50,7 +49,7 @@ static uint64_t spare_bytes(struct stepping *all)
 {
     if (all->spare_ms && all->parts->rt->now_ms < all->spare_ms + SPARE_MS) return all->spare;
     const uint64_t now = spare_now(all->parts->rest_control->root);
-    all->spare = now == UINT64_MAX ? now : now + held_bytes(all, false);
+    all->spare = now == UINT64_MAX ? now : now + loans_bytes(all, false);
     all->spare_ms = all->parts->rt->now_ms;
     return all->spare;
 }
@@ -95,7 +94,7 @@ struct steps_terms loans_terms(void *context, const struct steps_caller *caller)
     }
     const struct loan *l = loan_find(all, caller);
     const uint64_t room = room_bytes(all), has = l ? l->bytes : 0;
-    const uint64_t taken = held_bytes(all, stepping_is_self(all, &caller->leader));
+    const uint64_t taken = loans_bytes(all, stepping_is_self(all, &caller->leader));
     terms.slots = tasks_slots(all->parts->tasks);
     terms.memory = has + (room > taken ? room - taken : 0);
     return terms;
@@ -123,7 +122,7 @@ static struct loan *largest_of_others(const struct stepping *all)
 
 static bool is_memory_short(struct stepping *all)
 {
-    const uint64_t held = held_bytes(all, false), spare = spare_bytes(all);
+    const uint64_t held = loans_bytes(all, false), spare = spare_bytes(all);
     return held > lent_bytes(all) || (held > spare / 4 && held + SPARE_LEAST > spare);
 }
 
@@ -193,14 +192,14 @@ struct resident *resident_new(struct loan *l, uint64_t bytes, uint32_t shard, bo
 {
     struct stepping *all = l->all;
     const uint64_t room = room_bytes(all), cost = cost_of(bytes);
-    const bool fits = cost <= room && held_bytes(all, is_own(l)) <= room - cost;
+    const bool fits = cost <= room && loans_bytes(all, is_own(l)) <= room - cost;
     struct resident *r = (fits || exempt) && has_file_to_spare(all) ? malloc(sizeof *r) : NULL;
     if (!r) return NULL;
     const struct shard made = {++all->serials, -1, bytes, step_node_of(all->parts->tasks, shard, 0, NULL)};
     *r = (struct resident){.shard = made, .loan = l, .users = 1};
     l->bytes += cost;
     l->shards++;
-    all->crowded |= is_own(l) && held_bytes(all, false) > room;
+    all->crowded |= is_own(l) && loans_bytes(all, false) > room;
     return r;
 }
 

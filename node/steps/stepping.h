@@ -78,6 +78,7 @@ struct stepping {
     uint64_t pulls_ms, pull_count;  // pulls that were sent in the second from then on
     // ---- work.c ----
     struct work *works;
+    uint64_t gathered, gathered_ms;  // bytes that gathers have copied in the turn of this time
 };
 
 // ---- driver.c ----
@@ -97,6 +98,7 @@ void callers_detach(void *own, struct app *app);
 void callers_perform(struct stepping *all, const struct steps_effect *e);  // ANSWER, DONE and RELEASE
 void callers_note(struct stepping *all, const struct core_id *from, const struct message *m);
 bool callers_can_flush(const struct stepping *all);  // answers wait, and their program has room for them
+uint64_t callers_waiting_bytes(const struct stepping *all, uint64_t connection);  // of such answers
 void callers_flush(struct stepping *all);
 // The form of a collection whose bytes the connection's program has; 0: there is none such.
 uint32_t callers_source_form(const struct stepping *all, uint64_t connection, uint32_t collection, uint32_t shard);
@@ -105,6 +107,7 @@ uint64_t callers_want(struct stepping *all, uint64_t connection, uint32_t collec
 
 // ---- loans.c ----
 struct steps_terms loans_terms(void *context, const struct steps_caller *caller);
+uint64_t loans_bytes(const struct stepping *all, bool own);  // `own`: only those of this machine's programs
 struct loan *loan_find(const struct stepping *all, const struct steps_caller *caller);
 struct loan *loan_open(struct stepping *all, const struct steps_caller *caller);  // finds or adds it; NULL: no memory
 void loan_end(struct loan *l);                                                    // with its works, fetches and workers
@@ -151,6 +154,7 @@ void work_head_write(struct writer *w, const struct work_head *h);
 void work_begin(struct stepping *all, const struct steps_effect *e);
 void work_stop(struct stepping *all, const struct loan *l, uint64_t ticket);  // as pulls_stop
 void work_turn(struct stepping *all);  // wakes the kinds, and ends the works that are done
+uint64_t work_next_ms(const struct stepping *all);
 extern const struct step_kind gather_step_kind;
 
 #endif

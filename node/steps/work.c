@@ -7,9 +7,15 @@
 #include <unistd.h>
 
 #include "core/check.h"
+#include "node/net/network.h"
+#include "node/runtime.h"
 #include "node/steps/stepping.h"
 
-enum { NODE_SEARCH = 64 };  // queued shards among which a worker looks for one on its memory node
+enum {
+    NODE_SEARCH = 64,         // queued shards among which a worker looks for one on its memory node
+    GATHER_BYTES = 16 << 20,  // that a gather copies in a turn of the loop, and that may wait to be sent
+    GATHER_WAIT_MS = 2,
+};
 
 enum stage { QUEUED, TAKEN, REPORTED };
 
@@ -388,6 +394,13 @@ void work_turn(struct stepping *all)
     }
 }
 
+uint64_t work_next_ms(const struct stepping *all)
+{
+    for (const struct work *w = all->works; w; w = w->next)
+        if (w->wakes && w->queued) return all->parts->rt->now_ms + GATHER_WAIT_MS;
+    return UINT64_MAX;
+}
+
 // ---- the kind whose values are the shards themselves ----
 
 static void gather_refuses(void *state, const struct step_work *w, char why[STEP_WHY_SIZE])
@@ -396,19 +409,35 @@ static void gather_refuses(void *state, const struct step_work *w, char why[STEP
     if (w->input_count != 1 || w->output_count || !w->each) snprintf(why, STEP_WHY_SIZE, "got an invalid order");
 }
 
-static void gather_wake(void *state, struct step_work *w)
+// A value is a copy of its shard, so the next one waits until the earlier ones have left this peer's memory.
+static bool may_send_more(struct stepping *all, const struct step_work *w)
 {
+    struct link_stats link;
+    if (all->gathered_ms != all->parts->rt->now_ms) all->gathered = 0;
+    all->gathered_ms = all->parts->rt->now_ms;
+    if (all->gathered >= GATHER_BYTES) return false;  // the loop has other work, too
+    if (stepping_is_self(all, &w->caller)) return callers_waiting_bytes(all, w->connection) < GATHER_BYTES;
+    return !links_stats_of(all->parts->network->links, &w->caller, &link) ||
+           link.queued_bytes[CHANNEL_BULK] < GATHER_BYTES;
+}
+
+static void gather_wake(void *state, struct step_work *seen)
+{
+    struct work *w = (struct work *)seen;
+    struct stepping *all = w->loan->all;
+    uint32_t number;
     (void)state;
-    for (uint32_t number; step_work_take(w, STEP_ANY_NODE, &number);) {
-        const struct shard *s = step_work_input(w, 0, number);
-        void *data = s->bytes ? mmap(NULL, s->bytes, PROT_READ, MAP_PRIVATE, s->file, 0) : NULL;
-        if (data == MAP_FAILED) {
-            step_work_lost(w, number, "is out of memory");
-            continue;
-        }
-        step_work_done(w, &number, 1, (struct slice){data, s->bytes});
-        if (data) munmap(data, s->bytes);
+    w->wakes = true;
+    if (!may_send_more(all, seen) || !step_work_take(seen, STEP_ANY_NODE, &number)) return;
+    const struct shard *s = step_work_input(seen, 0, number);
+    void *data = s->bytes ? mmap(NULL, s->bytes, PROT_READ, MAP_PRIVATE | MAP_POPULATE, s->file, 0) : NULL;
+    if (data == MAP_FAILED) {
+        step_work_lost(seen, number, "is out of memory");
+        return;
     }
+    all->gathered += s->bytes;
+    step_work_done(seen, &number, 1, (struct slice){data, s->bytes});
+    if (data) munmap(data, s->bytes);
 }
 
 static void gather_end(void *state, struct step_work *w)

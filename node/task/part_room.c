@@ -197,7 +197,9 @@ void part_room_take(struct task_part *p)
         check(free);
         slots |= free & -free;
     }
-    const uint64_t memory = room.memory_bytes / room.slots * wanted;
+    // Shards count as lent memory. The owner's parts needn't leave them room, since they give way to its programs.
+    const bool leaves_room = !task_is_own(p->task) && all->shard_bytes < room.memory_bytes;
+    const uint64_t memory = (room.memory_bytes - (leaves_room ? all->shard_bytes : 0)) / room.slots * wanted;
     p->limits = (struct sandbox_limits){.memory_bytes = p->need.memory_bytes > memory ? p->need.memory_bytes : memory,
                                         .disk_bytes = tasks_disk_left(all) / 2 / room.slots * wanted,
                                         .processes = PROCESSES,

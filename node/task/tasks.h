@@ -149,6 +149,7 @@ struct tasks {
     uint64_t live_questions;
     struct task_successes successes;
     struct warm warm;
+    uint64_t shard_bytes;         // of the lent memory, which node/steps holds
     struct slot_scheduler turns;  // decides which part gets the next thread
     uint32_t folders;             // number of folders created
     uint64_t drains_ms;           // until then no part begins

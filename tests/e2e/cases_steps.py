@@ -35,7 +35,8 @@ def shard_files(peer: Peer) -> int:
 def steps_run_over_shards(world: World) -> None:
     """Arrays, files, lists, loaders and shared values; nested results, and errors. The data travels once, and a killed caller leaves nothing."""
     first, rest = lenders(world, 3)
-    run(world, first, "values", *rest, status=-9)
+    said = run(world, first, "values", *rest, status=-9).stdout
+    expect(said in ("p2: rows: 7\n", "p3: rows: 7\n"), f"what a function printed: {said!r}")
     for peer in (first, *rest):
         until(lambda p=peer: not shard_files(p) and not p.ask("status")["shards"], "the shards have gone with their caller")
         until(lambda p=peer: p.log().count("task.worker_started") == p.log().count("task.worker_ended"), "and so have the workers")
@@ -47,6 +48,19 @@ def lost_shards_are_made_again(world: World) -> None:
     """After a holder is killed: from the array, and by their loader. A changed array, or a loader that gives other bytes, is an error."""
     first, rest = lenders(world, 3)
     run(world, first, "losses", *rest)
+
+
+@case
+def steps_keep_their_bits_as_members_come_and_go(world: World) -> None:
+    """Twenty steps of k-means give the bits that math.fsum gives over the same shards."""
+    first, rest = lenders(world, 3)
+    run(world, first, "churn", *rest, world.member("p4", first))
+
+
+@case
+def steps_end_with_ctrl_c(world: World) -> None:
+    """The call ends with its step, and the collection stays. A forked process has steps of its own, and threads share a connection."""
+    run(world, lenders(world, 2)[0], "interrupted")
 
 
 @case

@@ -1,4 +1,5 @@
 """A user's programs for cases_steps.py: `steps_program.py NAME HOME...` runs the function NAME, with the homes of the lending peers."""
+import concurrent.futures
 import contextlib
 import math
 import os
@@ -6,6 +7,7 @@ import pathlib
 import signal
 import subprocess
 import sys
+import threading
 import time
 
 import numpy as np
@@ -46,6 +48,10 @@ def sent():
     return sum(status(home)["tx_bytes"] for home in {*homes, os.environ["MYCEL_HOME"]})
 
 
+def proc_field(pid, file, name):
+    return int(pathlib.Path(f"/proc/{pid}/{file}").read_text().split(name)[1].split()[0])
+
+
 def family(pid):
     found = [pid]
     for task in pathlib.Path(f"/proc/{pid}/task").glob("*/children"):
@@ -71,7 +77,7 @@ def raises(kind, *words):
     except kind as error:
         assert all(word in str(error) for word in words), error
     else:
-        raise AssertionError(f"no {kind.__name__} with {words}")
+        raise AssertionError(f"no {kind} with {words}")
 
 
 def by_shards(function, rows, each):
@@ -105,6 +111,7 @@ def values():
 
     table = np.arange(300_000.0)
     with mesh.share(table) as shared:
+        table[:] = 0  # it has gone to the mesh
         assert mesh.map_reduce(lambda its, whole: whole[its + 10].sum(), y, args=(shared,)) == (labels + 10).sum()
         before = sent()
         assert mesh.map_reduce(lambda its: shared[-1], y, "max") == 299_999 and sent() - before < 100_000
@@ -117,6 +124,8 @@ def values():
     with mesh.load(np.loadtxt, ["one.txt", pathlib.Path("two.txt")]) as loaded:
         assert len(loaded) == 2 and mesh.map_reduce(np.sum, loaded) == 15
 
+    assert mesh.map_reduce(lambda part: print("rows:", len(part), flush=True) or 1, mesh.shard(labels[:7])) == 1
+    sys.stdout.flush()
     with raises(mycel.TaskError, "read-only"):
         mesh.map_reduce(lambda part: part.fill(0), X)
     with raises(mycel.TaskError, "shard 4", "ZeroDivisionError"):
@@ -156,6 +165,50 @@ def losses():
         mesh.map_reduce(len, unsteady)
 
 
+def churn():
+    """k-means while a holder is killed in the middle of step 5, and a further member begins to lend in step 9."""
+    import cloudpickle
+    import kmeans
+    cloudpickle.register_pickle_by_value(kmeans)
+    points = draw.random((16_384, 8), "f4")
+    X, centres, wanted = mesh.shard(points), points[:5], points[:5]
+
+    def slowly(part, centres, seconds):
+        time.sleep(seconds)
+        return kmeans.assign(part, centres)
+    for step in range(1, 21):
+        if step == 5:
+            killer = threading.Timer(0.1, os.kill, (pid_of(homes[0]), signal.SIGKILL))
+            killer.start()
+        if step == 9:
+            killer.join()
+            command(homes[2], "lend", "tasks")
+        sums, counts = mesh.map_reduce(slowly, X, args=(centres, 0.05 if step == 5 else 0.005))
+        assert counts.sum() == len(points), f"step {step} has counted {counts.sum()} points"
+        centres = (sums / counts[:, None]).astype("f4")
+        sums, counts = (by_shards(lambda part: kmeans.assign(part, wanted)[k], points, 1024) for k in (0, 1))
+        wanted = (sums / counts[:, None]).astype("f4")
+    assert centres.tobytes() == wanted.tobytes()
+    until(lambda: mesh.map_reduce(slowly, X, args=(centres, 0.005)) and held(homes[2]), "shards have moved to the new lender")
+
+
+def interrupted():
+    """Ctrl-C, a forked process and threads."""
+    X = mesh.shard([600])
+    assert mesh.map_reduce(abs, X) == 600
+    threading.Timer(0.5, os.kill, (os.getpid(), signal.SIGINT)).start()
+    with raises(KeyboardInterrupt):
+        mesh.map_reduce(time.sleep, X)
+    assert mesh.map_reduce(abs, X) == 600
+    if not os.fork():
+        with raises(mycel.Restarted, "forked"):
+            mesh.map_reduce(abs, X)
+        os._exit(mesh.map_reduce(abs, [-7]))
+    assert os.waitstatus_to_exitcode(os.wait()[1]) == 7 and mesh.map_reduce(abs, X) == 600
+    with concurrent.futures.ThreadPoolExecutor(4) as threads:
+        assert list(threads.map(lambda k: mesh.map_reduce(pow, range(300), args=(k,)), range(4))) == [sum(x**k for x in range(300)) for k in range(4)]
+
+
 def memory():
     """Each lender lends 256 MiB."""
     before = sent()
@@ -168,6 +221,10 @@ def memory():
     command(homes[0], "lend", "pause")
     until(lambda: not held(homes[0]) and not shard_files(homes[0]), "the owner has the memory back")
     assert mesh.map_reduce(np.sum, X) == rows.sum() and held(homes[1]) > rows.nbytes
+    before = proc_field(pid_of(homes[1]), "status", "VmHWM:")
+    assert np.array_equal(X.gather(), rows) and 1024 * (proc_field(pid_of(homes[1]), "status", "VmHWM:") - before) < rows.nbytes * 0.7, "a gather copied all"
+    with raises((mycel.TaskError, MemoryError)):  # the shards leave a call less than this
+        mesh.executor().submit(lambda: len(b"x" * (150 << 20))).result()
     command(homes[1], "lend", "tasks", "--lend-to", "p3")
     until(lambda: not held(homes[1]), "a member that lends itself to others has dropped the shards")
     with raises(mycel.TaskError, "no member can run the step"):
@@ -188,9 +245,8 @@ def owner():
 
 def costs(pids):
     """Resident bytes, open files, and bytes written to disks."""
-    def field(pid, file, name):
-        return int(pathlib.Path(f"/proc/{pid}/{file}").read_text().split(name)[1].split()[0])
-    return [np.array([1024 * field(pid, "status", "RssAnon:"), len(os.listdir(f"/proc/{pid}/fd")), field(pid, "io", "\nwrite_bytes:")]) for pid in pids]
+    return [np.array([1024 * proc_field(pid, "status", "RssAnon:"), len(os.listdir(f"/proc/{pid}/fd")), proc_field(pid, "io", "\nwrite_bytes:")])
+            for pid in pids]
 
 
 def many():
