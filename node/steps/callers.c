@@ -344,7 +344,9 @@ static enum core_err start_step(struct caller *c, const struct client_frame *f, 
     if (!open) return CORE_ERR_NO_MEMORY;
     *open = (struct open_step){.next = c->steps, .number = q->step.number, .call = f->call, .kind = f->step.kind};
     struct writer w = writer_over(open->work, WORK_HEAD_MAX + f->data.size);
-    if (f->step.kind != FRAME_KIND_PLACE) {
+    // The machine places shards without any work, but whole collections only for a step that runs.
+    const bool has_split_input = (uint32_t)__builtin_popcountll(q->head.whole) < q->step.input_count;
+    if (f->step.kind != FRAME_KIND_PLACE || !has_split_input) {
         work_head_write(&w, &q->head);
         open->arguments = (struct slice){w.data + w.size, f->data.size};
         if (f->data.size) write_bytes(&w, f->data.data, f->data.size);
@@ -388,7 +390,7 @@ void callers_start_step(void *own, struct app *app, const struct client_frame *f
     struct request_of_step q = {0};
     struct caller *c = caller_open(all, app, f->call);
     if (!c || !mind_older(c, f)) return;
-    if (f->step.kind != FRAME_KIND_PLACE && !(f->step.kind < FRAME_KINDS && all->kinds[f->step.kind])) {
+    if (f->step.kind >= FRAME_KINDS || !all->kinds[f->step.kind]) {
         fail(c, f->call, MYCEL_UNSUPPORTED, "this machine's peer doesn't know this kind of step; upgrade it");
         return;
     }

@@ -155,6 +155,6 @@ void work_begin(struct stepping *all, const struct steps_effect *e);
 void work_stop(struct stepping *all, const struct loan *l, uint64_t ticket);  // as pulls_stop
 void work_turn(struct stepping *all);  // wakes the kinds, and ends the works that are done
 uint64_t work_next_ms(const struct stepping *all);
-extern const struct step_kind gather_step_kind;
+extern const struct step_kind place_step_kind, gather_step_kind;
 
 #endif

@@ -1,4 +1,4 @@
-// Works: the machine's orders to run shards, as queues for the kinds (kind.h), and the kind that gathers.
+// Works: the machine's orders to run shards, as queues for the kinds (kind.h), and the kinds that place and gather.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -401,7 +401,13 @@ uint64_t work_next_ms(const struct stepping *all)
     return UINT64_MAX;
 }
 
-// ---- the kind whose values are the shards themselves ----
+// ---- kinds without workers: one only places whole collections, and the other's values are the shards themselves ----
+
+static void place_wake(void *state, struct step_work *w)
+{
+    (void)state;
+    for (uint32_t shard; step_work_take(w, STEP_ANY_NODE, &shard);) step_work_done(w, &shard, 1, (struct slice){0});
+}
 
 static void gather_refuses(void *state, const struct step_work *w, char why[STEP_WHY_SIZE])
 {
@@ -440,10 +446,11 @@ static void gather_wake(void *state, struct step_work *seen)
     if (data) munmap(data, s->bytes);
 }
 
-static void gather_end(void *state, struct step_work *w)
+static void end_nothing(void *state, struct step_work *w)
 {
     (void)state;
     (void)w;
 }
 
-const struct step_kind gather_step_kind = {.refuses = gather_refuses, .wake = gather_wake, .end = gather_end};
+const struct step_kind place_step_kind = {.wake = place_wake, .end = end_nothing};
+const struct step_kind gather_step_kind = {.refuses = gather_refuses, .wake = gather_wake, .end = end_nothing};
