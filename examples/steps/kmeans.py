@@ -5,13 +5,13 @@
 """
 import hashlib
 import sys
-from typing import Any
+from typing import Any, TypeAlias
 
 import numpy as np
 
 import mycel
 
-Array = np.ndarray[Any, Any]
+Array: TypeAlias = np.ndarray[Any, Any]
 STEPS_MOST = 300
 
 

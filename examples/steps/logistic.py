@@ -4,13 +4,13 @@
     python3 examples/steps/logistic.py [FEATURES.npy LABELS.npy]        without files: odd and even among scikit-learn's digits
 """
 import sys
-from typing import Any
+from typing import Any, TypeAlias
 
 import numpy as np
 
 import mycel
 
-Array = np.ndarray[Any, Any]
+Array: TypeAlias = np.ndarray[Any, Any]
 STEPS_MOST = 50
 PENALTY = 1.0  # of the weights' squares: 1 / C in scikit-learn
 CLOSE = 1e-10

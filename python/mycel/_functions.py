@@ -21,7 +21,7 @@ from mycel import _collections, _holder, _interpreter, _steps, _tasks
 from mycel._calls import LARGE, Call, Future, Needs, Shared
 from mycel._channel import BOOT
 from mycel._environment import Environments
-from mycel._errors import Refused, Restarted, UsageError
+from mycel._errors import LimitReached, MemberLost, Refused, Restarted, Unsupported, UsageError
 from mycel._executor import Executor
 from mycel._steps import Collection, Fault, Listener
 from mycel._tasks import TaskError, lines, log
@@ -226,6 +226,14 @@ class Functions:
                                   or_task=or_task, members=order.members, note=self._note, each=each)
             except Fault as fault:
                 raise _failure(fault, "shard" if order.call else "input") from None
+            except LimitReached as error:
+                if or_task:  # a task's inputs needn't fit into the members' memory together
+                    raise Unsupported(str(error)) from None
+                raise
+            except MemberLost as error:
+                if order.call:
+                    raise
+                raise TaskError(f"calls were lost: {error}") from None
             except Restarted:
                 self._greeting, self._shares = None, {}
                 if restarted:

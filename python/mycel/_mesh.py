@@ -96,7 +96,7 @@ class Mesh:
                     self._pool = pool
         return self._pool
 
-    def _functions(self) -> "_functions.Functions":
+    def _python_steps(self) -> "_functions.Functions":
         """The same."""
         with self._lock:
             if self._steps is None or self._steps.pid != os.getpid():
@@ -256,7 +256,7 @@ class Mesh:
         if held := [one for one in inputs if isinstance(one, Collection)]:
             if len(held) < len(inputs) or all(one.whole for one in held):
                 raise UsageError("map takes either collections, of which one has shards, or other inputs; functools.partial adds further arguments")
-            return self._functions().each(self._options(trust, cpus, memory, gpu, packages), function, held)
+            return self._python_steps().each(self._options(trust, cpus, memory, gpu, packages), function, held)
         here = (0 if chunk else _executor.HERE_SECONDS) if here is None else here
         executor = _executor.Executor(self, trust, _calls.needs(cpus, memory, gpu), here, chunk, _packages.named(packages))
         return _executor.run_map(executor, function, list(zip(*inputs, strict=False)), progress)
@@ -289,7 +289,7 @@ class Mesh:
         file along. The items may be a collection's shards, too. A lost shard is made again, so the function must give the same result each time."""
         _check_inputs(items, args)
         options = self._options(trust, cpus, memory, False, packages)
-        return self._functions().load(options, function, items if isinstance(items, Collection) else list(items), tuple(args))
+        return self._python_steps().load(options, function, items if isinstance(items, Collection) else list(items), tuple(args))
 
     def share(self, value: Any) -> Collection:
         """Sends an array, or any other value, to each holder once. As an argument of a step it stands for the whole value."""

@@ -1,5 +1,6 @@
-"""`Mesh.map_reduce`. It is a step (mycel/_functions.py). While a member runs mycel 1.1 or older, plain inputs are a reduced task instead
-(docs/tasks.md), in which each call is a part. Both add the same flat values (mycel/_totals.py) by the same code, so they give the same bits."""
+"""`Mesh.map_reduce`. It is a step (mycel/_functions.py). Plain inputs are a reduced task instead (docs/tasks.md), in which each call is a part,
+while a member runs mycel 1.1 or older, or if they exceed the members' memory. Both add the same flat values (mycel/_totals.py) by the same code,
+so they give the same bits."""
 import struct
 from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any
@@ -88,13 +89,13 @@ def by_task(executor: Executor, function: Callable[..., Any], inputs: list[Any],
 def run(mesh: "Mesh", options: Options, function: Callable[..., Any], inputs: Collection | Iterable[Any], op: str, args: tuple[Any, ...]) -> Any:
     parse_op(op)
     if isinstance(inputs, Collection):
-        total = mesh._functions().total(options, function, inputs, args, op)
+        total = mesh._python_steps().total(options, function, inputs, args, op)
         return _shaped(lambda: _totals.read(total, ":" in op), None, op)
     listed = list(inputs)
     if not 0 < len(listed) <= INPUTS_MOST:
         raise UsageError(f"map_reduce takes 1 to {INPUTS_MOST} inputs, not {len(listed)}")
     try:
-        total = mesh._functions().total(options, function, listed, args, op)
+        total = mesh._python_steps().total(options, function, listed, args, op)
     except Unsupported:
         return by_task(Executor(mesh, options.trust, options.needs, packages=options.packages), function, listed, op, args)
     return _shaped(lambda: _totals.read(total, ":" in op), listed, op)

@@ -100,9 +100,10 @@ ctypes.pythonapi.Py_IncRef(ctypes.py_object(_WRITE))  # a connection may be clos
 
 
 def write_all(file: int, pieces: Iterable[Any]) -> None:
-    for piece in map(memoryview, pieces):
-        while piece:
-            piece = piece[os.write(file, piece):]
+    for piece in pieces:
+        rest = memoryview(piece)
+        while rest:
+            rest = rest[os.write(file, rest):]
 
 
 # ---- collections ----

@@ -116,7 +116,7 @@ def _block(key: str | None, leaf: Any) -> bytes:
     written = name.encode()
     if len(written) > KEY_MOST or count > NUMBERS_MOST:
         raise ValueError(f"the result has a key of more than {KEY_MOST} bytes, or more than {NUMBERS_MOST} numbers")
-    return BLOCK.pack(shape, key is not None, count, len(written)) + written + numbers
+    return b"".join((BLOCK.pack(shape, key is not None, count, len(written)), written, numbers))
 
 
 def write(flat: Any, place: int) -> bytes:

@@ -9,6 +9,7 @@ from harness import GUARD, ROOT, Peer, World, c_compiler, case, equal, expect, u
 
 COVERS = ("node/steps", "jobs/steps", "client/steps.c", "python", "examples/steps")
 MAIN_CASES = ("steps_run_over_shards", "lost_shards_are_made_again")
+LONG_CASES = ("inputs_beyond_lent_memory_are_a_task",)
 
 
 def run(world: World, peer: Peer, name: str, *others: Peer, status: int = 0, packages: str = "numpy",
@@ -68,6 +69,20 @@ def shards_stay_within_lent_memory(world: World) -> None:
     """Too much is refused before it is sent. A lender that pauses, or lends itself to others, drops its shards."""
     first, rest = lenders(world, 3, "--memory", "256M", "--lend-share", "100")
     run(world, first, "memory", *rest)
+
+
+@case
+def workers_of_steps_keep_to_a_memory_node(world: World) -> None:
+    """A peer that leads, holds, and has two workers on a machine of two nodes."""
+    peer = world.founder(cpus=2, env={"HWLOC_SYNTHETIC": "package:2 [numa] core:1 pu:1", "HWLOC_THISSYSTEM": "1"})
+    peer.run("lend", "tasks", "--lend-share", "100")
+    run(world, peer, "nodes")
+
+
+@case
+def inputs_beyond_lent_memory_are_a_task(world: World) -> None:
+    """map_reduce over plain inputs isn't refused for their size."""
+    run(world, lenders(world, 2, "--memory", "256M", "--lend-share", "100")[0], "beyond")
 
 
 @case

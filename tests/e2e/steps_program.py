@@ -231,6 +231,25 @@ def memory():
         mesh.map_reduce(np.sum, X)
 
 
+def nodes():
+    """This peer lends two cores, each on a memory node of its own."""
+    def where(part):
+        time.sleep(0.02)
+        return {f"{sorted(os.sched_getaffinity(0))}": 1, "rows": len(part)}
+    rows = draw.random((16_384, 3))
+    X = mesh.shard(rows)
+    until(lambda: mesh.map_reduce(where, X).keys() == {"[0]", "[1]", "rows"}, "each worker runs on one node")
+    assert mesh.map_reduce(where, X)["rows"] == len(rows) and np.array_equal(X.gather(), rows)
+    with raises(mycel.TaskError, "shard 9", "exit status 3"):
+        mesh.map_reduce(lambda part: part[0, 0] == rows[9 * 1024, 0] and os._exit(3), X)
+    assert np.array_equal(mesh.map_reduce(column_sums, X), by_shards(column_sums, rows, 1024))
+
+
+def beyond():
+    """The lender lends 256 MiB, and the inputs have more."""
+    assert mesh.map_reduce(len, [bytes([k]) * 50_000_000 for k in range(5)]) == 250_000_000 and mesh.command("task_ls")["tasks"]
+
+
 def owner():
     """The lender's own program needs the room that another member's shards have."""
     rows = np.broadcast_to(np.arange(1000.0), (20_480, 1000))
