@@ -155,6 +155,7 @@ static bool has_file_to_spare(const struct stepping *all)
 int step_node_of(const struct tasks *tasks, uint32_t index, uint32_t count, struct sched_cpus *cpus)
 {
     const struct sched_topology *t = tasks->devices->topology;
+    if (cpus) *cpus = (struct sched_cpus){{0}};
     if (t->nodes_count < 2) return STEP_ANY_NODE;
     const struct sched_cpus own = part_room_cpus(tasks);
     const uint32_t bound = sched_cpus_count(&own), all = bound ? bound : t->cpus_count;
@@ -163,7 +164,8 @@ int step_node_of(const struct tasks *tasks, uint32_t index, uint32_t count, stru
         if ((!bound || sched_cpus_has(&own, t->cpus[i].os_index)) && !skipped--) node = t->cpus[i].node;
     if (node >= t->nodes_count) return STEP_ANY_NODE;
     for (uint32_t i = 0; cpus && i < t->cpus_count; i++)
-        if (t->cpus[i].node == node) sched_cpus_add(cpus, t->cpus[i].os_index);
+        if (t->cpus[i].node == node && (!bound || sched_cpus_has(&own, t->cpus[i].os_index)))
+            sched_cpus_add(cpus, t->cpus[i].os_index);
     return (int)t->nodes[node].os_index;
 }
 

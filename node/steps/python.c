@@ -5,7 +5,7 @@
 //              Python, and may be empty | u32 cpus | u64 memory | u8 GPU | u32 seconds for a shard
 //              | u8 enum aggregate_op, 0 without a total | u32 K | the calls, for the worker
 //   input 0    the worker's first message, with its source and packages
-//   a call     u32 descriptors | slice processors | u32 count, and a u64 serial for each shard to forget | u32 inputs
+//   a call     u32 descriptors | u32 count, and a u64 serial for each shard to forget | u32 inputs
 //              | u32 shards, each: u32 number, and for each input but the first u64 serial, u64 bytes
 //              | the step's calls, unless the worker has them
 //              A descriptor goes along for each serial that is new to the worker, in their order.
@@ -52,6 +52,7 @@ struct shift {
 struct hand {
     struct crew *crew;
     struct warm_channel *worker;  // NULL: none
+    int node;                     // the memory node that its worker runs on, or STEP_ANY_NODE
     bool greeted, calling;
     struct shift *shift;    // of the open call; NULL: it has no shards, or their step has ended ..
     uint64_t abandoned_ms;  // .. at this time
@@ -254,14 +255,14 @@ static void greet(struct hand *h, struct step_work *w)
 }
 
 // Takes the hand's share of the queue, and writes it. Shares shrink towards the end, so that all hands finish together.
-static bool write_shards(struct hand *h, int node, struct writer *w, int *files, uint32_t *file_count)
+static bool write_shards(struct hand *h, struct writer *w, int *files, uint32_t *file_count)
 {
     struct step_work *work = h->shift->work;
     const uint32_t parts = h->crew->count > 1 ? 2 * h->crew->count : 1;
     const uint32_t share = h->shift->careful ? 1 : (step_work_queued(work) + parts - 1) / parts;
     uint32_t shard;
     while (h->count < share && h->count < CALL_SHARDS && *file_count + work->input_count <= WARM_FILES_MAX &&
-           step_work_take(work, node, &shard)) {
+           step_work_take(work, h->node, &shard)) {
         h->shards[h->count++] = shard;
         write_u32(w, shard);
         for (uint32_t k = 1; k < work->input_count; k++) {
@@ -277,14 +278,11 @@ static bool write_shards(struct hand *h, int node, struct writer *w, int *files,
 }
 
 // `shift` NULL: the worker only forgets shards.
-static void call(struct hand *h, uint32_t index, struct shift *shift)
+static void call(struct hand *h, struct shift *shift)
 {
-    struct sched_cpus cpus = {{0}};
     int files[WARM_FILES_MAX];
-    const bool stays = !shift || shift->order.ways[0].cpus || shift->order.ways[0].gpu;  // on its processors
-    const int node = stays ? STEP_ANY_NODE : step_node_of(h->crew->tasks, index, h->crew->count, &cpus);
     const uint32_t inputs = shift ? shift->work->input_count - 1 : 0;
-    const size_t size = 20 + sizeof cpus + 8 * (size_t)h->dropped_count + CALL_SHARDS * (4 + 16 * (size_t)inputs);
+    const size_t size = 16 + 8 * (size_t)h->dropped_count + CALL_SHARDS * (4 + 16 * (size_t)inputs);
     struct writer head = writer_over(malloc(size), size);
     struct warm_call c = {.files = files, .seconds = START_SECONDS, .answer_most = RECORD_MOST + (64 << 20)};
     if (!head.data) {
@@ -292,7 +290,6 @@ static void call(struct hand *h, uint32_t index, struct shift *shift)
         return;
     }
     write_u32(&head, 0);
-    write_slice(&head, (struct slice){(const uint8_t *)cpus.bits, node == STEP_ANY_NODE || h->step ? 0 : sizeof cpus});
     write_u32(&head, h->dropped_count);
     for (; h->dropped_count; h->dropped_count--) write_u64(&head, h->dropped[h->dropped_count - 1]);
     h->forgets = false;
@@ -300,7 +297,7 @@ static void call(struct hand *h, uint32_t index, struct shift *shift)
     struct writer file_count = writer_over(head.data, 4), shard_count = writer_over(head.data + head.size, 4);
     write_u32(&head, 0);
     h->shift = shift;
-    if (shift && !write_shards(h, node, &head, files, &c.file_count)) {
+    if (shift && !write_shards(h, &head, files, &c.file_count)) {
         hand_close(h);
         crew_refuse(h->crew, "is out of memory");
     } else {
@@ -345,6 +342,19 @@ static bool crew_count(struct crew *crew, const struct shift *s)
     return false;
 }
 
+// The hands of one memory node share as many of its processors as they are, so that the crew keeps to the lent share.
+static int choose_node(const struct crew *crew, uint32_t index, struct sandbox_affinity *affinity)
+{
+    struct sched_cpus cpus;
+    const int node = step_node_of(crew->tasks, index, crew->count, &cpus);
+    for (uint32_t i = 0, taken = 0; node != STEP_ANY_NODE && i < crew->count; i++) {
+        if (step_node_of(crew->tasks, i, crew->count, NULL) != node) continue;
+        const uint32_t cpu = sched_cpus_at(&cpus, taken++);
+        if (cpu < SANDBOX_CPUS) affinity->cpus[cpu / 64] |= UINT64_C(1) << cpu % 64;
+    }
+    return node;
+}
+
 // The hand, with a worker. NULL: it gets none; if it is the first, the steps were refused.
 static struct hand *hand_take(struct crew *crew, uint32_t index, const struct shift *s)
 {
@@ -358,7 +368,11 @@ static struct hand *hand_take(struct crew *crew, uint32_t index, const struct sh
     }
     if (h && !h->worker) {
         struct warm_order order = s->order.ways[crew->way];
+        struct sandbox_affinity affinity = {.gpu = ""};
         order.connection = crew->key;
+        // A call with needs gets processors of its own from the scheduler.
+        h->node = order.cpus || order.gpu ? STEP_ANY_NODE : choose_node(crew, index, &affinity);
+        if (h->node != STEP_ANY_NODE) order.affinity = &affinity;
         h->worker = warm_worker_take(crew->tasks, &order, index, &python_user, h, why);
     }
     if (h && h->worker) return h;
@@ -377,14 +391,14 @@ static void crew_work(struct crew *crew)
         struct hand *h = starts && coming >= queued ? NULL : hand_take(crew, i, s);
         const bool is_free = h && !h->calling && warm_worker_wake(h->worker);
         if (is_free && h->greeted)
-            call(h, i, s);
+            call(h, s);
         else if (is_free)
             greet(h, s->work);
         coming += h && !h->count && !h->abandoned_ms;
     }
     for (uint32_t i = 0; i < TASK_SLOTS_MAX; i++) {
         struct hand *h = crew->hands[i];
-        if (h && h->forgets && !h->calling && warm_worker_wake(h->worker)) call(h, i, NULL);
+        if (h && h->forgets && !h->calling && warm_worker_wake(h->worker)) call(h, NULL);
     }
 }
 

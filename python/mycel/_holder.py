@@ -89,14 +89,10 @@ class Memory:
 
     def take(self, message: bytes) -> tuple[list[tuple[int, list[memoryview]]], bytes]:
         """A call's shards with their inputs, and the plan of a new step."""
-        file_count, size = struct.unpack_from("<II", message)
-        if cpus := {cpu for cpu in range(8 * size) if message[8 + cpu // 8] >> cpu % 8 & 1}:
-            os.sched_setaffinity(0, cpus & os.sched_getaffinity(0) or os.sched_getaffinity(0))
-        at = 12 + size
-        dropped, = struct.unpack_from("<I", message, at - 4)
-        for serial in struct.unpack_from(f"<{dropped}Q", message, at):
+        file_count, dropped = struct.unpack_from("<II", message)
+        for serial in struct.unpack_from(f"<{dropped}Q", message, 8):
             del self.shards[serial]
-        inputs, count = struct.unpack_from("<II", message, at := at + 8 * dropped)
+        inputs, count = struct.unpack_from("<II", message, at := 8 + 8 * dropped)
         files = iter(socket.recv_fds(self.socket, 1, FILES_MOST)[1] if file_count else ())
         row, shards = struct.Struct(f"<I{2 * inputs}Q"), []
         for number, *pairs in row.iter_unpack(message[at + 8:(end := at + 8 + count * row.size)]):
