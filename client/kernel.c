@@ -25,7 +25,14 @@
 #include "client/kernel_step.h"
 #include "core/bytes.h"
 
-enum { ARGUMENTS_MAX = 32, WORDS_MAX = ARGUMENTS_MAX + 28, PATH_SIZE = 4096, NPY_START = 10, READ_SIZE = 1 << 16 };
+enum {
+    ARGUMENTS_MAX = 32,
+    OPTIONS_MAX = 48,
+    WORDS_MAX = ARGUMENTS_MAX + OPTIONS_MAX + 28,
+    PATH_SIZE = 4096,
+    NPY_START = 10,
+    READ_SIZE = 1 << 16
+};
 enum { GUARD_FD = 3 };  // where the command holds the guard's pipe
 
 enum { SHAPES_MAX = 16, NPY_SHAPE = 128 };  // bytes of a .npy file that have its type and shape
@@ -42,7 +49,9 @@ struct mycel_kernel {
     struct mycel *m;  // NULL: it runs on this machine, without a peer
     char *source, *name;
     pthread_mutex_t lock;
-    struct shape *shapes;  // the latest first
+    struct shape *shapes;        // the latest first
+    char *options[OPTIONS_MAX];  // -D and -I
+    size_t option_count;
 };
 
 struct launching {
@@ -62,7 +71,9 @@ int mycel_kernel_open(struct mycel *m, const char *source, const char *name, str
 {
     if (!source || !out) return explain(MYCEL_USAGE, "mycel_kernel_open needs a source and a place for the kernel");
     struct mycel_kernel *k = *out = calloc(1, sizeof *k);
-    if (k) *k = (struct mycel_kernel){m, strdup(source), name ? strdup(name) : NULL, PTHREAD_MUTEX_INITIALIZER, NULL};
+    if (k)
+        *k = (struct mycel_kernel){
+            .m = m, .source = strdup(source), .name = name ? strdup(name) : NULL, .lock = PTHREAD_MUTEX_INITIALIZER};
     if (k && k->source && (!name || k->name)) return MYCEL_OK;
     mycel_kernel_close(k);
     *out = NULL;
@@ -78,9 +89,24 @@ static void shape_release(struct shape *s)
     free(s);
 }
 
+int mycel_kernel_option(struct mycel_kernel *k, const char *option)
+{
+    if (!k || !option || option[0] != '-' || (option[1] != 'D' && option[1] != 'I') || !option[2] ||
+        k->option_count == OPTIONS_MAX)
+        return explain(MYCEL_USAGE, "a kernel takes up to %d options, such as -DNAME=VALUE or -IFOLDER", OPTIONS_MAX);
+    k->options[k->option_count] = strdup(option);
+    if (!k->options[k->option_count]) return explain(MYCEL_NO_MEMORY, "out of memory");
+    k->option_count++;
+    pthread_mutex_lock(&k->lock);  // launches that were prepared have other code
+    for (struct shape *s; (s = k->shapes); shape_release(s)) k->shapes = s->next;
+    pthread_mutex_unlock(&k->lock);
+    return MYCEL_OK;
+}
+
 void mycel_kernel_close(struct mycel_kernel *k)
 {
     for (struct shape *s; k && (s = k->shapes); shape_release(s)) k->shapes = s->next;
+    while (k && k->option_count) free(k->options[--k->option_count]);
     if (k) free(k->source);
     if (k) free(k->name);
     free(k);
@@ -216,6 +242,7 @@ static int make_command(struct launching *l, const struct mycel_launch *launch)
     if (launch->replicas) add_word(l, "--replicas=%u", launch->replicas);
     if (launch->timeout_s) add_word(l, "--timeout=%u", launch->timeout_s);
     if (l->k->name) add_word(l, "--name=%s", l->k->name);
+    for (size_t i = 0; i < l->k->option_count; i++) add_word(l, "%s", l->k->options[i]);
     for (uint32_t i = 0; i < launch->argument_count && !err; i++) {
         const struct mycel_kernel_argument *a = &launch->arguments[i];
         const bool inout = a->value && strcmp(a->value, "inout") == 0, is_file = !a->value || inout;

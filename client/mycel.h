@@ -128,6 +128,7 @@ struct mycel_launch {
 // `name`: of the kernel in the source; NULL: the only one. Its first launch compiles it, by the program mycel.
 // `m` NULL: it runs on this machine's own devices, without a peer.
 int mycel_kernel_open(struct mycel *m, const char *source, const char *name, struct mycel_kernel **out);
+int mycel_kernel_option(struct mycel_kernel *k, const char *option);           // "-DNAME=VALUE" or "-IFOLDER"
 int mycel_kernel_launch(struct mycel_kernel *k, struct mycel_launch *launch);  // a mistake in the source is USAGE
 void mycel_kernel_close(struct mycel_kernel *k);                               // before mycel_close
 

@@ -19,7 +19,6 @@
 
 #include "hip/user/advice.h"
 #include "hip/user/cache.h"
-#include "hip/user/dynamic_shared.h"
 #include "hip/user/lanes.h"
 #include "hip/user/marks.h"
 #include "hip/user/races.h"
@@ -120,8 +119,7 @@ static enum core_err write_text(struct compilation *c)
             r->block_y);
     fputs("MYCEL_SOURCE_BEGIN\n#define MYCEL_FILE ", to);
     kernel_source_quote(to, r->file);
-    const char *excerpt = c->source.texts[c->reach];
-    kernel_shared_rewrite(to, (struct slice){(const uint8_t *)excerpt, strlen(excerpt)});
+    fputs(c->source.texts[c->reach], to);
     if (!s->name[0]) fputs("auto *mycel_chosen = &MYCEL_KERNEL;\n", to);
     if (s->name[0]) {
         fprintf(to, "%s#define MYCEL_LAUNCH MYCEL_KERNEL(", waits(&c->needs) ? "#define MYCEL_FIBERS\n" : "");

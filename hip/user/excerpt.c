@@ -252,10 +252,31 @@ static void write_place(const struct excerpt *e, const struct token *k, FILE *to
         fprintf(to, "\n#line %u %s\n", k->line, strcmp(k->file->path, e->file) == 0 ? "MYCEL_FILE" : k->file->quoted);
 }
 
+bool excerpt_is_dynamic(const struct tokens *t, uint32_t at)
+{
+    uint32_t first = at;
+    if (!tokens_is(t, at, "__shared__")) return false;
+    while (first && !tokens_is(t, first - 1, "; { }")) first--;
+    for (; first < t->count && !tokens_is(t, first, "; { }"); first++)
+        if (tokens_is(t, first, "extern")) return true;
+    return false;
+}
+
+// No macro can make `extern __shared__` mean one thing and `__shared__` another on a CPU. So the former becomes
+// `extern MYCEL_DYNAMIC float s[] asm("mycel_dynamic");`, which device/runtime.inc defines.
+static void write_token(const struct tokens *t, uint32_t at, bool *is_dynamic, FILE *to)
+{
+    const bool begins = excerpt_is_dynamic(t, at);
+    fputs(begins ? "MYCEL_DYNAMIC" : t->all[at].spelling->text, to);
+    *is_dynamic = begins || (*is_dynamic && !tokens_is(t, at, ";"));
+    if (*is_dynamic && tokens_is(t, at, "]") && !tokens_is(t, at + 1, "[")) fputs(" asm(\"mycel_dynamic\")", to);
+}
+
 void excerpt_write(struct excerpt *e, FILE *to)
 {
     const struct tokens *t = &e->tokens;
     const struct token *before = NULL;
+    bool is_dynamic = false;
     for (uint32_t at = 0; at + 1 < e->arguments; at++) {
         const struct token *k = &t->all[at];
         const char *text = k->spelling->text;
@@ -268,7 +289,8 @@ void excerpt_write(struct excerpt *e, FILE *to)
         else
             for (uint32_t line = before->line; line < k->line; line++) fputc('\n', to);
         const bool is_behind_gap = before && before + 1 != k && !k->spaces && before->line == k->line;
-        fprintf(to, "%*s%s", (int)k->spaces + is_behind_gap, "", text);
+        fprintf(to, "%*s", (int)k->spaces + is_behind_gap, "");
+        write_token(t, at, &is_dynamic, to);
         before = k;
     }
     const char *arguments = e->arguments < t->count ? tokens_text(t, e->arguments, t->count) : "<>";

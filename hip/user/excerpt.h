@@ -34,6 +34,7 @@ bool excerpt_is_named(struct excerpt *e, const struct declaration *kernel, const
 void excerpt_choose(struct excerpt *e, const char *name);
 // Sets each declaration's `is_kept`. Returns the names of host code that the kept ones mention, each behind a space.
 const char *excerpt_keep(struct excerpt *e, enum excerpt_reach reach);
+bool excerpt_is_dynamic(const struct tokens *t, uint32_t at);  // the __shared__ of an `extern __shared__`
 // Writes what is kept, and defines MYCEL_KERNEL as the kernel. The source's name is the macro MYCEL_FILE.
 void excerpt_write(struct excerpt *e, FILE *to);
 

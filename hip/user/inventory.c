@@ -170,8 +170,7 @@ static void describe(struct excerpt *e, struct declaration *d, const char *argum
     *entry = (struct kernel_entry){
         .line = t->all[d->parameters].line, .grid_axes = axes_of(e, "blockIdx"), .block_axes = axes_of(e, "threadIdx")};
     for (uint32_t at = 2; at < e->arguments; at++) {
-        const bool is_shared = tokens_is(t, at, "__shared__") && t->all[at].owner && t->all[at].owner->is_kept;
-        for (uint32_t k = at - 2; is_shared && k <= at + 2; k++) entry->has_dynamic_memory |= tokens_is(t, k, "extern");
+        entry->has_dynamic_memory |= t->all[at].owner && t->all[at].owner->is_kept && excerpt_is_dynamic(t, at);
         if (t->all[at].spelling != d->names->spelling || t->all[at].owner == d) continue;
         if (!named && tokens_is(t, at + 1, "<")) named = at;
         entry->is_launched |= block_at(t, at).end > 0;

@@ -10,7 +10,7 @@ import os
 import pathlib
 import subprocess
 import tempfile
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -266,9 +266,13 @@ def _run(words: list[str], folder: str, guard: int) -> dict[str, Any]:
 class Kernel:
     """A HIP kernel; `Mesh.kernel` or `mycel.kernel` makes one. Its first launch compiles it, and a mistake in the source raises UsageError there."""
 
-    def __init__(self, mesh: "Mesh | None", source: str, name: str | None) -> None:
+    def __init__(self, mesh: "Mesh | None", source: str, name: str | None, defines: Mapping[str, object] | None = None,
+                 include: Iterable[str | os.PathLike[str]] = ()) -> None:
         self.mesh, self.source, self.name = mesh, source, name
         self._shapes: dict[Any, Shape] = {}
+        folders = [include] if isinstance(include, str | os.PathLike) else include
+        self.options = [*(f"--define={macro}={int(value) if isinstance(value, bool) else value}" for macro, value in (defines or {}).items()),
+                        *(f"--include={os.path.abspath(folder)}" for folder in folders)]
 
     def launch(self, arguments: Mapping[str, Any] | None = None, /, *, over: int | tuple[int, ...], block: int | tuple[int, ...] | None = None, on: str | None = None,
                replicas: int = 1, timeout: int | None = None, **named: Any) -> KernelResults:
@@ -303,14 +307,14 @@ class Kernel:
         with tempfile.TemporaryDirectory(prefix="mycel-kernel-") as folder, _scratch.guarded(folder) as guard:
             pathlib.Path(folder, "kernel.hip").write_text(self.source)
             flags = {**flags, "name": self.name, "output": folder, "home": home and os.path.abspath(os.fsdecode(home))}
-            yield _run([_program.program(), "kernel", verb, "kernel.hip", "--json", "--quiet", "--attached", *([] if self.mesh else ["--here"]),
+            yield _run([_program.program(), "kernel", verb, "kernel.hip", "--json", "--quiet", "--attached", *self.options, *([] if self.mesh else ["--here"]),
                         *(f"--{flag}={value}" for flag, value in flags.items() if value is not None),
                         *(_word(name, value, pathlib.Path(folder)) for name, value in given.items())], folder, guard), pathlib.Path(folder)
 
     def _step(self, mesh: "Mesh", given: dict[str, Any], flags: dict[str, Any], is_bound: bool) -> KernelResults:
         """`is_bound`: it has rows or an output that stays, so no task can run it."""
         arguments = [_argument(name, value) for name, value in given.items() if not isinstance(value, Shared)]
-        key = self.source, self.name, *flags.items(), *[(one.name, one.shape) for one in arguments], *[one for one in given.values() if isinstance(one, Shared)]
+        key = self.source, self.name, *self.options, *flags.items(), *[(one.name, one.shape) for one in arguments], *[one for one in given.values() if isinstance(one, Shared)]
         if shape := self._shapes.get(key):
             with contextlib.suppress(_kernel_steps.Outdated):
                 return _run_step(mesh, shape, given, arguments, flags)
@@ -328,7 +332,7 @@ class Kernel:
         return f"<kernel {self.name}>" if self.name else "<kernel>"
 
 
-def kernel(source: str, name: str | None = None) -> Kernel:
+def kernel(source: str, name: str | None = None, *, defines: Mapping[str, object] | None = None, include: Iterable[str | os.PathLike[str]] = ()) -> Kernel:
     """A HIP kernel for this machine's own devices, without a peer: `mycel.kernel(source).launch(over=10**9, on="gpu", count=mycel.Sum(1)).count`.
-    `name` chooses one of several in the source."""
-    return Kernel(None, source, name)
+    `name` chooses one of several in the source, or an instance such as "k<float>". `defines` has macros, and `include` folders of headers."""
+    return Kernel(None, source, name, defines, include)

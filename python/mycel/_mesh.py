@@ -300,10 +300,11 @@ class Mesh:
         """An executor of concurrent.futures, whose calls run as those of `map` do."""
         return _executor.Executor(self, trust, _calls.needs(cpus, memory, gpu), packages=_packages.named(packages))
 
-    def kernel(self, source: str, name: str | None = None) -> "_kernels.Kernel":
+    def kernel(self, source: str, name: str | None = None, *, defines: Mapping[str, object] | None = None,
+               include: Iterable[str | os.PathLike[str]] = ()) -> "_kernels.Kernel":
         """A HIP kernel for all GPUs and CPUs that members lend to tasks: `mesh.kernel(source).launch(over=10**9, count=mycel.Sum(1)).count`.
-        `name` chooses one of several in the source. See `help(mycel.Kernel)`."""
-        return _kernels.Kernel(self, source, name)
+        `name` chooses one of several in the source, `defines` has macros, and `include` folders of headers. See `help(mycel.Kernel)`."""
+        return _kernels.Kernel(self, source, name, defines, include)
 
     def __repr__(self) -> str:
         return "<mycel.Mesh>" if self._handle else "<mycel.Mesh, closed>"

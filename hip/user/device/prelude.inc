@@ -34,6 +34,16 @@
 #define hipGridDim_y   gridDim.y
 #define hipGridDim_z   gridDim.z
 
+#define atomicAdd_block  atomicAdd
+#define atomicAdd_system atomicAdd
+#define atomicMin_block  atomicMin
+#define atomicMin_system atomicMin
+#define atomicMax_block  atomicMax
+#define atomicMax_system atomicMax
+#define atomicAddNoRet   atomicAdd
+#define safeAtomicAdd    atomicAdd
+#define unsafeAtomicAdd  atomicAdd
+
 // Sources test these to choose between old and new names.
 #define CUDA_VERSION         12000
 #define CUDART_VERSION       12000

@@ -74,7 +74,7 @@ using uintptr_t = unsigned long;
 #else
 #define __constant__ const
 #endif
-#if MYCEL_SHARED  // dynamic_shared.h
+#if MYCEL_SHARED  // hip/user/excerpt.c
 __shared__ __attribute__((aligned(16))) char mycel_dynamic_memory[MYCEL_SHARED] asm("mycel_dynamic");
 #endif
 #define MYCEL_INLINE  static inline __device__
@@ -220,7 +220,9 @@ MYCEL_INLINE unsigned mycel_y() { return MYCEL_BLOCK_Z > 1 ? mycel_row() % MYCEL
 MYCEL_INLINE unsigned mycel_z() { return MYCEL_BLOCK_Z > 1 ? mycel_row() / MYCEL_BLOCK_Y : 0; }
 
 struct dim3 {
-    unsigned x, y, z;
+    unsigned x = 1, y = 1, z = 1;
+    template <class V> requires(sizeof(V) == 12 && __is_same(typename V::mycel_vector, unsigned))
+    __device__ constexpr operator V() const { return {x, y, z}; }  // uint3
 };
 #define threadIdx     (dim3{mycel_x(), mycel_y(), mycel_z()})
 #define blockIdx      (dim3{mycel_block_x(), mycel_block_y(), mycel_block_z()})

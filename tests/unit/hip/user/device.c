@@ -103,6 +103,108 @@ static void math_keeps_its_stated_errors(void **state)
     free(pairs);
 }
 
+static long double exact_rsqrt(long double x)
+{
+    return 1 / sqrtl(x);
+}
+
+static long double exact_rcbrt(long double x)
+{
+    return 1 / cbrtl(x);
+}
+
+static long double exact_sinpi(long double x)
+{
+    const long double turn = remainderl(x, 2), near = fabsl(turn) > 0.5 ? copysignl(1, turn) - turn : turn;
+    return near == 0 ? copysignl(0, x) : sinl(M_PIl * near);
+}
+
+static long double exact_cospi(long double x)
+{
+    return sinl(M_PIl * (0.5 - fabsl(remainderl(x, 2))));
+}
+
+// The second term mends the rounding of the argument, which erfc would magnify.
+static long double exact_normcdf(long double x)
+{
+    const long double a = -x * M_SQRT1_2l, lost = fmal(0.5 * x, x, -a * a) - fmal(a, a, -a * a);
+    return 0.5 * erfcl(a) * (x < -1 && x > -40 ? 1 - lost : 1);
+}
+
+// Stated errors, of doubles and floats, as in docs/kernels.md; 0.5 is correctly rounded.
+static const struct {
+    const char *name;
+    double ulps[2];
+    long double (*one)(long double), (*two)(long double, long double);
+} derived[] = {
+    {"exp2", {1, 1}, exp2l},
+    {"exp10", {1, 1}, exp10l},
+    {"expm1", {2, 1}, expm1l},
+    {"log2", {1, 1}, log2l},
+    {"log10", {1, 1}, log10l},
+    {"log1p", {2, 1}, log1pl},
+    {"rsqrt", {1.5, 1.5}, exact_rsqrt},
+    {"cbrt", {1, 1}, cbrtl},
+    {"rcbrt", {2, 1}, exact_rcbrt},
+    {"sinh", {3, 1}, sinhl},
+    {"cosh", {3, 1}, coshl},
+    {"asinh", {3, 1}, asinhl},
+    {"acosh", {3, 1}, acoshl},
+    {"atanh", {3, 1}, atanhl},
+    {"atan", {3, 1}, atanl},
+    {"asin", {3, 1}, asinl},
+    {"acos", {3, 1}, acosl},
+    {"sinpi", {2, 1}, exact_sinpi},
+    {"cospi", {2, 1}, exact_cospi},
+    {"erf", {2, 1}, erfl},
+    {"erfc", {5, 1}, erfcl},
+    {"normcdf", {5, 1}, exact_normcdf},
+    {"logb", {0.5, 0.5}, logbl},
+    {"hypot", {2, 1}, .two = hypotl},
+    {"fmod", {0.5, 0.5}, .two = fmodl},
+    {"remainder", {0.5, 0.5}, .two = remainderl},
+};
+
+static void derived_math_keeps_its_stated_errors(void **state)
+{
+    enum { PINNED = 8192, COUNT = sizeof derived / sizeof *derived };
+    const size_t count = getenv("MYCEL_FULL") ? 1 << 21 : PINNED;
+    double *pairs = calloc(2 * count, sizeof *pairs);
+    char hex[2 * CORE_HASH_SIZE + 1], source[2048], word[32];
+    FILE *to = fmemopen(source, sizeof source, "w");
+    fputs("template <class T> __device__ void all(T x, T y, double *to) {\n", to);
+    for (size_t f = 0; f < COUNT; f++) fprintf(to, "*to++ = %s(x%s);\n", derived[f].name, derived[f].two ? ", y" : "");
+    fprintf(to,
+            "}\n__global__ void k(const double *in, double *out) { const uint64_t i = mycel_index();\n"
+            "    all<double>(in[2 * i], in[2 * i + 1], out + 2 * i * %d);\n"
+            "    all<float>(in[2 * i], in[2 * i + 1], out + (2 * i + 1) * %d); }",
+            COUNT, COUNT);
+    fclose(to);
+    snprintf(word, sizeof word, "out=out:f64:%d", 2 * COUNT);
+    fill_arguments(pairs, count);
+    run_everywhere(&r, source, 64, 1, count, WORDS("in=@in", word), (struct slice){(uint8_t *)pairs, 16 * count});
+    const double *got = r.buffers[1];
+    bool kept = true;
+    for (size_t k = 0; k < 2 * (size_t)COUNT; k++) {
+        const size_t single = k / COUNT, f = k % COUNT;
+        double worst = 0, at = 0;
+        for (size_t i = 0; i < count; i++) {
+            const double x = single ? (float)pairs[2 * i] : pairs[2 * i];
+            const double y = single ? (float)pairs[2 * i + 1] : pairs[2 * i + 1];
+            const long double exact = derived[f].two ? derived[f].two(x, y) : derived[f].one(x);
+            const double error = ulps_between(got[2 * i * COUNT + k], exact, single);
+            if (error > worst) worst = error, at = x;
+        }
+        printf("%s%s: %.2f ulps at %a\n", derived[f].name, single ? "f" : "", worst, at);
+        kept &= worst <= derived[f].ulps[single];
+    }
+    assert_true(kept);
+    hex_encode(hex, hash_bytes(got, (size_t)PINNED * 2 * COUNT * sizeof *got).bytes, 8);
+    assert_string_equal(hex, "PIN");  // as above
+    ran_free(&r);
+    free(pairs);
+}
+
 // ---- totals ----
 
 static int ascending(const void *a, const void *b)
@@ -243,6 +345,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(math_keeps_its_stated_errors),
+        cmocka_unit_test(derived_math_keeps_its_stated_errors),
         cmocka_unit_test(totals_are_exact),
         cmocka_unit_test(warps_and_casts_are_as_documented),
         cmocka_unit_test(unknown_code_runs_thread_by_thread),

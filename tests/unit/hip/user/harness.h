@@ -59,6 +59,7 @@ struct ran {
 };
 
 // `words` ends with NULL. Each input gets `input`. The grid runs as two ranges, the second one first.
+// A grid with rows has 2 x 2 blocks.
 static inline void run(struct ran *r, const struct built *b, uint32_t image, uint64_t over, const char *const *words,
                        struct slice input, bool reverse)
 {
@@ -70,13 +71,18 @@ static inline void run(struct ran *r, const struct built *b, uint32_t image, uin
     struct slice totals;
     size_t count = 0;
     while (words[count]) count++;
-    if (kernel_launch_bind(l, &b->bundle.signature, over, words, count, files, why)) fail_msg("%s", why);
+    const struct kernel_request *q = &b->request;
+    struct kernel_grid grid = {.block = {q->block_x, q->block_y, q->block_z ? q->block_z : 1}, .over = over};
+    for (uint32_t axis = 0; axis < 3 && q->rows; axis++) grid.axes[axis] = grid.block[axis] * (axis < 2 ? 2 : 1);
+    if (kernel_launch_bind_grid(l, &b->bundle.signature, &grid, words, count, files, why)) fail_msg("%s", why);
     const uint32_t blocks = kernel_launch_blocks(l), half = blocks / 2;
     for (uint32_t i = 0; i < l->count; i++) {
-        if (files[i]) l->arguments[i].value = input.size;
+        const bool is_file = files[i] && !l->arguments[i].listed;
+        if (is_file) l->arguments[i].value = input.size;
         r->buffers[i] = kernel_memory_map(kernel_buffer_size(l, i, blocks), false);
         kernel_buffer_reset(l, i, blocks, r->buffers[i]);
-        if (files[i] && input.data) memcpy(r->buffers[i], input.data, input.size);
+        if (is_file && input.data) memcpy(r->buffers[i], input.data, input.size);
+        if (files[i] && !is_file) assert_true(kernel_list_read(&b->bundle.signature, i, files[i], r->buffers[i]));
     }
     assert_int_equal(kernel_cpu_open(&cpu, b->bundle.images[image].code), CORE_ERR_OK);
     for (int second = 1; second >= 0; second--) {
@@ -94,6 +100,9 @@ static inline void run(struct ran *r, const struct built *b, uint32_t image, uin
     for (uint32_t i = 0; i < l->count; i++)
         if (l->arguments[i].kind == KERNEL_OUT)
             r->results.of[i].out = (struct slice){r->buffers[i], kernel_out_finish(l, i, 0, blocks, r->buffers[i])};
+    for (uint32_t i = 0; i < l->count; i++)
+        if (kernel_is_array(&l->arguments[i]))
+            r->results.of[i].out = (struct slice){r->buffers[i], kernel_buffer_size(l, i, blocks)};
     r->hash = kernel_results_hash(&r->results, l);
 }
 

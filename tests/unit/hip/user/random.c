@@ -1,12 +1,12 @@
 // Seeded random kernels without races: the vectorised code of each instruction set must give the bits of the plain
-// build. MYCEL_FULL=1 takes 300 seeds; MYCEL_SEEDS=FIRST-LAST chooses them.
+// build. MYCEL_FULL=1 takes 2,000 seeds; MYCEL_SEEDS=FIRST-LAST chooses them.
 #include "unit/hip/user/harness.h"
 
 #include <stdarg.h>
 
 #include "core/philox.h"
 
-enum { INPUTS = 1024, BLOCKS = 3 };
+enum { INPUTS = 1024, BLOCKS = 4 };
 
 struct author {
     FILE *to;
@@ -32,24 +32,38 @@ static uint32_t pick(struct author *a, uint32_t count)
 static void write_statements(struct author *a, struct place p);
 static void write_form(struct author *a, struct place p, const char *form, int depth);
 
-// $U: a uniform number; $I, $L, $F, $D: expressions of 32 and 64 bits, float and double; $C: a condition; $N: a
-// constant.
+// Much of it would take most of the time.
+static const char *rare_math(struct author *a)
+{
+    return pick(a, 4) ? "($D + 1)" : ONE_OF(a, "erf(d)", "log2(d)", "fmod(d, 0.3)", "expm1(d)", "hypot(d, f)");
+}
+
+// $U: a uniform number; $I, $L, $F, $D: expressions of 32 and 64 bits, float and double; $V: of float4; $C: a condition;
+// $N: a constant.
 static const char *form_of(struct author *a, char kind, int depth)
 {
     switch (kind) {
     case 'N': return ONE_OF(a, "1", "2", "3", "5", "7", "8", "16", "31", "32");
-    case 'U': return depth ? ONE_OF(a, "($U + $N)", "($U * $U % 7)", "$U") : ONE_OF(a, "n", "blockIdx.x", "u", "$N");
+    case 'U':
+        return depth ? ONE_OF(a, "($U + $N)", "($U * $U % 7)", "$U")
+                     : ONE_OF(a, "n", "blockIdx.x", "blockIdx.y", "u", "$N", "tilt.start", "table[n % 4]");
+    case 'V':
+        if (!depth) return ONE_OF(a, "v", "make_float4($F, g, 1, f)", "float4($F)");
+        return ONE_OF(a, "($V + $V)", "($V * $F)", "($F / $V)", "(-$V)", "turned($V)", "quads[$I % 256] * 0x1p-100f");
     case 'C':
         return ONE_OF(a, "$I % $N < 2", "$I & 4", "$F < $F", "$D >= $D", "(int)$I < (int)$I", "t < $N", "t / 16 & 1",
                       "$U & 1", "threadIdx.y == 1", "($I & 1) && $L % 3", "(int)i - 40 > 31", "t < 32");
     case 'I':
-        if (!depth) return ONE_OF(a, "x", "y", "z", "i", "t", "threadIdx.x", "$U");
+        if (!depth) return ONE_OF(a, "x", "y", "z", "i", "t", "threadIdx.x", "hipThreadIdx_z", "$U");
         return ONE_OF(a, "($I + $I)", "($I * 2654435761u)", "($I ^ $I >> 7)", "($I / ($I % 9 + 1))", "($I % ($I | 1))",
                       "(unsigned)((int)$I / (int)($I % 5 + 2))", "(unsigned)(int)$F", "(unsigned)$D",
                       "(unsigned)($L >> 20)", "own[$I % 4]", "in[$I % 1024]", "in[(i + $U) & 1023]",
                       "(i > 2 ? in[i - 3] : $I)", "in[(uint8_t)(i + 200)]", "min($I, $I)", "(unsigned)__clz($I)",
                       "(unsigned)__popc($I)", "($I << $I % 32)", "(t / $N + t % $N)", "(unsigned)(char)$I",
-                      "in[1023 - i]", "(unsigned)((short *)in)[i + $U]");
+                      "in[1023 - i]", "table[$I % 4]", "__ldg(&in[$I % 1024])", "__byte_perm($I, $I, $I)",
+                      "(uint)__mul24($I, $I)", "__funnelshift_l($I, $I, $I)", "(uint)__float2int_rn($F)",
+                      "(((const uint4 *)in)[$I % 256] + $I).z", "(uint)((const uchar4 *)in)[i].y",
+                      "std::max<uint>($I, $I)", "cells[i].count", "(unsigned)((short *)in)[i + $U]");
     case 'L':
         if (!depth) return ONE_OF(a, "l", "mycel_index()", "(uint64_t)$I");
         return ONE_OF(a, "($L * 6364136223846793005 + $I)", "($L / ($I % 100 + 1))", "(uint64_t)(int64_t)$D",
@@ -57,11 +71,12 @@ static const char *form_of(struct author *a, char kind, int depth)
     case 'F':
         if (!depth) return ONE_OF(a, "f", "g", "(float)$I", "1e-39f");
         return ONE_OF(a, "($F + $F)", "($F * $F)", "($F / $F)", "fmaf($F, 0.37f, $F)", "sqrtf($F)", "(float)$D",
-                      "fminf($F, $F)", "(-$F)", "floorf($F)", "((int)$I * 1e-7f)");
+                      "fminf($F, $F)", "(-$F)", "floorf($F)", "((int)$I * 1e-7f)", "($V).y", "rsqrtf($F)", "__expf($F)",
+                      "__saturatef($F)", "tilt.slope[$I % 2]", "ldexpf($F, $I % 9)");
     default:
         if (!depth) return ONE_OF(a, "d", "(double)$F", "(double)$I");
         return ONE_OF(a, "($D - $D)", "($D * 0.731)", "($D / $D)", "fma($D, $D, $D)", "rint($D)", "(double)$L",
-                      "fabs($D)");
+                      "fabs($D)", rare_math(a));
     }
 }
 
@@ -110,14 +125,28 @@ static const char *statement_of(struct author *a, struct place p)
     if (choice == 10 && p.depth && !a->shuffles && !a->barriers)
         return ONE_OF(a, "if ($C) goto end;", "if ($C) return;");
     if (choice > 10 && choice < 14 && p.converged && a->barriers)
-        return "common[t] = $I; __syncthreads(); y += common[$I % THREADS]; __syncthreads();";
+        return ONE_OF(a, "common[t] = $I; __syncthreads(); y += common[$I % THREADS]; __syncthreads();",
+                      "dynamic[t] = $V; block.sync(); v += dynamic[$I % THREADS]; cg::sync(block);",
+                      "common[t] = 0; block.sync(); atomicAdd(&common[$I % THREADS], $U); block.sync(); "
+                      "x += common[t]; block.sync();");
+    if (choice == 16 && p.converged && a->barriers && a->shuffles) return "z += __syncthreads_count($C);";
+    // Those of a warp that get here together take part. Which they are may differ behind a loop's exit.
+    if (choice == 17 && !p.loops && a->shuffles)
+        return ONE_OF(a, "x += __ballot($C);", "y += __any($C) + 2 * __all($C);", "z += __shfl_xor($I, 3);");
     if (choice > 12 && choice < 16 && p.converged && a->shuffles)
         return ONE_OF(a, "x += __shfl($I, $I);", "f += __shfl_down($F, $N, 32);", "d = __shfl_xor($D, 5);",
-                      "l ^= __shfl_up($L, 3, 8);");
+                      "l ^= __shfl_up($L, 3, 8);", "x ^= __ballot_sync(~0u, $C);", "v = __shfl_sync(~0u, $V, $I);",
+                      "y += cg::reduce(tile, $I, cg::plus<uint>()) + tile.ballot($C);",
+                      "z += cg::exclusive_scan(tile, $I) + tile.meta_group_rank();",
+                      "lanes[t] = $I; __syncwarp(); x += lanes[t ^ 5]; tile.sync();",
+                      "for (int $K = 0; __any($K < t % 3); $K++) y += $I;");
     return ONE_OF(a, "x = $I;", "y ^= $I;", "z += $I;", "l += $L;", "f = $F;", "g += $F;", "d = $D;",
                   "own[$I % 4] += $I;", "atomicAdd(&sums[$I % 4], $I);", "atomicAdd(&sums[$U % 4], $L);",
                   "atomicMin(least, (int64_t)$L);", "atomicXor(&sums[4], $U);", "mycel_add(real, $F);",
-                  "mycel_hit(found, $L);", "out[i] += $I;");
+                  "mycel_hit(found, $L);", "out[i] += $I;", "v = $V;", "v *= $V;", "vectors[i] = $V;",
+                  "anywhere[(i * 7 + 3) % (4 * THREADS) * 2 + ($I & 1)] = $I;", "cells[i].count += $I;",
+                  "cells[i] = {(short)$I, $I};", "atomicAdd(&bins[$I % 3], $I);", "atomicMax(most, (int)$I);",
+                  "atomicAdd(&floats[$I % 2], $F);");
 }
 
 static void write_statements(struct author *a, struct place p)
@@ -129,21 +158,31 @@ static void write_statements(struct author *a, struct place p)
     }
 }
 
-static char *write_kernel(uint64_t seed, uint32_t *x, uint32_t *y)
+// Sets the request's source and block. The caller frees the former.
+static void write_kernel(uint64_t seed, struct kernel_request *r)
 {
-    static const uint32_t blocks[][2] = {{64, 1}, {16, 4}, {32, 3}, {96, 1}, {40, 1}, {7, 5}};
+    static const uint32_t blocks[][3] = {{64, 1, 1}, {16, 4, 1}, {32, 3, 1}, {96, 1, 1},
+                                         {8, 4, 2},  {40, 1, 1}, {9, 5, 1},  {3, 2, 5}};
     struct author a = {.rng = rng_from(seed, 61), .barriers = seed & 1, .shuffles = seed & 2, .budget = 30};
-    const uint32_t *block = blocks[pick(&a, a.shuffles ? 4 : 6)];
+    const uint32_t *block = blocks[pick(&a, a.shuffles ? 5 : 8)], threads = block[0] * block[1] * block[2];
     char *text;
     size_t size;
     a.to = open_memstream(&text, &size);
-    *x = block[0];
-    *y = block[1];
-    fprintf(a.to, "#define THREADS %u\n", *x * *y);
-    fputs("__global__ void k(const unsigned *in, unsigned n, unsigned *out, double *reals, uint64_t *sums,\n"
-          "                  int64_t *least, mycel_fsum *real, mycel_hits *found)\n{\n"
-          "    __shared__ unsigned common[THREADS];\n"
-          "    const unsigned t = threadIdx.y * blockDim.x + threadIdx.x, i = blockIdx.x * THREADS + t, u = n / 3;\n"
+    fprintf(a.to, "#define THREADS %u\n", threads);
+    fputs("namespace cg = cooperative_groups;\n"
+          "struct Tilt { float slope[2]; unsigned start; };\nstruct Cell { short mark; unsigned count; };\n"
+          "__constant__ unsigned table[4];\n"
+          "__device__ float4 turned(float4 v) { return {v.y, v.z, v.w, v.x}; }\n"
+          "template <class T> __global__ void k(const T *in, unsigned n, T *out, double *reals, uint64_t *sums,\n"
+          "    int64_t *least, mycel_fsum *real, mycel_hits *found, const float4 *quads, float4 *vectors, Tilt tilt,\n"
+          "    unsigned *anywhere, Cell *cells, unsigned *bins, int *most, float *floats)\n{\n"
+          "    __shared__ unsigned common[THREADS], lanes[THREADS];\n"
+          "    extern __shared__ float4 dynamic[];\n"
+          "    const auto block = cg::this_thread_block();\n"
+          "    const auto tile = cg::tiled_partition<8>(block);\n"
+          "    const unsigned t = block.thread_rank(), u = n / 3 + table[0];\n"
+          "    const unsigned i = (blockIdx.y * gridDim.x + blockIdx.x) * THREADS + t;\n"
+          "    float4 v = make_float4(t, 1, 2, i);\n"
           "    unsigned x = in[i], y = i * 40503, z = n, w = x, own[4] = {};\n"
           "    uint64_t l = 0x9e3779b97f4a7c15 * i;\n"
           "    float f = (int)x * 1e-9f, g = 1;\n"
@@ -153,26 +192,59 @@ static char *write_kernel(uint64_t seed, uint32_t *x, uint32_t *y)
     if (a.barriers || a.shuffles) write_form(&a, (struct place){.converged = true}, nested_loops(&a), 0);
     write_statements(&a, (struct place){.converged = true});
     fputs("\nend:\n    out[i] += x + 3 * y + 5 * z + own[i % 4] + l % 1000003;\n"
-          "    reals[3 * i] = f, reals[3 * i + 1] = g, reals[3 * i + 2] = d;\n}\n",
+          "    reals[3 * i] = f, reals[3 * i + 1] = g, reals[3 * i + 2] = d;\n"
+          "    vectors[i] += v;\n}\n",
           a.to);
     fclose(a.to);
-    return text;
+    *r = (struct kernel_request){.source = {(const uint8_t *)text, size},
+                                 .file = "k.hip",
+                                 .name = "k<unsigned>",
+                                 .block_x = block[0],
+                                 .block_y = block[1],
+                                 .block_z = block[2],
+                                 .rows = pick(&a, 2),
+                                 .shared = 16 * threads};
+}
+
+static void compile_for(struct built *b, uint32_t targets, bool plain)
+{
+    b->request.targets = targets;
+    b->request.plain = plain;
+    if (kernel_compile(&b->request)) fail_msg("%s\n%s", b->request.source.data, b->request.log);
+    assert_int_equal(kernel_bundle_read(&b->bundle, b->request.bundle), CORE_ERR_OK);
 }
 
 // Returns whether it was vectorised.
 static bool compare_builds(uint64_t seed, struct slice input)
 {
-    static const char *const words[] = {"in=@in",          "n=11",         "out=out:u32:1",
-                                        "reals=out:f64:3", "sums=sum:5",   "least=min:1",
-                                        "real=fsum:1",     "found=hits:9", NULL};
+    static const char *const words[] = {"in=@in",
+                                        "n=11",
+                                        "out=out:u32:1",
+                                        "reals=out:f64:3",
+                                        "sums=sum:5",
+                                        "least=min:1",
+                                        "real=fsum:1",
+                                        "found=hits:9",
+                                        "quads=@in",
+                                        "vectors=out:1",
+                                        "tilt=0.5,-2,3",
+                                        "table=0,9,2,5",
+                                        "anywhere=array:1024",
+                                        "cells=inout:@in",
+                                        "bins=sum:3",
+                                        "most=max:1",
+                                        "floats=fsum:2",
+                                        NULL};
     static struct built plain, wide;
     static struct ran reference, other;
     const uint32_t local = kernel_cpu_targets(), baseline = 1u << kernel_target_find("x86-64");
-    uint32_t x, y;
-    char *source = write_kernel(seed, &x, &y);
-    const uint64_t over = (uint64_t)BLOCKS * x * y;
-    build(&plain, source, x, y, local & -local, true);
-    build(&wide, source, x, y, local & ~baseline, false);
+    write_kernel(seed, &plain.request);
+    wide.request = plain.request;
+    char *source = (char *)(uintptr_t)plain.request.source.data;
+    const uint32_t x = plain.request.block_x, y = plain.request.block_y;
+    const uint64_t over = (uint64_t)BLOCKS * x * y * plain.request.block_z;
+    compile_for(&plain, local & -local, true);
+    compile_for(&wide, local & ~baseline, false);
     run(&reference, &plain, 0, over, words, input, seed & 4);
     for (uint32_t i = 0; i < wide.bundle.image_count; i++) {
         run(&other, &wide, i, over, words, input, seed & 8);
@@ -194,7 +266,7 @@ static bool compare_builds(uint64_t seed, struct slice input)
 static void vectorised_code_gives_the_plain_bits(void **state)
 {
     const char *chosen = getenv("MYCEL_SEEDS");
-    uint64_t first = 0, last = getenv("MYCEL_FULL") ? 299 : getenv("MYCEL_SAMPLE") ? 1 : 3, vectorised = 0;
+    uint64_t first = 0, last = getenv("MYCEL_FULL") ? 1999 : getenv("MYCEL_SAMPLE") ? 1 : 3, vectorised = 0;
     uint32_t input[INPUTS];
     char *end;
     if (chosen) last = first = strtoull(chosen, &end, 10);
