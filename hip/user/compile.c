@@ -30,6 +30,7 @@ enum { FLAGS_SIZE = 1536 };
 static const char language_flags[] = TOOLCHAIN_LANGUAGE;
 static const char gpu_flags[] = "--cuda-device-only -nogpuinc -fuse-cuid=none";
 static const char cpu_flags[] = "-O3 -fPIC -fvisibility=hidden -fno-stack-protector -fno-asynchronous-unwind-tables";
+static const char float_pair[] = "<2 x float>";
 static const char inline_all[] = "-mllvm -inline-threshold=1000000";
 
 // By the rows of kernel_targets.
@@ -173,6 +174,7 @@ static enum core_err compile_signature(struct compilation *c)
     if (!err) err = write_text(c);
     if (!err) err = probe_source(c, "-O0 -g -fstandalone-debug -S -emit-llvm", &module);
     if (!err) err = kernel_signature_read(s, &c->needs, module, r->file, c->source.name, r->log);
+    if (!err) c->needs.pairs = strstr((const char *)module.data, float_pair);
     snprintf(action, sizeof action, "-fsyntax-only -Xclang -ast-print -Xclang -ast-dump-filter -Xclang %s", s->name);
     if (!err && c->source.has_defaults) err = probe_source(c, action, &printed);
     if (!err && c->source.has_defaults) kernel_signature_defaults(s, (const char *)printed.data);
@@ -255,19 +257,32 @@ struct recipe {
     const char *both;
     const char *output;
     bool marks;
+    bool splits_pairs;
 };
+
+// x86 passes two floats of a struct as a vector, which the vectoriser doesn't know. Before the optimiser has run, they
+// are only loaded, stored and passed, and so may be an array.
+static void split_pairs(struct slice module)
+{
+    for (char *at = (char *)(uintptr_t)module.data; (at = strstr(at, float_pair));)
+        memcpy(at, "[2 x float]", sizeof float_pair - 1);
+}
 
 static enum core_err compile_text(struct compilation *c, int row, struct recipe r, struct slice *code)
 {
     char flags[FLAGS_SIZE];
-    snprintf(flags, sizeof flags, "%s %s %s -fdiscard-value-names %s", r.source, r.both, language_flags,
-             r.marks ? "-DMYCEL_MARKS -Xclang -disable-llvm-passes -S -emit-llvm" : r.output);
+    const bool is_rewritten = r.marks || r.splits_pairs;
+    snprintf(flags, sizeof flags, "%s %s %s -fdiscard-value-names %s%s", r.source, r.both, language_flags,
+             r.marks ? "-DMYCEL_MARKS " : "", is_rewritten ? "-Xclang -disable-llvm-passes -S -emit-llvm" : r.output);
     enum core_err err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
-    if (err || !r.marks) return err;
-    struct slice unmarked = *code;
-    *code = (struct slice){0};
-    err = kernel_marks_add(unmarked, c->needs.lockstep, code);
-    release(&unmarked);
+    if (err || !is_rewritten) return err;
+    if (r.splits_pairs) split_pairs(*code);
+    if (r.marks) {
+        struct slice unmarked = *code;
+        *code = (struct slice){0};
+        err = kernel_marks_add(unmarked, c->needs.lockstep, code);
+        release(&unmarked);
+    }
     snprintf(flags, sizeof flags, "-x ir %s %s %s %s", r.module, r.both, language_flags, r.output);
     return err ? err : pass(c, row, TOOLCHAIN_CLANG, flags, code);
 }
@@ -279,7 +294,7 @@ static enum core_err compile_nvidia(struct compilation *c, int row, struct slice
     snprintf(module, sizeof module, "--target=nvptx64-nvidia-cuda -march=%s", kernel_targets[row].name);
     snprintf(both, sizeof both, "-O3 -nogpulib --cuda-path=/nonexistent -Xclang -target-feature -Xclang +ptx63 %s",
              inline_all);
-    const enum core_err err = compile_text(c, row, (struct recipe){source, module, both, "-S", waits(&c->needs)}, code);
+    const enum core_err err = compile_text(c, row, (struct recipe){source, module, both, "-S", waits(&c->needs), false}, code);
     if (err) return err;
     code->size++;
     if (!strstr((const char *)code->data, ".func")) return CORE_ERR_OK;
@@ -296,7 +311,7 @@ static enum core_err compile_amd(struct compilation *c, int row, struct slice *c
     snprintf(module, sizeof module, "--target=amdgcn-amd-amdhsa -mcpu=%s", target);
     snprintf(both, sizeof both, "-O3 -nogpulib -mcode-object-version=%d -mllvm -amdgpu-function-calls=false %s",
              strstr(target, "generic") ? 6 : 5, inline_all);
-    const struct recipe r = {source, module, both, "-S -Xclang -emit-obj", waits(&c->needs)};
+    const struct recipe r = {source, module, both, "-S -Xclang -emit-obj", waits(&c->needs), false};
     const enum core_err err = compile_text(c, row, r, code);
     return err ? err : pass(c, row, TOOLCHAIN_LINKER, "-shared --no-undefined", code);
 }
@@ -306,7 +321,7 @@ static enum core_err compile_traced(struct compilation *c, int row, const char *
     char flags[FLAGS_SIZE];
     snprintf(flags, sizeof flags, "%s -O1 -fno-vectorize -fno-slp-vectorize", target);
     const bool marks = c->needs.lockstep || c->needs.shuffles;
-    enum core_err err = compile_text(c, row, (struct recipe){"-x c++", "-w", flags, "-S -emit-llvm", marks}, code);
+    enum core_err err = compile_text(c, row, (struct recipe){"-x c++", "-w", flags, "-S -emit-llvm", marks, false}, code);
     struct slice module = *code;
     *code = (struct slice){0};
     if (!err) err = kernel_races_instrument(module, code);
@@ -336,7 +351,8 @@ static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes,
                  "%s %s -fno-vectorize -fno-slp-vectorize -mllvm -unroll-runtime=false -mllvm "
                  "-unroll-allow-partial=false",
                  target, inline_all);
-        err = compile_text(c, row, (struct recipe){source, "-w", flags, "-S -emit-llvm", waits(&c->needs)}, code);
+        const struct recipe one_thread = {source, "-w", flags, "-S -emit-llvm", waits(&c->needs), c->needs.pairs};
+        err = compile_text(c, row, one_thread, code);
         struct slice thread = *code;
         *code = (struct slice){0};
         if (!err) err = kernel_lanes_rewrite(thread, lanes, code, c->images[row].log);
@@ -348,7 +364,7 @@ static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes,
     } else {  // each thread waits by itself, whatever became of its loops
         snprintf(flags, sizeof flags, "%s%s", target, c->request->plain ? " -fsanitize=local-bounds" : "");
         const bool marks = c->needs.lockstep || c->needs.shuffles;
-        err = compile_text(c, row, (struct recipe){"-x c++", "-w", flags, "-c", marks}, code);
+        err = compile_text(c, row, (struct recipe){"-x c++", "-w", flags, "-c", marks, false}, code);
     }
     return err ? err : pass(c, row, TOOLCHAIN_LINKER, "-shared -Bsymbolic -s -z norelro -e mycel_kernel", code);
 }

@@ -14,7 +14,8 @@
 static const char system_headers[] =
     "assert.h complex.h ctype.h dirent.h dlfcn.h err.h errno.h fcntl.h fenv.h getopt.h inttypes.h libgen.h locale.h "
     "malloc.h memory.h omp.h pthread.h sched.h signal.h stdarg.h stdbool.h stdio.h stdlib.h string.h strings.h time.h "
-    "unistd.h wchar.h glob.h netdb.h poll.h semaphore.h termios.h windows.h mpi.h mma.h nccl.h cuComplex.h";
+    "unistd.h wchar.h glob.h netdb.h poll.h semaphore.h termios.h windows.h mpi.h mma.h nccl.h cuComplex.h "
+    "cuda_fp16.h cuda_bf16.h curand_kernel.h curand.h cublas_v2.h cufft.h";
 static const char *const library_prefixes[] = {"sys/",     "arpa/",    "netinet/",   "linux/",  "cuda/",
                                                "cuda_",    "hip/",     "thrust/",    "cub/",    "hipcub/",
                                                "cublas",   "hipblas",  "cufft",      "hipfft",  "curand",
@@ -37,13 +38,12 @@ struct checking {
     bool grown;
 };
 
-static bool is_known_header(const char *name)
+// A name in quotes that only begins like a library's is likelier the user's own, such as "cuda_config.h".
+static bool is_known_header(const struct inclusion *i)
 {
-    for (size_t i = 0; i < sizeof library_prefixes / sizeof *library_prefixes; i++)
-        if (ir_starts(name, library_prefixes[i]) && !strstr(name, "util") && !strstr(name, "common") &&
-            !strstr(name, "helper"))
-            return true;
-    return ir_among(name, system_headers) || !strpbrk(name, "./");  // the latter: C++'s
+    for (size_t k = 0; k < sizeof library_prefixes / sizeof *library_prefixes; k++)
+        if (ir_starts(i->name, library_prefixes[k]) && (i->is_angled || strchr(library_prefixes[k], '/'))) return true;
+    return ir_among(i->name, system_headers) || (i->is_angled && !strpbrk(i->name, "./"));  // the latter: C++'s
 }
 
 static const char *path_of(struct ir *m, const struct toolchain *tools, const struct source_file *file)
@@ -60,9 +60,8 @@ const char *conditions_missing_headers(struct excerpt *e, const struct toolchain
         const char *folder = strcmp(i->from->path, e->file) == 0
                                  ? tools->sources
                                  : ir_format(m, "%.*s", (int)(strrchr(from, '/') - from), from);
-        if ((i->is_angled && is_known_header(i->name)) || strstr(missing, i->name)) continue;
+        if (is_known_header(i) || strstr(missing, i->name)) continue;
         if (kernel_includes_find(tools, i->is_angled ? NULL : folder, i->name)) continue;
-        if (ir_among(i->name, system_headers) || ir_starts(i->name, "hip/")) continue;
         missing = ir_format(m, "%s%s%s", missing, *missing ? ", " : "", i->name);
     }
     return missing;

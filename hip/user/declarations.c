@@ -80,7 +80,8 @@ static uint32_t read_parenthesis(struct outline *o, struct head *h, uint32_t at)
     struct declaration *d = h->d;
     const uint32_t behind = tokens_skip(t, at);
     if (d->kind == DECLARATION_FUNCTION) return behind;
-    if (tokens_is(t, at + 1, "* &") && tokens_is(t, behind, "( [")) {
+    const bool points = tokens_is(t, at + 1, "* &") || (tokens_is(t, at + 2, "::") && tokens_is(t, at + 3, "*"));
+    if ((points || d->kind == DECLARATION_TYPE) && tokens_is(t, behind, "( [")) {
         for (uint32_t k = at; k < behind && !tokens_is(t, k, "["); k++)
             if (t->all[k].spelling->is_name) h->name = k;
         take_name(o, h);

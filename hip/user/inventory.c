@@ -171,8 +171,8 @@ static void describe(struct excerpt *e, struct declaration *d, const char *argum
         .line = t->all[d->parameters].line, .grid_axes = axes_of(e, "blockIdx"), .block_axes = axes_of(e, "threadIdx")};
     for (uint32_t at = 2; at < e->arguments; at++) {
         entry->has_dynamic_memory |= t->all[at].owner && t->all[at].owner->is_kept && excerpt_is_dynamic(t, at);
-        if (t->all[at].spelling != d->names->spelling || t->all[at].owner == d) continue;
-        if (!named && tokens_is(t, at + 1, "<")) named = at;
+        if (t->all[at].spelling != d->names->spelling || (t->all[at].owner && t->all[at].owner->is_kernel)) continue;
+        if (!entry->is_launched && tokens_is(t, at + 1, "<")) named = at;  // the first launch, else the last mention
         entry->is_launched |= block_at(t, at).end > 0;
         if (!entry->block[0]) read_block(t, block_at(t, at), entry->block);
     }

@@ -129,6 +129,14 @@ static bool is_exact_intrinsic(struct ir *m, const char *name)
                     "umax umin umul usub");
 }
 
+// Without the mangling, if it is a function outside of namespaces.
+static const char *plain_name(struct ir *m, const char *name)
+{
+    char *rest;
+    const long size = ir_starts(name, "@_Z") ? strtol(name + 3 + (name[3] == 'L'), &rest, 10) : 0;
+    return size > 0 ? ir_format(m, "%.*s", (int)size, rest) : name + 1;
+}
+
 static void visit_name(struct probe *p, const char *name, const char *user)
 {
     struct ir *m = &p->m;
@@ -144,7 +152,8 @@ static void visit_name(struct probe *p, const char *name, const char *user)
     else if (definition)
         visit_global(p, name, definition, user);
     else
-        refuse_at(p, node_of(m, user), ir_format(m, "%.80s isn't offered: a kernel calls no library", name + 1));
+        refuse_at(p, node_of(m, user),
+                  ir_format(m, "%.80s isn't offered: a kernel calls no library, and no other file. #include its definition", plain_name(m, name)));
 }
 
 static void visit_instruction(struct probe *p, const char *line)

@@ -224,10 +224,10 @@ struct dim3 {
     template <class V> requires(sizeof(V) == 12 && __is_same(typename V::mycel_vector, unsigned))
     __device__ constexpr operator V() const { return {x, y, z}; }  // uint3
 };
-#define threadIdx     (dim3{mycel_x(), mycel_y(), mycel_z()})
-#define blockIdx      (dim3{mycel_block_x(), mycel_block_y(), mycel_block_z()})
-#define blockDim      (dim3{MYCEL_BLOCK_X, MYCEL_BLOCK_Y, MYCEL_BLOCK_Z})
-#define gridDim       (dim3{mycel_blocks_x(), mycel_blocks_y(), mycel_blocks_z()})
+#define threadIdx     (::dim3{mycel_x(), mycel_y(), mycel_z()})
+#define blockIdx      (::dim3{mycel_block_x(), mycel_block_y(), mycel_block_z()})
+#define blockDim      (::dim3{MYCEL_BLOCK_X, MYCEL_BLOCK_Y, MYCEL_BLOCK_Z})
+#define gridDim       (::dim3{mycel_blocks_x(), mycel_blocks_y(), mycel_blocks_z()})
 #define mycel_over    mycel_all()
 #define __syncthreads mycel_barrier
 constexpr int warpSize = 32;

@@ -80,6 +80,7 @@ struct thread_block {
 };
 MYCEL_SPARE thread_block this_thread_block() { return {}; }
 
+#define MYCEL_NO_GRID "blocks never wait for each other: launch one kernel after the other"
 struct grid_group {
     static __device__ uint64_t num_blocks() { return (uint64_t)gridDim.x * gridDim.y * gridDim.z; }
     static __device__ uint64_t block_rank() { return mycel_block(); }
@@ -89,9 +90,10 @@ struct grid_group {
     static __device__ dim3 block_index() { return blockIdx; }
     static __device__ dim3 dim_blocks() { return gridDim; }
     static __device__ dim3 group_dim() { return gridDim; }
-    static __device__ void sync() MYCEL_REFUSED("blocks never wait for each other: launch one kernel after the other");
+    static __device__ void sync() MYCEL_REFUSED(MYCEL_NO_GRID);
 };
 MYCEL_SPARE grid_group this_grid() { return {}; }
+__device__ void sync(const grid_group &) MYCEL_REFUSED(MYCEL_NO_GRID);
 
 template <unsigned count, class Parent = void> struct thread_block_tile {
     static_assert(count && count <= 32 && !(count & (count - 1)), "a tile has 1, 2, 4, 8, 16 or 32 threads");
@@ -123,10 +125,8 @@ template <class Parent> MYCEL_INLINE thread_group tiled_partition(const Parent &
     mycel_require_own_warp(count - 1 < 32 && !(count & (count - 1)));
     return {count, false};
 }
-template <class Group> MYCEL_INLINE auto sync(const Group &group) -> decltype(group.sync()) { group.sync(); }
-template <class Group> MYCEL_INLINE auto synchronize(const Group &group) -> decltype(group.sync()) { group.sync(); }
-template <class Group> requires(!requires { Group::sync(); } && requires { Group::num_blocks(); }) __device__ void sync(
-    const Group &) MYCEL_REFUSED("blocks never wait for each other: launch one kernel after the other");
+template <class Group> MYCEL_INLINE void sync(const Group &group) { group.sync(); }
+template <class Group> MYCEL_INLINE void synchronize(const Group &group) { group.sync(); }
 
 #define MYCEL_COMBINER(name, value) \
     template <class T> struct name { __device__ T operator()(T a, T b) const { return value; } };

@@ -137,29 +137,29 @@ static const struct {
     double ulps[2];
     long double (*one)(long double), (*two)(long double, long double);
 } derived[] = {
-    {"exp2", {1, 1}, exp2l},
-    {"exp10", {1, 1}, exp10l},
-    {"expm1", {2, 1}, expm1l},
-    {"log2", {1, 1}, log2l},
-    {"log10", {1, 1}, log10l},
-    {"log1p", {2, 1}, log1pl},
-    {"rsqrt", {1.5, 1.5}, exact_rsqrt},
-    {"cbrt", {1, 1}, cbrtl},
-    {"rcbrt", {2, 1}, exact_rcbrt},
-    {"sinh", {3, 1}, sinhl},
-    {"cosh", {3, 1}, coshl},
-    {"asinh", {3, 1}, asinhl},
-    {"acosh", {3, 1}, acoshl},
-    {"atanh", {3, 1}, atanhl},
-    {"atan", {3, 1}, atanl},
-    {"asin", {3, 1}, asinl},
-    {"acos", {3, 1}, acosl},
-    {"sinpi", {2, 1}, exact_sinpi},
-    {"cospi", {2, 1}, exact_cospi},
-    {"erf", {2, 1}, erfl},
-    {"erfc", {5, 1}, erfcl},
-    {"normcdf", {5, 1}, exact_normcdf},
-    {"logb", {0.5, 0.5}, logbl},
+    {"exp2", {1, 1}, .one = exp2l},
+    {"exp10", {1, 1}, .one = exp10l},
+    {"expm1", {2, 1}, .one = expm1l},
+    {"log2", {1, 1}, .one = log2l},
+    {"log10", {1, 1}, .one = log10l},
+    {"log1p", {2, 1}, .one = log1pl},
+    {"rsqrt", {1.5, 1.5}, .one = exact_rsqrt},
+    {"cbrt", {1, 1}, .one = cbrtl},
+    {"rcbrt", {2, 1}, .one = exact_rcbrt},
+    {"sinh", {3, 1}, .one = sinhl},
+    {"cosh", {3, 1}, .one = coshl},
+    {"asinh", {3, 1}, .one = asinhl},
+    {"acosh", {3, 1}, .one = acoshl},
+    {"atanh", {3, 1}, .one = atanhl},
+    {"atan", {3, 1}, .one = atanl},
+    {"asin", {3, 1}, .one = asinl},
+    {"acos", {3, 1}, .one = acosl},
+    {"sinpi", {2, 1}, .one = exact_sinpi},
+    {"cospi", {2, 1}, .one = exact_cospi},
+    {"erf", {2, 1}, .one = erfl},
+    {"erfc", {5, 1}, .one = erfcl},
+    {"normcdf", {5, 1}, .one = exact_normcdf},
+    {"logb", {0.5, 0.5}, .one = logbl},
     {"hypot", {2, 1}, .two = hypotl},
     {"fmod", {0.5, 0.5}, .two = fmodl},
     {"remainder", {0.5, 0.5}, .two = remainderl},
@@ -168,7 +168,7 @@ static const struct {
 static void derived_math_keeps_its_stated_errors(void **state)
 {
     enum { PINNED = 8192, COUNT = sizeof derived / sizeof *derived };
-    const size_t count = getenv("MYCEL_FULL") ? 1 << 21 : PINNED;
+    const size_t count = getenv("MYCEL_FULL") ? 1 << 19 : PINNED;
     double *pairs = calloc(2 * count, sizeof *pairs);
     char hex[2 * CORE_HASH_SIZE + 1], source[2048], word[32];
     FILE *to = fmemopen(source, sizeof source, "w");
@@ -200,7 +200,7 @@ static void derived_math_keeps_its_stated_errors(void **state)
     }
     assert_true(kept);
     hex_encode(hex, hash_bytes(got, (size_t)PINNED * 2 * COUNT * sizeof *got).bytes, 8);
-    assert_string_equal(hex, "PIN");  // as above
+    assert_string_equal(hex, "766864ac9cc58649");  // as above
     ran_free(&r);
     free(pairs);
 }

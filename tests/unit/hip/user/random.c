@@ -49,7 +49,7 @@ static const char *form_of(struct author *a, char kind, int depth)
                      : ONE_OF(a, "n", "blockIdx.x", "blockIdx.y", "u", "$N", "tilt.start", "table[n % 4]");
     case 'V':
         if (!depth) return ONE_OF(a, "v", "make_float4($F, g, 1, f)", "float4($F)");
-        return ONE_OF(a, "($V + $V)", "($V * $F)", "($F / $V)", "(-$V)", "turned($V)", "quads[$I % 256] * 0x1p-100f");
+        return ONE_OF(a, "($V + $V)", "($V * $F)", "($F / $V)", "(-$V)", "turned($V)", "[&](float4 w) { return w * g; }($V)", "quads[$I % 256] * 0x1p-100f");
     case 'C':
         return ONE_OF(a, "$I % $N < 2", "$I & 4", "$F < $F", "$D >= $D", "(int)$I < (int)$I", "t < $N", "t / 16 & 1",
                       "$U & 1", "threadIdx.y == 1", "($I & 1) && $L % 3", "(int)i - 40 > 31", "t < 32");

@@ -50,6 +50,7 @@ static const char program[] =
     "const char *usage = R\"x(}{ )\" __global__ )x\", brace = '}';\n"
     "enum Mode : char { PLAIN, TWICE = (1 < 2) + 1 };\n"
     "#pragma pack(push, 1)\ntypedef struct { char a; int b; } Packed, *Handle;\n#pragma pack(pop)\n"
+    "struct Host { vector<int> all; };\ntypedef Packed &(Host::*Getter)(int);\n"
     "struct Box {\n"
     "    int side;\n"
     "    explicit Box(const std::string &text) : side{stoi(text)} {}\n"
@@ -66,7 +67,7 @@ static const char program[] =
     "int widen(vector<int> &all) { return all.size(); }\n"
     "namespace outer { namespace inner {\n"
     "template <class T, int N = 3> __global__ void sum(T *out) {\n"
-    "    const int scale = 1'000;\n"
+    "    const int dim3 = 1'000, scale = dim3 + blockIdx.x;\n"
     "#pragma unroll N\n"
     "    for (int k = 0; k < N; k++) atomicAdd(out, scale * STEP);\n"
     "    atomicAdd(out, widen((Box(TWICE) + Box(sizeof(Packed))).area()));\n"
@@ -135,6 +136,7 @@ static void nothing_changes_in_silence(void **state)
         {"__global__ void k(long *out) {\n#if __CUDA_ARCH__ >= 700\n*out = 1;\n#endif\n}", "-D __CUDA_ARCH__=750"},
         {"__device__ int f(double) { return typo; }\n__device__ int f(int) { return 1; }" KERNEL("f(1.)"), "k.cu:1:"},
         {"int f() { return typo; }" KERNEL("f()"), "undeclared identifier 'typo'"},
+        {"__device__ int far(int);" KERNEL("far(1)"), "k.cu:2: error: far isn't offered"},
         {"int n = 3;" KERNEL("n"), "n is a variable of the host"},
         {"const int n = 3;\nstatic_assert(n % 2 == 0, \"even\");" KERNEL("n"), "k.cu:2:"},
         {KERNEL("__popc(__activemask())"), "k.cu:2:54: error: __activemask isn't offered: it shows which threads"},
