@@ -294,7 +294,8 @@ static enum core_err compile_nvidia(struct compilation *c, int row, struct slice
     snprintf(module, sizeof module, "--target=nvptx64-nvidia-cuda -march=%s", kernel_targets[row].name);
     snprintf(both, sizeof both, "-O3 -nogpulib --cuda-path=/nonexistent -Xclang -target-feature -Xclang +ptx63 %s",
              inline_all);
-    const enum core_err err = compile_text(c, row, (struct recipe){source, module, both, "-S", waits(&c->needs), false}, code);
+    const enum core_err err =
+        compile_text(c, row, (struct recipe){source, module, both, "-S", waits(&c->needs), false}, code);
     if (err) return err;
     code->size++;
     if (!strstr((const char *)code->data, ".func")) return CORE_ERR_OK;
@@ -321,7 +322,8 @@ static enum core_err compile_traced(struct compilation *c, int row, const char *
     char flags[FLAGS_SIZE];
     snprintf(flags, sizeof flags, "%s -O1 -fno-vectorize -fno-slp-vectorize", target);
     const bool marks = c->needs.lockstep || c->needs.shuffles;
-    enum core_err err = compile_text(c, row, (struct recipe){"-x c++", "-w", flags, "-S -emit-llvm", marks, false}, code);
+    enum core_err err =
+        compile_text(c, row, (struct recipe){"-x c++", "-w", flags, "-S -emit-llvm", marks, false}, code);
     struct slice module = *code;
     *code = (struct slice){0};
     if (!err) err = kernel_races_instrument(module, code);

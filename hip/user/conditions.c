@@ -28,6 +28,7 @@ struct group {
     uint32_t first, last;     // lines
     const char *conditions;   // of its #if and each #elif
     bool shapes;
+    bool is_used;  // it shapes by its lines or macros
     struct group *outer, *next;
 };
 
@@ -170,7 +171,7 @@ static void read_groups(struct checking *c, const struct source_file *file, cons
             open->conditions = ir_format(m, "%s %.*s", open->conditions, (int)(end - condition), condition);
         }
         if (kept[number]) add_relevant(c, line, end);
-        for (struct group *g = open; g && kept[number]; g = g->outer) g->shapes = true;
+        for (struct group *g = open; g && kept[number]; g = g->outer) g->shapes = g->is_used = true;
         if (open && directive && ir_starts(directive, "endif")) {
             open->end = line;
             open->last = number;
@@ -182,19 +183,19 @@ static void read_groups(struct checking *c, const struct source_file *file, cons
 
 // ---- verdicts ----
 
-static bool may_shape(struct checking *c, const struct group *g)
+static bool may_shape(struct checking *c, struct group *g)
 {
+    bool may_bring_code = false;
     for (const char *line = g->begin; line < g->end; line = next_line(line)) {
         const char *at = directive_of(line), *end = next_line(line);
         const bool sets = at && (ir_starts(at, "define") || ir_starts(at, "undef"));
         const bool includes_own = at && ir_starts(at, "include") && memchr(at, '"', (size_t)(end - at));
-        if (includes_own) return true;
-        if (!at && memmem(line, (size_t)(end - line), "__device__", 10)) return true;
+        may_bring_code |= includes_own || (!at && memmem(line, (size_t)(end - line), "__device__", 10));
         if (sets) at += tokens_measure(at);
         const struct spelling *name = sets ? next_name(c->t, &at, end) : NULL;
-        if (name && name->is_relevant) return true;
+        g->is_used |= name && name->is_relevant;
     }
-    return false;
+    return g->is_used || may_bring_code;
 }
 
 // Whether the group stands in a function, and has code of which none is left.
@@ -209,16 +210,40 @@ static bool loses_all_code(const struct checking *c, const struct group *g)
     return has_code && is_inside;
 }
 
+static bool is_about_threads(const char *text, size_t size)
+{
+    static const char *const words[] = {"threadIdx", "blockIdx",   "__sync", "__shfl",
+                                        "__ballot",  "__shared__", "atomic"};
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (memmem(text, size, words[i], strlen(words[i]))) return true;
+    return false;
+}
+
+// Whether only the branches that were left out know of threads, as where the host's has += for an atomicAdd.
+static bool takes_serial_branch(struct checking *c, const struct group *g)
+{
+    if (!g->is_used || !is_about_threads(g->begin, (size_t)(g->end - g->begin))) return false;
+    for (const struct token *k = c->t->all; k < c->t->all + c->t->count; k++)
+        if (k->file == g->file && k->line > g->first && k->line < g->last &&
+            is_about_threads(k->spelling->text, strlen(k->spelling->text)))
+            return false;
+    const char *at = g->begin;
+    for (const struct spelling *s; (s = next_name(c->t, &at, g->end));)
+        if (s->defined_in == g->file && is_about_threads(s->definitions, strlen(s->definitions))) return false;
+    return true;
+}
+
 static void check_group(struct checking *c, const struct group *g, const char *missing)
 {
     const char *at = g->conditions, *end = strchr(at, 0);
     for (const struct spelling *s; (s = next_name(c->t, &at, end));) {
         const bool is_settled = s->definitions && (s->defined_in != g->file || s->defined_at < g->first);
         if (is_settled || ir_among(s->text, "defined true false and or not WIN32 WIN64")) continue;
-        if (ir_among(s->text, "__CUDA_ARCH__ __HIP_DEVICE_COMPILE__") && loses_all_code(c, g))
+        if (ir_among(s->text, "__CUDA_ARCH__ __HIP_DEVICE_COMPILE__") &&
+            (loses_all_code(c, g) || takes_serial_branch(c, g)))
             ir_fail(c->t->m,
                     "%s:%u: error: this code would be left out, since %s isn't defined on any device: give -D %s=%s to "
-                    "take it everywhere, or add an #else",
+                    "take it everywhere",
                     g->file->path, g->first, s->text, s->text, s->text[2] == 'C' ? "750" : "1");
         // Names with an underscore in front are the compiler's.
         if (*missing && *s->text != '_')
@@ -247,7 +272,7 @@ void conditions_check(struct excerpt *e, const struct toolchain *tools, struct s
     for (c.grown = true; c.grown;) {
         c.grown = false;
         for (struct group *g = c.groups; g; g = g->next) {
-            g->shapes = g->shapes || (*g->conditions && may_shape(&c, g));
+            g->shapes |= *g->conditions && may_shape(&c, g);
             if (g->shapes) add_relevant(&c, g->conditions, strchr(g->conditions, 0));
         }
     }

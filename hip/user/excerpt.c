@@ -85,6 +85,10 @@ void excerpt_choose(struct excerpt *e, const char *name)
         fitting = ir_format(m, "%s%s%s", excerpt_name(e, d), count++ ? ", " : "", fitting);
         e->kernel = d;
     }
+    for (const struct declaration *d = e->last; d && !count; d = d->previous)
+        if (d->is_kernel && d->names && declaration_is_member(d) && (!*name || strstr(name, d->names->spelling->text)))
+            ir_fail(m, "%s:%u: error: a kernel in a class isn't offered: move it out of the class",
+                    e->tokens.all[d->first].file->path, e->tokens.all[d->first].line);
     if (!*all) ir_fail(m, "%s has no kernel: a function that is __global__", e->file);
     if (!count) ir_fail(m, "%s has no kernel %s; it has: %s", e->file, name, all);
     if (count > 1) ir_fail(m, "%s has several kernels: choose one of %.200s with --name", e->file, fitting);
@@ -127,12 +131,13 @@ static bool has_name(const struct declaration *d, uint8_t mentions)
 // Whether the parameters of a function have a type that no argument can have.
 static bool takes_foreign_type(const struct tokens *t, const struct declaration *d)
 {
-    for (uint32_t at = d->first; at < d->head_end; at++) {
+    const uint32_t end = d->parameters ? tokens_skip(t, d->parameters) : d->head_end;
+    for (uint32_t at = d->first; at < end; at++) {
         const struct spelling *s = t->all[at].spelling;
         if (!s->is_name || at + 1 == d->parameters) continue;
         const bool follows_type = at > d->first && !tokens_is(t, at - 1, "const struct") &&
                                   (t->all[at - 1].spelling->is_name || tokens_is(t, at - 1, "* & >"));
-        const bool is_parameter = follows_type && tokens_is(t, at + 1, ", ) = [");
+        const bool is_parameter = follows_type && tokens_is(t, at + 1, ", ) = [ >");
         if (is_parameter) continue;
         if (d->is_ours ? s->declared & DECLARED_USERS_OTHER && at < d->parameters && tokens_is(t, at + 2, "(")
                        : !s->declared && advice_is_type(s->text))

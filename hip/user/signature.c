@@ -67,7 +67,10 @@ static void read_parameter(struct probe *p, const char *variable)
     }
     parameter->type = kernel_node_type(m, node);
     kernel_layout_read(m, p->signature, parameter, variable);
-    if (!parameter->pointer && !kernel_types[parameter->type].size && !parameter->field_count)
+    const bool is_unknown = !parameter->pointer && !kernel_types[parameter->type].size && !parameter->field_count;
+    const bool is_empty = is_unknown && strcmp(node_field(m, node, "size"), "8") == 0;  // a functor takes no argument
+    if (is_empty) *parameter = (struct kernel_parameter){.type = KERNEL_U8, .has_default = true};
+    if (is_unknown && !is_empty)
         refuse_at(p, variable,
                   ir_format(m, "parameter %s must be a number, a struct of numbers, or a pointer to data: %s", name,
                             "pass each pointer of a struct as a parameter of its own"));
@@ -152,8 +155,10 @@ static void visit_name(struct probe *p, const char *name, const char *user)
     else if (definition)
         visit_global(p, name, definition, user);
     else
-        refuse_at(p, node_of(m, user),
-                  ir_format(m, "%.80s isn't offered: a kernel calls no library, and no other file. #include its definition", plain_name(m, name)));
+        refuse_at(
+            p, node_of(m, user),
+            ir_format(m, "%.80s isn't offered: a kernel calls no library, and no other file. #include its definition",
+                      plain_name(m, name)));
 }
 
 static void visit_instruction(struct probe *p, const char *line)

@@ -171,7 +171,7 @@ def statement(line: str) -> str:
         return line + ";"
     if found := re.match(r"\.reg \.(\w+)\s+%(\w+)(?:<(\d+)>)?", line):
         return f"{C[found[1].replace('f', 'b')]} {','.join(found[2] + str(i) for i in range(int(found[3]))) if found[3] else found[2]};"
-    if found := re.match(r"(?:\.(?:visible|weak) )?\.(shared|const|global|local) \.align (\d+) \.\w(\d+) ([\w$]+)(\[\d+\])?(?: = \{?([^}]*)\}?)?;", line):
+    if found := re.match(r"(?:\.(?:visible|weak) )?\.(shared|const|global|local) \.align (\d+) \.\w(\d+)\s+([\w$]+)(\[\d+\])?(?: = \{?([^}]*)\}?)?;", line):
         values = re.sub(r"\b0[fFdD]", "0x", found[6] or "0")
         return f"{'static ' * (found[1] != 'local')}_Alignas({found[2]}) uint{found[3]}_t {found[4]}{found[5] or '[1]'}={{{values}}};"
     if not (found := INSTRUCTION.match(line)):

@@ -8,7 +8,9 @@ struct mycel_argument {
     int parameter;
     template <class T> __device__ operator T() const
     {
-        if constexpr (__is_class(T) || __is_union(T)) {  // a struct by value is an input
+        if constexpr (__is_empty(T)) {
+            return __builtin_bit_cast(T, '\0');
+        } else if constexpr (__is_class(T) || __is_union(T)) {  // a struct by value is an input
             return *operator T *();
         } else {
             T value;

@@ -220,7 +220,8 @@ MYCEL_INLINE unsigned mycel_y() { return MYCEL_BLOCK_Z > 1 ? mycel_row() % MYCEL
 MYCEL_INLINE unsigned mycel_z() { return MYCEL_BLOCK_Z > 1 ? mycel_row() / MYCEL_BLOCK_Y : 0; }
 
 struct dim3 {
-    unsigned x = 1, y = 1, z = 1;
+    unsigned x, y, z;
+    __device__ constexpr dim3(unsigned x = 1, unsigned y = 1, unsigned z = 1) : x(x), y(y), z(z) {}
     template <class V> requires(sizeof(V) == 12 && __is_same(typename V::mycel_vector, unsigned))
     __device__ constexpr operator V() const { return {x, y, z}; }  // uint3
 };
@@ -297,7 +298,7 @@ template <class T> MYCEL_INLINE T __shfl_down(T value, unsigned by, unsigned wid
     mycel_require_own_warp(width <= 32 || lane < 32);
     return __shfl(value, lane);
 }
-template <class T> MYCEL_INLINE T __shfl_up(T value, unsigned by, unsigned width = 32)
+template <class T> MYCEL_INLINE T __shfl_up(T value, unsigned by, unsigned width)
 {
     const unsigned lane = __lane_id() - ((mycel_thread() & (width - 1)) >= by ? by : 0);
     mycel_require_own_warp(width <= 32 || lane < 32);
@@ -313,6 +314,11 @@ template <class T> MYCEL_INLINE T __shfl_down(T value, unsigned by)
 {
     mycel_require_own_warp(by < 32);
     return __shfl_down(value, by, 32);
+}
+template <class T> MYCEL_INLINE T __shfl_up(T value, unsigned by)
+{
+    mycel_require_own_warp(by < 32);
+    return __shfl_up(value, by, 32);
 }
 
 // ---- what isn't offered ----

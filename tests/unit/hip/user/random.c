@@ -38,7 +38,7 @@ static const char *rare_math(struct author *a)
     return pick(a, 4) ? "($D + 1)" : ONE_OF(a, "erf(d)", "log2(d)", "fmod(d, 0.3)", "expm1(d)", "hypot(d, f)");
 }
 
-// $U: a uniform number; $I, $L, $F, $D: expressions of 32 and 64 bits, float and double; $V: of float4; $C: a condition;
+// $U: a uniform number; $I, $L, $F, $D, $V: expressions of 32 and 64 bits, float, double and float4; $C: a condition;
 // $N: a constant.
 static const char *form_of(struct author *a, char kind, int depth)
 {
@@ -49,7 +49,8 @@ static const char *form_of(struct author *a, char kind, int depth)
                      : ONE_OF(a, "n", "blockIdx.x", "blockIdx.y", "u", "$N", "tilt.start", "table[n % 4]");
     case 'V':
         if (!depth) return ONE_OF(a, "v", "make_float4($F, g, 1, f)", "float4($F)");
-        return ONE_OF(a, "($V + $V)", "($V * $F)", "($F / $V)", "(-$V)", "turned($V)", "[&](float4 w) { return w * g; }($V)", "quads[$I % 256] * 0x1p-100f");
+        return ONE_OF(a, "($V + $V)", "($V * $F)", "($F / $V)", "(-$V)", "turned($V)",
+                      "[&](float4 w) { return w * g; }($V)", "quads[$I % 256] * 0x1p-100f");
     case 'C':
         return ONE_OF(a, "$I % $N < 2", "$I & 4", "$F < $F", "$D >= $D", "(int)$I < (int)$I", "t < $N", "t / 16 & 1",
                       "$U & 1", "threadIdx.y == 1", "($I & 1) && $L % 3", "(int)i - 40 > 31", "t < 32");
@@ -210,7 +211,7 @@ static void compile_for(struct built *b, uint32_t targets, bool plain)
 {
     b->request.targets = targets;
     b->request.plain = plain;
-    if (kernel_compile(&b->request)) fail_msg("%s\n%s", b->request.source.data, b->request.log);
+    if (kernel_compile(&b->request)) fail_msg("%s", b->request.log);
     assert_int_equal(kernel_bundle_read(&b->bundle, b->request.bundle), CORE_ERR_OK);
 }
 

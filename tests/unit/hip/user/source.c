@@ -24,10 +24,10 @@ static int64_t result_of(const char *file, const char *source, const char *name,
 {
     prepare(file, source, name, define);
     b.request.targets = kernel_cpu_targets() & -kernel_cpu_targets();
-    if (kernel_compile(&b.request)) fail_msg("%s\n%s", source, b.request.log);
+    if (kernel_compile(&b.request)) fail_msg("%s", b.request.log);
     assert_int_equal(kernel_bundle_read(&b.bundle, b.request.bundle), CORE_ERR_OK);
     run(&r, &b, 0, 1, WORDS("out=sum:1"), (struct slice){0}, false);
-    const int64_t result = (int64_t)r.results.of[0].values[0];
+    const int64_t result = (int64_t)r.results.of[r.launch.count - 1].values[0];
     ran_free(&r);
     built_free(&b);
     return result;
@@ -52,9 +52,9 @@ static const char program[] =
     "#pragma pack(push, 1)\ntypedef struct { char a; int b; } Packed, *Handle;\n#pragma pack(pop)\n"
     "struct Host { vector<int> all; };\ntypedef Packed &(Host::*Getter)(int);\n"
     "struct Box {\n"
-    "    int side;\n"
+    "    int half, side;\n"
     "    explicit Box(const std::string &text) : side{stoi(text)} {}\n"
-    "    __host__ __device__ Box(int s) : side{s} {}\n"
+    "    __host__ __device__ Box(int s) : half(0), side{s} {}\n"
     "    __device__ int area() const;\n"
     "    __device__ void lock() { atomicCAS(&side, 0, 1); }\n"
     "    void print() const { cout << side; }\n"
@@ -119,6 +119,9 @@ static void the_sources_own_names_win(void **state)
         "int unmarked(int x) { return 90000 * x; }\n__device__ int unmarked(double) { return 0; }" KERNEL(
             "make_float2(1, 2).z - sizeof(uint) + erf + (int)log2f(2) + (int4{} * 2.0 + 1).x + unmarked(1)");
     assert_int_equal(result_of("k.cu", own, NULL, NULL), 4 + 70 + 600 + 8001 + 90000);
+    static const char functor[] = "struct Twice { __device__ int operator()(int x) const { return 2 * x; } };\n"
+                                  "template <class F> __global__ void k(F f, long *out) { atomicAdd(out, f(4)); }";
+    assert_int_equal(result_of("k.cu", functor, "k<Twice>", NULL), 8);
     // HIP repeats a single number, and CUDA's types are aggregates.
     assert_int_equal(result_of("k.hip", KERNEL("int3{7}.z"), NULL, NULL), 7);
     assert_int_equal(result_of("k.cu", KERNEL("int3{7}.z"), NULL, NULL), 0);
@@ -137,6 +140,10 @@ static void nothing_changes_in_silence(void **state)
         {"__device__ int f(double) { return typo; }\n__device__ int f(int) { return 1; }" KERNEL("f(1.)"), "k.cu:1:"},
         {"int f() { return typo; }" KERNEL("f()"), "undeclared identifier 'typo'"},
         {"__device__ int far(int);" KERNEL("far(1)"), "k.cu:2: error: far isn't offered"},
+        {"#ifdef __CUDA_ARCH__\n#define ADD(x) atomicAdd(x, 1)\n#else\n#define ADD(x) ++*x\n#endif\n"
+         "__global__ void k(long *out) { ADD(out); }",
+         "k.cu:1: error: this code would be left out"},
+        {"struct A { __global__ static void k() {} };", "a kernel in a class"},
         {"int n = 3;" KERNEL("n"), "n is a variable of the host"},
         {"const int n = 3;\nstatic_assert(n % 2 == 0, \"even\");" KERNEL("n"), "k.cu:2:"},
         {KERNEL("__popc(__activemask())"), "k.cu:2:54: error: __activemask isn't offered: it shows which threads"},
