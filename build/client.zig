@@ -7,7 +7,7 @@ const sources = @import("sources.zig");
 const version = @import("version.zig");
 
 const of_core = [_][]const u8{ "core/bytes.c", "core/check.c", "core/error.c" };
-const of_sums = [_][]const u8{ "gossip/reduce/exchange_exact.c", "gossip/reduce/exchange_float.c" };
+const of_sums = [_][]const u8{ "gossip/reduce/exchange_exact.c", "gossip/reduce/exchange_float.c", "gossip/reduce/tiles.c" };
 
 const Libraries = struct { shared: *std.Build.Step.Compile, static: *std.Build.Step.Compile };
 
@@ -18,7 +18,7 @@ fn libraries(c: *build.Context, strip: bool) Libraries {
     for (sources.filesIn(b, "client", ".h")) |file| {
         if (!std.mem.eql(u8, file, "mycel.h")) prefix(b, b.fmt("client/{s}", .{file}), &flags);
     }
-    for ([_][]const u8{ "core/bytes.h", "core/error.h", "gossip/reduce/exchange.h", "gossip/reduce/exchange_parts.h" }) |file| prefix(b, file, &flags);
+    for ([_][]const u8{ "core/bytes.h", "core/error.h", "gossip/reduce/exchange.h", "gossip/reduce/exchange_parts.h", "gossip/reduce/tiles.h" }) |file| prefix(b, file, &flags);
     flags.append(b.allocator, "-Dcore_check_failed=libmycel_core_check_failed") catch @panic("OOM");
     // The first number is the soname's. Functions are added, none is removed.
     const numbers = std.SemanticVersion.parse(version.text(b)) catch @panic("MYCEL_VERSION isn't MAJOR.MINOR.PATCH");

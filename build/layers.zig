@@ -61,7 +61,7 @@ pub const modules = [_]Module{
     .{ .name = "jobs/steps", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "sched", "jobs/task" } },
     // Users' own kernels.
     .{ .name = "hip/user", .parts = &.{"device"}, .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "hip", "jobs/task" }, .libs = &.{ "m", "pthread" } },
-    .{ .name = "hip/launcher", .light = true, .sees = &.{ "core", "hip", "hip/user" } },
+    .{ .name = "hip/launcher", .light = true, .sees = &.{ "core", "gossip/reduce", "hip", "hip/user" } },
     .{ .name = "jobs/group", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain", "jobs" }, .libs = &.{"sodium"} },
     .{ .name = "jobs/serve", .light = true, .sees = &.{ "core", "gossip" }, .libs = &.{"m"} },
     .{

@@ -411,14 +411,15 @@ static void write_key(FILE *to, const struct mycel_launch *launch)
     for (const struct mycel_kernel_argument *a = launch->arguments; a < launch->arguments + launch->argument_count;
          a++) {
         const bool is_number = a->value && strchr("+-.0123456789", a->value[0]);
-        const bool is_npy = !a->value && a->bytes >= 6 && memcmp(a->data, "\x93NUMPY", 6) == 0;
+        const bool is_given = !a->value || strcmp(a->value, "inout") == 0;
+        const bool is_npy = is_given && a->bytes >= 6 && memcmp(a->data, "\x93NUMPY", 6) == 0;
         uint64_t row_bytes = 0;
         const uint32_t form = kernel_argument_is_collection(a) ? collection_form(a->data, &row_bytes) : 0;
         fprintf(to, "%c%s=%s %zu %u %llu %llu", 0, a->name,
                 is_number  ? "0"
                 : a->value ? a->value
                            : "",
-                a->value ? 0 : a->bytes, form, (unsigned long long)row_bytes,
+                is_given ? a->bytes : 0, form, (unsigned long long)row_bytes,
                 (unsigned long long)(form ? mycel_collection_rows(a->data) : 0));
         if (is_npy) fwrite(a->data, 1, a->bytes < NPY_SHAPE ? a->bytes : NPY_SHAPE, to);
     }

@@ -7,6 +7,7 @@
 
 #include "client/blake2b.h"
 #include "client/explain.h"
+#include "client/kernel_arrays.h"
 #include "core/bytes.h"
 
 enum {
@@ -14,6 +15,7 @@ enum {
     INLINE_MOST = 1 << 20,  // bytes of an input that goes to each launcher with the arguments
     EVEN_SHARDS = 256,      // of a grid without rows, unless they would have more threads than ..
     SHARD_THREADS = 1 << 22,
+    ARRAY_SHARDS = 32,  // at least, and one for each MiB of the arrays, as a task has parts
     HOUR_S = 3600,
 };
 
@@ -33,10 +35,14 @@ struct launch {
     uint32_t blocks, threads, count;
     struct slice bundle, bound;
     struct parameter of[PARAMETERS_MAX];
-    bool has_collections, has_rows, keeps;
+    bool has_collections, has_rows, keeps, has_arrays;
+    uint64_t array_bytes;
+    struct kernel_arrays arrays;
+    struct mycel_collection *changes;
     uint32_t shard_blocks;  // 0: an even cut
     struct mycel_step step;
-    struct mycel_collection *inputs[1 + PARAMETERS_MAX], *outputs[PARAMETERS_MAX];
+    struct mycel_collection *inputs[1 + PARAMETERS_MAX],
+        *outputs[PARAMETERS_MAX];  // the changes of all arrays are the last output
     uint64_t row_bytes[PARAMETERS_MAX];
 };
 
@@ -138,7 +144,10 @@ static bool read_prepared(struct launch *l)
         for (uint32_t i = 0; i < k->argument_count && !r.failed; i++)
             if (is_text(p->name, k->arguments[i].name)) p->given = &k->arguments[i];
         r.failed |= !p->given && p->role != KERNEL_ROLE_NUMBER;
+        r.failed |= p->role >= KERNEL_ROLE_ARRAY && (p->data.size < 2 || !p->data.data[0]);
         if (r.failed || !p->given) continue;
+        l->has_arrays |= p->role >= KERNEL_ROLE_ARRAY;
+        l->array_bytes += p->role >= KERNEL_ROLE_ARRAY ? p->bytes : 0;
         const bool is_collection = kernel_argument_is_collection(p->given);
         uint64_t row_bytes;
         l->keeps |= kernel_argument_is_kept(p->given);
@@ -152,7 +161,9 @@ static bool read_prepared(struct launch *l)
 
 static void cut_grid(struct launch *l)
 {
-    const uint64_t wanted = l->over / SHARD_THREADS < EVEN_SHARDS ? EVEN_SHARDS : l->over / SHARD_THREADS;
+    const uint64_t mib = l->array_bytes >> 20, few = mib < ARRAY_SHARDS ? ARRAY_SHARDS : mib;
+    const uint64_t least = l->has_arrays && few < EVEN_SHARDS ? few : EVEN_SHARDS;
+    const uint64_t wanted = l->over / SHARD_THREADS < least ? least : l->over / SHARD_THREADS;
     const uint32_t most = l->blocks < FRAME_SHARDS_MAX ? l->blocks : FRAME_SHARDS_MAX;
     l->step.shards = wanted < most ? (uint32_t)wanted : most;
     if (!l->has_rows && !l->keeps) return;
@@ -177,7 +188,7 @@ static int write_input(struct launch *l, struct writer *w, struct parameter *p)
 {
     const struct mycel_kernel_argument *a = p->given;
     if (kernel_argument_is_collection(a)) return write_collection(l, w, p);
-    if (a->value || a->bytes < p->bytes)
+    if ((a->value && strcmp(a->value, "inout") != 0) || a->bytes < p->bytes)
         return advise(l, l->has_collections ? KERNEL_STEP_REPORT : KERNEL_STEP_GIVE_TASK,
                       explain(MYCEL_USAGE, "beside a collection, give %s as `data`, not as a file", a->name));
     const struct slice bytes = {p->bytes ? (const uint8_t *)a->data + a->bytes - p->bytes : NULL, p->bytes};
@@ -202,6 +213,7 @@ static int write_parameter(struct launch *l, struct writer *w, struct parameter 
     const char *text = p->given ? p->given->value : NULL;
     switch (p->role) {
     case KERNEL_ROLE_NUMBER: write_slice(w, (struct slice){(const uint8_t *)text, text ? strlen(text) + 1 : 0}); break;
+    case KERNEL_ROLE_INOUT:
     case KERNEL_ROLE_INPUT: return write_input(l, w, p);
     case KERNEL_ROLE_LISTED:
         if (!is_text(p->text, text)) return advise(l, KERNEL_STEP_PREPARE, refuse_prepared());
@@ -213,6 +225,7 @@ static int write_parameter(struct launch *l, struct writer *w, struct parameter 
             return too_small(p->given);
         l->row_bytes[l->step.output_count++] = l->shard_blocks ? p->size : 0;
         break;
+    case KERNEL_ROLE_ARRAY: return p->given->data && p->given->bytes < p->bytes ? too_small(p->given) : MYCEL_OK;
     case KERNEL_ROLE_TOTAL: break;
     }
     return MYCEL_OK;
@@ -224,7 +237,7 @@ static int write_arguments(struct launch *l, struct writer *w)
                                       KERNEL_STEP_ON_GPUS};
     size_t room = 32 + l->bound.size;
     for (const struct parameter *p = l->of; p < l->of + l->count; p++) {
-        const bool is_inline = p->role == KERNEL_ROLE_INPUT && p->size <= INLINE_MOST;
+        const bool is_inline = (p->role == KERNEL_ROLE_INPUT || p->role == KERNEL_ROLE_INOUT) && p->size <= INLINE_MOST;
         room +=
             16 + p->data.size + (is_inline ? p->size : 0) + (p->given && p->given->value ? strlen(p->given->value) : 0);
     }
@@ -237,6 +250,7 @@ static int write_arguments(struct launch *l, struct writer *w)
     write_u32(w, l->k->timeout_s ? l->k->timeout_s : HOUR_S);
     int err = MYCEL_OK;
     for (struct parameter *p = l->of; p < l->of + l->count && !err; p++) err = write_parameter(l, w, p);
+    l->step.output_count += l->has_arrays;
     return err;
 }
 
@@ -277,6 +291,7 @@ static int run_step(struct launch *l)
     uint32_t output = 0;
     for (struct parameter *p = l->of; p < l->of + l->count && !err; p++)
         if (p->role == KERNEL_ROLE_OUT) p->own = l->outputs[output++];
+    if (!err && l->has_arrays) l->changes = l->outputs[output];
     return !err && l->step.faulted ? report_fault(l) : err;
 }
 
@@ -289,11 +304,17 @@ struct gathering {
     bool is_wrong;
 };
 
-static uint64_t threads_before(const struct launch *l, uint32_t shard)
+static uint32_t blocks_before(const struct launch *l, uint32_t shard)
 {
     const uint64_t blocks =
         l->shard_blocks ? (uint64_t)shard * l->shard_blocks : (uint64_t)l->blocks * shard / l->step.shards;
-    return blocks * l->threads < l->over ? blocks * l->threads : l->over;
+    return blocks < l->blocks ? (uint32_t)blocks : l->blocks;
+}
+
+static uint64_t threads_before(const struct launch *l, uint32_t shard)
+{
+    const uint64_t threads = (uint64_t)blocks_before(l, shard) * l->threads;
+    return threads < l->over ? threads : l->over;
 }
 
 static void take_elements(void *context, uint32_t shard, const uint8_t member[32], const void *data, size_t bytes)
@@ -317,6 +338,29 @@ static int take_out(const struct launch *l, const struct parameter *p, struct bl
     return err;
 }
 
+static void take_changes(void *context, uint32_t shard, const uint8_t member[32], const void *data, size_t bytes)
+{
+    struct launch *l = context;
+    (void)member;
+    if (shard >= l->step.shards) bytes = 0;  // which is invalid
+    kernel_arrays_merge(&l->arrays, (struct slice){data, bytes}, blocks_before(l, shard),
+                        blocks_before(l, shard + 1) - blocks_before(l, shard));
+}
+
+// An inout's `data` changes only after all shards have come, since a lost one is made again from it.
+static int take_arrays(struct launch *l)
+{
+    for (uint32_t i = 0; i < l->count; i++) {
+        const struct parameter *p = &l->of[i];
+        const bool is_given = p->role == KERNEL_ROLE_INOUT && p->bytes;
+        const uint8_t *given = is_given ? (const uint8_t *)p->given->data + p->given->bytes - p->bytes : NULL;
+        if (p->role >= KERNEL_ROLE_ARRAY) kernel_arrays_add(&l->arrays, i, p->given->name, p->data, given, p->bytes);
+    }
+    const int err = l->arrays.err ? MYCEL_OK : mycel_collection_read(l->changes, take_changes, l);
+    if (err) return err;
+    return l->arrays.has_race ? advise(l, KERNEL_STEP_REPORT_RACE, l->arrays.err) : l->arrays.err;
+}
+
 static int take_result(const struct launch *l, const struct parameter *p, struct reader *r, struct blake2b *hash)
 {
     struct mycel_kernel_argument *a = p->given;
@@ -329,6 +373,10 @@ static int take_result(const struct launch *l, const struct parameter *p, struct
     r->at += values;
     blake2b_add(hash, r->data + begin, r->at - begin);
     if (p->role == KERNEL_ROLE_OUT) return take_out(l, p, hash);
+    if (p->role >= KERNEL_ROLE_ARRAY) {
+        blake2b_add(hash, l->arrays.of[p - l->of].bytes, p->bytes);
+        return MYCEL_OK;
+    }
     if (a->data && a->bytes < size) return too_small(a);
     if (a->data && size) memcpy(a->data, r->data + r->at - size, size);
     l->k->signed_totals |= (uint32_t)p->is_signed << (a - l->k->arguments);
@@ -346,6 +394,9 @@ static int take_results(const struct launch *l)
         if (!l->k->is_raw && p->role >= KERNEL_ROLE_TOTAL) err = take_result(l, p, &r, &hash);
     }
     blake2b_end(&hash, l->k->hash);
+    for (const struct parameter *p = l->of; p < l->of + l->count && !err; p++)
+        if (p->role >= KERNEL_ROLE_ARRAY && p->given->data)
+            memcpy(p->given->data, l->arrays.of[p - l->of].bytes, p->bytes);
     return err;
 }
 
@@ -362,7 +413,10 @@ int mycel_kernel_step(struct mycel *m, struct mycel_kernel_step *k)
                                  .output_row_bytes = l.row_bytes};
     cut_grid(&l);
     int err = run_step(&l);
+    if (!err && l.has_arrays) err = take_arrays(&l);
     if (!err) err = take_results(&l);
+    mycel_collection_close(l.changes);
+    kernel_arrays_free(&l.arrays);
     for (const struct parameter *p = l.of; p < l.of + l.count; p++) {
         if (!err && p->role == KERNEL_ROLE_OUT && kernel_argument_is_kept(p->given))
             *(struct mycel_collection **)p->given->data = p->own;

@@ -8,13 +8,22 @@
 //              slice launch | u8 count | each argument
 //   argument   slice name | u8 role | u8 is signed | u64 size | u64 bytes | slice text | slice data
 //              INPUT: the last `bytes` that the caller gives, filled up to `size`. LISTED: `data`, which `text` says.
-//              OUT: `size` bytes for each thread
+//              OUT: `size` bytes for each thread. ARRAY: it has `bytes`, and `data` is u8 granule | for each byte of
+//              an element: the size of the float that begins there, or 0. INOUT: both an INPUT and an ARRAY
 #ifndef CLIENT_KERNEL_STEP_H
 #define CLIENT_KERNEL_STEP_H
 
 #include "client/steps.h"
 
-enum kernel_role { KERNEL_ROLE_NUMBER, KERNEL_ROLE_INPUT, KERNEL_ROLE_LISTED, KERNEL_ROLE_TOTAL, KERNEL_ROLE_OUT };
+enum kernel_role {
+    KERNEL_ROLE_NUMBER,
+    KERNEL_ROLE_INPUT,
+    KERNEL_ROLE_LISTED,
+    KERNEL_ROLE_TOTAL,
+    KERNEL_ROLE_OUT,
+    KERNEL_ROLE_ARRAY,
+    KERNEL_ROLE_INOUT
+};
 // The first byte of a fault's report; a sentence follows.
 enum kernel_step_fault { KERNEL_STEP_CRASHED = 1, KERNEL_STEP_LATE, KERNEL_STEP_FOREIGN, KERNEL_STEP_UNBOUND };
 // As in hip/launcher/step.h.
@@ -27,6 +36,7 @@ enum kernel_step_advice {
     KERNEL_STEP_REPORT_FAULT,  // of the kernel
     KERNEL_STEP_PREPARE,       // again, and with a new `code`
     KERNEL_STEP_GIVE_TASK,     // never for a launch with collections
+    KERNEL_STEP_REPORT_RACE,
 };
 
 struct mycel_kernel_step {

@@ -27,7 +27,7 @@ uint64_t launcher_record_least(const struct launcher_plan *plan, uint32_t part)
 
 uint64_t launcher_record_most(const struct launcher_plan *plan, uint32_t part)
 {
-    return launcher_record_least(plan, part) + (launcher_changes_most(plan) + 7) / 8 * 8;
+    return launcher_record_least(plan, part) + (launcher_changes_most(&plan->launch) + 7) / 8 * 8;
 }
 
 enum core_err launcher_record_read(const struct launcher_plan *plan, uint32_t part, const struct writer *answer,
@@ -38,7 +38,7 @@ enum core_err launcher_record_read(const struct launcher_plan *plan, uint32_t pa
     out->took_us = read_u64(&r);
     const uint64_t size = read_u64(&r);
     const uint64_t buffers = launcher_record_least(plan, part) - LAUNCHER_RECORD_HEAD;
-    if (size < buffers || size - buffers > launcher_changes_most(plan)) return CORE_ERR_MALFORMED;
+    if (size < buffers || size - buffers > launcher_changes_most(&plan->launch)) return CORE_ERR_MALFORMED;
     if (answer->size - *at - LAUNCHER_RECORD_HEAD < size + -size % 8) return CORE_ERR_TRUNCATED;
     *at += LAUNCHER_RECORD_HEAD;
     for (uint32_t i = 0; i < plan->launch.count; *at += padded_size(plan, i++, part))

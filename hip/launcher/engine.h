@@ -33,6 +33,8 @@ void *launcher_gpu_load(struct launcher *l, enum kernel_vendor vendor, void **mo
 __attribute__((format(printf, 2, 3))) bool launcher_fail(struct launcher *l, const char *format, ...);  // returns false
 uint64_t launcher_now_us(void);
 void launcher_answer_alive(const struct launcher *l);
+bool launcher_changes_map(struct launcher *l, const struct kernel_launch *launch);  // false, with `why`
+#define LAUNCHER_CHANGED_TOO_MUCH "a part's blocks changed more than 1 GiB of the arrays"
 // Sends `changes`, too, and empties them. False: they have overflowed, with `why`.
 bool launcher_answer_part(struct launcher *l, uint32_t part, uint64_t took_us, void *const *buffers);
 

@@ -4,25 +4,20 @@
 //   device memory   marks | the inputs | for each stream: gap, buffer, gap, buffer .. gap
 //
 // All of it is zeroed first, so the kernel's buffers never show what another program left. A GPU has no guard pages:
-// the gaps hold a pattern, which is checked after each part. Each stream has its own copy of the arrays that are
-// written anywhere. After a part the GPU marks the chunks that differ, and only these are fetched and restored.
+// the gaps hold a pattern, which is checked after each part.
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <time.h>
 
 #include "hip/gpu/gpu_upload.h"
-#include "hip/launcher/engine.h"
+#include "hip/launcher/gpu_arrays.h"
 
 enum {
     STREAMS_MAX = 32,
     STREAMS_BYTES = 256 << 20,  // of all streams' buffers, unless one stream needs more
     GAP = 1024,
     PATTERN = 0x5a,
-    CHUNKS_MAX = 1024,  // of an array
-    CHUNK_LEAST = 4096,
-    SCAN_WORDS = 64,  // of a thread, unless the array needs more than SCAN_BLOCKS
-    SCAN_BLOCKS = 1 << 16,
     ALIGNMENT = 256,
     PAGE = 2 << 20,  // drivers allocate whole ones
     WINDOW_US = 100000,
@@ -115,77 +110,31 @@ static bool is_gap(const uint8_t *at)
     return at[0] == PATTERN && memcmp(at, at + 1, GAP - 1) == 0;
 }
 
-// Makes these bytes of a stream's array as they were given.
-static void restore(struct launcher *l, uint32_t stream, uint32_t argument, uint64_t begin, uint64_t end)
+static struct gpu_buffers buffers_of(struct launcher *l, uint32_t stream)
 {
     struct gpu_engine *e = l->engine;
-    uint8_t *at = stream_memory(e, stream) + e->places[argument] - size_in_stream(&l->plan, argument, 0) + begin;
-    if (l->plan.launch.arguments[argument].kind == KERNEL_INOUT)
-        CALL(e, copy, at, e->memory + e->starts[argument] + begin, end - begin, e->streams[stream]);
-    else
-        CALL(e, set, at, 0, end - begin, e->streams[stream]);
-}
-
-// Returns the bytes of a chunk. The last word may reach into the gap, which only marks its chunk.
-static uint64_t mark_chunks(struct launcher *l, uint32_t stream, uint32_t argument, uint8_t marks[CHUNKS_MAX])
-{
-    struct gpu_engine *e = l->engine;
-    const uint64_t size = size_in_stream(&l->plan, argument, 0), words = (size + 7) / 8;
-    const uint64_t blocks = words / SCAN_WORDS / kernel_launch_threads(&l->plan.launch) + 1;
-    const bool is_given = l->plan.launch.arguments[argument].kind == KERNEL_INOUT;
-    uint64_t chunk = CHUNK_LEAST;
-    while (chunk * CHUNKS_MAX < size) chunk *= 2;
-    struct kernel_call scan = {.first_block = blocks < SCAN_BLOCKS ? (uint32_t)blocks : SCAN_BLOCKS,
-                               .values = {(uintptr_t)(stream_memory(e, stream) + e->places[argument] - size),
-                                          is_given ? (uintptr_t)(e->memory + e->starts[argument]) : 0, words,
-                                          (uint64_t)__builtin_ctzll(chunk / 8), (uintptr_t)e->memory}};
-    CALL(e, set, e->memory, 0, CHUNKS_MAX, e->streams[stream]);
-    launch(l, stream, &scan, scan.first_block);
-    CALL(e, download, marks, e->memory, CHUNKS_MAX, e->streams[stream]);
-    CALL(e, stream_wait, e->streams[stream]);
-    return chunk;
-}
-
-static void take_changes(struct launcher *l, uint32_t stream, uint32_t argument)
-{
-    struct gpu_engine *e = l->engine;
-    uint8_t marks[CHUNKS_MAX] = {0};
-    const uint64_t size = size_in_stream(&l->plan, argument, 0), start = e->places[argument] - size;
-    const uint64_t chunk = mark_chunks(l, stream, argument, marks);
-    for (uint64_t k = 0; k * chunk < size; k++) {
-        const uint64_t begin = k * chunk;
-        if (!marks[k]) continue;
-        while (k * chunk < size && marks[k]) k++;
-        const uint64_t end = k * chunk < size ? k * chunk : size;
-        CALL(e, download, e->copy + start + begin, stream_memory(e, stream) + start + begin, end - begin,
-             e->streams[stream]);
-        restore(l, stream, argument, begin, end);
-        if (CALL(e, stream_wait, e->streams[stream])) return;
-        kernel_changes_find(&l->changes, &l->plan.launch, &l->bundle.signature, argument, e->copy + start,
-                            l->inputs[argument], begin, end);
-    }
-}
-
-// Fetches all of the stream's bytes but its arrays, and their changes.
-static void fetch_part(struct launcher *l, uint32_t stream)
-{
-    struct gpu_engine *e = l->engine;
-    uint64_t at = 0;
+    struct gpu_buffers b = {.driver = &e->driver,
+                            .error = &e->error,
+                            .function = e->function,
+                            .stream = e->streams[stream],
+                            .launch = &l->plan.launch,
+                            .memory = stream_memory(e, stream),
+                            .marks = e->memory,
+                            .size = e->stream_bytes,
+                            .ends = e->places};
     for (uint32_t i = 0; i < l->plan.launch.count; i++) {
-        if (!kernel_is_array(&l->plan.launch.arguments[i])) continue;
-        const uint64_t start = e->places[i] - size_in_stream(&l->plan, i, 0);
-        CALL(e, download, e->copy + at, stream_memory(e, stream) + at, start - at, e->streams[stream]);
-        take_changes(l, stream, i);
-        at = e->places[i];
+        b.given[i] = l->inputs[i] ? e->memory + e->starts[i] : NULL;
+        b.on_host[i] = l->inputs[i];
     }
-    CALL(e, download, e->copy + at, stream_memory(e, stream) + at, e->stream_bytes - at, e->streams[stream]);
+    return b;
 }
 
 static bool end_part(struct launcher *l, uint32_t stream, uint32_t part, uint64_t took_us)
 {
     struct gpu_engine *e = l->engine;
     void *buffers[KERNEL_PARAMETERS_MAX] = {0};
-    fetch_part(l, stream);
+    const struct gpu_buffers on_gpu = buffers_of(l, stream);
+    gpu_buffers_fetch(&on_gpu, l, e->copy);
     if (CALL(e, stream_wait, e->streams[stream])) return fail(l, "the kernel failed on the GPU");
     if (!is_gap(e->copy)) return launcher_fail(l, "the kernel accessed memory outside its buffers");
     for (uint32_t i = 0; i < l->plan.launch.count; i++) {
@@ -292,7 +241,7 @@ static uint64_t round_up(uint64_t size, uint64_t unit)
 static void lay_out(struct launcher *l)
 {
     struct gpu_engine *e = l->engine;
-    e->input_bytes = CHUNKS_MAX;
+    e->input_bytes = GPU_ARRAY_MARKS;
     e->stream_bytes = GAP;
     for (uint32_t i = 0; i < l->plan.launch.count; i++) {
         const struct kernel_argument *a = &l->plan.launch.arguments[i];
@@ -330,9 +279,10 @@ static bool fill_memory(struct launcher *l)
                 gpu_stage_upload(&stage, &e->driver, e->streams[0], e->memory + e->starts[i], l->inputs[i], a->value);
     }
     CALL(e, stream_wait, e->streams[0]);
-    for (uint32_t s = 0; s < e->stream_count; s++)
-        for (uint32_t i = 0; i < l->plan.launch.count; i++)
-            if (kernel_is_array(&l->plan.launch.arguments[i])) restore(l, s, i, 0, size_in_stream(&l->plan, i, 0));
+    for (uint32_t s = 0; s < e->stream_count; s++) {
+        const struct gpu_buffers buffers = buffers_of(l, s);
+        gpu_arrays_reset(&buffers);
+    }
     if (e->error) return fail(l, "can't take the kernel's inputs");
     gpu_stage_close(&stage, &e->driver);
     return true;
@@ -364,7 +314,7 @@ uint64_t launcher_gpu_memory(const struct launcher_plan *plan)
 {
     // Room for either driver with its compiler, and for the staging buffer. It isn't measured on hardware.
     const uint64_t driver = UINT64_C(2) << 30;
-    uint64_t bytes = driver + launcher_changes_most(plan);
+    uint64_t bytes = driver + launcher_changes_most(&plan->launch);
     for (uint32_t i = 0; i < plan->launch.count; i++) {
         bytes +=
             (kernel_is_array(&plan->launch.arguments[i]) ? 1 : 2) * size_in_stream(plan, i, launcher_blocks_most(plan));

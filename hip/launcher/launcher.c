@@ -94,7 +94,7 @@ bool launcher_answer_part(struct launcher *l, uint32_t part, uint64_t took_us, v
     static const uint8_t zeros[8];
     uint8_t head[LAUNCHER_RECORD_HEAD];
     struct writer w = writer_over(head, sizeof head);
-    if (l->changes.overflowed) return launcher_fail(l, "a part's blocks changed more than 1 GiB of the arrays");
+    if (l->changes.overflowed) return launcher_fail(l, LAUNCHER_CHANGED_TOO_MUCH);
     write_u64(&w, took_us);
     write_u64(&w, launcher_record_least(&l->plan, part) - sizeof head + l->changes.size);
     put(l, head, sizeof head, WARM_PIECE);
@@ -197,9 +197,9 @@ static bool open_device(struct launcher *l, const char *device, const char *pci)
 // ---- calls ----
 
 // Only the pages that a part fills take memory.
-static bool map_changes(struct launcher *l)
+bool launcher_changes_map(struct launcher *l, const struct kernel_launch *launch)
 {
-    const uint64_t size = launcher_changes_most(&l->plan);
+    const uint64_t size = launcher_changes_most(launch);
     if (size <= l->changes.capacity) return true;
     kernel_memory_unmap(l->changes.data, l->changes.capacity);
     uint8_t *memory = kernel_memory_map(size, false);
@@ -212,7 +212,8 @@ static bool load_plan(struct launcher *l, const char *plan, const char *device, 
     static char loaded[LAUNCHER_PLAN_TEXT];
     if (l->engine && strcmp(plan, loaded) == 0) return true;
     snprintf(loaded, sizeof loaded, "%s", plan);
-    return open_files(l, plan) && map_changes(l) && (l->engine || open_device(l, device, pci)) && l->bind(l);
+    return open_files(l, plan) && launcher_changes_map(l, &l->plan.launch) &&
+           (l->engine || open_device(l, device, pci)) && l->bind(l);
 }
 
 // Returns 0, or the process's exit status.

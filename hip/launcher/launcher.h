@@ -50,7 +50,7 @@ uint32_t launcher_blocks_most(const struct launcher_plan *plan);
 // Bytes of an argument in a part of so many blocks; 0 for numbers, inputs and arrays.
 uint64_t launcher_buffer_size(const struct launcher_plan *plan, uint32_t argument, uint32_t blocks);
 uint64_t launcher_part_size(const struct launcher_plan *plan, uint32_t blocks);  // .. and of all
-uint64_t launcher_changes_most(const struct launcher_plan *plan);                // bytes of a part's
+uint64_t launcher_changes_most(const struct kernel_launch *l);                   // bytes of a part's
 bool launcher_has_out(const struct launcher_plan *plan);                         // or an array
 
 // ---- calls.c: pure ----

@@ -45,9 +45,9 @@ uint64_t launcher_part_size(const struct launcher_plan *plan, uint32_t blocks)
     return size;
 }
 
-uint64_t launcher_changes_most(const struct launcher_plan *plan)
+uint64_t launcher_changes_most(const struct kernel_launch *l)
 {
-    const uint64_t most = kernel_changes_most(&plan->launch);
+    const uint64_t most = kernel_changes_most(l);
     return most < LAUNCHER_PART_MAX ? most : LAUNCHER_PART_MAX;
 }
 

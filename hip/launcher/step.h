@@ -3,12 +3,13 @@
 //
 //   arguments  u8 flags | slice launch (hip/user/launch.h) | u32 shards | u32 blocks of a shard, 0 for an even cut |
 //              u32 seconds | for each number: slice text with its zero byte, empty for the launch's own |
-//              for each input: u8 source | INLINE: slice bytes; ROWS: u64 bytes of a row
-//   inputs     the bundle, and then each input that isn't INLINE.  outputs: each `out`
+//              for each input and inout: u8 source | INLINE: slice bytes; ROWS: u64 bytes of a row
+//   inputs     the bundle, and then each input that isn't INLINE.  outputs: each `out`, and with arrays
+//              their changes (hip/user/changes.h) | u8 0
 //
 //   call       u32 LAUNCHER_STEP_CALL | u32 descriptors | u32 count, and so many u64 serials to forget | u32 shards |
 //              if there are shards: u32 bytes of the arguments | a memory for the bundle and each WHOLE input |
-//              for each shard: u32 number, a memory for each ROWS input, a descriptor for each `out` | the arguments
+//              for each shard: u32 number, a memory for each ROWS input, a descriptor for each output | the arguments
 //   memory     u64 serial | u8 its descriptor comes along, since the launcher doesn't have it
 //   answer     empty without shards; else u32 shards that ran, the first ones | u64 microseconds | u64 bytes uploaded |
 //              the aggregate of their totals (hip/user/results.h)
@@ -47,7 +48,7 @@ struct launcher_step {
     } inputs[KERNEL_PARAMETERS_MAX];  // by argument
 };
 
-// Can a step run the launch? Arrays that are written anywhere need a task.
+// Can a step run the launch? An `out` in a grid with rows that isn't cut needs a task.
 bool launcher_step_takes(const struct kernel_launch *l);
 // Reads the flags and the launch of untrusted arguments.
 void launcher_step_read_head(struct reader *r, uint32_t *flags, struct kernel_launch *l);

@@ -167,6 +167,7 @@ static bool read_memories(struct step_call *c, struct reader *r)
             const uint64_t after = a->value - launcher_step_offset(s, i, shard->number + 1);
             if (!(shard->rows[i] = read_memory(r, launcher_step_offset(s, i, shard->number), after))) return false;
         }
+        if (kernel_launch_has_arrays(&s->launch)) shard->changes = next_file();
     }
     return true;
 }
@@ -184,7 +185,7 @@ static bool is_read_in_place(const struct step_call *c, uint32_t argument)
 static bool has_own_buffer(const struct step_call *c, uint32_t argument)
 {
     const struct kernel_argument *a = &c->step.launch.arguments[argument];
-    const bool is_unsplit_input = a->kind == KERNEL_INPUT && !(c->step.split >> argument & 1);
+    const bool is_unsplit_input = kernel_is_sent(a) && !(c->step.split >> argument & 1);
     return kernel_is_total(a) || (is_unsplit_input && !is_read_in_place(c, argument));
 }
 
@@ -199,7 +200,7 @@ static bool open_buffers(struct step_call *c)
         if (!has_own_buffer(c, i)) continue;
         if (!c->buffers[i]) return launcher_fail(c->l, "lends too little memory for '%s'", l->arguments[i].name);
         if (bytes.size) memcpy(c->buffers[i], bytes.data, bytes.size);
-        if (l->arguments[i].kind == KERNEL_INPUT) (void)kernel_memory_seal(c->buffers[i], size);
+        if (kernel_is_sent(&l->arguments[i])) (void)kernel_memory_seal(c->buffers[i], size);
         kernel_buffer_reset(l, i, 0, c->buffers[i]);
     }
     return true;
@@ -218,6 +219,18 @@ bool step_out_save(struct step_call *c, const struct step_shard *shard, uint32_t
                                             launcher_step_blocks(s, shard->number), elements);
     const enum core_err err = file_write_at(shard->outs[argument], (struct slice){elements, size}, 0);
     return !err || launcher_fail(c->l, "can't keep '%s': %s", s->launch.arguments[argument].name, core_error_text(err));
+}
+
+// The file is as long as the changes can be, and zeroed.
+bool step_changes_save(struct step_call *c, const struct step_shard *shard)
+{
+    struct writer *changes = &c->l->changes;
+    if (!kernel_launch_has_arrays(&c->step.launch)) return true;
+    if (changes->overflowed) return launcher_fail(c->l, LAUNCHER_CHANGED_TOO_MUCH);
+    enum core_err err = file_write_at(shard->changes, (struct slice){changes->data, changes->size}, 0);
+    if (!err && ftruncate(shard->changes, (off_t)changes->size + 1)) err = core_error_from_errno(errno);
+    changes->size = 0;
+    return !err || launcher_fail(c->l, "can't keep the changes of the arrays: %s", core_error_text(err));
 }
 
 // ---- a call ----
@@ -252,7 +265,7 @@ static bool open_call(struct step_call *c, struct reader *r)
         return launcher_fail(l, "got an invalid bundle");
     c->ran = 0;
     c->took_us = c->uploaded = 0;
-    return open_buffers(c);
+    return launcher_changes_map(l, &c->step.launch) && open_buffers(c);
 }
 
 enum step_end launcher_step_serve(struct launcher *l, struct slice call, const char *device, const char *pci,

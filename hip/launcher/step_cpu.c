@@ -107,7 +107,8 @@ static bool run_shard(struct step_call *c, struct kernel_guards *g, const struct
     if (!run_pass(c, g, (struct pass){shard, 0, blocks, true})) return false;
     for (uint32_t i = 0; i < l->count; i++)
         if (l->arguments[i].kind == KERNEL_OUT && !step_out_save(c, shard, i, g->buffers[i])) return false;
-    return true;
+    kernel_guards_take_changes(g, &c->l->bundle.signature, &c->l->changes);
+    return step_changes_save(c, shard);
 }
 
 enum step_end step_cpu_run(struct step_call *c)

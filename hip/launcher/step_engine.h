@@ -26,7 +26,7 @@ struct step_memory {
 struct step_shard {
     uint32_t number;
     struct step_memory *rows[KERNEL_PARAMETERS_MAX];  // by argument, as are the files of `out`
-    int outs[KERNEL_PARAMETERS_MAX];
+    int outs[KERNEL_PARAMETERS_MAX], changes;
 };
 
 struct step_call {
@@ -36,7 +36,7 @@ struct step_call {
     struct step_shard shards[LAUNCHER_STEP_SHARDS];
     uint32_t count;
     // ---- for the engine ----
-    void *buffers[KERNEL_PARAMETERS_MAX];  // each total, neutral at first, and each input that isn't ROWS
+    void *buffers[KERNEL_PARAMETERS_MAX];  // each total, neutral at first, and each inout and input that isn't ROWS
     uint32_t ran;
     uint64_t took_us, uploaded;
 };
@@ -50,6 +50,7 @@ enum step_end launcher_step_serve(struct launcher *l, struct slice call, const c
 // Finds memory with a copy on the GPU that this round doesn't need; NULL: there is none.
 struct step_memory *step_memory_spare(uint64_t round);
 bool step_out_save(struct step_call *c, const struct step_shard *shard, uint32_t argument, void *elements);
+bool step_changes_save(struct step_call *c, const struct step_shard *shard);  // the launcher's, if there are arrays
 
 // ---- step_cpu.c ----
 enum step_end step_cpu_run(struct step_call *c);

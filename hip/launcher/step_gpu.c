@@ -1,7 +1,7 @@
 // A step's shards on one GPU. Shards and shared arrays are uploaded once, and stay until the peer drops them or the GPU
 // is full. A round runs as many shards side by side as fit the window, each on its stream; all add to the same totals.
 //
-//   work   the INLINE inputs | gap, total, gap, total .. gap | for each stream: gap, out, gap, out .. gap
+//   work   marks | the INLINE inputs, and each inout | gap, total, gap, total .. gap | for each stream: gap, out, gap, out .. gap
 //
 // A GPU has no guard pages. So gaps hold a pattern, which is checked, and the first shards of each kernel are probed on
 // the CPU, which finds a kernel that reads its neighbours' rows.
@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "hip/gpu/gpu_upload.h"
+#include "hip/launcher/gpu_arrays.h"
 #include "hip/launcher/step_engine.h"
 
 enum {
@@ -39,6 +40,7 @@ static struct {
     uint8_t *totals_at;
     uint32_t stream_count;
     uint64_t addresses[KERNEL_PARAMETERS_MAX];
+    const uint8_t *given[KERNEL_PARAMETERS_MAX];  // each inout, in `work`
 } gpu;
 
 // Calls the driver, unless a call has failed.
@@ -99,7 +101,7 @@ static struct region lay_out(const struct launcher_step *s, bool outs)
     struct region r = {.size = GAP};
     for (uint32_t i = 0; i < s->launch.count; i++) {
         const struct kernel_argument *a = &s->launch.arguments[i];
-        if (outs ? a->kind != KERNEL_OUT : !kernel_is_total(a)) continue;
+        if (outs ? !kernel_is_saved(a) : !kernel_is_total(a)) continue;
         r.ends[i] = r.size + kernel_buffer_size(&s->launch, i, launcher_step_blocks_most(s));
         r.size = aligned(r.ends[i] + GAP);
     }
@@ -112,7 +114,7 @@ static bool is_in_work(const struct step_call *c, uint32_t argument)
     const struct kernel_argument *a = &c->step.launch.arguments[argument];
     const struct step_memory *m = c->wholes[argument];
     const bool stays = c->step.split >> argument & 1 || (m && m->size + ALIGNMENT >= a->value);
-    return a->kind == KERNEL_INPUT && !stays;
+    return a->kind == KERNEL_INOUT || (a->kind == KERNEL_INPUT && !stays);
 }
 
 static bool reserve_work(uint64_t size, uint64_t copy_size)
@@ -138,11 +140,12 @@ static bool fill_work(struct step_call *c)
     if (gpu.stream_count > c->count) gpu.stream_count = c->count;
     for (uint32_t s = 0; s < gpu.stream_count; s++)
         if (!gpu.streams[s]) CALL(stream_open, &gpu.streams[s], STREAM_APART);
-    uint64_t size = gpu.totals.size + gpu.stream_count * gpu.outs.size;
+    uint64_t size = GPU_ARRAY_MARKS + gpu.totals.size + gpu.stream_count * gpu.outs.size;
     for (uint32_t i = 0; i < l->count; i++) size += is_in_work(c, i) ? aligned(l->arguments[i].value) : 0;
     if (!reserve_work(size, gpu.totals.size > gpu.outs.size ? gpu.totals.size : gpu.outs.size)) return false;
-    gpu.totals_at = gpu.work;
+    gpu.totals_at = gpu.work + GPU_ARRAY_MARKS;
     for (uint32_t i = 0; i < l->count; i++) {
+        gpu.given[i] = l->arguments[i].kind == KERNEL_INOUT ? gpu.totals_at : NULL;
         if (!is_in_work(c, i)) continue;
         gpu.addresses[i] = (uintptr_t)gpu.totals_at;
         upload(gpu.totals_at, c->buffers[i], l->arguments[i].value);
@@ -168,6 +171,24 @@ static uint8_t *outs_of(uint32_t stream)
     return gpu.totals_at + gpu.totals.size + stream * gpu.outs.size;
 }
 
+static struct gpu_buffers buffers_of(const struct step_call *c, uint32_t stream)
+{
+    struct gpu_buffers b = {.driver = gpu.driver,
+                            .error = &gpu.error,
+                            .function = c->bundle->function,
+                            .stream = gpu.streams[0],
+                            .launch = &c->step.launch,
+                            .memory = outs_of(stream),
+                            .marks = gpu.work,
+                            .size = gpu.outs.size,
+                            .ends = gpu.outs.ends};
+    for (uint32_t i = 0; i < c->step.launch.count; i++) {
+        b.given[i] = gpu.given[i];
+        b.on_host[i] = gpu.given[i] ? c->buffers[i] : NULL;
+    }
+    return b;
+}
+
 // Uploads what the shard lacks, and returns the call for its first block.
 static struct kernel_call begin_shard(struct step_call *c, uint32_t stream)
 {
@@ -182,7 +203,7 @@ static struct kernel_call begin_shard(struct step_call *c, uint32_t stream)
         if (!gpu.outs.ends[i]) continue;
         uint8_t *at = outs_of(stream) + gpu.outs.ends[i] - size;
         gpu.addresses[i] = (uintptr_t)at;
-        CALL(set, at, 0, size, gpu.streams[0]);
+        if (s->launch.arguments[i].kind == KERNEL_OUT) CALL(set, at, 0, size, gpu.streams[0]);
     }
     return kernel_call_of(&s->launch, launcher_step_first_block(s, shard->number), gpu.addresses);
 }
@@ -230,10 +251,9 @@ static bool is_gap(const uint8_t *at)
     return at[0] == PATTERN && memcmp(at, at + 1, GAP - 1) == 0;
 }
 
-// Copies the region to `gpu.copy`.
-static bool download(struct step_call *c, const struct region *r, const uint8_t *from)
+// Waits for the region to arrive in `gpu.copy`.
+static bool check_region(struct step_call *c, const struct region *r)
 {
-    CALL(download, gpu.copy, from, r->size, gpu.streams[0]);
     if (CALL(stream_wait, gpu.streams[0])) return fail(c, "the kernel failed on the GPU");
     if (!is_gap(gpu.copy)) return launcher_fail(c->l, "the kernel accessed memory outside its buffers");
     for (uint32_t i = 0; i < c->step.launch.count; i++)
@@ -248,9 +268,10 @@ static bool save_outs(struct step_call *c, const struct step_shard *shard)
     const struct launcher_step *s = &c->step;
     for (uint32_t i = 0; i < s->launch.count; i++) {
         const uint64_t size = kernel_buffer_size(&s->launch, i, launcher_step_blocks(s, shard->number));
-        if (gpu.outs.ends[i] && !step_out_save(c, shard, i, gpu.copy + gpu.outs.ends[i] - size)) return false;
+        if (s->launch.arguments[i].kind != KERNEL_OUT) continue;
+        if (!step_out_save(c, shard, i, gpu.copy + gpu.outs.ends[i] - size)) return false;
     }
-    return true;
+    return step_changes_save(c, shard);
 }
 
 static enum step_end run_shards(struct step_call *c)
@@ -276,7 +297,9 @@ static enum step_end run_shards(struct step_call *c)
     run_round(c, calls, count);
     if (gpu.error) return fail(c, "the kernel failed on the GPU"), STEP_FAULTED;
     for (uint32_t s = 0; s < count && c->step.output_count; s++) {
-        if (!download(c, &gpu.outs, outs_of(s))) return STEP_FAULTED;
+        const struct gpu_buffers buffers = buffers_of(c, s);
+        gpu_buffers_fetch(&buffers, c->l, gpu.copy);
+        if (!check_region(c, &gpu.outs)) return STEP_FAULTED;
         if (!save_outs(c, &c->shards[c->ran + s])) return STEP_REFUSED;
     }
     c->ran += count;
@@ -293,12 +316,17 @@ enum step_end step_gpu_run(struct step_call *c, const char *device, const char *
         return STEP_REFUSED;
     gpu.round++;
     if (!fill_work(c)) return fail(c, "has too little memory for the kernel's buffers"), STEP_REFUSED;
+    for (uint32_t s = 0; s < gpu.stream_count; s++) {
+        const struct gpu_buffers buffers = buffers_of(c, s);
+        gpu_arrays_reset(&buffers);
+    }
     const uint64_t end_us = launcher_now_us() + LAUNCHER_STEP_MS * UINT64_C(1000);
     do {
         const enum step_end end = run_shards(c);
         if (end != STEP_RAN) return end;
     } while (c->ran < c->count && launcher_now_us() < end_us);
-    if (!download(c, &gpu.totals, gpu.totals_at)) return STEP_FAULTED;
+    CALL(download, gpu.copy, gpu.totals_at, gpu.totals.size, gpu.streams[0]);
+    if (!check_region(c, &gpu.totals)) return STEP_FAULTED;
     for (uint32_t i = 0; i < l->count; i++) {
         const uint64_t size = kernel_buffer_size(l, i, 0);
         if (gpu.totals.ends[i]) memcpy(c->buffers[i], gpu.copy + gpu.totals.ends[i] - size, size);

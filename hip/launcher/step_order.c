@@ -38,7 +38,7 @@ uint64_t launcher_step_bytes(const struct launcher_step *s, uint32_t argument, u
 bool launcher_step_takes(const struct kernel_launch *l)
 {
     for (const struct kernel_argument *a = l->arguments; a < l->arguments + l->count; a++)
-        if (kernel_is_array(a) || (a->kind == KERNEL_OUT && l->axes[0])) return false;
+        if (a->kind == KERNEL_OUT && l->axes[0]) return false;
     return true;
 }
 
@@ -63,7 +63,7 @@ static void read_input(struct reader *r, struct launcher_step *s, uint32_t argum
     struct launcher_input *input = &s->inputs[argument];
     const uint64_t size = s->launch.arguments[argument].value, over = s->launch.over;
     const uint8_t source = read_u8(r);
-    r->failed |= source > LAUNCHER_ROWS;
+    r->failed |= source > (kernel_is_array(&s->launch.arguments[argument]) ? LAUNCHER_WHOLE : LAUNCHER_ROWS);
     if (r->failed) return;
     input->source = (enum launcher_source)source;
     if (source == LAUNCHER_INLINE) {
@@ -87,14 +87,15 @@ enum core_err launcher_step_read(struct launcher_step *s, struct slice arguments
     s->shards = read_u32(&r);
     s->shard_blocks = read_u32(&r);
     s->seconds = read_u32(&r);
-    s->split = s->output_count = 0;
+    s->split = 0;
+    s->output_count = kernel_launch_has_arrays(&s->launch);
     s->input_count = 1;
     if (r.failed || !s->seconds || !is_cut_sound(s)) return CORE_ERR_MALFORMED;
     for (uint32_t i = 0; i < s->launch.count && !r.failed; i++) {
         struct kernel_argument *a = &s->launch.arguments[i];
         s->inputs[i] = (struct launcher_input){0};
         s->output_count += a->kind == KERNEL_OUT;
-        if (a->kind == KERNEL_INPUT) read_input(&r, s, i);
+        if (kernel_is_sent(a)) read_input(&r, s, i);
         const struct slice text = a->kind == KERNEL_NUMBER ? read_slice(&r, UINT32_MAX) : (struct slice){0};
         if (!text.size) continue;
         numbers_fit = numbers_fit && text.size <= NUMBER_TEXT_MAX && !text.data[text.size - 1] &&

@@ -2,12 +2,7 @@
 
 #include <string.h>
 
-enum { TILE = 64, TILE_HEAD = 1 + 4 + 8, TILE_BYTES_MAX = 8 * TILE };
-
-struct kernel_tile {
-    uint64_t changed;      // a bit for each granule
-    uint32_t first, last;  // the blocks that changed them lie in this range
-};
+enum { TILE = TILE_GRANULES, TILE_BYTES_MAX = 8 * TILE };
 
 uint32_t kernel_array_granule(const struct kernel_argument *a)
 {
@@ -22,8 +17,7 @@ uint64_t kernel_array_length(const struct kernel_launch *l, uint32_t argument)
 
 static uint64_t tiles_of(const struct kernel_launch *l, uint32_t argument)
 {
-    const uint64_t size = TILE * (uint64_t)kernel_array_granule(&l->arguments[argument]);
-    return (kernel_array_length(l, argument) + size - 1) / size;
+    return tiles_count(kernel_array_length(l, argument), kernel_array_granule(&l->arguments[argument]));
 }
 
 uint64_t kernel_changes_most(const struct kernel_launch *l)
@@ -48,16 +42,6 @@ void kernel_array_place(const struct kernel_launch *l, const struct kernel_signa
 static uint64_t granule_bits(uint64_t first, uint64_t count)
 {
     return (count < TILE ? (UINT64_C(1) << count) - 1 : UINT64_MAX) << first;
-}
-
-static inline void copy_granule(uint8_t *to, const uint8_t *from, uint32_t granule)
-{
-    if (granule == 4)
-        memcpy(to, from, 4);
-    else if (granule == 8)
-        memcpy(to, from, 8);
-    else
-        for (uint32_t k = 0; k < granule; k++) to[k] = from[k];
 }
 
 // ---- finding them ----
@@ -134,7 +118,7 @@ void kernel_changes_find(struct writer *w, const struct kernel_launch *l, const 
         write_u64(w, mask << at % tile / granule);
         size_t size = 0;
         for (uint64_t rest = ~mask ? mask : 0; rest; rest &= rest - 1, size += granule)
-            copy_granule(packed + size, p.now + (uint64_t)__builtin_ctzll(rest) * granule, p.granule);
+            tile_copy_granule(packed + size, p.now + (uint64_t)__builtin_ctzll(rest) * granule, p.granule);
         write_bytes(w, size ? packed : p.now, size ? size : tile);
     }
 }
@@ -146,89 +130,43 @@ enum core_err kernel_merge_open(struct kernel_merge *m, const struct kernel_laun
 {
     *m = (struct kernel_merge){.launch = l, .signature = s};
     for (uint32_t i = 0; i < l->count; i++) {
+        struct tiled_array *a = &m->arrays[i];
         if (!kernel_is_array(&l->arguments[i])) continue;
-        m->arrays[i] = kernel_memory_map(kernel_array_length(l, i), true);
-        m->tiles[i] = kernel_memory_map(tiles_of(l, i) * sizeof **m->tiles, true);
-        if (!m->arrays[i] || !m->tiles[i]) {
+        *a = (struct tiled_array){.length = kernel_array_length(l, i),
+                                  .granule = kernel_array_granule(&l->arguments[i])};
+        a->bytes = kernel_memory_map(a->length, true);
+        a->tiles = kernel_memory_map(tiles_of(l, i) * sizeof *a->tiles, true);
+        if (!a->bytes || !a->tiles) {
             kernel_merge_close(m);
             return CORE_ERR_NO_MEMORY;
         }
         if (l->arguments[i].kind != KERNEL_INOUT) continue;
-        kernel_memory_populate(m->arrays[i], kernel_array_length(l, i));
-        memcpy(m->arrays[i], given[i], kernel_array_length(l, i));
+        kernel_memory_populate(a->bytes, a->length);
+        memcpy(a->bytes, given[i], a->length);
     }
     return CORE_ERR_OK;
 }
 
 void kernel_merge_close(struct kernel_merge *m)
 {
-    for (uint32_t i = 0; m->launch && i < m->launch->count; i++) {
-        if (m->arrays[i]) kernel_memory_unmap(m->arrays[i], kernel_array_length(m->launch, i));
-        if (m->tiles[i]) kernel_memory_unmap(m->tiles[i], tiles_of(m->launch, i) * sizeof **m->tiles);
+    for (const struct tiled_array *a = m->arrays; a < m->arrays + KERNEL_PARAMETERS_MAX; a++) {
+        if (a->bytes) kernel_memory_unmap(a->bytes, a->length);
+        if (a->tiles) kernel_memory_unmap(a->tiles, tiles_count(a->length, a->granule) * sizeof *a->tiles);
     }
     *m = (struct kernel_merge){0};
-}
-
-// Returns the first granule that has other bits already, or -1.
-static int merge_tile(uint8_t *tile, uint64_t changed, uint64_t mask, const uint8_t *from, uint32_t granule)
-{
-    if (!changed && !~mask) {
-        memcpy(tile, from, (size_t)TILE * granule);
-        return -1;
-    }
-    for (; mask; mask &= mask - 1, from += granule) {
-        const int k = __builtin_ctzll(mask);
-        uint8_t *to = tile + (size_t)k * granule;
-        if (changed >> k & 1 && memcmp(to, from, granule) != 0) return k;
-        copy_granule(to, from, granule);
-    }
-    return -1;
-}
-
-static const char *name_blocks(const struct kernel_tile *t, char text[48])
-{
-    if (t->first == t->last)
-        snprintf(text, 48, "block %u", t->first);
-    else
-        snprintf(text, 48, "one of blocks %u to %u", t->first, t->last);
-    return text;
-}
-
-static enum core_err report_conflict(const struct kernel_merge *m, uint32_t argument, uint64_t offset,
-                                     const struct kernel_tile *a, const struct kernel_tile *b, char *why)
-{
-    char place[2 * KERNEL_NAME_SIZE + 32], one[48], other[48];
-    kernel_array_place(m->launch, m->signature, argument, offset, place);
-    snprintf(why, KERNEL_WHY_SIZE, "a race: %s and %s give %s different values",
-             name_blocks(a->first < b->first ? a : b, one), name_blocks(a->first < b->first ? b : a, other), place);
-    return CORE_ERR_VERIFY_FAILED;
 }
 
 enum core_err kernel_merge_add(struct kernel_merge *m, struct slice changes, uint32_t first, uint32_t count,
                                char why[KERNEL_WHY_SIZE])
 {
-    const struct kernel_launch *l = m->launch;
-    struct reader r = reader_over(changes.data, changes.size);
+    struct tiles_conflict c;
+    char place[2 * KERNEL_NAME_SIZE + 32];
+    const enum core_err err = tiles_merge(m->arrays, KERNEL_PARAMETERS_MAX, changes, first, count, &c);
     snprintf(why, KERNEL_WHY_SIZE, "a part returned invalid changes");
-    while (r.at < r.size) {
-        const uint32_t i = read_u8(&r);
-        const uint64_t number = read_u32(&r);
-        const struct kernel_tile added = {read_u64(&r), first, first + count - 1};
-        if (r.failed || i >= l->count || !m->arrays[i] || !added.changed) return CORE_ERR_MALFORMED;
-        const uint32_t granule = kernel_array_granule(&l->arguments[i]);
-        const uint64_t start = number * TILE * granule, size = (uint64_t)__builtin_popcountll(added.changed) * granule;
-        const uint64_t end = start + (uint64_t)(TILE - __builtin_clzll(added.changed)) * granule;
-        if (end > kernel_array_length(l, i) || size > r.size - r.at) return CORE_ERR_MALFORMED;
-        struct kernel_tile *t = &m->tiles[i][number];
-        const int differs = merge_tile(m->arrays[i] + start, t->changed, added.changed, r.data + r.at, granule);
-        if (differs >= 0) return report_conflict(m, i, start + (uint64_t)differs * granule, t, &added, why);
-        r.at += size;
-        if (!(added.changed & ~t->changed)) continue;
-        if (!t->changed || added.first < t->first) t->first = added.first;
-        if (added.last > t->last) t->last = added.last;
-        t->changed |= added.changed;
-    }
-    return CORE_ERR_OK;
+    if (err != CORE_ERR_VERIFY_FAILED) return err;
+    kernel_array_place(m->launch, m->signature, c.argument, c.offset, place);
+    snprintf(why, KERNEL_WHY_SIZE, "a race: %s give %s different values", c.blocks, place);
+    return err;
 }
 
 struct slice kernel_merge_finish(struct kernel_merge *m, uint32_t argument)
@@ -236,7 +174,7 @@ struct slice kernel_merge_finish(struct kernel_merge *m, uint32_t argument)
     const struct kernel_argument *a = &m->launch->arguments[argument];
     const struct kernel_record r = kernel_record_of(m->signature, argument);
     const uint64_t length = kernel_array_length(m->launch, argument);
-    uint8_t *array = m->arrays[argument];
+    uint8_t *array = m->arrays[argument].bytes;
     if (a->kind != KERNEL_INOUT) return (struct slice){array, length};
     // A NaN that was given may have passed through the kernel, and only some devices keep its bits.
     kernel_nans_make_canonical(a->type, array, length);

@@ -12,6 +12,7 @@
 #ifndef HIP_USER_CHANGES_H
 #define HIP_USER_CHANGES_H
 
+#include "gossip/reduce/tiles.h"
 #include "hip/user/buffers.h"
 #include "hip/user/records.h"
 
@@ -31,8 +32,7 @@ void kernel_changes_find(struct writer *w, const struct kernel_launch *l, const 
 struct kernel_merge {
     const struct kernel_launch *launch;        // NULL: it is closed
     const struct kernel_signature *signature;  // for names and fields
-    uint8_t *arrays[KERNEL_PARAMETERS_MAX];
-    struct kernel_tile *tiles[KERNEL_PARAMETERS_MAX];
+    struct tiled_array arrays[KERNEL_PARAMETERS_MAX];
 };
 
 // `given`, by argument: the bytes of each inout. `l` and `s` must stay. NO_MEMORY.

@@ -23,8 +23,6 @@ struct probe {
 
 // ---- debug information ----
 
-#define node_field kernel_node_field
-
 static const char *node_name_of(struct ir *m, const char *line)
 {
     const char *at = strstr(line, "!dbg ");
@@ -39,25 +37,26 @@ static const char *node_of(struct ir *m, const char *line)
 __attribute__((noreturn)) static void refuse_at(struct probe *p, const char *node, const char *what)
 {
     struct ir *m = &p->m;
-    const char *scope = *node_field(m, node, "file") ? node : ir_definition(m, node_field(m, node, "scope"));
-    const char *file = node_field(m, ir_definition(m, node_field(m, scope, "file")), "filename");
+    const char *scope =
+        *kernel_node_field(m, node, "file") ? node : ir_definition(m, kernel_node_field(m, node, "scope"));
+    const char *file = kernel_node_field(m, ir_definition(m, kernel_node_field(m, scope, "file")), "filename");
     // Debug information escapes names, and cuts them at the working folder.
     const bool is_header = *file && !strchr(file, '\\') && !strstr(p->file, file);
-    ir_fail(m, "%s:%s: error: %s", is_header ? file : p->file, node_field(m, node, "line"), what);
+    ir_fail(m, "%s:%s: error: %s", is_header ? file : p->file, kernel_node_field(m, node, "line"), what);
 }
 
 static void read_parameter(struct probe *p, const char *variable)
 {
     struct ir *m = &p->m;
-    const unsigned long place = strtoul(node_field(m, variable, "arg"), NULL, 10);
-    const char *name = node_field(m, variable, "name");
+    const unsigned long place = strtoul(kernel_node_field(m, variable, "arg"), NULL, 10);
+    const char *name = kernel_node_field(m, variable, "name");
     if (place - 1 >= KERNEL_PARAMETERS_MAX) refuse_at(p, variable, "a kernel has at most 32 parameters");
     if (!*name || strlen(name) >= KERNEL_NAME_SIZE || strpbrk(name, "\\$"))
         refuse_at(p, variable, "arguments are bound by name: each parameter needs one of up to 63 ASCII characters");
     struct kernel_parameter *parameter = &p->signature->parameters[place - 1];
-    const char *node = ir_definition(m, node_field(m, variable, "type"));
-    for (const char *tag; *(tag = node_field(m, node, "tag"));
-         node = ir_definition(m, node_field(m, node, "baseType"))) {
+    const char *node = ir_definition(m, kernel_node_field(m, variable, "type"));
+    for (const char *tag; *(tag = kernel_node_field(m, node, "tag"));
+         node = ir_definition(m, kernel_node_field(m, node, "baseType"))) {
         const bool points = strcmp(tag, "DW_TAG_pointer_type") == 0;
         if (strstr(tag, "reference_type") || (points && parameter->pointer))
             refuse_at(p, variable, ir_format(m, "parameter %s must be a number, or a pointer to data", name));
@@ -92,7 +91,7 @@ static void visit_constant(struct probe *p, const char *name, const char *defini
     if (!ir_among(ir_word(m, &rest), "zeroinitializer 0 0.000000e+00 null") || ir_among(name, p->shared_names)) return;
     p->shared_names = ir_format(m, "%s %s", p->shared_names, name);
     if (s->count == KERNEL_PARAMETERS_MAX) refuse_at(p, node_of(m, user), "more than 32 parameters and __constant__s");
-    const char *variable = ir_definition(m, node_field(m, node_of(m, definition), "var"));
+    const char *variable = ir_definition(m, kernel_node_field(m, node_of(m, definition), "var"));
     const char *whole = kernel_layout_add_symbol(m, s, variable);
     if (!whole) refuse_at(p, variable, "a __constant__ holds numbers, or structs of them: make a pointer a parameter");
     for (uint32_t i = 0; i + 1 < s->count; i++)

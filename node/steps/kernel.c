@@ -37,7 +37,7 @@ static uint64_t slots_of(struct kernel_work *k, char why[STEP_WHY_SIZE])
     const struct launcher_step *s = &k->step;
     struct kernel_wish wish = {.on_cpus = s->flags & LAUNCHER_ON_CPUS, .on_gpus = s->flags & LAUNCHER_ON_GPUS};
     for (uint32_t i = 0; i < s->launch.count; i++)
-        if (s->launch.arguments[i].kind != KERNEL_INPUT)
+        if (s->launch.arguments[i].kind != KERNEL_INPUT && !kernel_is_array(&s->launch.arguments[i]))
             wish.part_bytes += kernel_buffer_size(&s->launch, i, launcher_step_blocks_most(s));
     for (uint32_t slot = 0; slot < TASK_SLOTS_MAX; slot++) {
         const struct step_launcher *l = k->connection->launchers[slot];

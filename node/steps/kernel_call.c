@@ -82,11 +82,12 @@ static void write_memory(struct step_launcher *l, struct draft *d, const struct 
     if (is_new && !insert(&l->held, at, memory->serial)) d->failed = true;
 }
 
-// The launcher can write it, but not change its size.
-static void add_out(struct step_launcher *l, struct draft *d, uint64_t size)
+// The launcher can write it, but not change its size, unless it `shrinks`.
+static void add_out(struct step_launcher *l, struct draft *d, uint64_t size, bool shrinks)
 {
     const int fd = memfd_create("mycel-shard", MFD_CLOEXEC | MFD_ALLOW_SEALING);
-    d->failed |= fd < 0 || ftruncate(fd, (off_t)size) || fcntl(fd, F_ADD_SEALS, F_SEAL_GROW | F_SEAL_SHRINK);
+    d->failed |=
+        fd < 0 || ftruncate(fd, (off_t)size) || fcntl(fd, F_ADD_SEALS, F_SEAL_GROW | (shrinks ? 0 : F_SEAL_SHRINK));
     if (fd >= 0) d->files[d->file_count++] = l->outs[l->out_count++] = fd;
 }
 
@@ -120,9 +121,12 @@ static void write_shards(struct step_launcher *l, struct draft *d, struct kernel
         for (uint32_t i = 0; i < s->launch.count; i++) {
             if (s->split >> i & 1) write_memory(l, d, step_work_input(k->w, s->inputs[i].index, shard));
             if (s->launch.arguments[i].kind != KERNEL_OUT) continue;
-            add_out(l, d, launcher_step_bytes(s, i, shard));
+            add_out(l, d, launcher_step_bytes(s, i, shard), false);
             out_bytes += launcher_step_bytes(s, i, shard);
         }
+        if (!kernel_launch_has_arrays(&s->launch)) continue;
+        add_out(l, d, launcher_changes_most(&s->launch) + 1, true);
+        out_bytes += kernel_changes_most(&s->launch) / s->shards;
     }
 }
 
@@ -184,6 +188,7 @@ static bool keep_outputs(struct step_launcher *l, uint32_t index)
     const uint32_t outputs = l->work->step.output_count;
     for (uint32_t i = 0; i < outputs; i++) {
         int *file = &l->outs[index * outputs + i];
+        (void)fcntl(*file, F_ADD_SEALS, F_SEAL_SHRINK);  // before its size is read; if this fails, so does sealing it
         const bool kept = step_work_keep(l->work->w, i, l->shards[index], *file);
         *file = -1;
         if (!kept) return false;

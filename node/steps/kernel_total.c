@@ -93,7 +93,9 @@ static enum core_err add_results(struct writer *to, const struct kernel_launch *
         const struct kernel_argument *a = &l->arguments[i];
         const struct kernel_result *r = &results.of[i];
         const struct slice values = {(const uint8_t *)r->values, r->count * sizeof *r->values};
-        const uint64_t size = a->kind == KERNEL_OUT ? l->over * a->value * kernel_element_size(a) : values.size;
+        const uint64_t size = a->kind == KERNEL_OUT ? l->over * a->value * kernel_element_size(a)
+                              : kernel_is_array(a)  ? kernel_array_length(l, i)
+                                                    : values.size;
         uint8_t head[KERNEL_RESULT_HEAD];
         if (a->kind <= KERNEL_INPUT) continue;
         if (!warm_bytes_add(to, kernel_result_head(a, r->hits, size, head)) || !warm_bytes_add(to, values))

@@ -15,7 +15,7 @@ from mycel._steps import WHOLE, Collection
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
 
-REPORT_FAULT, PREPARE, GIVE_TASK = range(1, 4)  # enum kernel_step_advice
+REPORT_FAULT, PREPARE, GIVE_TASK, REPORT_RACE = range(1, 5)  # enum kernel_step_advice
 DEVICES = {"cpu": 1, "gpu": 2}  # enum mycel_on
 
 
@@ -96,7 +96,7 @@ def run(mesh: "Mesh", shape: Shape, arguments: Sequence[Argument], on: str | Non
             raise NeedsTask from None
         if step.advice == PREPARE:
             raise Outdated(str(error)) from None
-        if step.advice == REPORT_FAULT and not isinstance(error, TimedOut):
+        if step.advice in (REPORT_FAULT, REPORT_RACE) and not isinstance(error, TimedOut):
             raise fault(str(error)) from None
         raise
     finally:

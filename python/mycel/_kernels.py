@@ -63,15 +63,18 @@ class Out:
 
 @dataclass(frozen=True)
 class Array:
-    """An array of zeros that the kernel may write anywhere, with a NumPy type (also one of records) and a size or shape."""
+    """An array of zeros that the kernel may write anywhere, with a NumPy type (also one of records) and a size or shape.
+    With `keep` the result is a shared array, which later launches read or take as `InOut`."""
     dtype: Any
     shape: int | tuple[int, ...]
+    keep: bool = False
 
 
 @dataclass(frozen=True)
 class InOut:
-    """An array that the kernel reads and writes. The result is a new array; this one stays as it is."""
+    """An array that the kernel reads and writes. The result is a new array; this one stays as it is. `keep` is as for `Array`."""
     array: Any
+    keep: bool = False
 
 
 @dataclass(frozen=True)
@@ -143,6 +146,8 @@ def _text(value: Any) -> str | None:
     if isinstance(value, Out):
         return f"{'keep' if value.keep else 'out'}:{_elements(value.dtype, value.count)}"
     np = _numpy()
+    if isinstance(value, Array):
+        return f"array:{_elements(value.dtype, int(np.prod(value.shape)))}"
     if isinstance(value, numbers.Real | np.bool_):
         return repr(int(value) if isinstance(value, numbers.Integral | np.bool_) else float(value))
     return None
@@ -162,8 +167,6 @@ def _word(name: str, value: Any, folder: pathlib.Path) -> str:
         raise UsageError(f"invalid name of an argument: {name!r}")
     if text := _text(value):
         return f"{name}={text}"
-    if isinstance(value, Array):
-        return f"{name}=array:{_elements(value.dtype, int(np.prod(value.shape)))}"
     if isinstance(value, InOut):
         return _word(name, np.asarray(value.array), folder).replace("=@", "=inout:@", 1)
     if isinstance(value, Shared):
@@ -199,7 +202,10 @@ def _result(asked: Any, got: Any) -> Any:
 def _argument(name: str, value: Any) -> Argument:
     """For a step. A result gets its memory later."""
     if text := _text(value):
-        return Argument(name, text, text if isinstance(value, _Totals | Out) else None)
+        return Argument(name, text, text if isinstance(value, _Totals | Out | Array) else None)
+    if isinstance(value, InOut):
+        array = _array(name, value.array).copy()
+        return Argument(name, "inout", ("inout", array.dtype, array.shape), array)
     if isinstance(value, Collection):
         return Argument(name, "collection", (value.whole, value.dtype, value.shape), value)
     if isinstance(value, bytes | bytearray | memoryview):
@@ -207,6 +213,31 @@ def _argument(name: str, value: Any) -> Argument:
         return Argument(name, None, (data.size, data[:6].tobytes() == b"\x93NUMPY" and data[:128].tobytes()), data)
     array = _array(name, value)
     return Argument(name, None, (array.dtype, array.shape), array)
+
+
+def _threads(flags: dict[str, Any]) -> tuple[int, ...]:
+    """Along each axis of a grid with rows, as an `Out` has them: x is last. Empty for a grid of one dimension."""
+    sizes = str(flags.get("over") or flags.get("grid")).split("x")
+    if len(sizes) == 1 or sizes[0] == "0":  # "0x10" is a number
+        return ()
+    block = [*str(flags["block"] or ("16x16" if len(sizes) == 2 else "8x8x4")).split("x"), "1", "1"] if "grid" in flags else ["1"] * 3
+    x, y, z = (int(float(size)) * int(threads) for size, threads in zip([*sizes, "1"][:3], block, strict=False))
+    return (z, y, x) if z > 1 else (y, x)
+
+
+def _given(name: str, value: Any, has_rows: bool) -> Any:
+    """Without a shared array in an `InOut`. An `Out` in a grid with rows stays as a shared array, after the launch."""
+    if isinstance(value, InOut) and isinstance(value.array, Collection):
+        if value.array.written is None:
+            raise UsageError(f"{name}: InOut takes an array, or a result of Array or InOut with keep=True")
+        return InOut(value.array.written)
+    return Out(value.dtype, value.count) if isinstance(value, Out) and has_rows else value
+
+
+def _keep(mesh: "Mesh", array: Any) -> Collection:
+    shared = mesh.share(array)
+    shared.written = array
+    return shared
 
 
 def _run_step(mesh: "Mesh", shape: Shape, given: dict[str, Any], arguments: list[Argument], flags: dict[str, Any]) -> "KernelResults":
@@ -220,13 +251,17 @@ def _run_step(mesh: "Mesh", shape: Shape, given: dict[str, Any], arguments: list
             kind = np.dtype(asked.dtype)
             count = asked.count * math.prod(kind.shape)
             rows[one.name] = kind.base.newbyteorder("<"), (count,) * (count > 1)
-            one.data = np.zeros(1, np.uintp) if asked.keep else np.empty((shape.over, *rows[one.name][1]), rows[one.name][0])
+            one.data = np.zeros(1, np.uintp) if asked.keep else np.empty((*(_threads(flags) or [shape.over]), *rows[one.name][1]), rows[one.name][0])
+        elif isinstance(asked, Array):
+            one.data = np.empty(asked.shape, np.dtype(asked.dtype).newbyteorder("<"))
     answer = _kernel_steps.run(mesh, shape, arguments, flags["on"], flags["timeout"], KernelError)
     results: dict[str, Any] = {}
     for one in arguments:
         asked = given[one.name]
         if isinstance(asked, Out):
             results[one.name] = output(mesh, Pointer(int(one.data[0])), *rows[one.name]) if asked.keep else one.data
+        elif isinstance(asked, Array | InOut):
+            results[one.name] = one.data
         elif isinstance(asked, Hits):
             results[one.name] = Found(one.hits, one.data[:one.hits])
         elif isinstance(asked, FSum):
@@ -286,15 +321,25 @@ class Kernel:
         Those that are called like an option here go into the dict `arguments`. With `replicas=2` two members run each part and must agree.
         `timeout` is a part's limit in seconds. A part that faults raises KernelError, a late one TimedOut.
         """
-        given = {**(arguments or {}), **named}
+        asked = {**(arguments or {}), **named}
         flags = {"grid" if isinstance(over, Grid) else "over": _sizes(over), "block": _sizes(block), "on": on, "timeout": timeout,
                  "replicas": replicas if self.mesh or replicas != 1 else None}
+        has_rows = bool(_threads(flags))
+        kept = [name for name, one in asked.items() if (isinstance(one, Array | InOut) or has_rows and isinstance(one, Out)) and one.keep]
+        if kept and not self.mesh:
+            raise UsageError("arrays that stay need a mesh")
+        results = self._launch({name: _given(name, value, has_rows) for name, value in asked.items()}, flags)
+        for name in kept:
+            assert self.mesh
+            results._results[name] = results.__dict__[name] = _keep(self.mesh, results[name])
+        return results
+
+    def _launch(self, given: dict[str, Any], flags: dict[str, Any]) -> KernelResults:
+        replicas = 1 if flags["replicas"] is None else flags["replicas"]
         is_bound = any(isinstance(one, Collection) and not one.whole or isinstance(one, Out) and one.keep for one in given.values())
         if is_bound and (not self.mesh or replicas != 1):
             raise UsageError("rows and outputs that stay need a mesh, and have no replicas")
-        if is_bound and (name := next((name for name, one in given.items() if isinstance(one, Array | InOut)), None)):
-            raise UsageError(f"{name}: beside rows and outputs that stay, a kernel writes only totals and mycel.Out")
-        if self.mesh and replicas == 1 and not any(isinstance(one, Array | InOut) for one in given.values()):
+        if self.mesh and replicas == 1:
             with contextlib.suppress(_kernel_steps.NeedsTask):
                 return self._step(self.mesh, given, flags, is_bound)
         with self._command("run", given, flags) as (answer, _):

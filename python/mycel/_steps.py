@@ -138,6 +138,7 @@ class Collection:
         self.boxed = dtype is None  # its shards are Python objects (mycel/_holder.py)
         self.names: list[tuple[str, bool] | None] | None = None  # of items that are files, and whether their paths were texts
         self.code: tuple[set[Any], list[bytes]] = set(), []  # the marks and pickles in which to look for its packages
+        self.written: Any = None  # of a shared array that a kernel has written: its elements
         self._handle, self._count = handle, count
 
     def __len__(self) -> int:
@@ -148,6 +149,8 @@ class Collection:
 
     def gather(self) -> Any:
         """Fetches it: an array, or a list of the items. These arrive as results of `Mesh.map` do."""
+        if self.written is not None:
+            return self.written.copy()
         if self.whole:
             raise UsageError("a shared value isn't gathered: you have it")
         if self.shape is None:
@@ -164,7 +167,7 @@ class Collection:
     def close(self) -> None:
         """Frees the members' memory."""
         with self.mesh._closing:
-            handle, self._handle = self._handle, Pointer()
+            handle, self._handle, self.written = self._handle, Pointer(), None
             if handle and self.mesh._handle:
                 library.mycel_collection_close(handle)
 

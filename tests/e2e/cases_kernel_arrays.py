@@ -12,6 +12,7 @@ from typing import Any
 from cases_apps import environment
 from cases_devices import FAKE, fake
 from cases_kernel_here import here, npy
+from cases_kernel_mesh import gpu_lender
 from cases_task import lenders
 from harness import GUARD, ROOT, Skipped, World, c_compiler, case, equal, expect, until
 
@@ -67,7 +68,7 @@ def rounded_once(exact: Fraction) -> float:
 def bodies(world: World, *more: str) -> list[str]:
     world.env["XDG_CACHE_HOME"] = os.path.join(ROOT, "zig-out", "tests", "kernel-cache")
     world.file("cells.npy", records(CELL, (HEIGHT, WIDTH), b"".join(struct.pack("<h6sd", 1, b"pad", i) for i in range(CELLS))))
-    return [world.file("bodies.hip", "struct alignas(8) pair2 { float x, y; };\n" + BODIES.replace("float2", "pair2")), "--over", f"{WIDTH}x{HEIGHT}", "--block", "8x4",
+    return [world.file("bodies.hip", BODIES), "--over", f"{WIDTH}x{HEIGHT}", "--block", "8x4",
             "--shared", "128", "-o", "out", "--json", f"width={WIDTH}", f"height={HEIGHT}", "cells=inout:@cells.npy", f"turned=array:{CELLS}", "own=out:1",
             "tilt=0.5,-2,7", "weights=10,20,30", "bins=sum:3", "least=min:1", "sum=fsum:2", *more]
 
@@ -226,3 +227,56 @@ def arrays_from_python_and_c(world: World) -> None:
     for words in ([os.path.join(ROOT, ".venv", "bin", "python"), "-c", PYTHON], [world.path("main")]):
         ran = subprocess.run(words, capture_output=True, text=True, timeout=10 * GUARD, check=False, cwd=world.folder, env=env)
         equal(ran.returncode, 0, f"exit status of {words[0]} ({ran.stdout} {ran.stderr[-800:]})")
+
+
+PLATE = """__global__ void heat(const float *now, float *next, int width = 600, int height = 500)
+{
+    const int x = blockIdx.x * blockDim.x + threadIdx.x, y = blockIdx.y * blockDim.y + threadIdx.y, i = y * width + x;
+    if (x > 0 && y > 0 && x < width - 1 && y < height - 1) next[i] = (now[i - 1] + now[i + 1] + now[i - width] + now[i + width]) / 4;
+}
+__global__ void cool(float *plate, float by, int clash = -1)
+{
+    if (mycel_index() < mycel_over) plate[mycel_index()] *= by;
+    if (clash >= 0 && !threadIdx.x && !threadIdx.y && blockIdx.y % 20 == 10 && !blockIdx.x) plate[clash] = blockIdx.y;
+}
+__global__ void place(const int *to, int *order) { if (mycel_index() < mycel_over) order[to[mycel_index()]] = mycel_index(); }"""
+LOOP = """
+import sys, mycel, numpy as np
+mesh, source = mycel.connect(), open("plate.hip").read()
+heat, cool, place = (mesh.kernel(source, name) for name in ("heat", "cool", "place"))
+for on in ("cpu", "gpu"):
+    wanted = np.random.default_rng(1).random((500, 600), "f4")
+    plate = mesh.share(wanted.copy())
+    for _ in range(2):
+        plate = heat.launch(over=(600, 500), on=on, now=plate, next=mycel.Out("f4", keep=True)).next
+        r = cool.launch(over=(600, 500), on=on, plate=mycel.InOut(plate, keep=True), by=0.75, clash=-1)
+        before, plate = plate.gather(), r.plate
+        wanted = np.pad((wanted[1:-1, :-2] + wanted[1:-1, 2:] + wanted[:-2, 1:-1] + wanted[2:, 1:-1]) / 4, 1) * np.float32(0.75)
+        assert np.array_equal(plate.gather(), wanted), on
+    assert r.hash == mycel.kernel(source, "cool").launch(over=(600, 500), plate=mycel.InOut(before), by=0.75).hash
+try:  # its shape is known, so no trial traces it
+    cool.launch(over=(600, 500), on="cpu", plate=mycel.InOut(np.zeros((500, 600), "f4")), by=0.75, clash=7)
+    sys.exit("no race")
+except mycel.KernelError as error:
+    assert "give plate[7] different values" in str(error) and "one of blocks" in str(error), error
+to = np.random.default_rng(2).permutation(5000).astype("i4")
+assert np.array_equal(place.launch(over=5000, on="cpu", to=mesh.shard(to), order=mycel.Array("i4", 5000)).order, np.argsort(to))
+np.save("to", to)
+"""
+
+
+@case
+def a_stencil_runs_on_arrays_that_stay(world: World) -> None:
+    """Two kernels of a file take turns as steps, on a CPU and on both emulated GPUs. Rows that stay may fill an array."""
+    first, _ = lenders(world, 2)
+    for name, vendor in (("red", "HIP"), ("green", "CUDA")):
+        gpu_lender(world, first, name, vendor, "--lend-gpu")
+    world.file("plate.hip", PLATE)
+    env = {**environment(world, first), "MYCEL_PROGRAM": world.binary}
+    env["PYTHONPATH"] += ":" + os.path.join(ROOT, ".cache", "numpy")
+    ran = subprocess.run([os.path.join(ROOT, ".venv", "bin", "python"), "-c", LOOP], capture_output=True, text=True, timeout=10 * GUARD, check=False, cwd=world.folder, env=env)
+    equal(ran.returncode, 0, f"exit status ({ran.stderr[-2500:]})")
+    first.run("kernel", "run", "plate.hip", "--name", "place", "--on", "cpu", "--over", "5000", "to=rows:@to.npy", "order=array:5000", guard=10 * GUARD)
+    to, order = (struct.unpack("<5000i", loaded(world, name)[2]) for name in ("to.npy", "order.npy"))
+    equal([order[place] for place in to], list(range(5000)), "the inverse")
+    expect(not first.json("task", "ls")["tasks"], "a launch was a task")

@@ -94,14 +94,11 @@ int kernel_run_settle_rows(const struct call *call, struct kernel_run *run)
     struct kernel_launch *l = &run->launch;
     char why[KERNEL_WHY_SIZE] = "";
     if (!run->steps.split && !run->steps.kept) return 0;
-    for (struct kernel_argument *a = l->arguments; a < l->arguments + l->count; a++) {
-        // Guards find a block that leaves its own elements.
-        if (a->kind == KERNEL_SCATTERED && a->type != KERNEL_OTHER) a->kind = KERNEL_OUT;
-        if (kernel_is_array(a))
-            kernel_refuse(why,
-                          "%s: beside rows and outputs that stay, a kernel writes only totals, and `out` of numbers "
-                          "at each thread's own place",
-                          a->name);
+    for (uint32_t i = 0; i < l->count; i++) {
+        struct kernel_argument *a = &l->arguments[i];
+        if (a->kind != KERNEL_SCATTERED || !(run->steps.kept >> i & 1)) continue;
+        if (a->type == KERNEL_OTHER) kernel_refuse(why, "%s: rows that stay have numbers of one type", a->name);
+        a->kind = KERNEL_OUT;  // guards find a block that leaves its own elements
     }
     if (l->axes[0]) kernel_refuse(why, "rows and outputs that stay need a grid of one dimension");
     if (FRAME_BLOCK_ROWS % kernel_launch_threads(l))
@@ -132,6 +129,22 @@ static const char *value_of(const struct call *call, const struct kernel_run *ru
     return NULL;
 }
 
+// As client/kernel_step.h has it for an array.
+static void write_layout(struct writer *w, const struct kernel_run *run, uint32_t argument)
+{
+    const struct kernel_argument *a = &run->launch.arguments[argument];
+    const struct kernel_record r = kernel_record_of(&run->bundle.signature, argument);
+    const struct kernel_field number = {.type = a->type};
+    const uint32_t element = r.size ? r.size : kernel_element_size(a);
+    write_u32(w, 1 + element);
+    write_u8(w, (uint8_t)kernel_array_granule(a));
+    for (uint32_t at = 0; at < element; at++) {
+        const struct kernel_field *f = a->type == KERNEL_OTHER ? kernel_record_field(&r, at) : &number;
+        const uint32_t size = f && (f->type == KERNEL_F32 || f->type == KERNEL_F64) ? kernel_types[f->type].size : 0;
+        write_u8(w, size && at % size == 0 ? (uint8_t)size : 0);
+    }
+}
+
 static void write_argument(struct writer *w, const struct call *call, const struct kernel_run *run, uint32_t i)
 {
     const struct kernel_argument *a = &run->launch.arguments[i];
@@ -141,12 +154,17 @@ static void write_argument(struct writer *w, const struct call *call, const stru
                 : a->listed               ? KERNEL_ROLE_LISTED
                 : a->kind == KERNEL_INPUT ? KERNEL_ROLE_INPUT
                 : a->kind == KERNEL_OUT   ? KERNEL_ROLE_OUT
+                : a->kind == KERNEL_INOUT ? KERNEL_ROLE_INOUT
+                : kernel_is_array(a)      ? KERNEL_ROLE_ARRAY
                                           : KERNEL_ROLE_TOTAL);
     write_u8(w, a->type >= KERNEL_I8 && a->type <= KERNEL_I64);
     write_u64(w, a->kind == KERNEL_OUT ? a->value * kernel_element_size(a) : a->value);
-    write_u64(w, run->steps.bytes[i]);
+    write_u64(w, kernel_is_array(a) ? kernel_array_length(&run->launch, i) : run->steps.bytes[i]);
     write_slice(w, (struct slice){(const uint8_t *)text, strlen(text)});
-    write_slice(w, (struct slice){run->buffers[i], a->listed ? a->value : 0});
+    if (kernel_is_array(a))
+        write_layout(w, run, i);
+    else
+        write_slice(w, (struct slice){run->buffers[i], a->listed ? a->value : 0});
 }
 
 // Compiles for the members. The caller frees the bytes, of which there are none for a launch that needs a task.
@@ -165,7 +183,7 @@ static int prepare(struct call *call, struct kernel_run *run, struct writer *w)
     kernel_launch_write(&launch, l);
     size_t room = run->request.bundle.size + launch.size + 32;
     for (uint32_t i = 0; i < l->count; i++)
-        room += KERNEL_NAME_SIZE + 32 +
+        room += KERNEL_NAME_SIZE + 48 + run->bundle.signature.parameters[i].size +
                 (l->arguments[i].listed ? l->arguments[i].value + strlen(value_of(call, run, i)) : 0);
     *w = writer_over(malloc(room), room);
     if (!w->data) return fail(call, CORE_ERR_NO_MEMORY, "out of memory");
@@ -210,6 +228,7 @@ static int report(const struct call *call, int err, const struct mycel_kernel_st
                                            [MYCEL_NO_MEMORY] = CORE_ERR_NO_MEMORY,
                                            [MYCEL_IO] = CORE_ERR_IO,
                                            [MYCEL_UNSUPPORTED] = CORE_ERR_UNSUPPORTED};
+    if (step->advice == KERNEL_STEP_REPORT_RACE) return fail(call, CORE_ERR_VERIFY_FAILED, mycel_explain());
     const bool has_crashed = step->advice == KERNEL_STEP_REPORT_FAULT && err != MYCEL_TIMED_OUT;
     const bool is_known = err <= MYCEL_UNSUPPORTED && errors[err];
     return fail(call, has_crashed ? CORE_ERR_FAILED : is_known ? errors[err] : CORE_ERR_REFUSED, mycel_explain());
@@ -226,6 +245,9 @@ static int give_arguments(struct mycel *m, const struct call *call, struct kerne
         struct mycel_kernel_argument *given = &step->arguments[step->argument_count++];
         *given = (struct mycel_kernel_argument){a->name, value_of(call, run, i), run->buffers[i], bytes, 0};
         if (a->kind == KERNEL_OUT) given->bytes = kernel_buffer_size(l, i, run->room);
+        if (kernel_is_array(a))
+            *given = (struct mycel_kernel_argument){a->name, a->kind == KERNEL_INOUT ? "inout" : given->value,
+                                                    run->merge.arrays[i].bytes, run->merge.arrays[i].length, 0};
         if (a->kind == KERNEL_INPUT && !a->listed) given->value = NULL;
         if (!(run->steps.split >> i & 1)) continue;
         struct mycel_collection *rows = NULL;

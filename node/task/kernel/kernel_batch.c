@@ -18,8 +18,8 @@ enum { BATCH_BYTES = 64 << 20 };  // of an answer
 struct kernel_batch *kernel_batch_open(const struct task *t, const struct task_work *work)
 {
     const struct launcher_plan *plan = &t->kernel->order.plan;
-    const uint64_t most =
-        1 + BATCH_BYTES / (1 + launcher_part_size(plan, launcher_blocks_most(plan)) + launcher_changes_most(plan));
+    const uint64_t most = 1 + BATCH_BYTES / (1 + launcher_part_size(plan, launcher_blocks_most(plan)) +
+                                             launcher_changes_most(&plan->launch));
     const uint32_t count = work->count < most ? work->count : (uint32_t)most;
     struct kernel_batch *b = calloc(1, sizeof *b + count * sizeof *b->parts);
     if (!b) return NULL;
@@ -50,7 +50,7 @@ static void call(struct task_part *p, uint32_t count, uint32_t seconds)
                           .seconds = seconds};
     for (uint32_t i = 0; i < count; i++) c.answer_most += launcher_record_most(plan_of(p), p->input_number + i);
     // A part may change all of an array, but seldom does, so the slot's memory wasn't asked to hold that.
-    if (launcher_changes_most(plan_of(p)) && c.answer_most > p->limits.memory_bytes)
+    if (kernel_launch_has_arrays(&plan_of(p)->launch) && c.answer_most > p->limits.memory_bytes)
         c.answer_most = p->limits.memory_bytes;
     warm_worker_call(p->worker, &c);
     p->batch->due_ms = p->worker->due_ms;
