@@ -25,6 +25,7 @@ struct machine {
 // A peer's use of one device.
 struct use {
     const json_t *device, *lane, *load;
+    double busy;  // 0 to 1; NONE: it isn't told
 };
 
 static const char *text_of(const json_t *o, const char *key)
@@ -63,6 +64,10 @@ static struct use use_of(const struct atlas_peer *p, const char *place)
     const char *name = u.device ? text_of(u.device, "name") : place;
     u.lane = entry_with(json_object_get(p->hw, "peer"), "lanes", "device", name);
     u.load = entry_with(p->load, "devices", "device", name);
+    u.busy = number_of(u.load, "busy", NONE);
+    // Parts of tasks run outside the peer's own threads, so a processor has the machine's load, as in `top`.
+    const double cpus = number_of(p->load, "cpus", 0);
+    if (strcmp(name, "cpu") == 0 && cpus > 0) u.busy = number_of(p->load, "cpus_busy", 0) / cpus;
     if (strcmp(text_of(u.lane, "state"), "elsewhere") == 0) u.lane = NULL;
     return u;
 }
@@ -92,7 +97,7 @@ static void add_user(const struct machine *m, uint32_t box, uint32_t peer, const
     work_text(work, u);
     const uint32_t line = atlas_boxes_add(m->b, box, ITEM_LINE, "%s%s", name, what);
     atlas_boxes_mark(m->b, line, peer + 1);
-    add_load(m, line, number_of(u->load, "busy", NONE), work);
+    add_load(m, line, u->busy, work);
 }
 
 // One line for all users of a device: their mean load and the first one's work. Those that have lost it follow.
@@ -105,8 +110,8 @@ static void add_summary(const struct machine *m, uint32_t box, const char *place
         const struct use u = use_of(&m->s->peers[m->peers[i]], place);
         if (strcmp(text_of(u.lane, "state"), "up") != 0) continue;
         users++;
-        shown += u.load != NULL;
-        busy += number_of(u.load, "busy", 0);
+        shown += u.busy >= 0;
+        busy += u.busy >= 0 ? u.busy : 0;
         if (!work[0]) work_text(work, &u);
     }
     if (users)

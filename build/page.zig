@@ -10,7 +10,7 @@ const pages = [_]Page{
     .{
         .folder = "tools/open/page",
         .name = "open",
-        .styles = &.{ "tokens.css", "shell.css", "parts.css", "../../../node/serve/page/text.css", "talk.css", "home.css", "teach.css" },
+        .styles = &.{ "tokens.css", "shell.css", "parts.css", "../../../node/serve/page/text.css", "talk.css", "home.css", "teach.css", "work.css" },
         .scripts = &.{
             "../../../node/serve/page/markdown.js", "../../../node/serve/page/formula.js",
             "../../../node/serve/page/code.js",     "../../../node/serve/page/repeats.js",
@@ -22,7 +22,9 @@ const pages = [_]Page{
             "models.js",                            "suggest.js",
             "map.js",                               "news.js",
             "home.js",                              "friends.js",
-            "machine.js",                           "start.js",
+            "machine.js",                           "machines.js",
+            "work_pictures.js",                     "work.js",
+            "start.js",
         },
     },
 };

@@ -9,4 +9,5 @@ command -v chromium-headless-shell >/dev/null || command -v chromium >/dev/null 
 setup_packages libmicrohttpd12 fonts-inter
 [ -x zig-out/bin/mycel ] || ./zig.sh build
 python3 build/pictures/shots.py "$@"
+python3 build/pictures/work_shots.py "$@"
 exec python3 build/pictures/open_shots.py "$@"

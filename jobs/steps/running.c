@@ -293,6 +293,9 @@ static void take_times(struct steps *s, struct connection *c, const struct step 
         if (shard >= step->shards || count > step->shards || step->shard[shard].worker == NOBODY) continue;
         if (o->recipe == step->recipe)
             steps_program_measured(steps_program(s, c, o->recipe->program), c, step->shard[shard].worker, count, us);
+        const struct core_id *member = &c->lenders[step->shard[shard].worker].member.id;
+        if (o->recipe && s->options.timed)
+            s->options.timed(s->options.context, c->caller.connection, member, count, us);
         const uint64_t bytes = o->fetched ? o->fetched->bytes / step->shards * count : 0;
         if (bytes >= RATE_BYTES_LEAST && us && o->source != o->lender)
             c->fetch_rate = bytes / us * 1024 + bytes % us * 1024 / us + 1;

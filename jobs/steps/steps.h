@@ -66,6 +66,8 @@ struct steps_options {
     bool (*send)(void *context, const struct core_id *to, const struct message *m);
     struct steps_terms (*terms)(void *context, const struct steps_caller *caller);
     void *context;
+    // A member has computed so many shards of a step that this peer leads, in `us`. May be NULL.
+    void (*timed)(void *context, uint64_t connection, const struct core_id *member, uint32_t shards, uint64_t us);
 };
 
 struct steps *steps_open(const struct steps_options *options);  // NULL: no memory

@@ -287,7 +287,7 @@ static void tell_counted(const struct task_job *m)
                    EV_U64("parts", m->spec.parts), EV_U64("failed", m->failed));
 }
 
-static void note_counted(struct task_job *m, const struct task_report *report)
+static void note_counted(struct task_job *m, const struct task_report *report, uint64_t now_ms)
 {
     struct task_results all = task_results_of(report);
     for (struct task_part_result r; task_results_next(&all, &r);) {
@@ -296,6 +296,7 @@ static void note_counted(struct task_job *m, const struct task_report *report)
         m->failed += r.outcome == TASK_PART_FAILED;
         task_note_worker(m, r.part, &r.worker);
         task_lease_release(m, r.part);
+        if (!r.usage.began_ms) m->part_counted_ms[r.part] = now_ms;
         task_others_outcome(m, &r);
         if (r.outcome == TASK_PART_DONE && r.usage.began_ms) task_times_add(&m->all_times, r.usage.took_ms);
     }
@@ -313,7 +314,7 @@ static void decided(void *own, uint64_t height, struct slice value, const struct
     for (uint32_t i = 0; i < v.count; i++) {
         const struct task_report report = task_report_next(&r);
         m->counted += task_count(m, &report);
-        note_counted(m, &report);
+        note_counted(m, &report, now_ms);
     }
     if (m->reduction) {
         const uint32_t known = m->reduction->holder_count;
@@ -371,7 +372,8 @@ static enum core_err open_job(struct job *job, uint64_t now_ms)
     m->blocks = malloc(m->block_count * sizeof *m->blocks);
     m->claimed = calloc(m->spec.parts, sizeof *m->claimed);
     m->failers = calloc(m->spec.parts, sizeof *m->failers);
-    if (!m->claimed || !m->failers) return CORE_ERR_NO_MEMORY;
+    m->part_counted_ms = calloc(m->spec.parts, sizeof *m->part_counted_ms);
+    if (!m->claimed || !m->failers || !m->part_counted_ms) return CORE_ERR_NO_MEMORY;
     if (!m->parts || !m->open_bits || !m->blocks || (m->spec.replicas > 1 && !m->run_by)) return CORE_ERR_NO_MEMORY;
     for (uint32_t i = 0; i < m->block_count; i++) m->blocks[i].owner = TASK_NOBODY;
     for (uint32_t i = 0; i < m->spec.parts; i++) task_set_open(m, i, true);
@@ -394,6 +396,7 @@ static void close_job(void *own)
     free(m->batches);
     free(m->claimed);
     free(m->failers);
+    free(m->part_counted_ms);
     free(m->parts);
     free(m->open_bits);
     free(m->blocks);

@@ -126,9 +126,10 @@ struct task_job {
     struct task_part_state *parts;
     uint16_t *run_by;  // with replicas: index of the worker that ran each part, or TASK_NOBODY; else NULL
     uint32_t counted, failed, first_open;
-    uint64_t *open_bits;  // bit set of the parts without a result, counted or heard; the lowest bit first
-    uint32_t open;        // number of these parts
-    uint64_t counted_ms;  // time when the last result was counted
+    uint64_t *open_bits;        // bit set of the parts without a result, counted or heard; the lowest bit first
+    uint32_t open;              // number of these parts
+    uint64_t counted_ms;        // time when the last result was counted
+    uint64_t *part_counted_ms;  // the same for each part without a usage, for spans.h
     uint64_t wake_ms;
     struct task_reduction *reduction;  // reduction.h; NULL: the task isn't reduced
     struct task_batches *batches;      // NULL: the task isn't a kernel

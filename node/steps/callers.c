@@ -13,6 +13,7 @@
 #include "node/control/control_server.h"
 #include "node/control/names.h"
 #include "node/protocol.h"
+#include "node/steps/loops.h"
 #include "node/steps/stepping.h"
 
 enum {
@@ -390,6 +391,10 @@ void callers_start_step(void *own, struct app *app, const struct client_frame *f
     struct request_of_step q = {0};
     struct caller *c = caller_open(all, app, f->call);
     if (!c || !mind_older(c, f)) return;
+    if (!loops_begin(all, c->connection, app)) {
+        fail(c, f->call, MYCEL_CANCELLED, "this program's steps were cancelled on the page of 'mycel open'");
+        return;
+    }
     if (f->step.kind >= FRAME_KINDS || !all->kinds[f->step.kind]) {
         fail(c, f->call, MYCEL_UNSUPPORTED, "this machine's peer doesn't know this kind of step; upgrade it");
         return;
@@ -487,6 +492,7 @@ void callers_perform(struct stepping *all, const struct steps_effect *e)
     } else if (s && e->kind == STEPS_DONE) {
         *at = s->next;
         if (s->call) end_step(c, s, e);
+        if (s->kind != FRAME_KIND_PLACE || e->outcome != STEPS_OK) loops_done(all, e);
         free(s);
         pulls_wake(all);  // shards that were wanted by its call need another
     }
@@ -514,6 +520,14 @@ void callers_cancel(void *own, struct app *app, uint64_t call)
     stepping_settle(own);
 }
 
+void callers_cancel_all(struct stepping *all, uint64_t connection)
+{
+    const struct caller *c = caller_of_connection(all, connection);
+    for (const struct open_step *s = c ? c->steps : NULL; s; s = s->next)
+        steps_cancel(stepping_machine(all), connection, s->number);
+    stepping_settle(all);
+}
+
 void callers_detach(void *own, struct app *app)
 {
     struct stepping *all = own;
@@ -521,6 +535,7 @@ void callers_detach(void *own, struct app *app)
     while ((c = *at) && c->app != app) at = &c->next;
     if (!c) return;
     *at = c->next;
+    loops_detach(all, c->connection);
     if (all->machine) steps_disconnect(stepping_machine(all), c->connection);
     for (struct collection *one; (one = c->collections); free(one)) c->collections = one->next;
     for (struct open_step *s; (s = c->steps); free(s)) c->steps = s->next;

@@ -10,6 +10,7 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/steps/kernel.h"
+#include "node/steps/loops.h"
 #include "node/steps/python.h"
 #include "node/steps/stepping.h"
 #include "node/task/tasks.h"
@@ -128,8 +129,11 @@ static void open_steps(void *own, struct work_parts *parts)
 static void start(void *own)
 {
     struct stepping *all = own;
-    struct steps_options o = {
-        .self = all->parts->self->key.id, .send = send_for_machine, .terms = loans_terms, .context = all};
+    struct steps_options o = {.self = all->parts->self->key.id,
+                              .send = send_for_machine,
+                              .terms = loans_terms,
+                              .timed = loops_timed,
+                              .context = all};
     for (uint32_t k = 0; k < FRAME_KINDS; k++)
         if (kinds[k] && (all->states[k] = calloc(1, kinds[k]->size + 1))) all->kinds[k] = kinds[k];
     random_bytes(&o.secret, sizeof o.secret);
@@ -148,6 +152,7 @@ static void shut(void *own)
     struct stepping *all = own;
     stop(all);
     pulls_close(all);
+    loops_close(all);
     for (uint32_t k = 0; k < FRAME_KINDS; k++) {
         if (all->kinds[k] && all->kinds[k]->close) all->kinds[k]->close(all->states[k]);
         free(all->states[k]);
@@ -236,7 +241,10 @@ static const struct driver_frame frames[] = {{FRAME_COLLECTION_OPEN, callers_ope
 static const enum message_type messages[] = {MESSAGE_STEP, MESSAGE_SHARD_PULL, MESSAGE_SHARD_PIECE, MESSAGE_STEP_NOTE,
                                              0};
 
+static const struct driver_verb verbs[] = {{"loops", verb_loops}, {"loop_cancel", verb_loop_cancel}, {0}};
+
 const struct driver steps_driver = {
+    .verbs = verbs,
     .frames = frames,
     .messages = messages,
     .size = sizeof(struct stepping),

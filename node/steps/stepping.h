@@ -65,6 +65,9 @@ struct stepping {
     uint64_t serials;          // of shards and fetches
     // ---- callers.c ----
     struct caller *callers;
+    // ---- loops.c ----
+    struct loop *loops;
+    uint64_t latest_loop;  // the connection whose step has ended last
     // ---- loans.c ----
     struct loan *loans;
     uint64_t spare, spare_ms;  // the machine's spare memory plus all shards, and when that was read
@@ -94,6 +97,7 @@ void callers_close_collection(void *own, struct app *app, const struct client_fr
 void callers_start_step(void *own, struct app *app, const struct client_frame *f);
 void callers_take_shard(void *own, struct app *app, const struct client_frame *f);
 void callers_cancel(void *own, struct app *app, uint64_t call);
+void callers_cancel_all(struct stepping *all, uint64_t connection);
 void callers_detach(void *own, struct app *app);
 void callers_perform(struct stepping *all, const struct steps_effect *e);  // ANSWER, DONE and RELEASE
 void callers_note(struct stepping *all, const struct core_id *from, const struct message *m);

@@ -15,6 +15,7 @@
 #include "node/task/builtin/run_scores.h"
 #include "node/task/tasks.h"
 #include "node/task/reach.h"
+#include "node/task/timeline.h"
 #include "node/task/verbs_task.h"
 #include "node/parts.h"
 #include "node/protocol.h"
@@ -27,6 +28,7 @@ enum { RUN_LABEL_SIZE = 13 };
 // clang-format off
 static void run(void *own, struct session *s) { verb_task_run(own, s); }
 static void follow(void *own, struct session *s) { verb_task_follow(own, s); }
+static void timeline(void *own, struct session *s) { verb_task_timeline(own, s); }
 static void ls(void *own, struct session *s) { verb_task_ls(own, s); }
 static void cancel(void *own, struct session *s) { verb_task_cancel(own, s); }
 static void taken(void *own, struct session *s) { verb_task_taken(own, s); }
@@ -92,6 +94,7 @@ static const struct driver_verb verbs[] = {
     {"task_run", run},
     {"task_follow", follow},
     {"task_ls", ls},
+    {"task_timeline", timeline},
     {"task_cancel", cancel},
     {"task_taken", taken},
     {"task_drain", drain},

@@ -211,10 +211,11 @@ json_t *tasks_going_on_json(const struct tasks *all)
                 json_array_append_new(workers, json_string(member_name(all->protocol->peer, &w.id, name)));
         program_line(status.spec, parts, program);
         json_array_append_new(
-            list, json_pack("{s:o, s:s, s:s, s:s, s:i, s:i, s:i, s:i, s:o}", "id", json_hash(&job->run), "state",
-                            state_of(&status), "by", member_name(all->protocol->peer, &status.spec->creator, name),
-                            "program", program, "parts", (int)parts, "counted", (int)status.counted, "failed",
-                            (int)status.failed, "running_here", (int)status.running, "workers", workers));
+            list, json_pack("{s:o, s:b, s:s, s:s, s:s, s:i, s:i, s:i, s:i, s:o}", "id", json_hash(&job->run), "own",
+                            task_made_here(all, job), "state", state_of(&status), "by",
+                            member_name(all->protocol->peer, &status.spec->creator, name), "program", program, "parts",
+                            (int)parts, "counted", (int)status.counted, "failed", (int)status.failed, "running_here",
+                            (int)status.running, "workers", workers));
     }
     return list;
 }

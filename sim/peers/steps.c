@@ -154,7 +154,8 @@ void steps_sim_start(struct steps_world *w, uint32_t node)
 {
     struct steps_node *n = &w->nodes[node];
     const uint64_t seed[3] = {w->options->seed, node, ++w->sim.peers[node].life};
-    const struct steps_options options = {w->sim.peers[node].id, hash_bytes(seed, sizeof seed), send_message, terms, n};
+    const struct steps_options options = {
+        w->sim.peers[node].id, hash_bytes(seed, sizeof seed), send_message, terms, n, NULL};
     n->machine = steps_open(&options);
     check(n->machine);
     w->sim.peers[node].up = true;

@@ -57,6 +57,7 @@ static const struct flag task_show_flags[] = {
 static const struct flag task_logs_flags[] = {
     {"follow", 'f', FLAG_SWITCH, NULL, "go on printing until the parts have ended", false},
     TASK_TAG_FLAG,
+    {"ends", 0, FLAG_SWITCH, NULL, "print the last 8 KiB of ended parts' output as JSON", false},
 };
 
 static const struct flag task_hold_flags[] = {

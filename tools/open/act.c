@@ -17,6 +17,7 @@ enum field_kind {
     FIELD_OWNS,   // the same for each dropped file
     FIELD_TEXTS,  // the same for each text
     FIELD_WORD,   // the words after the flags
+    FIELD_AFTER,  // a second such word
     FIELD_FILE,   // the same, a dropped file
     FIELD_GIVEN,  // the same, which nothing else needs
     FIELD_INPUT,  // on standard input
@@ -64,6 +65,8 @@ static const struct row rows[] = {
     {"resume", {"runs", "resume"}, {{"run", FIELD_WORD}}},
     {"cancel", {"runs", "cancel"}, {{"run", FIELD_WORD}}},
     {"remove", {"runs", "rm"}, {{"run", FIELD_WORD}}},
+    {"part-log", {"task", "logs", "--ends"}, {{"task", FIELD_WORD}, {"part", FIELD_AFTER}}},
+    {"end-task", {"task", "cancel"}, {{"task", FIELD_WORD}}},
     {"fetch", {"model", "add"}, {{"name", FIELD_FLAG}, {"model", FIELD_WORD}}},
     {"bring", {"model", "add"}, {{"name", FIELD_FLAG}, {"file", FIELD_GIVEN}}},
     {"drop", {"model", "rm"}, {{"model", FIELD_WORD}}},
@@ -110,6 +113,7 @@ struct reading {
     void *context;
     char *why;
     char *word;  // behind the flags
+    const char *after;
 };
 
 static enum core_err refuse(struct reading *r, const char *field, const char *what)
@@ -130,6 +134,7 @@ static enum core_err take_text(struct reading *r, const char *field, enum field_
     if (!text || !text[0]) return refuse(r, field, "must be a non-empty string");
     if (kind == FIELD_FLAG || kind == FIELD_TEXTS) put_flag(r->act, field, text);
     if (kind == FIELD_INPUT) r->act->input = text;
+    if (kind == FIELD_AFTER) r->after = text;
     if (kind == FIELD_WORD) r->word = strdup(text);
     if (kind == FIELD_FILE || kind == FIELD_GIVEN) {
         r->word = r->find(r->context, text);
@@ -199,6 +204,7 @@ enum core_err act_read(struct act *a, const char *home, const json_t *request, a
         put_word(a, "--");
         put(a, r.word);
         r.word = NULL;
+        if (r.after) put_word(a, r.after);
     }
     free(r.word);
     if (err) act_free(a);

@@ -195,14 +195,15 @@ static enum MHD_Result follow(struct site *s, struct MHD_Connection *c, uint64_t
 
 // ---- what the page asks ----
 
-// Verbs of the control socket that only tell, and those with which a model answers, in pieces.
+// Verbs of the control socket that only tell or cancel a loop, and those with which a model answers, in pieces.
 static bool may_ask(const json_t *request)
 {
     const char *verb = json_string_value(json_object_get(request, "verb")),
                *action = json_string_value(json_object_get(request, "action"));
-    static const char *const verbs[] = {"status",    "peers",  "map",        "hw",      "credits",  "runs",
-                                        "runs_show", "attach", "models",     "data",    "serve_ls", "serve_room",
-                                        "store_ls",  "chat",   "council_ls", "generate"};
+    static const char *const verbs[] = {"status",        "peers",  "map",        "hw",       "credits",  "runs",
+                                        "runs_show",     "attach", "models",     "data",     "serve_ls", "serve_room",
+                                        "store_ls",      "chat",   "council_ls", "generate", "load",     "task_ls",
+                                        "task_timeline", "loops",  "loop_cancel"};
     if (verb && strcmp(verb, "invite") == 0) return action && strcmp(action, "ls") == 0;
     if (verb && strcmp(verb, "lend") == 0) return !json_object_get(request, "action");
     for (size_t i = 0; verb && i < sizeof verbs / sizeof *verbs; i++)

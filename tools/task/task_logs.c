@@ -128,6 +128,7 @@ int command_task_logs(struct call *call)
         choose_parts(&l, wanted);
         l.printer = (struct task_printer){.out = &call->out,
                                           .parts = l.view.parts,
+                                          .ends = args_has(&call->args, "ends"),
                                           .tags = args_has(&call->args, "tag"),
                                           .headings = l.wanted_count > 1};
         status = print_logs(&l, wanted);

@@ -12,7 +12,7 @@
 #include "node/task/inputs.h"
 #include "tools/cli/client.h"
 
-enum { COPY = 1 << 16, STREAMS = 2 };
+enum { COPY = 1 << 16, STREAMS = 2, END = 8192 };
 
 struct printed_part {
     bool ended;
@@ -102,7 +102,7 @@ void task_printer_live(struct task_printer *p, const json_t *output, const char 
     struct printed_part *printed = printed_of(p, part);
     struct sink sink;
     if (!printed->ended && at == 0 && printed->size[stream]) start_anew(p, printed, name);
-    if (printed->ended || at != printed->size[stream]) return;
+    if (p->ends || printed->ended || at != printed->size[stream]) return;
     const size_t size = strlen(digits) / 2;
     uint8_t *bytes = malloc(size + 1);
     check(bytes);
@@ -139,11 +139,26 @@ static void write_file(const struct task_printer *p, struct sink *s, struct task
     }
 }
 
+static json_t *end_json(struct task_text text)
+{
+    char end[END + 1] = "";
+    const size_t size = (size_t)MIN(text.size, END);
+    if (size && file_read_at(text.fd, (uint8_t *)end, size, text.at + text.size - size)) return json_null();
+    for (size_t i = 0; i < size; i++)
+        if (!end[i]) end[i] = ' ';
+    return output_text(end);
+}
+
 void task_printer_result(struct task_printer *p, uint64_t part, const char *name, const struct task_text texts[2])
 {
     uint8_t buffer[COPY];
     struct printed_part *printed = printed_of(p, part);
     struct sink sink;
+    if (p->ends) {
+        output_json(json_pack("{s:I, s:o, s:o, s:o}", "part", (json_int_t)part, "name", output_text(name), "out",
+                              end_json(texts[0]), "err", end_json(texts[1])));
+        return;
+    }
     for (int i = 0; i < STREAMS; i++)
         if (!begins_with(texts[i], printed->size[i], printed->hash[i], buffer)) start_anew(p, printed, name);
     for (int i = 0; i < STREAMS; i++) {

@@ -11,10 +11,11 @@ struct task_text {
     uint64_t at, size;
 };
 
-// Starts zeroed, but for the first four.
+// Starts zeroed, but for the first five.
 struct task_printer {
     const struct output *out;
     uint64_t parts;
+    bool ends;      // JSON, with the end of each text
     bool tags;      // each line begins with the part's name and a tab
     bool headings;  // a note names the part whenever another one's output follows
     uint64_t last;  // that part, from 1

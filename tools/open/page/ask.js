@@ -80,10 +80,10 @@ async function lines(path, wish, take, signal) {
 }
 
 // One question to the peer, one answer. A peer that stands still, as while the machine wakes up, keeps nobody waiting.
-async function peer(verb, fields = {}) {
+async function peer(verb, fields = {}, patience = PATIENCE_MS) {
   let answer = null;
   try {
-    await lines("/ask", { verb, ...fields }, (told) => { if (!told.waiting || told.exit !== undefined) answer = told; }, AbortSignal.timeout(PATIENCE_MS));
+    await lines("/ask", { verb, ...fields }, (told) => { if (!told.waiting || told.exit !== undefined) answer = told; }, AbortSignal.timeout(patience));
   } catch (why) {
     if (why.name === "TimeoutError") throw new Refused({ message: "mycel on this machine doesn't answer at the moment. The page continues as soon as it does." });
     throw why;

@@ -15,16 +15,18 @@ function showHelp({ members }) {
   renew($("helped"), rows, () => rows.map(([name, text]) => item(name, el("span", text, "dim"))));
 }
 
+function problemRow(p) {
+  const node = el("li"), text = el("div"), remedy = el("p", null, "dim");
+  node.className = p.state === "fail" ? "bad" : "";
+  text.append(el("p", `${p.peer || "This machine"}: ${p.cause}`), remedy);
+  remedy.append(...(p.remedy || "").split("`").map((part, i) => (i % 2 ? el("code", part) : part)));
+  node.append(icon("alert"), text);
+  return node;
+}
+
 function showProblems(problems) {
   $("attention").hidden = !problems.length;
-  renew($("problems"), problems, () => problems.map((p) => {
-    const node = el("li"), text = el("div"), remedy = el("p", null, "dim");
-    node.className = p.state === "fail" ? "bad" : "";
-    text.append(el("p", `${p.peer || "This machine"}: ${p.cause}`), remedy);
-    remedy.append(...(p.remedy || "").split("`").map((part, i) => (i % 2 ? el("code", part) : part)));
-    node.append(icon("alert"), text);
-    return node;
-  }));
+  renew($("problems"), problems, () => problems.map(problemRow));
 }
 
 // What `mycel doctor` finds beyond the peer's own view: it tries ports, clocks, the disk. It holds until somebody leaves the room.
@@ -60,7 +62,7 @@ function newsRow(n) {
 
 async function lookAtHome() {
   const map = await peer("map", { layout: true }), { runs } = await peer("runs"), credits = await peer("credits"), { status } = now;
-  const names = new Map([...credits.members, ...map.peers].map((p) => [p.id, p.name])), nameOf = (id) => names.get(id) || "a friend";
+  const names = new Map([...credits.members, ...map.peers].map((p) => [p.id, p.name])), nameOf = (id) => names.get(id) || id.slice(0, 8);
   const all = news(status, runs, credits, nameOf), alone = map.peers.length === 1;
   say($("headline"), headline(status, map.peers, runs));
   renew($("news"), all, () => all.map(newsRow));

@@ -21,17 +21,17 @@ function news(status, runs, credits, nameOf) {
   const served = status.served.map((s) => ({ icon: "talk", about: s.name, room: "friends",
     text: s.state !== "ready" ? `${s.state === "loading" ? "is being loaded to answer" : `can't answer: ${s.why}`}.` : `answers whoever may ask${others(s).length ? `, with the help of ${inWords(others(s))}` : ""}. ${s.questions ? `It has answered ${many(s.questions, "question", "questions")}.` : "Nobody has asked yet."}` }));
   const helps = (status.computes || []).map((c) => ({ icon: "models", about: "This machine", text: `computes a part of a model for ${c.peer}.` }));
-  const tasks = status.tasks.map((t) => ({ icon: "machine", about: t.own ? "Your program" : `A program of ${nameOf(t.by)}`, text: `runs on ${many((t.workers || []).length, "machine", "machines")}: ${t.counted} of ${t.parts} parts are done.`, done: t.counted, all: t.parts }));
+  const tasks = status.tasks.map((t) => ({ icon: "work", room: "work", about: t.own ? "Your task" : `A task of ${t.by}`, text: `runs on ${many((t.workers || []).length, "machine", "machines")}: ${t.counted} of ${t.parts} parts are done.`, done: t.counted, all: t.parts }));
   return [...active.map((r) => newsOfRun(r, status.id, nameOf)), ...served, ...helps, ...tasks, ...newsOfStore(credits, status.id)];
 }
 
 // The first sentence of the screen.
 function headline(status, peers, runs) {
   const here = peers.filter((p) => !p.self && p.state === "alive").map((p) => p.name), away = peers.filter((p) => !p.self && ["dead", "suspect"].includes(p.state)).length;
-  const learning = runs.filter((r) => r.state === "running"), answering = status.served.filter((s) => s.state === "ready");
+  const tasks = status.tasks.length, learning = runs.filter((r) => r.state === "running"), answering = status.served.filter((s) => s.state === "ready");
   const these = (all, one, more) => all.length > 0 && (all.length === 1 && all[0].name ? `${all[0].name} ${one}` : `${many(all.length, `model ${one}`, `models ${more}`)}`);
   const alone = peers.length === 1, who = alone ? "" : here.length === 0 ? "Nobody else is here" : here.length <= 3 ? `${inWords(here)} ${here.length === 1 ? "is" : "are"} here with you` : `${here.length} friends' machines are here with yours`;
-  const what = [these(learning, "is learning", "are learning"), these(answering, "answers questions", "answer questions")].filter(Boolean);
+  const what = [tasks > 0 && many(tasks, "task runs", "tasks run"), these(learning, "is learning", "are learning"), these(answering, "answers questions", "answer questions")].filter(Boolean);
   const text = what.length ? inWords(what) : away && !here.length ? "" : alone ? "This machine is ready" : "All is quiet";
-  return `${[who && `${who}${away ? `, ${many(away, "machine is", "machines are")} away` : ""}`, text.replace(/^one model/, "One model")].filter(Boolean).join(". ")}.`;
+  return `${[who && `${who}${away ? `, ${many(away, "machine is", "machines are")} away` : ""}`, text.replace(/^one (?=model|task)/, "One ")].filter(Boolean).join(". ")}.`;
 }

@@ -1,6 +1,6 @@
 // The page: rooms, each shown when somebody goes there, and a look at the peer every few seconds.
-const ROOMS = [["home", "Home"], ["talk", "Chat"], ["teach", "Train"], ["models", "Models"], ["friends", "Friends"], ["machine", "This machine"]];
-const LOOK_MS = 4000, SVG = "http://www.w3.org/2000/svg";
+const ROOMS = [["home", "Home"], ["work", "Work"], ["machines", "Machines"], ["talk", "Chat"], ["teach", "Train"], ["models", "Models"], ["friends", "Friends"], ["machine", "This machine"]];
+const LOOK_MS = 4000, LOOK_AT_WORK_MS = 1000, SVG = "http://www.w3.org/2000/svg";
 const now = { room: sessionStorage.getItem("room") || "home", status: null, timer: 0, lost: false, place: 0, places: {} };
 
 // Each room is an entry of the browser's history, and is scrolled to where it was left.
@@ -65,7 +65,7 @@ function showBegin(told) {
   $("begin").hidden = false;
   $("wake").hidden = !told.home;
   $("new").hidden = told.home;
-  say($("begin-text"), told.home ? "While it is stopped, nobody gets answers from this machine, and it doesn't help others." : "mycel joins your machines and your friends' into a mesh: a group that trains language models and answers questions together.");
+  say($("begin-text"), told.home ? "While it is stopped, nobody gets answers from this machine, and it doesn't help others." : "mycel joins your machines and your friends' into a mesh: a group that runs programs, trains language models and answers questions together.");
   say($("begin-title"), told.home ? "mycel is stopped" : "Welcome");
   say($("health"), told.home ? "Stopped" : "");
   $("health").dataset.state = "";
@@ -112,7 +112,7 @@ async function look() {
     now.lost = true;
   }
   clearTimeout(now.timer);
-  now.timer = setTimeout(look, LOOK_MS);
+  now.timer = setTimeout(look, now.room === "work" && !document.hidden ? LOOK_AT_WORK_MS : LOOK_MS);
 }
 
 // A command, whose failure is told, and then a look at what it changed.

@@ -1,11 +1,10 @@
 // What is looked at in each room, and the first look.
-const LOOKS = { home: lookAtHome, talk: lookAtModels, teach: lookAtModels, models: lookAtModels, friends: lookAtFriends, machine: lookAtMachine };
+const LOOKS = { home: lookAtHome, work: lookAtWork, machines: lookAtMachines, talk: lookAtModels, teach: lookAtModels, models: lookAtModels, friends: lookAtFriends, machine: lookAtMachine };
 
 $("rooms").append(...ROOMS.map(([id, title]) => {
-  const node = el("button"), label = el("span"), [first, rest] = title.split(" ");
+  const node = el("button");
   node.type = "button";
-  label.append(...(rest ? [el("span", `${first} `, "more"), el("span", rest, "less")] : [first]));  // the rail shows one word
-  node.append(icon(id), label);
+  node.append(icon(id), el("span", title));
   node.dataset.room = id;
   return node;
 }));

@@ -1,0 +1,251 @@
+#include "node/steps/loops.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "core/json_values.h"
+#include "core/text.h"
+#include "jobs/task/aggregate_text.h"
+#include "node/clock.h"
+#include "node/control/app.h"
+#include "node/control/control_server.h"
+#include "node/control/names.h"
+#include "node/home/self.h"
+#include "node/protocol.h"
+#include "node/steps/stepping.h"
+
+enum { SPANS = 512, FAILURES = 8, COMMAND_SIZE = 200, LOG_SIZE = 2048, TOTAL_MAX = 16 << 10, PREVIEW = 200 };
+
+struct loop_span {
+    struct core_id member;
+    uint64_t end_us, took_us, step;
+    uint32_t shards;
+};
+
+struct loop_failure {
+    struct core_id member;
+    uint64_t step;
+    enum steps_outcome outcome;
+    char log[LOG_SIZE];  // empty: the detail is no text
+};
+
+struct loop {
+    struct loop *next;  // an older one
+    uint64_t connection, created_s;
+    uint64_t steps, failed, spans;  // so far; the last two count round their rings
+    bool ended, cancelled;
+    char command[COMMAND_SIZE];
+    struct loop_span span[SPANS];
+    struct loop_failure failure[FAILURES];
+    size_t total_size;  // of the latest total, which is here unless it is larger than `total`
+    uint8_t total[TOTAL_MAX];
+};
+
+static struct loop *loop_of(const struct stepping *all, uint64_t connection)
+{
+    struct loop *l = all->loops;
+    while (l && l->connection != connection) l = l->next;
+    return l;
+}
+
+// ---- the record ----
+
+// The program's words, which every user of the machine can read, too.
+static void read_command(const struct app *app, char out[COMMAND_SIZE])
+{
+    char path[32];
+    snprintf(path, sizeof path, "/proc/%d/cmdline", app->pid);
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const ssize_t size = fd < 0 ? -1 : read(fd, out, COMMAND_SIZE - 1);
+    if (fd >= 0) close(fd);
+    for (ssize_t i = 0; i + 1 < size; i++)
+        if ((uint8_t)out[i] < ' ') out[i] = ' ';
+    if (size <= 0) snprintf(out, COMMAND_SIZE, "%s", app->program);
+    const char *space = strchrnul(out, ' '), *slash = memrchr(out, '/', (size_t)(space - out));
+    if (slash) memmove(out, slash + 1, strlen(slash));
+    text_mend(out);
+}
+
+bool loops_begin(struct stepping *all, uint64_t connection, const struct app *app)
+{
+    struct loop *l = loop_of(all, connection);
+    if (l) return !l->cancelled;
+    l = calloc(1, sizeof *l);
+    if (!l) return true;  // the step runs unseen
+    l->next = all->loops;
+    l->connection = connection;
+    l->created_s = node_wall_s();
+    read_command(app, l->command);
+    all->loops = l;
+    return true;
+}
+
+void loops_timed(void *stepping, uint64_t connection, const struct core_id *member, uint32_t shards, uint64_t us)
+{
+    struct loop *l = loop_of(stepping, connection);
+    if (l) l->span[l->spans++ % SPANS] = (struct loop_span){*member, node_clock_us(), us, l->steps, shards};
+}
+
+void loops_done(struct stepping *all, const struct steps_effect *e)
+{
+    struct loop *l = loop_of(all, e->caller.connection);
+    if (!l || e->outcome == STEPS_CANCELLED) return;
+    all->latest_loop = l->connection;
+    if (e->outcome != STEPS_OK) {
+        struct loop_failure *f = &l->failure[l->failed++ % FAILURES];
+        *f = (struct loop_failure){.member = e->member, .step = l->steps, .outcome = e->outcome};
+        const size_t size = e->bytes.size < LOG_SIZE ? e->bytes.size : LOG_SIZE - 1;
+        if (size) memcpy(f->log, e->bytes.data + e->bytes.size - size, size);
+        if (strlen(f->log) != size) f->log[0] = 0;
+        text_mend(f->log);
+    } else if (e->bytes.size) {
+        l->total_size = e->bytes.size;
+        if (l->total_size <= TOTAL_MAX) memcpy(l->total, e->bytes.data, l->total_size);
+    }
+    l->steps++;
+}
+
+void loops_detach(struct stepping *all, uint64_t connection)
+{
+    uint32_t ended = 0;
+    for (struct loop **at = &all->loops, *l; (l = *at);) {
+        l->ended |= l->connection == connection;
+        if (l->ended && ++ended > LOOPS_KEPT) {
+            *at = l->next;
+            free(l);
+        } else {
+            at = &l->next;
+        }
+    }
+}
+
+void loops_close(struct stepping *all)
+{
+    for (struct loop *l; (l = all->loops); free(l)) all->loops = l->next;
+}
+
+// ---- as task_timeline has a task ----
+
+static json_t *name_json(const struct stepping *all, const struct core_id *member)
+{
+    char name[64];
+    return json_string(id_is_zero(member) ? "" : member_name(all->parts->protocol->peer, member, name));
+}
+
+static void add_hosts(const struct stepping *all, const struct loop *l, json_t *loop)
+{
+    json_t *hosts = json_array();
+    const uint64_t count = l->spans < SPANS ? l->spans : SPANS;
+    uint64_t from_us = UINT64_MAX, until_us = 0;
+    bool listed[SPANS] = {0};
+    for (const struct loop_span *s = l->span; s < l->span + count; s++) {
+        if (s->took_us < s->end_us && s->end_us - s->took_us < from_us) from_us = s->end_us - s->took_us;
+        if (s->end_us > until_us) until_us = s->end_us;
+    }
+    for (uint64_t first = 0; first < count; first++) {
+        json_t *bars = listed[first] ? NULL : json_array();
+        json_int_t shards = 0;
+        for (uint64_t i = first; bars && i < count; i++) {
+            const struct loop_span *s = &l->span[i];
+            if (!id_equal(&s->member, &l->span[first].member)) continue;
+            listed[i] = true;
+            if (s->took_us >= s->end_us) continue;  // a holder's word, which no clock here can place
+            shards += s->shards;
+            json_array_append_new(bars, json_pack("{s:I, s:s, s:f, s:f}", "part", (json_int_t)s->step, "state", "done",
+                                                  "at_ms", (double)(s->end_us - s->took_us - from_us) / 1000, "took_ms",
+                                                  (double)s->took_us / 1000));
+        }
+        if (bars)
+            json_array_append_new(hosts, json_pack("{s:o, s:I, s:o}", "peer", name_json(all, &l->span[first].member),
+                                                   "parts", shards, "bars", bars));
+    }
+    json_object_set_new(loop, "hosts", hosts);
+    json_object_set_new(loop, "span_ms", json_real(from_us < until_us ? (double)(until_us - from_us) / 1000 : 0));
+}
+
+static json_t *failures_json(const struct stepping *all, const struct loop *l)
+{
+    static const char *const causes[] = {
+        [STEPS_ERROR] = "the program's own error", [STEPS_FAULT] = "a worker crashed or exceeded a limit",
+        [STEPS_LOST] = "a shard was lost 3 times", [STEPS_REFUSED] = "no member can run it",
+        [STEPS_FULL] = "the members lack memory",  [STEPS_CHANGED] = "a shard has changed"};
+    json_t *list = json_array();
+    for (uint64_t i = l->failed < FAILURES ? 0 : l->failed - FAILURES; i < l->failed; i++) {
+        const struct loop_failure *f = &l->failure[i % FAILURES];
+        json_array_append_new(
+            list, json_pack("{s:I, s:o, s:s, s:s}", "part", (json_int_t)f->step, "peer", name_json(all, &f->member),
+                            "why", f->outcome <= STEPS_CHANGED ? causes[f->outcome] : "it failed", "log", f->log));
+    }
+    return list;
+}
+
+static json_t *tree_json(const struct stepping *all, const struct loop *l)
+{
+    json_t *flows = json_array();
+    struct steps_edge e;
+    for (uint32_t at = 0; !l->ended && all->latest_loop == l->connection && steps_next_edge(all->machine, &at, &e);)
+        json_array_append_new(flows, json_pack("{s:o, s:o, s:o, s:o, s:I}", "from", name_json(all, &e.from), "from_id",
+                                               json_id(&e.from), "to", name_json(all, &e.to), "to_id", json_id(&e.to),
+                                               "bytes", (json_int_t)e.bytes));
+    return flows;
+}
+
+static json_t *preview_json(const struct loop *l)
+{
+    struct aggregate_text text = {0};
+    const struct aggregate_text_options options = {.limit = PREVIEW};
+    if (!l->total_size) return json_null();
+    const bool made =
+        l->total_size <= TOTAL_MAX && !aggregate_text_make((struct slice){l->total, l->total_size}, &options, &text);
+    json_t *preview = made ? json_sprintf("%s%s", text.text, text.cut ? ".." : "") : NULL;
+    free(text.text);
+    return preview ? preview : json_sprintf("%zu bytes", l->total_size);
+}
+
+static void id_text(const struct loop *l, char text[17])
+{
+    snprintf(text, 17, "%016llx", (unsigned long long)l->connection);
+}
+
+void verb_loops(void *stepping, struct session *s)
+{
+    const struct stepping *all = stepping;
+    const char *wanted = session_text(s, "loop");
+    json_t *list = json_array();
+    for (const struct loop *l = all->loops; l; l = l->next) {
+        char id[17];
+        id_text(l, id);
+        json_t *loop = json_pack("{s:s, s:s, s:s, s:o, s:I, s:I}", "id", id, "order", l->command, "state",
+                                 l->cancelled ? "cancelled"
+                                 : l->ended   ? "done"
+                                              : "running",
+                                 "created", json_time(l->created_s), "steps", (json_int_t)l->steps, "failed",
+                                 (json_int_t)l->failed);
+        if (wanted && strcmp(wanted, id) == 0) {
+            add_hosts(all, l, loop);
+            json_object_update_new(loop, json_pack("{s:o, s:o, s:o}", "failures", failures_json(all, l), "tree",
+                                                   tree_json(all, l), "preview", preview_json(l)));
+        }
+        json_array_append_new(list, loop);
+    }
+    session_end(s, 0, json_pack("{s:o}", "loops", list));
+}
+
+void verb_loop_cancel(void *stepping, struct session *s)
+{
+    struct stepping *all = stepping;
+    const char *wanted = session_text(s, "loop");
+    for (struct loop *l = all->loops; wanted && l; l = l->next) {
+        char id[17];
+        id_text(l, id);
+        if (l->ended || strcmp(wanted, id) != 0) continue;
+        l->cancelled = true;
+        callers_cancel_all(all, l->connection);
+        session_end(s, 0, json_pack("{s:s}", "id", id));
+        return;
+    }
+    session_fail(s, CORE_ERR_NOT_FOUND, "the verb 'loops' lists them", "no such loop of steps is running");
+}

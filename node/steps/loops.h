@@ -1,0 +1,25 @@
+// Loops of steps, for the browser page: the recent past of each connection whose steps this peer leads. Only the leader
+// knows a loop, and only in memory, until LOOPS_KEPT newer ones have ended. A step costs it no allocation. Loop's
+// thread.
+#ifndef NODE_STEPS_LOOPS_H
+#define NODE_STEPS_LOOPS_H
+
+#include "jobs/steps/steps.h"
+
+struct app;
+struct session;
+struct stepping;
+
+enum { LOOPS_KEPT = 16 };
+
+// A step begins. False: the owner has cancelled the connection's loop.
+bool loops_begin(struct stepping *all, uint64_t connection, const struct app *app);
+void loops_timed(void *stepping, uint64_t connection, const struct core_id *member, uint32_t shards, uint64_t us);
+void loops_done(struct stepping *all, const struct steps_effect *e);
+void loops_detach(struct stepping *all, uint64_t connection);
+void loops_close(struct stepping *all);
+
+void verb_loops(void *stepping, struct session *s);
+void verb_loop_cancel(void *stepping, struct session *s);
+
+#endif

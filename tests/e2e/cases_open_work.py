@@ -1,0 +1,123 @@
+"""`mycel open`: the screens Work and Machines."""
+import json
+import subprocess
+import sys
+
+from browser import Browser, find
+from cases_apps import environment
+from cases_open import accessible, opened, quiet, room
+from cases_task import lenders
+from harness import GUARD, ROOT, Skipped, case, equal, expect, next_line, until
+
+COVERS = ("tools/open", "node/task/timeline.c", "node/steps/loops.c", "jobs/task/spans.c")
+MAIN_CASES = ()
+MARKUP = "<img src=x onerror=document.title=1>"
+PART = f'if [ $0 = 3 ]; then echo "{MARKUP}" >&2; exit 9; fi; [ $0 = 6 ] && sleep 600; echo $0'
+LOOP = """
+import mycel
+with mycel.connect() as mesh:
+    items = mesh.shard(list(range(8)))
+    try:
+        mesh.map_reduce(lambda x: 1 // 0, items, "sum")
+    except Exception:
+        pass
+    try:
+        for step in range(100_000):
+            mesh.map_reduce(lambda x: x, items, "sum")
+            if step == 3:
+                print("loops", flush=True)
+    except mycel.Cancelled:
+        print("cancelled")
+"""
+
+
+def text(shown, name):
+    return shown.value(f"document.getElementById('{name}').textContent")
+
+
+def shows(shown, name, wanted):
+    shown.wait(f"document.getElementById('{name}').textContent.includes({json.dumps(wanted)})")
+
+
+def cancel(shown):
+    shown.click("#work-cancel")
+    shown.click("#sure-yes")
+    shows(shown, "work-facts", "cancelled")
+
+
+def watch_task(shown, anna, ben):
+    anna.run("task", "run", "--each", "1-6", "--retries", "0", "--reduce", "sum", "--detach", "--", "sh", "-c", PART, "{}")
+    shows(shown, "news", "Your task")
+    room(shown, "work")
+    shows(shown, "work-facts", "yours, running, 5 of 6 parts, 1 failed")
+    shown.wait("document.getElementById('work-total').textContent === '12'")  # 1 + 2 + 4 + 5
+    shown.wait("document.querySelector('#timeline .running')")
+    equal([shown.value(f"document.querySelectorAll('#timeline .{state}').length") for state in ("done", "failed")], [4, 1], "bars")
+    shown.click("#work-failures summary")
+    shows(shown, "work-failures", MARKUP)
+    expect("exit status 9" in text(shown, "work-failures") and MARKUP in text(shown, "work-order"), "the failure, and the command")
+    equal(shown.value("document.images.length"), 0, "markup of a command or a log")
+    accessible(shown, "work")
+    theirs = ben.json("task", "run", "--each", "1", "--detach", "--", "sleep", "60{}")["task"]["id"]
+    cancel(shown)
+    shows(shown, "work-list", "for p2")
+    shown.value(f"chooseWork({json.dumps(theirs)})")
+    shows(shown, "work-facts", "for p2")
+    expect(shown.value("document.getElementById('work-cancel').hidden"), "another member's task has no button")
+    ben.run("task", "cancel", theirs)
+
+
+def watch_loop(world, shown, anna):
+    env = environment(world, anna)
+    env["PYTHONPATH"] += f":{ROOT}/.cache/cloudpickle"
+    program = subprocess.Popen([sys.executable, world.file("loop.py", LOOP)], env=env, stdout=subprocess.PIPE, text=True)
+    world.processes.append(program)
+    equal(next_line(program.stdout).strip(), "loops", "the loop")
+    shown.value("chooseWork('')")
+    shows(shown, "work-order", "loop.py")
+    shows(shown, "work-total", "28")
+    shows(shown, "work-failures", "Step 1")
+    shown.wait("document.querySelector('#timeline .done')")
+    room(shown, "machines")
+    shows(shown, "sites", "8 shards of p1")
+    expect("Memory 0" in text(shown, "sites") and "p1, p2" in text(shown, "sites"), "the host")
+    for width in (1280, 390):
+        shown.look(width, 800)
+        equal(shown.value("document.documentElement.scrollWidth"), width, "the page's width")
+    accessible(shown, "machines")
+    room(shown, "work")
+    cancel(shown)
+    equal(program.communicate(timeout=GUARD)[0].strip(), "cancelled", "what the program got")
+
+
+@case
+def the_page_shows_work_and_machines(world):
+    """A task and a loop of steps, with their failures and totals; commands and logs stay text, and one's own work can be cancelled."""
+    if not find():
+        raise Skipped("NO BROWSER HERE")
+    anna, (ben, *_) = lenders(world, 2)
+    anna.run("lend", "tasks", "--rest", "never")
+    shown = Browser(find(), world.path("browser"))
+    try:
+        shown.look(1280, 800)
+        shown.open(opened(world, anna.home))
+        shown.wait("document.getElementById('rooms')?.hidden === false")
+        watch_task(shown, anna, ben)
+        watch_loop(world, shown, anna)
+        quiet(shown, "in the end")
+    finally:
+        shown.close()
+
+
+@case
+def a_time_line_stays_small(world):
+    """Beyond 2,000 parts a host's bars merge. A processor in `map --hw` has the machine's load."""
+    anna, _ = lenders(world, 2)
+    task = anna.json("task", "run", "--each", "1-2500", "--detach", "--", "mycel", "hash", "{}")["task"]["id"]
+    until(lambda: anna.ask("task_ls")["tasks"][0]["counted"] == 2500, "all parts count")
+    told = anna.ask("task_timeline", task=task)
+    equal(sum(host["parts"] for host in told["hosts"]), 2500, "parts on the time line")
+    expect(all(0 < len(host["bars"]) <= 120 for host in told["hosts"]), f"bars: {told}")
+    snapshot = json.loads(anna.run("map", "--hw", "--as", "json").out)
+    snapshot["peers"][0]["load"] |= {"cpus": 8, "cpus_busy": 6.0}
+    expect("75%" in anna.run("map", "--hw", "--from", world.file("map.json", json.dumps(snapshot))).out, "6 of 8 busy processors")
