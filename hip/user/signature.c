@@ -67,7 +67,8 @@ static void read_parameter(struct probe *p, const char *variable)
     parameter->type = kernel_node_type(m, node);
     kernel_layout_read(m, p->signature, parameter, variable);
     const bool is_unknown = !parameter->pointer && !kernel_types[parameter->type].size && !parameter->field_count;
-    const bool is_empty = is_unknown && strcmp(node_field(m, node, "size"), "8") == 0;  // a functor takes no argument
+    const bool is_empty =
+        is_unknown && strcmp(kernel_node_field(m, node, "size"), "8") == 0;  // a functor takes no argument
     if (is_empty) *parameter = (struct kernel_parameter){.type = KERNEL_U8, .has_default = true};
     if (is_unknown && !is_empty)
         refuse_at(p, variable,
