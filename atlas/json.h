@@ -1,5 +1,5 @@
-// JSON format of a snapshot (docs/json.md, "map"), as in the daemon's answer, the output of `map --as json` and the
-// input of `map --from`.
+// JSON format of a snapshot (docs/reference/json.md, "map"), as in the daemon's answer, the output of `map --as json`
+// and the input of `map --from`.
 #ifndef ATLAS_JSON_H
 #define ATLAS_JSON_H
 

@@ -10,7 +10,7 @@
 // Milliseconds between the living peers, in blocks of columns that fit. Above 64 peers, the lowest and highest between
 // sites. CORE_ERR_NO_MEMORY.
 CORE_MUST_USE enum core_err atlas_matrix_write(const struct atlas_snapshot *s, uint32_t columns, FILE *out);
-// `round_trips` of docs/json.md; a new reference.
+// `round_trips` of docs/reference/json.md; a new reference.
 json_t *atlas_matrix_json(const struct atlas_snapshot *s);
 
 #endif

@@ -1,5 +1,5 @@
-// JSON format of a trace (docs/json.md, "trace"), as in the daemon's answer, the output of `trace --as json` and the
-// input of `trace --from`.
+// JSON format of a trace (docs/reference/json.md, "trace"), as in the daemon's answer, the output of `trace --as json`
+// and the input of `trace --from`.
 #ifndef ATLAS_TRACE_JSON_H
 #define ATLAS_TRACE_JSON_H
 

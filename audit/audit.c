@@ -23,9 +23,9 @@
  *     14  Receipts        who gave an answer
  *     15  The story       what is proven, and what is only claimed
  *
- * Its exit status is 0 if all is right, 6 if something is wrong, and 2 if it can't tell. docs/record-check.md has the
- * rules, docs/record-format.md, run-format.md and wire-format.md the bytes, docs/replay.md and numerics.md the
- * arithmetic. Integers in files are little-endian, unless a comment says otherwise.
+ * Its exit status is 0 if all is right, 6 if something is wrong, and 2 if it can't tell. In docs/reference,
+ * record-check.md has the rules, record-format.md, run-format.md and wire-format.md the bytes, replay.md and
+ * numerics.md the arithmetic. Integers in files are little-endian, unless a comment says otherwise.
  */
 
 /* A product and a sum are rounded one after the other, unless we say otherwise (10). */
@@ -1634,7 +1634,7 @@ static void read_model(void)
  *
  * Members check each other: now and then one computes another's part of the last round again, in place of training. A
  * secret that it can't choose, and the last cut, say when, and whose part; so nobody can spare a friend. If the results
- * differ, all members compute that part again, and the claim of a quorum is right. docs/record-check.md, section 6, has
+ * differ, all members compute that part again, and the claim of a quorum is right. docs/reference/record-check.md, section 6, has
  * these rules. A set of slots is a number with a bit for each.
  */
 
@@ -2413,7 +2413,7 @@ static void check_council(void)
 /* ---- 10  Arithmetic -------------------------------------------------------------------------------------------------
  *
  * From here on the program does a trainer's work again. That proves something only if it comes to the same bits, so
- * every operation rounds exactly once, in an order that docs/numerics.md fixes. The pragmas at the top of this file
+ * every operation rounds exactly once, in an order that docs/reference/numerics.md fixes. The pragmas at the top of this file
  * keep the compiler from joining a product and a sum; where they belong together we say so, with `fuse`: a * b + c,
  * rounded once.
  *
@@ -4143,7 +4143,7 @@ static void replay(void)
  *
  * A peer that answers by a model signs a receipt: which model, and hashes of the request and the answer. It is JSON,
  * which can be written in many ways. So what is signed is one way to write it: without spaces, keys in order, numbers
- * and letters as docs/receipts.md says.
+ * and letters as docs/reference/receipts.md says.
  */
 
 struct text {

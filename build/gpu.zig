@@ -46,7 +46,7 @@ const targets = [_]Target{
     .{ .name = "gfx1201", .amd = true, .family = "gfx12-generic" }, // RX 9070
 };
 
-/// The target's assembly. -ffp-contract=off: a fused multiply-add is written as one or isn't one (docs/numerics.md).
+/// The target's assembly. -ffp-contract=off: a fused multiply-add is written as one or isn't one (docs/reference/numerics.md).
 fn compile(b: *std.Build, target: Target) std.Build.LazyPath {
     const include = b.pathJoin(&.{ b.graph.zig_lib_directory.path orelse ".", "include" });
     const run = b.addSystemCommand(&.{ b.graph.zig_exe, "clang", "-x", if (target.amd) "hip" else "cuda" });

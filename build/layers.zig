@@ -237,7 +237,7 @@ pub const isas = [_]Isa{
     },
 };
 
-/// Every translation unit. `-ffp-contract=off`: a fused multiply-add is written as one or isn't one (docs/numerics).
+/// Every translation unit. `-ffp-contract=off`: a fused multiply-add is written as one or isn't one (docs/reference/numerics.md).
 pub const flags = [_][]const u8{
     "-std=gnu11",            "-Wall",             "-Wextra",
     "-Werror",               "-Wshadow",          "-Wstrict-prototypes",

@@ -44,8 +44,8 @@ void *mycel_alloc(struct mycel *m,
                   size_t bytes);  // shared with the peer: vectors in it are never copied; NULL: an error
 void mycel_free(void *memory);    // whatever a call here handed out; NULL: nothing happens
 
-// Asks any verb of docs/json.md, such as {"verb":"status"}. `file` goes along (-1: none); `line` gets each answer,
-// which is valid during the call. 0: the verb has answered; how well it went says `exit` in the last line.
+// Asks any verb of docs/reference/json.md, such as {"verb":"status"}. `file` goes along (-1: none); `line` gets each
+// answer, which is valid during the call. 0: the verb has answered; how well it went says `exit` in the last line.
 int mycel_command(struct mycel *m, const char *json, int file, void (*line)(void *context, const char *json),
                   void *context);
 

@@ -1,4 +1,4 @@
-// JSON values that many answers contain, in the forms of docs/json.md. Any thread.
+// JSON values that many answers contain, in the forms of docs/reference/json.md. Any thread.
 #ifndef CORE_JSON_VALUES_H
 #define CORE_JSON_VALUES_H
 

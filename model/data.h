@@ -34,8 +34,8 @@ struct dataset {
     uint64_t held_out_size;
     // For tokens of 4 bytes, indices of the two parts; NULL: not made yet.
     const struct text_index *train_index, *held_out_index;
-    // Windows are chosen by their number of trained tokens (docs/numerics.md), which needs an index of both parts.
-    // Otherwise, in a packed part, and if no tokens are trained on, all windows are equally likely.
+    // Windows are chosen by their number of trained tokens (docs/reference/numerics.md), which needs an index of both
+    // parts. Otherwise, in a packed part, and if no tokens are trained on, all windows are equally likely.
     bool by_learned;
 };
 

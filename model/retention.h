@@ -7,7 +7,7 @@
 //      untaught model, which is 0 while both agree (model/model.h).
 //   3. The adapter's first factors stay orthogonal to the main directions of their inputs in general windows
 //      (model/subspace.h), so the adapter adds little to a general answer.
-// docs/replay.md has the arithmetic, docs/models.md the reasons.
+// docs/reference/replay.md has the arithmetic, docs/models.md the reasons.
 #ifndef MODEL_RETENTION_H
 #define MODEL_RETENTION_H
 

@@ -29,7 +29,7 @@ struct work_parts;
 
 enum { DRIVERS_MAX = 16 };
 
-// A verb of the control socket (docs/json.md).
+// A verb of the control socket (docs/reference/json.md).
 struct driver_verb {
     const char *name;
     void (*handle)(void *own, struct session *s);
@@ -126,7 +126,7 @@ struct driver {
     uint32_t (*targets)(const void *own);           // of the devices that it lends to kernels (hip/user/bundle.h)
     // The shards in its memory, as `status` lists them. `only`: those of this member; NULL: all.
     json_t *(*shards)(void *own, const struct core_id *only);
-    // A file that the live page offers to programs (docs/json.md, HTTP); the caller frees `out->data`.
+    // A file that the live page offers to programs (docs/reference/json.md, HTTP); the caller frees `out->data`.
     enum core_err (*file)(void *own, const char *run, const char *name, struct writer *out);
     // Selects the runs whose data flows the map of the mesh shows: those that the request names, or with NULL all
     // active ones. False: the session has failed.

@@ -18,7 +18,7 @@ const char *job_limits_cause(const struct protocol *p, char cause[JOB_LIMITS_TEX
 // This peer has made a job that older members aren't told of, since they have no room for it.
 void job_limits_older_left_out(struct protocol *p);
 
-json_t *job_limits_json(const struct protocol *p);  // `jobs` of status (docs/json.md)
+json_t *job_limits_json(const struct protocol *p);  // `jobs` of status (docs/reference/json.md)
 void job_limits_check(const struct protocol *p, struct checks *c);
 
 #endif

@@ -33,8 +33,8 @@ void lending_close(struct lending *l);
 // Drops all changes by `lend`. False: there were none.
 bool lending_forget(struct lending *l, const struct home *home);
 
-// `wish`: fields of the verb `lend` (docs/json.md); missing fields stay as they are. USAGE: nothing changed, and `why`
-// has a sentence. With any other error the change is in force, but couldn't be saved.
+// `wish`: fields of the verb `lend` (docs/reference/json.md); missing fields stay as they are. USAGE: nothing changed,
+// and `why` has a sentence. With any other error the change is in force, but couldn't be saved.
 CORE_MUST_USE enum core_err lending_change(struct lending *l, const struct work_parts *p, const json_t *request,
                                            char why[LENDING_WHY]);
 // The same for lending_forget.

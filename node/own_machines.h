@@ -96,7 +96,7 @@ CORE_MUST_USE enum core_err own_machines_told(struct own_machines *all, const st
 void own_machines_gone(struct own_machines *all, const struct core_id *id);
 void own_machines_second(struct own_machines *all);
 
-// In the form of docs/json.md.
+// In the form of docs/reference/json.md.
 json_t *own_machines_json(const struct own_machines *all);
 
 #endif

@@ -13,7 +13,8 @@
 CORE_MUST_USE enum core_err record_decided_gather(const struct peer *peer, const struct job *council,
                                                   const struct run_spec *spec, const struct core_hash *run,
                                                   uint8_t **bytes, size_t *size);
-// Reports the proposals as a list, in the form of `council ls` (docs/json.md). VERIFY_FAILED with `why`, NO_MEMORY.
+// Reports the proposals as a list, in the form of `council ls` (docs/reference/json.md). VERIFY_FAILED with `why`,
+// NO_MEMORY.
 CORE_MUST_USE enum core_err record_decided_tell(const struct record *r, const struct run_spec *spec,
                                                 const struct core_hash *run, json_t **list, char why[RECORD_WHY_SIZE]);
 // Calls `each` for all members that proposed or voted.

@@ -1,8 +1,8 @@
 // A run's record: its description, every decided value with its certificate, the mesh's charter, the members'
 // certificates, and the objects needed for a replay. It is read from a running peer (node/record/verbs_record.c) or
 // from
-// an exported folder (folder.c). story.c checks it and reports its content. docs/record-format.md has the folder's
-// files. One thread at a time.
+// an exported folder (folder.c). story.c checks it and reports its content. docs/reference/record-format.md has the
+// folder's files. One thread at a time.
 #ifndef RECORD_RECORD_H
 #define RECORD_RECORD_H
 
@@ -37,8 +37,8 @@ bool record_name(const struct record *r, const struct core_id *id, char out[CHAR
 // "mycel/RUN": the name of the log and of its key.
 void record_log_name(const struct core_hash *run, char out[RECORD_LOG_NAME]);
 
-// Checks all entries in order and reports them (docs/json.md). VERIFY_FAILED, with the first error and its height in
-// `why`; NO_MEMORY.
+// Checks all entries in order and reports them (docs/reference/json.md). VERIFY_FAILED, with the first error and its
+// height in `why`; NO_MEMORY.
 CORE_MUST_USE enum core_err record_tell(const struct record *r, json_t **story, char why[RECORD_WHY_SIZE]);
 
 // One trainer's part of a round, as it stands in the record.

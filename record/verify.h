@@ -18,9 +18,9 @@ struct record_order {
     void *context;
 };
 
-// Reports the record (docs/json.md, *record show*), with `replay` if that was requested. VERIFY_FAILED, with the first
-// error in `why`: a file, an entry, a height; if a replay differs, there is a report, too. NOT_FOUND: no such folder,
-// or unit. USAGE, NO_MEMORY, IO.
+// Reports the record (docs/reference/json.md, *record show*), with `replay` if that was requested. VERIFY_FAILED, with
+// the first error in `why`: a file, an entry, a height; if a replay differs, there is a report, too. NOT_FOUND: no such
+// folder, or unit. USAGE, NO_MEMORY, IO.
 CORE_MUST_USE enum core_err record_verify(const struct record_order *order, json_t **story, char why[RECORD_WHY_SIZE]);
 
 bool record_is_proof(const char *path);  // do the file's first bytes mark a proof?

@@ -4,6 +4,6 @@
 
 #include <jansson.h>
 
-json_t *version_json(void);  // docs/json.md, version
+json_t *version_json(void);  // docs/reference/json.md, version
 
 #endif

@@ -135,7 +135,7 @@ def check_names(name: str, text: str, names: set[str], say: Callable[[int, str],
 def check_metrics() -> Iterator[str]:
     """Whatever peers count stands in the manual and on the dashboard."""
     counted = {found for path in (ROOT / "node").rglob("*.c") for found in re.findall(r'"(mycel_[a-z0-9_]+)"', path.read_text())}
-    for names in (["docs/json.md"], ["tools/grafana.json", "tools/grafana-mesh.json"]):
+    for names in (["docs/reference/json.md"], ["tools/grafana.json", "tools/grafana-mesh.json"]):
         told = {found for name in names for found in re.findall(r"mycel_[a-z0-9_]+", (ROOT / name).read_text())}
         yield from (f"{names[0]}:1: doesn't tell of the metric {missing}" for missing in sorted(counted - told))
 

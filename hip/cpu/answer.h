@@ -1,6 +1,6 @@
 // Quantised matrix products, internal to hip/: frozen integer matrices times 8-bit activations, for the profiles
-// answer-q8 and lesson-q8 (which also has the backward pass). docs/numerics.md has the rules; answer.inc has the code
-// that all instruction sets share, answer_*.c their integer kernels.
+// answer-q8 and lesson-q8 (which also has the backward pass). docs/reference/numerics.md has the rules; answer.inc has
+// the code that all instruction sets share, answer_*.c their integer kernels.
 #ifndef HIP_CPU_ANSWER_H
 #define HIP_CPU_ANSWER_H
 

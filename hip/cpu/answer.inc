@@ -1,7 +1,7 @@
 // Quantised matrix products of profile answer-q8. Eight outputs are computed in parallel, each in the order of sums
-// that docs/numerics.md fixes, so results don't depend on rows, threads or instruction sets. Included by answer_*.c,
-// which define the kernel's name, the number of activation rows that share weights in registers, and ANSWER_SET, the
-// file with the instruction set's integer operations.
+// that docs/reference/numerics.md fixes, so results don't depend on rows, threads or instruction sets. Included by
+// answer_*.c, which define the kernel's name, the number of activation rows that share weights in registers, and
+// ANSWER_SET, the file with the instruction set's integer operations.
 //
 // With one row of activations, each weight is read once from its file format. More rows share a panel: eight rows of
 // the matrix, unpacked so that a register holds four columns of each (answer_rows.inc). The backward pass of profile

@@ -7,7 +7,7 @@
 #include "core/text.h"
 #include "model/compress.h"
 
-// These numbers never change; docs/run-format.md lists them.
+// These numbers never change; docs/reference/run-format.md lists them.
 enum field {
     FIELD_MODEL = 1,
     FIELD_HYPER,

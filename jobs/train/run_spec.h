@@ -1,13 +1,13 @@
 // Description of a training run: everything that its result depends on. The peer that starts the run writes and signs
 // it once; the run's id is the hash of these bytes. Pure; any thread.
 //
-// The level (gossip/level.h) is the least that all members must support, and it selects the rules. docs/run-format.md
-// has both forms of the bytes. Level 0: the old form; trainers keep inner state from round to round, and the first
-// proposer measures the held-out loss with the outer step. Level 1: the description says whether trainers keep state;
-// where they don't, a trainer's part of a round is a function of description, manifest, dataset and slot. Level 2: the
-// run can name an existing model, whose weights stay fixed while an adapter is trained. Level 3: there can be no common
-// dataset; each trainer learns from its own text, which stays with it. Level 4: members can audit each other's work
-// (jobs/train/audit.h), and a trainer's share can follow its speed (jobs/train/pace.h).
+// The level (gossip/level.h) is the least that all members must support, and it selects the rules.
+// docs/reference/run-format.md has both forms of the bytes. Level 0: the old form; trainers keep inner state from round
+// to round, and the first proposer measures the held-out loss with the outer step. Level 1: the description says
+// whether trainers keep state; where they don't, a trainer's part of a round is a function of description, manifest,
+// dataset and slot. Level 2: the run can name an existing model, whose weights stay fixed while an adapter is trained.
+// Level 3: there can be no common dataset; each trainer learns from its own text, which stays with it. Level 4: members
+// can audit each other's work (jobs/train/audit.h), and a trainer's share can follow its speed (jobs/train/pace.h).
 // Level 5: for meshes whose members may lie; each member computes the sums itself. Level 6: windows can be chosen by
 // how many of their tokens count for training. Level 7: a trainer may stop after fewer steps, when the others are done
 // or the run's time is up; its commit has their number. Level 10: the present members vote. Level 17: the summing

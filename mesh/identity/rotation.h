@@ -1,7 +1,7 @@
 // Rotation: the statement by which a cluster's founder ends its enrolment keys. Keys that were certified before its
 // time count only for the members that it lists. A later rotation replaces an earlier one. Its head is signed and holds
-// the list's hash, so the head alone proves that a cluster file is outdated. Byte table: docs/wire-format.md. Pure; any
-// thread.
+// the list's hash, so the head alone proves that a cluster file is outdated. Byte table: docs/reference/wire-format.md.
+// Pure; any thread.
 #ifndef MESH_IDENTITY_ROTATION_H
 #define MESH_IDENTITY_ROTATION_H
 

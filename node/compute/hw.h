@@ -1,4 +1,4 @@
-// Hardware report as JSON (docs/json.md, hw), with or without a daemon.
+// Hardware report as JSON (docs/reference/json.md, hw), with or without a daemon.
 #ifndef NODE_COMPUTE_HW_H
 #define NODE_COMPUTE_HW_H
 

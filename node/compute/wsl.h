@@ -15,7 +15,7 @@ struct wsl {
 
 // `root`: prefix for every path; "", except in tests.
 void wsl_look(const char *root, struct wsl *out);
-// For docs/json.md, hw: null outside WSL2.
+// For docs/reference/json.md, hw: null outside WSL2.
 json_t *wsl_json(const struct wsl *w);
 
 #endif

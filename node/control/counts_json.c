@@ -1,4 +1,4 @@
-// Refused, dropped and lost messages as JSON (docs/json.md): the counters in `status` and `peers`.
+// Refused, dropped and lost messages as JSON (docs/reference/json.md): the counters in `status` and `peers`.
 #include <stdio.h>
 #include <sys/resource.h>
 #include <unistd.h>

@@ -1,5 +1,5 @@
-// JSON text of an object of the store (docs/json.md). Written directly, since for a list of 100,000 objects most of the
-// time would go to jansson. Loop's thread.
+// JSON text of an object of the store (docs/reference/json.md). Written directly, since for a list of 100,000 objects
+// most of the time would go to jansson. Loop's thread.
 #ifndef NODE_CONTROL_OBJECT_TEXT_H
 #define NODE_CONTROL_OBJECT_TEXT_H
 

@@ -1,6 +1,6 @@
-// Verbs of the control socket (docs/json.md) that don't belong to a kind of work, one function each. A verb reads its
-// request, queries the parts passed to it, and prints; long work runs elsewhere. The table in verbs.c selects the
-// parts. Loop's thread.
+// Verbs of the control socket (docs/reference/json.md) that don't belong to a kind of work, one function each. A verb
+// reads its request, queries the parts passed to it, and prints; long work runs elsewhere. The table in verbs.c selects
+// the parts. Loop's thread.
 #ifndef NODE_CONTROL_VERBS_H
 #define NODE_CONTROL_VERBS_H
 

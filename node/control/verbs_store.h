@@ -1,4 +1,4 @@
-// Internals of the store's verbs (docs/json.md, store). Loop's thread.
+// Internals of the store's verbs (docs/reference/json.md, store). Loop's thread.
 #ifndef NODE_CONTROL_VERBS_STORE_H
 #define NODE_CONTROL_VERBS_STORE_H
 

@@ -107,7 +107,7 @@ bool council_ends(const struct council_part *c, const struct core_hash *run);  /
 // The run ends, and the member that proposed the change starts the run that replaces it.
 void council_run_change(struct council_part *c, const struct council_item *item);
 
-// ---- reports (docs/json.md) ----
+// ---- reports (docs/reference/json.md) ----
 void verb_council_propose(struct council_part *c, struct session *s);
 void verb_council_vote(struct council_part *c, struct session *s);
 void verb_council_ls(struct council_part *c, struct session *s);

@@ -64,7 +64,7 @@ enum checks_state checks_worst(const struct checks *c);
 
 // {check, state, trouble, peer, cause, remedy}; `trouble` and `remedy` are null if it passed or was skipped.
 json_t *checks_line_json(const struct checks_line *line);
-// The table of all troubles as the Markdown of docs/troubles.md.
+// The table of all troubles as the Markdown of docs/reference/troubles.md.
 void checks_markdown(FILE *file);
 
 // ---- facts of the home (checks_home.c) ----

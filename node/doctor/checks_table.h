@@ -1,5 +1,5 @@
 // Table of all troubles that `mycel doctor` knows, with cause and remedy. `status` uses it for its health lines, and
-// docs/troubles.md is generated from it. {word} in a text is a placeholder for a value.
+// docs/reference/troubles.md is generated from it. {word} in a text is a placeholder for a value.
 #ifndef NODE_DOCTOR_CHECKS_TABLE_H
 #define NODE_DOCTOR_CHECKS_TABLE_H
 

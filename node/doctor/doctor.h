@@ -10,8 +10,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
-// {"healthy", "daemon", "checks": [...]} for the absolute path `home`: docs/json.md. `healthy`: there is no failure.
-// `conf`: content of mycel.conf, which the command line reads.
+// {"healthy", "daemon", "checks": [...]} for the absolute path `home`: docs/reference/json.md. `healthy`: there is no
+// failure. `conf`: content of mycel.conf, which the command line reads.
 struct doctor_conf {
     const char *listen;  // NULL: not set
     const char *wrong;   // why mycel.conf can't be used; NULL: it can
@@ -23,7 +23,7 @@ struct doctor_wait {
     uint64_t begun_ms, worked_ms, cpu_ms;
 };
 bool doctor_waits(struct doctor_wait *w, uint64_t now_ms, uint64_t cpu_ms);
-// Prints all known troubles as the Markdown of docs/troubles.md.
+// Prints all known troubles as the Markdown of docs/reference/troubles.md.
 void doctor_markdown(FILE *file);
 
 #endif

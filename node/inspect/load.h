@@ -24,7 +24,7 @@ void load_meter_start(struct load_meter *m, const struct work_parts *p);
 // Measures anew, unless it has just done so.
 void load_meter_read(struct load_meter *m, const struct work_parts *p);
 
-// Pure. Sets the fields of docs/json.md, from `first` on.
+// Pure. Sets the fields of docs/reference/json.md, from `first` on.
 void load_numbers_json(json_t *o, const uint64_t numbers[LOAD_SUMS], enum load_sum first);
 // Pure; any bytes. NULL: they are no row.
 json_t *load_row_json(struct slice row);

@@ -1,4 +1,4 @@
-// Server for `up --http PORT`: the live page and its data, on 127.0.0.1 and read-only. docs/json.md, "HTTP".
+// Server for `up --http PORT`: the live page and its data, on 127.0.0.1 and read-only. docs/reference/json.md, "HTTP".
 //
 // libmicrohttpd (node/look/http_library.h) parses requests. The loop waits for its epoll descriptor, and all its
 // callbacks run inside http_process, so there is no other thread and no lock. Requests are answered from cached views
@@ -45,7 +45,7 @@ CORE_MUST_USE enum core_err http_open(struct http **out, const struct http_parts
 void http_close(struct http *h);
 uint16_t http_port(const struct http *h);  // 0: no page
 uint32_t http_streams(const struct http *h);
-void http_frame(struct http *h, const char *json);  // a frame of a film, as an event of the stream (docs/json.md)
+void http_frame(struct http *h, const char *json);  // a film's frame, as a stream event (docs/reference/json.md)
 size_t http_pollitems(const struct http *h, struct zmq_pollitem_t *items);  // at most one
 void http_process(struct http *h, bool readable);
 uint64_t http_wait_ms(const struct http *h);

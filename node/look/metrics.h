@@ -32,8 +32,8 @@ void metrics_sample(struct metrics *m, const char *name, double value, const str
     } while (0)
 
 struct work_parts;
-// All counters of this peer (docs/json.md, "metrics"). The number of series is limited by the links, runs and devices
-// of a peer, not by the size of the mesh. `problems` as in `status`.
+// All counters of this peer (docs/reference/json.md, "metrics"). The number of series is limited by the links, runs and
+// devices of a peer, not by the size of the mesh. `problems` as in `status`.
 // Loop's thread.
 void metrics_of_node(struct metrics *m, const struct work_parts *p, size_t problems);
 struct json_t;

@@ -1,5 +1,5 @@
-// /metrics/mesh: health and load of all members (docs/json.md, "metrics of the mesh"). A member that shows no load has
-// no such series, rather than zeros.
+// /metrics/mesh: health and load of all members (docs/reference/json.md, "metrics of the mesh"). A member that shows no
+// load has no such series, rather than zeros.
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>

@@ -26,7 +26,7 @@ struct finished_runs_run {
     struct core_hash id, dataset;
     uint64_t created_ms;
     char name[RUN_NAME_SIZE];
-    char *told;  // its entry in `runs` (docs/json.md)
+    char *told;  // its entry in `runs` (docs/reference/json.md)
 };
 
 // ---- start and end ----

@@ -39,7 +39,7 @@ bool models_has(const struct models *all, const struct core_hash *root);
 
 // A model's name must be valid for model_config, and no preset.
 bool model_name_valid(const char *name);
-// In the form of docs/json.md.
+// In the form of docs/reference/json.md.
 json_t *model_json(const struct model_entry *entry);
 
 #endif

@@ -42,6 +42,6 @@ CORE_MUST_USE enum core_err run_test_read_rows(const struct home *home, const st
 // Also deletes the rows of a test that is over.
 void run_test_save(const struct home *home, const struct core_hash *run, const struct run_test *t);
 struct run_test run_test_load(const struct home *home, const struct core_hash *run);  // without a file: NONE
-json_t *run_test_json(const struct run_test *t);                                      // docs/json.md; null for NONE
+json_t *run_test_json(const struct run_test *t);                                      // as in the JSON; null for NONE
 
 #endif

@@ -1,4 +1,4 @@
-// Verbs about models, and about members' contributions to runs (docs/json.md). Loop's thread.
+// Verbs about models, and about members' contributions to runs (docs/reference/json.md). Loop's thread.
 #ifndef NODE_MODELS_VERBS_H
 #define NODE_MODELS_VERBS_H
 

@@ -1,4 +1,4 @@
-// Verbs about records (docs/json.md). Loop's thread.
+// Verbs about records (docs/reference/json.md). Loop's thread.
 #ifndef NODE_RECORD_VERBS_H
 #define NODE_RECORD_VERBS_H
 

@@ -143,7 +143,7 @@ void serving_forget(struct serving *all);
 bool serving_name_valid(const char *name);
 // The field `memory` for a model that this peer lacks memory for, before it answers alone; NULL: there is enough.
 json_t *serving_lacks(const struct serving *all, const struct core_hash *root);
-// In the form of docs/json.md.
+// In the form of docs/reference/json.md.
 json_t *served_json(const struct serving *all, const struct served *s);
 json_t *serving_json(const struct serving *all);
 json_t *serving_address(const struct serving *all);  // "http://127.0.0.1:11435"

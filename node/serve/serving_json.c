@@ -1,4 +1,4 @@
-// Reports about served models: docs/json.md.
+// Reports about served models: docs/reference/json.md.
 #include <stdio.h>
 #include <string.h>
 

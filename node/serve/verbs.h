@@ -1,4 +1,4 @@
-// Verbs about served models (docs/json.md). Loop's thread.
+// Verbs about served models (docs/reference/json.md). Loop's thread.
 #ifndef NODE_SERVE_VERBS_H
 #define NODE_SERVE_VERBS_H
 

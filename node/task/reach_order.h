@@ -30,8 +30,8 @@ struct reach_order {
     size_t values_size;
 };
 
-// Reads the fields `folders`, `network`, `env` and `workdir` (docs/json.md). `key` is this peer's. Returns what is
-// wrong; NULL: nothing.
+// Reads the fields `folders`, `network`, `env` and `workdir` (docs/reference/json.md). `key` is this peer's. Returns
+// what is wrong; NULL: nothing.
 const char *reach_order_read(struct reach_order *order, const json_t *request, const struct core_key *key);
 
 #endif

@@ -1,4 +1,4 @@
-// Reports for a client that follows a task (docs/json.md, task): its results, its total, and why it waits.
+// Reports for a client that follows a task (docs/reference/json.md, task): its results, its total, and why it waits.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-// The verb task_timeline (docs/json.md, task): a task as the browser page draws it. The answer's size doesn't grow with
-// the number of parts. Loop's thread.
+// The verb task_timeline (docs/reference/json.md, task): a task as the browser page draws it. The answer's size doesn't
+// grow with the number of parts. Loop's thread.
 #ifndef NODE_TASK_TIMELINE_H
 #define NODE_TASK_TIMELINE_H
 

@@ -1,4 +1,4 @@
-// Internals of the task verbs (docs/json.md, task). Loop's thread.
+// Internals of the task verbs (docs/reference/json.md, task). Loop's thread.
 #ifndef NODE_TASK_VERBS_TASK_H
 #define NODE_TASK_VERBS_TASK_H
 

@@ -1,4 +1,4 @@
-// Plan of a new run as JSON (docs/json.md): its data, model, length and members. Loop's thread.
+// Plan of a new run as JSON (docs/reference/json.md): its data, model, length and members. Loop's thread.
 #ifndef NODE_TRAIN_PLAN_JSON_H
 #define NODE_TRAIN_PLAN_JSON_H
 

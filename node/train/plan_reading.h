@@ -1,5 +1,5 @@
-// Fields of a run's plan (docs/json.md) that say how much of the data it reads, and what its seed turned off. Pure; any
-// thread.
+// Fields of a run's plan (docs/reference/json.md) that say how much of the data it reads, and what its seed turned off.
+// Pure; any thread.
 #ifndef NODE_TRAIN_PLAN_READING_H
 #define NODE_TRAIN_PLAN_READING_H
 

@@ -1,4 +1,4 @@
-// JSON of runs and rounds (docs/json.md), and the reasons for waiting.
+// JSON of runs and rounds (docs/reference/json.md), and the reasons for waiting.
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>

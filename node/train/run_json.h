@@ -1,4 +1,4 @@
-// JSON of a run (docs/json.md). Loop's thread.
+// JSON of a run (docs/reference/json.md). Loop's thread.
 #ifndef NODE_TRAIN_RUN_JSON_H
 #define NODE_TRAIN_RUN_JSON_H
 

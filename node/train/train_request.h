@@ -1,5 +1,5 @@
-// Request of the verb `train` (docs/json.md), parsed once. Nothing is checked here. Texts and lists belong to the JSON;
-// a text that isn't given is NULL, a number NAN. Pure; any thread.
+// Request of the verb `train` (docs/reference/json.md), parsed once. Nothing is checked here. Texts and lists belong to
+// the JSON; a text that isn't given is NULL, a number NAN. Pure; any thread.
 #ifndef NODE_TRAIN_TRAIN_REQUEST_H
 #define NODE_TRAIN_TRAIN_REQUEST_H
 

@@ -1,4 +1,4 @@
-// Verbs about training runs and training texts (docs/json.md). Loop's thread.
+// Verbs about training runs and training texts (docs/reference/json.md). Loop's thread.
 #ifndef NODE_TRAIN_VERBS_H
 #define NODE_TRAIN_VERBS_H
 

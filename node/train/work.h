@@ -19,7 +19,7 @@ void work_train_start(struct work_parts *p, struct local_run *run, const struct 
 void work_train_hurry(struct local_run *run, const struct work_hurry *w);
 // Time for a step on this peer at present. False: fewer than two steps were taken, so it is a lower limit.
 bool work_train_pace(const struct local_run *run, double *step_s);
-// Progress of this peer's steps in a round, as in docs/json.md; NULL: it takes none at present.
+// Progress of this peer's steps in a round, as in docs/reference/json.md; NULL: it takes none at present.
 json_t *work_train_steps_json(const struct local_run *run);
 void work_reduce_start(struct work_parts *p, const struct work_reduce *w);
 void work_apply_start(struct work_parts *p, struct local_run *run, const struct work_apply *w);

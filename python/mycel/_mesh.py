@@ -124,7 +124,7 @@ class Mesh:
     # ---- anything that the command line can ask ----
 
     def command(self, verb: str, *, file: int = -1, line: Callable[[dict[str, Any]], None] | None = None, **fields: Any) -> dict[str, Any]:
-        """Asks any verb of docs/json.md, and returns its last answer; `line` gets each one before it. `mesh.command("status")`"""
+        """Asks any verb of docs/reference/json.md, and returns its last answer; `line` gets each one before it. `mesh.command("status")`"""
         answers: list[dict[str, Any]] = []
         failed: list[BaseException] = []
 

@@ -13,7 +13,7 @@ import subprocess
 from cases_devices import fake, small_run, two_peers
 from harness import GUARD, ROOT, Failed, Skipped, case, equal, expect, free_port, shifted, tiny_run, until, wait_for_round
 
-COVERS = ("node/doctor", "tools/doctor", "docs/troubles.md")
+COVERS = ("node/doctor", "tools/doctor", "docs/reference/troubles.md")
 MAIN_CASES = ("doctor_when_all_is_well", "doctor_of_a_home")
 
 
@@ -75,7 +75,7 @@ def two(world):
 
 @case
 def doctor_when_all_is_well(world):
-    """Without a home, without a daemon (exit 3), with one (0); docs/troubles.md is what `doctor --markdown` prints."""
+    """Without a home, without a daemon (exit 3), with one (0); docs/reference/troubles.md is what `doctor --markdown` prints."""
     nobody = world.peer("nobody")
     trouble = named(nobody, "home-none", "mycel init", "mycel join")
     equal(nobody.run("doctor", status=None).status, 3, "without a home")
@@ -90,8 +90,8 @@ def doctor_when_all_is_well(world):
     second.run("down")
     named(second, "daemon-none", "mycel up --detach")
     equal(second.run("doctor", status=None).status, 3, "without a daemon")
-    with open(os.path.join(ROOT, "docs", "troubles.md")) as file:
-        equal(world.run("doctor", "--markdown").out == file.read(), True, "docs/troubles.md is current (mycel doctor --markdown)")
+    with open(os.path.join(ROOT, "docs", "reference", "troubles.md")) as file:
+        equal(world.run("doctor", "--markdown").out == file.read(), True, "docs/reference/troubles.md is current (mycel doctor --markdown)")
 
 
 @case

@@ -4,7 +4,7 @@ import signal
 
 from harness import GUARD, ROOT, case, equal, expect, hashes, tiny_run, trained_by_all, until
 
-COVERS = ("core", "gossip", "node", "tools", "sim/lab", "docs/commands.md", "tests/e2e")
+COVERS = ("core", "gossip", "node", "tools", "sim/lab", "docs/reference/commands.md", "tests/e2e")
 MAIN_CASES = ("first_day", "by_hand", "tables_for_people", "reference_is_current", "killed_peer_is_seen_and_returns")
 
 
@@ -69,9 +69,9 @@ def tables_for_people(world):
 
 @case
 def reference_is_current(world):
-    """docs/commands.md is what `help --markdown` prints."""
-    with open(os.path.join(ROOT, "docs", "commands.md")) as file:
-        equal(world.run("help", "--markdown").out == file.read(), True, "docs/commands.md is current (mycel help --markdown)")
+    """docs/reference/commands.md is what `help --markdown` prints."""
+    with open(os.path.join(ROOT, "docs", "reference", "commands.md")) as file:
+        equal(world.run("help", "--markdown").out == file.read(), True, "docs/reference/commands.md is current (mycel help --markdown)")
 
 
 @case

@@ -3,7 +3,7 @@
 
     tests/readers/credits.py FOLDER...
 
-Reads the formats of docs/run-format.md by itself: nothing here is shared with our program. Prints one JSON object: id ->
+Reads the formats of docs/reference/run-format.md by itself: nothing here is shared with our program. Prints one JSON object: id ->
 {units, gave, own, took}, each of these {training, adapters, audits} in millions of operations.
 """
 import hashlib

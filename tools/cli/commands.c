@@ -14,7 +14,7 @@
 
 static const struct flag common[] = {
     {"home", 0, FLAG_FILE, "DIR", "the peer's home (MYCEL_HOME, $XDG_STATE_HOME/mycel)", false},
-    {"json", 0, FLAG_SWITCH, NULL, "print one JSON object on stdout (docs/json.md)", false},
+    {"json", 0, FLAG_SWITCH, NULL, "print one JSON object (docs/reference/json.md)", false},
     {"quiet", 'q', FLAG_SWITCH, NULL, "print no progress and no hints", false},
     {"verbose", 'v', FLAG_SWITCH, NULL, "print more details on stderr", false},
     {"color", 0, FLAG_CHOICE, "auto|never", "colours on a terminal (NO_COLOR is honoured)", false},
@@ -180,7 +180,7 @@ static const struct flag conf_flags[] = {
 
 static const struct flag doctor_flags[] = {
     {"bundle", 0, FLAG_SWITCH, NULL, "write a bug report to FILE (mycel-bundle-TIME.tar)", false},
-    {"markdown", 0, FLAG_SWITCH, NULL, "print all known problems, as in docs/troubles.md", false},
+    {"markdown", 0, FLAG_SWITCH, NULL, "print all known problems, as Markdown", false},
 };
 
 static const struct flag completion_flags[] = {
@@ -189,7 +189,7 @@ static const struct flag completion_flags[] = {
 };
 
 static const struct flag help_flags[] = {
-    {"markdown", 0, FLAG_SWITCH, NULL, "print the reference, as in docs/commands.md", false},
+    {"markdown", 0, FLAG_SWITCH, NULL, "print all commands and flags, as Markdown", false},
     {"man", 0, FLAG_SWITCH, NULL, "print the manual page of mycel, a verb or mycel.conf", false},
 };
 

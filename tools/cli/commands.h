@@ -1,4 +1,4 @@
-// Command table: the only source for parsing, help, suggestions and docs/commands.md.
+// Command table: the only source for parsing, help, suggestions and docs/reference/commands.md.
 #ifndef TOOLS_CLI_COMMANDS_H
 #define TOOLS_CLI_COMMANDS_H
 

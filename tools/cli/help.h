@@ -19,7 +19,7 @@ void help_overview(FILE *file, const struct command_table *table);
 // Help for a verb with its sub-verbs, or for one sub-verb (`sub` not NULL): usage, flags, description. False if there
 // is none.
 bool help_command(FILE *file, const struct command_table *table, const char *verb, const char *sub);
-// The whole command reference as Markdown: docs/commands.md.
+// The whole command reference as Markdown: docs/reference/commands.md.
 void help_markdown(FILE *file, const struct command_table *table);
 // A manual page in roff: mycel(1), a verb's page, or mycel.conf(5) for "mycel.conf". False if there is none.
 bool help_man(FILE *file, const struct command_table *table, const char *verb);

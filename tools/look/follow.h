@@ -9,7 +9,7 @@
 int follow_run(struct client *c, bool detach, char run[65]);
 // Should the request ask for the progress within a round? Only a terminal gets the bar.
 bool follow_shows_bar(const struct output *out);
-// The result of a run's `test` (docs/json.md) so far, as a sentence; false: there is nothing to say.
+// The result of a run's `test` (docs/reference/json.md) so far, as a sentence; false: there is nothing to say.
 bool follow_describe_test(char *text, size_t size, const json_t *test);
 
 #endif

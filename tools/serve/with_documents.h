@@ -26,11 +26,12 @@ void with_documents_prepare_served(struct call *call, const char *model);
 // Call it with each answer's last line: begins such a download, or begins it again.
 void with_documents_answered(struct call *call, const json_t *answer);
 // Note before an answer: the other members that compute a part of the model, and so read the conversation. `readers`:
-// docs/json.md ("generate, chat"), or NULL. Told once, and again when they change.
+// docs/reference/json.md ("generate, chat"), or NULL. Told once, and again when they change.
 void with_documents_tell_readers(struct call *call, const json_t *readers);
 // Does the text of this answer come from documents?
 bool with_documents_said(const json_t *answer);
-// Note while the model reads a long document. `reading`: docs/json.md ("generate, chat"); NULL: it doesn't any more.
+// Note while the model reads a long document. `reading`: docs/reference/json.md ("generate, chat"); NULL: it doesn't
+// any more.
 void with_documents_tell_reading(struct call *call, const json_t *reading);
 // Notes after an answer: who wrote it, its sources, and whether words alone were compared.
 void with_documents_tell(struct call *call, const json_t *answer);

@@ -7,7 +7,7 @@
 
 #include "tools/cli/call.h"
 
-// The object as in `store_show` (docs/json.md); NULL: there is none, or no peer is running.
+// The object as in `store_show` (docs/reference/json.md); NULL: there is none, or no peer is running.
 json_t *store_lookup_find(struct call *call, const char *name);
 // Whether the member that gave the name lists the object as `what`: "data", "file" ..
 bool store_lookup_is(const json_t *object, const char *name, const char *what);

@@ -23,7 +23,7 @@ struct task_printer {
     struct printed_part *printed;
 };
 
-// Prints an `output` of the peer (docs/json.md).
+// Prints an `output` of the peer (docs/reference/json.md).
 void task_printer_live(struct task_printer *p, const json_t *output, const char *name);
 // Prints a part's whole stdout and stderr, but for what was printed live. Later live output of the part is ignored.
 void task_printer_result(struct task_printer *p, uint64_t part, const char *name, const struct task_text texts[2]);

@@ -1,5 +1,6 @@
-// Quantised matrix products of profiles answer-q8 and lesson-q8 (docs/numerics.md) for few rows, as when tokens are
-// written: frozen integer matrices times 8-bit activations. Memory sets their speed, so it is read 16 bytes at a time.
+// Quantised matrix products of profiles answer-q8 and lesson-q8 (docs/reference/numerics.md) for few rows, as when
+// tokens are written: frozen integer matrices times 8-bit activations. Memory sets their speed, so it is read 16 bytes
+// at a time.
 //
 // A thread block computes GPU_ANSWER_OUT outputs for up to ROWS rows of activations, a part of the columns at a time.
 // 32 threads share two rows of the matrix, and write their blocks' exact integer dot products to shared memory. Then

@@ -1,5 +1,5 @@
-// Quantisation blocks of frozen integer matrices, as the integers and scales of docs/numerics.md. Matrices lie on the
-// device as in their file; a row may be in shared memory, too.
+// Quantisation blocks of frozen integer matrices, as the integers and scales of docs/reference/numerics.md. Matrices
+// lie on the device as in their file; a row may be in shared memory, too.
 #ifndef HIP_GPU_KERNELS_BLOCKS_H
 #define HIP_GPU_KERNELS_BLOCKS_H
 

@@ -1,5 +1,5 @@
-// Transposed matrix for the backward pass of profile lesson-q8 (docs/numerics.md). A thread block takes 32 rows and 256
-// columns: each thread unpacks one quantisation block to shared memory, and then quantises one column.
+// Transposed matrix for the backward pass of profile lesson-q8 (docs/reference/numerics.md). A thread block takes 32
+// rows and 256 columns: each thread unpacks one quantisation block to shared memory, and then quantises one column.
 #ifndef HIP_GPU_KERNELS_TRANSPOSE_H
 #define HIP_GPU_KERNELS_TRANSPOSE_H
 

@@ -69,7 +69,7 @@ void person_keys_count(struct person_keys *p, const struct core_hash *key, const
                        uint64_t now_s, uint64_t prompt_tokens, uint64_t cached, uint64_t tokens);
 // Tells in `events` who has asked since the last call.
 void person_keys_tell(struct person_keys *p, const struct event_sink *events);
-// In the form of docs/json.md.
+// In the form of docs/reference/json.md.
 json_t *person_keys_json(struct person_keys *p, const struct person_day *today);
 
 struct person_day person_day_of(uint64_t now_s);

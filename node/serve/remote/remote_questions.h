@@ -141,7 +141,7 @@ const struct remote_member *remote_choose(struct remote_questions *all, const st
 bool remote_models_any(const struct remote_questions *all);
 // Has another member a model of that name, as `smollm2` of the owner's or `anna/smollm2`?
 bool remote_models_has(const struct remote_questions *all, const char *name);
-// Models of others, in the form of docs/json.md.
+// Models of others, in the form of docs/reference/json.md.
 json_t *remote_models_json(const struct remote_questions *all);
 
 #endif

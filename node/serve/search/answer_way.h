@@ -1,4 +1,4 @@
-// Way in which `chat` answers from documents, if its request has `answer_by` (docs/json.md): it hands out
+// Way in which `chat` answers from documents, if its request has `answer_by` (docs/reference/json.md): it hands out
 // the passages, has the model write from them or summarise the documents, or computes over a table. The state lies in
 // the search's result (document_search.h), and goes with it. Loop's thread.
 //

@@ -3,9 +3,9 @@
 //   {"root", "cutting", "encoder", "way", "passages": [{"number", "hash"}], "private"}
 //
 // `root`: hash of all texts that were searched, in their order. `encoder`: its file's hash, or null if words alone were
-// compared. `way`: "answer" and "near" as in docs/json.md, "quote" if a model wrote. A passage's hash covers its title
-// and its text; its number is its place by that `cutting` of search/passages.h, which mycel 1.0 leaves out. `private`:
-// no other member has all of these texts. Pure.
+// compared. `way`: "answer" and "near" as in docs/reference/json.md, "quote" if a model wrote. A passage's hash covers
+// its title and its text; its number is its place by that `cutting` of search/passages.h, which mycel 1.0 leaves out.
+// `private`: no other member has all of these texts. Pure.
 #ifndef NODE_SERVE_SEARCH_DOCUMENT_RECEIPT_H
 #define NODE_SERVE_SEARCH_DOCUMENT_RECEIPT_H
 

@@ -15,7 +15,7 @@ struct session;
 
 enum { DOCUMENT_SEARCH_QUOTED = 2 };  // passages that a small model can read
 
-// Continues the verb with the result, in the form of docs/json.md ("search"), which it owns.
+// Continues the verb with the result, in the form of docs/reference/json.md ("search"), which it owns.
 typedef void (*document_search_next)(struct serving *all, struct session *s, json_t *found);
 
 // The questions that the last one may follow up, in `out`, as follow_up_join takes them; NULL: it follows up none.

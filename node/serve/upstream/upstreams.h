@@ -86,7 +86,7 @@ void upstreams_close(struct upstreams *u);
 // Call it once a second, and while somebody waits for a list. Reports in `events` that a server has come or gone.
 void upstreams_look(struct upstreams *u, uint64_t now_ms, const struct event_sink *events);
 
-// In the form of docs/json.md.
+// In the form of docs/reference/json.md.
 json_t *upstream_json(struct upstream_server *s);
 json_t *upstreams_json(const struct upstreams *u);
 // For HOME/serve: addresses and names of key files.

@@ -1,4 +1,4 @@
-// Reports about a kernel's task for clients (docs/json.md, kernel). Loop's thread.
+// Reports about a kernel's task for clients (docs/reference/json.md, kernel). Loop's thread.
 #ifndef NODE_TASK_KERNEL_KERNEL_REPORT_H
 #define NODE_TASK_KERNEL_KERNEL_REPORT_H
 

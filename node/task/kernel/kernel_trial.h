@@ -5,8 +5,9 @@
 
 #include <jansson.h>
 
-// `report` is that of node_hw_test. Each GPU that has passed gets "kernel" in its "test" (docs/json.md), and fails if
-// the kernel does. The work is done by a child process, so call it before this process opens a driver or a thread.
+// `report` is that of node_hw_test. Each GPU that has passed gets "kernel" in its "test" (docs/reference/json.md), and
+// fails if the kernel does. The work is done by a child process, so call it before this process opens a driver or a
+// thread.
 void kernel_trial_add(json_t *report);
 
 #endif

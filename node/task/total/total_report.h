@@ -1,5 +1,5 @@
-// Report of a reduced task's total to a client that follows it (docs/json.md, task): its beginning while it grows, and
-// then its whole text, which a worker writes. Loop's thread.
+// Report of a reduced task's total to a client that follows it (docs/reference/json.md, task): its beginning while it
+// grows, and then its whole text, which a worker writes. Loop's thread.
 #ifndef NODE_TASK_TOTAL_TOTAL_REPORT_H
 #define NODE_TASK_TOTAL_TOTAL_REPORT_H
 

@@ -81,7 +81,7 @@ void verb_worker_open(struct tasks *all, struct session *s)
     if (!wrong && !who) wrong = "name a member";
     if (!wrong && (!s->has_file || !is_stream_socket(s->file))) wrong = "send one end of a stream socket along";
     if (wrong) {
-        session_fail(s, CORE_ERR_USAGE, "see docs/json.md", "%s", wrong);
+        session_fail(s, CORE_ERR_USAGE, "see docs/reference/json.md", "%s", wrong);
         return;
     }
     if (!member_resolve(all->protocol->peer, s, who, &member)) return;

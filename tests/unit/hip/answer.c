@@ -1,5 +1,5 @@
-// Profiles answer-q8 and lesson-q8 against their rules (docs/numerics.md), bit by bit: every type, odd shapes, several
-// threads, each instruction set and the GPUs' kernels; and a row alone as among others.
+// Profiles answer-q8 and lesson-q8 against their rules (docs/reference/numerics.md), bit by bit: every type, odd
+// shapes, several threads, each instruction set and the GPUs' kernels; and a row alone as among others.
 #include "unit/hip/naive.h"
 
 enum { BLOCK = 32, BYTES_MAX = 210, MANY_ROWS = 33 };  // GPUs take tiles for so many

@@ -558,7 +558,7 @@ static void the_page_is_the_table(void **state)
 {
     char *made = NULL, have[65536];
     size_t size = 0;
-    FILE *out = open_memstream(&made, &size), *page = fopen("docs/troubles.md", "rb");
+    FILE *out = open_memstream(&made, &size), *page = fopen("docs/reference/troubles.md", "rb");
     assert_non_null(out);
     assert_non_null(page);
     checks_markdown(out);
