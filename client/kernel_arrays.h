@@ -1,4 +1,4 @@
-// Arrays that a step's kernel writes anywhere (kernel_step.h): the library merges the changes of its shards. One thread.
+// Arrays that a step's kernel writes anywhere (kernel_step.h): the library merges its shards' changes. One thread.
 #ifndef CLIENT_KERNEL_ARRAYS_H
 #define CLIENT_KERNEL_ARRAYS_H
 

@@ -1,7 +1,8 @@
 // A step's shards on one GPU. Shards and shared arrays are uploaded once, and stay until the peer drops them or the GPU
 // is full. A round runs as many shards side by side as fit the window, each on its stream; all add to the same totals.
 //
-//   work   marks | the INLINE inputs, and each inout | gap, total, gap, total .. gap | for each stream: gap, out, gap, out .. gap
+//   work   marks | the INLINE inputs, and each inout | gap, total, gap, total .. gap
+//          | for each stream: gap, out, gap, out .. gap
 //
 // A GPU has no guard pages. So gaps hold a pattern, which is checked, and the first shards of each kernel are probed on
 // the CPU, which finds a kernel that reads its neighbours' rows.
