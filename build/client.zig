@@ -6,6 +6,7 @@ const layers = @import("layers.zig");
 const sources = @import("sources.zig");
 const version = @import("version.zig");
 
+// python/wheel_builder.py reads these names, too.
 const of_core = [_][]const u8{ "core/bytes.c", "core/check.c", "core/error.c" };
 const of_sums = [_][]const u8{ "gossip/reduce/exchange_exact.c", "gossip/reduce/exchange_float.c", "gossip/reduce/tiles.c" };
 

@@ -30,9 +30,8 @@ except ModuleNotFoundError:  # Python 3.10
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent
-OF_CORE = ("core/bytes.c", "core/error.c")  # as in build/client.zig
-FLAGS = ("-std=gnu11", "-D_GNU_SOURCE", "-Os", "-fPIC", "-fno-strict-aliasing", "-fno-sanitize=undefined", "-s", "-shared", "-lpthread",
-         "-Wl,-soname,libmycel.so.1")
+FLAGS = ("-std=gnu11", "-D_GNU_SOURCE", "-O2", "-fPIC", "-ffp-contract=off", "-fno-strict-aliasing", "-fno-sanitize=undefined", "-s", "-shared",
+         "-lpthread", "-Wl,-soname,libmycel.so.1", "-Wl,--no-undefined")
 GLIBC = (2, 28)
 ZIG = (sys.executable, "-m", "ziglang")
 HEADERS = ("zmq.h", "sodium.h", "msgpack.h", "hwloc.h", "jansson.h", "curses.h", "openssl/evp.h", "zlib.h", "png.h", "zstd.h", "zip.h", "expat.h",
@@ -46,9 +45,10 @@ def _project() -> dict[str, Any]:
 
 
 def _compile(out: pathlib.Path) -> None:
-    sources = sorted(map(str, (ROOT / "client").glob("*.c"))) + [str(ROOT / file) for file in OF_CORE]
-    if len(sources) == len(OF_CORE):
+    sources = sorted(map(str, (ROOT / "client").glob("*.c")))
+    if not sources:
         raise SystemExit("mycel-mesh is built from the whole repository: clone it, and name the folder python in it")
+    sources += [str(ROOT / file) for file in re.findall(r'"([\w/]+\.c)"', (ROOT / "build" / "client.zig").read_text(encoding="utf-8"))]
     target = f"{platform.machine()}-linux-gnu.{GLIBC[0]}.{GLIBC[1]}"
     subprocess.run([*ZIG, "cc", "-target", target, *FLAGS, f"-Wl,--version-script={ROOT / 'client/libmycel.map'}",
                     f"-I{ROOT}", *sources, "-o", str(out)], check=True)
