@@ -66,6 +66,9 @@
 #define DEFAULT_SIM_TASKS_PARTS           10000
 #define DEFAULT_SIM_TASKS_LEAVING_PERCENT 10
 #define DEFAULT_SIM_TASKS_PART_MS         200
+#define DEFAULT_SIM_STEPS                 20
+#define DEFAULT_SIM_STEPS_WIDTH           3
+#define DEFAULT_SIM_STEPS_FAULTS          1
 #define DEFAULT_JOB_WAIT_MINUTES          10
 #define DEFAULT_SIM_EPHEMERAL             1000
 #define DEFAULT_SIM_LIFE_JOBS             100000

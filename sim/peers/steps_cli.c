@@ -1,5 +1,6 @@
 #include <stdio.h>
 
+#include "core/defaults.h"
 #include "core/error.h"
 #include "core/philox.h"
 #include "core/sign.h"
@@ -34,8 +35,8 @@ static struct sim_steps_options choose(const struct wishes *wish, uint64_t seed)
     o.shard_us = shard_us[rng_below(&rng, 4)];
     o.script = rng_below(&rng, 4) ? SIM_STEPS_MIXED : SIM_STEPS_CHAIN;
     if (!rng_below(&rng, 16)) o.work_bytes = 600000;  // three pieces
-    o.steps = wish->steps ? (uint32_t)wish->steps : 20;
-    o.width = wish->width ? (uint32_t)wish->width : 3;
+    o.steps = (uint32_t)wish->steps;
+    o.width = (uint32_t)wish->width;
     if (wish->sites) o.sites = (uint32_t)wish->sites;
     if (wish->nodes) {
         o.nodes = (uint32_t)wish->nodes;
@@ -49,7 +50,8 @@ static struct sim_steps_options choose(const struct wishes *wish, uint64_t seed)
 
 int sim_steps_main(int argc, char **argv)
 {
-    struct wishes wish = {.faults = 1};
+    struct wishes wish = {
+        .steps = DEFAULT_SIM_STEPS, .width = DEFAULT_SIM_STEPS_WIDTH, .faults = DEFAULT_SIM_STEPS_FAULTS};
     uint64_t seed = 1, seeds = 1, failed = 0, given_up = 0, steps = 0;
     const struct sim_flag flags[] = {
         {"--nodes", 1, TREE_MEMBERS_MAX, &wish.nodes},

@@ -112,12 +112,13 @@ static const struct flag sim_tasks_flags[] = {
 };
 
 static const struct flag sim_steps_flags[] = {
-    {"nodes", 0, FLAG_COUNT, "N", "peers (chosen by the seed: 1 to 60)", false},
+    {"nodes", 0, FLAG_COUNT, "N", "peers (chosen by the seed)", false},
     {"shards", 0, FLAG_COUNT, "N", "shards of a collection (chosen by the seed)", false},
-    {"steps", 0, FLAG_COUNT, "N", "number of steps (20)", false},
-    {"width", 0, FLAG_COUNT, "N", "numbers in a value (3)", false},
-    {"sites", 0, FLAG_COUNT, "N", "sites, 60 ms apart (chosen by the seed: 1 to 4)", false},
-    {"faults", 0, FLAG_NUMBER, "0|1", "0: no faults, and only sums over one collection (1)", false},
+    {"steps", 0, FLAG_COUNT, "N", "number of steps " USUAL(SIM_STEPS), false},
+    {"width", 0, FLAG_COUNT, "N", "numbers in a value " USUAL(SIM_STEPS_WIDTH), false},
+    {"sites", 0, FLAG_COUNT, "N", "sites, 60 ms apart (chosen by the seed)", false},
+    {"faults", 0, FLAG_NUMBER, "0|1", "0: no faults, and only sums over one collection " USUAL(SIM_STEPS_FAULTS),
+     false},
     {"seed", 0, FLAG_SEED, "N", "seed; it determines the whole history " USUAL(SEED), false},
     {"seeds", 0, FLAG_COUNT, "N", "number of seeds, from --seed on " USUAL(SIM_SEEDS), false},
 };
