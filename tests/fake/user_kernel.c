@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "hip/user/cpu_image.h"
@@ -143,13 +145,23 @@ static const struct kernel_image *find_source(const Elf64_Ehdr *object, struct s
     return has_object ? kernel_bundle_image(&bundle, kernel_cpu_targets()) : NULL;
 }
 
+// A task's bundle is a file. Its sandbox may lack /proc.
+static const struct kernel_image *find_in_file(const Elf64_Ehdr *object)
+{
+    struct stat st;
+    const int fd = open("bundle", O_RDONLY | O_CLOEXEC);
+    void *bytes = fd < 0 || fstat(fd, &st) ? MAP_FAILED : mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+    if (fd >= 0) close(fd);
+    return bytes == MAP_FAILED ? NULL : find_source(object, (struct slice){bytes, (size_t)st.st_size});
+}
+
 static bool open_source(const Elf64_Ehdr *object)
 {
-    const struct kernel_image *image = NULL;
-    FILE *maps = fopen("/proc/self/maps", "re");
+    const struct kernel_image *image = find_in_file(object);
+    FILE *maps = fopen("/proc/self/maps", "re");  // a step's is in shared memory
     for (char line[4096], *at; maps && !image && fgets(line, sizeof line, maps);) {
         const uintptr_t begin = strtoul(line, &at, 16), end = strtoul(at + 1, &at, 16);
-        if (strstr(line, "/bundle\n") || strstr(line, "/memfd:mycel"))
+        if (strstr(line, "/memfd:mycel"))
             image = find_source(object, (struct slice){(const uint8_t *)begin, end - begin});
     }
     if (maps) fclose(maps);
