@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs a reduced task, a kernel and warm calls on real peers under ASan and UBSan: `./zig.sh build install fake asan-program` builds them.
+"""Runs tasks, kernels, warm calls and steps on real peers under ASan and UBSan: `./zig.sh build install fake asan-program` builds them.
 
 A case may pass although a peer has died, or has leaked memory. So each process writes its reports to a file, and any such file is a failure.
 A kernel's launcher can't reach that folder; its report ends it, which fails its case. Arguments name other cases.
@@ -12,7 +12,8 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 OUT = ROOT / ".cache" / "tests" / "asan-peers"
-CASES = ("totals_are_exact", "a_total_waits_for_its_maker", "a_kernel_has_one_result_on_cpus_and_gpus", "workers_stay_warm")
+CASES = ("totals_are_exact", "a_total_waits_for_its_maker", "a_kernel_has_one_result_on_cpus_and_gpus", "workers_stay_warm",
+         "steps_run_over_shards", "lost_shards_are_made_again", "kernels_run_over_rows_that_stay", "parts_reach_lent_folders")
 
 
 def main() -> int:

@@ -35,6 +35,7 @@ def ranks_of_one_host_get_the_peers_bits(world):
 
 @case
 def ranks_of_one_host_get_the_peers_errors(world):
+    """Calls that differ, NaN and overflow fail on all ranks, and later sums work."""
     wanted = {"exact": True, "count": "Mismatch", "label": "Mismatch", "gather": "Mismatch", "nan": "NotFinite", "overflow": "SumOverflow",
               "late": [3, 3], "after": [3, 3]}
     equal(seen(ranks(world, world.lab(2), "errors", "errors")), [wanted] * 3, "what the ranks saw")

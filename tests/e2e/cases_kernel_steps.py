@@ -45,10 +45,9 @@ def a_kernel_that_leaves_its_rows_faults(world: World) -> None:
 @case
 def kernel_steps_have_one_hash_on_all_vendors(world: World) -> None:
     """A CPU and both emulated GPUs, alone and mixed. Each GPU uploads a shard once."""
-    first, _ = lenders(world, 2)
-    for name, vendor in (("red", "HIP"), ("green", "CUDA")):
-        gpu_lender(world, first, name, vendor, "--lend-gpu")
-    run(world, first, "vendors")
+    first, cpus = lenders(world, 2)
+    gpus = [gpu_lender(world, first, name, vendor, "--lend-gpu") for name, vendor in (("red", "HIP"), ("green", "CUDA"))]
+    run(world, first, "vendors", *cpus, *gpus)
 
 
 @case

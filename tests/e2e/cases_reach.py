@@ -127,6 +127,7 @@ def secrets_in_lent_folders_stay_hidden(world):
 
 @case
 def roots_parts_see_no_secrets_either(world):
+    """The same on a peer that root has started."""
     if os.geteuid() != 0:
         raise Skipped("NOT ROOT")
     secrets_stay_hidden(world, as_user=False)
@@ -148,6 +149,7 @@ def stale_mesh(world):
 
 @case
 def a_member_with_other_inputs_is_left_out(world):
+    """Its files have the same path and another time. It is named, and gives no result."""
     first, good = stale_mesh(world)
     good.run("lend", "pause")
     shutil.copytree(world.path("data"), world.path("copy"))
@@ -278,6 +280,7 @@ def installed_programs_work_in_a_part(world):
 
 @case
 def a_batch_job_shows_its_submit_folder(world):
+    """Parts of `cluster run` read and write it, but for the cluster's file."""
     on_disk(world)
     make(world, "submit")
     world.file("submit/in.txt", "text")

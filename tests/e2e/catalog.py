@@ -56,5 +56,6 @@ def mistakes() -> Iterator[str]:
         yield from (f"{said} COVERS names {path}, which isn't there" for path in covers(file) if not os.path.exists(os.path.join(ROOT, path)))
         for tier in ("MAIN_CASES", "LONG_CASES"):
             yield from (f"{said} {tier} names {name}, which is no case of it" for name in getattr(sys.modules[file], tier, ()) if name not in names)
+        yield from (f"{said} {case.name} has no docstring, which --list shows" for case in cases_of(file) if not case.function.__doc__)
         yield from (f"{said} another file has a case {name}, too" for name in names if name in seen)
         seen.update(names)

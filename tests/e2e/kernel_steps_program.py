@@ -7,6 +7,7 @@ import pathlib
 import signal
 import subprocess
 import sys
+import time
 
 import kmeans_kernel
 import numpy as np
@@ -71,7 +72,20 @@ def command(*words):
     return json.loads(ran.stdout.splitlines()[-1])
 
 
+def await_lenders():
+    """A connection's first step waits only briefly for the lenders' terms, and shards stay where it puts them."""
+    deadline = time.monotonic() + 120
+    while True:
+        probe = mesh.shard(x)
+        holders = sum(bool(peer["hw"] and peer["hw"]["shards"]) for peer in mesh.command("map", hw=True)["peers"])
+        probe.close()
+        if holders == len(homes):
+            return
+        assert time.monotonic() < deadline, f"{holders} of {len(homes)} lenders hold shards"
+
+
 def results():
+    await_lenders()
     pathlib.Path("k.hip").write_text(SOURCE)
     for name, array in (("x", x), ("tag", tag), ("table", table)):
         np.save(name, array)
@@ -109,6 +123,7 @@ def faults():
 
 
 def vendors():
+    await_lenders()
     rows, tags = mesh.shard(x), mesh.shard(tag)
     reference = check(launch(rows, tags, on="cpu")).hash
     uploads = {}
