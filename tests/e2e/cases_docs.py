@@ -183,17 +183,30 @@ for place in documents():
     document(place)
 
 
+def prose(path):
+    with open(path, encoding="utf-8") as file:
+        return re.sub(r"```.*?```", "", file.read(), flags=re.S)
+
+
+def anchors(path):
+    """The headings of a Markdown file, as GitHub names them in links."""
+    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in re.findall(r"^#+ (.*)", prose(path), re.M)}
+
+
 @case
 def docs_links(world):
-    """Every link between the documents, and every file of this repository that they name, is there."""
+    """Every link between the documents and their sections, and every file of this repository that they name, is there."""
     names = subprocess.run(["git", "-C", ROOT, "ls-files", "-co", "--exclude-standard", "*.md"], capture_output=True, text=True)
     for name in names.stdout.split():
-        with open(os.path.join(ROOT, name)) as file:
-            text = re.sub(r"```.*?```", "", file.read(), flags=re.S)
-        for link in re.findall(r"\]\(([^)#\s]+)", text):
+        text = prose(os.path.join(ROOT, name))
+        for link in re.findall(r"\]\(([^)\s]+)", text):
             if "://" in link:
                 continue
-            expect(os.path.exists(os.path.join(ROOT, os.path.dirname(name), link)), f"{name}: {link} is not there")
+            page, _, anchor = link.partition("#")
+            target = os.path.join(ROOT, os.path.dirname(name), page or os.path.basename(name))
+            expect(os.path.exists(target), f"{name}: {page} is not there")
+            if anchor and target.endswith(".md"):
+                expect(anchor in anchors(target), f"{name}: {link} is no section")
         if name == "CHANGELOG.md":  # tells of files that were
             continue
         for path in re.findall(r"`((?:docs|tools|tests|build)/[\w./-]+)`", text):
