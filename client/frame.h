@@ -29,12 +29,21 @@ enum frame_form {
     FRAME_FORM_WHOLE,     // one shard, which every holder gets
 };
 // The kinds of steps. PLACE only brings its inputs to their holders; GATHER's values are the shards of its one input.
-enum frame_kind { FRAME_KIND_PLACE, FRAME_KIND_PYTHON, FRAME_KIND_KERNEL, FRAME_KIND_GATHER, FRAME_KINDS };
+enum frame_kind {
+    FRAME_KIND_PLACE,
+    FRAME_KIND_PYTHON,
+    FRAME_KIND_KERNEL,
+    FRAME_KIND_GATHER,
+    FRAME_KIND_PROGRAM,
+    FRAME_KINDS
+};
 enum frame_step_flag {
     FRAME_STEP_OR_TASK = 1,  // UNSUPPORTED while a member doesn't know steps, so that the program starts a task instead
     FRAME_STEP_EACH = 2,     // each shard's value is any bytes, and comes as STEP_VALUE
 };
-enum frame_note { FRAME_NOTE_OUTPUT = 1, FRAME_NOTE_WARNING, FRAME_NOTE_KIND };  // `what` of STEP_NOTE
+// `what` of STEP_NOTE. MISSING comes from the peer itself: the member's offer doesn't count, and the data says why.
+enum frame_note { FRAME_NOTE_OUTPUT = 1, FRAME_NOTE_WARNING, FRAME_NOTE_KIND, FRAME_NOTE_MISSING };
+enum frame_offers_flag { FRAME_OFFERS_ALLOW_MISSING = 1 };
 
 enum { FRAME_BLOCK_ROWS = 1024, FRAME_PAGE_ROWS = 4096, FRAME_CUT_SHARDS = 256, FRAME_SHARDS_MAX = 1 << 16 };
 

@@ -130,6 +130,53 @@ int mycel_collection_open(struct mycel *m, uint32_t form, uint64_t count, uint64
     return MYCEL_OK;
 }
 
+static void tell_holder(const struct frame_holder *f, void (*each)(void *, const struct mycel_holder *), void *context)
+{
+    char name[FRAME_TEXT_LIMIT + 1] = "", missing[FRAME_TEXT_LIMIT + 1] = "";
+    if (f->name.size) memcpy(name, f->name.data, f->name.size);
+    if (f->missing.size) memcpy(missing, f->missing.data, f->missing.size);
+    struct mycel_holder holder = {{0}, name, missing[0] ? missing : NULL, f->shard, f->bytes, f->version};
+    memcpy(holder.member, f->member.bytes, sizeof holder.member);
+    if (each) each(context, &holder);
+}
+
+int mycel_offers_open(struct mycel *m, const char *name, const char *holders, uint32_t flags,
+                      void (*each)(void *context, const struct mycel_holder *holder), void *context,
+                      struct mycel_collection **out)
+{
+    uint64_t session;
+    struct call call;
+    if (!m || !name || !out) return explain(MYCEL_USAGE, "offers need a connection, a name and a place");
+    *out = NULL;
+    if (!holders) holders = "";
+    if (strlen(name) > FRAME_TEXT_LIMIT || strlen(holders) > FRAME_TEXT_LIMIT)
+        return explain(MYCEL_LIMIT, "an offer's name, and its list of holders, have at most %d bytes",
+                       FRAME_TEXT_LIMIT);
+    int err = connection_open(m, &session);
+    if (err) return err;
+    struct client_frame f = {.type = FRAME_OFFERS_OPEN};
+    f.offers_open = (struct frame_offers_open){
+        take_numbers(m, 1), flags, {(const uint8_t *)name, strlen(name)}, {(const uint8_t *)holders, strlen(holders)}};
+    struct mycel_collection *c = collection_add(m, f.offers_open.collection, session);
+    if (!c) return explain(MYCEL_NO_MEMORY, "out of memory");
+    c->form = FRAME_FORM_ITEMS;
+    if (!(err = call_begin(m, &call, &f, -1))) {
+        for (struct answer *a; !(err = call_next(m, &call, NO_LIMIT_MS, &a));) {
+            const bool more = a->frame.type == FRAME_HOLDER;
+            if (more) tell_holder(&a->frame.holder, each, context);
+            c->count = c->shards += more && !a->frame.holder.missing.size;
+            answer_free(a);
+            if (!more) break;
+        }
+        call_end(m, &call);
+    }
+    if (err)
+        collection_drop(c, 1);
+    else
+        *out = c;
+    return err;
+}
+
 static bool is_current(const struct mycel_collection *c)
 {
     pthread_mutex_lock(&c->m->lock);
@@ -203,7 +250,7 @@ int mycel_collection_sample(struct mycel_collection *c, int file, uint32_t *is_b
 {
     uint64_t count;
     if (!c || c->form == FRAME_FORM_ITEMS)
-        return explain(MYCEL_USAGE, "a kernel takes collections of rows, not of items");
+        return explain(MYCEL_USAGE, "a kernel takes collections of rows, not of items or offers");
     const off_t begin = lseek(file, 0, SEEK_END);
     (void)shard_span(c, 0, &count);
     *is_blank = !c->write;

@@ -39,6 +39,21 @@ struct mycel_step {
 // `form`: enum frame_form. No bytes travel before a step needs them.
 int mycel_collection_open(struct mycel *m, uint32_t form, uint64_t count, uint64_t bytes, mycel_shard_writer *write,
                           void *context, struct mycel_collection **out);
+// A member that offers data to this one. Valid during the callback.
+struct mycel_holder {
+    uint8_t member[32];
+    const char *name;
+    const char *missing;  // why it has no shard; NULL: it has `shard`
+    uint32_t shard;
+    uint64_t bytes, version;
+};
+
+// Opens the offers of a name as a collection with an item for each holder, in the order of their names.
+// `holders`: names or ids with commas between them; NULL: all. `flags`: enum frame_offers_flag. `each` may be NULL.
+// NOT_FOUND; MEMBER_LOST and MISMATCH name a holder that is missing, or whose files have changed.
+int mycel_offers_open(struct mycel *m, const char *name, const char *holders, uint32_t flags,
+                      void (*each)(void *context, const struct mycel_holder *holder), void *context,
+                      struct mycel_collection **out);
 // Runs a step to its end. A fault is no error here, since only the kind can explain it: see `faulted`.
 int mycel_step(struct mycel *m, struct mycel_step *step);
 // Fetches all shards, in any order.

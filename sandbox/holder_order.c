@@ -7,6 +7,7 @@
 //   16 u64, bitmap of its processors   its GPU, or empty
 //   plus 8: it has normal priority; plus 16: it has a reach, which follows: u8 1: the network   u32 count, and pairs:
 //   u8 1: lent writable, plus 2: writable now, plus 4: needed; the folder   u32 count, and the hidden paths
+//   plus 32: it has SANDBOX_OFFER
 //
 // Texts are a u32 size and the bytes, without a zero byte.
 #include <string.h>
@@ -16,7 +17,7 @@
 #include "sandbox/holder.h"
 #include "sandbox/pack.h"
 
-enum { VERSION = 1, GPUS = 1, OWN = 2, PINNED = 4, DEDICATED = 8, REACHES = 16 };
+enum { VERSION = 1, GPUS = 1, OWN = 2, PINNED = 4, DEDICATED = 8, REACHES = 16, OFFER = 32 };
 enum { LENT_WRITABLE = 1, WRITABLE = 2, NEEDED = 4 };
 
 static void write_text(struct writer *w, const char *text)
@@ -60,7 +61,7 @@ size_t holder_order_write(const struct sandbox_order *o, uint8_t *out)
     write_u32(&w, o->limits.seconds);
     write_u32(&w, o->limits.cpus);
     write_u8(&w, (uint8_t)(o->gpus * GPUS | o->own * OWN | (o->affinity ? PINNED : 0) | o->dedicated * DEDICATED |
-                           (o->reach ? REACHES : 0)));
+                           (o->reach ? REACHES : 0) | o->offer * OFFER));
     for (size_t i = 0; o->affinity && i < SANDBOX_CPUS / 64; i++) write_u64(&w, o->affinity->cpus[i]);
     if (o->affinity) write_text(&w, o->affinity->gpu);
     if (o->reach) write_reach(&w, o->reach);
@@ -171,10 +172,11 @@ bool holder_order_read(const uint8_t *data, size_t size, const char *top, struct
     const uint8_t may = read_u8(&r);
     o->gpus = may & GPUS;
     o->own = may & OWN;
+    o->offer = may & OFFER;
     o->dedicated = may & DEDICATED;
     if (may & PINNED) read_affinity(&r, out);
     if (may & REACHES) read_reach(&r, out, &used);
-    if (!reader_finished(&r) || !words || may >= 2 * REACHES || !lies_in(o->folder, top)) return false;
+    if (!reader_finished(&r) || !words || may >= 2 * OFFER || !lies_in(o->folder, top)) return false;
     if (!o->sent[0]) o->sent = NULL;
     if (o->sent ? !lies_in(o->sent, top) : o->sent_count || o->place_count) return false;
     for (size_t i = 0; i < o->sent_count; i++)

@@ -45,7 +45,7 @@ static bool can_serve(const struct sandbox_order *o)
 {
     size_t size = 0, count = 0;
     for (; o->words[count]; count++) size += strlen(o->words[count]) + 1;
-    return !unconfined_is_on() && !holder_socket() && !o->asker && !o->place_count &&
+    return !unconfined_is_on() && !holder_socket() && !o->asker && !o->offer && !o->place_count &&
            !(o->reach && o->reach->network) && size <= RUNNER_WORDS_BYTES && count <= RUNNER_WORDS_MAX;
 }
 

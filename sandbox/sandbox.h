@@ -21,6 +21,8 @@ enum {
     SANDBOX_PCI_SIZE = 16,
 };
 
+#define SANDBOX_OFFER "/offer"
+
 struct sandbox_limits {
     uint64_t memory_bytes, disk_bytes;  // for each process; for all together
     uint32_t processes;                 // including threads
@@ -50,6 +52,7 @@ struct sandbox_order {
     struct sandbox_limits limits;
     const struct sandbox_affinity *affinity;  // NULL: the first `limits.cpus` processors, and all GPUs
     bool gpus;                                // the program may use this machine's GPUs
+    bool offer;                               // it has SANDBOX_OFFER, an empty folder in memory
     bool own;                           // the program is this peer's owner's, and gets more processor time than others'
     bool dedicated;                     // the machine is there for such programs: they have normal priority
     const struct sandbox_reach *reach;  // NULL: none

@@ -131,7 +131,7 @@ uint32_t steps_shard_holder(const struct connection *c, const struct shard_entry
 static bool has_second_lender(const struct connection *c)
 {
     uint32_t ready = 0;
-    for (uint32_t i = 0; i < c->lender_count && ready < 2; i++) ready += lender_is_ready(c, i);
+    for (uint32_t i = 0; i < c->lender_count && ready < 2; i++) ready += lender_takes_any(c, i);
     return ready == 2;
 }
 

@@ -27,7 +27,7 @@ struct connection *steps_connection(const struct steps *s, uint64_t number)
 
 // ---- lenders ----
 
-static uint32_t find_lender(const struct connection *c, const struct core_id *id)
+uint32_t steps_lender_find(const struct connection *c, const struct core_id *id)
 {
     for (uint32_t i = 0; i < c->lender_count; i++)
         if (c->lenders[i].state != LENDER_UNUSED && id_equal(&c->lenders[i].member.id, id)) return i;
@@ -154,20 +154,26 @@ void steps_leader_members(struct steps *s)
 void steps_leader_gone(struct steps *s, const struct core_id *member)
 {
     for (struct connection *c = s->connections; c; c = c->next) {
-        const uint32_t lender = find_lender(c, member);
+        const uint32_t lender = steps_lender_find(c, member);
         if (lender != NOBODY) steps_lender_doubt(s, c, lender);
     }
+}
+
+uint64_t steps_lender_awaited(const struct connection *c, uint32_t lender, bool desperate)
+{
+    const struct lender *l = &c->lenders[lender];
+    const bool may_return = l->state == LENDER_DOUBTED && l->listed && l->terms.slots;
+    const bool is_asked = l->state == LENDER_ANSWERED && (l->unanswered || !l->lease_us);
+    if (desperate && is_asked) return c->asked_us + GRACE_US;
+    if (desperate && (l->state == LENDER_NEW || may_return)) return l->since_us + LAST_GRACE_US;
+    return l->state == LENDER_NEW ? c->began_us + GRACE_US : 0;
 }
 
 uint64_t steps_lenders_awaited(const struct steps *s, const struct connection *c, bool desperate)
 {
     uint64_t until_us = 0;
-    for (const struct lender *l = c->lenders; l < c->lenders + c->lender_count; l++) {
-        const bool may_return = l->state == LENDER_DOUBTED && l->listed && l->terms.slots;
-        uint64_t own_us = l->state == LENDER_NEW ? c->began_us + GRACE_US : 0;
-        if (desperate && (l->state == LENDER_NEW || may_return)) own_us = l->since_us + LAST_GRACE_US;
-        const bool is_asked = l->state == LENDER_ANSWERED && (l->unanswered || !l->lease_us);
-        if (desperate && is_asked) own_us = c->asked_us + GRACE_US;
+    for (uint32_t i = 0; i < c->lender_count; i++) {
+        const uint64_t own_us = steps_lender_awaited(c, i, desperate);
         if (own_us > until_us) until_us = own_us;
     }
     return until_us > s->now_us ? until_us : 0;
@@ -259,18 +265,19 @@ bool steps_leader_terms(struct steps *s, const struct core_id *from, uint64_t co
     if (terms.memory > (uint64_t)1 << 50) terms.memory = (uint64_t)1 << 50;  // so that sums can't overflow
 
     struct connection *c = steps_connection(s, connection);
-    const uint32_t lender = c ? find_lender(c, from) : NOBODY;
+    const uint32_t lender = c ? steps_lender_find(c, from) : NOBODY;
     if (lender == NOBODY) return true;
     struct lender *l = &c->lenders[lender];
     if (!serial) steps_lender_ask(c, lender);
     // On a slow line the answer to one lease comes after the next has left.
     if (!l->listed || !l->unanswered || serial < l->first_unanswered || serial > l->lease) return true;
     if (!take_lacking(c, lender, r)) return false;
-    const bool was_ready = lender_is_ready(c, lender);
-    if (l->state != LENDER_ANSWERED || was_ready != (terms.slots > 0)) wake_steps(c);
+    const bool was_ready = lender_is_ready(c, lender), took_any = lender_takes_any(c, lender);
+    const bool is_news = was_ready != (terms.slots > 0) || took_any != (terms.slots && !terms.why[0]);
+    if (l->state != LENDER_ANSWERED || is_news) wake_steps(c);
     for (struct step *step = c->steps; step; step = step->next) step->changed |= step->retry_us != 0;
     // It may have refused programs only because it lent nothing.
-    for (struct program *p = c->programs; !l->terms.slots && p < c->programs + PROGRAMS_KEPT; p++)
+    for (struct program *p = c->programs; (!l->terms.slots || l->terms.why[0]) && p < c->programs + PROGRAMS_KEPT; p++)
         p->paces[lender].refused_us = 0;
     l->state = LENDER_ANSWERED;
     l->terms = terms;

@@ -3,6 +3,7 @@
 //   leader.c        connections, lenders and leases
 //   collections.c   who holds which shard; recipes, and the copies that cut their chains
 //   placing.c       the member that is to run each shard of a step
+//   pinning.c       the same for a step whose shards can't move
 //   orders.c        the next order for each shard, and the tree
 //   running.c       a step's start, answers and end
 //
@@ -52,7 +53,7 @@ struct recipe {
     uint64_t step, program;
     uint32_t shards;
     struct letter_bytes work;
-    bool each, flat;
+    bool each, flat, pinned;
     struct core_id *only;
     uint32_t only_count;
     uint32_t input_count, output_count;
@@ -131,7 +132,7 @@ struct step {
     struct step_lender *lenders;
     struct order *orders;
     uint32_t marks;
-    bool dealt;
+    bool dealt, partial;
     bool changed;          // since it was last advanced
     bool placed, ordered;  // at least once
     bool repairs;          // it has repeated another step's recipe
@@ -170,18 +171,27 @@ static inline bool lender_is_ready(const struct connection *c, uint32_t lender)
     return lender != NOBODY && c->lenders[lender].state == LENDER_ANSWERED && c->lenders[lender].terms.slots;
 }
 
+// Does it take shards of any step, and not only pinned ones?
+static inline bool lender_takes_any(const struct connection *c, uint32_t lender)
+{
+    return lender_is_ready(c, lender) && !c->lenders[lender].terms.why[0];
+}
+
 static inline bool shard_is_at(const struct shard_entry *e, uint32_t lender)
 {
     return e->at[0] == lender || e->at[1] == lender;
 }
 
 // ---- leader.c ----
-struct connection *steps_connection(const struct steps *s, uint64_t number);  // NULL: none
+struct connection *steps_connection(const struct steps *s, uint64_t number);       // NULL: none
+uint32_t steps_lender_find(const struct connection *c, const struct core_id *id);  // NOBODY: none
 void steps_lender_doubt(struct steps *s, struct connection *c, uint32_t lender);
 void steps_lender_ask(struct connection *c, uint32_t lender);         // a lease goes out before the next order
 void steps_lenders_ask(const struct steps *s, struct connection *c);  // all, for their present terms
 // Time until which a step should wait for first answers; 0: it needn't. `desperate`: else it would fail.
 uint64_t steps_lenders_awaited(const struct steps *s, const struct connection *c, bool desperate);
+// The same for one lender; the time may be past.
+uint64_t steps_lender_awaited(const struct connection *c, uint32_t lender, bool desperate);
 
 // ---- collections.c ----
 struct collection *steps_collection_find(const struct connection *c, uint32_t number);  // also a closed one
@@ -211,6 +221,12 @@ bool steps_may_run(struct steps *s, struct connection *c, const struct recipe *r
 // Gives waiting shards a target; dealt ones may stay without. STEPS_REFUSED; STEPS_FULL, with the sizes in `done`.
 enum steps_outcome steps_place(struct steps *s, struct connection *c, struct step *step);
 void steps_target(struct step *step, uint32_t shard, uint32_t lender);
+
+// ---- pinning.c ----
+void steps_pin(struct steps *s, struct connection *c, struct step *step);  // targets waiting shards, or gives them up
+// The waiting shard's member can't run it: the step fails, or goes on without it.
+void steps_pin_lose(struct steps *s, struct connection *c, struct step *step, uint32_t shard,
+                    enum steps_outcome outcome, struct letter_bytes detail);
 
 // ---- orders.c ----
 void steps_order(struct steps *s, struct connection *c, struct step *step);  // all waiting shards with a target

@@ -87,7 +87,7 @@ static struct letter_draft begin_terms(uint64_t serial, const struct steps_terms
     letter_put_number(&d, serial, 8);
     letter_put_number(&d, terms->slots, 4);
     letter_put_number(&d, terms->memory, 8);
-    const size_t why_size = terms->slots ? 0 : strnlen(terms->why, sizeof terms->why - 1);
+    const size_t why_size = strnlen(terms->why, sizeof terms->why - 1);
     letter_put_slice(&d, (struct slice){(const uint8_t *)terms->why, why_size});
     return d;
 }

@@ -35,7 +35,7 @@ static struct collection *first_lacking(const struct recipe *r, uint32_t shard, 
 static uint32_t repeater(struct steps *s, struct connection *c, const struct recipe *r, uint32_t shard,
                          uint32_t preferred)
 {
-    if (steps_may_run(s, c, r, NULL, preferred)) return preferred;
+    if (r->pinned || steps_may_run(s, c, r, NULL, preferred)) return preferred;
     for (uint32_t k = 0; k < c->lender_count; k++)
         if (steps_may_run(s, c, r, NULL, (shard + k) % c->lender_count)) return (shard + k) % c->lender_count;
     return NOBODY;
@@ -377,7 +377,7 @@ void steps_order(struct steps *s, struct connection *c, struct step *step)
     while (step->first_waiting < step->shards && step->state[step->first_waiting] != WAITING) step->first_waiting++;
     if (step->done->effect.outcome != STEPS_OK) return;
     for (struct order *o = step->orders; o && !o->serial; o = o->next) {
-        o->keeps_work = pooled && o->recipe == step->recipe;
+        o->keeps_work = pooled && o->recipe == step->recipe && !step->recipe->pinned;
         step->ordered |= o->recipe == step->recipe;
         send_order(s, c, step, o);
     }

@@ -54,7 +54,7 @@ void steps_program_measured(struct program *p, const struct connection *c, uint3
 bool steps_may_run(struct steps *s, struct connection *c, const struct recipe *r, const struct step *step,
                    uint32_t lender)
 {
-    if (!lender_is_ready(c, lender)) return false;
+    if (!lender_takes_any(c, lender)) return false;
     if (step && (step->lenders[lender].refused || step->lenders[lender].full)) return false;
     bool named = !r->only;
     for (uint32_t i = 0; i < r->only_count && !named; i++) named = id_equal(&r->only[i], &c->lenders[lender].member.id);

@@ -91,12 +91,14 @@ static enum core_err check_step(const struct connection *c, const struct steps_s
     if (spec->shards > STEPS_SHARDS_MAX || spec->work.size > STEPS_BYTES_MAX ||
         spec->input_count > STEPS_COLLECTIONS_MAX || spec->output_count > STEPS_COLLECTIONS_MAX)
         return CORE_ERR_LIMIT;
+    if (spec->pinned && (spec->only_count != spec->shards || !spec->work.size)) return CORE_ERR_USAGE;
     for (const struct step *step = c->steps; step; step = step->next)
         if (step->recipe->step == spec->number) return CORE_ERR_EXISTS;
     for (uint32_t i = 0; i < spec->input_count; i++) {
         const struct collection *x = steps_collection_find(c, spec->inputs[i]);
         if (!x || x->closed) return CORE_ERR_NOT_FOUND;
         if (!x->complete || (!x->shared && x->shards != spec->shards)) return CORE_ERR_USAGE;
+        if (!x->shared && spec->pinned != (x->recipe && x->recipe->pinned)) return CORE_ERR_USAGE;
     }
     for (uint32_t k = 0; k < spec->output_count; k++)
         if (spec->outputs[k].shared) return CORE_ERR_USAGE;
@@ -111,6 +113,7 @@ static enum core_err add_outputs(struct connection *c, struct recipe *r, const s
     while (r->output_count < spec->output_count &&
            !(err = steps_collection_add(c, &spec->outputs[r->output_count], spec->shards, &x))) {
         x->recipe = r;
+        x->immobile |= spec->pinned;
         r->refs++;
         r->outputs[r->output_count++] = x->number;
     }
@@ -133,7 +136,9 @@ enum core_err steps_start(struct steps *s, uint64_t connection, const struct ste
     r->step = step->done->effect.step = spec->number;
     r->program = spec->program;
     r->each = spec->each;
-    r->flat = spec->flat;
+    r->flat = spec->flat || spec->pinned;
+    r->pinned = spec->pinned;
+    step->partial = spec->partial;
     bool has_split_input = false;
     for (uint32_t i = 0; i < spec->input_count; i++) {
         add_input(r, steps_collection_find(c, spec->inputs[i]));
@@ -187,7 +192,7 @@ static void explain_refusal(const struct connection *c, struct step *step)
 {
     for (uint32_t i = c->lender_count; i-- > 0 && !step->done->bytes.view.size;) {
         const struct lender *l = &c->lenders[i];
-        if (l->state != LENDER_ANSWERED || l->terms.slots) continue;
+        if (l->state != LENDER_ANSWERED || lender_takes_any(c, i)) continue;
         set_detail(step, (struct letter_bytes){.view = {(const uint8_t *)l->terms.why, strlen(l->terms.why)}});
         step->done->effect.member = l->member.id;
     }
@@ -217,7 +222,7 @@ static void succeed(struct steps *s, struct connection *c, struct step *step)
 static void end_step(struct steps *s, struct connection *c, struct step *step)
 {
     if (step->done->effect.outcome == STEPS_OK) succeed(s, c, step);
-    if (step->done->effect.outcome == STEPS_REFUSED) explain_refusal(c, step);
+    if (step->done->effect.outcome == STEPS_REFUSED && !step->recipe->pinned) explain_refusal(c, step);
     if (step->copied) {
         steps_copy_ended(c, step->copied, step->done->effect.outcome == STEPS_OK);
     } else {
@@ -252,7 +257,8 @@ bool steps_step_advance(struct steps *s, struct connection *c, struct step *step
     if (!step->changed) return false;
     step->changed = false;
     step->retry_us = 0;
-    if (step->done->effect.outcome == STEPS_OK && step->waiting) place_and_order(s, c, step);
+    if (step->done->effect.outcome == STEPS_OK && step->waiting)
+        (step->recipe->pinned ? steps_pin : place_and_order)(s, c, step);
     if (step->done->effect.outcome != STEPS_OK || step->counted == step->shards) end_step(s, c, step);
     return true;
 }
@@ -388,7 +394,13 @@ static void take_failure(struct steps *s, struct connection *c, struct step *ste
         lender = step->shard[shard].worker;
         wait_again(step, shard);
         const enum steps_outcome outcome = blame(s, c, step, o, a, shard);
-        if (outcome == STEPS_OK || step->done->effect.outcome != STEPS_OK) continue;
+        if (step->done->effect.outcome != STEPS_OK) continue;
+        const bool declines = a->outcome == STEPS_REFUSED || a->outcome == STEPS_FULL;
+        if (step->recipe->pinned && (declines || outcome == STEPS_LOST)) {
+            steps_pin_lose(s, c, step, shard, declines ? a->outcome : outcome, a->tail);
+            continue;
+        }
+        if (outcome == STEPS_OK) continue;
         steps_step_fail(c, step, outcome, o->fetched ? o->fetched->number : a->collection, shard, lender);
         set_detail(step, a->tail);
     }

@@ -20,6 +20,7 @@
 //   4. Only members that lend to the leader get orders, shards or others' values. A holder obeys a relayed order only
 //      with the leader's tag, made with a secret from its lease.
 //   5. No timer lies on the path of a step without faults.
+//   6. A shard of a pinned step is ordered from its own member alone, without a tree, and its outputs never move.
 //
 // After any call, take effects with steps_next until there are none; you may call the machine between two effects.
 // One thread.
@@ -55,7 +56,7 @@ struct steps_caller {
 struct steps_terms {
     uint32_t slots;            // shards that it runs at a time; 0: it lends nothing to this leader
     uint64_t memory;           // bytes for the connection's shards, including those that it holds
-    char why[STEPS_WHY_SIZE];  // without slots: the detail of STEPS_REFUSED
+    char why[STEPS_WHY_SIZE];  // the detail of STEPS_REFUSED. With slots: it runs only pinned steps; empty: any
 };
 
 struct steps_options {
@@ -119,6 +120,10 @@ struct steps_step {
     uint32_t only_count;
     bool each;  // values are any bytes, and come as STEPS_ANSWER. Else they are aggregates (jobs/task/aggregate.h)
     bool flat;  // orders and values pass only between leader and holder; `each` implies it
+    // Shard i runs on `only[i]` or nowhere; an unknown member counts as lost. The step is flat, and its outputs are
+    // immobile. Inputs that aren't shared must be outputs of such steps, and no other step may read those.
+    bool pinned;
+    bool partial;  // of a pinned step: a member that is lost or refuses gives STEPS_SKIPPED, and doesn't fail the step
     // Shards that nobody holds yet are dealt out as members become free, for items of unequal cost; parts always are.
     bool dealt;
 };
@@ -170,7 +175,8 @@ enum steps_effect_kind {
     STEPS_DROP,     // free `ranges` of `collection`
     STEPS_END,      // free the shards and workers of `caller`; its tickets were stopped before
     // ---- for the leader ----
-    STEPS_ANSWER,  // `bytes` is the value of `shard` of `step`, from `member`; once for each shard
+    STEPS_ANSWER,   // `bytes` is the value of `shard` of `step`, from `member`; once for each shard
+    STEPS_SKIPPED,  // `shard` of a partial `step` doesn't count: `member`, `outcome` and `bytes` say why
     STEPS_DONE,  // `step` has ended with `outcome`. `bytes`: the total (empty without values), or the failure's detail
     STEPS_RELEASE,  // `collection` is closed and no recipe needs it: nobody will ask the caller for its bytes
 };

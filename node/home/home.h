@@ -33,6 +33,7 @@
 //   HOME/general/MODEL    its answers to general questions (node/train/lesson/general_answers.h)
 //   HOME/documents/       embeddings of documents (node/documents/embedding_files.h)
 //   HOME/data/NAME.*      texts of this peer's user (node/documents/named_texts.h)
+//   HOME/offers/, offered this peer's offers with their logs, and other members' (node/steps/offers.h)
 //   HOME/runs/RUN/        a run: journal, old decisions (node/home/old_decisions.h), parameters, inner states and
 //                         updates (node/models/snapshot.h), its end (node/models/finished_runs.h)
 //   HOME/runs/forgotten   jobs removed from this peer (node/models/removed_runs.h); counted: credits from them

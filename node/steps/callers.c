@@ -28,8 +28,10 @@ struct collection {
     struct collection *next;
     uint32_t number, shards;
     enum frame_form form;
-    bool is_source;  // the program has its bytes
-    bool released;   // the program has yet to hear of that
+    bool is_source;           // the program has its bytes
+    bool released;            // the program has yet to hear of that
+    bool is_offers;           // the machine doesn't know it
+    struct holders *holders;  // of offers, and of all that is made from them; else NULL
 };
 
 struct open_step {
@@ -37,6 +39,7 @@ struct open_step {
     uint64_t number;
     uint64_t call;  // 0: cancelled
     uint32_t kind;
+    struct holders *holders;
     struct slice arguments;  // the end of ..
     uint8_t work[];
 };
@@ -126,12 +129,12 @@ static void tell_released(struct caller *c, uint64_t call)
         struct client_frame f = {.type = FRAME_RELEASED, .error = FRAME_MORE, .call = call, .released = {one->number}};
         if (one->is_source) answer(c, &f);
         *at = one->next;
+        holders_release(one->holders);
         free(one);
     }
 }
 
-// Counts the living members that don't know steps, and writes a sentence that names them.
-static uint32_t name_older(const struct stepping *all, char text[NAMES_SIZE], bool *self)
+uint32_t callers_name_older(const struct stepping *all, char *text, bool *self)
 {
     const struct peer *peer = all->parts->protocol->peer;
     const struct gossip *g = peer_gossip(peer);
@@ -210,7 +213,7 @@ static bool collection_add(struct caller *c, uint32_t number, enum frame_form fo
 {
     struct collection *one = malloc(sizeof *one);
     if (!one) return false;
-    *one = (struct collection){c->collections, number, shards, form, is_source, false};
+    *one = (struct collection){c->collections, number, shards, form, .is_source = is_source};
     c->collections = one;
     return true;
 }
@@ -241,6 +244,19 @@ void callers_open_collection(void *own, struct app *app, const struct client_fra
         answer(c, &(struct client_frame){.type = FRAME_DONE, .call = f->call});
 }
 
+void callers_add_offers(struct stepping *all, struct app *app, uint64_t call, uint32_t number, struct holders *holders)
+{
+    struct caller *c = caller_open(all, app, call);
+    if (!c) return;
+    if (!holders || collection_of(c, number) || !collection_add(c, number, FRAME_FORM_ITEMS, holders->count, false)) {
+        fail(c, call, MYCEL_NO_MEMORY, "the peer can't take the collection");
+        return;
+    }
+    c->collections->is_offers = true;
+    c->collections->holders = holders_hold(holders);
+    answer(c, &(struct client_frame){.type = FRAME_DONE, .call = call});
+}
+
 void callers_close_collection(void *own, struct app *app, const struct client_frame *f)
 {
     struct caller *c = caller_of_app(own, app);
@@ -248,6 +264,8 @@ void callers_close_collection(void *own, struct app *app, const struct client_fr
         app_done(app, f->call);
         return;
     }
+    struct collection *one = collection_of(c, f->collection_close.collection);
+    if (one && one->is_offers) one->released = true;
     steps_forget(stepping_machine(own), c->connection, f->collection_close.collection);
     stepping_settle(own);
     tell_released(c, f->call);
@@ -299,14 +317,16 @@ static const char *read_inputs(const struct caller *c, const struct frame_step *
     struct reader r = reader_over(f->inputs.data, f->inputs.size);
     bool split = false;
     q->step.inputs = q->inputs;
-    q->step.input_count = (uint32_t)(f->inputs.size / 4);
     q->step.shards = f->shards;
-    if (q->step.input_count > STEP_INPUTS_MAX) return "a step has too many inputs";
-    for (uint32_t i = 0; i < q->step.input_count; i++) {
-        const struct collection *one = collection_of(c, q->inputs[i] = read_u32(&r));
+    if (f->inputs.size / 4 > STEP_INPUTS_MAX) return "a step has too many inputs";
+    while (r.size - r.at >= 4) {
+        const struct collection *one = collection_of(c, read_u32(&r));
         if (!one) return "a collection of the step is closed";
-        q->head.whole |= (uint64_t)(one->form == FRAME_FORM_WHOLE) << i;
+        q->head.whole |= (uint64_t)(one->form == FRAME_FORM_WHOLE) << q->step.input_count;
+        if (!one->is_offers) q->inputs[q->step.input_count++] = one->number;
         if (one->form == FRAME_FORM_WHOLE) continue;
+        if (split && one->holders != q->head.holders) return "offers go into a step only with what was made from them";
+        q->head.holders = one->holders;
         if (split && one->shards != q->step.shards) return "the collections of a step must be equally long";
         // Items differ in cost, so those that nobody holds go to whoever is free.
         q->step.dealt |= one->form == FRAME_FORM_ITEMS && f->kind != FRAME_KIND_PLACE;
@@ -336,7 +356,8 @@ static const char *read_step(struct caller *c, const struct frame_step *f, struc
     q->step.each = f->flags & FRAME_STEP_EACH;
     q->step.program = (f->program ? f->program : q->inputs[0]) * FRAME_KINDS + f->kind;
     q->step.number = ++c->steps_made;
-    return NULL;
+    if (!q->head.holders) return NULL;
+    return c->all->kinds[f->kind]->code ? holders_pin(q->head.holders, &q->step) : "such a step takes no offers";
 }
 
 static enum core_err start_step(struct caller *c, const struct client_frame *f, struct request_of_step *q)
@@ -359,9 +380,12 @@ static enum core_err start_step(struct caller *c, const struct client_frame *f, 
         return err;
     }
     c->steps = open;
+    open->holders = holders_hold(q->head.holders);
     for (uint32_t k = 0; k < q->step.output_count; k++) {
         const enum frame_form form = q->head.output_row_bytes[k] ? FRAME_FORM_ROWS : FRAME_FORM_ITEMS;
-        if (!collection_add(c, q->outputs[k].number, form, q->step.shards, false))
+        if (collection_add(c, q->outputs[k].number, form, q->step.shards, false))
+            c->collections->holders = holders_hold(open->holders);
+        else
             steps_cancel(c->all->machine, c->connection, open->number);
     }
     return CORE_ERR_OK;
@@ -373,7 +397,7 @@ static bool mind_older(struct caller *c, const struct client_frame *f)
     char text[NAMES_SIZE];
     bool self = false;
     const bool or_task = f->step.flags & FRAME_STEP_OR_TASK;
-    if ((c->told_older && !or_task) || !name_older(c->all, text, &self)) return true;
+    if ((c->told_older && !or_task) || !callers_name_older(c->all, text, &self)) return true;
     if (self || or_task) {
         fail(c, f->call, MYCEL_UNSUPPORTED, "%s", text);
         return false;
@@ -422,7 +446,7 @@ static void explain_failure(struct caller *c, uint64_t call, const struct steps_
 {
     char older[NAMES_SIZE], why[STEPS_WHY_SIZE], member[64] = "a member", needed[32], available[32];
     bool self = false;
-    const char *also = name_older(c->all, older, &self) ? "; " : "";
+    const char *also = callers_name_older(c->all, older, &self) ? "; " : "";
     const int size = e->bytes.size < sizeof why ? (int)e->bytes.size : (int)sizeof why - 1;
     snprintf(why, sizeof why, "%.*s", size, size ? (const char *)e->bytes.data : "");
     if (!text_is_plain(why, strlen(why))) snprintf(why, sizeof why, "gave an invalid reason");
@@ -470,12 +494,30 @@ static void end_step(struct caller *c, const struct open_step *s, const struct s
     f.step_fault.shard = e->shard;
     memcpy(f.step_fault.member.bytes, e->member.bytes, CORE_HASH_SIZE);
     tell_released(c, s->call);
-    if (e->outcome == STEPS_OK)
+    char text[OFFER_TEXT_SIZE];
+    if (e->outcome == STEPS_OK && s->holders && !e->members)
+        fail(c, s->call, MYCEL_MEMBER_LOST, "no holder of '%s' has counted", s->holders->name);
+    else if (e->outcome == STEPS_OK)
         send_total(c, s, e->bytes);
     else if (e->outcome == STEPS_ERROR || e->outcome == STEPS_FAULT)
         answer(c, &f);
+    else if (s->holders && !id_is_zero(&e->member))
+        fail(c, s->call, holders_explain(c->all, s->holders, e, text), "%s", text);
     else
         explain_failure(c, s->call, e);
+}
+
+// A lost holder stays out, so that later steps don't wait for it. One that refuses is asked again.
+static void tell_skipped(struct caller *c, const struct open_step *s, const struct steps_effect *e)
+{
+    char why[STEPS_WHY_SIZE];
+    holders_why(e, why);
+    struct client_frame f = {.type = FRAME_STEP_NOTE, .error = FRAME_MORE, .call = s->call};
+    f.step_note.what = FRAME_NOTE_MISSING;
+    f.data = (struct slice){(const uint8_t *)why, strlen(why)};
+    memcpy(f.step_note.member.bytes, s->holders->ids[e->shard].bytes, CORE_HASH_SIZE);
+    if (e->outcome == STEPS_LOST) s->holders->present[e->shard] = (struct core_id){0};
+    answer(c, &f);
 }
 
 void callers_perform(struct stepping *all, const struct steps_effect *e)
@@ -489,10 +531,13 @@ void callers_perform(struct stepping *all, const struct steps_effect *e)
         f.step_value.shard = e->shard;
         memcpy(f.step_value.member.bytes, e->member.bytes, CORE_HASH_SIZE);
         answer(c, &f);
+    } else if (s && s->call && e->kind == STEPS_SKIPPED) {
+        tell_skipped(c, s, e);
     } else if (s && e->kind == STEPS_DONE) {
         *at = s->next;
         if (s->call) end_step(c, s, e);
         if (s->kind != FRAME_KIND_PLACE || e->outcome != STEPS_OK) loops_done(all, e);
+        holders_release(s->holders);
         free(s);
         pulls_wake(all);  // shards that were wanted by its call need another
     }
@@ -503,6 +548,7 @@ void callers_note(struct stepping *all, const struct core_id *from, const struct
     struct caller *c = caller_of_connection(all, m->step_note.connection);
     const struct open_step *s = c ? *step_of(c, m->step_note.step) : NULL;
     if (!s || !s->call || c->answer_bytes > NOTES_BYTES || m->bulk.size > frame_info(FRAME_STEP_NOTE)->limit) return;
+    if (m->step_note.what == FRAME_NOTE_MISSING || (s->holders && !holders_have(s->holders, from))) return;
     struct client_frame f = {.type = FRAME_STEP_NOTE, .error = FRAME_MORE, .call = s->call, .data = m->bulk};
     f.step_note.what = (uint32_t)m->step_note.what;
     memcpy(f.step_note.member.bytes, from->bytes, CORE_HASH_SIZE);
@@ -537,6 +583,8 @@ void callers_detach(void *own, struct app *app)
     *at = c->next;
     loops_detach(all, c->connection);
     if (all->machine) steps_disconnect(stepping_machine(all), c->connection);
+    for (const struct collection *one = c->collections; one; one = one->next) holders_release(one->holders);
+    for (const struct open_step *s = c->steps; s; s = s->next) holders_release(s->holders);
     for (struct collection *one; (one = c->collections); free(one)) c->collections = one->next;
     for (struct open_step *s; (s = c->steps); free(s)) c->steps = s->next;
     for (struct queued_answer *a; (a = c->answers); free(a)) c->answers = a->next;

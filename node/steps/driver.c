@@ -138,6 +138,7 @@ static void start(void *own)
         if (kinds[k] && (all->states[k] = calloc(1, kinds[k]->size + 1))) all->kinds[k] = kinds[k];
     random_bytes(&o.secret, sizeof o.secret);
     all->machine = steps_open(&o);
+    if (all->machine) offers_start(all);
 }
 
 // The workers' handles are valid until node/task's row is closed.
@@ -145,6 +146,7 @@ static void stop(void *own)
 {
     struct stepping *all = own;
     while (all->loans) loan_end(all->loans);
+    offer_logs_stop(all);
 }
 
 static void shut(void *own)
@@ -152,6 +154,7 @@ static void shut(void *own)
     struct stepping *all = own;
     stop(all);
     pulls_close(all);
+    offers_close(all);
     loops_close(all);
     for (uint32_t k = 0; k < FRAME_KINDS; k++) {
         if (all->kinds[k] && all->kinds[k]->close) all->kinds[k]->close(all->states[k]);
@@ -172,6 +175,8 @@ static enum core_err message(void *own, const struct core_id *from, const struct
         err = steps_message(stepping_machine(all), from, m);
     else if (m->type == MESSAGE_STEP_NOTE)
         callers_note(all, from, m);
+    else if (m->type == MESSAGE_OFFERS_ASK || m->type == MESSAGE_OFFERS_TELL)
+        err = inquiries_message(all, from, m);
     else
         err = pulls_message(all, from, m);
     stepping_settle(all);
@@ -194,6 +199,7 @@ static void tick(void *own)
     if (!all->machine) return;
     (void)stepping_machine(all);
     if (all->turn_ms && all->parts->rt->now_ms >= all->turn_ms) pulls_turn(all);
+    if (all->offers.inquiries && all->parts->rt->now_ms >= all->offers.inquiry_ms) inquiries_turn(all);
     stepping_settle(all);
     callers_flush(all);
 }
@@ -205,6 +211,7 @@ static uint64_t next_ms(const void *own)
     const uint64_t us = all->machine ? steps_next_us(all->machine) : UINT64_MAX;
     uint64_t ms = us == UINT64_MAX ? us : us / 1000 + (us % 1000 != 0);
     if (all->turn_ms && all->turn_ms < ms) ms = all->turn_ms;
+    if (all->offers.inquiries && all->offers.inquiry_ms < ms) ms = all->offers.inquiry_ms;
     const uint64_t work_ms = work_next_ms(all);
     return work_ms < ms ? work_ms : ms;
 }
@@ -220,6 +227,8 @@ static void review(void *own)
 static void second(void *own)
 {
     struct stepping *all = own;
+    offer_logs_second(all);
+    inquiries_second(all);
     if (!all->machine || !(all->callers || all->loans)) return;
     stepping_tell_members(all);
     for (uint32_t k = 0; k < FRAME_KINDS; k++)
@@ -237,11 +246,23 @@ static const struct driver_frame frames[] = {{FRAME_COLLECTION_OPEN, callers_ope
                                              {FRAME_COLLECTION_CLOSE, callers_close_collection},
                                              {FRAME_STEP, callers_start_step},
                                              {FRAME_SHARD, callers_take_shard},
+                                             {FRAME_OFFERS_OPEN, holders_open},
                                              {0}};
-static const enum message_type messages[] = {MESSAGE_STEP, MESSAGE_SHARD_PULL, MESSAGE_SHARD_PIECE, MESSAGE_STEP_NOTE,
+static const enum message_type messages[] = {MESSAGE_STEP,
+                                             MESSAGE_SHARD_PULL,
+                                             MESSAGE_SHARD_PIECE,
+                                             MESSAGE_STEP_NOTE,
+                                             MESSAGE_OFFERS_ASK,
+                                             MESSAGE_OFFERS_TELL,
                                              0};
 
-static const struct driver_verb verbs[] = {{"loops", verb_loops}, {"loop_cancel", verb_loop_cancel}, {0}};
+static const struct driver_verb verbs[] = {{"loops", verb_loops},
+                                           {"loop_cancel", verb_loop_cancel},
+                                           {"offers", verb_offers},
+                                           {"offer_add", verb_offer_add},
+                                           {"offer_remove", verb_offer_remove},
+                                           {"offer_log", verb_offer_log},
+                                           {0}};
 
 const struct driver steps_driver = {
     .verbs = verbs,

@@ -15,10 +15,12 @@
 #include "core/error.h"
 #include "core/sign.h"
 
+struct offered_files;
 struct sched_cpus;
 struct tasks;
 
 enum { STEP_INPUTS_MAX = 64, STEP_OUTPUTS_MAX = 16, STEP_WHY_SIZE = 200, STEP_ANY_NODE = -1 };
+enum { STEP_SOURCE_MAX = 1 << 20 };
 
 // A shard in this peer's memory. Its bytes never change.
 struct shard {
@@ -40,7 +42,15 @@ struct step_work {
     uint64_t output_row_bytes[STEP_OUTPUTS_MAX];  // 0: an item of any size
     uint64_t whole;                               // bitmap of the inputs that are whole collections
     bool each;                                    // step_work_done names one shard, whose value is any bytes
+    struct offered_files *offered;                // the step is over an offer: for warm_order. It is none of the inputs
     void *own;                                    // the kind's; starts as NULL
+};
+
+// The code of a step over an offer. The owner's log keeps all of it, so it must hold none of the step's values.
+struct step_code {
+    struct slice source;    // for people; at most STEP_SOURCE_MAX
+    struct slice parts[2];  // other bytes that decide what runs
+    uint64_t inputs;        // bitmap of up to 5 whole inputs that are code
 };
 
 struct step_kind {
@@ -50,6 +60,9 @@ struct step_kind {
     void (*wake)(void *state, struct step_work *w);  // the queue has shards
     void (*end)(void *state, struct step_work *w);   // the step is over, perhaps while shards run: forget `w`
     // ---- each may be NULL ----
+    // Called first. False: the order is invalid. NULL: the kind takes no offers. Close their workers in `detached` or
+    // `dropped`, which follow when an offer is withdrawn.
+    bool (*code)(const struct step_work *w, struct step_code *code);
     void (*dropped)(void *state, uint64_t serial);  // workers must unmap that shard, so that its memory is freed
     void (*detached)(void *state, const struct core_id *caller, uint64_t connection);  // the program has ended
     uint64_t (*gpus)(const void *state, uint64_t serial);  // a bit for each device that has a copy of that shard

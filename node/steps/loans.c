@@ -54,7 +54,7 @@ static uint64_t spare_bytes(struct stepping *all)
     return all->spare;
 }
 
-static uint64_t lent_bytes(const struct stepping *all)
+uint64_t loans_lent_bytes(const struct stepping *all)
 {
     const uint64_t lent = part_room_memory(all->parts->tasks);
     return lent - lent / WORKERS_PART;
@@ -63,19 +63,24 @@ static uint64_t lent_bytes(const struct stepping *all)
 // The most that all shards together may take.
 static uint64_t room_bytes(struct stepping *all)
 {
-    const uint64_t lent = lent_bytes(all), spare = spare_bytes(all);
+    const uint64_t lent = loans_lent_bytes(all), spare = spare_bytes(all);
     const uint64_t usable = spare > SPARE_KEPT ? spare - SPARE_KEPT : spare / 4;
     return usable < lent ? usable : lent;
 }
 
-// Why this peer holds nothing for the member, after this peer's name; NULL: it does.
-static const char *refusal(const struct stepping *all, const struct core_id *member)
+const char *loans_denial(const struct stepping *all, const struct core_id *member)
+{
+    const struct node_options *o = all->parts->self->options;
+    if (!o->lend_percent || !o->lends_tasks) return LOANS_NOTHING;
+    return borrowers_serves(all->parts->borrowers, member) ? NULL : LOANS_TO_OTHERS;
+}
+
+const char *loans_hindrance(const struct stepping *all, const struct core_id *member)
 {
     const struct tasks *tasks = all->parts->tasks;
     const struct node_options *o = all->parts->self->options;
     const bool others = !stepping_is_self(all, member);
-    if (!o->lend_percent || !o->lends_tasks || tasks->stopping) return "lends nothing to tasks";
-    if (!borrowers_serves(all->parts->borrowers, member)) return "lends itself to others";
+    if (tasks->stopping) return LOANS_NOTHING;
     if (others && all->parts->devices->rests[0]) return "rests";
     if (others && o->when_idle && !tasks->idle.idle) return "is in use";
     if (tasks->sandbox == SANDBOX_NONE) return "has no working sandbox (mycel doctor)";
@@ -83,15 +88,21 @@ static const char *refusal(const struct stepping *all, const struct core_id *mem
     return tasks_slots(tasks) ? NULL : "is trying its sandbox";
 }
 
+// Why this peer holds nothing for the member, after this peer's name; NULL: it does.
+static const char *refusal(const struct stepping *all, const struct core_id *member)
+{
+    const char *denial = loans_denial(all, member);
+    return denial && !offers_name(all, member) ? denial : loans_hindrance(all, member);
+}
+
 struct steps_terms loans_terms(void *context, const struct steps_caller *caller)
 {
     struct stepping *all = context;
     struct steps_terms terms = {0};
     const char *why = refusal(all, &caller->leader);
-    if (why) {
-        snprintf(terms.why, sizeof terms.why, "%s", why);
-        return terms;
-    }
+    const char *told = why ? why : loans_denial(all, &caller->leader);  // with slots: they are only for its offers
+    if (told) snprintf(terms.why, sizeof terms.why, "%s", told);
+    if (why) return terms;
     const struct loan *l = loan_find(all, caller);
     const uint64_t room = room_bytes(all), has = l ? l->bytes : 0;
     const uint64_t taken = loans_bytes(all, stepping_is_self(all, &caller->leader));
@@ -111,6 +122,14 @@ static void take_back(struct loan *l, const char *why)
     all->unsettled = true;
 }
 
+void loans_end_offer(struct stepping *all, uint32_t slot)
+{
+    for (struct loan *l = all->loans, *next; l; l = next) {
+        next = l->next;
+        if (l->offers >> slot & 1) take_back(l, "an offer has ended");
+    }
+}
+
 // Another member's largest loan; NULL: there is none.
 static struct loan *largest_of_others(const struct stepping *all)
 {
@@ -123,13 +142,15 @@ static struct loan *largest_of_others(const struct stepping *all)
 static bool is_memory_short(struct stepping *all)
 {
     const uint64_t held = loans_bytes(all, false), spare = spare_bytes(all);
-    return held > lent_bytes(all) || (held > spare / 4 && held + SPARE_LEAST > spare);
+    return held > loans_lent_bytes(all) || (held > spare / 4 && held + SPARE_LEAST > spare);
 }
 
 void loans_review(struct stepping *all)
 {
     for (struct loan *l = all->loans, *next; l; l = next) {
         const char *why = refusal(all, &l->caller.leader);
+        // A loan that is for offers alone may stay. Another one goes whole, and steps over offers fill it again.
+        if (!why && l->is_lent) why = loans_denial(all, &l->caller.leader);
         next = l->next;
         if (why && !is_own(l) && all->parts->tasks->sandbox != SANDBOX_TRYING) take_back(l, why);
     }
@@ -262,7 +283,8 @@ struct loan *loan_open(struct stepping *all, const struct steps_caller *caller)
 {
     struct loan *l = loan_find(all, caller);
     if (l || !(l = malloc(sizeof *l))) return l;
-    *l = (struct loan){.next = all->loans, .all = all, .caller = *caller};
+    *l = (struct loan){
+        .next = all->loans, .all = all, .caller = *caller, .is_lent = !loans_denial(all, &caller->leader)};
     return all->loans = l;
 }
 

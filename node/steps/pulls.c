@@ -367,7 +367,7 @@ static enum served serve(struct stepping *all, const struct request *q)
     const struct steps_caller caller = {p->leader, p->connection};
     const uint32_t collection = (uint32_t)p->collection, shard = (uint32_t)p->shard;
     const struct resident *r = loan_shard(loan_find(all, &caller), collection, shard);
-    if (r) return send_piece(all, q, r->shard.file, r->shard.bytes);
+    if (r) return send_piece(all, q, r->offer ? -1 : r->shard.file, r->offer ? 0 : r->shard.bytes);
     const bool has = stepping_is_self(all, &p->leader) && callers_source_form(all, p->connection, collection, shard);
     if (!has || now_ms(all) >= q->since_ms + STALLED_MS) return send_piece(all, q, -1, 0);
     struct supply *s = supply_take(all, p);

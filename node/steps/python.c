@@ -4,6 +4,7 @@
 //   arguments  two ways to start Python, each: slice words | slice stored folders. The second brings the caller's own
 //              Python, and may be empty | u32 cpus | u64 memory | u8 GPU | u32 seconds for a shard
 //              | u8 enum aggregate_op, 0 without a total | u32 K | the calls, for the worker
+//              Over an offer these end with: the function's source | its pickle | u32 size of each
 //   input 0    the worker's first message, with its source and packages
 //   a call     u32 descriptors | u32 count, and a u64 serial for each shard to forget | u32 inputs
 //              | u32 shards, each: u32 number, and for each input but the first u64 serial, u64 bytes
@@ -94,6 +95,7 @@ static bool read_order(const struct step_work *w, struct order *o)
     struct warm_order way = {.member = w->caller, .cpus = read_u32(&r), .idle_s = WARM_IDLE_S};
     way.memory_bytes = read_u64(&r);
     way.gpu = read_u8(&r);
+    way.offered = w->offered;
     for (int i = 0; i < 2; i++) {
         o->ways[i] = way;
         o->ways[i].program = programs[i];
@@ -416,11 +418,12 @@ static void crew_free(struct crew **at)
 
 static struct crew *crew_for(struct python *all, const struct step_work *w, const struct order *o)
 {
-    uint8_t bytes[8 + CORE_HASH_SIZE];
+    uint8_t bytes[16 + CORE_HASH_SIZE];
     struct writer key = writer_over(bytes, sizeof bytes);
     const struct core_hash needs = hash_bytes(o->needs.data, o->needs.size);
     const uint64_t greeting = step_work_input(w, 0, 0)->serial;  // no other connection has it
     write_u64(&key, greeting);
+    write_u64(&key, (uintptr_t)w->offered);  // its end drops the greeting
     write_hash(&key, &needs);
     const struct core_hash hash = hash_bytes(bytes, sizeof bytes);
     struct crew *crew = all->crews;
@@ -515,11 +518,28 @@ static void second(void *state, uint64_t now_ms)
     }
 }
 
+static bool code(const struct step_work *w, struct step_code *found)
+{
+    struct order o;
+    if (!read_order(w, &o) || o.calls.size < 8) return false;
+    const uint8_t *sizes = o.calls.data + o.calls.size - 8;
+    struct reader r = reader_over(sizes, 8);
+    const uint64_t source = read_u32(&r), function = read_u32(&r);
+    if (source + function > o.calls.size - 8) return false;
+    *found = (struct step_code){{sizes - function - source, source}, {{sizes - function, function}, o.needs}, 1};
+    return true;
+}
+
 static enum core_err total(struct slice arguments, struct slice aggregate, struct slice *data)
 {
     (void)arguments;
     return python_total_make(aggregate, data);
 }
 
-const struct step_kind python_step_kind = {
-    .size = sizeof(struct python), .wake = wake, .end = end, .dropped = dropped, .second = second, .total = total};
+const struct step_kind python_step_kind = {.size = sizeof(struct python),
+                                           .wake = wake,
+                                           .end = end,
+                                           .code = code,
+                                           .dropped = dropped,
+                                           .second = second,
+                                           .total = total};

@@ -3,6 +3,7 @@
 //
 //   callers.c    the leader's half: this machine's programs, their frames and answers
 //   loans.c      the holder's half: the shards that this peer holds for each caller, within its lent memory
+//   offers.h     files that stay with their owners
 //   pulls.c      shards on their way: a holder pulls pieces from another holder, or through the leader from its program
 //   views.c      shards and trees for `status`, `top` and `map`
 //   work.c       orders to run shards, as queues for the kinds (kind.h)
@@ -24,6 +25,7 @@
 #include "jobs/steps/steps.h"
 #include "node/parts.h"
 #include "node/steps/kind.h"
+#include "node/steps/offers.h"
 
 struct app;
 struct atlas_snapshot;
@@ -35,7 +37,9 @@ struct resident {
     struct shard shard;
     struct loan *loan;
     uint64_t digest;
-    uint32_t users;  // its loan's table, and works
+    uint32_t users;             // its loan's table, and works
+    const struct offer *offer;  // that it was made from; NULL: none
+    struct core_hash hash;      // once it has been code over an offer; else zeros
 };
 
 // The shards of one collection, by their numbers.
@@ -53,6 +57,8 @@ struct loan {
     struct holding *holdings;
     uint64_t bytes;   // of its shards, also of those that are arriving, ..
     uint32_t shards;  // .. and their number
+    bool is_lent;     // at its beginning the owner lent to the caller's tasks
+    uint64_t offers;  // bitmap of the slots of those that it has used
 };
 
 struct stepping {
@@ -63,6 +69,7 @@ struct stepping {
     bool settling, unsettled;  // unsettled: a kind has reported, or has work to take
     uint64_t members_ms;       // when the machine was last told of the members
     uint64_t serials;          // of shards and fetches
+    struct offers offers;
     // ---- callers.c ----
     struct caller *callers;
     // ---- loops.c ----
@@ -93,13 +100,17 @@ bool stepping_send(struct stepping *all, const struct core_id *to, const struct 
 
 // ---- callers.c ----
 void callers_open_collection(void *own, struct app *app, const struct client_frame *f);
+// Answers an OFFERS_OPEN. `holders` NULL: there was no memory for them.
+void callers_add_offers(struct stepping *all, struct app *app, uint64_t call, uint32_t number, struct holders *holders);
+// Counts the living members that don't know steps, and writes a sentence of at most 300 bytes that names them.
+uint32_t callers_name_older(const struct stepping *all, char *text, bool *self);
 void callers_close_collection(void *own, struct app *app, const struct client_frame *f);
 void callers_start_step(void *own, struct app *app, const struct client_frame *f);
 void callers_take_shard(void *own, struct app *app, const struct client_frame *f);
 void callers_cancel(void *own, struct app *app, uint64_t call);
 void callers_cancel_all(struct stepping *all, uint64_t connection);
 void callers_detach(void *own, struct app *app);
-void callers_perform(struct stepping *all, const struct steps_effect *e);  // ANSWER, DONE and RELEASE
+void callers_perform(struct stepping *all, const struct steps_effect *e);  // the leader's effects
 void callers_note(struct stepping *all, const struct core_id *from, const struct message *m);
 bool callers_can_flush(const struct stepping *all);  // answers wait, and their program has room for them
 uint64_t callers_waiting_bytes(const struct stepping *all, uint64_t connection);  // of such answers
@@ -110,6 +121,13 @@ uint32_t callers_source_form(const struct stepping *all, uint64_t connection, ui
 uint64_t callers_want(struct stepping *all, uint64_t connection, uint32_t collection, uint32_t shard, uint64_t call);
 
 // ---- loans.c ----
+#define LOANS_NOTHING   "lends nothing to tasks"
+#define LOANS_TO_OTHERS "lends itself to others"
+// Why the owner doesn't lend this peer to the member's tasks, after this peer's name; NULL: it does.
+const char *loans_denial(const struct stepping *all, const struct core_id *member);
+const char *loans_hindrance(const struct stepping *all, const struct core_id *member);  // .. and why it can't work now
+uint64_t loans_lent_bytes(const struct stepping *all);
+void loans_end_offer(struct stepping *all, uint32_t slot);  // ends the loans that have used it
 struct steps_terms loans_terms(void *context, const struct steps_caller *caller);
 uint64_t loans_bytes(const struct stepping *all, bool own);  // `own`: only those of this machine's programs
 struct loan *loan_find(const struct stepping *all, const struct steps_caller *caller);
@@ -152,8 +170,11 @@ enum core_err views_tree(void *own, const struct map_runs *found, struct atlas_s
 struct work_head {
     uint32_t kind, shards, output_count;
     uint64_t whole, output_row_bytes[STEP_OUTPUTS_MAX];
+    struct holders *holders;      // the leader's, of a step over offers
+    char offer[OFFER_NAME_SIZE];  // the holder's: "" or its name, ..
+    uint64_t version;             // .. and the version for the order's first shard
 };
-enum { WORK_HEAD_MAX = 20 + 8 * STEP_OUTPUTS_MAX };
+enum { WORK_HEAD_MAX = 24 + 8 * STEP_OUTPUTS_MAX + OFFER_NAME_SIZE + 8 * OFFER_HOLDERS_MAX };
 void work_head_write(struct writer *w, const struct work_head *h);
 void work_begin(struct stepping *all, const struct steps_effect *e);
 void work_stop(struct stepping *all, const struct loan *l, uint64_t ticket);  // as pulls_stop

@@ -15,6 +15,7 @@ enum {
     NODE_SEARCH = 64,         // queued shards among which a worker looks for one on its memory node
     GATHER_BYTES = 16 << 20,  // that a gather copies in a turn of the loop, and that may wait to be sent
     GATHER_WAIT_MS = 2,
+    OVER_OFFERS = 1 << 30,  // in a head's kind: an offer's name follows, and a version for each shard
 };
 
 enum stage { QUEUED, TAKEN, REPORTED };
@@ -29,6 +30,9 @@ struct work {
     uint32_t count, queued, open;  // shards: all, QUEUED, and not REPORTED
     uint32_t cursor;               // none before it is QUEUED
     bool wakes;                    // its kind hasn't heard of its queue
+    const struct offer *offer;     // NULL: none
+    uint32_t entry;                // in its log
+    bool is_logged;                // that is on disk, so the kind may run
     uint32_t *shards;              // ascending
     uint8_t *stages;
     struct resident **inputs, **made;  // for each shard, a row of its inputs, and of its outputs so far
@@ -68,8 +72,15 @@ static uint32_t taken_index(const struct work *w, uint32_t shard)
     return w->stages[i] == TAKEN ? i : w->count;
 }
 
+// Counts bytes that leave an offer.
+static void count_leaving(const struct work *w, size_t bytes)
+{
+    if (w->is_logged) offer_log_count(w->offer->log, w->entry, 0, bytes);
+}
+
 static void fail_rest(struct work *w, enum steps_outcome outcome, const char *why)
 {
+    count_leaving(w, w->open ? strlen(why) : 0);
     if (w->open)
         steps_failed(machine_of(w), w->ticket, (struct steps_range){0, STEPS_SHARDS_MAX}, outcome, text_of(why));
     memset(w->stages, REPORTED, w->count);
@@ -82,6 +93,7 @@ static void fail_shard(struct work *w, uint32_t shard, enum steps_outcome outcom
     if (i == w->count) return;
     w->stages[i] = REPORTED;
     w->open--;
+    count_leaving(w, detail.size);
     steps_failed(machine_of(w), w->ticket, (struct steps_range){shard, 1}, outcome, detail);
 }
 
@@ -163,6 +175,7 @@ bool step_work_keep(struct step_work *seen, uint32_t output, uint32_t shard, int
         return false;
     }
     r->shard.file = file;
+    r->offer = w->offer;
     struct resident **place = &w->made[(size_t)i * seen->output_count + output];
     resident_release(*place);
     *place = r;
@@ -199,6 +212,7 @@ void step_work_done(struct step_work *seen, const uint32_t *shards, uint32_t cou
             if ((whole = r != NULL)) made[(size_t)n * outputs + k] = (struct steps_made){r->shard.bytes, r->digest};
         }
     }
+    count_leaving(w, aggregate.size);
     const bool counted = whole && steps_ran(machine_of(w), w->ticket, shards, count, aggregate, made);
     for (uint32_t n = 0; n < count; n++) {
         const uint32_t i = taken_index(w, shards[n]);
@@ -236,6 +250,7 @@ void step_work_note(struct step_work *seen, uint32_t what, struct slice data)
     struct stepping *all = ((struct work *)seen)->loan->all;
     struct message m = {.type = MESSAGE_STEP_NOTE, .bulk = data};
     m.step_note = (struct message_step_note){seen->connection, seen->step, what};
+    count_leaving((struct work *)seen, data.size);
     if (stepping_is_self(all, &seen->caller))
         callers_note(all, &seen->caller, &m);
     else
@@ -246,11 +261,13 @@ void step_work_note(struct step_work *seen, uint32_t what, struct slice data)
 
 void work_head_write(struct writer *w, const struct work_head *h)
 {
-    write_u32(w, h->kind);
+    write_u32(w, h->kind | (h->holders ? OVER_OFFERS : 0));
     write_u32(w, h->shards);
     write_u64(w, h->whole);
     write_u32(w, h->output_count);
     for (uint32_t k = 0; k < h->output_count; k++) write_u64(w, h->output_row_bytes[k]);
+    if (h->holders) write_slice(w, text_of(h->holders->name));
+    for (uint32_t i = 0; h->holders && i < h->holders->count; i++) write_u64(w, h->holders->versions[i]);
 }
 
 // Returns why the order can't run here; NULL: it can.
@@ -266,6 +283,15 @@ static const char *read_head(const struct stepping *all, const struct steps_effe
     r->failed |= !e->range_count || e->input_count > STEP_INPUTS_MAX || h->shards > FRAME_SHARDS_MAX;
     for (uint32_t i = 0; i < e->range_count; i++)
         r->failed |= !e->ranges[i].count || (uint64_t)e->ranges[i].first + e->ranges[i].count > h->shards;
+    if (h->kind & OVER_OFFERS && !r->failed) {
+        const bool is_named = offer_name_take(read_slice(r, OFFER_NAME_SIZE), h->offer);
+        r->failed |= !is_named || e->range_count != 1 || e->ranges[0].count != 1;
+        for (uint32_t i = 0; i < h->shards && !r->failed; i++) {
+            const uint64_t version = read_u64(r);
+            if (i == e->ranges[0].first) h->version = version;
+        }
+        h->kind ^= OVER_OFFERS;
+    }
     if (r->failed) return "got an invalid order";
     return h->kind < FRAME_KINDS && all->kinds[h->kind] ? NULL : "doesn't know this kind of step; upgrade it";
 }
@@ -334,6 +360,65 @@ static bool hold_inputs(struct work *w, const uint32_t *collections)
     return true;
 }
 
+// Enters the work's code in its offer's log. Returns why that can't be done; NULL: it is under way.
+static const char *log_code(struct work *w, const struct step_code *code)
+{
+    struct logged_code logged = {.count = 3, .parts = {code->source, code->parts[0], code->parts[1]}};
+    const char *why = code->source.size > STEP_SOURCE_MAX ? "logs at most 1 MiB of source" : NULL;
+    for (uint32_t i = 0; i < logged.count; i++)
+        logged.hashes[i] = hash_bytes(logged.parts[i].data, logged.parts[i].size);
+    const uint32_t first_mapped = logged.count;
+    for (uint32_t k = 0; k < w->seen.input_count && !why; k++) {
+        struct resident *r = w->inputs[k];
+        if (!(code->inputs >> k & 1) || !r->shard.bytes) continue;
+        // The log would store bytes of the offer.
+        const bool fits = !r->offer && logged.count < OFFER_CODE_PARTS;
+        void *data = fits ? mmap(NULL, r->shard.bytes, PROT_READ, MAP_PRIVATE, r->shard.file, 0) : MAP_FAILED;
+        if (data == MAP_FAILED) {
+            why = "can't log your code";
+            break;
+        }
+        if (hash_is_zero(&r->hash)) r->hash = hash_bytes(data, r->shard.bytes);
+        logged.hashes[logged.count] = r->hash;
+        logged.parts[logged.count++] = (struct slice){data, r->shard.bytes};
+    }
+    if (!why) why = offer_log_enter(w->offer->log, &w->seen.caller, &logged, w->offer->quota, &w->entry);
+    for (uint32_t i = first_mapped; i < logged.count; i++)
+        munmap((void *)(uintptr_t)logged.parts[i].data, logged.parts[i].size);
+    return why;
+}
+
+// Invariant 1 of offers.h, and the owner's lending for all other works. Returns why the work is refused, or NULL.
+static const char *admit(struct stepping *all, struct work *w, const struct work_head *h)
+{
+    const struct step_kind *kind = all->kinds[w->kind];
+    struct step_code code = {0};
+    const char *why = NULL;
+    if (h->offer[0])
+        w->offer = offers_admit(all, &w->seen.caller, h->offer, h->version, &why);
+    else
+        why = loans_denial(all, &w->seen.caller);
+    for (size_t i = 0; !why && i < (size_t)w->count * w->seen.input_count; i++)
+        if (w->inputs[i]->offer && w->inputs[i]->offer != w->offer) why = "got an invalid order";
+    w->loan->is_lent |= !why && !w->offer;
+    if (why || !w->offer) return why;
+    w->seen.offered = w->offer->files;
+    w->loan->offers |= UINT64_C(1) << w->offer->slot;
+    if (!kind->code) return "runs no such step on an offer";
+    return kind->code(&w->seen, &code) ? log_code(w, &code) : "got an invalid order";
+}
+
+// False: the work waits for its offer's log, or has failed.
+static bool may_run(struct work *w)
+{
+    if (!w->offer || w->is_logged) return true;
+    const enum log_state state = offer_log_state(w->offer->log, w->entry);
+    if (state == LOG_FAILED) fail_rest(w, STEPS_REFUSED, "can't write its log");
+    if (state != LOG_SYNCED) return false;
+    offer_log_count(w->offer->log, w->entry, 1, 0);
+    return w->wakes = w->is_logged = true;
+}
+
 void work_begin(struct stepping *all, const struct steps_effect *e)
 {
     const struct steps_range rest = {0, STEPS_SHARDS_MAX};
@@ -349,6 +434,8 @@ void work_begin(struct stepping *all, const struct steps_effect *e)
     }
     if (!hold_inputs(w, e->inputs))
         fail_rest(w, STEPS_LOST, "has dropped an input");
+    else if ((wrong = admit(all, w, &h)))
+        fail_rest(w, STEPS_REFUSED, wrong);
     else if (all->kinds[h.kind]->refuses)
         all->kinds[h.kind]->refuses(all->states[h.kind], &w->seen, why);
     if (why[0]) fail_rest(w, STEPS_REFUSED, why);
@@ -384,7 +471,7 @@ void work_stop(struct stepping *all, const struct loan *l, uint64_t ticket)
 void work_turn(struct stepping *all)
 {
     for (struct work **at = &all->works, *w; (w = *at);) {
-        const bool wakes = w->wakes && w->queued;
+        const bool wakes = may_run(w) && w->wakes && w->queued;
         w->wakes = false;
         if (wakes) all->kinds[w->kind]->wake(all->states[w->kind], &w->seen);
         if (w->open)

@@ -21,7 +21,7 @@ static struct sched_part_need need_of(const struct task_spec *spec)
 
 static struct sched_part_room room_of(const struct tasks *all)
 {
-    const uint32_t slots = tasks_slots(all), share = all->self->options->lend_percent;
+    const uint32_t slots = tasks_slots(all), share = tasks_share(all);
     const uint32_t cpus = all->devices->placement.cpus * share / 100;
     // Unless its owner sets a limit, a peer has its share of half the machine's memory. Tasks get 85 % here.
     const bool gets_most = part_reach_is_dedicated(all) && !all->self->options->memory_bytes;

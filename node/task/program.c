@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "node/task/film/render_places.h"
+#include "node/task/offered_files.h"
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
 
@@ -16,7 +17,8 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
     struct render_places places = {0};
     snprintf(sent, sizeof sent, "%s/sent", o->task->folder);
     for (uint32_t i = 0; i < inputs->sent_count; i++) names[i] = inputs->sent[i].name;
-    enum core_err err = o->whole_paths && !render_places_find(&places, sent) ? CORE_ERR_NO_MEMORY : CORE_ERR_OK;
+    enum core_err err =
+        o->whole_paths && !o->task->offered && !render_places_find(&places, sent) ? CORE_ERR_NO_MEMORY : CORE_ERR_OK;
     struct program_reach reach = {0};
     struct sandbox_order order = {.folder = o->folder,
                                   .sent = inputs->sent_count ? sent : NULL,
@@ -31,6 +33,7 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
                                   .gpus = atomic_load(&o->task->all->gpus),
                                   .cancelled = o->cancelled,
                                   .asker = o->asker};
+    if (o->task->offered) return offered_files_run(o->task->offered, &order, end);  // it reaches nothing that is lent
     if (!err) err = program_reach_open(&reach, o->task, &order);
     if (!err) err = o->reused ? reused_run(o->reused, &order, end) : sandbox_run(&order, end);
     program_reach_close(&reach);

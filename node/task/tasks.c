@@ -23,6 +23,7 @@
 #include "node/home/self.h"
 #include "node/task/kernel/kernel_slots.h"
 #include "node/task/builtin/model_sent.h"
+#include "node/task/offered_files.h"
 #include "node/task/reach.h"
 #include "node/borrowers.h"
 #include "sandbox/folder.h"
@@ -39,9 +40,15 @@ static const char disk_full[] = "its disk is nearly full";
 
 // ---- lent slots ----
 
+uint32_t tasks_share(const struct tasks *all)
+{
+    const uint32_t lent = all->self->options->lend_percent;
+    return lent || !all->has_offers ? lent : 100;
+}
+
 uint32_t tasks_slots(const struct tasks *all)
 {
-    const uint32_t share = all->self->options->lend_percent, cpus = all->devices->placement.cpus;
+    const uint32_t share = tasks_share(all), cpus = all->devices->placement.cpus;
     if (!share || all->sandbox != SANDBOX_HOLDS || all->self->options->store == NODE_STORE_NONE) return 0;
     const uint32_t slots = cpus * share / 100;
     return !slots ? 1 : slots < TASK_SLOTS_MAX ? slots : TASK_SLOTS_MAX;
@@ -91,13 +98,13 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
     const struct node_options *o = all->self->options;
     const enum task_builtin builtin = task_builtin_of(spec->program);
     why[0] = 0;
-    if (builtin ? !builtin_slots(all, builtin) : !o->lend_percent || !kind->is_lent(o)) return 0;
+    if (builtin ? !builtin_slots(all, builtin) : !t->offered && (!o->lend_percent || !kind->is_lent(o))) return 0;
     if (warm_replaces(all, spec->program)) return 0;
     if (all->rt->now_ms < all->drains_ms) {
         snprintf(why, TASK_WHY_SIZE, "is being drained");
         return 0;
     }
-    if (!builtin && !borrowers_serves(all->borrowers, &spec->creator)) {
+    if (!builtin && !t->offered && !borrowers_serves(all->borrowers, &spec->creator)) {
         snprintf(why, TASK_WHY_SIZE, "lends itself to others");
         return 0;
     }
@@ -214,7 +221,7 @@ void tasks_open(struct tasks *all)
 {
     atomic_store(&all->gpus, all->self->options->lends_gpus);
     (void)part_reach_lend(all);
-    if (!all->self->options->lend_percent && all->self->options->no_models) return;
+    if (!tasks_share(all) && all->self->options->no_models) return;
     all->sandbox = SANDBOX_TRYING;
     if (worker_start(&all->files, "task", &all->rt->inbox, lower_priority, NULL, all))
         trial_failed(all, "out of memory for a thread");
@@ -243,6 +250,7 @@ static void forget(struct task *t)
     part_reach_close(t);
     free(t->kernel);
     free(t->warm);
+    offered_files_release(t->offered);
     free(t);
 }
 

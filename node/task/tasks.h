@@ -90,10 +90,11 @@ struct task {
     struct part_reach *reach;                             // reach.h; NULL: it names none
     uint32_t spare_folders[TASK_SLOTS_MAX], spare_count;  // numbers of parts' folders that are empty
     enum task_builtin builtin;
-    struct model_sent *model;    // model for a built-in part; NULL: none, or not read yet
-    struct task_kernel *kernel;  // kernel_slots.h; NULL: it is none, or nothing was lent to it
-    struct warm_task *warm;      // its parts are warm workers (warm.h), and it has no job; else NULL
-    bool asked;                  // the task has asked how much this peer lends
+    struct model_sent *model;       // model for a built-in part; NULL: none, or not read yet
+    struct task_kernel *kernel;     // kernel_slots.h; NULL: it is none, or nothing was lent to it
+    struct warm_task *warm;         // its parts are warm workers (warm.h), and it has no job; else NULL
+    struct offered_files *offered;  // that its workers see (offered_files.h), and may run for; else NULL
+    bool asked;                     // the task has asked how much this peer lends
     uint32_t slots, ahead;
     char why[TASK_WHY_SIZE];
 };
@@ -127,6 +128,7 @@ struct tasks {
     uint64_t try_ms;             // .. and the time of the next try
     bool lacks_files;            // that is the only reason
     bool trying;
+    bool has_offers;                 // workers run for those, whatever the owner lends
     char watched[SANDBOX_WHY_SIZE];  // why control groups can't hold programs here; empty: they can
     _Atomic bool gpus;               // programs may use GPUs; read by their threads
     struct lent_reach lent;          // read by them under a mutex (part_reach.c)
@@ -187,6 +189,9 @@ void task_prepared(struct task *t, const char *what, enum core_err err);
 // Deletes the folder of a part in the background.
 void tasks_clear(struct tasks *all, const char *folder);
 
+// Percent of this peer that sandboxes may use: the lent share, or else all of it for offers. 0: none runs.
+uint32_t tasks_share(const struct tasks *all);
+void tasks_offer(struct tasks *all, bool has_offers);
 // Number of programs that this peer runs at a time; while they run, as many further parts are being fetched or kept. 0:
 // it lends nothing, or can't.
 uint32_t tasks_slots(const struct tasks *all);

@@ -58,11 +58,11 @@ static void trial_done(struct worker_job *job)
     struct trial *t = (struct trial *)job;
     struct tasks *all = t->all;
     const struct node_options *o = all->self->options;
-    const bool old = t->lends != (o->lend_percent > 0) || t->render != o->lends_render || t->gpus != o->lends_gpus;
+    const bool old = t->lends != (tasks_share(all) > 0) || t->render != o->lends_render || t->gpus != o->lends_gpus;
     all->trying = false;
     if (old && job->err != CORE_ERR_INTERRUPTED) {
         try(all, false);
-    } else if (!o->lend_percent) {
+    } else if (!tasks_share(all)) {
         all->sandbox = SANDBOX_UNWANTED;
     } else if (job->err && job->err != CORE_ERR_INTERRUPTED) {
         trial_failed(all, t->why[0] ? t->why : core_error_text(job->err));
@@ -70,8 +70,9 @@ static void trial_done(struct worker_job *job)
         all->sandbox = SANDBOX_HOLDS;
         memcpy(all->watched, t->why, sizeof all->watched);
         all->blender = t->blender;
-        event_emit(&all->rt->events, "task.lends", EV_U64("parts", tasks_slots(all)),
-                   EV_TEXT("blender", all->blender.version));
+        if (o->lend_percent)
+            event_emit(&all->rt->events, "task.lends", EV_U64("parts", tasks_slots(all)),
+                       EV_TEXT("blender", all->blender.version));
         parts_start(all);
     }
     free(t);
@@ -84,7 +85,7 @@ static void try(struct tasks *all, bool first)
     t->job = (struct worker_job){.name = "try", .priority = JOB_NORMAL, .run = trial_run, .done = trial_done};
     t->all = all;
     t->first = first;
-    t->lends = all->self->options->lend_percent > 0;
+    t->lends = tasks_share(all) > 0;
     t->render = all->self->options->lends_render;
     t->gpus = all->self->options->lends_gpus;
     home_file(&all->rt->home, "tasks", t->folder);

@@ -77,6 +77,17 @@ void tasks_lent_anew(struct tasks *all)
     tasks_review(all, ends_all);
 }
 
+void tasks_offer(struct tasks *all, bool has_offers)
+{
+    const uint32_t before = tasks_share(all);
+    all->has_offers = has_offers;
+    if (tasks_share(all) == before) return;
+    if (all->files.started)
+        trial_anew(all);
+    else
+        tasks_open(all);
+}
+
 uint32_t tasks_drain(struct tasks *all)
 {
     uint32_t count = 0;

@@ -98,6 +98,7 @@ def _placed(collection: Collection) -> Collection:
     except BaseException:
         collection.close()
         raise
+    collection.is_placed = True
     return collection
 
 

@@ -7,6 +7,7 @@ Plain inputs become a collection of batches of calls. Sums are exact, so the bat
 import collections
 import concurrent.futures
 import contextlib
+import functools
 import itertools
 import os
 import pickle
@@ -17,13 +18,13 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from mycel import _collections, _holder, _interpreter, _steps, _tasks
+from mycel import _collections, _holder, _interpreter, _offers, _steps, _tasks
 from mycel._calls import LARGE, Call, Future, Needs, Shared
 from mycel._channel import BOOT
 from mycel._environment import Environments
 from mycel._errors import LimitReached, MemberLost, Refused, Restarted, Unsupported, UsageError
 from mycel._executor import Executor
-from mycel._steps import Collection, Fault, Listener
+from mycel._steps import Collection, Fault, Holders, Listener
 from mycel._tasks import TaskError, lines, log
 
 if TYPE_CHECKING:
@@ -35,6 +36,7 @@ CALL_SECONDS = 3600
 INLINE_MOST = 4 << 20  # bytes of an argument that goes with the step the first time
 SHARES_MOST = 32  # arguments of a step that are collections of their own
 SHARES_KEPT = 4  # steps for which an unused one stays
+SOURCES_KEPT = 16
 BATCHES = 256  # of plain inputs, or 16 for each member
 HOPELESS_SECONDS = 60.0  # until calls fail whose needs no member meets
 NO_PLACE = 2**32 - 1
@@ -63,6 +65,8 @@ class Order(NamedTuple):
     members: list[bytes]  # that alone may see it; none: all
     private: str  # why
     seconds: int = CALL_SECONDS
+    offers: Holders | None = None
+    source: bytes = b""  # for their logs
 
 
 def parse_op(op: str) -> tuple[int, int]:
@@ -104,6 +108,7 @@ class Functions:
         self._greeting: tuple[Any, Collection] | None = None  # of an environment
         self._shares: dict[int, tuple[int, Collection | None]] = {}  # by the numbers of arguments: their last step, and their collection
         self._python = ""  # the hash of this Python, once a member lacks it
+        self._sources: dict[bytes, bytes] = {}  # of functions over offers, by their pickles
         self._steps = 0
         self._refusals = 0  # a holder's refusal holds for a program, so each further try is another one
 
@@ -136,7 +141,16 @@ class Functions:
 
     def _over_shards(self, options: Options, function: Callable[..., Any], arguments: tuple[Any, ...]) -> Order:
         order, (call,) = self._pack(options, function, [arguments])
-        return order._replace(call=call, shared=call.shared())
+        offers = next((one.offers for one in order.inputs if one.offers), None)
+        if not offers:
+            return order._replace(call=call, shared=call.shared())
+        if any(one.is_placed for one in order.inputs) or not call.function:
+            raise UsageError("a step over offers takes no collection of share or shard, which other members have: pass the value itself in args=")
+        if order.private and not set(offers.keys) <= set(order.members):
+            raise TaskError(f"{order.private}{[offers.names[key] for key in offers.keys]}")
+        source = self._sources.get(call.function.data) or _offers.source_of(function)
+        self._sources = (self._sources if len(self._sources) < SOURCES_KEPT else {}) | {call.function.data: source}
+        return order._replace(call=call, shared=[one for one in call.shared() if one is not call.function], members=[], offers=offers, source=source)
 
     def _over_inputs(self, options: Options, function: Callable[..., Any], inputs: list[Any], args: tuple[Any, ...]) -> Order:
         order, calls = self._pack(options, function, ((one, *args) for one in inputs))
@@ -171,10 +185,10 @@ class Functions:
         written = (_slice("\0".join([*words, "-c", boot, ""]).encode() * bool(words)) + _slice(bytes.fromhex("".join(folders))) for words, folders in ways)
         return b"".join(written) + struct.pack("<IQB", *needs)
 
-    def _share(self, shared: list[Shared], inputs: list[Collection]) -> dict[int, bytes | int]:
+    def _share(self, shared: list[Shared], inputs: list[Collection]) -> dict[int, bytes | int | slice]:
         """A large argument goes with its first step. If it comes again, or is huge, it is added to the inputs."""
         self._steps += 1
-        found: dict[int, bytes | int] = {one.number: one.data for one in shared}
+        found: dict[int, bytes | int | slice] = {one.number: one.data for one in shared}
         for one in sorted((one for one in shared if len(one.data) >= LARGE), key=lambda one: -len(one.data))[:SHARES_MOST]:
             last, collection = self._shares.get(one.number, (0, None))
             if collection is None and (last or len(one.data) > INLINE_MOST):
@@ -192,21 +206,33 @@ class Functions:
             environment = self._environments.current()
             if not self._greeting or self._greeting[0] is not environment:
                 self._greeting = environment, _steps.share_bytes(self._mesh, environment.greeting)
-            greeting, inputs = self._greeting[1], list(order.inputs)
-            views = {one.number: (index, _view(one)) for index, one in enumerate(inputs)}
-            plan = mode, op, views, self._share(order.shared, inputs), order.call and order.call.body()
+            greeting, inputs, files = self._greeting[1], [one for one in order.inputs if not one.is_files], [one for one in order.inputs if one.is_files]
+            views = {one.number: (index, _view(one)) for index, one in enumerate(inputs)} | {one.number: (0, ("offer", None)) for one in files}
+            shared, code = self._share(order.shared, inputs), b""
             ways = self._ways(order, environment.stored)
+        if order.offers and order.call and (function := order.call.function):  # the worker runs the very bytes that its peer has logged
+            shared[function.number] = slice(-8 - len(function.data), -8)
+            code = order.source + function.data + struct.pack("<II", len(order.source), len(function.data))
+        plan = mode, op, views, shared, order.call and order.call.body()
         head = struct.pack("<IBI", order.seconds, *(parse_op(op) if op else (0, 0)))
-        return [greeting, *inputs], ways + head + pickle.dumps(plan, 5), hash((order.pace, ways, greeting.number, self._refusals))
+        return [greeting, *inputs, *files], ways + head + pickle.dumps(plan, 5) + code, hash((order.pace, ways, greeting.number, self._refusals))
 
     # ---- running ----
 
-    def _note(self, member: bytes, what: int, data: bytes) -> None:
-        if what == _steps.OUTPUT:
+    def _note(self, skipped: dict[bytes, str], member: bytes, what: int, data: bytes) -> None:
+        if what == _steps.MISSING:
+            skipped[member] = data.decode(errors="replace")
+        elif what == _steps.OUTPUT:
             with contextlib.suppress(OSError, ValueError):  # nobody reads it any more
                 _tasks.show(data.decode(errors="replace"), _steps.name_of(self._mesh, member))
         elif data == _interpreter.LACKING.encode():
             self._mesh.python_is_lacked = True
+
+    def _lacks_python(self, skipped: dict[bytes, str]) -> bool:
+        """True: a holder was left out only because it hasn't got this Python yet."""
+        lacks = not self._python and _interpreter.LACKING in skipped.values()
+        self._mesh.python_is_lacked |= lacks
+        return lacks
 
     def _minds_refusal(self, order: Order, error: Refused, began: float) -> bool:
         """False: the step should wait for a member. Only plain inputs do, as those of `map`."""
@@ -221,9 +247,17 @@ class Functions:
         or_task = not order.call and len(order.inputs) == 1 and not order.private
         while True:
             inputs, arguments, program = self._prepare(order, mode, op)
+            skipped: dict[bytes, str] = {}
             try:
-                return _steps.run(self._mesh, _steps.PYTHON, inputs, arguments, program=program, outputs=[(None, ())] * (mode == _holder.KEEP),
-                                  or_task=or_task, members=order.members, note=self._note, each=each)
+                total, made = _steps.run(self._mesh, _steps.PYTHON, inputs, arguments, program=program, outputs=[(None, ())] * (mode == _holder.KEEP),
+                                         or_task=or_task, members=order.members, note=functools.partial(self._note, skipped), each=each)
+                if self._lacks_python(skipped):
+                    continue
+                for one in made:
+                    one.offers = order.offers
+                if order.offers:
+                    order.offers.note_step(skipped)
+                return total, made
             except Fault as fault:
                 raise _failure(fault, "shard" if order.call else "input") from None
             except LimitReached as error:
@@ -231,6 +265,8 @@ class Functions:
                     raise Unsupported(str(error)) from None
                 raise
             except MemberLost as error:
+                if self._lacks_python(skipped):
+                    continue
                 if order.call:
                     raise
                 raise TaskError(f"calls were lost: {error}") from None
@@ -242,6 +278,8 @@ class Functions:
             except Refused as error:
                 self._refusals += 1
                 if self._minds_refusal(order, error, began):
+                    if order.offers:
+                        raise
                     raise TaskError("; ".join(filter(None, [order.private, str(error)]))) from None
                 if str(error) != told and time.monotonic() > began + _tasks.LATE_SECONDS:
                     log.warning("waiting: %s", told := str(error))
@@ -257,11 +295,13 @@ class Functions:
 
     def each(self, options: Options, function: Callable[..., Any], inputs: Sequence[Collection]) -> Iterator[Any]:
         values: dict[int, tuple[bytes, bytes]] = {}
-        self._run(self._over_shards(options, function, tuple(inputs)), _holder.EACH, each=lambda member, shard, data: values.update({shard: (member, data)}))
+        order = self._over_shards(options, function, tuple(inputs))
+        self._run(order, _holder.EACH, each=lambda member, shard, data: values.update({shard: (member, data)}))
+        missing = order.offers.missing if order.offers else {}
         trusted = self._executors[options].job.trusted
 
         def results() -> Iterator[Any]:
-            for shard in range(len(values)):
+            for shard in [shard for shard in sorted(values) if values[shard][0] not in missing]:
                 (member, data), future = values.pop(shard), concurrent.futures.Future[Any]()
                 _tasks.open_result(future, data, trusted({"peer_id": member.hex()}), _steps.name_of(self._mesh, member))
                 yield future.result()

@@ -30,7 +30,7 @@ class Plan(NamedTuple):
     mode: int
     op: str
     views: dict[int, tuple[int, Any]]  # of collections by their numbers: the input, and (form, its details)
-    shared: dict[int, bytes | int]  # by their numbers: the bytes, or the input that has them
+    shared: dict[int, bytes | int | slice]  # by their numbers: the bytes, the input that has them, or their place behind the plan's pickle
     call: Any  # None: each shard of the first input is the first one's place, its own shared bytes, and calls
 
 
@@ -125,6 +125,9 @@ class Step:
     def argument(self, collection: int) -> Any:
         assert self._plan
         index, (form, details) = self._plan.views[collection]
+        if form == "offer":
+            import pathlib
+            return next(pathlib.Path("/offer").iterdir())
         data = self.inputs[index]
         if form == "array":
             import numpy  # type: ignore[import-not-found, unused-ignore]
@@ -142,10 +145,13 @@ class Step:
         path.write_bytes(data)
         return str(path) if is_text else path
 
+    def _bytes(self, shared: bytes | int | slice) -> bytes | memoryview:
+        return self.inputs[shared] if isinstance(shared, int) else self._pickled[shared] if isinstance(shared, slice) else shared
+
     def _calls(self) -> list[tuple[int, Any]]:
         """With their places."""
         plan = self._plan = self._plan or Plan(*pickle.loads(self._pickled))
-        self._shared = self._shared or {name: self.worker.Blob(self.inputs[one] if isinstance(one, int) else one) for name, one in plan.shared.items()}
+        self._shared = self._shared or {name: self.worker.Blob(self._bytes(one)) for name, one in plan.shared.items()}
         if plan.call:
             return [(self.number, self.worker.resolve(plan.call, self._shared))]
         first, own, calls = pickle.loads(self.inputs[0])

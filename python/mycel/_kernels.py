@@ -206,6 +206,8 @@ def _argument(name: str, value: Any) -> Argument:
     if isinstance(value, InOut):
         array = _array(name, value.array).copy()
         return Argument(name, "inout", ("inout", array.dtype, array.shape), array)
+    if isinstance(value, Collection) and value.offers:
+        raise UsageError(f"{name} is an offer, and a kernel takes rows: compute on offers with map_reduce, or 'mycel task run --data'")
     if isinstance(value, Collection):
         return Argument(name, "collection", (value.whole, value.dtype, value.shape), value)
     if isinstance(value, bytes | bytearray | memoryview):

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
-from mycel import _calls, _collections, _executor, _functions, _kernels, _packages, _pool, _reduce
+from mycel import _calls, _collections, _executor, _functions, _kernels, _offers, _packages, _pool, _reduce
 from mycel._errors import NotFound, UsageError
 from mycel._library import EACH, LINE, CMember, CMessage, Pointer, address_of, call, library
 from mycel._messages import Bytes, Subscription, encode, take
@@ -290,6 +290,12 @@ class Mesh:
         _check_inputs(items, args)
         options = self._options(trust, cpus, memory, False, packages)
         return self._python_steps().load(options, function, items if isinstance(items, Collection) else list(items), tuple(args))
+
+    def data(self, name: str, *, holders: "Iterable[str | Member] | None" = None, allow_missing: bool = False) -> Collection:
+        """The files that members offer to you under this name (`mycel data offer`): a shard for each holder, which `load`, `map` and `map_reduce`
+        get as a read-only Path, on its holder. Any member can offer you a name; `holders` says whom you mean. A holder that is missing raises
+        MemberLost, and changed files Mismatch. With `allow_missing` the others go on: the collection's `holders` and `missing` say who counted."""
+        return _offers.open_offers(self, name, holders, allow_missing)
 
     def share(self, value: Any) -> Collection:
         """Sends an array, or any other value, to each holder once. As an argument of a step it stands for the whole value."""

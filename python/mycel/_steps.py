@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 ROWS, ITEMS, WHOLE = range(1, 4)
 PLACE, PYTHON, KERNEL = range(3)
 OR_TASK, EACH = 1, 2
-OUTPUT, WARNING, KIND_NOTE = range(1, 4)
+OUTPUT, WARNING, KIND_NOTE, MISSING = range(1, 5)
 STARTING = "is trying its sandbox"  # a member's words, in node/steps/loans.c
 STARTING_SECONDS = 30.0
 Writer = Callable[[int, int, int], None]  # writes so many rows or items, from the first on, to a file
@@ -128,6 +128,30 @@ def pickled_collections() -> Iterator[dict[int, "Collection"]]:
         _pickling.found = before
 
 
+class Holders:
+    """The holders of a collection of offers, and of all that is made from it."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        self.keys: list[bytes] = []  # of the shards
+        self.names: dict[bytes, str] = {}  # also of those without a shard
+        self.missing: dict[bytes, str] = {}  # why each didn't count in the latest step
+        self._absent: dict[bytes, str] = {}  # from the start
+
+    def add(self, key: bytes, name: str, missing: str) -> None:
+        self.names[key] = key.hex()[:16] if name in self.names.values() else name
+        if missing:
+            self._absent[key] = missing
+        else:
+            self.keys.append(key)
+
+    def note_step(self, skipped: dict[bytes, str]) -> None:
+        before, self.missing = self.missing, self._absent | skipped
+        if before.keys() != self.missing.keys():
+            log.warning("'%s' counts %s%s", self.name, ", ".join(name for key, name in self.names.items() if key not in self.missing),
+                        "".join(f"; {self.names[key]} {why}" for key, why in self.missing.items()))
+
+
 class Collection:
     """Data that stays in the members' memory, cut into shards: `Mesh.shard`, `Mesh.load`, `Mesh.share` and kernels make one. It ends with `close`
     or `with`, with its last reference, or with its connection. `len` counts its rows or items. One of rows has a `shape` and a `dtype`."""
@@ -139,7 +163,24 @@ class Collection:
         self.names: list[tuple[str, bool] | None] | None = None  # of items that are files, and whether their paths were texts
         self.code: tuple[set[Any], list[bytes]] = set(), []  # the marks and pickles in which to look for its packages
         self.written: Any = None  # of a shared array that a kernel has written: its elements
+        self.offers: Holders | None = None  # of `Mesh.data`, and of what is loaded from it
+        self.is_files = False  # .. and it is the former
+        self.is_placed = False  # a lender has it
         self._handle, self._count = handle, count
+
+    @property
+    def holders(self) -> list[str]:
+        """Of offers: the members whose data has counted in the latest step, in the order of `map`'s results."""
+        return [name for key, name in self.offers.names.items() if key not in self.offers.missing] if self.offers else []
+
+    @property
+    def missing(self) -> dict[str, str]:
+        """Of offers with `allow_missing`: the other holders, and why each hasn't counted."""
+        return {self.offers.names[key]: why for key, why in self.offers.missing.items()} if self.offers else {}
+
+    def load(self, function: Callable[..., Any], **options: Any) -> "Collection":
+        """As `mesh.load(function, self, **options)`."""
+        return self.mesh.load(function, self, **options)
 
     def __len__(self) -> int:
         return self._count
@@ -153,6 +194,8 @@ class Collection:
             return self.written.copy()
         if self.whole:
             raise UsageError("a shared value isn't gathered: you have it")
+        if self.is_files:
+            raise UsageError("an offer's files stay with their owner: give them to load, map or map_reduce")
         if self.shape is None:
             return list(self.mesh.map(copy.copy, self))
         rows = numpy().empty(self.shape, self.dtype)

@@ -3,6 +3,7 @@
 #include "tools/cli/commands_cluster.h"
 #include "tools/cli/commands_drain.h"
 #include "tools/cli/commands_kernel.h"
+#include "tools/cli/commands_offers.h"
 #include "tools/cli/commands_peer.h"
 #include "tools/cli/commands_serve.h"
 #include "tools/cli/commands_sim.h"
@@ -435,7 +436,7 @@ static const struct command commands[] = {
      "verify a receipt by computing the answer again",
      "RECEIPT is a file with the output of 'serve receipt' on any peer. This peer must serve the same model.",
      command_serve_verify},
-    {"data", NULL, "", 0, 0, false, NULL, 0, "name texts for training, and list them", NULL, command_data_ls},
+    {"data", NULL, "", 0, 0, false, NULL, 0, "name texts for training, offer data to members", NULL, command_data_ls},
     {"data", "add", "FILE|FOLDER", 1, 8, false, FLAGS(data_flags), "name a text, for 'train --data NAME'",
      "A private text stays on this machine. Each member with a private text of this name trains on its own, and "
      "they share only what the model learned (docs/data.md).",
@@ -445,8 +446,7 @@ static const struct command commands[] = {
      "Reads the files as 'train --data' does. Nothing is sent. With -o it writes a text or a conversation per line, "
      "which 'train --data' reads in the same way.",
      command_data_show},
-    {"data", "ls", "", 0, 0, false, NULL, 0, "list the texts with a name on this peer", NULL, command_data_ls},
-    {"data", "rm", "NAME", 1, 1, false, NULL, 0, "remove a text from this machine", NULL, command_data_remove},
+    OFFER_COMMANDS,
     {"lab", NULL, "", 0, 0, false, NULL, 0, "run a test mesh of several peers on this machine",
      "Peer K has the home HOME/lab/K. Repeat 'lab up' to restart peers that ended.", NULL},
     {"lab", "up", "N", 1, 1, false, FLAGS(lab_up_flags), "start N peers and wait until all see each other",

@@ -69,6 +69,8 @@ int command_serve_receipt(struct call *call);
 int command_serve_verify(struct call *call);
 int command_data_add(struct call *call);
 int command_data_show(struct call *call);
+int command_data_offer(struct call *call);
+int command_data_log(struct call *call);
 int command_data_ls(struct call *call);
 int command_data_remove(struct call *call);
 int command_council_propose(struct call *call);

@@ -18,6 +18,7 @@
 #include "tools/cli/client.h"
 #include "tools/cli/input.h"
 #include "tools/cli/name_resolution.h"
+#include "tools/train/offers.h"
 #include "tools/data/data.h"
 #include "tools/data/file_list.h"
 
@@ -86,7 +87,9 @@ static int look_up(struct call *call, const char *word, bool *named)
         found.private = field_true(text, "private");
         json_array_append_new(given.sources, json_pack("{s:s}", "text", name));
     }
+    const bool is_offer = texts && !found.name && offers_have(call, name, !found.file);
     json_decref(texts);
+    if (is_offer) return offers_refuse(call, name, "--with");
     const enum name_resolution meant = name_resolution_of(word, found);
     *named = found.name && meant == NAME_RESOLUTION_NAME;
     if (found.name && !*named) json_array_remove(given.sources, json_array_size(given.sources) - 1);

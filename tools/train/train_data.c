@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "tools/cli/client.h"
+#include "tools/train/offers.h"
 #include "tools/cli/input.h"
 #include "tools/store/store_lookup.h"
 
@@ -48,6 +49,8 @@ static int look_up(const struct call *call, const json_t *texts, const char *wor
 {
     char name[NAME_RESOLUTION_NAME_SIZE];
     const json_t *text = name_resolution_name(word, name) ? text_called(texts, name) : NULL;
+    const bool may_be_offer = !text && name_resolution_name(word, name) && could_be_own(word);
+    if (may_be_offer && offers_have(call, name, false)) return offers_refuse(call, name, "training");
     const struct name_resolution_found found = {
         .file = access(word, F_OK) == 0, .name = text != NULL, .private = field_true(text, "private")};
     *meant = input_is_standard(word) ? NAME_RESOLUTION_FILE : name_resolution_of(word, found);
@@ -105,6 +108,10 @@ int train_data_choose(struct call *call, struct train_data *out)
         if (meant == NAME_RESOLUTION_NAME && out->from == TRAIN_FROM_FILES)
             out->from = TRAIN_FROM_HASH;  // the peer says so
     }
+    // Another member's offer has no priority over a file, or over a name in the store.
+    const bool is_unknown = out->name[0] && out->from == TRAIN_FROM_FILES && access(first, F_OK) != 0;
+    if (!status && is_unknown && offers_have(call, out->name, true))
+        status = offers_refuse(call, out->name, "training");
     json_decref(texts);
     return status;
 }

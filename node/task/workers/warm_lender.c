@@ -8,6 +8,7 @@
 #include "node/home/self.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
+#include "node/task/offered_files.h"
 #include "node/task/tasks.h"
 #include "node/task/workers/warm_worker.h"
 
@@ -56,6 +57,7 @@ static struct core_hash hash_order(const struct warm_order *o)
     write_u64(&w, o->cpus);
     write_u64(&w, o->memory_bytes);
     write_u64(&w, o->gpu);
+    write_u64(&w, (uintptr_t)o->offered);  // its task keeps the address in use
     return hash_bytes(bytes, w.size);
 }
 
@@ -96,6 +98,7 @@ static struct task *task_for(struct tasks *all, const struct task_spec *spec, co
     *warm = (struct warm_task){order, *spec};
     warm->spec.program.data = memcpy(warm->program, spec->program.data, spec->program.size);
     t->warm = warm;
+    t->offered = offered_files_hold(o->offered);
     t->owner = spec->creator;
     return add_folders(t, o->folders) ? t : NULL;
 }
@@ -103,13 +106,15 @@ static struct task *task_for(struct tasks *all, const struct task_spec *spec, co
 uint32_t warm_worker_count(struct tasks *all, const struct warm_order *order, char why[TASK_WHY_SIZE])
 {
     const struct task_spec spec = spec_of(order);
-    const bool is_trying = all->sandbox == SANDBOX_TRYING && all->self->options->lend_percent;
+    const bool is_trying = all->sandbox == SANDBOX_TRYING && (all->self->options->lend_percent || order->offered);
     why[0] = 0;
     if (!is_valid(order))
         snprintf(why, TASK_WHY_SIZE, "got an invalid program");
     else if (task_builtin_of(spec.program) || part_kind_of(spec.program)->is_for)
         snprintf(why, TASK_WHY_SIZE, "runs such programs only as parts of tasks");
-    else if (!all->stopping && task_slots_lent(&(struct task){.all = all}, &spec, why, NULL))
+    else if (order->offered && order->gpu)
+        snprintf(why, TASK_WHY_SIZE, "lends no GPU with its offers");
+    else if (!all->stopping && task_slots_lent(&(struct task){.all = all, .offered = order->offered}, &spec, why, NULL))
         return part_room_count(all, &spec, why);
     else if (!why[0])
         snprintf(why, TASK_WHY_SIZE, "%s", is_trying ? "is trying its sandbox" : "lends nothing to tasks");
@@ -220,7 +225,7 @@ void warm_lender_review(struct tasks *all, bool anew)
         if (c->asks || !t->warm || c->phase == CHANNEL_ENDING) continue;  // tasks_review judges tasks' workers
         char why[TASK_WHY_SIZE];
         const bool rests = all->devices->rests[0] && !task_is_own(t);
-        if (rests || !task_is_allowed(all, &t->warm->spec))
+        if (rests || (!t->offered && !task_is_allowed(all, &t->warm->spec)))
             warm_channel_end(c, WARM_WITHDRAWN, 0, rests ? "rests" : "no longer lends itself to this peer");
         else if ((anew && note_terms(c)) ||
                  (all->sandbox != SANDBOX_TRYING && !task_slots_lent(t, &t->warm->spec, why, NULL)))

@@ -32,6 +32,7 @@ static void begin_turn(struct task_part *p)
     if (c->has_affinity) p->affinity = c->affinity, p->limits.cpus = SANDBOX_CPUS;
     // Without control groups the peer's memory that a worker maps counts as its own. A GPU's driver needs much, too.
     if (c->is_local && (c->all->watched[0] || c->device)) p->limits.memory_bytes = part_room_memory(c->all);
+    if (c->task->offered) p->limits.memory_bytes = part_room_memory(c->all);  // it has a copy of the files
     if (!warm_worker_start(c)) return;
     event_emit(&c->all->rt->events, "task.worker_started", EV_ID("peer", &c->peer), EV_U64("slot", p->slot));
     if (!c->is_local) warm_channel_say(c, WARM_STARTED, 0);

@@ -57,6 +57,7 @@ struct warm_order {
     bool gpu;
     uint32_t device;                          // with `gpu`: its index in node/compute/devices.h; 0: any
     const struct sandbox_affinity *affinity;  // NULL: the scheduler chooses its processors
+    struct offered_files *offered;            // that it sees. The caller has checked the member's right; may be NULL
     uint32_t idle_s;                          // it ends after so long without calls; 0: never
 };
 
