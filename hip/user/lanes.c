@@ -123,21 +123,20 @@ static bool has_copy_for_all(const struct flow_block *b)
     return accesses && !b->loop && uniformity_lanes_of(b)->place;
 }
 
-// An aligned value grows from lane to lane without wrapping, so the first and the last lane decide for all.
-static const char *all_compare(struct lanes_code *c, const struct flow_instruction *i, const char *wanted)
+// An aligned value grows from lane to lane without wrapping. So one lane decides for all: the last if the value must be
+// the smaller one, and otherwise the first.
+static const char *all_compare(struct lanes_code *c, const struct flow_instruction *i, bool wanted)
 {
-    const char *type = i->operands[0].type, *ends[2][2], *all = "true";
+    const char *type = i->operands[0].type, *values[2];
+    const int smaller = (i->detail[1] == 'l') == wanted ? 0 : 1;  // the test is one such as "slt" or "uge"
     for (int k = 0; k < 2; k++) {
         const struct flow_shape s = uniformity_of(&i->operands[k], c->block);
         if (*type != 'i' || (!uniformity_is_uniform(s) && !uniformity_is_aligned(s, c->width))) return NULL;
-        ends[0][k] = lanes_operand(c, &i->operands[k], LANES_FIRST);
-        ends[1][k] = lanes_emit(c, "add %s %s, %u", type, ends[0][k], s.stride ? c->width - 1 : 0);
+        values[k] = lanes_operand(c, &i->operands[k], LANES_FIRST);
+        if (k == smaller && s.stride) values[k] = lanes_emit(c, "add %s %s, %u", type, values[k], c->width - 1);
     }
-    for (int end = 0; end < 2; end++) {
-        const char *result = lanes_emit(c, "icmp %s %s %s, %s", i->detail, type, ends[end][0], ends[end][1]);
-        all = lanes_emit(c, "and i1 %s, %s", all, lanes_emit(c, "icmp eq i1 %s, %s", result, wanted));
-    }
-    return lanes_emit(c, "freeze i1 %s", all);
+    const char *result = lanes_emit(c, "icmp %s %s %s, %s", i->detail, type, values[0], values[1]);
+    return lanes_emit(c, "freeze i1 %s", lanes_emit(c, "icmp eq i1 %s, %d", result, wanted));
 }
 
 // An i1 without vectors that is true only if the condition is `wanted` in all lanes; NULL: there is none.
@@ -149,7 +148,7 @@ static const char *all_agree(struct lanes_code *c, const struct flow_operand *o,
         return lanes_emit(c, "freeze i1 %s",
                           lanes_emit(c, "icmp eq i1 %s, %s", lanes_operand(c, o, LANES_FIRST), text));
     if (!i || i->block != c->block) return NULL;
-    if (flow_is(i, "icmp")) return ir_among(i->detail, "eq ne") ? NULL : all_compare(c, i, text);
+    if (flow_is(i, "icmp")) return ir_among(i->detail, "eq ne") ? NULL : all_compare(c, i, wanted);
     // a && b is `select a, b, false`, and a || b is `select a, true, b`.
     const bool selects = flow_is(i, "select");
     const bool is_joint = selects ? strcmp(i->operands[1 + wanted].text, wanted ? "false" : "true") == 0

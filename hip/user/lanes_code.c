@@ -208,15 +208,49 @@ static const char *repeat_for_first(struct lanes_code *c, const struct flow_inst
     return repeat(c, i, i->type, &first);
 }
 
-// `spilled`: for each operand that differs between lanes, the array of its values.
+// Whether all lanes have loaded the value side by side, and no thread may have changed that memory before `user`.
+static bool is_still_in_memory(struct lanes_code *c, const struct flow_instruction *value,
+                               const struct flow_instruction *user)
+{
+    if (!c->retreat || value->block != c->block || !flow_is(value, "load")) return false;
+    for (const struct flow_instruction *i = value; i < user; i++)
+        if (flow_calls(i, "@mycel_shuffle")) return false;  // behind __syncwarp(), other lanes may change it
+    return uniformity_of(value->operands, c->block).stride == (int64_t)ir_size(c->m, value->type);
+}
+
+// Returns an array of the numbers that the lanes' values of an operand of `user` are made of.
+static const char *spill(struct lanes_code *c, const struct flow_operand *o, const struct flow_instruction *user)
+{
+    while (uniformity_made_of(o, c->block)) o = uniformity_made_of(o, c->block);
+    if (is_still_in_memory(c, o->made, user)) return lanes_operand(c, o->made->operands, LANES_FIRST);
+    const char *array = lanes_slot(c, NULL, ir_format(c->m, "[%u x %s]", c->width, o->type));
+    lanes_store(c, array, lanes_wide(c, o->type), lanes_operand(c, o, LANES_VECTOR));
+    return array;
+}
+
+// One lane's value. The load is volatile, or Clang would extract it from the vector, which takes longer.
+static const char *unspill(struct lanes_code *c, const struct flow_operand *o, const char *array, const char *lane)
+{
+    const struct flow_operand *from = uniformity_made_of(o, c->block);
+    if (!from) {
+        const char *at = lanes_emit(c, "getelementptr %s, ptr %s, %s %s", o->type, array, c->bits, lane);
+        return lanes_emit(c, "load volatile %s, ptr %s, align 1", o->type, at);
+    }
+    struct operands one = {0};
+    for (uint32_t k = 0; k < o->made->count; k++) {
+        const struct flow_operand *part = &o->made->operands[k];
+        one.types[k] = part->type;
+        one.values[k] = part == from ? unspill(c, part, array, lane) : lanes_operand(c, part, LANES_FIRST);
+    }
+    return repeat(c, o->made, o->type, &one);
+}
+
+// `spilled`: for each operand that differs between lanes, its array.
 static void repeat_for_lane(struct lanes_code *c, const struct flow_instruction *i, struct operands one,
                             const char *const *spilled, const char *lane)
 {
-    for (uint32_t k = 0; k < i->count; k++) {
-        if (!spilled[k]) continue;
-        const char *at = lanes_emit(c, "getelementptr %s, ptr %s, %s %s", one.types[k], spilled[k], c->bits, lane);
-        one.values[k] = lanes_load(c, at, one.types[k]);
-    }
+    for (uint32_t k = 0; k < i->count; k++)
+        if (spilled[k]) one.values[k] = unspill(c, &i->operands[k], spilled[k], lane);
     (void)repeat(c, i, "void", &one);
 }
 
@@ -248,11 +282,12 @@ static void repeat_for_each(struct lanes_code *c, const struct flow_instruction 
     for (uint32_t k = 0; k < i->count; k++) {
         const struct flow_operand *o = &i->operands[k];
         one.types[k] = o->type;
-        one.values[k] = lanes_operand(c, o, is_uniform_here(c, o) ? LANES_FIRST : LANES_VECTOR);
-        if (is_uniform_here(c, o)) continue;
-        if (strcmp(o->type, "i1") == 0) ir_fail(c->m, "a truth value for %s", i->detail);
-        spilled[k] = lanes_slot(c, NULL, ir_format(c->m, "[%u x %s]", c->width, o->type));
-        lanes_store(c, spilled[k], lanes_wide(c, o->type), one.values[k]);
+        if (is_uniform_here(c, o))
+            one.values[k] = lanes_operand(c, o, LANES_FIRST);
+        else if (strcmp(o->type, "i1") == 0)
+            ir_fail(c->m, "a truth value for %s", i->detail);
+        else
+            spilled[k] = spill(c, o, i);
     }
     if (flow_is(i, "call") && ir_starts(i->detail, add_words)) repeat_for_all(c, i, &one, spilled, label);
     const bool unrolled = flow_is(i, "atomicrmw") && strcmp(c->lanes, "-1") == 0;
@@ -315,14 +350,15 @@ static const char *access_memory(struct lanes_code *c, const struct flow_instruc
     const struct flow_shape address = uniformity_of(&i->operands[!loads], c->block);
     if (!ir_among(type, "i8 i16 i32 i64 i128 float double ptr")) ir_fail(c->m, "memory of the type %s", type);
     const bool whole = address.stride == (int64_t)ir_size(c->m, type);
-    if (whole && !address.exact && c->retreat) {
+    const bool exact = address.exact || (whole && uniformity_is_int_index(&i->operands[!loads]));
+    if (whole && !exact && c->retreat) {
         const char *holds = lanes_operand(c, &i->operands[!loads], LANES_HOLDS);
         fprintf(c->body, "br i1 %s, label %%holds%u, label %s" LANES_LIKELY "\nholds%u:\n", holds, c->names, c->retreat,
                 c->names);
         c->names++;
     }
     const bool apart = loads && !whole && !address.varying && address.stride && ir_among(type, "i32 i64 float double");
-    if (!apart && (!whole || address.exact || c->retreat)) return access_lanes(c, i, type, whole);
+    if (!apart && (!whole || exact || c->retreat)) return access_lanes(c, i, type, whole);
     const char *slot = loads ? lanes_slot(c, NULL, wide) : NULL,
                *holds = lanes_operand(c, &i->operands[!loads], LANES_HOLDS);
     if (apart) holds = lanes_emit(c, "and i1 %s, %s", holds, lanes_emit(c, "icmp eq %s %s, -1", c->bits, c->lanes));

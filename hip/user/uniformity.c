@@ -50,6 +50,36 @@ const struct flow_block *uniformity_lanes_of(const struct flow_block *b)
     return b;
 }
 
+const struct flow_operand *uniformity_made_of(const struct flow_operand *o, const struct flow_block *b)
+{
+    const struct flow_instruction *i = o->made;
+    const struct flow_operand *found = NULL;
+    if (!i || i->block != b || !flow_is(i, "getelementptr zext sext")) return NULL;
+    for (const struct flow_operand *from = i->operands; from < i->operands + i->count; from++) {
+        if (uniformity_is_uniform(uniformity_of(from, b))) continue;
+        if (found || strcmp(from->type, "i1") == 0) return NULL;
+        found = from;
+    }
+    return found;
+}
+
+// Whether a pointer is a variable in shared or constant memory, or an argument (mycel_take of device/entry.inc).
+static bool begins_buffer(const struct flow_operand *pointer)
+{
+    if (!pointer->made) return *pointer->text == '@';
+    const struct flow_instruction *load = flow_is(pointer->made, "inttoptr") ? pointer->made->operands[0].made : NULL;
+    return load && flow_is(load, "load") && ir_starts(load->operands[0].text, "@_ZL10mycel_this.");
+}
+
+bool uniformity_is_int_index(const struct flow_operand *address)
+{
+    const struct flow_instruction *i = address->made;
+    if (!i || !flow_is(i, "getelementptr") || i->count != 2 || !begins_buffer(i->operands)) return false;
+    const struct flow_instruction *index = i->operands[1].made;
+    if (!index || !flow_is(index, "sext") || strcmp(index->operands[0].type, "i32") != 0) return false;
+    return index->shape.stride > 0 && uniformity_of(index->operands, index->block).exact;
+}
+
 // ---- blocks ----
 
 bool uniformity_branches_alike(const struct flow_block *b)

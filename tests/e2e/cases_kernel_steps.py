@@ -67,7 +67,7 @@ def the_kmeans_kernel_gives_scikit_learns_labels(world: World) -> None:
 
 @case
 def c_launches_over_collections(world: World) -> None:
-    """Rows, a shared array and an output that stays. Only the first launch needs the program."""
+    """Rows, a shared array, an output that stays, and two kernels in turns. Only the first launch needs the program."""
     first, _ = lenders(world, 2)
     env = settings(world, first)
     subprocess.run([*c_compiler(), os.path.join(ROOT, "tests", "e2e", "kernel_steps_program.c"), "-I", ROOT, "-o", world.path("launch"),

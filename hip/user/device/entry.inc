@@ -278,21 +278,44 @@ MYCEL_INLINE void mycel_run_block(char *stacks, bool reverse)
 #else
 MYCEL_INLINE void mycel_run_block(char *, bool reverse)
 {
+    const unsigned step = reverse ? -1 : 1;
 #pragma clang loop unroll(disable)
-    for (unsigned k = 0; k < MYCEL_UNITS; k++) mycel_unit(mycel_this_unit = reverse ? MYCEL_UNITS - 1 - k : k);
+    for (unsigned unit = reverse ? MYCEL_UNITS - 1 : 0; unit < MYCEL_UNITS; unit += step)
+        mycel_unit(mycel_this_unit = unit);
 }
 #endif
 
+// Number by number, so that each becomes a variable whose address isn't taken. Otherwise any store of the kernel might
+// change them, and each unit would read its arguments and compute all that follows from them again.
+template <unsigned k = 0> MYCEL_INLINE void mycel_take(const mycel_call *call)
+{
+    if constexpr (k < sizeof call->values / sizeof *call->values) {
+        mycel_this.values[k] = call->values[k];
+#if MYCEL_ROWS
+        if constexpr (k < sizeof call->sizes / sizeof *call->sizes) mycel_this.sizes[k] = call->sizes[k];
+#endif
+        mycel_take<k + 1>(call);
+    } else {
+        mycel_this.first_block = call->first_block, mycel_this.blocks = call->blocks, mycel_this.over = call->over;
+    }
+}
+
 extern "C" void mycel_kernel(const mycel_call *call, unsigned count, char *stacks, unsigned reverse)
 {
-    mycel_this = *call;
+    mycel_take(call);
     MYCEL_FILL;
-    for (unsigned k = 0; k < count; k++) {
-        mycel_this_block = call->first_block + (reverse ? count - 1 - k : k);
+    for (unsigned k = 0, x = 0, y = 0, z = 0; k < count; k++) {
+        mycel_this_block = mycel_this.first_block + (reverse ? count - 1 - k : k);
 #if MYCEL_ROWS
-        const unsigned row = mycel_this_block / mycel_blocks_x();
-        mycel_this_x = mycel_this_block % mycel_blocks_x();
-        mycel_this_y = row % mycel_blocks_y(), mycel_this_z = row / mycel_blocks_y();
+        // A light block takes little longer than two divisions, so they are only for the first one.
+        if (!k || reverse) {
+            const unsigned row = mycel_this_block / mycel_blocks_x();
+            x = mycel_this_block % mycel_blocks_x(), y = row % mycel_blocks_y(), z = row / mycel_blocks_y();
+        } else if (++x == mycel_blocks_x()) {
+            x = 0;
+            if (++y == mycel_blocks_y()) y = 0, z++;
+        }
+        mycel_this_x = x, mycel_this_y = y, mycel_this_z = z;
 #endif
         mycel_run_block(stacks, reverse);
     }

@@ -56,15 +56,15 @@ static const char *form_of(struct author *a, char kind, int depth)
                       "$U & 1", "threadIdx.y == 1", "($I & 1) && $L % 3", "(int)i - 40 > 31", "t < 32");
     case 'I':
         if (!depth) return ONE_OF(a, "x", "y", "z", "i", "t", "threadIdx.x", "hipThreadIdx_z", "$U");
-        return ONE_OF(a, "($I + $I)", "($I * 2654435761u)", "($I ^ $I >> 7)", "($I / ($I % 9 + 1))", "($I % ($I | 1))",
-                      "(unsigned)((int)$I / (int)($I % 5 + 2))", "(unsigned)(int)$F", "(unsigned)$D",
-                      "(unsigned)($L >> 20)", "own[$I % 4]", "in[$I % 1024]", "in[(i + $U) & 1023]",
-                      "(i > 2 ? in[i - 3] : $I)", "in[(uint8_t)(i + 200)]", "min($I, $I)", "(unsigned)__clz($I)",
-                      "(unsigned)__popc($I)", "($I << $I % 32)", "(t / $N + t % $N)", "(unsigned)(char)$I",
-                      "in[1023 - i]", "table[$I % 4]", "__ldg(&in[$I % 1024])", "__byte_perm($I, $I, $I)",
-                      "(uint)__mul24($I, $I)", "__funnelshift_l($I, $I, $I)", "(uint)__float2int_rn($F)",
-                      "(((const uint4 *)in)[$I % 256] + $I).z", "(uint)((const uchar4 *)in)[i].y",
-                      "std::max<uint>($I, $I)", "cells[i].count", "(unsigned)((short *)in)[i + $U]");
+        return ONE_OF(
+            a, "($I + $I)", "($I * 2654435761u)", "($I ^ $I >> 7)", "($I / ($I % 9 + 1))", "($I % ($I | 1))",
+            "(unsigned)((int)$I / (int)($I % 5 + 2))", "(unsigned)(int)$F", "(unsigned)$D", "(unsigned)($L >> 20)",
+            "own[$I % 4]", "in[$I % 1024]", "in[(i + $U) & 1023]", "(i > 2 ? in[i - 3] : $I)", "in[(uint8_t)(i + 200)]",
+            "min($I, $I)", "(unsigned)__clz($I)", "(unsigned)__popc($I)", "($I << $I % 32)", "(t / $N + t % $N)",
+            "(unsigned)(char)$I", "in[1023 - i]", "in[(int)i + (int)n]", "table[$I % 4]", "__ldg(&in[$I % 1024])",
+            "__byte_perm($I, $I, $I)", "(uint)__mul24($I, $I)", "__funnelshift_l($I, $I, $I)",
+            "(uint)__float2int_rn($F)", "(((const uint4 *)in)[$I % 256] + $I).z", "(uint)((const uchar4 *)in)[i].y",
+            "std::max<uint>($I, $I)", "cells[i].count", "(unsigned)((short *)in)[i + $U]");
     case 'L':
         if (!depth) return ONE_OF(a, "l", "mycel_index()", "(uint64_t)$I");
         return ONE_OF(a, "($L * 6364136223846793005 + $I)", "($L / ($I % 100 + 1))", "(uint64_t)(int64_t)$D",
@@ -147,7 +147,8 @@ static const char *statement_of(struct author *a, struct place p)
                   "mycel_hit(found, $L);", "out[i] += $I;", "v = $V;", "v *= $V;", "vectors[i] = $V;",
                   "anywhere[(i * 7 + 3) % (4 * THREADS) * 2 + ($I & 1)] = $I;", "cells[i].count += $I;",
                   "cells[i] = {(short)$I, $I};", "atomicAdd(&bins[$I % 3], $I);", "atomicMax(most, (int)$I);",
-                  "atomicAdd(&floats[$I % 2], $F);");
+                  "atomicAdd(&floats[$I % 2], $F);", "if ($C) atomicAdd(&bins[((const uint8_t *)in)[i]], in[i]);",
+                  "if ((int)i >= (int)$U && t <= 5 * n) out[i] += in[(int)i + 1];");
 }
 
 static void write_statements(struct author *a, struct place p)
@@ -232,7 +233,7 @@ static bool compare_builds(uint64_t seed, struct slice input)
                                         "table=0,9,2,5",
                                         "anywhere=array:1024",
                                         "cells=inout:@in",
-                                        "bins=sum:3",
+                                        "bins=sum:256",
                                         "most=max:1",
                                         "floats=fsum:2",
                                         NULL};

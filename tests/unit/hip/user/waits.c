@@ -112,6 +112,20 @@ static void a_part_of_a_warp_shuffles_while_the_rest_waits(void **state)
     ran_free(&r);
 }
 
+// Each thread adds to its neighbour what it read before the warp met. Behind a bounds check, the vectoriser would
+// otherwise take each lane's number from memory again.
+static void an_atomic_uses_what_was_read_before_the_warp_met(void **state)
+{
+    run_everywhere(&r,
+                   "__global__ void k(int *out) { __shared__ int s[64]; const unsigned t = threadIdx.x;\n"
+                   "    s[t] = t + 1; __syncthreads();\n"
+                   "    if (t < mycel_over) { const int own = s[t]; __syncwarp(); atomicAdd(&s[t ^ 1], own); }\n"
+                   "    __syncthreads(); out[t] = s[t]; }",
+                   64, 1, 64, WORDS("out=out:i32:1"), (struct slice){0});
+    for (int t = 0; t < 64; t++) assert_int_equal(((int *)r.buffers[0])[t], (t + 1) + ((t ^ 1) + 1));
+    ran_free(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -119,6 +133,7 @@ int main(void)
         cmocka_unit_test(threads_that_skip_a_barrier_are_waited_for),
         cmocka_unit_test(a_warp_keeps_step_and_ended_threads_give_zero),
         cmocka_unit_test(a_part_of_a_warp_shuffles_while_the_rest_waits),
+        cmocka_unit_test(an_atomic_uses_what_was_read_before_the_warp_met),
     };
     return cmocka_run_group_tests(tests, use_own_zig, NULL);
 }
