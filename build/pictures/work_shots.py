@@ -25,6 +25,8 @@ def main() -> int:
     os.environ.setdefault("FONTCONFIG_FILE", world.file("fonts.conf", FONTS))
     shown = Browser(find(), world.path("browser"))
     try:
+        os.makedirs(world.path("lab-home/lab"))
+        world.file("lab-home/lab/mycel.conf", "show = load\n")
         peers = world.lab_on_hosts(4, 4)
         for peer in peers:
             peer.run("lend", "tasks", "--rest", "never")
