@@ -11,6 +11,7 @@
 #define DEFAULT_OWN_INVITATION_MINUTES 10
 #define DEFAULT_INVITATION_USES        1
 #define DEFAULT_VOTING_DAYS            3
+#define DEFAULT_OFFER_QUOTA            1000
 #define DEFAULT_COPIES                 2
 #define DEFAULT_CLUSTER_WAIT_S         60
 #define DEFAULT_PINGS                  4

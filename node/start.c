@@ -123,6 +123,8 @@ static enum core_err open_links(struct node *n, struct node_failure *why)
                                     .knows = knows,
                                     .excludes = closed_lab_entered() ? closed_lab_excludes : NULL,
                                     .knows_context = n};
+    const char *fault = getenv("MYCEL_FAULT");
+    if (fault && !strcmp(fault, "curve")) options.bulk_ways = 1u << LINK_WAY_CURVE;
     enum core_err err = links_open(&n->network.links, &options);
     if (err) return listener_failed(why, err, text, listen.port);
     if (n->self.options->listen_kept) err = self_listen_keep(&n->self, &n->rt.home, &typed, why);

@@ -199,3 +199,11 @@ struct core_hash named_texts_root(const struct named_texts *data, const struct d
     check(!w.overflowed);
     return hash_bytes(bytes, w.size);
 }
+
+bool named_texts_is_offer(const struct home *home, const char *name)
+{
+    char file[RUN_OWN_SIZE + sizeof "offers//offer"];
+    if (!run_own_valid(name)) return false;
+    snprintf(file, sizeof file, "offers/%s/offer", name);
+    return home_has(home, file);
+}

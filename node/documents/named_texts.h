@@ -25,6 +25,8 @@ struct named_texts {
 
 // NOT_FOUND: there is no text of that name, or the name is invalid.
 CORE_MUST_USE enum core_err named_texts_find(const struct home *home, const char *name, struct named_texts *out);
+// Has one of this peer's offers (node/steps/offers.h) the name? Then no text may.
+bool named_texts_is_offer(const struct home *home, const char *name);
 // All of them, sorted by name.
 json_t *named_texts_list(const struct home *home);
 json_t *named_texts_json(const struct named_texts *data);

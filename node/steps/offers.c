@@ -9,10 +9,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "core/defaults.h"
 #include "core/json_values.h"
 #include "gossip/gossip.h"
 #include "gossip/level.h"
+#include "node/compute/devices.h"
 #include "node/control/control_server.h"
+#include "node/control/named_files.h"
 #include "node/control/names.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
@@ -21,7 +24,7 @@
 #include "node/task/tasks.h"
 #include "sandbox/unconfined.h"
 
-enum { ABOUT_MAX = 4 << 20, FILE_NAME = 64, PACKET_FILES = 250, QUOTA = 1000, FILES_FOR_OTHERS = 1024 };
+enum { ABOUT_MAX = 4 << 20, FILE_NAME = 64, TRIAL_MS = 10000, FILES_FOR_OTHERS = 1024 };
 
 static struct offer *offer_find(const struct stepping *all, const char *name)
 {
@@ -159,10 +162,9 @@ static void make_room_for_files(size_t count)
     (void)setrlimit(RLIMIT_NOFILE, &limit);  // else opening them fails
 }
 
-// NULL: they are too many, or there is no memory.
-static struct offered_files *files_new(const json_t *about, const struct core_hash *salt)
+// NULL: the count or the path is invalid, or there is no memory.
+static struct offered_files *files_new(size_t count, const json_t *about, const struct core_hash *salt)
 {
-    const size_t count = json_array_size(json_object_get(about, "files"));
     const char *path = json_string_value(json_object_get(about, "path"));
     if (!count || count > OFFERED_FILES_MAX || !path || path[0] != '/') return NULL;
     make_room_for_files(count);
@@ -196,8 +198,9 @@ static bool can_reopen(const struct offered_files *files)
 static void reopen(struct offer *o)
 {
     struct core_hash salt;
-    struct offered_files *files = read_salt(o->about, &salt) ? files_new(o->about, &salt) : NULL;
     const json_t *listed = json_object_get(o->about, "files");
+    struct offered_files *files =
+        read_salt(o->about, &salt) ? files_new(json_array_size(listed), o->about, &salt) : NULL;
     bool whole = files;
     for (size_t i = 0; whole && i < json_array_size(listed); i++) {
         const char *name = json_string_value(json_array_get(listed, i));
@@ -209,33 +212,6 @@ static void reopen(struct offer *o)
     }
     if (whole) o->unopened = OFFER_CHANGED;
     offered_files_release(files);
-}
-
-// The command has put the descriptors into the socket before its request, in the order of their names.
-static bool receive(struct offered_files *files, int socket, const json_t *listed)
-{
-    bool valid = true;
-    while (valid && files->count < json_array_size(listed)) {
-        union {
-            struct cmsghdr head;
-            char bytes[CMSG_SPACE(PACKET_FILES * sizeof(int))];
-        } control;
-        char byte;
-        struct msghdr packet = {.msg_iov = &(struct iovec){&byte, 1},
-                                .msg_iovlen = 1,
-                                .msg_control = &control,
-                                .msg_controllen = sizeof control};
-        if (recvmsg(socket, &packet, MSG_DONTWAIT | MSG_CMSG_CLOEXEC) != 1 || !CMSG_FIRSTHDR(&packet) ||
-            control.head.cmsg_type != SCM_RIGHTS)
-            return false;
-        valid = !(packet.msg_flags & MSG_CTRUNC);
-        for (size_t at = CMSG_LEN(0); at < control.head.cmsg_len; at += sizeof(int)) {
-            int file;
-            memcpy(&file, control.bytes + at, sizeof file);
-            valid &= offered_files_add(files, json_string_value(json_array_get(listed, files->count)), file);
-        }
-    }
-    return valid;
 }
 
 // ---- start and end ----
@@ -360,32 +336,51 @@ static bool may_add(const struct stepping *all, struct session *s, char name[OFF
     return false;
 }
 
-// Takes over `to`. NULL: the files didn't arrive whole.
-static struct offer *offer_of_request(struct stepping *all, struct session *s, const char *name, json_t *to)
+// An offer_add while a thread takes its files, which may lie on a slow disk.
+struct adding {
+    struct worker_job job;
+    struct stepping *all;
+    uint64_t session;
+    int socket;
+    uint32_t count;
+    json_t *to;
+    struct offered_files *files;
+    bool lasts;  // this peer can open them itself
+    char name[OFFER_NAME_SIZE];
+};
+
+static void take_files(struct worker_job *job, struct worker *w)
 {
-    const struct offer *before = offer_find(all, name);
-    struct core_hash salt;
-    // With the same salt, unchanged files keep their version, and computations go on.
-    if (!before || !read_salt(before->about, &salt)) random_bytes(&salt, sizeof salt);
-    json_t *listed = json_object_get(s->request, "files");
-    struct offered_files *files = files_new(s->request, &salt);
-    const int socket = session_take_file(s);
-    const bool whole = files && receive(files, socket, listed) && (files->version = offered_files_version(files));
-    if (socket >= 0) close(socket);
-    struct offer *o = NULL;
+    struct adding *j = (struct adding *)job;
+    char name[PATH_MAX];
+    bool whole =
+        !setsockopt(j->socket, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){.tv_sec = 5}, sizeof(struct timeval));
+    (void)w;
+    for (int file; whole && j->files->count < j->count;)
+        whole = named_file_take(j->socket, name, sizeof name, &file) && offered_files_add(j->files, name, file);
+    if (whole) j->files->version = offered_files_version(j->files);
+    j->lasts = whole && can_reopen(j->files);
+}
+
+// NULL: the files didn't arrive whole.
+static struct offer *offer_of(const struct adding *j, const struct session *s)
+{
+    const struct offer *before = offer_find(j->all, j->name);
+    const uint32_t quota = session_count(s, "quota", before ? before->quota : DEFAULT_OFFER_QUOTA);
+    struct offered_files *files = j->files;
+    json_t *listed = json_array();
     int regular = 0;
-    for (uint32_t i = 0; whole && i < files->count; i++) regular += !files->of[i].is_folder;
-    if (whole)
-        o = offer_new(all, name,
-                      json_pack("{s:s, s:O, s:i, s:I, s:O, s:I, s:o, s:o}", "path", files->path, "files", listed,
-                                "regular", regular, "bytes", (json_int_t)files->bytes, "to", to, "quota",
-                                (json_int_t)session_count(s, "quota", before ? before->quota : QUOTA), "salt",
-                                json_hash(&salt), "version", offer_version_json(files->version)));
-    json_decref(to);
-    if (o)
-        o->files = files;
-    else
-        offered_files_release(files);
+    for (uint32_t i = 0; i < files->count; i++) {
+        json_array_append_new(listed, json_string(files->of[i].name));
+        regular += !files->of[i].is_folder;
+    }
+    json_t *about =
+        json_pack("{s:s, s:o, s:i, s:I, s:O, s:I, s:o, s:o}", "path", files->path, "files", listed, "regular", regular,
+                  "bytes", (json_int_t)files->bytes, "to", j->to, "quota", (json_int_t)quota, "salt",
+                  json_hash(&files->salt), "version", offer_version_json(files->version));
+    struct offer *o = offer_new(j->all, j->name, about);
+    if (o) o->files = offered_files_hold(files);
+    if (o) o->lasts = j->lasts;
     return o;
 }
 
@@ -405,7 +400,7 @@ static void answer_when_tried(struct session *s, uint64_t now_ms)
     const struct stepping *all = s->state;
     const struct tasks *tasks = all->parts->tasks;
     const struct offer *o = offer_find(all, session_text(s, "name"));
-    if (tasks->sandbox == SANDBOX_TRYING && now_ms < s->started_ms + 4000) return;
+    if (tasks->sandbox == SANDBOX_TRYING && now_ms < s->started_ms + TRIAL_MS) return;
     if (!o) {
         session_fail(s, CORE_ERR_NOT_FOUND, "offer it again", "the offer was withdrawn meanwhile");
         return;
@@ -413,18 +408,16 @@ static void answer_when_tried(struct session *s, uint64_t now_ms)
     const char *why = loans_hindrance(all, &o->members[0]);
     if (!why) (void)offers_admit(all, &o->members[0], o->name, o->version, &why);
     json_t *answer = offer_json(all, o, state_of(o));
-    json_object_set_new(answer, "lasts", json_boolean(o->files && can_reopen(o->files)));
+    json_object_set_new(answer, "lasts", json_boolean(o->lasts));
     json_object_set_new(answer, "hindrance", why ? json_string(why) : json_null());
     session_end(s, 0, answer);
 }
 
-void verb_offer_add(void *stepping, struct session *s)
+static void install(const struct adding *j, struct session *s)
 {
-    struct stepping *all = stepping;
-    char name[OFFER_NAME_SIZE];
-    json_t *to = may_add(all, s, name) ? resolve_members(all, s) : NULL;
-    if (!to) return;
-    struct offer *o = offer_of_request(all, s, name, to);
+    struct stepping *all = j->all;
+    const char *name = j->name;
+    struct offer *o = offer_of(j, s);
     enum core_err err = CORE_ERR_OK;
     if (!o) {
         session_fail(s, CORE_ERR_IO, "raise its limit of open files, or offer them as one archive",
@@ -443,6 +436,42 @@ void verb_offer_add(void *stepping, struct session *s)
         return;
     }
     offer_free(o);
+}
+
+static void files_taken(struct worker_job *job)
+{
+    struct adding *j = (struct adding *)job;
+    const bool stops = job->err || j->all->parts->tasks->stopping;
+    struct session *s = stops ? NULL : control_session_find(j->all->parts->control, j->session);
+    if (s && may_add(j->all, s, j->name)) install(j, s);  // a text may have got the name meanwhile
+    close(j->socket);
+    offered_files_release(j->files);
+    json_decref(j->to);
+    free(j);
+}
+
+void verb_offer_add(void *stepping, struct session *s)
+{
+    struct adding a = {.job = {.name = "offer", .priority = JOB_URGENT, .run = take_files, .done = files_taken},
+                       .all = stepping,
+                       .session = s->serial,
+                       .count = session_count(s, "count", 0)};
+    if (!may_add(a.all, s, a.name) || !(a.to = resolve_members(a.all, s))) return;
+    const struct offer *before = offer_find(a.all, a.name);
+    struct core_hash salt;
+    // With the same salt, unchanged files keep their version, and computations go on.
+    if (!before || !read_salt(before->about, &salt)) random_bytes(&salt, sizeof salt);
+    a.files = files_new(a.count, s->request, &salt);
+    struct adding *j = a.files && s->has_file ? malloc(sizeof *j) : NULL;
+    if (!j) {
+        session_fail(s, CORE_ERR_USAGE, "update the command line", "no files came with the request");
+        offered_files_release(a.files);
+        json_decref(a.to);
+        return;
+    }
+    a.socket = session_take_file(s);
+    *j = a;
+    worker_submit(&a.all->parts->devices->aside.worker, &j->job);
 }
 
 void verb_offer_remove(void *stepping, struct session *s)

@@ -45,6 +45,7 @@ struct offer {
     json_t *about;                // as on disk
     struct offered_files *files;  // NULL: they are `unopened`
     enum offer_state unopened;
+    bool lasts;  // this peer could open them itself when they were offered
     uint64_t bytes, version;
     struct offer_log *log;
     uint32_t quota, member_count;

@@ -212,6 +212,8 @@ enum core_err offered_files_run(const struct offered_files *o, const struct sand
         with_files.words = words;
         with_files.offer = true;
         with_files.gpus = false;
+        // The limit is also that of each file's size, wherever it lies.
+        if (with_files.limits.disk_bytes <= o->bytes) with_files.limits.disk_bytes = o->bytes + 1;
         err = sandbox_run(&with_files, end);
         atomic_store(&f->stops, true);
         pthread_join(thread, NULL);

@@ -4,10 +4,10 @@
 //   the files --pread--> a thread --a tar stream in FOLDER/tmp/.offer, a named pipe--> tar --> SANDBOX_OFFER, a tmpfs
 //
 // Invariants
-//   1. No byte of the files reaches a disk.
+//   1. No byte of the files is written to a disk, unless the system swaps.
 //   2. The stream's last entry is written only if no file has changed, and no program starts without it.
 //
-// Holding and releasing belong to the loop's thread. The rest never changes, so any thread may read it.
+// One thread fills it. Then the rest never changes, and holding and releasing belong to the loop's thread.
 #ifndef NODE_TASK_OFFERED_FILES_H
 #define NODE_TASK_OFFERED_FILES_H
 

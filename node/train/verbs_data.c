@@ -1,6 +1,5 @@
 // The verbs data_add, data and data_remove: named texts of this machine's users (node/documents/named_texts.h). The
 // client sends the documents as an open file, which a worker copies.
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -87,9 +86,7 @@ void verb_data_add(struct work_parts *p, struct session *s)
                                .bytes = (uint64_t)session_number(s, "bytes", 0),
                                .added_s = node_wall_s()};
     if (!name_read(s, &data) || !is_free(p, s, data.name)) return;
-    char offer[RUN_OWN_SIZE + 16];
-    snprintf(offer, sizeof offer, "offers/%s/offer", data.name);  // node/steps/offers.h
-    if (home_has(&p->rt->home, offer)) {
+    if (named_texts_is_offer(&p->rt->home, data.name)) {
         session_fail(s, CORE_ERR_EXISTS, "take another name", "'%s' is an offer", data.name);
         return;
     }

@@ -1,5 +1,7 @@
 """Offers: files that stay with their owners (docs/steps.md), as a collection with a shard for each holder, and the source that the owners' logs
 get."""
+import ast
+import contextlib
 import ctypes
 import dis
 import functools
@@ -46,8 +48,11 @@ def open_offers(mesh: "Mesh", name: str, holders: "Iterable[str | Member] | None
 
 def _text_of(thing: Any) -> str:
     try:
-        return inspect.getsource(thing)
-    except (OSError, TypeError):  # it was typed at a prompt, or is built in
+        if getattr(thing, "__name__", "") != "<lambda>":
+            return inspect.getsource(thing)
+        tree = ast.parse("".join(inspect.findsource(thing)[0]))  # the rest of its line may have values
+        return "".join(f"{ast.unparse(node)}\n" for node in ast.walk(tree) if isinstance(node, ast.Lambda) and node.lineno == thing.__code__.co_firstlineno)
+    except (OSError, TypeError, SyntaxError):  # it was typed at a prompt, or is built in
         listing = io.StringIO()
         if isinstance(thing, types.FunctionType):
             dis.dis(thing, file=listing)
@@ -66,8 +71,11 @@ def source_of(function: Any) -> bytes:
     found = [first]
     for one in found:
         if isinstance(one, types.FunctionType):
-            named = [*(one.__globals__.get(name) for name in _names(one.__code__)), *(cell.cell_contents for cell in one.__closure__ or ())]
+            named = [one.__globals__.get(name) for name in _names(one.__code__)]
+            for cell in one.__closure__ or ():
+                with contextlib.suppress(ValueError):  # it is empty
+                    named.append(cell.cell_contents)
             for other in named:
                 if isinstance(other, types.FunctionType | type) and other.__module__ == first.__module__ and other not in found:
-                    found.append(other)  # noqa: B909
+                    found.append(other)
     return "\n".join(map(_text_of, found)).encode(errors="replace")[:SOURCE_MOST]

@@ -72,7 +72,8 @@ def offers_keep_secrets_from_third_members(world: World) -> None:
     """Rows, values, arguments, output and tracebacks reach no third member, and no home. An ordinary step shows that the tap works."""
     subprocess.run([*c_compiler(), "-shared", "-fPIC", "-o", world.path("tap.so"), os.path.join(ROOT, "tests", "e2e", "message_tap.c"), "-ldl"], check=True)
     anna = world.founder("anna")
-    taps = {name: {"LD_PRELOAD": world.path("tap.so"), "MESSAGE_TAP": world.path(f"{name}.tap")} for name in ("ben", "cleo", "eve")}
+    taps = {name: {"MYCEL_FAULT": "curve", "LD_PRELOAD": world.path("tap.so"), "MESSAGE_TAP": world.path(f"{name}.tap")}
+            for name in ("ben", "cleo", "eve")}
     # In a tree, one member of the other site would add up the others' values.
     eve = world.member("eve", anna, "--lend", "tasks", "--site", "far", env=taps["eve"])
     ben, cleo = (world.member(name, anna, "--site", "far", env=taps[name]) for name in ("ben", "cleo"))
@@ -118,7 +119,7 @@ def offers_are_for_named_keys(world: World) -> None:
     world.member("old", anna, env={"MYCEL_FAULT": "level25"})
     until(lambda: ben.states().get("old") == "alive", "the older member is known")
     refused(ben, "data offer more rows0.csv --to old", "old runs mycel 1.1 or older")
-    analyse(world, anna, "older")
+    analyse(world, anna, "unnamed", ben)
 
 
 @case

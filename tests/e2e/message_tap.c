@@ -1,5 +1,5 @@
 // A library for LD_PRELOAD in a test's own peer: it appends each message that the peer receives, decrypted, to the file
-// MESSAGE_TAP.
+// MESSAGE_TAP. With MYCEL_FAULT=curve all of them pass here.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>

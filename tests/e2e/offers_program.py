@@ -106,6 +106,7 @@ def secrets():
     sites = mesh.data("heart").load(pathlib.Path.read_text)
     for _ in range(3):
         assert mesh.map_reduce(tell, sites, "sum", args=(secret,)) == {f"SECRET-row-{name}{secret}": 1 for name in ("ben", "cleo")}
+    assert mesh.map_reduce(lambda _, text: len(text), sites, "sum", args=("SECRET-literal",)) == 28
     with raises(mycel.TaskError, "ValueError: SECRET-row-"):
         mesh.map_reduce(fail, sites, "sum", args=(secret,))
     with raises(mycel.UsageError, "pass the value itself"):
@@ -127,8 +128,16 @@ def stranger():
         mesh.data("heart", holders=["ben"])
 
 
-def older():
-    assert total(mesh.data("heart").load(read)) == BEN
+def unnamed():
+    """The holder checks each order: anna still has its lease, for another offer, and knows the name and the version."""
+    ben, anna = homes[0], mesh.members()[0].id
+    command(ben, "data", "offer", "other", "letters.txt", "--to", anna)
+    heart = mesh.data("heart")
+    assert total(heart.load(read)) == BEN
+    command(ben, "data", "offer", "heart", "rows0.csv", "--to", "eve")
+    with raises(mycel.Refused, "ben doesn't offer it to you"):
+        heart.load(read)
+    assert list(mesh.map(str, mesh.data("other"))) == ["/offer/letters.txt"]
     with raises(mycel.Refused, "old runs mycel 1.1 or older"):
         mesh.data("heart", holders=["ben", "old"])
 

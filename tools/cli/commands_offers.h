@@ -6,7 +6,7 @@
 
 static const struct flag data_offer_flags[] = {
     {"to", 0, FLAG_TEXT, "MEMBER", "who may compute on it: name or id; repeatable", true},
-    {"quota", 0, FLAG_COUNT, "N", "pieces of code that each of them may run (1000)", false},
+    {"quota", 0, FLAG_COUNT, "N", "pieces of code that each of them may run " USUAL(OFFER_QUOTA), false},
 };
 
 static const struct flag data_ls_flags[] = {

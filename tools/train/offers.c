@@ -12,11 +12,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/control/named_files.h"
 #include "node/task/offered_files.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 
-enum { PACKET_FILES = 250, HASH_DIGITS = 12 };
+enum { HASH_DIGITS = 12 };
 
 // ---- opening the files ----
 
@@ -138,31 +139,6 @@ static int open_files(struct walk *w, const char *given, char path[PATH_MAX])
     return status || w->regular ? status : refuse(w, given, "has no regular files");
 }
 
-// A socket in which the descriptors wait; -1: errno says why not.
-static int parcel(const struct walk *w)
-{
-    int ends[2];
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends)) return -1;
-    bool sent = true;
-    for (uint32_t at = 0; sent && at < w->count; at += PACKET_FILES) {
-        const size_t size = (w->count - at < PACKET_FILES ? w->count - at : PACKET_FILES) * sizeof(int);
-        union {
-            struct cmsghdr head;
-            char bytes[CMSG_SPACE(PACKET_FILES * sizeof(int))];
-        } control = {.head = {.cmsg_len = CMSG_LEN(size), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
-        char byte = 0;
-        memcpy(control.bytes + CMSG_LEN(0), w->files + at, size);
-        const struct msghdr packet = {.msg_iov = &(struct iovec){&byte, 1},
-                                      .msg_iovlen = 1,
-                                      .msg_control = &control,
-                                      .msg_controllen = CMSG_SPACE(size)};
-        sent = sendmsg(ends[0], &packet, MSG_NOSIGNAL) == 1;
-    }
-    close(ends[0]);
-    if (!sent) close(ends[1]);
-    return sent ? ends[1] : -1;
-}
-
 // ---- data offer ----
 
 static const char *members_text(const json_t *offer, bool with_ids, char *text, size_t size)
@@ -206,20 +182,25 @@ static int send_offer(struct walk *w, const char *path)
     int final = 0;
     const char *word;
     for (size_t i = 0; (word = args_nth(args, "to", i)); i++) json_array_append_new(to, output_text(word));
-    json_t *fields = json_pack("{s:o, s:o, s:O, s:o}", "name", output_text(args->words[0]), "path", output_text(path),
-                               "files", w->names, "to", to);
+    json_t *fields = json_pack("{s:o, s:o, s:i, s:o}", "name", output_text(args->words[0]), "path", output_text(path),
+                               "count", (int)w->count, "to", to);
     if (args_has(args, "quota"))
         json_object_set_new(fields, "quota", json_integer((json_int_t)args_number(args, "quota", 0)));
-    const int socket = parcel(w);
-    int status = socket < 0 ? cannot_open(w, "so many files") : client_open(&c, w->call);
+    int ends[2];
+    const bool paired = !socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends);
+    int status = paired ? client_open(&c, w->call) : cannot_open(w, "so many files");
     if (status) {
         json_decref(fields);
-    } else {
-        status = client_send_file(&c, "offer_add", fields, socket);
-        if (!status) status = client_next(&c, CLIENT_MEMBER_MS, &answer, &last, &final);
-        client_close(&c);
+        return status;
     }
-    if (socket >= 0) close(socket);
+    status = client_send_file(&c, "offer_add", fields, ends[1]);
+    close(ends[1]);
+    // If the peer takes no more, its answer says why.
+    for (uint32_t i = 0; !status && i < w->count; i++)
+        if (!named_file_give(ends[0], json_string_value(json_array_get(w->names, i)), w->files[i])) break;
+    close(ends[0]);
+    if (!status) status = client_next(&c, CLIENT_MEMBER_MS, &answer, &last, &final);
+    client_close(&c);
     if (answer) print_offered(w, answer);
     json_decref(answer);
     return status ? status : final;

@@ -19,9 +19,11 @@ bool served_documents_read(const struct serving *all, struct session *s, const j
     {
         const char *word = json_string_value(name);
         if (word && !named_texts_find(&all->rt->home, word, &text)) continue;
-        session_fail(s, CORE_ERR_NOT_FOUND,
+        const bool is_offer = word && named_texts_is_offer(&all->rt->home, word);
+        session_fail(s, is_offer ? CORE_ERR_USAGE : CORE_ERR_NOT_FOUND,
                      "`mycel data add FILE --name NAME` stores one, and `mycel data ls` lists them",
-                     "text '%.64s' not found", word ? word : "");
+                     is_offer ? "'%s' is an offer, and --with takes texts" : "text '%.64s' not found",
+                     word ? word : "");
         return false;
     }
     return true;

@@ -23,7 +23,9 @@ static struct trio {
     uint32_t sent, delivered;
     uint64_t now_us;
     void (*tamper)(struct trio_message *m);  // before each delivery; may be NULL
-    uint32_t ran[TRIO], malformed, done;
+    struct steps_terms terms[TRIO];
+    uint32_t ran[TRIO], malformed, done, skipped;  // skipped: a bit for each shard
+    struct core_id blamed;
     enum steps_outcome outcome;
     uint64_t total;
 } trio;
@@ -45,9 +47,8 @@ static inline bool trio_send(void *peer, const struct core_id *to, const struct 
 
 static inline struct steps_terms trio_terms(void *peer, const struct steps_caller *caller)
 {
-    (void)peer;
     (void)caller;
-    return (struct steps_terms){.slots = 1, .memory = 1 << 20};
+    return trio.terms[(uintptr_t)peer];
 }
 
 static inline void trio_run(uint32_t peer, const struct steps_effect *e, uint32_t shard)
@@ -70,7 +71,9 @@ static inline void trio_perform(uint32_t peer)
     for (struct steps_effect e; steps_next(trio.machines[peer], &e);) {
         for (uint32_t i = 0; (e.kind == STEPS_RUN || e.kind == STEPS_FETCH) && i < e.range_count; i++)
             for (uint32_t k = 0; k < e.ranges[i].count && k < 100; k++) trio_run(peer, &e, e.ranges[i].first + k);
+        if (e.kind == STEPS_SKIPPED) trio.skipped |= 1u << e.shard;
         if (e.kind != STEPS_DONE) continue;
+        trio.blamed = e.member;
         struct aggregate_reader r = aggregate_read(e.outcome == STEPS_OK ? e.bytes : (struct slice){0});
         struct aggregate_field f;
         trio.total = aggregate_read_field(&r, &f) && f.count ? exact_read_wrapped(&f.numbers) : 0;
@@ -112,15 +115,16 @@ static inline bool trio_step(const struct steps_step *step, uint32_t seconds)
 static inline void trio_open(void)
 {
     struct steps_member members[TRIO];
-    trio.sent = trio.delivered = trio.malformed = trio.done = 0;
+    trio.sent = trio.delivered = trio.malformed = trio.done = trio.skipped = 0;
     trio.now_us = 0;
     trio.tamper = NULL;
     for (uint32_t peer = 0; peer < TRIO; peer++) {
         members[peer] = (struct steps_member){.id = trio_id(peer), .host = {{(uint8_t)peer}}, .site = 1 + (peer > 0)};
         const struct steps_options options = {
-            trio_id(peer), {{7, (uint8_t)peer}}, trio_send, trio_terms, (void *)(uintptr_t)peer};
+            trio_id(peer), {{7, (uint8_t)peer}}, trio_send, trio_terms, (void *)(uintptr_t)peer, NULL};
         trio.machines[peer] = steps_open(&options);
         trio.ran[peer] = 0;
+        trio.terms[peer] = (struct steps_terms){.slots = 1, .memory = 1 << 20};
     }
     steps_members(trio.machines[0], members, TRIO);
     const struct steps_collection rows = {1, TRIO_SHARDS, 600, NULL, false, false},
