@@ -34,7 +34,7 @@ enum frame_kind {
     FRAME_KIND_PYTHON,
     FRAME_KIND_KERNEL,
     FRAME_KIND_GATHER,
-    FRAME_KIND_PROGRAM,
+    FRAME_KIND_COMMAND,
     FRAME_KINDS
 };
 enum frame_step_flag {

@@ -327,6 +327,36 @@ uint64_t pack_disk_bytes(int fd, uint32_t block)
     return bytes;
 }
 
+struct pack_walk pack_walk_over(struct slice stream)
+{
+    if (stream.size < MAGIC_SIZE) return (struct pack_walk){0};
+    struct pack_walk walk = {.head = reader_over(stream.data + MAGIC_SIZE, stream.size - MAGIC_SIZE)};
+    walk.left = read_u32(&walk.head);
+    walk.files = walk.head;
+    for (uint32_t i = 0; i < walk.left && !walk.files.failed; i++) {
+        (void)read_u8(&walk.files);
+        (void)read_u64(&walk.files);
+        (void)read_slice(&walk.files, PATH_MOST);
+    }
+    return walk;
+}
+
+bool pack_next_file(struct pack_walk *walk, struct slice *path, struct slice *bytes)
+{
+    while (walk->left && !walk->files.failed) {
+        walk->left--;
+        const uint8_t kind = read_u8(&walk->head);
+        const uint64_t size = read_u64(&walk->head);
+        *path = read_slice(&walk->head, PATH_MOST);
+        if (kind == KIND_FOLDER) continue;
+        if (size > walk->files.size - walk->files.at) return false;
+        *bytes = (struct slice){walk->files.data + walk->files.at, (size_t)size};
+        walk->files.at += bytes->size;
+        return true;
+    }
+    return false;
+}
+
 enum core_err pack_unfold(int fd, const char *folder, char *trouble)
 {
     uint8_t *head = NULL, *buffer = malloc(COPY_SIZE);

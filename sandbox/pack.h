@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "core/bytes.h"
 #include "core/error.h"
 
 enum { PACK_NAME_SIZE = 256, PACK_ONE_SIZE = 16 + 4 + 13 + PACK_NAME_SIZE };
@@ -51,6 +52,13 @@ bool pack_only(int fd, char name[PACK_NAME_SIZE], uint64_t *at);
 // Disk space that its files and folders take once unpacked, in whole blocks of `block` bytes; each takes one at least,
 // since it needs an inode. 0: it can't be read, which pack_unfold reports.
 uint64_t pack_disk_bytes(int fd, uint32_t block);
+// Iterates over the files of an untrusted stream in memory. False: there are no more, or the rest is invalid.
+struct pack_walk {
+    struct reader head, files;
+    uint32_t left;
+};
+struct pack_walk pack_walk_over(struct slice stream);
+bool pack_next_file(struct pack_walk *walk, struct slice *path, struct slice *bytes);
 // Unpacks it into `folder`, which mustn't exist yet. MALFORMED: a path would lead outside.
 CORE_MUST_USE enum core_err pack_unfold(int fd, const char *folder, char *trouble);
 

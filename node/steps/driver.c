@@ -9,6 +9,7 @@
 #include "node/net/network.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
+#include "node/steps/command.h"
 #include "node/steps/kernel.h"
 #include "node/steps/loops.h"
 #include "node/steps/python.h"
@@ -22,6 +23,7 @@ static const struct step_kind *const kinds[FRAME_KINDS] = {
     [FRAME_KIND_PYTHON] = &python_step_kind,
     [FRAME_KIND_KERNEL] = &kernel_step_kind,
     [FRAME_KIND_GATHER] = &gather_step_kind,
+    [FRAME_KIND_COMMAND] = &command_step_kind,
 };
 
 // ---- the machine ----

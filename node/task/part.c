@@ -45,8 +45,7 @@ void part_say(const struct task_part *p, const char *text)
     fclose(err);
 }
 
-// Converts the end of the program into an exit status that scripts know.
-static void explain(struct task_part *p)
+void part_explain_end(struct task_part *p)
 {
     static const struct {
         uint32_t code;
@@ -109,7 +108,7 @@ static void part_run(struct worker_job *job, struct worker *w)
     if (job->err || p->end.how == SANDBOX_CANCELLED) return;
     p->usage.took_ms = (uint32_t)MIN(node_clock_ms() - began_ms, UINT32_MAX);
     p->usage.memory_kib = (uint32_t)MIN(p->end.memory_bytes / 1024, UINT32_MAX);
-    explain(p);
+    part_explain_end(p);
     if (p->batch && !p->end.code) return;
     job->err = part_store(p);
     if (job->err) p->end.why[0] = 0;  // the program was sandboxed, with or without control groups

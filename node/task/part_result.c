@@ -107,6 +107,19 @@ static enum core_err store_folder(struct task_part *p, char *trouble)
     return err;
 }
 
+enum core_err part_pack_result(const struct task_part *p, uint64_t bytes_most, int to)
+{
+    char trouble[256], tmp[TASKS_PATH + INPUT_NAME_MAX];
+    struct pack pack;
+    part_path(p, "tmp", tmp);
+    folder_remove(tmp);
+    settle_links(p);
+    enum core_err err = list_results(p, &pack, trouble);
+    if (!err) err = pack.size > bytes_most ? CORE_ERR_TOO_LARGE : pack_write(&pack, p->folder, to, trouble);
+    pack_free(&pack);
+    return err;
+}
+
 static enum core_err store_result(struct task_part *p)
 {
     char trouble[256], path[TASKS_PATH + INPUT_NAME_MAX], text[300];
@@ -140,8 +153,7 @@ static enum core_err read_value(struct task_part *p, const char *name,
     return err;
 }
 
-// An invalid value makes the part fail.
-static enum core_err find_value(struct task_part *p)
+enum core_err part_find_value(struct task_part *p)
 {
     enum core_err err = read_value(p, "files/result.npy", part_value_of_npy);
     if (err == CORE_ERR_NOT_FOUND) err = read_value(p, "out", part_value_of_output);
@@ -189,7 +201,7 @@ enum core_err part_store(struct task_part *p)
     else
         folder_remove(tmp);
     remove_inputs(p);
-    if (p->value.op && !p->end.code) err = find_value(p);
+    if (p->value.op && !p->end.code) err = part_find_value(p);
     if (!err && !p->value.bytes.size && !(p->may_lack_object && has_left_nothing(p))) {
         folder_remove(tmp);
         err = store_result(p);

@@ -16,14 +16,15 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
     char sent[TASKS_PATH + 8];
     struct render_places places = {0};
     snprintf(sent, sizeof sent, "%s/sent", o->task->folder);
-    for (uint32_t i = 0; i < inputs->sent_count; i++) names[i] = inputs->sent[i].name;
+    const uint32_t count = o->sent_count ? o->sent_count : inputs->sent_count;
+    for (uint32_t i = 0; i < count; i++) names[i] = o->sent_count ? o->sent_names[i] : inputs->sent[i].name;
     enum core_err err =
         o->whole_paths && !o->task->offered && !render_places_find(&places, sent) ? CORE_ERR_NO_MEMORY : CORE_ERR_OK;
     struct program_reach reach = {0};
     struct sandbox_order order = {.folder = o->folder,
-                                  .sent = inputs->sent_count ? sent : NULL,
+                                  .sent = count ? sent : NULL,
                                   .sent_names = names,
-                                  .sent_count = inputs->sent_count,
+                                  .sent_count = count,
                                   .places = places.list,
                                   .place_count = places.count,
                                   .words = o->words,

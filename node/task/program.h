@@ -10,6 +10,8 @@ struct program_order {
     const struct task *task;
     const char *folder;                       // as sandbox_order's
     const char *const *words;                 // ends with NULL
+    const char *const *sent_names;            // files that the caller has put into the task's folder `sent`; ..
+    uint32_t sent_count;                      // .. 0: the task's own
     bool whole_paths;                         // it sees the sent files at their original paths (render_places.h)
     const struct sandbox_affinity *affinity;  // NULL: none
     struct sandbox_limits limits;

@@ -292,6 +292,8 @@ bool part_tick(struct task_part *p);  // true: it has ended
 void part_cancel(struct task_part *p);
 void part_give_back(struct task_part *p);                    // .. and others take it
 void part_say(const struct task_part *p, const char *text);  // on its thread: adds text to its error output
+// On its thread: converts the end of the program into an exit status that scripts know.
+void part_explain_end(struct task_part *p);
 // on the loop's thread: reports the part once the mesh keeps its result
 void part_stored(struct task_part *p);
 // Does the mesh keep the object well enough that the part may be reported?
@@ -307,6 +309,9 @@ void part_path(const struct task_part *p, const char *name, char out[TASKS_PATH 
 int part_find_input(const struct task_part *p, const char **name, struct stat *st);
 // On its thread: reads its value, or makes an object of its output.
 CORE_MUST_USE enum core_err part_store(struct task_part *p);
+// Its two halves without the store, for a part that has no task. An invalid value makes the part fail.
+CORE_MUST_USE enum core_err part_find_value(struct task_part *p);
+CORE_MUST_USE enum core_err part_pack_result(const struct task_part *p, uint64_t bytes_most, int to);
 
 // ---- total_files.c ----
 void total_files_work(struct tasks *all, const struct job *job, uint32_t kind, const struct task_work *work);

@@ -19,6 +19,9 @@ static const struct flag task_run_flags[] = {
     {"list", 0, FLAG_FILE, "A,B,C", "parts: these texts; repeat it for combinations", true},
     {"lines", 0, FLAG_FILE, "FILE|-", "parts: its lines, as texts", true},
     {"table", 0, FLAG_FILE, "FILE|-", "parts: the rows of a CSV or TSV file", true},
+    {"data", 0, FLAG_TEXT, "NAME", "parts: what members offer you under this name", false},
+    {"holders", 0, FLAG_TEXT, "A,B", "with --data: these members' offers, not all", false},
+    {"allow-missing", 0, FLAG_SWITCH, NULL, "with --data: go on without missing holders", false},
     {"null", '0', FLAG_SWITCH, NULL, "zero bytes end the lines, as from find -print0", false},
     {"shell", 0, FLAG_SWITCH, NULL, "run the command by bash, for | > and &&", false},
     {"literal", 0, FLAG_SWITCH, NULL, "replace only {}; in a single command, nothing", false},
@@ -80,6 +83,7 @@ static const struct flag task_hold_flags[] = {
      "mycel task run --each '*.txt' --reduce sum --shell -- 'wc -w < {}'\n" \
      "After Ctrl-C the task continues (exit status 130); the same command attaches to it again. Exit status 7: " \
      "some parts failed.\n" \
+     "With --data, {} is each member's offered file or folder, and nothing is stored (docs/offers.md).\n" \
      "Every peer also runs 'mycel hash {}', 'mycel evaluate MODEL {}' (a text's loss), 'mycel embed MODEL {}' " \
      "(a text's embedding) and 'mycel score MODEL {}' (right answers to a file's questions).", \
      command_task_run}, \

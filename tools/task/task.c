@@ -21,6 +21,7 @@
 #include "tools/cli/verbs.h"
 #include "tools/task/input_watch.h"
 #include "tools/task/task_names.h"
+#include "tools/task/task_offers.h"
 #include "tools/task/task_reach.h"
 #include "tools/task/task_resume.h"
 #include "tools/task/task_rows.h"
@@ -344,8 +345,25 @@ static int run_missing_parts(struct order *o)
     return status || is_done ? status : send_and_take(o);
 }
 
+// A command over offers is tried on a path such as a holder's.
+static int run_over_offers(struct call *call)
+{
+    char *path[] = {(char[]){"/offer/file"}};
+    struct order o = {.call = call, .parts = {.count = 1, .paths = path, .names = path}};
+    int status = task_offers_check_flags(call);
+    if (!status) status = check_sent(&o);
+    if (!status) status = task_command_read(call, &o.parts, &o.command);
+    if (!status) status = check_program(&o);
+    if (!status) status = task_offers_run(call, &o.command, o.sent, o.sent_count);
+    text_buffer_free(&o.command.words);
+    return status;
+}
+
 int command_task_run(struct call *call)
 {
+    if (args_has(&call->args, "data")) return run_over_offers(call);
+    if (args_has(&call->args, "holders") || args_has(&call->args, "allow-missing"))
+        return task_refuse(call, "--holders and --allow-missing are for offered data; give --data NAME");
     return task_run(call, NULL);
 }
 

@@ -83,24 +83,27 @@ const char *task_scratch_folder(void)
 
 int task_result_open(struct call *call, const char *object, const char *beside, struct task_result *r)
 {
-    char trouble[256], inner[TASK_PATH + 8];
     int fd;
     r->folder[0] = 0;
     if (!object[0]) return 0;
+    int status = task_object_fetch(call, object, &fd);
+    if (status) return status;
+    status = task_result_unpack(call, fd, beside, r);
+    close(fd);
+    return status;
+}
+
+int task_result_unpack(const struct call *call, int fd, const char *beside, struct task_result *r)
+{
+    char trouble[256], inner[TASK_PATH + 8];
     if (snprintf(r->folder, sizeof r->folder, "%s/.mycel-task-XXXXXX", beside) >= (int)sizeof r->folder ||
         !mkdtemp(r->folder)) {
         output_error(&call->out, "IO", "cannot make a folder in '%s': %s", beside, strerror(errno));
         r->folder[0] = 0;
         return core_error_exit(CORE_ERR_IO);
     }
-    int status = task_object_fetch(call, object, &fd);
-    if (status) {
-        task_result_drop(r);
-        return status;
-    }
     snprintf(inner, sizeof inner, "%s/part", r->folder);
     enum core_err err = pack_is(fd) ? pack_unfold(fd, inner, trouble) : CORE_ERR_MALFORMED;
-    close(fd);
     if (!err) return 0;
     output_error(&call->out, core_error_name(err), "a result cannot be written to '%s': %s", beside,
                  core_error_text(err));

@@ -32,6 +32,7 @@ struct task_result {
     char folder[TASK_PATH];
 };
 int task_result_open(struct call *call, const char *object, const char *beside, struct task_result *r);
+int task_result_unpack(const struct call *call, int fd, const char *beside, struct task_result *r);  // an open one
 void task_result_drop(struct task_result *r);
 
 // Callbacks for the results of numbered parts.
