@@ -230,7 +230,7 @@ static bool code(const struct step_work *w, struct step_code *code)
     for (uint32_t i = 0; i < o.sent_count; i++) sent[i] = map_file(step_work_input(w, i, 0)->file);
     command_order_source(&text, &o, sent);
     for (uint32_t i = 0; i < o.sent_count; i++) unmap(sent[i]);
-    *code = (struct step_code){.source = {source, text.size}, .parts = {o.words}, .inputs = w->whole};
+    *code = (struct step_code){.source = {source, text.size}, .parts = {o.words, o.sent_list}, .inputs = w->whole};
     return true;
 }
 

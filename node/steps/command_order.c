@@ -48,6 +48,7 @@ bool command_order_read(struct slice bytes, struct command_order *o)
     o->best = read_u32(&r);
     o->sent_count = read_u32(&r);
     if (r.failed || o->sent_count > COMMAND_SENT_MAX) return false;
+    o->sent_list = (struct slice){r.data + r.at, r.size - r.at};
     for (uint32_t i = 0; i < o->sent_count; i++)
         if (!read_sent(&r, o, i)) return false;
     const bool has_words = o->words.size && o->words.data[0] && !o->words.data[o->words.size - 1];

@@ -23,6 +23,7 @@ struct command_order {
     uint32_t best, sent_count;
     const char *sent_names[COMMAND_SENT_MAX];
     enum command_sent_form sent_forms[COMMAND_SENT_MAX];
+    struct slice sent_list;  // the bytes that these two were read from
 };
 
 void command_order_write(struct writer *w, const struct command_order *o);

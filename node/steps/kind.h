@@ -50,7 +50,7 @@ struct step_work {
 struct step_code {
     struct slice source;    // for people; at most STEP_SOURCE_MAX
     struct slice parts[2];  // other bytes that decide what runs
-    uint64_t inputs;        // bitmap of up to 5 whole inputs that are code
+    uint64_t inputs;        // bitmap of the whole inputs that are code
 };
 
 struct step_kind {

@@ -1,4 +1,4 @@
-// Offers: files that stay with their owner, and that named members may compute on (docs/steps.md). An offer is a shard
+// Offers: files that stay with their owner, and that named members may compute on (docs/offers.md). An offer is a shard
 // that never moves: steps over it are pinned (jobs/steps/steps.h). Loop's thread.
 //
 //   offers.c          the holder's half: its offers, on disk and as verbs, and who may run what
@@ -37,7 +37,8 @@ struct app;
 struct session;
 struct stepping;
 
-enum { OFFER_MEMBERS_MAX = 256, OFFER_HOLDERS_MAX = 96, OFFER_CODE_PARTS = 8, OFFER_TEXT_SIZE = 600 };
+enum { OFFER_MEMBERS_MAX = 256, OFFER_HOLDERS_MAX = 96, OFFER_TEXT_SIZE = 600 };
+enum { OFFER_CODE_PARTS = 3 + STEP_INPUTS_MAX };  // of struct step_code
 
 struct offer {
     char name[OFFER_NAME_SIZE];

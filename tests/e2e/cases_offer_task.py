@@ -73,7 +73,7 @@ def programs_run_over_offers(world: World) -> None:
         expect(not peer.json("task", "ls")["tasks"], "it made a task")
         until(lambda p=peer: not files_with(p, b".CSV") and not files_with(p, b"1e16"), "no home has output or rows")
     entries = holders["cleo"].json("data", "log", "rows")["entries"]
-    sources = [holders["cleo"].run("data", "log", "rows", "--source", entry["source"]).out for entry in entries]
+    sources = [holders["cleo"].run("data", "log", "rows", "--source", entry["code"]).out for entry in entries]
     equal(sum(source.startswith("python3 count.py '{}'\n") and COUNT in source for source in sources), 1, f"count.py among {sources}")
 
 
@@ -90,8 +90,10 @@ def sent_and_offered_folders_reach_the_program(world: World) -> None:
     said = over(anna, "--json", "--send", "show.sh", "--send", "tools", "--send", "empty", "--", "./show.sh", "{}")
     first = json.loads(said.out.splitlines()[0])
     equal((first["holder"], first["status"], first["out"], first["files"]), ("ben", 0, "from the folder\n" + "x" * 20_000, []), "the result")
-    source = holders["ben"].json("data", "log", "rows")["entries"][0]["source"]
+    source = holders["ben"].json("data", "log", "rows")["entries"][0]["code"]
     expect("==> tools/words (16 bytes) <==\nfrom the folder" in holders["ben"].run("data", "log", "rows", "--source", source).out, "no source")
+    many = [word for number in range(63) for word in ("--send", world.file(f"{number}.part", f"{number}\n"))]
+    equal(over(anna, *many, "--reduce", "sum", "--shell", "--", "test -d {} && cat *.part | wc -l").json, 63, "the most files")
 
 
 @case

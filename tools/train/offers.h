@@ -1,4 +1,4 @@
-// Offers (docs/steps.md), as the commands for texts meet them: both have their names in `data ls`. One thread.
+// Offers (docs/offers.md), as the commands for texts meet them: both have their names in `data ls`. One thread.
 #ifndef TOOLS_TRAIN_OFFERS_H
 #define TOOLS_TRAIN_OFFERS_H
 
