@@ -63,6 +63,13 @@ static void sent(void *context, const struct core_hash *id, uint64_t bytes)
     d->runs->sent(d->own_runs, id, bytes);
 }
 
+// 0: all. With MYCEL_FAULT=curve every message passes libzmq, where a test can read it.
+static uint32_t bulk_ways(void)
+{
+    const char *fault = getenv("MYCEL_FAULT");
+    return fault && !strcmp(fault, "curve") ? 1u << LINK_WAY_CURVE : 0;
+}
+
 static enum core_err open_links(struct node *n, struct node_failure *why)
 {
     struct address listen;
@@ -103,8 +110,7 @@ static enum core_err open_links(struct node *n, struct node_failure *why)
     listener_literal(&listen);
     // A fixed port, so that the owner can open it in a router.
     const uint16_t behind = listen.port && listen.port < UINT16_MAX ? (uint16_t)(listen.port + 1) : 0;
-    if (!address_is_loopback(&listen))
-        n->self.bulk_port = n->self.settings.bulk_port ? n->self.settings.bulk_port : behind;
+    if (!address_is_loopback(&listen)) self->bulk_port = self->settings.bulk_port ? self->settings.bulk_port : behind;
     if (charter_is_cluster(&self->charter) && behind) self->bulk_port = behind;  // where seeds are asked
     struct links_options options = {.key = &n->self.key,
                                     .charter = &n->self.charter,
@@ -115,6 +121,7 @@ static enum core_err open_links(struct node *n, struct node_failure *why)
                                     .incarnation = n->self.incarnation,
                                     .max_links = NODE_LINKS_MAX,
                                     .bulk_port = n->self.bulk_port,
+                                    .bulk_ways = bulk_ways(),
                                     .upload = n->self.options->upload_bits / 8,
                                     .download = n->self.options->download_bits / 8,
                                     .no_relay = n->self.options->no_relay,
@@ -123,8 +130,6 @@ static enum core_err open_links(struct node *n, struct node_failure *why)
                                     .knows = knows,
                                     .excludes = closed_lab_entered() ? closed_lab_excludes : NULL,
                                     .knows_context = n};
-    const char *fault = getenv("MYCEL_FAULT");
-    if (fault && !strcmp(fault, "curve")) options.bulk_ways = 1u << LINK_WAY_CURVE;
     enum core_err err = links_open(&n->network.links, &options);
     if (err) return listener_failed(why, err, text, listen.port);
     if (n->self.options->listen_kept) err = self_listen_keep(&n->self, &n->rt.home, &typed, why);

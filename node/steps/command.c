@@ -45,8 +45,8 @@ struct run {
     int sent[COMMAND_SENT_MAX];  // with offsets of their own
     char offer[sizeof((struct offered_files *)0)->shown];
     // ---- the thread's, until `ended` ----
-    struct task_part part;  // only its folder, limits, end and value
-    int result;             // a memfd with the value of a step without a total; -1: none
+    struct task_part part;    // only its folder, limits, end and value
+    int result;               // a memfd with the value of a step without a total; -1: none
     char why[STEP_WHY_SIZE];  // the reason why this peer can't run it
     uint8_t arguments[];
 };

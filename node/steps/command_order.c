@@ -53,8 +53,7 @@ bool command_order_read(struct slice bytes, struct command_order *o)
         if (!read_sent(&r, o, i)) return false;
     const bool has_words = o->words.size && o->words.data[0] && !o->words.data[o->words.size - 1];
     const bool has_name = o->placeholders == TASK_PLACEHOLDERS_ALL || o->placeholders == TASK_PLACEHOLDERS_NAME;
-    const bool has_limits =
-        o->seconds <= TASK_SECONDS_MAX && o->cpus <= TASK_CPUS_MAX && o->memory_bytes <= INT64_MAX;
+    const bool has_limits = o->seconds <= TASK_SECONDS_MAX && o->cpus <= TASK_CPUS_MAX && o->memory_bytes <= INT64_MAX;
     const bool best_fits = aggregate_is_ranking(o->op) ? o->best && o->best <= AGGREGATE_BEST_MAX : !o->best;
     return r.at == r.size && has_words && has_name && has_limits && o->op <= AGGREGATE_BOTTOM && best_fits;
 }

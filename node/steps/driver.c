@@ -19,10 +19,8 @@
 enum { MEMBERS_MS = 1000 };
 
 static const struct step_kind *const kinds[FRAME_KINDS] = {
-    [FRAME_KIND_PLACE] = &place_step_kind,
-    [FRAME_KIND_PYTHON] = &python_step_kind,
-    [FRAME_KIND_KERNEL] = &kernel_step_kind,
-    [FRAME_KIND_GATHER] = &gather_step_kind,
+    [FRAME_KIND_PLACE] = &place_step_kind,     [FRAME_KIND_PYTHON] = &python_step_kind,
+    [FRAME_KIND_KERNEL] = &kernel_step_kind,   [FRAME_KIND_GATHER] = &gather_step_kind,
     [FRAME_KIND_COMMAND] = &command_step_kind,
 };
 

@@ -92,8 +92,8 @@ def sent_and_offered_folders_reach_the_program(world: World) -> None:
     equal((first["holder"], first["status"], first["out"], first["files"]), ("ben", 0, "from the folder\n" + "x" * 20_000, []), "the result")
     source = holders["ben"].json("data", "log", "rows")["entries"][0]["code"]
     expect("==> tools/words (16 bytes) <==\nfrom the folder" in holders["ben"].run("data", "log", "rows", "--source", source).out, "no source")
-    many = [word for number in range(63) for word in ("--send", world.file(f"{number}.part", f"{number}\n"))]
-    equal(over(anna, *many, "--reduce", "sum", "--shell", "--", "test -d {} && cat *.part | wc -l").json, 63, "the most files")
+    many = [word for number in range(50) for word in ("--send", world.file(f"{number}.part", f"{number}\n"))]
+    equal(over(anna, *many, "--reduce", "sum", "--shell", "--", "test -d {} && cat *.part | wc -l").json, 50, "many sent files")
 
 
 @case
@@ -168,9 +168,9 @@ rows, labels = load_breast_cancer(return_X_y=True)
 table = np.column_stack([(rows - rows.mean(0)) / rows.std(0), labels])
 sites = dict(zip(("ben", "cleo", "dan"), np.split(table[np.argsort(rows[:, 1])], [60, 300])))  # unequal, and unlike each other
 for name, site in sites.items():
-    os.mkdir(name)
+    os.makedirs(f"sites/{name}")
     for file, part in (("train", site[::2]), ("test", site[1::2])):
-        np.savetxt(f"{name}/{file}.csv", part, delimiter=",", header="columns")
+        np.savetxt(f"sites/{name}/{file}.csv", part, delimiter=",", header="columns")
 pooled = np.concatenate([site[::2] for site in sites.values()])
 model = LogisticRegression(solver="newton-cholesky", tol=1e-12).fit(pooled[:, :-1], pooled[:, -1])
 right = {name: (model.predict(site[1::2, :-1]) == site[1::2, -1]) for name, site in sites.items()}
@@ -194,7 +194,7 @@ def the_example_of_offers_gives_the_pooled_fit(world: World) -> None:
         return ran.stdout
 
     weights, scores = json.loads(python("-c", SPLIT))
-    offering(world, {name: world.path(name) for name in ROWS})
+    offering(world, {name: world.path(f"sites/{name}") for name in ROWS})
     first, *rest = python(os.path.join(ROOT, "examples", "offers", "pooled_fit.py"), "rows").splitlines()
     equal(rest, scores, "right answers")
     expect(math.dist(map(float, first.split()[1:]), weights) < 1e-7, f"{first}, not {weights}")

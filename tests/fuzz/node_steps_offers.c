@@ -1,5 +1,5 @@
-// Any bytes as a member's list of offers, which has one encoding, and as the order of a Python step over an offer, whose
-// code must lie within it.
+// Any bytes as a member's list of offers, which has one encoding, and as the order of a Python step over an offer,
+// whose code must lie within it.
 #include <stdlib.h>
 #include <string.h>
 

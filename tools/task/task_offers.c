@@ -94,8 +94,9 @@ static int map_sent(struct offers_run *r, const char *name)
     int status = is_folder ? task_stream_pack(r->call, path, &fd) : 0;
     if (!is_folder) fd = open(path, O_RDONLY | O_CLOEXEC);
     void *data = NULL;
-    if (!status && (fd < 0 || fstat(fd, &st) ||
-                    (st.st_size && (data = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0)) == MAP_FAILED)))
+    if (!status &&
+        (fd < 0 || fstat(fd, &st) ||
+         (st.st_size && (data = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0)) == MAP_FAILED)))
         status = task_refuse(r->call, "can't read '%s': %s", path, strerror(errno));
     if (fd >= 0) close(fd);
     if (status) return status;
@@ -297,7 +298,8 @@ static int report_failure(struct offers_run *r, const struct mycel_step *step)
                              output_text(words));
     output_safe(words);
     if (!out->json && words[0]) fprintf(stderr, "%s%s", words, words[strlen(words) - 1] == '\n' ? "" : "\n");
-    output_error_with(out, more, "FAILED", "the program failed at %s with status %u, so there is no total", name, status);
+    output_error_with(out, more, "FAILED", "the program failed at %s with status %u, so there is no total", name,
+                      status);
     json_decref(more);
     return core_error_exit(CORE_ERR_FAILED);
 }

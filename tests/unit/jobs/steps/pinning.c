@@ -65,7 +65,7 @@ static void an_output_stays_and_is_made_again_in_place(void **state)
 
 static void silence_peer_2(struct trio_message *m)
 {
-    if (m->to == 2) m->m.step.connection++;
+    if (m->to == 2) m->m.bulk.size = 0;  // it drops such a message
 }
 
 static void a_missing_member_is_named_or_skipped(void **state)
