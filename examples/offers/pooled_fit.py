@@ -62,7 +62,7 @@ def main() -> None:
     with mesh.data(sys.argv[1]).load(read_site) as sites:
         weights = fit(mesh, sites)
         print("weights:", *weights)
-        for holder, (right, rows) in zip(sites.holders, mesh.map(score, sites, args=(weights,)), strict=True):
+        for holder, (right, rows) in zip(sites.holders, sites.load(score, args=(weights,)).gather(), strict=True):
             print(f"{holder}: {right} of {rows} right")
 
 
