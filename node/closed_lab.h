@@ -1,5 +1,5 @@
-// Closed lab: the peers of `mycel lab` on a system that allows no sandbox, for the tour of ./quickstart and for
-// `mycel.local`. They run each other's programs unconfined (sandbox/unconfined.h). That is safe because the secret key
+// Closed lab: the peers of `mycel.local`, and those of the tour of ./quickstart on a system that allows no
+// sandbox. They run each other's programs unconfined (sandbox/unconfined.h). That is safe because the secret key
 // of every member lies in a home of this user: whoever can sign with one can run programs as this user already.
 //
 // 1. The members are the keys of LAB/1, LAB/2 .. at the peer's start, and the peer is one of them.

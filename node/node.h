@@ -59,6 +59,7 @@ struct node_options {
     const char *lend_folders[NODE_LEND_FOLDERS_MAX];  // that those programs see: PATH or PATH:rw (node/lent_reach.h)
     uint32_t lend_folder_count;
     bool lends_network;
+    bool trusts_lasting;  // this machine's programs may unpickle the results of members that aren't ephemeral
     bool lends_gpus;      // those programs may use GPUs, too
     bool when_idle;       // others' tasks begin only while no person is using the machine
     bool shows_load;      // every member may see this machine's load ..

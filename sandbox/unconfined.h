@@ -1,4 +1,4 @@
-// Unconfined mode: a closed lab's peer runs its own user's programs without a sandbox, where the system allows none
+// Unconfined mode: a closed lab's peer runs its own user's programs without a sandbox
 // (node/closed_lab.h). A program gets what it would find in a sandbox, but at the real paths, and nothing stops it from
 // reaching more. Its limits of time, memory and disk are watched as usual. Any thread.
 //

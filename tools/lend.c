@@ -21,6 +21,7 @@ void lend_options(struct node_options *o, const struct args *args)
     o->when_idle = strcmp(args_text(args, "when", "always"), "idle") == 0;
     o->lends_gpus = args_has(args, "lend-gpu");
     o->lends_network = args_has(args, "lend-network");
+    o->trusts_lasting = strcmp(args_text(args, "trust", "none"), "lasting") == 0;
     const char *whom, *folder;
     while (o->lend_folder_count < NODE_LEND_FOLDERS_MAX &&
            (folder = args_nth(args, "lend-folder", o->lend_folder_count)) != NULL)

@@ -9,6 +9,7 @@
 #include "mesh/identity/mesh_title.h"
 #include "node/build_info.h"
 #include "node/clock.h"
+#include "node/closed_lab.h"
 #include "node/compute/hw.h"
 #include "node/control/control_server.h"
 #include "node/control/counts_json.h"
@@ -237,6 +238,13 @@ void verb_status(const struct work_parts *p, struct session *s)
     session_end(s, healthy ? 0 : 1, o);
 }
 
+// May the member's results run code in this machine's programs? A closed lab's keys are all this user's.
+static bool is_trusted(const struct work_parts *p, const struct gossip_member *m)
+{
+    if (closed_lab_entered()) return !closed_lab_excludes(&m->id);
+    return m->self || (p->self->options->trusts_lasting && !m->ephemeral);
+}
+
 static json_t *peer_json(const struct work_parts *p, const struct gossip_member *m)
 {
     json_t *o = json_object();
@@ -249,6 +257,7 @@ static json_t *peer_json(const struct work_parts *p, const struct gossip_member 
     json_object_set_new(o, "id", json_id(&m->id));
     json_object_set_new(o, "role", json_string(known ? role_text(p, &c) : "member"));
     json_object_set_new(o, "ephemeral", json_boolean(m->ephemeral));
+    json_object_set_new(o, "trusted", json_boolean(is_trusted(p, m)));
     json_object_set_new(o, "helper", json_boolean(m->helper));
     json_object_set_new(o, "level", json_integer(m->level));
     json_object_set_new(o, "self", json_boolean(m->self));
@@ -317,5 +326,5 @@ void verb_peers(const struct work_parts *p, struct session *s)
     for (uint32_t i = 0; i < count; i++) json_array_append_new(list, sorted[i]);
     free(sorted);
     DRIVERS_EACH(p->drivers, members, row->members(own, list));
-    session_end(s, 0, json_pack("{s:o}", "peers", list));
+    session_end(s, 0, json_pack("{s:o, s:b}", "peers", list, "unconfined", closed_lab_entered()));
 }

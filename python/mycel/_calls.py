@@ -10,7 +10,7 @@ import concurrent.futures
 import contextlib
 import functools
 import itertools
-import os
+import math
 import pickle
 import re
 import sys
@@ -19,7 +19,9 @@ import weakref
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
+from mycel import _memmaps, _reach
 from mycel._errors import UsageError
+from mycel._world import World
 
 LARGE = 64 << 10  # bytes
 KEPT = 4  # the large arguments of so many calls stay for the next ones
@@ -37,6 +39,11 @@ class Needs(NamedTuple):
     cpus: int = 0
     memory: int = 0
     gpu: bool = False
+    world: World = World()
+
+    def are_special(self) -> bool:
+        """Whether this machine may lack them."""
+        return any(self._replace(world=None))  # type: ignore[arg-type]
 
     def has_processors(self) -> bool:
         """A member gives such a call processors of its own (node/task/part_room.c)."""
@@ -45,16 +52,16 @@ class Needs(NamedTuple):
     def flags(self) -> tuple[str, ...]:
         """For `mycel task run`."""
         return (*(("--cpus", str(self.cpus)) if self.cpus else ()), *(("--memory", f"{self.memory}B") if self.memory else ()),
-                *(("--gpu",) if self.gpu else ()))
+                *(("--gpu",) if self.gpu else ()), *_reach.flags(self.world))
 
 
-def needs(cpus: int | None, memory: int | str | None, gpu: bool) -> Needs:
+def needs(cpus: int | None, memory: int | str | None, gpu: bool, world: World) -> Needs:
     if cpus is not None and cpus < 1:
         raise UsageError("cpus must be 1 or more")
     size = re.fullmatch(r"(\d+\.?\d*|\.\d+) ?([a-z]*)", str(memory or 0).lower())
     if not size or size[2] not in UNITS and size[2]:
         raise UsageError(f"invalid memory {memory!r}: expected bytes, or a text like '4G' or '512MB'")
-    return Needs(cpus or 0, round(float(size[1]) * UNITS.get(size[2], 1)), bool(gpu))
+    return Needs(cpus or 0, round(float(size[1]) * UNITS.get(size[2], 1)), bool(gpu), world)
 
 
 class Shared:
@@ -115,7 +122,8 @@ class Job:
     def __init__(self, trusted: Callable[[dict[str, Any]], bool], wanted: Needs, here: float, chunk: int | None, packages: tuple[str, ...],
                  in_caller: Callable[[Original, Future, str], None]) -> None:
         self.trusted, self.needs, self.here, self.chunk, self.packages, self.in_caller = trusted, wanted, here, chunk, packages, in_caller
-        self.place = (os.getcwd(), tuple(sys.path), tuple(os.environ.items())) if here else None  # of its workers on this machine
+        world = wanted.world._replace(watched=()) if here == math.inf else wanted.world
+        self.place = (world.cwd, tuple(sys.path), _reach.environment(world), world) if here else None  # of its workers on this machine
         self.queue: collections.deque[Call] = collections.deque()
         self.late: collections.deque[Call] = collections.deque()  # calls that members are late with, for this machine
         self.mesh_from = 0.0  # the time from which members get its calls
@@ -124,6 +132,17 @@ class Job:
         self.seconds: float | None = None  # of the latest call
         self.cancelling = False
         self.private = ""  # names of changed settings that its calls carry (mycel/_settings.py)
+        self.has_left = False  # a member's run of a call counts: its result was taken, or it may have had effects
+
+    def stays(self) -> bool:
+        """Whether all its calls run on this machine."""
+        return self.mesh_from == math.inf
+
+    def may_stay(self) -> bool:
+        return bool(self.here) and not self.has_left
+
+    def memmaps(self) -> int:
+        return _memmaps.SHARED if self.needs.world.own or self.may_stay() else _memmaps.READ_ONLY
 
     def may_go_to(self, key: bytes) -> bool:
         return not self.private or self.trusted({"peer_id": key.hex()})
@@ -163,6 +182,7 @@ def _pickler() -> Any:
 
     class Marking(Pickler):  # type: ignore[misc, unused-ignore]
         marks: set[Any]
+        memmaps: int
 
         def reducer_override(self, value: Any) -> Any:
             if isinstance(value, types.ModuleType):
@@ -173,15 +193,17 @@ def _pickler() -> Any:
                 self.marks.add((str(module), value.__code__ if isinstance(value, types.FunctionType) else named.__name__))
                 if module == "__main__" and Pickler is pickle.Pickler:
                     raise UsageError("to send functions and classes of your script itself, pip install cloudpickle, or move them into a module")
+            elif self.memmaps and hasattr(type(value), "__array_interface__") and (reduced := _memmaps.reduce(value, self.memmaps, self.marks)):
+                return reduced
             return NotImplemented if Pickler is pickle.Pickler else super().reducer_override(value)
     return Marking
 
 
-def dump(values: list[Any], marks: set[Any], buffers: Callable[[pickle.PickleBuffer], bool] | None = None) -> list[bytes]:
+def dump(values: list[Any], marks: set[Any], buffers: Callable[[pickle.PickleBuffer], bool] | None = None, memmaps: int = 0) -> list[bytes]:
     """A pickle for each value, with one memo for all."""
     sink, pickles = _Sink(), []
     pickler = _pickler()(sink, 5, buffer_callback=buffers)
-    pickler.marks = marks
+    pickler.marks, pickler.memmaps = marks, memmaps
     for value in values:
         pickler.dump(value)
         pickles.append(b"".join([one.raw() if isinstance(one, pickle.PickleBuffer) else one for one in sink]))
@@ -227,12 +249,12 @@ class Packer:
             found = self._shared[key] = Shared(bytes(data))
         return found
 
-    def function(self, function: Callable[..., Any], known: dict[bytes, Shared]) -> tuple[Shared | None, set[Any], str]:
+    def function(self, job: Job, function: Callable[..., Any], known: dict[bytes, Shared]) -> tuple[Shared | None, set[Any], str]:
         """`known` has the last ones of an executor. joblib's batches hold their arguments, so they travel as arguments."""
         marks: set[Any] = set()
         if _batch(function):
             return None, marks, _pace(function)
-        data, = dump([function], marks)
+        data, = dump([function], marks, memmaps=job.memmaps())
         if len(known) >= FUNCTIONS_KEPT and data not in known:
             known.clear()
         return known.get(data) or known.setdefault(data, Shared(data)), marks, _pace(function)
@@ -243,10 +265,10 @@ class Packer:
         own: set[Any] = set()
         parameters = list({id(one): one for one in _parameters(_batch(original[0]) or [(None, *original[1:])])}.values())  # type: ignore[list-item]
         first = [one for one in parameters if id(one) in self._large]
-        pickles, buffers = self._pickle(first, whole, own)
+        pickles, buffers = self._pickle(job, first, whole, own)
         if len(pickles[-1]) >= LARGE and (more := [one for one in parameters if id(one) not in self._large and self._is_large(one)]):
             first += more
-            pickles, buffers = self._pickle(first, whole, own)
+            pickles, buffers = self._pickle(job, first, whole, own)
         call = Call(job, future, pace, shared, [*(self._share(one) if len(one) >= LARGE else one for one in pickles[:-1]), pickles[-1]], buffers,
                     marks if own <= marks else own | marks)
         if first:
@@ -256,7 +278,7 @@ class Packer:
             self._kept.append(call.shared())
         return call
 
-    def _pickle(self, first: list[Any], whole: Any, marks: set[Any]) -> tuple[list[bytes], list[bytes | Shared]]:
+    def _pickle(self, job: Job, first: list[Any], whole: Any, marks: set[Any]) -> tuple[list[bytes], list[bytes | Shared]]:
         """The most used arguments go first, so that their bytes don't depend on the others."""
         buffers: list[bytes | Shared] = []
 
@@ -267,7 +289,7 @@ class Packer:
                     return False
             return True
         first.sort(key=lambda one: -self._large.get(id(one), 0))
-        return dump([*((one, None) for one in first), whole], marks, stays_inside), buffers
+        return dump([*((one, None) for one in first), whole], marks, stays_inside, job.memmaps()), buffers
 
     def _is_large(self, value: Any) -> bool:
         return len(dump([value], set(), lambda buffer: memoryview(buffer).nbytes < LARGE)[0]) >= LARGE

@@ -16,18 +16,21 @@ import weakref
 from collections.abc import Iterator
 from typing import Any
 
+from mycel import _reach
 from mycel._calls import Call, Shared
 from mycel._worker import HEAD, LAST, NOTE, NOTICE, PIECE, PIECE_MOST, frames
+from mycel._world import World
 
 # enum warm_state
 WAITS, STARTED, REFUSED, EXITED, EXCEEDED, IDLE, YIELDED, WITHDRAWN, LOST = range(1, 10)
 STATE = struct.Struct("<BI")
+SOURCES = "worker", "values", "world", "watch", "labels", "totals", "holder"
 HELD_MOST = 256 << 20  # shared bytes that a worker keeps beyond those of its latest calls
 ANSWER_MOST = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") // 3
-# Reads the first message, which has the worker's source. A sandbox has pipes; a child gets its socket's number.
+# Reads the first message, which has the worker's source, and in a second pickle its world. A sandbox has pipes; a child gets its socket's number.
 BOOT = """import os, sys
 sys.path = list(filter(None, sys.path))
-import pickle
+import io, pickle
 if sys.argv[1:]:
     calls = answers = int(sys.argv.pop())
     os.set_inheritable(calls, False)
@@ -38,7 +41,8 @@ while not kind:
     head = calls.read(5) or sys.exit()
     pieces.append(calls.read(int.from_bytes(head[:4], "little")))
     kind = head[4]
-first, worker = pickle.loads(b"".join(pieces)), dict(__name__="mycel_worker")
+pieces = io.BytesIO(b"".join(pieces))
+first, worker = (*pickle.load(pieces), pickle.load(pieces)), dict(__name__="mycel_worker")
 del pieces
 exec(compile(first[0]["worker"], "mycel/_worker.py", "exec"), worker)
 worker["serve"](calls, answers, *first)
@@ -57,11 +61,11 @@ os.register_at_fork(after_in_child=_after_fork)
 
 @functools.cache
 def _sources() -> dict[str, bytes]:
-    return {name: pathlib.Path(__file__).with_name(f"_{name}.py").read_bytes() for name in ("worker", "values", "labels", "totals", "holder")}
+    return {name: pathlib.Path(__file__).with_name(f"_{name}.py").read_bytes() for name in SOURCES}
 
 
-def greeting(files: dict[str, tuple[bytes, int]], path: list[str], sandboxed: bool) -> bytes:
-    return pickle.dumps((_sources(), files, path, sandboxed), 5)
+def greeting(files: dict[str, tuple[bytes, int]], path: list[str], libraries: list[str], on_member: bool) -> bytes:
+    return pickle.dumps((_sources(), files, path, libraries, on_member), 5)
 
 
 class Worker:
@@ -79,6 +83,7 @@ class Worker:
         self.since = now  # its latest answer, or the first of its open calls
         self.waits = self.started = self.ready = False  # for a slot; has one; has answered the greeting
         self.recalled = False  # the calls behind the present one
+        self.depends = ""  # why its present call needs this machine (mycel/_reach.py)
         self.resting = False  # a child that members have relieved
         self.writing = False  # the pool waits until the socket takes more
         self.open: dict[int, Call] = {}  # in the order in which they run
@@ -93,17 +98,22 @@ class Worker:
     def name(self) -> str:
         return str(self.lender.name) if self.lender else "this machine"
 
+    @property
+    def is_here(self) -> bool:
+        """Whether it sees this machine as the caller does."""
+        return not self.lender or bool(self.kind.world.own)
+
     def spawn(self) -> None:
         """A session of its own keeps Ctrl-C from the child."""
-        folder, path, environment = self.kind
+        folder, path, environment, world = self.kind
         with self.other_end as end:
             self.process = subprocess.Popen([sys.executable, "-c", BOOT, str(end.fileno())], cwd=folder, env=dict(environment),
                                             stdin=subprocess.DEVNULL, pass_fds=[end.fileno()], start_new_session=True)
-        self.greet(greeting({}, list(path), False))
+        self.greet(greeting({}, list(path), [], False), world)
 
-    def greet(self, message: bytes) -> None:
+    def greet(self, message: bytes, world: World) -> None:
         self.started = True
-        self.outgoing += frames(message)
+        self.outgoing += frames(message + _reach.pickled(world))
 
     def lacks(self, call: Call) -> int:
         """Bytes that the call takes along."""

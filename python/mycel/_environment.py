@@ -3,7 +3,7 @@ import pathlib
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from mycel import _packages, _scratch, _tasks
+from mycel import _cuda, _packages, _scratch, _tasks
 from mycel._channel import greeting
 from mycel._sources import Sources
 
@@ -15,10 +15,12 @@ KEPT_MOST = 1 << 20  # bytes of a pickle that is kept, to look for packages agai
 
 
 class Environment(NamedTuple):
-    """The packages of workers: hashes of those in the store, and the first message, which has the others."""
+    """The packages of workers: hashes of those in the store, and the first message, which has the others. `for_gpus` are further
+    hashes, for members with a GPU."""
 
     packages: dict[str, list[pathlib.Path]]
     stored: list[str]
+    for_gpus: list[str]
     greeting: bytes
 
 
@@ -34,6 +36,7 @@ class Environments:
         self._pickles: list[bytes] = []  # of the calls that brought the marks, ..
         self._searched = 0  # .. and how many of them `latest` covers
         self._named: tuple[str, ...] = ()
+        self._for_all: set[str] = set()  # packages that members without a GPU get, too
         self._changes, self._changes_sent = 0, 0
         self._wishes = 0  # counts the events that outdate the environment
 
@@ -61,15 +64,24 @@ class Environments:
         """Its packages only grow, so that calls of several functions can take turns in one worker."""
         before = self.latest.packages if self.latest else {}
         packages = {name: tops for name, tops in before.items() if tops[0].exists()} | _packages.needed(*pickles, packages=named)
-        if self.latest and packages == before and not changed:
+        for_all = self._for_all | (packages.keys() - _cuda.only_for_gpus(packages, pickles, named))
+        if self.latest and packages == before and for_all == self._for_all and not changed:
             return self.latest
         for tops in packages.values():
             self.sources.watch(tops)
+        if self._mesh._roster.is_own_machine():  # its workers import what this process would, so only a change outdates them
+            kept = self.latest if self.latest and not changed else Environment({}, [], [], greeting({}, [], [], True))
+            kept.packages.update(packages)
+            self._for_all = for_all
+            return kept
         with _scratch.folder("mycel-packages-") as folder:
             stored = _packages.send(self._mesh, _tasks.command_line(self._mesh), packages, pathlib.Path(folder, "packages"))
             files = {f"call/{path.relative_to(folder)}": (path.read_bytes(), path.stat().st_mode & 0o777 | 0o644)
                      for path in sorted(pathlib.Path(folder).rglob("*")) if path.is_file()}
-        made = Environment(packages, stored, greeting(files, ["call/packages", *stored], True))
+        self._for_all = for_all
+        for_gpus = [found for name, found in stored.items() if name not in for_all]
+        made = Environment(packages, [found for found in stored.values() if found not in for_gpus], for_gpus,
+                           greeting(files, ["call/packages", *stored.values()], _packages.installed(packages), True))
         return self.latest if made == self.latest else made  # type: ignore[return-value, unused-ignore]
 
     def begin(self) -> tuple[Callable[[], Environment], Callable[[Environment], None]]:

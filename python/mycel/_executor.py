@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
+from mycel import _reach
 from mycel._bar import Bar
 from mycel._calls import FUNCTIONS_KEPT, Call, Future, Job, Needs, Original, Shared, is_settled, settle
 from mycel._errors import UsageError
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
     from mycel._mesh import Mesh
 
 HERE_SECONDS = 1.0  # what can be done in this time needs no other machine
-NO_NEEDS = Needs()
+NO_NEEDS = Needs(world=_reach.asked())
 LARGE = 64 << 20  # bytes of a function that are worth a warning
 POST_SECONDS = 0.01  # of this thread's time, for which a map's calls are pickled before workers get them
 
@@ -76,7 +77,7 @@ class Executor(concurrent.futures.Executor):
     """Runs calls on the members that lend themselves; `Mesh.executor` makes one. For the first `here` seconds they run on this machine alone.
     `chunk`: so many go into each part, on members of release 1.0."""
 
-    def __init__(self, mesh: "Mesh", trust: Any = (), wanted: Needs = NO_NEEDS, here: float = 0, chunk: int | None = None,
+    def __init__(self, mesh: "Mesh", trust: Any = None, wanted: Needs = NO_NEEDS, here: float = 0, chunk: int | None = None,
                  packages: tuple[str, ...] = ()) -> None:
         if chunk is not None and chunk < 1:
             raise UsageError("chunk must be 1 or more")
@@ -84,7 +85,10 @@ class Executor(concurrent.futures.Executor):
             raise UsageError("here must be 0 or more seconds")
         self.mesh = mesh  # its workers end with it
         self.pool = mesh._workers()
-        self.job = Job(truster(mesh, trust), wanted, 0 if any(wanted) else here, chunk, packages, Caller().add)  # this machine may lack the needs
+        trust = True if trust is None and mesh._roster.is_own_machine() else trust
+        wanted = wanted._replace(world=_reach.complete(wanted.world, mesh._roster.is_own_machine()))
+        fits_here = not wanted.are_special() and _reach.is_here(wanted.world)
+        self.job = Job(truster(mesh, trust), wanted, here if fits_here else 0, chunk, packages, Caller().add)
         self._functions: dict[bytes, Shared] = {}
         self._settings: dict[frozenset[Any], Settings] = {}  # by the marks of calls
         self._trusts_all = trust is True
@@ -139,7 +143,7 @@ class Executor(concurrent.futures.Executor):
         return future
 
     def pickle(self, function: Callable[..., Any]) -> tuple[Shared | None, set[Any], str]:
-        found = self.pool.packer.function(function, self._functions)
+        found = self.pool.packer.function(self.job, function, self._functions)
         if found[0] and len(found[0].data) > LARGE and not self._warned:
             self._warned = True
             log.warning("the function takes %d MB of data along, to each worker: give each call only what it needs of them", len(found[0].data) >> 20)

@@ -18,14 +18,15 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from mycel import _collections, _holder, _interpreter, _offers, _steps, _tasks
+from mycel import _collections, _holder, _interpreter, _offers, _reach, _steps, _tasks
 from mycel._calls import LARGE, Call, Future, Needs, Shared
 from mycel._channel import BOOT
-from mycel._environment import Environments
+from mycel._environment import Environment, Environments
 from mycel._errors import LimitReached, MemberLost, Refused, Restarted, Unsupported, UsageError
 from mycel._executor import Executor
 from mycel._steps import Collection, Fault, Holders, Listener
 from mycel._tasks import TaskError, lines, log
+from mycel._world import World
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
@@ -36,13 +37,15 @@ CALL_SECONDS = 3600
 INLINE_MOST = 4 << 20  # bytes of an argument that goes with the step the first time
 SHARES_MOST = 32  # arguments of a step that are collections of their own
 SHARES_KEPT = 4  # steps for which an unused one stays
+WORLDS_KEPT = 8  # with their workers
+CLEARED_KEPT = 256
 SOURCES_KEPT = 16
 BATCHES = 256  # of plain inputs, or 16 for each member
 HOPELESS_SECONDS = 60.0  # until calls fail whose needs no member meets
 NO_PLACE = 2**32 - 1
 # With one seed, sets have one order in all workers: so sums over them and pickles of them have the same bits everywhere.
 STEPS_BOOT = """import os, sys
-if sys.flags.hash_randomization:
+if "MYCEL_STEPS" not in os.environ:
     os.execve(sys.executable, [sys.executable, *sys.orig_argv[1:]], dict(os.environ, PYTHONHASHSEED="0", MYCEL_STEPS="1"))
 """
 UNUSED = Future()
@@ -105,7 +108,8 @@ class Functions:
         self._lock = threading.RLock()
         self._environments = Environments(self._mesh)
         self._executors: dict[Options, Executor] = {}  # they pickle
-        self._greeting: tuple[Any, Collection] | None = None  # of an environment
+        self._greetings: dict[World, tuple[Environment, Collection]] = {}
+        self._cleared: dict[tuple[World, str], tuple[str, ...]] = {}  # harmless uses, by world and function
         self._shares: dict[int, tuple[int, Collection | None]] = {}  # by the numbers of arguments: their last step, and their collection
         self._python = ""  # the hash of this Python, once a member lacks it
         self._sources: dict[bytes, bytes] = {}  # of functions over offers, by their pickles
@@ -116,6 +120,8 @@ class Functions:
 
     def _executor(self, options: Options) -> Executor:
         if options not in self._executors:
+            if len(self._executors) >= 4 * WORLDS_KEPT:
+                self._executors.clear()
             self._executors[options] = Executor(self._mesh, options.trust, options.needs, packages=options.packages)
         self._executors[options].job.private = ""
         return self._executors[options]
@@ -174,16 +180,18 @@ class Functions:
 
     # ---- a step's bytes ----
 
-    def _ways(self, order: Order, stored: list[str]) -> bytes:
+    def _ways(self, order: Order, environment: Environment) -> bytes:
         """To start Python, and the workers' needs."""
         needs = order.options.needs
         has_processors = needs.cpus or (needs.gpu and not order.call)  # a shard's floats depend on its threads, so only `cpus` sets these
         boot = STEPS_BOOT + "os.environ['MYCEL_HAS_PROCESSORS'] = '1'\n" * bool(has_processors) + BOOT
         if self._mesh.python_is_lacked and not self._python:
             self._python = _interpreter.store(self._mesh, _tasks.command_line(self._mesh))
-        ways = [([_interpreter.NAME], stored), (_interpreter.command(self._python), [*stored, self._python]) if self._python else ([], [])]
+        reach, stored, for_gpus = _reach.words(needs.world, 0 if needs.gpu else len(environment.for_gpus)), environment.stored, environment.for_gpus
+        ways = [(reach + (_reach.own_python(needs.world) if needs.world.own else [_interpreter.NAME]), stored + for_gpus),
+                (reach + _interpreter.command(self._python), [*stored, self._python, *for_gpus]) if self._python else ([], [])]
         written = (_slice("\0".join([*words, "-c", boot, ""]).encode() * bool(words)) + _slice(bytes.fromhex("".join(folders))) for words, folders in ways)
-        return b"".join(written) + struct.pack("<IQB", *needs)
+        return b"".join(written) + struct.pack("<IQB", needs.cpus, needs.memory, needs.gpu)
 
     def _share(self, shared: list[Shared], inputs: list[Collection]) -> dict[int, bytes | int | slice]:
         """A large argument goes with its first step. If it comes again, or is huge, it is added to the inputs."""
@@ -200,16 +208,38 @@ class Functions:
         self._shares = {number: kept for number, kept in self._shares.items() if kept[0] + SHARES_KEPT > self._steps}
         return found
 
+    def _world(self, order: Order) -> World:
+        """With the uses that the function's earlier steps have cleared, unless this machine has got one of those things since."""
+        world = order.options.needs.world
+        if _reach.first_dependence(self._cleared.get((world, order.pace), ()), world):
+            del self._cleared[world, order.pace]
+        return world._replace(cleared=self._cleared.get((world, order.pace), ()))
+
+    def _greeting(self, world: World, environment: Environment) -> Collection:
+        """Workers last as long as theirs."""
+        if world not in self._greetings or self._greetings[world][0] is not environment:
+            self._greetings = dict(list(self._greetings.items())[-WORLDS_KEPT:])
+            self._greetings[world] = environment, _steps.share_bytes(self._mesh, environment.greeting + _reach.pickled(world))
+        return self._greetings[world][1]
+
+    def _clear(self, order: Order, error: TaskError, rounds: int) -> None:
+        """Raises unless the step has failed for uses that are harmless (mycel/_watch.py). Its workers may have kept what they saw, and end."""
+        with self._lock:
+            world = self._world(order)
+            if _reach.uses_in(str(error)):
+                self._greetings.pop(world, None)
+            self._cleared = dict(list(self._cleared.items())[-CLEARED_KEPT:])
+            self._cleared[order.options.needs.world, order.pace] = _tasks.cleared(world, error, rounds).cleared
+
     def _prepare(self, order: Order, mode: int, op: str) -> tuple[list[Collection], bytes, int]:
         """The step's inputs, arguments and program."""
         with self._lock:
             environment = self._environments.current()
-            if not self._greeting or self._greeting[0] is not environment:
-                self._greeting = environment, _steps.share_bytes(self._mesh, environment.greeting)
-            greeting, inputs, files = self._greeting[1], [one for one in order.inputs if not one.is_files], [one for one in order.inputs if one.is_files]
+            greeting = self._greeting(self._world(order), environment)
+            inputs, files = [one for one in order.inputs if not one.is_files], [one for one in order.inputs if one.is_files]
             views = {one.number: (index, _view(one)) for index, one in enumerate(inputs)} | {one.number: (0, ("offer", None)) for one in files}
             shared, code = self._share(order.shared, inputs), b""
-            ways = self._ways(order, environment.stored)
+            ways = self._ways(order, environment)
         if order.offers and order.call and (function := order.call.function):  # the worker runs the very bytes that its peer has logged
             shared[function.number] = slice(-8 - len(function.data), -8)
             code = order.source + function.data + struct.pack("<II", len(order.source), len(function.data))
@@ -239,11 +269,12 @@ class Functions:
         if _interpreter.LACKING in str(error):
             self._mesh.python_is_lacked = True
             return bool(self._python)
-        needs_too_much = any(order.options.needs) and time.monotonic() > began + HOPELESS_SECONDS
+        needs = order.options.needs
+        needs_too_much = (needs.are_special() or needs.world.has_reach()) and time.monotonic() > began + HOPELESS_SECONDS
         return bool(order.call or order.private or needs_too_much or "can't start your Python" in str(error))
 
     def _run(self, order: Order, mode: int, op: str = "", each: Listener | None = None) -> tuple[bytes, list[Collection]]:
-        began, told, restarted = time.monotonic(), "", False
+        began, told, restarted, rounds = time.monotonic(), "", False, itertools.count(1)
         or_task = not order.call and len(order.inputs) == 1 and not order.private
         while True:
             inputs, arguments, program = self._prepare(order, mode, op)
@@ -259,7 +290,7 @@ class Functions:
                     order.offers.note_step(skipped)
                 return total, made
             except Fault as fault:
-                raise _failure(fault, "shard" if order.call else "input") from None
+                self._clear(order, _failure(fault, "shard" if order.call else "input"), next(rounds))
             except LimitReached as error:
                 if or_task:  # a task's inputs needn't fit into the members' memory together
                     raise Unsupported(str(error)) from None
@@ -271,7 +302,7 @@ class Functions:
                     raise
                 raise TaskError(f"calls were lost: {error}") from None
             except Restarted:
-                self._greeting, self._shares = None, {}
+                self._greetings, self._shares = {}, {}
                 if restarted:
                     raise
                 restarted = True
@@ -298,7 +329,7 @@ class Functions:
         order = self._over_shards(options, function, tuple(inputs))
         self._run(order, _holder.EACH, each=lambda member, shard, data: values.update({shard: (member, data)}))
         missing = order.offers.missing if order.offers else {}
-        trusted = self._executors[options].job.trusted
+        trusted = _tasks.truster(self._mesh, options.trust)
 
         def results() -> Iterator[Any]:
             for shard in [shard for shard in sorted(values) if values[shard][0] not in missing]:

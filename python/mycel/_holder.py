@@ -160,14 +160,20 @@ class Step:
 
     def _result(self, place: int, call: Any) -> bytes:
         assert self._plan
+        watch, totals, op = self.modules["watch"], self.modules["totals"], self._plan.op
         if self._plan.mode == EACH:
-            return self.worker.run(self.modules, *call)[1]  # type: ignore[no-any-return]
-        function, arguments, named = self.worker.load(*call)
-        result = function(*arguments, **named)
-        if self._plan.mode == KEEP:
-            return _boxed(result)
-        totals, op = self.modules["totals"], self._plan.op
-        return totals.write(totals.flatten(self.modules["labels"].flatten(result, op, place == 0), ":" in op), place)  # type: ignore[no-any-return]
+            data: bytes = self.worker.run(self.modules, *call)[1]
+        else:
+            watch.begin()
+            function, arguments, named = self.worker.load(*call)
+            result = function(*arguments, **named)
+            if self._plan.mode == KEEP:
+                data = _boxed(result)
+            else:
+                data = totals.write(totals.flatten(self.modules["labels"].flatten(result, op, place == 0), ":" in op), place)
+            watch.end(data)
+        watch.check()
+        return data
 
     def run(self, number: int, inputs: list[memoryview]) -> tuple[int, bytes]:
         """The shard's record. That of an error is u32 the call's place | u32 0 | its traceback."""
@@ -200,10 +206,10 @@ def _receive(worker: Any, calls: Any) -> bytes:
     return b"".join(pieces)
 
 
-def serve(worker: Any, modules: dict[str, Any], channel: Any, after_call: Any) -> None:
+def serve(worker: Any, modules: dict[str, Any], memory: Memory, channel: Any, after_call: Any) -> None:
     """`worker` has the names of mycel/_worker.py."""
     global _step  # noqa: PLW0603
-    memory, _step = Memory(), Step(worker, modules)
+    _step = Step(worker, modules)
     channel.answer(0, worker.RAN)
     while True:
         known = len(memory.shards)

@@ -1,10 +1,9 @@
-"""A throwaway mesh on this machine: `mycel lab up` in a temporary folder.
+"""A throwaway mesh on this machine: `mycel lab up` in a temporary folder, as a closed lab (node/closed_lab.h).
 
 A shell in a session of its own, the keeper, makes the folder and starts the peers. It stops them and removes the folder when its standard input
 has a line or ends. So that also happens if this process is killed, and Ctrl-C reaches only this process.
 """
 import contextlib
-import logging
 import os
 import subprocess
 import tempfile
@@ -16,15 +15,14 @@ from mycel._program import program
 
 # The peers listen on 127.0.0.1, and leave the GPUs to the machine's own peer.
 SETTINGS = "lend = tasks\nlend-share = 100\nrest = never\nno-lan = yes\nno-heirs = yes\ngpus = none\n"
-# $1 the program, $2 the number of peers, $3 where the folder goes, $4 the settings. It prints why there is no mesh, or the folder and, in a second
-# line, why the peers have no sandbox.
+# $1 the program, $2 the number of peers, $3 where the folder goes, $4 the settings. It prints why there is no mesh, or the folder.
 KEEPER = """
 trap : HUP INT PIPE TERM
 top=$(mktemp -d "$3/mycel-local-XXXXXXXX" 2>&1) || { echo "$top"; exit 1; }
 export XDG_RUNTIME_DIR="$top"
 if said=$({ mkdir -m 700 "$top/lab" && printf %s "$4" >"$top/lab/mycel.conf" && "$1" --home "$top" lab up "$2" --quiet >/dev/null &&
-    "$1" --home "$top" lab unconfine --quiet; } 2>&1 </dev/null); then
-    printf 'ready %s\\n%s\\n' "$top" "$said"
+    "$1" --home "$top" lab unconfine --always --quiet; } 2>&1 </dev/null); then
+    printf 'ready %s\\n' "$top"
     read -r _
 else
     echo "$said"
@@ -33,7 +31,6 @@ exec >/dev/null
 "$1" --home "$top" lab down </dev/null
 rm -rf "$top"
 """
-log = logging.getLogger("mycel")
 _running: "weakref.WeakSet[LocalMesh]" = weakref.WeakSet()
 
 
@@ -66,15 +63,12 @@ class LocalMesh(_mesh.Mesh):
             said = os.fsdecode(self._keeper.stdout.readline()).removesuffix("\n")
             if not said.startswith("ready "):
                 raise Error(f"the local mesh can't start: {said.removeprefix('mycel: ') or 'mycel lab up failed'}")
-            no_sandbox = os.fsdecode(self._keeper.stdout.readline()).strip()
             home.append(os.path.join(said.removeprefix("ready "), "lab", "1"))
             _mesh.local_homes += home
             super().__init__(home[0])
         except BaseException:
             self._end()
             raise
-        if no_sandbox:
-            log.warning("the local peers run your functions without a sandbox, and admit nobody else: %s", no_sandbox)
 
     def close(self) -> None:
         """Stops the peers, and deletes all that they stored."""
@@ -100,7 +94,8 @@ def local(peers: int = 2) -> _mesh.Mesh:
         with mycel.local(4) as mesh:
             print(sum(mesh.map(abs, range(100))))
 
-    The peers and their files are gone after the block, after `close`, or when your program ends in any way. Until then `mycel.connect()` and
-    joblib's backend take this mesh. Your machine's own peer isn't involved.
+    Calls see what those of multiprocessing would: your files, variables, modules and network. The peers have no sandbox, admit nobody else, and
+    are trusted. They and their files are gone after the block, after `close`, or when your program ends in any way. Until then
+    `mycel.connect()` and joblib's backend take this mesh. Your machine's own peer isn't involved.
     """
     return LocalMesh(peers)

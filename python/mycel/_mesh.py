@@ -1,5 +1,6 @@
 """A connection to the mesh, and its members."""
 import ctypes
+import functools
 import json
 import os
 import threading
@@ -8,10 +9,12 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
-from mycel import _calls, _collections, _executor, _functions, _kernels, _offers, _packages, _pool, _reduce
+from mycel import _calls, _collections, _executor, _functions, _kernels, _offers, _packages, _pool, _reach, _reduce
 from mycel._errors import NotFound, UsageError
 from mycel._library import EACH, LINE, CMember, CMessage, Pointer, address_of, call, library
 from mycel._messages import Bytes, Subscription, encode, take
+from mycel._reach import Env, Folders
+from mycel._roster import Roster
 from mycel._steps import Collection
 
 if TYPE_CHECKING:
@@ -44,6 +47,15 @@ class Member:
         return f"<member {self.name} {self.id[:8]}{'' if self.alive else ', away'}>"
 
 
+Trust = bool | Iterable[str | Member] | None
+
+
+def _peers(home: bytes | None) -> dict[str, Any]:
+    """By a connection of its own, since calls may go on after the user's is closed."""
+    with Mesh(os.fsdecode(home) if home else None) as own:
+        return own.command("peers")
+
+
 def _check_inputs(inputs: Any, args: Any) -> None:
     if isinstance(inputs, Collection) and inputs.whole:
         raise UsageError("a shared value has no shards to run over: pass it in args=")
@@ -62,6 +74,7 @@ class Mesh:
         self._closing = threading.RLock()  # the garbage collector may close a collection at any time
         self._pool: _pool.Pool | None = None
         self._steps: _functions.Functions | None = None
+        self._roster = Roster(functools.partial(_peers, self.home))
         self._reopens = False  # a pool's connection: executors may get calls after the program has closed its own
         self.python_is_lacked = False  # by a member, so that tasks take this one along
         call(None, "mycel_open", ctypes.byref(self._handle), self.home)
@@ -89,7 +102,7 @@ class Mesh:
         """A forked process gets its own."""
         if self._pool is None or self._pool.pid != os.getpid():
             own = self._second()
-            own._reopens = True
+            own._reopens, own._roster = True, self._roster
             pool = _pool.Pool(own)
             with self._lock:
                 if self._pool is None or self._pool.pid != pool.pid:
@@ -103,10 +116,10 @@ class Mesh:
                 self._steps = _functions.Functions(self)
             return self._steps
 
-    def _options(self, trust: "bool | Iterable[str | Member]", cpus: int | None, memory: int | str | None, gpu: bool,
-                 packages: Iterable[str]) -> "_functions.Options":
-        keys = trust is True or tuple(self.member(who).key for who in trust or ())
-        return _functions.Options(keys, _calls.needs(cpus, memory, gpu), _packages.named(packages))
+    def _options(self, trust: Trust, needs: _calls.Needs, packages: Iterable[str]) -> "_functions.Options":
+        is_own = self._roster.is_own_machine()
+        keys = (is_own or self._roster.trusted()) if trust is None else trust is True or tuple(self.member(who).key for who in trust or ())
+        return _functions.Options(keys, needs._replace(world=_reach.complete(needs.world, is_own)), _packages.named(packages))
 
     def _second(self) -> "Mesh":
         """Another connection to the same peer."""
@@ -238,32 +251,38 @@ class Mesh:
 
     def map(self, function: Callable[..., Any], /, *inputs: Iterable[Any], chunk: int | None = None,
             cpus: int | None = None, memory: int | str | None = None, gpu: bool = False,
-            trust: "bool | Iterable[str | Member]" = (), packages: Iterable[str] = (), here: float | None = None,
+            trust: Trust = None, packages: Iterable[str] = (), here: float | None = None,
+            folders: Folders = None, env: Env = None, network: bool | None = None,
             progress: bool | None = None) -> Iterator[Any]:
         """As the built-in `map`, on all members that lend themselves to tasks (`mycel lend tasks`). Results come in the inputs' order.
 
         The function is sent with the packages that it imports, those that `packages` names, and your Python where a member lacks it. It runs in a
-        sandbox without network, in workers that stay warm for this connection's next calls. The calls begin on this machine, in child processes.
+        sandbox, in workers that stay warm for this connection's next calls. The calls begin on this machine, in child processes.
         What isn't done after `here` seconds goes to the mesh: 1 by default, 0 with `chunk`, the number of calls in a part for members of mycel 1.0.
         `cpus`, `memory` (bytes, or a text like "4G") and `gpu` are what a call needs: only members that lend as much take part.
+        `folders=["/data", "/results:rw"]` and `network=True` take the members that lend these, and `env=["TOKEN"]` or `env={"A": "b"}` sends
+        variables. If calls use other files, variables or the network, all stay on this machine with a warning; once some have left, they raise
+        TaskError. `folders=[]`, `env=[]` and `network=False` say that they need none.
         A long map shows a progress bar in terminals and notebooks; `progress` turns that on or off.
         Results are numbers, texts, lists, dicts, bytes, arrays or other values without code. Objects of your own kinds could run code in
         your process: they are opened only from this machine, and from members that you name in `trust`. Only they get variables that your
-        script has changed in your modules, such as `settings.SCALE = 10`.
+        script has changed in your modules, such as `settings.SCALE = 10`. By default these are the peers of `mycel.local`, and the lasting members
+        of a cluster whose file says `trust = lasting`.
 
         If the inputs are collections (see `shard`), the function gets their shards where these lie, and there is a result for each shard.
         """
+        needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network))
         if held := [one for one in inputs if isinstance(one, Collection)]:
             if len(held) < len(inputs) or all(one.whole for one in held):
                 raise UsageError("map takes either collections, of which one has shards, or other inputs; functools.partial adds further arguments")
-            return self._python_steps().each(self._options(trust, cpus, memory, gpu, packages), function, held)
+            return self._python_steps().each(self._options(trust, needs, packages), function, held)
         here = (0 if chunk else _executor.HERE_SECONDS) if here is None else here
-        executor = _executor.Executor(self, trust, _calls.needs(cpus, memory, gpu), here, chunk, _packages.named(packages))
+        executor = _executor.Executor(self, trust, needs, here, chunk, _packages.named(packages))
         return _executor.run_map(executor, function, list(zip(*inputs, strict=False)), progress)
 
     def map_reduce(self, function: Callable[..., Any], inputs: Collection | Iterable[Any], op: str = "sum", *, args: tuple[Any, ...] = (),
                    cpus: int | None = None, memory: int | str | None = None, gpu: bool = False, packages: Iterable[str] = (),
-                   trust: "bool | Iterable[str | Member]" = ()) -> Any:
+                   trust: Trust = None, folders: Folders = None, env: Env = None, network: bool | None = None) -> Any:
         """The total of `function(x, *args)` for all inputs, added up inside the mesh: the results themselves never come here. The inputs
         of a collection (see `shard`) are its shards; a collection in `args` gives its shard of the same number.
 
@@ -273,7 +292,8 @@ class Mesh:
         `here=0`.
         """
         _check_inputs(inputs, args)
-        return _reduce.run(self, self._options(trust, cpus, memory, gpu, packages), function, inputs, op, tuple(args))
+        needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network))
+        return _reduce.run(self, self._options(trust, needs, packages), function, inputs, op, tuple(args))
 
     # ---- data that stays ----
 
@@ -284,11 +304,12 @@ class Mesh:
         return _collections.shard(self, data)
 
     def load(self, function: Callable[..., Any], items: Collection | Iterable[Any], *, args: tuple[Any, ...] = (), cpus: int | None = None,
-             memory: int | str | None = None, packages: Iterable[str] = (), trust: "bool | Iterable[str | Member]" = ()) -> Collection:
+             memory: int | str | None = None, packages: Iterable[str] = (), trust: Trust = None,
+             folders: Folders = None, env: Env = None, network: bool | None = None) -> Collection:
         """Makes a shard of `function(item, *args)` for each item, on the member where it stays. An item that is the path of a file takes the
         file along. The items may be a collection's shards, too. A lost shard is made again, so the function must give the same result each time."""
         _check_inputs(items, args)
-        options = self._options(trust, cpus, memory, False, packages)
+        options = self._options(trust, _calls.needs(cpus, memory, False, _reach.asked(folders, env, network)), packages)
         return self._python_steps().load(options, function, items if isinstance(items, Collection) else list(items), tuple(args))
 
     def data(self, name: str, *, holders: "Iterable[str | Member] | None" = None, allow_missing: bool = False) -> Collection:
@@ -301,10 +322,12 @@ class Mesh:
         """Sends an array, or any other value, to each holder once. As an argument of a step it stands for the whole value."""
         return _collections.share(self, value)
 
-    def executor(self, trust: "bool | Iterable[str | Member]" = (), *, cpus: int | None = None, memory: int | str | None = None,
-                 gpu: bool = False, packages: Iterable[str] = ()) -> "_executor.Executor":
+    def executor(self, trust: Trust = None, *, cpus: int | None = None, memory: int | str | None = None,
+                 gpu: bool = False, packages: Iterable[str] = (),
+                 folders: Folders = None, env: Env = None, network: bool | None = None) -> "_executor.Executor":
         """An executor of concurrent.futures, whose calls run as those of `map` do."""
-        return _executor.Executor(self, trust, _calls.needs(cpus, memory, gpu), packages=_packages.named(packages))
+        needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network))
+        return _executor.Executor(self, trust, needs, packages=_packages.named(packages))
 
     def kernel(self, source: str, name: str | None = None, *, defines: Mapping[str, object] | None = None,
                include: Iterable[str | os.PathLike[str]] = ()) -> "_kernels.Kernel":

@@ -176,6 +176,10 @@ def is_installed(top: pathlib.Path) -> bool:
     return top.parent.name in INSTALLED or any(top.parent.glob("*.dist-info")) and bool(_beside(_top(top.name), top.parent))
 
 
+def installed(packages: dict[str, list[pathlib.Path]]) -> list[str]:
+    return [name for name, tops in packages.items() if is_installed(tops[0])]
+
+
 # ---- their files ----
 
 def _walk(top: pathlib.Path) -> Iterator[pathlib.Path]:
@@ -274,15 +278,15 @@ def store(mesh: "Mesh", program: list[str], name: str, fill: Callable[[pathlib.P
         return str(json.loads(done.stdout.splitlines()[-1])["object"])
 
 
-def send(mesh: "Mesh", program: list[str], packages: dict[str, list[pathlib.Path]], folder: pathlib.Path) -> list[str]:
-    """Puts small packages into the folder, and large ones into the store: their hashes there."""
+def send(mesh: "Mesh", program: list[str], packages: dict[str, list[pathlib.Path]], folder: pathlib.Path) -> dict[str, str]:
+    """Puts small packages into the folder, and large ones into the store: their hashes there, by their names."""
     folder.mkdir()
-    hashes: list[str] = []
+    hashes: dict[str, str] = {}
     for package, tops in packages.items():
         name, files = _object(package, *tops) if is_installed(tops[0]) else ("", {})
         if name and len(hashes) < MOST:
             try:
-                hashes.append(store(mesh, program, name, functools.partial(place, files)))
+                hashes[package] = store(mesh, program, name, functools.partial(place, files))
                 continue
             except Error as error:
                 log.info("%s goes along with each call: %s", package, error)

@@ -73,7 +73,7 @@ class Parts:
 
     def _size(self, job: Job, call: Call) -> int:
         """Calls in one part: about a second's work, or as much as loading takes."""
-        if call.alone or job.chunk or any(job.needs):
+        if call.alone or job.chunk or job.needs.are_special():
             return 1 if call.alone else job.chunk or 1
         return max(1, round(max(PART_SECONDS, self.loading) / max(self.pool.paces.get(call.pace, math.inf), 1e-6)))
 
@@ -92,7 +92,7 @@ class Parts:
         tried: dict[str, int] = {}
         for _ in range(len(job.queue) if now >= job.since + GATHER_SECONDS else 0):
             call = job.queue.popleft()
-            known = job.chunk or any(job.needs) or call.alone or call.pace in self.pool.paces
+            known = job.chunk or job.needs.are_special() or call.alone or call.pace in self.pool.paces
             if not known and call.pace not in tried:
                 count, due = job.tried.get(call.pace, (TRIED, now))
                 tried[call.pace] = count if now >= due else 0
@@ -123,6 +123,7 @@ class Parts:
             return
         batch = Batch(self, job, parts, members, now)
         self.tasks.append(batch)
+        job.has_left = True
 
         def started(task: Task | BaseException) -> None:
             if isinstance(task, BaseException):

@@ -11,6 +11,8 @@ Invariants
   4. A worker has one call, or as many as it should finish in WINDOW_SECONDS. If one takes longer, it gives the others back.
   5. A call goes to an idle worker when it is submitted, and the next one when an answer comes. All else waits for `_review`, which runs
      every REVIEW_SECONDS while there are calls, and at once when workers are lacking.
+  6. No member's result counts for a call that depends on this machine (mycel/_reach.py). Its whole job stays here if none of the job's calls
+     has left; else the call fails. The member's worker ends, since it may have kept what the call saw.
 """
 import collections
 import contextlib
@@ -25,12 +27,12 @@ import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from mycel import _bar, _recruiter, _tasks
+from mycel import _bar, _memmaps, _reach, _recruiter, _tasks, _watch
 from mycel._calls import Call, Job, Needs, Packer, settle
-from mycel._channel import EXCEEDED, EXITED, LOST, REFUSED, STARTED, STATE, WAITS, Worker
+from mycel._channel import EXCEEDED, EXITED, LOST, REFUSED, STARTED, STATE, WAITS, YIELDED, Worker
 from mycel._parts import Parts
 from mycel._tasks import TaskError, ending, log
-from mycel._worker import ANSWER, IMPORTED, LAST, NOTE, RAN, RETURNED
+from mycel._worker import ANSWER, IMPORTED, LAST, NOTE, RAN, RETURNED, USED
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
@@ -72,6 +74,7 @@ class Pool:
         self._children_most = max(1, len(os.sched_getaffinity(0)) // 2)
         self._review_at = self._wanted_at = 0.0
         self._told = ""
+        self._warned: set[tuple[str, str]] = set()  # of dependences: the function, and what follows from it
         self._closing = False
 
     # ---- any thread ----
@@ -174,6 +177,9 @@ class Pool:
             self._recruiter.note(call.marks, call.code, job.packages)
         now = time.monotonic()
         job.mesh_from = job.mesh_from or now + job.here
+        for call in calls:
+            if _memmaps.MARK in call.marks and not job.needs.world.own and not self._keep_here(call, _memmaps.WHY) and call.begin():
+                settle(call.future, error=TaskError(_memmaps.WHY))
         self._enlist(job, now)
         job.queue += calls
         self._dispatch()
@@ -221,6 +227,7 @@ class Pool:
             if job and (calls := self._choose(worker, job, window, now)):
                 self._idle.pop(worker, None)
                 worker.send(calls)
+                job.has_left |= bool(worker.lender) and job.needs.world.has_side_effects()
                 self._review_at = min(self._review_at, now + REVIEW_SECONDS)
         if worker.outgoing:
             worker.flush()
@@ -312,29 +319,57 @@ class Pool:
             for kind, data in worker.receive():
                 if kind == LAST:
                     self._take_answer(worker, data)
-                elif kind == NOTE and data[:1] == bytes([IMPORTED]) and not worker.lender:
-                    if worker.edition == self._edition and self._recruiter.sources.watch_imported(os.fsdecode(data[1:]), worker.made_ns):
-                        self._outdate_workers()
                 elif kind == NOTE:
-                    _show(worker, data)
-                elif not self._take_notice(worker, data):
+                    self._take_note(worker, data)
+                else:
+                    self._take_notice(worker, data)
+                if worker.socket.fileno() < 0:  # it was ended
                     return
         except EOFError:
             self._end(worker, LOST if worker.lender else EXITED, 0, "this machine's peer has ended" if worker.lender else "")
         except (ValueError, struct.error) as error:
             self._end(worker, EXCEEDED, 0, f"its answer is invalid: {error}")
 
-    def _take_notice(self, worker: Worker, data: bytes) -> bool:
-        """False: the worker has ended."""
+    def _take_note(self, worker: Worker, data: bytes) -> None:
+        if data[:1] == bytes([IMPORTED]) and worker.is_here:
+            if not self._is_outdated(worker) and self._recruiter.sources.watch_imported(os.fsdecode(data[1:]), worker.made_ns):
+                self._outdate_workers()
+        elif data[:1] != bytes([USED]):
+            _show(worker, data)
+        elif (call := next(iter(worker.open.values()), None)) and not worker.depends and not call.job.stays():
+            why = _reach.dependence(use := os.fsdecode(data[1:]), call.job.needs.world)
+            if not why or self._keep_here(call, why):
+                return
+            if use[0] == _watch.ARGUMENT:  # it may be no more than a text to the call
+                self._warn(call, "results may be wrong", why)
+            else:
+                worker.depends = why
+
+    def _keep_here(self, call: Call, why: str) -> bool:
+        """Keeps all calls of its job on this machine. False: it is too late for that."""
+        job = call.job
+        if job.may_stay() and not job.stays():
+            job.mesh_from = math.inf
+            self._warn(call, "the calls run on this machine alone", why)
+            for worker in [one for one in self.workers.values() if one.lender and any(its.job is job for its in one.open.values())]:
+                self._end(worker, YIELDED, 0, "")
+        return job.stays()
+
+    def _warn(self, call: Call, what: str, why: str) -> None:
+        if (key := (call.pace.rpartition("*")[0], what)) not in self._warned:
+            self._warned.add(key)
+            _bar.erase()
+            log.warning("%s: %s", what, why)
+
+    def _take_notice(self, worker: Worker, data: bytes) -> None:
         state, value = STATE.unpack_from(data)
         if state == WAITS:
             worker.waits, worker.lender.slots, worker.lender.why = True, min(max(value, 1), 64), ""
             self.review_soon()
         elif state == STARTED:
-            worker.greet(worker.edition.greeting)
+            worker.greet(worker.edition.greeting, worker.kind.world)
         else:
             self._end(worker, state, value, "\n".join(_tasks.lines(data[STATE.size:].decode(errors="replace"))))
-        return state in (WAITS, STARTED)
 
     def _take_answer(self, worker: Worker, data: bytes) -> None:
         number, outcome, seconds = ANSWER.unpack_from(data)
@@ -355,13 +390,18 @@ class Pool:
         worker.load -= call.cost
         if outcome == RETURNED:
             self._return(call)
-        elif outcome != RAN and call.original and not worker.lender:
+            return
+        depends, worker.depends = worker.depends, ""
+        if outcome != RAN and call.original and worker.is_here:
             why = _tasks.error_in(data[ANSWER.size:])
             call.job.in_caller(call.original, call.future, why)
         else:
             self.timed(call, seconds)
             trusted = not worker.lender or call.job.trusted({"peer_id": worker.lender.key.hex()})
-            _tasks.open_result(call.future, data[ANSWER.size:], trusted, worker.name)
+            _tasks.open_result(call.future, data[ANSWER.size:], trusted, worker.name, depends)
+            call.job.has_left |= bool(worker.lender)
+        if depends and worker.lender:
+            self._end(worker, YIELDED, 0, "")
 
     def _return(self, call: Call) -> None:
         """Calls come back first to last, and keep their order."""
@@ -445,9 +485,8 @@ class Pool:
         closes = self._closing and not (self._jobs or self._parts.tasks or any(worker.open for worker in self.workers.values()))
         serving, children = 0, []
         for worker in list(self.workers.values()):
-            outdated = worker.edition is not self._recruiter.latest if worker.lender else worker.edition != self._edition
             first = next(iter(worker.open.values()), None)
-            if first is None and (closes or outdated or self._is_unwanted(worker, now)):
+            if first is None and (closes or self._is_outdated(worker) or self._is_unwanted(worker, now)):
                 self._remove(worker)
             elif first and first.future.done() and now > worker.since + ABANDONED_SECONDS:
                 self._remove(worker)
@@ -463,6 +502,9 @@ class Pool:
         for rank, child in enumerate(children):
             child.resting = rank >= self._children_most - serving
 
+    def _is_outdated(self, worker: Worker) -> bool:
+        return bool(worker.edition is not self._recruiter.latest if worker.lender else worker.edition != self._edition)
+
     def _is_unwanted(self, worker: Worker, now: float) -> bool:
         if worker.lender:
             return not worker.started and now > self._wanted_at + UNWANTED_SECONDS
@@ -474,7 +516,7 @@ class Pool:
         if now < worker.since + max(_tasks.LATE_SECONDS, 3 * self.paces.get(first.pace, math.inf)):
             return False
         for call in worker.open.values():
-            if call.job.here and not call.job.queue and not call.spare:
+            if call.job.here and not call.job.queue and not call.spare and not call.job.needs.world.has_side_effects():
                 call.spare = True
                 self._enlist(call.job, now)
                 call.job.late.append(call)
@@ -511,7 +553,7 @@ class Pool:
         for worker in self._recruiter.recruit(first, sum(len(job.queue) for job in jobs) if urgent else 0, workers, now):
             self._add(worker)
         refused = not any(one.waits for one in workers) and self._recruiter.is_answered(first)
-        if self._recruiter.older and not first.private:
+        if self._recruiter.older and not first.private and not first.needs.world.has_reach():
             for job in jobs:
                 self._parts.feed(job, self._recruiter.older, None if refused else ready, bool(self._recruiter.lenders(job)), now)
         elif refused and now > since + TOLD_SECONDS:
@@ -524,7 +566,7 @@ class Pool:
         if jobs[0].private:
             text = "; ".join(filter(None, [jobs[0].why_private(), reasons]))
         for job in jobs:
-            hopeless = job.private or lenders and (all(one.broken for one in lenders) or (long and any(job.needs)))
+            hopeless = job.private or lenders and (all(one.broken for one in lenders) or (long and (job.needs.are_special() or job.needs.world.has_reach())))
             if hopeless and not job.here:
                 self._fail(job, TaskError(text))
             else:

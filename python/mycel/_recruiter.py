@@ -1,13 +1,14 @@
 """Recruiting of warm workers: which members are asked for one, and the packages that they start with. The pool's thread; whatever waits for the
 peer or the disk is an errand, which another thread runs."""
 import dataclasses
+import hashlib
 import os
 import socket
 import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from mycel import _interpreter, _tasks
+from mycel import _interpreter, _reach, _tasks
 from mycel._calls import Job, Needs
 from mycel._channel import BOOT, EXCEEDED, EXITED, Worker
 from mycel._environment import Environment, Environments
@@ -20,8 +21,10 @@ CALL_SECONDS = 3600
 IDLE_SECONDS = 120  # until a worker without calls ends
 MEMBERS_SECONDS = 2.0  # the age of the list of members, while calls wait
 COMING_SECONDS = 0.5  # a worker that has no slot by then may wait for long, so another member is asked, too
+LENDERS_MOST = 10_000  # each new world makes one of each member
 ASKED_MOST = 8  # members whose answers are outstanding
 PAUSES = 0.25, 2.0, 60.0  # after a refusal: the first one, the longest while no member works, and the longest
+TOO_OLD = "or this machine's peer must be upgraded: folders, env and network need mycel 1.2"
 Errand = Callable[[Callable[[], Any], Callable[[Any], None]], None]  # runs the first; the second gets its result, or its exception
 
 
@@ -32,6 +35,7 @@ class Lender:
     key: bytes
     name: str
     round_trip: float
+    level: int = 0  # that it and this machine's peer have in common
     slots: int = 0  # 0: it hasn't said that it has any
     own_python: bool = False
     broken: bool = False  # Python doesn't start there
@@ -46,7 +50,7 @@ class Recruiter(Environments):
     def __init__(self, mesh: "Mesh", errand: Errand, failed: Callable[[BaseException], None], ended: Callable[[Worker, str], None]) -> None:
         super().__init__(mesh)
         self._errand, self._failed, self._ended = errand, failed, ended
-        self._connection = os.urandom(32).hex()
+        self._connection = os.urandom(32)
         self._busy = self._listing = False
         self._failed_at = self._listed_at = -MEMBERS_SECONDS
         self._members: list[Any] | None = None  # those with warm workers
@@ -83,14 +87,21 @@ class Recruiter(Environments):
         self._members, self.older = warm, len(alive) - len(warm)
         keys = {member.key for member in warm}
         self._lenders = {name: lender for name, lender in self._lenders.items() if name[0] in keys}
+        for name in list(self._lenders)[:-LENDERS_MOST]:
+            del self._lenders[name]
 
     def lenders(self, job: Job) -> list[Lender]:
         """The members that may run its calls: those that have slots first, then the nearest."""
-        needs = job.needs
-        for member in self._members or ():
+        needs, members, allowed = job.needs, self._members or [], list[Lender]()
+        for member in members:
             if (member.key, needs) not in self._lenders:
-                self._lenders[member.key, needs] = Lender(member.key, member.name, 0 if member.is_self else member.round_trip or 0.001)
-        allowed = (lender for name, lender in self._lenders.items() if name[1] == needs and job.may_go_to(lender.key))
+                round_trip = 0 if member.is_self else member.round_trip or 0.001
+                self._lenders[member.key, needs] = Lender(member.key, member.name, round_trip)
+            lender = self._lenders[member.key, needs]
+            lender.level = min(member.level, members[0].level)
+            if needs.world.has_reach() and lender.level < _reach.LEVEL:
+                lender.why, lender.refused_at, lender.pause = TOO_OLD, time.monotonic(), PAUSES[1]
+            allowed += [lender] * job.may_go_to(lender.key)
         return sorted(allowed, key=lambda one: (not one.slots, one.round_trip))
 
     def is_answered(self, job: Job) -> bool:
@@ -128,10 +139,15 @@ class Recruiter(Environments):
 
     def _open(self, lender: Lender, needs: Needs, environment: Environment, end: socket.socket) -> None:
         python = [_interpreter.store(self._mesh, _tasks.command_line(self._mesh))] if lender.own_python else []
-        words = _interpreter.command(python[0]) if python else [_interpreter.NAME]
+        words = _reach.own_python(needs.world) if needs.world.own else _interpreter.command(python[0]) if python else [_interpreter.NAME]
+        for_gpus = environment.for_gpus if needs.gpu or lender.level >= _reach.LEVEL else []  # the member knows whether it has one
+        words = _reach.words(needs.world, 0 if needs.gpu else len(for_gpus)) + words
+        # A member lets the workers of one connection and order wait for each other's slots, and it doesn't see all of their worlds.
+        connection = hashlib.sha256(self._connection + repr(needs.world).encode()).hexdigest()
         boot = "import os; os.environ['MYCEL_HAS_PROCESSORS'] = '1'\n" * needs.has_processors() + BOOT
-        self._mesh.command("worker_open", file=end.fileno(), member=lender.key.hex(), connection=self._connection, program=[*words, "-c", boot],
-                           stored=environment.stored + python, seconds=CALL_SECONDS, idle_s=IDLE_SECONDS, **needs._asdict())
+        self._mesh.command("worker_open", file=end.fileno(), member=lender.key.hex(), connection=connection, program=[*words, "-c", boot],
+                           stored=environment.stored + python + for_gpus, seconds=CALL_SECONDS, idle_s=IDLE_SECONDS, cpus=needs.cpus,
+                           memory=needs.memory, gpu=needs.gpu)
         end.close()
 
     @staticmethod

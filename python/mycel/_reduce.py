@@ -1,6 +1,7 @@
 """`Mesh.map_reduce`. It is a step (mycel/_functions.py). Plain inputs are a reduced task instead (docs/tasks.md), in which each call is a part,
 while a member runs mycel 1.1 or older, or if they exceed the members' memory. Both add the same flat values (mycel/_totals.py) by the same code,
 so they give the same bits."""
+import itertools
 import struct
 from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any
@@ -11,7 +12,7 @@ from mycel._errors import Unsupported, UsageError
 from mycel._executor import Executor
 from mycel._functions import Options, parse_op
 from mycel._steps import Collection
-from mycel._tasks import Task, TaskError, ending, lines, log
+from mycel._tasks import Task, TaskError, cleared, ending, lines, log
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
@@ -76,12 +77,16 @@ def _shaped(flat: Callable[[], Any], inputs: Sequence[Any] | None, op: str) -> A
 
 
 def by_task(executor: Executor, function: Callable[..., Any], inputs: list[Any], op: str, args: tuple[Any, ...] = ()) -> Any:
-    task = Reduction(executor, function, inputs, op, args)
-    try:
-        total = task.total.result()
-    except BaseException:
-        task.cancel()
-        raise
+    for rounds in itertools.count(1):
+        task = Reduction(executor, function, inputs, op, args)
+        try:
+            total = task.total.result()
+            break
+        except BaseException as error:
+            task.cancel()
+            if not isinstance(error, TaskError):
+                raise
+            executor.job.needs = executor.job.needs._replace(world=cleared(executor.job.needs.world, error, rounds))
     task.thread.join()  # the command still ends the task
     return _shaped(lambda: total, inputs, op)
 

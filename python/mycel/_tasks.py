@@ -17,10 +17,11 @@ import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Protocol
 
-from mycel import _bar, _interpreter, _packages, _scratch, _values
+from mycel import _bar, _cuda, _interpreter, _packages, _reach, _scratch, _values, _watch
 from mycel._calls import Call, Future, settle
 from mycel._errors import Error, Refused
 from mycel._program import program
+from mycel._world import World
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
@@ -126,9 +127,14 @@ class Task:
         (call / "has_processors").write_text("1" * self.job.needs.has_processors())
         (call / "inputs").write_bytes(b"".join(items))
         (call / "parts").write_bytes(pickle.dumps(list(map(len, items))))
-        for name in ("worker", "values", "labels", "totals"):
+        for name in ("worker", "values", "world", "watch", "labels", "totals"):
             shutil.copyfile(pathlib.Path(__file__).with_name(f"_{name}.py"), call / f"{name}.py")
-        self.stored = _packages.send(self.mesh, self.program, _packages.needed(*code, packages=self.job.packages), call / "packages")
+        packages = _packages.needed(*code, packages=self.job.packages)
+        for_gpus = set() if self.job.needs.gpu else _cuda.only_for_gpus(packages, code, self.job.packages)
+        packages = {name: tops for name, tops in packages.items() if name not in for_gpus}
+        self.stored = list(_packages.send(self.mesh, self.program, packages, call / "packages").values())
+        (call / "world").write_bytes(_reach.pickled(self.job.needs.world))
+        (call / "libraries").write_text("\n".join(_packages.installed(packages)))
         if self.mesh.python_is_lacked:
             self.python, self.retries = _interpreter.store(self.mesh, self.program), max(self.retries, len(self.mesh.members()))
         (call / "stored").write_text("\n".join(self.stored))
@@ -140,7 +146,8 @@ class Task:
             ["sh", "-c", KEEPER, self.folder, *self.program, "task", "run", "--each", f"1-{len(self.parts)}", "--send", "call", *stored, *self.flags,
              "--json", "--retries", str(min(self.retries, RETRIES_MOST)), "--attached", *self.job.needs.flags(), "--", *python, *self.worker,
              *[OLDER_ONLY] * self.older_only],
-            cwd=self.folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True)
+            cwd=self.folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True,
+            env=dict(_reach.environment(self.job.needs.world)))
 
     # ---- members without this Python ----
 
@@ -254,7 +261,8 @@ class Task:
         try:
             if file.name in answer.get("left_out", ""):
                 raise ValueError(answer["left_out"])
-            loading, working, said, results = _values.load(file.read_bytes())
+            loading, working, said, results, uses = _values.load(file.read_bytes())
+            depends = _reach.first_dependence([use for use in map(str, uses) if use[:1] != _watch.ARGUMENT], self.job.needs.world)
             if len(results) != len(futures):
                 raise ValueError("the number of results is wrong")
             if not all(0 <= float(seconds) < SECONDS_MOST for seconds in (working, loading)):
@@ -268,7 +276,7 @@ class Task:
             file.unlink(missing_ok=True)
         show(said, peer)
         for future, data in zip(futures, results, strict=True):
-            open_result(future, data, trusted, peer)
+            open_result(future, data, trusted, peer, depends)
 
     def cancel(self) -> None:
         """Ends the task on all members."""
@@ -307,22 +315,32 @@ def show(said: str, peer: str) -> None:
         print(f"{peer}: {line}", flush=True)
 
 
-def open_result(future: Future, data: Any, trusted: bool, peer: str) -> None:
+def open_result(future: Future, data: Any, trusted: bool, peer: str, depends: str = "") -> None:
+    """`depends` says why the call needs this machine: then its result can't be relied on, but an exception may be the sign of it."""
     try:
         done, result, trace = _values.load(data, trusted)
     except _values.Untrusted:
-        settle(future, error=Refused(
+        settle(future, error=TaskError(depends) if depends else Refused(
             f"the result from {peer} needs unpickling, which could run code here. Return numbers, texts, lists, dicts, bytes or "
             f"arrays; or, if you trust that member with this machine, add trust=['{peer}']"))
     except Exception as error:  # a trusted pickle runs its classes' own code
         settle(future, error=TaskError(f"{peer} gave no valid result: {error}"))
     else:
         if done:
-            settle(future, result)
+            settle(future, result, TaskError(depends) if depends else None)
             return
         raised = result if isinstance(result, BaseException) else TaskError(str(result))
-        raised.__cause__ = RemoteTraceback("\n".join([f"on {peer}:", *lines(trace)]))
+        raised.__cause__ = RemoteTraceback("\n".join([f"on {peer}:", *lines(trace), *lines(depends)]))
         settle(future, error=raised)
+
+
+def cleared(world: World, error: TaskError, rounds: int) -> World:
+    """The world for another try of a step or reduced task, after so many. It raises unless the error has only harmless uses."""
+    uses = _reach.uses_in(str(error))
+    why = _reach.first_dependence(uses, world)
+    if why or not uses or rounds > _reach.ROUNDS_MOST:
+        raise (TaskError(why) if why else error) from None
+    return _reach.cleared(world, uses, rounds)
 
 
 def error_in(data: bytes) -> str:
@@ -332,14 +350,16 @@ def error_in(data: bytes) -> str:
 
 
 def truster(mesh: "Mesh", trust: Any) -> Callable[[dict[str, Any]], bool]:
-    """Whether the pickles of a part's result may be opened: this machine's own, and those of the members that the caller named."""
+    """Whether the pickles of a part's result may be opened: this machine's own, and those of the members that the caller named, or by default
+    of those that the peer's owner trusts."""
     if trust is True:
         return lambda _: True
-    keys = {mesh.member(who).key for who in trust or ()} | {mesh.members()[0].key}
+    keys = set(mesh._roster.trusted()) if trust is None else {mesh.member(who).key for who in trust or ()} | {mesh.members()[0].key}
 
     def trusted(result: dict[str, Any]) -> bool:
         if "peer_id" in result:
-            return bytes.fromhex(result["peer_id"]) in keys
+            key = bytes.fromhex(result["peer_id"])
+            return mesh._roster.trusts(key) if trust is None else key in keys
         fits = [member for member in mesh.members() if member.name == result.get("peer")]  # a peer of release 1.0 tells only the name
         return len(fits) == 1 and fits[0].key in keys  # a name that two members share is nobody's
     return trusted

@@ -1,10 +1,11 @@
 """The program that runs Python calls: as a warm worker (mycel/_channel.py), in a member's sandbox or as a child of the caller, or for one part
-of a task, `python3.X call/worker.py NUMBER` (mycel/_tasks.py). It travels as a text, with mycel/_values.py, and needs nothing else of mycel.
+of a task, `python3.X call/worker.py NUMBER` (mycel/_tasks.py). It travels as a text, with mycel/_values.py, _world.py and _watch.py.
 
 A call is (function, pickles, buffers); a number in place of bytes names shared ones (mycel/_calls.py). A part's calls lie in `inputs`, and
 their results go to result-NUMBER. With the further arguments `value OP` it is one call of a reduced task, and its result is the part's value.
 """
 import contextlib
+import functools
 import io
 import os
 import pickle
@@ -26,7 +27,7 @@ RAN, RETURNED, UNLOADABLE, UNSENDABLE = range(4)
 SETTINGS = "\0settings"  # among a call's named arguments
 # A call that has no processors of its own shares the member's with as many others as there are processors.
 THREADS = ("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS", "BLIS_NUM_THREADS", "NUMEXPR_NUM_THREADS", "NUMBA_NUM_THREADS")
-IMPORTED = 3  # a child's NOTE that names files; 1 and 2 have output
+IMPORTED, USED = 3, 4  # NOTEs that name a module's file, and a use (mycel/_watch.py); 1 and 2 have output
 SAID_MOST = 1 << 16  # bytes that a call prints on another machine
 
 
@@ -40,9 +41,16 @@ def frames(message: bytes) -> "list[bytes | memoryview]":
     return found
 
 
-def enter_member(has_processors: bool) -> None:
-    """Before anything is imported."""
-    os.environ.update(dict.fromkeys(() if has_processors else THREADS, "1"), MYCEL_WORKER="1")
+def enter(modules: dict[str, Any], fields: tuple[Any, ...], on_member: bool, has_processors: bool, libraries: list[str], tell: Any = None) -> None:
+    """Enters the world with these fields, before anything is imported. The watch on its calls takes its module's place."""
+    world, folder = modules["world"].World(*fields), os.getcwd()
+    modules["world"].enter(world, on_member)
+    is_sandboxed = on_member and not world.own
+    for name in THREADS if on_member and not has_processors else ():
+        os.environ.setdefault(name, "1")
+    if is_sandboxed:
+        os.environ["MYCEL_WORKER"] = "1"
+    modules["watch"] = modules["watch"].Watch(modules["world"], world, folder * is_sandboxed, libraries, tell)
 
 
 def packages_in(folder: str) -> str:
@@ -80,15 +88,14 @@ def load(function: Blob | None, pickles: list[Blob], buffers: list[Blob]) -> tup
 def with_settings(values: dict[tuple[str, str], Any], function: Any, /, *arguments: Any, **named: Any) -> Any:
     """Calls it while modules have the caller's values (mycel/_settings.py)."""
     import importlib
-    variables = {module: vars(importlib.import_module(module)) for module, _ in values}
-    before = {(module, name): variables[module].get(name) for module, name in values}
-    try:
-        for (module, name), value in values.items():
-            variables[module][name] = value
+    modules = {module: importlib.import_module(module) for module, _ in values}
+    with contextlib.ExitStack() as undo:
+        for (module, path), value in values.items():
+            *above, name = path.split(".")
+            owner = functools.reduce(getattr, above, modules[module])
+            undo.callback(*((setattr, owner, name, getattr(owner, name)) if hasattr(owner, name) else (delattr, owner, name)))
+            setattr(owner, name, value)
         return function(*arguments, **named)
-    finally:
-        for (module, name), value in before.items():
-            variables[module][name] = value
 
 
 def resolve(call: tuple[Any, ...], shared: dict[int, Blob]) -> tuple[Any, ...]:
@@ -105,17 +112,21 @@ def failure(error: BaseException) -> tuple[bool, BaseException, str]:
 
 def run(modules: dict[str, Any], function: Blob | None, pickles: list[Blob], buffers: list[Blob]) -> tuple[int, bytes]:
     """The call's outcome and its value."""
-    outcome = UNLOADABLE
+    outcome, watch = UNLOADABLE, modules["watch"]
+    watch.begin()
     try:
         loaded, arguments, named = load(function, pickles, buffers)
         outcome = RAN
+        watch.see_arguments(loaded, arguments, named)
         value: tuple[bool, Any, str] = True, loaded(*arguments, **named), ""
     except BaseException as error:  # whoever waits for the result gets it
         value = failure(error)
     try:
-        return outcome, modules["values"].dump(value)
+        dumped = modules["values"].dump(value)
     except Exception as error:
-        return UNSENDABLE, modules["values"].dump((False, TypeError(f"the result can't be sent: {error}"), failure(error)[2]))
+        outcome, dumped = UNSENDABLE, modules["values"].dump((False, TypeError(f"the result can't be sent: {error}"), failure(error)[2]))
+    watch.end(dumped)
+    return outcome, dumped
 
 
 # ---- a warm worker ----
@@ -141,8 +152,8 @@ class Channel:
             self.open -= bool(number)
             self.write(frames(ANSWER.pack(number, outcome, seconds) + value))
 
-    def note_imports(self, paths: list[bytes]) -> None:
-        self.write([b"".join(HEAD.pack(1 + len(path), NOTE) + bytes([IMPORTED]) + path for path in paths)])
+    def note(self, kind: int, texts: list[str]) -> None:
+        self.write([b"".join(HEAD.pack(1 + len(data), NOTE) + bytes([kind]) + data for data in map(os.fsencode, texts))])
 
     def read(self) -> None:
         shared: dict[int, Blob] = {}
@@ -222,7 +233,7 @@ def let_go(*numbers: int) -> None:
             os.dup2(nothing.fileno(), number, inheritable=False)
 
 
-def imported(known: set[str]) -> list[bytes]:
+def imported(known: set[str]) -> list[str]:
     """The files of further modules, and the folders of such packages. The caller starts its children anew when one changes."""
     paths = []
     for name, module in list(sys.modules.items()):
@@ -231,20 +242,22 @@ def imported(known: set[str]) -> list[bytes]:
             if isinstance(file, str):
                 paths += [file, os.path.dirname(file)] if "." not in name and file.endswith("__init__.py") else [file]
         known.add(name)
-    return list(map(os.fsencode, paths))
+    return paths
 
 
 def serve(calls: io.BufferedReader, answers: int, sources: dict[str, bytes], files: dict[str, tuple[bytes, int]], path: list[str],
-          sandboxed: bool) -> None:
+          libraries: list[str], on_member: bool, world: tuple[Any, ...]) -> None:
     """The arguments after `answers` are the first message, whose answer says that the worker is up."""
-    runs_steps = sandboxed and "MYCEL_STEPS" in os.environ
-    modules = {name: module_of(name, sources[name]) for name in sources if name == "values" or (runs_steps and name != "worker")}
+    runs_steps = on_member and "MYCEL_STEPS" in os.environ
+    modules = {name: module_of(name, sources[name]) for name in sources if name in ("values", "world", "watch") or (runs_steps and name != "worker")}
     put(files)
-    if sandboxed:
-        enter_member(bool(os.environ.get("MYCEL_HAS_PROCESSORS")))
-    sys.path[:] = [*map(packages_in, path), *sys.path] if sandboxed else path
+    own = modules["world"].World(*world).own
+    is_here = bool(own) or not on_member
+    sys.path[:] = own[0] if own else path if is_here else [*map(packages_in, path), *sys.path]
     os.register_at_fork(after_in_child=lambda: let_go(calls.fileno(), answers))
-    channel = Channel(calls, answers, SAID_MOST if sandboxed else float("inf"))
+    channel = Channel(calls, answers, float("inf") if is_here else SAID_MOST)
+    memory = modules["holder"].Memory() if runs_steps else None  # it needs the peer's TMPDIR
+    enter(modules, world, on_member, "MYCEL_HAS_PROCESSORS" in os.environ, libraries, None if runs_steps else lambda use: channel.note(USED, [use]))
     outputs = [io.TextIOWrapper(io.BufferedWriter(Output(channel, number)), "utf-8", "backslashreplace", line_buffering=True) for number in (1, 2)]
     sys.stdout, sys.stderr = outputs
     pid, folder = os.getpid(), os.getcwd()
@@ -257,7 +270,7 @@ def serve(calls: io.BufferedReader, answers: int, sources: dict[str, bytes], fil
             for output in outputs:
                 output.flush()
     if runs_steps:
-        modules["holder"].serve(types.SimpleNamespace(**globals()), modules, channel, after_call)
+        modules["holder"].serve(types.SimpleNamespace(**globals()), modules, memory, channel, after_call)
     threading.Thread(target=channel.read, name="mycel-calls", daemon=True).start()
     channel.answer(0, RAN)
     known, count = set(sys.modules), len(sys.modules)
@@ -267,8 +280,8 @@ def serve(calls: io.BufferedReader, answers: int, sources: dict[str, bytes], fil
         outcome, value = run(modules, *call)
         after_call()
         seconds = time.perf_counter() - began
-        if not sandboxed and count != (count := len(sys.modules)):
-            channel.note_imports(imported(known))
+        if is_here and count != (count := len(sys.modules)):
+            channel.note(IMPORTED, imported(known))
         channel.answer(number, outcome, seconds, value)
         del call, value
 
@@ -303,10 +316,22 @@ def plain(value: Any) -> Any:
     return [plain(one) for one in value] if isinstance(value, (list, tuple)) else int(value) if isinstance(value, bool) else value
 
 
+def enter_part() -> dict[str, Any]:
+    modules = {name: module_of(name, read(f"{name}.py")) for name in ("values", "world", "watch")}
+    enter(modules, pickle.loads(read("world")), True, bool(read("has_processors")), read("libraries").decode().split())
+    return modules
+
+
 def give_value(number: int, op: str) -> None:
     import json
-    function, arguments, named = load(*calls_of(number)[0])
-    result = module_of("labels", read("labels.py")).flatten(function(*arguments, **named), op, number == 1)
+    folder, call, watch = os.getcwd(), calls_of(number)[0], enter_part()["watch"]
+    watch.begin()
+    function, arguments, named = load(*call)
+    result = function(*arguments, **named)
+    watch.end(b"")
+    watch.check()
+    os.chdir(folder)
+    result = module_of("labels", read("labels.py")).flatten(result, op, number == 1)
     result = module_of("totals", read("totals.py")).flatten(result, ":" in op)
     with contextlib.suppress(FileNotFoundError):
         os.unlink("result.npy")
@@ -319,17 +344,19 @@ def give_value(number: int, op: str) -> None:
 
 def give_results(number: int) -> None:
     import shutil
-    said, modules = Said(), {"values": module_of("values", read("values.py"))}
     output = open(f"result-{number}", "wb")  # also if a call exits: another part's file of this name must never count
     folder, known = os.getcwd(), set(os.listdir())
-    began, calls = time.monotonic(), calls_of(number)
+    began, calls, said, modules = time.monotonic(), calls_of(number), Said(), enter_part()
+    modules["watch"].begin()
     with contextlib.suppress(Exception):  # imports count as loading; each call reports its own error
         load(*calls[0])
-    loaded = time.monotonic()
+    loaded, results, uses = time.monotonic(), [], modules["watch"].uses
     with contextlib.redirect_stdout(said), contextlib.redirect_stderr(said):
-        results = [run(modules, *call)[1] for call in calls]
+        for call in calls:
+            results.append(run(modules, *call)[1])
+            uses |= modules["watch"].uses
     with output:
-        output.write(modules["values"].dump((loaded - began, time.monotonic() - loaded, said.getvalue(), results)))
+        output.write(modules["values"].dump((loaded - began, time.monotonic() - loaded, said.getvalue(), results, list(uses))))
     for entry in os.scandir(folder):  # files that calls left would go back with the result, and collide with those of other parts
         if entry.name not in known:
             with contextlib.suppress(OSError):
@@ -338,7 +365,6 @@ def give_results(number: int) -> None:
 
 if __name__ == "__main__":
     sys.path[0:1] = map(packages_in, ["call/packages", *read("stored").decode().split()])
-    enter_member(bool(read("has_processors")))
     if "value" in sys.argv:
         give_value(int(sys.argv[1]), sys.argv[3])
     else:

@@ -6,7 +6,8 @@
 
 Loops begin on this machine, in child processes. What isn't done after a second goes to the mesh; `here=0` sends all at once.
 `parallel_config("mycel", cpus=4, memory="8G")` takes the members that lend as much to each call.
-`parallel_config("mycel", trust=["desk"])` opens results that are objects of other kinds, from those members: see `Mesh.map`.
+`parallel_config("mycel", trust=["desk"])` opens results that are objects of other kinds, from those members.
+`folders`, `env` and `network` give calls more than an empty sandbox: see `Mesh.map`.
 """
 import functools
 import os
@@ -18,8 +19,9 @@ from joblib.parallel import AutoBatchingMixin, ParallelBackendBase, SequentialBa
 
 from mycel._calls import needs
 from mycel._executor import HERE_SECONDS, Executor
-from mycel._mesh import Member, Mesh, connect, local_homes
+from mycel._mesh import Mesh, Trust, connect, local_homes
 from mycel._packages import named
+from mycel._reach import Env, Folders, asked
 
 ALL = 64  # calls under way for n_jobs=-1: the mesh takes as many as it can
 
@@ -38,12 +40,13 @@ class MeshBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
     uses_threads = False
     default_n_jobs = -1
 
-    def __init__(self, mesh: Mesh | None = None, trust: "bool | Iterable[str | Member]" = (), nesting_level: int | None = None,
+    def __init__(self, mesh: Mesh | None = None, trust: Trust = None, nesting_level: int | None = None,
                  cpus: int | None = None, memory: int | str | None = None, gpu: bool = False, here: float = HERE_SECONDS,
-                 packages: Iterable[str] = (), **options: Any) -> None:
+                 packages: Iterable[str] = (), folders: Folders = None, env: Env = None, network: bool | None = None,
+                 **options: Any) -> None:
         super().__init__(nesting_level=nesting_level, **options)
         self.mesh, self.trust, self.packages = mesh, trust, named(packages)
-        self.needs, self.here = needs(cpus, memory, gpu), here
+        self.needs, self.here = needs(cpus, memory, gpu, asked(folders, env, network)), here
         self.executor: Executor | None = None
 
     def effective_n_jobs(self, n_jobs: int | None) -> int:

@@ -445,10 +445,10 @@ static int start_unconfined(struct lab *lab, const struct lab_peer *peer, const 
 }
 
 // Where no sandbox is possible, restarts all peers, or peer K, as a closed lab (node/closed_lab.h), and prints the
-// reason. Otherwise it changes and prints nothing.
+// reason. Otherwise it changes and prints nothing, but with --always.
 int command_lab_unconfine(struct call *call)
 {
-    char folder[HOME_PATH_SIZE + 8], why[256];
+    char folder[HOME_PATH_SIZE + 8], why[256] = "";
     uint64_t first = 1;
     const unsigned count = lab_count(call->home);
     if ((call->args.word_count && !args_read_number(call->args.words[0], &first)) || first == 0 || first > count) {
@@ -456,7 +456,7 @@ int command_lab_unconfine(struct call *call)
         return core_error_exit(CORE_ERR_USAGE);
     }
     snprintf(folder, sizeof folder, "%s/lab", call->home);
-    if (closed_lab_has_sandbox(folder, why, sizeof why)) return 0;
+    if (!args_has(&call->args, "always") && closed_lab_has_sandbox(folder, why, sizeof why)) return 0;
     struct lab *lab = lab_open(call);
     struct lab_peer *chosen = &lab->peers[first - 1];
     const unsigned restarts = call->args.word_count ? 1 : count;

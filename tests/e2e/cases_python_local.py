@@ -108,18 +108,14 @@ def a_local_mesh_ends_with_its_script(world: World) -> None:
 
 @case
 def a_local_mesh_without_a_sandbox(world: World) -> None:
-    """Where the system allows none, the peers run the user's functions all the same, and say so."""
+    """Where the system allows none, the peers run the user's functions all the same."""
     need_cloudpickle()
     out, err = start(world, world.peer("nobody"), f"""
-import os, sys, time
+import os, sys
 sys.path.append({CLOUDPICKLE!r})
 import mycel
-def where(_):
-    time.sleep(0.05)
-    return os.getcwd()
 with mycel.local(2) as mesh:
-    print(any("/lab/" in folder for _ in range(60) for folder in mesh.map(where, range(60))), mesh.map_reduce(abs, range(100), "sum"))
+    print(next(mesh.map(lambda _: os.getppid(), [0], here=0)) != os.getpid(), mesh.map_reduce(abs, range(100), "sum"))
 """, without_sandbox()).communicate(timeout=2 * GUARD)
     equal(out, "True 4950\n", f"whether a peer ran a call, and the sum ({err[-800:]})")
-    equal(err.count("without a sandbox"), 1, f"warnings in {err!r}")
     equal(left(world), [], "what is left")

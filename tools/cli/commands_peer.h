@@ -55,6 +55,7 @@
         {"lend-gpu", 0, FLAG_SWITCH, NULL, "let others' programs use the GPUs (docs/tasks.md)", false},             \
         {"lend-folder", 0, FLAG_TEXT, "DIR[:rw]", "show a folder to others' programs; repeatable", true},           \
         {"lend-network", 0, FLAG_SWITCH, NULL, "let others' programs use the network", false},                      \
+        {"trust", 0, FLAG_CHOICE, "lasting|none", "members whose objects Python unpickles (none)", false},          \
     {                                                                                                               \
         "when", 0, FLAG_CHOICE, "always|idle", "when others' tasks may start (always)", false                       \
     }

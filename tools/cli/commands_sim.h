@@ -34,6 +34,10 @@ static const struct flag lab_restart_flags[] = {
     {"new-address", 0, FLAG_SWITCH, NULL, "listen at an address that nobody knows", false},
 };
 
+static const struct flag lab_unconfine_flags[] = {
+    {"always", 0, FLAG_SWITCH, NULL, "also where a sandbox works", false},
+};
+
 static const struct flag lab_run_flags[] = {
     {"peer", 0, FLAG_COUNT, "K", "the peer " USUAL(LAB_PEER), false},
 };

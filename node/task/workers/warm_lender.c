@@ -3,13 +3,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/check.h"
 #include "node/compute/devices.h"
 #include "node/control/names.h"
 #include "node/home/self.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/task/offered_files.h"
+#include "node/task/reach.h"
 #include "node/task/tasks.h"
+#include "node/task/workers/warm_reach.h"
 #include "node/task/workers/warm_worker.h"
 
 enum { MEMBER_WORKERS_MAX = 2 * TASK_SLOTS_MAX, MEMBER_ORDERS_MAX = 32 };
@@ -27,12 +30,14 @@ static bool note_terms(struct warm_channel *c)
 
 // ---- a new worker ----
 
-static struct task_spec spec_of(const struct warm_order *o)
+// It points into both arguments.
+static struct task_spec spec_of(const struct warm_order *o, const struct warm_reach *reach)
 {
     return (struct task_spec){.creator = o->member,
                               .parts = 1,
                               .replicas = 1,
-                              .program = o->program,
+                              .program = reach->program,
+                              .tail.reach = reach->order.owned.reach,
                               .cpus = o->cpus,
                               .memory_bytes = o->memory_bytes,
                               .gpu = o->gpu};
@@ -73,15 +78,40 @@ static bool add_folders(struct task *t, struct slice folders)
     return true;
 }
 
-// NULL: no memory, or the member has too many.
-static struct task *task_for(struct tasks *all, const struct task_spec *spec, const struct warm_order *o)
+// The order's stored folders, without those for GPUs if programs have none here.
+static struct slice folders_for(const struct tasks *all, const struct warm_order *o, const struct warm_reach *reach)
 {
+    const bool has_gpu = all->self->options->lends_gpus && all->devices->count > 1;
+    const size_t for_gpus = (size_t)reach->gpu_folders * CORE_HASH_SIZE;
+    const bool takes_all = has_gpu || for_gpus > o->folders.size;
+    return (struct slice){o->folders.data, o->folders.size - (takes_all ? 0 : for_gpus)};
+}
+
+// Gives the task its own copy of the reach. The values of variables came with the order, so nobody is asked for them.
+static bool keep_reach(struct task *t, const struct reach_order *order)
+{
+    struct task_spec *spec = &t->warm->spec;
+    const bool is_open = part_reach_open(t, spec);
+    spec->tail.reach = t->reach ? t->reach->needs.reach : (struct task_reach){0};
+    if (!is_open || !order->values_size) return is_open;
+    uint8_t *values = malloc(order->values_size);
+    if (values)
+        t->reach->values = (struct slice){memcpy(values, order->values, order->values_size), order->values_size};
+    return values;
+}
+
+// NULL: no memory, or the member has too many.
+static struct task *task_for(struct tasks *all, const struct warm_order *o)
+{
+    struct warm_reach reach;
+    check(!warm_reach_read(&reach, o->program, &all->self->key));  // warm_worker_count has read it
+    const struct task_spec spec = spec_of(o, &reach);
     const struct core_hash order = hash_order(o);
     struct core_hash run;
     uint32_t count = 0;
     for (struct task *t = all->first; t; t = t->next) {
         if (t->warm && t->state != TASK_NEW && hash_equal(&t->warm->order, &order)) return t;
-        count += t->warm && id_equal(&t->owner, &spec->creator);
+        count += t->warm && id_equal(&t->owner, &spec.creator);
     }
     if (count >= MEMBER_ORDERS_MAX) {
         runtime_refused(all->rt, MEMBER_ORDERS_MAX, "Python connections of one member with warm workers",
@@ -89,31 +119,37 @@ static struct task *task_for(struct tasks *all, const struct task_spec *spec, co
         return NULL;
     }
     random_bytes(&run, sizeof run);  // names its folder, which an earlier one's removal mustn't hit
-    struct warm_task *warm = malloc(sizeof *warm + spec->program.size);
+    struct warm_task *warm = malloc(sizeof *warm + spec.program.size);
     struct task *t = warm ? tasks_find_or_add(all, &run) : NULL;
     if (!t) {
         free(warm);
         return NULL;
     }
-    *warm = (struct warm_task){order, *spec};
-    warm->spec.program.data = memcpy(warm->program, spec->program.data, spec->program.size);
+    *warm = (struct warm_task){order, spec};
+    warm->spec.program.data = memcpy(warm->program, spec.program.data, spec.program.size);
     t->warm = warm;
     t->offered = offered_files_hold(o->offered);
-    t->owner = spec->creator;
-    return add_folders(t, o->folders) ? t : NULL;
+    t->owner = spec.creator;
+    return keep_reach(t, &reach.order) && add_folders(t, folders_for(all, o, &reach)) ? t : NULL;
 }
 
 uint32_t warm_worker_count(struct tasks *all, const struct warm_order *order, char why[TASK_WHY_SIZE])
 {
-    const struct task_spec spec = spec_of(order);
+    struct warm_reach reach;
+    const char *wrong = warm_reach_read(&reach, order->program, &all->self->key);
+    const struct task_spec spec = spec_of(order, &reach);
     const bool is_trying = all->sandbox == SANDBOX_TRYING && (all->self->options->lend_percent || order->offered);
     why[0] = 0;
     if (!is_valid(order))
         snprintf(why, TASK_WHY_SIZE, "got an invalid program");
+    else if (wrong)
+        snprintf(why, TASK_WHY_SIZE, "got an invalid program: %s", wrong);
     else if (task_builtin_of(spec.program) || part_kind_of(spec.program)->is_for)
         snprintf(why, TASK_WHY_SIZE, "runs such programs only as parts of tasks");
     else if (order->offered && order->gpu)
         snprintf(why, TASK_WHY_SIZE, "lends no GPU with its offers");
+    else if (order->offered && !task_reach_is_empty(&spec.tail.reach))
+        snprintf(why, TASK_WHY_SIZE, "lends no folders, variables or network with its offers");
     else if (!all->stopping && task_slots_lent(&(struct task){.all = all, .offered = order->offered}, &spec, why, NULL))
         return part_room_count(all, &spec, why);
     else if (!why[0])
@@ -124,7 +160,6 @@ uint32_t warm_worker_count(struct tasks *all, const struct warm_order *order, ch
 // The task for one more worker of the member. NULL: `why` it gets none.
 static struct task *admit(struct tasks *all, const struct warm_order *order, char why[TASK_WHY_SIZE])
 {
-    const struct task_spec spec = spec_of(order);
     uint32_t count = 0;
     for (const struct warm_channel *c = all->warm.first; c; c = c->next)
         count += !c->asks && c->task->warm && id_equal(&c->peer, &order->member);
@@ -135,7 +170,7 @@ static struct task *admit(struct tasks *all, const struct warm_order *order, cha
     }
     if (!warm_worker_count(all, order, why)) return NULL;
     snprintf(why, TASK_WHY_SIZE, "has too many workers");  // if there is no task, or the caller gets no channel
-    return task_for(all, &spec, order);
+    return task_for(all, order);
 }
 
 static struct warm_channel *add_worker(struct task *t, uint64_t number, uint32_t idle_s)
@@ -237,7 +272,8 @@ void warm_lender_review(struct tasks *all, bool anew)
 void warm_lender_withdraw(struct tasks *all)
 {
     for (struct warm_channel *c = all->warm.first; c; c = c->next)
-        if (!c->asks && c->task->warm) warm_channel_end(c, WARM_WITHDRAWN, 0, "no longer lends its GPUs");
+        if (!c->asks && c->task->warm)
+            warm_channel_end(c, WARM_WITHDRAWN, 0, "no longer lends its GPUs, a folder or its network");
 }
 
 bool warm_replaces(const struct tasks *all, struct slice program)

@@ -1,0 +1,28 @@
+#include "node/task/workers/warm_reach.h"
+
+#include <string.h>
+
+const char *warm_reach_read(struct warm_reach *out, struct slice words, const struct core_key *key)
+{
+    static const char first[] = WARM_REACH_WORD;
+    out->order.owned.reach = (struct task_reach){0};
+    out->order.values_size = 0;
+    out->program = words;
+    out->gpu_folders = 0;
+    if (!words.size || !words.data[0] || words.data[words.size - 1]) return "it has no words";
+    if (words.size < sizeof first || memcmp(words.data, first, sizeof first) != 0) return NULL;
+
+    const char *text = (const char *)words.data + sizeof first;
+    const size_t used = sizeof first + strnlen(text, words.size - sizeof first) + 1;
+    if (used >= words.size || !words.data[used]) return "no words follow its reach";
+    out->program = (struct slice){words.data + used, words.size - used};
+
+    json_t *fields = json_loads(text, JSON_REJECT_DUPLICATES, NULL);
+    const char *wrong = json_is_object(fields) ? reach_order_read(&out->order, fields, key) : "its reach is no object";
+    const json_int_t gpu_folders = json_integer_value(json_object_get(fields, "gpu_folders"));
+    json_decref(fields);
+    if (wrong) return wrong;
+    if (gpu_folders < 0 || gpu_folders > UINT32_MAX) return "gpu_folders is no count";
+    out->gpu_folders = (uint32_t)gpu_folders;
+    return task_reach_is_sound(&out->order.owned.reach) ? NULL : "its reach is invalid";
+}

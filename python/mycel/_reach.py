@@ -1,0 +1,201 @@
+"""The caller's side of a call's world (mycel/_world.py): the arguments `folders`, `env` and `network` as a member's reach (jobs/task/reach.h),
+and the verdict on uses that a worker's watch reports (mycel/_watch.py). A call *depends* on this machine if it uses what only this one has."""
+import contextlib
+import json
+import locale
+import logging
+import os
+import pickle
+import re
+import shlex
+import sys
+from collections.abc import Iterable, Mapping
+
+from mycel import _watch
+from mycel._errors import UsageError
+from mycel._world import FILES, NETWORK, VARIABLES, ZONES, Pairs, World, is_within
+
+Folders = str | os.PathLike[str] | Iterable[str | os.PathLike[str]] | None
+Env = str | Iterable[str] | Mapping[str, str] | None
+LEVEL = 26  # of members whose workers take a reach (gossip/level.h)
+WORD = "mycel:reach"  # as in node/task/workers/warm_reach.h
+FOLDERS_MOST, VARIABLES_MOST, NAMES_BYTES, FOLDERS_BYTES = 32, 64, 1536, 3072  # as in jobs/task/reach.h
+REACH_BYTES = 6000  # a worker's words have 8192, with the program that starts it
+ROUNDS_MOST = 3  # for which a step starts anew since its uses were harmless
+CATEGORIES = locale.LC_CTYPE, locale.LC_NUMERIC, locale.LC_TIME, locale.LC_COLLATE, locale.LC_MONETARY, locale.LC_MESSAGES
+LOCALE_VARIABLES = ("LANG", "LANGUAGE", "LC_ALL", "LC_CTYPE", "LC_NUMERIC", "LC_TIME", "LC_COLLATE", "LC_MONETARY", "LC_MESSAGES")
+log = logging.getLogger("mycel")
+
+
+# ---- the user's arguments ----
+
+def _folders(given: Folders) -> tuple[tuple[str, bool], ...]:
+    found: dict[str, bool] = {}
+    for one in [given] if isinstance(given, str | os.PathLike) else given or ():
+        if not isinstance(one, str | os.PathLike) or not (text := os.fspath(one)) or not text.isprintable():
+            raise UsageError(f"folders takes paths, such as ['/data', '/results:rw'], not {one!r}")
+        path = os.path.abspath(os.path.expanduser(re.sub(":r[ow]$", "", text)))
+        if os.path.isfile(path):
+            raise UsageError(f"invalid folder {path}: it is a file; name the folder that holds it")
+        found[path] = found.get(path, False) or text.endswith(":rw")
+    if len(found) > FOLDERS_MOST or sum(len(path.encode()) + 2 for path in found) > FOLDERS_BYTES:
+        raise UsageError(f"calls take {FOLDERS_MOST} folders at most, whose paths have {FOLDERS_BYTES} bytes together: name one above them")
+    return tuple(sorted(found.items()))
+
+
+def _variables(given: Env) -> Pairs:
+    """No error shows a value."""
+    found: dict[str, str] = {}
+    for one in [given] if isinstance(given, str) else given or ():
+        name, has_value, text = str(one).partition("=")
+        value = given[one] if isinstance(given, Mapping) else text if has_value else os.environ.get(name)
+        if not re.fullmatch(r"[A-Za-z_]\w*", name, re.ASCII) or name == "TMPDIR":
+            raise UsageError(f"invalid variable {name!r}: expected letters, digits and _; a sandbox has its own TMPDIR")
+        if value is None:
+            raise UsageError(f"the variable {name} isn't set: set it, or give env={{'{name}': VALUE}}")
+        if not isinstance(value, str) or re.search("[\0\ud800-\udfff]", value):
+            raise UsageError(f"invalid value of the variable {name}: expected a text of UTF-8 without zero bytes")
+        found[name] = value
+    if len(found) > VARIABLES_MOST or sum(len(name) + 1 for name in found) > NAMES_BYTES:
+        raise UsageError(f"calls take {VARIABLES_MOST} variables at most, whose names have {NAMES_BYTES} bytes together")
+    return tuple(sorted(found.items()))
+
+
+def asked(folders: Folders = None, env: Env = None, network: bool | None = None) -> World:
+    """An empty list, or False, says that calls need nothing of that kind, so nobody watches them for it."""
+    world = World(_folders(folders), _variables(env), bool(network))
+    if len("".join(words(world)).encode()) > REACH_BYTES:
+        raise UsageError(f"folders and env have more than {REACH_BYTES} bytes together: pass long values as arguments")
+    kinds = (FILES, folders, world.folders), (VARIABLES, env, world.env), (NETWORK, network, world.network)
+    return world._replace(watched=tuple(kind for kind, given, some in kinds if given is None or some))
+
+
+def _zone(name: str | None) -> tuple[str, bytes]:
+    """As glibc reads TZ."""
+    file = "/etc/localtime" if name is None else os.path.join(os.environ.get("TZDIR", ZONES), name.removeprefix(":"))
+    with contextlib.suppress(OSError), open(file, "rb") as opened:
+        if (data := opened.read(1 << 20)).startswith(b"TZif"):
+            return (os.readlink(file) if name is None and os.path.islink(file) else file).rpartition("zoneinfo/")[2], data
+    return name or "", b""
+
+
+def _has_entries(folder: str) -> bool:
+    with contextlib.suppress(OSError, ValueError), os.scandir(folder) as entries:
+        return any(entries)
+    return False
+
+
+def complete(world: World, is_own_machine: bool) -> World:
+    """With this process's present surroundings, unless it has them."""
+    if world.cwd:
+        return world
+    names = ((category, locale.setlocale(category)) for category in CATEGORIES)
+    world = world._replace(cwd="/", locale=tuple(one for one in names if one[1] not in ("C", "POSIX")))
+    with contextlib.suppress(FileNotFoundError):
+        world = world._replace(cwd=os.getcwd())
+    if is_own_machine:
+        return world._replace(watched=(), own=(tuple(sys.path), environment(world)))
+    given = dict(world.env)
+    return world._replace(home=os.path.expanduser("~"), filled=tuple(folder for folder, _ in world.folders if _has_entries(folder)),
+                          zone=_zone(given.get("TZ", os.environ.get("TZ"))),
+                          locale_env=tuple((name, os.environ[name]) for name in LOCALE_VARIABLES if name in os.environ and name not in given))
+
+
+def environment(world: World) -> Pairs:
+    """Of a worker on this machine."""
+    return tuple({**os.environ, **dict(world.env)}.items())
+
+
+def is_here(world: World) -> bool:
+    """Whether this machine has the folders, too."""
+    return all(os.path.isdir(folder) for folder, _ in world.folders)
+
+
+# ---- for a member ----
+
+def pickled(world: World) -> bytes:
+    return pickle.dumps(tuple(world._replace(env=tuple((name, "") for name, _ in world.env))), 5)
+
+
+def _folder_texts(world: World) -> list[str]:
+    return [folder + ":rw" * writable for folder, writable in world.folders]
+
+
+def words(world: World, gpu_folders: int = 0) -> list[str]:
+    """Those before a worker's program."""
+    fields = {"folders": _folder_texts(world), "env": dict(world.env), "network": world.network, "gpu_folders": gpu_folders}
+    return [WORD, json.dumps(fields, ensure_ascii=False)] if world.has_reach() or gpu_folders else []
+
+
+def flags(world: World) -> list[str]:
+    """For `mycel task run`, which takes the values from its environment."""
+    pairs = [*(("--folder", text) for text in _folder_texts(world)), *(("--env", name) for name, _ in world.env)]
+    return [*(word for pair in pairs for word in pair), *["--network"] * world.network] if world.has_reach() else []
+
+
+def own_python(world: World) -> list[str]:
+    """The words that start this very Python in a closed lab, with the variables that count before its first line. In a script, since such a peer
+    redirects words that are paths in /tmp."""
+    assert world.own
+    early = [f"{name}={value}" for name, value in world.own[1] if re.match("LD_|PYTHON(?!PATH$)|HOME$", name)]
+    return ["sh", "-c", f'exec {shlex.join(["env", *early, sys.executable])} "$@"', "python"]
+
+
+# ---- uses ----
+
+def _paths(name: str, world: World) -> list[str]:
+    """This machine's paths that a worker may mean."""
+    if name.startswith(_watch.PACKAGES):
+        return [os.path.normpath(os.path.join(world.cwd, entry, name.removeprefix(_watch.PACKAGES))) for entry in sys.path]
+    return [os.path.normpath(os.path.join(world.home, name[2:]) if name.startswith("~/") else os.path.join(world.cwd, name))]
+
+
+def _shown(text: str) -> str:
+    """A member has chosen it."""
+    return "".join(letter if letter.isprintable() else "?" for letter in text[:300])
+
+
+def _of_file(kind: str, name: str, world: World) -> str:
+    found = _has_entries if kind == _watch.LIST else os.path.lexists
+    path = next((path for path in _paths(name, world) if kind == _watch.WRITE or found(path)), None)
+    if path is None:
+        return ""
+    folder = _shown(path if os.path.isdir(path) else os.path.dirname(path))
+    if kind == _watch.WRITE:
+        return (f"a call writes the file {_shown(path)}, which would be lost with a member's sandbox. Return the data, delete scratch files, or add "
+                f"folders=[{folder + ':rw'!r}] if members lend that folder")
+    verb = {_watch.READ: "reads", _watch.LIST: "lists the files of", _watch.ARGUMENT: "gets the path"}[kind]
+    is_named = any(is_within(path, named) for named, _ in world.folders)
+    remedy = "Give it the absolute path" if is_named else f"Pass the file's data instead, or add folders=[{folder!r}] if members lend that folder"
+    return f"a call {verb} {_shown(path)}, which a member's sandbox lacks. {remedy}"
+
+
+def dependence(use: str, world: World) -> str:
+    """How the use makes a call depend on this machine, and the remedy; "": it is harmless. Any text may come."""
+    kind, name = use[:1], use[1:]
+    if kind == _watch.VARIABLE and VARIABLES in world.watched:
+        name, has_default, default = name.partition("=")
+        differs = name.isidentifier() and name in os.environ and not (has_default and os.environ[name] == default)
+        return f"a call reads the variable {name}, which a member's sandbox lacks. Add env=[{name!r}]" if differs else ""
+    if kind == _watch.CONNECT and NETWORK in world.watched:
+        remedy = "Use an address that members reach, with network=True" if name == "localhost" else "Add network=True if members lend their network"
+        return f"a call connects to {_shown(name)}, which a member's sandbox can't. {remedy}"
+    is_of_file = kind in (_watch.READ, _watch.LIST, _watch.WRITE, _watch.ARGUMENT)
+    return _of_file(kind, name, world) if is_of_file and FILES in world.watched else ""
+
+
+def uses_in(text: str) -> list[str]:
+    """Those that `Watch.check` has put into an error."""
+    return [os.fsdecode(bytes.fromhex(found)) for found in re.findall("<use:((?:[0-9a-f]{2})+)>", text)]
+
+
+def first_dependence(uses: Iterable[str], world: World) -> str:
+    return next(filter(None, (dependence(use, world) for use in uses if use != _watch.ANY)), "")
+
+
+def cleared(world: World, uses: list[str], rounds: int) -> World:
+    """The world for the next try of a step, after so many that ended with harmless uses."""
+    if rounds >= ROUNDS_MOST:
+        log.warning("the calls look for many files or variables that this machine lacks, too, such as %s. Further ones aren't checked, and a "
+                    "member's sandbox has none of yours", _shown(uses[0][1:]))
+    return world._replace(cleared=(*world.cleared, *uses, *[_watch.ANY] * (rounds >= ROUNDS_MOST)))

@@ -1,0 +1,442 @@
+"""The watch on calls: it finds their *uses* of files, variables and the network that the caller's machine may have and a sandbox lacks.
+mycel/_reach.py judges them. It travels as a text, with mycel/_worker.py. It prevents mistakes, and is no defence: a call can evade it.
+
+    in a child of the caller    a use is what a call finds, and wouldn't find in a sandbox
+    in a sandbox                a use is what a call misses; only the caller knows whether its machine has that
+    in both                     a file that a call leaves outside of the writable folders, and a connection that no sandbox allows
+
+Audit events show what Python opens, and wrappers show stat and os.environ, which have none. Of compiled code and other programs it sees the
+paths among their arguments, and the files that they leave in a sandbox.
+
+Libraries read settings and keep caches on any machine. So nothing counts while one is imported, nor its variables, nor its hidden files in ~.
+A temporary file counts only if the call's result names it.
+"""
+import contextlib
+import os
+import re
+import sys
+import threading
+import time
+import types
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any
+
+# A use is one of these letters and a name. A path begins with "/", "./", "~/", or PACKAGES: the folder that holds the caller's modules.
+READ, LIST, WRITE, VARIABLE, CONNECT, ARGUMENT = "rlwvca"
+PACKAGES = "@/"
+ANY = "*"  # among the cleared uses: all that the caller would have to judge
+USES_MOST = 4096  # of a call
+RECENT_NS = 50_000_000  # a folder that changes again so soon may keep its time
+NOBODY, LIBRARY, USER = range(3)  # who asks
+# They look for code and for facts of the machine.
+QUIET_MODULES = {"_frozen_importlib", "_frozen_importlib_external", "importlib", "zipimport", "pkgutil", "linecache", "inspect", "tokenize", "site",
+                 "sysconfig", "platform", "mimetypes", "zoneinfo", "gettext", "uuid", "ssl"}
+QUIET_FUNCTIONS = {"realpath", "_joinrealpath", "resolve", "which", "find_library", "_get_default_tempdir", "_rmtree_safe_fd",
+                   "_rmtree_safe_fd_step", "_fwalk"}
+OFFER = "/offer"  # a holder's offered files (mycel/_holder.py)
+DEVICES = ("/proc", "/sys", "/dev")
+SYSTEM = ("/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/etc", "/run", "/var/run")
+MACHINE = re.compile(r"PATH|HOME|USER|LOGNAME|SHELL|HOSTNAME|PWD|TERM|COLUMNS|LINES|TMPDIR|TZ|LANG|LANGUAGE|(LC_|XDG_|MYCEL_|PYTHON).*|.*_NUM_THREADS")
+PATH = re.compile(r"[^\0\n:*]{0,500}([^\0\n:*./]/|/[^\0\n:*./]|\w\.[A-Za-z]\w{0,7}$)[^\0\n:*]{0,500}")  # a text that may name a file
+HAS_ENDING = re.compile(r"(?!tmp|sem\.).+\.[A-Za-z]\w{0,7}")
+WRITES = os.O_WRONLY | os.O_RDWR
+_stat, _lstat = os.stat, os.lstat
+
+
+def _exists(path: str) -> bool:
+    try:
+        _lstat(path)
+    except (OSError, ValueError):
+        return False
+    return True
+
+
+def _holds_files(path: str) -> bool:
+    return any(files for _, _, files in os.walk(path)) if os.path.isdir(path) else _exists(path)
+
+
+def _callers() -> Iterator[tuple[str, types.FrameType]]:
+    """The frames of the call, innermost first, with their packages."""
+    frame: types.FrameType | None = sys._getframe(1)
+    while frame and (package := str(frame.f_globals.get("__name__", "")).partition(".")[0]) not in ("mycel_worker", "mycel_holder"):
+        if package and package != __name__:
+            yield package, frame
+        frame = frame.f_back
+
+
+class _Wrapper:
+    """Stands for a function of os. A Python function would become a method in the classes that keep one."""
+
+    def __init__(self, name: str, look: Callable[[Any], None]) -> None:
+        self.__name__, self.__wrapped__, self._look = name, getattr(os, name), look
+        for able in (os.supports_dir_fd, os.supports_fd, os.supports_follow_symlinks, os.supports_effective_ids):
+            able.update([self] * (self.__wrapped__ in able))
+
+    def __call__(self, path: Any, *arguments: Any, **named: Any) -> Any:
+        if named.get("dir_fd") is None:
+            self._look(path)
+        return self.__wrapped__(path, *arguments, **named)
+
+    def __reduce__(self) -> Any:
+        return getattr, (os, self.__name__)
+
+
+class Watch:
+    """`worlds` is mycel/_world.py, whose world the worker has entered. `sandbox` is its own working folder, "" in a child. `libraries` names the
+    installed packages that were sent, and `tell` gets each use at once."""
+
+    def __init__(self, worlds: Any, world: Any, sandbox: str, libraries: Iterable[str], tell: Callable[[str], None] | None = None) -> None:
+        self.uses: dict[str, None] = {}  # of the present call
+        self._world, self._sandbox, self._tell, self._is_within = world, sandbox, tell, worlds.is_within
+        self._pid, self._running, self._busy = os.getpid(), False, threading.local()
+        self._cwd, self._home = os.getcwd(), os.path.expanduser("~")
+        self._libraries = {"mycel", "cloudpickle", *libraries}
+        self._search_path = [os.path.abspath(entry) for entry in sys.path]
+        self._installed = [entry for entry in self._search_path if self._is_installed(entry)]
+        self._installed += [os.path.join(prefix, name) for prefix in {sys.prefix, sys.base_prefix} for name in ("bin", "lib", "lib64", "share")]
+        self._temporary = {"/tmp", "/dev/shm", os.environ.get("TMPDIR", "/tmp").rstrip("/")}  # noqa: S108
+        named = dict(world.folders)
+        links = worlds.links_of(world, sandbox) if sandbox else {os.path.realpath(folder): folder for folder in named}
+        self._folders = [*world.folders, *((link, named[folder]) for link, folder in links.items())]
+        self._folders += [(OFFER, False)] * bool(sandbox and _exists(OFFER))
+        self._above = {folder[:at] or "/" for folder, _ in self._folders for at, letter in enumerate(folder) if letter == "/"}
+        self._made: set[str] = set()  # files and folders that this process has created
+        self._scratch: set[str] = set()  # those that are temporary, or a library's cache
+        self._written: set[str] = set()  # by the present call
+        self._set = {name for name, _ in world.env}  # variables that calls have anywhere
+        self._iterated: set[str] = set()
+        self._serves = False  # a call has opened a port, so its connections to localhost may be its own
+        self._grounds: dict[str, tuple[int, set[str]]] = {}  # a sandbox's own folders: their time at the last look, and their known entries
+        events: dict[str, Callable[..., None]] = {}
+        if worlds.FILES in world.watched:
+            events |= self._watch_files()
+        if worlds.NETWORK in world.watched:
+            events |= {"socket.connect": self._connect, "socket.sendto": self._send, "socket.bind": lambda *_: setattr(self, "_serves", True),
+                       "socket.getaddrinfo": self._resolve, "socket.gethostbyname": self._resolve}
+        if worlds.VARIABLES in world.watched:
+            self._watch_variables()
+        self._sees_files = worlds.FILES in world.watched
+
+        def audit(event: str, arguments: tuple[Any, ...]) -> None:
+            if event in events:
+                self._guard(events[event], *arguments)
+        if events:
+            sys.addaudithook(audit)
+
+    # ---- a call ----
+
+    def begin(self) -> None:
+        self._running, self.uses = True, {}
+
+    def see_arguments(self, function: Any, arguments: tuple[Any, ...], named: dict[str, Any]) -> None:
+        """Compiled code may open them unseen. One of joblib's batches holds its calls."""
+        for _, some, more in function.items if type(function).__name__ == "BatchedCalls" else [(function, arguments, named)]:
+            for value in (*some, *more.values()) if self._sees_files else ():
+                if (type(value) is str and len(value) < 1000 and PATH.fullmatch(value)) or hasattr(type(value), "__fspath__"):
+                    self._guard(self._look, value, ARGUMENT)
+
+    def end(self, result: bytes) -> None:
+        self._running = False
+        self._iterated.clear()
+        for ground in self._grounds:
+            self._search(ground)
+        while self._written:
+            path = self._written.pop()
+            root = self._holder(path, self._scratch)
+            if (os.fsencode(os.path.basename(root)) in result and _exists(root)) if root else _holds_files(path):
+                self._use(WRITE, self._name(root or path))
+        if len(self._made) + len(self._scratch) > USES_MOST:
+            self._made, self._scratch = set(filter(_exists, self._made)), set(filter(_exists, self._scratch))
+
+    def _guard(self, see: Callable[..., None], *arguments: Any) -> None:
+        """The watch never fails a call, and doesn't watch itself."""
+        if not self._running or getattr(self._busy, "is_set", False) or os.getpid() != self._pid:
+            return
+        self._busy.is_set = True
+        try:
+            with contextlib.suppress(OSError, TypeError, ValueError):  # such as a descriptor in place of a path
+                see(*arguments)
+        finally:
+            self._busy.is_set = False
+
+    def _use(self, kind: str, name: str) -> None:
+        use, is_certain = kind + name[:2048], kind in (WRITE, CONNECT)
+        is_cleared = use in self._world.cleared or ANY in self._world.cleared
+        if use not in self.uses and (is_certain or (not is_cleared and len(self.uses) < USES_MOST)):
+            self.uses[use] = None
+            if self._tell:
+                self._tell(use)
+
+    # ---- who asks ----
+
+    def _is_installed(self, entry: str) -> bool:
+        if self._sandbox:  # the small packages that were sent share one folder with the user's
+            return entry != f"{self._sandbox}/call/packages"
+        with contextlib.suppress(OSError):
+            return entry.endswith("-packages") or any(name.endswith(".dist-info") for name in os.listdir(entry))
+        return False
+
+    def _is_library(self, package: str, frame: types.FrameType) -> bool:
+        return package in self._libraries or self._is_in(str(frame.f_globals.get("__file__")), self._installed)
+
+    def _asker(self) -> int:
+        asker = USER
+        for package, frame in _callers():
+            if package in sys.stdlib_module_names:
+                if asker == USER and (package in QUIET_MODULES or frame.f_code.co_name in QUIET_FUNCTIONS):
+                    return NOBODY
+            elif not self._is_library(package, frame):
+                break
+            elif frame.f_code.co_name == "<module>":
+                return NOBODY
+            else:
+                asker = LIBRARY
+        return asker
+
+    # ---- paths ----
+
+    def _is_in(self, path: str, folders: Iterable[str]) -> bool:
+        return any(self._is_within(path, folder) for folder in folders)
+
+    @staticmethod
+    def _holder(path: str, paths: set[str]) -> str:
+        """The one of `paths` that is the path, or lies above it; "": none."""
+        while path and path not in paths:
+            path = path.rpartition("/")[0]
+        return path
+
+    def _is_lent(self, path: str, writable: bool) -> bool:
+        folders = [folder for folder, writes in self._folders if writes or not writable]
+        return self._is_in(path, folders) or (bool(folders) and self._is_in(os.path.realpath(path), folders))
+
+    def _is_device(self, path: str) -> bool:
+        return "/__pycache__" in path or (self._is_in(path, DEVICES) and not self._is_in(path, self._temporary))
+
+    def _is_setting(self, path: str) -> bool:
+        """For a library: of the system, or of its user."""
+        is_hidden = path.startswith(f"{self._home}/.") and not (self._is_within(path, self._cwd) and self._cwd.startswith(f"{self._home}/."))
+        return is_hidden or path in self._search_path or self._is_system(path)
+
+    def _is_system(self, path: str) -> bool:
+        return self._is_in(path, SYSTEM) and (self._cwd == "/" or not self._is_within(path, self._cwd))  # images keep programs in /usr/src
+
+    def _travels(self, path: str) -> bool:
+        """Whether it belongs to a package that goes along."""
+        for entry in self._search_path:
+            top = path[len(entry) + 1:].partition("/")[0] if self._is_within(path, entry) else ""
+            if top.partition(".")[0] in sys.modules and (path.endswith((".py", ".so")) or _exists(f"{entry}/{top}/__init__.py")):
+                return True
+        return False
+
+    def _name(self, path: str, given: str = "/") -> str:
+        """As the caller knows it."""
+        if not self._sandbox:
+            return path
+        if self._is_within(path, f"{self._sandbox}/call"):
+            return PACKAGES + os.path.relpath(path, f"{self._sandbox}/call/packages")
+        if self._is_within(path, self._home):
+            return f"~/{os.path.relpath(path, self._home)}"
+        is_relative = self._cwd == self._sandbox and (self._is_within(path, self._cwd) or not os.path.isabs(given))
+        return f"./{os.path.relpath(path, self._cwd)}" if is_relative else path
+
+    def _differs(self, path: str, lists: bool) -> bool:
+        """Whether the call may see something else here than it would in the other kind of worker."""
+        if not self._sandbox:
+            is_anywhere = not lists and (path in self._above or path in self._temporary or path in (self._cwd, self._home, "/"))
+            return not is_anywhere and not self._is_system(path) and _exists(path) and not self._travels(path)
+        if not _exists(path):
+            return True
+        if not lists or self._is_system(path) or self._travels(path):
+            return False
+        # A sandbox also shows the member's lent folders that nobody has named. They are read-only, and mounted into its root.
+        is_mounted = os.statvfs(path).f_flag & os.ST_RDONLY and _stat(path).st_dev != _stat("/").st_dev
+        return not (is_mounted and os.listdir(path))
+
+    # ---- files ----
+
+    def _watch_files(self) -> dict[str, Callable[..., None]]:
+        for name in ("stat", "lstat", "access"):
+            setattr(os, name, _Wrapper(name, lambda path: self._guard(self._look, path)))
+        for ground in {self._sandbox, self._home, "/tmp", *self._above} if self._sandbox else ():  # noqa: S108
+            if os.access(ground, os.W_OK) and not self._is_lent(ground, False):
+                self._grounds[ground] = 0, set(os.listdir(ground))
+
+        def change(path: Any, folder: int | None = None) -> None:
+            if folder in (None, -1):
+                self._write(path, False)
+
+        def rename(old: Any, new: Any, old_folder: int | None, new_folder: int | None) -> None:
+            change(old, old_folder)
+            if new_folder in (None, -1):
+                self._write(new)
+        return {"open": self._open, "os.listdir": self._list, "os.scandir": self._list, "os.chdir": self._look, "os.mkdir": self._make_folder,
+                "os.remove": change, "os.rmdir": change, "os.truncate": lambda path, _: change(path), "sqlite3.connect": self._open_database,
+                "os.rename": rename, "os.link": lambda _, new, *__: self._write(new), "os.symlink": lambda _, new, *__: self._write(new),
+                "ctypes.dlopen": lambda name: self._look(name) if "/" in os.fsdecode(name) else None,
+                "os.system": lambda line: self._run_program(None, [line], None), "subprocess.Popen": self._run_program}
+
+    def _look(self, given: Any, kind: str = READ) -> None:
+        given = os.fsdecode(given)
+        path = os.path.abspath(given)
+        if self._is_in(path, self._installed) or self._is_device(path) or self._holder(path, self._made) or self._is_lent(path, False):
+            return
+        if self._differs(path, kind == LIST) and (asker := self._asker()) != NOBODY and not (asker == LIBRARY and self._is_setting(path)):
+            self._use(kind, self._name(path, given))
+
+    def _list(self, given: Any) -> None:
+        self._look("." if given is None else given, LIST)
+
+    def _open(self, given: Any, _mode: Any, flags: int) -> None:
+        if not flags & WRITES:
+            self._look(given)
+        elif not os.path.isdir(given):  # else it makes a file without a name
+            self._write(given, bool(flags & os.O_CREAT))
+
+    def _open_database(self, given: Any) -> None:
+        if name := os.fsdecode(given).removeprefix("file:").partition("?")[0].removeprefix(":memory:"):
+            self._look(name)
+            if not _exists(name):
+                self._write(name)
+
+    def _make_folder(self, given: Any, _mode: int, folder: int | None) -> None:
+        """A call that makes sure of a folder may go on to read it."""
+        if folder not in (None, -1):
+            return
+        path = os.path.abspath(os.fsdecode(given))
+        is_new = not _exists(path)
+        if is_new == bool(self._sandbox) and not self._is_made_by_tempfile():
+            self._look(given, LIST)
+        if is_new:
+            self._write(given)
+
+    @staticmethod
+    def _is_made_by_tempfile() -> bool:
+        return any(package == "tempfile" for package, _ in _callers())
+
+    def _is_scratch(self, path: str, asker: int) -> bool:
+        """Of a new entry."""
+        folder, name = os.path.split(path)
+        if asker == NOBODY:
+            return True
+        return folder in self._temporary and (self._is_made_by_tempfile() or (asker == LIBRARY and not HAS_ENDING.fullmatch(name)))
+
+    def _write(self, given: Any, creates: bool = True) -> None:
+        given = os.fsdecode(given)
+        path = os.path.abspath(given)
+        if self._is_device(path) or self._is_lent(path, True):
+            return
+        asker, exists, is_own = self._asker(), _exists(path), bool(self._holder(path, self._made))
+        if asker != USER and not is_own and (self._is_setting(path) or self._is_in(path, self._installed)):
+            return
+        if is_own or (creates and not exists):
+            self._create(path, given, asker, is_own)
+        elif not exists:
+            self._look(given)
+        elif asker != NOBODY:
+            self._use(WRITE, self._name(path, given))
+
+    def _create(self, path: str, given: str, asker: int, is_own: bool) -> None:
+        folder = os.path.dirname(path)
+        if not is_own and self._is_scratch(path, asker):
+            self._scratch.add(path)
+        elif not is_own and (self._is_lent(path, False) or (self._sandbox and _exists(folder) and not os.access(folder, os.W_OK))):
+            self._use(WRITE, self._name(path, given))
+        elif not is_own:
+            self._look(os.path.dirname(given) or ".")
+        if not is_own and _exists(folder):
+            self._made.add(path)
+        self._written.add(path)
+
+    def _run_program(self, _program: Any, words: Any, folder: Any, *_: Any) -> None:
+        if folder:
+            self._look(folder)
+        line = " ".join(map(os.fsdecode, [words] if isinstance(words, str | bytes | os.PathLike) else words))
+        for word in re.findall(r"""[^\s'"=<>|;&()]+""", line[:4096]):
+            path = os.path.dirname(re.split(r"[*?]", word)[0]) or "." if "*" in word and PATH.fullmatch(word.replace("*", "a")) else word
+            if path != word or PATH.fullmatch(word):
+                self._look(os.path.join(os.fsdecode(folder or ""), path), READ if path == word else LIST)
+
+    def _search(self, ground: str) -> None:
+        """Adds the new entries of a sandbox's folder to the written paths. They stay new while they are empty folders."""
+        seen_ns, known = self._grounds[ground]
+        with contextlib.suppress(OSError):
+            changed_ns = _stat(ground).st_mtime_ns
+            if changed_ns == seen_ns:
+                return
+            is_settled, names = time.time_ns() > changed_ns + RECENT_NS, set(os.listdir(ground))
+            known &= names
+            for name in names - known:
+                path = f"{ground}/{name}"
+                is_unseen = path not in self._made
+                if is_unseen and (name.startswith(".") or (ground in self._temporary and not HAS_ENDING.fullmatch(name))):
+                    self._scratch.add(path)
+                self._made.add(path)
+                self._written.add(path)
+                if path in self._scratch or _holds_files(path):
+                    known.add(name)
+                else:
+                    is_settled = False
+            self._grounds[ground] = changed_ns * is_settled, known
+
+    # ---- the network ----
+
+    def _connect(self, connection: Any, address: Any) -> None:
+        if connection.type == 1:  # a datagram socket is connected to learn this machine's address
+            self._send(connection, address)
+
+    def _send(self, _connection: Any, address: Any) -> None:
+        if isinstance(address, str) and not address.startswith("\0"):
+            self._look(address)
+        elif isinstance(address, tuple) and isinstance(address[0], str):
+            is_loopback = address[0] in ("localhost", "::1", "", "0.0.0.0") or address[0].startswith("127.")  # noqa: S104
+            if not (self._serves if is_loopback else self._world.network) and self._asker() != NOBODY:
+                self._use(CONNECT, "localhost" if is_loopback else address[0])
+
+    def _resolve(self, host: Any, *_: Any) -> None:
+        """A sandbox without a network gets no further."""
+        name = os.fsdecode(host)
+        if re.search("[a-z]", name) and ":" not in name and name not in ("localhost", os.uname().nodename):
+            self._send(None, (name, 0))
+
+    # ---- variables ----
+
+    def _watch_variables(self) -> None:
+        watch = self
+
+        class Environ(os._Environ):  # type: ignore[type-arg]
+            def __getitem__(self, name: str) -> Any:
+                watch._guard(watch._read_variable, name)
+                return super().__getitem__(name)
+
+            def __setitem__(self, name: str, value: str) -> None:
+                watch._set.add(name)
+                super().__setitem__(name, value)
+
+            def __iter__(self) -> Iterator[str]:
+                """A copy of all reads none in particular."""
+                names = list(super().__iter__())
+                watch._iterated.update(names)
+                return iter(names)
+
+            def setdefault(self, name: str, value: Any = None) -> Any:
+                watch._guard(watch._read_variable, name, value)
+                watch._set.add(name)
+                return super().setdefault(name, value)
+
+            def __reduce__(self) -> Any:
+                return dict, (self.copy(),)
+        os.environ.__class__ = Environ
+
+    def _read_variable(self, name: str, default: str | None = None) -> None:
+        if name in self._iterated:
+            self._iterated.remove(name)
+        elif name not in self._set and (name in os.environ) != bool(self._sandbox) and not MACHINE.fullmatch(name):
+            reader = next((one for one in _callers() if one[0] not in ("os", "collections", "_collections_abc", "posixpath")), None)
+            if not reader or not (reader[0] in sys.stdlib_module_names or self._is_library(*reader)):
+                self._use(VARIABLE, name if default is None else f"{name}={default}")
+
+    def check(self) -> None:
+        """For a step or a reduced task, whose results the caller never sees: an error takes the uses there (mycel/_reach.py)."""
+        if uses := [use for use in self.uses if use[0] != ARGUMENT]:
+            uses.sort(key=lambda use: use[0] in (WRITE, CONNECT))  # of a long text only the end arrives
+            raise RuntimeError("the call depends on its sandbox: " + "".join(f"<use:{os.fsencode(use).hex()}>" for use in uses[-64:]))

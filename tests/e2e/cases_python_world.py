@@ -1,0 +1,89 @@
+"""One world for Python's calls: lent folders, variables and network, calls that depend on the caller's machine, and whose results are trusted.
+The programs are in world_program.py."""
+import os
+import shutil
+import subprocess
+import sys
+
+from cases_apps import environment
+from cases_task import lenders
+from harness import GUARD, ROOT, Peer, Skipped, World, case, equal, free_port, until
+from reach_world import on_disk, ready
+
+COVERS = ("python", "node/task/workers")
+MAIN_CASES = ("calls_that_need_this_machine_stay_or_raise", "local_calls_see_the_callers_machine")
+
+
+def run(world: World, peer: Peer, name: str, *words: str, library: str = "", packages: tuple[str, ...] = ()) -> None:
+    folder = world.path("project")
+    for number in range(4):
+        os.makedirs(f"{folder}/data/{number}", exist_ok=True)
+        world.file(f"project/data/{number}/a.csv", "1\n")
+    for file in ("world_program.py", "world_calls.py"):
+        shutil.copy(os.path.join(ROOT, "tests", "e2e", file), folder)
+    env = {**environment(world, peer), "MYCEL_PROGRAM": world.binary, "PROJECT": "rose"}
+    env |= {"MYCEL_LIBRARY": library or env["MYCEL_LIBRARY"], "PYTHONPATH": ":".join([*packages, env["PYTHONPATH"]])}
+    python = os.path.join(ROOT, ".venv", "bin", "python") if packages else sys.executable
+    ran = subprocess.run([python, "world_program.py", name, *words], env=env, cwd=folder, capture_output=True, text=True, timeout=4 * GUARD, check=False)
+    equal(ran.returncode, 0, f"exit status of {name} ({ran.stderr[-2000:]})")
+
+
+@case
+def calls_that_need_this_machine_stay_or_raise(world: World) -> None:
+    """Reads, writes and variables that a sandbox lacks keep a map here with one warning, or raise. Scratch files and vain looks don't."""
+    run(world, lenders(world, 2)[0], "unlent")
+
+
+@case
+def local_calls_see_the_callers_machine(world: World) -> None:
+    """The peers of mycel.local have its files, variables and latest modules, and are trusted."""
+    run(world, world.peer("nobody"), "own_machine")
+
+
+@case
+def totals_never_miss_files_in_silence(world: World) -> None:
+    """Steps and reduced tasks raise, also for what a module reads while it is imported."""
+    run(world, lenders(world, 2)[0], "totals")
+
+
+@case
+def calls_reach_lent_folders_variables_and_network(world: World) -> None:
+    """By absolute and relative paths, in maps, steps and reduced tasks. A member that lends less is named."""
+    library = environment(world, world.peer("nobody"))["MYCEL_LIBRARY"]
+    on_disk(world, as_user=False)
+    for name in ("data", "out"):
+        os.makedirs(world.path("project", name))
+        os.chmod(world.path("project", name), 0o777)  # root's sandboxes run as nobody
+    first, _ = lenders(world, 2, "--lend-folder", world.path("project/data"), "--lend-folder", world.path("project/out:rw"), "--lend-network")
+    run(world, first, "lent", library=library)
+
+
+@case
+def calls_get_zone_locale_and_settings(world: World) -> None:
+    """Also settings that are computed, new, set by a function or in a class. A server on localhost keeps calls here, and CUDA's packages stay."""
+    first, _ = lenders(world, 2)
+    for name in ("zones", "settings", "connections", "without_gpu"):
+        run(world, first, name)
+
+
+@case
+def writes_into_memmaps_arrive_or_raise(world: World) -> None:
+    """Workers of this machine share the file; a member's copy is read-only."""
+    numpy = os.path.join(ROOT, ".cache", "numpy")
+    if not os.path.isdir(numpy):
+        raise Skipped("NO numpy PACKAGE HERE: ./run-tests fetches it from PyPI")
+    run(world, lenders(world, 2)[0], "memmaps", packages=(numpy,))
+
+
+@case
+def a_cluster_trusts_its_lasting_members(world: World) -> None:
+    """If its file says so; not its ephemeral ones, and not with trust=[]."""
+    first, lasting, passing = map(world.peer, ("first", "lasting", "passing"))
+    seed = f"127.0.0.1:{free_port()}"
+    first.run("cluster", "new", "lab", "--seeds", seed, "--ephemeral", "--set", "trust=lasting")
+    for peer, file, listen, lend in ((first, "lab", seed, "none"), (lasting, "lab", "", "tasks"), (passing, "lab-ephemeral", "", "models")):
+        peer.run("up", "--cluster", world.path(f"{file}.cluster"), "--detach", "--no-lan", "--listen", listen or f"127.0.0.1:{free_port()}",
+                 "--lend", lend, *(("--name", os.path.basename(peer.home)) if peer is not first else ()))
+    ready(lasting)
+    until(lambda: list(first.states().values()) == ["alive"] * 3, "all are there")
+    run(world, first, "trusts", lasting.home, passing.home)

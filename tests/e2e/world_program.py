@@ -1,0 +1,221 @@
+"""A user's programs for cases_python_world.py: `world_program.py NAME` runs the function NAME. Its folder has data/0 to data/3, with a file each."""
+import fractions
+import glob
+import http.server
+import importlib
+import locale
+import logging
+import os
+import pathlib
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Callable
+from typing import Any
+
+import world_calls as calls
+
+import mycel
+from mycel import _pool, _reduce
+
+GUARD = 180
+SOON = 1e-6  # seconds until members get calls
+HERE = os.getcwd()
+_pool.TOLD_SECONDS = _pool.HOPELESS_SECONDS = 0
+warnings: list[str] = []
+logging.getLogger("mycel").addFilter(lambda record: bool(warnings.append(record.getMessage())))  # type: ignore[func-returns-value]
+
+
+def raises(work: Callable[[], Any], *words: str, kind: type[Exception] = mycel.TaskError) -> None:
+    try:
+        found = work()
+        found = list(found) if hasattr(found, "__next__") else found
+    except kind as error:
+        assert all(word in str(error) for word in words), f"{words} aren't in: {error}"
+    else:
+        raise AssertionError(f"no error with {words}, but {found}")
+
+
+def warned(*words: str) -> None:
+    """Once, since the last look."""
+    assert len(warnings) == bool(words) and all(word in warnings[0] for word in words), f"{words} aren't the one warning: {warnings}"
+    warnings.clear()
+
+
+def unlent() -> None:
+    """The member lends no folder."""
+    mesh = mycel.connect()
+    assert list(mesh.map(calls.harmless, range(4), here=0)) == list(mesh.map(calls.harmless, range(4), here=60)) == [0, 1, 2, 3]
+    assert mesh.map_reduce(calls.harmless, range(4)) == 6
+    warned()
+    for here in (SOON, 60):  # a member's worker finds it, or a child
+        assert list(mycel.connect().map(calls.count_by_number, range(4), here=here)) == [(1, False)] * 4
+        warned("this machine alone", f"folders=['{HERE}/data/")
+    assert list(mesh.map(calls.write, ["a.txt", "b.txt"], here=SOON)) == [False] * 2 and sorted(glob.glob("?.txt")) == ["a.txt", "b.txt"]
+    warned(f"folders=['{HERE}:rw']")
+    assert list(mesh.map(calls.variable, ["PROJECT"], here=SOON)) == ["rose"]
+    warned("env=['PROJECT']")
+
+    for function, argument in ((calls.count, f"{HERE}/data/1"), (calls.count_by_shell, 1), (calls.count_after_making, "data"), (os.listdir, "."),
+                               (calls.count_beside_module, 0), (calls.write, "c.txt"), (calls.write, "~/c.txt"), (calls.write_by_shell, 1),
+                               (calls.keep_in_folder, 0)):
+        raises(mesh.executor().submit(function, argument).result, "sandbox", "file")  # type: ignore[arg-type]
+    warnings.clear()
+    raises(lambda: mesh.map(calls.variable, ["PROJECT"], here=0), "env=['PROJECT']")
+    assert list(mesh.map(calls.count_by_number, [1], here=0, folders=[])) == [(0, True)], "its caller said that it needs no files"
+    assert list(mesh.map(os.path.basename, ["data/0/a.csv"], here=0)) == ["a.csv"]
+    warned("results may be wrong", "data/0/a.csv")
+
+    late = mycel.connect()
+    executor = mycel._executor.Executor(late, here=SOON)
+    end = time.monotonic() + GUARD
+    while not executor.submit(calls.is_sandboxed).result(GUARD):
+        assert time.monotonic() < end, "no call has left"
+        executor.submit_all([(time.sleep, (0.05,), {})] * 4)
+    raises(executor.submit(calls.count_by_number, 1).result, "data/1")
+
+
+def totals() -> None:
+    """Steps and reduced tasks."""
+    mesh = mycel.connect()
+    for _ in range(2):
+        raises(lambda: mesh.map_reduce(calls.count_by_number, range(4)), f"{HERE}/data/")
+    raises(lambda: mesh.load(calls.write, ["made.txt"]), "made.txt")
+    raises(lambda: _reduce.by_task(mesh.executor(), calls.count_by_shell, [1], "sum"), f"{HERE}/data/1")
+    assert _reduce.by_task(mesh.executor(), calls.harmless, [1, 2], "sum") == 3
+    assert mesh.map_reduce(calls.probe, range(8)) == 28
+    warned("aren't checked")
+    pathlib.Path("table.py").write_text("import glob\nFILES = glob.glob('data/*')\ndef size(_): return len(FILES)\n")
+    size = importlib.import_module("table").size
+    for _ in range(2):  # a worker has imported it by the second time
+        raises(lambda: mesh.map_reduce(size, [1]), f"{HERE}/data")
+        raises(mesh.executor().submit(size, 1).result, f"{HERE}/data")
+
+
+def lent() -> None:
+    """The member lends data, out:rw, and its network."""
+    mesh = mycel.connect()
+    assert list(mesh.map(calls.count_by_number, range(4), here=0, folders="data")) == [(1, True)] * 4
+    assert mesh.map_reduce(calls.count_by_shell, range(4), folders=["data"]) == 4
+    assert _reduce.by_task(mesh.executor(folders=["data"]), calls.count_by_shell, [1, 2], "sum") == 2
+    assert mesh.executor().submit(calls.count, pathlib.Path("data/1").resolve()).result(GUARD) == 1, "a lent folder that nobody has named"
+    assert list(mesh.map(calls.write, ["out/1", f"{HERE}/out/2"], here=0, folders=["out:rw"])) == [True] * 2
+    assert sorted(os.listdir("out")) == ["1", "2"]
+    assert list(mesh.map(calls.count_by_number, [1], here=60, folders=["data"])) == [(1, False)]
+    assert list(mesh.map(calls.variable, ["PROJECT", "MORE"], here=0, env=["PROJECT", "MORE=it's é"])) == ["rose", "it's é"]
+    assert list(mesh.map(calls.variable, ["MORE"], here=60, env={"MORE": "x"})) == ["x"]
+    assert mesh.executor(env={"OMP_NUM_THREADS": "3"}).submit(calls.variable, "OMP_NUM_THREADS").result(GUARD) == "3"
+    assert [mesh.executor(network=wanted).submit(calls.interfaces, 0).result(GUARD) for wanted in (None, True)] == [1, 2]
+    warned()
+    os.chdir("data")
+    assert list(mesh.map(calls.count, ["1"], here=0, folders=["."])) == [1]
+    raises(lambda: mesh.map(abs, [1], here=0, folders=[".:rw"]), "p2 lends", "read-only")
+    raises(lambda: mesh.map(abs, [1], here=0, folders=[".."]), f"p2 doesn't lend {HERE}")
+    raises(lambda: mesh.map(abs, [1], folders=["none"]), f"{HERE}/data/none is missing")
+    for wrong, words in (({"folders": [1]}, "takes paths"), ({"folders": ["0/a.csv"]}, "it is a file"), ({"env": ["UNSET_ONE"]}, "isn't set"),
+                         ({"env": {"a b": ""}}, "invalid variable"), ({"env": {"A": 1}}, "invalid value"), ({"env": {"A": "a" * 9000}}, "bytes")):
+        raises(lambda: mesh.executor(**wrong), words, kind=mycel.UsageError)  # type: ignore[arg-type]  # noqa: B023
+
+
+def connections() -> None:
+    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), http.server.SimpleHTTPRequestHandler)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    mesh, address = mycel.connect(), f"http://127.0.0.1:{server.server_port}/data/0/a.csv"
+    assert list(mesh.map(calls.fetch, [address] * 2, here=SOON)) == ["1\n"] * 2
+    warned("connects to localhost")
+    raises(lambda: mesh.map(calls.fetch, [address], here=0), "connects to localhost")
+    assert list(mesh.map(calls.fetch, [address], here=0, network=False)) == [""]
+
+
+def zones() -> None:
+    """A zone by its name, its rule, and a file that members lack."""
+    mesh = mycel.connect()
+    os.environ["LANG"] = "C.utf8"
+    locale.setlocale(locale.LC_NUMERIC, "C.utf8")
+    pathlib.Path("zone").write_bytes(pathlib.Path("/usr/share/zoneinfo/America/St_Johns").read_bytes())
+    for zone, wanted in (("Asia/Kathmandu", "15:31:40 +0545"), ("ABC-3", "12:46:40 ABC"), (f":{HERE}/zone", "07:16:40 NDT")):
+        os.environ["TZ"] = zone
+        for here in (0, 60):
+            assert list(mesh.map(calls.surroundings, [0], here=here)) == [(f"2024-07-03 {wanted}", "C.utf8", "C.utf8")], (zone, here)
+
+
+def memmaps() -> None:
+    import numpy  # type: ignore[import-not-found, unused-ignore]
+    mesh, table = mycel.connect(), numpy.memmap("table", "float64", "w+", shape=8)
+    list(mesh.map(calls.fill, [table[1::2]] * 4, range(4), here=SOON))
+    assert table.tolist() == [0, 1, 0, 2, 0, 3, 0, 4]
+    warned("numpy.memmap")
+    for view in (table, table[::2], numpy.asarray(table)):
+        raises(mesh.executor().submit(calls.fill, view, 0).result, "read-only", kind=ValueError)
+    assert list(mesh.map(sum, [table], here=0)) == [10]
+    with mycel.local(1) as own:
+        assert list(own.map(calls.fill, [table], [0], here=0)) == [11] and table[0] == 1
+
+
+def own_machine() -> None:
+    with mycel.local(2) as mesh:
+        os.environ["LATER"] = "set"
+        assert list(mesh.map(calls.count_by_number, range(4), here=0)) == [(1, False)] * 4
+        assert mesh.map_reduce(calls.count_by_shell, range(4)) == 4
+        assert list(mesh.map(calls.variable, ["PROJECT", "LATER"], here=0)) == ["rose", "set"]
+        assert mesh.executor().submit(calls.write, "here.txt").result(GUARD) is False and os.path.exists("here.txt")
+        assert mesh.executor().submit(os.getpid).result(GUARD) != os.getpid()
+        assert [row["trusted"] for row in mesh.command("peers")["peers"]] == [True] * 2
+        mesh.command("lend", lend="none")
+        assert list(mycel.connect().map(fractions.Fraction, [1], [3], here=0)) == [fractions.Fraction(1, 3)]
+        raises(lambda: mesh.map(fractions.Fraction, [1], [3], here=0, trust=[]), "p2", kind=mycel.Refused)
+        for value in (1, 22):
+            pathlib.Path("edited.py").write_text(f"def value(_): return {value}\n")
+            assert list(mesh.map(importlib.import_module("edited").value, [0], here=0)) == [value]
+    warned()
+
+
+def trusts() -> None:
+    """The cluster has a lasting member and an ephemeral one, of which one lends at a time."""
+    mesh = mycel.connect()
+    assert list(mesh.map(fractions.Fraction, [1], [3], here=0)) == [fractions.Fraction(1, 3)]
+    raises(lambda: mesh.map(fractions.Fraction, [1], [3], here=0, trust=[]), "lasting", kind=mycel.Refused)
+    for home, what in zip(sys.argv[2:], ("none", "tasks"), strict=True):
+        subprocess.run([os.environ["MYCEL_PROGRAM"], "--home", home, "lend", what], check=True, stdout=subprocess.DEVNULL, timeout=GUARD)
+    _pool.TOLD_SECONDS = GUARD
+    raises(lambda: mycel.connect().map(fractions.Fraction, [1], [3], here=0), "passing", kind=mycel.Refused)
+
+
+def settings() -> None:
+    """Changes of other kinds than `module.NAME = ..` over a literal."""
+    global tuned  # noqa: PLW0603
+    pathlib.Path("tuned.py").write_text(
+        "import os, time\nHOUR = 60 * 60\nRATE = float(os.environ.get('RATE', 1))\nSET = 1\nPID = os.getpid()\nMADE = abs(-1)\n"
+        "class Config:\n    size = 1\ndef configure(value):\n    global SET\n    SET = value\n"
+        "def read(_):\n    import tuned\n    return HOUR, RATE, SET, getattr(tuned, 'NEW', 0), PID > 0\n"
+        "def more(_): return MADE, Config.size\n")
+    tuned = importlib.import_module("tuned")
+    mesh = mycel.connect()
+    assert list(mesh.map(tuned.read, [0], here=0)) == [(3600, 1, 1, 0, True)], "nothing is changed yet"
+    vars(tuned).update(HOUR=2, RATE=3.0, NEW=5)
+    tuned.configure(4)
+    tuned.MADE, tuned.Config.size = 6, 7
+    assert list(mesh.map(tuned.read, [0], here=0, trust=["p2"])) == [(2, 3, 4, 5, True)]
+    assert list(mesh.map(tuned.more, [0], here=60)) == [(6, 7)]
+    raises(lambda: mesh.map(tuned.read, [0], here=0), "tuned.HOUR, tuned.NEW, tuned.RATE, tuned.SET,")
+
+
+def without_gpu() -> None:
+    """An installed package that requires two of CUDA's, and tries to import them."""
+    site = pathlib.Path("site-packages")
+    for name, requires in (("learner", "Requires-Dist: triton\nRequires-Dist: nvidia\n"), ("triton", ""), ("nvidia", "")):
+        (site / name).mkdir(parents=True)
+        (site / f"{name}-1.dist-info").mkdir()
+        (site / f"{name}-1.dist-info/METADATA").write_text(f"Name: {name}\nVersion: 1\n{requires}")
+        (site / f"{name}-1.dist-info/top_level.txt").write_text(name)
+        (site / name / "__init__.py").write_text("import importlib.util\ndef has(name): return bool(importlib.util.find_spec(name.lower()))\n")
+        (site / name / "weight").write_bytes(os.urandom(300_000))
+    sys.path.append(str(site.resolve()))
+    mesh, has = mycel.connect(), importlib.import_module("learner").has
+    assert list(mesh.map(has, ["TRITON", "NVIDIA"], here=0)) == [False, False] and mesh.map_reduce(has, ["TRITON"]) == 0
+    assert list(mesh.map(has, ["TRITON", "NVIDIA"], here=0, packages=["triton"])) == [True, False]
+
+
+tuned: Any = None
+globals()[sys.argv[1]]()
