@@ -103,7 +103,7 @@ import mycel, planting
 from mycel._executor import Executor
 for future in Executor(mycel.connect(), chunk=1).submit_all([(planting.plant, (other,), {}) for other in (2, 1)]):
     print(type(future.exception()).__name__ if future.exception() else future.result())
-print(sum(mycel.connect().map(planting.note, ["a", "bb"], chunk=1)))  # files that calls merely leave do no harm
+print(sum(mycel.connect().map(planting.note, ["a", "bb"], chunk=1, folders=[])))  # files that calls merely leave do no harm
 """)
     out, err = start(world, anna, program).communicate(timeout=2 * GUARD)
     equal(sorted(out.split()), ["3", "TaskError", "own"], f"results of two parts that write each other's file ({err[-600:]})")

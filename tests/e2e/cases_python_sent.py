@@ -117,7 +117,7 @@ def sent(x):
     return found + [name for name in os.listdir(sys.modules["bare"].__path__[0]) if name not in ("tools.py", "__pycache__")]
 mesh = mycel.connect()
 functions = [abs, later.triple, triple, imports_inside, own.work.work, lazy.triple, computed, sent]
-print(list(mesh.map(lambda function: function(2), functions, chunk=8, packages=["by_text", "plug-in"])))
+print(list(mesh.map(lambda function: function(2), functions, chunk=8, packages=["by_text", "plug-in"], folders=[])))
 print([name for name in ("inside", "far", "needed", "by_text", "plug") if name in sys.modules])
 try:
     mesh.executor(packages=["no_such"])
