@@ -15,6 +15,27 @@
 
 `with mycel.local(4) as mesh:` starts a mesh on this machine instead, for a first try.
 
+From Ray and Dask, with `pool = mesh.executor()`:
+
+    Ray                         Dask                         mycel
+    ray.init()                  Client(), LocalCluster()     mycel.connect(), mycel.local(4)
+    f.remote(x)                 client.submit(f, x)          pool.submit(f, x)
+    [f.remote(x) for x in xs]   client.map(f, xs)            mesh.map(f, xs)
+    ray.get(ref)                future.result()              future.result()
+    ray.wait(refs)              wait(), as_completed()       those of concurrent.futures
+    g.remote(ref)               client.submit(g, future)     pool.submit(g, future)
+    ray.cancel(ref)             future.cancel()              future.cancel(), until it runs
+    ray.put(x)                  client.scatter(x)            pass x: it travels to a worker once
+    num_cpus=, num_gpus=        resources=                   cpus=, memory=, gpu=
+    runtime_env=                client.upload_file()         modules go along; packages=, env=, folders=
+    an actor that has a model   WorkerPlugin.setup()         mesh.executor(initializer=load)
+    dataset.materialize()       x.persist()                  mesh.shard(x), mesh.load(f, files)
+    ray_dask_get                x.compute()                  x.compute(scheduler=pool)
+    ray.util.joblib             parallel_config("dask")      parallel_config("mycel")
+
+mycel has no actors, no calls that submit calls, no generators as results, no priorities or custom resources, and no retries after an
+exception. Results pass through your process, also those of Dask's tasks and those that are arguments of other calls.
+
 `help(mycel.Mesh)` explains each of these. Errors are exceptions that say what to do; all are a `mycel.Error`. Ctrl-C ends any
 wait. You may use a mesh from several threads, and in forked processes.
 """

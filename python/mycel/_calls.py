@@ -11,6 +11,7 @@ import contextlib
 import functools
 import itertools
 import math
+import os
 import pickle
 import re
 import sys
@@ -26,6 +27,8 @@ from mycel._world import World
 LARGE = 64 << 10  # bytes
 KEPT = 4  # the large arguments of so many calls stay for the next ones
 FUNCTIONS_KEPT = 16
+CALL_SECONDS = 3600  # unless the caller says otherwise
+SECONDS_MOST = 30 * 24 * 3600  # TASK_SECONDS_MAX
 UNITS = {"b": 1, "kb": 10**3, "mb": 10**6, "gb": 10**9, "tb": 10**12,
          **{name + end: 1 << 10 * power for power, name in enumerate("kmgt", 1) for end in ("", "ib")}}
 Original = tuple[Callable[..., Any], tuple[Any, ...], dict[str, Any]]
@@ -40,6 +43,8 @@ class Needs(NamedTuple):
     memory: int = 0
     gpu: bool = False
     world: World = World()
+    seconds: int = 0  # that it may take; 0: CALL_SECONDS
+    initializer: int = 0  # the number of that call: its workers serve no other executor
 
     def are_special(self) -> bool:
         """Whether this machine may lack them."""
@@ -52,16 +57,30 @@ class Needs(NamedTuple):
     def flags(self) -> tuple[str, ...]:
         """For `mycel task run`."""
         return (*(("--cpus", str(self.cpus)) if self.cpus else ()), *(("--memory", f"{self.memory}B") if self.memory else ()),
-                *(("--gpu",) if self.gpu else ()), *_reach.flags(self.world))
+                *(("--gpu",) if self.gpu else ()), *(("--timeout", f"{self.seconds}s") if self.seconds else ()), *_reach.flags(self.world))
 
 
-def needs(cpus: int | None, memory: int | str | None, gpu: bool, world: World) -> Needs:
+def needs(cpus: int | None, memory: int | str | None, gpu: bool, world: World, timeout: float | None = None) -> Needs:
     if cpus is not None and cpus < 1:
         raise UsageError("cpus must be 1 or more")
     size = re.fullmatch(r"(\d+\.?\d*|\.\d+) ?([a-z]*)", str(memory or 0).lower())
     if not size or size[2] not in UNITS and size[2]:
         raise UsageError(f"invalid memory {memory!r}: expected bytes, or a text like '4G' or '512MB'")
-    return Needs(cpus or 0, round(float(size[1]) * UNITS.get(size[2], 1)), bool(gpu), world)
+    return Needs(cpus or 0, round(float(size[1]) * UNITS.get(size[2], 1)), bool(gpu), world, seconds_of(timeout))
+
+
+def seconds_of(timeout: float | None) -> int:
+    if timeout is None:
+        return 0
+    if not isinstance(timeout, int | float) or not (0 < timeout <= SECONDS_MOST or timeout == math.inf):
+        raise UsageError(f"invalid timeout {timeout!r}: expected seconds above 0 and up to 30 days, or math.inf for 30 days")
+    return math.ceil(min(timeout, SECONDS_MOST))
+
+
+class Awaited(bytearray):
+    """The place of a future's result among a call's buffers. The call's pickle loads the result from there."""
+
+    future: Future
 
 
 class Shared:
@@ -73,11 +92,15 @@ class Shared:
         self.data, self.number = data, next(_numbers)
 
 
+def _data(one: bytes | Shared) -> bytes:
+    return one.data if isinstance(one, Shared) else one
+
+
 class Call:
     """`marks` stand for the code that it uses: a new one may need further packages. `pace` names the calls that take about as long."""
 
     __slots__ = ("alone", "begun", "buffers", "cost", "function", "future", "job", "losses", "marks", "number", "original", "pace",
-                 "pickles", "spare")
+                 "pickles", "results", "spare")
 
     def __init__(self, job: "Job", future: Future, pace: str, function: Shared | None, pickles: list[bytes | Shared],
                  buffers: list[bytes | Shared], marks: set[Any]) -> None:
@@ -89,18 +112,26 @@ class Call:
         self.begun = False  # its future was told so
         self.spare = False  # it may run in two places; the first answer counts
         self.alone = False  # it gets a part to itself
+        self.results: tuple[int, ...] = ()  # places of the buffers that are pickles of futures' results
+
+    def _initializer(self) -> "list[Call]":
+        return [self.job.initializer] if self.job.initializer and self.job.initializer is not self else []
+
+    def awaited(self) -> list[Future]:
+        return [one.future for one in self.buffers if isinstance(one, Awaited)]
 
     def shared(self) -> list[Shared]:
-        return [one for one in (self.function, *self.pickles, *self.buffers) if isinstance(one, Shared)]
+        return [one for call in (self, *self._initializer()) for one in (call.function, *call.pickles, *call.buffers) if isinstance(one, Shared)]
 
     def body(self) -> tuple[Any, ...]:
         """As mycel/_worker.py reads it."""
         pickles, buffers = ([one.number if isinstance(one, Shared) else one for one in some] for some in (self.pickles, self.buffers))
-        return self.function and self.function.number, pickles, buffers
+        return self.function and self.function.number, pickles, buffers, *map(Call.body, self._initializer())
 
     def code(self) -> list[bytes]:
         """The pickles in which to look for packages."""
-        return [*([self.function.data] if self.function else []), b"".join(one.data if isinstance(one, Shared) else one for one in self.pickles)]
+        return [*([self.function.data] if self.function else []), b"".join(map(_data, self.pickles)),
+                *(_data(self.buffers[at]) for at in self.results), *(one for call in self._initializer() for one in call.code())]
 
     def begin(self) -> bool:
         """False: it was cancelled, or has a result."""
@@ -131,6 +162,7 @@ class Job:
         self.tried: dict[str, tuple[int, float]] = {}  # of a function without a result: how many calls go into parts next, and when
         self.seconds: float | None = None  # of the latest call
         self.cancelling = False
+        self.initializer: Call | None = None  # goes along with each call; a worker runs it once
         self.private = ""  # names of changed settings that its calls carry (mycel/_settings.py)
         self.has_left = False  # a member's run of a call counts: its result was taken, or it may have had effects
 
@@ -166,6 +198,15 @@ def settle(future: Future, result: Any = None, error: BaseException | None = Non
         pass
 
 
+def run_here(original: Original, future: Future) -> None:
+    function, arguments, named = original
+    if future.running() or (not is_settled(future) and future.set_running_or_notify_cancel()):
+        try:
+            settle(future, function(*arguments, **named))
+        except BaseException as error:  # whoever waits for the result gets it
+            settle(future, error=error)
+
+
 # ---- pickling ----
 
 class _Sink(list[Any]):
@@ -183,8 +224,15 @@ def _pickler() -> Any:
     class Marking(Pickler):  # type: ignore[misc, unused-ignore]
         marks: set[Any]
         memmaps: int
+        has_buffers: bool
 
         def reducer_override(self, value: Any) -> Any:
+            if isinstance(value, concurrent.futures.Future):
+                if not self.has_buffers:
+                    raise UsageError("a future can be an argument of a call, but no part of its function or of another future's result")
+                place = Awaited()
+                place.future = value
+                return pickle.loads, (pickle.PickleBuffer(place),)
             if isinstance(value, types.ModuleType):
                 self.marks.add(value.__name__)
             elif callable(value):
@@ -203,7 +251,7 @@ def dump(values: list[Any], marks: set[Any], buffers: Callable[[pickle.PickleBuf
     """A pickle for each value, with one memo for all."""
     sink, pickles = _Sink(), []
     pickler = _pickler()(sink, 5, buffer_callback=buffers)
-    pickler.marks, pickler.memmaps = marks, memmaps
+    pickler.marks, pickler.memmaps, pickler.has_buffers = marks, memmaps, buffers is not None
     for value in values:
         pickler.dump(value)
         pickles.append(b"".join([one.raw() if isinstance(one, pickle.PickleBuffer) else one for one in sink]))
@@ -278,12 +326,25 @@ class Packer:
             self._kept.append(call.shared())
         return call
 
+    def fill(self, call: Call) -> None:
+        """Puts in the results of the futures among its arguments. Raises their exceptions."""
+        call.marks = set(call.marks)  # other calls may have the same set
+        for at, one in enumerate(call.buffers):
+            if isinstance(one, Awaited):
+                data, = dump([one.future.result()], call.marks)
+                call.buffers[at] = self._share(data) if len(data) >= LARGE else data
+                call.results += (at,)
+        self._kept.append(call.shared())
+
     def _pickle(self, job: Job, first: list[Any], whole: Any, marks: set[Any]) -> tuple[list[bytes], list[bytes | Shared]]:
         """The most used arguments go first, so that their bytes don't depend on the others."""
         buffers: list[bytes | Shared] = []
 
         def stays_inside(buffer: pickle.PickleBuffer) -> bool:
             with contextlib.suppress(BufferError):
+                if isinstance(place := buffer.raw().obj, Awaited):
+                    buffers.append(place)  # type: ignore[arg-type]
+                    return False
                 if buffer.raw().nbytes >= LARGE:
                     buffers.append(self._share(buffer.raw()))
                     return False

@@ -8,11 +8,11 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
-from mycel import _reach
+from mycel import _dask, _reach
 from mycel._bar import Bar
-from mycel._calls import FUNCTIONS_KEPT, Call, Future, Job, Needs, Original, Shared, is_settled, settle
+from mycel._calls import FUNCTIONS_KEPT, Call, Future, Job, Needs, Original, Shared, run_here, settle
 from mycel._errors import UsageError
-from mycel._settings import Settings, names_of
+from mycel._settings import Settings, Values, names_of
 from mycel._tasks import log, truster
 from mycel._worker import SETTINGS
 
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 HERE_SECONDS = 1.0  # what can be done in this time needs no other machine
 NO_NEEDS = Needs(world=_reach.asked())
 LARGE = 64 << 20  # bytes of a function that are worth a warning
+COUNTED_SECONDS = 10.0  # for which the number of the members' processors holds
 POST_SECONDS = 0.01  # of this thread's time, for which a map's calls are pickled before workers get them
 
 
@@ -65,12 +66,8 @@ class Caller:
                 self._runs = bool(self._waiting)
                 if not self._runs:
                     return
-                (function, arguments, named), future = self._waiting.popleft()
-            if future.running() or (not is_settled(future) and future.set_running_or_notify_cancel()):
-                try:
-                    settle(future, function(*arguments, **named))
-                except BaseException as error:  # whoever waits for the result gets it
-                    settle(future, error=error)
+                original, future = self._waiting.popleft()
+            run_here(original, future)
 
 
 class Executor(concurrent.futures.Executor):
@@ -78,7 +75,7 @@ class Executor(concurrent.futures.Executor):
     `chunk`: so many go into each part, on members of release 1.0."""
 
     def __init__(self, mesh: "Mesh", trust: Any = None, wanted: Needs = NO_NEEDS, here: float = 0, chunk: int | None = None,
-                 packages: tuple[str, ...] = ()) -> None:
+                 packages: tuple[str, ...] = (), initializer: Callable[..., object] | None = None, initargs: Iterable[Any] = ()) -> None:
         if chunk is not None and chunk < 1:
             raise UsageError("chunk must be 1 or more")
         if not here >= 0:
@@ -95,6 +92,23 @@ class Executor(concurrent.futures.Executor):
         self._lock = threading.Lock()
         self._open: set[Future] = set()
         self._closed = self._warned = False
+        self._counted = 0, -COUNTED_SECONDS  # `_max_workers`, and when
+        if initializer is not None:
+            self._set_initializer(initializer, tuple(initargs))
+
+    def _set_initializer(self, initializer: Callable[..., object], arguments: tuple[Any, ...]) -> None:
+        if not callable(initializer):
+            raise TypeError("initializer must be a callable")
+        call = self.pack(Future(), (initializer, arguments, {}), self.pickle(initializer))
+        call.pickles, call.buffers = ([one if isinstance(one, Shared) else Shared(one) for one in some] for some in (call.pickles, call.buffers))
+        self.job.initializer, self.job.needs, self.job.here = call, self.job.needs._replace(initializer=call.number), 0
+
+    @property
+    def _max_workers(self) -> int:
+        """Dask reads this attribute of Python's executors, and submits so many tasks at a time."""
+        if time.monotonic() > self._counted[1] + COUNTED_SECONDS:
+            self._counted = _dask.tasks_at_a_time(self.mesh), time.monotonic()
+        return self._counted[0]
 
     @property
     def seconds(self) -> float | None:
@@ -102,36 +116,81 @@ class Executor(concurrent.futures.Executor):
         return self.job.seconds
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future:
+        """A future among the arguments, at any depth, stands for its result: the call waits for it, and fails or is cancelled with it."""
+        if _dask.needs_caller((fn, args, kwargs)):
+            _dask.run_in_caller(self.submit, (fn, args, kwargs), future := self._new_future())
+            return future
         return self.submit_all([(fn, args, kwargs)])[0]
 
-    def submit_all(self, originals: Iterable[Original]) -> list[Future]:
-        """A function that follows itself is pickled once."""
+    def submit_all(self, calls: Iterable[Original]) -> list[Future]:
+        """Submits each `(function, args, kwargs)`. A function that follows itself is pickled once."""
         futures: list[Future] = []
-        calls: list[Call] = []
+        packed: list[Call] = []
         last, function, due = None, None, time.thread_time() + POST_SECONDS
-        for original in originals:
+        for original in calls:
             futures.append(future := self._new_future())
             try:
                 if function is None or original[0] is not last:
                     function = None
                     last, function = original[0], self.pickle(original[0])
-                calls.append(call := self.pack(future, original, function))
-                call.original = original if self.job.here else None
+                call = self._pack(future, original, function)
+                if call.buffers and call.awaited():
+                    self._await(call)
+                else:
+                    call.original = original if self.job.here else None
+                    packed.append(call)
             except Exception as error:  # a call that can't be sent fails alone
                 if self.job.here:
                     self.job.in_caller(original, future, f"{type(error).__name__}: {error}")
                 else:
                     settle(future, error=error)
             except BaseException:
-                for one in (future, *(call.future for call in calls)):
+                for one in (future, *(call.future for call in packed)):
                     one.cancel()
                 raise
-            if calls and time.thread_time() > due:
-                self.pool.submit(self.job, calls)
-                calls, due = [], time.thread_time() + POST_SECONDS
-        if calls:
-            self.pool.submit(self.job, calls)
+            if packed and time.thread_time() > due:
+                self.pool.submit(self.job, packed)
+                packed, due = [], time.thread_time() + POST_SECONDS
+        if packed:
+            self.pool.submit(self.job, packed)
         return futures
+
+    def _await(self, call: Call) -> None:
+        """Submits the call once the futures among its arguments have results. Their callbacks post to the pool's thread: run at once, those
+        of a long chain that fails would exceed the stack."""
+        left = set(call.awaited())
+        waiting = [call]  # futures keep their callbacks, which mustn't keep the call's bytes
+
+        def take(done: Future) -> None:
+            left.discard(done)
+            if waiting and (not left or done is waiting[0].future or done.cancelled() or done.exception() is not None):
+                left.clear()
+                self._release(waiting.pop(), done)
+        for future in (*left, call.future):
+            future.add_done_callback(lambda done: self.pool.post(functools.partial(take, done)) if waiting else None)
+
+    def _release(self, call: Call, last: Future) -> None:
+        """`last` has ended the wait."""
+        if last.cancelled():
+            call.future.cancel()
+        try:
+            if not call.future.done():
+                last.result()
+                self._fill(call)
+        except BaseException as error:  # whoever waits for the result gets it
+            if call.begin():
+                settle(call.future, error=error)
+        if call.future.done():
+            call.begin()  # tells those who wait for a cancelled one
+        else:
+            self.pool.submit(self.job, [call])
+
+    def _fill(self, call: Call) -> None:
+        carried = self._changed_settings(call.marks)
+        self.pool.packer.fill(call)
+        if lacking := {name: value for name, value in self._changed_settings(call.marks).items() if name not in carried}:
+            raise UsageError(f"the result of a future among the arguments can read {names_of(lacking)}, which your script has changed: "
+                             "pass future.result() instead")
 
     def _new_future(self) -> Future:
         future = GuardedFuture()
@@ -150,19 +209,31 @@ class Executor(concurrent.futures.Executor):
         return found
 
     def pack(self, future: Future, original: Original, function: tuple[Shared | None, set[Any], str]) -> Call:
+        """A call that is ready to run: this waits for the futures among its arguments."""
+        call = self._pack(future, original, function)
+        if call.awaited():
+            self._fill(call)
+        return call
+
+    def _pack(self, future: Future, original: Original, function: tuple[Shared | None, set[Any], str]) -> Call:
         """The call, with the settings that the script has changed."""
+        if self.job.initializer:  # the call may use what that has loaded
+            function = function[0], function[1] | self.job.initializer.marks, function[2]
         call = self.pool.packer.call(self.job, future, original, function)
-        marks = frozenset(call.marks)
-        settings = self._settings.get(marks)
-        if not settings or settings.is_outdated():
-            if len(self._settings) >= FUNCTIONS_KEPT:
-                self._settings.clear()
-            settings = self._settings[marks] = Settings(call.marks)
-        if not (values := settings.changed()):
+        if not (values := self._changed_settings(call.marks)):
             return call
         if not self._trusts_all:
             self.job.private = names_of(values)
         return self.pool.packer.call(self.job, future, (*original[:2], {**original[2], SETTINGS: values}), function)
+
+    def _changed_settings(self, marks: set[Any]) -> Values:
+        key = frozenset(marks)
+        settings = self._settings.get(key)
+        if not settings or settings.is_outdated():
+            if len(self._settings) >= FUNCTIONS_KEPT:
+                self._settings.clear()
+            settings = self._settings[key] = Settings(marks)
+        return settings.changed()
 
     def unfinished(self) -> int:
         return len(self._open)

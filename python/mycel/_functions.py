@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from mycel import _collections, _holder, _interpreter, _offers, _reach, _steps, _tasks
-from mycel._calls import LARGE, Call, Future, Needs, Shared
+from mycel._calls import CALL_SECONDS, LARGE, SECONDS_MOST, Call, Future, Needs, Shared
 from mycel._channel import BOOT
 from mycel._environment import Environment, Environments
 from mycel._errors import LimitReached, MemberLost, Refused, Restarted, Unsupported, UsageError
@@ -33,7 +33,6 @@ if TYPE_CHECKING:
 
 OPS = "sum", "mean", "min", "max", "top", "bottom"  # enum aggregate_op, from 1 on
 BEST_MOST = 10_000
-CALL_SECONDS = 3600
 INLINE_MOST = 4 << 20  # bytes of an argument that goes with the step the first time
 SHARES_MOST = 32  # arguments of a step that are collections of their own
 SHARES_KEPT = 4  # steps for which an unused one stays
@@ -67,7 +66,7 @@ class Order(NamedTuple):
     shared: list[Shared]
     members: list[bytes]  # that alone may see it; none: all
     private: str  # why
-    seconds: int = CALL_SECONDS
+    calls: int = 1  # of a shard, at most
     offers: Holders | None = None
     source: bytes = b""  # for their logs
 
@@ -176,7 +175,7 @@ class Functions:
         size = sum(len(one.data) for some in used for one in some - common)
         size += sum(len(one) for call in calls for one in (*call.pickles, *call.buffers) if isinstance(one, bytes))
         batches = _steps.open_collection(self._mesh, _steps.ITEMS, count, size, write)
-        return order._replace(inputs=[batches, *order.inputs], shared=list(common), seconds=CALL_SECONDS * -(-len(calls) // count))
+        return order._replace(inputs=[batches, *order.inputs], shared=list(common), calls=-(-len(calls) // count))
 
     # ---- a step's bytes ----
 
@@ -244,7 +243,8 @@ class Functions:
             shared[function.number] = slice(-8 - len(function.data), -8)
             code = order.source + function.data + struct.pack("<II", len(order.source), len(function.data))
         plan = mode, op, views, shared, order.call and order.call.body()
-        head = struct.pack("<IBI", order.seconds, *(parse_op(op) if op else (0, 0)))
+        seconds = min((order.options.needs.seconds or CALL_SECONDS) * order.calls, SECONDS_MOST)
+        head = struct.pack("<IBI", seconds, *(parse_op(op) if op else (0, 0)))
         return [greeting, *inputs, *files], ways + head + pickle.dumps(plan, 5) + code, hash((order.pace, ways, greeting.number, self._refusals))
 
     # ---- running ----

@@ -253,13 +253,14 @@ class Mesh:
             cpus: int | None = None, memory: int | str | None = None, gpu: bool = False,
             trust: Trust = None, packages: Iterable[str] = (), here: float | None = None,
             folders: Folders = None, env: Env = None, network: bool | None = None,
-            progress: bool | None = None) -> Iterator[Any]:
+            progress: bool | None = None, timeout: float | None = None) -> Iterator[Any]:
         """As the built-in `map`, on all members that lend themselves to tasks (`mycel lend tasks`). Results come in the inputs' order.
 
         The function is sent with the packages that it imports, those that `packages` names, and your Python where a member lacks it. It runs in a
         sandbox, in workers that stay warm for this connection's next calls. The calls begin on this machine, in child processes.
         What isn't done after `here` seconds goes to the mesh: 1 by default, 0 with `chunk`, the number of calls in a part for members of mycel 1.0.
         `cpus`, `memory` (bytes, or a text like "4G") and `gpu` are what a call needs: only members that lend as much take part.
+        `timeout` has the seconds that one call may run: an hour by default, math.inf for 30 days. Each of these four implies `here=0`.
         `folders=["/data", "/results:rw"]` and `network=True` take the members that lend these, and `env=["TOKEN"]` or `env={"A": "b"}` sends
         variables. If calls use other files, variables or the network, all stay on this machine with a warning; once some have left, they raise
         TaskError. `folders=[]`, `env=[]` and `network=False` say that they need none.
@@ -271,7 +272,7 @@ class Mesh:
 
         If the inputs are collections (see `shard`), the function gets their shards where these lie, and there is a result for each shard.
         """
-        needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network))
+        needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network), timeout)
         if held := [one for one in inputs if isinstance(one, Collection)]:
             if len(held) < len(inputs) or all(one.whole for one in held):
                 raise UsageError("map takes either collections, of which one has shards, or other inputs; functools.partial adds further arguments")
@@ -282,7 +283,7 @@ class Mesh:
 
     def map_reduce(self, function: Callable[..., Any], inputs: Collection | Iterable[Any], op: str = "sum", *, args: tuple[Any, ...] = (),
                    cpus: int | None = None, memory: int | str | None = None, gpu: bool = False, packages: Iterable[str] = (),
-                   trust: Trust = None, folders: Folders = None, env: Env = None, network: bool | None = None) -> Any:
+                   trust: Trust = None, folders: Folders = None, env: Env = None, network: bool | None = None, timeout: float | None = None) -> Any:
         """The total of `function(x, *args)` for all inputs, added up inside the mesh: the results themselves never come here. The inputs
         of a collection (see `shard`) are its shards; a collection in `args` gives its shard of the same number.
 
@@ -292,7 +293,7 @@ class Mesh:
         `here=0`.
         """
         _check_inputs(inputs, args)
-        needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network))
+        needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network), timeout)
         return _reduce.run(self, self._options(trust, needs, packages), function, inputs, op, tuple(args))
 
     # ---- data that stays ----
@@ -305,11 +306,11 @@ class Mesh:
 
     def load(self, function: Callable[..., Any], items: Collection | Iterable[Any], *, args: tuple[Any, ...] = (), cpus: int | None = None,
              memory: int | str | None = None, packages: Iterable[str] = (), trust: Trust = None,
-             folders: Folders = None, env: Env = None, network: bool | None = None) -> Collection:
+             folders: Folders = None, env: Env = None, network: bool | None = None, timeout: float | None = None) -> Collection:
         """Makes a shard of `function(item, *args)` for each item, on the member where it stays. An item that is the path of a file takes the
         file along. The items may be a collection's shards, too. A lost shard is made again, so the function must give the same result each time."""
         _check_inputs(items, args)
-        options = self._options(trust, _calls.needs(cpus, memory, False, _reach.asked(folders, env, network)), packages)
+        options = self._options(trust, _calls.needs(cpus, memory, False, _reach.asked(folders, env, network), timeout), packages)
         return self._python_steps().load(options, function, items if isinstance(items, Collection) else list(items), tuple(args))
 
     def data(self, name: str, *, holders: "Iterable[str | Member] | None" = None, allow_missing: bool = False) -> Collection:
@@ -324,10 +325,16 @@ class Mesh:
 
     def executor(self, trust: Trust = None, *, cpus: int | None = None, memory: int | str | None = None,
                  gpu: bool = False, packages: Iterable[str] = (),
-                 folders: Folders = None, env: Env = None, network: bool | None = None) -> "_executor.Executor":
-        """An executor of concurrent.futures, whose calls run as those of `map` do."""
-        needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network))
-        return _executor.Executor(self, trust, needs, packages=_packages.named(packages))
+                 folders: Folders = None, env: Env = None, network: bool | None = None, timeout: float | None = None,
+                 initializer: Callable[..., object] | None = None, initargs: Iterable[Any] = ()) -> "_executor.Executor":
+        """An executor of concurrent.futures, whose calls run as those of `map` do. A future among a call's arguments stands for its result.
+        Dask takes it as `scheduler=`.
+
+        Each worker runs `initializer(*initargs)` before its first call, and serves no other executor. Calls see the global variables as
+        it has left them. If it raises, they raise BrokenExecutor.
+        """
+        needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network), timeout)
+        return _executor.Executor(self, trust, needs, packages=_packages.named(packages), initializer=initializer, initargs=initargs)
 
     def kernel(self, source: str, name: str | None = None, *, defines: Mapping[str, object] | None = None,
                include: Iterable[str | os.PathLike[str]] = ()) -> "_kernels.Kernel":

@@ -8,6 +8,7 @@ Their compiled files go along, too, so that the other machines needn't compile t
 import contextlib
 import functools
 import hashlib
+import importlib.machinery
 import importlib.metadata
 import importlib.util
 import json
@@ -31,7 +32,8 @@ if TYPE_CHECKING:
 
 SYSTEM = {"mycel", "__main__", "sitecustomize", "usercustomize", "pip", "setuptools", "pkg_resources", "_distutils_hack"}
 INSTALLED = {"site-packages", "dist-packages"}
-LEFT_OUT = ("tests", ".pyi", ".a")
+TESTS = "tests"
+LEFT_OUT = (".pyi", ".a")
 CODE = (".py", ".pyc", ".so")
 LARGE = 256 << 10  # bytes
 MOST = 60  # objects that a task may have beside its own files and its Python
@@ -55,7 +57,7 @@ def _used_by(top: str) -> set[str]:
     for name, module in list(sys.modules.items()):
         if _top(name) != top or not isinstance(module, ModuleType):
             continue
-        for value in list(vars(module).values()):
+        for value in [module, *vars(module).copy().values()]:  # it may stand for a module of another package
             origin = value.__name__ if isinstance(value, ModuleType) else getattr(value, "__module__", None)
             if isinstance(origin, str) and _top(origin) in sys.modules:
                 used.add(_top(origin))
@@ -64,12 +66,20 @@ def _used_by(top: str) -> set[str]:
 
 def _locate(name: str) -> list[pathlib.Path]:
     """A package's file or folder, without importing it. One without __init__.py may have several folders."""
-    if name in sys.modules:
-        file, folders = getattr(sys.modules[name], "__file__", None), getattr(sys.modules[name], "__path__", None)
-    elif spec := importlib.util.find_spec(name):
-        file, folders = spec.origin if spec.has_location else None, spec.submodule_search_locations
-    else:
-        return []
+    if name not in sys.modules:
+        return _locate_spec(importlib.util.find_spec(name))
+    tops = _tops(getattr(sys.modules[name], "__file__", None), getattr(sys.modules[name], "__path__", None))
+    if tops and _top(tops[0].name) == name:
+        return tops
+    # It has taken another module's attributes, as tlz takes those of toolz, or put another object in its place.
+    return _locate_spec(importlib.machinery.PathFinder.find_spec(name)) or tops
+
+
+def _locate_spec(spec: importlib.machinery.ModuleSpec | None) -> list[pathlib.Path]:
+    return _tops(spec.origin if spec.has_location else None, spec.submodule_search_locations) if spec else []
+
+
+def _tops(file: str | None, folders: Iterable[str] | None) -> list[pathlib.Path]:
     if file:
         path = pathlib.Path(file)
         return [path.parent if path.name.startswith("__init__.") else path]
@@ -154,7 +164,7 @@ def _stem(distribution: str) -> str:
 
 def _installed_by(distribution: str) -> list[str]:
     stem = _stem(distribution).lower()
-    return [name for name, its in _distributions().items() if name not in LEFT_OUT and any(_stem(one).lower() == stem for one in its if one)]
+    return [name for name, its in _distributions().items() if name != TESTS and any(_stem(one).lower() == stem for one in its if one)]
 
 
 @functools.cache
@@ -186,10 +196,17 @@ def _walk(top: pathlib.Path) -> Iterator[pathlib.Path]:
     if top.is_file():
         yield top
     # A folder of yours without __init__.py may be any folder, with data and secrets in it.
-    bare = top.is_dir() and top.suffix not in (".libs", ".dist-info") and not any(top.glob("__init__.*")) and not is_installed(top)
+    installed = top.is_dir() and is_installed(top)
+    bare = top.is_dir() and top.suffix not in (".libs", ".dist-info") and not any(top.glob("__init__.*")) and not installed
     for folder, folders, names in os.walk(top):
-        folders[:] = sorted(name for name in folders if name not in LEFT_OUT and not (bare and not name.isidentifier()))
-        yield from (pathlib.Path(folder, name) for name in sorted(names) if (name.endswith(CODE) if bare else not name.endswith(LEFT_OUT[1:])))
+        # Packages import helpers from their tests, as astropy does. The tests themselves and their data are a third of pandas.
+        in_tests = TESTS in folder[len(str(top)):].split(os.sep)
+        code_only = bare or in_tests
+        folders[:] = sorted(name for name in folders if name.isidentifier() or not code_only)
+        for name in sorted(names):
+            is_used = name.endswith(CODE) if code_only else not name.endswith(LEFT_OUT) or name == "__init__.pyi"  # lazy_loader reads this
+            if is_used and not (in_tests and installed and name.startswith("test_")):
+                yield pathlib.Path(folder, name)
 
 
 def files_of(tops: list[pathlib.Path]) -> Files:

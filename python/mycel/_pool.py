@@ -440,7 +440,7 @@ class Pool:
         if state == EXITED:
             settle(first.future, error=TaskError(f"Python {ending(value)} on {worker.name}{': ' + text if text else ''}"))
         elif state == EXCEEDED and (not value or first.losses > 1):  # memory and disk may be those of earlier calls
-            settle(first.future, error=TaskError(f"the call was ended on {worker.name}: {text}"))
+            settle(first.future, error=TaskError(f"the call was ended on {worker.name}: {text}{'; timeout= allows more' * ('took longer' in text)}"))
         elif state == LOST and first.losses >= LOSSES_MOST:
             settle(first.future, error=TaskError(f"the call was lost {LOSSES_MOST} times, at last on {worker.name}: {text}"))
         self.put_back([call for call in calls if not call.future.done()])

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from mycel import _interpreter, _reach, _tasks
-from mycel._calls import Job, Needs
+from mycel._calls import CALL_SECONDS, Job, Needs
 from mycel._channel import BOOT, EXCEEDED, EXITED, Worker
 from mycel._environment import Environment, Environments
 
@@ -17,7 +17,6 @@ if TYPE_CHECKING:
     from mycel._mesh import Mesh
 
 LEVEL = 25  # of members with warm workers (gossip/level.h)
-CALL_SECONDS = 3600
 IDLE_SECONDS = 120  # until a worker without calls ends
 MEMBERS_SECONDS = 2.0  # the age of the list of members, while calls wait
 COMING_SECONDS = 0.5  # a worker that has no slot by then may wait for long, so another member is asked, too
@@ -92,7 +91,7 @@ class Recruiter(Environments):
 
     def lenders(self, job: Job) -> list[Lender]:
         """The members that may run its calls: those that have slots first, then the nearest."""
-        needs, members, allowed = job.needs, self._members or [], list[Lender]()
+        needs, members, allowed = job.needs._replace(initializer=0), self._members or [], list[Lender]()
         for member in members:
             if (member.key, needs) not in self._lenders:
                 round_trip = 0 if member.is_self else member.round_trip or 0.001
@@ -146,8 +145,8 @@ class Recruiter(Environments):
         connection = hashlib.sha256(self._connection + repr(needs.world).encode()).hexdigest()
         boot = "import os; os.environ['MYCEL_HAS_PROCESSORS'] = '1'\n" * needs.has_processors() + BOOT
         self._mesh.command("worker_open", file=end.fileno(), member=lender.key.hex(), connection=connection, program=[*words, "-c", boot],
-                           stored=environment.stored + python + for_gpus, seconds=CALL_SECONDS, idle_s=IDLE_SECONDS, cpus=needs.cpus,
-                           memory=needs.memory, gpu=needs.gpu)
+                           stored=environment.stored + python + for_gpus, seconds=needs.seconds or CALL_SECONDS, idle_s=IDLE_SECONDS,
+                           cpus=needs.cpus, memory=needs.memory, gpu=needs.gpu)
         end.close()
 
     @staticmethod

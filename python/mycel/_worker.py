@@ -74,11 +74,66 @@ class Blob:
         self.function: Any = None
 
 
-def load(function: Blob | None, pickles: list[Blob], buffers: list[Blob]) -> tuple[Any, tuple[Any, ...], dict[str, Any]]:
+class Initializer:
+    """An executor's initializer, in a worker that serves only that executor. cloudpickle sends the script's functions and classes by value,
+    each time with the caller's variables. Calls get these variables and classes as the initializer has left them instead."""
+
+    has_run = False
+    error: BaseException | None = None
+    variables: "list[dict[str, Any]]" = []  # the globals of its functions
+    classes: "list[type]" = []
+
+    @classmethod
+    def run(cls, call: tuple[Any, ...]) -> None:
+        if not cls.has_run:
+            try:
+                function, arguments, named = load(*call, unpickler=AfterInitializer)
+                function(*arguments, **named)
+            except BaseException as error:  # each call gets it
+                cls.error = error
+            cls.has_run = True
+        if cls.error:
+            from concurrent.futures import BrokenExecutor
+            raise BrokenExecutor(f"the initializer raised {type(cls.error).__name__}: {cls.error}") from cls.error
+
+
+class AfterInitializer(pickle.Unpickler):
+    """Notes the variables and classes of the initializer's own pickles, and gives them to later ones."""
+
+    def __init__(self, file: io.BytesIO, buffers: Any = None) -> None:
+        super().__init__(file, buffers=buffers)
+        self.variables: list[dict[str, Any]] = []
+
+    def find_class(self, module: str, name: str) -> Any:
+        found = super().find_class(module, name)
+
+        def make_function(code: Any, variables: dict[str, Any], *rest: Any) -> Any:
+            (self.variables if Initializer.has_run else Initializer.variables).append(variables)
+            return found(code, variables, *rest)
+
+        def set_class(kind: type, state: Any) -> Any:
+            if not Initializer.has_run:
+                Initializer.classes.append(kind)
+            return kind if Initializer.has_run and kind in Initializer.classes else found(kind, state)
+        return {"_make_function": make_function, "_class_setstate": set_class}.get(name, found) if module.endswith("cloudpickle") else found
+
+    def load(self) -> Any:
+        value = super().load()
+        for own in self.variables:
+            for left in Initializer.variables:
+                own.update(left if left.get("__name__") == own.get("__name__") else ())
+        return value
+
+
+def load(function: Blob | None, pickles: list[Blob], buffers: list[Blob], initializer: tuple[Any, ...] = (),
+         unpickler: type[pickle.Unpickler] = pickle.Unpickler) -> tuple[Any, tuple[Any, ...], dict[str, Any]]:
     """Each call gets a copy of its arguments. The last pickle has them all, and refers to the objects of those before it."""
+    if initializer:
+        Initializer.run(initializer)
+        unpickler = AfterInitializer
     if function and function.function is None:
-        function.function = pickle.loads(function.data)
-    loader = pickle.Unpickler(io.BytesIO(b"".join([one.data for one in pickles])), buffers=[bytearray(one.data) for one in buffers])
+        function.function = unpickler(io.BytesIO(function.data)).load()
+    loader = unpickler(io.BytesIO(b"".join([one.data for one in pickles])), buffers=[bytearray(one.data) for one in buffers])
     for _ in pickles:
         arguments, named = loader.load()
     loaded, arguments = (function.function, arguments) if function else (arguments[0], arguments[1:])
@@ -99,9 +154,9 @@ def with_settings(values: dict[tuple[str, str], Any], function: Any, /, *argumen
 
 
 def resolve(call: tuple[Any, ...], shared: dict[int, Blob]) -> tuple[Any, ...]:
-    function, pickles, buffers = call
+    function, pickles, buffers, *initializer = call
     pickles, buffers = ([shared[one] if isinstance(one, int) else Blob(one) for one in some] for some in (pickles, buffers))
-    return shared.get(function), pickles, buffers
+    return shared.get(function), pickles, buffers, *(resolve(one, shared) for one in initializer)
 
 
 def failure(error: BaseException) -> tuple[bool, BaseException, str]:
@@ -110,12 +165,12 @@ def failure(error: BaseException) -> tuple[bool, BaseException, str]:
     return False, error, "".join(traceback.format_exception(type(error), error, own and own.tb_next or own))
 
 
-def run(modules: dict[str, Any], function: Blob | None, pickles: list[Blob], buffers: list[Blob]) -> tuple[int, bytes]:
+def run(modules: dict[str, Any], *call: Any) -> tuple[int, bytes]:
     """The call's outcome and its value."""
     outcome, watch = UNLOADABLE, modules["watch"]
     watch.begin()
     try:
-        loaded, arguments, named = load(function, pickles, buffers)
+        loaded, arguments, named = load(*call)
         outcome = RAN
         watch.see_arguments(loaded, arguments, named)
         value: tuple[bool, Any, str] = True, loaded(*arguments, **named), ""

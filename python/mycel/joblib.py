@@ -43,10 +43,11 @@ class MeshBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
     def __init__(self, mesh: Mesh | None = None, trust: Trust = None, nesting_level: int | None = None,
                  cpus: int | None = None, memory: int | str | None = None, gpu: bool = False, here: float = HERE_SECONDS,
                  packages: Iterable[str] = (), folders: Folders = None, env: Env = None, network: bool | None = None,
-                 **options: Any) -> None:
+                 timeout: float | None = None, **options: Any) -> None:
         super().__init__(nesting_level=nesting_level, **options)
         self.mesh, self.trust, self.packages = mesh, trust, named(packages)
-        self.needs, self.here = needs(cpus, memory, gpu, asked(folders, env, network)), here
+        self.needs, self.here = needs(cpus, memory, gpu, asked(folders, env, network), timeout), here
+        self.options = options  # of `parallel_config`; a loop may have further ones
         self.executor: Executor | None = None
 
     def effective_n_jobs(self, n_jobs: int | None) -> int:
@@ -54,10 +55,11 @@ class MeshBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
             raise ValueError("n_jobs == 0 in Parallel has no meaning")
         return ALL if n_jobs is None or n_jobs < 0 else n_jobs
 
-    def configure(self, n_jobs: int = 1, parallel: Any = None, **_: Any) -> int:
+    def configure(self, n_jobs: int = 1, parallel: Any = None, **options: Any) -> int:
         self.parallel = parallel
+        self.initializer = {name: value for name, value in (self.options | options).items() if name in ("initializer", "initargs")}
         self.mesh = self.mesh or _connection(*local_homes, os.environ.get("MYCEL_HOME"))
-        self.executor = Executor(self.mesh, self.trust, self.needs, self.here, packages=self.packages)
+        self.executor = Executor(self.mesh, self.trust, self.needs, self.here, packages=self.packages, **self.initializer)
         return self.effective_n_jobs(n_jobs)
 
     def submit(self, func: Callable[[], Any], callback: Callable[[Any], None] | None = None) -> Any:
@@ -91,7 +93,7 @@ class MeshBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
             self.executor.abort()
         self.terminate()
         if ensure_ready:
-            self.configure(parallel=self.parallel)
+            self.configure(parallel=self.parallel, **self.initializer)
 
 
 register_parallel_backend("mycel", MeshBackend)
