@@ -23,6 +23,8 @@ OLLAMA_VERSION=0.6.5
 NUMPY_VERSION=2.4.6
 PANDAS_VERSION=3.1.2
 SKLEARN_VERSION=1.9.1
+DASK_VERSION=2026.11.0
+XARRAY_VERSION=2026.9.0
 TORCH_PACKAGES="torch==2.16.0 transformers==5.27.1 accelerate==1.16.0 lightning==2.6.6"
 OPENAI_NPM_VERSION=6.49.0  # 7 wants a newer node than Debian has
 ZOD_VERSION=4.6.7
@@ -199,10 +201,11 @@ setup_zxing() {
 # The official clients of paid services, which a served model is asked by, and numpy; in tests only.
 setup_client() {
     local name=$1 version=$2
+    shift 2 # further packages for the same folder
     [ -f ".cache/$name/$name-$version.dist-info/METADATA" ] && return 0
     say "Fetching a package for end-to-end cases (PyPI package $name)"
     rm -rf ".cache/$name"
-    .venv/bin/pip install -q --disable-pip-version-check --target ".cache/$name" "$name==$version"
+    .venv/bin/pip install -q --disable-pip-version-check --target ".cache/$name" "$name==$version" "$@"
 }
 
 setup_openai() {
@@ -227,6 +230,10 @@ setup_pandas() {
 
 setup_sklearn() {
     setup_client scikit_learn "$SKLEARN_VERSION"
+}
+
+setup_dask() {
+    setup_client dask "$DASK_VERSION" "xarray==$XARRAY_VERSION" "numpy==$NUMPY_VERSION" "pandas==$PANDAS_VERSION" "pyarrow==$PYARROW_VERSION"
 }
 
 setup_pyarrow() {
