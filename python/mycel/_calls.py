@@ -118,7 +118,8 @@ class Call:
         return [self.job.initializer] if self.job.initializer and self.job.initializer is not self else []
 
     def awaited(self) -> list[Future]:
-        return [one.future for one in self.buffers if isinstance(one, Awaited)]
+        buffers: list[Any] = self.buffers  # for mypy, no bytearray is among bytes
+        return [one.future for one in buffers if isinstance(one, Awaited)]
 
     def shared(self) -> list[Shared]:
         return [one for call in (self, *self._initializer()) for one in (call.function, *call.pickles, *call.buffers) if isinstance(one, Shared)]

@@ -100,7 +100,8 @@ class Executor(concurrent.futures.Executor):
         if not callable(initializer):
             raise TypeError("initializer must be a callable")
         call = self.pack(Future(), (initializer, arguments, {}), self.pickle(initializer))
-        call.pickles, call.buffers = ([one if isinstance(one, Shared) else Shared(one) for one in some] for some in (call.pickles, call.buffers))
+        for some in (call.pickles, call.buffers):
+            some[:] = [one if isinstance(one, Shared) else Shared(one) for one in some]
         self.job.initializer, self.job.needs, self.job.here = call, self.job.needs._replace(initializer=call.number), 0
 
     @property

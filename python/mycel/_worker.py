@@ -87,7 +87,7 @@ class Initializer:
     def run(cls, call: tuple[Any, ...]) -> None:
         if not cls.has_run:
             try:
-                function, arguments, named = load(*call, unpickler=AfterInitializer)
+                function, arguments, named = load(call[0], call[1], call[2], unpickler=AfterInitializer)
                 function(*arguments, **named)
             except BaseException as error:  # each call gets it
                 cls.error = error
