@@ -141,8 +141,8 @@ class Recruiter(Environments):
         words = _reach.own_python(needs.world) if needs.world.own else _interpreter.command(python[0]) if python else [_interpreter.NAME]
         for_gpus = environment.for_gpus if needs.gpu or lender.level >= _reach.LEVEL else []  # the member knows whether it has one
         words = _reach.words(needs.world, 0 if needs.gpu else len(for_gpus)) + words
-        # A member lets the workers of one connection and order wait for each other's slots, and it doesn't see their worlds and initializers.
-        connection = hashlib.sha256(self._connection + repr((needs.world, needs.initializer)).encode()).hexdigest()
+        # A member lets the workers of one connection and order wait for each other's slots, and it doesn't see all of their needs.
+        connection = hashlib.sha256(self._connection + repr(needs).encode()).hexdigest()
         boot = "import os; os.environ['MYCEL_HAS_PROCESSORS'] = '1'\n" * needs.has_processors() + BOOT
         self._mesh.command("worker_open", file=end.fileno(), member=lender.key.hex(), connection=connection, program=[*words, "-c", boot],
                            stored=environment.stored + python + for_gpus, seconds=needs.seconds or CALL_SECONDS, idle_s=IDLE_SECONDS,

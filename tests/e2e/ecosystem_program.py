@@ -135,7 +135,7 @@ def dask_arrays(mesh):
     assert numpy.array_equal(target, 2 * (whole + 1)), "workers compute, and the caller's array gets the chunks"
 
     labelled = xarray.DataArray(whole, dims=("day", "place"), coords={"week": ("day", numpy.arange(200) // 70)})
-    weekly = labelled.chunk(day=100).groupby("week").mean()
+    weekly = labelled.chunk(day=100).assign_coords(week=labelled.week).groupby("week").mean()
     xarray.testing.assert_identical(weekly.compute(scheduler=pool), labelled.groupby("week").mean())
 
 
