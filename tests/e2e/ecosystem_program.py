@@ -161,7 +161,7 @@ def dask_frames(mesh):
 def dask_fills_the_mesh(mesh):
     """From a caller with one processor, Dask has a task under way for each processor of each member."""
     import dask
-    cpus = sum(row["cpus"] for row in mesh.command("load")["rows"])
+    cpus = sum(row.get("cpus", 64) for row in mesh.command("load")["rows"])  # who hides its load may have the most workers
     most = []
 
     def count(_key, _graph, state):
