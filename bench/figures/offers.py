@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from statistics import median
 
 from cases_apps import environment
-from harness import ROOT, World, equal, expect, free_port, until
+from harness import ROOT, Peer, World, equal, expect, free_port, until
 
 from figures.common import load, open_world, print_head, print_machine, print_row
 
@@ -35,11 +35,18 @@ def run_steps(words: list[str], env: dict[str, str], count: int) -> Steps:
     return steps
 
 
+def start_holders(world: World, name: str, files: list[str]) -> Peer:
+    """An analyst, to whom a peer for each file offers it."""
+    analyst: Peer = world.founder("analyst")
+    holders = [world.member(f"h{number}", analyst) for number in range(len(files))]
+    until(lambda: all(list(peer.states().values()) == ["alive"] * (len(files) + 1) for peer in (analyst, *holders)), "all know all")
+    for holder, file in zip(holders, files, strict=True):
+        holder.run("data", "offer", name, file, "--to", "analyst")
+    return analyst
+
+
 def with_mycel(args: argparse.Namespace, world: World, tables: list[str]) -> Steps:
-    analyst = world.founder("analyst")
-    for number, table in enumerate(tables):
-        world.member(f"h{number}", analyst).run("data", "offer", "table", table, "--to", "analyst")
-    until(lambda: list(analyst.states().values()) == ["alive"] * (len(tables) + 1), "the analyst knows all holders")
+    analyst = start_holders(world, "table", tables)
     env = environment(world, analyst) | {"MYCEL_PROGRAM": world.binary}
     return run_steps([args.python, os.path.join(RIVALS, "offers.py"), str(args.steps)], env, args.steps)
 

@@ -11,9 +11,10 @@ import tempfile
 import time
 from decimal import ROUND_HALF_UP, Decimal
 
-from harness import ROOT, equal, expect, until
+from harness import ROOT, equal, expect
 
 from figures.common import load, open_world, print_head, print_machine, print_row
+from figures.offers import start_holders
 
 COLUMNS = "flag, status", "sum_qty", "sum_base_price", "sum_disc_price", "sum_charge", "avg_qty", "avg_price", "avg_disc", "count_order"
 REVENUE = Decimal("123141078.2283")
@@ -39,11 +40,7 @@ def run_split(args: argparse.Namespace, count: int) -> tuple[dict[str, list[int]
                         "--output-dir", folder], check=True, capture_output=True)
         files = sorted(pathlib.Path(folder).rglob("*.tbl"))
         equal(len(files), count, "generated files")
-        analyst = world.founder("analyst")
-        for number, file in enumerate(files):
-            holder = world.member(f"h{number}", analyst)
-            holder.run("data", "offer", "lineitem", str(file), "--to", "analyst")
-        until(lambda: list(analyst.states().values()) == ["alive"] * (count + 1), "the analyst knows all holders")
+        analyst = start_holders(world, "lineitem", [str(file) for file in files])
         began = time.monotonic()
         said = analyst.run("task", "run", "--data", "lineitem", "--send", SUMS, "--reduce", "sum", "--json", "--", "python3",
                            os.path.basename(SUMS), "{}", guard=GUARD).out

@@ -24,6 +24,7 @@ def offering(world: World, paths: dict[str, str]) -> tuple[Peer, dict[str, Peer]
     anna = world.founder("anna")
     holders = {name: world.member(name, anna) for name in paths}
     for name, holder in holders.items():
+        until(lambda p=holder: "anna" in p.states(), "the holder knows anna")
         holder.run("data", "offer", "rows", paths[name], "--to", "anna")
     until(lambda: list(anna.states().values()) == ["alive"] * (len(paths) + 1), "anna knows all")
     return anna, holders

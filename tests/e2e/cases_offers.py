@@ -22,7 +22,7 @@ def mesh_of(world: World, *names: str) -> list[Peer]:
     anna = world.founder("anna")
     peers = [anna, *(world.member(name, anna) for name in names)]
     for peer in peers:
-        until(lambda p=peer: all(p.states().get(name) == "alive" for name in names), "all are known")
+        until(lambda p=peer: all(p.states().get(name) == "alive" for name in ("anna", *names)), "all are known")
     return peers
 
 
@@ -78,6 +78,7 @@ def offers_keep_secrets_from_third_members(world: World) -> None:
     eve = world.member("eve", anna, "--lend", "tasks", "--site", "far", env=taps["eve"])
     ben, cleo = (world.member(name, anna, "--site", "far", env=taps[name]) for name in ("ben", "cleo"))
     for holder, name in ((ben, "ben"), (cleo, "cleo")):
+        until(lambda p=holder: "anna" in p.states(), "the holder knows anna")
         holder.run("data", "offer", "heart", world.file(f"{name}.csv", f"SECRET-row-{name}"), "--to", "anna")
     until(lambda: "task.lends" in eve.log() and len(anna.states()) == 4, "eve lends")
     equal(eve.json("data", "ls", "--all")["offered"], [], "offered to eve")
