@@ -245,9 +245,9 @@ struct warm_channel *warm_worker_take(struct tasks *all, const struct warm_order
         c->has_affinity = order->affinity;
         if (order->affinity) c->affinity = *order->affinity;
         c->wakes = true;
-        warm_turn_ask(c);
     }
     if (c) c->context = context;
+    if (c && t) warm_turn_ask(c);  // last, since it may start the thread, which reads the context
     return c;
 }
 
