@@ -151,6 +151,8 @@ class Functions:
             return order._replace(call=call, shared=call.shared())
         if any(one.is_placed for one in order.inputs) or not call.function:
             raise UsageError("a step over offers takes no collection of share or shard, which other members have: pass the value itself in args=")
+        if options.needs.world.has_reach():
+            raise UsageError("a step over offers reaches only the offer: it takes no folders=, env= or network=")
         if order.private and not set(offers.keys) <= set(order.members):
             raise TaskError(f"{order.private}{[offers.names[key] for key in offers.keys]}")
         source = self._sources.get(call.function.data) or _offers.source_of(function)

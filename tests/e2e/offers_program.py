@@ -80,11 +80,13 @@ def totals():
         mesh.kernel("__global__ void k(const float *x) {}").launch(over=2, x=sites)
     with raises(mycel.Refused, "no member accepts tasks"):
         mesh.shard([1, 2])
+    with raises(mycel.UsageError, "reaches only the offer"):
+        mesh.map_reduce(sum, sites, "sum", network=True)
     with raises(mycel.NotFound, "no member offers 'lungs'"):
         mesh.data("lungs")
 
     scans = mesh.data("scans")
-    assert list(mesh.map(survey, scans)) == [({"deep" * 30 + "/ä b.txt": (True, 3_000_001), "empty": (True, 0)}, False)]
+    assert list(mesh.map(survey, scans, folders=[])) == [({"deep" * 30 + "/ä b.txt": (True, 3_000_001), "empty": (True, 0)}, False)]
     assert list(mesh.map(str, scans)) == ["/offer/scans"]
     with raises(mycel.Refused, "ben", "quota"):
         mesh.map(repr, scans)
