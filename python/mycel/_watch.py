@@ -323,7 +323,8 @@ class Watch:
     def _write(self, given: Any, creates: bool = True) -> None:
         given = os.fsdecode(given)
         path = os.path.abspath(given)
-        if self._is_device(path) or self._is_lent(path, True):
+        is_refused = bool(self._sandbox) and self._is_within(path, OFFER)  # the call gets an error, and no keyword would help
+        if is_refused or self._is_device(path) or self._is_lent(path, True):
             return
         asker, exists, is_own = self._asker(), _exists(path), bool(self._holder(path, self._made))
         if asker != USER and not is_own and (self._is_setting(path) or self._is_in(path, self._installed)):
