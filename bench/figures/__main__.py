@@ -21,7 +21,7 @@ def main() -> int:
     if name in ("-h", "--help"):
         print(f"{__doc__}\n")
         for known in NAMES:
-            print(f"    {known:<14}{description(known).splitlines()[0]}")
+            print(f"    {known:<15} {description(known).splitlines()[0]}")
         print("\npython3 bench/figures NAME --help has a measurement's method and options.")
         return 0
     if name not in NAMES:

@@ -241,8 +241,9 @@ static struct value bound_value(struct analysis *a, const struct instruction *i)
     if (!x.bounded || !y.bounded) return (struct value){0};
     if (ir_among(i->op, "add") || (ir_among(i->op, "or") && ir_starts(i->items[0], "disjoint")))
         return add_scaled(x, y, 1);
-    const int64_t number = y.span.low, power = INT64_C(1) << (number & 63);
+    const int64_t number = y.span.low, power = number > 0 && number < 63 ? INT64_C(1) << number : 0;
     if (y.span.stride || number != y.span.high || number <= 0 || x.span.low < 0) return (struct value){0};
+    if (ir_among(i->op, "shl") && !power) return (struct value){0};
     if (ir_among(i->op, "mul shl")) return add_scaled(between(0, 0), x, *i->op == 'm' ? number : power);
     if (ir_among(i->op, "and") && !(number & (number + 1)) && number >= UINT32_MAX) return x;
     if (ir_among(i->op, "and urem")) return between(0, number - (*i->op == 'u'));

@@ -33,7 +33,7 @@ def quick_finds_fitting_cases(world: World) -> None:
         expect(fitting in chosen and "whole_mesh_restarts" not in chosen, f"for {file}: {chosen}")
     copied(world, "tests/quick.py", "tests/e2e/catalog.py", "tests/e2e/harness.py", "build/layers.zig")
     os.mkdir(world.path("jobs"))
-    one = "from harness import case\n{}\n@case\ndef {}(world): pass\n"
+    one = "from harness import case\n{}\n@case\ndef {}(world): 'A case.'\n"
     world.file("tests/e2e/cases_a.py", one.format('COVERS = ("jobs",)', "a"))
     world.file("tests/e2e/cases_b.py", one.format("", "b"))
     blamed = [line.split(":")[0] for line in run(sys.executable, world.path("tests/quick.py"), "check").good(1).out.splitlines()]

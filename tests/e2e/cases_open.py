@@ -149,7 +149,11 @@ TALKS = "[...document.querySelectorAll('#talks .chat')].map((b) => b.textContent
 
 
 def room(shown: Browser, name: str) -> None:
-    shown.click(f"nav [data-room={name}]")
+    if name == "machine" and not shown.value("document.querySelector('nav [data-room=machine]').offsetParent"):
+        room(shown, "machines")  # which leads there on a phone
+        shown.click("#machines [data-room=machine]")
+    else:
+        shown.click(f"nav [data-room={name}]")
     shown.wait(f"!document.getElementById('{name}').hidden")
 
 

@@ -120,7 +120,7 @@ def c_shards_and_gathers(world: World) -> None:
     """Rows in memory and in a file come back as they were."""
     first, _ = lenders(world, 2)
     library = os.path.dirname(environment(world, first)["MYCEL_LIBRARY"])
-    subprocess.run([*c_compiler(), os.path.join(ROOT, "tests", "e2e", "steps_program.c"), "-I", os.path.join(ROOT, "client"), "-o", world.path("rows"),
+    subprocess.run([*c_compiler(), os.path.join(ROOT, "tests", "e2e", "steps_program.c"), "-I", ROOT, "-o", world.path("rows"),
                     os.path.join(library, "libmycel.a"), "-pthread"], check=True, timeout=3 * GUARD)
     ran = subprocess.run([world.path("rows")], env=environment(world, first), capture_output=True, text=True, timeout=GUARD, check=False)
     equal((ran.returncode, ran.stderr), (0, ""), "exit status and errors")

@@ -1,8 +1,9 @@
 // A user's program for cases_steps.py: collections from C.
-#include <mycel.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "client/mycel.h"
 
 enum { ROWS = 300000, WIDTH = 3, SKIPPED = 2 };
 

@@ -196,6 +196,7 @@ def interrupted():
     """Ctrl-C, a forked process and threads."""
     X = mesh.shard([600])
     assert mesh.map_reduce(abs, X) == 600
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background job begins with it ignored
     threading.Timer(0.5, os.kill, (os.getpid(), signal.SIGINT)).start()
     with raises(KeyboardInterrupt):
         mesh.map_reduce(time.sleep, X)

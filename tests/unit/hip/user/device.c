@@ -2,6 +2,7 @@
 // atomics, shuffles, casts and random numbers; and the examples against published results.
 #include "unit/hip/user/harness.h"
 
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <math.h>
 #include <unistd.h>
@@ -103,6 +104,31 @@ static void math_keeps_its_stated_errors(void **state)
     free(pairs);
 }
 
+// On aarch64 Zig links its own functions of some names, with a double's precision, and less for subnormal numbers.
+static long double by_libm(const char *name, long double x)
+{
+    void *libm = dlopen("libm.so.6", RTLD_NOW);
+    assert_non_null(libm);
+    const long double y = ((long double (*)(long double))dlsym(libm, name))(x);
+    dlclose(libm);
+    return y;
+}
+
+static long double exact_exp2(long double x)
+{
+    return by_libm("exp2l", x);
+}
+
+static long double exact_log2(long double x)
+{
+    return by_libm("log2l", x);
+}
+
+static long double exact_log10(long double x)
+{
+    return by_libm("log10l", x);
+}
+
 static long double exact_rsqrt(long double x)
 {
     return 1 / sqrtl(x);
@@ -137,11 +163,11 @@ static const struct {
     double ulps[2];
     long double (*one)(long double), (*two)(long double, long double);
 } derived[] = {
-    {"exp2", {1, 1}, .one = exp2l},
+    {"exp2", {1, 1}, .one = exact_exp2},
     {"exp10", {1, 1}, .one = exp10l},
     {"expm1", {2, 1}, .one = expm1l},
-    {"log2", {1, 1}, .one = log2l},
-    {"log10", {1, 1}, .one = log10l},
+    {"log2", {1, 1}, .one = exact_log2},
+    {"log10", {1, 1}, .one = exact_log10},
     {"log1p", {2, 1}, .one = log1pl},
     {"rsqrt", {1.5, 1.5}, .one = exact_rsqrt},
     {"cbrt", {1, 1}, .one = cbrtl},

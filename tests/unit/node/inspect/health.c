@@ -98,7 +98,7 @@ static void each_code_has_its_text(void **state)
         const char *words;
     } cases[] = {
         {{PROBLEM_DISK_FULL, .a = 2000000, .b = 5000000000}, "p2: its disk is full: 2.0 MB free of 5.0 GB"},
-        {{PROBLEM_TASK_LEFT_OUT}, "p2: it is left out of a task"},
+        {{PROBLEM_TASK_LEFT_OUT, .a = 0}, "p2: it is left out of a task"},
         {{PROBLEM_NO_FILES, .a = 64}, "p2: it has too many open files, with a limit of 64"},
         {{PROBLEM_DISK_REFUSES, .a = UINT64_MAX}, "p2: its disk refuses writes"},
         {{PROBLEM_DEVICE_LOST, .a = device_number("nvidia:3")}, "p2: its device nvidia:3 has failed"},
