@@ -171,7 +171,7 @@ static enum shown_verdict judge_writable(struct shown *s, size_t count, struct s
         snprintf(profile, sizeof profile, "%s/.bashrc", f->real);
         if (lstat(profile, &st) == 0) return refuse_writing(f, "a user's home", f->real);
     }
-    for (const struct path_entry *e = s->guarded.items; e < s->guarded.items + s->guarded.count; e++)
+    for (const struct path_entry *e = s->guarded.items; e && e < s->guarded.items + s->guarded.count; e++)
         if (path_is_within(e->path, f->real)) return refuse_writing(f, e->what, e->path);
     for (const struct shown_folder *other = s->folders; other < s->folders + count; other++)
         if (other->real[0] && is_strictly_within(other->real, f->real))
@@ -270,7 +270,7 @@ static void plan_mounts(struct shown *s, const struct sandbox_reach *reach)
         if (!needs_cover) e->what = NULL;
     }
     path_list_sort(&s->places);
-    for (const struct path_entry *e = s->places.items; e < s->places.items + s->places.count; e++) {
+    for (const struct path_entry *e = s->places.items; e && e < s->places.items + s->places.count; e++) {
         const size_t folder = holder_of(s, reach, e->path);
         add_mount(s, (struct shown_mount){reach->folders[folder].writable ? SHOWN_WRITE : SHOWN_READ, folder, e->path});
     }
