@@ -11,7 +11,6 @@ import contextlib
 import functools
 import itertools
 import math
-import os
 import pickle
 import re
 import sys
