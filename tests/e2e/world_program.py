@@ -162,10 +162,9 @@ def own_machine() -> None:
         assert mesh.executor().submit(calls.write, "here.txt").result(GUARD) is False and os.path.exists("here.txt")
         assert mesh.executor().submit(os.getpid).result(GUARD) != os.getpid()
         assert [row["trusted"] for row in mesh.command("peers")["peers"]] == [True] * 2
-        mesh.command("lend", lend="none")
-        second = mycel.connect()  # has no worker left on p1, whose results are always trusted
-        assert list(second.map(fractions.Fraction, [1], [3], here=0)) == [fractions.Fraction(1, 3)]
-        raises(lambda: second.map(fractions.Fraction, [1], [3], here=0, trust=[]), "p2", kind=mycel.Refused)
+        assert mesh.command("lend", action="change", lend="none")["lend"] == "none"
+        assert list(mycel.connect().map(fractions.Fraction, [1], [3], here=0)) == [fractions.Fraction(1, 3)]
+        raises(lambda: mesh.map(fractions.Fraction, [1], [3], here=0, trust=[]), "p2", kind=mycel.Refused)
         for value in (1, 22):
             pathlib.Path("edited.py").write_text(f"def value(_): return {value}\n")
             assert list(mesh.map(importlib.import_module("edited").value, [0], here=0)) == [value]
