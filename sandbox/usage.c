@@ -179,16 +179,20 @@ static uint64_t signal_by_parents(pid_t root, int signal)
     return ticks;
 }
 
+// All are listed first: the children of a process that ends move to a parent whose list has been read already.
 uint64_t usage_signal_below(pid_t root, int signal)
 {
     struct family f = {.pids = {root}, .count = 1};
     uint64_t ticks = 0;
     for (size_t i = 0; i < f.count; i++) {
+        if (i && signal == SIGSTOP) kill(f.pids[i], signal);  // so that it starts no other meanwhile
+        if (!add_children(&f, f.pids[i])) return signal_by_parents(root, signal);
+    }
+    for (size_t i = 1; i < f.count; i++) {
         char pid[24];
         struct process p;
         snprintf(pid, sizeof pid, "%ld", (long)f.pids[i]);
-        if (i && kill(f.pids[i], signal) == 0 && read_process("/proc", pid, NULL, &p)) ticks += p.ticks;
-        if (!add_children(&f, f.pids[i])) return signal_by_parents(root, signal);
+        if (kill(f.pids[i], signal) == 0 && read_process("/proc", pid, NULL, &p)) ticks += p.ticks;
     }
     return ticks;
 }

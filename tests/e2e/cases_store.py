@@ -224,9 +224,10 @@ def store_keeps_what_runs_need(world):
     run = tiny_run(world, first, 20, "--name", "verses")  # its turn comes when the other one is over
     until(lambda: sorted(named(first, "verses.data").get("on", [])) == ["p1", "p2"], lambda: f"two keep the data: {objects(first)}")
     first.run("runs", "cancel", before)
-    until(lambda: named(second, "verses").get("kept"), lambda: f"the result is kept: {objects(second)}")
-    result = named(second, "verses")
-    equal((result["object"], result["copies"]), (first.closed(run)["params_hash"], 2), "the result")
+    # One copy counts as kept while the other peer seems lost.
+    result = until(lambda: (o := named(second, "verses")).get("kept") and o["copies"] == 2 and o,
+                   lambda: f"two keep the result: {objects(second)}")
+    equal(result["object"], first.closed(run)["params_hash"], "the result")
     until(lambda: not named(second, "verses.data"), "the data is let go")
     first.run("store", "get", "verses", "-o", world.path("result"))
     equal(os.path.getsize(world.path("result")), result["bytes"], "bytes of the result")

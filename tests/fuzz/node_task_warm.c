@@ -56,6 +56,7 @@ static void add_lender(struct outside *worker)
     static struct task_part part = {.task = &task, .stage = PART_RUNNING, .began_ms = UINT64_MAX / 2};
     struct warm_channel *c = add(false, worker);
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, c->steer)) abort();
+    c->task = &task;
     c->part = &part;
     c->phase = CHANNEL_RUNNING;
     c->seconds = c->idle_s = 60;

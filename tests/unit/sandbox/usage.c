@@ -1,6 +1,7 @@
 // What real processes hold, those below them and those whose parent has ended among them.
 #include "sandbox/usage.h"
 
+#include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -65,8 +66,36 @@ static void all_below_count(void **state)
     assert_int_equal(usage_memory(root), 0);
 }
 
+// Each of a long line of processes is the parent of the next, and ends at once by the signal.
+static void a_signal_reaches_the_children_of_who_ends_by_it(void **state)
+{
+    enum { LINE = 100, GUARD_MS = 20000 };
+    int says[2];
+    char byte = 0;
+    assert_int_equal(pipe(says), 0);
+    const pid_t root = fork();
+    assert_true(root >= 0);
+    if (!root) {
+        if (setpgid(0, 0) || prctl(PR_SET_CHILD_SUBREAPER, 1)) _exit(1);
+        int depth = 0;
+        while (depth < LINE && !fork()) depth++;
+        if (!depth) close(says[1]);
+        if (depth == LINE && write(says[1], &byte, 1) != 1) _exit(1);
+        for (;;) pause();
+    }
+    close(says[1]);
+    assert_int_equal(read(says[0], &byte, 1), 1);
+    (void)usage_signal_below(root, SIGTERM);
+    const int all_ended = poll(&(struct pollfd){.fd = says[0]}, 1, GUARD_MS);
+    kill(-root, SIGKILL);
+    waitpid(root, NULL, 0);
+    close(says[0]);
+    assert_int_equal(all_ended, 1);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(all_below_count)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(all_below_count),
+                                       cmocka_unit_test(a_signal_reaches_the_children_of_who_ends_by_it)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
