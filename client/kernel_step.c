@@ -161,6 +161,10 @@ static bool read_prepared(struct launch *l)
 
 static void cut_grid(struct launch *l)
 {
+    if (l->k->source) {
+        l->step.shards = l->shard_blocks = 1;  // of each holder
+        return;
+    }
     const uint64_t mib = l->array_bytes >> 20, few = mib < ARRAY_SHARDS ? ARRAY_SHARDS : mib;
     const uint64_t least = l->has_arrays && few < EVEN_SHARDS ? few : EVEN_SHARDS;
     const uint64_t wanted = l->over / SHARD_THREADS < least ? least : l->over / SHARD_THREADS;
@@ -176,10 +180,10 @@ static int write_collection(struct launch *l, struct writer *w, const struct par
 {
     struct mycel_collection *c = l->inputs[l->step.input_count++] = p->given->data;
     uint64_t row_bytes;
-    const bool has_rows = collection_form(c, &row_bytes) == FRAME_FORM_ROWS;
-    write_u8(w, has_rows ? KERNEL_STEP_ROWS : KERNEL_STEP_WHOLE);
-    if (has_rows) write_u64(w, row_bytes);
-    if (!has_rows || mycel_collection_rows(c) == l->over) return MYCEL_OK;
+    const uint32_t form = collection_form(c, &row_bytes);
+    write_u8(w, form == FRAME_FORM_WHOLE ? KERNEL_STEP_WHOLE : KERNEL_STEP_ROWS);
+    if (form != FRAME_FORM_WHOLE) write_u64(w, form == FRAME_FORM_ITEMS ? p->bytes : row_bytes);
+    if (form != FRAME_FORM_ROWS || mycel_collection_rows(c) == l->over) return MYCEL_OK;
     return explain(MYCEL_USAGE, "%s has %llu rows, so launch as many threads, not %llu", p->given->name,
                    (unsigned long long)mycel_collection_rows(c), (unsigned long long)l->over);
 }
@@ -223,7 +227,7 @@ static int write_parameter(struct launch *l, struct writer *w, struct parameter 
     case KERNEL_ROLE_OUT:
         if (!kernel_argument_is_kept(p->given) && p->given->data && p->given->bytes < p->size * l->over)
             return too_small(p->given);
-        l->row_bytes[l->step.output_count++] = l->shard_blocks ? p->size : 0;
+        l->row_bytes[l->step.output_count++] = l->shard_blocks && !l->k->source ? p->size : 0;
         break;
     case KERNEL_ROLE_ARRAY: return p->given->data && p->given->bytes < p->bytes ? too_small(p->given) : MYCEL_OK;
     case KERNEL_ROLE_TOTAL: break;
@@ -235,7 +239,8 @@ static int write_arguments(struct launch *l, struct writer *w)
 {
     static const uint8_t devices[] = {KERNEL_STEP_ON_CPUS | KERNEL_STEP_ON_GPUS, KERNEL_STEP_ON_CPUS,
                                       KERNEL_STEP_ON_GPUS};
-    size_t room = 32 + l->bound.size;
+    const struct slice source = {(const uint8_t *)l->k->source, l->k->source ? strlen(l->k->source) : 0};
+    size_t room = 48 + l->bound.size + source.size;
     for (const struct parameter *p = l->of; p < l->of + l->count; p++) {
         const bool is_inline = (p->role == KERNEL_ROLE_INPUT || p->role == KERNEL_ROLE_INOUT) && p->size <= INLINE_MOST;
         room +=
@@ -243,7 +248,8 @@ static int write_arguments(struct launch *l, struct writer *w)
     }
     *w = writer_over(malloc(room), room);
     if (!w->data) return explain(MYCEL_NO_MEMORY, "out of memory");
-    write_u8(w, devices[l->k->on] | (l->k->is_raw ? KERNEL_STEP_RAW_TOTAL : 0));
+    write_u8(w,
+             devices[l->k->on] | (l->k->is_raw ? KERNEL_STEP_RAW_TOTAL : 0) | (source.data ? KERNEL_STEP_OWN_ROWS : 0));
     write_slice(w, l->bound);
     write_u32(w, l->step.shards);
     write_u32(w, l->shard_blocks);
@@ -251,6 +257,8 @@ static int write_arguments(struct launch *l, struct writer *w)
     int err = MYCEL_OK;
     for (struct parameter *p = l->of; p < l->of + l->count && !err; p++) err = write_parameter(l, w, p);
     l->step.output_count += l->has_arrays;
+    if (source.data) write_slice(w, source);
+    if (source.data) write_u64(w, l->over);
     return err;
 }
 
@@ -388,6 +396,7 @@ static int take_results(const struct launch *l)
     struct reader r = reader_over(l->step.data, l->step.bytes);
     struct blake2b hash = blake2b_begin();
     int err = MYCEL_OK;
+    if (!r.size && l->k->source) return explain(MYCEL_USAGE, "no holder has a row");
     (void)read_slice(&r, r.size);  // the devices
     for (const struct parameter *p = l->of; p < l->of + l->count && !err; p++) {
         if (l->k->is_raw && p->role == KERNEL_ROLE_OUT) err = take_out(l, p, NULL);
@@ -410,7 +419,9 @@ int mycel_kernel_step(struct mycel *m, struct mycel_kernel_step *k)
                                  .inputs = l.inputs,
                                  .input_count = 1,
                                  .outputs = l.outputs,
-                                 .output_row_bytes = l.row_bytes};
+                                 .output_row_bytes = l.row_bytes,
+                                 .note = k->note,
+                                 .context = k->context};
     cut_grid(&l);
     int err = run_step(&l);
     if (!err && l.has_arrays) err = take_arrays(&l);

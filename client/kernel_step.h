@@ -27,7 +27,7 @@ enum kernel_role {
 // The first byte of a fault's report; a sentence follows.
 enum kernel_step_fault { KERNEL_STEP_CRASHED = 1, KERNEL_STEP_LATE, KERNEL_STEP_FOREIGN, KERNEL_STEP_UNBOUND };
 // As in hip/launcher/step.h.
-enum { KERNEL_STEP_ON_CPUS = 1, KERNEL_STEP_ON_GPUS = 2, KERNEL_STEP_RAW_TOTAL = 4 };
+enum { KERNEL_STEP_ON_CPUS = 1, KERNEL_STEP_ON_GPUS = 2, KERNEL_STEP_RAW_TOTAL = 4, KERNEL_STEP_OWN_ROWS = 8 };
 enum { KERNEL_STEP_INLINE, KERNEL_STEP_WHOLE, KERNEL_STEP_ROWS, KERNEL_STEP_PADDED = 64 << 10 };
 
 // After an error: what the caller should do about it.
@@ -47,6 +47,10 @@ struct mycel_kernel_step {
     uint32_t argument_count;
     uint32_t on, timeout_s;  // as a mycel_launch's
     uint32_t is_raw;         // totals stay an aggregate, and there is no hash
+    // ---- over offers, where the launch is prepared for one row, and collections of items have each holder's rows ----
+    const char *source;  // for the owners' logs; NULL: it isn't over offers
+    void (*note)(void *context, const uint8_t member[32], uint32_t what, const void *data, size_t bytes);
+    void *context;  // both as in struct mycel_step
     // ---- answers ----
     uint32_t advice;
     uint32_t signed_totals;  // a bit for each of `arguments`

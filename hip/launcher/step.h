@@ -4,6 +4,7 @@
 //   arguments  u8 flags | slice launch (hip/user/launch.h) | u32 shards | u32 blocks of a shard, 0 for an even cut |
 //              u32 seconds | for each number: slice text with its zero byte, empty for the launch's own |
 //              for each input and inout: u8 source | INLINE: slice bytes; ROWS: u64 bytes of a row
+//              | with OWN_ROWS: slice source | u64 rows
 //   inputs     the bundle, and then each input that isn't INLINE.  outputs: each `out`, and with arrays
 //              their changes (hip/user/changes.h) | u8 0
 //
@@ -14,13 +15,16 @@
 //   answer     empty without shards; else u32 shards that ran, the first ones | u64 microseconds | u64 bytes uploaded |
 //              the aggregate of their totals (hip/user/results.h)
 //
+// Over offers (OWN_ROWS) each holder has a grid of its own, in one shard. The leader sends the launch of a single row,
+// and the holder writes its number of rows into its copy of the arguments. A number whose text is "rows" gets it, too.
+//
 // Notes and faults are those of launcher.h. A GPU's launcher also sends an empty note when it begins to run shards.
 #ifndef HIP_LAUNCHER_STEP_H
 #define HIP_LAUNCHER_STEP_H
 
 #include "hip/launcher/launcher.h"
 
-enum launcher_step_flag { LAUNCHER_ON_CPUS = 1, LAUNCHER_ON_GPUS = 2, LAUNCHER_RAW_TOTAL = 4 };
+enum launcher_step_flag { LAUNCHER_ON_CPUS = 1, LAUNCHER_ON_GPUS = 2, LAUNCHER_RAW_TOTAL = 4, LAUNCHER_OWN_ROWS = 8 };
 enum launcher_source { LAUNCHER_INLINE, LAUNCHER_WHOLE, LAUNCHER_ROWS };
 
 enum {
@@ -40,6 +44,7 @@ struct launcher_step {
     uint32_t flags, shards, shard_blocks, seconds;
     uint32_t split;  // a bit for each argument that is ROWS
     uint32_t input_count, output_count;
+    struct slice source;  // with OWN_ROWS, for the owner's log
     struct launcher_input {
         enum launcher_source source;
         uint32_t index;      // among the step's inputs
@@ -54,6 +59,7 @@ bool launcher_step_takes(const struct kernel_launch *l);
 void launcher_step_read_head(struct reader *r, uint32_t *flags, struct kernel_launch *l);
 // Reads untrusted arguments, and binds their numbers. MALFORMED; USAGE: a number doesn't fit its parameter.
 CORE_MUST_USE enum core_err launcher_step_read(struct launcher_step *s, struct slice arguments);
+void launcher_step_set_rows(uint8_t *arguments, size_t size, uint64_t rows);  // they have been read, and have OWN_ROWS
 uint32_t launcher_step_first_block(const struct launcher_step *s, uint32_t shard);  // `shards` gives the grid's size
 uint32_t launcher_step_blocks(const struct launcher_step *s, uint32_t shard);
 uint32_t launcher_step_blocks_most(const struct launcher_step *s);

@@ -1,8 +1,9 @@
+#include <stdio.h>
 #include <string.h>
 
 #include "hip/launcher/step.h"
 
-enum { NUMBER_TEXT_MAX = 512, ALIGNMENT_MAX = 16 };
+enum { NUMBER_TEXT_MAX = 512, ALIGNMENT_MAX = 16, ROWS_SIZE = 8 };
 
 uint32_t launcher_step_first_block(const struct launcher_step *s, uint32_t shard)
 {
@@ -79,9 +80,35 @@ static void read_input(struct reader *r, struct launcher_step *s, uint32_t argum
     r->failed |= !s->shard_blocks || !fits || size - input->row_bytes * over >= ALIGNMENT_MAX;
 }
 
+// Turns the launch of a single row into that of `rows`. False: it is no such launch, or they exceed a limit.
+static bool stretch(struct launcher_step *s, uint64_t rows)
+{
+    char why[KERNEL_WHY_SIZE];
+    if (s->launch.over != 1 || !s->split || kernel_launch_has_arrays(&s->launch)) return false;
+    s->launch.over = rows;
+    for (uint32_t i = 0; i < s->launch.count; i++) {
+        if (!(s->split >> i & 1)) continue;
+        uint64_t *size = &s->launch.arguments[i].value;
+        const uint64_t row = s->inputs[i].row_bytes, bits = *size | ALIGNMENT_MAX;
+        const uint64_t alignment = *size == row ? 1 : bits & -bits;  // the padded row is a multiple of it
+        if (rows > KERNEL_BUFFER_MAX / row) return false;
+        *size = (rows * row + alignment - 1) / alignment * alignment;
+    }
+    if (kernel_launch_check(&s->launch, why)) return false;
+    s->shard_blocks = kernel_launch_blocks(&s->launch);
+    return true;
+}
+
+void launcher_step_set_rows(uint8_t *arguments, size_t size, uint64_t rows)
+{
+    struct writer w = writer_over(arguments + size - ROWS_SIZE, ROWS_SIZE);
+    write_u64(&w, rows);
+}
+
 enum core_err launcher_step_read(struct launcher_step *s, struct slice arguments)
 {
     struct reader r = reader_over(arguments.data, arguments.size);
+    uint32_t counts_rows = 0;  // a bit for each such number
     bool numbers_fit = true;
     launcher_step_read_head(&r, &s->flags, &s->launch);
     s->shards = read_u32(&r);
@@ -97,9 +124,20 @@ enum core_err launcher_step_read(struct launcher_step *s, struct slice arguments
         s->output_count += a->kind == KERNEL_OUT;
         if (kernel_is_sent(a)) read_input(&r, s, i);
         const struct slice text = a->kind == KERNEL_NUMBER ? read_slice(&r, UINT32_MAX) : (struct slice){0};
-        if (!text.size) continue;
+        const bool is_rows = s->flags & LAUNCHER_OWN_ROWS && text.size == 5 && memcmp(text.data, "rows", 5) == 0;
+        counts_rows |= (uint32_t)is_rows << i;
+        if (!text.size || is_rows) continue;
         numbers_fit = numbers_fit && text.size <= NUMBER_TEXT_MAX && !text.data[text.size - 1] &&
                       kernel_number_read((const char *)text.data, a->type, &a->value);
+    }
+    if (s->flags & LAUNCHER_OWN_ROWS) {
+        char text[24];
+        s->source = read_slice(&r, r.size);
+        const uint64_t rows = read_u64(&r);
+        r.failed = r.failed || !stretch(s, rows);
+        snprintf(text, sizeof text, "%llu", (unsigned long long)rows);
+        for (struct kernel_argument *a = s->launch.arguments; counts_rows; a++, counts_rows >>= 1)
+            if (counts_rows & 1) numbers_fit &= kernel_number_read(text, a->type, &a->value);
     }
     return !reader_finished(&r) ? CORE_ERR_MALFORMED : numbers_fit ? CORE_ERR_OK : CORE_ERR_USAGE;
 }

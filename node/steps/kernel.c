@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "core/text.h"
 #include "node/compute/devices.h"
@@ -13,7 +14,8 @@ enum { ORPHAN_MS = 1000 };  // for a call whose step is over, before its launche
 
 _Static_assert((int)KERNEL_STEP_ON_CPUS == LAUNCHER_ON_CPUS && (int)KERNEL_STEP_ON_GPUS == LAUNCHER_ON_GPUS &&
                    (int)KERNEL_STEP_RAW_TOTAL == LAUNCHER_RAW_TOTAL && (int)KERNEL_STEP_WHOLE == LAUNCHER_WHOLE &&
-                   (int)KERNEL_STEP_ROWS == LAUNCHER_ROWS && (int)KERNEL_STEP_PADDED == LAUNCHER_PADDED,
+                   (int)KERNEL_STEP_ROWS == LAUNCHER_ROWS && (int)KERNEL_STEP_PADDED == LAUNCHER_PADDED &&
+                   (int)KERNEL_STEP_OWN_ROWS == LAUNCHER_OWN_ROWS,
                "libmycel writes the arguments that launchers read");
 
 struct kernel_steps {
@@ -28,6 +30,7 @@ void kernel_work_bar(struct kernel_work *k, uint32_t device, const char *why)
     k->barred |= UINT64_C(1) << device;
     snprintf(k->why, sizeof k->why, "gave up %s, which %.150s", k->w->tasks->devices->device[device].name, why);
     text_mend(k->why);
+    if (k->w->offered) return;  // a launcher's words may quote the rows
     event_emit(&k->w->tasks->rt->events, "step.barred", EV_ID("peer", &k->w->caller), EV_TEXT("why", k->why));
 }
 
@@ -36,6 +39,7 @@ static uint64_t slots_of(struct kernel_work *k, char why[STEP_WHY_SIZE])
 {
     const struct launcher_step *s = &k->step;
     struct kernel_wish wish = {.on_cpus = s->flags & LAUNCHER_ON_CPUS, .on_gpus = s->flags & LAUNCHER_ON_GPUS};
+    wish.on_gpus &= !k->w->offered;
     for (uint32_t i = 0; i < s->launch.count; i++)
         if (s->launch.arguments[i].kind != KERNEL_INPUT && !kernel_is_array(&s->launch.arguments[i]))
             wish.part_bytes += kernel_buffer_size(&s->launch, i, launcher_step_blocks_most(s));
@@ -82,6 +86,7 @@ static struct step_launcher *launcher_at(struct kernel_connection *c, uint64_t u
                                      .gpu = l->device != DEVICE_CPU,
                                      .device = l->device,
                                      .affinity = &affinity,
+                                     .offered = c->offered,
                                      .idle_s = WARM_IDLE_S};
     l->worker = warm_worker_take(c->tasks, &order, ++c->tasks->folders, &step_launcher_user, l, why);
     if (l->worker) kernel_launcher_announce(l->worker);
@@ -168,19 +173,27 @@ void kernel_connection_serve(struct kernel_connection *c)
 
 // ---- works ----
 
-static struct kernel_connection **connection_of(struct kernel_steps *steps, const struct core_id *caller,
-                                                uint64_t number)
+static bool serves(const struct kernel_connection *c, const struct core_id *caller, uint64_t number)
+{
+    return c->number == number && id_equal(&c->caller, caller);
+}
+
+// NULL: no memory.
+static struct kernel_connection *connection_for(struct kernel_steps *steps, const struct step_work *w)
 {
     struct kernel_connection **at = &steps->first;
-    while (*at && !((*at)->number == number && id_equal(&(*at)->caller, caller))) at = &(*at)->next;
-    return at;
+    while (*at && !(serves(*at, &w->caller, w->connection) && (*at)->offered == w->offered)) at = &(*at)->next;
+    if (!*at && (*at = calloc(1, sizeof **at)))
+        **at = (struct kernel_connection){
+            .tasks = w->tasks, .caller = w->caller, .number = w->connection, .offered = w->offered};
+    return *at;
 }
 
 // Do the step's collections have the forms and sizes that its arguments say?
 static bool fits_collections(const struct launcher_step *s, const struct step_work *w)
 {
-    if (s->shards != w->shards || s->input_count != w->input_count || s->output_count != w->output_count || w->each ||
-        !(w->whole & 1))
+    if (!(s->flags & LAUNCHER_OWN_ROWS) != !w->offered || s->shards != (w->offered ? 1 : w->shards) ||
+        s->input_count != w->input_count || s->output_count != w->output_count || w->each || !(w->whole & 1))
         return false;
     for (uint32_t i = 0; i < s->launch.count; i++) {
         const struct launcher_input *input = &s->inputs[i];
@@ -192,30 +205,76 @@ static bool fits_collections(const struct launcher_step *s, const struct step_wo
     return true;
 }
 
+// A holder without rows adds nothing, and its outputs are empty.
+static void report_no_rows(struct step_work *w, uint32_t shard)
+{
+    for (uint32_t i = 0; i < w->output_count; i++)
+        if (!step_work_keep(w, i, shard, memfd_create("mycel-shard", MFD_CLOEXEC | MFD_ALLOW_SEALING))) return;
+    step_work_done(w, &shard, 1, (struct slice){0});
+}
+
+// Makes the launch one over this holder's rows. INTERRUPTED: the work has been reported.
+static enum core_err bind_own_rows(struct kernel_work *k)
+{
+    struct step_work *w = k->w;
+    const struct launcher_input *first = &k->step.inputs[__builtin_ctz(k->step.split)];
+    const uint64_t rows = step_work_input(w, first->index, 0)->bytes / first->row_bytes;
+    bool are_equal = true;
+    uint32_t shard;
+    for (const struct launcher_input *in = first; in < k->step.inputs + k->step.launch.count; in++) {
+        const uint64_t bytes = in->source == LAUNCHER_ROWS ? step_work_input(w, in->index, 0)->bytes : 0;
+        are_equal &= in->source != LAUNCHER_ROWS || (bytes / in->row_bytes == rows && bytes % in->row_bytes == 0);
+    }
+    if ((!are_equal || !rows) && step_work_take(w, STEP_ANY_NODE, &shard)) {
+        if (are_equal)
+            report_no_rows(w, shard);
+        else
+            kernel_work_blame(k, shard, KERNEL_STEP_CRASHED, "its collections have different numbers of rows", true);
+        return CORE_ERR_INTERRUPTED;
+    }
+    k->arguments.data = memcpy(k->own_arguments, w->arguments.data, w->arguments.size);
+    launcher_step_set_rows(k->own_arguments, w->arguments.size, rows);
+    return launcher_step_read(&k->step, k->arguments);
+}
+
+static enum core_err read_work(struct kernel_work *k, struct step_work *w)
+{
+    k->w = w;
+    k->arguments = w->arguments;
+    const enum core_err err = launcher_step_read(&k->step, w->arguments);
+    if (err || !fits_collections(&k->step, w)) return err ? err : CORE_ERR_MALFORMED;
+    return w->offered ? bind_own_rows(k) : CORE_ERR_OK;
+}
+
 // NULL: the work has been reported.
 static struct kernel_work *open_work(struct kernel_steps *steps, struct step_work *w)
 {
-    struct kernel_connection **at = connection_of(steps, &w->caller, w->connection);
-    if (!*at && (*at = calloc(1, sizeof **at)))
-        **at = (struct kernel_connection){.tasks = w->tasks, .caller = w->caller, .number = w->connection};
-    struct kernel_work *k = *at ? calloc(1, sizeof *k) : NULL;
-    const enum core_err err = k ? launcher_step_read(&k->step, w->arguments) : CORE_ERR_NO_MEMORY;
+    struct kernel_connection *c = connection_for(steps, w);
+    struct kernel_work *k = c ? calloc(1, sizeof *k + (w->offered ? w->arguments.size : 0)) : NULL;
+    const enum core_err err = k ? read_work(k, w) : CORE_ERR_NO_MEMORY;
     uint32_t shard;
-    if (!err && fits_collections(&k->step, w)) {
+    if (!err) {
         if (k->step.seconds > TASK_SECONDS_MAX) k->step.seconds = TASK_SECONDS_MAX;
-        k->w = w;
-        k->connection = *at;
+        k->connection = c;
         k->bundle = step_work_input(w, 0, 0)->serial;
-        struct kernel_work **last = &(*at)->works;
+        struct kernel_work **last = &c->works;
         while (*last) last = &(*last)->next;
         return *last = k;
     }
     free(k);
     if (err == CORE_ERR_USAGE && step_work_take(w, STEP_ANY_NODE, &shard))
         step_work_error(w, shard, (struct slice){(const uint8_t[]){KERNEL_STEP_UNBOUND}, 1});
-    else
+    else if (err != CORE_ERR_INTERRUPTED)
         step_work_refuse(w, err == CORE_ERR_NO_MEMORY ? "is out of memory" : "got an invalid launch");
     return NULL;
+}
+
+static bool code(const struct step_work *w, struct step_code *code)
+{
+    static struct launcher_step s;  // the loop's
+    if (launcher_step_read(&s, w->arguments) == CORE_ERR_MALFORMED || !fits_collections(&s, w)) return false;
+    *code = (struct step_code){.source = s.source, .inputs = 1};
+    return true;
 }
 
 static void wake(void *state, struct step_work *w)
@@ -270,13 +329,11 @@ static void second(void *state, uint64_t now_ms)
         kernel_connection_serve(c);
 }
 
-static void detached(void *state, const struct core_id *caller, uint64_t connection)
+static void connection_free(struct kernel_connection *c)
 {
-    struct kernel_connection **at = connection_of(state, caller, connection), *c = *at;
-    if (!c) return;
     while (c->works) {
         struct step_work *w = c->works->w;
-        end(state, w);
+        end(NULL, w);
         w->own = NULL;
     }
     for (uint32_t slot = 0; slot < TASK_SLOTS_MAX; slot++) {
@@ -285,11 +342,23 @@ static void detached(void *state, const struct core_id *caller, uint64_t connect
         if (l) step_launcher_clear(l);
         free(l);
     }
-    *at = c->next;
     free(c);
 }
 
+static void detached(void *state, const struct core_id *caller, uint64_t connection)
+{
+    for (struct kernel_connection **at = &((struct kernel_steps *)state)->first, *c; (c = *at);) {
+        if (!serves(c, caller, connection)) {
+            at = &c->next;
+            continue;
+        }
+        *at = c->next;
+        connection_free(c);
+    }
+}
+
 const struct step_kind kernel_step_kind = {.size = sizeof(struct kernel_steps),
+                                           .code = code,
                                            .wake = wake,
                                            .end = end,
                                            .dropped = dropped,

@@ -8,6 +8,7 @@
 //   1. `held` has exactly the serials that the launcher has mapped, apart from `drops`, which its next call names.
 //   2. A fault is reported only for a call of one shard. After a fault of a larger call, the work goes shard by shard.
 //   3. A device that can't run a work is barred from it. Without any device the work is refused.
+//   4. A launcher that sees an offer's rows runs no work but over that offer, so all that it runs is in the log.
 //
 // Files: kernel.c deals out the shards, kernel_call.c has a launcher's calls, kernel_total.c the totals.
 #ifndef NODE_STEPS_KERNEL_H
@@ -29,6 +30,8 @@ struct kernel_work {
     uint64_t barred;  // a bit for each device
     char why[STEP_WHY_SIZE];
     bool is_careful;
+    struct slice arguments;   // the work's, or over an offer ..
+    uint8_t own_arguments[];  // .. a copy with this holder's number of rows
 };
 
 struct serials {
@@ -63,6 +66,7 @@ struct kernel_connection {
     struct tasks *tasks;
     struct core_id caller;
     uint64_t number;
+    struct offered_files *offered;  // NULL: none. Each offer has launchers of its own
     struct kernel_work *works;
     struct step_launcher *launchers[TASK_SLOTS_MAX];
 };

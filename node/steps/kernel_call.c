@@ -91,12 +91,18 @@ static void add_out(struct step_launcher *l, struct draft *d, uint64_t size, boo
     if (fd >= 0) d->files[d->file_count++] = l->outs[l->out_count++] = fd;
 }
 
+// Its number within the launch: over an offer, that has no other.
+static uint32_t in_launch(const struct kernel_work *k, uint32_t shard)
+{
+    return k->w->offered ? 0 : shard;
+}
+
 static bool has_its_rows(const struct kernel_work *k, uint32_t shard)
 {
     const struct launcher_step *s = &k->step;
     for (uint32_t i = 0; i < s->launch.count; i++)
         if (s->split >> i & 1 &&
-            step_work_input(k->w, s->inputs[i].index, shard)->bytes != launcher_step_bytes(s, i, shard))
+            step_work_input(k->w, s->inputs[i].index, shard)->bytes != launcher_step_bytes(s, i, in_launch(k, shard)))
             return false;
     return true;
 }
@@ -106,7 +112,7 @@ static void write_shards(struct step_launcher *l, struct draft *d, struct kernel
     const struct launcher_step *s = &k->step;
     const uint32_t files_each = (uint32_t)__builtin_popcount(s->split) + s->output_count;
     uint64_t out_bytes = 0;
-    write_u32(&d->bytes, (uint32_t)k->w->arguments.size);
+    write_u32(&d->bytes, (uint32_t)k->arguments.size);
     write_memory(l, d, step_work_input(k->w, 0, 0));
     for (uint32_t i = 0; i < s->launch.count; i++)
         if (s->inputs[i].source == LAUNCHER_WHOLE) write_memory(l, d, step_work_input(k->w, s->inputs[i].index, 0));
@@ -117,12 +123,13 @@ static void write_shards(struct step_launcher *l, struct draft *d, struct kernel
             continue;
         }
         l->shards[l->count++] = shard;
-        write_u32(&d->bytes, shard);
+        write_u32(&d->bytes, in_launch(k, shard));
         for (uint32_t i = 0; i < s->launch.count; i++) {
             if (s->split >> i & 1) write_memory(l, d, step_work_input(k->w, s->inputs[i].index, shard));
             if (s->launch.arguments[i].kind != KERNEL_OUT) continue;
-            add_out(l, d, launcher_step_bytes(s, i, shard), false);
-            out_bytes += launcher_step_bytes(s, i, shard);
+            const uint64_t size = launcher_step_bytes(s, i, in_launch(k, shard));
+            add_out(l, d, size, false);
+            out_bytes += size;
         }
         if (!kernel_launch_has_arrays(&s->launch)) continue;
         add_out(l, d, launcher_changes_most(&s->launch) + 1, true);
@@ -152,7 +159,7 @@ void step_launcher_call(struct step_launcher *l, struct kernel_work *k, uint32_t
     l->work = l->count ? k : NULL;
     l->has_begun = l->device == DEVICE_CPU;
     call.pieces[0] = (struct slice){d.bytes.data, d.bytes.size};
-    if (l->work) call.pieces[1] = k->w->arguments;
+    if (l->work) call.pieces[1] = k->arguments;
     if (l->work && l->has_begun) call.seconds = k->step.seconds;
     // Mapping and uploading its shards again would cost more than waiting.
     if (l->work) l->worker->idle_s = k->step.split ? UINT32_MAX : l->worker->idle_s;
@@ -212,7 +219,7 @@ static bool take_answer(struct step_launcher *l, struct slice answer)
     bool is_whole = true;
     struct slice value = {0};
     for (uint32_t i = 0; i < ran; i++) {
-        effort.blocks += launcher_step_blocks(&k->step, l->shards[i]);
+        effort.blocks += launcher_step_blocks(&k->step, in_launch(k, l->shards[i]));
         is_whole = is_whole && keep_outputs(l, i);
     }
     l->speeds[k->bundle % KERNEL_SPEEDS].bundle = k->bundle;
@@ -250,9 +257,9 @@ void kernel_work_blame(struct kernel_work *k, uint32_t shard, enum kernel_step_f
                        bool ends)
 {
     char text[LAUNCHER_WORDS_SIZE + 256];
-    const uint32_t first = launcher_step_first_block(&k->step, shard);
+    const uint32_t first = launcher_step_first_block(&k->step, in_launch(k, shard));
     const int size = snprintf(text, sizeof text, "%cshard %u (blocks %u to %u) %s on %.64s: %s", (char)fault, shard,
-                              first, first + launcher_step_blocks(&k->step, shard) - 1,
+                              first, first + launcher_step_blocks(&k->step, in_launch(k, shard)) - 1,
                               fault == KERNEL_STEP_LATE ? "timed out" : "faulted", k->w->tasks->self->own.name, cause);
     (ends ? step_work_error : step_work_fault)(k->w, shard, (struct slice){(const uint8_t *)text, (size_t)size});
 }

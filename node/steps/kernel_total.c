@@ -55,7 +55,7 @@ static json_t *name_at(struct slice key, size_t *at)
     return json_string(name);
 }
 
-static json_t *device_row(struct aggregate_field *f, const struct kernel_launch *l)
+static json_t *device_row(struct aggregate_field *f, const struct kernel_launch *l, double all_blocks)
 {
     size_t at = 1;
     json_t *member = name_at(f->key, &at), *device = name_at(f->key, &at);
@@ -63,7 +63,7 @@ static json_t *device_row(struct aggregate_field *f, const struct kernel_launch 
     const double seconds = (double)exact_read_wrapped(&f->numbers) / 1e6;
     const double threads = (double)blocks * kernel_launch_threads(l);
     return json_pack("{s:o,s:o,s:I,s:f,s:f,s:f,s:I}", "peer", member, "device", device, "blocks", (json_int_t)blocks,
-                     "share", (double)blocks / kernel_launch_blocks(l), "seconds", seconds, "threads_per_second",
+                     "share", blocks ? blocks / all_blocks : 0, "seconds", seconds, "threads_per_second",
                      seconds > 0 ? threads / seconds : 0, "uploaded_bytes",
                      (json_int_t)(exact_read_wrapped(&f->numbers) & INT64_MAX));
 }
@@ -74,12 +74,16 @@ static void split(struct slice aggregate, const struct kernel_launch *l, json_t 
     struct aggregate_reader r = aggregate_read(aggregate);
     struct aggregate_field f;
     uint32_t fields = 0;
-    while (aggregate_read_field(&r, &f)) fields += !is_effort(&f);
+    double all_blocks = 0;  // over offers the launch doesn't say
+    while (aggregate_read_field(&r, &f)) {
+        fields += !is_effort(&f);
+        if (is_effort(&f)) all_blocks += (uint32_t)exact_read_wrapped(&f.numbers);
+    }
     r = aggregate_read(aggregate);
     aggregate_write_head(rest, r.parts, fields);
     for (size_t at = r.in.at; aggregate_read_field(&r, &f); at = r.in.at) {
         if (is_effort(&f))
-            json_array_append_new(rows, device_row(&f, l));
+            json_array_append_new(rows, device_row(&f, l, all_blocks));
         else
             write_bytes(rest, aggregate.data + at, r.in.at - at);
     }

@@ -69,6 +69,7 @@ class Order(NamedTuple):
     calls: int = 1  # of a shard, at most
     offers: Holders | None = None
     source: bytes = b""  # for their logs
+    rows: Any = None  # as a Plan's
 
 
 def parse_op(op: str) -> tuple[int, int]:
@@ -244,7 +245,7 @@ class Functions:
         if order.offers and order.call and (function := order.call.function):  # the worker runs the very bytes that its peer has logged
             shared[function.number] = slice(-8 - len(function.data), -8)
             code = order.source + function.data + struct.pack("<II", len(order.source), len(function.data))
-        plan = mode, op, views, shared, order.call and order.call.body()
+        plan = mode, op, views, shared, order.call and order.call.body(), order.rows
         seconds = min((order.options.needs.seconds or CALL_SECONDS) * order.calls, SECONDS_MOST)
         head = struct.pack("<IBI", seconds, *(parse_op(op) if op else (0, 0)))
         return [greeting, *inputs, *files], ways + head + pickle.dumps(plan, 5) + code, hash((order.pace, ways, greeting.number, self._refusals))
@@ -340,6 +341,12 @@ class Functions:
                 yield future.result()
         return results()
 
-    def load(self, options: Options, function: Callable[..., Any], items: Collection | list[Any], args: tuple[Any, ...]) -> Collection:
+    def load(self, options: Options, function: Callable[..., Any], items: Collection | list[Any], args: tuple[Any, ...], rows: Any) -> Collection:
+        if rows is not None:
+            rows = _offers.row_type(rows, items)
+            options = options._replace(packages=(*options.packages, "numpy"))
         with contextlib.nullcontext(items) if isinstance(items, Collection) else _collections.of_items(self._mesh, items, files=True) as source:
-            return self._run(self._over_shards(options, function, (source, *args)), _holder.KEEP)[1][0]
+            made = self._run(self._over_shards(options, function, (source, *args))._replace(rows=rows), _holder.KEEP)[1][0]
+        if rows is not None:
+            made.dtype, made.shape, made.boxed = rows.base, (-1, *rows.shape), False
+        return made

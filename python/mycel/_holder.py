@@ -32,6 +32,7 @@ class Plan(NamedTuple):
     views: dict[int, tuple[int, Any]]  # of collections by their numbers: the input, and (form, its details)
     shared: dict[int, bytes | int | slice]  # by their numbers: the bytes, the input that has them, or their place behind the plan's pickle
     call: Any  # None: each shard of the first input is the first one's place, its own shared bytes, and calls
+    rows: Any  # None, or the NumPy type of a row: a result is kept as such rows, without a box
 
 
 def box(pickled: bytes, buffers: list[pickle.PickleBuffer]) -> list[bytes | memoryview]:
@@ -60,6 +61,14 @@ def _boxed(value: Any) -> bytes:
         from pickle import dumps  # type: ignore[assignment, unused-ignore]
     buffers: list[pickle.PickleBuffer] = []
     return b"".join(box(dumps(value, 5, buffer_callback=buffers.append), buffers))
+
+
+def _as_rows(value: Any, row: Any) -> bytes:
+    import numpy  # type: ignore[import-not-found, unused-ignore]
+    array = numpy.asarray(value)
+    if array.shape[:1] != (0,) and (array.ndim == 0 or array.dtype != row.base or array.shape[1:] != row.shape):
+        raise TypeError(f"rows= says {row.base} in the shape {('n', *row.shape)}, but the function has returned {array.dtype} in the shape {array.shape}")
+    return bytes(array.tobytes())
 
 
 class Memory:
@@ -130,7 +139,7 @@ class Step:
             return next(pathlib.Path("/offer").iterdir())
         data = self.inputs[index]
         if form == "array":
-            import numpy  # type: ignore[import-not-found, unused-ignore]
+            import numpy
             return numpy.frombuffer(data, details[0]).reshape(details[1])
         if form == "whole":
             if collection not in self._wholes:
@@ -168,7 +177,7 @@ class Step:
             function, arguments, named = self.worker.load(*call)
             result = function(*arguments, **named)
             if self._plan.mode == KEEP:
-                data = _boxed(result)
+                data = _boxed(result) if self._plan.rows is None else _as_rows(result, self._plan.rows)
             else:
                 data = totals.write(totals.flatten(self.modules["labels"].flatten(result, op, place == 0), ":" in op), place)
             watch.end(data)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from mycel._errors import Error, TimedOut, UsageError
 from mycel._library import INT, SIZE, U32, U64, Pointer, declare, library
-from mycel._steps import WHOLE, Collection
+from mycel._steps import MISSING, NOTE, NOTER, WHOLE, Collection, Holders, listening
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
@@ -25,7 +25,8 @@ class CArgument(ctypes.Structure):
 
 class CKernelStep(ctypes.Structure):
     _fields_ = [("prepared", ctypes.c_char_p), ("prepared_bytes", SIZE), ("code", Pointer), ("arguments", ctypes.POINTER(CArgument)),
-                ("argument_count", U32), ("on", U32), ("timeout_s", U32), ("is_raw", U32), ("advice", U32), ("signed_totals", U32),
+                ("argument_count", U32), ("on", U32), ("timeout_s", U32), ("is_raw", U32), ("source", ctypes.c_char_p), ("note", NOTER),
+                ("context", Pointer), ("advice", U32), ("signed_totals", U32),
                 ("hash", ctypes.c_uint8 * 32), ("total", Pointer), ("total_bytes", SIZE)]
 
 
@@ -55,7 +56,8 @@ class Argument:
 class Shape:
     """The answer of `mycel kernel prepare`, for all launches that differ only in their numbers and their inputs' bytes."""
 
-    def __init__(self, mesh: "Mesh", prepared: bytes) -> None:
+    def __init__(self, mesh: "Mesh", prepared: bytes, source: bytes) -> None:
+        self.source = source  # for the logs of offers
         self.prepared, self.over = prepared, int.from_bytes(prepared[:8], "little")
         handle = Pointer()
         if prepared:
@@ -69,6 +71,9 @@ def write_sample(name: str, collection: Collection, path: pathlib.Path) -> str:
         raise UsageError(f"invalid argument {name}: a kernel reads collections that are made of arrays, not of lists or other objects")
     npy, is_blank = importlib.import_module("numpy.lib.format"), U32()
     with path.open("wb", 0) as file:
+        if collection.offers:
+            npy.write_array(file, importlib.import_module("numpy").zeros((1, *collection.shape[1:]), collection.dtype))
+            return "offer:"
         npy.write_array_header_1_0(file, {"descr": npy.dtype_to_descr(collection.dtype), "fortran_order": False, "shape": collection.shape})
         if library.mycel_collection_sample(collection.handle(), file.fileno(), ctypes.byref(is_blank)):
             raise Error(library.mycel_explain().decode(errors="replace"))
@@ -82,14 +87,22 @@ def _for_c(one: Argument) -> CArgument:
     return CArgument(one.name.encode(), text, one.data.ctypes.data, one.data.nbytes)
 
 
-def run(mesh: "Mesh", shape: Shape, arguments: Sequence[Argument], on: str | None, timeout: int | None, fault: type[Error]) -> dict[str, Any]:
+def run(mesh: "Mesh", shape: Shape, arguments: Sequence[Argument], on: str | None, timeout: int | None, fault: type[Error],
+        offers: Holders | None) -> dict[str, Any]:
     """Fills the arguments' results, and returns `hash` and `devices`. A kernel that has crashed raises `fault`."""
     if not shape.prepared:
         raise NeedsTask
     given = (CArgument * len(arguments))(*map(_for_c, arguments))
     step = CKernelStep(shape.prepared, len(shape.prepared), shape.code.handle(), given, len(arguments), DEVICES.get(on or "", 0), math.ceil(timeout or 0))
+    step.source, step.note = shape.source if offers else None, NOTE
+    skipped: dict[bytes, str] = {}
+
+    def note(member: bytes, what: int, data: bytes) -> None:
+        if what == MISSING:
+            skipped[member] = data.decode(errors="replace")
     try:
-        mesh._call("mycel_kernel_step", ctypes.byref(step))
+        with listening(note) as step.context:
+            mesh._call("mycel_kernel_step", ctypes.byref(step))
         devices = ctypes.string_at(step.total + 4, U32.from_address(step.total).value)
     except Error as error:
         if step.advice == GIVE_TASK:
@@ -101,6 +114,8 @@ def run(mesh: "Mesh", shape: Shape, arguments: Sequence[Argument], on: str | Non
         raise
     finally:
         library.mycel_free(step.total)
+    if offers:
+        offers.note_step(skipped)
     for index, one in enumerate(arguments):
         one.hits, one.is_signed = given[index].hits, bool(step.signed_totals >> index & 1)
     return {"hash": bytes(step.hash).hex(), "devices": json.loads(devices)}

@@ -18,7 +18,8 @@ from mycel import _kernel_steps, _program, _scratch
 from mycel._errors import Error, NoPeer, Refused, TimedOut, Unsupported, UsageError
 from mycel._kernel_steps import Argument, Shape
 from mycel._library import Pointer
-from mycel._steps import Collection, output
+from mycel._offers import SOURCE_MOST
+from mycel._steps import Collection, Holders, OwnRows, output
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
@@ -165,7 +166,7 @@ def _word(name: str, value: Any, folder: pathlib.Path) -> str:
     np = _numpy()
     if not name.isidentifier():
         raise UsageError(f"invalid name of an argument: {name!r}")
-    if text := _text(value):
+    if text := _text(1 if isinstance(value, OwnRows) else value):
         return f"{name}={text}"
     if isinstance(value, InOut):
         return _word(name, np.asarray(value.array), folder).replace("=@", "=inout:@", 1)
@@ -206,8 +207,8 @@ def _argument(name: str, value: Any) -> Argument:
     if isinstance(value, InOut):
         array = _array(name, value.array).copy()
         return Argument(name, "inout", ("inout", array.dtype, array.shape), array)
-    if isinstance(value, Collection) and value.offers:
-        raise UsageError(f"{name} is an offer, and a kernel takes rows: compute on offers with map_reduce, or 'mycel task run --data'")
+    if isinstance(value, OwnRows):
+        return Argument(name, "rows", None)
     if isinstance(value, Collection):
         return Argument(name, "collection", (value.whole, value.dtype, value.shape), value)
     if isinstance(value, bytes | bytearray | memoryview):
@@ -236,6 +237,26 @@ def _given(name: str, value: Any, has_rows: bool) -> Any:
     return Out(value.dtype, value.count) if isinstance(value, Out) and has_rows else value
 
 
+def _offers_of(given: dict[str, Any]) -> Holders | None:
+    return next((one.offers for one in given.values() if isinstance(one, Collection) and one.offers), None)
+
+
+def _check_offers(asked: dict[str, Any], over: Any) -> None:
+    if not _offers_of(asked):
+        if any(isinstance(one, OwnRows) for one in (over, *asked.values())):
+            raise UsageError("the `rows` of offers are for a launch that reads these offers")
+        return
+    for name, one in asked.items():
+        if isinstance(one, Collection) and one.offers and one.shape is None:
+            raise UsageError(f'{name} has files or objects of offers, and a kernel takes rows: make them by load(read, rows=("f4", 13))')
+        if isinstance(one, Collection) and not one.offers:
+            raise UsageError(f"{name}: a launch over offers takes no collection of share or shard, which other members have: pass the array itself")
+        if isinstance(one, Array | InOut) or isinstance(one, Out) and not one.keep:
+            raise UsageError(f"{name}: a launch over offers gives totals, and outputs that stay with the holders: Out(.., keep=True)")
+    if not isinstance(over, OwnRows):
+        raise UsageError("each holder of offers has its own number of rows: launch over=X.rows, and give the same to a parameter that counts them")
+
+
 def _keep(mesh: "Mesh", array: Any) -> Collection:
     shared = mesh.share(array)
     shared.written = array
@@ -244,7 +265,7 @@ def _keep(mesh: "Mesh", array: Any) -> Collection:
 
 def _run_step(mesh: "Mesh", shape: Shape, given: dict[str, Any], arguments: list[Argument], flags: dict[str, Any]) -> "KernelResults":
     np = _numpy()
-    rows = {}
+    rows, offers = {}, _offers_of(given)
     for one in arguments:
         asked = given[one.name]
         if isinstance(asked, _Totals):
@@ -256,12 +277,12 @@ def _run_step(mesh: "Mesh", shape: Shape, given: dict[str, Any], arguments: list
             one.data = np.zeros(1, np.uintp) if asked.keep else np.empty((*(_threads(flags) or [shape.over]), *rows[one.name][1]), rows[one.name][0])
         elif isinstance(asked, Array):
             one.data = np.empty(asked.shape, np.dtype(asked.dtype).newbyteorder("<"))
-    answer = _kernel_steps.run(mesh, shape, arguments, flags["on"], flags["timeout"], KernelError)
+    answer = _kernel_steps.run(mesh, shape, arguments, flags["on"], flags["timeout"], KernelError, offers)
     results: dict[str, Any] = {}
     for one in arguments:
         asked = given[one.name]
         if isinstance(asked, Out):
-            results[one.name] = output(mesh, Pointer(int(one.data[0])), *rows[one.name]) if asked.keep else one.data
+            results[one.name] = output(mesh, Pointer(int(one.data[0])), *rows[one.name], offers) if asked.keep else one.data
         elif isinstance(asked, Array | InOut):
             results[one.name] = one.data
         elif isinstance(asked, Hits):
@@ -311,7 +332,7 @@ class Kernel:
         self.options = [*(f"--define={macro}={int(value) if isinstance(value, bool) else value}" for macro, value in (defines or {}).items()),
                         *(f"--include={os.path.abspath(folder)}" for folder in folders)]
 
-    def launch(self, arguments: Mapping[str, Any] | None = None, /, *, over: int | tuple[int, ...], block: int | tuple[int, ...] | None = None, on: str | None = None,
+    def launch(self, arguments: Mapping[str, Any] | None = None, /, *, over: int | tuple[int, ...] | OwnRows, block: int | tuple[int, ...] | None = None, on: str | None = None,
                replicas: int = 1, timeout: int | None = None, **named: Any) -> KernelResults:
         """Runs `over` threads, such as 10**9 or (1920, 1080), in blocks of `block` (256, (16, 16) or (8, 8, 4)), on all devices that members lend,
         or only `on` "cpu" or "gpu".
@@ -319,11 +340,14 @@ class Kernel:
 
         Arguments go by the kernel's names: numbers; arrays, bytes or collections to read; and results, which are `Sum`, `Min`, `Max`, `FSum`, `Hits`, `Out`,
         `Array` or `InOut`.
-        Of a collection's rows, thread i may read row i and those of its block.
+        Of a collection's rows, thread i may read row i and those of its block. Over offers, each holder launches `over=X.rows` threads of its own.
         Those that are called like an option here go into the dict `arguments`. With `replicas=2` two members run each part and must agree.
         `timeout` is a part's limit in seconds. A part that faults raises KernelError, a late one TimedOut.
         """
         asked = {**(arguments or {}), **named}
+        _check_offers(asked, over)
+        if isinstance(over, OwnRows):
+            over = 1  # the holders put in their own
         flags = {"grid" if isinstance(over, Grid) else "over": _sizes(over), "block": _sizes(block), "on": on, "timeout": timeout,
                  "replicas": replicas if self.mesh or replicas != 1 else None}
         has_rows = bool(_threads(flags))
@@ -358,6 +382,11 @@ class Kernel:
                         *(f"--{flag}={value}" for flag, value in flags.items() if value is not None),
                         *(_word(name, value, pathlib.Path(folder)) for name, value in given.items())], folder, guard), pathlib.Path(folder)
 
+    def _logged(self) -> bytes:
+        """Without folders of headers, whose paths are no business of an offer's owner."""
+        head = " ".join(["// kernel", *filter(None, [self.name]), *(option for option in self.options if option.startswith("--define"))])
+        return f"{head}\n{self.source}".encode(errors="replace")[:SOURCE_MOST]
+
     def _step(self, mesh: "Mesh", given: dict[str, Any], flags: dict[str, Any], is_bound: bool) -> KernelResults:
         """`is_bound`: it has rows or an output that stays, so no task can run it."""
         arguments = [_argument(name, value) for name, value in given.items() if not isinstance(value, Shared)]
@@ -367,7 +396,7 @@ class Kernel:
                 return _run_step(mesh, shape, given, arguments, flags)
         try:
             with self._command("prepare", given, flags) as (_, folder):
-                shape = Shape(mesh, (folder / "prepared").read_bytes())
+                shape = Shape(mesh, (folder / "prepared").read_bytes(), self._logged())
         except Unsupported:  # the peer is of release 1.1
             if is_bound:
                 raise

@@ -306,12 +306,13 @@ class Mesh:
 
     def load(self, function: Callable[..., Any], items: Collection | Iterable[Any], *, args: tuple[Any, ...] = (), cpus: int | None = None,
              memory: int | str | None = None, packages: Iterable[str] = (), trust: Trust = None,
-             folders: Folders = None, env: Env = None, network: bool | None = None, timeout: float | None = None) -> Collection:
+             folders: Folders = None, env: Env = None, network: bool | None = None, timeout: float | None = None, rows: Any = None) -> Collection:
         """Makes a shard of `function(item, *args)` for each item, on the member where it stays. An item that is the path of a file takes the
-        file along. The items may be a collection's shards, too. A lost shard is made again, so the function must give the same result each time."""
+        file along. The items may be a collection's shards, too. A lost shard is made again, so the function must give the same result each time.
+        For kernels over offers it returns an array, and `rows` is the NumPy type of its rows, such as ("f4", 13)."""
         _check_inputs(items, args)
         options = self._options(trust, _calls.needs(cpus, memory, False, _reach.asked(folders, env, network), timeout), packages)
-        return self._python_steps().load(options, function, items if isinstance(items, Collection) else list(items), tuple(args))
+        return self._python_steps().load(options, function, items if isinstance(items, Collection) else list(items), tuple(args), rows)
 
     def data(self, name: str, *, holders: "Iterable[str | Member] | None" = None, allow_missing: bool = False) -> Collection:
         """The files that members offer to you under this name (`mycel data offer`): a shard for each holder, which `load`, `map` and `map_reduce`

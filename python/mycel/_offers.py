@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from mycel._errors import UsageError
 from mycel._library import INT, U32, U64, Pointer, declare
-from mycel._steps import ITEMS, Collection, Holders
+from mycel._steps import ITEMS, Collection, Holders, numpy
 
 if TYPE_CHECKING:
     from mycel._mesh import Member, Mesh
@@ -44,6 +44,17 @@ def open_offers(mesh: "Mesh", name: str, holders: "Iterable[str | Member] | None
     made.offers, made.is_files = found, True
     found.note_step({})
     return made
+
+
+def row_type(rows: Any, items: Any) -> Any:
+    """Checks `rows=` of `Mesh.load`."""
+    if not isinstance(items, Collection) or not items.offers:
+        raise UsageError("rows= is for offers; mesh.shard makes rows of your own data")
+    with contextlib.suppress(TypeError, ValueError):
+        row = numpy().dtype(rows)
+        if row.itemsize and not row.hasobject:
+            return row
+    raise UsageError(f'invalid rows={rows!r}: expected the NumPy type of one row, such as "f8", or ("f4", 13) for 13 columns')
 
 
 def _text_of(thing: Any) -> str:

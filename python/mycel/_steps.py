@@ -94,7 +94,7 @@ def _tell(number: int, which: int, member: int, what: int, data: int | None, siz
 
 
 _WRITE = WRITER(_write)
-_NOTE = NOTER(lambda number, member, what, data, size: _tell(number, 0, member, what, data, size))
+NOTE = NOTER(lambda number, member, what, data, size: _tell(number, 0, member, what, data, size))
 _READ = READER(lambda number, shard, member, data, size: _tell(number, 1, member, shard, data, size))
 ctypes.pythonapi.Py_IncRef(ctypes.py_object(_WRITE))  # a connection may be closed while Python ends
 
@@ -152,6 +152,13 @@ class Holders:
                         "".join(f"; {self.names[key]} {why}" for key, why in self.missing.items()))
 
 
+class OwnRows:
+    """`Collection.rows` of offers: each holder puts in its own number."""
+
+    def __repr__(self) -> str:
+        return "<each holder's number of rows>"
+
+
 class Collection:
     """Data that stays in the members' memory, cut into shards: `Mesh.shard`, `Mesh.load`, `Mesh.share` and kernels make one. It ends with `close`
     or `with`, with its last reference, or with its connection. `len` counts its rows or items. One of rows has a `shape` and a `dtype`."""
@@ -178,12 +185,22 @@ class Collection:
         """Of offers with `allow_missing`: the other holders, and why each hasn't counted."""
         return {self.offers.names[key]: why for key, why in self.offers.missing.items()} if self.offers else {}
 
+    @property
+    def rows(self) -> int | OwnRows:
+        """Its number of rows, for a kernel's `over` and arguments. Of offers it stands for each holder's own."""
+        return OwnRows() if self.offers else self._count
+
     def load(self, function: Callable[..., Any], **options: Any) -> "Collection":
         """As `mesh.load(function, self, **options)`."""
         return self.mesh.load(function, self, **options)
 
     def __len__(self) -> int:
+        if self.offers and self.shape:
+            raise UsageError("each holder has its own number of rows: give a kernel `.rows` instead, or count them by map_reduce(len, ..)")
         return self._count
+
+    def __bool__(self) -> bool:
+        return self._count > 0
 
     def __iter__(self) -> Iterator[Any]:
         raise UsageError("a collection lies on the members: fetch it with gather(), or give it to map or map_reduce")
@@ -196,7 +213,7 @@ class Collection:
             raise UsageError("a shared value isn't gathered: you have it")
         if self.is_files:
             raise UsageError("an offer's files stay with their owner: give them to load, map or map_reduce")
-        if self.shape is None:
+        if self.shape is None or self.offers:
             return list(self.mesh.map(copy.copy, self))
         rows = numpy().empty(self.shape, self.dtype)
         _patiently(lambda: call(self.mesh._handle, "mycel_gather", self.handle(), rows.ctypes.data, rows.nbytes))
@@ -232,7 +249,7 @@ class Collection:
         return operator.methodcaller("argument", self.number), (_Holder(),)
 
     def __repr__(self) -> str:
-        what = "shared" if self.whole else f"of {self._count} {'rows' if self.shape else 'items'}"
+        what = "shared" if self.whole else f"of {self._count} {'holders' if self.offers else 'rows' if self.shape else 'items'}"
         return f"<collection {what}{'' if self._handle else ', closed'}>"
 
 
@@ -280,10 +297,27 @@ def _patiently(step: Callable[[], None]) -> None:
         time.sleep(0.1)
 
 
-def output(mesh: "Mesh", handle: Pointer, dtype: Any, row_shape: tuple[int, ...]) -> Collection:
-    """Takes over the library's collection. Without a `dtype` it has items."""
+def output(mesh: "Mesh", handle: Pointer, dtype: Any, row_shape: tuple[int, ...], offers: Holders | None = None) -> Collection:
+    """Takes over the library's collection. Without a `dtype` it has items. Each holder of `offers` has any number of rows."""
     count = library.mycel_collection_rows(handle)
-    return Collection(mesh, handle, ITEMS, count) if dtype is None else Collection(mesh, handle, ROWS, count, numpy().dtype(dtype), (count, *row_shape))
+    made = Collection(mesh, handle, ITEMS, count) if dtype is None else Collection(mesh, handle, ROWS, count, numpy().dtype(dtype),
+                                                                                   (-1 if offers else count, *row_shape))
+    made.offers = offers
+    return made
+
+
+@contextlib.contextmanager
+def listening(note: Listener | None, each: Listener | None = None) -> Iterator[int]:
+    """The context of a step's callbacks. Raises what a listener has raised."""
+    number = next(_numbers)
+    _listeners[number] = note, each
+    try:
+        yield number
+    finally:
+        del _listeners[number]
+        raised = _raised.pop(number, None)
+    if raised:
+        raise raised
 
 
 def run(mesh: "Mesh", kind: int, inputs: Sequence[Collection], arguments: bytes, *, shards: int = 0, rows: int = 0, program: int = 0,
@@ -291,23 +325,18 @@ def run(mesh: "Mesh", kind: int, inputs: Sequence[Collection], arguments: bytes,
         note: Listener | None = None, each: Listener | None = None) -> tuple[bytes, list[Collection]]:
     """Returns the total, and a collection for each of `outputs`: (dtype, shape of a row), or for items (None, ()). The rest is as in
     struct mycel_step. Fault: a shard's code has failed."""
-    number = next(_numbers)
     handles, made = (Pointer * len(inputs))(*[one.handle() for one in inputs]), (Pointer * len(outputs))()
     sizes = (U64 * len(outputs))(*[0 if dtype is None else numpy().dtype(dtype).itemsize * math.prod(shape) for dtype, shape in outputs])
     step = CStep(kind, OR_TASK * or_task | EACH * bool(each), program % 2**64, shards, rows, len(inputs), len(outputs), len(members),
                  ctypes.addressof(handles), ctypes.addressof(sizes), ctypes.addressof(made), b"".join(members), arguments, len(arguments),
-                 _NOTE, _READ, number)
-    _listeners[number] = note, each
+                 NOTE, _READ)
     try:
-        _patiently(lambda: mesh._call("mycel_step", ctypes.byref(step)))
+        with listening(note, each) as step.context:
+            _patiently(lambda: mesh._call("mycel_step", ctypes.byref(step)))
         data = ctypes.string_at(step.data, step.bytes)
     finally:
-        del _listeners[number]
         library.mycel_free(step.data)
         kept = [output(mesh, Pointer(handle), *asked) for handle, asked in zip(made, outputs, strict=True) if handle]
-        raised = _raised.pop(number, None)
-    if raised:
-        raise raised
     if step.faulted:
         raise Fault(name_of(mesh, bytes(step.member)), step.shard, data)
     return data, kept

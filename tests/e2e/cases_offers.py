@@ -6,7 +6,7 @@ import subprocess
 from cases_steps import run
 from harness import ROOT, Peer, World, c_compiler, case, equal, expect, free_port, until
 
-COVERS = ("node/steps", "jobs/steps", "node/task/offered_files.c", "tools/train/offers.c", "python")
+COVERS = ("node/steps", "jobs/steps", "node/task/offered_files.c", "tools/train/offers.c", "python", "hip/launcher", "client/kernel_step.c")
 MAIN_CASES = ("offers_give_the_pooled_answer", "offers_keep_secrets_from_third_members")
 
 
@@ -65,6 +65,17 @@ def offers_give_the_pooled_answer(world: World) -> None:
     expect("def scale(" in sources[step["code"]], "the source has the helper that the function calls")
     expect(step["code"][:12] in ben.run("data", "log", "heart").out, "the log's table")
     expect(not anna.json("task", "ls")["tasks"] and "task.worker_started" not in anna.log(), "something ran on the caller, or as a task")
+
+
+@case
+def kernels_run_over_offers(world: World) -> None:
+    """Each holder launches over its own rows, also none. The totals are the pooled ones, and the owner's log has the kernel."""
+    anna, ben, cleo = mesh_of(world, "ben", "cleo")
+    offer_rows(world, [ben, cleo])
+    analyse(world, anna, "kernels", cleo)
+    sources = [ben.run("data", "log", "heart", "--source", entry["code"][:12]).out for entry in ben.json("data", "log", "heart")["entries"]]
+    equal([source.splitlines()[0] for source in sources if "__global__ void dot" in source],
+          ["// kernel measure", "// kernel dot", "// kernel next"], "kernels in the log, each once")
 
 
 @case

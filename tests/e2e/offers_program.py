@@ -1,5 +1,6 @@
 """An analyst's programs for cases_offers.py: `offers_program.py NAME HOME...`."""
 import contextlib
+import math
 import os
 import pathlib
 import stat
@@ -76,8 +77,6 @@ def totals():
     assert sites.gather() == [list(range(1, 11)), list(range(101, 111))]
     with raises(mycel.UsageError, "only with what was made from them"):
         mesh.map_reduce(max, sites, "sum", args=(mesh.data("heart"),))
-    with raises(mycel.UsageError, "is an offer"):
-        mesh.kernel("__global__ void k(const float *x) {}").launch(over=2, x=sites)
     with raises(mycel.Refused, "no member accepts tasks"):
         mesh.shard([1, 2])
     with raises(mycel.UsageError, "reaches only the offer"):
@@ -91,6 +90,91 @@ def totals():
     with raises(mycel.Refused, "ben", "quota"):
         mesh.map(repr, scans)
     assert list(mesh.map(str, scans)) == ["/offer/scans"], "code that the log has goes on"
+
+
+KERNELS = """
+__global__ void measure(const float *x, int n, float least, mycel_fsum *sums, long long *count, int *most, float *first)
+{
+    const int i = blockIdx.x * blockDim.x + threadIdx.x;
+    if (i >= n) return;
+    first[i] = x[3 * i];
+    if (x[3 * i] < least) return;
+    for (int j = 0; j < 3; j++) mycel_add(&sums[j], x[3 * i + j]);
+    atomicAdd(count, 1ll);
+    atomicMax(most, n);
+}
+__global__ void dot(const float *x, const float *y, mycel_fsum *sum)
+{
+    if (mycel_index() < mycel_over) mycel_add(sum, x[mycel_index()] * y[mycel_index()]);
+}
+__global__ void next(const float *x, mycel_fsum *sum)
+{
+    if (mycel_index() < mycel_over) mycel_add(sum, x[mycel_index() + 1]);
+}
+"""
+
+
+def table(numbers, least=0):
+    """70 rows at ben, and 7,070 at cleo."""
+    import numpy as np
+    return np.random.default_rng(numbers[0]).normal(size=(70 * numbers[0] * (numbers[0] >= least), 3)).astype("f4")
+
+
+def kernels():
+    import numpy as np
+    cleo, = homes
+    parts = [table([1]), table([101])]
+    pooled = np.concatenate(parts)
+    sites = mesh.data("heart", allow_missing=True).load(read)
+    x, measure = sites.load(table, rows=("f4", 3)), mesh.kernel(KERNELS, "measure")
+
+    def launch(x, least=-math.inf, **changes):
+        arguments = {"over": x.rows, "n": x.rows, "sums": mycel.FSum(3), "count": mycel.Sum(), "most": mycel.Max(), "first": mycel.Out("f4", keep=True)}
+        return measure.launch(**arguments | changes, x=x, least=least)
+
+    def check(r, rows):
+        assert (list(r.sums), r.count[0]) == ([math.fsum(column) for column in rows.T], len(rows)), r.sums
+
+    for least in (0.5, -1.25, -math.inf):
+        check(r := launch(x, least), pooled[pooled[:, 0] >= least])
+    assert (r.most[0], sorted(row["peer"] for row in r.devices), round(sum(row["share"] for row in r.devices), 4)) == (7070, ["ben", "cleo"], 1)
+    assert all(np.array_equal(got, part[:, 0]) for got, part in zip(r.first.gather(), parts, strict=True))
+    assert mesh.map_reduce(len, x, "sum") == len(pooled)
+    dot, second = mesh.kernel(KERNELS, "dot"), x.load(lambda rows: rows[:, 1], rows="f4")
+    assert dot.launch(over=x.rows, x=r.first, y=second, sum=mycel.FSum()).sum[0] == math.fsum(pooled[:, 0] * pooled[:, 1])
+    check(r := launch(sites.load(table, args=(2,), rows=("f4", 3))), parts[1])
+    assert [len(got) for got in r.first.gather()] == [0, 7070]
+
+    with raises(mycel.UsageError, "no holder has a row"):
+        launch(sites.load(table, args=(200,), rows=("f4", 3)))
+    with raises(mycel.KernelError, "different numbers of rows"):
+        dot.launch(over=x.rows, x=second, y=second.load(lambda rows: rows[1:], rows="f4"), sum=mycel.FSum())
+    with raises(mycel.KernelError, "outside its buffers"):
+        mesh.kernel(KERNELS, "next").launch(over=x.rows, x=second, sum=mycel.FSum())
+    with raises(mycel.TaskError, "rows= says float64"):
+        sites.load(table, rows=("f8", 3))
+    with raises(mycel.UsageError, "rows=("):
+        launch(sites)
+    with raises(mycel.UsageError, "its own number of rows"):
+        launch(x, n=len(x))
+    with raises(mycel.UsageError, "over=X.rows"):
+        launch(x, over=7140)
+    with raises(mycel.UsageError, "keep=True"):
+        launch(x, first=mycel.Out("f4"))
+
+    strict = mesh.data("heart").load(read).load(table, rows=("f4", 3))
+    check(launch(strict), pooled)
+    command(cleo, "data", "rm", "heart")
+    log = pathlib.Path(cleo, "log")
+    until(lambda: log.read_text().count("task.worker_started") == log.read_text().count("task.worker_ended"))
+    with raises(mycel.Refused, "cleo doesn't offer it to you"):
+        launch(strict)
+    check(launch(x), parts[0])
+    assert (x.holders, list(x.missing)) == (["ben"], ["cleo"])
+    before = os.stat("rows0.csv")
+    os.utime("rows0.csv", ns=(before.st_atime_ns, before.st_mtime_ns + 1))
+    with raises(mycel.MemberLost, "no holder of 'heart' has counted"):
+        launch(x)
 
 
 def tell(text, argument):

@@ -32,17 +32,23 @@ static struct slice make_arguments(struct reader *in)
 {
     uint8_t bound[KERNEL_LAUNCH_BYTES_MAX], bytes[1024];
     struct writer inner = writer_over(bound, sizeof bound), w = writer_over(bytes, sizeof bytes);
-    kernel_launch_write(&inner, &launch);
-    write_u8(&w, read_u8(in));
+    const uint8_t flags = read_u8(in);
+    const bool own_rows = flags & LAUNCHER_OWN_ROWS;
+    struct kernel_launch sent = launch;
+    if (own_rows) sent.over = 1, sent.arguments[1].value = 16;
+    kernel_launch_write(&inner, &sent);
+    write_u8(&w, flags);
     write_slice(&w, (struct slice){bound, inner.size});
-    write_u32(&w, (uint32_t)input_number(in, 3));
+    write_u32(&w, (uint32_t)input_number(in, own_rows ? 1 : 3));
     write_u32(&w, (uint32_t)input_number(in, 4));
     write_u32(&w, 60);
-    write_slice(&w, (struct slice){(const uint8_t *)"1e3", 4});
+    write_slice(&w, (struct slice){(const uint8_t *)(own_rows ? "rows" : "1e3"), 4 + own_rows});
     write_u8(&w, LAUNCHER_ROWS);
     write_u64(&w, input_number(in, 8));
     write_u8(&w, LAUNCHER_INLINE);
     write_slice(&w, (struct slice){(const uint8_t *)"abcd", 4});
+    if (own_rows) write_slice(&w, (struct slice){(const uint8_t *)"source", 6});
+    if (own_rows) write_u64(&w, input_number(in, 2501));
     return spoil(in, (struct slice){bytes, w.size});
 }
 

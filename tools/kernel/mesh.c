@@ -87,6 +87,7 @@ static int compile_for_members(struct mesh_run *m, bool for_task)
     const bool known = json_object_get(answer, "targets");
     uint32_t targets = (uint32_t)field_number(answer, "targets", 0) & KERNEL_ALL_TARGETS;
     targets |= kernel_targets_of(KERNEL_NVIDIA) | (field_number(answer, "silent", 0) > 0 ? KERNEL_ALL_TARGETS : 0);
+    if (m->run->steps.has_offers) targets = cpus;            // a holder that lends nothing names no target
     const double older = field_number(answer, "older", -1);  // members; unknown if this machine's peer is one
     json_decref(answer);
     if (!status && older != 0 && for_task) status = kernel_run_try_older(m->call, m->run);

@@ -22,6 +22,7 @@ struct kernel_run {
     struct {                                    // for steps.c; each by argument
         uint32_t split, kept;
         bool is_blank;                              // a split input has zeros in place of its rows
+        bool has_offers;                            // .. and stands for those of offers
         char *words[KERNEL_PARAMETERS_MAX];         // as binding takes them
         uint64_t bytes[KERNEL_PARAMETERS_MAX];      // of an input's elements
         struct slice files[KERNEL_PARAMETERS_MAX];  // a split input's, mapped

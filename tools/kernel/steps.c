@@ -3,6 +3,7 @@
 //   rows:@FILE    split by rows; thread i has row i
 //   head:@FILE    for `prepare`: stands for a collection, of which it has the first shard ..
 //   blank:@FILE   .. or only the size
+//   offer:@FILE   .. or one blank row of offers
 //   keep:TYPE:K   for `prepare`: an `out` that stays
 #include <errno.h>
 #include <fcntl.h>
@@ -45,7 +46,8 @@ void kernel_run_plain_words(const struct call *call, struct kernel_run *run, con
                splits = strcmp(sub, "check") != 0 && !args_has(&call->args, "here");
     for (size_t k = 1; k < call->args.word_count; k++) {
         const char *word = words[k - 1] = call->args.words[k], *value = word + strcspn(word, "=");
-        const bool is_blank = prepares && !strncmp(value, "=blank:@", 8),
+        const bool has_offers = prepares && !strncmp(value, "=offer:@", 8);
+        const bool is_blank = has_offers || (prepares && !strncmp(value, "=blank:@", 8)),
                    keeps = prepares && !strncmp(value, "=keep:", 6);
         const bool has_rows = is_blank || !strncmp(value, prepares ? "=head:@" : "=rows:@", 7);
         const uint32_t bit = has_rows || keeps ? bit_of(&run->bundle.signature, word) : 0;
@@ -57,6 +59,7 @@ void kernel_run_plain_words(const struct call *call, struct kernel_run *run, con
         run->steps.split |= has_rows && splits ? bit : 0;
         run->steps.kept |= keeps ? bit : 0;
         run->steps.is_blank |= is_blank;
+        run->steps.has_offers |= has_offers;
     }
 }
 
