@@ -224,8 +224,7 @@ def store_keeps_what_runs_need(world):
     run = tiny_run(world, first, 20, "--name", "verses")  # its turn comes when the other one is over
     until(lambda: sorted(named(first, "verses.data").get("on", [])) == ["p1", "p2"], lambda: f"two keep the data: {objects(first)}")
     first.run("runs", "cancel", before)
-    # One copy counts as kept while the other peer seems lost.
-    result = until(lambda: (o := named(second, "verses")).get("kept") and o["copies"] == 2 and o,
+    result = until(lambda: (o := named(second, "verses")).get("kept") and o["copies"] == 2 and o,  # 1 is enough while a peer seems lost
                    lambda: f"two keep the result: {objects(second)}")
     equal(result["object"], first.closed(run)["params_hash"], "the result")
     until(lambda: not named(second, "verses.data"), "the data is let go")
