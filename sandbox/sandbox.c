@@ -187,7 +187,7 @@ static void stop(struct launch *t)
 {
     struct pollfd p = {.fd = t->pid_fd, .events = POLLIN};
     uint32_t first;
-    if (unconfined_is_on()) usage_signal_below(t->pid, SIGKILL);
+    if (unconfined_is_on()) usage_signal_below(t->pid, false, SIGKILL);
     if (t->pid_fd < 0 || !read_report_number(t, "\"child-pid\"", &first) || kill((pid_t)first, SIGKILL) ||
         poll(&p, 1, STOP_MS) != 1)
         kill(t->pid, SIGKILL);
@@ -241,8 +241,8 @@ static bool freeze(struct launch *t, struct freezer *f)
 {
     uint32_t first;
     if (t->asks >= 0 || !read_report_number(t, "\"child-pid\"", &first)) return true;
-    if (unconfined_is_on()) kill((pid_t)first, f->wanted ? SIGSTOP : SIGCONT);  // the first process is the program
-    const uint64_t ticks = usage_signal_below((pid_t)first, f->wanted ? SIGSTOP : SIGCONT);
+    // Without a sandbox the first process is the program.
+    const uint64_t ticks = usage_signal_below((pid_t)first, unconfined_is_on(), f->wanted ? SIGSTOP : SIGCONT);
     f->looks = f->frozen ? f->looks + 1 : 0;
     f->frozen = f->wanted;
     if (f->looks < 2) f->ticks = ticks;
@@ -259,8 +259,8 @@ static void warn(const struct sandbox_order *o, struct launch *t, uint64_t *peak
     uint32_t first;
     if (!read_report_number(t, "\"child-pid\"", &first)) return;
     if (grace.limits.seconds > GRACE_S) grace.limits.seconds = GRACE_S;
-    kill((pid_t)first, unconfined_is_on() ? SIGTERM : SIGSTOP);
-    (void)usage_signal_below((pid_t)first, SIGTERM);
+    if (!unconfined_is_on()) kill((pid_t)first, SIGSTOP);
+    (void)usage_signal_below((pid_t)first, unconfined_is_on(), SIGTERM);
     for (int wait_ms = SOON_MS; poll(&asker, 1, wait_ms) <= 0; wait_ms = LOOK_MS)
         if (!usage_lives((pid_t)first, unconfined_is_on()) || judge(&grace, t, since_ms, peak_bytes)) return;
 }

@@ -166,12 +166,12 @@ uint64_t usage_memory(pid_t root)
 }
 
 // For a kernel that lists no children.
-static uint64_t signal_by_parents(pid_t root, int signal)
+static uint64_t signal_by_parents(pid_t root, bool with_root, int signal)
 {
     struct process *list;
     const size_t count = read_all("/proc", NULL, &list);
     uint64_t ticks = 0;
-    for (size_t i = 0; i < count; i++) list[i].below = list[i].parent == root;
+    for (size_t i = 0; i < count; i++) list[i].below = (with_root ? list[i].pid : list[i].parent) == root;
     mark_below(list, count);
     for (size_t i = 0; i < count; i++)
         if (list[i].below && kill(list[i].pid, signal) == 0) ticks += list[i].ticks;
@@ -180,15 +180,15 @@ static uint64_t signal_by_parents(pid_t root, int signal)
 }
 
 // All are listed first: the children of a process that ends move to a parent whose list has been read already.
-uint64_t usage_signal_below(pid_t root, int signal)
+uint64_t usage_signal_below(pid_t root, bool with_root, int signal)
 {
     struct family f = {.pids = {root}, .count = 1};
     uint64_t ticks = 0;
     for (size_t i = 0; i < f.count; i++) {
-        if (i && signal == SIGSTOP) kill(f.pids[i], signal);  // so that it starts no other meanwhile
-        if (!add_children(&f, f.pids[i])) return signal_by_parents(root, signal);
+        if ((i || with_root) && signal == SIGSTOP) kill(f.pids[i], signal);  // so that it starts no other meanwhile
+        if (!add_children(&f, f.pids[i])) return signal_by_parents(root, with_root, signal);
     }
-    for (size_t i = 1; i < f.count; i++) {
+    for (size_t i = !with_root; i < f.count; i++) {
         char pid[24];
         struct process p;
         snprintf(pid, sizeof pid, "%ld", (long)f.pids[i]);

@@ -8,9 +8,9 @@
 
 // Memory of a process and all its descendants, in bytes.
 uint64_t usage_memory(pid_t root);
-// Sends a signal to all descendants of a process, parents first. Returns the ticks of processor time that they have
-// taken.
-uint64_t usage_signal_below(pid_t root, int signal);
+// Sends a signal to all descendants of a process, and `with_root` to itself, parents first. Returns the ticks of
+// processor time that they have taken.
+uint64_t usage_signal_below(pid_t root, bool with_root, int signal);
 // Is a descendant of the process alive, or `with_root` the process itself? Zombies aren't.
 bool usage_lives(pid_t root, bool with_root);
 // Does the process wait for an event? Also true if there is no such process.

@@ -76,16 +76,15 @@ static void a_signal_reaches_the_children_of_who_ends_by_it(void **state)
     const pid_t root = fork();
     assert_true(root >= 0);
     if (!root) {
-        if (setpgid(0, 0) || prctl(PR_SET_CHILD_SUBREAPER, 1)) _exit(1);
+        if (setpgid(0, 0)) _exit(1);
         int depth = 0;
         while (depth < LINE && !fork()) depth++;
-        if (!depth) close(says[1]);
         if (depth == LINE && write(says[1], &byte, 1) != 1) _exit(1);
         for (;;) pause();
     }
     close(says[1]);
     assert_int_equal(read(says[0], &byte, 1), 1);
-    (void)usage_signal_below(root, SIGTERM);
+    (void)usage_signal_below(root, true, SIGTERM);
     const int all_ended = poll(&(struct pollfd){.fd = says[0]}, 1, GUARD_MS);
     kill(-root, SIGKILL);
     waitpid(root, NULL, 0);
