@@ -21,7 +21,7 @@ struct decided past_copy(struct slice value, struct slice certificate)
     d.value = malloc(value.size + certificate.size + 1);
     if (!d.value) return d;
     d.certificate = d.value + value.size;
-    memcpy(d.value, value.data, value.size);
+    if (value.size) memcpy(d.value, value.data, value.size);
     memcpy(d.certificate, certificate.data, certificate.size);
     return d;
 }
