@@ -348,5 +348,5 @@ class Functions:
         with contextlib.nullcontext(items) if isinstance(items, Collection) else _collections.of_items(self._mesh, items, files=True) as source:
             made = self._run(self._over_shards(options, function, (source, *args))._replace(rows=rows), _holder.KEEP)[1][0]
         if rows is not None:
-            made.dtype, made.shape, made.boxed = rows.base, (-1, *rows.shape), False
+            made.dtype, made.shape, made.boxed = rows.base, (_steps.OwnRows(), *rows.shape), False
         return made

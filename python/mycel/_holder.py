@@ -65,6 +65,8 @@ def _boxed(value: Any) -> bytes:
 
 def _as_rows(value: Any, row: Any) -> bytes:
     import numpy  # type: ignore[import-not-found, unused-ignore]
+    if isinstance(value, numpy.ma.MaskedArray):
+        raise TypeError("rows have no mask, and the function has returned a masked array: fill or drop its masked values")
     array = numpy.asarray(value)
     if array.shape[:1] != (0,) and (array.ndim == 0 or array.dtype != row.base or array.shape[1:] != row.shape):
         raise TypeError(f"rows= says {row.base} in the shape {('n', *row.shape)}, but the function has returned {array.dtype} in the shape {array.shape}")

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from mycel._errors import Error, TimedOut, UsageError
 from mycel._library import INT, SIZE, U32, U64, Pointer, declare, library
-from mycel._steps import MISSING, NOTE, NOTER, WHOLE, Collection, Holders, listening
+from mycel._steps import MISSING, NOTE, NOTER, WHOLE, Collection, Holders, listening, numpy
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
@@ -72,7 +72,7 @@ def write_sample(name: str, collection: Collection, path: pathlib.Path) -> str:
     npy, is_blank = importlib.import_module("numpy.lib.format"), U32()
     with path.open("wb", 0) as file:
         if collection.offers:
-            npy.write_array(file, importlib.import_module("numpy").zeros((1, *collection.shape[1:]), collection.dtype))
+            npy.write_array(file, numpy().zeros((1, *collection.shape[1:]), collection.dtype))
             return "offer:"
         npy.write_array_header_1_0(file, {"descr": npy.dtype_to_descr(collection.dtype), "fortran_order": False, "shape": collection.shape})
         if library.mycel_collection_sample(collection.handle(), file.fileno(), ctypes.byref(is_blank)):

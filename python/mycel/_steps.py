@@ -6,6 +6,7 @@ The library asks for a shard's bytes whenever a holder lacks them, by calling th
 import contextlib
 import copy
 import ctypes
+import dataclasses
 import importlib
 import itertools
 import math
@@ -152,8 +153,9 @@ class Holders:
                         "".join(f"; {self.names[key]} {why}" for key, why in self.missing.items()))
 
 
+@dataclasses.dataclass(frozen=True, repr=False)
 class OwnRows:
-    """`Collection.rows` of offers: each holder puts in its own number."""
+    """`Collection.rows` and `shape[0]` of offers: each holder puts in its own number."""
 
     def __repr__(self) -> str:
         return "<each holder's number of rows>"
@@ -163,7 +165,7 @@ class Collection:
     """Data that stays in the members' memory, cut into shards: `Mesh.shard`, `Mesh.load`, `Mesh.share` and kernels make one. It ends with `close`
     or `with`, with its last reference, or with its connection. `len` counts its rows or items. One of rows has a `shape` and a `dtype`."""
 
-    def __init__(self, mesh: "Mesh", handle: Pointer, form: int, count: int, dtype: Any = None, shape: tuple[int, ...] | None = None) -> None:
+    def __init__(self, mesh: "Mesh", handle: Pointer, form: int, count: int, dtype: Any = None, shape: tuple[Any, ...] | None = None) -> None:
         self.mesh, self.dtype, self.shape, self.whole = mesh, dtype, shape, form == WHOLE
         self.number = next(_numbers)
         self.boxed = dtype is None  # its shards are Python objects (mycel/_holder.py)
@@ -301,7 +303,7 @@ def output(mesh: "Mesh", handle: Pointer, dtype: Any, row_shape: tuple[int, ...]
     """Takes over the library's collection. Without a `dtype` it has items. Each holder of `offers` has any number of rows."""
     count = library.mycel_collection_rows(handle)
     made = Collection(mesh, handle, ITEMS, count) if dtype is None else Collection(mesh, handle, ROWS, count, numpy().dtype(dtype),
-                                                                                   (-1 if offers else count, *row_shape))
+                                                                                   (OwnRows() if offers else count, *row_shape))
     made.offers = offers
     return made
 

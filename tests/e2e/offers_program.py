@@ -140,6 +140,8 @@ def kernels():
     assert (r.most[0], sorted(row["peer"] for row in r.devices), round(sum(row["share"] for row in r.devices), 4)) == (7070, ["ben", "cleo"], 1)
     assert all(np.array_equal(got, part[:, 0]) for got, part in zip(r.first.gather(), parts, strict=True))
     assert mesh.map_reduce(len, x, "sum") == len(pooled)
+    check(launch(x, over=x.shape[0], n=r.first.shape[0]), pooled)
+    check(launch(x, n=x.shape[0]), pooled)
     dot, second = mesh.kernel(KERNELS, "dot"), x.load(lambda rows: rows[:, 1], rows="f4")
     assert dot.launch(over=x.rows, x=r.first, y=second, sum=mycel.FSum()).sum[0] == math.fsum(pooled[:, 0] * pooled[:, 1])
     check(r := launch(sites.load(table, args=(2,), rows=("f4", 3))), parts[1])
@@ -153,6 +155,10 @@ def kernels():
         mesh.kernel(KERNELS, "next").launch(over=x.rows, x=second, sum=mycel.FSum())
     with raises(mycel.TaskError, "rows= says float64"):
         sites.load(table, rows=("f8", 3))
+    with raises(mycel.TaskError, "a masked array"):
+        x.load(lambda rows: np.ma.masked_less(rows, 0), rows=("f4", 3))
+    with raises(mycel.UsageError, "endian"):
+        launch(x.load(lambda rows: rows.astype(">f4"), rows=(">f4", 3)))
     with raises(mycel.UsageError, "rows=("):
         launch(sites)
     with raises(mycel.UsageError, "its own number of rows"):
