@@ -77,6 +77,7 @@ static void perform_one(struct node *n, const struct effect *e, bool *failing)
     case EFFECT_MEMBER:
         n->members.changed = true;
         borrowers_bind(&n->borrowers);
+        keeper_member_changed(&n->keeper, &e->to);
         break;
     case EFFECT_WORK: drivers_work(&n->drivers, e->kind_of, e->payload); break;
     case EFFECT_KEEP: n->drivers.runs->keep(n->drivers.own_runs, (const void *)e->payload.data); break;

@@ -243,7 +243,6 @@ static void each_done(struct worker_job *job)
 static void check_waiting_objects(struct each_state *e, uint64_t now_ms)
 {
     struct keeper *k = e->keeper;
-    keeper_members(k);  // updates the live members
     for (uint32_t looks = 0, passed = 0; looks < LOOKS && passed < e->count;) {
         struct keep_object o;
         if (e->cursor >= e->count) e->cursor = 0;

@@ -181,10 +181,6 @@ static void put_tick(struct session *s, uint64_t now_ms)
     }
     struct keep_object o;
     if (keep_find(k->keep, &p->root, &o) || !o.here || !o.wanted) return;  // about to become durable
-    if (o.kept) {                                                          // by the present live members
-        keeper_members(k);
-        if (keep_find(k->keep, &p->root, &o)) return;
-    }
     if (o.place) p->place_ms = now_ms;
     if (o.kept) {
         session_end(s, 0, object_json(k, &o));
@@ -429,7 +425,6 @@ static void get_looked(struct worker_job *job)
     if (s && s->state) ((struct get_state *)s->state)->job = NULL;
     if (s && s->phase == SESSION_ANSWERING && job->err == CORE_ERR_NOT_FOUND) {
         struct get_state *g = s->state;
-        keeper_members(k);  // otherwise it would wait for a member that has just died
         const uint32_t count = keeper_holders(k, &j->root, holders, FETCH_PEERS_MAX);
         g->fetching = true;
         job->err = transfers_start_file(k->transfers, &j->root, holders, count, j->file, get_ended, s);

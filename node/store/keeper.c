@@ -327,19 +327,31 @@ static void say_inherited(void *keeper, const struct inventory_record *record)
     keeper_say(k, &own);
 }
 
-void keeper_members(struct keeper *k)
+// False: no memory; update_members repeats it within a second.
+static bool update_member(struct keeper *k, const struct gossip_member *m)
+{
+    const struct keep_member told = {.id = m->id,
+                                     .host = m->host,
+                                     .site = site_number(m->site),
+                                     .alive = m->self || m->state <= GOSSIP_SUSPECT,
+                                     .left = m->state == GOSSIP_LEFT,
+                                     .ephemeral = m->ephemeral};
+    return keep_member(k->keep, &told, k->rt->now_ms) == CORE_ERR_OK;
+}
+
+void keeper_member_changed(struct keeper *k, const struct core_id *id)
+{
+    struct gossip_member m;
+    if (k->keep && gossip_member_find(peer_gossip(k->protocol->peer), id, &m)) update_member(k, &m);
+}
+
+static void update_members(struct keeper *k)
 {
     const struct gossip *g = peer_gossip(k->protocol->peer);
     for (uint32_t i = 0; i < gossip_member_count(g); i++) {
         struct gossip_member m;
         gossip_member_at(g, i, &m);
-        const struct keep_member told = {.id = m.id,
-                                         .host = m.host,
-                                         .site = site_number(m.site),
-                                         .alive = m.self || m.state <= GOSSIP_SUSPECT,
-                                         .left = m.state == GOSSIP_LEFT,
-                                         .ephemeral = m.ephemeral};
-        if (keep_member(k->keep, &told, k->rt->now_ms)) return;  // repeated in a second
+        if (!update_member(k, &m)) return;
     }
     keep_inherit(k->keep, say_inherited, k);
     miss_members(k, k->queued_bytes == k->durable_bytes);
@@ -508,7 +520,7 @@ void keeper_second(struct keeper *k)
 {
     inventories_age(&k->inventories, (k->rt->now_ms - k->aged_ms) * (SELF_DAY_MS / k->self->day_ms), k->rt->now_ms);
     k->aged_ms = k->rt->now_ms;
-    keeper_members(k);
+    update_members(k);
     measure_room(k);
     if (k->self->options->disk_bytes) (void)keeper_make_room(k, 0);  // the owner may have lowered the limit
     if (keeper_recall_second(k)) tell_all(k);
@@ -528,7 +540,7 @@ enum core_err keeper_open(struct keeper *k)
         .home = &k->rt->home, .key = &k->self->key, .keep = k->keep, .owner = owner_of, .context = k};
     k->aged_ms = k->rt->now_ms;
     if (!err) err = inventories_open(&k->inventories, k->rt->now_ms);
-    if (!err) keeper_members(k);
+    if (!err) update_members(k);
     if (!err) measure_room(k);
     if (!err) err = keeper_recall_open(k);
     // Stores a changed limit in the inventory, also for members that are absent now, together with an empty record.

@@ -101,8 +101,9 @@ CORE_MUST_USE enum core_err keeper_open(struct keeper *k);
 void keeper_close(struct keeper *k);  // call it after `files` has been stopped
 void keeper_tick(struct keeper *k);   // call it in each turn of the loop
 void keeper_second(struct keeper *k);
-// Updates the live members; call it before relying on copies.
-void keeper_members(struct keeper *k);
+// Call it for each EFFECT_MEMBER. An object counts as kept once all live members have it, so a peer that learns of
+// members late would rely on its own copy alone.
+void keeper_member_changed(struct keeper *k, const struct core_id *id);
 uint64_t keeper_next_ms(const struct keeper *k);
 
 // Announces a record of this peer: it takes effect, also here, once it is durable.

@@ -168,6 +168,17 @@ def task_survives_a_killed_worker(world):
 
 
 @case
+def a_newcomers_result_outlives_it(world):
+    """A worker that has only just joined is killed as soon as its result counts: the result has its second copy by then."""
+    first, (newcomer,) = lenders(world, 2)
+    task = first.run("task", "run", "--detach", "--", "sh", "-c", "head -c 30000000 /dev/urandom > noise").out.strip()
+    until(lambda: "task.counted" in first.log(), "the result counts", every=0.001)
+    newcomer.kill()
+    first.run("task", "get", task)
+    equal(os.path.getsize(world.path("noise")), 30_000_000, "bytes of the result")
+
+
+@case
 def an_attached_task_ends_with_its_input(world):
     """`--attached` on a terminal: what is typed is ignored, and Ctrl-D cancels the task."""
     first, _ = lenders(world, 2)
@@ -203,7 +214,8 @@ def own_code_survives_a_killed_worker(world):
         if killed:
             killed.kill()
         lines += running.stdout.read().splitlines()
-        equal(running.wait(timeout=GUARD), 0, f"{what}: exit status")
+        unusual = [line for line in lines[1:] if json.loads(line).get("state") != "done"]
+        equal(running.wait(timeout=GUARD), 0, f"{what}: exit status after {unusual[-3:]} {running.stderr.read()!r}")
         told = [json.loads(line) for line in lines[1:]]
         parts = sorted((r["part"], r["state"], r["object"], json.dumps(r.get("found"))) for r in told if "part" in r)
         equal([p[0] for p in parts], list(range(60)), f"{what}: each part once")
