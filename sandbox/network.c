@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -48,7 +49,12 @@ static const char *find_slirp(void)
 
 const char *network_lacks(void)
 {
-    return !find_slirp() ? "no slirp4netns" : access("/dev/net/tun", R_OK | W_OK) ? "no access to /dev/net/tun" : NULL;
+    const mode_t for_all = S_IROTH | S_IWOTH;
+    struct stat st;
+    if (!find_slirp()) return "no slirp4netns";
+    if (access("/dev/net/tun", R_OK | W_OK) || stat("/dev/net/tun", &st)) return "no access to /dev/net/tun";
+    // Root's slirp4netns runs as nobody.
+    return geteuid() == 0 && (st.st_mode & for_all) != for_all ? "no /dev/net/tun with mode 666" : NULL;
 }
 
 // ---- children, after fork: system calls only ----

@@ -1,6 +1,7 @@
 """One world for Python's calls: lent folders, variables and network, calls that depend on the caller's machine, and whose results are trusted.
 The programs are in world_program.py."""
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -8,7 +9,7 @@ import sys
 from cases_apps import environment
 from cases_task import lenders
 from harness import GUARD, ROOT, Peer, Skipped, World, case, equal, free_port, until
-from reach_world import on_disk, ready
+from reach_world import on_disk, own_tun, ready
 
 COVERS = ("python", "node/task/workers")
 MAIN_CASES = ("calls_that_need_this_machine_stay_or_raise", "local_calls_see_the_callers_machine")
@@ -50,12 +51,19 @@ def totals_never_miss_files_in_silence(world: World) -> None:
 def calls_reach_lent_folders_variables_and_network(world: World) -> None:
     """By absolute and relative paths, in maps, steps and reduced tasks. A member that lends less is named."""
     library = environment(world, world.peer("nobody"))["MYCEL_LIBRARY"]
-    on_disk(world, as_user=False)
+    is_root = os.geteuid() == 0
+    script = own_tun("${TUN_MODE:-666}") + ' && exec "$@"'
+    on_disk(world, as_user=False, inside=("unshare", "-m", "sh", "-c", shlex.quote(script), "sh") if is_root else ())
     for name in ("data", "out"):
         os.makedirs(world.path("project", name))
         os.chmod(world.path("project", name), 0o777)  # root's sandboxes run as nobody
-    first, _ = lenders(world, 2, "--lend-folder", world.path("project/data"), "--lend-folder", world.path("project/out:rw"), "--lend-network")
+    first, (lender,) = lenders(world, 2, "--lend-folder", world.path("project/data"), "--lend-folder", world.path("project/out:rw"), "--lend-network")
     run(world, first, "lent", library=library)
+    if is_root:
+        lender.run("down")
+        ready(world.member("p3", first, "--lend", "tasks", "--lend-network", env={"TUN_MODE": "600"}))
+        task = first.run("task", "run", "--detach", "--network", "--", "true").out.strip()
+        until(lambda: "/dev/net/tun with mode 666" in str(first.json("task", "show", task)), "a device for root alone is named")
 
 
 @case

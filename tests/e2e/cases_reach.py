@@ -7,7 +7,7 @@ import subprocess
 
 import reach_network
 from harness import GUARD, Skipped, case, equal, expect, free_port, next_line, until
-from reach_world import give, on_disk, ready
+from reach_world import give, on_disk, own_tun, ready
 
 COVERS = ("sandbox", "node/task", "node/lent_reach.c", "tools/task/task_reach.c", "tools/cluster")
 MAIN_CASES = ("parts_reach_lent_folders", "variables_stay_secret", "the_network_leads_past_its_host")
@@ -237,7 +237,7 @@ def the_network_leads_past_its_host(world):
         "addr add 10.98.0.1/32 dev lo\nroute add local 10.97.0.0/24 dev lo\nroute add default via 10.99.0.2\n")
     run(far, "ip", "-batch", "-", stdin="link set lo up\nlink set eth0 up\naddr add 10.99.0.2/24 dev eth0\naddr add 169.254.7.7/32 dev eth0\nroute add default dev eth0\n")
     run(host, "mount", "--bind", world.file("resolv.conf", "nameserver 127.0.0.53\n"), "/etc/resolv.conf")
-    run(host, "sh", "-c", "mount -t tmpfs none /dev/net && mknod -m 666 /dev/net/tun c 10 200")  # a container's may be root's alone
+    run(host, "sh", "-c", own_tun())
     servers = [subprocess.Popen([*where, "python3", tool, "serve"], stdout=subprocess.PIPE, text=True) for where in (host, far)]
     world.processes += servers
     for server in servers:

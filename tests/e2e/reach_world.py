@@ -24,6 +24,11 @@ def on_disk(world: World, as_user: bool = True, inside: tuple[str, ...] = ()) ->
         give(world.folder)
 
 
+def own_tun(mode: str = "666") -> str:
+    """A command that gives a mount namespace its own /dev/net/tun. Without udev, the machine's is root's alone."""
+    return f"mount -t tmpfs none /dev/net && mknod -m {mode} /dev/net/tun c 10 200"
+
+
 def give(folder: str) -> None:
     """Root's files become those of the user who runs mycel."""
     for inner, _, files in os.walk(folder) if os.geteuid() == 0 else ():
