@@ -113,7 +113,7 @@ class Worker:
 
     def greet(self, message: bytes, world: World) -> None:
         self.started = True
-        self.outgoing += frames(message + _reach.pickled(world))
+        self.outgoing += frames(message + _reach.pickled(world, not self.lender))
 
     def lacks(self, call: Call) -> int:
         """Bytes that the call takes along."""

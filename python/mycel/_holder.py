@@ -130,7 +130,7 @@ class Step:
         """Lets go of all shards, so that dropping one frees it."""
         self.number, self.inputs = 0, list[memoryview]()
         self._shared: dict[int, Any] = {}
-        self._wholes: dict[int, Any] = {}
+        self._wholes: dict[int, bytes] = {}
         self._cleanup = contextlib.ExitStack()
 
     def argument(self, collection: int) -> Any:
@@ -143,9 +143,11 @@ class Step:
         if form == "array":
             import numpy
             return numpy.frombuffer(data, details[0]).reshape(details[1])
+        if form == "whole" and details:
+            return _unbox(data)  # for each call, or one that changes it would make the total depend on who holds which shards
         if form == "whole":
             if collection not in self._wholes:
-                self._wholes[collection] = _unbox(data) if details else bytes(data)
+                self._wholes[collection] = bytes(data)
             return self._wholes[collection]
         if not details or details[self.number] is None:
             return _unbox(data)

@@ -155,6 +155,8 @@ def _text(value: Any) -> str | None:
 
 
 def _array(name: str, value: Any) -> Any:
+    if hasattr(value, "filled") and _numpy().ma.is_masked(value):
+        raise UsageError(f"invalid argument {name}: a masked array would lose its mask; give its filled(0), or its data and its mask apart")
     array = _numpy().ascontiguousarray(value)
     if array.dtype.hasobject or array.dtype.kind in "SU":
         raise UsageError(f"invalid argument {name}: expected a number, an array of numbers, bytes, or a result such as mycel.Sum(1)")
@@ -169,7 +171,7 @@ def _word(name: str, value: Any, folder: pathlib.Path) -> str:
     if text := _text(1 if isinstance(value, OwnRows) else value):
         return f"{name}={text}"
     if isinstance(value, InOut):
-        return _word(name, np.asarray(value.array), folder).replace("=@", "=inout:@", 1)
+        return _word(name, np.asanyarray(value.array), folder).replace("=@", "=inout:@", 1)
     if isinstance(value, Shared):
         return f"--shared={value.size}"
     path = folder / f"input-{name}"

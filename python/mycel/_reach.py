@@ -90,7 +90,7 @@ def complete(world: World, is_own_machine: bool) -> World:
     if world.cwd:
         return world
     names = ((category, locale.setlocale(category)) for category in CATEGORIES)
-    world = world._replace(cwd="/", locale=tuple(one for one in names if one[1] not in ("C", "POSIX")))
+    world = world._replace(cwd="/", argv=tuple(map(str, sys.argv)), locale=tuple(one for one in names if one[1] not in ("C", "POSIX")))
     with contextlib.suppress(FileNotFoundError):
         world = world._replace(cwd=os.getcwd())
     if is_own_machine:
@@ -113,8 +113,9 @@ def is_here(world: World) -> bool:
 
 # ---- for a member ----
 
-def pickled(world: World) -> bytes:
-    return pickle.dumps(tuple(world._replace(env=tuple((name, "") for name, _ in world.env))), 5)
+def pickled(world: World, for_child: bool = False) -> bytes:
+    argv = world.argv if for_child or world.own else ()
+    return pickle.dumps(tuple(world._replace(env=tuple((name, "") for name, _ in world.env), argv=argv)), 5)
 
 
 def _folder_texts(world: World) -> list[str]:
@@ -177,6 +178,8 @@ def dependence(use: str, world: World) -> str:
         name, has_default, default = name.partition("=")
         differs = name.isidentifier() and name in os.environ and not (has_default and os.environ[name] == default)
         return f"a call reads the variable {name}, which a member's sandbox lacks. Add env=[{name!r}]" if differs else ""
+    if kind == _watch.COMMAND_LINE and VARIABLES in world.watched and world.argv[1:]:
+        return "a call reads sys.argv, which a member's sandbox lacks. Parse it in your script and pass the values, or add env=[] if calls need none"
     if kind == _watch.CONNECT and NETWORK in world.watched:
         remedy = "Use an address that members reach, with network=True" if name == "localhost" else "Add network=True if members lend their network"
         return f"a call connects to {_shown(name)}, which a member's sandbox can't. {remedy}"

@@ -5,8 +5,8 @@ mycel/_reach.py judges them. It travels as a text, with mycel/_worker.py. It pre
     in a sandbox                a use is what a call misses; only the caller knows whether its machine has that
     in both                     a file that a call leaves outside of the writable folders, and a connection that no sandbox allows
 
-Audit events show what Python opens, and wrappers show stat and os.environ, which have none. Of compiled code and other programs it sees the
-paths among their arguments, and the files that they leave in a sandbox.
+Audit events show what Python opens, and wrappers show stat, os.environ and sys.argv, which have none. Of compiled code and other programs it
+sees the paths among their arguments, and the files that they leave in a sandbox.
 
 Libraries read settings and keep caches on any machine. So nothing counts while one is imported, nor its variables, nor its hidden files in ~.
 A temporary file counts only if the call's result names it.
@@ -22,7 +22,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 # A use is one of these letters and a name. A path begins with "/", "./", "~/", or PACKAGES: the folder that holds the caller's modules.
-READ, LIST, WRITE, VARIABLE, CONNECT, ARGUMENT = "rlwvca"
+READ, LIST, WRITE, VARIABLE, CONNECT, ARGUMENT, COMMAND_LINE = "rlwvcag"
 PACKAGES = "@/"
 ANY = "*"  # among the cleared uses: all that the caller would have to judge
 USES_MOST = 4096  # of a call
@@ -81,6 +81,33 @@ class _Wrapper:
         return getattr, (os, self.__name__)
 
 
+class _CommandLine(list[str]):
+    """Stands for sys.argv. `look` hears of each read beyond the program's name, and whether it takes a slice, as parsers do."""
+
+    def __init__(self, look: Callable[[bool], None]) -> None:
+        super().__init__(sys.argv)
+        self._look = look
+
+    def __getitem__(self, place: Any) -> Any:
+        if place != 0:
+            self._look(isinstance(place, slice))
+        return super().__getitem__(place)
+
+    def __len__(self) -> int:
+        self._look(False)
+        return super().__len__()
+
+    def __iter__(self) -> Iterator[str]:
+        self._look(False)
+        return super().__iter__()
+
+    def __contains__(self, word: object) -> bool:
+        return word in list(self)
+
+    def __reduce__(self) -> Any:
+        return list, (self.copy(),)
+
+
 class Watch:
     """`worlds` is mycel/_world.py, whose world the worker has entered. `sandbox` is its own working folder, "" in a child. `libraries` names the
     installed packages that were sent, and `tell` gets each use at once."""
@@ -115,6 +142,7 @@ class Watch:
                        "socket.getaddrinfo": self._resolve, "socket.gethostbyname": self._resolve}
         if worlds.VARIABLES in world.watched:
             self._watch_variables()
+            sys.argv = _CommandLine(lambda parses: self._guard(self._read_command_line, parses))
         self._sees_files = worlds.FILES in world.watched
 
         def audit(event: str, arguments: tuple[Any, ...]) -> None:
@@ -356,6 +384,8 @@ class Watch:
             path = os.path.dirname(re.split(r"[*?]", word)[0]) or "." if "*" in word and PATH.fullmatch(word.replace("*", "a")) else word
             if path != word or PATH.fullmatch(word):
                 self._look(os.path.join(os.fsdecode(folder or ""), path), READ if path == word else LIST)
+            elif word.isidentifier() and not any(_exists(f"{entry}/{word}") for entry in os.get_exec_path()):  # as in `ls data`
+                self._look(os.path.join(os.fsdecode(folder or ""), word), ARGUMENT)
 
     def _search(self, ground: str) -> None:
         """Adds the new entries of a sandbox's folder to the written paths. They stay new while they are empty folders."""
@@ -435,6 +465,10 @@ class Watch:
             reader = next((one for one in _callers() if one[0] not in ("os", "collections", "_collections_abc", "posixpath")), None)
             if not reader or not (reader[0] in sys.stdlib_module_names or self._is_library(*reader)):
                 self._use(VARIABLE, name if default is None else f"{name}={default}")
+
+    def _read_command_line(self, parses: bool) -> None:
+        if self._asker() in ((USER, LIBRARY) if parses else (USER,)):
+            self._use(COMMAND_LINE, "sys.argv")
 
     def check(self) -> None:
         """For a step or a reduced task, whose results the caller never sees: an error takes the uses there (mycel/_reach.py)."""

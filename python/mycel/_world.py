@@ -1,5 +1,5 @@
-"""A call's world: the folders, variables, time zone and locale that it gets from its caller. mycel/_reach.py makes one, and a worker enters it
-before it imports anything of the user's. It travels as a text, with mycel/_worker.py."""
+"""A call's world: the folders, variables, command line, time zone and locale that it gets from its caller. mycel/_reach.py makes one, and a
+worker enters it before it imports anything of the user's. It travels as a text, with mycel/_worker.py."""
 import contextlib
 import locale
 import os
@@ -28,6 +28,7 @@ class World(NamedTuple):
     locale: tuple[tuple[int, str], ...] = ()  # the categories that aren't "C"
     locale_env: Pairs = ()
     own: tuple[tuple[str, ...], Pairs] | None = None  # the caller's sys.path and environment, if the peers are its own and have no sandbox
+    argv: tuple[str, ...] = ()  # the caller's sys.argv. It may hold secrets, so no sandbox gets it
 
     def has_reach(self) -> bool:
         """Whether a member must lend more than a sandbox (jobs/task/reach.h)."""
@@ -91,7 +92,8 @@ def _enter_locale(world: World) -> None:
 
 
 def enter(world: World, on_member: bool) -> None:
-    """A child of the caller has inherited all but the locale that the caller has set."""
+    """A child of the caller has inherited all but the command line, and the locale that the caller has set."""
+    sys.argv = list(world.argv or sys.argv[:1])
     if on_member and world.own:
         os.environ.clear()
         os.environ.update(world.own[1])

@@ -75,6 +75,12 @@ def calls_get_zone_locale_and_settings(world: World) -> None:
 
 
 @case
+def calls_see_the_command_line_or_raise(world: World) -> None:
+    """This machine's workers get sys.argv. A sandbox doesn't, and never computes with a parser's defaults in silence."""
+    run(world, lenders(world, 2)[0], "command_line")
+
+
+@case
 def writes_into_memmaps_arrive_or_raise(world: World) -> None:
     """Workers of this machine share the file; a member's copy is read-only."""
     numpy = os.path.join(ROOT, ".cache", "numpy")

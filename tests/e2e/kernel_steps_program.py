@@ -116,7 +116,8 @@ def faults():
     with raises(mycel.TimedOut, "endless loop"):
         launch(rows, tags, scale=-1, timeout=1)
     for changes, words in (({"block": 96}, "divide 1024"), ({"tag_reach": 2**40}, "invalid value for tag_reach"), ({"replicas": 2}, "no replicas"),
-                           ({"x": mesh.shard(x.astype("f8"))}, "astype('f4')"), ({"over": 1}, "9001 rows"), ({"x": mesh.shard([1, 2])}, "made of arrays")):
+                           ({"x": mesh.shard(x.astype("f8"))}, "astype('f4')"), ({"over": 1}, "9001 rows"), ({"x": mesh.shard([1, 2])}, "made of arrays"),
+                           ({"table": np.ma.masked_greater(table, 3)}, "lose its mask")):
         with raises(mycel.UsageError, words):
             launch(rows, tags, **changes)
     check(launch(rows, tags))

@@ -115,6 +115,8 @@ def values():
         assert mesh.map_reduce(lambda its, whole: whole[its + 10].sum(), y, args=(shared,)) == (labels + 10).sum()
         before = sent()
         assert mesh.map_reduce(lambda its: shared[-1], y, "max") == 299_999 and sent() - before < 100_000
+    with mesh.share([]) as shared:
+        assert mesh.map_reduce(lambda its, seen: seen.append(its) or len(seen), y, "max", args=(shared,)) == 1, "a call saw another's change"
     np.save("rows.npy", np.asfortranarray(rows[:2000]))
     np.save("labels.npy", labels)
     assert np.array_equal(mesh.shard("rows.npy").gather(), rows[:2000]) and np.array_equal(mesh.shard("labels.npy").gather(), labels)

@@ -66,6 +66,8 @@ def unlent() -> None:
     assert list(mesh.map(calls.count_by_number, [1], here=0, folders=[])) == [(0, True)], "its caller said that it needs no files"
     assert list(mesh.map(os.path.basename, ["data/0/a.csv"], here=0)) == ["a.csv"]
     warned("results may be wrong", "data/0/a.csv")
+    assert list(mycel.connect().map(subprocess.getoutput, ["ls data | wc -l"], here=SOON)) == ["4"]
+    warned("this machine alone", f"folders=['{HERE}/data']")
 
     late = mycel.connect()
     executor = mycel._executor.Executor(late, here=SOON)
@@ -199,6 +201,27 @@ def settings() -> None:
     assert list(mesh.map(tuned.read, [0], here=0, trust=["p2"])) == [(2, 3, 4, 5, True)]
     assert list(mesh.map(tuned.more, [0], here=60)) == [(6, 7)]
     raises(lambda: mesh.map(tuned.read, [0], here=0), "tuned.HOUR, tuned.NEW, tuned.RATE, tuned.SET,")
+
+
+def command_line() -> None:
+    """A module that parses it while it is imported."""
+    pathlib.Path("options.py").write_text("import argparse\nparser = argparse.ArgumentParser()\nparser.add_argument('--scale', type=int, default=1)\n"
+                                          "ARGS = parser.parse_args()\ndef scaled(x): return x * ARGS.scale\n")
+    sys.argv[1:] = ["--scale", "10"]
+    mesh, scaled = mycel.connect(), importlib.import_module("options").scaled
+    for here in (SOON, 60):
+        assert list(mycel.connect().map(scaled, [1, 2], here=here)) == [10, 20]
+        warned("this machine alone", "sys.argv")
+    for _ in range(2):  # a worker has imported it by the second time
+        raises(lambda: mesh.map(scaled, [1], here=0), "sys.argv")
+        raises(lambda: mesh.map_reduce(scaled, [1, 2]), "sys.argv")
+    raises(lambda: _reduce.by_task(mesh.executor(), scaled, [1], "sum"), "sys.argv")
+    assert list(mesh.map(scaled, [1], here=0, env=[])) == [1], "the command line has reached a sandbox"
+    with mycel.local(1) as own:
+        assert list(own.map(scaled, [1], here=0)) == [10] and own.map_reduce(scaled, [1, 2]) == 30
+    del sys.argv[1:]
+    assert list(mesh.map(scaled, [1], here=0)) == [1] and mesh.map_reduce(scaled, [1, 2]) == 3
+    warned()
 
 
 def without_gpu() -> None:
