@@ -46,11 +46,23 @@ bool task_may_retry(const struct task_job *m, uint32_t part)
     return true;
 }
 
+// Workers that fail the same try each hear their own failure first, and would all leave the retry to the others. So the
+// failure of the higher id counts as the later one, and the lowest id never waits for a worker that waits, too.
+static bool follows_own_failure(const struct task_job *m, const struct task_part_result *r, const struct task_worker *w)
+{
+    const uint16_t *failers = m->failers[r->part].workers;
+    const bool is_latest_try = r->tried + 1 == m->parts[r->part].tried;
+    if (!w || !is_latest_try || id_compare(&w->id, &m->job->options->key->id) <= 0) return false;
+    for (uint32_t i = 0; i < TASK_FAILERS && failers[i] != w - m->workers + 1; i++)
+        if (failers[i] == m->self + 1) return true;
+    return false;
+}
+
 bool task_failure_is_news(const struct task_job *m, const struct task_part_result *r)
 {
     const struct task_worker *w = task_worker_find(m, &r->worker);
     const bool has_room = !m->failers[r->part].workers[TASK_FAILERS - 1];
-    if (r->tried >= m->parts[r->part].tried) return true;
+    if (r->tried >= m->parts[r->part].tried || follows_own_failure(m, r, w)) return true;
     return w && has_room && task_retry_rank(m, r->part, (uint32_t)(w - m->workers)) == TASK_NEVER_FAILED;
 }
 
@@ -58,7 +70,7 @@ void task_failure_note(struct task_job *m, const struct task_part_result *r)
 {
     struct task_worker *w = task_worker_find(m, &r->worker);
     uint16_t *failers = m->failers[r->part].workers;
-    const bool is_last = r->tried >= m->parts[r->part].tried;
+    const bool is_last = r->tried >= m->parts[r->part].tried || follows_own_failure(m, r, w);
     if (!task_failure_is_news(m, r)) return;
     if (w) {
         const uint16_t entry = (uint16_t)(w - m->workers + 1);
@@ -79,7 +91,7 @@ void task_failures_repeat(struct task_job *m, uint64_t now_ms)
     for (uint32_t p = task_next_open(m, m->first_open); p < m->spec.parts && repeated < REPEATED_MOST;
          p = task_next_open(m, p + 1)) {
         const struct task_part_state *part = &m->parts[p];
-        if (!part->tried || part->attempts || m->claimed[p].attempts || !task_retry_rank(m, p, m->self)) continue;
+        if (!part->tried || part->attempts || m->claimed[p].attempts || task_may_retry(m, p)) continue;
         const struct task_part_result r = {.part = p,
                                            .tried = part->tried - 1,
                                            .outcome = TASK_PART_FAILED,

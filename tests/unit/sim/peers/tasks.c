@@ -141,6 +141,22 @@ static void a_broken_host_costs_no_part(void **state)
     }
 }
 
+// A mistyped command fails everywhere at once, so several hosts often fail the same try of a part.
+static void a_task_ends_though_every_host_fails_it(void **state)
+{
+    for (uint32_t seed = 1; seed <= 140; seed++) {
+        const uint32_t nodes = 2 + seed % 7;
+        const struct tasks_options o = {.seed = seed,
+                                        .nodes = nodes,
+                                        .parts = 1 + seed % 20,
+                                        .part_ms = 100,
+                                        .unequal = 1,
+                                        .broken = nodes,
+                                        .effects = seed % 9 == 0};
+        assert_int_equal(holds(&o).failed_parts, o.parts);
+    }
+}
+
 // A cut of up to 110 s outlasts a lease in some seeds.
 static void a_part_with_side_effects_never_runs_twice_at_a_time(void **state)
 {
@@ -190,6 +206,7 @@ int main(void)
         cmocka_unit_test(fewer_parts_than_slots_all_begin),
         cmocka_unit_test(parts_outlive_their_hosts),
         cmocka_unit_test(a_broken_host_costs_no_part),
+        cmocka_unit_test(a_task_ends_though_every_host_fails_it),
         cmocka_unit_test(a_part_with_side_effects_never_runs_twice_at_a_time),
         cmocka_unit_test(jobs_and_halt_hold_for_the_whole_mesh),
     };
