@@ -14,7 +14,7 @@ enum {
     TASK_BLOCKS = 4096,      // maximum number of blocks; all parts of a block have the same owner at first
     TASK_NEIGHBOURS = 1024,  // parts without output are run in groups of so many
     TASK_NOBODY = 0xffff,
-    TASK_FAILERS = 4,
+    TASK_FAILERS = 16,  // far more than a part has tries, since workers that begin together may fail the same one
     TASK_STRIKES_KEPT = 32,
     TASK_LEASES_BYTES = 8192,  // of requests in a value
 };
