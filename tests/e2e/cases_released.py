@@ -96,7 +96,7 @@ def released_peers_train_with_new(world: World, version: str) -> None:
             equal(peers[1].json("runs", "verify", run)["equal"], True, f"replay in the mesh '{name}'")
         if name == "mixed" and version == FIRST:
             said = peers[1].run("train", "--from", run, "--rounds", "1", status=None).err
-            equal([word in said for word in ("mixed1", "mixed3", "mycel 0.2 or older", "upgrade")], [True] * 4, said)
+            equal([word in said for word in ("mixed1", "mixed3", "mycel before 0.2", "upgrade")], [True] * 4, said)
         for peer in peers:
             peer.run("down")
 

@@ -131,9 +131,10 @@ static const char *statement_of(struct author *a, struct place p)
                       "common[t] = 0; block.sync(); atomicAdd(&common[$I % THREADS], $U); block.sync(); "
                       "x += common[t]; block.sync();");
     if (choice == 16 && p.converged && a->barriers && a->shuffles) return "z += __syncthreads_count($C);";
-    // Those of a warp that get here together take part. Which they are may differ behind a loop's exit.
+    // Those of a warp that get here together take part. Which they are may differ behind a loop's exit. The shuffle
+    // goes one way, since threads that ask each other from different branches are refused.
     if (choice == 17 && !p.loops && a->shuffles)
-        return ONE_OF(a, "x += __ballot($C);", "y += __any($C) + 2 * __all($C);", "z += __shfl_xor($I, 3);");
+        return ONE_OF(a, "x += __ballot($C);", "y += __any($C) + 2 * __all($C);", "z += __shfl_down($I, 3);");
     if (choice > 12 && choice < 16 && p.converged && a->shuffles)
         return ONE_OF(a, "x += __shfl($I, $I);", "f += __shfl_down($F, $N, 32);", "d = __shfl_xor($D, 5);",
                       "l ^= __shfl_up($L, 3, 8);", "x ^= __ballot_sync(~0u, $C);", "v = __shfl_sync(~0u, $V, $I);",
