@@ -26,7 +26,6 @@
 
 enum {
     CALL_SHARDS = 256,
-    START_SECONDS = 600,
     ABANDONED_MS = 1000,  // that a call may go on after its step has ended
     RECORD_MOST = 1 << 30,
     NO_PLACE = -1,  // in a report, instead of a call's place
@@ -252,7 +251,7 @@ static void greet(struct hand *h, struct step_work *w)
     }
     h->greeted = h->calling = true;
     warm_worker_call(h->worker,
-                     &(struct warm_call){.pieces = {{data, s->bytes}}, .seconds = START_SECONDS, .answer_most = 64});
+                     &(struct warm_call){.pieces = {{data, s->bytes}}, .seconds = WARM_START_S, .answer_most = 64});
     munmap(data, s->bytes);
 }
 
@@ -286,7 +285,7 @@ static void call(struct hand *h, struct shift *shift)
     const uint32_t inputs = shift ? shift->work->input_count - 1 : 0;
     const size_t size = 16 + 8 * (size_t)h->dropped_count + CALL_SHARDS * (4 + 16 * (size_t)inputs);
     struct writer head = writer_over(malloc(size), size);
-    struct warm_call c = {.files = files, .seconds = START_SECONDS, .answer_most = RECORD_MOST + (64 << 20)};
+    struct warm_call c = {.files = files, .seconds = WARM_START_S, .answer_most = RECORD_MOST + (64 << 20)};
     if (!head.data) {
         crew_refuse(h->crew, "is out of memory");
         return;

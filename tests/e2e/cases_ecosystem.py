@@ -34,6 +34,12 @@ def initializers_futures_and_timeouts(world: World) -> None:
 
 
 @case
+def a_workers_start_is_outside_the_timeout(world: World) -> None:
+    """A Python that needs longer to start than a call may take still gets the call."""
+    run(world, world.peer("nobody"), "slow_start", "local")
+
+
+@case
 def help_has_the_table_from_ray_and_dask(world: World) -> None:
     """The same rows as the manual."""
     section = pathlib.Path(ROOT, "docs", "python.md").read_text().partition("### From Ray and Dask")[2].partition("\n#")[0]

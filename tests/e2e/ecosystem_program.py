@@ -100,6 +100,16 @@ def timeouts(mesh):
         raises(mycel.UsageError, functools.partial(mesh.executor, timeout=invalid))
 
 
+def slow_start(mesh):
+    """Of a local mesh's Python, as on a busy member."""
+    os.environ["PYTHONUSERBASE"] = base = os.path.abspath("base")
+    os.makedirs(folder := f"{base}/lib/python3.{sys.version_info.minor}/site-packages")
+    with open(f"{folder}/usercustomize.py", "w") as file:
+        file.write("import time\ntime.sleep(2)\n")
+    said = str(raises(mycel.TaskError, mesh.executor(timeout=1).submit(time.sleep, 50).result))
+    assert "timeout=" in said, f"the call never began: {said}"
+
+
 def calls(mesh):
     initializers(mesh)
     futures(mesh)

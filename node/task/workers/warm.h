@@ -51,6 +51,7 @@ struct warm_user;
 
 enum {
     WARM_FREEZE_MS = 100,
+    WARM_START_S = 600,   // until a worker says that it is up
     WARM_TURN_MS = 5000,  // a busy worker keeps its slot at least so long while others wait for it
     WARM_IDLE_S = 120,    // at most, until a worker without calls ends
     WARM_HOLD_MS = 4,

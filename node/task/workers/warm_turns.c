@@ -156,10 +156,17 @@ static void steer(struct warm_channel *c, bool frozen)
     if (send(c->steer[0], &order, 1, MSG_NOSIGNAL) != 1) warm_channel_end(c, WARM_WITHDRAWN, 0, "its sandbox hangs");
 }
 
+// A program gives one limit for all its calls, but the first answer has to wait for the worker's start.
+static uint32_t limit_s(const struct warm_channel *c)
+{
+    const bool is_starting = !c->is_local && !c->answers;
+    return is_starting && c->seconds < WARM_START_S ? WARM_START_S : c->seconds;
+}
+
 void warm_lender_called(struct warm_channel *c, const struct warm_frames *frames)
 {
     if (!frames->lasts && !frames->in_call) return;
-    if (!is_busy(c)) c->due_ms = c->all->rt->now_ms + c->seconds * UINT64_C(1000);
+    if (!is_busy(c)) c->due_ms = c->all->rt->now_ms + limit_s(c) * UINT64_C(1000);
     c->open += frames->lasts;
     c->in_call = frames->in_call;
     if (c->frozen) steer(c, false);
@@ -202,7 +209,7 @@ void warm_lender_tick(struct warm_channel *c)
     const bool due = c->all->rt->now_ms >= due_ms(c);
     if (c->all->rt->now_ms >= c->hold_ms) c->hold_ms = 0;
     if (due && is_busy(c)) {
-        snprintf(text, sizeof text, "the call took longer than %u s", c->seconds);
+        snprintf(text, sizeof text, "the call took longer than %u s", limit_s(c));
         warm_channel_end(c, WARM_EXCEEDED, 0, text);
         c->is_late = true;
     } else if (due && !c->frozen) {
