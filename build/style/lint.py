@@ -17,7 +17,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-FIRST_RELEASE, LAST_RELEASE = "7c1afd8", "ff16be21"  # tests/e2e/released.py
+FIRST_RELEASE, LAST_RELEASE = "7c1afd8", "4df9e925"  # tests/e2e/released.py
 # What a move changes in C: includes, the guard, and comments that name files.
 BY_A_MOVE = re.compile(r"^#include .*|\b[A-Z0-9_]+_H\b|(?<!\S)//(?! NOLINT).*|\s", re.M)
 SKIPPED = 77
