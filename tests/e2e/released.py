@@ -14,7 +14,7 @@ import tempfile
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 FOLDER = os.path.join(ROOT, ".cache", "released")
 # Version -> commit, the oldest first.
-RELEASES = {"0.1": "7c1afd8", "0.2": "115f6bd6", "0.3": "d9a4245d", "1.0": "638eb823", "1.1": "ff16be21"}
+RELEASES = {"0.1": "7c1afd8", "0.2": "115f6bd6", "0.3": "d9a4245d", "1.0": "638eb823", "1.1": "ff16be21", "1.2": "4df9e925"}
 FIRST, *_, LAST = RELEASES
 
 
@@ -35,6 +35,8 @@ def build(version: str) -> None:
         archive = os.path.join(tree, "source.tar")
         subprocess.run(["git", "archive", "-o", archive, commit], cwd=ROOT, check=True)
         subprocess.run(["tar", "-xf", archive, "-C", tree], check=True)
+        if subprocess.run(["pkg-config", "--exists", "msgpack-c"]).returncode == 0:  # releases up to 1.2 know only its former name
+            subprocess.run(["sed", "-i", 's/"msgpackc"/"msgpack-c"/', "build/layers.zig"], cwd=tree, check=True)
         done = subprocess.run([os.path.join(ROOT, "zig.sh"), "build"], cwd=tree, capture_output=True, text=True)
         if done.returncode:
             raise RuntimeError(f"version {version} does not build:\n{done.stderr[-3000:]}")
