@@ -31,6 +31,7 @@ const page = @import("build/page.zig");
 const sandbox_runner = @import("build/runner.zig");
 const portable = @import("build/portable.zig");
 const sources = @import("build/sources.zig");
+const system = @import("build/system.zig");
 const version = @import("build/version.zig");
 
 pub const Context = struct {
@@ -127,9 +128,11 @@ pub const Context = struct {
     /// Debian's libncursesw.so is a linker script that names -ltinfo, and where no C compiler is installed Zig gives its
     /// linker no folder to find that in. So the library itself is named.
     fn linkLibrary(c: *Context, root: *std.Build.Module, name: []const u8) void {
-        if (c.sysroot != null or c.whole or !std.mem.eql(u8, name, "ncursesw")) return linkSystem(root, name);
-        const path = c.b.fmt("/usr/lib/{s}-linux-gnu/libncursesw.so.6", .{@tagName(c.target.result.cpu.arch)});
-        if (sources.exists(c.b, path)) root.addObjectFile(.{ .cwd_relative = path }) else linkSystem(root, name);
+        if (c.sysroot != null) return linkSystem(root, name);
+        if (std.mem.eql(u8, name, "ncursesw")) {
+            if (system.sharedObject(c.b, name, name)) |path| return root.addObjectFile(.{ .cwd_relative = path });
+        }
+        linkSystem(root, system.linkName(c.b, name));
     }
 
     fn linkProgram(c: *Context, root: *std.Build.Module, program: layers.Module) void {

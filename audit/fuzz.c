@@ -207,7 +207,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         for (int i = 0; i < work.rows; i++)
             work.token[i] = copy[i % (int)(size - 1)] % model.vocab, work.target[i] = i % model.vocab;
         find_gradients(0);
-        take_step(learning_rate(1, 0), 0);
+        take_step(learning_rate((struct steps){.total = 1, .count = 1}, 0), 0);
     }
     while (blocks.next != &blocks) fuzz_free(blocks.next + 1);
     while (opened) fclose(files[--opened]);

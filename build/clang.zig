@@ -1,11 +1,12 @@
-//! ASan+UBSan tests, the program with both, and libFuzzer targets: Debian's clang over the same table (Zig ships neither runtime).
+//! ASan+UBSan tests, the program with both, and libFuzzer targets: the system's clang over the same table (Zig ships neither runtime).
 const std = @import("std");
 const layers = @import("layers.zig");
 const nearest = @import("only.zig");
 const sources = @import("sources.zig");
+const system = @import("system.zig");
 const units = @import("units.zig");
 
-const compiler = "clang-14";
+const compiler = "clang";
 /// The same for tests and fuzzers, so that each source is compiled once for both.
 const sanitizers = [_][]const u8{ "-fsanitize=address,undefined", "-fno-sanitize-recover=all", "-fno-omit-frame-pointer" };
 
@@ -71,7 +72,7 @@ const Objects = struct {
 
     fn linkModule(o: *Objects, run: *std.Build.Step.Run, m: layers.Module) void {
         for (o.module(m)) |object| run.addFileArg(object);
-        for (m.libs) |lib| run.addArg(o.b.fmt("-l{s}", .{lib}));
+        for (m.libs) |lib| run.addArg(o.b.fmt("-l{s}", .{system.linkName(o.b, lib)}));
     }
 
     /// Links `paths` with the modules named; the first is the one that they belong to.

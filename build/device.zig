@@ -2,6 +2,7 @@
 const std = @import("std");
 const layers = @import("layers.zig");
 const sources = @import("sources.zig");
+const system = @import("system.zig");
 
 /// Unit tests that run there too, each with its main under another name.
 const borrowed = [_][]const u8{ "hip/gemm.c", "hip/attention.c", "hip/elements.c", "hip/rows.c", "hip/frozen.c", "hip/answer.c", "hip/recurrence.c", "hip/fast.c", "hip/tokens.c", "model/written.c", "model/answer.c", "model/golden.c", "model/adapter.c" };
@@ -34,8 +35,8 @@ pub fn steps(b: *std.Build, exe: *std.Build.Step.Compile) void {
     const place = b.step("device", "The tests that need a GPU, to be carried, into zig-out/device");
     const program = b.addInstallArtifact(exe, .{ .dest_dir = .{ .override = .{ .custom = "device" } } });
     place.dependOn(&program.step);
-    for ([_][]const u8{ "libcmocka.so.0", "libsodium.so.23" }) |name| {
-        const library = std.Build.LazyPath{ .cwd_relative = b.fmt("/usr/lib/{s}-linux-gnu/{s}", .{ @tagName(exe.rootModuleTarget().cpu.arch), name }) };
-        place.dependOn(&b.addInstallFile(library, b.fmt("device/{s}", .{name})).step);
+    for ([_][2][]const u8{ .{ "cmocka", "cmocka" }, .{ "libsodium", "sodium" } }) |names| {
+        const path = system.sharedObject(b, names[0], names[1]) orelse continue; // the linker names a missing one
+        place.dependOn(&b.addInstallFile(.{ .cwd_relative = path }, b.fmt("device/{s}", .{std.fs.path.basename(path)})).step);
     }
 }

@@ -244,4 +244,6 @@ pub const flags = [_][]const u8{
     "-Wmissing-prototypes",  "-Wundef",           "-Wvla",
     "-Wpointer-arith",       "-ffp-contract=off", "-fno-fast-math",
     "-D_GNU_SOURCE",         "-fno-strict-aliasing",
+    // An update of a system's library must not stop the build: Debian 13's expat deprecates calls whose successors 12 lacks.
+    "-Wno-deprecated-declarations",
 };

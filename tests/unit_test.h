@@ -11,6 +11,8 @@
 
 #include "tsan_start.h"
 
+#undef stop  // a macro of cmocka 2, and a function of several tests
+
 // cmocka hands its state to every test, and few have one.
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 

@@ -1,5 +1,7 @@
 #include "jobs/task/spans.h"
 
+#include <string.h>
+
 #include "jobs/task/task_parts.h"
 
 typedef void span_fn(void *context, const struct task_span *span);

@@ -302,11 +302,11 @@ struct value value_of_json(struct run *r, const void *any, uint8_t mark)
         const json_t *weight = json_object_get(json, "weight");
         const bool learned = !json_is_integer(weight) || json_integer_value(weight) != 0;
         const uint8_t said = role && strcmp(role, "assistant") == 0 && learned ? JINJA_SAID : 0;
-        size_t i = 0, size;
+        size_t i = 0;
         json_t *item;
-        if (pairs) json_object_keylen_foreach((json_t *)json, key, size, item)
+        if (pairs) json_object_foreach((json_t *)json, key, item)
             {
-                pairs[i].key = value_text((struct slice){(const uint8_t *)key, size});
+                pairs[i].key = value_text((struct slice){(const uint8_t *)key, strlen(key)});
                 pairs[i].key.mark = mark;
                 pairs[i++].value = value_of_json(r, item, mark | (strcmp(key, "role") == 0 ? 0 : said));
             }

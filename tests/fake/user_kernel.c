@@ -109,7 +109,7 @@ static void *translate(const char *ptx)
     if (!mkdtemp(folder)) return NULL;
     snprintf(
         command, sizeof command,
-        "cd %s && python3 -S ptx2c.py <image.ptx >image.c && $(command -v cc || command -v clang-14) -O1 -w -shared "
+        "cd %s && python3 -S ptx2c.py <image.ptx >image.c && $(command -v cc || command -v clang) -O1 -w -shared "
         "-fPIC -ffp-contract=off -fwrapv -fno-strict-aliasing -fno-math-errno -include ptx.h image.c -o image.so -lm",
         folder);
     const bool made = write_text(folder, "ptx2c.py", translator) && write_text(folder, "ptx.h", translator_header) &&

@@ -154,7 +154,7 @@ struct record {
 static json_t *field(const struct record *r, int column)
 {
     if (column < 0) return NULL;
-    return json_object_getn(r->fields, (const char *)r->names[column].data, r->names[column].size);
+    return json_object_get(r->fields, (const char *)r->names[column].data);  // a name is one of its keys, with the 0
 }
 
 // The column of the first of these fields that the record has; -1: none.

@@ -2,6 +2,8 @@
 #ifndef TOOLS_DOCTOR_BUNDLE_NAMES_H
 #define TOOLS_DOCTOR_BUNDLE_NAMES_H
 
+#include <jansson.h>
+
 #include "tools/doctor/stand_ins.h"
 
 // This machine's user, host and home (an absolute path).

@@ -161,7 +161,8 @@ static enum core_err try_once(struct transfer *t, const char *path, struct sink 
     t->reset(c);
     snprintf(url, sizeof url, "%s/%s", t->endpoint, path);
     t->setopt(c, CURLOPT_URL, url);
-    t->setopt(c, CURLOPT_PROTOCOLS_STR, strncmp(url, "http:", 5) == 0 ? "http,https" : "https");
+    // libcurl before 7.85 ignores CURLOPT_PROTOCOLS_STR, and would follow a redirect from https to http.
+    t->setopt(c, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTPS | (strncmp(url, "http:", 5) == 0 ? CURLPROTO_HTTP : 0)));
     t->setopt(c, CURLOPT_USERAGENT, "mycel");
     t->setopt(c, CURLOPT_FOLLOWLOCATION, 1L);
     t->setopt(c, CURLOPT_MAXREDIRS, 5L);

@@ -146,7 +146,7 @@ static bool begin(struct upstream_client *c, struct upstream_call *call)
     call->headers = l->slist_append(NULL, "Content-Type: application/json");
     l->slist_append(call->headers, "Expect:");  // or it asks whether a long request may come
     l->easy_setopt(e, CURLOPT_URL, call->url);
-    l->easy_setopt(e, CURLOPT_PROTOCOLS_STR, "http,https");
+    l->easy_setopt(e, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));  // its successor needs 7.85
     l->easy_setopt(e, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     l->easy_setopt(e, CURLOPT_FOLLOWLOCATION, 0L);
     l->easy_setopt(e, CURLOPT_PROXY, "");

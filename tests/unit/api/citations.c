@@ -45,7 +45,9 @@ static const json_t *at(const json_t *from, const char *path)
 {
     while (from && *path) {
         const size_t size = strcspn(path, ".");
-        from = json_is_array(from) ? json_array_get(from, strtoul(path, NULL, 10)) : json_object_getn(from, path, size);
+        char *key = strndup(path, size);
+        from = json_is_array(from) ? json_array_get(from, strtoul(path, NULL, 10)) : json_object_get(from, key);
+        free(key);
         path += size + (path[size] == '.');
     }
     return from;
