@@ -11,6 +11,7 @@ import hashlib
 import importlib.machinery
 import importlib.metadata
 import importlib.util
+import inspect
 import json
 import logging
 import os
@@ -155,7 +156,18 @@ def _notice_installers() -> None:
 
 @functools.cache
 def _distributions() -> Mapping[str, list[str]]:
-    return importlib.metadata.packages_distributions()
+    """The distributions that installed each top-level module.
+
+    Of a wheel without top_level.txt, Python 3.10 finds no module, and 3.11 no compiled one. Its list of files has them."""
+    found = dict(importlib.metadata.packages_distributions())
+    for distribution in importlib.metadata.distributions() if sys.version_info < (3, 12) else ():
+        if distribution.read_text("top_level.txt"):
+            continue
+        paths = (line.partition(",")[0] for line in (distribution.read_text("RECORD") or "").splitlines())
+        tops = {path.partition("/")[0] for path in paths if path.endswith((".py", ".so"))}
+        for module in filter(str.isidentifier, (inspect.getmodulename(top) or top for top in tops)):
+            found[module] = list(dict.fromkeys([*found.get(module, []), distribution.metadata["Name"]]))
+    return found
 
 
 def _stem(distribution: str) -> str:

@@ -44,7 +44,7 @@ class MeshBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
                  cpus: int | None = None, memory: int | str | None = None, gpu: bool = False, here: float = HERE_SECONDS,
                  packages: Iterable[str] = (), folders: Folders = None, env: Env = None, network: bool | None = None,
                  timeout: float | None = None, **options: Any) -> None:
-        super().__init__(nesting_level=nesting_level, **options)
+        super().__init__(nesting_level=nesting_level, inner_max_num_threads=options.get("inner_max_num_threads"))
         self.mesh, self.trust, self.packages = mesh, trust, named(packages)
         self.needs, self.here = needs(cpus, memory, gpu, asked(folders, env, network), timeout), here
         self.options = options  # of `parallel_config`; a loop may have further ones
@@ -70,6 +70,8 @@ class MeshBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
         if callback:
             future.add_done_callback(callback)
         return future
+
+    apply_async = submit  # its name before joblib 1.5
 
     def retrieve_result_callback(self, out: Any) -> Any:
         return out.result()

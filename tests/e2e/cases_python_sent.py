@@ -10,7 +10,7 @@ from cases_python import lend
 from harness import GUARD, ROOT, Peer, Skipped, World, c_compiler, case, equal, expect
 
 COVERS = ("python",)
-MAIN_CASES = ("exceptions_and_data_arrive", "modules_go_along")
+MAIN_CASES = ("exceptions_and_data_arrive", "modules_go_along", "wheels_without_a_list_of_modules_go_whole", "the_oldest_joblib_runs_loops")
 CLOUDPICKLE = os.path.join(ROOT, ".cache", "cloudpickle")
 
 
@@ -93,6 +93,7 @@ if __name__ == "__main__":
     **{f"target/{wheel}-1.dist-info/{file}": text for wheel, top in (("lazy", "lazy"), ("needed_thing", "needed"), ("optional", "optional"),
                                                                       ("plug_in", "plug"))
        for file, text in (("top_level.txt", top), ("METADATA", f"Name: {wheel}\nVersion: 1\n"))},
+    "target/needed_thing-1.dist-info/top_level.txt": "", "target/needed_thing-1.dist-info/RECORD": "needed.py,,\n",
     "target/lazy-1.dist-info/METADATA": 'Name: lazy\nVersion: 1\nRequires-Dist: Needed-Thing>=1\nRequires-Dist: optional; extra == "all"\n',
 }
 
@@ -124,6 +125,35 @@ try:
 except mycel.UsageError as error:
     print(str(error)[:27])
 """, more=(world.path("target"),)), ["[2, 6, 6, 6, 6, 6, 6, []]", "[]", "package 'no_such' not found"], "results")
+
+
+@case
+def wheels_without_a_list_of_modules_go_whole(world: World) -> None:
+    """NumPy's wheel has no top_level.txt. Such a wheel's libraries go along, also if its only module is a compiled one."""
+    write(world, {"site/solver/__init__.py": "", "site/fast.abi3.so": ""})
+    for name, module in (("solver", "solver/__init__.py"), ("fast", "fast.abi3.so")):
+        write(world, {f"site/{name}.libs/libcore.so": "", f"site/{name}-1.dist-info/METADATA": f"Name: {name}\nVersion: 1\n",
+                      f"site/{name}-1.dist-info/RECORD": f"{module},,\n{name}.libs/libcore.so,,\n"})
+    equal(run(world, world.peer("none"), """
+import pathlib, mycel._packages
+for name in ("solver", "fast"):
+    print(*(path.name for path in mycel._packages._beside(name, pathlib.Path("site"))))
+""", more=(world.path("site"),)), ["solver.libs solver-1.dist-info", "fast.libs fast-1.dist-info"], "what goes along")
+
+
+@case
+def the_oldest_joblib_runs_loops(world: World) -> None:
+    """Before its version 1.5, joblib calls a backend by other names, and refuses options that it doesn't know."""
+    equal(run(world, world.peer("none"), f"""
+import os, joblib, mycel, mycel.joblib
+os.environ["MYCEL_PROGRAM"] = {world.binary!r}
+with mycel.local(1), joblib.parallel_config("mycel", initializer=os.umask, initargs=(0o27,)):
+    print(joblib.__version__ < "1.5", joblib.Parallel()(joblib.delayed(os.umask)(0o27) for _ in range(3)))
+    try:
+        joblib.Parallel()(joblib.delayed(int)(text) for text in "1x")
+    except ValueError:
+        print("raised")
+""", more=(os.path.join(ROOT, ".cache", "joblib"),)), ["True [23, 23, 23]", "raised"], "results")
 
 
 @case
