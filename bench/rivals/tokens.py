@@ -63,7 +63,7 @@ def build() -> ctypes.CDLL:
                ROOT / "model" / "files" / "why.c", ROOT / "hip" / "weight.c",
                ROOT / "model" / "files" / "pointer.c",
                *(file for file in sorted((ROOT / "core").glob("*.c")) if not file.stem.startswith("hash_"))]
-    subprocess.run(["clang-14", "-O2", "-shared", "-fPIC", "-D_GNU_SOURCE", "-fno-strict-aliasing", f"-I{ROOT}",
+    subprocess.run(["clang", "-O2", "-shared", "-fPIC", "-D_GNU_SOURCE", "-fno-strict-aliasing", f"-I{ROOT}",
                     "-Wl,--unresolved-symbols=ignore-all", "-o", library, *sources, "-lm", "-lsodium", "-ljansson"], check=True)
     return ctypes.CDLL(str(library))
 

@@ -17,6 +17,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+LINTERS = ROOT / ".cache/linters/bin"  # build/setup.sh
 FIRST_RELEASE, LAST_RELEASE = "7c1afd8", "4df9e925"  # tests/e2e/released.py
 # What a move changes in C: includes, the guard, and comments that name files.
 BY_A_MOVE = re.compile(r"^#include .*|\b[A-Z0-9_]+_H\b|(?<!\S)//(?! NOLINT).*|\s", re.M)
@@ -86,7 +87,7 @@ def run(command: list[str]) -> tuple[bool, str]:
 
 def check_c(name: str) -> tuple[bool, str]:
     more = next((flags for end, flags in INSTRUCTIONS.items() if name.endswith(end)), ())
-    return run(["clang-tidy-14", "--quiet", "--warnings-as-errors=*", f"--checks={CHECKS}", name, "--", *C_FLAGS, *more])
+    return run([f"{LINTERS}/clang-tidy", "--quiet", "--warnings-as-errors=*", f"--checks={CHECKS}", name, "--", *C_FLAGS, *more])
 
 
 def main() -> int:
@@ -110,7 +111,7 @@ def main() -> int:
     if typed:
         jobs.append([f"{tools}/mypy", "--strict", "--ignore-missing-imports", "--no-error-summary", *typed])
     if shell:
-        jobs.append(["shellcheck", *shell])
+        jobs.append([f"{LINTERS}/shellcheck", *shell])
     started = time.monotonic()
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         results = [*pool.map(run, jobs), *pool.map(check_c, c)]

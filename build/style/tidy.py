@@ -144,10 +144,13 @@ def main() -> int:
     findings = []
     checked = 0
     if "--format" in sys.argv:
+        formatter = ROOT / ".cache/linters/bin/clang-format"
+        if not formatter.exists():
+            sys.exit("clang-format is missing; ./run-tests --only tidy installs it")
         sources = [str(p) for p in files() if is_c(p) and p.suffix != ".inc"]
         mode = ["-i"] if "--fix" in sys.argv else ["--dry-run", "-Werror"]
         for at in range(0, len(sources), 40):
-            result = subprocess.run(["clang-format-14", *mode, *sources[at:at + 40]], capture_output=True, text=True)
+            result = subprocess.run([formatter, *mode, *sources[at:at + 40]], capture_output=True, text=True)
             findings += [line for line in result.stderr.split("\n") if "error:" in line]
         checked = len(sources)
     else:

@@ -51,7 +51,7 @@ def assertions(header: str) -> list[str]:
 def compiler_errors(folder: pathlib.Path, header: str, lines: list[str]) -> str:
     source = [f"#include <{name}>" for name in INCLUDES[header]] + ['#include "tests/gpu/declarations.h"'] + [f"static_assert({line});" for line in lines]
     flags = ["-x", "c++", "-std=c++20", "-fsyntax-only", "-w", "-D__HIP_PLATFORM_AMD__", "-D__HIP_DISABLE_CPP_FUNCTIONS__", "-I.", f"-I{folder}", "-"]
-    run = subprocess.run(["clang-14", *flags], input="\n".join(source), capture_output=True, text=True)
+    run = subprocess.run(["clang", *flags], input="\n".join(source), capture_output=True, text=True)
     return run.stderr if run.returncode else ""
 
 
