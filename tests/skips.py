@@ -17,7 +17,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 # A message of a unit test or a script, a line of tests/e2e/run.py, and a test of cmocka.
 MESSAGE = re.compile(r"(?:SKIPPED: |^SKIP (?=\w+: ))(.*)")
 TEST = re.compile(r"\[  SKIPPED \] ([a-z_]\w*)(:|$)")
-AS_NOBODY = "setpriv --reuid 65534 --regid 65534 --clear-groups " if os.geteuid() == 0 else ""
+# Root's sandboxes begin in a mount namespace, which an ordinary container denies.
+AS_NOBODY = "unshare --mount setpriv --reuid 65534 --regid 65534 --clear-groups " if os.geteuid() == 0 else ""
 VETH = "ip link add name one type veth peer name two"
 BWRAP = f"{AS_NOBODY}bwrap --unshare-user --unshare-all --ro-bind / / --proc /proc --dev /dev true"
 PROBES = {

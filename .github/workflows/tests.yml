@@ -48,6 +48,51 @@ jobs:
           path: .cache/tests
           include-hidden-files: true
 
+  # The README's commands on each system, from git alone (tests/first-hour).
+  system:
+    name: ${{ matrix.image }}, ${{ matrix.way }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      image: ${{ matrix.image }}
+      options: --init ${{ matrix.way != 'container' && '--privileged' || '' }}
+    strategy:
+      fail-fast: false
+      matrix:
+        image: ["debian:12", "debian:13"]
+        way: [root, sudo]
+        include:
+          - { image: "ubuntu:22.04", way: container } # Python 3.10, and no namespaces
+          - { image: "ubuntu:24.04", way: sudo }
+          - { image: "ubuntu:26.04", way: sudo }
+    steps:
+      - name: Install git
+        run: |
+          apt-get update -qq
+          apt-get install -y -qq --no-install-recommends git ca-certificates
+      - name: Allow user namespaces
+        if: matrix.way != 'container'
+        run: |
+          limit=/proc/sys/kernel/apparmor_restrict_unprivileged_userns
+          [ ! -e "$limit" ] || echo 0 >"$limit"
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - name: Copy the clone to a folder from which it can be moved away
+        run: mkdir /srv/newcomer && cp -r . /srv/newcomer/mycel
+      - name: As root
+        if: matrix.way != 'sudo'
+        run: HOME=/root /srv/newcomer/mycel/tests/first-hour
+      - name: As a user with sudo
+        if: matrix.way == 'sudo'
+        run: |
+          apt-get install -y -qq sudo
+          useradd --create-home --shell /bin/bash newcomer
+          echo 'newcomer ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/newcomer
+          chown -R newcomer: /srv/newcomer
+          su --login newcomer --command /srv/newcomer/mycel/tests/first-hour
+
   workflow:
     runs-on: ubuntu-24.04
     timeout-minutes: 5

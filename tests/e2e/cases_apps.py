@@ -4,7 +4,7 @@ import re
 import subprocess
 import sys
 
-from harness import GUARD, ROOT, Peer, Skipped, World, c_compiler, case, equal, expect, until
+from harness import GUARD, ROOT, Peer, World, await_lending, c_compiler, case, equal, expect, until
 
 COVERS = ("client", "node/apps", "python", "examples")
 MAIN_CASES = ("programs_of_the_manual", "functions_on_other_machines")
@@ -120,9 +120,7 @@ def functions_on_other_machines(world: World) -> None:
     """`map` and an executor run a module's functions on who lends itself; what could run code here is opened from trusted members alone."""
     first, second = world.lab(2)
     second.run("lend", "tasks")
-    until(lambda: "task.lends" in second.log() or "problem.sandbox" in second.log(), "a sandbox is tried")
-    if "problem.sandbox" in second.log():
-        raise Skipped("NO SANDBOX HERE: " + second.log().split("problem.sandbox")[1].splitlines()[0])
+    await_lending(second)
     written = world.path("written")
     world.file("sums.py", f"""
 import glob
@@ -161,9 +159,7 @@ def packages_go_along_once(world: World) -> None:
     """A large installed package is sent once, with its wheel's shared libraries, and loaded once for many short calls."""
     first, second = world.lab(2)
     second.run("lend", "tasks")
-    until(lambda: "task.lends" in second.log() or "problem.sandbox" in second.log(), "a sandbox is tried")
-    if "problem.sandbox" in second.log():
-        raise Skipped("NO SANDBOX HERE: " + second.log().split("problem.sandbox")[1].splitlines()[0])
+    await_lending(second)
     os.makedirs(world.path("site-packages/heavy"))
     os.mkdir(world.path("site-packages/heavy_things.libs"))  # the wheel isn't called as the package
     os.mkdir(world.path("site-packages/heavy_things-1.0.dist-info"))

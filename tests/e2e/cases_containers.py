@@ -116,7 +116,7 @@ def start_api_server(world: World) -> dict[str, str]:
 def kubernetes_accepts_the_chart(world: World) -> None:
     """A real API server checks the chart's objects, also against the Pod Security Standard "restricted"; Compose reads its file."""
     if not glob.glob(f"{TOOLS}/kube-apiserver"):
-        raise Skipped("NO KUBERNETES HERE (./run-tests --full fetches it where micromamba is): the chart is NOT checked")
+        raise Skipped("NO KUBERNETES HERE (./run-tests --full fetches it): the chart is NOT checked")
     cluster = start_api_server(world)
     run(world, f"{TOOLS}/kubectl", "create", "namespace", "strict", **cluster).good()
     run(world, f"{TOOLS}/kubectl", "label", "namespace", "strict", "pod-security.kubernetes.io/warn=restricted", **cluster).good()

@@ -58,7 +58,7 @@ def cases_run_under_pytest(world: World) -> None:
     pytest = os.path.join(ROOT, ".venv", "bin", "pytest")
     if not os.access(pytest, os.X_OK):
         raise Skipped("NO pytest HERE: ./run-tests --only e2e fetches it from PyPI")
-    copied(world, *(f"tests/e2e/{name}" for name in ("pytest.ini", "conftest.py", "catalog.py", "harness.py", "run.py")))
+    copied(world, "tests/skips.py", *(f"tests/e2e/{name}" for name in ("pytest.ini", "conftest.py", "catalog.py", "harness.py", "run.py")))
     world.file("tests/e2e/cases_a.py", "from harness import case, equal\nLONG_CASES = ('slow',)\n" + "".join(
         f"@case\ndef {name}(world): equal(world.run('version').status, {status}, 'exit')\n" for name, status in (("good", 0), ("bad", 9), ("slow", 9))))
 
@@ -109,7 +109,7 @@ def editors_follow_the_code(world: World) -> None:
     equal([name for name in sources if name not in commands and os.path.exists(os.path.join(ROOT, name))], [], "sources without a command")
     wide = "_avx512.c" if os.uname().machine == "x86_64" else "_dotprod.c"
     for name in ("core/bytes.c", "tests/unit/core/bytes.c", "tests/hostile/main.c", next(n for n in commands if n.endswith(wide))):
-        run("clang-14", *commands[name]["arguments"][1:], "-fsyntax-only", cwd=commands[name]["directory"]).good()
+        run("clang", *commands[name]["arguments"][1:], "-fsyntax-only", cwd=commands[name]["directory"]).good()
 
 
 @case
@@ -125,7 +125,7 @@ def unlisted_skips_are_failures(world: World) -> None:
     equal(unlisted("e2e-main", "SKIP a_case: NO numpy PACKAGE HERE\nFAIL another: why\n"), 1, "skips for a package that ./run-tests fetches")
     os.mkdir(world.path("bin"))
     for status, wanted in ((0, 1), (1, 0)):
-        for name in ("bwrap", "setpriv"):
+        for name in ("bwrap", "unshare"):
             os.chmod(world.file(f"bin/{name}", f"#!/bin/sh\nexit {status}\n"), 0o755)
         done = run("env", f"PATH={world.path('bin')}", sys.executable, "tests/skips.py", "e2e-main", world.file("e2e.log", "SKIP a: NO SANDBOX HERE\n"))
         equal(done.status, wanted, f"exit where bwrap exits with {status}")

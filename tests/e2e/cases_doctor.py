@@ -461,7 +461,7 @@ def doctor_of_drivers(world):
     first.run("down")
     refusing = {**fake(), "MYCEL_FAKE_FAIL": "module_open:0"}
     named(first, "driver-broken", "kernels", env=refusing)
-    compiler = next((c for c in ("clang-14", "cc") if shutil.which(c)), None)
+    compiler = next((c for c in ("clang", "cc") if shutil.which(c)), None)
     if not compiler:
         raise Skipped("no C compiler for a driver that hangs")
     source = world.file("hang.c", "#include <unistd.h>\n__attribute__((constructor)) static void hang(void) { for (;;) pause(); }\n")

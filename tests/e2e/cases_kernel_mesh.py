@@ -13,7 +13,7 @@ from typing import Any
 from cases_apps import environment
 from cases_devices import FAKE, fake
 from cases_task import lenders, objects
-from harness import GUARD, ROOT, Peer, Skipped, World, c_compiler, case, equal, expect, until
+from harness import GUARD, ROOT, Peer, Skipped, World, await_lending, c_compiler, case, equal, expect, until
 
 COVERS = ("hip/launcher", "node/task", "jobs/task", "tools/kernel", "tests/fake", "client/kernel.c", "python/mycel/_kernels.py")
 MAIN_CASES = ("a_kernel_has_one_result_on_cpus_and_gpus",)
@@ -200,9 +200,7 @@ def gpus_and_cores_of_two_sockets_share_a_task(world: World) -> None:
     server.run("down")
     server.up("--cpus", "256", "--gpus", "2", "--lend", "tasks", "--lend-gpu", "--lend-share", "2",
               env={**fake(), "MYCEL_FAKE_BUSES": "81,01", "HWLOC_XMLFILE": os.path.join(ROOT, "tests", "fixtures", "topology", "server-2x64-8gpu.xml")})
-    until(lambda: "task.lends" in server.log() or "problem.sandbox" in server.log(), "a sandbox is tried")
-    if "problem.sandbox" in server.log():
-        raise Skipped("NO SANDBOX HERE, kernels were NOT tested")
+    await_lending(server)
     check(world, server.json(*mix(world)))
     placed = re.findall(r"task.launcher .*device=(\S+) cpus=(\S+)", server.log())
     sockets = {(name, *{int(cpu) // 64 % 2 for cpu in re.findall(r"\d+", cpus)}) for name, cpus in placed}

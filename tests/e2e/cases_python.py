@@ -3,7 +3,7 @@ import os
 import subprocess
 
 from cases_apps import answer, environment, start
-from harness import GUARD, ROOT, Peer, Skipped, World, case, equal, expect, until
+from harness import GUARD, ROOT, Peer, Skipped, World, await_lending, case, equal, expect, until
 
 COVERS = ("python",)
 ARRAYS = """
@@ -55,9 +55,7 @@ def arrays_of_all_kinds_come_back_whole(world: World) -> None:
 
 def lend(peer: Peer) -> None:
     peer.run("lend", "tasks")
-    until(lambda: "task.lends" in peer.log() or "problem.sandbox" in peer.log(), "a sandbox is tried")
-    if "problem.sandbox" in peer.log():
-        raise Skipped("NO SANDBOX HERE: " + peer.log().split("problem.sandbox")[1].splitlines()[0])
+    await_lending(peer)
 
 
 @case

@@ -1,20 +1,19 @@
 """./quickstart after the build: its tour, and the job that its other options run."""
 import os
 import re
-import shutil
 import signal
 import subprocess
 
 from fresh_system import need_sandbox, with_own_programs, without_sandbox
-from harness import GUARD, ROOT, Peer, Skipped, World, case, equal, expect, next_line, sentences
+from harness import GUARD, ROOT, Peer, World, case, equal, expect, next_line, sentences
 
-COVERS = ("quickstart", "build/demo.sh", "build/tour.py", "examples/plays", "tests/fresh-root")
-LONG_CASES = ("quickstart_in_a_fresh_root",)
+COVERS = ("quickstart", "build/demo.sh", "build/tour.py", "examples/plays")
 SANDBOXED, UNCONFINED = "Each program runs in a sandbox", "This system allows no sandbox"
 
 
 def start(world: World, *words: str, system: tuple[str, ...] = ()) -> "subprocess.Popen[str]":
     """./quickstart in a checkout whose build is done and whose plays are short, in its own process group as in a terminal."""
+    world.needs_sandbox = False
     if not os.path.exists(world.path("quickstart")):
         for folder in ("zig-out/bin", ".cache/data"):
             os.makedirs(world.path(folder))
@@ -105,16 +104,3 @@ def quickstart_where_sandboxes_are_forbidden(world: World) -> None:
     process = start(world, "--rounds", "2", system=system)
     said = process.communicate(timeout=3 * GUARD)[0]
     expect(process.returncode == 1 and "needs a sandbox" in said, f"exit {process.returncode} of a tour without its programs:\n{said}")
-
-
-@case
-def quickstart_in_a_fresh_root(world: World) -> None:
-    """On a Debian 12 with git alone it installs, builds and runs whole, with the sandbox and where that is forbidden."""
-    if os.geteuid() or not shutil.which("debootstrap"):
-        raise Skipped("this needs root and debootstrap: the tour is NOT tried on a fresh system")
-    done = subprocess.run([os.path.join(ROOT, "tests/fresh-root"), world.folder], capture_output=True, text=True, timeout=3600, check=False)
-    for name, how in (("sandboxed", SANDBOXED), ("unconfined", UNCONFINED)):
-        expect(os.path.exists(world.path(name)), f"no tour has run: {done.stderr[-800:]}")
-        with open(world.path(name), encoding="utf-8", errors="replace") as said:
-            ran_whole(said.read(), how)
-    equal(done.returncode, 0, "exit")

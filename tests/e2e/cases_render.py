@@ -11,7 +11,7 @@ import zlib
 
 import tiny_png
 from cases_page import Stream
-from harness import GUARD, ROOT, Skipped, case, equal, expect, free_port, until
+from harness import GUARD, ROOT, Skipped, await_lending, case, equal, expect, free_port, until
 
 COVERS = ("node/task",)
 # Takes what mycel gives to Blender: a frame is the scene, what it names, and the frame's number. One makes them all.
@@ -84,10 +84,7 @@ def lenders(world, count, *flags, second=()):
         first.run("down")
         first.up("--cpus", "1", *flags)
     rest = [world.member(f"p{k}", first, "--lend", "render", *(second if k == 2 else ())) for k in range(2, count + 2)]
-    for peer in rest:
-        until(lambda p=peer: "task.lends" in p.log() or "problem.sandbox" in p.log(), "a sandbox is tried")
-        if "problem.sandbox" in peer.log():
-            raise Skipped("NO SANDBOX HERE, films were NOT tested: " + peer.log().split("problem.sandbox")[1].split("\n")[0])
+    await_lending(*rest)
     until(lambda: sum(s == "alive" for s in first.states().values()) == count + 1, "all see each other")
     return first, rest
 
@@ -196,8 +193,6 @@ def render_waits_for_blender(world):
     peer = world.member("p2", first, "--lend", "render")
     begun = world.start("--home", first.home, "render", "scenes/ring.blend", "--frames", "1-2", "-o", "out")
     said = begun.stderr.readline()
-    if "waiting" not in said and "problem.sandbox" in peer.log():
-        raise Skipped("NO SANDBOX HERE, films were NOT tested")
     expect("p2 still starts its Blender; waiting" in said, said + begun.stderr.read() if begun.poll() is not None else said)
     os.remove(shut)
     said = begun.communicate(timeout=GUARD)[1]

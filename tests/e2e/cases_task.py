@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 import urllib.request
 
-from harness import GUARD, Skipped, case, equal, expect, next_line, sentences, tiny_run, until, wait_for_round
+from harness import GUARD, Skipped, await_lending, case, equal, expect, next_line, sentences, tiny_run, until, wait_for_round
 
 COVERS = ("jobs/task", "node/task", "sandbox")
 LONG_CASES = ("task_needs_a_lender",)  # 5 s pass before a wait is told
@@ -22,10 +22,7 @@ def lenders(world, count, *flags):
     """A mesh of `count` peers that run others' programs, but for the first one."""
     first = world.founder()
     rest = [world.member(f"p{k}", first, "--lend", "tasks", *flags) for k in range(2, count + 1)]
-    for peer in rest:
-        until(lambda p=peer: "task.lends" in p.log() or "problem.sandbox" in p.log(), "a sandbox is tried")
-        if "problem.sandbox" in peer.log():
-            raise Skipped("NO SANDBOX HERE, tasks were NOT tested: " + peer.log().split("problem.sandbox")[1].split("\n")[0])
+    await_lending(*rest)
     until(lambda: sum(s == "alive" for s in first.states().values()) == count, "all see each other")
     return first, rest
 

@@ -15,7 +15,7 @@ import sys
 from cases_apps import environment, start
 from cases_attacks import Mesh
 from cases_task import lenders
-from harness import GUARD, ROOT, Peer, Skipped, World, case, equal, expect, until
+from harness import GUARD, ROOT, Peer, Skipped, World, await_lending, case, equal, expect, until
 
 COVERS = ("python", "node/task", "sandbox")
 MAIN_CASES = ("workers_stay_warm", "calls_begin_in_child_processes")
@@ -116,9 +116,7 @@ def a_busy_worker_takes_turns(world: World) -> None:
 
 def older_lender(world: World, first: Peer) -> None:
     older = world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level24"})
-    until(lambda: "task.lends" in older.log() or "problem.sandbox" in older.log(), "a sandbox is tried")
-    if "problem.sandbox" in older.log():
-        raise Skipped("NO SANDBOX HERE: " + older.log().split("problem.sandbox")[1].splitlines()[0])
+    await_lending(older)
     until(lambda: first.states().get("older") == "alive", "the older one is there")
 
 
@@ -205,9 +203,7 @@ def a_bad_member_leaves_no_workers(world: World) -> None:
     mesh = Mesh(world, count=1)
     lender, bad = mesh.peers[0], mesh.bad_members(1)[0]
     lender.run("lend", "tasks")
-    until(lambda: "task.lends" in lender.log() or "problem.sandbox" in lender.log(), "a sandbox is tried")
-    if "problem.sandbox" in lender.log():
-        raise Skipped("NO SANDBOX HERE: a bad member's workers were NOT tested")
+    await_lending(lender)
     pid = lender.pid()
     told = mesh.attack("worker-chatter", home=bad, count=20_000 if os.environ.get("MYCEL_FULL") else 500, seconds=GUARD)
     expect(told["answers"], f"no worker started: {told}")

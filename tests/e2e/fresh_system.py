@@ -1,12 +1,11 @@
 """Command prefixes that make this machine look like another: one with only the programs of ./quickstart's packages, or one that allows no sandbox."""
 import os
 import re
-import runpy
 import shutil
 import subprocess
 import tempfile
 
-from harness import ROOT, Skipped, World
+from harness import ROOT, Skipped, World, system_has
 
 # As in a container: root, but no new user namespace. Files keep their owner.
 NO_SANDBOX = ("unshare", "--user", "--map-root-user", "sh", "-c", 'echo 0 >/proc/sys/user/max_user_namespaces && exec "$@"', "sh")
@@ -18,7 +17,7 @@ def said(*words: str) -> str:
 
 
 def need_sandbox() -> None:
-    if not runpy.run_path(os.path.join(ROOT, "tests", "skips.py"))["has"]("sandbox"):
+    if not system_has("sandbox"):
         raise Skipped("NO SANDBOX HERE")
 
 

@@ -7,11 +7,13 @@ the others is waited for. A case gets a `World`, whose folder and processes end 
 """
 import contextlib
 import fcntl
+import functools
 import glob
 import hashlib
 import json
 import os
 import random
+import runpy
 import shutil
 import signal
 import socket
@@ -65,6 +67,19 @@ def until(condition, what, guard=GUARD, every=0.05):
         if late:
             raise Failed(f"not within {guard} s: {what() if callable(what) else what}")
         time.sleep(every)
+
+
+@functools.cache
+def system_has(thing):
+    """The answer of a probe of tests/skips.py, which asks the system and never mycel."""
+    return runpy.run_path(os.path.join(ROOT, "tests", "skips.py"))["has"](thing)
+
+
+def await_lending(*peers):
+    """Waits until each peer has tried its sandbox, and takes tasks."""
+    for peer in peers:
+        until(lambda p=peer: "task.lends" in p.log() or p.sandbox_problem(), "a sandbox is tried")
+        equal(peer.sandbox_problem(), "", "the sandbox's problem")
 
 
 def free_port():
@@ -250,6 +265,10 @@ class Peer:
         answer = self.ask("runs_show", run=run, **number)
         return answer if answer and answer["exit"] == 0 else {}
 
+    def sandbox_problem(self):
+        """The reason for which it couldn't start a sandbox; empty if it has logged none."""
+        return self.log().partition("problem.sandbox ")[2].partition("\n")[0]
+
     def log(self):
         try:
             with open(os.path.join(self.home, "log"), errors="replace") as log:
@@ -274,6 +293,7 @@ class World:
         self.labs_on_hosts = []
         self.locks = []  # files, closed when its processes have ended
         self.kept_ports = []
+        self.needs_sandbox = True  # False in a case that holds although its peers get none (run.py)
 
     def run(self, *words, guard=GUARD, stdin="", env=None):
         try:
@@ -377,14 +397,14 @@ class World:
 
 def c_compiler() -> list[str]:
     """The command of this machine's C compiler, or else of Zig's."""
-    found = shutil.which("cc") or shutil.which("clang-14")
+    found = shutil.which("cc") or shutil.which("clang")
     return [found] if found else [os.path.join(ROOT, "zig.sh"), "cc"]
 
 
 def before_libc(world, name, code):
     """A library of this C code that a peer loads before libc: the environment that says so (no package brings one here)."""
     source = world.file(f"{name}.c", code)
-    compiler = next((c for c in ("clang-14", "cc") if shutil.which(c)), None)
+    compiler = next((c for c in ("clang", "cc") if shutil.which(c)), None)
     if not compiler:
         raise Skipped(f"no C compiler for {name}.c, which stands in for a part of libc")
     subprocess.run([compiler, "-shared", "-fPIC", "-o", world.path(f"{name}.so"), source, "-ldl"], check=True)

@@ -3,7 +3,7 @@ import os
 import shutil
 import tempfile
 
-from harness import Peer, Skipped, World, until
+from harness import Peer, World, await_lending
 
 USER = 4712
 
@@ -37,7 +37,4 @@ def give(folder: str) -> None:
 
 
 def ready(*peers: Peer) -> None:
-    for peer in peers:
-        until(lambda p=peer: "task.lends" in p.log() or "problem.sandbox" in p.log(), "a sandbox is tried")
-        if "problem.sandbox" in peer.log():
-            raise Skipped("NO SANDBOX HERE, tasks were NOT tested: " + peer.log().split("problem.sandbox")[1].split("\n")[0])
+    await_lending(*peers)

@@ -7,6 +7,7 @@ failed skipped"), e2e.log (what failed or was skipped, a line each) and the logs
 catalog.py says which cases are in which tier. A long one runs only by `--tier long`, or by its whole name.
 """
 import argparse
+import contextlib
 import difflib
 import itertools
 import multiprocessing
@@ -20,12 +21,39 @@ import traceback
 from concurrent.futures import ProcessPoolExecutor
 
 from catalog import TIERS, every_case
-from harness import CASES, ROOT, Failed, Skipped, World, drop_shared
+from harness import CASES, ROOT, Failed, Skipped, World, drop_shared, system_has
 
 PROGRAM = os.path.join(ROOT, "zig-out", "bin", "mycel")
 OUT = os.path.join(ROOT, ".cache", "tests", "e2e")
 # The files that take longest begin first, so that no process is left with one at the end.
 FIRST = ("cases_group", "cases_attacks", "cases_life", "cases_homes", "cases_hosts", "cases_doctor", "cases_docs", "cases_package")
+
+
+@contextlib.contextmanager
+def skipped_without_sandbox(world):
+    """On a system that allows no sandbox, skips the case as soon as one of its peers has tried to start one.
+
+    A timer looks for that, since the case would wait for minutes for a task that nobody takes. On other systems a sandbox
+    that doesn't start is a failure."""
+    def look(*_):
+        for peer in world.homes() if world.needs_sandbox else ():
+            if problem := peer.sandbox_problem():
+                signal.alarm(0)
+                raise Skipped(f"NO SANDBOX HERE: {problem}")
+        signal.alarm(1)
+
+    if system_has("sandbox"):
+        yield
+        return
+    signal.signal(signal.SIGALRM, look)
+    signal.alarm(1)
+    try:
+        yield
+    except Exception:
+        look()
+        raise
+    finally:
+        signal.alarm(0)
 
 
 def run_case(function, binary, out=OUT):
@@ -36,7 +64,8 @@ def run_case(function, binary, out=OUT):
     world = World(name, binary)
     failed = True
     try:
-        function(world)
+        with skipped_without_sandbox(world):
+            function(world)
         failed = False
         return "OK", ""
     except Skipped as why:
