@@ -52,6 +52,7 @@ static bool is_new_kernel(const struct task_spec *spec)
 
 uint32_t task_spec_level(const struct task_spec *spec)
 {
+    if (spec->tail.shell_1_3) return LEVEL_1_3;
     if (is_new_kernel(spec)) return LEVEL_1_2;
     if (!task_tail_is_empty(&spec->tail)) return LEVEL_1_2;
     const bool scores = spec->program.size && task_builtin_of(spec->program) == TASK_BUILTIN_SCORE;
@@ -134,7 +135,7 @@ static bool members_sound(const struct task_spec *spec)
 static bool tail_sound(const struct task_spec *spec, uint32_t level)
 {
     if (task_tail_is_empty(&spec->tail)) return true;
-    if (level < LEVEL_1_2 || !task_tail_is_sound(&spec->tail)) return false;
+    if (level < task_spec_level(spec) || !task_tail_is_sound(&spec->tail)) return false;
     return spec->replicas == 1 || !task_spec_has_side_effects(spec);
 }
 

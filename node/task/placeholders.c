@@ -7,7 +7,8 @@
 #include "node/task/shell_script.h"
 
 struct expansion {
-    enum task_placeholders which;
+    enum task_placeholders which;  // without its flag, ..
+    bool is_1_3;  // .. which is here
     const struct part_row *row;
     struct part_command *command;
     struct writer out;
@@ -163,30 +164,37 @@ static void write_assignment(struct expansion *e, const struct shell_scan *scan,
 static void write_use(struct expansion *e, const struct shell_scan *scan, const struct placeholder *p,
                       const char *variable)
 {
-    const bool is_plain = shell_text_is_plain(p->value);
-    const bool needs_prefix = looks_like_option(p) && shell_scan_begins_word(scan);
-    e->command->replaced++;
-    e->command->needs_1_2 |= !is_plain || needs_prefix;
+    struct part_command *c = e->command;
+    const enum shell_place place = shell_scan_place(scan, p->size);
+    const bool is_integer = shell_text_is_integer(p->value) && !looks_like_option(p);
+    const bool may_paste = is_integer && place != SHELL_JOINS;
+    const bool pastes = e->is_1_3 && is_integer && (place == SHELL_RANGE || place == SHELL_NAME);
+    c->replaced++;
+    c->pastes |= pastes;
+    c->needs_1_2 |= !may_paste;
+    c->needs_1_3 |= scan->documents_begun ? !may_paste && place != SHELL_LITERAL : pastes;
     if (shell_may_evaluate(scan->script, p->value))
-        e->command->wrong = "the shell could run a command in this name as arithmetic; give it to a script instead";
-    if (!scan->in_document)
-        shell_write_variable(scan, variable, &e->out);
-    else if (is_plain)
+        c->wrong = "the shell could run a command in this name as arithmetic; give it to a script instead";
+    if (e->is_1_3 && place == SHELL_RANGE && !is_integer) c->wrong = "a range such as {1..{}} takes only integers";
+    if (place == SHELL_LITERAL && !shell_text_is_plain(p->value))
+        c->wrong = "a name with spaces or signs can't stand in this here-document; assign it before";
+    if (pastes || place == SHELL_LITERAL)
         write_bytes(&e->out, p->value.data, p->value.size);
     else
-        e->command->wrong = "a name with spaces or signs can't stand in or after a here-document; assign it before";
+        shell_write_variable(scan, variable, &e->out);
 }
 
 // The first pass writes the assignments, the second the script.
 static void write_script(struct expansion *e, const char *script, bool assigns)
 {
-    struct shell_scan scan = {.script = script};
+    struct shell_scan scan = {.script = script, .reads_documents = e->is_1_3};
     struct placeholder p;
     char variable[32];
     for (uint32_t count = 0; script[scan.at];) {
         const size_t at = scan.at;
         if (!read_placeholder(e, script, at, &p)) {
             shell_scan_step(&scan);
+            e->command->needs_1_2 |= scan.at > at + 1 && strncmp(script + at, "\\{}", 3) == 0;  // 1.1 knows no escape
             if (!assigns) write_bytes(&e->out, script + at, scan.at - at);
             continue;
         }
@@ -205,7 +213,7 @@ static bool is_users_command(struct expansion *e, const char *script)
 bool placeholders_replace(struct slice program, enum task_placeholders which, const struct part_row *row,
                           struct part_command *command)
 {
-    struct expansion e = {.which = which, .row = row, .command = command};
+    struct expansion e = {.which = which & ~(unsigned)TASK_PLACEHOLDERS_1_3, .is_1_3 = which & TASK_PLACEHOLDERS_1_3, .row = row, .command = command};
     struct shell_call shell = {0};
     size_t count = 0;
     memset(command, 0, offsetof(struct part_command, text));
@@ -213,7 +221,7 @@ bool placeholders_replace(struct slice program, enum task_placeholders which, co
     snprintf(e.number, sizeof e.number, "%u", row->number);
     for (size_t at = 0; at < program.size && !command->wrong; count++) {
         const char *word = (const char *)program.data + at;
-        const bool is_script = shell_call_takes(&shell, word) && which != TASK_PLACEHOLDERS_1_1;
+        const bool is_script = shell_call_takes(&shell, word) && e.which != TASK_PLACEHOLDERS_1_1;
         at += strlen(word) + 1;
         if (count < COMMAND_WORDS_MAX) command->words[count] = command->text + e.out.size;
         if (is_script && !is_users_command(&e, word)) {

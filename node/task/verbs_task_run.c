@@ -277,7 +277,7 @@ static const char *what_is_wrong(const struct task_spec *spec)
                                   : "a task has 100000 parts at most";
     if (!spec->seconds || spec->seconds > TASK_SECONDS_MAX) return "--timeout must be 1s to 30d";
     if (spec->digits > TASK_DIGITS_MAX) return "a part's number has 19 digits at most";
-    if (spec->tail.placeholders > TASK_PLACEHOLDERS_NONE) return "placeholders must be 0 to 3";
+    if (spec->tail.placeholders > TASK_PLACEHOLDERS_NONE) return "placeholders must be 0 to 7";
     if (spec->cpus > TASK_CPUS_MAX) return "--cpus must be 1 to 4096";
     if (spec->short_from && spec->short_from >= spec->parts) return "short_from must be a part's number";
     return spec->retries > TASK_RETRIES_MAX ? "--retries must be 0 to 100" : NULL;
@@ -298,7 +298,9 @@ static const char *read_spec(struct session *s, struct task_spec *spec)
     spec->gpu = session_flag(s, "gpu");
     spec->short_from = session_count(s, "short_from", 0);
     spec->targets = session_count(s, "targets", 0);
-    spec->tail.placeholders = session_count(s, "placeholders", 0);
+    const uint32_t placeholders = session_count(s, "placeholders", 0);
+    spec->tail.placeholders = placeholders & ~(uint32_t)TASK_PLACEHOLDERS_1_3;
+    spec->tail.shell_1_3 = placeholders != spec->tail.placeholders;
     spec->tail.jobs = session_count(s, "jobs", 0);
     spec->tail.halt = session_count(s, "halt", 0);
     const char *reduce = session_text(s, "reduce");

@@ -33,7 +33,8 @@ static void replace_in(struct slice words)
     check(program);
     memcpy(program, shell, sizeof shell);
     memcpy(program + sizeof shell, words.data, words.size);
-    if (placeholders_replace((struct slice){program, sizeof shell + words.size + 1}, TASK_PLACEHOLDERS_ALL, &row,
+    const enum task_placeholders which = TASK_PLACEHOLDERS_ALL | (words.size % 4 ? TASK_PLACEHOLDERS_1_3 : 0);
+    if (placeholders_replace((struct slice){program, sizeof shell + words.size + 1}, which, &row,
                              &command))
         check(strcmp(command.words[0], "sh") == 0 && command.words[2]);
     free(program);

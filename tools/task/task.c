@@ -242,7 +242,7 @@ static json_t *batch_fields(const struct order *o)
     json_t *after = json_array();
     const char *id;
     for (size_t i = 0; (id = args_nth(args, "after", i)); i++) json_array_append_new(after, json_string(id));
-    return json_pack("{s:i, s:I, s:I, s:o, s:b}", "placeholders", (int)o->command.placeholders, "jobs",
+    return json_pack("{s:i, s:I, s:I, s:o, s:b}", "placeholders", (int)task_command_rules(&o->command, &o->parts), "jobs",
                      (json_int_t)args_number(args, "jobs", 0), "halt", (json_int_t)args_number(args, "halt", 0),
                      "after", after, "live", args_has(args, "live"));
 }

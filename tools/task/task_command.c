@@ -95,20 +95,22 @@ static int try_parts(const struct call *call, const struct task_parts *parts, st
     struct part_row row;
     size_t empty = 0, first_empty = 0;
     // Files that stay in a shared folder get other names later.
-    bool needs_1_2 = parts->table.rows > 0 || args_has(&call->args, "folder") || args_has(&call->args, "workdir");
+    c->needs_1_2 = args_has(&call->args, "folder") || args_has(&call->args, "workdir");
     task_parts_row(parts, 0, number, &row);
     const int status = c->placeholders == TASK_PLACEHOLDERS_ALL ? check_all_braces(call, &row) : 0;
     if (status) return status;
     // Numbers are plain text, and the last one is the longest.
     for (uint64_t i = parts->numbered ? parts->count - 1 : 0; i < parts->count; i++) {
         task_parts_row(parts, i, number, &row);
-        if (!placeholders_replace(text_buffer_from(&c->words, 0), c->placeholders, &row, tried)) {
+        if (!placeholders_replace(text_buffer_from(&c->words, 0), c->placeholders | TASK_PLACEHOLDERS_1_3, &row, tried)) {
             task_parts_name(parts, i, name);
             output_line(name);
             return task_refuse(call, "part '%.100s': %s", name, tried->wrong);
         }
         if (!tried->replaced && !parts->single) return refuse_unused(call, &row);
-        needs_1_2 |= tried->needs_1_2;
+        c->needs_1_2 |= tried->needs_1_2;
+        c->needs_1_3 |= tried->needs_1_3;
+        c->pastes |= tried->pastes;
         if (tried->has_empty && !empty++) first_empty = i + 1;
     }
     if (empty)  // such as a table's row of units or totals
@@ -118,7 +120,6 @@ static int try_parts(const struct call *call, const struct task_parts *parts, st
         return task_refuse(call, "missing --each: give the parts as --each '*.wav', --each 1-240, --list a,b,c or "
                                  "--lines FILE (- for a pipe); for one command with braces, give --literal");
     c->numbered = tried->numbered;
-    if (!needs_1_2 && c->placeholders != TASK_PLACEHOLDERS_NONE) c->placeholders = TASK_PLACEHOLDERS_1_1;
     return 0;
 }
 
@@ -143,6 +144,13 @@ int task_command_read(const struct call *call, const struct task_parts *parts, s
     return status;
 }
 
+enum task_placeholders task_command_rules(const struct task_command *c, const struct task_parts *parts)
+{
+    const bool suits_1_1 = !c->needs_1_2 && !parts->table.rows && c->placeholders != TASK_PLACEHOLDERS_NONE;
+    if (suits_1_1) return TASK_PLACEHOLDERS_1_1;
+    return c->needs_1_3 ? c->placeholders | TASK_PLACEHOLDERS_1_3 : c->placeholders;
+}
+
 // ---- showing it ----
 
 static void print_word(const char *word)
@@ -165,7 +173,7 @@ void task_command_print(const struct task_command *c, const struct task_parts *p
     check(command);
     for (uint64_t p = 0; p < parts->count; p++) {
         task_parts_row(parts, p, number, &row);
-        if (!placeholders_replace(text_buffer_from(&c->words, 0), c->placeholders, &row, command)) continue;
+        if (!placeholders_replace(text_buffer_from(&c->words, 0), task_command_rules(c, parts), &row, command)) continue;
         for (size_t i = 0; command->words[i]; i++) {
             print_word(command->words[i]);
             putchar(command->words[i + 1] ? ' ' : '\n');

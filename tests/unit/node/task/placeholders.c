@@ -60,14 +60,14 @@ static void only_some_braces_count(void **state)
 }
 
 // The output of `env SHELL -ec SCRIPT`; NULL: the value was refused.
-static const char *output_of(const char *shell, const char *script, const char *value)
+static const char *output_by(enum task_placeholders which, const char *shell, const char *script, const char *value)
 {
     static char out[1024];
     char program[256];
     int ends[2], status;
     const int size = snprintf(program, sizeof program, "env%c%s%c-ec%c%s", 0, shell, 0, 0, script);
     const struct part_row row = one(value, false);
-    if (!placeholders_replace((struct slice){(uint8_t *)program, (size_t)size + 1}, TASK_PLACEHOLDERS_ALL, &row,
+    if (!placeholders_replace((struct slice){(uint8_t *)program, (size_t)size + 1}, which, &row,
                               &command))
         return NULL;
     assert_int_equal(pipe(ends), 0);
@@ -84,6 +84,45 @@ static const char *output_of(const char *shell, const char *script, const char *
     return out;
 }
 
+static const char *output_of(const char *shell, const char *script, const char *value)
+{
+    return output_by(TASK_PLACEHOLDERS_ALL | TASK_PLACEHOLDERS_1_3, shell, script, value);
+}
+
+static void older_rules_serve_where_they_mean_the_same(void **state)
+{
+    static const struct {
+        const char *script, *value, *output;
+        bool needs_1_2, needs_1_3;
+    } cases[] = {
+        {"echo {} '{1..{}}' \"{1..{}}\" {a,b{}} $((1<{}))", "2", "2 {1..2} {1..2} a b2 1\n", false, false},
+        {"a=(x y z) s=abcd; echo ${a[{}]} ${s:{}:1} ${u:-{}} ${u-../{}}", "2", "z c 2 ../2\n", false, false},
+        {"echo {1..{}} {{}..{}0..9}", "2", "1 2 2 11 20\n", false, true},
+        {"echo {{}..1}", "-1", "-1 0 1\n", false, true},
+        {"echo {1..{}}", "02", "01 02\n", false, true},
+        {"v{}=a; echo $v2", "2", "a\n", false, true},
+        {"v2=a; echo \"${v{}}\"", "2", "a\n", false, true},
+        {"v=a; echo $v{}", "2", "a2\n", true, false},
+        {"echo ${}", "2", "$2\n", true, false},
+        {"echo {}>&1", "2", "2\n", true, false},
+        {"echo \\{} {}", "2", "{} 2\n", true, false},
+        {"echo {x,{}}", "a,b", "x a,b\n", true, false},
+        {"cat <<'E'\n$( {}\nE", "a.b", "$( a.b\n", true, false},
+        {"cat <<E\n{}\nE\necho {1..{}}", "2", "2\n1 2\n", false, false},
+        {": <<E\nE\necho {x,{}}", "a,b", "x a,b\n", true, true},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const char *script = cases[i].script, *value = cases[i].value, *output = cases[i].output;
+        assert_string_equal(output_of("bash", script, value), output);
+        assert_int_equal(command.needs_1_2, cases[i].needs_1_2);
+        assert_int_equal(command.needs_1_3, cases[i].needs_1_3);
+        if (!cases[i].needs_1_2) assert_string_equal(output_by(TASK_PLACEHOLDERS_1_1, "bash", script, value), output);
+        if (!cases[i].needs_1_3) assert_string_equal(output_by(TASK_PLACEHOLDERS_ALL, "bash", script, value), output);
+    }
+    assert_string_equal(output_by(TASK_PLACEHOLDERS_ALL, "bash", "echo {1..{}}", "2"), "{1..2}\n");  // as 1.2 does
+    assert_null(output_of("bash", "echo {1..{}}", "2.0"));
+}
+
 static void shells_get_values_as_text(void **state)
 {
     static const char *const values[] = {"a  b*", "'\"\\", "$(echo ran)`echo ran`;echo ran", "x\ny", "", "é$HOME"};
@@ -93,7 +132,10 @@ static void shells_get_values_as_text(void **state)
                                           "printf %s \"<$(printf %s {})>\"",
                                           "printf %s \"<`printf %s '{}'`>\"",
                                           "# it's\n: \\' \"'\" $((1 << 2)) ${#}\n(printf '<%s>' {})",
-                                          "f() { printf '<%s>' {}; }; set -- x; f y"};
+"head -c -1 <<E\n<{}>\nE",
+": <<-'E F'; head -c -1 << G\nit's $(\n\tE F\n<$(printf %s {})>\nG",
+": <<\\E\n\"\nE\nprintf '<%s>' {}",
+"f() { printf '<%s>' {}; }; set -- x; f y"};
     char wanted[128];
     for (size_t v = 0; v < sizeof values / sizeof *values; v++) {
         snprintf(wanted, sizeof wanted, "<%s>", values[v]);
@@ -110,7 +152,7 @@ static void values_that_could_run_are_refused(void **state)
 {
     assert_null(output_of("bash", "echo $(( {} ))", "a[$(echo ran >&2)]"));
     assert_null(output_of("bash", "[[ {} -gt 1 ]]", "a[`echo ran >&2`]"));
-    assert_null(output_of("sh", "cat <<E\n{}\nE", "$(echo ran)"));
+    assert_null(output_of("sh", "cat <<'E'\n{}\nE", "$(echo ran)"));
     assert_string_equal(output_of("bash", "echo {}", "a[$(echo ran)]"), "a[$(echo ran)]\n");
 }
 
@@ -119,6 +161,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(paths_are_taken_apart),
         cmocka_unit_test(only_some_braces_count),
+        cmocka_unit_test(older_rules_serve_where_they_mean_the_same),
         cmocka_unit_test(shells_get_values_as_text),
         cmocka_unit_test(values_that_could_run_are_refused),
     };
