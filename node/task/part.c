@@ -84,7 +84,8 @@ static enum core_err run_program(struct task_part *p)
                                         .reused = p->reuses ? &p->task->all->reused[p->slot].sandbox : NULL};
     part_table_row(&p->task->inputs.table, p->input_number, part_name(p, name), &row);
     const bool named = placeholders_replace(p->program, p->placeholders, &row, command);
-    const enum core_err err = named ? program_run(&order, &p->end) : CORE_ERR_MALFORMED;
+    enum core_err err = named ? part_note_inputs(p) : CORE_ERR_MALFORMED;
+    if (!err) err = program_run(&order, &p->end);
     free(command);
     return err;
 }

@@ -11,20 +11,24 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/file.h"
 #include "core/sign.h"
 #include "node/store/shared_files.h"
 #include "node/task/tasks.h"
 #include "sandbox/folder.h"
 #include "sandbox/links.h"
 #include "sandbox/pack.h"
+#include "sandbox/unconfined.h"
 #include "sandbox/usage.h"
 
 enum {
     CODE_NO_VALUE = 65,  // EX_DATAERR
     CODE_LOST = 125,     // what it wrote can't be kept
+    READ_SIZE = 1 << 16,
 };
 
 void part_path(const struct task_part *p, const char *name, char out[TASKS_PATH + INPUT_NAME_MAX])
@@ -46,6 +50,81 @@ int part_find_input(const struct task_part *p, const char **name, struct stat *s
     return -1;
 }
 
+// Hashes all that a result has of a file: its bytes, and whether it is executable. Times can't tell a change: a program
+// can restore the modification time, and the sandbox's own chown and rename move the other one.
+static enum core_err hash_input(int at, const char *name, const struct stat *st, const _Atomic bool *cancelled, struct core_hash *hash)
+{
+    uint8_t buffer[READ_SIZE];
+    struct hash_state state;
+    const bool is_program = st->st_mode & S_IXUSR;
+    const int fd = openat(at, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) return core_error_from_errno(errno);
+    enum core_err err = CORE_ERR_OK;
+    hash_begin(&state);
+    hash_add(&state, &is_program, sizeof is_program);
+    for (off_t done = 0; !err && done < st->st_size; done += READ_SIZE) {
+        const size_t size = (size_t)MIN(st->st_size - done, READ_SIZE);
+        err = cancelled && atomic_load(cancelled) ? CORE_ERR_INTERRUPTED : file_read_at(fd, buffer, size, (uint64_t)done);
+        if (!err) hash_add(&state, buffer, size);
+    }
+    close(fd);
+    *hash = hash_end(&state);
+    return err;
+}
+
+// Without a sandbox nothing makes sent files read-only, and all parts share them.
+static struct core_hash stamp_sent(const struct task *t)
+{
+    char path[TASKS_PATH + INPUT_NAME_MAX + 8];
+    struct hash_state state;
+    struct stat st;
+    hash_begin(&state);
+    for (uint32_t i = 0; i < t->inputs.sent_count; i++) {
+        snprintf(path, sizeof path, "%s/sent/%s", t->folder, t->inputs.sent[i].name);
+        if (lstat(path, &st) || !S_ISREG(st.st_mode)) continue;
+        const int64_t version[] = {st.st_size, st.st_ctim.tv_sec, st.st_ctim.tv_nsec};
+        hash_add(&state, version, sizeof version);
+    }
+    return hash_end(&state);
+}
+
+enum core_err part_note_inputs(struct task_part *p)
+{
+    const char *name;
+    struct stat st;
+    if (unconfined_is_on()) p->sent_stamp = stamp_sent(p->task);
+    const bool may_come_back = p->input.name && !p->value.op;
+    const int at = may_come_back ? part_find_input(p, &name, &st) : -1;
+    if (at < 0) return CORE_ERR_OK;
+    const enum core_err err = hash_input(at, name, &st, &p->job.cancelled, &p->input_hash);
+    close(at);
+    return err;
+}
+
+static void check_sent(struct task_part *p)
+{
+    if (hash_is_zero(&p->sent_stamp)) return;
+    const struct core_hash stamp = stamp_sent(p->task);
+    if (hash_equal(&stamp, &p->sent_stamp)) return;
+    part_say(p, "a part has changed a sent file, which is read-only; change a copy");
+    p->end.code = CODE_LOST;
+}
+
+// Removes the program's input, unless the program changed it. An unreadable one stays, so that packing reports it.
+static void remove_input(const struct task_part *p)
+{
+    const char *name;
+    struct stat st;
+    struct core_hash hash = {0};
+    const int at = p->input.name ? part_find_input(p, &name, &st) : -1;
+    if (at < 0) return;
+    const bool has_same_time = st.st_mtim.tv_sec == p->input_s && st.st_mtim.tv_nsec == p->input_ns;
+    const bool compares = has_same_time && !hash_is_zero(&p->input_hash);
+    const enum core_err err = compares ? hash_input(at, name, &st, NULL, &hash) : CORE_ERR_OK;
+    if (!err && has_same_time && hash_equal(&hash, &p->input_hash)) (void)unlinkat(at, name, 0);
+    close(at);
+}
+
 // Files that replace links may use the disk space that the program has left.
 static void settle_links(const struct task_part *p)
 {
@@ -55,24 +134,19 @@ static void settle_links(const struct task_part *p)
     if (p->links) links_settle(path, "/task", most > used ? most - used : 0);
 }
 
-// Removes the program's input, unless the program changed it. A link to input becomes a file first.
-static void remove_inputs(const struct task_part *p)
+// Removes the empty files and folders on which sent ones were mounted. Without a sandbox they are links, which the
+// program may have replaced.
+static void remove_sent(const struct task_part *p)
 {
     char path[TASKS_PATH + INPUT_NAME_MAX], inner[INPUT_NAME_MAX + 8];
     const struct task_inputs *inputs = &p->task->inputs;
-    const char *name;
     struct stat st;
-    // removes the empty files and folders on which they were mounted
     for (uint32_t i = 0; i < inputs->sent_count; i++) {
         snprintf(inner, sizeof inner, "files/%s", inputs->sent[i].name);  // a name without folders
         part_path(p, inner, path);
-        (void)remove(path);
+        const bool is_replaced = unconfined_is_on() && lstat(path, &st) == 0 && !S_ISLNK(st.st_mode);
+        if (!is_replaced) (void)remove(path);
     }
-    settle_links(p);
-    const int at = p->input.name ? part_find_input(p, &name, &st) : -1;
-    if (at < 0) return;
-    if (st.st_mtim.tv_sec == p->input_s && st.st_mtim.tv_nsec == p->input_ns) (void)unlinkat(at, name, 0);
-    close(at);
 }
 
 // Lists omitted files in a file beside the results, so that the user sees them.
@@ -200,7 +274,10 @@ enum core_err part_store(struct task_part *p)
         folder_empty(tmp);
     else
         folder_remove(tmp);
-    remove_inputs(p);
+    check_sent(p);
+    remove_sent(p);
+    settle_links(p);  // a link to the input becomes a file first
+    remove_input(p);
     if (p->value.op && !p->end.code) err = part_find_value(p);
     if (!err && !p->value.bytes.size && !(p->may_lack_object && has_left_nothing(p))) {
         folder_remove(tmp);

@@ -67,6 +67,7 @@ struct task_part {
     bool has_folder, keeps_folder;  // empty, from an earlier part; for a later one
     struct task_input input;        // its input from the task; without a name: none
     int64_t input_s, input_ns;      // time of the input file's last change
+    struct core_hash input_hash, sent_stamp;  // before its program ran (part_note_inputs); zero: not taken
     struct sandbox_limits limits;
     struct sandbox_end end;
     struct task_usage usage;  // its start is set on the loop, the rest on its thread
@@ -307,6 +308,8 @@ void part_free(struct task_part *p);  // only its memory
 void part_path(const struct task_part *p, const char *name, char out[TASKS_PATH + INPUT_NAME_MAX]);
 // Finds its input: a folder to close, and the name in it. -1: no such file, or not a file.
 int part_find_input(const struct task_part *p, const char **name, struct stat *st);
+// On its thread, before the program runs: notes the state of its files, so that part_store finds changes.
+CORE_MUST_USE enum core_err part_note_inputs(struct task_part *p);
 // On its thread: reads its value, or makes an object of its output.
 CORE_MUST_USE enum core_err part_store(struct task_part *p);
 // Its two halves without the store, for a part that has no task. An invalid value makes the part fail.

@@ -238,13 +238,23 @@ static enum core_err place_over(const char *from, const char *to)
     return core_error_from_errno(errno);
 }
 
+// A part may have changed nothing but the mode. Errors don't count, since some file systems have no modes.
+static void copy_execute_bit(const char *from, const char *to)
+{
+    struct stat result, here;
+    if (stat(from, &result) || lstat(to, &here) || !S_ISREG(here.st_mode)) return;
+    if (result.st_mode & ~here.st_mode & S_IXUSR) (void)chmod(to, (here.st_mode & 0777) | (here.st_mode & 0444) >> 2);
+}
+
 static enum core_err place(const char *from, const char *to)
 {
     if (link(from, to) == 0) return CORE_ERR_OK;
     enum core_err err = errno == EEXIST ? CORE_ERR_EXISTS : CORE_ERR_OK;
     if (!err && renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0) return CORE_ERR_OK;
     if (!err) err = errno == EEXIST ? CORE_ERR_EXISTS : place_over(from, to);
-    return err == CORE_ERR_EXISTS && input_same(from, to) ? CORE_ERR_OK : err;
+    if (err != CORE_ERR_EXISTS || !input_same(from, to)) return err;
+    copy_execute_bit(from, to);
+    return CORE_ERR_OK;
 }
 
 bool task_result_place(const struct task_result *r, const char *to, char *taken, enum core_err *err)
