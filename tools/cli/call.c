@@ -1,5 +1,6 @@
 #include "tools/cli/call.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -127,10 +128,18 @@ static int run(struct call *call)
     return args->command->run(call);
 }
 
+// The next socket or file would get a closed stream's number, and its output. Using the stand-in fails as before.
+static void reserve_standard_streams(void)
+{
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+        if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY) < 0) return;
+}
+
 int tools_main(int argc, char **argv, int (*lab)(struct call *call))
 {
     static struct call call;  // its paths and flags are large for a stack
     call = (struct call){.lab = lab};
+    reserve_standard_streams();
     if (argc <= 1) return first_page(&call);
     enum core_err err = args_parse(&call.args, &command_table, argc, argv);
     call.given = call.args.set_count;

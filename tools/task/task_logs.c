@@ -84,6 +84,13 @@ static bool take_answer(void *context, json_t *answer)
     return !l->status && l->awaited_count && !has_ended;
 }
 
+static void print_total(struct logs *l)
+{
+    struct task_text texts[2] = {{.fd = -1}, {.fd = -1}};
+    if (task_record_total(&l->view.record, &texts[0])) task_printer_result(&l->printer, l->view.parts, "total", texts);
+    task_texts_close(texts);
+}
+
 static int print_logs(struct logs *l, const char *wanted)
 {
     const struct output *out = &l->call->out;
@@ -108,6 +115,7 @@ static int print_logs(struct logs *l, const char *wanted)
         const json_t *recorded = l->awaited[p] ? task_record_result(&l->view.record, p) : NULL;
         if (recorded) print_result(l, recorded, false);
     }
+    if (is_over && !wanted && !l->printer.ends) print_total(l);
     if (l->awaited_count < l->wanted_count || l->is_running) return 0;
     if (json_object_get(task, "reduce") && l->wanted_count) {
         output_note(out, "A reduced task keeps the output of failed parts only.");

@@ -19,7 +19,7 @@ struct task_printer {
     bool tags;      // each line begins with the part's name and a tab
     bool headings;  // a note names the part whenever another one's output follows
     uint64_t last;  // that part, from 1
-    bool failed;    // stdout is a file that can't be written
+    bool failed;    // stdout is a file that can't be written, or a text can't be read
     struct printed_part *printed;
 };
 

@@ -65,7 +65,7 @@ static int by_age(const void *a, const void *b)
 
 static void measure(int top, struct entry *e)
 {
-    static const char *const files[] = {"order", "results", "output"};
+    static const char *const files[] = {"order", "results", "output", "total"};
     char path[NAME_SIZE + 16];
     struct stat st;
     for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
@@ -217,6 +217,7 @@ static bool add_text(struct task_record *r, struct task_text text, json_t *line)
         good = dprintf(r->output, "\n[mycel: %llu bytes weren't kept]\n", (unsigned long long)(text.size - most)) > 0 &&
                copy_text(r->output, text.fd, text.at + text.size - half, half);
         json_object_set_new(line, "cut", json_true());
+        r->cut = true;
     }
     const off_t size = text.size ? lseek(r->output, 0, SEEK_END) - at : 0;
     json_array_append_new(json_object_get(line, "texts"), json_pack("[I, I]", (json_int_t)at, (json_int_t)size));
@@ -276,6 +277,27 @@ void task_record_texts(const struct task_record *r, const json_t *result, struct
         texts[i] = (struct task_text){r->output, (uint64_t)json_integer_value(json_array_get(place, 0)),
                                       (uint64_t)json_integer_value(json_array_get(place, 1))};
     }
+}
+
+void task_record_add_total(const struct call *call, struct task_record *r, struct slice text)
+{
+    char path[FILE_PATH];
+    if (!r->order) return;
+    const int fd = open(path_of(r, "total", path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0 || file_write(fd, text) || dprintf(fd, "\n") < 0) {
+        report_trouble(call, r);
+        (void)unlink(path);
+    }
+    if (fd >= 0) close(fd);
+}
+
+bool task_record_total(const struct task_record *r, struct task_text *text)
+{
+    char path[FILE_PATH];
+    struct stat st;
+    if (!r->order || stat(path_of(r, "total", path), &st)) return false;
+    *text = (struct task_text){.fd = open(path, O_RDONLY | O_CLOEXEC), .size = (uint64_t)st.st_size};
+    return text->fd >= 0;
 }
 
 void task_record_end(const struct task_record *r, const json_t *task)

@@ -5,7 +5,9 @@
 //
 //   ID-COMMAND/order    JSON: `names` (task_names.h), `keys` of the parts (task_resume.h), `to`: the folder of -o
 //              results  a line of JSON for each fetched part: its result, `texts`: [at, size] of its stdout and stderr
-//                       in `output`, `cut`: they lack their middle, and the `files` that it put into `folder`
+//                       in `output`, `cut`: they lack their middle, and the `files` that it put into `folder`;
+//                       `unprinted`: the command couldn't print them
+//              total    the text of a reduced task's total
 //              end      JSON: the task, once all its results were fetched
 #ifndef TOOLS_TASK_TASK_RECORD_H
 #define TOOLS_TASK_TASK_RECORD_H
@@ -22,6 +24,7 @@ struct task_record {
     FILE *reading, *writing;
     int output;
     bool broken;  // a write has failed, which was reported
+    bool cut;  // this command has added output without its middle
 };
 
 // Finds the record of the only task whose id begins so.
@@ -39,6 +42,9 @@ void task_record_add(const struct call *call, struct task_record *r, const json_
 // The part's last line, also if another command has just added it; NULL: none.
 const json_t *task_record_result(struct task_record *r, uint64_t part);
 void task_record_texts(const struct task_record *r, const json_t *result, struct task_text texts[2]);
+
+void task_record_add_total(const struct call *call, struct task_record *r, struct slice text);
+bool task_record_total(const struct task_record *r, struct task_text *text);  // the caller closes it; false: none
 
 void task_record_end(const struct task_record *r, const json_t *task);
 json_t *task_record_ended(const struct task_record *r);  // the task; NULL: results are missing

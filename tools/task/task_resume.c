@@ -143,7 +143,10 @@ static int fetch_rest(const struct task_take *take, struct task_view *view, cons
     output_note(&call->out, "%s the results of this command's task %.8s first.", runs ? "Waiting for" : "Fetching", id);
     bool *skipped = calloc(view->parts + 1, sizeof *skipped);
     check(skipped);
-    for (uint64_t p = 0; p < view->parts; p++) skipped[p] = field_true(done, key_of(&view->record, p));
+    for (uint64_t p = 0; p < view->parts; p++) {
+        const bool is_unprinted = field_true(task_record_result(&view->record, p), "unprinted");
+        skipped[p] = field_true(done, key_of(&view->record, p)) && !is_unprinted;
+    }
     struct task_take earlier = {
         .call = call, .to = take->to, .skipped = skipped, .resumes = true, .silent = take->detach};
     const int status = task_take_existing(&earlier, view);

@@ -167,6 +167,7 @@ static void take_output(struct taking *t, const struct taken *p, const struct ta
     if (p->failed) say_failure(t, p, r, prints);
     if (wrong) output_note(t->out, "%s: %s gave no result: %s", p->shown, p->peer, wrong);
     t->lost |= t->printer.failed;
+    if (ferror(stdout) || ferror(stderr)) json_object_set_new(p->result, "unprinted", json_true());
     if (!t->lost && (p->failed || (!wrong && place_files(t, p, r, left))))
         task_record_add(t->call, &t->record, p->result, texts, p->failed ? NULL : files, t->folder);
     json_decref(files);
@@ -316,14 +317,24 @@ static void say_failures(const struct taking *t)
         output_note(t->out, "The same 'task run' with --resume runs only what is missing.");
 }
 
-// All results have arrived.
+static int leave(struct taking *t);
+
+// All results have arrived. Ending the task deletes them, so it stays unless their output was printed.
 static int finish(struct taking *t)
 {
     json_t *answer;
-    if (t->printer.failed) output_error(t->out, "IO", "cannot write to standard output");
-    if (t->lost || t->refused) {
-        output_note(t->out, "The task stays until all its results are here: the same command continues.");
-        return core_error_exit(t->refused ? CORE_ERR_EXISTS : CORE_ERR_PARTLY);
+    const bool has_later_reader = !args_has(&t->call->args, "attached");
+    const bool lacks_stdout = t->printer.failed || (has_later_reader && (fflush(stdout) || ferror(stdout)));
+    const bool lacks_stderr = ferror(stderr) && (t->record.cut || t->record.broken);
+    if (lacks_stdout || lacks_stderr || t->lost || t->refused) {
+        if (client_interrupted()) return leave(t);
+        if (lacks_stdout) output_error(t->out, "IO", "cannot write to standard output");
+        if (t->record.order)
+            output_note(t->out, "The task stays until all its results are here: the same command continues, and so does 'mycel task get %.8s'.", t->id);
+        else
+            output_note(t->out, "The task stays until all its results are here: the same command continues.");
+        if (t->refused) return core_error_exit(CORE_ERR_EXISTS);
+        return core_error_exit(t->lost || t->failed || t->differing ? CORE_ERR_PARTLY : CORE_ERR_IO);
     }
     const int status = end_task(t, &answer);
     const json_t *total = json_object_get(answer, "total");
@@ -344,6 +355,7 @@ static int finish_total(struct taking *t, bool ended)
     const uint64_t odd = (uint64_t)field_number(json_object_get(t->total.end, "odd_key"), "first", 0);
     const int status = shown_total_print(&t->total, t->out, name_of(t, odd, number));
     if (ended || (status && status != core_error_exit(CORE_ERR_PARTLY))) return status;
+    task_record_add_total(t->call, &t->record, (struct slice){(const uint8_t *)t->total.text, t->total.size});
     const int taken = end_task(t, &answer);
     json_decref(answer);
     return status ? status : taken;
