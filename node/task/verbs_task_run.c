@@ -1,5 +1,5 @@
 // The verb task run: stores the uploaded files as objects, and creates a task from them. If this peer has given the
-// same task before, and that has lost its caller, follows that one instead. A task has one caller at a time, since a
+// same task before, and that has lost its caller, follows that one instead, unless the client calls it outdated. A task has one caller at a time, since a
 // caller ends it.
 //
 // The client sends the files through a pipe, one after the other (task_stream in node/task/inputs.h).
@@ -186,7 +186,22 @@ static bool is_same_command(const struct task_spec *a, const struct task_spec *b
     return same_parts && same_limits && same_program && same_total && task_tail_equal(&tail, &b->tail);
 }
 
-static const struct job *same_task(const struct tasks *all, const struct task_spec *spec)
+// The request's entry for the task; NULL: it has none.
+static json_t *find_outdated(const struct session *s, const struct job *job)
+{
+    char id[2 * CORE_HASH_SIZE + 1];
+    json_t *entry;
+    size_t i;
+    hex_encode(id, job->run.bytes, CORE_HASH_SIZE);
+    json_array_foreach(json_object_get(s->request, "outdated"), i, entry)
+    {
+        if (json_is_string(entry) && strcmp(json_string_value(entry), id) == 0) return entry;
+    }
+    return NULL;
+}
+
+// `passed_over` gets the ids of those that are the same, but outdated.
+static const struct job *same_task(const struct tasks *all, const struct session *s, const struct task_spec *spec, json_t *passed_over)
 {
     const struct job *job;
     for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
@@ -194,8 +209,12 @@ static const struct job *same_task(const struct tasks *all, const struct task_sp
         char failure[TASK_FAILURE_SIZE];
         task_status(job, &status);
         const bool is_ending = job_ended(job) || job_given_up(job) || status.taken || task_failure(all, job, failure);
-        const bool is_orphan = task_made_here(all, job) && !task_has_caller(all, &job->run);
-        if (!is_ending && is_orphan && is_same_command(status.spec, spec)) return job;
+        if (is_ending || !task_made_here(all, job) || !is_same_command(status.spec, spec)) continue;
+        json_t *outdated = find_outdated(s, job);
+        if (outdated)
+            json_array_append(passed_over, outdated);
+        else if (!task_has_caller(all, &job->run))
+            return job;
     }
     return NULL;
 }
@@ -229,7 +248,8 @@ static void read_done(struct worker_job *job)
     enum core_err err = s ? job->err : CORE_ERR_INTERRUPTED;  // the client is gone, so it isn't started
     if (!err && r->reach.values_size)
         err = variables_keep(r->all, (struct slice){r->reach.values, r->reach.values_size});
-    const struct job *same = err ? NULL : same_task(r->all, &r->draft.spec);
+    json_t *passed_over = json_array();
+    const struct job *same = err ? NULL : same_task(r->all, s, &r->draft.spec, passed_over);
     if (waiting) waiting->job = NULL;
     if (same) {
         run = same->run;
@@ -246,10 +266,11 @@ static void read_done(struct worker_job *job)
         s->state = NULL;
         free(waiting);
         session_send(s,
-                     json_pack("{s:b, s:o, s:s}", "goes_on", same != NULL, "older", older_json(r->all, &r->draft.spec),
+                     json_pack("{s:b, s:O?, s:o, s:s}", "goes_on", same != NULL, "passed_over", passed_over, "older", older_json(r->all, &r->draft.spec),
                                "needs_version", level_first_version(level_wanted(&r->draft.spec))));
         task_follow_as_caller(r->all, s, &run, !session_flag(s, "detach"));
     }
+    json_decref(passed_over);
     if (r->file >= 0) close(r->file);
     task_inputs_free(&r->draft.inputs);
     free(r);

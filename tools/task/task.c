@@ -45,6 +45,7 @@ struct order {
     struct task_rows rows;
     struct reach_flags reach;
     struct task_command command;
+    struct named_files named;
     char key[TASK_KEY_SIZE];  // of the command
     struct task_take take;
 };
@@ -239,12 +240,14 @@ static json_t *request(const struct order *o)
 static json_t *batch_fields(const struct order *o)
 {
     const struct args *args = &o->call->args;
-    json_t *after = json_array();
+    json_t *after = json_array(), *outdated = json_array();
+    const json_t *path;
     const char *id;
+    json_object_foreach(o->take.repeat.outdated, id, path) json_array_append_new(outdated, json_string(id));
     for (size_t i = 0; (id = args_nth(args, "after", i)); i++) json_array_append_new(after, json_string(id));
-    return json_pack("{s:i, s:I, s:I, s:o, s:b}", "placeholders", (int)task_command_rules(&o->command, &o->parts), "jobs",
+    return json_pack("{s:i, s:I, s:I, s:o, s:o, s:b}", "placeholders", (int)task_command_rules(&o->command, &o->parts), "jobs",
                      (json_int_t)args_number(args, "jobs", 0), "halt", (json_int_t)args_number(args, "halt", 0),
-                     "after", after, "live", args_has(args, "live"));
+                     "after", after, "outdated", outdated, "live", args_has(args, "live"));
 }
 
 static int run(struct order *o)
@@ -296,6 +299,8 @@ static int check_flags(const struct order *o)
         return task_refuse(call, "a total needs all its parts in one task; leave out --resume");
     if (args_has(&call->args, "dry-run") && args_has(&call->args, "resume"))
         return task_refuse(call, "--resume fetches results, which a dry run must not; leave one of them out");
+    if (args_has(&call->args, "anew") && args_has(&call->args, "resume"))
+        return task_refuse(call, "--anew runs all parts, and --resume only the missing ones; leave one of them out");
     if (args_has(&call->args, "attached") && args_has(&call->args, "resume"))
         return task_refuse(call, "an --attached task keeps no record; leave out --resume");
     return 0;
@@ -310,9 +315,10 @@ static int plan_record(struct order *o)
     json_t *keys = task_resume_keys(o->call, &o->command, &o->parts);
     task_resume_command_key(o->call, &o->command, o->key);
     o->take.command = o->key;
-    o->take.order = json_pack("{s:o, s:o*}", "keys", keys, "to", json_string(to));
+    named_files_find(o->call, &o->command, &o->parts, &o->named);
+    o->take.order = json_pack("{s:o, s:o*, s:O}", "keys", keys, "to", json_string(to), "named_files", o->named.versions);
     free(to);
-    return args_has(args, "resume") ? task_resume(&o->take, &o->parts, keys) : 0;
+    return args_has(args, "resume") ? task_resume(&o->take, &o->named, &o->parts, keys) : 0;
 }
 
 static int send_and_take(struct order *o)
@@ -321,6 +327,8 @@ static int send_and_take(struct order *o)
     if (!status) hint_at_files(o);
     if (!status) status = task_rows_read(o->call, &o->parts, &o->rows);
     if (!status) status = pack_folders(o);
+    if (!status && (o->take.order || args_has(&o->call->args, "anew")))
+        status = task_repeat_find(o->call, &o->command, o->named.versions, &o->take.repeat);
     json_t *names = task_names_of_parts(&o->parts);
     json_object_set(o->take.order, "names", names);
     o->take.names = names;
@@ -384,6 +392,8 @@ int task_run(struct call *call, const struct task_watch *watch)
     close_packed(&o);
     task_rows_free(&o.rows);
     task_reach_free(&o.reach);
+    named_files_free(&o.named);
+    task_repeat_free(&o.take.repeat);
     json_decref(o.take.order);
     text_buffer_free(&o.command.words);
     task_parts_free(&o.parts);

@@ -140,6 +140,14 @@ int task_reach_read(struct call *call, struct task_parts *parts, struct reach_fl
     return status;
 }
 
+bool task_reach_is_writable(const struct args *args)
+{
+    const char *folder;
+    for (size_t i = 0; (folder = args_nth(args, "folder", i)); i++)
+        if (text_ends(text_slice(folder), ":rw")) return true;
+    return text_ends(text_slice(args_text(args, "workdir", "")), ":rw");
+}
+
 void task_reach_free(struct reach_flags *flags)
 {
     json_decref(flags->fields);

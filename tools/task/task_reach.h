@@ -24,6 +24,7 @@ struct reach_flags {
 // exit status. Free it also after an error.
 int task_reach_read(struct call *call, struct task_parts *parts, struct reach_flags *out);
 void task_reach_free(struct reach_flags *flags);
+bool task_reach_is_writable(const struct args *args);  // a folder has :rw
 // Writes such a file's size and time to the stream (node/task/inputs.h).
 bool task_reach_send(int to, const char *path, const char *name);
 

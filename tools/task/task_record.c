@@ -300,6 +300,19 @@ bool task_record_total(const struct task_record *r, struct task_text *text)
     return text->fd >= 0;
 }
 
+void task_record_outdate(const struct task_record *r)
+{
+    char path[FILE_PATH];
+    const int fd = r->order ? open(path_of(r, "outdated", path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
+    if (fd >= 0) close(fd);
+}
+
+bool task_record_is_outdated(const struct task_record *r)
+{
+    char path[FILE_PATH];
+    return r->order && access(path_of(r, "outdated", path), F_OK) == 0;
+}
+
 void task_record_end(const struct task_record *r, const json_t *task)
 {
     char path[FILE_PATH];

@@ -3,7 +3,9 @@
 // Nothing is synced: after a crash, a part that is missing runs again. A record is deleted after 30 days, or as the
 // oldest of more than 1,000 or 4 GB. One thread.
 //
-//   ID-COMMAND/order    JSON: `names` (task_names.h), `keys` of the parts (task_resume.h), `to`: the folder of -o
+//   ID-COMMAND/order    JSON: `names` (task_names.h), `keys` of the parts (task_resume.h), `to`: the folder of -o,
+//                       `named_files`: their versions (task_named_files.h)
+//              outdated an empty file: the command has run anew since (task_repeat.h)
 //              results  a line of JSON for each fetched part: its result, `texts`: [at, size] of its stdout and stderr
 //                       in `output`, `cut`: they lack their middle, and the `files` that it put into `folder`;
 //                       `unprinted`: the command couldn't print them
@@ -46,6 +48,8 @@ void task_record_texts(const struct task_record *r, const json_t *result, struct
 void task_record_add_total(const struct call *call, struct task_record *r, struct slice text);
 bool task_record_total(const struct task_record *r, struct task_text *text);  // the caller closes it; false: none
 
+void task_record_outdate(const struct task_record *r);
+bool task_record_is_outdated(const struct task_record *r);
 void task_record_end(const struct task_record *r, const json_t *task);
 json_t *task_record_ended(const struct task_record *r);  // the task; NULL: results are missing
 

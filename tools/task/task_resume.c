@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "core/check.h"
+#include "tools/task/task_reach.h"
 
 // ---- keys ----
 
@@ -39,17 +40,9 @@ void task_resume_command_key(const struct call *call, const struct task_command 
     free(to);
 }
 
-static bool has_writable_folder(const struct args *args)
-{
-    const char *folder;
-    for (size_t i = 0; (folder = args_nth(args, "folder", i)); i++)
-        if (text_ends(text_slice(folder), ":rw")) return true;
-    return text_ends(text_slice(args_text(args, "workdir", "")), ":rw");
-}
-
 json_t *task_resume_keys(const struct call *call, const struct task_command *command, const struct task_parts *parts)
 {
-    const bool inputs_count = parts->paths && !has_writable_folder(&call->args);
+    const bool inputs_count = parts->paths && !task_reach_is_writable(&call->args);
     json_t *keys = json_array(), *seen = json_object();
     char number[TEXT_SIZE], key[TASK_KEY_SIZE];
     struct part_row row;
@@ -100,13 +93,16 @@ static bool has_succeeded(const json_t *result)
     return strcmp(field_text(result, "state", ""), "done") == 0;
 }
 
+// `done` gets, for the key of each part that is done, the versions of its task's named files; true if they are unknown.
 static void note_record(struct task_record *record, json_t *done)
 {
+    json_t *versions = json_object_get(record->order, "named_files");
     for (size_t p = 0; p < json_array_size(json_object_get(record->order, "keys")); p++) {
         const json_t *result = task_record_result(record, p);
-        if (result)
-            json_object_set_new(done, key_of(record, p),
-                                json_boolean(has_succeeded(result) && files_are_there(result)));
+        if (has_succeeded(result) && files_are_there(result))
+            json_object_set(done, key_of(record, p), versions ? versions : json_true());
+        else if (result)
+            json_object_del(done, key_of(record, p));
     }
 }
 
@@ -145,7 +141,7 @@ static int fetch_rest(const struct task_take *take, struct task_view *view, cons
     check(skipped);
     for (uint64_t p = 0; p < view->parts; p++) {
         const bool is_unprinted = field_true(task_record_result(&view->record, p), "unprinted");
-        skipped[p] = field_true(done, key_of(&view->record, p)) && !is_unprinted;
+        skipped[p] = json_object_get(done, key_of(&view->record, p)) && !is_unprinted;
     }
     struct task_take earlier = {
         .call = call, .to = take->to, .skipped = skipped, .resumes = true, .silent = take->detach};
@@ -169,12 +165,12 @@ static int note_task(const struct task_take *take, const char *id, json_t *done)
     json_t *ended = task_record_ended(&record);
     int status = 0;
     note_record(&record, done);
-    if (!ended && peer_may_have(take->call, id)) {
+    if (!ended && !task_record_is_outdated(&record) && peer_may_have(take->call, id)) {
         struct task_view view;
         status = task_view_open(take->call, id, &view);
         if (!status && !task_is_over(view.task))
             status = fetch_rest(take, &view, done);
-        else if (!status && has_writable_folder(&take->call->args))
+        else if (!status && task_reach_is_writable(&take->call->args))
             status = task_view_follow(take->call, &view, json_object(), record_unfetched,
                                       &(struct unfetched){take->call, &record});
         task_view_close(&view);
@@ -186,7 +182,28 @@ static int note_task(const struct task_take *take, const char *id, json_t *done)
     return status;
 }
 
-int task_resume(const struct task_take *take, struct task_parts *parts, json_t *keys)
+static bool has_changed_input(const struct named_files *files, size_t part, const json_t *before)
+{
+    const json_t *paths = json_array_get(files->of_parts, part);
+    for (size_t i = 0; json_is_object(before) && i < json_array_size(paths); i++)
+        if (named_file_differs(before, files->versions, json_string_value(json_array_get(paths, i)))) return true;
+    return false;
+}
+
+static void say_changed_program(const struct output *out, const struct named_files *files, json_t *before)
+{
+    const char *path;
+    const json_t *version;
+    json_object_foreach(before, path, version)
+    {
+        const bool is_program = field_true(version, "runs") && json_object_get(files->versions, path);
+        if (!is_program || !named_file_differs(before, files->versions, path)) continue;
+        output_note(out, "'%s' has changed since; --anew in place of --resume runs all parts again.", path);
+        return;
+    }
+}
+
+int task_resume(const struct task_take *take, const struct named_files *files, struct task_parts *parts, json_t *keys)
 {
     const struct output *out = &take->call->out;
     json_t *ids = task_records_of(take->call, take->command), *done = json_object(), *left = json_array();
@@ -195,8 +212,12 @@ int task_resume(const struct task_take *take, struct task_parts *parts, json_t *
     check(dropped);
     for (size_t i = 0; !status && i < json_array_size(ids); i++)
         status = note_task(take, json_string_value(json_array_get(ids, i)), done);
+    const bool inputs_count = !task_reach_is_writable(&take->call->args);
+    json_t *first_done = NULL;
     for (size_t p = 0; p < parts->count; p++) {
-        dropped[p] = field_true(done, json_string_value(json_array_get(keys, p)));
+        json_t *before = json_object_get(done, json_string_value(json_array_get(keys, p)));
+        dropped[p] = before && !(inputs_count && has_changed_input(files, p, before));
+        if (dropped[p] && !first_done) first_done = before;
         if (!dropped[p]) json_array_append(left, json_array_get(keys, p));
     }
     const size_t all = (size_t)parts->count, count = json_array_size(left);
@@ -204,6 +225,7 @@ int task_resume(const struct task_take *take, struct task_parts *parts, json_t *
         output_note(out, "This command hasn't run in this folder, so all parts run.");
     else if (!status)
         output_note(out, "Done before: %zu of %zu part%s.", all - count, all, all == 1 ? "" : "s");
+    if (!status) say_changed_program(out, files, first_done);
     if (count && count < all) task_parts_drop(parts, dropped);
     json_array_clear(keys);
     json_array_extend(keys, left);

@@ -1,9 +1,9 @@
 // --resume: finds the parts that earlier tasks of the same command have done, by their records (task_record.h).
 // One thread.
 //
-// Two commands are the same if they have the same folder, words, -o and --workdir; limits and sent files may differ,
+// Two commands are the same if they have the same folder, words, -o and --workdir; limits, sent and named files may differ,
 // so that a user can mend them. A part is done if its last result succeeded, the files that it brought are still there,
-// and its input file is unchanged. With a writable folder inputs may change, since the parts may change them.
+// and its input file and those that its placeholders name are unchanged. With a writable folder inputs may change, since the parts may change them.
 #ifndef TOOLS_TASK_TASK_RESUME_H
 #define TOOLS_TASK_TASK_RESUME_H
 
@@ -15,6 +15,6 @@ void task_resume_command_key(const struct call *call, const struct task_command 
 json_t *task_resume_keys(const struct call *call, const struct task_command *command, const struct task_parts *parts);
 // Fetches what the command's earlier tasks still have, after waiting for those that run. Then drops the parts that are
 // done from `parts` and `keys`; if all are, `keys` becomes empty. Returns the exit status, after printing an error.
-int task_resume(const struct task_take *take, struct task_parts *parts, json_t *keys);
+int task_resume(const struct task_take *take, const struct named_files *files, struct task_parts *parts, json_t *keys);
 
 #endif

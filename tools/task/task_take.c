@@ -32,6 +32,7 @@ struct taking {
     bool lost;           // one could not be fetched, or printed
     bool own;            // this peer gave the task; one of version 1.1 may follow another member's
     bool halted;
+    bool goes_on;  // an earlier run of the command gave the task
     char empty[CORE_ID_HEX];  // the object of results without output and files, which needn't be fetched again
 };
 
@@ -262,12 +263,22 @@ static void take_task(struct taking *t, json_t *task)
     if (take->order) task_record_begin(t->call, t->id, take->command, take->order, &t->record);
     if (take->resumes) return;
     if (t->out->json)
-        output_json(json_pack("{s:s, s:I}", "id", t->id, "parts", (json_int_t)take->parts));
+        output_json(json_pack("{s:s, s:I, s:b}", "id", t->id, "parts", (json_int_t)take->parts, "goes_on", t->goes_on));
     else if (take->detach)
         printf("%s\n", t->id);
     else
         output_note(t->out, "Task %.8s: %llu part%s", t->id, (unsigned long long)take->parts,
                     take->parts == 1 ? "" : "s");
+}
+
+// Returns the exit status.
+static int take_repeat(struct taking *t, const json_t *answer)
+{
+    const struct task_repeat *repeat = &t->take->repeat;
+    const json_t *task = t->id[0] ? NULL : json_object_get(answer, "task");
+    t->goes_on |= field_true(answer, "goes_on");
+    task_repeat_pass_over(t->call, repeat, json_object_get(answer, "passed_over"));
+    return task && t->goes_on && repeat->outdated ? task_repeat_follow(t->call, repeat, task) : 0;
 }
 
 static void take_answer(struct taking *t, json_t *answer)
@@ -392,7 +403,8 @@ static int follow(struct taking *t, struct client *c)
         json_t *answer;
         status = client_next(c, -1, &answer, &last, &final);
         if (!answer) break;
-        take_answer(t, answer);
+        status = take_repeat(t, answer);
+        if (!status) take_answer(t, answer);
         json_decref(answer);
         if (t->total.end && !t->lost) return finish_total(t, last);
         if (t->halted) shown_total_clear_line(&t->total);

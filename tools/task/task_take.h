@@ -3,6 +3,7 @@
 #ifndef TOOLS_TASK_TASK_TAKE_H
 #define TOOLS_TASK_TASK_TAKE_H
 
+#include "tools/task/task_repeat.h"
 #include "tools/task/task_view.h"
 
 struct task_take {
@@ -15,6 +16,7 @@ struct task_take {
     const struct task_watch *watch;  // NULL: the programs' output is printed
     json_t *order;                   // for the task's record (task_record.h), with the key `command`; NULL: no record
     const char *command;
+    struct task_repeat repeat;  // of `task run`, if it has looked for outdated tasks
     const bool *skipped;  // by part: its result isn't wanted; NULL: all are
     bool silent;          // nothing goes to stdout
     bool resumes;         // the caller runs the failed parts again

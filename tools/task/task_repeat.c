@@ -1,0 +1,92 @@
+#include "tools/task/task_repeat.h"
+
+#include "tools/task/task_reach.h"
+#include "tools/task/task_record.h"
+
+static bool has_state(const json_t *task, const char *state)
+{
+    return strcmp(field_text(task, "state", ""), state) == 0;
+}
+
+static void judge_files(const struct args *args, const json_t *task, json_t *before, json_t *now, struct task_repeat *r)
+{
+    const bool may_write = task_reach_is_writable(args) || args_has(args, "after");
+    const bool runs = has_state(task, "running");
+    const bool all_failed = !runs && field_number(task, "failed", 0) >= field_number(task, "counted", 0);
+    const char *id = field_text(task, "id", ""), *path;
+    json_t *all = json_copy(before), *version;
+    json_object_update(all, now);
+    json_object_foreach(all, path, version)
+    {
+        const bool may_be_output = may_write && !field_true(version, "runs");
+        const bool is_output = may_write && !json_object_get(before, path) && !all_failed;
+        if (is_output || !named_file_differs(before, now, path)) continue;
+        json_t *verdicts = may_be_output && runs ? r->doubtful : r->outdated;
+        if (!json_object_get(verdicts, id)) json_object_set_new(verdicts, id, json_string(path));
+    }
+    json_decref(all);
+}
+
+static void judge_task(const struct call *call, const json_t *task, json_t *versions, struct task_repeat *r)
+{
+    struct task_record record;
+    const char *id = field_text(task, "id", "");
+    (void)task_record_open(call, id, &record);
+    json_t *before = json_object_get(record.order, "named_files");
+    if (args_has(&call->args, "anew") || task_record_is_outdated(&record))
+        json_object_set_new(r->outdated, id, json_string(""));
+    else if (before && versions && !has_state(task, "paused"))
+        judge_files(&call->args, task, before, versions, r);
+    task_record_close(&record);
+}
+
+int task_repeat_find(struct call *call, const struct task_command *command, json_t *versions, struct task_repeat *r)
+{
+    json_t *answer, *task, *words = task_command_json(command);
+    size_t i;
+    const int status = client_ask(call, "task_ls", json_object(), CLIENT_PATIENCE_MS, &answer);
+    *r = (struct task_repeat){json_object(), json_object()};
+    json_array_foreach(json_object_get(answer, "tasks"), i, task)
+    {
+        const bool is_unfetched = field_true(task, "own") && !task_is_over(task);
+        if (is_unfetched && json_equal(json_object_get(task, "program"), words)) judge_task(call, task, versions, r);
+    }
+    json_decref(answer);
+    json_decref(words);
+    return status;
+}
+
+void task_repeat_free(struct task_repeat *r)
+{
+    json_decref(r->outdated);
+    json_decref(r->doubtful);
+}
+
+void task_repeat_pass_over(const struct call *call, const struct task_repeat *r, const json_t *ids)
+{
+    for (size_t i = 0; i < json_array_size(ids); i++) {
+        struct task_record record;
+        const char *id = json_string_value(json_array_get(ids, i));
+        if (!id || !task_record_open(call, id, &record)) continue;
+        const char *path = field_text(r->outdated, id, "");
+        if (path[0]) output_note(&call->out, "'%s' has changed, so this is a new task.", path);
+        if (!task_record_is_outdated(&record))
+            output_note(&call->out, "The earlier task stays: 'mycel task get %.8s' fetches its results, 'mycel task cancel %.8s' ends it.", id, id);
+        task_record_outdate(&record);
+        task_record_close(&record);
+    }
+}
+
+int task_repeat_follow(const struct call *call, const struct task_repeat *r, const json_t *task)
+{
+    const char *id = field_text(task, "id", ""), *path = field_text(r->doubtful, id, NULL);
+    struct output out = call->out;
+    if (json_object_get(r->outdated, id)) {
+        output_error(&out, "REFUSED", "your peer runs an older mycel, which can't run task %.8s anew; restart it, or 'mycel task cancel %.8s'", id, id);
+        return core_error_exit(CORE_ERR_REFUSED);
+    }
+    out.quiet &= !path;
+    output_note(&out, "You get the results of an earlier run of this command, task %.8s; --anew runs it again.", id);
+    if (path) output_note(&out, "'%s' has changed while that task runs. Unless the task has written it, give --anew.", path);
+    return 0;
+}
