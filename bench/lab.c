@@ -10,12 +10,11 @@
 #include "bench/bench.h"
 #include "bench/place.h"
 
-// Runs mycel inside, waits for it, and gives its stdout (to be freed), or NULL.
-static char *run_mycel(const struct netns *ns, char *const argv[])
+char *lab_run_mycel(const struct lab *lab, char *const argv[])
 {
     int ends[2];
     if (pipe(ends)) return NULL;
-    netns_enter(ns);
+    netns_enter(&lab->ns);
     pid_t pid = fork();
     if (pid == 0) {
         dup2(ends[1], 1);
@@ -25,7 +24,7 @@ static char *run_mycel(const struct netns *ns, char *const argv[])
         if (place_mycel(program, sizeof program)) execv(program, argv);
         _exit(127);
     }
-    netns_leave(ns);
+    netns_leave(&lab->ns);
     close(ends[1]);
     size_t size = 0, capacity = 1 << 16;
     char *text = malloc(capacity);
@@ -94,9 +93,9 @@ bool lab_open_on(struct bench *b, struct lab *lab, uint32_t nodes, const char *c
                                  "--delay", hosts ? hosts->delay : NULL,
                                  NULL};
     char *const status[] = {"mycel", "lab", "status", "--home", lab->home, "--json", NULL};
-    char *text = run_mycel(&lab->ns, hosts ? up_on_hosts : up);
+    char *text = lab_run_mycel(lab, hosts ? up_on_hosts : up);
     free(text);
-    text = run_mycel(&lab->ns, status);
+    text = lab_run_mycel(lab, status);
     bool ok = text && read_pids(lab, text) && lab->count == nodes;
     free(text);
     if (!ok) bench_say(b, "`mycel lab up %u` did not start all its peers", nodes);
@@ -106,10 +105,10 @@ bool lab_open_on(struct bench *b, struct lab *lab, uint32_t nodes, const char *c
 void lab_close(struct lab *lab)
 {
     char *const down[] = {"mycel", "lab", "down", "--home", lab->home, "-q", NULL};
-    char *text = run_mycel(&lab->ns, down);
+    char *text = lab_run_mycel(lab, down);
     free(text);
     char *const hosts_down[] = {"mycel", "lab", "hosts", "down", "--home", lab->home, "-q", NULL};
-    if (lab->on_hosts) free(run_mycel(&lab->ns, hosts_down));
+    if (lab->on_hosts) free(lab_run_mycel(lab, hosts_down));
     netns_close(&lab->ns);
     pid_t pid = fork();
     if (pid == 0) {

@@ -24,6 +24,8 @@ struct lab_hosts {
 // Starts them, and says why where not all come; close it in any case. `conf`: lines of mycel.conf, or "".
 bool lab_open(struct bench *b, struct lab *lab, uint32_t nodes, const char *conf);
 bool lab_open_on(struct bench *b, struct lab *lab, uint32_t nodes, const char *conf, const struct lab_hosts *hosts);
+// Runs mycel in the lab's network, and returns its stdout, which the caller frees. NULL: it has failed.
+char *lab_run_mycel(const struct lab *lab, char *const argv[]);
 void lab_close(struct lab *lab);
 
 #endif

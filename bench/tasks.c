@@ -1,5 +1,5 @@
-// Asks a peer as `mycel task run --each 1-N -- true {}` or `-- mycel nothing {}` does, and reads its answers as that
-// does.
+// Processes are timed by `mycel task run` itself, until their lines and files are here. Built-in parts are asked of the
+// peer directly.
 #include "bench/tasks.h"
 
 #include <jansson.h>
@@ -16,7 +16,7 @@
 #include "client/control.h"
 
 enum { PEERS = 2, RIVALS = 4, TURNS = 5, MANY = 20000, ONES = 20, WAIT_MS = 60000, SETTLE_S = 3 };
-enum { PROCESSES = 500, PROCESSES_FULL = 10000 };
+enum { PROCESSES = 500, PROCESSES_FULL = 3000 };
 
 static const struct {
     const char *name, *word;
@@ -24,9 +24,23 @@ static const struct {
 } rivals[RIVALS] = {
     {"HyperQueue", "hyperqueue", 0}, {"GNU parallel", "parallel", 0}, {"Ray", "ray", 3000}, {"Dask", "dask", 1500}};
 
+enum figure { FIGURE_LINES, FIGURE_FILES, FIGURE_PROCESSES, FIGURE_MANY, FIGURE_ONE };
+
+static const struct {
+    const char *name, *word;  // `word` asks rivals/tasks.py for the same
+    char *program[3];  // none: its parts start no process
+} figures[] = {
+    [FIGURE_LINES] = {"parts that print a line, 2 peers", "lines", {"echo", "{}"}},
+    [FIGURE_FILES] = {"parts that make a file, 2 peers", "files", {"sh", "-c", "echo {} > {}.txt"}},
+    [FIGURE_PROCESSES] = {"parts that start a process, 2 peers", "processes", {"true", "{}"}},
+    [FIGURE_MANY] = {"parts that do nothing, 2 peers", "many", {NULL}},
+    [FIGURE_ONE] = {"one part, until its signed result is here", "one", {NULL}},
+};
+
 struct stand {
     struct lab lab;
     char home[96];
+    uint32_t numbered;  // parts so far: each has a new number, so that the store never has its result
     struct rival_process rivals[RIVALS];
     bool beside[RIVALS];
 };
@@ -56,16 +70,13 @@ static void take(const struct stand *s, const char *id)
     control_close(&c);
 }
 
-// The words of a part's program before its number, in JSON.
-static const char process[] = "\"true\"", built_in[] = "\"mycel\",\"nothing\"";
-
-static bool run(const struct stand *s, const char *program, uint32_t parts, struct taken *taken)
+static bool run_built_in(const struct stand *s, uint32_t parts, struct taken *taken)
 {
     struct control_client c;
     char request[256], id[80] = "";
     size_t counted = 0;
     snprintf(request, sizeof request,
-             "{\"verb\":\"task_run\",\"program\":[%s,\"{}\"],\"parts\":%u,\"first\":1,\"early\":%s}", program, parts,
+             "{\"verb\":\"task_run\",\"program\":[\"mycel\",\"nothing\",\"{}\"],\"parts\":%u,\"first\":1,\"early\":%s}", parts,
              parts == 1 ? "true" : "false");
     const double from = bench_now();
     *taken = (struct taken){0};
@@ -88,6 +99,30 @@ static bool run(const struct stand *s, const char *program, uint32_t parts, stru
     control_close(&c);
     if (good) take(s, id);
     return good;
+}
+
+// False also if a line or a file is missing.
+static bool run_processes(struct stand *s, enum figure figure, uint32_t parts, struct taken *taken)
+{
+    char each[32], to[96], path[128];
+    char *const *program = figures[figure].program;
+    char *const argv[] = {"mycel", "task", "run", "--home", s->home, "-q", "--each", each, "-o", to, "--", program[0], program[1], program[2], NULL};
+    const uint32_t first = s->numbered + 1;
+    s->numbered += parts;
+    snprintf(each, sizeof each, "%u-%u", first, s->numbered);
+    snprintf(to, sizeof to, "%s/results", s->lab.home);
+    const double from = bench_now();
+    char *output = lab_run_mycel(&s->lab, argv);
+    *taken = (struct taken){.counted_s = bench_now() - from};
+    if (!output) return false;
+    uint32_t results = 0;
+    for (const char *c = output; *c; c++) results += *c == '\n';
+    free(output);
+    for (uint32_t number = first; number <= s->numbered; number++) {
+        snprintf(path, sizeof path, "%s/%u.txt", to, number);
+        results += unlink(path) == 0;
+    }
+    return results == (figure == FIGURE_PROCESSES ? 0 : parts);
 }
 
 // ---- theirs ----
@@ -117,7 +152,7 @@ static void open_rivals(struct bench *b, struct stand *s)
         }
         char *argv[] = {python, script, word, NULL};
         rivals_start(&s->rivals[i], argv, log);
-        s->beside[i] = ask(&s->rivals[i], "processes", 1) > 0;
+        s->beside[i] = ask(&s->rivals[i], "processes", ONES) > 0;
         if (s->beside[i]) continue;
         bench_say(b, "%s is left out: see %s", rivals[i].name, log);
         rivals_end(&s->rivals[i]);
@@ -125,11 +160,6 @@ static void open_rivals(struct bench *b, struct stand *s)
 }
 
 // ---- rows ----
-
-enum figure { FIGURE_PROCESSES, FIGURE_MANY, FIGURE_ONE };
-static const char *const figure_names[] = {[FIGURE_PROCESSES] = "parts that start a process, 2 peers",
-                                           [FIGURE_MANY] = "parts that do nothing, 2 peers",
-                                           [FIGURE_ONE] = "one part, until its signed result is here"};
 
 static bool takes_part(const struct stand *s, int rival, bool starts_processes)
 {
@@ -143,7 +173,7 @@ static void report(struct bench *b, const struct stand *s, enum figure figure, d
     struct bench_time times[2];
     bool any = false;
     for (int i = 0; i <= RIVALS; i++) {
-        if (i < RIVALS ? !takes_part(s, i, figure == FIGURE_PROCESSES) : any) continue;
+        if (i < RIVALS ? !takes_part(s, i, figures[figure].program[0]) : any) continue;
         double ours[TURNS], theirs[TURNS];
         memcpy(ours, samples[0], sizeof ours);
         if (i < RIVALS) memcpy(theirs, samples[1 + i], sizeof theirs);
@@ -154,7 +184,7 @@ static void report(struct bench *b, const struct stand *s, enum figure figure, d
                                 .spread = times[0].spread,
                                 .less_is_better = !many,
                                 .note = any ? NULL : note};
-        snprintf(row.name, sizeof row.name, "%s", figure_names[figure]);
+        snprintf(row.name, sizeof row.name, "%s", figures[figure].name);
         if (i < RIVALS) {
             row.beside = rivals[i].name;
             row.beside_value = many ? 1 / times[1].median : 1e3 * times[1].median;
@@ -168,20 +198,21 @@ static void report(struct bench *b, const struct stand *s, enum figure figure, d
 
 static bool measure_many(struct bench *b, struct stand *s, enum figure figure)
 {
-    const bool starts = figure == FIGURE_PROCESSES;
+    const bool starts = figures[figure].program[0];
     const uint32_t parts = !starts ? MANY : bench_full(b) ? PROCESSES_FULL : PROCESSES;
     const uint32_t turns = bench_runs(b) && bench_runs(b) < TURNS ? bench_runs(b) : TURNS;
     double samples[1 + RIVALS][TURNS] = {{0}};
     struct taken taken;
     for (uint32_t turn = 0; turn < turns; turn++) {
-        if (!run(s, starts ? process : built_in, parts, &taken)) return false;
+        if (!(starts ? run_processes(s, figure, parts, &taken) : run_built_in(s, parts, &taken))) return false;
         samples[0][turn] = taken.counted_s / parts;
         for (int i = 0; i < RIVALS; i++)
             if (takes_part(s, i, starts))
                 samples[1 + i][turn] =
-                    ask(&s->rivals[i], starts ? "processes" : "many", starts ? parts : rivals[i].many);
+                    ask(&s->rivals[i], figures[figure].word, starts ? parts : rivals[i].many);
     }
-    report(b, s, figure, samples, turns, starts ? "in sandboxes" : NULL);
+    const char *note = figure == FIGURE_PROCESSES ? "in sandboxes, without a result" : "in sandboxes";
+    report(b, s, figure, samples, turns, starts ? note : NULL);
     return true;
 }
 
@@ -199,7 +230,7 @@ static bool measure_one(struct bench *b, struct stand *s)
         double early[ONES], late[ONES];
         for (int i = 0; i < ONES; i++) {
             struct taken taken;
-            if (!run(s, built_in, 1, &taken)) return false;
+            if (!run_built_in(s, 1, &taken)) return false;
             early[i] = taken.signed_s > 0 ? taken.signed_s : taken.counted_s;
             late[i] = taken.counted_s;
         }
@@ -208,7 +239,7 @@ static bool measure_one(struct bench *b, struct stand *s)
         samples[0][turn] = early[ONES / 2];
         counted[turn] = late[ONES / 2];
         for (int i = 0; i < RIVALS; i++)
-            if (takes_part(s, i, false)) samples[1 + i][turn] = ask(&s->rivals[i], "one", ONES);
+            if (takes_part(s, i, false)) samples[1 + i][turn] = ask(&s->rivals[i], figures[FIGURE_ONE].word, ONES);
     }
     qsort(counted, TURNS, sizeof *counted, ascending);
     snprintf(note, sizeof note, "it counts after %.0f ms, with all that came meanwhile", 1e3 * counted[TURNS / 2]);
@@ -244,10 +275,10 @@ int bench_tasks(struct bench *b)
     check(s);
     bool good = lab_open(b, &s->lab, PEERS, "lend = tasks\n");
     snprintf(s->home, sizeof s->home, "%s/lab/1", s->lab.home);
-    good = good && run(s, built_in, 200, &warm);
+    good = good && run_built_in(s, 200, &warm);
     if (good && bench_compare(b)) open_rivals(b, s);
     if (good && bench_wants(b, "memory")) measure_memory(b, s);
-    if (good && bench_wants(b, "processes")) good = measure_many(b, s, FIGURE_PROCESSES);
+    for (enum figure f = FIGURE_LINES; good && f <= FIGURE_PROCESSES && bench_wants(b, "processes"); f++) good = measure_many(b, s, f);
     if (good && bench_wants(b, "many")) good = measure_many(b, s, FIGURE_MANY);
     if (good && bench_wants(b, "one")) good = measure_one(b, s);
     if (!good) bench_say(b, "tasks: the peers did not answer");

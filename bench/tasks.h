@@ -1,5 +1,5 @@
-// Tasks over two local peers: parts a second that start a process, and that don't; how soon one is done; and what a
-// peer takes that waits for some. With --compare beside Ray and Dask with two workers.
+// Tasks over two local peers: parts a second that print a line, make a file, have no result or start no process; how
+// soon one is done; and a waiting peer's memory. With --compare beside HyperQueue, GNU parallel, Ray and Dask.
 #ifndef BENCH_TASKS_H
 #define BENCH_TASKS_H
 
