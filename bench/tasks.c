@@ -28,7 +28,7 @@ enum figure { FIGURE_LINES, FIGURE_FILES, FIGURE_PROCESSES, FIGURE_MANY, FIGURE_
 
 static const struct {
     const char *name, *word;  // `word` asks rivals/tasks.py for the same
-    char *program[3];  // none: its parts start no process
+    char *program[3];         // none: its parts start no process
 } figures[] = {
     [FIGURE_LINES] = {"parts that print a line, 2 peers", "lines", {"echo", "{}"}},
     [FIGURE_FILES] = {"parts that make a file, 2 peers", "files", {"sh", "-c", "echo {} > {}.txt"}},
@@ -76,8 +76,8 @@ static bool run_built_in(const struct stand *s, uint32_t parts, struct taken *ta
     char request[256], id[80] = "";
     size_t counted = 0;
     snprintf(request, sizeof request,
-             "{\"verb\":\"task_run\",\"program\":[\"mycel\",\"nothing\",\"{}\"],\"parts\":%u,\"first\":1,\"early\":%s}", parts,
-             parts == 1 ? "true" : "false");
+             "{\"verb\":\"task_run\",\"program\":[\"mycel\",\"nothing\",\"{}\"],\"parts\":%u,\"first\":1,\"early\":%s}",
+             parts, parts == 1 ? "true" : "false");
     const double from = bench_now();
     *taken = (struct taken){0};
     if (control_connect(&c, s->home)) return false;
@@ -106,7 +106,8 @@ static bool run_processes(struct stand *s, enum figure figure, uint32_t parts, s
 {
     char each[32], to[96], path[128];
     char *const *program = figures[figure].program;
-    char *const argv[] = {"mycel", "task", "run", "--home", s->home, "-q", "--each", each, "-o", to, "--", program[0], program[1], program[2], NULL};
+    char *const argv[] = {"mycel", "task", "run", "--home",   s->home,    "-q",       "--each", each,
+                          "-o",    to,     "--",  program[0], program[1], program[2], NULL};
     const uint32_t first = s->numbered + 1;
     s->numbered += parts;
     snprintf(each, sizeof each, "%u-%u", first, s->numbered);
@@ -208,8 +209,7 @@ static bool measure_many(struct bench *b, struct stand *s, enum figure figure)
         samples[0][turn] = taken.counted_s / parts;
         for (int i = 0; i < RIVALS; i++)
             if (takes_part(s, i, starts))
-                samples[1 + i][turn] =
-                    ask(&s->rivals[i], figures[figure].word, starts ? parts : rivals[i].many);
+                samples[1 + i][turn] = ask(&s->rivals[i], figures[figure].word, starts ? parts : rivals[i].many);
     }
     const char *note = figure == FIGURE_PROCESSES ? "in sandboxes, without a result" : "in sandboxes";
     report(b, s, figure, samples, turns, starts ? note : NULL);
@@ -278,7 +278,8 @@ int bench_tasks(struct bench *b)
     good = good && run_built_in(s, 200, &warm);
     if (good && bench_compare(b)) open_rivals(b, s);
     if (good && bench_wants(b, "memory")) measure_memory(b, s);
-    for (enum figure f = FIGURE_LINES; good && f <= FIGURE_PROCESSES && bench_wants(b, "processes"); f++) good = measure_many(b, s, f);
+    for (enum figure f = FIGURE_LINES; good && f <= FIGURE_PROCESSES && bench_wants(b, "processes"); f++)
+        good = measure_many(b, s, f);
     if (good && bench_wants(b, "many")) good = measure_many(b, s, FIGURE_MANY);
     if (good && bench_wants(b, "one")) good = measure_one(b, s);
     if (!good) bench_say(b, "tasks: the peers did not answer");

@@ -1,6 +1,7 @@
 // Tail of a task's description: the fields that came after 1.1. A field that is zero or empty is never written, so a
 // task without a tail keeps the bytes and the id that 1.1 gave it, and equal tails have equal bytes. A task with a tail
-// needs LEVEL_1_2, with field 53 LEVEL_1_3. To add a field, give it a member here and a row in tail.c. Pure; any thread.
+// needs LEVEL_1_2, with field 53 LEVEL_1_3. To add a field, give it a member here and a row in tail.c. Pure; any
+// thread.
 //
 //   32 folders   33 u64 1: the network   34 names of variables   35 their hash   36 working folder     (reach.h)
 //   48 u64 placeholders   49 u64 jobs   50 u64 halt   51 ids of earlier tasks   52 u64 1: measured
@@ -32,7 +33,7 @@ struct task_tail {
     uint64_t halt;          // no part begins once so many have failed for good; 0: never
     struct slice after;     // ids of tasks that must succeed first; the task begins paused, and its maker resumes it
     uint64_t measured;      // 1: results have their usage (result.h), which members of 1.1 can't read
-    uint64_t shell_1_3;  // 1: TASK_PLACEHOLDERS_1_3. Members of 1.2 take a larger `placeholders` for malformed
+    uint64_t shell_1_3;     // 1: TASK_PLACEHOLDERS_1_3. Members of 1.2 take a larger `placeholders` for malformed
 };
 
 bool task_tail_is_empty(const struct task_tail *tail);

@@ -482,7 +482,8 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
         .may_lack_object = spec->tail.measured,
         .first = spec->first,
         .digits = spec->digits,
-        .placeholders = (enum task_placeholders)(spec->tail.placeholders | (spec->tail.shell_1_3 ? TASK_PLACEHOLDERS_1_3 : 0)),
+        .placeholders =
+            (enum task_placeholders)(spec->tail.placeholders | (spec->tail.shell_1_3 ? TASK_PLACEHOLDERS_1_3 : 0)),
         .need = {spec->cpus, spec->memory_bytes, batch ? batch->device != DEVICE_CPU : spec->gpu},
         .device = batch ? batch->device : 0,
         .batch = batch,

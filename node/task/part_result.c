@@ -52,7 +52,8 @@ int part_find_input(const struct task_part *p, const char **name, struct stat *s
 
 // Hashes all that a result has of a file: its bytes, and whether it is executable. Times can't tell a change: a program
 // can restore the modification time, and the sandbox's own chown and rename move the other one.
-static enum core_err hash_input(int at, const char *name, const struct stat *st, const _Atomic bool *cancelled, struct core_hash *hash)
+static enum core_err hash_input(int at, const char *name, const struct stat *st, const _Atomic bool *cancelled,
+                                struct core_hash *hash)
 {
     uint8_t buffer[READ_SIZE];
     struct hash_state state;
@@ -64,7 +65,8 @@ static enum core_err hash_input(int at, const char *name, const struct stat *st,
     hash_add(&state, &is_program, sizeof is_program);
     for (off_t done = 0; !err && done < st->st_size; done += READ_SIZE) {
         const size_t size = (size_t)MIN(st->st_size - done, READ_SIZE);
-        err = cancelled && atomic_load(cancelled) ? CORE_ERR_INTERRUPTED : file_read_at(fd, buffer, size, (uint64_t)done);
+        err =
+            cancelled && atomic_load(cancelled) ? CORE_ERR_INTERRUPTED : file_read_at(fd, buffer, size, (uint64_t)done);
         if (!err) hash_add(&state, buffer, size);
     }
     close(fd);

@@ -8,7 +8,7 @@
 
 struct expansion {
     enum task_placeholders which;  // without its flag, ..
-    bool is_1_3;  // .. which is here
+    bool is_1_3;                   // .. which is here
     const struct part_row *row;
     struct part_command *command;
     struct writer out;
@@ -213,7 +213,10 @@ static bool is_users_command(struct expansion *e, const char *script)
 bool placeholders_replace(struct slice program, enum task_placeholders which, const struct part_row *row,
                           struct part_command *command)
 {
-    struct expansion e = {.which = which & ~(unsigned)TASK_PLACEHOLDERS_1_3, .is_1_3 = which & TASK_PLACEHOLDERS_1_3, .row = row, .command = command};
+    struct expansion e = {.which = which & ~(unsigned)TASK_PLACEHOLDERS_1_3,
+                          .is_1_3 = which & TASK_PLACEHOLDERS_1_3,
+                          .row = row,
+                          .command = command};
     struct shell_call shell = {0};
     size_t count = 0;
     memset(command, 0, offsetof(struct part_command, text));

@@ -24,8 +24,8 @@ struct part_command {
     const char *words[COMMAND_WORDS_MAX + 1];  // ends with NULL
     uint32_t replaced;                         // placeholders
     bool needs_1_2;                            // TASK_PLACEHOLDERS_1_1 may give the words another meaning
-    bool needs_1_3;  // .. and so may the lack of TASK_PLACEHOLDERS_1_3, ..
-    bool pastes;  // .. since an integer stands where no variable can
+    bool needs_1_3;                            // .. and so may the lack of TASK_PLACEHOLDERS_1_3, ..
+    bool pastes;                               // .. since an integer stands where no variable can
     bool has_empty;                            // a value is empty
     bool numbered;                             // it has {#}
     const char *wrong;                         // the reason why there are no words; NULL: there are

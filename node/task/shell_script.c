@@ -8,7 +8,7 @@
 enum { CODE = '(', BACKTICKS = '`', DOUBLE = '"', SINGLE = '\'', ESCAPES = '$', ARITHMETIC = '+', COMMENT = '#' };
 enum { DOCUMENT = 'd', LITERAL_DOCUMENT = 'l' };
 
-#define DIGITS "0123456789"
+#define DIGITS          "0123456789"
 #define NAME_CHARACTERS DIGITS "_abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 static bool begins(const char *text, const char *start)
@@ -200,7 +200,8 @@ enum shell_place shell_scan_place(const struct shell_scan *s, size_t size)
     size_t start = s->at;  // of the name that ends here
     while (start > 0 && strchr(NAME_CHARACTERS, script[start - 1])) start--;
     if (in == ESCAPES || follows(script, start, "$") || follows(script, start, "~")) return SHELL_JOINS;
-    if (follows(script, start, "${") || follows(script, start, "${#") || follows(script, start, "${!")) return SHELL_NAME;
+    if (follows(script, start, "${") || follows(script, start, "${#") || follows(script, start, "${!"))
+        return SHELL_NAME;
     if (in != CODE && in != BACKTICKS) return SHELL_ORDINARY;
     if (strspn(behind + strspn(behind, DIGITS), "<>") > 0) return SHELL_JOINS;
     behind += strspn(behind, NAME_CHARACTERS);

@@ -25,20 +25,20 @@ struct shell_scan {
     size_t at;
     char open[SHELL_DEPTH_MAX];  // the quotes and brackets around `at`, the innermost last
     unsigned depth;
-    size_t range_end;  // of the last range, such as {1..9}
+    size_t range_end;                        // of the last range, such as {1..9}
     size_t delimiters[SHELL_DOCUMENTS_MAX];  // a ring: the places behind each `<<`
     unsigned documents_named, documents_begun;
-    size_t document_end;  // of the here-document around `at`; 0: none
+    size_t document_end;      // of the here-document around `at`; 0: none
     unsigned document_depth;  // `depth` outside of it
 };
 
 // The kinds of places where a pasted integer and a variable with its value differ.
 enum shell_place {
     SHELL_ORDINARY,  // they don't
-    SHELL_RANGE,  // {1..HERE}: bash counts before it expands variables
-    SHELL_NAME,  // vHERE=1, ${vHERE}: a name can't contain a variable
-    SHELL_JOINS,  // $HERE, $vHERE, HERE>file: digits would join the syntax beside them
-    SHELL_LITERAL,  // a here-document that expands no variables
+    SHELL_RANGE,     // {1..HERE}: bash counts before it expands variables
+    SHELL_NAME,      // vHERE=1, ${vHERE}: a name can't contain a variable
+    SHELL_JOINS,     // $HERE, $vHERE, HERE>file: digits would join the syntax beside them
+    SHELL_LITERAL,   // a here-document that expands no variables
 };
 
 // Moves over the next character, or the few that belong together. The script must go on.

@@ -64,9 +64,9 @@ struct task_part {
     uint64_t kept_ms;    // since when its result has been waiting to be kept
     char folder[TASKS_PATH];
     uint32_t folder_number;
-    bool has_folder, keeps_folder;  // empty, from an earlier part; for a later one
-    struct task_input input;        // its input from the task; without a name: none
-    int64_t input_s, input_ns;      // time of the input file's last change
+    bool has_folder, keeps_folder;            // empty, from an earlier part; for a later one
+    struct task_input input;                  // its input from the task; without a name: none
+    int64_t input_s, input_ns;                // time of the input file's last change
     struct core_hash input_hash, sent_stamp;  // before its program ran (part_note_inputs); zero: not taken
     struct sandbox_limits limits;
     struct sandbox_end end;

@@ -184,12 +184,28 @@ json_t *task_total_json(const struct job *job)
     return task_sum_json(task_builtin_telling(status.spec->program), &total);
 }
 
+// Every `task run` asks for these, so they lack their long fields. NULL: it is no such task.
+static json_t *unfetched_json(const struct tasks *all, const struct job *job, const json_t *program)
+{
+    json_t *task = task_made_here(all, job) && !job_ended(job) ? task_json(all, job) : NULL;
+    if (!json_equal(json_object_get(task, "program"), program)) {
+        json_decref(task);
+        return NULL;
+    }
+    json_object_del(task, "program");
+    json_object_del(task, "workers");
+    return task;
+}
+
 void verb_task_ls(struct tasks *all, struct session *s)
 {
     json_t *list = json_array();
     const struct job *job;
-    for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++)
-        json_array_append_new(list, task_json(all, job));
+    for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
+        const json_t *program = json_object_get(s->request, "program");
+        json_t *task = program ? unfetched_json(all, job, program) : task_json(all, job);
+        if (task) json_array_append_new(list, task);
+    }
     session_end(s, 0, json_pack("{s:o}", "tasks", list));
 }
 

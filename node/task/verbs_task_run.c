@@ -1,6 +1,6 @@
 // The verb task run: stores the uploaded files as objects, and creates a task from them. If this peer has given the
-// same task before, and that has lost its caller, follows that one instead, unless the client calls it outdated. A task has one caller at a time, since a
-// caller ends it.
+// same task before, and that has lost its caller, follows that one instead, unless the client calls it outdated. A task
+// has one caller at a time, since a caller ends it.
 //
 // The client sends the files through a pipe, one after the other (task_stream in node/task/inputs.h).
 #include <errno.h>
@@ -201,7 +201,8 @@ static json_t *find_outdated(const struct session *s, const struct job *job)
 }
 
 // `passed_over` gets the ids of those that are the same, but outdated.
-static const struct job *same_task(const struct tasks *all, const struct session *s, const struct task_spec *spec, json_t *passed_over)
+static const struct job *same_task(const struct tasks *all, const struct session *s, const struct task_spec *spec,
+                                   json_t *passed_over)
 {
     const struct job *job;
     for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
@@ -265,9 +266,9 @@ static void read_done(struct worker_job *job)
         s->hooks = (struct session_hooks){0};
         s->state = NULL;
         free(waiting);
-        session_send(s,
-                     json_pack("{s:b, s:O?, s:o, s:s}", "goes_on", same != NULL, "passed_over", passed_over, "older", older_json(r->all, &r->draft.spec),
-                               "needs_version", level_first_version(level_wanted(&r->draft.spec))));
+        session_send(s, json_pack("{s:b, s:O?, s:o, s:s}", "goes_on", same != NULL, "passed_over", passed_over, "older",
+                                  older_json(r->all, &r->draft.spec), "needs_version",
+                                  level_first_version(level_wanted(&r->draft.spec))));
         task_follow_as_caller(r->all, s, &run, !session_flag(s, "detach"));
     }
     json_decref(passed_over);

@@ -4,10 +4,12 @@ import re
 import subprocess
 import sys
 
+from cases_task import lenders
 from harness import GUARD, ROOT, case, equal, expect, until
 
 COVERS = ("bench", "sim", "sim/peers")
 MAIN_CASES = ("bench_says_what_it_cannot",)
+LONG_CASES = ("bench_of_tasks_leads_with_printed_lines",)
 
 
 @case
@@ -37,6 +39,14 @@ def bench_of_a_map(world):
     for where in ("on 6 sites", "without sites"):
         equal(rows[f"map 50 peers {where}"]["note"], "0 labels on others; twice: the same bytes", where)
         expect(rows[f"one joins or leaves 50 peers {where}"]["value"] < 3, "the median peer moves by less than three labels")
+
+
+@case
+def bench_of_tasks_leads_with_printed_lines(world):
+    """The benchmark itself counts the lines and files."""
+    lenders(world, 2)  # skips where there is no sandbox
+    rows = world.run("bench", "tasks", "processes", "--runs", "1", "--json", "-q", guard=4 * GUARD).good().json["bench"]
+    equal([row["name"] for row in rows], [f"parts that {what}, 2 peers" for what in ("print a line", "make a file", "start a process")], "the figures")
 
 
 @case

@@ -76,6 +76,27 @@ def parts_come_from_lists_and_tables(world):
             until(lambda t=task: [t] == [o["id"] for o in older.json("task", "ls")["tasks"] if o["id"] == t and o["counted"]], "it follows")
 
 
+@case
+def a_placeholder_means_the_same_from_every_source(world):
+    """Also after --resume, which turns a range into a table. A member of 1.2 is left out only where it would differ."""
+    first, _ = lenders(world, 2)
+
+    def run(script, *parts, **rest):
+        return first.run("task", "run", "-k", *parts, "--shell", "--", script, **rest)
+
+    for name in ("2", "3", "a,b"):
+        world.file(name, "")
+    for parts in (("--list", "2,3"), ("--each", "2-3"), ("--each", "[23]"), ("--lines", "-")):
+        equal(run("v=x; echo {1..{}} $v{} {}>&1", *parts, stdin="2\n3\n").out, "1 2 x2 2\n1 2 3 x3 3\n", f"by {parts}")
+    equal([run("echo {1..{}}", "--resume", "--each", each).out for each in ("2-2", "2-3")], ["1 2\n", "1 2 3\n"], "resumed")
+    equal(run("echo {x,{}}", "--each", "a,b").out, "x a,b\n", "a file's name in braces")
+    expect("integers" in run("echo {1..{}}", "--list", "3,4.0", status=2).err, "a range to no integer")
+    world.member("older", first, env={"MYCEL_FAULT": "level26"})
+    until(lambda: first.states().get("older") == "alive", "the older member is there")
+    for script, is_new in (("echo {}", False), ("echo {1..{}}", True)):
+        equal("needs mycel 1.3" in run(script, "--list", "2", "--detach").err, is_new, f"'{script}' needs 1.3")
+
+
 def shows_parts(peer, task, began_s):
     rows = list(csv.DictReader(io.StringIO(peer.run("task", "show", task, "--csv").out)))
     equal([(r["number"], r["part"], r["state"], r["status"], r["host"]) for r in rows],

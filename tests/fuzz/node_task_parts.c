@@ -34,8 +34,7 @@ static void replace_in(struct slice words)
     memcpy(program, shell, sizeof shell);
     memcpy(program + sizeof shell, words.data, words.size);
     const enum task_placeholders which = TASK_PLACEHOLDERS_ALL | (words.size % 4 ? TASK_PLACEHOLDERS_1_3 : 0);
-    if (placeholders_replace((struct slice){program, sizeof shell + words.size + 1}, which, &row,
-                             &command))
+    if (placeholders_replace((struct slice){program, sizeof shell + words.size + 1}, which, &row, &command))
         check(strcmp(command.words[0], "sh") == 0 && command.words[2]);
     free(program);
 }

@@ -245,8 +245,8 @@ static json_t *batch_fields(const struct order *o)
     const char *id;
     json_object_foreach(o->take.repeat.outdated, id, path) json_array_append_new(outdated, json_string(id));
     for (size_t i = 0; (id = args_nth(args, "after", i)); i++) json_array_append_new(after, json_string(id));
-    return json_pack("{s:i, s:I, s:I, s:o, s:o, s:b}", "placeholders", (int)task_command_rules(&o->command, &o->parts), "jobs",
-                     (json_int_t)args_number(args, "jobs", 0), "halt", (json_int_t)args_number(args, "halt", 0),
+    return json_pack("{s:i, s:I, s:I, s:o, s:o, s:b}", "placeholders", (int)task_command_rules(&o->command, &o->parts),
+                     "jobs", (json_int_t)args_number(args, "jobs", 0), "halt", (json_int_t)args_number(args, "halt", 0),
                      "after", after, "outdated", outdated, "live", args_has(args, "live"));
 }
 
@@ -316,7 +316,8 @@ static int plan_record(struct order *o)
     task_resume_command_key(o->call, &o->command, o->key);
     o->take.command = o->key;
     named_files_find(o->call, &o->command, &o->parts, &o->named);
-    o->take.order = json_pack("{s:o, s:o*, s:O}", "keys", keys, "to", json_string(to), "named_files", o->named.versions);
+    o->take.order =
+        json_pack("{s:o, s:o*, s:O}", "keys", keys, "to", json_string(to), "named_files", o->named.versions);
     free(to);
     return args_has(args, "resume") ? task_resume(&o->take, &o->named, &o->parts, keys) : 0;
 }

@@ -102,7 +102,8 @@ static int try_parts(const struct call *call, const struct task_parts *parts, st
     // Numbers are plain text, and the last one is the longest.
     for (uint64_t i = parts->numbered ? parts->count - 1 : 0; i < parts->count; i++) {
         task_parts_row(parts, i, number, &row);
-        if (!placeholders_replace(text_buffer_from(&c->words, 0), c->placeholders | TASK_PLACEHOLDERS_1_3, &row, tried)) {
+        if (!placeholders_replace(text_buffer_from(&c->words, 0), c->placeholders | TASK_PLACEHOLDERS_1_3, &row,
+                                  tried)) {
             task_parts_name(parts, i, name);
             output_line(name);
             return task_refuse(call, "part '%.100s': %s", name, tried->wrong);
@@ -173,7 +174,8 @@ void task_command_print(const struct task_command *c, const struct task_parts *p
     check(command);
     for (uint64_t p = 0; p < parts->count; p++) {
         task_parts_row(parts, p, number, &row);
-        if (!placeholders_replace(text_buffer_from(&c->words, 0), task_command_rules(c, parts), &row, command)) continue;
+        if (!placeholders_replace(text_buffer_from(&c->words, 0), task_command_rules(c, parts), &row, command))
+            continue;
         for (size_t i = 0; command->words[i]; i++) {
             print_word(command->words[i]);
             putchar(command->words[i + 1] ? ' ' : '\n');

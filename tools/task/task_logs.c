@@ -115,7 +115,7 @@ static int print_logs(struct logs *l, const char *wanted)
         const json_t *recorded = l->awaited[p] ? task_record_result(&l->view.record, p) : NULL;
         if (recorded) print_result(l, recorded, false);
     }
-    if (is_over && !wanted && !l->printer.ends) print_total(l);
+    if (!wanted && !l->printer.ends) print_total(l);
     if (l->awaited_count < l->wanted_count || l->is_running) return 0;
     if (json_object_get(task, "reduce") && l->wanted_count) {
         output_note(out, "A reduced task keeps the output of failed parts only.");

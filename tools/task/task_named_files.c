@@ -17,9 +17,9 @@
 
 enum {
     HASHED_BYTES = 1 << 20,  // files up to this size are read, ..
-    HASHED_FILES = 256,  // .. as far as they are among the first ones
-    PATTERNS_MAX = 100,  // each lists a folder, which may have a file for every part
-    DEPTH_MAX = 4,  // of quotes inside quotes
+    HASHED_FILES = 256,      // .. as far as they are among the first ones
+    PATTERNS_MAX = 100,      // each lists a folder, which may have a file for every part
+    DEPTH_MAX = 4,           // of quotes inside quotes
 };
 static const char separators[] = " \t\n;&|<>()`=,:@";
 
@@ -28,7 +28,7 @@ enum role { ROLE_ARGUMENT, ROLE_PROGRAM, ROLE_OUTPUT, ROLE_FOLDER };
 struct search {
     json_t *versions, *outputs, *of_part;
     char base[PATH_MAX];  // the part's current folder; "": its own
-    bool has_own_base;  // a placeholder has named it
+    bool has_own_base;    // a placeholder has named it
     bool is_first_part;
     unsigned patterns;
     enum task_placeholders placeholders;
@@ -41,7 +41,7 @@ struct word {
     enum role role;
     unsigned depth;
     bool is_filled;  // it has a part's values
-    bool is_code;  // a shell reads it
+    bool is_code;    // a shell reads it
     bool is_pattern;
 };
 
@@ -66,7 +66,7 @@ static json_t *version_json(const struct search *s, const char *path, const stru
 {
     const bool is_hashed = st->st_size <= HASHED_BYTES && json_object_size(s->versions) < HASHED_FILES;
     json_t *stamp = json_sprintf("%lld %lld.%ld %lld.%ld", (long long)st->st_size, (long long)st->st_mtim.tv_sec,
-        st->st_mtim.tv_nsec, (long long)st->st_ctim.tv_sec, st->st_ctim.tv_nsec);
+                                 st->st_mtim.tv_nsec, (long long)st->st_ctim.tv_sec, st->st_ctim.tv_nsec);
     return json_pack("{s:o, s:o*, s:b}", "stamp", stamp, "hash", is_hashed ? hash_json(path, st) : NULL, "runs", true);
 }
 
@@ -104,9 +104,9 @@ static void add_path(struct search *s, const struct word *w)
     const bool is_outside = w->text[0] == '/' || s->base[0];
     if (!is_outside || !path_make_clean(s->base, w->text, path, sizeof path) || is_system_path(path)) return;
     if (w->role == ROLE_FOLDER && access(path, F_OK) == 0) {
- snprintf(s->base, sizeof s->base, "%s", path);
- s->has_own_base |= w->is_filled;
-}
+        snprintf(s->base, sizeof s->base, "%s", path);
+        s->has_own_base |= w->is_filled;
+    }
     if (!s->is_first_part && !depends_on_part(s, w)) return;
     add_file(s, path, w);
     if (!w->is_pattern || s->patterns++ >= PATTERNS_MAX) return;
@@ -119,7 +119,8 @@ static void add_path(struct search *s, const struct word *w)
 
 static enum role role_behind(const struct word *w)
 {
-    static const char *const interpreters[] = {"sh", "bash", "dash", "ksh", "zsh", "source", "python", "Rscript", "julia", "perl", "ruby", "node", "lua"};
+    static const char *const interpreters[] = {"sh",      "bash",  "dash", "ksh",  "zsh",  "source", "python",
+                                               "Rscript", "julia", "perl", "ruby", "node", "lua"};
     const char *slash = strrchr(w->text, '/'), *name = slash ? slash + 1 : w->text;
     size_t size = strlen(name);
     while (size > 0 && strchr("0123456789.", name[size - 1])) size--;  // python3.12
@@ -184,9 +185,9 @@ static void visit_word(struct search *s, struct word w)
     w.text = s->filled.words[0];
     w.is_filled = true;
     if (has_pieces)
- add_path(s, &w);
- else
- visit_word(s, w);  // the value may be a whole command
+        add_path(s, &w);
+    else
+        visit_word(s, w);  // the value may be a whole command
 }
 
 static void visit_command(struct search *s, const struct args *args, const struct text_buffer *words)
@@ -206,7 +207,8 @@ static void visit_command(struct search *s, const struct args *args, const struc
     }
 }
 
-void named_files_find(const struct call *call, const struct task_command *command, const struct task_parts *parts, struct named_files *files)
+void named_files_find(const struct call *call, const struct task_command *command, const struct task_parts *parts,
+                      struct named_files *files)
 {
     char given[PATH_MAX], workdir[PATH_MAX], input[PATH_MAX], number[TEXT_SIZE], *current = get_current_dir_name();
     const char *here = current ? current : "/", *path;

@@ -17,7 +17,8 @@ struct named_files {
 };
 
 // Call it before task_reach_read renames the parts.
-void named_files_find(const struct call *call, const struct task_command *command, const struct task_parts *parts, struct named_files *files);
+void named_files_find(const struct call *call, const struct task_command *command, const struct task_parts *parts,
+                      struct named_files *files);
 void named_files_free(struct named_files *files);
 // Compares a path in two objects of `versions`; either may lack it. False if `before` is NULL, as in records of 1.2.
 bool named_file_differs(const json_t *before, const json_t *now, const char *path);

@@ -127,15 +127,14 @@ static bool begins_with(struct task_text text, uint64_t size, uint64_t hash, uin
     return found == hash;
 }
 
-static void write_file(struct task_printer *p, struct sink *s, struct task_text text, uint64_t at,
-                       uint8_t *buffer)
+static void write_file(struct task_printer *p, struct sink *s, struct task_text text, uint64_t at, uint8_t *buffer)
 {
     while (at < text.size && !ferror(s->file)) {
         struct slice piece = {buffer, (size_t)MIN(text.size - at, COPY)};
         if (file_read_at(text.fd, buffer, piece.size, text.at + at)) {
- p->failed = true;
- return;
-}
+            p->failed = true;
+            return;
+        }
         if (at + piece.size < text.size) piece.size = utf8_whole(piece);
         write_text(p, s, piece);
         at += piece.size;

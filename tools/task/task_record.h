@@ -26,7 +26,7 @@ struct task_record {
     FILE *reading, *writing;
     int output;
     bool broken;  // a write has failed, which was reported
-    bool cut;  // this command has added output without its middle
+    bool cut;     // this command has added output without its middle
 };
 
 // Finds the record of the only task whose id begins so.

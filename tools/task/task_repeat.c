@@ -42,17 +42,12 @@ static void judge_task(const struct call *call, const json_t *task, json_t *vers
 
 int task_repeat_find(struct call *call, const struct task_command *command, json_t *versions, struct task_repeat *r)
 {
-    json_t *answer, *task, *words = task_command_json(command);
+    json_t *answer, *task, *fields = json_pack("{s:o?}", "program", task_command_json(command));
     size_t i;
-    const int status = client_ask(call, "task_ls", json_object(), CLIENT_PATIENCE_MS, &answer);
+    const int status = client_ask(call, "task_ls", fields, CLIENT_PATIENCE_MS, &answer);
     *r = (struct task_repeat){json_object(), json_object()};
-    json_array_foreach(json_object_get(answer, "tasks"), i, task)
-    {
-        const bool is_unfetched = field_true(task, "own") && !task_is_over(task);
-        if (is_unfetched && json_equal(json_object_get(task, "program"), words)) judge_task(call, task, versions, r);
-    }
+    json_array_foreach(json_object_get(answer, "tasks"), i, task) judge_task(call, task, versions, r);
     json_decref(answer);
-    json_decref(words);
     return status;
 }
 
@@ -71,7 +66,10 @@ void task_repeat_pass_over(const struct call *call, const struct task_repeat *r,
         const char *path = field_text(r->outdated, id, "");
         if (path[0]) output_note(&call->out, "'%s' has changed, so this is a new task.", path);
         if (!task_record_is_outdated(&record))
-            output_note(&call->out, "The earlier task stays: 'mycel task get %.8s' fetches its results, 'mycel task cancel %.8s' ends it.", id, id);
+            output_note(
+                &call->out,
+                "The earlier task stays: 'mycel task get %.8s' fetches its results, 'mycel task cancel %.8s' ends it.",
+                id, id);
         task_record_outdate(&record);
         task_record_close(&record);
     }
@@ -82,11 +80,15 @@ int task_repeat_follow(const struct call *call, const struct task_repeat *r, con
     const char *id = field_text(task, "id", ""), *path = field_text(r->doubtful, id, NULL);
     struct output out = call->out;
     if (json_object_get(r->outdated, id)) {
-        output_error(&out, "REFUSED", "your peer runs an older mycel, which can't run task %.8s anew; restart it, or 'mycel task cancel %.8s'", id, id);
+        output_error(
+            &out, "REFUSED",
+            "your peer runs an older mycel, which can't run task %.8s anew; restart it, or 'mycel task cancel %.8s'",
+            id, id);
         return core_error_exit(CORE_ERR_REFUSED);
     }
     out.quiet &= !path;
     output_note(&out, "You get the results of an earlier run of this command, task %.8s; --anew runs it again.", id);
-    if (path) output_note(&out, "'%s' has changed while that task runs. Unless the task has written it, give --anew.", path);
+    if (path)
+        output_note(&out, "'%s' has changed while that task runs. Unless the task has written it, give --anew.", path);
     return 0;
 }

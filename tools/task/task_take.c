@@ -32,7 +32,7 @@ struct taking {
     bool lost;           // one could not be fetched, or printed
     bool own;            // this peer gave the task; one of version 1.1 may follow another member's
     bool halted;
-    bool goes_on;  // an earlier run of the command gave the task
+    bool goes_on;             // an earlier run of the command gave the task
     char empty[CORE_ID_HEX];  // the object of results without output and files, which needn't be fetched again
 };
 
@@ -328,7 +328,28 @@ static void say_failures(const struct taking *t)
         output_note(t->out, "The same 'task run' with --resume runs only what is missing.");
 }
 
-static int leave(struct taking *t);
+static void cancel(struct taking *t)
+{
+    json_t *answer;
+    client_forget_interrupt();
+    (void)client_ask(t->call, "task_cancel", json_pack("{s:s}", "task", t->id), 2 * CLIENT_PATIENCE_MS, &answer);
+    json_decref(answer);
+}
+
+static int leave(struct taking *t)
+{
+    if (input_watch_ended() && t->id[0] && t->own)
+        cancel(t);
+    else if (t->id[0] && t->record.order)
+        output_note(t->out,
+                    "The task continues: 'mycel task get %.8s' fetches its results, 'mycel task cancel %.8s' ends it.",
+                    t->id, t->id);
+    else if (t->id[0])
+        output_note(t->out, "The task continues; the same command fetches its results, 'mycel task ls' shows it.");
+    else if (!t->take->by_id)
+        output_note(t->out, "Not all files were read, so no task was created.");
+    return core_error_exit(CORE_ERR_INTERRUPTED);
+}
 
 // All results have arrived. Ending the task deletes them, so it stays unless their output was printed.
 static int finish(struct taking *t)
@@ -341,7 +362,10 @@ static int finish(struct taking *t)
         if (client_interrupted()) return leave(t);
         if (lacks_stdout) output_error(t->out, "IO", "cannot write to standard output");
         if (t->record.order)
-            output_note(t->out, "The task stays until all its results are here: the same command continues, and so does 'mycel task get %.8s'.", t->id);
+            output_note(t->out,
+                        "The task stays until all its results are here: the same command continues, and so does 'mycel "
+                        "task get %.8s'.",
+                        t->id);
         else
             output_note(t->out, "The task stays until all its results are here: the same command continues.");
         if (t->refused) return core_error_exit(CORE_ERR_EXISTS);
@@ -370,29 +394,6 @@ static int finish_total(struct taking *t, bool ended)
     const int taken = end_task(t, &answer);
     json_decref(answer);
     return status ? status : taken;
-}
-
-static void cancel(struct taking *t)
-{
-    json_t *answer;
-    client_forget_interrupt();
-    (void)client_ask(t->call, "task_cancel", json_pack("{s:s}", "task", t->id), 2 * CLIENT_PATIENCE_MS, &answer);
-    json_decref(answer);
-}
-
-static int leave(struct taking *t)
-{
-    if (input_watch_ended() && t->id[0] && t->own)
-        cancel(t);
-    else if (t->id[0] && t->record.order)
-        output_note(t->out,
-                    "The task continues: 'mycel task get %.8s' fetches its results, 'mycel task cancel %.8s' ends it.",
-                    t->id, t->id);
-    else if (t->id[0])
-        output_note(t->out, "The task continues; the same command fetches its results, 'mycel task ls' shows it.");
-    else if (!t->take->by_id)
-        output_note(t->out, "Not all files were read, so no task was created.");
-    return core_error_exit(CORE_ERR_INTERRUPTED);
 }
 
 static int follow(struct taking *t, struct client *c)

@@ -17,9 +17,9 @@ struct task_take {
     json_t *order;                   // for the task's record (task_record.h), with the key `command`; NULL: no record
     const char *command;
     struct task_repeat repeat;  // of `task run`, if it has looked for outdated tasks
-    const bool *skipped;  // by part: its result isn't wanted; NULL: all are
-    bool silent;          // nothing goes to stdout
-    bool resumes;         // the caller runs the failed parts again
+    const bool *skipped;        // by part: its result isn't wanted; NULL: all are
+    bool silent;                // nothing goes to stdout
+    bool resumes;               // the caller runs the failed parts again
 };
 
 // Prepares `to` for the flags of the call. Returns the exit status, after printing an error.

@@ -67,9 +67,7 @@ static const char *output_by(enum task_placeholders which, const char *shell, co
     int ends[2], status;
     const int size = snprintf(program, sizeof program, "env%c%s%c-ec%c%s", 0, shell, 0, 0, script);
     const struct part_row row = one(value, false);
-    if (!placeholders_replace((struct slice){(uint8_t *)program, (size_t)size + 1}, which, &row,
-                              &command))
-        return NULL;
+    if (!placeholders_replace((struct slice){(uint8_t *)program, (size_t)size + 1}, which, &row, &command)) return NULL;
     assert_int_equal(pipe(ends), 0);
     const pid_t child = fork();
     if (!child && dup2(ends[1], STDOUT_FILENO) >= 0) execvp("env", (char *const *)(uintptr_t)command.words);
@@ -132,10 +130,10 @@ static void shells_get_values_as_text(void **state)
                                           "printf %s \"<$(printf %s {})>\"",
                                           "printf %s \"<`printf %s '{}'`>\"",
                                           "# it's\n: \\' \"'\" $((1 << 2)) ${#}\n(printf '<%s>' {})",
-"head -c -1 <<E\n<{}>\nE",
-": <<-'E F'; head -c -1 << G\nit's $(\n\tE F\n<$(printf %s {})>\nG",
-": <<\\E\n\"\nE\nprintf '<%s>' {}",
-"f() { printf '<%s>' {}; }; set -- x; f y"};
+                                          "head -c -1 <<E\n<{}>\nE",
+                                          ": <<-'E F'; head -c -1 << G\nit's $(\n\tE F\n<$(printf %s {})>\nG",
+                                          ": <<\\E\n\"\nE\nprintf '<%s>' {}",
+                                          "f() { printf '<%s>' {}; }; set -- x; f y"};
     char wanted[128];
     for (size_t v = 0; v < sizeof values / sizeof *values; v++) {
         snprintf(wanted, sizeof wanted, "<%s>", values[v]);
