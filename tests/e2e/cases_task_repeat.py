@@ -4,17 +4,17 @@ import os
 from cases_task import came
 from cases_task_batch import state_of
 from harness import Peer, World, case, equal, expect, until
-from reach_world import give, on_disk, ready
+from reach_world import on_disk, ready
 
 COVERS = ("tools/task", "node/task")
 
 
 def with_shared_folder(world: World, **files: str) -> Peer:
-    on_disk(world)
+    on_disk(world, as_user=False)
     os.mkdir(world.path("shared"))
     for name, text in files.items():
-        world.file(f"shared/{name}", text)
-    give(world.folder)
+        os.chmod(world.file(f"shared/{name}", text), 0o666)
+    os.chmod(world.path("shared"), 0o777)  # root's parts have nobody's rights
     first = world.founder()
     ready(world.member("lender", first, "--lend", "tasks", "--lend-folder", world.path("shared") + ":rw"))
     return first
@@ -93,6 +93,22 @@ def a_running_job_is_not_started_twice(world: World) -> None:
     equal(submit(first, *later_command), later, "the waiting task")
     world.file("shared/job", "true")
     expect(submit(first, *command) != task, "the edited job follows the running one")
+
+
+@case
+def a_job_that_changes_its_inputs_is_not_started_twice(world: World) -> None:
+    """Their times are in the task's description, so the peer takes the same command for another."""
+    first = with_shared_folder(world, data="")
+    command = ("--each", "shared/data", "--folder", "shared:rw", "--shell", "--", "echo begun >> {}; sleep 300")
+    task = submit(first, *command)
+    until(lambda: came(world, ["data"], "shared")["data"], "it has written")
+    said = first.run("task", "run", "--detach", "--retries", "0", *command, status=4).err
+    expect(task[:8] in said and "--anew" in said, said)
+    expect(submit(first, "--anew", *command) != task, "--anew follows the running task")
+    copied = ("--each", world.file("copied", "old"), *command[2:])
+    task = submit(first, *copied)
+    world.file("copied", "new")
+    expect(submit(first, *copied) != task, "an edit of a copied input, which no part can change here")
 
 
 @case

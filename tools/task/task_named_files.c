@@ -90,6 +90,25 @@ static void add_file(struct search *s, const char *path, const struct word *w)
     json_decref(name);
 }
 
+static bool is_writable(const struct args *args, const char *here, const char *path)
+{
+    char given[PATH_MAX], folder[PATH_MAX];
+    for (size_t i = 0; i < args->set_count; i++) {
+        const char *flag = args->set[i].flag->name;
+        if (strcmp(flag, "folder") != 0 && strcmp(flag, "workdir") != 0) continue;
+        snprintf(given, sizeof given, "%s", args->set[i].value);
+        const bool has_rw = shown_take_mode(given);
+        if (has_rw && path_make_clean(here, given, folder, sizeof folder) && path_is_within(path, folder)) return true;
+    }
+    return false;
+}
+
+static void add_input(struct search *s, const char *path)
+{
+    add_file(s, path, &(struct word){.text = path});
+    json_object_set_new(json_object_get(s->versions, path), "is_input", json_true());
+}
+
 // A part has its own.
 static bool is_system_path(const char *path)
 {
@@ -124,7 +143,7 @@ static enum role role_behind(const struct word *w)
     const char *slash = strrchr(w->text, '/'), *name = slash ? slash + 1 : w->text;
     size_t size = strlen(name);
     while (size > 0 && strchr("0123456789.", name[size - 1])) size--;  // python3.12
-    if (w->text[0] == '-') return w->role;
+    if (w->text[0] == '-' && w->text[1]) return w->role;               // an option; a dash alone is stdin
     for (size_t i = 0; i < sizeof interpreters / sizeof *interpreters; i++)
         if (size == strlen(interpreters[i]) && memcmp(name, interpreters[i], size) == 0) return ROLE_PROGRAM;
     return strcmp(w->text, "cd") == 0 ? ROLE_FOLDER : ROLE_ARGUMENT;
@@ -225,16 +244,20 @@ void named_files_find(const struct call *call, const struct task_command *comman
     const bool has_whole_paths = workdir[0] ? strcmp(workdir, here) != 0 : args_has(&call->args, "folder");
     for (uint64_t p = 0; p < parts->count; p++) {
         task_parts_row(parts, p, number, &s->row);
-        if (s->row.file_column && has_whole_paths && path_make_clean(here, parts->paths[p], input, sizeof input))
-            s->row.cells[s->row.file_column - 1] = input;
+        const bool has_input = s->row.file_column && path_make_clean(here, parts->paths[p], input, sizeof input);
+        if (has_input && has_whole_paths) s->row.cells[s->row.file_column - 1] = input;
         snprintf(s->base, sizeof s->base, "%s", workdir);
         s->is_first_part = p == 0;
         s->has_own_base = false;
         s->of_part = json_array();
         visit_command(s, &call->args, &command->words);
+        if (has_input && is_writable(&call->args, here, input)) add_input(s, input);
         json_array_append_new(files->of_parts, s->of_part);
     }
-    json_object_foreach(s->outputs, path, output) json_object_del(s->versions, path);
+    json_object_foreach(s->outputs, path, output)
+    {
+        if (!field_true(json_object_get(s->versions, path), "is_input")) json_object_del(s->versions, path);
+    }
     json_decref(s->outputs);
     free(s);
     free(current);

@@ -11,7 +11,7 @@
 
 struct named_files {
     // By path: `stamp`, its size and times; `hash`, of a small file's bytes; `runs`: it is only named as the program or
-    // an interpreter's script
+    // an interpreter's script; `is_input`: it is a part's own file, and lies in a writable folder
     json_t *versions;
     json_t *of_parts;  // for each part, the paths that its placeholders give
 };

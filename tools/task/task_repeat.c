@@ -27,7 +27,27 @@ static void judge_files(const struct args *args, const json_t *task, json_t *bef
     json_decref(all);
 }
 
-static void judge_task(const struct call *call, const json_t *task, json_t *versions, struct task_repeat *r)
+// Returns the exit status.
+static int check_inputs(const struct call *call, const char *id, const json_t *before, json_t *now)
+{
+    const char *path;
+    const json_t *version;
+    json_object_foreach(now, path, version)
+    {
+        const json_t *earlier = json_object_get(before, path);
+        const bool is_input = field_true(version, "is_input") && field_true(earlier, "is_input");
+        if (!is_input || !named_file_differs(before, now, path)) continue;
+        output_error(&call->out, "REFUSED",
+                     "task %.8s of this command still runs, and may have changed its input '%s'; 'mycel task get %.8s' "
+                     "follows it, and --anew starts a second one",
+                     id, path, id);
+        return core_error_exit(CORE_ERR_REFUSED);
+    }
+    return 0;
+}
+
+// Returns the exit status.
+static int judge_task(const struct call *call, const json_t *task, json_t *versions, struct task_repeat *r)
 {
     struct task_record record;
     const char *id = field_text(task, "id", "");
@@ -37,16 +57,22 @@ static void judge_task(const struct call *call, const json_t *task, json_t *vers
         json_object_set_new(r->outdated, id, json_string(""));
     else if (before && versions && !has_state(task, "paused"))
         judge_files(&call->args, task, before, versions, r);
+    const bool is_doubtful = json_object_get(r->doubtful, id) && !json_object_get(r->outdated, id);
+    const int status = is_doubtful ? check_inputs(call, id, before, versions) : 0;
     task_record_close(&record);
+    return status;
 }
 
 int task_repeat_find(struct call *call, const struct task_command *command, json_t *versions, struct task_repeat *r)
 {
     json_t *answer, *task, *fields = json_pack("{s:o?}", "program", task_command_json(command));
     size_t i;
-    const int status = client_ask(call, "task_ls", fields, CLIENT_PATIENCE_MS, &answer);
+    int status = client_ask(call, "task_ls", fields, CLIENT_PATIENCE_MS, &answer);
     *r = (struct task_repeat){json_object(), json_object()};
-    json_array_foreach(json_object_get(answer, "tasks"), i, task) judge_task(call, task, versions, r);
+    json_array_foreach(json_object_get(answer, "tasks"), i, task)
+    {
+        if (!status) status = judge_task(call, task, versions, r);
+    }
     json_decref(answer);
     return status;
 }

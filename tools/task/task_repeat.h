@@ -10,6 +10,8 @@
 //   is any other                 followed, with a warning    outdated
 //
 // A task that still waits for another has read nothing, and is followed. A task that was passed over stays outdated.
+// The description has the times of the parts' own files. So the peer can't follow a running task that has changed one,
+// and the command is refused.
 #ifndef TOOLS_TASK_TASK_REPEAT_H
 #define TOOLS_TASK_TASK_REPEAT_H
 
