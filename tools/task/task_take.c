@@ -32,6 +32,7 @@ struct taking {
     bool lost;           // one could not be fetched, or printed
     bool own;            // this peer gave the task; one of version 1.1 may follow another member's
     bool halted;
+    bool goes_on;             // an earlier run of the command gave the task
     char empty[CORE_ID_HEX];  // the object of results without output and files, which needn't be fetched again
 };
 
@@ -167,6 +168,7 @@ static void take_output(struct taking *t, const struct taken *p, const struct ta
     if (p->failed) say_failure(t, p, r, prints);
     if (wrong) output_note(t->out, "%s: %s gave no result: %s", p->shown, p->peer, wrong);
     t->lost |= t->printer.failed;
+    if (ferror(stdout) || ferror(stderr)) json_object_set_new(p->result, "unprinted", json_true());
     if (!t->lost && (p->failed || (!wrong && place_files(t, p, r, left))))
         task_record_add(t->call, &t->record, p->result, texts, p->failed ? NULL : files, t->folder);
     json_decref(files);
@@ -261,12 +263,22 @@ static void take_task(struct taking *t, json_t *task)
     if (take->order) task_record_begin(t->call, t->id, take->command, take->order, &t->record);
     if (take->resumes) return;
     if (t->out->json)
-        output_json(json_pack("{s:s, s:I}", "id", t->id, "parts", (json_int_t)take->parts));
+        output_json(json_pack("{s:s, s:I, s:b}", "id", t->id, "parts", (json_int_t)take->parts, "goes_on", t->goes_on));
     else if (take->detach)
         printf("%s\n", t->id);
     else
         output_note(t->out, "Task %.8s: %llu part%s", t->id, (unsigned long long)take->parts,
                     take->parts == 1 ? "" : "s");
+}
+
+// Returns the exit status.
+static int take_repeat(struct taking *t, const json_t *answer)
+{
+    const struct task_repeat *repeat = &t->take->repeat;
+    const json_t *task = t->id[0] ? NULL : json_object_get(answer, "task");
+    t->goes_on |= field_true(answer, "goes_on");
+    task_repeat_pass_over(t->call, repeat, json_object_get(answer, "passed_over"));
+    return task && t->goes_on && repeat->outdated ? task_repeat_follow(t->call, repeat, task) : 0;
 }
 
 static void take_answer(struct taking *t, json_t *answer)
@@ -316,39 +328,6 @@ static void say_failures(const struct taking *t)
         output_note(t->out, "The same 'task run' with --resume runs only what is missing.");
 }
 
-// All results have arrived.
-static int finish(struct taking *t)
-{
-    json_t *answer;
-    if (t->printer.failed) output_error(t->out, "IO", "cannot write to standard output");
-    if (t->lost || t->refused) {
-        output_note(t->out, "The task stays until all its results are here: the same command continues.");
-        return core_error_exit(t->refused ? CORE_ERR_EXISTS : CORE_ERR_PARTLY);
-    }
-    const int status = end_task(t, &answer);
-    const json_t *total = json_object_get(answer, "total");
-    if (t->out->json && json_is_object(total) && !t->halted)
-        output_json(json_pack("{s:O}", "total", total));
-    else if (!t->halted)
-        task_found_print(total, "total");
-    json_decref(answer);
-    if (status || (!t->failed && !t->differing && !t->halted)) return status;
-    say_failures(t);
-    return t->take->resumes ? 0 : core_error_exit(CORE_ERR_PARTLY);
-}
-
-static int finish_total(struct taking *t, bool ended)
-{
-    char number[TEXT_SIZE];
-    json_t *answer = NULL;
-    const uint64_t odd = (uint64_t)field_number(json_object_get(t->total.end, "odd_key"), "first", 0);
-    const int status = shown_total_print(&t->total, t->out, name_of(t, odd, number));
-    if (ended || (status && status != core_error_exit(CORE_ERR_PARTLY))) return status;
-    const int taken = end_task(t, &answer);
-    json_decref(answer);
-    return status ? status : taken;
-}
-
 static void cancel(struct taking *t)
 {
     json_t *answer;
@@ -372,6 +351,51 @@ static int leave(struct taking *t)
     return core_error_exit(CORE_ERR_INTERRUPTED);
 }
 
+// All results have arrived. Ending the task deletes them, so it stays unless their output was printed.
+static int finish(struct taking *t)
+{
+    json_t *answer;
+    const bool has_later_reader = !args_has(&t->call->args, "attached");
+    const bool lacks_stdout = t->printer.failed || (has_later_reader && (fflush(stdout) || ferror(stdout)));
+    const bool lacks_stderr = ferror(stderr) && (t->record.cut || t->record.broken);
+    if (lacks_stdout || lacks_stderr || t->lost || t->refused) {
+        if (client_interrupted()) return leave(t);
+        if (lacks_stdout) output_error(t->out, "IO", "cannot write to standard output");
+        if (t->record.order)
+            output_note(t->out,
+                        "The task stays until all its results are here: the same command continues, and so does 'mycel "
+                        "task get %.8s'.",
+                        t->id);
+        else
+            output_note(t->out, "The task stays until all its results are here: the same command continues.");
+        if (t->refused) return core_error_exit(CORE_ERR_EXISTS);
+        return core_error_exit(t->lost || t->failed || t->differing ? CORE_ERR_PARTLY : CORE_ERR_IO);
+    }
+    const int status = end_task(t, &answer);
+    const json_t *total = json_object_get(answer, "total");
+    if (t->out->json && json_is_object(total) && !t->halted)
+        output_json(json_pack("{s:O}", "total", total));
+    else if (!t->halted)
+        task_found_print(total, "total");
+    json_decref(answer);
+    if (status || (!t->failed && !t->differing && !t->halted)) return status;
+    say_failures(t);
+    return t->take->resumes ? 0 : core_error_exit(CORE_ERR_PARTLY);
+}
+
+static int finish_total(struct taking *t, bool ended)
+{
+    char number[TEXT_SIZE];
+    json_t *answer = NULL;
+    const uint64_t odd = (uint64_t)field_number(json_object_get(t->total.end, "odd_key"), "first", 0);
+    const int status = shown_total_print(&t->total, t->out, name_of(t, odd, number));
+    if (ended || (status && status != core_error_exit(CORE_ERR_PARTLY))) return status;
+    task_record_add_total(t->call, &t->record, (struct slice){(const uint8_t *)t->total.text, t->total.size});
+    const int taken = end_task(t, &answer);
+    json_decref(answer);
+    return status ? status : taken;
+}
+
 static int follow(struct taking *t, struct client *c)
 {
     const struct task_take *take = t->take;
@@ -380,7 +404,8 @@ static int follow(struct taking *t, struct client *c)
         json_t *answer;
         status = client_next(c, -1, &answer, &last, &final);
         if (!answer) break;
-        take_answer(t, answer);
+        status = take_repeat(t, answer);
+        if (!status) take_answer(t, answer);
         json_decref(answer);
         if (t->total.end && !t->lost) return finish_total(t, last);
         if (t->halted) shown_total_clear_line(&t->total);
