@@ -1,8 +1,10 @@
 #include "sandbox/bwrap.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/types.h>
 #include <unistd.h>
 
@@ -10,6 +12,8 @@
 #include "sandbox/runner.h"
 
 enum { PATH_ROOM = 4096 };
+
+static const char cover_name[] = "cover";
 
 // Folders with programs that the sandbox shows.
 static const char *const program_folders[] = {"/usr/local/bin", "/usr/bin", "/bin", "/usr/games", "/usr/sbin", "/sbin"};
@@ -54,7 +58,15 @@ static void add_bind(struct bwrap *b, const char *how, const char *folder, const
 unsigned bwrap_lacks(const char *message)
 {
     if (strstr(message, BWRAP_NO_NAMESPACES)) return BWRAP_WITHOUT_NO_NAMESPACES;
+    if (strstr(message, "--perms")) return BWRAP_WITHOUT_PERMS;
     return strstr(message, "Can't mount proc") ? BWRAP_WITHOUT_PROC : 0;
+}
+
+bool bwrap_make_cover(const char *folder)
+{
+    char path[PATH_ROOM];
+    snprintf(path, sizeof path, "%s/%s", folder, cover_name);
+    return mkdir(path, 0) == 0 || errno == EEXIST;
 }
 
 void bwrap_free(struct bwrap *b)
@@ -124,7 +136,7 @@ static void add_etc(struct bwrap *b, bool network)
 }
 
 // A hidden file or folder gives "Permission denied", so that no program takes it for empty.
-static void add_shown(struct bwrap *b, const struct sandbox_reach *reach)
+static void add_shown(struct bwrap *b, const struct sandbox_reach *reach, unsigned without, const char *folder)
 {
     b->shown = shown_plan(reach);
     b->failed |= !b->shown;
@@ -135,6 +147,8 @@ static void add_shown(struct bwrap *b, const struct sandbox_reach *reach)
         if (m->how == SHOWN_LINK) {
             if (sandbox_shows(m->at, false)) continue;  // the link itself is there
             add_all(b, (const char *const[]){"--symlink", real, m->at, NULL});
+        } else if (m->how == SHOWN_HIDE_FOLDER && without & BWRAP_WITHOUT_PERMS) {
+            add_bind(b, "--ro-bind", folder, cover_name, m->at);
         } else if (m->how == SHOWN_HIDE_FOLDER) {
             add_all(b, (const char *const[]){"--perms", "0", "--tmpfs", m->at, "--remount-ro", m->at, NULL});
         } else if (m->how == SHOWN_HIDE_FILE) {
@@ -174,8 +188,9 @@ void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *prog
     add(b, program);
     if (!(without & BWRAP_WITHOUT_NO_NAMESPACES)) add(b, BWRAP_NO_NAMESPACES);
     add_all(b, (const char *const[]){"--unshare-user", "--unshare-all", "--die-with-parent", "--new-session",
-                                     "--cap-drop", "ALL", "--hostname", ETC_USER, "--clearenv", "--json-status-fd",
+                                     "--cap-drop", "ALL", "--hostname", ETC_USER, "--json-status-fd",
                                      tells, "--seccomp", calls, NULL});
+    // These are all the variables, since bubblewrap itself is started without any.
     add_all(b, (const char *const[]){"--setenv", "PATH", path_variable, "--setenv", "HOME", "/task", "--setenv", "LANG",
                                      "C.UTF-8", "--setenv", "XDG_CACHE_HOME", "/tmp", NULL});
     add_all(b, (const char *const[]){"--setenv", "USER", ETC_USER, "--setenv", "LOGNAME", ETC_USER, NULL});
@@ -199,7 +214,7 @@ void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *prog
     }
     for (size_t i = 0; sent && i < o->place_count; i++)
         add_bind(b, "--ro-bind", sent, o->places[i].name, o->places[i].at);
-    if (o->reach && o->reach->folder_count) add_shown(b, o->reach);
+    if (o->reach && o->reach->folder_count) add_shown(b, o->reach, without, folder);
     // Both are in memory, so nothing may be written there.
     add_all(b, (const char *const[]){"--remount-ro", "/dev", "--remount-ro", "/", "--chdir", "/task", "--", "/bin/sh",
                                      "-c", limit_script, "mycel", number, NULL});

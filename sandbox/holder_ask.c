@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "core/bytes.h"
+#include "sandbox/bwrap.h"
 #include "sandbox/folder.h"
 #include "sandbox/holder.h"
 
@@ -45,6 +46,7 @@ static enum core_err open_part(const struct sandbox_order *o)
     snprintf(path, sizeof path, "%s/tmp", o->folder);
     folder_open(path, true);
     if (o->sent) folder_open(o->sent, false);
+    if (o->reach && o->reach->folder_count && !bwrap_make_cover(o->folder)) return core_error_from_errno(errno);
     return CORE_ERR_OK;
 }
 

@@ -445,6 +445,8 @@ static enum core_err open_launch(const struct sandbox_order *o, const char *bwra
         if (o->sent) give_to_nobody(top, "sent");
         if (chmod(top, 0755) || chmod(o->folder, 0755)) return core_error_from_errno(errno);
     }
+    const bool needs_cover = without & BWRAP_WITHOUT_PERMS && o->reach && o->reach->folder_count;
+    if (needs_cover && !bwrap_make_cover(o->folder)) return core_error_from_errno(errno);
     const char *slash = o->sent ? strrchr(o->sent, '/') : NULL;
     if (slash) snprintf(sent, sizeof sent, "/tmp%s", slash);  // it is beside the folder
     struct bwrap *c = calloc(1, sizeof *c);
