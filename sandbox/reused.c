@@ -33,7 +33,7 @@ struct reused_sandbox {
     struct core_hash key;
     uint64_t disk_bytes, until_ms;
     bool is_launched;
-    bool has_failed;  // to start: until `until_ms` programs get sandboxes of their own
+    bool has_failed;  // to start, or to be fit for reuse: until `until_ms` programs get sandboxes of their own
     int places[PLACES];
     ssize_t attributes[PLACES];  // bytes of their extended attributes' names
     char folder[PATH_MAX];
@@ -136,6 +136,17 @@ static bool is_unchanged(const struct reused_sandbox *s, int place)
     return false;
 }
 
+// Has bubblewrap made entries there, as on the way to a lent folder below /tmp? They would leave with the first
+// program's files, and take their mounts along.
+static bool has_mount_paths(const struct reused_sandbox *s, const struct sandbox_order *o, int place)
+{
+    DIR *d = folder_list(s->places[place]);
+    bool has = !d;
+    for (const char *name; !has && (name = folder_next(d));) has = place != FILES || !is_sent(o, name);
+    if (d) closedir(d);
+    return has;
+}
+
 // ---- the sandbox ----
 
 static enum core_err make_folder(struct reused_sandbox *s)
@@ -192,7 +203,7 @@ static struct reused_sandbox *open_sandbox(const struct sandbox_order *o, const 
     const struct slice image = {runner_image, runner_image_size};
     const bool has_started = s->is_launched && !launch_runner(&order, image, &s->launch, &end);
     if (has_started) launch_watch(&order, &s->launch, &end);
-    const bool is_ready = has_started && hear_end(s, &ready);
+    const bool is_ready = has_started && hear_end(s, &ready) && !has_mount_paths(s, o, FILES) && !has_mount_paths(s, o, TMP);
     s->has_failed = !is_ready;
     s->launch.folder = s->folder;
     if (!is_ready) end_sandbox(s);

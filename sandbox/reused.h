@@ -10,6 +10,7 @@
 //   2. Its time, memory and disk are limited from outside. Its exit status comes from the runner (runner.h), which no
 //      program can reach.
 //   3. No program begins in a sandbox that is older than a few seconds, so what it shows is about up to date (shown.h).
+//   4. Each program has all mounts of the first. A sandbox with one below /tmp, or deep in /task, serves none.
 #ifndef SANDBOX_REUSED_H
 #define SANDBOX_REUSED_H
 
