@@ -5,6 +5,7 @@
 #include <sys/types.h>
 
 #include "core/bytes.h"
+#include "core/hash.h"
 #include "sandbox/groups.h"
 
 struct sandbox_end;
@@ -27,7 +28,10 @@ struct launch {
     int asks;  // a socket, until the program runs
     bool asked;
     struct sandbox_network *network;
-    char no_network[LAUNCH_WHY_SIZE];  // why the program wasn't let run
+    struct core_hash mounts;  // their fingerprint before the start (mounts.h)
+    bool gets_mounts;  // the machine's later ones appear in it
+    bool is_outdated;  // they have changed before the program ran
+    char refusal[LAUNCH_WHY_SIZE];  // why the program wasn't let run, or run on
     // ---- of a reused sandbox ----
     bool has_runner;
     int runner;          // that socket from then on; else -1

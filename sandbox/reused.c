@@ -252,7 +252,8 @@ static enum core_err run_next(struct reused_sandbox *s, const struct sandbox_ord
     enum core_err err = begin_program(s, o);
     if (err) return err;
     launch_watch(o, &s->launch, end);
-    snprintf(end->why, sizeof end->why, "%s", s->launch.not_grouped);
+    snprintf(end->why, sizeof end->why, "%s", s->launch.refusal[0] ? s->launch.refusal : s->launch.not_grouped);
+    if (s->launch.refusal[0]) return CORE_ERR_FAILED;
     if (hear_end(s, &told)) {
         end->code = told.code;
         if (told.memory_kib * UINT64_C(1024) > end->memory_bytes) end->memory_bytes = told.memory_kib * UINT64_C(1024);

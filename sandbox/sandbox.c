@@ -27,6 +27,7 @@
 #include "sandbox/groups.h"
 #include "sandbox/holder.h"
 #include "sandbox/launch.h"
+#include "sandbox/mounts.h"
 #include "sandbox/network.h"
 #include "sandbox/session.h"
 #include "sandbox/unconfined.h"
@@ -41,6 +42,7 @@ enum {
     STOP_MS = 5000,     // time for killed processes to disappear
     GRACE_S = 30,       // from SIGTERM to SIGKILL, unless the time limit is shorter
     FILES_MAX = 1024,
+    STARTS_MOST = 5,  // of one sandbox, while the mounts keep changing
     COULD_NOT = 125,  // exit status of the child before bubblewrap runs
 };
 
@@ -154,12 +156,21 @@ uint64_t launch_now_ms(void)
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 
-static enum sandbox_how judge(const struct sandbox_order *o, const struct launch *t, uint64_t since_ms,
+static bool refuse_other_mounts(const struct sandbox_order *o, struct launch *t)
+{
+    const struct core_hash now = mounts_fingerprint(o);
+    if (hash_equal(&now, &t->mounts)) return false;
+    snprintf(t->refusal, sizeof t->refusal, "the mounts in a folder of its sandbox have changed");
+    return true;
+}
+
+static enum sandbox_how judge(const struct sandbox_order *o, struct launch *t, uint64_t since_ms,
                               uint64_t *peak_bytes)
 {
     const uint64_t memory_bytes = usage_memory(t->pid);
     if (memory_bytes > *peak_bytes) *peak_bytes = memory_bytes;
     if (o->cancelled && atomic_load(o->cancelled)) return SANDBOX_CANCELLED;
+    if (t->gets_mounts && refuse_other_mounts(o, t)) return SANDBOX_CANCELLED;
     if (launch_now_ms() >= since_ms + o->limits.seconds * UINT64_C(1000)) return SANDBOX_LATE;
     if (t->not_grouped[0] && memory_bytes > o->limits.memory_bytes) return SANDBOX_MEMORY;
     const uint64_t disk_bytes = usage_disk(o->folder) + (t->folder ? usage_disk(t->folder) : 0);
@@ -211,9 +222,13 @@ static void let_it_run(const struct sandbox_order *o, struct launch *t)
     if (read_report_number(t, "\"child-pid\"", &first) && !usage_sleeps((pid_t)first)) return;
     char asked;
     const bool waits = recv(t->asks, &asked, 1, MSG_DONTWAIT) == 1;
-    if (waits && o->reach && o->reach->network) t->network = network_begin((pid_t)first, t->no_network);
-    if (waits && !t->no_network[0]) (void)!send(t->asks, "\n", 1, MSG_NOSIGNAL);
-    if (t->has_runner)
+    if (waits && geteuid() != 0) {
+        t->gets_mounts = !mounts_make_private((pid_t)first);
+        t->is_outdated = refuse_other_mounts(o, t);
+    }
+    if (waits && !t->refusal[0] && o->reach && o->reach->network) t->network = network_begin((pid_t)first, t->refusal);
+    if (waits && !t->refusal[0]) (void)!send(t->asks, "\n", 1, MSG_NOSIGNAL);
+    if (t->has_runner && !t->refusal[0])
         t->runner = t->asks;
     else
         close(t->asks);
@@ -308,7 +323,7 @@ void launch_watch(const struct sandbox_order *o, struct launch *t, struct sandbo
         if (how == SANDBOX_LATE && !f.frozen) warn(o, t, &end->memory_bytes);
         if (how != SANDBOX_ENDED) stop(t);
     }
-    end->how = how;
+    end->how = t->refusal[0] ? SANDBOX_ENDED : how;
 }
 
 bool launch_close(struct launch *t)
@@ -449,6 +464,7 @@ static enum core_err open_launch(const struct sandbox_order *o, const char *bwra
     if (needs_cover && !bwrap_make_cover(o->folder)) return core_error_from_errno(errno);
     const char *slash = o->sent ? strrchr(o->sent, '/') : NULL;
     if (slash) snprintf(sent, sizeof sent, "/tmp%s", slash);  // it is beside the folder
+    if (!root) t->mounts = mounts_fingerprint(o);
     struct bwrap *c = calloc(1, sizeof *c);
     if (!c) return CORE_ERR_NO_MEMORY;
     bwrap_fill(c, o, bwrap, without | (t->has_runner ? BWRAP_WITHOUT_INIT : 0), root ? inside : o->folder,
@@ -465,14 +481,16 @@ static enum core_err open_launch(const struct sandbox_order *o, const char *bwra
 static enum core_err run(const struct sandbox_order *o, const char *bwrap, unsigned without, struct sandbox_end *end)
 {
     struct launch t = no_launch;
-    enum core_err err = open_launch(o, bwrap, without, &t, end);
-    if (!err) {
+    enum core_err err;
+    for (int starts = 1; !(err = open_launch(o, bwrap, without, &t, end)); starts++) {
         launch_watch(o, &t, end);
-        snprintf(end->why, sizeof end->why, "%s", t.no_network[0] ? t.no_network : t.not_grouped);
+        snprintf(end->why, sizeof end->why, "%s", t.refusal[0] ? t.refusal : t.not_grouped);
+        if (!t.is_outdated || starts == STARTS_MOST) break;
+        (void)launch_close(&t);
     }
     const bool ran = !err && read_report_number(&t, "\"exit-code\"", &end->code);
     const int status = t.status;
-    if (t.no_network[0]) err = CORE_ERR_FAILED;
+    if (t.refusal[0]) err = CORE_ERR_FAILED;
     const bool starved = launch_close(&t);
     if (err) return err;
     if (starved && end->how == SANDBOX_ENDED) end->how = SANDBOX_MEMORY;

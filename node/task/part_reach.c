@@ -326,6 +326,16 @@ static void list_needed(const struct task_reach *needs, struct sandbox_reach *ou
         out->folders[out->folder_count++] = (struct sandbox_folder){.path = f.path, .writable = f.writable};
 }
 
+// A sandbox gets no later mounts (sandbox/mounts.h). An automounter mounts a folder that is open, and keeps it.
+static void hold_folders(struct program_reach *r, const struct task_reach *needs)
+{
+    struct task_folder folder;
+    for (size_t at = 0; r->held_count < REACH_FOLDERS_MAX && task_reach_next_folder(needs, &at, &folder);) {
+        const int fd = open(folder.path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+        if (fd >= 0) r->held[r->held_count++] = fd;
+    }
+}
+
 enum core_err program_reach_open(struct program_reach *r, const struct task *t, struct sandbox_order *order)
 {
     const struct task_reach *needs = t->reach ? &t->reach->needs.reach : &(struct task_reach){0};
@@ -343,6 +353,7 @@ enum core_err program_reach_open(struct program_reach *r, const struct task *t, 
     else if (!(err = lent_reach_show(&r->lent, t->all->rt->home.path, &r->reach, &r->hidden)) &&
              !grant(&r->lent, needs, &r->reach, why))
         err = CORE_ERR_FAILED;  // the owner has just taken it back
+    if (!err) hold_folders(r, needs);
     if (!err && (r->reach.folder_count || r->reach.network)) order->reach = &r->reach;
     if (err || (!needs->workdir.size && !needs->variables.size)) return err;
     err = write_start(t->reach, order->folder);
@@ -353,4 +364,5 @@ void program_reach_close(struct program_reach *r)
 {
     free(r->hidden);
     free(r->words);
+    for (size_t i = 0; i < r->held_count; i++) close(r->held[i]);
 }

@@ -64,6 +64,8 @@ struct program_reach {
     struct sandbox_reach reach;
     char *hidden;
     const char **words;
+    int held[REACH_FOLDERS_MAX];  // the task's folders
+    size_t held_count;
 };
 
 // Adds the reach to an order, whose words may be replaced. The order points into `r`, which begins zeroed. Close it

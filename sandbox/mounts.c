@@ -1,0 +1,62 @@
+#include "sandbox/mounts.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/nsfs.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "core/path.h"
+#include "sandbox/aliases.h"
+#include "sandbox/sandbox.h"
+
+static bool is_shown(const char *path, const struct path_list *lent, bool gpus)
+{
+    for (size_t i = 0; i < lent->count; i++)
+        if (path_is_within(path, lent->items[i].path)) return true;
+    return path_is_within(path, "/etc") || (gpus && path_is_within(path, "/sys")) || sandbox_shows(path, gpus);
+}
+
+struct core_hash mounts_fingerprint(const struct sandbox_order *o)
+{
+    struct path_list lent = {0};
+    struct mount_table table;
+    struct hash_state state;
+    char real[PATH_MAX];
+    for (size_t i = 0; o->reach && i < o->reach->folder_count; i++)
+        if (realpath(o->reach->folders[i].path, real)) path_list_add(&lent, real, NULL);
+    hash_begin(&state);
+    (void)mount_table_open(&table);  // without the table, shown_plan shows no lent folder either
+    for (size_t i = 0; i < table.count; i++) {
+        const struct mount_entry *m = &table.items[i];
+        if (!is_shown(m->at, &lent, o->gpus)) continue;
+        hash_add(&state, m->device, strlen(m->device) + 1);
+        hash_add(&state, m->root, strlen(m->root) + 1);
+        hash_add(&state, m->at, strlen(m->at) + 1);
+    }
+    mount_table_close(&table);
+    path_list_free(&lent);
+    return hash_end(&state);
+}
+
+// A child does it, since a process with threads can't enter a user namespace.
+bool mounts_make_private(pid_t process)
+{
+    char path[64];
+    snprintf(path, sizeof path, "/proc/%ld/ns/mnt", (long)process);
+    const pid_t pid = fork();
+    if (pid == 0) {
+        const int mounts = open(path, O_RDONLY), owner = ioctl(mounts, NS_GET_USERNS);
+        if (setns(owner, CLONE_NEWUSER) || setns(mounts, CLONE_NEWNS)) _exit(1);
+        _exit(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) ? 1 : 0);
+    }
+    int status = -1;
+    while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR) continue;
+    return status == 0;
+}
