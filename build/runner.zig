@@ -3,12 +3,14 @@ const std = @import("std");
 
 pub fn object(b: *std.Build, target: std.Build.ResolvedTarget) std.Build.LazyPath {
     const root = b.createModule(.{ .target = target, .optimize = .ReleaseSmall, .link_libc = true, .strip = true });
-    // Copies, so that a change of either file, and of no other, builds it again.
+    // Copies, so that a change of these files, and of no other, builds it again.
     const files = b.addWriteFiles();
     _ = files.addCopyFile(b.path("sandbox/runner.h"), "sandbox/runner.h");
-    const main = files.addCopyFile(b.path("sandbox/runner/main.c"), "main.c");
     root.addIncludePath(files.getDirectory());
-    root.addCSourceFile(.{ .file = main, .flags = &.{ "-std=gnu11", "-D_GNU_SOURCE", "-Wall", "-Wextra", "-Werror" } });
+    inline for (.{ "main.c", "watchdog.c" }) |name| {
+        const file = files.addCopyFile(b.path("sandbox/runner/" ++ name), name);
+        root.addCSourceFile(.{ .file = file, .flags = &.{ "-std=gnu11", "-D_GNU_SOURCE", "-Wall", "-Wextra", "-Werror" } });
+    }
     const program = b.addExecutable(.{ .name = "runner", .root_module = root });
 
     const text =

@@ -18,6 +18,7 @@ enum { ASKED_MS = 5000, AT_A_TIME = 128 };
 
 struct asked {
     int fd;
+    int lease;  // 0: none
     const struct holder *holder;
     struct holder_order read;
     uint8_t packet[HOLDER_ORDER_MAX];
@@ -48,19 +49,35 @@ static void open_left(const char *folder)
     folder_open(path, true);
 }
 
+// Returns the packet's size; 0: it hasn't come whole.
+static size_t receive_order(struct asked *a)
+{
+    union {
+        struct cmsghdr head;
+        char room[CMSG_SPACE(sizeof(int))];
+    } control;
+    struct pollfd p = {.fd = a->fd, .events = POLLIN};
+    struct iovec packet = {a->packet, sizeof a->packet};
+    struct msghdr m = {.msg_iov = &packet, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = CMSG_LEN(sizeof(int))};
+    const ssize_t size = poll(&p, 1, ASKED_MS) == 1 ? recvmsg(a->fd, &m, MSG_CMSG_CLOEXEC) : -1;
+    if (size < 0) return 0;
+    if (m.msg_controllen >= CMSG_LEN(sizeof(int))) memcpy(&a->lease, CMSG_DATA(&control.head), sizeof a->lease);
+    return m.msg_flags & (MSG_TRUNC | MSG_CTRUNC) ? 0 : (size_t)size;
+}
+
 static void *run(void *context)
 {
     struct asked *a = context;
     struct sandbox_end end = {0};
-    struct pollfd p = {.fd = a->fd, .events = POLLIN};
-    const ssize_t size = poll(&p, 1, ASKED_MS) == 1 ? recv(a->fd, a->packet, sizeof a->packet, MSG_TRUNC) : -1;
-    if (size > 0 && (size_t)size <= sizeof a->packet &&
-        holder_order_read(a->packet, (size_t)size, a->holder->folder, &a->read)) {
+    const size_t size = receive_order(a);
+    if (size && holder_order_read(a->packet, size, a->holder->folder, &a->read)) {
+        a->read.order.lease = a->lease;
         a->read.order.asker = a->fd;
         const enum core_err err = sandbox_run(&a->read.order, &end);
         open_left(a->read.order.folder);
         send_end(a->fd, err, &end);
     }
+    if (a->lease > 0) close(a->lease);
     close(a->fd);
     free(a);
     atomic_fetch_sub(&asked_now, 1);

@@ -6,7 +6,7 @@
 //   gives all users access to the part's files
 //   connects                         ->   ASKED: closed unread unless the other end is the peer's user, or root
 //   the order, one packet            ->   closed if it is malformed, above the limits, or names a folder elsewhere
-//                                         RUNS: sandbox_run, with the holder's own control groups
+//   .. with its lease's timer, if any     RUNS: sandbox_run, with the holder's own control groups
 //   a byte to freeze or thaw it      ->   as sandbox_order.asker
 //   closes early: the part is over   ->   the program is ended
 //   the end, one packet              <-   ENDED: all users can access the program's output; the connection is closed

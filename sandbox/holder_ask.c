@@ -61,6 +61,18 @@ static int reach(const char *socket_path)
     return -1;
 }
 
+static bool send_order(int fd, struct iovec packet, int lease)
+{
+    union {
+        struct cmsghdr head;
+        char room[CMSG_SPACE(sizeof(int))];
+    } control = {.head = {.cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
+    memcpy(CMSG_DATA(&control.head), &lease, sizeof lease);
+    const struct msghdr m = {
+        .msg_iov = &packet, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = lease > 0 ? sizeof control : 0};
+    return sendmsg(fd, &m, MSG_NOSIGNAL) == (ssize_t)packet.iov_len;
+}
+
 static enum core_err read_end(int fd, struct sandbox_end *end)
 {
     uint8_t bytes[64 + SANDBOX_WHY_SIZE];
@@ -99,7 +111,7 @@ enum core_err holder_run(const char *socket_path, const struct sandbox_order *or
         snprintf(end->why, sizeof end->why, "no program answers at %.60s: 'systemctl start mycel-tasks'", socket_path);
         err = CORE_ERR_REFUSED;
     }
-    if (!err && send(fd, packet, size, MSG_NOSIGNAL) != (ssize_t)size) err = CORE_ERR_IO;
+    if (!err && !send_order(fd, (struct iovec){packet, size}, order->lease)) err = CORE_ERR_IO;
     free(packet);
     struct pollfd p[] = {{.fd = fd, .events = POLLIN}, {.fd = order->asker > 0 ? order->asker : -1, .events = POLLIN}};
     while (!err) {

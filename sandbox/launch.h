@@ -14,7 +14,7 @@ struct sandbox_order;
 enum { LAUNCH_WHY_SIZE = 120 };
 
 struct launch {
-    pid_t pid;   // bubblewrap's; 0: nothing was started, or it is closed
+    pid_t pid;   // bubblewrap's, or its watchdog's; 0: nothing was started, or it is closed
     int pid_fd;  // -1: the kernel has none
     bool has_ended;
     int status;

@@ -22,9 +22,6 @@
 #include "sandbox/runner.h"
 #include "sandbox/unconfined.h"
 
-extern const uint8_t runner_image[];  // build/runner.zig
-extern const uint64_t runner_image_size;
-
 enum { AGE_MS = 5000, DISK_DRIFT = 16, FILES = 0, TMP, PLACES, MODE = 0755 };
 static const char *const place_names[PLACES] = {"files", "tmp"};
 
@@ -53,7 +50,7 @@ static bool can_serve(const struct sandbox_order *o)
 static struct core_hash key_of(const struct sandbox_order *o)
 {
     const uint64_t numbers[] = {o->limits.memory_bytes, o->limits.processes, o->limits.cpus, o->gpus, o->own,
-                                o->dedicated,           o->sent_count};
+                                o->dedicated,           o->sent_count, (uint64_t)o->lease};
     struct hash_state state;
     hash_begin(&state);
     hash_add(&state, numbers, sizeof numbers);

@@ -7,6 +7,7 @@
 #ifndef SANDBOX_RUNNER_H
 #define SANDBOX_RUNNER_H
 
+#include <signal.h>
 #include <stdint.h>
 
 #define RUNNER_PATH "/mycel-runner"  // inside the sandbox
@@ -18,5 +19,14 @@ struct runner_end {
     uint32_t memory_kib;
     uint32_t is_clean;  // 1: the program has left nothing in the kernel that the next one could notice
 };
+
+extern const uint8_t runner_image[];  // build/runner.zig
+extern const uint64_t runner_image_size;
+
+// Started under any other name than RUNNER_PATH, the same program is a watchdog (lease.h), and its words are a command
+// to run. That gets the descriptors below the timer's. The watchdog exits with its status, or by WATCHDOG_EXPIRED.
+#define WATCHDOG_NAME "lease-watchdog"
+enum { WATCHDOG_TIMER_FD = 10, WATCHDOG_EXPIRED = SIGALRM };
+int watchdog_run(char *const *words);
 
 #endif

@@ -27,8 +27,10 @@
 #include "sandbox/groups.h"
 #include "sandbox/holder.h"
 #include "sandbox/launch.h"
+#include "sandbox/lease.h"
 #include "sandbox/mounts.h"
 #include "sandbox/network.h"
+#include "sandbox/runner.h"
 #include "sandbox/session.h"
 #include "sandbox/unconfined.h"
 #include "sandbox/usage.h"
@@ -44,8 +46,11 @@ enum {
     FILES_MAX = 1024,
     STARTS_MOST = 5,  // of one sandbox, while the mounts keep changing
     COULD_NOT = 125,  // exit status of the child before bubblewrap runs
+    WATCHDOG_FD = WATCHDOG_TIMER_FD + 1,  // its program
+    SPARE_FD,  // the child's first descriptor without a fixed meaning
 };
 
+_Static_assert(BWRAP_ETC_FD + ETC_FILES_MAX <= WATCHDOG_TIMER_FD, "bubblewrap's descriptors come first");
 _Static_assert((int)LAUNCH_WHY_SIZE == (int)SANDBOX_WHY_SIZE, "network_begin writes so much");
 
 static const struct launch no_launch = {.pid_fd = -1, .group.enter = -1, .fd = -1, .asks = -1, .runner = -1};
@@ -65,6 +70,7 @@ struct child {
     const char *top;            // for root: the folder shown as /tmp, since nobody can't reach its real path; else NULL
     int null, out, err, tells, calls, asks;
     int group;  // file for entering it; -1: no group
+    int lease, watchdog;  // the timer, and the program that watches it; -1: none
     int nice;
     pid_t peer;
     gid_t groups[GPU_GROUPS_MAX];  // groups without members
@@ -106,9 +112,34 @@ static bool become_nobody(const struct child *c)
 // peer.
 static bool stand_alone(pid_t peer)
 {
-    file_close_range(STDERR_FILENO + 1, ~0u);
     return setsid() > 0 && prctl(PR_SET_CHILD_SUBREAPER, 1) == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
            getppid() == peer;
+}
+
+// Gives the descriptors their fixed numbers, and closes all others.
+static bool place_descriptors(const struct child *c)
+{
+    int fds[SPARE_FD] = {c->null, c->out, c->err};
+    for (int i = STDERR_FILENO + 1; i < SPARE_FD; i++) fds[i] = -1;
+    if (c->bwrap) {
+        fds[BWRAP_TELLS_FD] = c->tells;
+        fds[BWRAP_CALLS_FD] = c->calls;
+        fds[BWRAP_ASKS_FD] = c->asks;
+        for (size_t i = 0; i < c->bwrap->etc.count; i++) fds[BWRAP_ETC_FD + i] = c->bwrap->etc.fds[i];
+    }
+    fds[WATCHDOG_TIMER_FD] = c->lease;
+    fds[WATCHDOG_FD] = c->watchdog;
+    for (int i = 0; i < SPARE_FD; i++) {
+        if (fds[i] < 0 || fds[i] >= SPARE_FD) continue;
+        fds[i] = fcntl(fds[i], F_DUPFD, SPARE_FD);  // another one may need its number
+        if (fds[i] < 0) return false;
+    }
+    for (int i = 0; i < SPARE_FD; i++) {
+        close(i);
+        if (fds[i] >= 0 && dup3(fds[i], i, i == WATCHDOG_FD ? O_CLOEXEC : 0) < 0) return false;
+    }
+    file_close_range(SPARE_FD, ~0u);
+    return true;
 }
 
 static void run_child(const struct child *c)
@@ -118,20 +149,7 @@ static void run_child(const struct child *c)
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     signal(SIGPIPE, SIG_DFL);
-    // Its own descriptors may have the numbers that others must get.
-    const int tells = fcntl(c->tells, F_DUPFD, 10), null = fcntl(c->null, F_DUPFD, 10),
-              out = fcntl(c->out, F_DUPFD, 10), err = fcntl(c->err, F_DUPFD, 10), calls = fcntl(c->calls, F_DUPFD, 10),
-              asks = fcntl(c->asks, F_DUPFD, 10), group = c->group >= 0 ? fcntl(c->group, F_DUPFD, 10) : -1;
-    const int etc_count = c->bwrap ? (int)c->bwrap->etc.count : 0;
-    int etc[ETC_FILES_MAX];
-    for (int i = 0; i < etc_count; i++) etc[i] = fcntl(c->bwrap->etc.fds[i], F_DUPFD, 10);
-    for (int i = 0; i < etc_count; i++)
-        if (dup2(etc[i], BWRAP_ETC_FD + i) < 0) _exit(COULD_NOT);
-    if (dup2(null, 0) < 0 || dup2(out, 1) < 0 || dup2(err, 2) < 0 || dup2(tells, BWRAP_TELLS_FD) < 0 ||
-        dup2(calls, BWRAP_CALLS_FD) < 0 || dup2(asks, BWRAP_ASKS_FD) < 0)
-        _exit(COULD_NOT);
-    if (group >= 0 && write(group, "0", 1) != 1) _exit(COULD_NOT);
-    file_close_range(BWRAP_ETC_FD + (unsigned)etc_count, ~0u);
+    if ((c->group >= 0 && write(c->group, "0", 1) != 1) || !place_descriptors(c)) _exit(COULD_NOT);
     // the first process to be killed if the machine runs out of memory
     const int score = open("/proc/self/oom_score_adj", O_WRONLY);
     if (score >= 0 && write(score, "1000", 4) < 0) _exit(COULD_NOT);
@@ -143,7 +161,10 @@ static void run_child(const struct child *c)
         (!c->writes_outside && !limit(RLIMIT_FSIZE, c->limits.disk_bytes)) || (c->top && !become_nobody(c)) ||
         (unconfined_is_on() && !stand_alone(c->peer)))
         _exit(COULD_NOT);
-    execve(c->words[0], c->words, no_environment);
+    if (c->lease >= 0)
+        fexecve(WATCHDOG_FD, c->words, no_environment);
+    else
+        execve(c->words[0], c->words, no_environment);
     _exit(COULD_NOT);
 }
 
@@ -323,6 +344,8 @@ void launch_watch(const struct sandbox_order *o, struct launch *t, struct sandbo
         if (how == SANDBOX_LATE && !f.frozen) warn(o, t, &end->memory_bytes);
         if (how != SANDBOX_ENDED) stop(t);
     }
+    const bool has_expired = o->lease > 0 && WIFSIGNALED(t->status) && WTERMSIG(t->status) == WATCHDOG_EXPIRED;
+    if (has_expired) how = SANDBOX_CANCELLED;
     end->how = t->refusal[0] ? SANDBOX_ENDED : how;
 }
 
@@ -391,6 +414,8 @@ static enum core_err start(const struct sandbox_order *o, char *const *words, co
                       .err = launch_make_file(o->folder, "err"),
                       .calls = calls,
                       .group = t->group.enter,
+                      .lease = o->lease > 0 ? o->lease : -1,
+                      .watchdog = o->lease > 0 ? lease_watchdog_open() : -1,
                       .nice = nice_of(o),
                       .peer = getpid(),
                       .limits = o->limits};
@@ -398,7 +423,8 @@ static enum core_err start(const struct sandbox_order *o, char *const *words, co
     choose_cpus(&c, o->affinity);
     for (size_t i = 0; o->reach && i < o->reach->folder_count; i++) c.writes_outside |= o->reach->folders[i].writable;
     if (o->gpus) c.group_count = gpu_nodes_groups("/dev", c.groups);
-    if (c.null < 0 || c.out < 0 || c.err < 0 || pipe2(ends, O_CLOEXEC | O_NONBLOCK) ||
+    const bool lacks_file = c.null < 0 || c.out < 0 || c.err < 0 || (c.lease >= 0 && c.watchdog < 0);
+    if (lacks_file || pipe2(ends, O_CLOEXEC | O_NONBLOCK) ||
         socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, asks))
         err = core_error_from_errno(errno);
     c.tells = ends[1];
@@ -409,7 +435,7 @@ static enum core_err start(const struct sandbox_order *o, char *const *words, co
     if (!err) t->pid = pid;
     if (!err) t->pid_fd = (int)syscall(SYS_pidfd_open, pid, 0);
     t->yields = o->dedicated;
-    const int opened[] = {c.null, c.out, c.err, ends[1], asks[1]};
+    const int opened[] = {c.null, c.out, c.err, c.watchdog, ends[1], asks[1]};
     for (size_t i = 0; i < sizeof opened / sizeof *opened; i++)
         if (opened[i] >= 0) close(opened[i]);
     t->fd = ends[0];
@@ -508,7 +534,7 @@ static enum core_err run_unconfined(const struct sandbox_order *o, struct sandbo
     char **command = unconfined_command(o->folder, o->words, o->reach);
     if (!command) return CORE_ERR_NO_MEMORY;
     enum core_err err = unconfined_link_sent(o->folder, o->sent, o->sent_names, o->sent ? o->sent_count : 0);
-    if (!err) err = start(o, command, NULL, NULL, STDERR_FILENO, &t);  // the filter's descriptor isn't read
+    if (!err) err = start(o, command, NULL, NULL, -1, &t);
     if (t.asks >= 0) close(t.asks);
     t.asks = -1;
     if (!err) {

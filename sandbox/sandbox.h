@@ -58,6 +58,7 @@ struct sandbox_order {
     const struct sandbox_reach *reach;  // NULL: none
     const _Atomic bool *cancelled;      // may be NULL
     int asker;  // a socket that ends the program when its other end closes, and takes the bytes below; 0: none
+    int lease;  // a timer that ends the program (lease.h); 0: none
 };
 
 // All processes of a frozen program are stopped. One that computes all the same, woken by a timer, ends as LATE.
@@ -68,7 +69,7 @@ enum sandbox_how {
     SANDBOX_LATE,    // it exceeded its time limit, and got SIGTERM before SIGKILL; ..
     SANDBOX_MEMORY,  // .. or another limit
     SANDBOX_DISK,
-    SANDBOX_CANCELLED,  // the peer is stopping
+    SANDBOX_CANCELLED,  // by the peer, or by the end of its lease
 };
 
 struct sandbox_end {

@@ -14,6 +14,7 @@
 //   2. A worker lists a part until its program has ended. An earlier request without the part has an earlier version.
 //   3. A worker stops its programs `ms` after it wrote the last request that was decided. A voter revokes the lease
 //      only `ms` and a margin after it saw that decision, which is later. So the clocks' rates matter, not their times.
+//      If the worker hangs, a watchdog stops its programs within that margin (sandbox/lease.h).
 #include <stdlib.h>
 #include <string.h>
 

@@ -81,6 +81,7 @@ static enum core_err run_program(struct task_part *p)
                                         .affinity = &p->affinity,
                                         .limits = p->limits,
                                         .cancelled = &p->job.cancelled,
+.lease = p->task->lease,
                                         .reused = p->reuses ? &p->task->all->reused[p->slot].sandbox : NULL};
     part_table_row(&p->task->inputs.table, p->input_number, part_name(p, name), &row);
     const bool named = placeholders_replace(p->program, p->placeholders, &row, command);
@@ -224,6 +225,10 @@ static void part_done(struct worker_job *job);
 static void run(struct task_part *p)
 {
     struct tasks *all = p->task->all;
+    if (!task_arm_lease(p->task)) {
+        part_lose(p, "can't make a timer for its lease");
+        return;
+    }
     part_room_take(p);
     if (!p->task->warm && !tasks_thread(all, p->slot)) {
         part_room_free(p);
@@ -334,6 +339,8 @@ static void part_done(struct worker_job *job)
     const bool cancelled = job->err == CORE_ERR_INTERRUPTED || p->end.how == SANDBOX_CANCELLED;
     // The part may have seen its worker end before it saw its own cancellation: that is no failure of its program.
     const bool cut_short = cancelled || (had_worker && (job->err || p->end.code || p->batch));
+    // Its watchdog may have been faster than this loop.
+    if (cancelled && p->task->lease && !atomic_load(&job->cancelled)) p->stopped = true;
     if (cut_short && p->stopped && !all->stopping) {
         part_stopped(p);
         return;

@@ -248,6 +248,7 @@ static void forget(struct task *t)
     task_inputs_free(&t->inputs);
     model_sent_free(t->model);
     part_reach_close(t);
+    if (t->lease) close(t->lease);
     free(t->kernel);
     free(t->warm);
     offered_files_release(t->offered);

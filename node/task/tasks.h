@@ -94,6 +94,7 @@ struct task {
     struct task_kernel *kernel;     // kernel_slots.h; NULL: it is none, or nothing was lent to it
     struct warm_task *warm;         // its parts are warm workers (warm.h), and it has no job; else NULL
     struct offered_files *offered;  // that its workers see (offered_files.h), and may run for; else NULL
+    int lease;  // its timer (sandbox/lease.h), from its first running part on; 0: none
     bool asked;                     // the task has asked how much this peer lends
     uint32_t slots, ahead;
     char why[TASK_WHY_SIZE];
@@ -216,7 +217,8 @@ void tasks_review(struct tasks *all, bool gpus_withdrawn);
 
 // TASK_WORK_STOP. The list of parts stays as it is, since a caller may be going through it.
 void tasks_stop_part(struct tasks *all, const struct task_work *work);
-void task_fence(struct task *t);         // stops the task's parts if their lease has ended
+// Sets the timer of the task's lease, if it needs one. False: there is no descriptor for it.
+bool task_arm_lease(struct task *t);
 void part_stopped(struct task_part *p);  // reports that, and frees it
 struct task_part *part_find(const struct task *t, const struct task_work *work);  // NULL: it isn't here
 // No part begins for a while from now on. Returns the number of those that are still here.

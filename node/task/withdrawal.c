@@ -10,8 +10,11 @@
 #include "node/task/kernel/kernel_batch.h"
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
+#include "sandbox/lease.h"
 
 enum { DRAIN_MS = 30000 };  // a drain ends by itself when nobody asks for it any more
+
+static void follow_lease(struct task *t);
 
 // Ends the task's programs on this peer, idle ones too. Other members take its parts.
 static void give_back(struct task *t)
@@ -46,7 +49,7 @@ void tasks_review(struct tasks *all, bool gpus_withdrawn)
 {
     for (struct task *t = all->first; t; t = t->next) {
         if (t->warm) continue;
-        task_fence(t);
+        follow_lease(t);
         // The owner's own parts may finish, but a worker that gets no further ones only holds memory.
         const bool is_done_here = !t->parts && !all->self->options->lend_percent;
         if (task_is_withdrawn(t) || is_done_here || (gpus_withdrawn && !t->builtin)) give_back(t);
@@ -128,14 +131,36 @@ void tasks_stop_part(struct tasks *all, const struct task_work *work)
         tasks_tell(all, &work->run, &(struct task_reply){.what = TASK_STOPPED, .part = work->part, .slot = work->slot});
 }
 
-// The task stops them itself, unless a full disk has halted it.
-void task_fence(struct task *t)
+// UINT64_MAX: its parts need no lease.
+static uint64_t lease_end_ms(const struct task *t)
 {
-    const struct job *job = t->parts ? peer_job_find(t->all->protocol->peer, &t->run, &task_kind) : NULL;
+    const struct job *job = t->warm ? NULL : peer_job_find(t->all->protocol->peer, &t->run, &task_kind);
     struct task_status status;
-    if (!job) return;
+    if (!job) return UINT64_MAX;
     task_status(job, &status);
-    for (struct task_part *p = t->parts; p && t->all->rt->now_ms >= status.lease_ms; p = p->next) stop(p);
+    return status.lease_ms;
+}
+
+bool task_arm_lease(struct task *t)
+{
+    const uint64_t until_ms = lease_end_ms(t);
+    if (until_ms == UINT64_MAX) return true;
+    if (!t->lease) {
+        const int timer = lease_timer_open();
+        if (timer < 0) return false;
+        t->lease = timer;
+    }
+    lease_timer_set(t->lease, until_ms);
+    return true;
+}
+
+// Passes a renewal on, or stops the parts of an ended lease. The task stops them itself, unless a full disk halts it.
+static void follow_lease(struct task *t)
+{
+    if (!t->parts) return;
+    if (t->lease) (void)task_arm_lease(t);
+    if (t->all->rt->now_ms < lease_end_ms(t)) return;
+    for (struct task_part *p = t->parts; p; p = p->next) stop(p);
 }
 
 void part_stopped(struct task_part *p)

@@ -113,8 +113,9 @@ static struct runner_end finish(pid_t program)
     }
 }
 
-int main(void)
+int main(int count, char **arguments)
 {
+    if (count && strcmp(arguments[0], RUNNER_PATH) != 0) return watchdog_run(arguments);
     static char bytes[RUNNER_WORDS_BYTES];
     static const char *words[SHELL_WORDS + RUNNER_WORDS_MAX + 1] = {"/bin/sh", "-c", "exec \"$@\"", "mycel"};
     struct runner_end end = {.is_clean = 1};
