@@ -31,7 +31,7 @@ enum {
     OUTBOX_EFFECTS = PEER_OUTBOX_EFFECTS + PEER_OUTBOX_JOB_EFFECTS * JOBS_MAX + 1024,
     OUTBOX_BYTES = 32 << 20,
     BLOBS_MAX = 8192,
-    DESCRIPTORS = 2 * CONTROL_DESCRIPTORS,
+    DESCRIPTORS = 4 * CONTROL_DESCRIPTORS,  // half of them for the slots of a large host
     JOIN_MS = 10000
 };
 enum { BRIEF_S = 5 };      // lifetime of a certificate with MYCEL_FAULT=brief

@@ -4,8 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/types.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "sandbox/gpu_nodes.h"
@@ -177,19 +179,30 @@ static void add_gpus(struct bwrap *b, const struct sandbox_affinity *affinity)
         add_all(b, (const char *const[]){"--ro-bind-try", folders[i], folders[i], NULL});
 }
 
+// Before 5.14, Linux counts all of the user's processes against the limit, so it must leave room for the other slots'.
+static uint32_t process_limit(uint32_t own)
+{
+    enum { PER_CPU = 8 };
+    struct utsname system;
+    struct rlimit allowed;
+    if (uname(&system) || strverscmp(system.release, "5.14") >= 0 || getrlimit(RLIMIT_NPROC, &allowed)) return own;
+    const uint32_t all = own + PER_CPU * (uint32_t)sysconf(_SC_NPROCESSORS_ONLN);
+    return all < allowed.rlim_max ? all : (uint32_t)allowed.rlim_max;
+}
+
 void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *program, unsigned without,
                 const char *folder, const char *sent)
 {
     char number[16], tells[16], calls[16];
     *b = (struct bwrap){0};
-    snprintf(number, sizeof number, "%u", o->limits.processes);
+    snprintf(number, sizeof number, "%u", process_limit(o->limits.processes));
     snprintf(tells, sizeof tells, "%d", BWRAP_TELLS_FD);
     snprintf(calls, sizeof calls, "%d", BWRAP_CALLS_FD);
     add(b, program);
     if (!(without & BWRAP_WITHOUT_NO_NAMESPACES)) add(b, BWRAP_NO_NAMESPACES);
-    add_all(b, (const char *const[]){"--unshare-user", "--unshare-all", "--die-with-parent", "--new-session",
-                                     "--cap-drop", "ALL", "--hostname", ETC_USER, "--json-status-fd",
-                                     tells, "--seccomp", calls, NULL});
+    add_all(b,
+            (const char *const[]){"--unshare-user", "--unshare-all", "--die-with-parent", "--new-session", "--cap-drop",
+                                  "ALL", "--hostname", ETC_USER, "--json-status-fd", tells, "--seccomp", calls, NULL});
     // These are all the variables, since bubblewrap itself is started without any.
     add_all(b, (const char *const[]){"--setenv", "PATH", path_variable, "--setenv", "HOME", "/task", "--setenv", "LANG",
                                      "C.UTF-8", "--setenv", "XDG_CACHE_HOME", "/tmp", NULL});

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -14,7 +15,7 @@
 #include "core/bytes.h"
 #include "sandbox/folder.h"
 
-enum { ASKED_MS = 5000, AT_A_TIME = 128 };
+enum { ASKED_MS = 5000, AT_A_TIME = 2048 };  // a peer's 512 slots, and its idle workers
 
 struct asked {
     int fd;
@@ -58,7 +59,8 @@ static size_t receive_order(struct asked *a)
     } control;
     struct pollfd p = {.fd = a->fd, .events = POLLIN};
     struct iovec packet = {a->packet, sizeof a->packet};
-    struct msghdr m = {.msg_iov = &packet, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = CMSG_LEN(sizeof(int))};
+    struct msghdr m = {
+        .msg_iov = &packet, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = CMSG_LEN(sizeof(int))};
     const ssize_t size = poll(&p, 1, ASKED_MS) == 1 ? recvmsg(a->fd, &m, MSG_CMSG_CLOEXEC) : -1;
     if (size < 0) return 0;
     if (m.msg_controllen >= CMSG_LEN(sizeof(int))) memcpy(&a->lease, CMSG_DATA(&control.head), sizeof a->lease);
@@ -135,6 +137,9 @@ static int listen_at(const char *path)
 enum core_err holder_serve(const struct holder *holder)
 {
     folder_open(holder->folder, true);  // deletes what programs left when the last holder was killed
+    struct rlimit files;                // each program takes several
+    if (!getrlimit(RLIMIT_NOFILE, &files))
+        (void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
     const int listener = listen_at(holder->socket);
     if (listener < 0) return core_error_from_errno(errno);
     holder->ready();

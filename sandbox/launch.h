@@ -28,9 +28,9 @@ struct launch {
     int asks;  // a socket, until the program runs
     bool asked;
     struct sandbox_network *network;
-    struct core_hash mounts;  // their fingerprint before the start (mounts.h)
-    bool gets_mounts;  // the machine's later ones appear in it
-    bool is_outdated;  // they have changed before the program ran
+    struct core_hash mounts;        // their fingerprint before the start (mounts.h)
+    bool gets_mounts;               // the machine's later ones appear in it
+    bool is_outdated;               // they have changed before the program ran
     char refusal[LAUNCH_WHY_SIZE];  // why the program wasn't let run, or run on
     // ---- of a reused sandbox ----
     bool has_runner;

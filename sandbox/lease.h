@@ -21,7 +21,7 @@
 
 enum { LEASE_GRACE_MS = 3000 };  // a peer passes a renewal on within a second
 
-int lease_timer_open(void);  // the caller closes it; -1 and errno
+int lease_timer_open(void);                          // the caller closes it; -1 and errno
 void lease_timer_set(int timer, uint64_t until_ms);  // the lease's end, by CLOCK_BOOTTIME
 // The watchdog's program as a file in memory, for fexecve. The caller closes it; -1 and errno.
 int lease_watchdog_open(void);

@@ -49,8 +49,8 @@ static bool can_serve(const struct sandbox_order *o)
 // A hash of all that is fixed when a sandbox starts, but the size of its largest file.
 static struct core_hash key_of(const struct sandbox_order *o)
 {
-    const uint64_t numbers[] = {o->limits.memory_bytes, o->limits.processes, o->limits.cpus, o->gpus, o->own,
-                                o->dedicated,           o->sent_count, (uint64_t)o->lease};
+    const uint64_t numbers[] = {o->limits.memory_bytes, o->limits.processes, o->limits.cpus,    o->gpus, o->own,
+                                o->dedicated,           o->sent_count,       (uint64_t)o->lease};
     struct hash_state state;
     hash_begin(&state);
     hash_add(&state, numbers, sizeof numbers);
@@ -200,7 +200,8 @@ static struct reused_sandbox *open_sandbox(const struct sandbox_order *o, const 
     const struct slice image = {runner_image, runner_image_size};
     const bool has_started = s->is_launched && !launch_runner(&order, image, &s->launch, &end);
     if (has_started) launch_watch(&order, &s->launch, &end);
-    const bool is_ready = has_started && hear_end(s, &ready) && !has_mount_paths(s, o, FILES) && !has_mount_paths(s, o, TMP);
+    const bool is_ready =
+        has_started && hear_end(s, &ready) && !has_mount_paths(s, o, FILES) && !has_mount_paths(s, o, TMP);
     s->has_failed = !is_ready;
     s->launch.folder = s->folder;
     if (!is_ready) end_sandbox(s);

@@ -44,10 +44,10 @@ enum {
     STOP_MS = 5000,     // time for killed processes to disappear
     GRACE_S = 30,       // from SIGTERM to SIGKILL, unless the time limit is shorter
     FILES_MAX = 1024,
-    STARTS_MOST = 5,  // of one sandbox, while the mounts keep changing
-    COULD_NOT = 125,  // exit status of the child before bubblewrap runs
+    STARTS_MOST = 5,                      // of one sandbox, while the mounts keep changing
+    COULD_NOT = 125,                      // exit status of the child before bubblewrap runs
     WATCHDOG_FD = WATCHDOG_TIMER_FD + 1,  // its program
-    SPARE_FD,  // the child's first descriptor without a fixed meaning
+    SPARE_FD,                             // the child's first descriptor without a fixed meaning
 };
 
 _Static_assert(BWRAP_ETC_FD + ETC_FILES_MAX <= WATCHDOG_TIMER_FD, "bubblewrap's descriptors come first");
@@ -69,7 +69,7 @@ struct child {
     bool writes_outside;        // to a lent folder, where the limit of its disk doesn't hold
     const char *top;            // for root: the folder shown as /tmp, since nobody can't reach its real path; else NULL
     int null, out, err, tells, calls, asks;
-    int group;  // file for entering it; -1: no group
+    int group;            // file for entering it; -1: no group
     int lease, watchdog;  // the timer, and the program that watches it; -1: none
     int nice;
     pid_t peer;
@@ -185,8 +185,7 @@ static bool refuse_other_mounts(const struct sandbox_order *o, struct launch *t)
     return true;
 }
 
-static enum sandbox_how judge(const struct sandbox_order *o, struct launch *t, uint64_t since_ms,
-                              uint64_t *peak_bytes)
+static enum sandbox_how judge(const struct sandbox_order *o, struct launch *t, uint64_t since_ms, uint64_t *peak_bytes)
 {
     const uint64_t memory_bytes = usage_memory(t->pid);
     if (memory_bytes > *peak_bytes) *peak_bytes = memory_bytes;
@@ -424,8 +423,7 @@ static enum core_err start(const struct sandbox_order *o, char *const *words, co
     for (size_t i = 0; o->reach && i < o->reach->folder_count; i++) c.writes_outside |= o->reach->folders[i].writable;
     if (o->gpus) c.group_count = gpu_nodes_groups("/dev", c.groups);
     const bool lacks_file = c.null < 0 || c.out < 0 || c.err < 0 || (c.lease >= 0 && c.watchdog < 0);
-    if (lacks_file || pipe2(ends, O_CLOEXEC | O_NONBLOCK) ||
-        socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, asks))
+    if (lacks_file || pipe2(ends, O_CLOEXEC | O_NONBLOCK) || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, asks))
         err = core_error_from_errno(errno);
     c.tells = ends[1];
     c.asks = asks[1];

@@ -3,7 +3,8 @@
 //
 //   ATTEMPTS   u64 the worker's Unix ms | u8 1: it has come late, and asks for the others' | f32 parts a second of all
 //              its slots, for a kernel | for each: u32 first part | u16 count | u8 1: a copy | u32 its age in ms |
-//              u32 ms that it should take, 0: unknown
+//              u32 ms that it should take, 0: unknown. It holds 256 attempts, of which members of 1.2 read 64
+//   FURTHER_ATTEMPTS   the same for the rest. It follows each full ATTEMPTS, and replaces only its own kind
 //   CLAIMS     the same for a kernel's workers of 1.1, with new batches only: f32 parts a second | for each: u32 first
 //              part | u32 count | u32 ms that it should take
 //
@@ -19,6 +20,9 @@ enum {
     CLAIMS_MOST = 4 * TASK_SLOTS_MAX,  // of one worker, with those that linger
     ATTEMPTS_HEAD = 13,
     ATTEMPT_SIZE = 15,
+    ATTEMPTS_MOST = TASK_SLOTS_MAX / 2,  // in a statement
+    ATTEMPTS_FULL = ATTEMPTS_HEAD + ATTEMPTS_MOST * ATTEMPT_SIZE,
+    ATTEMPTS_PER_MS = 4,                 // that a large worker announces at most: 60 kB a second
     SILENT_MS = 3 * TASK_OFFER_MOST_MS,  // lifetime of a claim that isn't repeated
     OLDER_MS = 40000,                    // .. and of a batch of 1.1 beyond its expected time
     REORDERED_MS = 30000,                // a statement that is older than the last by more comes from a reset clock
@@ -27,6 +31,8 @@ enum {
     FASTER = 4,                          // a kernel's slot that is so many times as fast as a batch's doesn't wait
     TAIL_MS = 20,
 };
+
+_Static_assert((int)ATTEMPTS_FULL <= (int)STATEMENT_BODY, "two statements hold all attempts");
 
 // ---- the table ----
 
@@ -140,13 +146,13 @@ static void note_claim(struct task_job *m, struct task_worker *w, const struct t
 }
 
 // A claim that the worker has dropped lingers, since its result may still be on the way.
-static void drop_claims(struct task_job *m, struct task_worker *w, uint64_t now_ms)
+static void drop_claims(struct task_job *m, struct task_worker *w, bool is_further, uint64_t now_ms)
 {
     for (uint32_t i = w->claim_count; i-- > 0;) {
         struct task_claim *c = &w->claims[i];
         if (is_closed(m, c)) {
             remove_claim(m, w, i);
-        } else if (c->source != TASK_CLAIM_DROPPED) {
+        } else if (c->source != TASK_CLAIM_DROPPED && c->is_further == is_further) {
             c->source = TASK_CLAIM_DROPPED;
             c->until_ms = now_ms + task_news_ms(m);
             if (c->until_ms < m->expiry_ms) m->expiry_ms = c->until_ms;
@@ -154,7 +160,8 @@ static void drop_claims(struct task_job *m, struct task_worker *w, uint64_t now_
     }
 }
 
-void task_attempts_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms)
+void task_attempts_word(struct task_job *m, const struct core_id *author, struct slice body, bool is_further,
+                        uint64_t now_ms)
 {
     struct reader r = reader_over(body.data, body.size);
     const uint64_t unix_ms = read_u64(&r);
@@ -169,12 +176,14 @@ void task_attempts_word(struct task_job *m, const struct core_id *author, struct
     if (!w || (unix_ms < w->claims_ms && w->claims_ms - unix_ms < REORDERED_MS)) return;
     w->claims_ms = unix_ms;
     w->rate = rate;
-    if (r.at < r.size) w->part_ms = 0;
+    if (r.at < r.size && !is_further) w->part_ms = 0;
     w->older = false;
-    drop_claims(m, w, now_ms);
+    const bool lists_all = !is_further && body.size < ATTEMPTS_FULL;
+    drop_claims(m, w, is_further, now_ms);
+    if (lists_all) drop_claims(m, w, true, now_ms);
     task_claims_review(m, w, now_ms);
-    for (uint32_t i = 0; i < TASK_SLOTS_MAX && r.at < r.size; i++) {
-        struct task_claim c = {.until_ms = now_ms + SILENT_MS, .source = TASK_CLAIM_TOLD};
+    for (uint32_t i = 0; i < ATTEMPTS_MOST && r.at < r.size; i++) {
+        struct task_claim c = {.until_ms = now_ms + SILENT_MS, .source = TASK_CLAIM_TOLD, .is_further = is_further};
         c.first = read_u32(&r);
         c.count = read_u16(&r);
         c.copy = read_u8(&r);
@@ -196,7 +205,7 @@ void task_claims_word(struct task_job *m, const struct core_id *author, struct s
     if (!m->batches || !w || w == task_self(m) || w->claims_ms || r.failed || !is_rate(rate)) return;
     w->rate = rate;
     task_claims_review(m, w, now_ms);
-    for (uint32_t i = 0; i < TASK_SLOTS_MAX && r.at < r.size; i++) {
+    for (uint32_t i = 0; i < TASK_SLOTS_1_2 && r.at < r.size; i++) {
         const uint64_t most_ms = (uint64_t)m->spec.seconds * 1000 + TASK_BATCH_MS;
         struct task_claim c = {.since_ms = now_ms, .source = TASK_CLAIM_PRESUMED};
         c.first = read_u32(&r);
@@ -229,7 +238,7 @@ uint32_t task_claims_before(const struct task_job *m, const struct task_attempt 
 
 static void say_new_batches(struct task_job *m, struct outbox *out)
 {
-    uint8_t body[4 + TASK_SLOTS_MAX * 12];
+    uint8_t body[4 + TASK_SLOTS_1_2 * 12];
     struct writer w = writer_over(body, sizeof body);
     write_f32(&w, task_batches_rate(m));
     for (const struct task_attempt *a = m->attempts; a < m->attempts + m->attempt_count; a++) {
@@ -237,13 +246,17 @@ static void say_new_batches(struct task_job *m, struct outbox *out)
         write_u32(&w, a->part);
         write_u32(&w, a->count);
         write_u32(&w, a->expected_ms);
+        if (w.size < sizeof body) continue;
+        task_broadcast(m, TASK_STATEMENT_CLAIMS, (struct slice){body, w.size}, out);
+        w.size = 4;
     }
     if (w.size > 4) task_broadcast(m, TASK_STATEMENT_CLAIMS, (struct slice){body, w.size}, out);
 }
 
 static void say_attempts(struct task_job *m, uint64_t now_ms, struct outbox *out)
 {
-    uint8_t body[ATTEMPTS_HEAD + TASK_SLOTS_MAX * ATTEMPT_SIZE];
+    enum task_statement what = TASK_STATEMENT_ATTEMPTS;
+    uint8_t body[ATTEMPTS_FULL];
     struct writer w = writer_over(body, sizeof body);
     write_u64(&w, m->job->options->unix_ms + now_ms);
     write_u8(&w, m->is_late);
@@ -258,8 +271,12 @@ static void say_attempts(struct task_job *m, uint64_t now_ms, struct outbox *out
         write_u32(&w, (uint32_t)(now_ms - a->since_ms));
         write_u32(&w, a->expected_ms);
         m->said[m->said_count++] = (struct task_range){a->part, a->count};
+        if (m->said_count != ATTEMPTS_MOST) continue;
+        task_broadcast(m, what, (struct slice){body, w.size}, out);
+        what = TASK_STATEMENT_FURTHER_ATTEMPTS;
+        w.size = ATTEMPTS_HEAD;
     }
-    task_broadcast(m, TASK_STATEMENT_ATTEMPTS, (struct slice){body, w.size}, out);
+    task_broadcast(m, what, (struct slice){body, w.size}, out);
     m->claims_said_ms = now_ms;
     m->is_late = false;
 }
@@ -284,7 +301,10 @@ static uint64_t next_say_ms(const struct task_job *m)
         const uint64_t own_ms = a->copy ? 0 : a->since_ms + delay_ms;
         if (a->claimed && !a->said && own_ms < due_ms) due_ms = own_ms;
     }
-    return due_ms;
+    // Each statement lists all attempts, so one for each new attempt would cost the square of their number.
+    const uint64_t earliest_ms =
+        m->said_count > TASK_SLOTS_1_2 ? m->claims_said_ms + m->said_count / ATTEMPTS_PER_MS : 0;
+    return due_ms > earliest_ms ? due_ms : earliest_ms;
 }
 
 void task_claims_say(struct task_job *m, bool repeats, uint64_t now_ms, struct outbox *out)

@@ -1,7 +1,7 @@
 // Leases: mutual exclusion for a task's parts (schedule.h), where a second attempt would do harm or --jobs limits their
 // number. A worker chooses its parts as in any task, but starts one only when a decision has leased it to that worker.
 //
-//   request   id worker | u32 version | u64 stamp | u32 ms | u8 count | u32 parts
+//   request   id worker | u32 version | u64 stamp | u32 ms | u8 count, with large leases (tail.h) u16 | u32 parts
 //
 // A worker broadcasts a request with all parts that it has or wants (LEASE), and a voter copies it into a value. If the
 // version is that of the worker's lease, the decision releases the parts that aren't listed, grants the listed ones
@@ -26,12 +26,15 @@ enum {
     LEASE_LEAST_MS = 30000,
     LEASE_MOST_MS = 600000,
     AGE_SHARE = 8,
-    MARGIN_MS = 10000,  // for killing the programs, and for clocks that drift
-    PROPOSE_MS = 1000,  // the voters see a decision at different times
-    RESEND_MS = 1000,   // first interval for repeating a request
-    PARTS_MOST = 2 * TASK_SLOTS_MAX,
-    REQUEST_MOST = CORE_ID_SIZE + 17 + 4 * PARTS_MOST,
+    MARGIN_MS = 10000,                    // for killing the programs, and for clocks that drift
+    PROPOSE_MS = 1000,                    // the voters see a decision at different times
+    RESEND_MS = 1000,                     // first interval for repeating a request
+    PARTS_MOST = 3 * TASK_SLOTS_MAX / 2,  // of a large lease: attempts, and results that don't count yet
+    REQUEST_HEAD = CORE_ID_SIZE + 18,
+    REQUEST_MOST = REQUEST_HEAD + 4 * PARTS_MOST,
 };
+
+_Static_assert((int)REQUEST_MOST <= (int)STATEMENT_BODY, "a request is one statement");
 
 struct task_lease_request {
     struct core_id id;
@@ -75,13 +78,24 @@ void task_leases_close(struct task_job *m)
 
 // ---- requests ----
 
-static void write_request(struct writer *w, const struct task_lease_request *q)
+static uint32_t parts_most(const struct task_job *m)
 {
+    return m->spec.tail.large_leases ? PARTS_MOST : TASK_LEASE_SMALL;
+}
+
+// Writes nothing if it doesn't fit.
+static void write_request(const struct task_job *m, struct writer *w, const struct task_lease_request *q)
+{
+    check(q->count <= parts_most(m));
+    if (w->capacity - w->size < REQUEST_HEAD + 4 * (size_t)q->count) return;
     write_id(w, &q->id);
     write_u32(w, q->version);
     write_u64(w, q->stamp);
     write_u32(w, q->ms);
-    write_u8(w, (uint8_t)q->count);
+    if (m->spec.tail.large_leases)
+        write_u16(w, (uint16_t)q->count);
+    else
+        write_u8(w, (uint8_t)q->count);
     for (uint32_t i = 0; i < q->count; i++) write_u32(w, q->parts[i]);
 }
 
@@ -92,8 +106,8 @@ static bool read_request(const struct task_job *m, struct reader *r, struct task
     q->version = read_u32(r);
     q->stamp = read_u64(r);
     q->ms = read_u32(r);
-    q->count = read_u8(r);
-    r->failed |= q->count > PARTS_MOST || q->ms > LEASE_MOST_MS || (q->ms < LEASE_LEAST_MS && (q->ms || q->count));
+    q->count = m->spec.tail.large_leases ? read_u16(r) : read_u8(r);
+    r->failed |= q->count > parts_most(m) || q->ms > LEASE_MOST_MS || (q->ms < LEASE_LEAST_MS && (q->ms || q->count));
     for (uint32_t i = 0; i < q->count && !r->failed; i++) {
         q->parts[i] = read_u32(r);
         r->failed |= q->parts[i] >= m->spec.parts;
@@ -268,11 +282,11 @@ bool task_others_want_leases(const struct task_job *m)
     return false;
 }
 
-static bool releases(const struct lease *l, const struct task_lease_request *q)
+static bool releases(const struct task_job *m, const struct lease *l, const struct task_lease_request *q)
 {
-    for (uint32_t i = 0; i < l->count; i++)
-        if (!lists(q, l->parts[i])) return true;
-    return false;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < q->count; i++) kept += lessee_id(m, q->parts[i]) == &l->id;
+    return kept < l->count;
 }
 
 static bool is_due(struct task_job *m, uint64_t due_ms, uint64_t now_ms)
@@ -295,28 +309,42 @@ static const struct task_lease_request *next_in_line(const struct task_job *m)
     return next;
 }
 
+// The lessee with a request whose lease was decided longest ago. It goes first, since a value holds few large requests.
+static uint32_t longest_unserved(const struct task_job *m)
+{
+    uint32_t first = 0;
+    uint64_t first_ms = UINT64_MAX;
+    for (uint32_t i = 0; i < m->worker_count; i++) {
+        const struct task_lease_request *q = request_of(m, &m->workers[i]);
+        const struct lease *l = q ? lease_of(m, &q->id) : NULL;
+        if (!l || !l->count || l->decided_ms >= first_ms) continue;
+        first = i;
+        first_ms = l->decided_ms;
+    }
+    return first;
+}
+
 void task_leases_plan(struct task_job *m, struct writer *w, uint64_t now_ms)
 {
     if (!m->leases) return;
     const bool grants = may_grant(m) && !task_halts(m);
     const struct task_lease_request *next = grants && m->spec.tail.jobs ? next_in_line(m) : NULL;
     bool urgent = next;
-    if (next) write_request(w, next);
-    for (uint32_t i = 0; i < m->worker_count && w->capacity - w->size >= REQUEST_MOST; i++) {
-        const struct task_lease_request *q = request_of(m, &m->workers[i]);
+    if (next) write_request(m, w, next);
+    for (uint32_t i = 0, first = longest_unserved(m); i < m->worker_count; i++) {
+        const struct task_lease_request *q = request_of(m, &m->workers[(first + i) % m->worker_count]);
         if (!q || q == next) continue;
         const struct lease *l = lease_of(m, &q->id);
-        const bool changes = releases(l, q) || (grants && !m->spec.tail.jobs && first_wanted(m, q) != UINT32_MAX);
+        const bool changes = releases(m, l, q) || (grants && !m->spec.tail.jobs && first_wanted(m, q) != UINT32_MAX);
         // Renewals wait for each other, so that long parts need few decisions.
         const bool renews = l->count && is_due(m, l->decided_ms + l->ms / 8, now_ms);
         urgent |= changes || (renews && is_due(m, l->decided_ms + l->ms / 3, now_ms));
-        if (changes || renews) write_request(w, q);
+        if (changes || renews) write_request(m, w, q);
     }
     if (!urgent) w->size = 0;
     for (const struct lease *l = m->leases->list; l && l < m->leases->list + m->leases->count; l++) {
         if (!l->count || !is_due(m, l->until_ms + MARGIN_MS + PROPOSE_MS, now_ms)) continue;
-        if (w->capacity - w->size >= REQUEST_MOST)
-            write_request(w, &(struct task_lease_request){.id = l->id, .version = l->version});
+        write_request(m, w, &(struct task_lease_request){.id = l->id, .version = l->version});
     }
 }
 
@@ -337,7 +365,10 @@ bool task_lease_has_room(const struct task_job *m)
 {
     if (!m->leases) return true;
     const bool within_jobs = !m->spec.tail.jobs || m->attempt_count - m->ran_count < m->spec.tail.jobs;
-    return within_jobs && m->attempt_count + lease_of(m, &m->job->options->key->id)->count < PARTS_MOST;
+    const struct lease *l = lease_of(m, &m->job->options->key->id);
+    uint32_t listed = m->attempt_count;
+    for (uint32_t i = 0; i < l->count; i++) listed += !m->parts[l->parts[i]].attempts;
+    return within_jobs && listed < parts_most(m);
 }
 
 // Lists this peer's attempts, and its leased parts whose results don't count yet.
@@ -349,7 +380,7 @@ static void make_request(const struct task_job *m, const struct lease *l, uint64
         if (a->began && (now_ms - a->since_ms) / AGE_SHARE > ms) ms = (now_ms - a->since_ms) / AGE_SHARE;
         q->parts[q->count++] = a->part;
     }
-    for (uint32_t i = 0; i < l->count && q->count < PARTS_MOST; i++)
+    for (uint32_t i = 0; i < l->count && q->count < parts_most(m); i++)
         if (!task_open(m, l->parts[i]) && !m->parts[l->parts[i]].attempts) q->parts[q->count++] = l->parts[i];
     q->id = m->job->options->key->id;
     q->version = l->version;
@@ -366,13 +397,13 @@ void task_lease_request(struct task_job *m, uint64_t now_ms, struct outbox *out)
     make_request(m, l, now_ms, &q);
     const bool is_repeat = all->sent_ms && all->sent.version == q.version && all->sent.count == q.count &&
                            memcmp(all->sent.parts, q.parts, q.count * sizeof *q.parts) == 0;
-    const bool is_granted = q.count == l->count && !releases(l, &q);
+    const bool is_granted = q.count == l->count && !releases(m, l, &q);
     const bool replaces = !is_repeat && all->sent_ms && all->sent.version == q.version;
     if (is_granted && !replaces && (!l->count || !is_due(m, all->renew_ms, now_ms))) return;
     if (!is_due(m, all->sent_ms + (is_repeat ? all->gap_ms : 0), now_ms)) return;
     uint8_t body[REQUEST_MOST];
     struct writer w = writer_over(body, sizeof body);
-    write_request(&w, &q);
+    write_request(m, &w, &q);
     task_broadcast(m, TASK_STATEMENT_LEASE, (struct slice){body, w.size}, out);
     keep_request(task_self(m), &q);
     all->gap_ms = !is_repeat ? RESEND_MS : 2 * all->gap_ms < q.ms / 8 ? 2 * all->gap_ms : q.ms / 8;

@@ -42,16 +42,18 @@ enum core_err task_batches_open(struct task_job *m)
 // Two slots that took the same parts would go on in step, so one of them jumps.
 void task_batches_met(struct task_job *m, uint32_t first, uint32_t count)
 {
-    for (struct slot *s = m->batches->slots; s < m->batches->slots + TASK_SLOTS_MAX; s++)
+    for (uint32_t i = 0; (i = slot_set_next(&m->usable, i)) < TASK_SLOTS_MAX; i++) {
+        struct slot *s = &m->batches->slots[i];
         if (first < s->part + s->count && s->part < first + count) s->goes_on = false;
+    }
 }
 
 float task_batches_rate(const struct task_job *m)
 {
     const struct slot *slots = m->batches->slots;
     float rate = 0;
-    for (uint32_t i = 0; i < TASK_SLOTS_MAX; i++)
-        if (m->usable >> i & 1 && slots[i].part_us) rate += 1e6f / (float)slots[i].part_us;
+    for (uint32_t i = 0; (i = slot_set_next(&m->usable, i)) < TASK_SLOTS_MAX; i++)
+        if (slots[i].part_us) rate += 1e6f / (float)slots[i].part_us;
     return rate;
 }
 
@@ -59,9 +61,8 @@ uint64_t task_batches_part_ms(const struct task_job *m)
 {
     const struct slot *slots = m->batches->slots;
     uint64_t least_us = 0;
-    for (uint32_t i = 0; i < TASK_SLOTS_MAX; i++)
-        if (m->usable >> i & 1 && slots[i].part_us && (!least_us || slots[i].part_us < least_us))
-            least_us = slots[i].part_us;
+    for (uint32_t i = 0; (i = slot_set_next(&m->usable, i)) < TASK_SLOTS_MAX; i++)
+        if (slots[i].part_us && (!least_us || slots[i].part_us < least_us)) least_us = slots[i].part_us;
     return (least_us + 999) / 1000;
 }
 
@@ -120,8 +121,8 @@ static uint32_t next_idle(const struct task_job *m)
 {
     const struct slot *slots = m->batches->slots;
     uint32_t best = TASK_SLOTS_MAX;
-    for (uint32_t i = 0; i < TASK_SLOTS_MAX; i++) {
-        if (!(m->usable >> i & 1) || slots[i].busy) continue;
+    for (uint32_t i = 0; (i = slot_set_next(&m->usable, i)) < TASK_SLOTS_MAX; i++) {
+        if (slots[i].busy) continue;
         if (best == TASK_SLOTS_MAX || slots[i].part_us - 1 < slots[best].part_us - 1) best = i;
     }
     return best;

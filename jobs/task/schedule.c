@@ -1,10 +1,13 @@
 // This peer's attempts at a task's parts (schedule.h), and its offer to the others.
 //
-//   OFFER   u8 parts that the worker takes at a time | text: why it takes none
+//   OFFER   u8 parts that the worker takes at a time, at most 64 | text: why it takes none | if it takes more: u8 0 |
+//           u16 their number. Members before 1.3 take the zero for the text's end
 #include "jobs/task/schedule.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "core/check.h"
 #include "core/text.h"
@@ -21,6 +24,8 @@ enum {
     MEET_MS = 1000,          // .. and for all of them, before a failed part is tried here again
     LOST_MS = 5000,          // pause of a peer after it has lost a part
     COPY_YIELDS = 4,         // a copy gives way to a part that has waited for so many times task_news_ms
+    OFFER_TAIL = 3,          // bytes behind the text
+    REQUESTS_MOST = 40,      // to the driver at once: twice as many fit PEER_OUTBOX_JOB_EFFECTS
 };
 
 static const char left_out[] = "is left out: it fails parts while others don't";
@@ -38,11 +43,16 @@ void task_offer_soon(struct task_job *m, uint64_t now_ms)
 void task_offer_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms)
 {
     char why[TASK_WHY_SIZE] = "";
-    if (body.size < 1 || body.size > TASK_WHY_SIZE || body.data[0] > TASK_SLOTS_MAX || !task_worker_is_here(m, author))
+    if (body.size < 1 || body.size > TASK_WHY_SIZE || body.data[0] > TASK_SLOTS_1_2 || !task_worker_is_here(m, author))
         return;
     memcpy(why, body.data + 1, body.size - 1);
+    uint32_t slots = body.data[0];
+    if (1 + strlen(why) + OFFER_TAIL <= body.size) {
+        struct reader tail = reader_over(body.data + 2 + strlen(why), sizeof(uint16_t));
+        slots = read_u16(&tail);
+    }
     text_mend(why);
-    if (task_worker_note(m, author, body.data[0], why)) task_offer_soon(m, now_ms);
+    if (task_worker_note(m, author, MIN(slots, TASK_SLOTS_MAX), why)) task_offer_soon(m, now_ms);
 }
 
 static void look_around(struct task_job *m, uint64_t now_ms)
@@ -79,10 +89,15 @@ static bool send_offer(struct task_job *m, uint32_t slots, const char *why, uint
     const bool sends = news || now_ms >= m->offer_ms;
     if (sends) {
         uint8_t body[TASK_WHY_SIZE];
-        const size_t size = strlen(why);
-        body[0] = (uint8_t)slots;
-        memcpy(body + 1, why, size);
-        task_broadcast(m, TASK_STATEMENT_OFFER, (struct slice){body, 1 + size}, out);
+        struct writer w = writer_over(body, sizeof body);
+        const bool has_tail = slots > TASK_SLOTS_1_2;
+        write_u8(&w, (uint8_t)MIN(slots, TASK_SLOTS_1_2));
+        write_bytes(&w, why, strnlen(why, sizeof body - 1 - (has_tail ? OFFER_TAIL : 0)));
+        if (has_tail) {
+            write_u8(&w, 0);
+            write_u16(&w, (uint16_t)slots);
+        }
+        task_broadcast(m, TASK_STATEMENT_OFFER, (struct slice){body, w.size}, out);
         m->offered_ms = now_ms;
         m->offer_ms = now_ms + m->offer_gap_ms;
         const uint64_t most_ms = task_spec_level(&m->spec) < LEVEL_1_2 ? OFFER_OLDER_MS : TASK_OFFER_MOST_MS;
@@ -121,6 +136,21 @@ static bool any_part_waits(const struct task_job *m)
 
 // ---- the list of attempts, the oldest first ----
 
+// Attempts that have run stay in the list until their output is stored, so it is longer than `slots`.
+bool task_attempts_reserve(struct task_job *m, uint32_t slots)
+{
+    const uint32_t room = MIN(MAX(2 * slots, TASK_SLOTS_1_2), TASK_SLOTS_MAX);
+    if (room <= m->attempt_room) return true;
+    struct task_attempt *attempts = realloc(m->attempts, room * sizeof *attempts);
+    if (!attempts) return false;
+    m->attempts = attempts;
+    struct task_range *said = realloc(m->said, room * sizeof *said);
+    if (!said) return false;
+    m->said = said;
+    m->attempt_room = room;
+    return true;
+}
+
 static void set_copy(struct task_job *m, struct task_attempt *a, bool copy)
 {
     if (a->copy == copy) return;
@@ -131,7 +161,7 @@ static void set_copy(struct task_job *m, struct task_attempt *a, bool copy)
 static void add_attempt(struct task_job *m, struct task_attempt chosen, bool has_slot, uint64_t now_ms)
 {
     struct task_attempt *a = &m->attempts[m->attempt_count++];
-    check(m->attempt_count <= TASK_SLOTS_MAX && chosen.count && !(chosen.copy && (m->leases || !has_slot)));
+    check(m->attempt_count <= m->attempt_room && chosen.count && !(chosen.copy && (m->leases || !has_slot)));
     *a = (struct task_attempt){.part = chosen.part,
                                .count = chosen.count,
                                .slot = chosen.slot,
@@ -162,8 +192,13 @@ static void remove_attempt(struct task_job *m, struct task_attempt *a)
 // Sends the driver the requests that it hasn't had yet.
 static void request_work(struct task_job *m, uint64_t now_ms, struct outbox *out)
 {
+    uint32_t sent = 0;
     for (struct task_attempt *a = m->attempts; a < m->attempts + m->attempt_count; a++) {
         if (a->asked || (!a->started && !task_lease_allows_start(m, a->part, now_ms))) continue;
+        if (sent++ == REQUESTS_MOST) {
+            task_wake(m, now_ms + 1);
+            return;
+        }
         const struct task_work work = {
             .run = m->job->run, .part = a->part, .count = a->count, .tried = a->tried, .slot = a->slot};
         outbox_work(out, a->stopped ? TASK_WORK_STOP : TASK_WORK_PART, &work, sizeof work);
@@ -276,7 +311,7 @@ static bool may_take_ahead(const struct task_job *m)
 
 static void take_parts(struct task_job *m, uint32_t slots, uint32_t free, uint64_t now_ms, struct outbox *out)
 {
-    while (m->open && m->attempt_count - m->ran_count < slots && m->attempt_count < TASK_SLOTS_MAX &&
+    while (m->open && m->attempt_count - m->ran_count < slots && m->attempt_count < m->attempt_room &&
            task_lease_has_room(m) && (free || may_take_ahead(m))) {
         struct task_attempt a = {0};
         task_owners_update(m, now_ms);
@@ -390,6 +425,7 @@ void task_work_replied(struct task_job *m, const struct task_reply *reply, uint6
     if (reply->what == TASK_LENDS) {
         if (!m->begin_ms) m->begin_ms = now_ms + (begins_at_once(m) ? 0 : START_MS);
         m->slots = reply->slots < TASK_SLOTS_MAX ? reply->slots : TASK_SLOTS_MAX;
+        if (!task_attempts_reserve(m, m->slots)) m->slots = MIN(m->slots, m->attempt_room);
         m->ahead = reply->ahead < m->slots ? reply->ahead : m->slots;
         m->usable = reply->usable;
         snprintf(m->why, sizeof m->why, "%.*s", TASK_WHY_SIZE - 2, reply->why);

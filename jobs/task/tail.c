@@ -23,6 +23,7 @@ static const struct row rows[] = {
     {50, NUMBER, AT(halt), UINT32_MAX},
     {51, BYTES, AT(after), TASK_AFTER_MAX *(uint64_t)CORE_HASH_SIZE},
     {52, NUMBER, AT(measured), 1},
+    {56, NUMBER, AT(large_leases), 1},
 };
 enum { ROWS = sizeof rows / sizeof *rows };
 

@@ -4,6 +4,7 @@
 //
 //   32 folders   33 u64 1: the network   34 names of variables   35 their hash   36 working folder     (reach.h)
 //   48 u64 placeholders   49 u64 jobs   50 u64 halt   51 ids of earlier tasks   52 u64 1: measured
+//   56 u64 1: large leases; it needs LEVEL_1_3
 #ifndef JOBS_TASK_TAIL_H
 #define JOBS_TASK_TAIL_H
 
@@ -12,7 +13,7 @@
 
 enum { TASK_TAIL_FIRST = 32 };  // the lowest tag
 
-enum { TASK_AFTER_MAX = 16 };
+enum { TASK_AFTER_MAX = 16, TASK_LEASE_SMALL = 128 };
 
 // The placeholders that are replaced in a program's words (node/task/placeholders.h).
 enum task_placeholders {
@@ -30,6 +31,7 @@ struct task_tail {
     uint64_t halt;          // no part begins once so many have failed for good; 0: never
     struct slice after;     // ids of tasks that must succeed first; the task begins paused, and its maker resumes it
     uint64_t measured;      // 1: results have their usage (result.h), which members of 1.1 can't read
+    uint64_t large_leases;  // 1: a worker may lease more than TASK_LEASE_SMALL parts (leases.c)
 };
 
 bool task_tail_is_empty(const struct task_tail *tail);

@@ -52,6 +52,7 @@ static bool is_new_kernel(const struct task_spec *spec)
 
 uint32_t task_spec_level(const struct task_spec *spec)
 {
+    if (spec->tail.large_leases) return LEVEL_1_3;
     if (is_new_kernel(spec)) return LEVEL_1_2;
     if (!task_tail_is_empty(&spec->tail)) return LEVEL_1_2;
     const bool scores = spec->program.size && task_builtin_of(spec->program) == TASK_BUILTIN_SCORE;

@@ -373,7 +373,7 @@ static enum core_err open_job(struct job *job, uint64_t now_ms)
     m->claimed = calloc(m->spec.parts, sizeof *m->claimed);
     m->failers = calloc(m->spec.parts, sizeof *m->failers);
     m->part_counted_ms = calloc(m->spec.parts, sizeof *m->part_counted_ms);
-    if (!m->claimed || !m->failers || !m->part_counted_ms) return CORE_ERR_NO_MEMORY;
+    if (!m->claimed || !m->failers || !m->part_counted_ms || !task_attempts_reserve(m, 0)) return CORE_ERR_NO_MEMORY;
     if (!m->parts || !m->open_bits || !m->blocks || (m->spec.replicas > 1 && !m->run_by)) return CORE_ERR_NO_MEMORY;
     for (uint32_t i = 0; i < m->block_count; i++) m->blocks[i].owner = TASK_NOBODY;
     for (uint32_t i = 0; i < m->spec.parts; i++) task_set_open(m, i, true);
@@ -393,6 +393,8 @@ static void close_job(void *own)
     task_reduction_close(m);
     task_workers_free(m);
     task_leases_close(m);
+    free(m->attempts);
+    free(m->said);
     free(m->batches);
     free(m->claimed);
     free(m->failers);
@@ -497,7 +499,9 @@ static void statement_heard(void *own, const struct statement *statement, uint64
     else if (statement->what == TASK_STATEMENT_CLAIMS)
         task_claims_word(m, &statement->author, statement->body, now_ms);
     else if (statement->what == TASK_STATEMENT_ATTEMPTS)
-        task_attempts_word(m, &statement->author, statement->body, now_ms);
+        task_attempts_word(m, &statement->author, statement->body, false, now_ms);
+    else if (statement->what == TASK_STATEMENT_FURTHER_ATTEMPTS)
+        task_attempts_word(m, &statement->author, statement->body, true, now_ms);
     else if (statement->what == TASK_STATEMENT_LEASE)
         task_lease_word(m, &statement->author, statement->body);
     else if (m->reduction)

@@ -43,6 +43,7 @@ struct task_claim {
     uint32_t first, count;
     uint32_t expected_ms;  // of a kernel's batch; 0: unknown
     bool copy;
+    bool is_further;  // it came in FURTHER_ATTEMPTS
     enum { TASK_CLAIM_TOLD, TASK_CLAIM_PRESUMED, TASK_CLAIM_DROPPED } source;
     uint64_t rank;                // its start by its worker's clock
     uint64_t since_ms, until_ms;  // its start by this peer's, and its expiry
@@ -156,11 +157,11 @@ struct task_job {
     uint16_t self;          // this peer's index among the workers, or TASK_NOBODY
 
     // ---- schedule.c ----
-    struct task_attempt attempts[TASK_SLOTS_MAX];
-    uint32_t attempt_count, ran_count;
+    struct task_attempt *attempts;  // malloc'd, as `said`, for `attempt_room`
+    uint32_t attempt_room, attempt_count, ran_count;
     bool asked;             // the driver was asked how much this peer lends ..
     uint32_t slots, ahead;  // .. and this is the answer
-    uint64_t usable;
+    struct slot_set usable;
     char why[TASK_WHY_SIZE];
     uint64_t alive_ms;                // time of the next check which workers are present
     uint64_t offer_ms, offer_gap_ms;  // time of the next offer, and the interval
@@ -173,7 +174,7 @@ struct task_job {
 
     // ---- claims.c ----
     struct task_part_claimed *claimed;
-    struct task_range said[TASK_SLOTS_MAX];  // in this peer's last statement
+    struct task_range *said;  // in this peer's last statement
     uint32_t said_count;
     uint64_t claims_said_ms;
     uint64_t expiry_ms;                      // of the next claim
@@ -209,6 +210,8 @@ enum task_statement {
     // From level 26 on, of any task:
     TASK_STATEMENT_ATTEMPTS,  // claims.c
     TASK_STATEMENT_LEASE,     // leases.c
+    // From level 27 on; older members ignore it:
+    TASK_STATEMENT_FURTHER_ATTEMPTS,  // claims.c
 };
 
 static inline void task_wake(struct task_job *m, uint64_t when_ms)
@@ -309,6 +312,8 @@ bool task_report_known(const struct task_job *m, const struct task_report *repor
 void task_results_free(struct task_job *m);
 
 // ---- schedule.c ----
+// Makes room for the attempts of a peer that takes `slots` parts at a time. False: no memory; the room stays.
+bool task_attempts_reserve(struct task_job *m, uint32_t slots);
 void task_offer_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms);
 // Offers what this peer lends, and takes, starts and stops parts.
 void task_schedule(struct task_job *m, uint64_t now_ms, struct outbox *out);
@@ -318,7 +323,8 @@ void task_work_replied(struct task_job *m, const struct task_reply *reply, uint6
 void task_work_again(struct task_job *m);
 
 // ---- claims.c, owners.c, pace.c ----
-void task_attempts_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms);
+void task_attempts_word(struct task_job *m, const struct core_id *author, struct slice body, bool is_further,
+                        uint64_t now_ms);
 void task_claims_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms);
 void task_helps_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms);
 void task_claims_free(struct task_job *m, struct task_worker *w);

@@ -5,6 +5,7 @@
 #define JOBS_TASK_WORK_H
 
 #include "jobs/task/result.h"
+#include "jobs/task/slot_set.h"
 
 enum task_work_kind {
     // asks how much this peer lends to tasks; answered by TASK_LENDS, and again whenever that changes
@@ -30,7 +31,7 @@ struct task_work {
     struct core_hash total, decided;
 };
 
-enum { TASK_SLOTS_MAX = 64, TASK_WHY_SIZE = 128 };
+enum { TASK_WHY_SIZE = 128 };
 enum { TASK_CODE_LATE = 124 };  // status of a part that has reached its time limit, the same as that of `timeout`
 
 enum task_reply_kind {
@@ -59,12 +60,12 @@ struct task_reply {
     char why[TASK_WHY_SIZE];
     struct task_usage usage;  // ENDED; it is dropped unless the task is measured
     // ---- of a kernel ----
-    uint64_t usable;   // LENDS: bit set of the slots
-    uint32_t slot;     // RAN, LOST
-    uint32_t count;    // RAN: number of parts that ran, from the batch's first on
-    uint64_t took_us;  // the device's time for them; ENDED: for the part ..
-    uint8_t device;    // .. and the device, as in task_part_result
-    bool more;         // ENDED: another one follows at once
+    struct slot_set usable;  // LENDS
+    uint32_t slot;           // RAN, LOST
+    uint32_t count;          // RAN: number of parts that ran, from the batch's first on
+    uint64_t took_us;        // the device's time for them; ENDED: for the part ..
+    uint8_t device;          // .. and the device, as in task_part_result
+    bool more;               // ENDED: another one follows at once
 };
 
 #endif

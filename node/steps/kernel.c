@@ -35,7 +35,7 @@ void kernel_work_bar(struct kernel_work *k, uint32_t device, const char *why)
 }
 
 // `why` says what is missing.
-static uint64_t slots_of(struct kernel_work *k, char why[STEP_WHY_SIZE])
+static struct slot_set slots_of(struct kernel_work *k, char why[STEP_WHY_SIZE])
 {
     const struct launcher_step *s = &k->step;
     struct kernel_wish wish = {.on_cpus = s->flags & LAUNCHER_ON_CPUS, .on_gpus = s->flags & LAUNCHER_ON_GPUS};
@@ -48,7 +48,7 @@ static uint64_t slots_of(struct kernel_work *k, char why[STEP_WHY_SIZE])
         if (l && l->has_failed && l->failed_bundle == k->bundle) kernel_work_bar(k, l->device, l->refusal);
     }
     wish.barred = k->barred;
-    const uint64_t usable = kernel_slots_for(k->w->tasks, &wish, why);
+    const struct slot_set usable = kernel_slots_for(k->w->tasks, &wish, why);
     if (k->barred) snprintf(why, STEP_WHY_SIZE, "%s", k->why);
     return usable;
 }
@@ -56,8 +56,8 @@ static uint64_t slots_of(struct kernel_work *k, char why[STEP_WHY_SIZE])
 static int node_of(const struct tasks *tasks, const struct sandbox_affinity *affinity)
 {
     struct sched_cpus cpus;
-    for (uint32_t part = 0; part < TASK_SLOTS_MAX; part++) {
-        const int node = step_node_of(tasks, part, TASK_SLOTS_MAX, &cpus);
+    for (uint32_t part = 0; part < SCHED_MAX_NODES; part++) {
+        const int node = step_node_of(tasks, part, SCHED_MAX_NODES, &cpus);
         for (size_t k = 0; k < sizeof cpus.bits / sizeof *cpus.bits; k++)
             if (node == STEP_ANY_NODE || cpus.bits[k] & affinity->cpus[k]) return node;
     }
@@ -65,7 +65,7 @@ static int node_of(const struct tasks *tasks, const struct sandbox_affinity *aff
 }
 
 // The slot's launcher, with a worker. NULL: `why`.
-static struct step_launcher *launcher_at(struct kernel_connection *c, uint64_t usable, uint32_t slot,
+static struct step_launcher *launcher_at(struct kernel_connection *c, const struct slot_set *usable, uint32_t slot,
                                          char why[STEP_WHY_SIZE])
 {
     static const uint8_t program[] = "env";  // the first word of a launcher's command
@@ -130,12 +130,13 @@ static uint32_t share_of(const struct crew *crew, const struct step_launcher *l,
 static void gather_crew(struct kernel_work *k, struct crew *crew, char why[STEP_WHY_SIZE])
 {
     struct kernel_connection *c = k->connection;
-    const uint64_t usable = slots_of(k, why);
+    const struct slot_set usable = slots_of(k, why);
     uint32_t idle = 0;
     for (int gpus = 1; gpus >= 0; gpus--) {
-        for (uint32_t slot = 0; slot < TASK_SLOTS_MAX && idle < step_work_queued(k->w); slot++) {
-            if (!(usable >> slot & 1) || (kernel_slot_device(c->tasks, slot) != DEVICE_CPU) != gpus) continue;
-            struct step_launcher *l = launcher_at(c, usable, slot, why);
+        for (uint32_t slot = 0; (slot = slot_set_next(&usable, slot)) < TASK_SLOTS_MAX; slot++) {
+            if (idle >= step_work_queued(k->w)) return;
+            if ((kernel_slot_device(c->tasks, slot) != DEVICE_CPU) != gpus) continue;
+            struct step_launcher *l = launcher_at(c, &usable, slot, why);
             if (!l) continue;
             crew->of[crew->count++] = l;
             crew->has_gpu |= gpus;

@@ -167,7 +167,8 @@ static bool has_file_to_spare(const struct stepping *all)
     for (const struct loan *l = all->loans; l; l = l->next) shards += l->shards;
     if (shards <= open_files_limit() / 4) return true;
     if (getrlimit(RLIMIT_NOFILE, &limit) || shards + FILES_FOR_OTHERS > limit.rlim_max) return false;
-    if (limit.rlim_cur < shards + FILES_FOR_OTHERS) limit.rlim_cur = shards + FILES_FOR_OTHERS;
+    const uint64_t wanted = shards + FILES_FOR_OTHERS + (uint64_t)TASKS_SLOT_FILES * tasks_slots(all->parts->tasks);
+    if (limit.rlim_cur < wanted) limit.rlim_cur = wanted < limit.rlim_max ? wanted : limit.rlim_max;
     return setrlimit(RLIMIT_NOFILE, &limit) == 0;
 }
 

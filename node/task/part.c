@@ -81,8 +81,8 @@ static enum core_err run_program(struct task_part *p)
                                         .affinity = &p->affinity,
                                         .limits = p->limits,
                                         .cancelled = &p->job.cancelled,
-.lease = p->task->lease,
-                                        .reused = p->reuses ? &p->task->all->reused[p->slot].sandbox : NULL};
+                                        .lease = p->task->lease,
+                                        .reused = p->reuses ? &p->task->all->threads[p->slot]->sandbox : NULL};
     part_table_row(&p->task->inputs.table, p->input_number, part_name(p, name), &row);
     const bool named = placeholders_replace(p->program, p->placeholders, &row, command);
     const enum core_err err = named ? program_run(&order, &p->end) : CORE_ERR_MALFORMED;
@@ -184,8 +184,8 @@ static uint32_t find_queued(const struct tasks *all, struct task_part **found, s
 
 bool parts_compete(const struct tasks *all)
 {
-    struct task_part *found[QUEUED_MAX];
-    struct slot_scheduler_part parts[QUEUED_MAX];
+    static struct task_part *found[QUEUED_MAX];  // the loop's, and too large for its stack
+    static struct slot_scheduler_part parts[QUEUED_MAX];
     const uint32_t count = find_queued(all, found, parts);
     for (uint32_t i = 1; i < count; i++)
         if (!id_equal(&parts[i].owner, &parts[0].owner)) return true;
@@ -199,8 +199,8 @@ static uint32_t places(const struct tasks *all)
 
 struct task_part *parts_next(const struct tasks *all)
 {
-    struct task_part *found[QUEUED_MAX];
-    struct slot_scheduler_part parts[QUEUED_MAX];
+    static struct task_part *found[QUEUED_MAX];  // the loop's, and too large for its stack
+    static struct slot_scheduler_part parts[QUEUED_MAX];
     const uint32_t count = find_queued(all, found, parts);
     return count ? found[slot_scheduler_next(&all->turns, parts, count, all->rt->now_ms)] : NULL;
 }
@@ -253,7 +253,7 @@ static void run(struct task_part *p)
 void part_finish(struct task_part *p)
 {
     if (p->worker) p->worker->user = NULL;
-    worker_submit(&p->task->all->threads[p->slot], &p->job);
+    worker_submit(&p->task->all->threads[p->slot]->worker, &p->job);
 }
 
 void part_leave_slot(struct task_part *p)
@@ -333,7 +333,7 @@ static void part_done(struct worker_job *job)
     const bool had_worker = p->worker;
     if (had_worker) p->worker->part = NULL;
     p->worker = NULL;
-    all->reused[p->slot].used_ms = all->rt->now_ms;
+    all->threads[p->slot]->used_ms = all->rt->now_ms;
     part_leave_slot(p);
     parts_start(all);
     const bool cancelled = job->err == CORE_ERR_INTERRUPTED || p->end.how == SANDBOX_CANCELLED;

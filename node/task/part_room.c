@@ -2,17 +2,43 @@
 // part without needs takes one slot, a film's frame all of them, others as many as sched/parts.h says.
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "core/check.h"
 #include "node/compute/devices.h"
 #include "node/home/self.h"
+#include "node/open_files.h"
 #include "node/task/reach.h"
 #include "node/runtime.h"
 #include "node/task/tasks.h"
 
 enum { PROCESSES = 512, REUSE_MS = 500 };
+enum { OTHER_FILES = 1024 };  // open files for all but the slots
 
-_Static_assert(TASK_SLOTS_MAX == 64, "slots are the bits of a number");
+static uint32_t lent_cpus(const struct tasks *all)
+{
+    const uint32_t share = tasks_share(all), cpus = all->devices->placement.cpus;
+    if (!share || all->sandbox != SANDBOX_HOLDS || all->self->options->store == NODE_STORE_NONE) return 0;
+    return MAX(cpus * share / 100, 1);
+}
+
+uint32_t tasks_slots(const struct tasks *all)
+{
+    const uint32_t cpus = lent_cpus(all);
+    if (cpus <= TASK_SLOTS_1_2) return cpus;
+    const uint64_t files = open_files_limit();
+    const uint64_t by_files = files > OTHER_FILES ? (files - OTHER_FILES) / TASKS_SLOT_FILES : 0;
+    const uint64_t most = MIN(MAX(by_files, TASK_SLOTS_1_2), TASK_SLOTS_MAX);
+    return (uint32_t)MIN(cpus, most);
+}
+
+const char *tasks_slots_limit(const struct tasks *all)
+{
+    const uint32_t slots = tasks_slots(all);
+    if (slots == lent_cpus(all)) return "";
+    return slots == TASK_SLOTS_MAX ? "a peer has no more slots; start a second one for the other processors"
+                                   : "it may open too few files for more; restart it after `ulimit -n 16384`";
+}
 
 static struct sched_part_need need_of(const struct task_spec *spec)
 {
@@ -64,18 +90,14 @@ uint32_t part_room_count(const struct tasks *all, const struct task_spec *spec, 
 
 // ---- what running parts hold ----
 
-static uint64_t held_slots(const struct tasks *all)
+// The slots that no part holds, apart from those of `ignored`, which may be NULL.
+static struct slot_set free_slots(const struct tasks *all, const struct task *ignored)
 {
-    uint64_t held = 0;
+    struct slot_set free = slot_set_below(tasks_slots(all));
     for (const struct task *t = all->first; t; t = t->next)
-        for (const struct task_part *p = t->parts; p; p = p->next) held |= p->slots;
-    return held;
-}
-
-static uint64_t free_slots(const struct tasks *all)
-{
-    const uint32_t slots = tasks_slots(all);
-    return ~held_slots(all) & (slots < TASK_SLOTS_MAX ? (UINT64_C(1) << slots) - 1 : UINT64_MAX);
+        for (const struct task_part *p = t->parts; p && t != ignored; p = p->next)
+            if (p->has_slots) slot_set_remove(&free, &p->slots);
+    return free;
 }
 
 uint32_t part_room_now(const struct task *t, const struct task_spec *spec)
@@ -83,11 +105,10 @@ uint32_t part_room_now(const struct task *t, const struct task_spec *spec)
     const struct sched_part_need need = need_of(spec);
     const struct sched_part_room room = room_of(t->all);
     char why[TASK_WHY_SIZE], text[SCHED_WHY_SIZE];
-    uint64_t slots = free_slots(t->all);
-    for (const struct task_part *p = t->parts; p; p = p->next) slots |= p->slots;
+    const struct slot_set slots = free_slots(t->all, t);
     const bool whole = part_kind_of(spec->program)->whole;
     const uint32_t each = whole ? room.slots : sched_part_slots(&need, &room, text);
-    const uint32_t count = each ? (uint32_t)__builtin_popcountll(slots) / each : 0;
+    const uint32_t count = each ? slot_set_count(&slots) / each : 0;
     const uint32_t most = whole ? 1 : part_room_count(t->all, spec, why);
     return count < most ? count : most;
 }
@@ -96,7 +117,7 @@ static bool is_held(const struct tasks *all, uint32_t device)
 {
     for (const struct task *t = all->first; t; t = t->next)
         for (const struct task_part *p = t->parts; p; p = p->next)
-            if (p->slots && p->gpu == device) return true;
+            if (p->has_slots && p->gpu == device) return true;
     return false;
 }
 
@@ -123,8 +144,9 @@ bool part_room_fits(const struct task_part *p)
 {
     const struct tasks *all = p->task->all;
     char why[SCHED_WHY_SIZE];
-    const uint32_t wanted = slots_for(all, p, why), free = (uint32_t)__builtin_popcountll(free_slots(all));
-    return wanted && free >= wanted && (!p->need.gpu || free_gpu(p));
+    const uint32_t wanted = slots_for(all, p, why);
+    const struct slot_set free = free_slots(all, NULL);
+    return wanted && slot_set_count(&free) >= wanted && (!p->need.gpu || free_gpu(p));
 }
 
 // ---- processors ----
@@ -143,7 +165,7 @@ static struct sched_cpus taken_cpus(const struct tasks *all)
     struct sched_cpus taken = {{0}};
     for (const struct task *t = all->first; t; t = t->next)
         for (const struct task_part *p = t->parts; p; p = p->next)
-            for (uint32_t cpu = 0; p->slots && p->pinned && cpu < SANDBOX_CPUS; cpu++)
+            for (uint32_t cpu = 0; p->has_slots && p->pinned && cpu < SANDBOX_CPUS; cpu++)
                 if (p->affinity.cpus[cpu / 64] >> cpu % 64 & 1) sched_cpus_add(&taken, cpu);
     return taken;
 }
@@ -191,11 +213,13 @@ void part_room_take(struct task_part *p)
     const struct sched_part_room room = room_of(all);
     char why[SCHED_WHY_SIZE];
     const uint32_t wanted = slots_for(all, p, why);
-    uint64_t free = free_slots(all), slots = 0;
+    const struct slot_set free = free_slots(all, NULL);
+    struct slot_set slots = {{0}};
+    check(wanted && wanted <= slot_set_count(&free));
     p->gpu = p->need.gpu ? free_gpu(p) : 0;
-    for (uint32_t i = 0; i < wanted; i++, free &= free - 1) {
-        check(free);
-        slots |= free & -free;
+    for (uint32_t i = 0, slot = 0; i < wanted; i++, slot++) {
+        slot = slot_set_next(&free, slot);
+        slot_set_add(&slots, slot);
     }
     // Shards count as lent memory. The owner's parts needn't leave them room, since they give way to its programs.
     const bool leaves_room = !task_is_own(p->task) && all->shard_bytes < room.memory_bytes;
@@ -208,12 +232,13 @@ void part_room_take(struct task_part *p)
     p->pinned = false;
     if (!p->batch) choose_affinity(p, &room);  // a launcher has its slot's
     p->slots = slots;
-    p->slot = (uint32_t)__builtin_ctzll(slots);
+    p->slot = slot_set_next(&slots, 0);
+    p->has_slots = true;
 }
 
 void part_room_free(struct task_part *p)
 {
-    p->slots = 0;
+    p->has_slots = false;
 }
 
 // ---- idle sandboxes ----
@@ -237,12 +262,13 @@ static void close_done(struct worker_job *job)
 void part_room_second(struct tasks *all)
 {
     for (uint32_t i = 0; i < TASK_SLOTS_MAX; i++) {
-        const uint64_t used_ms = all->reused[i].used_ms;
+        struct slot_thread *thread = all->threads[i];
+        const uint64_t used_ms = thread ? thread->used_ms : 0;
         struct closing *c = used_ms && all->rt->now_ms >= used_ms + REUSE_MS ? malloc(sizeof *c) : NULL;
         if (!c) continue;
         *c = (struct closing){{.name = "sandbox", .priority = JOB_NORMAL, .run = close_run, .done = close_done},
-                              &all->reused[i].sandbox};
-        all->reused[i].used_ms = 0;
-        worker_submit(&all->threads[i], &c->job);
+                              &thread->sandbox};
+        thread->used_ms = 0;
+        worker_submit(&thread->worker, &c->job);
     }
 }

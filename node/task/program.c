@@ -34,7 +34,7 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
                                   .gpus = atomic_load(&o->task->all->gpus),
                                   .cancelled = o->cancelled,
                                   .asker = o->asker,
-.lease = o->lease};
+                                  .lease = o->lease};
     if (o->task->offered) return offered_files_run(o->task->offered, &order, end);  // it reaches nothing that is lent
     if (!err) err = program_reach_open(&reach, o->task, &order);
     if (!err) err = o->reused ? reused_run(o->reused, &order, end) : sandbox_run(&order, end);

@@ -16,7 +16,7 @@ struct program_order {
     const struct sandbox_affinity *affinity;  // NULL: none
     struct sandbox_limits limits;
     const _Atomic bool *cancelled;
-    int asker, lease;                       // as sandbox_order's
+    int asker, lease;                // as sandbox_order's
     struct reused_sandbox **reused;  // of the calling thread; NULL: the program gets a sandbox of its own
 };
 

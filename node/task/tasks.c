@@ -46,14 +46,6 @@ uint32_t tasks_share(const struct tasks *all)
     return lent || !all->has_offers ? lent : 100;
 }
 
-uint32_t tasks_slots(const struct tasks *all)
-{
-    const uint32_t share = tasks_share(all), cpus = all->devices->placement.cpus;
-    if (!share || all->sandbox != SANDBOX_HOLDS || all->self->options->store == NODE_STORE_NONE) return 0;
-    const uint32_t slots = cpus * share / 100;
-    return !slots ? 1 : slots < TASK_SLOTS_MAX ? slots : TASK_SLOTS_MAX;
-}
-
 uint64_t tasks_disk_left(const struct tasks *all)
 {
     struct disk_space d;
@@ -90,7 +82,7 @@ static bool is_in_use(const struct tasks *all, const struct task_spec *spec)
     return all->self->options->when_idle && !all->idle.idle && !id_equal(&spec->creator, &all->self->key.id);
 }
 
-uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[TASK_WHY_SIZE], uint64_t *usable)
+uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[TASK_WHY_SIZE], struct slot_set *usable)
 {
     const struct tasks *all = t->all;
     const char *program = (const char *)spec->program.data;
@@ -124,7 +116,7 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
     else if (is_full(all))
         snprintf(why, TASK_WHY_SIZE, "%s", disk_full);
     else if (strcmp(program, TASK_KERNEL_WORD) == 0)
-        return (uint32_t)__builtin_popcountll(*usable = kernel_slots(t, spec, why));
+        return kernel_slots(t, spec, usable, why);
     else if (!part_reach_is_lent(t, spec, why))
         return 0;
     else if (!sandbox_has_program(program) && !part_reach_has_program(all, spec))
@@ -147,8 +139,8 @@ void task_say_lent(struct task *t)
     reply.slots = task_slots_lent(t, status.spec, reply.why, &reply.usable);
     const uint32_t now = t->builtin || t->kernel ? reply.slots : part_room_now(t, status.spec);
     reply.ahead = reply.slots > now ? reply.slots - now : 0;
-    const bool same =
-        reply.slots == t->slots && reply.ahead == t->ahead && (!t->kernel || reply.usable == t->kernel->usable);
+    const bool same_usable = !t->kernel || memcmp(&reply.usable, &t->kernel->usable, sizeof reply.usable) == 0;
+    const bool same = reply.slots == t->slots && reply.ahead == t->ahead && same_usable;
     if (t->kernel) t->kernel->usable = reply.usable;
     if (!t->asked && same && strcmp(reply.why, t->why) == 0) return;
     t->asked = false;
@@ -189,7 +181,8 @@ bool tasks_start_thread(struct tasks *all, struct worker *thread)
 
 bool tasks_thread(struct tasks *all, uint32_t slot)
 {
-    return tasks_start_thread(all, &all->threads[slot]);
+    if (!all->threads[slot]) all->threads[slot] = calloc(1, sizeof **all->threads);
+    return all->threads[slot] && tasks_start_thread(all, &all->threads[slot]->worker);
 }
 
 struct clearing {
@@ -234,7 +227,7 @@ void tasks_stop(struct tasks *all)
     all->stopping = true;
     warm_stop(all);
     for (uint32_t i = 0; i < TASK_SLOTS_MAX; i++)
-        if (all->threads[i].started) worker_stop(&all->threads[i]);
+        if (all->threads[i] && all->threads[i]->worker.started) worker_stop(&all->threads[i]->worker);
     if (all->files.started) worker_stop(&all->files);
 }
 
@@ -262,7 +255,10 @@ void tasks_close(struct tasks *all)
         all->first = t->next;
         forget(t);
     }
-    for (uint32_t i = 0; i < TASK_SLOTS_MAX; i++) reused_close(&all->reused[i].sandbox);
+    for (uint32_t i = 0; i < TASK_SLOTS_MAX; i++) {
+        if (all->threads[i]) reused_close(&all->threads[i]->sandbox);
+        free(all->threads[i]);
+    }
     warm_close(all);
     slot_scheduler_close(&all->turns);
 }

@@ -28,6 +28,7 @@
 #include "sched/parts.h"
 
 enum { TASKS_PATH = HOME_PATH_SIZE + 512, TASKS_DIGITS = 8 };
+enum { TASKS_SLOT_FILES = 16 };  // open files that this peer needs for a slot's sandbox and worker
 
 // The beginning of a worker's reason after a failed fetch. The task's maker looks for it (lost_inputs.h).
 #define TASK_CANT_FETCH "can't fetch "
@@ -39,7 +40,8 @@ struct task_part {
     struct task *task;
     uint32_t number, seconds;
     struct sched_part_need need;
-    uint64_t slots;                    // bitmap of the slots that it holds while it runs (part_room.c) ..
+    bool has_slots;                    // while it runs (part_room.c), it holds ..
+    struct slot_set slots;             // .. these, ..
     uint32_t slot;                     // .. of which the first is its thread
     uint32_t gpu;                      // the device that it holds; 0: none
     uint32_t device;                   // the GPU that it must get; 0: any
@@ -94,7 +96,7 @@ struct task {
     struct task_kernel *kernel;     // kernel_slots.h; NULL: it is none, or nothing was lent to it
     struct warm_task *warm;         // its parts are warm workers (warm.h), and it has no job; else NULL
     struct offered_files *offered;  // that its workers see (offered_files.h), and may run for; else NULL
-    int lease;  // its timer (sandbox/lease.h), from its first running part on; 0: none
+    int lease;                      // its timer (sandbox/lease.h), from its first running part on; 0: none
     bool asked;                     // the task has asked how much this peer lends
     uint32_t slots, ahead;
     char why[TASK_WHY_SIZE];
@@ -106,6 +108,12 @@ enum { TASK_AFTER_REMEMBERED = 256 };
 struct task_successes {
     struct core_hash ids[TASK_AFTER_REMEMBERED];
     uint32_t count;  // of all that were added; a new one replaces the oldest
+};
+
+struct slot_thread {
+    struct worker worker;
+    struct reused_sandbox *sandbox;  // belongs to the thread
+    uint64_t used_ms;                // when its last part ended; 0: the thread was told to close the sandbox
 };
 
 struct tasks {
@@ -138,12 +146,8 @@ struct tasks {
     struct idle idle;                // for --when idle
     bool looking;                    // a thread is checking whether the machine is idle
     struct blender blender;
-    struct worker threads[TASK_SLOTS_MAX];
-    struct {
-        struct reused_sandbox *sandbox;  // belongs to the thread of the same number
-        uint64_t used_ms;                // when its last part ended; 0: the thread was told to close it
-    } reused[TASK_SLOTS_MAX];
-    struct worker files;  // fetches and deletes files
+    struct slot_thread *threads[TASK_SLOTS_MAX];  // malloc'd at a slot's first part
+    struct worker files;                          // fetches and deletes files
     struct task *first;
     struct run_scoring *scorings;      // run_scores.h
     struct input_search *searches;     // lost_inputs.h
@@ -177,7 +181,8 @@ struct task *tasks_find_or_add(struct tasks *all, const struct core_hash *run); 
 void task_begin(struct task *t, const struct task_spec *spec);
 // Number of parts that this peer takes of a task. If it is 0, `why` has the reason, if the owner would want to know it.
 // `usable`: for a kernel.
-uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[TASK_WHY_SIZE], uint64_t *usable);
+uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[TASK_WHY_SIZE],
+                         struct slot_set *usable);
 // Did this peer's owner create the task? Then it goes before others'.
 bool task_is_own(const struct task *t);
 // Starts the thread with this number if necessary.
@@ -193,9 +198,6 @@ void tasks_clear(struct tasks *all, const char *folder);
 // Percent of this peer that sandboxes may use: the lent share, or else all of it for offers. 0: none runs.
 uint32_t tasks_share(const struct tasks *all);
 void tasks_offer(struct tasks *all, bool has_offers);
-// Number of programs that this peer runs at a time; while they run, as many further parts are being fetched or kept. 0:
-// it lends nothing, or can't.
-uint32_t tasks_slots(const struct tasks *all);
 // Disk space that parts and their results may still use. A gigabyte always stays free, or a tenth of a small disk.
 uint64_t tasks_disk_left(const struct tasks *all);
 // The mesh's store should keep the object until the task has ended. `what`: "in" or "out".
@@ -219,7 +221,7 @@ void tasks_review(struct tasks *all, bool gpus_withdrawn);
 void tasks_stop_part(struct tasks *all, const struct task_work *work);
 // Sets the timer of the task's lease, if it needs one. False: there is no descriptor for it.
 bool task_arm_lease(struct task *t);
-void part_stopped(struct task_part *p);  // reports that, and frees it
+void part_stopped(struct task_part *p);                                           // reports that, and frees it
 struct task_part *part_find(const struct task *t, const struct task_work *work);  // NULL: it isn't here
 // No part begins for a while from now on. Returns the number of those that are still here.
 uint32_t tasks_drain(struct tasks *all);
@@ -241,6 +243,11 @@ void tasks_fetch(struct tasks *all, const struct core_hash *object, const char *
 void tasks_sweep(struct tasks *all);  // deletes unpacked folders that no task uses
 
 // ---- part_room.c ----
+// Number of programs that this peer runs at a time; while they run, as many further parts are being fetched or kept. 0:
+// it lends nothing, or can't.
+uint32_t tasks_slots(const struct tasks *all);
+// The reason why that is less than the lent processors; "": it isn't.
+const char *tasks_slots_limit(const struct tasks *all);
 // Number of the task's parts that run here at a time. 0: `why` has the reason, unless this peer lends nothing.
 uint32_t part_room_count(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE]);
 // Number of the task's parts that can run beside those of other tasks now.

@@ -227,9 +227,10 @@ json_t *tasks_lending_json(const struct tasks *all)
     if (!o->lend_percent && !o->when_idle) return json_null();
     json_t *to = json_array();
     for (uint32_t i = 0; i < o->lend_to_count; i++) json_array_append_new(to, json_string(o->lend_to[i]));
-    return json_pack("{s:i, s:s, s:o, s:b, s:s, s:b}", "parts", why[0] || !o->lend_percent ? 0 : (int)tasks_slots(all),
-                     "why", why, "to", to, "gpus", o->lends_gpus, "watched", all->watched, "unconfined",
-                     unconfined_is_on());
+    return json_pack("{s:i, s:s, s:o, s:b, s:s, s:b, s:s}", "parts",
+                     why[0] || !o->lend_percent ? 0 : (int)tasks_slots(all), "why", why, "to", to, "gpus",
+                     o->lends_gpus, "watched", all->watched, "unconfined", unconfined_is_on(), "limit",
+                     tasks_slots_limit(all));
 }
 
 void verb_task_follow(struct tasks *all, struct session *s)

@@ -158,18 +158,29 @@ static json_t *older_json(const struct tasks *all, const struct task_spec *spec)
     return names;
 }
 
-// Results get their usage unless that would shut a member of 1.1 out of a task that it could run, also an absent one.
-static bool is_measured(const struct tasks *all, const struct task_draft *d)
+// Absent members count, too.
+static bool all_have_level(const struct tasks *all, uint32_t level)
 {
     const struct gossip *g = peer_gossip(all->protocol->peer);
-    if (d->order.builtin || task_spec_is_kernel(&d->spec)) return false;
-    if (task_spec_level(&d->spec) >= LEVEL_1_2) return true;
     for (uint32_t i = 0; i < gossip_member_count(g); i++) {
         struct gossip_member m;
         gossip_member_at(g, i, &m);
-        if (m.state != GOSSIP_LEFT && m.level < LEVEL_1_2) return false;
+        if (m.state != GOSSIP_LEFT && m.level < level) return false;
     }
     return true;
+}
+
+// Results get their usage unless that would shut a member of 1.1 out of a task that it could run.
+static bool is_measured(const struct tasks *all, const struct task_draft *d)
+{
+    if (d->order.builtin || task_spec_is_kernel(&d->spec)) return false;
+    return task_spec_level(&d->spec) >= LEVEL_1_2 || all_have_level(all, LEVEL_1_2);
+}
+
+static bool gets_large_leases(const struct tasks *all, const struct task_spec *spec)
+{
+    const bool leases_many = spec->tail.jobs ? spec->tail.jobs > TASK_LEASE_SMALL : task_spec_has_side_effects(spec);
+    return leases_many && spec->parts > TASK_LEASE_SMALL && all_have_level(all, LEVEL_1_3);
 }
 
 static bool is_same_command(const struct task_spec *a, const struct task_spec *b)
@@ -183,6 +194,7 @@ static bool is_same_command(const struct task_spec *a, const struct task_spec *b
     const bool same_total = a->reduce == b->reduce && a->best == b->best;
     struct task_tail tail = a->tail;
     tail.measured = b->tail.measured;  // it depends on the members, not on the command
+    tail.large_leases = b->tail.large_leases;
     return same_parts && same_limits && same_program && same_total && task_tail_equal(&tail, &b->tail);
 }
 
@@ -236,6 +248,7 @@ static void read_done(struct worker_job *job)
         task_draft_join(r->all, &r->draft, &run);
     } else if (!err) {
         r->draft.spec.tail.measured = is_measured(r->all, &r->draft);
+        r->draft.spec.tail.large_leases = gets_large_leases(r->all, &r->draft.spec);
         err = task_draft_start(r->all, &r->draft, &run);
     }
     if (err) task_draft_forget(r->all, &r->draft);

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from mycel._calls import Future, Original, run_here
 from mycel._errors import Error
+from mycel._pool import SLOTS_MOST
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
 SHUFFLES = {"maybe_buffered_partd"}  # makes the folder of a data frame's shuffle
 STORES = {"load_store_chunk", "store_chunk"}
 FIELDS = "func", "args", "kwargs", "value", "dsk"  # of Dask's tasks, and of functools.partial
-SLOTS_MOST = 64  # workers of a member (TASK_SLOTS_MAX)
+CPUS_ASSUMED = 64
 ASKED_MOST = 32  # members whose processors are counted
 Submit = Callable[..., Future]
 
@@ -33,7 +34,7 @@ def tasks_at_a_time(mesh: "Mesh") -> int:
     cpus = []
     with contextlib.suppress(Error):  # a peer of release 1.0
         cpus = [row["cpus"] for row in mesh.command("load", peers=members[:ASKED_MOST])["rows"] if "cpus" in row]
-    cpus += [SLOTS_MOST] * (min(len(members), ASKED_MOST) - len(cpus))  # these don't tell
+    cpus += [CPUS_ASSUMED] * (min(len(members), ASKED_MOST) - len(cpus))  # these don't tell
     return max(1, 2 * sum(min(one, SLOTS_MOST) for one in cpus) * len(members) // len(cpus))
 
 

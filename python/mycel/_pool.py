@@ -48,6 +48,7 @@ UNWANTED_SECONDS = 2.0  # until a worker that still waits for a slot is given up
 TOLD_SECONDS = 5.0  # without a worker, until a warning says why
 HOPELESS_SECONDS = 60.0  # .. and until calls fail whose needs no member meets
 LOSSES_MOST = 3  # of its member or its link, until a call fails
+SLOTS_MOST = 512  # workers of a member (TASK_SLOTS_MAX)
 PACES_MOST = 10_000
 
 
@@ -364,7 +365,7 @@ class Pool:
     def _take_notice(self, worker: Worker, data: bytes) -> None:
         state, value = STATE.unpack_from(data)
         if state == WAITS:
-            worker.waits, worker.lender.slots, worker.lender.why = True, min(max(value, 1), 64), ""
+            worker.waits, worker.lender.slots, worker.lender.why = True, min(max(value, 1), SLOTS_MOST), ""
             self.review_soon()
         elif state == STARTED:
             worker.greet(worker.edition.greeting, worker.kind.world)

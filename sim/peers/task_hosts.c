@@ -27,7 +27,7 @@ struct attempt {
 struct host {
     uint32_t slots, percent;  // of a part's time on the fastest host
     enum task_host_state state;
-    struct attempt attempts[2 * SLOTS_MOST];
+    struct attempt attempts[TASK_SLOTS_MAX];
     uint32_t count, running;
 };
 
@@ -77,7 +77,8 @@ static uint64_t time_on(const struct task_hosts *all, uint32_t host, uint32_t pa
 // The parts in ascending order, each on the slot that is free first.
 static uint64_t list_schedule_ms(const struct task_hosts *all)
 {
-    uint64_t free_ms[TASKS_HOSTS_MAX][SLOTS_MOST] = {{0}}, end_ms = 0;
+    uint64_t(*free_ms)[TASK_SLOTS_MAX] = calloc(all->o->nodes, sizeof *free_ms), end_ms = 0;
+    check(free_ms);
     for (uint32_t p = 0; p < all->o->parts; p++) {
         uint32_t host = 0, slot = 0;
         for (uint32_t h = 0; h < all->o->nodes; h++)
@@ -86,6 +87,7 @@ static uint64_t list_schedule_ms(const struct task_hosts *all)
         free_ms[host][slot] += time_on(all, host, p);
         if (free_ms[host][slot] > end_ms) end_ms = free_ms[host][slot];
     }
+    free(free_ms);
     return end_ms;
 }
 
@@ -100,7 +102,7 @@ struct task_hosts *task_hosts_open(const struct tasks_options *o, struct tasks_r
     all->parts = calloc(o->parts, sizeof *all->parts);
     check(all->hosts && all->parts);
     for (uint32_t h = 0; h < o->nodes; h++) {
-        all->hosts[h].slots = 1 + rng_below(&rng, SLOTS_MOST);
+        all->hosts[h].slots = h < o->large ? TASK_SLOTS_MAX : 1 + rng_below(&rng, SLOTS_MOST);
         all->hosts[h].percent = 100 + rng_below(&rng, 100 * (o->unequal - 1) + 1);
     }
     const uint32_t shortest_ms = (uint32_t)(o->part_ms * UINT64_C(2) / 11);  // the longest is ten times as long
@@ -227,6 +229,7 @@ static void start_next(struct task_hosts *all, uint32_t host, uint64_t now_ms)
         a->runs = has_begun = true;
         a->began_ms = now_ms;
         h->running++;
+        if (h->running > all->report->most_at_once) all->report->most_at_once = h->running;
         all->running++;
         all->parts[a->part].running++;
         all->report->ran++;
@@ -270,12 +273,13 @@ void task_hosts_work(struct task_hosts *all, uint32_t host, uint32_t kind, const
 {
     struct host *h = &all->hosts[host];
     before_change(all, now_ms);
+    const uint32_t ahead = h->slots < TASK_SLOTS_MAX ? h->slots : 0;
     if (kind == TASK_WORK_LEND)
         all->world.reply(all->world.context, host,
-                         &(struct task_reply){.what = TASK_LENDS, .slots = 2 * h->slots, .ahead = h->slots});
+                         &(struct task_reply){.what = TASK_LENDS, .slots = h->slots + ahead, .ahead = ahead});
     if (kind == TASK_WORK_STOP) stop_part(all, host, work->part, now_ms);
     if (kind == TASK_WORK_PART) {
-        check(h->count < 2 * h->slots);
+        check(h->count < h->slots + ahead);
         h->attempts[h->count++] = (struct attempt){.part = work->part, .serial = ++all->serial};
     }
     start_next(all, host, now_ms);

@@ -307,7 +307,7 @@ static void batch_ends(struct crowd *w, uint32_t node, const struct task_work *w
 
 static void work_ends(struct crowd *w, const struct sim_event *e)
 {
-    struct task_reply reply = {.what = TASK_LENDS, .slots = SLOTS, .usable = (1 << SLOTS) - 1};
+    struct task_reply reply = {.what = TASK_LENDS, .slots = SLOTS, .usable = slot_set_below(SLOTS)};
     const struct task_work *asked = e->data;
     if (e->number == TASK_WORK_PART && w->o->fast) {
         batch_ends(w, e->node, asked);
@@ -360,6 +360,7 @@ static void make_unequal(struct crowd *w, struct task_spec *spec)
     spec->seconds = TASK_SECONDS_MAX;
     spec->tail =
         (struct task_tail){.reach.network = w->o->effects, .jobs = w->o->jobs, .halt = w->o->halt, .measured = 1};
+    spec->tail.large_leases = w->o->large && w->o->effects;
     w->hosts = task_hosts_open(w->o, w->report, (struct task_hosts_world){host_replies, host_waits, w});
 }
 

@@ -23,6 +23,7 @@ struct tasks_options {
     // Hosts have 1 to 8 slots, the slowest takes so many times as long as the fastest, and the longest part ten times
     // as long as the shortest (task_hosts.h). 0: all have two equal slots, and the following are 0, too.
     uint32_t unequal;
+    uint32_t large;   // hosts with TASK_SLOTS_MAX slots
     uint32_t broken;  // hosts that fail every part at once
     uint32_t cut;     // hosts that are cut off for a while
     bool bad_parts;   // a tenth of the parts fails everywhere
@@ -46,6 +47,7 @@ struct tasks_report {
     // ---- with unequal hosts ----
     uint64_t list_ms;               // time that a central list scheduler needs
     uint64_t busy_ms, useful_ms;    // of all slots: in all, and for the first success of each part
+    uint32_t most_at_once;          // parts on one host
     uint32_t broken_ran, left_out;  // attempts on broken hosts; hosts that are left out at the end
 };
 

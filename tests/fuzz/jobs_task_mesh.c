@@ -42,7 +42,7 @@ static void run_parts(struct member *m, const struct task_work *work)
 static void driver_work(struct member *m, uint32_t kind, struct slice payload)
 {
     const struct task_work *work = (const void *)payload.data;
-    if (kind == TASK_WORK_LEND) mesh_reply(m, &(struct task_reply){.what = TASK_LENDS, .slots = 1, .usable = 1});
+    if (kind == TASK_WORK_LEND) mesh_reply(m, &(struct task_reply){.what = TASK_LENDS, .slots = 1, .usable = {{1}}});
     if (kind == TASK_WORK_PART) run_parts(m, work);
     if (kind == TASK_WORK_STOP)
         mesh_reply(m, &(struct task_reply){.what = TASK_STOPPED, .part = work->part, .slot = work->slot});

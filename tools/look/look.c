@@ -317,6 +317,8 @@ static void print_lending(const json_t *lending)
                field_true(lending, "unconfined")       ? ", without a sandbox"
                : field_text(lending, "watched", "")[0] ? ""
                                                        : ", held by control groups");
+    const char *limit = field_text(lending, "limit", "");
+    if (parts > 0 && limit[0]) output_wrapped(stdout, 9, "         ", limit);
     const json_t *to = json_object_get(lending, "to"), *whom;
     size_t i;
     json_array_foreach(to, i, whom) printf("%-8s %s %s\n", "", i ? "and" : "to", json_string_value(whom));

@@ -137,7 +137,7 @@ void kernel_batch_begin(struct task_part *p)
     const uint64_t needed = p->gpu ? launcher_gpu_memory(plan_of(p)) : 0, lent = part_room_memory(p->task->all);
     if (needed > p->limits.memory_bytes) p->limits.memory_bytes = needed < lent ? needed : lent;
     p->limits.cpus = SANDBOX_CPUS;
-    kernel_slot_affinity(p->task->all, k->usable, p->batch->slot, &p->affinity);
+    kernel_slot_affinity(p->task->all, &k->usable, p->batch->slot, &p->affinity);
     const struct {  // all that is fixed when a launcher starts
         struct core_hash inputs;
         struct sandbox_affinity affinity;

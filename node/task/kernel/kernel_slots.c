@@ -12,7 +12,7 @@
 #include "node/runtime.h"
 #include "node/task/kernel/kernel_command.h"
 
-enum { GPUS_MAX = TASK_SLOTS_MAX / 2, FIRST_AMD = 1 + HIP_MAX_DEVICES };
+enum { GPUS_MAX = 32, FIRST_AMD = 1 + HIP_MAX_DEVICES };
 
 // ---- devices ----
 
@@ -99,26 +99,27 @@ static const char *why_no_gpu(const struct tasks *all)
     return gpu_count(all) && !all->self->options->lends_gpus ? "lends no GPU (--lend-gpu)" : "lends no GPU";
 }
 
-uint64_t kernel_slots_for(const struct tasks *all, const struct kernel_wish *wish, char why[TASK_WHY_SIZE])
+struct slot_set kernel_slots_for(const struct tasks *all, const struct kernel_wish *wish, char why[TASK_WHY_SIZE])
 {
     uint32_t cores = tasks_slots(all);
-    uint64_t usable = 0;
+    struct slot_set usable = {{0}};
     const uint64_t bytes = 2 * wish->part_bytes;  // the launcher has them, and this process a copy
     const bool fits_core = bytes <= part_room_slot_memory(all), fits_gpu = bytes <= part_room_memory(all);
     for (uint32_t i = 1; i <= gpu_count(all) && cores && wish->on_gpus && fits_gpu; i++) {
         if (!is_lent(all, i) || wish->barred >> i & 1) continue;
-        usable |= UINT64_C(1) << (TASK_SLOTS_MAX - i);
+        slot_set_add(&usable, TASK_SLOTS_MAX - i);
         cores--;
     }
     for (uint32_t i = 0; i < cores && wish->on_cpus && fits_core && !(wish->barred >> DEVICE_CPU & 1); i++)
-        if (kernel_slot_device(all, i) == DEVICE_CPU) usable |= UINT64_C(1) << i;
-    snprintf(why, TASK_WHY_SIZE, "%s", !usable && !wish->on_cpus ? why_no_gpu(all) : "");
-    if (cores && !usable && !(wish->on_cpus ? fits_core : fits_gpu))
+        if (kernel_slot_device(all, i) == DEVICE_CPU) slot_set_add(&usable, i);
+    const bool has_none = !slot_set_count(&usable);
+    snprintf(why, TASK_WHY_SIZE, "%s", has_none && !wish->on_cpus ? why_no_gpu(all) : "");
+    if (cores && has_none && !(wish->on_cpus ? fits_core : fits_gpu))
         snprintf(why, TASK_WHY_SIZE, "lends too little memory: a part needs %llu MiB", (unsigned long long)bytes >> 20);
     return usable;
 }
 
-uint64_t kernel_slots(struct task *t, const struct task_spec *spec, char why[TASK_WHY_SIZE])
+uint32_t kernel_slots(struct task *t, const struct task_spec *spec, struct slot_set *usable, char why[TASK_WHY_SIZE])
 {
     if (!open_kernel(t, spec)) {
         snprintf(why, TASK_WHY_SIZE, "got an invalid kernel");
@@ -127,9 +128,9 @@ uint64_t kernel_slots(struct task *t, const struct task_spec *spec, char why[TAS
     const struct task_kernel *k = t->kernel;
     const struct kernel_wish wish = {k->order.on_cpus, k->order.on_gpus, k->barred,
                                      launcher_part_size(&k->order.plan, launcher_blocks_most(&k->order.plan))};
-    const uint64_t usable = kernel_slots_for(t->all, &wish, why);
+    *usable = kernel_slots_for(t->all, &wish, why);
     if (k->barred) snprintf(why, TASK_WHY_SIZE, "%s", k->why);
-    return usable;
+    return slot_set_count(usable);
 }
 
 void kernel_slots_bar(struct task *t, uint32_t device, const char *why)
@@ -145,7 +146,8 @@ void kernel_slots_bar(struct task *t, uint32_t device, const char *why)
     task_say_lent(t);
 }
 
-void kernel_slot_affinity(const struct tasks *all, uint64_t usable, uint32_t slot, struct sandbox_affinity *affinity)
+void kernel_slot_affinity(const struct tasks *all, const struct slot_set *usable, uint32_t slot,
+                          struct sandbox_affinity *affinity)
 {
     const struct devices *devices = all->devices;
     const uint32_t device = kernel_slot_device(all, slot);
@@ -155,7 +157,7 @@ void kernel_slot_affinity(const struct tasks *all, uint64_t usable, uint32_t slo
     uint32_t count = 0, index = 0;
     for (uint32_t i = 1; i <= gpu_count(all); i++) {
         if (i == device) index = count;
-        if (i == device || usable >> (TASK_SLOTS_MAX - i) & 1)
+        if (i == device || slot_set_has(usable, TASK_SLOTS_MAX - i))
             gpus[count++] = sched_topology_pci(devices->topology, devices->device[i].facts.pci);
     }
     sched_slot_cpus(devices->topology, &own, gpus, count, device == DEVICE_CPU ? count + slot : index, &chosen);

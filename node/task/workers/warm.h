@@ -58,6 +58,7 @@ enum {
     WARM_HOLD_CALLS = 4,
     WARM_TEXT = 2048,  // bytes of a state's text
     WARM_CHANNELS_MAX = 512,
+    WARM_CHANNELS_PER_SLOT = 3,  // on a host where that is more; one member gets two
 };
 
 // The last word of a task's program that is only for members without warm workers.

@@ -87,7 +87,8 @@ static void send_data(struct warm_channel *c, struct slice frames)
 struct warm_channel *warm_channel_add(struct tasks *all, const struct core_id *peer, uint64_t number, bool asks)
 {
     struct warm *w = &all->warm;
-    const uint32_t most = WARM_CHANNELS_MAX * all->control->pools[SESSION_PROGRAMS].most / CONTROL_PROGRAMS_MAX;
+    const uint32_t usual = WARM_CHANNELS_MAX * all->control->pools[SESSION_PROGRAMS].most / CONTROL_PROGRAMS_MAX;
+    const uint32_t by_slots = WARM_CHANNELS_PER_SLOT * tasks_slots(all), most = usual > by_slots ? usual : by_slots;
     uint32_t count = 0;
     for (const struct warm_channel *c = w->first; c; c = c->next) count += c->asks == asks;
     if (count >= most) {

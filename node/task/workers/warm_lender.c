@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "core/check.h"
 #include "node/compute/devices.h"
@@ -15,7 +16,7 @@
 #include "node/task/workers/warm_reach.h"
 #include "node/task/workers/warm_worker.h"
 
-enum { MEMBER_WORKERS_MAX = 2 * TASK_SLOTS_MAX, MEMBER_ORDERS_MAX = 32 };
+enum { MEMBER_WORKERS_LEAST = 128, MEMBER_ORDERS_MAX = 32 };
 
 // Notes the amount that the peer lends. True: it has changed.
 static bool note_terms(struct warm_channel *c)
@@ -163,8 +164,9 @@ static struct task *admit(struct tasks *all, const struct warm_order *order, cha
     uint32_t count = 0;
     for (const struct warm_channel *c = all->warm.first; c; c = c->next)
         count += !c->asks && c->task->warm && id_equal(&c->peer, &order->member);
-    if (count >= MEMBER_WORKERS_MAX) {
-        runtime_refused(all->rt, MEMBER_WORKERS_MAX, "warm workers of one member", "let it run fewer Python programs");
+    const uint32_t most = MAX(2 * tasks_slots(all), MEMBER_WORKERS_LEAST);
+    if (count >= most) {
+        runtime_refused(all->rt, most, "warm workers of one member", "let it run fewer Python programs");
         snprintf(why, TASK_WHY_SIZE, "has too many workers of this peer");
         return NULL;
     }

@@ -191,6 +191,18 @@ static void jobs_and_halt_hold_for_the_whole_mesh(void **state)
     assert_in_range(r.ran, 9 + 3, 20);
 }
 
+// The small hosts would take parts whose claims they miss. Five large hosts' leases don't fit into one decision.
+static void large_hosts_use_all_slots(void **state)
+{
+    struct tasks_options o = {.seed = 1, .nodes = 3, .large = 1, .parts = 600, .part_ms = SECONDS_MS, .unequal = 1};
+    assert_int_equal(holds(&o).most_at_once, 512);
+    o = (struct tasks_options){
+        .seed = 1, .nodes = 5, .large = 5, .parts = 2700, .part_ms = SECONDS_MS, .unequal = 1, .effects = true};
+    const struct tasks_report r = holds(&o);
+    assert_int_equal(r.most_at_once, 512);
+    assert_int_equal(r.ran, o.parts);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -209,6 +221,7 @@ int main(void)
         cmocka_unit_test(a_task_ends_though_every_host_fails_it),
         cmocka_unit_test(a_part_with_side_effects_never_runs_twice_at_a_time),
         cmocka_unit_test(jobs_and_halt_hold_for_the_whole_mesh),
+        cmocka_unit_test(large_hosts_use_all_slots),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);
