@@ -15,7 +15,7 @@
 
 enum { PATH_ROOM = 4096 };
 
-static const char cover_name[] = "cover";
+static const char cover_name[] = "../cover";  // all inside a part's folder is its result
 
 // Folders with programs that the sandbox shows.
 static const char *const program_folders[] = {"/usr/local/bin", "/usr/bin", "/bin", "/usr/games", "/usr/sbin", "/sbin"};

@@ -23,7 +23,7 @@ enum { BWRAP_WITHOUT_NO_NAMESPACES = 1, BWRAP_WITHOUT_PROC = 2 };
 // The program is the namespace's first process in place of bubblewrap's: the runner (runner.h), in the order's folder.
 enum { BWRAP_WITHOUT_INIT = 4 };
 #define BWRAP_RUNNER "runner"
-// Before 0.5 bubblewrap can't make a folder without rights. One in the order's folder then covers the hidden ones.
+// Before 0.5 bubblewrap can't make a folder without rights. One beside the order's folder then covers the hidden ones.
 enum { BWRAP_WITHOUT_PERMS = 8 };
 bool bwrap_make_cover(const char *folder);  // false and errno
 // The option that bubblewrap's error message complains of, or 0.

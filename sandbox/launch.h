@@ -16,7 +16,7 @@ enum { LAUNCH_WHY_SIZE = 120 };
 struct launch {
     pid_t pid;   // bubblewrap's, or its watchdog's; 0: nothing was started, or it is closed
     int pid_fd;  // -1: the kernel has none
-    bool has_ended;
+    bool has_watchdog, has_ended;
     int status;
     bool yields;  // its session has its priority
     struct group group;

@@ -14,28 +14,27 @@
 
 #include "core/path.h"
 #include "sandbox/aliases.h"
-#include "sandbox/sandbox.h"
 
 static bool is_shown(const char *path, const struct path_list *lent, bool gpus)
 {
     for (size_t i = 0; i < lent->count; i++)
         if (path_is_within(path, lent->items[i].path)) return true;
-    return path_is_within(path, "/etc") || (gpus && path_is_within(path, "/sys")) || sandbox_shows(path, gpus);
+    return path_is_within(path, "/etc") || (gpus && path_is_within(path, "/sys"));
 }
 
-struct core_hash mounts_fingerprint(const struct sandbox_order *o)
+struct core_hash mounts_fingerprint(const struct sandbox_reach *reach, bool gpus, bool (*shows)(const char *, bool))
 {
     struct path_list lent = {0};
     struct mount_table table;
     struct hash_state state;
     char real[PATH_MAX];
-    for (size_t i = 0; o->reach && i < o->reach->folder_count; i++)
-        if (realpath(o->reach->folders[i].path, real)) path_list_add(&lent, real, NULL);
+    for (size_t i = 0; reach && i < reach->folder_count; i++)
+        if (realpath(reach->folders[i].path, real)) path_list_add(&lent, real, NULL);
     hash_begin(&state);
     (void)mount_table_open(&table);  // without the table, shown_plan shows no lent folder either
     for (size_t i = 0; i < table.count; i++) {
         const struct mount_entry *m = &table.items[i];
-        if (!is_shown(m->at, &lent, o->gpus)) continue;
+        if (!is_shown(m->at, &lent, gpus) && !shows(m->at, gpus)) continue;
         hash_add(&state, m->device, strlen(m->device) + 1);
         hash_add(&state, m->root, strlen(m->root) + 1);
         hash_add(&state, m->at, strlen(m->at) + 1);

@@ -16,11 +16,11 @@
 #include <sys/types.h>
 
 #include "core/hash.h"
+#include "sandbox/reach.h"
 
-struct sandbox_order;
-
-// A hash of this machine's mounts inside the folders that the order's sandbox shows.
-struct core_hash mounts_fingerprint(const struct sandbox_order *order);
+// A hash of this machine's mounts inside the folders that a sandbox shows. `reach` may be NULL; `shows` is
+// sandbox_shows.
+struct core_hash mounts_fingerprint(const struct sandbox_reach *reach, bool gpus, bool (*shows)(const char *, bool));
 // No later mount of the machine reaches the sandbox of this process. False: the system refuses.
 bool mounts_make_private(pid_t process);
 

@@ -179,7 +179,7 @@ uint64_t launch_now_ms(void)
 
 static bool refuse_other_mounts(const struct sandbox_order *o, struct launch *t)
 {
-    const struct core_hash now = mounts_fingerprint(o);
+    const struct core_hash now = mounts_fingerprint(o->reach, o->gpus, sandbox_shows);
     if (hash_equal(&now, &t->mounts)) return false;
     snprintf(t->refusal, sizeof t->refusal, "the mounts in a folder of its sandbox have changed");
     return true;
@@ -219,6 +219,8 @@ static void stop(struct launch *t)
     struct pollfd p = {.fd = t->pid_fd, .events = POLLIN};
     uint32_t first;
     if (unconfined_is_on()) usage_signal_below(t->pid, false, SIGKILL);
+    // A watchdog then ends by itself, after the processes that were just being born.
+    if (unconfined_is_on() && t->has_watchdog && t->pid_fd >= 0) (void)poll(&p, 1, STOP_MS);
     if (t->pid_fd < 0 || !read_report_number(t, "\"child-pid\"", &first) || kill((pid_t)first, SIGKILL) ||
         poll(&p, 1, STOP_MS) != 1)
         kill(t->pid, SIGKILL);
@@ -343,7 +345,7 @@ void launch_watch(const struct sandbox_order *o, struct launch *t, struct sandbo
         if (how == SANDBOX_LATE && !f.frozen) warn(o, t, &end->memory_bytes);
         if (how != SANDBOX_ENDED) stop(t);
     }
-    const bool has_expired = o->lease > 0 && WIFSIGNALED(t->status) && WTERMSIG(t->status) == WATCHDOG_EXPIRED;
+    const bool has_expired = t->has_watchdog && WIFSIGNALED(t->status) && WTERMSIG(t->status) == WATCHDOG_EXPIRED;
     if (has_expired) how = SANDBOX_CANCELLED;
     end->how = t->refusal[0] ? SANDBOX_ENDED : how;
 }
@@ -433,6 +435,7 @@ static enum core_err start(const struct sandbox_order *o, char *const *words, co
     if (!err) t->pid = pid;
     if (!err) t->pid_fd = (int)syscall(SYS_pidfd_open, pid, 0);
     t->yields = o->dedicated;
+    t->has_watchdog = c.lease >= 0;
     const int opened[] = {c.null, c.out, c.err, c.watchdog, ends[1], asks[1]};
     for (size_t i = 0; i < sizeof opened / sizeof *opened; i++)
         if (opened[i] >= 0) close(opened[i]);
@@ -488,7 +491,7 @@ static enum core_err open_launch(const struct sandbox_order *o, const char *bwra
     if (needs_cover && !bwrap_make_cover(o->folder)) return core_error_from_errno(errno);
     const char *slash = o->sent ? strrchr(o->sent, '/') : NULL;
     if (slash) snprintf(sent, sizeof sent, "/tmp%s", slash);  // it is beside the folder
-    if (!root) t->mounts = mounts_fingerprint(o);
+    if (!root) t->mounts = mounts_fingerprint(o->reach, o->gpus, sandbox_shows);
     struct bwrap *c = calloc(1, sizeof *c);
     if (!c) return CORE_ERR_NO_MEMORY;
     bwrap_fill(c, o, bwrap, without | (t->has_runner ? BWRAP_WITHOUT_INIT : 0), root ? inside : o->folder,
