@@ -48,6 +48,7 @@ PHRASES = {
 UNSEEN = {
     "word .scope", "word .service",  # they only recognised the names of systemd's control groups
     "word lives",  # a word inside an error message
+    "word --clearenv",  # an option that only bubblewrap was given
     # function words and endings of the search by words
     *(f"word {word}" for word in (
         "al alle als am an ar auch auf aus aux avec bei beim bis can ce ces cet cette ci combien could da dans das dass de dem den der des die do dos "

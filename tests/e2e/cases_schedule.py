@@ -2,6 +2,7 @@
 import contextlib
 import itertools
 import os
+import pathlib
 import random
 import signal
 import tempfile
@@ -11,6 +12,7 @@ from harness import GUARD, Peer, World, case, equal, expect, until
 
 COVERS = ("jobs/task", "node/task", "sandbox")
 MAIN_CASES = ("long_parts_begin_at_once_and_are_drained",)
+LONG_CASES = ("a_stopped_peers_part_ends_before_its_successor",)  # leases last 30 s
 WAITS = 'trap "exit 0" USR1; sleep 600 & wait'
 
 
@@ -95,3 +97,22 @@ def a_broken_member_is_left_out_and_named(world: World) -> None:
         with open(os.path.join(results_folder, "log")) as log:
             equal(sorted(map(int, log)), list(range(1, 41)), "what the parts wrote")
         until(lambda: "p4: it is left out of a task" in " ".join(first.run("status", "--all", status=None).out.split()), "p4 is named")
+
+
+@case
+def a_stopped_peers_part_ends_before_its_successor(world: World) -> None:
+    """A writing part outlasts its first lease. When its peer is stopped, it ends before another peer begins it, and that is no failure."""
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as folder:
+        os.chmod(folder, 0o777)
+        first, (hangs, other) = lenders(world, 3, "--lend-folder", folder + ":rw")
+        other.run("lend", "pause")
+        script = "exec 9>>lock; flock -n 9 || echo beside >>log; echo began >>log; test -e old && exit; sleep 40; touch old; sleep 600"
+        task = first.run("task", "run", "--detach", "--retries", "0", "--workdir", folder + ":rw", "--", "sh", "-c", script).out.strip()
+        until(lambda: os.path.exists(f"{folder}/old"), "the part has run for 40 s", guard=40 + GUARD)
+        other.run("lend", "resume")
+        hangs.kill(signal.SIGSTOP)
+        until(lambda: first.json("task", "ls")["tasks"][0]["state"] == "ready", "the other peer has run the part", guard=45 + GUARD, every=0.5)
+        hangs.kill(signal.SIGCONT)
+        equal(pathlib.Path(folder, "log").read_text().split(), ["began", "began"], "the part's runs")
+        until(lambda: "task.stopped" in hangs.log(), "the first peer learns of the end")
+        equal([(r["state"], r["peer"]) for r in results(first, task)], [("done", "p3")], "the result")

@@ -17,6 +17,7 @@
 
 #include "sandbox/folder.h"
 #include "sandbox/holder.h"
+#include "sandbox/lease.h"
 
 enum { PATH_ROOM = 512 };
 static char top[] = "/tmp/mycel-holder-XXXXXX";
@@ -141,7 +142,7 @@ static void end(pid_t pid)
     waitpid(pid, NULL, 0);
 }
 
-static int asker;
+static int asker, lease;
 
 static enum core_err run(const char *script, const _Atomic bool *cancelled, struct sandbox_end *ended)
 {
@@ -159,6 +160,7 @@ static enum core_err run(const char *script, const _Atomic bool *cancelled, stru
         .words = words,
         .cancelled = cancelled,
         .asker = asker,
+        .lease = lease,
         .own = asker > 0,
         .limits = {.memory_bytes = 1 << 30, .disk_bytes = 1 << 24, .processes = 64, .seconds = 600}};
     return holder_run(where, &order, ended);
@@ -176,6 +178,12 @@ static void programs_run_on_the_other_side(void **state)
     snprintf(path, sizeof path, "%s/task/part/files/file", tasks);
     assert_int_equal(stat(path, &st), 0);
     if (geteuid()) assert_int_equal(st.st_mode & 0777, 0666);  // root's programs run as nobody, whose files root reads
+
+    lease = lease_timer_open();  // it has expired
+    assert_int_equal(run("true", NULL, &ended), CORE_ERR_OK);
+    assert_int_equal(ended.how, SANDBOX_CANCELLED);
+    close(lease);
+    lease = 0;
 
     _Atomic bool cancelled = true;
     assert_int_equal(run("timeout 30 sleep 30", &cancelled, &ended), CORE_ERR_OK);
