@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "core/bytes.h"
+#include "sandbox/bwrap.h"
 #include "sandbox/folder.h"
 #include "sandbox/holder.h"
 
@@ -45,6 +46,7 @@ static enum core_err open_part(const struct sandbox_order *o)
     snprintf(path, sizeof path, "%s/tmp", o->folder);
     folder_open(path, true);
     if (o->sent) folder_open(o->sent, false);
+    if (o->reach && o->reach->folder_count && !bwrap_make_cover(o->folder)) return core_error_from_errno(errno);
     return CORE_ERR_OK;
 }
 
@@ -57,6 +59,18 @@ static int reach(const char *socket_path)
     if (fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof address) == 0) return fd;
     close(fd);
     return -1;
+}
+
+static bool send_order(int fd, struct iovec packet, int lease)
+{
+    union {
+        struct cmsghdr head;
+        char room[CMSG_SPACE(sizeof(int))];
+    } control = {.head = {.cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
+    memcpy(CMSG_DATA(&control.head), &lease, sizeof lease);
+    const struct msghdr m = {
+        .msg_iov = &packet, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = lease > 0 ? sizeof control : 0};
+    return sendmsg(fd, &m, MSG_NOSIGNAL) == (ssize_t)packet.iov_len;
 }
 
 static enum core_err read_end(int fd, struct sandbox_end *end)
@@ -97,7 +111,7 @@ enum core_err holder_run(const char *socket_path, const struct sandbox_order *or
         snprintf(end->why, sizeof end->why, "no program answers at %.60s: 'systemctl start mycel-tasks'", socket_path);
         err = CORE_ERR_REFUSED;
     }
-    if (!err && send(fd, packet, size, MSG_NOSIGNAL) != (ssize_t)size) err = CORE_ERR_IO;
+    if (!err && !send_order(fd, (struct iovec){packet, size}, order->lease)) err = CORE_ERR_IO;
     free(packet);
     struct pollfd p[] = {{.fd = fd, .events = POLLIN}, {.fd = order->asker > 0 ? order->asker : -1, .events = POLLIN}};
     while (!err) {

@@ -22,9 +22,6 @@
 #include "sandbox/runner.h"
 #include "sandbox/unconfined.h"
 
-extern const uint8_t runner_image[];  // build/runner.zig
-extern const uint64_t runner_image_size;
-
 enum { AGE_MS = 5000, DISK_DRIFT = 16, FILES = 0, TMP, PLACES, MODE = 0755 };
 static const char *const place_names[PLACES] = {"files", "tmp"};
 
@@ -33,7 +30,7 @@ struct reused_sandbox {
     struct core_hash key;
     uint64_t disk_bytes, until_ms;
     bool is_launched;
-    bool has_failed;  // to start: until `until_ms` programs get sandboxes of their own
+    bool has_failed;  // to start, or to be fit for reuse: until `until_ms` programs get sandboxes of their own
     int places[PLACES];
     ssize_t attributes[PLACES];  // bytes of their extended attributes' names
     char folder[PATH_MAX];
@@ -52,8 +49,8 @@ static bool can_serve(const struct sandbox_order *o)
 // A hash of all that is fixed when a sandbox starts, but the size of its largest file.
 static struct core_hash key_of(const struct sandbox_order *o)
 {
-    const uint64_t numbers[] = {o->limits.memory_bytes, o->limits.processes, o->limits.cpus, o->gpus, o->own,
-                                o->dedicated,           o->sent_count};
+    const uint64_t numbers[] = {o->limits.memory_bytes, o->limits.processes, o->limits.cpus,    o->gpus, o->own,
+                                o->dedicated,           o->sent_count,       (uint64_t)o->lease};
     struct hash_state state;
     hash_begin(&state);
     hash_add(&state, numbers, sizeof numbers);
@@ -136,6 +133,17 @@ static bool is_unchanged(const struct reused_sandbox *s, int place)
     return false;
 }
 
+// Has bubblewrap made entries there, as on the way to a lent folder below /tmp? They would leave with the first
+// program's files, and take their mounts along.
+static bool has_mount_paths(const struct reused_sandbox *s, const struct sandbox_order *o, int place)
+{
+    DIR *d = folder_list(s->places[place]);
+    bool has = !d;
+    for (const char *name; !has && (name = folder_next(d));) has = place != FILES || !is_sent(o, name);
+    if (d) closedir(d);
+    return has;
+}
+
 // ---- the sandbox ----
 
 static enum core_err make_folder(struct reused_sandbox *s)
@@ -192,7 +200,8 @@ static struct reused_sandbox *open_sandbox(const struct sandbox_order *o, const 
     const struct slice image = {runner_image, runner_image_size};
     const bool has_started = s->is_launched && !launch_runner(&order, image, &s->launch, &end);
     if (has_started) launch_watch(&order, &s->launch, &end);
-    const bool is_ready = has_started && hear_end(s, &ready);
+    const bool is_ready =
+        has_started && hear_end(s, &ready) && !has_mount_paths(s, o, FILES) && !has_mount_paths(s, o, TMP);
     s->has_failed = !is_ready;
     s->launch.folder = s->folder;
     if (!is_ready) end_sandbox(s);
@@ -241,7 +250,8 @@ static enum core_err run_next(struct reused_sandbox *s, const struct sandbox_ord
     enum core_err err = begin_program(s, o);
     if (err) return err;
     launch_watch(o, &s->launch, end);
-    snprintf(end->why, sizeof end->why, "%s", s->launch.not_grouped);
+    snprintf(end->why, sizeof end->why, "%s", s->launch.refusal[0] ? s->launch.refusal : s->launch.not_grouped);
+    if (s->launch.refusal[0]) return CORE_ERR_FAILED;
     if (hear_end(s, &told)) {
         end->code = told.code;
         if (told.memory_kib * UINT64_C(1024) > end->memory_bytes) end->memory_bytes = told.memory_kib * UINT64_C(1024);
