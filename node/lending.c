@@ -12,13 +12,15 @@
 #include "node/compute/devices.h"
 #include "node/driver.h"
 #include "node/home/home.h"
+#include "node/lending_restart.h"
 #include "node/lent_reach.h"
 #include "node/node.h"
 #include "node/parts.h"
 #include "node/rest_control.h"
 #include "node/runtime.h"
+#include "sched/rest.h"
 
-enum { FILE_MAX = 1 << 16, WORD_MAX = 64, HEX = 2 * CORE_HASH_SIZE + 1 };
+enum { FILE_MAX = 1 << 20, HASHED_MAX = 8192, WORD_MAX = 64, HEX = 2 * CORE_HASH_SIZE + 1 };
 
 _Static_assert((int)LENDING_WHY == (int)LENT_WHY_SIZE, "its sentences are passed on");
 
@@ -134,24 +136,32 @@ static bool take_part(struct node_options *o, const json_t *value)
     return good;
 }
 
+static bool take_rest(struct node_options *o, const json_t *value)
+{
+    char wrong[REST_WHY_SIZE];
+    o->rest = json_string_value(value);
+    return o->rest && !rest_rules_read(o->rest, &(struct rest_rules){0}, wrong);
+}
+
 static const struct {
-    const char *name, *rule;
+    const char *name, *flag, *rule;
     bool (*take)(struct node_options *o, const json_t *value);
 } fields[] = {
-    {"lend", "one of models, tasks, render, tasks,render and none", take_what},
-    {"lend_to", "a list of members and roles", take_to},
-    {"lend_share", "1 to 100", take_share},
-    {"lend_gpu", "true or false", take_gpus},
-    {"lend_folders", "a list of at most 16 folders", take_folders},
-    {"lend_network", "true or false", take_network},
-    {"when", "always or idle", take_when},
-    {"cpus", "a number above 0", take_cpus},
-    {"memory", "a number of bytes above 0", take_memory},
-    {"gpus", "all, none, how many, or names", take_devices},
-    {"share", "1 to 100", take_part},
+    {"lend", "lend", "one of models, tasks, render, tasks,render and none", take_what},
+    {"lend_to", "lend-to", "a list of members and roles", take_to},
+    {"lend_share", "lend-share", "1 to 100", take_share},
+    {"lend_gpu", "lend-gpu", "true or false", take_gpus},
+    {"lend_folders", "lend-folder", "a list of at most 16 folders", take_folders},
+    {"lend_network", "lend-network", "true or false", take_network},
+    {"when", "when", "always or idle", take_when},
+    {"cpus", "cpus", "a number above 0", take_cpus},
+    {"memory", "memory", "a number of bytes above 0", take_memory},
+    {"gpus", "gpus", "all, none, how many, or names", take_devices},
+    {"share", "share", "1 to 100", take_part},
+    {"rest", "rest", "as for --rest", take_rest},
 };
 
-// Applies the changes `said` to the given options. `why` NULL: they were checked before.
+// Applies the changes `said` to the given options.
 static enum core_err apply_changes(const struct node_options *given, const json_t *said, struct node_options *out,
                                    char *why)
 {
@@ -179,12 +189,37 @@ static bool is_nothing(const json_t *said)
     return what && strcmp(what, "none") == 0;
 }
 
+static json_t *said_of(const struct lending *l)
+{
+    return json_object_get(l->state, "said");
+}
+
+static json_t *settings_json(const struct node_options *o, bool nothing)
+{
+    const bool tasks = o->lend_percent && o->lends_tasks, render = o->lend_percent && o->lends_render;
+    json_t *to = json_array();
+    for (uint32_t i = 0; i < o->lend_to_count; i++) json_array_append_new(to, json_string(o->lend_to[i]));
+    json_t *folders = json_array();
+    for (uint32_t i = 0; i < o->lend_folder_count; i++) json_array_append_new(folders, json_string(o->lend_folders[i]));
+    return json_pack("{s:s,s:o,s:i,s:b,s:o,s:b,s:s,s:i,s:I,s:s,s:i}", "lend",
+                     nothing || o->no_models ? "none"
+                     : tasks && render       ? "tasks,render"
+                     : tasks                 ? "tasks"
+                     : render                ? "render"
+                                             : "models",
+                     "lend_to", to, "lend_share", (int)(o->lend_percent ? o->lend_percent : DEFAULT_LEND_SHARE_PERCENT),
+                     "lend_gpu", o->lends_gpus, "lend_folders", folders, "lend_network", o->lends_network, "when",
+                     o->when_idle ? "idle" : "always", "cpus", (int)o->cpus, "memory", (json_int_t)o->memory_bytes,
+                     "gpus", o->gpus ? o->gpus : "all", "share",
+                     (int)(o->share_percent ? o->share_percent : DEFAULT_SHARE_PERCENT));
+}
+
 // ---- the home ----
 
 // Hash of the given values for all options that `lend` can change.
 static void given_hash(const struct node_options *o, char out[HEX])
 {
-    char text[FILE_MAX / 8];
+    char text[HASHED_MAX];
     int size = snprintf(text, sizeof text, "%d %d %d %d %d %u %u %llu %u %s", o->lends_tasks, o->lends_render,
                         o->lends_gpus, o->when_idle, o->no_models, o->lend_percent, o->cpus,
                         (unsigned long long)o->memory_bytes, o->share_percent, o->gpus ? o->gpus : "all");
@@ -201,68 +236,130 @@ static void given_hash(const struct node_options *o, char out[HEX])
     hex_encode(out, hash.bytes, CORE_HASH_SIZE);
 }
 
-static enum core_err write_changes(const struct lending *l, const struct home *home)
+static enum core_err write_state(struct lending *l, const struct home *home)
 {
     char hash[HEX];
     given_hash(l->given, hash);
-    json_t *file = json_pack("{s:s,s:O}", "given", hash, "said", l->changes);
-    char *text = file ? json_dumps(file, JSON_INDENT(2)) : NULL;
-    json_decref(file);
+    check(json_object_set_new(l->state, "given", json_string(hash)) == 0);
+    check(json_object_set_new(l->state, "lent", settings_json(l->options, l->nothing)) == 0);
+    char *text = json_dumps(l->state, JSON_INDENT(2));
     if (!text) return CORE_ERR_NO_MEMORY;
     const enum core_err err = home_write(home, file_name, (struct slice){(const uint8_t *)text, strlen(text)});
     free(text);
     return err;
 }
 
-static json_t *read_changes(const struct lending *l, const struct home *home)
+// NULL: the file is damaged.
+static json_t *read_state(const struct home *home)
 {
-    char hash[HEX];
     uint8_t *text;
     size_t size;
-    if (home_read(home, file_name, FILE_MAX, &text, &size)) return NULL;
-    json_t *file = json_loadb((const char *)text, size, 0, NULL), *said = json_object_get(file, "said");
-    const char *of = json_string_value(json_object_get(file, "given"));
-    given_hash(l->given, hash);
-    said = of && strcmp(of, hash) == 0 && json_is_object(said) ? json_incref(said) : NULL;
-    json_decref(file);
+    const enum core_err err = home_read(home, file_name, FILE_MAX, &text, &size);
+    if (err) return err == CORE_ERR_NOT_FOUND ? json_object() : NULL;
+    json_t *state = json_loadb((const char *)text, size, 0, NULL);
     free(text);
-    return said;
+    if (json_is_object(json_object_get(state, "said"))) return state;
+    json_decref(state);
+    return NULL;
+}
+
+// ---- starting ----
+
+static void restart_state(struct lending *l)
+{
+    const struct node_options *o = l->given;
+    json_t *given = settings_json(o, false), *flags = json_object(), *files = json_object();
+    check(given && flags && files);
+    json_object_set_new(given, "rest", json_string(o->rest ? o->rest : ""));
+    for (size_t i = 0; o->origin && i < sizeof fields / sizeof *fields; i++) {
+        const enum node_origin origin = o->origin(o->origin_context, fields[i].flag);
+        if (origin == NODE_ORIGIN_DEFAULT) continue;
+        json_object_set(origin == NODE_ORIGIN_FLAG ? flags : files, fields[i].name,
+                        json_object_get(given, fields[i].name));
+    }
+    char hash[HEX];
+    const char *last_hash = json_string_value(json_object_get(l->state, "given"));
+    given_hash(o, hash);
+    if (last_hash && !json_object_get(l->state, "lent"))
+        lending_restart_upgrade(l->state, given, strcmp(last_hash, hash) == 0);
+    lending_restart(l->state, given, flags, files);
+    json_decref(given);
+    json_decref(flags);
+    json_decref(files);
 }
 
 enum core_err lending_open(struct lending *l, struct node_options *options, const struct home *home)
 {
-    char why[LENDING_WHY];
-    *l = (struct lending){.options = options, .given = malloc(sizeof *options), .changes = json_object()};
-    if (!l->given || !l->changes) return CORE_ERR_NO_MEMORY;
+    char why[LENDING_WHY] = "HOME/lending is damaged";
+    json_t *stored = read_state(home);
+    *l = (struct lending){.options = options,
+                          .given = malloc(sizeof *options),
+                          .state = stored ? stored : json_object(),
+                          .notes = json_array()};
+    if (!l->given || !l->state || !l->notes) return CORE_ERR_NO_MEMORY;
     *l->given = *options;
-    json_t *said = read_changes(l, home);
-    if (said && !apply_changes(l->given, said, options, why)) {
-        json_decref(l->changes);
-        l->changes = said;
-        l->nothing = is_nothing(said);
-        return CORE_ERR_OK;
+    restart_state(l);
+    if (!stored || apply_changes(l->given, said_of(l), options, why)) {
+        json_array_append_new(
+            l->notes,
+            json_sprintf("It lends nothing, since its settings are lost: %s. Set them again with `mycel lend`.", why));
+        check(json_object_update_new(l->state, json_pack("{s:{s:s},s:{}}", "said", "lend", "none", "kept")) == 0);
+        if (apply_changes(l->given, said_of(l), options, why)) return CORE_ERR_USAGE;
     }
-    json_decref(said);
-    *options = *l->given;
-    home_remove(home, file_name);
+    l->nothing = is_nothing(said_of(l));
     return CORE_ERR_OK;
+}
+
+bool lending_fit(struct lending *l, const char *why)
+{
+    char name[16], wrong[LENDING_WHY];
+    if (sscanf(why, "--%15[a-z]", name) != 1 || !json_object_get(said_of(l), name)) return false;
+    if (strcmp(name, "gpus") == 0) {
+        if (strcmp(l->options->gpus, "none") == 0) return false;
+        // The default, all, would include GPUs that the owner has held back.
+        check(json_object_set_new(said_of(l), name, json_string("none")) == 0);
+    } else {
+        json_object_del(said_of(l), name);
+    }
+    json_array_append_new(l->notes, json_sprintf("An earlier limit no longer fits: %s.", why));
+    struct node_options fitted;
+    if (apply_changes(l->given, said_of(l), &fitted, wrong)) return false;
+    l->options->cpus = fitted.cpus;
+    l->options->memory_bytes = fitted.memory_bytes;
+    l->options->gpus = fitted.gpus;
+    return true;
+}
+
+enum core_err lending_started(struct lending *l, const struct work_parts *p)
+{
+    json_t *last = json_object_get(l->state, "lent"), *now = settings_json(l->options, l->nothing),
+           *given = settings_json(l->given, false);
+    char *lost = lending_restart_arguments(last, last, now), *kept = lending_restart_arguments(now, given, now);
+    if (*lost && l->options->no_models)
+        json_array_append_new(l->notes, json_string("It lends less than last time: nothing."));
+    else if (*lost)
+        json_array_append_new(
+            l->notes,
+            json_sprintf("It lends less than last time; `mycel lend%s` restores that, also for later starts.", lost));
+    if (*kept)
+        json_array_append_new(
+            l->notes,
+            json_sprintf("It keeps an earlier restriction, `mycel lend%s`; `mycel lend reset` lifts it.", kept));
+    free(lost);
+    free(kept);
+    json_decref(now);
+    json_decref(given);
+    for (size_t i = 0; i < json_array_size(l->notes); i++)
+        event_emit(&p->rt->events, "node.lending", EV_TEXT("note", json_string_value(json_array_get(l->notes, i))));
+    return write_state(l, &p->rt->home);
 }
 
 void lending_close(struct lending *l)
 {
-    json_decref(l->changes);
+    json_decref(l->state);
+    json_decref(l->notes);
     free(l->given);
     *l = (struct lending){0};
-}
-
-bool lending_forget(struct lending *l, const struct home *home)
-{
-    const bool any = json_object_size(l->changes) > 0;
-    *l->options = *l->given;
-    json_object_clear(l->changes);
-    l->nothing = false;
-    home_remove(home, file_name);
-    return any;
 }
 
 // ---- changes at run time ----
@@ -276,12 +373,12 @@ static void apply_lending(const struct lending *l, const struct work_parts *p)
     DRIVERS_EACH(p->drivers, lending, row->lending(own));
 }
 
-enum core_err lending_change(struct lending *l, const struct work_parts *p, const json_t *request,
-                             char why[LENDING_WHY])
+// Puts `said`, which it takes, in force with the request's changes.
+static enum core_err replace_said(struct lending *l, const struct work_parts *p, json_t *said, const json_t *request,
+                                  char why[LENDING_WHY])
 {
     struct node_options next;
-    json_t *said = json_copy(l->changes);
-    check(said && json_object_update(said, (json_t *)(uintptr_t)request) == 0);
+    check(said && (!request || json_object_update(said, (json_t *)(uintptr_t)request) == 0));
     enum core_err err = apply_changes(l->given, said, &next, why);
     if (!err && json_object_get(request, "lend_folders") && !lent_reach_check(&next, why)) err = CORE_ERR_USAGE;
     if (!err) err = devices_limit(p->devices, &next, why);
@@ -290,39 +387,30 @@ enum core_err lending_change(struct lending *l, const struct work_parts *p, cons
         return err;
     }
     *l->options = next;
-    json_decref(l->changes);
-    l->changes = said;
+    check(json_object_set_new(l->state, "said", said) == 0);
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
+        if (!request || json_object_get(request, fields[i].name))
+            json_object_del(json_object_get(l->state, "kept"), fields[i].name);
     l->nothing = is_nothing(said);
     apply_lending(l, p);
-    return write_changes(l, &p->rt->home);
+    return write_state(l, &p->rt->home);
 }
 
-void lending_change_back(struct lending *l, const struct work_parts *p)
+enum core_err lending_change(struct lending *l, const struct work_parts *p, const json_t *request,
+                             char why[LENDING_WHY])
 {
-    char why[LENDING_WHY];
-    if (!lending_forget(l, &p->rt->home)) return;
-    check(!devices_limit(p->devices, l->options, why));  // the peer has started with these limits
-    apply_lending(l, p);
+    return replace_said(l, p, json_copy(said_of(l)), request, why);
+}
+
+enum core_err lending_reset(struct lending *l, const struct work_parts *p, char why[LENDING_WHY])
+{
+    return json_object_size(said_of(l)) ? replace_said(l, p, json_object(), NULL, why) : CORE_ERR_OK;
 }
 
 json_t *lending_json(const struct lending *l)
 {
-    const struct node_options *o = l->options;
-    const bool tasks = o->lend_percent && o->lends_tasks, render = o->lend_percent && o->lends_render;
-    json_t *to = json_array();
-    for (uint32_t i = 0; i < o->lend_to_count; i++) json_array_append_new(to, json_string(o->lend_to[i]));
-    json_t *folders = json_array();
-    for (uint32_t i = 0; i < o->lend_folder_count; i++) json_array_append_new(folders, json_string(o->lend_folders[i]));
-    return json_pack("{s:s,s:o,s:i,s:b,s:o,s:b,s:s,s:i,s:I,s:s,s:i,s:b}", "lend",
-                     l->nothing || o->no_models ? "none"
-                     : tasks && render          ? "tasks,render"
-                     : tasks                    ? "tasks"
-                     : render                   ? "render"
-                                                : "models",
-                     "lend_to", to, "lend_share", (int)(o->lend_percent ? o->lend_percent : DEFAULT_LEND_SHARE_PERCENT),
-                     "lend_gpu", o->lends_gpus, "lend_folders", folders, "lend_network", o->lends_network, "when",
-                     o->when_idle ? "idle" : "always", "cpus", (int)o->cpus, "memory", (json_int_t)o->memory_bytes,
-                     "gpus", o->gpus ? o->gpus : "all", "share",
-                     (int)(o->share_percent ? o->share_percent : DEFAULT_SHARE_PERCENT), "changed",
-                     json_object_size(l->changes) > 0);
+    json_t *settings = settings_json(l->options, l->nothing);
+    json_object_set_new(settings, "changed", json_boolean(json_object_size(said_of(l))));
+    json_object_set_new(settings, "start_notes", json_deep_copy(l->notes));
+    return settings;
 }

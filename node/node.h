@@ -24,6 +24,9 @@ struct node_failure {
 // The members whose objects a peer stores (mycel store).
 enum node_store { NODE_STORE_ALL, NODE_STORE_MINE, NODE_STORE_NONE };
 
+// The source of an option's value. A variable of the environment counts as a flag: both belong to one start.
+enum node_origin { NODE_ORIGIN_DEFAULT, NODE_ORIGIN_FILE, NODE_ORIGIN_FLAG };
+
 struct node_options {
     const char *home;  // absolute path (home_path)
     // "HOST:PORT" or "PORT"; port 0: any free one. NULL: from the home's settings, else 0.0.0.0:6173
@@ -69,6 +72,9 @@ struct node_options {
     bool http;            // serves a live page on 127.0.0.1, ..
     uint16_t http_port;   // .. at this port; 0: any free one
     const char *flags;    // text for HOME/flags (tools/running_flags.h); NULL: none
+    // Tells the source of an option by its flag's name; NULL: all are defaults
+    enum node_origin (*origin)(const void *context, const char *flag);
+    const void *origin_context;
     bool log_json;
     bool from_conf;  // some of these come from a file or the environment
     bool quiet;      // log only warnings and errors

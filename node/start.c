@@ -157,7 +157,7 @@ static enum core_err open_devices(struct node *n, struct node_failure *why)
     hw_keep_checks(&n->rt.home);
     err = devices_open(&n->devices, limit);
     // `lend` may have set more than the machine has now.
-    if (err == CORE_ERR_USAGE && lending_forget(&n->lending, &n->rt.home)) err = devices_open(&n->devices, limit);
+    while (err == CORE_ERR_USAGE && lending_fit(&n->lending, limit)) err = devices_open(&n->devices, limit);
     if (err && limit[0]) {
         node_failure_set(why, "`mycel hw` shows what this machine has", "%s", limit);
         return err;
@@ -292,6 +292,7 @@ static enum core_err open_all(struct node *n, const struct driver *const *kinds,
     if (err) return err;
     n->rest_control =
         (struct rest_control){.rt = &n->rt, .self = &n->self, .protocol = &n->protocol, .devices = &n->devices};
+    if (n->options.rest) snprintf(n->self.settings.rest, sizeof n->self.settings.rest, "%s", n->options.rest);
     rest_control_open(&n->rest_control, n->self.settings.rest, n->self.settings.paused);
     if (n->lending.nothing) rest_control_lends(&n->rest_control, false);
     DRIVERS_EACH(&n->drivers, start, row->start(own));
@@ -306,7 +307,9 @@ static enum core_err open_all(struct node *n, const struct driver *const *kinds,
         .rt = &n->rt, .self = &n->self, .protocol = &n->protocol, .network = &n->network, .control = &n->control};
     err = control_server_open(&n->control, n->rt.home.path, verbs_handle, &n->work);
     if (err) return node_fail(why, err, "cannot open the control socket", "set XDG_RUNTIME_DIR to a folder of yours");
-    return CORE_ERR_OK;
+    err = lending_started(&n->lending, &n->work);
+    return err ? node_fail(why, err, "cannot write to the home", "free some space, or check its permissions")
+               : CORE_ERR_OK;
 }
 
 // Links, sessions and memory shared with peers of this host need a descriptor each: raises the limit, as far as the

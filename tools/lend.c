@@ -39,6 +39,15 @@ bool lend_folders_fit(const struct args *args, const struct node_options *o, str
     return false;
 }
 
+void lend_say_start_notes(const struct call *call)
+{
+    json_t *lending = call->out.quiet ? NULL : client_ask_quietly(call->home, "lend", NULL, CLIENT_PATIENCE_MS), *note;
+    size_t i;
+    json_array_foreach(json_object_get(lending, "start_notes"), i, note)
+        output_note(&call->out, "%s", json_string_value(note));
+    json_decref(lending);
+}
+
 static void put(json_t *fields, const char *key, json_t *value)
 {
     check(json_object_set_new(fields, key, value) == 0);

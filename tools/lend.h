@@ -3,10 +3,12 @@
 #define TOOLS_LEND_H
 
 #include "node/node.h"
-#include "tools/cli/args.h"
+#include "tools/cli/call.h"
 
 void lend_options(struct node_options *o, const struct args *args);
 // False: a folder must never be lent so, and `why` says which.
 bool lend_folders_fit(const struct args *args, const struct node_options *o, struct node_failure *why);
+// Prints the running peer's notes about its start: that it lends less than last time, or keeps a restriction.
+void lend_say_start_notes(const struct call *call);
 
 #endif

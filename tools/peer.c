@@ -11,6 +11,7 @@
 #include "node/machine.h"
 #include "node/node.h"
 #include "tools/cli/client.h"
+#include "tools/cli/conf.h"
 #include "tools/cli/verbs.h"
 #include "tools/cluster/enrol.h"
 #include "tools/data/utf16.h"
@@ -97,6 +98,15 @@ static bool was_typed(const struct call *call, const char *flag)
     return false;
 }
 
+static enum node_origin origin_of_flag(const void *context, const char *flag)
+{
+    const struct call *call = context;
+    char name[64];
+    const char *variable = getenv(conf_variable(name, &(struct flag){.name = flag}));
+    if (was_typed(call, flag) || (variable && *variable)) return NODE_ORIGIN_FLAG;
+    return args_has(&call->args, flag) ? NODE_ORIGIN_FILE : NODE_ORIGIN_DEFAULT;
+}
+
 // Its words, as one text, which lives as long as the program.
 static const char *rest_words(const struct args *args)
 {
@@ -140,6 +150,8 @@ static void run_options(struct node_options *options, struct call *call)
         .http = args_has(args, "http"),
         .http_port = (uint16_t)args_number(args, "http", 0),
         .flags = running_flags_text(call),
+        .origin = origin_of_flag,
+        .origin_context = call,
         .log_json = strcmp(args_text(args, "log-format", "text"), "json") == 0,
         .from_conf = args->from_conf,
         .verbose = call->out.verbose,
@@ -180,6 +192,7 @@ static int say_runs(const struct call *call, bool as_service, bool changed)
         output_note(&call->out, "The peer runs as the service mycel (process %d); its log: journalctl -u mycel", pid);
     else
         output_note(&call->out, "The peer runs (process %d); its log: %s/log", pid, call->home);
+    lend_say_start_notes(call);
     const uint64_t port = args_number(&call->args, "http", 0);
     if (port) output_note(&call->out, "The live page: http://127.0.0.1:%u/", (unsigned)port);
     output_note(&call->out, "\nNext:\n  %s map       see the mesh\n  %s %s", call->mycel, call->mycel,

@@ -28,10 +28,14 @@ static enum core_err rest(const struct work_parts *p, const char *when, char why
         snprintf(why, LENDING_WHY, "'rest' has too many words");
         return CORE_ERR_USAGE;
     }
-    const enum core_err err = rest_control_when(p->rest_control, when, why);
+    enum core_err err = rest_control_when(p->rest_control, when, why);
     if (err) return err;
     snprintf(s->rest, sizeof s->rest, "%s", when);
-    return settings_write(&p->rt->home, s);
+    // At the next start a line in mycel.conf or a cluster file would override the home's settings.
+    json_t *request = json_pack("{s:s}", "rest", when);
+    err = lending_change(p->lending, p, request, why);
+    json_decref(request);
+    return err ? err : settings_write(&p->rt->home, s);
 }
 
 // Changes the values that the request names.
@@ -57,8 +61,7 @@ static enum core_err act(const struct work_parts *p, struct session *s, const ch
         snprintf(why, LENDING_WHY, "invalid lending setting '%.40s'", action);
         return CORE_ERR_USAGE;
     }
-    lending_change_back(p->lending, p);
-    return CORE_ERR_OK;
+    return lending_reset(p->lending, p, why);
 }
 
 void verb_lend(const struct work_parts *p, struct session *s)
@@ -67,7 +70,7 @@ void verb_lend(const struct work_parts *p, struct session *s)
     char why[LENDING_WHY] = "";
     const bool changes = action && (strcmp(action, "change") == 0 || strcmp(action, "reset") == 0);
     if (changes && p->self->helper) {
-        session_fail(s, CORE_ERR_REFUSED, "start it without `--lend none`", "this peer only relays for others");
+        session_fail(s, CORE_ERR_REFUSED, "start it with `--lend models`", "this peer only relays for others");
         return;
     }
     const enum core_err err = action ? act(p, s, action, why) : CORE_ERR_OK;

@@ -542,7 +542,7 @@ static bool train_stream(struct session *s, uint32_t part, const void *data, siz
 void verb_train(struct work_parts *p, struct progress_questions *asks, struct lesson_tests *tests, struct session *s)
 {
     if (p->self->helper) {
-        session_fail(s, CORE_ERR_REFUSED, "start it at another peer, or start this one without `--lend none`",
+        session_fail(s, CORE_ERR_REFUSED, "start it at another peer, or start this one with `--lend models`",
                      "this peer only relays for others");
         return;
     }

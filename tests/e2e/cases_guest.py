@@ -162,7 +162,7 @@ def what_a_peer_lends_changes_while_it_runs(world):
     equal(second.json("status")["memory_bytes"], 2_000_000_000, "memory after a restart")
     second.run("down")
     second.up("--cpus", "1", "--lend-to", "founder")
-    equal((second.json("lend")["lend"], second.json("lend")["changed"]), ("models", False), "`up` spoke last")
+    equal(holds(), said | {"lend_to": ["founder"]}, "`up` spoke last, of one setting")
     second.run("lend", "none")
     second.run("lend", "reset")
     equal((second.json("lend")["lend"], second.json("status")["resting"]), ("models", None), "after a reset")

@@ -1,7 +1,6 @@
 // conf: the settings for a peer's next start, with their sources.
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "core/check.h"
 #include "tools/cli/commands.h"
@@ -89,9 +88,10 @@ int command_conf(struct call *call)
         if (!err) err = conf_read_settings(conf, call->home, error);
         if (!err) print(call, conf);
         snprintf(lending, sizeof lending, "%s/lending", call->home);
-        if (!err && access(lending, F_OK) == 0)
-            output_note(&call->out,
-                        "\n'mycel lend' changed some of it since, which holds first: 'mycel lend' shows it.");
+        json_t *state = json_load_file(lending, 0, NULL);
+        if (!err && json_object_size(json_object_get(state, "said")))
+            output_note(&call->out, "\nStored lending settings override some of it: 'mycel lend' shows them.");
+        json_decref(state);
     }
     if (err) output_error(&call->out, core_error_name(err), "%s", error);
     conf_close(conf);

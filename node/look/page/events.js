@@ -20,6 +20,7 @@ const SENTENCES = {
   "gossip.refuted": "Others reported this peer as dead; it has corrected that",
   "gossip.site": "This peer's site is {site}",
   "link.refused": "A connection was refused: {why}",
+  "node.lending": "This peer lends less than before, or than it was started with: see mycel lend",
   "node.fault": "This peer simulates faults: MYCEL_FAULT is set",
   "node.http": "This page is on port {port}",
   "node.ready": "This peer, {name}, is up in the mesh {mesh}",
