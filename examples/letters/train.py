@@ -1,6 +1,6 @@
 """A small GPT that learns to write like a text, together with everybody who starts the same line.
 
-    pip install torch
+    python3 -m venv ~/venv && . ~/venv/bin/activate && pip install torch
     python3 examples/letters/train.py TEXT [--group letters] [--steps 2000]
 
 The three lines with `outer` are all that makes it a common training.

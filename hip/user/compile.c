@@ -342,8 +342,7 @@ static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes,
              c->needs.clang >= 16 ? " -mllvm -expand-div-rem-bits=64 -mllvm -expand-fp-convert-bits=64" : "");
     enum core_err err = CORE_ERR_OK;
     if (lanes && c->needs.clang < 15) {  // its pointers have types
-        snprintf(c->images[row].log, KERNEL_LOG_SIZE,
-                 "the vectoriser needs Clang 15 or later: run 'pip install ziglang'");
+        snprintf(c->images[row].log, KERNEL_LOG_SIZE, "the vectoriser needs Clang 15 or later: run " TOOLCHAIN_INSTALL);
         return CORE_ERR_UNSUPPORTED;
     }
     if (lanes) {
@@ -440,7 +439,7 @@ static void drop_lacking_targets(const struct compilation *c)
     r->targets &= ~lacking;
     if (lacking)
         snprintf(r->lacking, sizeof r->lacking,
-                 "Clang %d can't compile for %s; 'pip install ziglang' gives a newer one", c->needs.clang,
+                 "Clang %d can't compile for %s; " TOOLCHAIN_INSTALL " gives a newer one", c->needs.clang,
                  c->needs.clang < 19 ? "AMD's GPUs" : "AMD's MI350");
 }
 

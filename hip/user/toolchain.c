@@ -76,20 +76,34 @@ static bool take_compiler(struct toolchain *t, const char *name)
     return find_on_path(beside, t->linker) || find_on_path("ld.lld", t->linker);
 }
 
-// In the checkout that built zig-out/bin/mycel, or beside the Python package that holds this program.
-static bool take_zig_nearby(struct toolchain *t, const char *program)
+// Looks for the package ziglang in the folders that match `pattern` behind the first `size` bytes of `path`.
+static bool take_zig_below(struct toolchain *t, const char *path, ptrdiff_t size, const char *pattern)
 {
-    const char *built = strstr(program, "/zig-out/"), *installed = strstr(program, "-packages/");
-    char pattern[PATH_MAX + 64];
+    char whole[2 * PATH_MAX + 128];
+    size_t used = 0;
     glob_t found = {0};
-    if (built)
-        snprintf(pattern, sizeof pattern, "%.*s/.venv/lib/*/site-packages/ziglang/zig", (int)(built - program),
-                 program);
-    else if (installed)
-        snprintf(pattern, sizeof pattern, "%.*s-packages/ziglang/zig", (int)(installed - program), program);
-    const bool taken = (built || installed) && !glob(pattern, 0, NULL, &found) && take_compiler(t, found.gl_pathv[0]);
+    for (ptrdiff_t i = 0; i < size && i < PATH_MAX; whole[used++] = path[i++])
+        if (strchr("*?[\\{},", path[i])) whole[used++] = '\\';
+    snprintf(whole + used, sizeof whole - used, "%s/ziglang/zig", pattern);
+    bool taken = false;
+    (void)glob(whole, GLOB_BRACE, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc && !taken; i++) taken = take_compiler(t, found.gl_pathv[i]);
     globfree(&found);
     return taken;
+}
+
+// In the checkout that built zig-out/bin/mycel, in this program's installation, or where TOOLCHAIN_INSTALL puts it.
+static bool take_zig_nearby(struct toolchain *t)
+{
+    char program[PATH_MAX] = "";
+    if (readlink("/proc/self/exe", program, sizeof program - 1) < 0) program[0] = 0;
+    const char *built = strstr(program, "/zig-out/"), *packaged = strstr(program, "-packages/");
+    const char *name = strrchr(program, '/'), *home = getenv("HOME");
+    if (built && take_zig_below(t, program, built - program, "/.venv/lib/*/site-packages")) return true;
+    if (packaged && take_zig_below(t, program, packaged - program, "-packages")) return true;
+    const bool is_in_prefix = name && name - program >= 4 && strncmp(name - 4, "/bin", 4) == 0;
+    if (is_in_prefix && take_zig_below(t, program, name - 4 - program, "/lib/{mycel,python3*/*-packages}")) return true;
+    return home && take_zig_below(t, home, (ptrdiff_t)strlen(home), "/.local/share/mycel");
 }
 
 static bool take_zig_of_python(struct toolchain *t)
@@ -108,9 +122,9 @@ static bool take_zig_of_python(struct toolchain *t)
     return taken;
 }
 
-static bool take_any_compiler(struct toolchain *t, const char *program)
+static bool take_any_compiler(struct toolchain *t)
 {
-    if (take_zig_nearby(t, program) || take_zig_of_python(t)) return true;
+    if (take_zig_nearby(t) || take_zig_of_python(t)) return true;
     for (int version = CLANG_NEWEST; version >= CLANG_OLDEST; version--) {
         char name[16];
         snprintf(name, sizeof name, "clang-%d", version);
@@ -134,20 +148,24 @@ static struct core_hash identity_of(const struct toolchain *t)
     return hash_end(&state);
 }
 
+const char *toolchain_choose(struct toolchain *t)
+{
+    const char *chosen = getenv("MYCEL_CLANG");
+    if (chosen && *chosen)
+        return take_compiler(t, chosen) ? NULL
+                                        : "MYCEL_CLANG names neither zig nor a clang with ld.lld; correct or unset it";
+    return take_any_compiler(t) ? NULL
+                                : "run 'sudo apt install clang lld', or " TOOLCHAIN_INSTALL
+                                  ", or name a clang or zig in MYCEL_CLANG";
+}
+
 enum core_err toolchain_find(struct toolchain *t, struct kernel_request *r)
 {
-    char *log = r->log;
-    const char *chosen = getenv("MYCEL_CLANG");
-    char program[PATH_MAX] = "";
+    char *log = r->log, program[PATH_MAX];
     *t = (struct toolchain){.request = r};
-    if (readlink("/proc/self/exe", program, sizeof program - 1) < 0) program[0] = 0;
-    if (chosen && *chosen ? !take_compiler(t, chosen) : !take_any_compiler(t, program)) {
-        if (chosen && *chosen)
-            snprintf(log, KERNEL_LOG_SIZE, "MYCEL_CLANG=%s is neither zig nor a clang with ld.lld", chosen);
-        else
-            snprintf(log, KERNEL_LOG_SIZE,
-                     "no compiler for kernels: run 'pip install ziglang' or 'apt install clang-19 lld-19', or name a "
-                     "clang or zig in MYCEL_CLANG. Only this machine needs one");
+    const char *remedy = toolchain_choose(t);
+    if (remedy) {
+        snprintf(log, KERNEL_LOG_SIZE, "no compiler for kernels: %s. Only this machine needs one", remedy);
         return CORE_ERR_UNSUPPORTED;
     }
     t->identity = identity_of(t);

@@ -15,6 +15,9 @@
     "-fno-strict-aliasing -fno-math-errno -fno-color-diagnostics -fno-spell-checking "                          \
     "-Wno-c++11-narrowing -Wno-register -Wno-reserved-user-defined-literal"
 
+// With --target, pip also works in a Python that is externally managed.
+#define TOOLCHAIN_INSTALL "'pip install --target ~/.local/share/mycel ziglang==0.16.0'"
+
 struct toolchain {
     const struct kernel_request *request;
     char clang[PATH_MAX], linker[PATH_MAX];
@@ -27,8 +30,10 @@ struct toolchain {
 
 enum toolchain_program { TOOLCHAIN_PREPROCESSOR, TOOLCHAIN_CLANG, TOOLCHAIN_LINKER };
 
-// Takes MYCEL_CLANG, the Zig of the build or of PyPI's ziglang, or Debian's clang with lld. UNSUPPORTED, with `log`.
-// The request must outlive `t`.
+// Sets the programs of `t`: MYCEL_CLANG, a Zig of PyPI's ziglang, or the system's clang with lld. Returns NULL, or the
+// remedy if there is none.
+const char *toolchain_choose(struct toolchain *t);
+// Chooses them for a request, which must outlive `t`. UNSUPPORTED, with its `log`.
 CORE_MUST_USE enum core_err toolchain_find(struct toolchain *t, struct kernel_request *r);
 CORE_MUST_USE enum core_err toolchain_prepare(struct toolchain *t, char log[KERNEL_LOG_SIZE]);  // makes the folder
 void toolchain_close(struct toolchain *t);                                                      // removes it

@@ -222,6 +222,8 @@
       "GPU; in WSL2 every GPU counts as driving one")                                                                  \
     X(GPU_UNUSABLE, "gpu-unusable", DEVICES, WARN, "the GPU {device} cannot be used, but others can: {why}",           \
       "leave it, if it is a processor's built-in graphics or an old card")                                             \
+    X(COMPILER_NONE, "compiler-none", DEVICES, WARN,                                                                   \
+      "there is no compiler for kernels; only a machine that sends them needs one", "to get one: {how}")               \
     X(DRIVER_BROKEN, "driver-broken", DEVICES, FAIL, "the GPU {device} cannot be used: {why}",                         \
       "check `dmesg` and reinstall the vendor's driver; until then the CPU does the work (`mycel hw` lists devices)")  \
     X(DRIVER_FORBIDDEN, "driver-forbidden", DEVICES, WARN, "the GPU {device} cannot be used: {why}",                   \

@@ -215,6 +215,7 @@ json_t *doctor_examine(const char *home, const struct doctor_conf *conf)
     const json_t *usable = json_object_get(json_object_get(hw, "machine"), "cpus_usable");
     doctor_limits(c, daemon.pid, (uint32_t)json_integer_value(usable));
     devices(c, home, hw);
+    if (conf->compiler_remedy) checks_add(c, TROUBLE_COMPILER_NONE, NULL, "how", conf->compiler_remedy, NULL);
     for (int check = 0; check < CHECK_COUNT; check++)
         put_lines(list, c, json_object_get(told, "checks"), (enum check)check);
     json_t *o = json_pack("{s:b, s:b, s:o}", "healthy", !any_fails(list), "daemon", daemon.answers, "checks", list);

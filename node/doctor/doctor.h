@@ -11,10 +11,11 @@
 #include <stdio.h>
 
 // {"healthy", "daemon", "checks": [...]} for the absolute path `home`: docs/reference/json.md. `healthy`: there is no
-// failure. `conf`: content of mycel.conf, which the command line reads.
+// failure. `conf`: facts that the command line gathers, such as those of mycel.conf.
 struct doctor_conf {
-    const char *listen;  // NULL: not set
-    const char *wrong;   // why mycel.conf can't be used; NULL: it can
+    const char *listen;           // NULL: not set
+    const char *wrong;            // why mycel.conf can't be used; NULL: it can
+    const char *compiler_remedy;  // NULL: there is a compiler for kernels
 };
 json_t *doctor_examine(const char *home, const struct doctor_conf *conf);
 // Decides whether to wait longer for a process that opens drivers, by its CPU time. A process that hangs uses none; one

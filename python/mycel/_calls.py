@@ -20,6 +20,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from mycel import _memmaps, _reach
+from mycel._advice import install_command
 from mycel._errors import UsageError
 from mycel._world import World
 
@@ -240,7 +241,8 @@ def _pickler() -> Any:
                 module = getattr(named, "__module__", None)
                 self.marks.add((str(module), value.__code__ if isinstance(value, types.FunctionType) else named.__name__))
                 if module == "__main__" and Pickler is pickle.Pickler:
-                    raise UsageError("to send functions and classes of your script itself, pip install cloudpickle, or move them into a module")
+                    raise UsageError("to send functions and classes of your script itself, move them into a module, or install cloudpickle: "
+                                     + install_command("cloudpickle"))
             elif self.memmaps and hasattr(type(value), "__array_interface__") and (reduced := _memmaps.reduce(value, self.memmaps, self.marks)):
                 return reduced
             return NotImplemented if Pickler is pickle.Pickler else super().reducer_override(value)

@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from mycel import _kernel_steps, _program, _scratch
+from mycel._advice import install_command
 from mycel._errors import Error, NoPeer, Refused, TimedOut, Unsupported, UsageError
 from mycel._kernel_steps import Argument, Shape
 from mycel._library import Pointer
@@ -123,7 +124,7 @@ def _numpy() -> Any:
     try:
         return importlib.import_module("numpy")
     except ImportError:
-        raise UsageError("kernels need NumPy: pip install 'mycel-mesh[kernel]'") from None
+        raise UsageError(f"kernels need NumPy: {install_command('numpy')}") from None
 
 
 def _sizes(sizes: Any) -> Any:

@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
+from mycel._advice import install_command
 from mycel._errors import Error, Refused, UsageError
 from mycel._library import INT, SIZE, U32, U64, Pointer, call, declare, library
 from mycel._tasks import lines, log
@@ -259,7 +260,7 @@ def numpy() -> Any:
     try:
         return importlib.import_module("numpy")
     except ImportError:
-        raise UsageError("arrays need NumPy: pip install numpy") from None
+        raise UsageError(f"arrays need NumPy: {install_command('numpy')}") from None
 
 
 def open_collection(mesh: "Mesh", form: int, count: int, size: int, write: Writer, dtype: Any = None, shape: tuple[int, ...] | None = None) -> Collection:

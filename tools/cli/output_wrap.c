@@ -15,13 +15,24 @@ static size_t unit_width(const char *text, size_t size)
     return width;
 }
 
+// Size of the next word, or of a whole command in quotes with the punctuation behind it, if that fits into `columns`.
+static size_t unit_size(const char *text, size_t columns)
+{
+    const size_t word = strcspn(text, " \n");
+    const char quote = text[*text == '('];
+    if (quote != '\'' && quote != '`') return word;
+    const char *end = strchr(text + 1 + (*text == '('), quote);
+    const size_t size = end ? (size_t)(end - text) + strcspn(end, " \n") : word;
+    return unit_width(text, size) <= columns && !memchr(text, '\n', size) ? size : word;
+}
+
 void output_wrapped(FILE *file, unsigned indent, const char *lead, const char *text)
 {
     size_t column = indent;
     bool first = true;  // in its line
     fputs(lead, file);
     while (*text != '\0') {
-        const size_t length = strcspn(text, " \n"), width = unit_width(text, length);
+        const size_t length = unit_size(text, OUTPUT_WIDTH - indent), width = unit_width(text, length);
         if (!first && column + 1 + width > OUTPUT_WIDTH) {
             fprintf(file, "\n%*s", (int)indent, "");
             column = indent;
@@ -41,25 +52,11 @@ void output_wrapped(FILE *file, unsigned indent, const char *lead, const char *t
     fputc('\n', file);
 }
 
-// Size of the next word, or of a whole command in quotes with the punctuation behind it.
-static size_t unit_size(const char *text)
-{
-    const size_t word = strcspn(text, " ");
-    const char quote = text[*text == '('];
-    if (quote != '\'' && quote != '`') return word;
-    const char *end = strchr(text + 1 + (*text == '('), quote);
-    return end ? (size_t)(end - text) + strcspn(end, " ") : word;
-}
-
 static void print_filled(FILE *file, const char *line, size_t columns)
 {
     size_t column = 0;
     while (*line) {
-        size_t size = unit_size(line), width = unit_width(line, size);
-        if (width > columns) {  // a command that is too long for any line
-            size = strcspn(line, " ");
-            width = unit_width(line, size);
-        }
+        const size_t size = unit_size(line, columns), width = unit_width(line, size);
         const bool fits = column + (column > 0) + width <= columns;
         if (column) fputc(fits ? ' ' : '\n', file);
         fprintf(file, "%.*s", (int)size, line);

@@ -172,8 +172,8 @@ enum core_err parquet_read(int fd, int *lines, char why[PDF_WHY])
     enum core_err err = client_interrupted() ? CORE_ERR_INTERRUPTED : p.child ? CORE_ERR_OK : CORE_ERR_IO;
     if (!err && WIFEXITED(p.status) && WEXITSTATUS(p.status) == MISSING)
         err = refuse(why, CORE_ERR_UNSUPPORTED,
-                     "it is a Parquet file, and pyarrow, which reads them, isn't installed: 'python3 -m pip install "
-                     "pyarrow', if need be in an active virtual environment");
+                     "it is a Parquet file, and pyarrow, which reads them, isn't installed: 'python3 -m venv ~/venv && "
+                     ". ~/venv/bin/activate && pip install pyarrow'");
     if (!err && p.status != 0) {
         (void)!pread(p.said, message, sizeof message - 1, 0);
         snprintf(why, PDF_WHY, "pyarrow cannot read it: %.*s", (int)strcspn(message, "\n"), message);

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "core/error.h"
+#include "hip/user/toolchain.h"
 #include "node/doctor/doctor.h"
 #include "tools/cli/client.h"
 #include "tools/cli/commands.h"
@@ -62,7 +63,7 @@ static json_t *run_checks(const char *home)
 {
     struct conf conf;
     char error[ARGS_ERROR_SIZE] = "";
-    struct doctor_conf said = {0};
+    struct doctor_conf said = {.compiler_remedy = toolchain_choose(&(struct toolchain){0})};
     conf_open(&conf, &command_table);
     if (conf_read(&conf, home, error)) said.wrong = error;
     for (size_t i = 0; !said.wrong && i < conf.key_count; i++) {

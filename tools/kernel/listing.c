@@ -13,10 +13,22 @@ _Static_assert((int)ARGS_SET_MAX <= (int)KERNEL_OPTIONS_MAX, "each flag has room
 
 enum { PROBED_SHARED = 1024 };  // bytes; any size tells whether a kernel compiles
 
+// The docs name examples by their paths in the repository. Without such a file, the path means the installed copy.
+static const char *find_source(const struct call *call, const char *path)
+{
+    static const char examples[] = "examples/kernels/";
+    static char installed[PATH_MAX];
+    const char *name = strrchr(call->program, '/');
+    if (!name || strncmp(path, examples, strlen(examples)) != 0 || access(path, F_OK) == 0) return path;
+    const int size = snprintf(installed, sizeof installed, "%.*s/../share/mycel/%s", (int)(name - call->program),
+                              call->program, path);
+    return size < PATH_MAX && access(installed, F_OK) == 0 ? installed : path;
+}
+
 void kernel_run_name_source(const struct call *call, struct kernel_request *r)
 {
     const struct args *args = &call->args;
-    r->file = args->words[0];
+    r->file = find_source(call, args->words[0]);
     r->name = args_text(args, "name", NULL);
     r->block_is_guessed = !args_has(args, "block");
     while (args_nth(args, "define", r->define_count)) r->define_count++;

@@ -179,7 +179,7 @@ int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks)
     *run = (struct kernel_run){0};
     kernel_run_name_source(call, &run->request);
     int status = read_grid(call, &run->request, blocks, &grid);
-    if (!status) status = read_whole(call, args->words[0], &run->request.source);
+    if (!status) status = read_whole(call, run->request.file, &run->request.source);
     if (!status) status = kernel_run_compile(call, run, 0);
     if (status) return status;
     if (run->request.missing[0])

@@ -548,10 +548,10 @@ static void a_cluster_names_its_file(void **state)
 // Run last: a trouble without a test is one that nobody has seen.
 static void every_trouble_was_named(void **state)
 {
-    // What members tell is tested in node/inspect, and by tests/e2e/cases_inspect.py.
+    // Members' troubles are tested in node/inspect and tests/e2e/cases_inspect.py, the compiler in cases_installed.py.
     for (int t = TROUBLE_MEMBER_HUNG; t <= TROUBLE_CLOCK_APART; t++) seen[t] = true;
     for (int t = TROUBLE_NONE + 1; t < TROUBLE_COUNT; t++)
-        if (!seen[t]) fail_msg("no test names %s", trouble_name((enum trouble)t));
+        if (!seen[t] && t != TROUBLE_COMPILER_NONE) fail_msg("no test names %s", trouble_name((enum trouble)t));
 }
 
 static void the_page_is_the_table(void **state)
