@@ -28,6 +28,8 @@ compressed() {
 put 755 "$binary" usr/bin/mycel
 put 755 "$(dirname "$binary")/../lib/mycel/mycel-bench" usr/lib/mycel/mycel-bench
 "$here/library.sh" "$(dirname "$binary")/../lib" "$tree/usr" lib/python3/dist-packages
+sed -i 's/ -Wl,-rpath,[^ ]*//' "$tree/usr/lib/pkgconfig/mycel.pc" # the loader searches /usr/lib
+install -D -m 644 -t "$tree/usr/share/mycel/examples/kernels" "$root"/examples/kernels/*.hip
 "$here/manual.sh" "$binary" "$tree/usr"
 gzip -9n "$tree"/usr/share/man/man?/*
 mkdir -p "$tree/usr/share/zsh/vendor-completions"
@@ -51,15 +53,7 @@ ln -s tools/grafana.json tools/grafana-mesh.json "$tree/usr/share/doc/mycel/"
     echo " -- The mycel authors <mycel@mycel.invalid>  $(date -u -R -d "@$SOURCE_DATE_EPOCH")"
 } | compressed usr/share/doc/mycel/changelog.gz
 
-# The packages that hold the libraries it links, in the versions that are here or newer.
-depends=$(ldd "$binary" | sed -nE 's/.*=> (\/[^ ]+).*/\1/p' | xargs -n1 realpath | sort -u | while read -r library; do
-    # Debian 12 records some under /lib, which is /usr/lib.
-    { dpkg -S "$library" "${library#/usr}" 2>/dev/null || true; } | head -1 | cut -d: -f1
-done | sort -u | grep -Ex 'libc6|libzmq5|libsodium[0-9]+|libmsgpack.*|libhwloc[0-9]+|libjansson4|libssl3.*|libncursesw6|libtinfo6|libpng16-16.*|zlib1g|libzstd1|libzip4.*|libexpat1|libstemmer0d|libgcc-s1' | while read -r name; do
-    release=$(dpkg-query -W -f='${Version}' "$name" | sed -E 's/^([0-9]+\.[0-9]+).*/\1/')
-    echo "$name (>= $release)"
-    [ "$name $release" != "libstemmer0d 2.2" ] || echo "$name (<< 3)" # which has other stems (search/languages.h)
-done | paste -sd, | sed 's/,/, /g')
+depends=$(python3 "$here/depends.py" "$binary")
 sed -e "s/@VERSION@/$version/" -e "s/@ARCH@/$arch/" -e "s/@DEPENDS@/$depends/" \
     -e "s/@SIZE@/$(du -sk --apparent-size "$tree/usr" | cut -f1)/" "$here/control.in" >"$tree/DEBIAN/control"
 for script in postinst prerm postrm; do install -m 755 "$here/$script" "$tree/DEBIAN/$script"; done

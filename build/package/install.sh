@@ -1,5 +1,6 @@
 #!/bin/sh
-# Puts mycel where this machine finds it: into ~/.local, for root into /usr/local. Starts nothing.
+# Puts mycel where this machine finds it: into ~/.local, for root into /usr/local. Starts nothing. A file
+# mycel.pth names the Python package to python3.
 #
 #   ./install.sh                        from the folder in which this file lies: an archive's, or one with archives
 #   sh install.sh --from FOLDER|URL     picks the archive for this machine there, and checks its hash
@@ -33,31 +34,50 @@ while [ $# -gt 0 ]; do
     shift
 done
 if [ -z "$to" ]; then
-    case $0 in */lib/mycel/install.sh) to=$(cd "$(dirname "$0")/../.." && pwd) ;; esac
+    case /$0 in */lib/mycel/install.sh) to=$(cd "$(dirname "$0")/../.." && pwd) ;; esac
 fi
 if [ -z "$to" ]; then
     if [ "$(id -u)" = 0 ]; then to=/usr/local; else to=${HOME:?}/.local; fi
 fi
-case $to in /*) ;; *) to=$PWD/$to ;; esac
+to=$(realpath -ms "$to")
 list=$to/lib/mycel/installed
+paths=$to/lib/mycel/python-paths # the .pth files, by absolute paths
+found=$to/lib/mycel/found        # folders that were there before mycel
 
-# Takes away the files that LIST names. A folder goes when nothing else is in it.
+# remove_folders FILE: the empty folders above it, up to the prefix or to one that was there before.
+remove_folders() {
+    folder=${1%/*}
+    while [ "$folder" != "$to" ] && ! grep -qxF "$folder" "$work/found" && rmdir "$folder" 2>/dev/null; do folder=${folder%/*}; done
+}
+
+# note_folder FOLDER: records the innermost part of its path that exists, unless it is mycel's own.
+note_folder() {
+    folder=$1
+    while [ ! -d "$folder/" ]; do folder=${folder%/*}; done
+    case ${folder#"$to"}/ in */mycel/*) ;; *) echo "$folder" >>"$work/found" ;; esac
+}
+
+# Takes away the files that LIST names, with Python's compiled copies.
 take_away() {
-    while IFS= read -r file; do rm -f "$to/$file" "$to/$file.new"; done <"$1"
     while IFS= read -r file; do
-        while [ "$file" != "${file%/*}" ]; do
-            file=${file%/*}
-            rmdir "$to/$file" 2>/dev/null || break
-        done
+        rm -f "$to/$file" "$to/$file.new"
+        case $file in lib/mycel/python/*.py) rm -rf "$to/${file%/*}/__pycache__" ;; esac
     done <"$1"
+    sed 's|[^/]*$||' "$1" | sort -ru | while IFS= read -r inner; do remove_folders "$to/$inner"; done
 }
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+cat "$found" >"$work/found" 2>/dev/null || true
 if [ -n "$undo" ]; then
     [ -f "$list" ] || die "nothing was installed in $to (--to names another place)"
     mv "$list" "$work/files"
-    rm -f "$to/lib/mycel/from"
+    [ ! -f "$paths" ] || while IFS= read -r file; do
+        grep -qxF "$to/lib/mycel/python" "$file" 2>/dev/null || continue # another installation has taken it over
+        rm -f "$file"
+        remove_folders "$file"
+    done <"$paths"
+    rm -f "$to/lib/mycel/from" "$paths" "$found"
     take_away "$work/files"
     echo "mycel is gone from $to. Homes of peers, with their keys and data, stay where they are."
     exit 0
@@ -119,7 +139,14 @@ documents='README.md CHANGELOG.md SECURITY.md CONTRIBUTING.md LICENSE licences d
 # shellcheck disable=SC2086
 (cd "$tree" && for folder in bin include lib share; do [ ! -d $folder ] || find $folder -type f; done && find $documents -type f | sed 's|^|share/doc/mycel/|') >"$work/files"
 echo lib/mycel/install.sh >>"$work/files"
+[ -f "$list" ] || sed 's|/[^/]*$||' "$work/files" | sort -u | while IFS= read -r inner; do note_folder "$to/$inner"; done
+# Both the shell's python3 and the system's get the package.
+for python in python3 /usr/bin/python3; do
+    "$python" "$tree/site_folder.py" "$to" 2>/dev/null || true
+done | sort -u >"$work/sites"
+while IFS= read -r site; do [ -f "$site/mycel.pth" ] || note_folder "$site"; done <"$work/sites"
 mkdir -p "$to/lib/mycel"
+sort -u "$work/found" >"$found"
 : >"$work/older"
 [ ! -f "$list" ] || cp "$list" "$work/older"
 # Written first: whatever happens then, --undo knows all that may be there.
@@ -128,7 +155,7 @@ cp "$work/both" "$list"
 while IFS= read -r file; do
     # A program that runs keeps its old file.
     case $file in lib/mycel/install.sh) source=install.sh ;; *) source=${file#share/doc/mycel/} ;; esac
-    { mkdir -p "$to/${file%/*}" && cp "$tree/$source" "$to/$file.new" && mv -f "$to/$file.new" "$to/$file"; } ||
+    { { [ -d "$to/${file%/*}" ] || mkdir -p "$to/${file%/*}"; } && cp "$tree/$source" "$to/$file.new" && mv -f "$to/$file.new" "$to/$file"; } ||
         die "$to/$file can't be written; --undo removes the rest"
 done <"$work/files"
 grep -vxFf "$work/files" "$work/older" >"$work/gone" || true
@@ -136,11 +163,17 @@ take_away "$work/gone"
 cp "$work/files" "$list"
 rm -f "$to/lib/mycel/from"  # where friends get it, for 'mycel open'
 case $from in http://* | https://*) printf '%s\n%s\n' "$from" "$key" >"$to/lib/mycel/from" ;; esac
+while IFS= read -r site; do
+    grep -qxF "$site/mycel.pth" "$paths" 2>/dev/null || echo "$site/mycel.pth" >>"$paths"
+    { mkdir -p "$site" && echo "$to/lib/mycel/python" >"$site/mycel.pth"; } 2>/dev/null ||
+        echo "$site can't be written to. Its Python finds mycel after  export PYTHONPATH=\"$to/lib/mycel/python\""
+done <"$work/sites"
 
 echo "$(echo "$said" | head -n 1) is in $to/bin, its documents in $to/share/doc/mycel."
 case :$PATH: in
 *":$to/bin:"*) ;;
 *) echo "Your shell doesn't look there yet: add  export PATH=\"$to/bin:\$PATH\"  to ~/.profile, and log in again." ;;
 esac
+[ -d "$tree/lib/mycel/ziglang" ] || echo "To send kernels, this machine needs a compiler: mycel doctor tells whether it has one."
 [ ! -s "$work/older" ] || echo "A running peer keeps the previous version until  mycel down && mycel up --detach"
 echo "Nothing was started. mycel help tells what it does; sh $to/lib/mycel/install.sh --undo  takes it away."

@@ -19,6 +19,7 @@ tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
 "$root/build/package/folder.sh" "$binary" "$tree/$name" "$teller"
 install -m 755 "$root/build/package/install.sh" "$tree/$name/install.sh"
+install -m 644 "$root/build/package/site_folder.py" "$tree/$name/"
 cp -r "$libraries/licences" "$tree/$name/licences"
 tar -C "$tree" --sort=name --format=ustar --mtime="@$epoch" --owner=0 --group=0 --numeric-owner --mode=go=rX,u+rw,a-s -cf - "$name" |
     xz "-${MYCEL_XZ_LEVEL:-9}" -T1 >"$tree/archive"

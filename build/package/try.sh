@@ -226,7 +226,7 @@ left=$(comm -13 "$work/before" "$work/after" | grep -Ev '^/(home/anna|var/lib/my
 [ -z "$(comm -23 "$work/before" "$work/after")" ] || die "purging took this: $(comm -23 "$work/before" "$work/after")"
 
 step "installed again with the old home; then without anything to keep"
-inside apt-get install -y /root/mycel.deb >/dev/null 2>&1
+inside apt-get install -y --no-install-recommends /root/mycel.deb >/dev/null 2>&1
 expect "healthy" inside sudo sh -c 'systemctl start mycel && mycel status'
 inside sh -c 'apt-get remove -y mycel && rm -rf /var/lib/mycel' >/dev/null 2>&1
 inside apt-get purge -y mycel >/dev/null 2>&1

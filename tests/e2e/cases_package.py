@@ -78,16 +78,16 @@ def debian_package(world):
     for path in ("usr/bin/mycel", "usr/lib/mycel/mycel-bench", "usr/lib/libmycel.so.1", "usr/include/mycel.h", "usr/lib/python3/dist-packages/mycel/__init__.py", "usr/share/man/man1/mycel.1.gz", "usr/share/man/man1/mycel-train.1.gz",
                  "usr/share/man/man5/mycel.conf.5.gz", "etc/mycel/mycel.conf", "usr/share/bash-completion/completions/mycel", "usr/lib/systemd/system/mycel.service",
                  "usr/lib/systemd/system/mycel-tasks.service", "usr/lib/systemd/system/mycel.slice",
-                 "usr/lib/sysusers.d/mycel.conf", "usr/share/doc/mycel/copyright",
+                 "usr/lib/sysusers.d/mycel.conf", "usr/share/doc/mycel/copyright", "usr/share/mycel/examples/kernels/primes.hip",
                  "usr/share/applications/mycel.desktop", "usr/share/icons/hicolor/scalable/apps/mycel.svg"):
         expect(os.path.exists(os.path.join(tree, path)), f"{path} is not in the package")
     equal(dead_links(os.path.join(tree, "usr/share/doc/mycel")), [], "links of the documents to what isn't there")
     makes_device_files(world, tree)
     may_open_cards(world, tree)
     control = subprocess.run(["dpkg-deb", "-f", package, "Depends"], capture_output=True, text=True, check=True).stdout
-    for library in ("libc6", "libzmq5", "libsodium23", "libhwloc15", "libssl3", "libpng16-16", "zlib1g", "libzstd1", "libzip4", "libexpat1", "libstemmer0d",
-                    "bubblewrap", "libseccomp2"):
-        expect(re.search(rf"\b{library}\b", control), f"it does not depend on {library}: {control}")
+    for library in ("libc6", "libzmq5", "libsodium23", "libhwloc15", "libssl3", "libpng16-16", "zlib1g", "libzstd1", "libzip[45]", "libexpat1", "libstemmer0d",
+                    "bubblewrap", "libmsgpack-?c2", "libseccomp2", "python3-cloudpickle"):
+        expect(re.search(rf"\b{library}(t64)?\b", control), f"it does not depend on {library}: {control}")
     version = subprocess.run([os.path.join(tree, "usr/bin/mycel"), "version"], capture_output=True, text=True, check=True)
     equal(version.stdout, world.run("version").out, "the unpacked binary's version")
     simulated = subprocess.run([os.path.join(tree, "usr/bin/mycel"), "sim", "--nodes", "3", "--rounds", "2", "--json"],

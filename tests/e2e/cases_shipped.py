@@ -84,7 +84,7 @@ def shipped_portable_program(world: World) -> None:
     """`zig build portable` for this machine: its archive, put in place by its installer, and the wheel that lies beside it."""
     archive = built(f"portable:{platform.machine()}", f"portable/mycel-*-linux-{platform.machine()}.tar.xz")
     folder, prefix = os.path.dirname(archive), world.path("prefix")
-    run(world, "sh", f"{folder}/install.sh", "--from", folder, "--to", prefix)
+    run(world, "sh", f"{folder}/install.sh", "--from", folder, "--to", prefix, PATH="/usr/bin:/bin")
     main_job(world, f"{prefix}/bin/mycel", f"PYTHONPATH={prefix}/lib/mycel/python", f"LD_LIBRARY_PATH={prefix}/lib", "python3")
     for peer in list(world.homes()):
         shutil.rmtree(peer.home)

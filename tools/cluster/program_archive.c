@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <libgen.h>
 #include <limits.h>
 #include <link.h>
 #include <stdlib.h>
@@ -88,29 +89,39 @@ static bool find_below(const char *folder, const char *pattern, glob_t *found)
     return glob(whole, GLOB_BRACE, NULL, found) == 0;
 }
 
-// The Python package and its library, if they lie beside this program: in an archive, Debian's package, a wheel, or a
-// build of the source. On a host they lie as in an archive.
-static void add_python(struct packing *p)
+// Adds the matches of `pattern` in `folder` to the archive's folder `into`.
+static void add_matches(struct packing *p, const char *folder, const char *pattern, const char *into)
 {
     static char failed[PATH_MAX];
-    char top[PATH_MAX], name[NAME_SIZE];
-    glob_t library = {0}, package = {0}, files = {0};
-    if (!realpath("/proc/self/exe", top)) return;
-    *strrchr(top, '/') = 0;
-    if (find_below(top, "../lib/{,*-linux-gnu/,python3*/*-packages/mycel/}libmycel.so.1", &library) &&
-        find_below(top, "../{lib/mycel/python,lib/python3*/*-packages,../python}/mycel", &package) &&
-        find_below(package.gl_pathv[0], "{,*/}*.py", &files))
-        add_file(p, library.gl_pathv[0], "lib/libmycel.so.1", NULL);
+    char name[NAME_SIZE];
+    glob_t files;
+    (void)find_below(folder, pattern, &files);
     for (size_t i = 0; i < files.gl_pathc && !p->err; i++) {
-        const char *inner = files.gl_pathv[i] + strlen(package.gl_pathv[0]);
-        if (snprintf(name, sizeof name, "lib/mycel/python/mycel%s", inner) < NAME_SIZE)
+        if (snprintf(name, sizeof name, "%s%s", into, files.gl_pathv[i] + strlen(folder)) < NAME_SIZE)
             add_file(p, files.gl_pathv[i], name, NULL);
+        if (p->err && snprintf(failed, sizeof failed, "%s", p->failed) > 0) p->failed = failed;
     }
-    if (files.gl_pathc) tar_add(p->out, "lib/mycel/python/mycel/VERSION", MYCEL_VERSION, strlen(MYCEL_VERSION), 0);
-    if (p->err && snprintf(failed, sizeof failed, "%s", p->failed) > 0) p->failed = failed;
+    globfree(&files);
+}
+
+// The Python package with its library and cloudpickle, and the example kernels, if they lie beside this program: in an
+// archive, Debian's package, a wheel, or a build of the source. On a host they lie as in an archive.
+static void add_companions(struct packing *p)
+{
+    char program[PATH_MAX];
+    glob_t library = {0}, package = {0};
+    if (!realpath("/proc/self/exe", program)) return;
+    const char *prefix = dirname(dirname(program));
+    add_matches(p, prefix, "share/mycel/examples/kernels/*.*", ".");
+    if (find_below(prefix, "lib/{,*-linux-gnu/,python3*/*-packages/mycel/}libmycel.so.1", &library) &&
+        find_below(prefix, "{lib/mycel/python,lib/python3*/*-packages,../python}/mycel", &package)) {
+        add_matches(p, dirname(library.gl_pathv[0]), "libmycel.so.1", "lib");
+        add_matches(p, dirname(package.gl_pathv[0]),
+                    "{mycel/{,*/}*.py,cloudpickle/*.py,cloudpickle-*.dist-info/{METADATA,RECORD}}", "lib/mycel/python");
+        tar_add(p->out, "lib/mycel/python/mycel/VERSION", MYCEL_VERSION, strlen(MYCEL_VERSION), 0);
+    }
     globfree(&library);
     globfree(&package);
-    globfree(&files);
 }
 
 enum core_err program_archive_make(struct program_archive *a, const char **failed)
@@ -125,7 +136,7 @@ enum core_err program_archive_make(struct program_archive *a, const char **faile
     (void)library_open("libseccomp.so.2", "seccomp_init");
     add_file(&p, *failed, "bin/mycel", &hash);
     if (!p.err) dl_iterate_phdr(add_library, &p);
-    if (!p.err) add_python(&p);
+    if (!p.err) add_companions(&p);
     tar_end(p.out);
     const bool whole = !ferror(p.out);
     if ((fclose(p.out) || !whole) && !p.err) p.err = CORE_ERR_NO_MEMORY;
