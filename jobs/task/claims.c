@@ -4,7 +4,8 @@
 //   ATTEMPTS   u64 the worker's Unix ms | u8 1: it has come late, and asks for the others' | f32 parts a second of all
 //              its slots, for a kernel | for each: u32 first part | u16 count | u8 1: a copy | u32 its age in ms |
 //              u32 ms that it should take, 0: unknown. It holds 256 attempts, of which members of 1.2 read 64
-//   FURTHER_ATTEMPTS   the same for the rest. It follows each full ATTEMPTS, and replaces only its own kind
+//   FURTHER_ATTEMPTS   the same for the rest. It follows each full ATTEMPTS, and replaces only its own kind. Beside a
+//              member before 1.3 it isn't sent, so others may repeat those attempts, unless they are leased
 //   CLAIMS     the same for a kernel's workers of 1.1, with new batches only: f32 parts a second | for each: u32 first
 //              part | u32 count | u32 ms that it should take
 //
@@ -276,7 +277,10 @@ static void say_attempts(struct task_job *m, uint64_t now_ms, struct outbox *out
         what = TASK_STATEMENT_FURTHER_ATTEMPTS;
         w.size = ATTEMPTS_HEAD;
     }
-    task_broadcast(m, what, (struct slice){body, w.size}, out);
+    const struct job_options *o = m->job->options;
+    const bool is_known_to_all =
+        what == TASK_STATEMENT_ATTEMPTS || !o->lowest_level || o->lowest_level(o->context) >= LEVEL_1_3;
+    if (is_known_to_all) task_broadcast(m, what, (struct slice){body, w.size}, out);
     m->claims_said_ms = now_ms;
     m->is_late = false;
 }

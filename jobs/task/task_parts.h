@@ -210,7 +210,7 @@ enum task_statement {
     // From level 26 on, of any task:
     TASK_STATEMENT_ATTEMPTS,  // claims.c
     TASK_STATEMENT_LEASE,     // leases.c
-    // From level 27 on; older members ignore it:
+    // From level 27 on:
     TASK_STATEMENT_FURTHER_ATTEMPTS,  // claims.c
 };
 
