@@ -45,6 +45,7 @@ def a_model_comes_by_its_name_on_a_hub(world: World) -> None:
     second = world.member("p2", peer, "--memory", "2GB")
     until(lambda: second.run("chat", "tiny", *ASK, status=None).out == first.out, "another member answers the same", every=1)
     peer.run("lend", "--memory", "1GB")
+    until(lambda: peer.ask("store_places", bytes=2_500_000_000)["members"], "p2 has said how much it stores")
     sizes = {"Large-Q4_K_M.gguf": 2_500_000_000, "Large-Q8_0.gguf": 5_000_000_000, "Large-Q2_K.gguf": 900_000_000}
     with Hub({"maker/Large-GGUF": {name: b"x" * 2000 for name in sizes}}, claimed=sizes) as hub:
         large = peer.run("model", "add", "hf:maker/Large-GGUF", env=hub.environment(), status=None)

@@ -1,5 +1,6 @@
 """Reduced tasks: the mesh adds up the parts' values, and only the total comes back."""
 import glob
+import itertools
 import json
 import math
 import os
@@ -25,7 +26,8 @@ def totals_are_exact(world: World) -> None:
     """Floats add up as math.fsum has it, and the best parts are named."""
     first, _ = lenders(world, 3)
     numbers = [float(f"{'-' * (n % 2)}1.{n}e{n * 7 % 40}") for n in range(1, 31)]
-    expect(sum(numbers) != math.fsum(numbers), "these numbers don't tell exact sums from others")
+    *_, rounded = itertools.accumulate(numbers)  # sum() compensates its errors from Python 3.12 on
+    expect(rounded != math.fsum(numbers), "these numbers don't tell exact sums from others")
     script = 'echo working; test $(($0 % 2)) = 0 || printf -; echo "1.$0e$(($0 * 7 % 40))"'
     equal(json.loads(reduce(first, "1-30", "sum", script).out), math.fsum(numbers), "the sum")
     equal(json.loads(reduce(first, "1-9", "top:2", "echo $(($0 % 4))").out), [{"value": 3, "part": 3}, {"value": 3, "part": 7}], "the best")

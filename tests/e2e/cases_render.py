@@ -190,7 +190,7 @@ def render_waits_for_blender(world):
     world.file("tex/wood", "oak\n")
     shut = world.file("bin/shut", "")
     first = world.founder()
-    peer = world.member("p2", first, "--lend", "render")
+    world.member("p2", first, "--lend", "render")
     begun = world.start("--home", first.home, "render", "scenes/ring.blend", "--frames", "1-2", "-o", "out")
     said = begun.stderr.readline()
     expect("p2 still starts its Blender; waiting" in said, said + begun.stderr.read() if begun.poll() is not None else said)
