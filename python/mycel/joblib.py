@@ -18,18 +18,25 @@ from joblib import register_parallel_backend
 from joblib.parallel import AutoBatchingMixin, ParallelBackendBase, SequentialBackend
 
 from mycel._calls import needs
+from mycel._dask import tasks_at_a_time
 from mycel._executor import HERE_SECONDS, Executor
 from mycel._mesh import Mesh, Trust, connect, local_homes
 from mycel._packages import named
 from mycel._reach import Env, Folders, asked
 
-ALL = 64  # calls under way for n_jobs=-1: the mesh takes as many as it can
+ALL_LEAST = 64  # n_jobs=-1 counts as the members' processors, and at least as this
 
 
 @functools.lru_cache(1)
 def _connection(*_home: str | None) -> Mesh:
     """Loops share a connection, and so its warm workers, while the default mesh is the same."""
     return connect()
+
+
+@functools.lru_cache(1)
+def _processors(mesh: Mesh) -> int:
+    """Counted once for a connection, since a loop may be shorter than the members' answers take."""
+    return tasks_at_a_time(mesh) // 2
 
 
 class MeshBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
@@ -49,16 +56,18 @@ class MeshBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
         self.needs, self.here = needs(cpus, memory, gpu, asked(folders, env, network), timeout), here
         self.options = options  # of `parallel_config`; a loop may have further ones
         self.executor: Executor | None = None
+        self.all_jobs = ALL_LEAST
 
     def effective_n_jobs(self, n_jobs: int | None) -> int:
         if n_jobs == 0:
             raise ValueError("n_jobs == 0 in Parallel has no meaning")
-        return ALL if n_jobs is None or n_jobs < 0 else n_jobs
+        return self.all_jobs if n_jobs is None or n_jobs < 0 else n_jobs
 
     def configure(self, n_jobs: int = 1, parallel: Any = None, **options: Any) -> int:
         self.parallel = parallel
         self.initializer = {name: value for name, value in (self.options | options).items() if name in ("initializer", "initargs")}
         self.mesh = self.mesh or _connection(*local_homes, os.environ.get("MYCEL_HOME"))
+        self.all_jobs = max(ALL_LEAST, _processors(self.mesh))
         self.executor = Executor(self.mesh, self.trust, self.needs, self.here, packages=self.packages, **self.initializer)
         return self.effective_n_jobs(n_jobs)
 

@@ -83,6 +83,9 @@ def python_uses_more_than_64_slots(world: World) -> None:
             with all_at_once(folder, 72):
                 program = start(world, small, os.path.join(ROOT, "tests/e2e/large_host_program.py"), how, folder, "72")
             equal(succeeds(program), "72\n", f"the sum of the {how}")
+        loop = start(world, small, "-c", f"import sys; sys.path.insert(0, {os.path.join(ROOT, '.cache', 'joblib')!r})\n"
+                     "import mycel.joblib; print(mycel.joblib.MeshBackend(mesh).configure(-1))")
+        expect(int(succeeds(loop)) >= 72, "joblib's n_jobs=-1 leaves processors idle")
 
 
 @case
