@@ -276,7 +276,7 @@ static bool tell_wait(struct following *f, struct session *s, const struct job *
     const bool kernel = !workers && one.why && one.why[0] && task_spec_is_kernel(status.spec);
     const char *peer = "", *lacking = workers ? "" : who_lacks(f->all, job, names);
     hex_encode(id, job->run.bytes, CORE_HASH_SIZE);
-    snprintf(remedy, sizeof remedy, "start some peers by 'mycel up --lend tasks'");
+    snprintf(remedy, sizeof remedy, "let some peers accept tasks with 'mycel lend tasks'");
     if (!all_told) {
         snprintf(cause, sizeof cause, "the peers with the results are offline");
         snprintf(remedy, sizeof remedy, "wait until they are back");
@@ -301,7 +301,7 @@ static bool tell_wait(struct following *f, struct session *s, const struct job *
     } else if (one.why && one.why[0]) {
         peer = member_name(f->all->protocol->peer, &one.id, name);
         snprintf(cause, sizeof cause, "%s", one.why);
-        snprintf(remedy, sizeof remedy, "let another peer accept tasks with 'mycel up --lend tasks'");
+        snprintf(remedy, sizeof remedy, "let another peer accept tasks with 'mycel lend tasks'");
     } else {
         snprintf(cause, sizeof cause, "%s",
                  workers ? "--replicas 2 needs two peers that accept tasks, and there is one"

@@ -73,7 +73,7 @@ static const struct flag task_hold_flags[] = {
 // clang-format off
 #define TASK_COMMANDS \
     {"task", NULL, "", 0, 0, false, NULL, 0, "run a program over many files, on the members' machines", \
-     "Peers that were started with 'mycel up --lend tasks' run the program, in a sandbox (docs/tasks.md).", NULL}, \
+     "Peers whose owners have said 'mycel lend tasks' run the program, in a sandbox (docs/tasks.md).", NULL}, \
     {"task", "run", "", 0, 0, true, FLAGS(task_run_flags), "run a program for each part of a task", \
      "{} is a part's name, {.} that without its extension, {/} without its folders, {#} its number, and {name} or " \
      "{2} a column. The files that the program writes are copied here:\n" \
