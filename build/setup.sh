@@ -136,7 +136,7 @@ find_python() {
     return 1
 }
 
-# The pinned Zig in .venv; `zig` runs it afterwards.
+# The pinned Zig in .venv; `zig` runs it afterwards. tomli is for python/wheel_builder.py.
 setup_zig() {
     if ! .venv/bin/python -m ziglang version 2>/dev/null | grep -qx "$ZIG_VERSION"; then
         say "Installing Zig $ZIG_VERSION from PyPI into .venv"
@@ -145,7 +145,7 @@ setup_zig() {
         # An upgrade of the system's Python leaves a .venv whose pip doesn't start.
         .venv/bin/pip --version >/dev/null 2>&1 || with_dots "$python" -m venv .venv ||
             die "cannot make .venv: is python3-venv installed?"
-        with_dots .venv/bin/pip install -q --disable-pip-version-check "ziglang==$ZIG_VERSION" ||
+        with_dots .venv/bin/pip install -q --disable-pip-version-check "ziglang==$ZIG_VERSION" "tomli; python_version < '3.11'" ||
             die "cannot install Zig from PyPI: is there a network?"
     fi
 }

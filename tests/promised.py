@@ -56,6 +56,7 @@ UNSEEN = {
         "konnen la les leur may me mein meine ment mes mich mit mon muss my nach nous our par pas peut peux pour puis qu quand que quel quell quelle "
         "qui sa se ses should sich sie sind so son sont sur that the their they um un une uns unser vom vos votre vous wan wann was wen wenn wer werd "
         "werden which wie will wir wird wiviel wo would you your zu zum zur").split()),
+    "word lib/libmycel.so.1",  # the archive of `cluster up` has that name still, joined from two literals
     "word -layout",  # an option of pdftotext
     # Names within the documents that are read.
     *(f"word {name}" for name in ("_x article blockquote dd div dl dt figcaption figure h1 h2 h3 h4 h5 h6 hr main nav option "

@@ -24,7 +24,7 @@ cp -r "$libraries/licences" "$tree/$name/licences"
 tar -C "$tree" --sort=name --format=ustar --mtime="@$epoch" --owner=0 --group=0 --numeric-owner --mode=go=rX,u+rw,a-s -cf - "$name" |
     xz "-${MYCEL_XZ_LEVEL:-9}" -T1 >"$tree/archive"
 mkdir "$tree/wheel"
-python3 "$root/python/wheel_builder.py" "$tree/$name" "$tree/wheel" "$arch"
+"$root/.venv/bin/python" "$root/python/wheel_builder.py" "$tree/$name" "$tree/wheel" "$arch"
 mv "$tree/wheel"/*.whl "$out/"
 mv "$tree/archive" "$out/$name.tar.xz" # whole, whoever else builds it now
 install -m 755 "$root/build/package/install.sh" "$out/install.sh"

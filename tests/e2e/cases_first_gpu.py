@@ -187,7 +187,7 @@ def the_colab_notebook_runs(world: World) -> None:
     equal([name for name in headers if "lib" in name and name not in code], [], "packages that the notebook lacks")
     driver(world, "lib64-nvidia/libcuda.so.1")
     prefix, place = os.path.dirname(os.path.dirname(os.path.realpath(world.binary))), world.path("installed")
-    subprocess.run([sys.executable, f"{ROOT}/python/wheel_builder.py", prefix, world.folder], check=True, capture_output=True)
+    subprocess.run([f"{ROOT}/.venv/bin/python", f"{ROOT}/python/wheel_builder.py", prefix, world.folder], check=True, capture_output=True)
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", place], check=True)
     # pip, the compiler and NumPy are the clone's, so that nothing is downloaded.
     packages = [*map(str, Path(ROOT, ".venv", "lib").glob("python3*/site-packages")), os.path.join(ROOT, ".cache", "numpy")]

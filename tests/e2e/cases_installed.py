@@ -28,7 +28,7 @@ def install_build(world: World) -> World:
 
 
 def wheel_of_build(world: World) -> str:
-    return world.path(run(world, sys.executable, f"{ROOT}/python/wheel_builder.py", str(Path(world.binary).resolve().parents[1]), ".").strip())
+    return world.path(run(world, f"{ROOT}/.venv/bin/python", f"{ROOT}/python/wheel_builder.py", str(Path(world.binary).resolve().parents[1]), ".").strip())
 
 
 @case

@@ -1,4 +1,5 @@
 """Machines of one owner: who belongs to whom, and models that answer on all of them."""
+import contextlib
 import http.client
 import json
 import os
@@ -158,7 +159,8 @@ def a_model_answers_on_all_machines_of_its_owner(world: World) -> None:
             break
     until(lambda: writing(anna) == 0, "anna stops when ben's program goes")
     anna.run("mine", "rm", "ben")
-    expect(request(there, "POST", "/v1/chat/completions", ASK)[0] in (404, 503), "ben's questions are refused at once")
+    with contextlib.suppress(ConnectionError):  # ben closes his port once he has heard that no model is left
+        expect(request(there, "POST", "/v1/chat/completions", ASK)[0] in (404, 503), "ben's questions are refused at once")
     until(lambda: not ben.json("serve", "ls")["elsewhere"], "ben has no models any more")
 
 

@@ -42,7 +42,7 @@ def package_from_a_wheel(world: World) -> None:
     if not os.access(f"{TOOLS}/python", os.X_OK):
         raise Skipped("no .venv here: the wheel is NOT checked")
     prefix = os.path.dirname(os.path.dirname(os.path.realpath(world.binary)))
-    wheel = run(world, sys.executable, f"{ROOT}/python/wheel_builder.py", prefix, world.folder).strip()
+    wheel = run(world, f"{ROOT}/.venv/bin/python", f"{ROOT}/python/wheel_builder.py", prefix, world.folder).strip()
     expect("-py3-none-linux_" in wheel, f"{wheel} claims to run anywhere, but its program needs this machine's libraries")
     with zipfile.ZipFile(world.path(wheel)) as file:
         expect({"mycel/py.typed", "mycel/libmycel.so.1", "mycel/torch/diloco.py"} <= set(file.namelist()), file.namelist())
@@ -75,7 +75,7 @@ def a_wheel_is_manylinux_only_if_it_is(world: World) -> None:
             os.makedirs(world.path(glibc, folder))
         run(world, f"{ROOT}/zig.sh", "cc", "-target", f"x86_64-linux-gnu.{glibc}", source, "-o", f"{glibc}/bin/mycel", HOME=os.path.expanduser("~"))
         os.link(world.path(glibc, "bin", "mycel"), world.path(glibc, "lib", "libmycel.so.1"))
-        wheel = run(world, sys.executable, f"{ROOT}/python/wheel_builder.py", glibc, glibc, "x86_64").strip()
+        wheel = run(world, f"{ROOT}/.venv/bin/python", f"{ROOT}/python/wheel_builder.py", glibc, glibc, "x86_64").strip()
         expect(wheel.endswith(f"-py3-none-{tag}_x86_64.whl"), f"{wheel} for glibc {glibc}")
 
 

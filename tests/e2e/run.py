@@ -37,7 +37,8 @@ def skipped_without_sandbox(world):
     that doesn't start is a failure."""
     def look(*_):
         for peer in world.homes() if world.needs_sandbox else ():
-            if problem := peer.sandbox_problem():
+            is_local = "/mycel-local-" in peer.home  # the peers of mycel.local go on without one
+            if not is_local and (problem := peer.sandbox_problem()):
                 signal.alarm(0)
                 raise Skipped(f"NO SANDBOX HERE: {problem}")
         signal.alarm(1)
