@@ -118,6 +118,9 @@ static void leave_tick(struct node *n)
     if ((coming || !peer_left(n->protocol.peer)) && !late) return;
     peer_goodbye(n->protocol.peer, n->rt.now_ms, &n->protocol.out);
     node_perform(n);
+    // Closing a link drops what libzmq's thread hasn't sent yet, and the others would take this peer for dead.
+    enum { GOODBYE_MS = 200 };
+    (void)poll(NULL, 0, GOODBYE_MS);
     struct session *s = control_session_find(&n->control, n->rt.leave_session);
     if (s) session_end(s, late ? 7 : 0, json_pack("{s:b}", "left", 1));
     begin_stop(n, true);
