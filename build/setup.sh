@@ -12,7 +12,7 @@ LINTERS="clang-format=14.0.6 clang-tools=14.0.6 clang-14=14.0.6 shellcheck=0.10.
 RUFF_VERSION=0.17.8
 MYPY_VERSION=2.5.0
 JOBLIB_VERSION=1.6.0
-JOBLIB_OLDEST_VERSION=1.3.2 # the first with parallel_config
+JOBLIB_OLD_VERSION=1.4.2 # the last with the former interface for backends
 CLOUDPICKLE_VERSION=3.1.3
 PYARROW_VERSION=27.0.0
 PYTEST_VERSION=9.2.0
@@ -302,8 +302,8 @@ setup_pyarrow() {
     setup_client pyarrow "$PYARROW_VERSION"
 }
 
-setup_oldest_joblib() {
-    setup_client joblib "$JOBLIB_OLDEST_VERSION"
+setup_old_joblib() {
+    setup_client joblib "$JOBLIB_OLD_VERSION"
 }
 
 setup_cloudpickle() {

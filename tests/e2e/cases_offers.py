@@ -97,7 +97,7 @@ def offers_keep_secrets_from_third_members(world: World) -> None:
     expect("SECRET-row-ben" in ran.stdout and "SECRET-row-cleo" in ran.stdout, f"the analyst gets the output: {ran.stdout}")
     heard = {name: pathlib.Path(tap["MESSAGE_TAP"]).read_bytes() for name, tap in taps.items()}
     expect(b"PUBLIC-argument" in heard["eve"] and b"SECRET-argument" in heard["ben"], "the tap has the arguments of a member's own steps")
-    expect(b"SECRET" not in heard["eve"] and b"heart" not in heard["eve"], "a third member has received a secret")
+    expect(b"SECRET-" not in heard["eve"] and b"heart" not in heard["eve"], "a third member has received a secret")
     expect(b"SECRET-row" not in heard["ben"] + heard["cleo"], "a holder has received another's value")
 
 

@@ -10,7 +10,7 @@ from cases_python import lend
 from harness import GUARD, ROOT, Peer, Skipped, World, c_compiler, case, equal, expect
 
 COVERS = ("python",)
-MAIN_CASES = ("exceptions_and_data_arrive", "modules_go_along", "wheels_without_a_list_of_modules_go_whole", "the_oldest_joblib_runs_loops")
+MAIN_CASES = ("exceptions_and_data_arrive", "modules_go_along", "wheels_without_a_list_of_modules_go_whole", "an_old_joblib_runs_loops")
 CLOUDPICKLE = os.path.join(ROOT, ".cache", "cloudpickle")
 
 
@@ -142,7 +142,7 @@ for name in ("solver", "fast"):
 
 
 @case
-def the_oldest_joblib_runs_loops(world: World) -> None:
+def an_old_joblib_runs_loops(world: World) -> None:
     """Before its version 1.5, joblib calls a backend by other names, and refuses options that it doesn't know."""
     equal(run(world, world.peer("none"), f"""
 import os, joblib, mycel, mycel.joblib

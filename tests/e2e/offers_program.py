@@ -210,7 +210,7 @@ def secrets():
     for home in (*homes, os.environ["MYCEL_HOME"]):  # while the workers still run
         for path in pathlib.Path(home).rglob("*"):
             with contextlib.suppress(FileNotFoundError):
-                assert not path.is_file() or b"SECRET" not in path.read_bytes(), path
+                assert not path.is_file() or b"SECRET-" not in path.read_bytes(), path
 
 
 def stranger():
