@@ -16,7 +16,7 @@ import sys
 HERE = pathlib.Path(__file__).resolve().parent
 # A message of a unit test or a script, a line of tests/e2e/run.py, and a test of cmocka.
 MESSAGE = re.compile(r"(?:SKIPPED: |^SKIP (?=\w+: ))(.*)")
-TEST = re.compile(r"\[  SKIPPED \] ([a-z_]\w*)(:|$)")
+TEST = re.compile(r"\[  SKIPPED \] ([a-z_]\w*)(:(?! \d+ test)|$)")  # cmocka 1.1.7 begins its summary with the group's name
 # Root's sandboxes begin in a mount namespace, which an ordinary container denies.
 AS_NOBODY = "unshare --mount setpriv --reuid 65534 --regid 65534 --clear-groups " if os.geteuid() == 0 else ""
 VETH = "ip link add name one type veth peer name two"

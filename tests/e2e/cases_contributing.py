@@ -121,6 +121,7 @@ def unlisted_skips_are_failures(world: World) -> None:
         return len(done.out.splitlines())
 
     no_gpu = "SKIPPED: no emulated GPU under a sanitizer or qemu\n[  SKIPPED ] one\n[  SKIPPED ] 1 test(s), listed below:\n[  SKIPPED ] one\n"
+    no_gpu += "[  SKIPPED ] group: 1 test(s), listed below:\n"
     equal((unlisted("asan", no_gpu), unlisted("unit", no_gpu)), (0, 2), "skips of the emulated GPU")
     equal(unlisted("e2e-main", "SKIP a_case: NO numpy PACKAGE HERE\nFAIL another: why\n"), 1, "skips for a package that ./run-tests fetches")
     os.mkdir(world.path("bin"))

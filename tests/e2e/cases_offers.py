@@ -90,14 +90,14 @@ def offers_keep_secrets_from_third_members(world: World) -> None:
     ben, cleo = (world.member(name, anna, "--site", "far", env=taps[name]) for name in ("ben", "cleo"))
     for holder, name in ((ben, "ben"), (cleo, "cleo")):
         until(lambda p=holder: "anna" in p.states(), "the holder knows anna")
-        holder.run("data", "offer", "heart", world.file(f"{name}.csv", f"SECRET-row-{name}"), "--to", "anna")
+        holder.run("data", "offer", "heart-ward", world.file(f"{name}.csv", f"SECRET-row-{name}"), "--to", "anna")
     until(lambda: "task.lends" in eve.log() and len(anna.states()) == 4, "eve lends")
     equal(eve.json("data", "ls", "--all")["offered"], [], "offered to eve")
     ran = analyse(world, anna, "secrets", ben, cleo, eve)
     expect("SECRET-row-ben" in ran.stdout and "SECRET-row-cleo" in ran.stdout, f"the analyst gets the output: {ran.stdout}")
     heard = {name: pathlib.Path(tap["MESSAGE_TAP"]).read_bytes() for name, tap in taps.items()}
     expect(b"PUBLIC-argument" in heard["eve"] and b"SECRET-argument" in heard["ben"], "the tap has the arguments of a member's own steps")
-    expect(b"SECRET-" not in heard["eve"] and b"heart" not in heard["eve"], "a third member has received a secret")
+    expect(b"SECRET-" not in heard["eve"] and b"heart-ward" not in heard["eve"], "a third member has received a secret")
     expect(b"SECRET-row" not in heard["ben"] + heard["cleo"], "a holder has received another's value")
 
 

@@ -195,7 +195,7 @@ def fail(text, argument):
 def secrets():
     secret = "SECRET-argument"
     assert mesh.map_reduce(lambda _, text: len(text), mesh.shard([1]), "sum", args=("PUBLIC-argument",)) == 15
-    sites = mesh.data("heart").load(pathlib.Path.read_text)
+    sites = mesh.data("heart-ward").load(pathlib.Path.read_text)
     for _ in range(3):
         assert mesh.map_reduce(tell, sites, "sum", args=(secret,)) == {f"SECRET-row-{name}{secret}": 1 for name in ("ben", "cleo")}
     assert mesh.map_reduce(lambda _, text: len(text), sites, "sum", args=("SECRET-literal",)) == 28
