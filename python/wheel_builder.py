@@ -26,7 +26,7 @@ from typing import Any
 try:
     import tomllib
 except ModuleNotFoundError:  # Python 3.10
-    import tomli as tomllib  # type: ignore[no-redef]
+    import tomli as tomllib  # type: ignore[no-redef, unused-ignore]
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent
