@@ -251,6 +251,13 @@ def a_page_to_do_things_with(world):
         shown.wait("/ben is here with you.* is learning/.test(document.getElementById('headline').textContent)")
         shown.wait("document.querySelectorAll('#map g.alive.working').length === 2 && document.querySelector('#news progress')")
         room(shown, "teach")
+        shown.value("""window.answers = [];
+            for (const answer of ['', 'yes', '']) {
+              sure('Now?', 'Yes').then((yes) => answers.push(yes));
+              document.querySelector(`#sure [value='${answer}']`).click();
+            }""")
+        shown.wait("answers.length === 3")
+        equal(shown.value("answers"), [False, True, False], "answers that come before the browser's next frame")
         for answer in ("", "yes"):
             shown.click("#lessons .bar button:last-of-type")
             shown.wait("document.getElementById('sure').open")

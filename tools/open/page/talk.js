@@ -17,9 +17,12 @@ function sure(question, yes) {
   const dialog = $("sure");
   say($("sure-question"), question);
   say($("sure-yes"), yes);
-  dialog.returnValue = "";
   dialog.showModal();
-  return new Promise((done) => dialog.addEventListener("close", () => done(dialog.returnValue === "yes"), { once: true }));
+  // Not "close": that event comes a frame later, when the dialog may show the next question.
+  return new Promise((done) => {
+    dialog.onsubmit = (event) => done(event.submitter.value === "yes");
+    dialog.oncancel = () => done(false);
+  });
 }
 
 // What happened to a chat of the list, with what can be done about it; "" takes it away.
