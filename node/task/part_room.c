@@ -17,9 +17,9 @@ enum { OTHER_FILES = 1024 };  // open files for all but the slots
 
 static uint32_t lent_cpus(const struct tasks *all)
 {
-    const uint32_t share = tasks_share(all), cpus = all->devices->placement.cpus;
+    const uint32_t share = tasks_share(all);
     if (!share || all->sandbox != SANDBOX_HOLDS || all->self->options->store == NODE_STORE_NONE) return 0;
-    return MAX(cpus * share / 100, 1);
+    return MAX(all->devices->placement.cpus * share / 100, 1);
 }
 
 uint32_t tasks_slots(const struct tasks *all)
