@@ -72,7 +72,7 @@ def _advice(reason: str) -> str:
     packages = re.findall(r'^RUN_PACKAGES="(.*)"', (ROOT / "build" / "setup.sh").read_text(encoding="utf-8"), re.M)[0].split()
     return (f"mycel-mesh is installed without the program mycel, which can't be built here: {reason}\n"
             "Programs can use a peer that runs already. To get the program on Debian or Ubuntu, run\n"
-            f"    sudo apt-get install {' '.join(name for name in packages if not name.startswith('python'))} bubblewrap\n"
+            f"    sudo apt-get install {' '.join(name for name in packages if not name.startswith('python'))}\n"
             "and repeat pip install with --force-reinstall --no-cache-dir. On other systems, install a release's wheel, which has the program.\n")
 
 
