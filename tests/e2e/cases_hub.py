@@ -42,7 +42,7 @@ def a_model_comes_by_its_name_on_a_hub(world: World) -> None:
     taught = peer.json("train", "--model", "hf:maker/Tiny-GGUF", "--lora", "2", "--data", world.file("text.txt", sentences(20_000)),
                        "--rounds", "1", "--inner-steps", "1", "--context", "32", "--detach", env=env)["run"]
     until(lambda: peer.round(taught) >= 1, "it is taught")
-    second = world.member("p2", peer, "--memory", "2GB")
+    second = world.member("p2", peer, "--memory", "2GB", "--disk", "3GB")  # by default a tenth of its disk
     until(lambda: second.run("chat", "tiny", *ASK, status=None).out == first.out, "another member answers the same", every=1)
     peer.run("lend", "--memory", "1GB")
     until(lambda: peer.ask("store_places", bytes=2_500_000_000)["members"], "p2 has said how much it stores")
