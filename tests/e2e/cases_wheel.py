@@ -93,7 +93,8 @@ def package_from_a_repository(world: World) -> None:
     os.mkdir(world.path("include"))
     world.file("include/zmq.h", "#include <zmq_is_missing.h>\n")
     place = install_from_repository(world, CPATH=world.path("include"))
-    for call, wanted in (("connect('/nowhere')", ["mycel._errors.NoPeer"]), ("local()", ["zmq_is_missing.h", "apt-get install", "libzmq3-dev"])):
+    advice = "apt-get install ca-certificates pkg-config libzmq3-dev"
+    for call, wanted in (("connect('/nowhere')", ["mycel._errors.NoPeer"]), ("local()", ["zmq_is_missing.h", advice])):
         said = subprocess.run([f"{place}/python", "-c", f"import mycel; mycel.{call}"], cwd=world.folder, env={"PATH": place}, capture_output=True,
                               text=True, check=False)
         expect(all(words in said.stderr for words in wanted), said.stderr)
