@@ -1,4 +1,5 @@
-"""Every command block of README.md, docs/tutorial.md and docs/howto/ is run, as it stands there.
+"""Every command block of README.md, docs/tutorial.md and docs/howto/ is run, as it stands there. So are the examples with an
+output on the manual's other pages, on two peers that lend themselves.
 
 A fence begins with the language and words that no reader sees:
 
@@ -8,6 +9,9 @@ A fence begins with the language and words that no reader sees:
     ```sh sandbox            the document is skipped from here on where the system allows no sandbox
     ```sh here               run on this machine itself, outside of the three hosts
     ```sh not-run: why       not run; said aloud
+    ```text output           all that the block before prints on stdout; `...` stands for any text, and spaces may differ
+
+A block that follows the words "Save this as `NAME`" is written to that file.
 
 A block's commands run one after the other, each has to succeed. TOKEN and ID are what the last `mycel invite` and
 `mycel train` printed. To keep it short no run takes more than three rounds, and text.txt and the plays are short texts. /tmp is a
@@ -16,9 +20,11 @@ folder of the test's, `scp` copies between the three homes.
 import os
 import re
 import subprocess
+import sys
 
+from cases_apps import environment
 from fresh_system import need_sandbox
-from harness import GUARD, ROOT, Failed, Skipped, case, expect, sentences, until
+from harness import GUARD, ROOT, Failed, Skipped, await_lending, case, expect, sentences, until
 
 COVERS = ("docs", "README.md")
 MAIN_CASES = ("docs_readme", "docs_links")
@@ -27,6 +33,8 @@ ROUNDS = 3
 SLOW = 2 * GUARD  # seconds for one command
 LOOKS = re.compile(r"^\s*mycel (--home \S+ +)?(status|doctor|ping|peers|map|trace|runs show|runs verify)\b")
 FENCE = re.compile(r"^( *)```(.*)$")
+SAVED = re.compile(r"Save this as `([\w.]+)`[^`]*```\w*\n(.*?)```", re.S)
+PACKAGES = [os.path.join(ROOT, *path) for path in (["python"], [".cache", "numpy"], [".cache", "cloudpickle"])]
 SCP = """#!/bin/sh
 # scp MACHINE:FILE FOLDER between the homes of the test
 exec cp "%s/${1%%%%:*}/${1#*:}" "$2"
@@ -36,6 +44,7 @@ exec cp "%s/${1%%%%:*}/${1#*:}" "$2"
 class Block:
     def __init__(self, line, info, text):
         self.line, self.text = line, text
+        self.output = None  # the block that shows what it prints
         words = info.split()
         self.language = words[0] if words else ""
         self.why_not = info.split("not-run:", 1)[1].strip() if "not-run:" in info else None
@@ -59,12 +68,24 @@ def blocks(path):
             if fence and inside is None:
                 inside = (number, fence.group(2).strip(), [])
             elif fence:
-                found.append(Block(inside[0], inside[1], "\n".join(inside[2])))
+                block = Block(inside[0], inside[1], "\n".join(inside[2]))
+                if inside[1] == "text output":
+                    expect(found and found[-1].language == "sh" and not found[-1].why_not, f"{path}:{block.line}: an output of nothing that is run")
+                    found[-1].output = block
+                else:
+                    found.append(block)
                 inside = None
             elif inside:
                 inside[2].append(line)
     expect(inside is None, f"{path}: a block without an end")
     return found
+
+
+def compare(path, block, printed):
+    """The page shows what the block has printed."""
+    if block.output:
+        pieces = (re.escape(" ".join(piece.split())) for piece in block.output.text.split("..."))
+        expect(re.fullmatch(".*".join(pieces), " ".join(printed.split())), f"{path}:{block.output.line}: the real output is\n{printed}")
 
 
 class Scene:
@@ -120,6 +141,7 @@ class Scene:
         home, env = self.environment(block)
         where = [] if block.here else [self.world.binary, "--home", self.lab, "lab", "hosts", "exec",
                                        str(MACHINES.index(block.machine) + 1), "--"]
+        printed = ""
         for command in block.commands():
             words = ["env", "-i", *(f"{k}={v}" for k, v in env.items()), "sh", "-euc", self.filled(command)]
 
@@ -138,6 +160,8 @@ class Scene:
                 raise Failed(f"{self.path}:{block.line}: {command.strip()}: exit {done.returncode}\n{done.stdout[-600:]}"
                              f"{done.stderr[-600:]}")
             self.look(command, done.stdout)
+            printed += done.stdout
+        compare(self.path, block, printed)
 
     def look(self, command, out):
         token = re.findall(r"\bmycel1[a-z2-7]{40,}", out)
@@ -181,6 +205,32 @@ def document(path):
 
 for place in documents():
     document(place)
+
+
+@case
+def docs_examples(world):
+    """The examples of the manual's pages print what the pages show."""
+    need_sandbox()
+    if not all(map(os.path.isdir, PACKAGES)):
+        raise Skipped("NO numpy HERE: ./run-tests --only e2e fetches it from PyPI")
+    anna = world.founder("anna", mesh="garden")
+    ben = world.member("ben", anna)
+    for peer in (anna, ben):
+        peer.run("lend", "tasks")
+    await_lending(anna, ben)
+    os.makedirs(world.path("bin"))
+    os.symlink(os.path.abspath(world.binary), world.path("bin", "mycel"))
+    os.symlink(sys.executable, world.path("bin", "python3"))
+    env = {**environment(world, anna), "PYTHONPATH": ":".join(PACKAGES), "PATH": f"{world.path('bin')}:{os.environ['PATH']}"}
+    for page in sorted({f"docs/{name}" for name in os.listdir(os.path.join(ROOT, "docs")) if name.endswith(".md")} - {*documents()}):
+        with open(os.path.join(ROOT, page), encoding="utf-8") as file:
+            for name, text in SAVED.findall(file.read()):
+                world.file(name, text)
+        for block in (b for b in blocks(page) if b.output):
+            done = subprocess.run(["sh", "-euc", block.text], cwd=world.folder, env=env, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                                  timeout=SLOW)
+            expect(not done.returncode, f"{page}:{block.line}: exit {done.returncode}\n{done.stdout[-600:]}{done.stderr[-600:]}")
+            compare(page, block, done.stdout)
 
 
 def prose(path):

@@ -43,7 +43,7 @@ def kernels_run_here(world: World) -> None:
     world.file("saxpy.hip", manual.split("```cpp\n")[1].split("```")[0].encode())
     world.file("x.npy", npy("<f4", n, struct.pack(f"<{n}f", *range(n))))
     world.file("y.npy", npy("<f4", n, struct.pack("<f", 1) * n))
-    pasted = (*manual.split('A="')[1].split('"')[0].split(), "-o", "result")
+    pasted = manual.split("\nmycel kernel run ")[1].split(" --here")[0].split()
     first = here(world, *pasted, "--json").good().json
     expect(Path(world.path("result", "y.npy")).read_bytes()[128:] == struct.pack(f"<{n}f", *range(1, 2 * n, 2)), "y isn't 2 x + 1")
     again = here(world, *pasted, env={"TMPDIR": world.path("none")}).good()  # a compiler needs it
