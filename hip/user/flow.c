@@ -18,9 +18,6 @@ struct reading {
     uint32_t name_count;  // at most
 };
 
-// Promises of the optimiser about one thread. Idle lanes break them, so they are dropped.
-static const char promises[] = "nsw nuw nusw exact disjoint nneg samesign inbounds volatile nnan ninf";
-
 bool flow_is(const struct flow_instruction *i, const char *ops)
 {
     return ir_among(i->op, ops);
@@ -51,158 +48,57 @@ bool flow_constant(const struct flow_operand *o, int64_t *value)
 
 // ---- instructions ----
 
-// `text` begins with a name, without its %.
 static struct name *named(const struct reading *r, const char *text)
 {
-    const size_t size = ir_span(text, " ,:");
     uint32_t hash = 0;
-    for (size_t k = 0; k < size; k++) hash = (hash + (uint8_t)text[k]) * 2654435761u;
+    for (size_t k = 0; text[k]; k++) hash = (hash + (uint8_t)text[k]) * 2654435761u;
     for (uint32_t k = 0; k < 2 * r->name_count; k++) {
         struct name *n = &r->names[(hash / 2 + k) % (2 * r->name_count)];
-        if (!n->text) n->text = ir_format(r->m, "%.*s", (int)size, text);
-        if (strncmp(n->text, text, size) == 0 && !n->text[size]) return n;
+        if (!n->text) n->text = text;
+        if (strcmp(n->text, text) == 0) return n;
     }
     ir_fail(r->m, "the name %.40s", text);
 }
 
-static const char *scalar_type(const struct reading *r, const char *type)
+static struct flow_block *block_named(const struct reading *r, const char *label)
 {
-    if (!ir_among(type, "void float double ptr") && (*type != 'i' || type[1 + strspn(type + 1, "0123456789")]))
-        ir_fail(r->m, "a value of the type %.60s", type);
-    return type;
+    struct flow_block *b = named(r, label)->block;
+    if (!b) ir_fail(r->m, "the label %.40s", label);
+    return b;
 }
 
-// "TYPE attributes VALUE", or without a type if that is given. Values are linked when all are read.
-static void add_operand(const struct reading *r, struct flow_instruction *i, const char *type, const char *text)
+// The flags are promises of the optimiser about one thread. Idle lanes break them, so the vectoriser drops them.
+static void add_instruction(const struct reading *r, struct flow_block *b, const struct ir_instruction *from)
 {
-    if (!type) type = ir_word(r->m, &text);
-    for (const char *rest = text; *text >= 'a' && *text <= 'z'; text = rest) {
-        const char *word = ir_word(r->m, &rest);
-        if (!*rest || *rest == '(' || strcmp(word, "getelementptr") == 0) break;
-        if (strcmp(word, "align") == 0) (void)ir_word(r->m, &rest);
-    }
-    i->operands[i->count++] = (struct flow_operand){.type = scalar_type(r, type), .text = text};
-}
-
-static void read_call(const struct reading *r, struct flow_instruction *i, const char *rest)
-{
-    char **arguments;
-    i->convention = strstr(rest, "fastcc ") ? "fastcc " : "";
-    while (*rest && *rest != '@' && *rest != '%') i->type = ir_word(r->m, &rest);
-    if (*rest != '@') ir_fail(r->m, "a call through a pointer");
-    i->detail = ir_name(r->m, rest);
-    const uint32_t count = ir_split(r->m, rest + strlen(i->detail) + 1, &arguments);
-    i->operands = ir_allocate(r->m, count, sizeof *i->operands);
-    for (uint32_t k = 0; k < count; k++) add_operand(r, i, NULL, arguments[k]);
-}
-
-static void read_phi(const struct reading *r, struct flow_instruction *i, char **items, uint32_t count)
-{
-    const char *first = items[0];
-    i->type = ir_word(r->m, &first);
-    for (uint32_t k = 0; k < count; k++) {
-        char **pair;
-        if (ir_split(r->m, (k ? items[k] : first) + 1, &pair) != 2) ir_fail(r->m, "this phi");
-        add_operand(r, i, i->type, pair[0]);
-        i->operands[k].source = named(r, pair[1] + 1)->block;
-    }
-}
-
-static void read_operands(const struct reading *r, struct flow_instruction *i, char **items, uint32_t count)
-{
-    const char *first = items[0], *to = strstr(first, " to ");
-    if (flow_is(i, "phi")) {
-        read_phi(r, i, items, count);
-    } else if (flow_is(i, "alloca getelementptr load")) {
-        i->detail = first;
-        i->type = flow_is(i, "load") ? first : "ptr";
-        for (uint32_t k = 1; k < count; k++) add_operand(r, i, NULL, items[k]);
-    } else if (flow_is(i, "zext sext trunc bitcast sitofp uitofp fptosi fptoui fpext fptrunc ptrtoint inttoptr") &&
-               to) {
-        for (const char *later; (later = strstr(to + 1, " to "));) to = later;
-        add_operand(r, i, NULL, ir_format(r->m, "%.*s", (int)(to - first), first));
-        i->type = to + strlen(" to ");
-    } else if (flow_is(i, "select store freeze fneg")) {
-        for (uint32_t k = 0; k < count; k++) add_operand(r, i, NULL, items[k]);
-        if (!flow_is(i, "store")) i->type = i->operands[count - 1].type;
-    } else if (flow_is(i, "atomicrmw") && count == 2) {
-        const char *value = items[1], *type = ir_word(r->m, &value);
-        i->detail = ir_word(r->m, &first);
-        add_operand(r, i, NULL, first);
-        add_operand(r, i, type, ir_word(r->m, &value));
-    } else if (flow_is(i, "add sub mul udiv sdiv urem srem shl lshr ashr and or xor fadd fsub fmul fdiv icmp fcmp")) {
-        if (flow_is(i, "icmp fcmp")) i->detail = ir_word(r->m, &first);
-        add_operand(r, i, NULL, first);
-        add_operand(r, i, i->operands[0].type, items[count - 1]);
-        i->type = flow_is(i, "icmp fcmp") ? "i1" : i->operands[0].type;
-    } else {
-        ir_fail(r->m, "the instruction %.40s", i->op);
-    }
-}
-
-static void add_edge(const struct reading *r, struct flow_block *b, const char *label, const char *value)
-{
-    label = strstr(label, "label %");
-    struct flow_block *to = label ? named(r, label + strlen("label %"))->block : NULL;
-    if (!to) ir_fail(r->m, "this branch");
-    b->cases[b->after_count] = value;
-    b->after[b->after_count++] = to;
-    to->before_count++;
-}
-
-// Steps `line` over a switch's cases.
-static void read_branch(const struct reading *r, struct flow_instruction *i, char **items, uint32_t count,
-                        uint32_t *line)
-{
-    struct flow_block *b = i->block;
-    uint32_t cases = 0;
-    while (flow_is(i, "switch") && !ir_starts(r->m->lines[*line + 1 + cases], "  ]")) cases++;
-    b->after = ir_allocate(r->m, cases + 2, sizeof(struct flow_block *));
-    b->cases = ir_allocate(r->m, cases + 2, sizeof *b->cases);
-    if (flow_is(i, "ret unreachable")) return;
-    if (count > 1) add_operand(r, i, NULL, items[0]);
-    add_edge(r, b, items[count - 1], NULL);
-    if (count == 3) add_edge(r, b, items[1], "true");
-    while (cases--) {
-        const char *text = r->m->lines[++*line];
-        text += strspn(text, " ");
-        (void)ir_word(r->m, &text);
-        const char *value = ir_word(r->m, &text);
-        add_edge(r, b, text, value);
-    }
-    *line += flow_is(i, "switch");
-}
-
-static void read_instruction(const struct reading *r, struct flow_block *b, uint32_t *line)
-{
-    const char *rest = r->m->lines[*line] + 2;
     struct flow_instruction *i = &r->f->code[r->f->code_size++];
-    char **items;
-    *i = (struct flow_instruction){.type = "void", .block = b};
+    *i = (struct flow_instruction){.op = ir_among("disjoint", from->flags) ? "add" : from->op,
+                                   .type = ir_among(from->op, "atomicrmw") ? "void" : from->type,
+                                   .flags = from->flags,
+                                   .detail = from->detail,
+                                   .convention = ir_among("fastcc", from->flags) ? "fastcc " : "",
+                                   .operands = ir_allocate(r->m, from->count + 1, sizeof *i->operands),
+                                   .count = from->count,
+                                   .block = b};
     b->size++;
-    if (*rest == '%') {
-        named(r, rest + 1)->value = i;
-        rest = strchr(rest, '=') + 2;
+    if (*from->name) named(r, from->name)->value = i;
+    for (uint32_t k = 0; k < i->count; k++) {
+        const struct ir_operand *o = &from->operands[k];
+        i->operands[k] = (struct flow_operand){o->type, o->text, NULL, o->label ? block_named(r, o->label) : NULL};
     }
-    i->op = ir_word(r->m, &rest);
-    if (flow_is(i, "tail notail")) i->op = ir_word(r->m, &rest);
-    for (const char *next = rest, *word; ir_among(word = ir_word(r->m, &next), promises); rest = next)
-        if (strcmp(word, "disjoint") == 0) i->op = "add";
-    uint32_t count = ir_split(r->m, rest, &items);
-    while (count && (items[count - 1][0] == '!' || ir_starts(items[count - 1], "align "))) count--;
-    i->operands = ir_allocate(r->m, count + 1, sizeof *i->operands);
-    if (flow_is(i, "br switch ret unreachable"))
-        read_branch(r, i, items, count, line);
-    else if (flow_is(i, "call"))
-        read_call(r, i, rest);
-    else if (count)
-        read_operands(r, i, items, count);
-    (void)scalar_type(r, i->type);
+    if (!from->target_count) return;
+    b->after = ir_allocate(r->m, from->target_count, sizeof(struct flow_block *));
+    b->cases = ir_allocate(r->m, from->target_count, sizeof *b->cases);
+    for (const struct ir_operand *to = from->targets; to < from->targets + from->target_count; to++) {
+        b->cases[b->after_count] = to->text;
+        (b->after[b->after_count++] = block_named(r, to->label))->before_count++;
+    }
 }
 
-static bool is_label(const char *line)
+// Hints for the optimiser, and the empty assembly of marks.h.
+static bool has_no_effect(const struct ir_instruction *i)
 {
-    return *line && *line != ' ' && *line != ';';
+    return ir_starts(i->detail, "@llvm.lifetime.") || ir_starts(i->detail, "@llvm.experimental.noalias") ||
+           ir_among(i->detail, "@llvm.assume") || (ir_among(i->detail, "asm") && !i->count && !*i->name);
 }
 
 // Returns the entry.
@@ -210,26 +106,23 @@ static struct flow_block *read_blocks(struct reading *r)
 {
     struct flow *f = r->f;
     struct flow_block *blocks = ir_allocate(r->m, r->name_count, sizeof *blocks), *b = blocks;
-    const bool entry_has_label = is_label(r->m->lines[f->first_line + 1]);
-    const uint32_t first = f->first_line + 1 + entry_has_label;
-    named(r, entry_has_label ? r->m->lines[first - 1] : "0")->block = blocks;
-    f->block_count = 1;
-    for (uint32_t line = first; line < f->last_line; line++)
-        if (is_label(r->m->lines[line])) named(r, r->m->lines[line])->block = &blocks[f->block_count++];
+    struct ir_instruction *lines = ir_allocate(r->m, r->name_count, sizeof *lines);
+    const uint32_t count = f->last_line - f->first_line - 1;
+    for (uint32_t k = 0; k < count; k++) {
+        lines[k] = ir_instruction(r->m, f->first_line + 1 + k);
+        const bool is_label = ir_among(lines[k].op, "label");
+        if (is_label || !k) named(r, is_label ? lines[k].name : "%0")->block = &blocks[f->block_count++];
+    }
     b->code = f->code;
-    for (uint32_t line = first; line < f->last_line; line++) {
-        const char *text = r->m->lines[line];
-        if (is_label(text)) (++b)->code = f->code + f->code_size;
-        if (*text == ' ' && !strstr(text, "@llvm.lifetime.") && !strstr(text, "@llvm.assume") &&
-            !strstr(text, "@llvm.experimental.noalias") && !strstr(text, " asm sideeffect \"\","))  // marks.h
-            read_instruction(r, b, &line);
+    for (uint32_t k = 0; k < count; k++) {
+        if (ir_among(lines[k].op, "label"))
+            (b = block_named(r, lines[k].name))->code = f->code + f->code_size;
+        else if (*lines[k].op && !has_no_effect(&lines[k]))
+            add_instruction(r, b, &lines[k]);
     }
     for (struct flow_instruction *i = f->code; i < f->code + f->code_size; i++) {
-        for (struct flow_operand *o = i->operands; o < i->operands + i->count; o++) {
-            if (*o->text != '%') continue;
-            o->made = named(r, o->text + 1)->value;
-            if (!o->made || strcmp(o->made->type, "void") == 0) ir_fail(r->m, "an atomic's old value");
-        }
+        for (struct flow_operand *o = i->operands; o < i->operands + i->count; o++)
+            if (*o->text == '%' && !(o->made = named(r, o->text)->value)) ir_fail(r->m, "the name %.40s", o->text);
     }
     for (b = blocks; b < blocks + f->block_count; b++) {
         b->before = ir_allocate(r->m, b->before_count, sizeof(struct flow_block *));
@@ -308,8 +201,8 @@ void flow_read(struct flow *f, struct ir *m, const char *name)
     enum { LINES_MAX = 50000 };  // beyond that, vector code takes minutes to compile
     const int line = ir_function(m, "define ", name);
     if (line < 0) ir_fail(m, "a module without %s", name);
-    *f = (struct flow){.m = m, .first_line = (uint32_t)line, .last_line = (uint32_t)line, .mark = 1};
-    while (f->last_line + 1 < m->count && m->lines[f->last_line][0] != '}') f->last_line++;
+    *f =
+        (struct flow){.m = m, .first_line = (uint32_t)line, .last_line = ir_function_end(m, (uint32_t)line), .mark = 1};
     struct reading r = {.f = f, .m = m, .name_count = f->last_line - f->first_line + 1};
     if (r.name_count > LINES_MAX) ir_fail(m, "more than %d instructions", LINES_MAX);
     r.names = ir_allocate(m, 2 * (size_t)r.name_count, sizeof *r.names);

@@ -21,10 +21,8 @@ struct flow_operand {
 };
 
 struct flow_instruction {
-    const char *op, *type;  // `type`: of its value, or "void"
-    // Type of a getelementptr or alloca; test of a comparison; operation of an atomicrmw; a call's function.
-    const char *detail;
-    const char *convention;  // a call's: "fastcc " or ""
+    const char *op, *type, *flags, *detail;  // as in ir.h, but an atomicrmw is "void", and a disjoint `or` is "add"
+    const char *convention;                  // a call's: "fastcc " or ""
     struct flow_operand *operands;
     uint32_t count;
     struct flow_block *block;

@@ -58,6 +58,32 @@ void ir_close(struct ir *m)
     }
 }
 
+static bool write_or_fail(struct ir *m, struct slice module, void (*write)(struct ir *, FILE *, const void *), FILE *to,
+                          const void *context)
+{
+    if (setjmp(m->failure)) return false;
+    ir_open(m, module);
+    write(m, to, context);
+    return true;
+}
+
+enum core_err ir_rewrite(struct slice module, void (*write)(struct ir *m, FILE *to, const void *context),
+                         const void *context, struct slice *text)
+{
+    struct ir m = {0};
+    char *bytes = NULL;
+    size_t size = 0;
+    FILE *to = open_memstream(&bytes, &size);
+    bool written = to && write_or_fail(&m, module, write, to, context);
+    if (to && fclose(to)) written = false;
+    ir_close(&m);
+    if (written)
+        *text = (struct slice){(const uint8_t *)bytes, size};
+    else
+        free(bytes);
+    return written ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
+}
+
 bool ir_starts(const char *text, const char *start)
 {
     return strncmp(text, start, strlen(start)) == 0;
@@ -87,6 +113,12 @@ int ir_function(const struct ir *m, const char *keyword, const char *name)
         if (at && ir_starts(at, name) && at[strlen(name)] == '(') return (int)i;
     }
     return -1;
+}
+
+uint32_t ir_function_end(const struct ir *m, uint32_t first)
+{
+    while (first + 1 < m->count && m->lines[first][0] != '}') first++;
+    return first;
 }
 
 size_t ir_span(const char *text, const char *stops)
@@ -134,6 +166,157 @@ char *ir_word(struct ir *m, const char **text)
     return word;
 }
 
+// ---- instructions ----
+
+static const char flag_words[] = "nsw nuw nusw exact disjoint nneg samesign inbounds volatile atomic weak fastcc "
+                                 "nnan ninf nsz arcp contract afn reassoc fast";
+static const char cast_words[] =
+    "zext sext trunc bitcast sitofp uitofp fptosi fptoui fpext fptrunc ptrtoint inttoptr addrspacecast";
+static const char binary_words[] =
+    "add sub mul udiv sdiv urem srem shl lshr ashr and or xor fadd fsub fmul fdiv frem icmp fcmp";
+
+// With its address space, or its parameters if it is a typed pointer to a function.
+static const char *read_type(struct ir *m, const char **text)
+{
+    const char *type = ir_word(m, text);
+    while (ir_starts(*text, "addrspace(") || **text == '(') type = ir_format(m, "%s %s", type, ir_word(m, text));
+    return type;
+}
+
+// "TYPE attributes VALUE", or without a type if that is given. Returns what follows.
+static const char *read_operand(struct ir *m, struct ir_instruction *i, const char *type, const char *text)
+{
+    struct ir_operand *o = &i->operands[i->count++];
+    o->type = type ? type : read_type(m, &text);
+    for (const char *word; *(o->text = word = ir_word(m, &text)) >= 'a' && *word <= 'z' && *text;) {
+        if (ir_among(word, "true false null undef poison zeroinitializer")) break;
+        if (strcmp(word, "align") == 0) o->alignment = strtoull(ir_word(m, &text), NULL, 10);
+        if (*text != '(' && !ir_among(word, "getelementptr icmp") && !ir_among(word, binary_words)) continue;
+        while (*text && *word != '(') o->text = ir_format(m, "%s %s", o->text, word = ir_word(m, &text));
+        break;
+    }
+    return text;
+}
+
+static void read_call(struct ir *m, struct ir_instruction *i, const char *text)
+{
+    char **items;
+    for (bool found = false; !found && *text;) {
+        const char *rest = text, *word = read_type(m, &rest);
+        found = *word == '@' || strcmp(word, "asm") == 0 || (*word == '%' && word[ir_span(word, "( ")] == '(') ||
+                ir_starts(word, "bitcast ");
+        if (!found) i->type = word, text = rest;
+    }
+    i->detail = ir_starts(text, "asm ") ? "asm" : *text ? ir_name(m, text) : "";
+    text += ir_span(text, "(");
+    const uint32_t count = *text ? ir_split(m, text + 1, &items) : 0;
+    i->operands = ir_allocate(m, count, sizeof *i->operands);
+    for (uint32_t k = 0; k < count; k++) (void)read_operand(m, i, NULL, items[k]);
+}
+
+static void add_target(struct ir *m, struct ir_instruction *i, const char *text, const char *value)
+{
+    const char *label = strstr(text, "label %");
+    if (!label) ir_fail(m, "this branch");
+    i->targets[i->target_count++] = (struct ir_operand){.text = value, .label = ir_name(m, label + strlen("label "))};
+}
+
+// A switch has a further line for each case.
+static void read_branch(struct ir *m, struct ir_instruction *i, char **items, uint32_t count, uint32_t line)
+{
+    uint32_t cases = 0;
+    while (*i->op == 's' && line + 1 + cases < m->count && !ir_starts(m->lines[line + 1 + cases], "  ]")) cases++;
+    i->targets = ir_allocate(m, cases + 2, sizeof *i->targets);
+    if (count > 1) (void)read_operand(m, i, NULL, items[0]);
+    add_target(m, i, items[count - 1], NULL);
+    if (count == 3) add_target(m, i, items[1], "true");
+    while (cases--) {
+        const char *text = m->lines[++line];
+        text += strspn(text, " ");
+        (void)ir_word(m, &text);
+        const char *value = ir_word(m, &text);
+        add_target(m, i, text, value);
+    }
+}
+
+static void read_phi(struct ir *m, struct ir_instruction *i, char **items, uint32_t count)
+{
+    const char *first = items[0];
+    i->type = read_type(m, &first);
+    for (uint32_t k = 0; k < count; k++) {
+        char **pair;
+        if (ir_split(m, (k ? items[k] : first) + 1, &pair) != 2) ir_fail(m, "this phi");
+        (void)read_operand(m, i, i->type, pair[0]);
+        i->operands[k].label = pair[1];
+    }
+}
+
+// `like`, with as many elements as `type` has if that is a vector.
+static const char *shaped_as(struct ir *m, const char *type, const char *like)
+{
+    return *type == '<' ? ir_format(m, "<%lu x %s>", strtoul(type + 1, NULL, 10), like) : like;
+}
+
+static const char *type_of_value(struct ir *m, const struct ir_instruction *i)
+{
+    const char *type = i->operands[0].type;
+    if (ir_among(i->op, "icmp fcmp")) return shaped_as(m, type, "i1");
+    if (ir_among(i->op, "select atomicrmw")) return i->operands[1].type;
+    if (ir_among(i->op, "cmpxchg")) return ir_format(m, "{ %s, i1 }", i->operands[1].type);
+    if (ir_among(i->op, "extractelement")) return ir_inner(m, type, 0);
+    if (ir_among(i->op, "shufflevector")) return shaped_as(m, i->operands[2].type, ir_inner(m, type, 0));
+    return type;
+}
+
+static void read_operands(struct ir *m, struct ir_instruction *i, char **items, uint32_t count)
+{
+    const bool begins_with_type = ir_among(i->op, "alloca getelementptr load");
+    const char *first = items[0], *type = NULL;
+    if (ir_among(i->op, "icmp fcmp atomicrmw")) i->detail = ir_word(m, &first);
+    if (begins_with_type) i->detail = first;
+    if (ir_among(i->op, "alloca load")) type = *i->op == 'l' ? first : "ptr";
+    for (uint32_t k = begins_with_type; k < count; k++) {
+        const char *item = k ? items[k] : first;
+        if (ir_starts(item, "align ")) {
+            if (i->count) i->operands[*i->op == 's'].alignment = strtoull(item + strlen("align "), NULL, 10);
+        } else if (ir_starts(item, "addrspace(")) {
+            type = ir_format(m, "ptr %s", item);
+        } else if (k && ir_among(i->op, "extractvalue")) {
+            type = ir_inner(m, type ? type : i->operands[0].type, strtoull(item, NULL, 10));
+        } else if (k < 2 || !ir_among(i->op, "insertvalue")) {
+            item = read_operand(m, i, k && ir_among(i->op, binary_words) ? i->operands[0].type : NULL, item);
+            if (ir_among(i->op, cast_words) && ir_starts(item, "to ")) type = item + strlen("to ");
+        }
+    }
+    if (*i->name) i->type = type ? type : i->count ? type_of_value(m, i) : "void";
+}
+
+struct ir_instruction ir_instruction(struct ir *m, uint32_t line)
+{
+    struct ir_instruction i = {.op = "", .name = "", .type = "void", .flags = "", .detail = ""};
+    const char *text = m->lines[line];
+    char **items;
+    if (*text && !strchr(" ;}", *text) && text[ir_span(text, " :")] == ':')
+        i.op = "label", i.name = ir_format(m, "%%%.*s", (int)ir_span(text, ":"), text);
+    if (!ir_starts(text, "  ") || strchr(" ];", text[2])) return i;
+    text += 2;
+    if (*text == '%') i.name = ir_word(m, &text), (void)ir_word(m, &text);
+    i.op = ir_word(m, &text);
+    if (ir_among(i.op, "tail notail musttail")) i.op = ir_word(m, &text);
+    for (const char *rest = text, *word; ir_among(word = ir_word(m, &rest), flag_words); text = rest)
+        i.flags = ir_format(m, "%s %s", i.flags, word);
+    if (ir_among(i.op, "call")) return read_call(m, &i, text), i;
+    uint32_t count = ir_split(m, text, &items);
+    while (count && items[count - 1][0] == '!') count--;
+    i.operands = ir_allocate(m, count + 2, sizeof *i.operands);
+    if (!count || ir_among(i.op, "fence") || (ir_among(i.op, "ret") && ir_starts(text, "void"))) return i;
+    if (ir_among(i.op, "br switch"))
+        read_branch(m, &i, items, count, line);
+    else
+        (ir_among(i.op, "phi") ? read_phi : read_operands)(m, &i, items, count);
+    return i;
+}
+
 // ---- types ----
 
 static const char *unnamed_type(struct ir *m, const char *type)
@@ -142,11 +325,16 @@ static const char *unnamed_type(struct ir *m, const char *type)
     return definition ? definition + strlen("type ") : type;
 }
 
+static bool is_sequence(const char *type)
+{
+    return *type == '[' || (*type == '<' && type[1] != '{');
+}
+
 const char *ir_inner(struct ir *m, const char *type, uint64_t index)
 {
     char **fields;
     type = unnamed_type(m, type);
-    const char *element = *type == '[' ? strstr(type, " x ") : NULL;
+    const char *element = is_sequence(type) ? strstr(type, " x ") : NULL;
     if (element) return ir_format(m, "%.*s", (int)ir_span(element + 3, ""), element + 3);
     if (!ir_starts(type + (*type == '<'), "{") || index >= ir_split(m, strchr(type, '{') + 1, &fields))
         ir_fail(m, "the type %.60s", type);
@@ -157,6 +345,11 @@ static uint64_t measure(struct ir *m, const char *type, uint64_t *alignment)
 {
     type = *type && type[strlen(type) - 1] == '*' ? "ptr" : unnamed_type(m, type);  // as Clang 14 writes it
     if (*type == '[') return strtoull(type + 1, NULL, 10) * measure(m, ir_inner(m, type, 0), alignment);
+    if (is_sequence(type)) {  // a vector is aligned to a power of 2 that holds it
+        const uint64_t size = strtoull(type + 1, NULL, 10) * measure(m, ir_inner(m, type, 0), alignment);
+        while (*alignment < size) *alignment *= 2;
+        return *alignment;
+    }
     if (ir_starts(type + (*type == '<'), "{")) {
         char **fields;
         const uint32_t count = ir_split(m, strchr(type, '{') + 1, &fields);

@@ -1,9 +1,10 @@
-// Text of an LLVM module, as Clang prints it: lines, lists and the sizes of types. All memory belongs to the module and
-// goes with it. Whatever can't be read or allocated leaves by ir_fail, to the caller's setjmp. One thread.
+// Text of an LLVM module, as Clang prints it: lines, instructions and the sizes of types. All memory belongs to the
+// module and goes with it. Whatever can't be read or allocated leaves by ir_fail, to the caller's setjmp. One thread.
 #ifndef HIP_USER_IR_H
 #define HIP_USER_IR_H
 
 #include <setjmp.h>
+#include <stdio.h>
 
 #include "hip/user/bundle.h"
 
@@ -17,6 +18,9 @@ struct ir {
 
 void ir_open(struct ir *m, struct slice text);  // `m` is zeroed, but for `failure`
 void ir_close(struct ir *m);
+// Opens the module, and lets `write` write another text, which the caller frees. NO_MEMORY, also for any ir_fail.
+CORE_MUST_USE enum core_err ir_rewrite(struct slice module, void (*write)(struct ir *m, FILE *to, const void *context),
+                                       const void *context, struct slice *text);
 __attribute__((noreturn, format(printf, 2, 3))) void ir_fail(struct ir *m, const char *format, ...);
 void *ir_allocate(struct ir *m, size_t count, size_t size);  // zeroed
 __attribute__((format(printf, 2, 3))) char *ir_format(struct ir *m, const char *format, ...);
@@ -28,6 +32,7 @@ bool ir_among(const char *word, const char *words);
 const char *ir_definition(const struct ir *m, const char *name);
 // The line that begins with `keyword` ("define ", "declare ") for a function such as "@f"; -1: there is none.
 int ir_function(const struct ir *m, const char *keyword, const char *name);
+uint32_t ir_function_end(const struct ir *m, uint32_t first);  // the line of its closing brace
 // Bytes up to the first of `stops` outside of brackets and quotes, or to a bracket that closes, or to the end.
 size_t ir_span(const char *text, const char *stops);
 // Splits at such commas. Returns the number of items.
@@ -35,8 +40,30 @@ uint32_t ir_split(struct ir *m, const char *text, char ***items);
 char *ir_name(struct ir *m, const char *text);   // the %name or @name at its beginning
 char *ir_word(struct ir *m, const char **text);  // the next word or bracketed type; steps over it
 
+struct ir_operand {
+    const char *type, *text;  // the latter is a name, a number or a constant expression
+    const char *label;        // of a phi: the block that it comes from
+    uint64_t alignment;       // of the address in a load or store, or of a call's argument; 0: none is given
+};
+
+struct ir_instruction {
+    const char *op;     // "": the line is no instruction; "label": it begins a block
+    const char *name;   // of its value or block, such as "%17"; or ""
+    const char *type;   // of its value, or "void"
+    const char *flags;  // words for ir_among: "nsw", "volatile", "fastcc"
+    // Type of a getelementptr or alloca; test of a comparison; operation of an atomicrmw; a call's function, which may
+    // be a register or "asm"; or "".
+    const char *detail;
+    struct ir_operand *operands;  // a store's are the value and the address
+    struct ir_operand *targets;   // a branch takes the first `label` unless its operand has another one's `text`
+    uint32_t count, target_count;
+};
+
+// Reads a line inside a function. It takes any instruction, with typed pointers too.
+struct ir_instruction ir_instruction(struct ir *m, uint32_t line);
+
 uint64_t ir_size(struct ir *m, const char *type);  // bytes, with padding
-// Steps into an array's element or a struct's field `index`. Returns its type.
+// Steps into an array's or a vector's element, or a struct's field `index`. Returns its type.
 const char *ir_inner(struct ir *m, const char *type, uint64_t index);
 
 #endif

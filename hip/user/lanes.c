@@ -261,6 +261,27 @@ static uint32_t write_blocks(struct lanes_code *c, const struct flow_block *b)
     return next;
 }
 
+static void require_scalar(struct ir *m, const char *type)
+{
+    if (!ir_among(type, "void float double ptr") && (*type != 'i' || type[1 + strspn(type + 1, "0123456789")]))
+        ir_fail(m, "a value of the type %.60s", type);
+}
+
+static void require_known(struct ir *m, const struct flow_instruction *i)
+{
+    if (!flow_is(i, "phi alloca getelementptr load store atomicrmw call select freeze br switch ret unreachable "
+                    "zext sext trunc bitcast sitofp uitofp fptosi fptoui fpext fptrunc ptrtoint inttoptr "
+                    "add sub mul udiv sdiv urem srem shl lshr ashr and or xor fneg fadd fsub fmul fdiv icmp fcmp") ||
+        ir_among("atomic", i->flags))
+        ir_fail(m, "the instruction %.40s", i->op);
+    if (flow_is(i, "call") && *i->detail != '@') ir_fail(m, "a call through a pointer");
+    require_scalar(m, i->type);
+    for (const struct flow_operand *o = i->operands; o < i->operands + i->count; o++) {
+        require_scalar(m, o->type);
+        if (o->made && flow_is(o->made, "atomicrmw")) ir_fail(m, "an atomic's old value");
+    }
+}
+
 struct rewriting {
     struct ir m;
     struct lanes_code code;
@@ -276,6 +297,7 @@ static bool rewrite_or_fail(struct rewriting *r, struct slice module)
     if (!c->body || !c->slots) ir_fail(c->m, "out of memory");
     ir_open(c->m, module);
     flow_read(&c->flow, c->m, "@mycel_one_thread");
+    for (uint32_t k = 0; k < f->code_size; k++) require_known(c->m, &f->code[k]);
     uniformity_find(&c->flow, c->width);
     if (!barriers_hold(&c->flow)) ir_fail(c->m, "whether all threads reach each __syncthreads() together");
     c->bits = ir_format(c->m, "i%u", c->width);

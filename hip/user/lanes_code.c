@@ -197,8 +197,7 @@ static const char *repeat(struct lanes_code *c, const struct flow_instruction *i
     else if (i->count == 1)
         return lanes_emit(c, "%s %s to %s", i->op, all, type);
     else
-        return lanes_emit(c, "%s %s %s %s, %s", i->op, i->detail ? i->detail : "", o->types[0], o->values[0],
-                          o->values[1]);
+        return lanes_emit(c, "%s %s %s %s, %s", i->op, i->detail, o->types[0], o->values[0], o->values[1]);
     return NULL;
 }
 

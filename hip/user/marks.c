@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "hip/user/ir.h"
@@ -14,56 +13,49 @@ static const char move_mark[] = "  call void @_ZL15mycel_mark_movel";
 static const char plain_shuffle[] = "@_ZL13mycel_shuffleij";
 
 // Places count from the beginning of the line's function.
-struct line_places {
+struct line {
+    struct ir_instruction code;
     bool counted;          // of a function's first line
+    bool is_head;          // of a label: it begins a loop
     int64_t first, count;  // of a call; for a function's first line, all of the function's
     int64_t meeting;       // of a loop's head; 0: the loop has no shuffle
 };
 
-// Labels are numbers that ascend through a function, so a branch to one that has been seen goes back. Returns the next
-// target in the line, or -1.
-static long next_target(const char **line)
+struct marking {
+    struct ir *m;
+    struct line *lines;
+    bool lockstep;
+};
+
+// The line of a branch's target, if the branch goes back to it; else 0.
+static uint32_t head_of(const struct marking *k, uint32_t line, uint32_t target)
 {
-    static const char start[] = "label %";
-    const char *at = strstr(*line, start);
-    if (!at) return -1;
-    *line = at + strlen(start);
-    return strtol(*line, NULL, 10);
+    const char *label = k->lines[line].code.targets[target].label;
+    while (!ir_starts(k->m->lines[line], "define ") && strcmp(k->lines[line].code.name, label) != 0) line--;
+    return ir_starts(k->m->lines[line], "define ") ? 0 : line;
 }
 
-static long label_of(const char *line, long current)
+static bool is_step(const struct marking *k, const struct ir_instruction *i)
 {
-    return *line >= '0' && *line <= '9' ? strtol(line, NULL, 10) : current;
+    return k->lockstep && ir_among(i->op, "store") && ir_among("volatile", i->flags);
 }
 
-static bool is_step(const char *line, bool lockstep)
-{
-    return lockstep && ir_starts(line, "  store volatile ");
-}
-
-// Finds the places in a function, and returns their number. `all` is by line.
-static int64_t count_places(struct ir *m, struct line_places *all, const char *name, bool lockstep)
+// Finds the places in a function, and returns their number.
+static int64_t count_places(const struct marking *k, const char *name)
 {
     if (strcmp(name, plain_shuffle) == 0) return 1;
-    const int first = ir_starts(name, "@llvm.") ? -1 : ir_function(m, "define ", name);
-    if (first < 0 || all[first].counted) return first < 0 ? 0 : all[first].count;
-    all[first].counted = true;
+    const int first = *name != '@' || ir_starts(name, "@llvm.") ? -1 : ir_function(k->m, "define ", name);
+    if (first < 0 || k->lines[first].counted) return first < 0 ? 0 : k->lines[first].count;
+    k->lines[first].counted = true;
     int64_t count = 0;
-    long label = 0;
-    for (uint32_t k = (uint32_t)first + 1; k < m->count && m->lines[k][0] != '}'; k++) {
-        const char *rest = m->lines[k], *call = strstr(rest, " call "), *callee = call ? strchr(call, '@') : NULL;
-        all[k].first = count;
-        if (callee) count += all[k].count = count_places(m, all, ir_name(m, callee), lockstep);
-        if (is_step(rest, lockstep)) count += all[k].count = 1;
-        label = label_of(rest, label);
-        for (long target; (target = next_target(&rest)) >= 0;) {
-            if (target > label) continue;
-            uint32_t head = k;
-            while (head > (uint32_t)first && label_of(m->lines[head], -1) != target) head--;
-            if (count > all[head].first) all[head].meeting = count++;
-        }
+    for (uint32_t at = (uint32_t)first + 1, end = ir_function_end(k->m, at); at < end; at++) {
+        struct line *l = &k->lines[at];
+        l->first = count;
+        count += l->count = is_step(k, &l->code) ? 1 : count_places(k, l->code.detail);
+        for (uint32_t t = 0, head; t < l->code.target_count; t++)
+            if ((head = head_of(k, at, t)) && count > k->lines[head].first) k->lines[head].meeting = count++;
     }
-    return all[first].count = count;
+    return k->lines[first].count = count;
 }
 
 static void write_at_place(FILE *to, int64_t place, const char *code)
@@ -71,70 +63,55 @@ static void write_at_place(FILE *to, int64_t place, const char *code)
     fprintf(to, "%s(i64 %" PRId64 ")\n%s\n%s(i64 %" PRId64 ")\n", move_mark, place, code, move_mark, -place);
 }
 
-// Writes the function that begins at line `first`. Returns its last line.
-static uint32_t write_function(struct ir *m, FILE *to, uint32_t first, bool lockstep, const struct line_places *all)
+// Whether the line is a branch to a loop's head that lies ahead, before `last`.
+static bool enters_loop(const struct marking *k, uint32_t line, uint32_t last)
 {
-    uint32_t last = first;
-    long label = 0, highest = 0;
-    for (; last + 1 < m->count && m->lines[last][0] != '}'; last++) highest = label_of(m->lines[last], highest);
-    bool *is_head = ir_allocate(m, (size_t)highest + 1, sizeof *is_head);
-    for (uint32_t k = first; k <= last; k++) {
-        const char *rest = m->lines[k];
-        label = label_of(rest, label);
-        for (long target; (target = next_target(&rest)) >= 0;)
-            if (target <= label) is_head[target] = true;
-    }
-    label = 0;
+    const struct ir_instruction *i = &k->lines[line].code;
+    for (uint32_t at = ir_among(i->op, "br") ? line : last; at < last; at++)
+        for (uint32_t t = 0; k->lines[at].is_head && t < i->target_count; t++)
+            if (strcmp(k->lines[at].code.name, i->targets[t].label) == 0) return true;
+    return false;
+}
+
+// Writes the function that begins at line `first`. Returns its last line.
+static uint32_t write_function(const struct marking *k, FILE *to, uint32_t first)
+{
+    const uint32_t last = ir_function_end(k->m, first);
     int64_t meeting = 0;
-    for (uint32_t k = first; k <= last; k++) {
-        const char *line = m->lines[k], *rest = line;
-        if (meeting && !strstr(line, " = phi ")) write_at_place(to, meeting, meet_mark), meeting = 0;
-        if (k > first && all[k].meeting) meeting = all[k].meeting;
-        if (is_step(line, lockstep)) line = ir_format(m, "%s%s\n%s", step_mark, line, step_mark);
-        if (k > first && all[k].count) {
-            write_at_place(to, all[k].first, line);
-            continue;
-        }
-        bool enters = false;
-        label = label_of(line, label);
-        for (long target; ir_starts(line, "  br ") && (target = next_target(&rest)) >= 0;)
-            enters |= target > label && target <= highest && is_head[target];
-        fprintf(to, "%s%s\n", enters ? loop_mark : "", line);
+    for (uint32_t at = first; at < last; at++)
+        for (uint32_t t = 0; t < k->lines[at].code.target_count; t++) k->lines[head_of(k, at, t)].is_head = true;
+    for (uint32_t at = first; at <= last; at++) {
+        const struct line *l = &k->lines[at];
+        const char *text = k->m->lines[at];
+        if (meeting && !ir_among(l->code.op, "phi")) write_at_place(to, meeting, meet_mark), meeting = 0;
+        if (l->meeting) meeting = l->meeting;
+        if (is_step(k, &l->code)) text = ir_format(k->m, "%s%s\n%s", step_mark, text, step_mark);
+        if (at > first && l->count)
+            write_at_place(to, l->first, text);
+        else
+            fprintf(to, "%s%s\n", enters_loop(k, at, last) ? loop_mark : "", text);
     }
     return last;
 }
 
-static bool write_or_fail(struct ir *m, FILE *to, struct slice module, bool lockstep)
+static void write_marked(struct ir *m, FILE *to, const void *lockstep)
 {
-    if (setjmp(m->failure)) return false;
-    ir_open(m, module);
-    struct line_places *all = ir_allocate(m, m->count, sizeof *all);
+    const struct marking k = {m, ir_allocate(m, m->count, sizeof *k.lines), *(const bool *)lockstep};
     const bool has_places = ir_function(m, "define ", "@_ZL15mycel_mark_meetv") >= 0;  // plain builds, and NVIDIA
-    for (uint32_t k = 0; k < m->count; k++) {
+    for (uint32_t at = 0; at < m->count; at++) k.lines[at].code = ir_instruction(m, at);
+    for (uint32_t at = 0; at < m->count; at++) {
         // The runtime's own loops wait for nobody, but for the plain build's, which must stay as they are.
-        const char *name = ir_starts(m->lines[k], "define ") ? ir_name(m, strchr(m->lines[k], '@')) : NULL;
+        const char *name = ir_starts(m->lines[at], "define ") ? ir_name(m, strchr(m->lines[at], '@')) : NULL;
         const bool is_own = name && ir_starts(name + 1 + strspn(name + 1, "_ZL0123456789"), "mycel_");
-        if (name && !is_own && has_places) (void)count_places(m, all, name, lockstep);
+        if (name && !is_own && has_places) (void)count_places(&k, name);
         if (name && !is_own)
-            k = write_function(m, to, k, lockstep, all);
+            at = write_function(&k, to, at);
         else
-            fprintf(to, "%s\n", m->lines[k]);
+            fprintf(to, "%s\n", m->lines[at]);
     }
-    return true;
 }
 
 enum core_err kernel_marks_add(struct slice module, bool lockstep, struct slice *text)
 {
-    struct ir m = {0};
-    char *bytes = NULL;
-    size_t size = 0;
-    FILE *to = open_memstream(&bytes, &size);
-    bool written = to && write_or_fail(&m, to, module, lockstep);
-    if (to && fclose(to)) written = false;
-    ir_close(&m);
-    if (written)
-        *text = (struct slice){(const uint8_t *)bytes, size};
-    else
-        free(bytes);
-    return written ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
+    return ir_rewrite(module, write_marked, &lockstep, text);
 }

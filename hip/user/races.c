@@ -10,57 +10,35 @@ enum { NEAR = 4096 };  // bytes in front of an array that no guard may cover
 
 // ---- the image ----
 
-// `item` ends with the pointer. Only those in registers may lead to an argument.
-static void write_call(FILE *to, const char *item, const char *size, bool writes)
+// Only pointers in registers may lead to an argument.
+static void write_call(FILE *to, const struct ir_operand *pointer, const char *size, bool writes)
 {
-    const char *pointer = strrchr(item, ' ');
-    if (pointer && pointer[1] == '%')
-        fprintf(to, "  call void @mycel_trace(ptr%s, %s, i32 %d)\n", pointer, size, writes);
+    if (*pointer->text == '%' && ir_among(pointer->type, "ptr"))
+        fprintf(to, "  call void @mycel_trace(ptr %s, i64 %s, i32 %d)\n", pointer->text, size, writes);
 }
 
-static void write_calls(struct ir *m, FILE *to, const char *line)
+static void write_traced(struct ir *m, FILE *to, const void *context)
 {
-    const char *load = strstr(line, " = load "), *copy = strstr(line, "call void @llvm.mem");
-    const char *rest = load                          ? load + strlen(" = load ")
-                       : ir_starts(line, "  store ") ? line + strlen("  store ")
-                                                     : NULL;
-    char **items;
-    if (rest && ir_split(m, rest + (ir_starts(rest, "volatile ") ? strlen("volatile ") : 0), &items) >= 2) {
-        const char *first = items[0], *type = ir_word(m, &first);
-        write_call(to, items[1], ir_format(m, "i64 ptrtoint (ptr getelementptr (%s, ptr null, i32 1) to i64)", type),
-                   !load);
-    } else if (copy && ir_split(m, strchr(copy, '(') + 1, &items) >= 3) {
-        if (ir_starts(items[1], "ptr ")) write_call(to, items[1], items[2], false);
-        write_call(to, items[0], items[2], true);
-    }
-}
-
-static bool write_or_fail(struct ir *m, FILE *to, struct slice module)
-{
-    if (setjmp(m->failure)) return false;
-    ir_open(m, module);
-    for (uint32_t k = 0; k < m->count; k++) {
-        if (ir_starts(m->lines[k], "  ")) write_calls(m, to, m->lines[k]);
-        fprintf(to, "%s\n", m->lines[k]);
+    (void)context;
+    for (uint32_t line = 0; line < m->count; line++) {
+        const struct ir_instruction i = ir_instruction(m, line);
+        const bool stores = ir_among(i.op, "store");
+        if (stores || ir_among(i.op, "load")) {
+            const char *type = stores ? i.operands[0].type : i.type;
+            write_call(to, &i.operands[stores],
+                       ir_format(m, "ptrtoint (ptr getelementptr (%s, ptr null, i32 1) to i64)", type), stores);
+        } else if (ir_starts(i.detail, "@llvm.mem") && i.count >= 3) {
+            write_call(to, &i.operands[1], i.operands[2].text, false);
+            write_call(to, &i.operands[0], i.operands[2].text, true);
+        }
+        fprintf(to, "%s\n", m->lines[line]);
     }
     fputs("declare void @mycel_trace(ptr, i64, i32)\n", to);
-    return true;
 }
 
 enum core_err kernel_races_instrument(struct slice module, struct slice *text)
 {
-    struct ir m = {0};
-    char *bytes = NULL;
-    size_t size = 0;
-    FILE *to = open_memstream(&bytes, &size);
-    bool written = to && write_or_fail(&m, to, module);
-    if (to && fclose(to)) written = false;
-    ir_close(&m);
-    if (written)
-        *text = (struct slice){(const uint8_t *)bytes, size};
-    else
-        free(bytes);
-    return written ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
+    return ir_rewrite(module, write_traced, NULL, text);
 }
 
 // ---- the detector ----

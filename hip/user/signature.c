@@ -161,25 +161,24 @@ static void visit_name(struct probe *p, const char *name, const char *user)
                       plain_name(m, name)));
 }
 
-static void visit_instruction(struct probe *p, const char *line)
+static void visit_instruction(struct probe *p, uint32_t number)
 {
     struct ir *m = &p->m;
-    const char *call = strstr(line, " call "), *slot = strstr(line, " = alloca ");
+    const char *line = m->lines[number];
     if (strstr(line, " x86_fp80") || strstr(line, " fp128") || strstr(line, " half") || strstr(line, " bfloat")) {
         if (strstr(line, "!dbg ")) refuse_at(p, node_of(m, line), "only float and double are offered");
         return;
     }
-    p->needs->lockstep |= ir_starts(line, "  store volatile ") && !strstr(line, "inttoptr");
-    if (call && strstr(call, " asm ")) refuse_at(p, node_of(m, line), "assembly isn't offered");
-    if (call && !strchr(call, '@')) refuse_at(p, node_of(m, line), "pointers to functions aren't offered");
-    if (strstr(line, " cmpxchg ") || strstr(line, " atomicrmw "))
+    const struct ir_instruction i = ir_instruction(m, number);
+    p->needs->lockstep |=
+        ir_among(i.op, "store") && ir_among("volatile", i.flags) && !ir_starts(i.operands[1].text, "inttoptr");
+    if (ir_among(i.detail, "asm")) refuse_at(p, node_of(m, line), "assembly isn't offered");
+    if (ir_among(i.op, "call") && *i.detail == '%')
+        refuse_at(p, node_of(m, line), "pointers to functions aren't offered");
+    if (ir_among(i.op, "cmpxchg atomicrmw"))
         refuse_at(p, node_of(m, line), "the compiler's atomics aren't offered: use atomicAdd and its like");
-    if (slot) {
-        slot += strlen(" = alloca ");
-        const char *type = ir_word(m, &slot);
-        if (!ir_starts(slot, "align")) refuse_at(p, node_of(m, line), "an array's size must be a constant");
-        if (strchr("[%", *type)) p->private_bytes += ir_size(m, type);
-    }
+    if (ir_among(i.op, "alloca") && i.count) refuse_at(p, node_of(m, line), "an array's size must be a constant");
+    if (ir_among(i.op, "alloca") && strchr("[%", *i.detail)) p->private_bytes += ir_size(m, i.detail);
     for (const char *at = line; (at = strchr(at, '@')); at++) visit_name(p, ir_name(m, at), line);
 }
 
@@ -187,8 +186,7 @@ static void visit_function(struct probe *p, int line)
 {
     if (p->visits[line]) return;
     p->visits[line] = ENTERED;
-    for (uint32_t i = (uint32_t)line + 1; i < p->m.count && p->m.lines[i][0] != '}'; i++)
-        visit_instruction(p, p->m.lines[i]);
+    for (uint32_t i = (uint32_t)line + 1, end = ir_function_end(&p->m, i); i < end; i++) visit_instruction(p, i);
     p->visits[line] = LEFT;
 }
 

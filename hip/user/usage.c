@@ -19,19 +19,11 @@ struct value {
     struct kernel_span span;
 };
 
-struct instruction {
-    struct value *made;  // or NULL
-    const char *op;
-    const char *callee;  // or ""
-    char **items;        // a call's arguments, or what stands between the commas
-    uint32_t count;
-};
-
 struct analysis {
     struct ir m;
     struct kernel_usage *usage;
     uint64_t scale_max;
-    struct instruction *code;
+    struct ir_instruction *code;
     struct value *values;  // by their numbers
     uint32_t size;         // of both
     uint32_t escaped;      // parameters that were stored in memory, or became integers
@@ -39,57 +31,45 @@ struct analysis {
     uint32_t threads;
 };
 
-static struct value *value_at(const struct analysis *a, const char *percent)
+// NULL: the text is no register.
+static struct value *value_at(const struct analysis *a, const char *text)
 {
+    if (*text != '%') return NULL;
     char *end;
-    const unsigned long number = strtoul(percent + 1, &end, 10);
-    return end != percent + 1 && number < a->size ? &a->values[number] : NULL;
+    const unsigned long number = strtoul(text + 1, &end, 10);
+    return end != text + 1 && number < a->size ? &a->values[number] : NULL;
 }
 
-// All that the values in the items from `first` to `last` may be.
-static struct value operands_of(const struct analysis *a, const struct instruction *i, uint32_t first, uint32_t last)
+// All that the operands from `first` to `last` may be.
+static struct value operands_of(const struct analysis *a, const struct ir_instruction *i, uint32_t first, uint32_t last)
 {
     struct value all = {0};
     for (uint32_t k = first; k <= last && k < i->count; k++) {
-        all.local |= strchr(i->items[k], '@') != NULL;
-        for (const char *at = i->items[k]; (at = strchr(at, '%')); at++) {
-            const struct value *v = value_at(a, at);
-            if (v) all.parameters |= v->parameters, all.local |= v->local;
-            if (v && v->scale > all.scale) all.scale = v->scale;
-        }
+        const struct value *v = value_at(a, i->operands[k].text);
+        all.local |= strchr(i->operands[k].text, '@') != NULL;
+        if (v) all.parameters |= v->parameters, all.local |= v->local;
+        if (v && v->scale > all.scale) all.scale = v->scale;
     }
     return all;
 }
 
-static uint64_t number_after(const char *text, const char *start)
+static uint64_t number_at(const struct ir_instruction *i, uint32_t operand)
 {
-    const char *at = strstr(text, start);
-    return at ? strtoull(at + strlen(start), NULL, 10) : 0;
+    return operand < i->count ? strtoull(i->operands[operand].text, NULL, 10) : 0;
 }
 
-static void read_instruction(struct analysis *a, struct instruction *i, const char *line)
+static bool has_pointers(const char *type)
 {
-    line += strspn(line, " ");
-    if (*line == '%' && strstr(line, " = ")) {
-        i->made = value_at(a, line);
-        line = strstr(line, " = ") + 3;
-    }
-    i->op = ir_word(&a->m, &line);
-    if (ir_among(i->op, "tail notail")) i->op = ir_word(&a->m, &line);
-    const char *callee = strcmp(i->op, "call") == 0 ? strchr(line, '@') : NULL;
-    i->callee = callee ? ir_name(&a->m, callee) : "";
-    if (callee && strchr(callee, '(')) line = strchr(callee, '(') + 1;
-    i->count = ir_split(&a->m, line, &i->items);
+    return strstr(type, "ptr") || strchr(type, '*');
 }
 
 // ---- pointers ----
 
-// Item `address` is accessed with the alignment that item `aligned` names. `change`: a bit of enum kernel_change, or 0.
-static void note_access(struct analysis *a, const struct instruction *i, uint32_t address, uint32_t aligned,
-                        uint32_t change)
+// `change`: a bit of enum kernel_change, or 0.
+static void note_access(struct analysis *a, const struct ir_instruction *i, uint32_t address, uint32_t change)
 {
     const uint32_t parameters = operands_of(a, i, address, address).parameters;
-    const uint64_t named = aligned < i->count ? number_after(i->items[aligned], "align ") : 0;
+    const uint64_t named = address < i->count ? i->operands[address].alignment : 0;
     const uint8_t alignment = named < ALIGNMENT_MAX ? (uint8_t)named : ALIGNMENT_MAX;
     if (!change) a->usage->read |= parameters;
     for (uint32_t k = 0; k < KERNEL_PARAMETERS_MAX; k++) {
@@ -100,21 +80,20 @@ static void note_access(struct analysis *a, const struct instruction *i, uint32_
 }
 
 // Returns the parameters into which its value may point.
-static uint32_t follow_call(struct analysis *a, const struct instruction *i)
+static uint32_t follow_call(struct analysis *a, const struct ir_instruction *i)
 {
     static const char change[] = "@_Z12mycel_changeILi";
-    if (strcmp(i->callee, "@mycel_pointer") == 0 && i->count)
-        return 1u << strtoul(strrchr(i->items[0], ' '), NULL, 10) % KERNEL_PARAMETERS_MAX;
-    if (ir_starts(i->callee, change)) {
-        const uint64_t kind = number_after(i->callee, change) % KERNEL_CHANGES;
-        note_access(a, i, 0, 0, 1u << kind);
+    if (strcmp(i->detail, "@mycel_pointer") == 0) return 1u << number_at(i, 0) % KERNEL_PARAMETERS_MAX;
+    if (ir_starts(i->detail, change)) {
+        const uint64_t kind = strtoull(i->detail + strlen(change), NULL, 10) % KERNEL_CHANGES;
+        note_access(a, i, 0, 1u << kind);
         if (kind < KERNEL_CHANGE_FLOAT || !operands_of(a, i, 0, 0).local) return 0;
         a->usage->adds_reals_locally = true;
-        a->usage->adds_reals_line = (uint32_t)strtoul(strrchr(i->items[i->count - 1], ' '), NULL, 10);
-    } else if (ir_starts(i->callee, "@llvm.mem")) {
-        note_access(a, i, 0, 0, 1u << KERNEL_CHANGE_STORE);
-        note_access(a, i, 1, 1, 0);
-    } else if (!ir_starts(i->callee, "@llvm.") && !ir_starts(i->callee, "@mycel_")) {  // it wasn't inlined
+        a->usage->adds_reals_line = (uint32_t)number_at(i, i->count - 1);
+    } else if (ir_starts(i->detail, "@llvm.mem")) {
+        note_access(a, i, 0, 1u << KERNEL_CHANGE_STORE);
+        note_access(a, i, 1, 0);
+    } else if (!ir_starts(i->detail, "@llvm.") && !ir_starts(i->detail, "@mycel_")) {  // it wasn't inlined
         a->escaped |= operands_of(a, i, 0, i->count).parameters;
         for (uint32_t k = 0; k < KERNEL_PARAMETERS_MAX; k++)
             if (a->escaped >> k & 1) a->usage->changes[k] |= 1u << KERNEL_CHANGE_STORE;
@@ -124,37 +103,37 @@ static uint32_t follow_call(struct analysis *a, const struct instruction *i)
     return 0;
 }
 
-static uint32_t follow_pointers(struct analysis *a, const struct instruction *i)
+static uint32_t follow_pointers(struct analysis *a, const struct ir_instruction *i)
 {
-    if (*i->callee) return follow_call(a, i);
+    if (ir_among(i->op, "call")) return follow_call(a, i);
     if (ir_among(i->op, "store ptrtoint")) a->escaped |= operands_of(a, i, 0, 0).parameters;
-    if (ir_among(i->op, "store load")) note_access(a, i, 1, 2, *i->op == 's' ? 1u << KERNEL_CHANGE_STORE : 0);
-    if (ir_among(i->op, "load")) return strstr(i->items[0], "ptr") || strchr(i->items[0], '*') ? a->escaped : 0;
+    if (ir_among(i->op, "store")) note_access(a, i, 1, 1u << KERNEL_CHANGE_STORE);
+    if (ir_among(i->op, "load")) return note_access(a, i, 0, 0), has_pointers(i->type) ? a->escaped : 0;
     if (ir_among(i->op, "inttoptr")) return a->escaped;
     return ir_among(i->op, "icmp ptrtoint") ? 0 : operands_of(a, i, 0, i->count).parameters;
 }
 
 // Only pointers are followed, so that a number that was loaded from shared memory makes no address local.
-static bool follow_local(struct analysis *a, const struct instruction *i)
+static bool follow_local(struct analysis *a, const struct ir_instruction *i)
 {
-    if (*i->callee) return false;
+    if (ir_among(i->op, "call")) return false;
     if (ir_among(i->op, "store ptrtoint")) a->local_escaped |= operands_of(a, i, 0, 0).local;
-    if (ir_among(i->op, "inttoptr") || (ir_among(i->op, "load") && strpbrk(i->items[0], "p*"))) return a->local_escaped;
-    if (ir_among(i->op, "getelementptr")) return operands_of(a, i, 1, 1).local;
+    if (ir_among(i->op, "inttoptr") || (ir_among(i->op, "load") && has_pointers(i->type))) return a->local_escaped;
+    if (ir_among(i->op, "getelementptr")) return operands_of(a, i, 0, 0).local;
     return ir_among(i->op, "alloca") ||
            (ir_among(i->op, "phi select bitcast freeze") && operands_of(a, i, 0, i->count).local);
 }
 
 // ---- the index ----
 
-static uint64_t follow_index(struct analysis *a, const struct instruction *i)
+static uint64_t follow_index(struct analysis *a, const struct ir_instruction *i)
 {
-    if (strcmp(i->callee, "@mycel_block") == 0) return 1;
+    if (strcmp(i->detail, "@mycel_block") == 0) return 1;
     uint64_t scale = operands_of(a, i, ir_among(i->op, "select"), i->count).scale;
     if (!scale) return 0;
-    const uint64_t constant = i->count == 2 ? strtoull(i->items[1], NULL, 10) : 0;
-    const bool signed_test = ir_among(i->op, "icmp") && *i->items[0] == 's';
-    const bool is_narrow = strstr(i->items[0], "i32 %");
+    const uint64_t constant = i->count == 2 ? number_at(i, 1) : 0;
+    const bool signed_test = ir_among(i->op, "icmp") && *i->detail == 's';
+    const bool is_narrow = ir_among(i->operands[0].type, "i32") && *i->operands[0].text == '%';
     // Clang extends the sign of the low half by a shift to the left, and one to the right.
     const bool low_half = ir_among(i->op, "ashr") && !is_narrow && constant == 32;
     if (low_half) scale >>= 32;
@@ -169,14 +148,12 @@ static uint64_t follow_index(struct analysis *a, const struct instruction *i)
 
 // ---- spans: one pass, in which whatever comes round a loop is unbounded. An index is taken not to wrap ----
 
-// The value or the number with which an item ends.
-static struct value last_of(const struct analysis *a, const struct instruction *i, uint32_t item)
+static struct value operand_at(const struct analysis *a, const struct ir_instruction *i, uint32_t operand)
 {
-    const char *text = item < i->count ? i->items[item] : "", *space = strrchr(text, ' ');
-    const char *word = space ? space + 1 : text;
+    const char *word = operand < i->count ? i->operands[operand].text : "";
     char *end;
     const int64_t number = strtoll(word, &end, 10);
-    if (*word == '%' && value_at(a, word)) return *value_at(a, word);
+    if (value_at(a, word)) return *value_at(a, word);
     return (struct value){.bounded = end != word && !*end, .span = {0, number, number}};
 }
 
@@ -197,50 +174,39 @@ static struct value between(int64_t low, int64_t high)
     return (struct value){.bounded = true, .span = {0, low, high}};
 }
 
-static const char *type_in(struct analysis *a, const char *item)
-{
-    const char *word;
-    do word = ir_word(&a->m, &item);
-    while (ir_among(word, "inbounds nuw nusw nsw volatile exact disjoint nneg"));
-    return word;
-}
-
 static int64_t size_of(struct analysis *a, const char *type)
 {
-    const bool is_vector = *type == '<' && type[1] != '{' && strstr(type, " x ");
-    if (!is_vector) return (int64_t)ir_size(&a->m, type);
-    const char *element = strstr(type, " x ") + 3;
-    return strtoll(type + 1, NULL, 10) * size_of(a, ir_format(&a->m, "%.*s", (int)strlen(element) - 1, element));
+    return (int64_t)ir_size(&a->m, type);
 }
 
-static struct value bound_address(struct analysis *a, const struct instruction *i)
+static struct value bound_address(struct analysis *a, const struct ir_instruction *i)
 {
-    struct value v = last_of(a, i, 1);
-    const char *type = type_in(a, i->items[0]);
-    for (uint32_t k = 2; k < i->count && v.bounded; k++) {
-        const struct value index = last_of(a, i, k);
-        const bool is_member = k > 2 && *type != '[';
+    struct value v = operand_at(a, i, 0);
+    const char *type = i->detail;
+    for (uint32_t k = 1; k < i->count && v.bounded; k++) {
+        const struct value index = operand_at(a, i, k);
+        const bool is_member = k > 1 && *type != '[';
         const int64_t outer = size_of(a, type);
-        if (k > 2) type = ir_inner(&a->m, type, (uint64_t)index.span.low);
+        if (k > 1) type = ir_inner(&a->m, type, (uint64_t)index.span.low);
         v = is_member ? add_scaled(v, between(0, outer - size_of(a, type)), 1) : add_scaled(v, index, size_of(a, type));
     }
     return v;
 }
 
-static struct value bound_value(struct analysis *a, const struct instruction *i)
+static struct value bound_value(struct analysis *a, const struct ir_instruction *i)
 {
-    if (strcmp(i->callee, "@mycel_block") == 0) return (struct value){.bounded = true, .span = {1, 0, 0}};
-    if (strcmp(i->callee, "@mycel_thread") == 0) return between(0, a->threads - 1);
-    if (strcmp(i->callee, "@mycel_pointer") == 0) return between(0, 0);
-    if (*i->callee || !i->count) return (struct value){0};
+    if (strcmp(i->detail, "@mycel_block") == 0) return (struct value){.bounded = true, .span = {1, 0, 0}};
+    if (strcmp(i->detail, "@mycel_thread") == 0) return between(0, a->threads - 1);
+    if (strcmp(i->detail, "@mycel_pointer") == 0) return between(0, 0);
+    if (ir_among(i->op, "call") || !i->count) return (struct value){0};
     if (ir_among(i->op, "getelementptr")) return bound_address(a, i);
-    const char *to = strstr(i->items[0], " to "), *from = strchr(i->items[0], '%');
-    if (ir_among(i->op, "zext sext trunc") && to && from && value_at(a, from) && value_at(a, from)->span.low >= 0)
-        return ir_among(to + strlen(" to "), "i32 i64") ? *value_at(a, from) : (struct value){0};
-    const struct value x = last_of(a, i, 0), y = last_of(a, i, 1);
+    const struct value *from = value_at(a, i->operands[0].text);
+    if (ir_among(i->op, "zext sext trunc"))
+        return from && from->span.low >= 0 && ir_among(i->type, "i32 i64") ? *from : (struct value){0};
+    if (ir_among(i->op, "phi")) return (struct value){0};
+    const struct value x = operand_at(a, i, 0), y = operand_at(a, i, 1);
     if (!x.bounded || !y.bounded) return (struct value){0};
-    if (ir_among(i->op, "add") || (ir_among(i->op, "or") && ir_starts(i->items[0], "disjoint")))
-        return add_scaled(x, y, 1);
+    if (ir_among(i->op, "add") || ir_among("disjoint", i->flags)) return add_scaled(x, y, 1);
     const int64_t number = y.span.low, power = number > 0 && number < 63 ? INT64_C(1) << number : 0;
     if (y.span.stride || number != y.span.high || number <= 0 || x.span.low < 0) return (struct value){0};
     if (ir_among(i->op, "shl") && !power) return (struct value){0};
@@ -254,10 +220,10 @@ static struct value bound_value(struct analysis *a, const struct instruction *i)
 }
 
 // `size`: bytes, or a value that isn't bounded.
-static void widen_span(struct analysis *a, const struct instruction *i, uint32_t address, struct value size)
+static void widen_span(struct analysis *a, const struct ir_instruction *i, uint32_t address, struct value size)
 {
     const uint32_t parameters = operands_of(a, i, address, address).parameters;
-    const struct value at = last_of(a, i, address), end = add_scaled(at, size, 1);
+    const struct value at = operand_at(a, i, address), end = add_scaled(at, size, 1);
     if (!parameters) return;
     struct kernel_span *s = &a->usage->spans[__builtin_ctz(parameters)];
     if (!end.bounded || size.span.stride || (s->high > s->low && s->stride != at.span.stride))
@@ -272,17 +238,18 @@ static void widen_span(struct analysis *a, const struct instruction *i, uint32_t
 static void find_spans(struct analysis *a)
 {
     a->usage->unbounded = a->escaped;
-    for (const struct instruction *i = a->code; i < a->code + a->size; i++) {
-        if (!i->op) continue;
-        if (ir_among(i->op, "load store") && operands_of(a, i, 1, 1).parameters) {
-            const int64_t size = size_of(a, type_in(a, i->items[0]));
-            widen_span(a, i, 1, between(size, size));
+    for (const struct ir_instruction *i = a->code; i < a->code + a->size; i++) {
+        const bool stores = ir_among(i->op, "store");
+        if ((stores || ir_among(i->op, "load")) && operands_of(a, i, stores, stores).parameters) {
+            const int64_t size = size_of(a, stores ? i->operands[0].type : i->type);
+            widen_span(a, i, stores, between(size, size));
         }
-        for (uint32_t k = 0; k < 2 && ir_starts(i->callee, "@llvm.mem"); k++) widen_span(a, i, k, last_of(a, i, 2));
-        if (!i->made) continue;
+        for (uint32_t k = 0; k < 2 && ir_starts(i->detail, "@llvm.mem"); k++) widen_span(a, i, k, operand_at(a, i, 2));
+        struct value *made = value_at(a, i->name);
+        if (!made) continue;
         const struct value v = bound_value(a, i);
-        i->made->bounded = v.bounded;
-        i->made->span = v.span;
+        made->bounded = v.bounded;
+        made->span = v.span;
     }
 }
 
@@ -290,24 +257,23 @@ static void analyse(struct analysis *a)
 {
     struct ir *m = &a->m;
     const int first = ir_function(m, "define ", "@mycel_one_thread");
-    while (first >= 0 && (uint32_t)first + a->size < m->count && m->lines[(uint32_t)first + a->size][0] != '}')
-        a->size++;
+    a->size = first < 0 ? 0 : ir_function_end(m, (uint32_t)first) - (uint32_t)first;
     a->code = ir_allocate(m, a->size, sizeof *a->code);
     a->values = ir_allocate(m, a->size, sizeof *a->values);
-    for (uint32_t k = 1; k < a->size; k++) read_instruction(a, &a->code[k], m->lines[(uint32_t)first + k]);
+    for (uint32_t k = 0; k < a->size; k++) a->code[k] = ir_instruction(m, (uint32_t)first + k);
     for (bool grown = true; grown;) {
         const uint32_t escaped = a->escaped;
         const bool local_escaped = a->local_escaped;
         grown = false;
-        for (const struct instruction *i = a->code; i < a->code + a->size; i++) {
-            if (!i->op || (!i->count && !*i->callee)) continue;
+        for (const struct ir_instruction *i = a->code; i < a->code + a->size; i++) {
+            struct value *made = value_at(a, i->name);
             const struct value v = {
                 .parameters = follow_pointers(a, i), .scale = follow_index(a, i), .local = follow_local(a, i)};
-            if (!i->made) continue;
-            grown |= (v.parameters & ~i->made->parameters) || (v.scale && !i->made->scale) || v.local > i->made->local;
-            i->made->local |= v.local;
-            i->made->parameters |= v.parameters;
-            if (!i->made->scale) i->made->scale = v.scale;  // only once, or a loop would multiply it for ever
+            if (!made) continue;
+            grown |= (v.parameters & ~made->parameters) || (v.scale && !made->scale) || v.local > made->local;
+            made->local |= v.local;
+            made->parameters |= v.parameters;
+            if (!made->scale) made->scale = v.scale;  // only once, or a loop would multiply it for ever
         }
         grown |= a->escaped != escaped || a->local_escaped != local_escaped;
     }
