@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum {
     NODES_MAX = 4 * PATTERN_MAX,

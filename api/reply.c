@@ -7,7 +7,7 @@
 #include "api/dialect.h"
 #include "core/bytes.h"
 #include "model/text/tokenizer.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum { TOKEN_BYTES = 1024 };
 

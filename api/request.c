@@ -7,7 +7,7 @@
 
 #include "core/text.h"
 #include "model/answer/grammar.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 // Texts that were too long may have been cut within a character, also in the middle.
 static void mend_end(char *text)

@@ -75,78 +75,87 @@ pub const modules = [_]Module{
         .light = true,
         .threads = true,
         .parts = &.{ "compute", "control", "doctor", "home", "look", "net", "store" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "model", "jobs", "sandbox" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "jobs", "sandbox" },
         .libs = &.{ "zmq", "sodium", "hwloc", "jansson", "pthread", "zstd" },
         .page = true,
     },
+    // The journals of all kinds of runs, their removal, and their credits.
+    .{ .name = "node/runs", .light = true, .threads = true, .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "store", "ledger", "ledger/chain", "jobs", "node" } },
     // What several kinds of work use, and then the kinds: none sees another (node/driver.h).
     .{
         .name = "node/models",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "model", "api", "jobs", "jobs/train", "node" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "model", "api", "jobs", "jobs/train", "node", "node/runs" },
     },
     // Runs models for whoever asks.
     .{
         .name = "node/inference",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "model", "api", "jobs", "jobs/train", "jobs/serve", "node", "node/models" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "model", "api", "jobs", "jobs/train", "jobs/serve", "node", "node/models", "node/runs" },
     },
     // Texts of this machine from which models answer.
     .{
         .name = "node/documents",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "model", "api", "search", "jobs", "jobs/train", "jobs/serve", "node", "node/models", "node/inference" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "model", "api", "search", "jobs", "jobs/train", "jobs/serve", "node", "node/models", "node/inference", "node/runs" },
     },
     .{
         .name = "node/train",
         .parts = &.{"lesson"},
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "model", "api", "search", "jobs", "jobs/train", "record", "node", "node/models", "node/inference", "node/documents" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "model", "api", "search", "jobs", "jobs/train", "record", "node", "node/models", "node/inference", "node/documents", "node/runs" },
         .libs = &.{"m"},
     },
     .{
         .name = "node/task",
-        .parts = &.{ "builtin", "film", "kernel", "total", "workers" },
+        .parts = &.{ "film", "kernel", "total", "workers" },
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "model", "api", "jobs", "jobs/train", "jobs/task", "hip/user", "hip/launcher", "sandbox", "node", "node/models", "node/inference" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "jobs", "jobs/task", "hip/user", "hip/launcher", "sandbox", "node", "node/runs" },
+    },
+    // Parts of tasks in which a model reads a file.
+    .{
+        .name = "node/evaluate",
+        .light = true,
+        .threads = true,
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "model", "api", "jobs", "jobs/train", "jobs/task", "jobs/serve", "sandbox", "node", "node/runs", "node/models", "node/inference", "node/task" },
     },
     // Shards in memory, and steps over them in the workers of node/task.
     .{
         .name = "node/steps",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "model", "jobs", "jobs/task", "jobs/steps", "hip/user", "hip/launcher", "sandbox", "node", "node/models", "node/task" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "jobs", "jobs/task", "jobs/steps", "hip/user", "hip/launcher", "sandbox", "node", "node/task", "node/runs" },
     },
     .{
         .name = "node/group",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "model", "jobs", "jobs/group", "node" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "jobs", "jobs/group", "node" },
     },
     .{
         .name = "node/serve",
         .parts = &.{ "http", "remote", "search", "upstream" },
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "model", "api", "search", "jobs", "jobs/train", "jobs/serve", "node", "node/models", "node/inference", "node/documents" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "model", "api", "search", "jobs", "jobs/train", "jobs/serve", "node", "node/models", "node/inference", "node/documents", "node/runs" },
     },
     // Messages between programs that use libmycel.
     .{
         .name = "node/apps",
         .light = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "model", "jobs", "node" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "jobs", "node" },
     },
     // What a peer learns about the others: their problems, load, hardware and logs.
     .{
         .name = "node/inspect",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "model", "jobs", "node" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "jobs", "node" },
     },
     // Rotations of a cluster's file.
     .{
@@ -158,20 +167,20 @@ pub const modules = [_]Module{
         .name = "node/council",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "store", "ledger", "ledger/chain", "model", "jobs", "jobs/train", "jobs/council", "node", "node/models" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "store", "ledger", "ledger/chain", "jobs", "jobs/council", "node" },
     },
     .{
         .name = "node/record",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "ledger/record", "hip", "model", "jobs", "jobs/train", "jobs/council", "record", "node", "node/models" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "ledger/record", "hip", "model", "jobs", "jobs/train", "jobs/council", "record", "node", "node/models", "node/runs" },
     },
     .{
         .name = "tools",
         .light = true,
         .threads = true,
-        .parts = &.{ "cli", "cluster", "data", "doctor", "hub", "kernel", "look", "open", "record", "serve", "store", "task", "train" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "model", "api", "jobs", "jobs/task", "hip/user", "hip/launcher", "record", "sandbox", "node", "node/models", "node/inference", "node/train", "node/task", "node/steps", "node/group", "node/serve", "node/council", "node/record", "node/apps", "node/inspect", "node/cluster" },
+        .parts = &.{ "cli", "cluster", "data", "doctor", "hub", "kernel", "llm", "look", "open", "record", "serve", "store", "task", "text", "train" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "model", "api", "jobs", "jobs/task", "hip/user", "hip/launcher", "record", "sandbox", "node", "node/models", "node/inference", "node/train", "node/task", "node/steps", "node/group", "node/serve", "node/council", "node/record", "node/apps", "node/inspect", "node/cluster", "hip", "sched", "store", "ledger", "ledger/chain", "node/runs", "node/evaluate" },
         .libs = &.{ "jansson", "ncursesw", "tinfo", "pthread", "png", "z", "zstd", "zip", "expat" },
     },
     // `mycel lab`: real peers, started as a user starts them.

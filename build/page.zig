@@ -6,14 +6,14 @@ const std = @import("std");
 const Page = struct { folder: []const u8, name: []const u8, styles: []const []const u8 = &.{"page.css"}, scripts: []const []const u8 };
 const pages = [_]Page{
     .{ .folder = "node/look/page", .name = "page", .styles = &.{ "../../../tools/open/page/tokens.css", "page.css" }, .scripts = &.{ "map.js", "events.js", "films.js", "load.js", "page.js" } },
-    .{ .folder = "node/serve/page", .name = "chat", .styles = &.{ "../../../tools/open/page/tokens.css", "text.css", "page.css" }, .scripts = &.{ "markdown.js", "formula.js", "code.js", "page.js" } },
+    .{ .folder = "node/serve/page", .name = "chat", .styles = &.{ "../../../tools/open/page/tokens.css", "../../../tools/open/page/text.css", "page.css" }, .scripts = &.{ "../../../tools/open/page/markdown.js", "../../../tools/open/page/formula.js", "../../../tools/open/page/code.js", "page.js" } },
     .{
         .folder = "tools/open/page",
         .name = "open",
-        .styles = &.{ "tokens.css", "shell.css", "parts.css", "../../../node/serve/page/text.css", "talk.css", "home.css", "teach.css", "work.css" },
+        .styles = &.{ "tokens.css", "shell.css", "parts.css", "text.css", "talk.css", "home.css", "teach.css", "work.css" },
         .scripts = &.{
-            "../../../node/serve/page/markdown.js", "../../../node/serve/page/formula.js",
-            "../../../node/serve/page/code.js",     "../../../node/serve/page/repeats.js",
+            "markdown.js", "formula.js",
+            "code.js",     "repeats.js",
             "ask.js",                               "errands.js",
             "talk.js",                              "chats.js",
             "attach.js",                            "model_choice.js",

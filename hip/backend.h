@@ -47,7 +47,5 @@ enum core_err cpu_device_open(const struct hip_options *options, struct hip_devi
 // support for this driver or device; REFUSED: this user has no access; IO: it failed. `why` (may be NULL) gets an
 // explanation.
 enum core_err gpu_device_open(bool amd, uint32_t index, struct hip_device **out, char *why, size_t why_size);
-// Number of devices that the vendor's driver reports; errors as driver_open.
-enum core_err gpu_device_count(bool amd, uint32_t *out, char *why, size_t why_size);
 
 #endif

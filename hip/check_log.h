@@ -13,7 +13,7 @@
 #ifndef HIP_CHECK_LOG_H
 #define HIP_CHECK_LOG_H
 
-#include "hip/device.h"
+#include "hip/facts.h"
 
 enum { HIP_CHECK_NAME_SIZE = 32, HIP_CHECKS_MAX = 40 };
 

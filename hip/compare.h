@@ -4,6 +4,7 @@
 #define HIP_COMPARE_H
 
 #include "hip/check_log.h"
+#include "hip/device.h"
 
 enum hip_compare_size {
     HIP_COMPARE_SHORT,   // a few blocks of each kind of kernel: whenever a GPU opens for work

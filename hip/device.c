@@ -10,30 +10,6 @@
 #define HIP_KERNEL_NAME(NAME, name) [HIP_KERNEL_##NAME] = #name,
 static const char *const kernel_names[HIP_KERNEL_COUNT] = {HIP_KERNELS(HIP_KERNEL_NAME)};
 
-static const struct {
-    const char *name;
-    bool amd;
-} vendors[] = {{"nvidia", false}, {"amd", true}};
-
-// "nvidia:1" is device 1 of NVIDIA's driver, "nvidia" its device 0. False for anything else.
-static bool name_parse(const char *name, bool *amd, uint32_t *index)
-{
-    for (size_t i = 0; i < sizeof vendors / sizeof *vendors; i++) {
-        const size_t length = strlen(vendors[i].name);
-        if (strncmp(name, vendors[i].name, length)) continue;
-        const char *rest = name + length;
-        *amd = vendors[i].amd;
-        *index = 0;
-        if (!*rest) return true;
-        char *end;
-        if (*rest++ != ':' || *rest < '0' || *rest > '9') return false;
-        unsigned long number = strtoul(rest, &end, 10);
-        *index = (uint32_t)number;
-        return !*end && number < HIP_MAX_DEVICES;
-    }
-    return false;
-}
-
 enum core_err hip_device_open_told(const char *name, const struct hip_options *options, struct hip_device **out,
                                    char *why, size_t why_size)
 {
@@ -45,42 +21,13 @@ enum core_err hip_device_open_told(const char *name, const struct hip_options *o
     if (!options) options = &plain;
     check(options->threads <= HIP_MAX_THREADS);
     if (!strcmp(name, "cpu")) return cpu_device_open(options, out);
-    if (!name_parse(name, &amd, &index)) return CORE_ERR_NOT_FOUND;
+    if (!hip_gpu_name_parse(name, &amd, &index)) return CORE_ERR_NOT_FOUND;
     return gpu_device_open(amd, index, out, why, why_size);
 }
 
 enum core_err hip_device_open(const char *name, const struct hip_options *options, struct hip_device **out)
 {
     return hip_device_open_told(name, options, out, NULL, 0);
-}
-
-uint32_t hip_devices_find(struct hip_found *found, uint32_t capacity)
-{
-    uint32_t count = 0;
-    for (size_t v = 0; v < sizeof vendors / sizeof *vendors; v++) {
-        char why[HIP_WHY_SIZE] = "";
-        uint32_t devices;
-        const enum core_err err = gpu_device_count(vendors[v].amd, &devices, why, sizeof why);
-        if (!devices && *why && count < capacity) {  // reports a driver that doesn't work
-            struct hip_found *f = found + count++;
-            *f = (struct hip_found){.forbidden = err == CORE_ERR_REFUSED};
-            strncpy(f->name, vendors[v].name, sizeof f->name - 1);
-            memcpy(f->why, why, sizeof f->why);
-        }
-        for (uint32_t i = 0; i < devices && count < capacity; i++) {
-            struct hip_found *f = found + count++;
-            struct hip_device *d;
-            *f = (struct hip_found){.usable = true};
-            snprintf(f->name, sizeof f->name, "%s:%u", vendors[v].name, i);
-            if (hip_device_open_told(f->name, NULL, &d, f->why, sizeof f->why)) {
-                f->usable = false;
-                continue;
-            }
-            hip_device_facts(d, &f->facts);
-            hip_device_close(d);
-        }
-    }
-    return count;
 }
 
 void hip_device_close(struct hip_device *d)

@@ -10,26 +10,12 @@
 
 #include "core/error.h"
 #include "core/hash.h"
+#include "hip/facts.h"
 #include "hip/kernels.h"
 
 struct hip_device;
 struct hip_stream;
 struct hip_event;
-
-enum hip_isa {
-    HIP_ISA_AUTO,  // the environment's MYCEL_ISA (avx512, avx2, neon, portable), else the widest that this CPU has
-    HIP_ISA_PORTABLE,
-    HIP_ISA_AVX2,
-    HIP_ISA_AVX512,
-    HIP_ISA_NEON,
-    HIP_ISA_COUNT,
-};
-
-#define HIP_MAX_THREADS 256
-#define HIP_MAX_DEVICES 64   // of one vendor
-#define HIP_WHY_SIZE    256  // bytes of a sentence that says what is wrong
-// Path of Windows' NVIDIA driver in WSL2, which may be outside the loader's search path.
-#define HIP_WSL_CUDA "/usr/lib/wsl/lib/libcuda.so.1"
 
 // Numeric profile of a stream: the rules that it computes by.
 enum hip_profile {
@@ -54,28 +40,6 @@ struct hip_options {
     void *wait_context;
 };
 
-struct hip_facts {
-    char name[64];  // "cpu"; for a GPU, the name from its driver
-    char isa[16];   // "avx512", "sm_90", "gfx942": the kernel image in use
-    uint32_t threads;
-    uint32_t units;         // multiprocessors, compute units; 0: unknown
-    uint64_t memory_bytes;  // GPU memory
-    bool shares_memory;     // the GPU uses the machine's memory
-    bool exclusive;         // only one process at a time may open it
-    char pci[16];           // "0000:3b:00.0", "" for the CPU
-    char driver[32];        // its version, "" for the CPU
-    uint64_t image_hash;    // of the image's bytes, 0 for the CPU
-};
-
-// A device that was found, or an installed driver that doesn't work.
-struct hip_found {
-    char name[16];  // for hip_device_open: "nvidia:0"
-    bool usable;
-    bool forbidden;          // the system denies this user access
-    char why[HIP_WHY_SIZE];  // if not usable: the reason and a remedy
-    struct hip_facts facts;  // if usable
-};
-
 // Opens the device called `name`: "cpu", "nvidia:0", "amd:1" (without a number: 0). `options` NULL: one thread, best
 // instruction set. CORE_ERR_NOT_FOUND for an unknown name or a missing device; CORE_ERR_UNSUPPORTED if the CPU lacks
 // the requested instruction set (or MYCEL_ISA is invalid), or if no kernel image fits the GPU; IO if its driver fails;
@@ -86,19 +50,12 @@ CORE_MUST_USE enum core_err hip_device_open(const char *name, const struct hip_o
 // The same, with an explanation of an error in `why`.
 CORE_MUST_USE enum core_err hip_device_open_told(const char *name, const struct hip_options *options,
                                                  struct hip_device **out, char *why, size_t why_size);
-// The GPUs of this machine, usable or not, NVIDIA's first; returns how many (at most `capacity`). Opens each: slow.
-uint32_t hip_devices_find(struct hip_found *found, uint32_t capacity);
 // Ends its threads. Streams, events and buffers must have been freed. NULL is fine.
 void hip_device_close(struct hip_device *d);
 void hip_device_facts(const struct hip_device *d, struct hip_facts *out);
 // The driver's last error ("NVIDIA H200 (0000:3b:00.0): launch of product_large: CUDA_ERROR_ LAUNCH_FAILED"); "" if
 // there was none. After any IO error the device is lost: close all objects on it.
 void hip_device_why(const struct hip_device *d, char *out, size_t size);
-// Whether this CPU has the instruction set. AUTO and PORTABLE are always true. Any thread.
-bool hip_isa_available(enum hip_isa isa);
-// Whether the instruction set belongs to this architecture, even if this CPU lacks it.
-bool hip_isa_built(enum hip_isa isa);
-const char *hip_isa_name(enum hip_isa isa);
 
 // `size` zeroed bytes at an address aligned to 64. Size 0 gives a valid address.
 CORE_MUST_USE enum core_err hip_alloc(struct hip_device *d, size_t size, void **out);

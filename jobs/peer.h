@@ -210,6 +210,7 @@ bool peer_run_settled(const struct peer *p, const struct core_hash *run);
 CORE_MUST_USE enum core_err peer_rest(struct peer *p, const struct core_hash *run, struct peer_resting *kept);
 // Notes a resting run read from disk. NO_MEMORY.
 CORE_MUST_USE enum core_err peer_rest_note(struct peer *p, const struct peer_resting *resting);
+const struct peer_resting *peer_resting_at(const struct peer *p, uint32_t index);  // NULL: there are fewer
 const struct peer_resting *peer_resting_find(const struct peer *p,
                                              const struct core_hash *run);  // NULL: it doesn't rest
 // Rebuilds a resting run's state from its journal, so that all functions find it, until it may rest again. NOT_FOUND;

@@ -27,6 +27,11 @@ static struct dormant_run *find_resting(const struct peer *p, const struct core_
     return at < p->resting_count && hash_equal(&p->resting[at].run.run, run) ? &p->resting[at] : NULL;
 }
 
+const struct peer_resting *peer_resting_at(const struct peer *p, uint32_t index)
+{
+    return index < p->resting_count ? &p->resting[index].run : NULL;
+}
+
 const struct peer_resting *peer_resting_find(const struct peer *p, const struct core_hash *run)
 {
     const struct dormant_run *r = find_resting(p, run);

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <zmq.h>
 
-#include "hip/device.h"
+#include "hip/facts.h"
 
 void node_about(struct node_about *about)
 {
@@ -24,11 +24,6 @@ void node_about(struct node_about *about)
     snprintf(about->sodium, sizeof about->sodium, "%s", sodium_version_string());
     snprintf(about->jansson, sizeof about->jansson, "%s", jansson_version_str());
     snprintf(about->msgpack, sizeof about->msgpack, "%s", msgpack_version());
-    struct hip_device *device = NULL;
-    snprintf(about->kernels, sizeof about->kernels, "none");
-    if (hip_device_open("cpu", NULL, &device)) return;
-    struct hip_facts facts;
-    hip_device_facts(device, &facts);
-    snprintf(about->kernels, sizeof about->kernels, "%s", facts.isa);
-    hip_device_close(device);
+    struct hip_facts cpu;
+    snprintf(about->kernels, sizeof about->kernels, "%s", hip_cpu_facts(1, &cpu) ? cpu.isa : "none");
 }

@@ -7,7 +7,6 @@
 #ifndef NODE_DAEMON_H
 #define NODE_DAEMON_H
 
-#include "node/base_models.h"
 #include "node/blobs.h"
 #include "node/borrowers.h"
 #include "node/store/catalog.h"
@@ -59,7 +58,6 @@ struct node {
     struct lending lending;
     struct borrowers borrowers;
     struct shared_store store;
-    struct base_models bases;
     struct blobs blobs;
     struct bulk_inbox bulk_inbox;
     struct catalog catalog;

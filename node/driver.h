@@ -1,4 +1,4 @@
-// Driver of one kind of work on a peer. tools/kinds.c has one row for each kind; the loop, and reports about the whole
+// Driver of one kind of work on a peer. tools/application.c has one row for each kind; the loop, and reports about the whole
 // peer, call every row. A driver knows no other driver, and this file names none. Any function may be NULL: then the
 // driver has nothing to do at that point. Loop's thread.
 //
@@ -27,7 +27,7 @@ struct metrics;
 struct session;
 struct work_parts;
 
-enum { DRIVERS_MAX = 16 };
+enum { DRIVERS_MAX = 24 };
 
 // A verb of the control socket (docs/reference/json.md).
 struct driver_verb {
@@ -76,7 +76,7 @@ struct driver {
     uint32_t work_from;                 // its first number of EFFECT_WORK; the next driver's are higher
     size_t size;                        // size of its state, `own` below, which starts zeroed
 
-    const struct credit_rules *credits;  // how the decisions of its runs credit members (node/models/credits.h)
+    const struct credit_rules *credits;  // how the decisions of its runs credit members (node/runs/credits.h)
     const struct driver_runs *runs;      // NULL: another driver has them
 
     // All parts exist, but aren't open yet.

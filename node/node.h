@@ -132,10 +132,15 @@ CORE_MUST_USE enum core_err node_join(const struct node_join_options *o, struct 
 
 struct driver;
 
-// Runs the peer of `o->home` with these drivers (node/driver.h; the last one is NULL) until `down`, `leave`, SIGTERM or
-// SIGINT. With `detach` it returns in the caller once the daemon is ready or has failed. CORE_ERR_OK after a graceful
-// stop.
-CORE_MUST_USE enum core_err node_run(const struct node_options *o, const struct driver *const *kinds,
+// The parts of a peer that the program chooses.
+struct node_program {
+    const struct driver *const *drivers;   // node/driver.h; the last one is NULL
+    const struct device_kernels *kernels;  // node/compute/device_kernels.h; NULL: none
+};
+
+// Runs the peer of `o->home` until `down`, `leave`, SIGTERM or SIGINT. With `detach` it returns in the caller once the
+// daemon is ready or has failed. CORE_ERR_OK after a graceful stop.
+CORE_MUST_USE enum core_err node_run(const struct node_options *o, const struct node_program *program,
                                      struct node_failure *why);
 
 #endif

@@ -13,7 +13,6 @@ struct work_parts {
     struct members_file *members;
     struct devices *devices;
     struct shared_store *store;
-    struct base_models *bases;
     struct blobs *blobs;
     struct catalog *catalog;
     struct transfers *transfers;
@@ -28,13 +27,18 @@ struct work_parts {
     struct maps *maps;
     struct pings *pings;
     struct doctors *doctors;
-    // ---- set by node/models ----
+    struct run_folders *folders;  // set by node/runs
+    struct tasks *tasks;          // set by node/task
+    // ---- set by the application's drivers; NULL without them ----
+    const struct voted_runs *voted_runs;    // for node/council
+    const struct model_parts *model_parts;  // for node/task, with ..
+    struct evaluations *evaluations;        // .. their state
     struct runs *runs;
     struct models *models;
+    struct base_models *bases;
     struct peer_model_cache *peer_model_cache;
-    struct inference *inference;  // set by node/inference
-    struct tasks *tasks;          // set by node/task
-    struct documents *documents;  // set by node/documents
+    struct inference *inference;
+    struct documents *documents;
 };
 
 #endif

@@ -147,7 +147,6 @@ static enum core_err open_devices(struct node *n, struct node_failure *why)
 {
     n->devices.rt = &n->rt;
     n->devices.options = n->self.options;
-    n->devices.bases = &n->bases;
     enum core_err err = sched_topology_open(&n->devices.topology);
     if (err) return node_fail(why, err, "cannot read the machine's topology", "check hwloc with `lstopo`");
     if (n->self.settings.ephemeral) sched_allocation_read(&n->devices.allocation, &n->devices.topology->facts);
@@ -183,7 +182,6 @@ static enum core_err open_store(struct node *n, struct node_failure *why)
     pthread_mutex_init(&n->store.mutex, NULL);
     enum core_err err = store_open(&n->store.store, n->store.path, NULL);
     if (err) return node_fail(why, err, "cannot open the store", "free some space, or check the home's permissions");
-    base_models_open(&n->bases, &n->store);
     err = blobs_open(&n->blobs, BLOBS_MAX, n->devices.memory_bytes / 2);
     if (!err) err = outbox_open(&n->protocol.out, OUTBOX_EFFECTS, OUTBOX_BYTES);
     if (!err) err = worker_start(&n->rt.sums, "sums", &n->rt.inbox, NULL, NULL, n);
@@ -220,7 +218,6 @@ static void close_all(struct node *n)
     bulk_parts_close(&n->bulk_inbox.parts);
     blobs_close(&n->blobs);
     if (n->protocol.out.effects) outbox_close(&n->protocol.out);
-    base_models_close(&n->bases);
     store_close(n->store.store);
     if (n->devices.topology) sched_topology_close(n->devices.topology);
     inbox_close(&n->rt.inbox);
@@ -271,7 +268,7 @@ static enum core_err open_page(struct node *n, struct node_failure *why)
     return http_open(&n->http, &parts, n->self.options->http_port, why);
 }
 
-static enum core_err open_all(struct node *n, const struct driver *const *kinds, struct node_failure *why)
+static enum core_err open_all(struct node *n, const struct node_program *program, struct node_failure *why)
 {
     enum core_err err = sign_start();
     if (err) return node_fail(why, err, "libsodium cannot be used", "reinstall it");
@@ -283,9 +280,10 @@ static enum core_err open_all(struct node *n, const struct driver *const *kinds,
     if (!err) err = closed_lab_open(&n->self, &n->options, why);
     if (!err) own_machines_open(&n->own_machines, &n->work);
     if (!err) err = open_links(n, why);
+    n->devices.kernels = program->kernels;
     if (!err) err = open_devices(n, why);
     if (!err) err = open_store(n, why);
-    if (!err && drivers_open(&n->drivers, kinds, &n->work))
+    if (!err && drivers_open(&n->drivers, program->drivers, &n->work))
         err = node_fail(why, CORE_ERR_NO_MEMORY, "cannot start", "free some memory");
     if (!err && n->self.options->http) err = open_page(n, why);
     if (!err) err = node_protocol_open(n, why);
@@ -371,8 +369,8 @@ static void set_faults(struct self *self)
     self->day_ms = fault && !strcmp(fault, "hasty") ? HASTY_MS : SELF_DAY_MS;
 }
 
-static enum core_err run_here(const struct node_options *o, const struct driver *const *kinds, struct node_failure *why,
-                              int ready)
+static enum core_err run_here(const struct node_options *o, const struct node_program *program,
+                              struct node_failure *why, int ready)
 {
     struct node *n = calloc(1, sizeof *n);
     if (!n) return node_fail(why, CORE_ERR_NO_MEMORY, "cannot start", "free some memory");
@@ -391,7 +389,6 @@ static enum core_err run_here(const struct node_options *o, const struct driver 
                                   .members = &n->members,
                                   .devices = &n->devices,
                                   .store = &n->store,
-                                  .bases = &n->bases,
                                   .blobs = &n->blobs,
                                   .catalog = &n->catalog,
                                   .transfers = &n->transfers,
@@ -422,7 +419,7 @@ static enum core_err run_here(const struct node_options *o, const struct driver 
     // parallel work.
     mallopt(M_ARENA_MAX, 2);
     const int signals = catch_signals();
-    enum core_err err = open_files_limit() < OPEN_FILES_LEAST ? refuse_few_files(why) : open_all(n, kinds, why);
+    enum core_err err = open_files_limit() < OPEN_FILES_LEAST ? refuse_few_files(why) : open_all(n, program, why);
     if (!err) {
         node_perform(n);
         say_ready(n, ready);
@@ -459,7 +456,7 @@ struct detach_failure {
     struct node_failure why;
 };
 
-static enum core_err run_detached(const struct node_options *o, const struct driver *const *kinds,
+static enum core_err run_detached(const struct node_options *o, const struct node_program *program,
                                   struct node_failure *why)
 {
     int ends[2];
@@ -471,7 +468,7 @@ static enum core_err run_detached(const struct node_options *o, const struct dri
         close(ends[0]);
         become_daemon(o, ends[1]);
         struct detach_failure f = {0};
-        f.err = run_here(o, kinds, &f.why, ends[1]);
+        f.err = run_here(o, program, &f.why, ends[1]);
         ssize_t sent = f.err ? write(ends[1], &f, sizeof f) : 0;
         _exit(f.err && sent >= 0 ? core_error_exit(f.err) : 0);
     }
@@ -496,8 +493,8 @@ static enum core_err run_detached(const struct node_options *o, const struct dri
     return CORE_ERR_FAILED;
 }
 
-enum core_err node_run(const struct node_options *o, const struct driver *const *kinds, struct node_failure *why)
+enum core_err node_run(const struct node_options *o, const struct node_program *program, struct node_failure *why)
 {
     *why = (struct node_failure){0};
-    return o->detach ? run_detached(o, kinds, why) : run_here(o, kinds, why, -1);
+    return o->detach ? run_detached(o, program, why) : run_here(o, program, why, -1);
 }

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "model/text/documents.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "search/sentences.h"
 #include "search/table_rows.h"
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum { SENTENCE_LEAST = 40 };  // bytes of a passage that says something
 

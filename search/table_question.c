@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "search/column_sum.h"
 
 enum { COLUMNS_MAX = 256, VALUES_MAX = 16, VALUES_LISTED = 6, COLUMNS_LISTED = 12, SHOWN_BYTES = 40 };

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 // Takes the next cell off a line, without the spaces around it.
 static struct slice next_cell(struct slice *line)

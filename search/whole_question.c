@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "search/table_question.h"
 
 enum { TABLES_LISTED = 10 };

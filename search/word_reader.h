@@ -3,7 +3,7 @@
 #ifndef SEARCH_WORD_READER_H
 #define SEARCH_WORD_READER_H
 
-#include "model/text/unicode.h"
+#include "core/unicode.h"
 
 enum { WORD_MAX = 48 };  // bytes; the rest of a longer word is left out
 

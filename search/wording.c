@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "model/text/unicode.h"
-#include "model/text/utf8.h"
+#include "core/unicode.h"
+#include "core/utf8.h"
 
 // No negation, no "or", no comparison, and no word for "each".
 static const char fillers[] =

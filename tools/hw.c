@@ -6,6 +6,7 @@
 
 #include "tools/cli/client.h"
 #include "tools/hw.h"
+#include "tools/application.h"
 
 enum { WHY_INDENT = 10, TEXT_INDENT = 9 };
 
@@ -268,7 +269,7 @@ int command_hw(struct call *call)
         status = client_ask(call, "hw", json_pack("{s:b}", "measure", measure), CLIENT_PATIENCE_MS, &hw);
     } else {
         struct node_failure why = {0};
-        enum core_err err = node_hw(call->home, measure, &hw, &why);
+        enum core_err err = node_hw(call->home, measure ? application_get()->kernels : NULL, &hw, &why);
         if (err) output_error(&call->out, core_error_name(err), "%s; %s", why.what, why.remedy);
         status = err ? core_error_exit(err) : 0;
     }

@@ -5,6 +5,7 @@
 #include "node/task/kernel/kernel_trial.h"
 #include "tools/cli/client.h"
 #include "tools/hw.h"
+#include "tools/application.h"
 
 enum { INDENT = 12, LINE_SIZE = 1024 };
 
@@ -137,8 +138,13 @@ int command_hw_test(struct call *call)
 {
     struct node_failure why = {0};
     json_t *hw;
+    const struct device_kernels *kernels = application_get()->kernels;
+    if (!kernels) {
+        output_error(&call->out, "UNSUPPORTED", "this program has no kernels to test; build it without -Dllm=false");
+        return core_error_exit(CORE_ERR_UNSUPPORTED);
+    }
     output_note(&call->out, "Testing each device; this takes a few minutes at most.");
-    const enum core_err err = node_hw_test(call->home, &hw, &why);
+    const enum core_err err = node_hw_test(call->home, kernels, &hw, &why);
     if (err) {
         output_error(&call->out, core_error_name(err), "%s; %s", why.what, why.remedy);
         return core_error_exit(err);

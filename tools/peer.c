@@ -14,8 +14,8 @@
 #include "tools/cli/conf.h"
 #include "tools/cli/verbs.h"
 #include "tools/cluster/enrol.h"
-#include "tools/data/utf16.h"
-#include "tools/kinds.h"
+#include "tools/text/utf16.h"
+#include "tools/application.h"
 #include "tools/lend.h"
 #include "tools/login.h"
 #include "tools/running_flags.h"
@@ -304,7 +304,7 @@ static int run_peer(struct call *call, bool if_needed, bool changed)
     if (!err && at_login && (login_has_services() || home_holder(call->home))) return run_at_login(call, starts);
     if (!err) err = machine_as_owner(call->home, true);
     if (!err && !options.detach) say_foreground(call);
-    if (!err) err = node_run(&options, kinds_of_work, &why);
+    if (!err) err = node_run(&options, application_peer(), &why);
     // Another call was faster.
     if (err == CORE_ERR_IN_USE && if_needed && is_running(call->home)) return keep_running(call, changed);
     if (err) return failed(call, err, &why);

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes the Unicode tables of model/text/, which tokenizers and their reference implementations must share.
+"""Writes the Unicode tables of core/unicode.c, which tokenizers and their reference implementations must share.
 
     build/tables/unicode_tables.py FOLDER
 

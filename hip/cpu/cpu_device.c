@@ -27,24 +27,6 @@ struct cpu_event {
     struct timespec at;
 };
 
-// Resolves AUTO. Returns HIP_ISA_AUTO if the environment names an unknown instruction set.
-static enum hip_isa choose_isa(enum hip_isa wanted)
-{
-    const char *name = getenv("MYCEL_ISA");
-    if (wanted != HIP_ISA_AUTO) return wanted;
-    if (name && *name) {
-        for (enum hip_isa i = HIP_ISA_PORTABLE; i < HIP_ISA_COUNT; i++) {
-            if (!strcmp(name, hip_isa_name(i))) return i;
-        }
-        return HIP_ISA_AUTO;
-    }
-    static const enum hip_isa best[] = {HIP_ISA_AVX512, HIP_ISA_AVX2, HIP_ISA_NEON};
-    for (size_t i = 0; i < sizeof best / sizeof *best; i++) {
-        if (hip_isa_available(best[i])) return best[i];
-    }
-    return HIP_ISA_PORTABLE;
-}
-
 static cpu_kernel *const *kernels_of(enum hip_isa isa)
 {
 #if defined(__x86_64__)
@@ -272,7 +254,7 @@ static const struct hip_backend cpu_backend = {
 
 enum core_err cpu_device_open(const struct hip_options *options, struct hip_device **out)
 {
-    enum hip_isa isa = choose_isa(options->isa);
+    enum hip_isa isa = hip_isa_choose(options->isa);
     if (isa == HIP_ISA_AUTO || !hip_isa_available(isa)) return CORE_ERR_UNSUPPORTED;
     struct cpu_device *d = calloc(1, sizeof *d);
     if (!d) return CORE_ERR_NO_MEMORY;

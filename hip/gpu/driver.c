@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "hip/device.h"
+#include "hip/facts.h"
 #include "hip/gpu/gpu_system.h"
 
 enum { NO_DEVICE = 100 };  // CUDA_ERROR_NO_DEVICE, hipErrorNoDevice

@@ -5,28 +5,21 @@
 #include "core/check.h"
 #include "hip/backend.h"
 #include "hip/gpu/blas.h"
-#include "hip/gpu/driver.h"
 #include "hip/gpu/gpu_args.h"
+#include "hip/gpu/gpu_context.h"
 #include "hip/gpu/gpu_upload.h"
 
 enum gpu_verdict { GPU_UNKNOWN, GPU_ALLOWED, GPU_REFUSED };
 
 struct gpu_device {
     struct hip_device device;
-    struct driver driver;
-    int number;
-    void *context;  // NVIDIA's
-    void *module;
-    void *image;  // the copy that an AMD driver may read while the module is open
-    size_t image_size;
+    struct gpu_context gpu;
     void *functions[GPU_KERNEL_COUNT];                  // tiles_matrix is NULL without matrix units
     enum gpu_verdict matrix_units[GPU_TRANSPOSED + 1];  // for each type of matrix
     enum gpu_verdict few_rows[HIP_WEIGHT_TYPES];
     uint32_t units;
-    int version;        // version of the driver; 0: unknown
     struct blas *blas;  // for fast-bf16, opened on first use; NULL: not available
     bool blas_sought;
-    struct hip_facts facts;
     char why[HIP_WHY_SIZE];  // the last error
 };
 
@@ -53,16 +46,6 @@ struct gpu_stream {
     bool recording;             // launches go to a list
     bool recorded;              // .. or did so since the last wait
 };
-
-// An image of all kernels for one target. PTX: any NVIDIA GPU from this version on; AMD: exactly this model.
-struct gpu_image {
-    const char *target;  // "sm_75", "gfx942"
-    bool amd, matrix_units;
-    const void *bytes;
-    size_t size;
-};
-extern const struct gpu_image gpu_images[];
-extern const uint32_t gpu_image_count;
 
 // How many groups of `each` hold `count`.
 static inline uint32_t gpu_blocks(size_t count, size_t each)

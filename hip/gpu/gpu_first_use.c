@@ -99,7 +99,7 @@ static enum gpu_verdict conclude(const struct gpu_stream *s, struct hip_check *c
 static enum gpu_verdict compare_matrix_units(struct gpu_stream *s, enum hip_weight_type type, struct trial *host,
                                              struct trial *device)
 {
-    const struct hip_facts *facts = &((const struct gpu_device *)s->stream.device)->facts;
+    const struct hip_facts *facts = &((const struct gpu_device *)s->stream.device)->gpu.facts;
     const struct gpu_tiles t = trial_fill(host, device, type);
     const char *name = type == GPU_TRANSPOSED ? "gradients" : hip_weight_name(type);
     struct hip_check c;
@@ -118,7 +118,7 @@ static enum gpu_verdict compare_matrix_units(struct gpu_stream *s, enum hip_weig
 static enum gpu_verdict compare_few_rows(struct gpu_stream *s, enum hip_weight_type type, struct trial *host,
                                          struct trial *device)
 {
-    const struct hip_facts *facts = &((const struct gpu_device *)s->stream.device)->facts;
+    const struct hip_facts *facts = &((const struct gpu_device *)s->stream.device)->gpu.facts;
     const struct hip_weight weight = {device->weights, type, FEW_OUTS, FEW_BLOCKS * GPU_ANSWER_BLOCK, 0};
     const size_t row_size = hip_weight_row_size(type, weight.columns);
     struct rng r = rng_from(type, 0);
@@ -168,7 +168,7 @@ bool gpu_matrix_units_usable(struct gpu_stream *s, enum hip_weight_type type)
     struct gpu_device *d = (struct gpu_device *)s->stream.device;
     if (!d->functions[GPU_tiles_matrix] || s->err) return false;
     if (hip_profile_trains(s->stream.profile)) {
-        if (s->tested == GPU_UNKNOWN) s->tested = hip_checks_tested(&d->facts) ? GPU_ALLOWED : GPU_REFUSED;
+        if (s->tested == GPU_UNKNOWN) s->tested = hip_checks_tested(&d->gpu.facts) ? GPU_ALLOWED : GPU_REFUSED;
         if (s->tested == GPU_REFUSED) return false;
     }
     if (d->matrix_units[type] == GPU_UNKNOWN) d->matrix_units[type] = check_type(s, type, compare_matrix_units);

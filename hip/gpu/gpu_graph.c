@@ -55,7 +55,7 @@ static size_t step_size(uint32_t kernel)
 
 static const struct driver *driver_of(const struct gpu_stream *s)
 {
-    return &((const struct gpu_device *)s->stream.device)->driver;
+    return &((const struct gpu_device *)s->stream.device)->gpu.driver;
 }
 
 void gpu_record_begin(struct hip_stream *stream)

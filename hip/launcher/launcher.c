@@ -14,7 +14,7 @@
 
 #include "core/file.h"
 #include "core/text.h"
-#include "hip/device.h"
+#include "hip/facts.h"
 #include "hip/launcher/step_engine.h"
 
 enum { GUARD = 1 << 30, STATUS_BROKEN = 1, STATUS_FAULT = 139 };

@@ -4,7 +4,7 @@
 //
 //   mycel:nothing {}           does nothing, to measure the overhead of tasks (mycel bench tasks)
 //   mycel:hash {}              BLAKE2b-256 of a file
-//   mycel:evaluate MODEL {}    loss of a model over a file; the model is sent along (node/task/builtin/model_sent.h)
+//   mycel:evaluate MODEL {}    loss of a model over a file; the model is sent along (node/evaluate/model_sent.h)
 //   mycel:embed MODEL {}       vector of a text, by a model
 //   mycel:score MODEL {}       right answers of a model to test rows (model/answer/exact_match.h); from version 1.1 on
 //

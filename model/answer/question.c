@@ -7,7 +7,7 @@
 #include "core/check.h"
 #include "model/answer/repetition.h"
 #include "model/text/tokenizer.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum { PIECE = 1024 };  // longest token in bytes; longer ones are cut
 enum { LOOK = 64 };     // tokens from one look for repetition to the next

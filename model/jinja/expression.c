@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "model/jinja/node.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 static struct node *parse_or(struct parser *p);
 static struct node *parse_unary(struct parser *p, bool with_filter);

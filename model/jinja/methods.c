@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "model/jinja/run.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 static bool is(struct slice text, const char *other)
 {

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "model/jinja/value.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum { NUMBER = 48 };
 

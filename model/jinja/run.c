@@ -5,7 +5,7 @@
 #include "model/files/error_text.h"
 #include "model/jinja/jinja.h"
 #include "model/jinja/run.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum {
     MEMORY = 64 << 20,   // of a run ..

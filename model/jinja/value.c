@@ -10,7 +10,7 @@
 #include "core/text.h"
 #include "model/config.h"
 #include "model/jinja/jinja.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum { BYTES_A_STEP = 64 };
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "model/files/error_text.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum { LONGEST = 255, TOGETHER = 5 };  // limits in bytes: a replacement; a grapheme that is looked up as a whole
 

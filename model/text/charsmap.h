@@ -6,7 +6,7 @@
 #define MODEL_TEXT_CHARSMAP_H
 
 #include "core/error.h"
-#include "model/text/unicode.h"
+#include "core/unicode.h"
 
 struct charsmap {
     uint32_t *units;  // a double-array trie in the format of darts-clone

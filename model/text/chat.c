@@ -9,7 +9,7 @@
 #include "model/text/chat_habits.h"
 #include "model/text/chat_v1.h"
 #include "model/text/documents.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum { DAY_S = 1721952000 };  // 26 July 2024, on which Llama's templates fall back
 

@@ -10,7 +10,7 @@
 #include "core/hash.h"
 #include "model/files/error_text.h"
 #include "model/text/documents.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum {
     BLOCK = 1 << 20,      // bytes of text that are tokenised at once

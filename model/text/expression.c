@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum { NODES_MAX = 96, SETS_MAX = 64, RANGES_MAX = 32, MANY = INT32_MAX };
 

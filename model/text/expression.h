@@ -5,7 +5,7 @@
 #ifndef MODEL_TEXT_EXPRESSION_H
 #define MODEL_TEXT_EXPRESSION_H
 
-#include "model/text/unicode.h"
+#include "core/unicode.h"
 
 struct expression;
 

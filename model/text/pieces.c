@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "model/files/error_text.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 static const uint8_t bar[3] = {0xe2, 0x96, 0x81};  // U+2581
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "model/text/expression.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 // Sets of classes, a bit each.
 enum {

@@ -4,7 +4,7 @@
 #ifndef MODEL_TEXT_SPLIT_H
 #define MODEL_TEXT_SPLIT_H
 
-#include "model/text/unicode.h"
+#include "core/unicode.h"
 
 enum split_form {
     // 's|'t|'re|'ve|'m|'ll|'d| ?\p{L}+| ?\p{N}+| ?[^\s\p{L}\p{N}]+|\s+(?!\S)|\s+

@@ -11,7 +11,7 @@
 #include "model/text/pieces.h"
 #include "model/text/split.h"
 #include "model/text/unigram.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "model/text/wordpiece.h"
 
 struct tokenizer {

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "model/files/error_text.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum { TOKEN_BYTES = 128 };  // SentencePiece makes none of more than 16 letters
 

@@ -6,7 +6,7 @@
 #include "core/check.h"
 #include "model/files/error_text.h"
 #include "model/text/pieces.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 // A merge in one word: 20 bits each for left and right, the rest for its number.
 enum { SPELLED = 0x144, TOKEN_BITS = 20, MERGE_BITS = 24 };

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum { LETTERS_MAX = 100 };  // of a word; a longer one is unknown
 

@@ -4,7 +4,7 @@
 #ifndef MODEL_TEXT_WORDPIECE_H
 #define MODEL_TEXT_WORDPIECE_H
 
-#include "model/text/unicode.h"
+#include "core/unicode.h"
 #include "model/text/vocabulary.h"
 
 enum { WORDPIECE_GROWTH = 4 };

@@ -5,9 +5,6 @@
 #include <time.h>
 
 #include "core/check.h"
-#include "hip/compare.h"
-#include "model/files/base.h"
-#include "node/base_models.h"
 #include "node/clock.h"
 
 enum {
@@ -27,20 +24,10 @@ void compute_open(struct compute *c, const char *name, const struct sched_topolo
     pthread_mutex_init(&c->mutex, NULL);
 }
 
-static void close_models(struct compute *c)
-{
-    if (c->left) c->close_left(c->left);
-    c->left = NULL;
-    if (c->trainer) trainer_close(c->trainer);
-    c->trainer = NULL;
-    base_release(c->bases, c->base);
-    c->base = NULL;
-}
-
 void compute_shut(struct compute *c)
 {
-    close_models(c);
-    hip_device_close(c->device);
+    compute_leave(c, NULL, NULL);
+    if (c->device) c->close_device(c->device);
     c->device = NULL;
 }
 
@@ -69,10 +56,10 @@ void compute_renew(struct compute *c)
     pthread_mutex_unlock(&c->mutex);
 }
 
-void compute_why(struct compute *c, char out[CONFIG_WHY_SIZE])
+void compute_why(struct compute *c, char out[HIP_WHY_SIZE])
 {
     pthread_mutex_lock(&c->mutex);
-    memcpy(out, c->why, CONFIG_WHY_SIZE);
+    memcpy(out, c->why, HIP_WHY_SIZE);
     pthread_mutex_unlock(&c->mutex);
 }
 
@@ -84,34 +71,9 @@ uint32_t compute_threads(struct compute *c)
     return threads;
 }
 
-// Number of weights in the matrices that each token passes through.
-static double frozen_numbers(const struct model_config *config)
-{
-    double layer = 0;
-    for (int p = 0; p < PROJECTIONS; p++) {
-        uint32_t rows, columns;
-        config_projection(config, (enum projection)p, &rows, &columns);
-        layer += (double)rows * columns;
-    }
-    return layer * config->layers + (double)config->vocab * config->width;
-}
-
-double compute_gflop(const struct model_config *config, uint64_t steps)
-{
-    const double tokens = (double)config->batch * config->context * (double)steps;
-    const double frozen = config->adapter.rank ? frozen_numbers(config) : 0;
-    return (6e-9 * (double)tensors_parameters(config) + 4e-9 * frozen) * tokens;
-}
-
-double compute_reading_gflop(const struct model_config *config, uint64_t tokens)
-{
-    const double frozen = config->adapter.rank ? frozen_numbers(config) : 0;
-    return 2e-9 * ((double)tensors_parameters(config) + frozen) * (double)tokens;
-}
-
 // ---- the device's thread ----
 
-static void explain(struct compute *c, const char *why)
+void compute_explain(struct compute *c, const char *why)
 {
     pthread_mutex_lock(&c->mutex);
     snprintf(c->why, sizeof c->why, "%s", why);
@@ -133,30 +95,12 @@ void compute_begin(struct compute *c)
     sched_lane_bind_callback(&c->binding, 0);
 }
 
-enum core_err compute_judge(struct compute *c, enum core_err err)
-{
-    if (!c->place.gpu || c->failed) return err;
-    if (err != CORE_ERR_IO && err != CORE_ERR_NO_MEMORY && err != CORE_ERR_UNSUPPORTED && err != CORE_ERR_NOT_FOUND &&
-        err != CORE_ERR_VERIFY_FAILED)
-        return err;
-    char why[HIP_WHY_SIZE] = "";
-    if (c->device) hip_device_why(c->device, why, sizeof why);
-    if (err == CORE_ERR_VERIFY_FAILED) snprintf(why, sizeof why, HIP_COMPARE_DIFFERS);
-    if (!why[0] && !c->why[0])
-        snprintf(why, sizeof why, "%s", err == CORE_ERR_NO_MEMORY ? "out of memory" : "it does not answer");
-    if (why[0]) explain(c, why);
-    c->failed = true;
-    return err;
-}
-
 static void pause_for(uint64_t us)
 {
     nanosleep(&(struct timespec){.tv_sec = (time_t)(us / 1000000), .tv_nsec = (long)(us % 1000000) * 1000}, NULL);
 }
 
-// While the owner's programs need all processors, a step for others is suspended. A cancelled one goes on to its end,
-// since it can't be interrupted.
-static void give_way(void *context)
+void compute_give_way(void *context)
 {
     struct compute *c = context;
     struct throttle *t = &c->throttle;
@@ -165,86 +109,16 @@ static void give_way(void *context)
     throttle_wait(t);
 }
 
-enum core_err compute_device(struct compute *c, uint32_t uses, struct hip_device **out)
-{
-    *out = NULL;
-    if (!c->device) {
-        char why[HIP_WHY_SIZE] = "";
-        struct hip_options options = {.threads = c->place.threads};
-        if (!c->place.gpu) {
-            options.bind = sched_lane_bind_callback;
-            options.bind_context = &c->binding;
-            options.wait = give_way;
-            options.wait_context = c;
-        }
-        enum core_err err = hip_device_open_told(c->name, &options, &c->device, why, sizeof why);
-        explain(c, why);
-        if (!err && c->place.gpu) err = hip_compare_opened(c->device, &c->wrong);
-        if (err) return compute_judge(c, err);
-    }
-    if (c->wrong & uses) return compute_judge(c, CORE_ERR_VERIFY_FAILED);
-    *out = c->device;
-    return CORE_ERR_OK;
-}
-
 // Announces a step that takes at most this long.
 static void tell_training(const struct compute *c, uint64_t most_us)
 {
     if (!c->place.gpu && c->trained_us) atomic_store(c->trained_us, c->step_end_us + most_us);
 }
 
-static bool same_model(const struct model_config *a, const struct model_config *b)
-{
-    uint8_t x[CONFIG_ENCODED_MAX + CONFIG_NAME_SIZE], y[sizeof x];
-    struct writer v = writer_over(x, sizeof x), w = writer_over(y, sizeof y);
-    config_encode(&v, a);
-    config_encode(&w, b);
-    return v.size == w.size && memcmp(x, y, v.size) == 0;
-}
-
-static bool same_base(const struct compute *c, const struct core_hash *base)
-{
-    return base ? c->base && hash_equal(&c->base->root, base) : !c->base;
-}
-
-static enum core_err open_trainer(struct compute *c, const struct model_config *config, const struct core_hash *base)
-{
-    char why[CONFIG_WHY_SIZE] = "";
-    enum core_err err = base ? base_hold(c->bases, base, &c->base, why) : CORE_ERR_OK;
-    if (!err && base) err = model_base_fits(c->base->model, config, why);
-    const struct model_weights *frozen = !err && base ? model_base_weights(c->base->model) : NULL;
-    if (!err) err = trainer_open(&c->trainer, c->device, config, frozen, c->place.memory_bytes, why);
-    explain(c, err ? why : "");
-    if (!err) {
-        c->config = *config;
-        return CORE_ERR_OK;
-    }
-    c->trainer = NULL;
-    close_models(c);
-    return compute_judge(c, err);
-}
-
-enum core_err compute_trainer(struct compute *c, const struct model_config *config, const struct core_hash *base,
-                              enum hip_profile profile, struct trainer **out)
-{
-    *out = NULL;
-    struct hip_device *device;
-    enum core_err err = compute_device(c, HIP_USE_TRAINING, &device);
-    if (err) return err;
-    if (!c->trainer || !same_model(config, &c->config) || !same_base(c, base)) {
-        close_models(c);
-        err = open_trainer(c, config, base);
-    }
-    if (err) return err;
-    trainer_set_profile(c->trainer, profile);
-    compute_steps(c);
-    *out = c->trainer;
-    return CORE_ERR_OK;
-}
-
 void compute_leave(struct compute *c, void *left, void (*close)(void *left))
 {
-    close_models(c);
+    if (c->left) c->close_left(c->left);
+    c->awaits_next_round = false;
     c->left = left;
     c->close_left = close;
 }

@@ -1,4 +1,4 @@
-// Compute thread of one device. It owns the device and the trainer of the present model, and runs on its assigned cpus.
+// Compute thread of one device. It owns the open device and what jobs leave on it, and runs on its assigned cpus.
 // The loop assigns the cpus and memory (`place`); the thread adopts a change between two jobs, never within one.
 #ifndef NODE_COMPUTE_COMPUTE_H
 #define NODE_COMPUTE_COMPUTE_H
@@ -9,7 +9,6 @@
 #include <stdint.h>
 
 #include "hip/check_log.h"
-#include "model/trainer.h"
 #include "node/compute/throttle.h"
 #include "sched/placement.h"
 
@@ -17,23 +16,22 @@ struct compute {
     // Fixed at open.
     char name[16];  // "cpu", "nvidia:0"
     const struct sched_topology *topology;
-    struct base_models *bases;            // models that its trainers may use
+    struct base_models *const *bases;     // devices.bases
     const _Atomic uint64_t *answered_us;  // last activity of models that answer the owner on this processor; NULL: none
     _Atomic uint64_t *trained_us;         // written for models that answer others; NULL: none
     // Loop and thread, under the mutex.
     pthread_mutex_t mutex;
     struct sched_lane wanted;
     bool changed;
-    char why[CONFIG_WHY_SIZE];  // details of the last failure to open a device or a trainer
+    char why[HIP_WHY_SIZE];  // details of the last failure to open a device or a model
     // The thread only.
     struct sched_lane place;
     struct sched_lane_binding binding;
-    struct hip_device *device;
-    uint32_t wrong;  // the uses for which the open GPU differs from the CPU
-    struct trainer *trainer;
-    struct model_config config;
-    struct base *base;  // the trainer's model, held; NULL: none
-    void *left;         // see compute_leave
+    struct hip_device *device;  // opened by the first job that needs it; NULL: closed
+    void (*close_device)(struct hip_device *device);
+    uint32_t wrong;          // the uses for which the open GPU differs from the CPU
+    bool awaits_next_round;  // the state in `left` is needed again soon, so an exclusive GPU stays open
+    void *left;              // see compute_leave
     void (*close_left)(void *left);
     bool failed;           // the device has failed since compute_begin
     uint64_t step_end_us;  // for compute_pace
@@ -50,41 +48,28 @@ void compute_close(struct compute *c);  // after the thread has ended
 void compute_place_set(struct compute *c, const struct sched_lane *place);
 // Loop: closes the device before the next job, as if its place had changed.
 void compute_renew(struct compute *c);
-void compute_why(struct compute *c, char out[CONFIG_WHY_SIZE]);
+void compute_why(struct compute *c, char out[HIP_WHY_SIZE]);
 uint32_t compute_threads(struct compute *c);
-
-// Approximate work of that many training steps, in 1e9 operations: matrix products only. The backward pass takes twice
-// the forward pass, or the same if the weights are frozen.
-double compute_gflop(const struct model_config *config, uint64_t steps);
-// The same for reading that many tokens without training.
-double compute_reading_gflop(const struct model_config *config, uint64_t tokens);
 
 // ---- the device's thread ----
 
 // Begins a job: adopts a new place and forgets earlier failures.
 void compute_begin(struct compute *c);
-// Gets the device, and opens it if necessary. VERIFY_FAILED: it is a GPU whose results differ from the CPU's for one of
-// these `uses` (enum hip_use).
-CORE_MUST_USE enum core_err compute_device(struct compute *c, uint32_t uses, struct hip_device **out);
-// Gets the trainer for `config` that computes by `profile`; opens a new one if model or place have changed. `base`: the
-// model in the store that an adapter adds to (node/base_models.h); NULL: all parameters are trained.
-CORE_MUST_USE enum core_err compute_trainer(struct compute *c, const struct model_config *config,
-                                            const struct core_hash *base, enum hip_profile profile,
-                                            struct trainer **out);
-// Stores a state that a job leaves on the device for later ones, such as an open model. There is room for one: it
-// replaces the trainer, and opening a trainer closes it. NULL: only makes room.
+// Stores a state that a job leaves on the device for later ones, such as an open model. There is room for one, so
+// the state before it is closed. NULL: only makes room.
 void compute_leave(struct compute *c, void *left, void (*close)(void *left));
 // The stored state with this `close`, or NULL.
 void *compute_left(const struct compute *c, void (*close)(void *left));
-// Returns the error that the device's work ended with, and notes whether a GPU failed rather than the work: then the
-// job must run again on another device.
-CORE_MUST_USE enum core_err compute_judge(struct compute *c, enum core_err err);
+void compute_explain(struct compute *c, const char *why);  // for compute_why
+// Call this before each launch on the CPU. While the owner's programs need all processors, a step for others is
+// suspended. A cancelled one goes on to its end, since it can't be interrupted.
+void compute_give_way(void *compute);
 // Call this before the first step.
 void compute_steps(struct compute *c);
 // Call this after each step. It pauses to keep the owner's share of the device's time, and on a CPU also while models
 // answer people. It returns early when cancelled.
 void compute_pace(struct compute *c, const _Atomic bool *cancelled);
-// Closes trainer and device: they now belong to another peer, or the device is lost.
+// Closes the device and the state on it: they now belong to another peer, or the device is lost.
 void compute_shut(struct compute *c);
 
 #endif

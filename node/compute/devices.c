@@ -320,7 +320,7 @@ static void device_done(struct worker_job *job)
     d->current = NULL;
     d->busy_us += j->took_us;
     // A trainer's weights stay for the next round.
-    d->release_ms = d->compute.device ? all->rt->now_ms + (d->compute.trainer ? NEXT_ROUND_MS : 1) : 0;
+    d->release_ms = d->compute.device ? all->rt->now_ms + (d->compute.awaits_next_round ? NEXT_ROUND_MS : 1) : 0;
     sched_fair_used(&d->fair, j->kind, seconds);
     if (d->number != SCHED_NO_LANE && !j->device_failed) {
         // Only training gives a device's rate: other jobs mostly do something other than arithmetic.
@@ -331,7 +331,7 @@ static void device_done(struct worker_job *job)
     }
     bool again = j->device_failed && j->undo && !atomic_load(&job->cancelled) && !all->closing;
     if (j->device_failed) {
-        char why[CONFIG_WHY_SIZE];
+        char why[HIP_WHY_SIZE];
         compute_why(&d->compute, why);
         device_lose(all, d, why);
     }
@@ -438,6 +438,7 @@ void devices_stop(struct devices *all)
     for (uint32_t i = 0; i < all->count; i++) worker_stop(&all->device[i].worker);
     for (uint32_t i = 0; i < all->count + 2; i++) {
         struct device *d = i < all->count ? &all->device[i] : i == all->count ? &all->aside : &all->lent;
+        compute_shut(&d->compute);  // the drivers, which close next, own what its state refers to
         for (int kind = 0; kind < SCHED_CLASSES; kind++) {
             for (struct device_job *j; (j = pop(d, (enum sched_class)kind));) {
                 j->job.err = CORE_ERR_INTERRUPTED;

@@ -13,7 +13,7 @@
 #define NODE_COMPUTE_DEVICES_H
 
 #include "node/compute/compute.h"
-#include "node/compute/rates.h"
+#include "node/compute/device_kernels.h"
 #include "node/compute/worker.h"
 #include "sched/allocation.h"
 #include "sched/claims.h"
@@ -34,7 +34,7 @@ struct device_job {
     bool for_others;            // not requested by the owner: it has the lowest priority, and may be suspended
     bool aside;                 // on the CPU it runs beside other work, at low priority
     bool stay;                  // if submitted again, it goes to the same device, unless that is lost
-    bool mapped;                // it uses a mapped model file (node/base_models.h), so it must run on the CPU
+    bool mapped;                // it uses a mapped model file (node/models/base_models.h), so it must run on the CPU
     bool infers;                // it needs the kernels of answers, besides those of training
     const struct device *near;  // device with its data; NULL: none
     // On the device's thread.
@@ -67,7 +67,7 @@ struct device {
     uint64_t current_since_us;
     uint64_t release_ms;  // a GPU in exclusive mode is closed if it is still idle then; 0: it isn't open
     bool trying, tried;   // it is being measured or probed; it has been
-    char why[CONFIG_WHY_SIZE];
+    char why[HIP_WHY_SIZE];
     uint64_t losses;
     uint64_t answering_bytes;  // GPU memory used by a served model
     struct rates rates;        // zero: not measured yet
@@ -86,8 +86,9 @@ struct devices_watch {
 
 struct devices {
     struct runtime *rt;
-    struct base_models *bases;           // models that trainers may use
-    const struct node_options *options;  // limits set by the owner
+    const struct device_kernels *kernels;  // NULL: none, so no device is measured
+    struct base_models *bases;             // open models that jobs share; set by the driver that owns them
+    const struct node_options *options;    // limits set by the owner
     struct sched_topology *topology;
     uint64_t memory_bytes;  // memory of this peer's part of the machine
     struct spare spare;     // memory that no program needs
@@ -123,7 +124,8 @@ struct devices {
 // Checks the owner's limits, opens the CPU and begins to look for GPUs in the background; if the limits name or count
 // GPUs, it looks for them at once. USAGE, NO_MEMORY and system errors, with a sentence in `why` (SCHED_WHY_SIZE bytes).
 CORE_MUST_USE enum core_err devices_open(struct devices *all, char *why);
-// Ends all threads. Waiting jobs get `finished` with INTERRUPTED at the next inbox_take, or here.
+// Ends all threads, and closes the devices. Waiting jobs get `finished` with INTERRUPTED at the next inbox_take,
+// or here.
 void devices_stop(struct devices *all);
 void devices_close(struct devices *all);
 

@@ -21,7 +21,7 @@ static void device_open(struct devices *all, struct device *d, const char *calle
     snprintf(d->name, sizeof d->name, "%s", called);
     sched_fair_open(&d->fair);
     compute_open(&d->compute, name, all->topology, place);
-    d->compute.bases = all->bases;
+    d->compute.bases = &all->bases;
     d->compute.answered_us = &all->answered_us;
     d->compute.trained_us = &all->trained_us;
     d->compute.throttle.all = &all->throttles;
@@ -271,15 +271,6 @@ enum core_err devices_limit(struct devices *all, const struct node_options *o, c
     return err;
 }
 
-static void cpu_facts(uint32_t threads, struct hip_facts *out)
-{
-    struct hip_device *device;
-    if (hip_device_open("cpu", NULL, &device)) return;
-    hip_device_facts(device, out);
-    hip_device_close(device);
-    out->threads = threads;
-}
-
 enum core_err devices_open(struct devices *all, char *why)
 {
     const struct node_options *o = all->options;
@@ -295,7 +286,7 @@ enum core_err devices_open(struct devices *all, char *why)
     devices_look_at_memory(all);
     struct hip_facts *cpu = &all->device[DEVICE_CPU].facts;
     devices_place(all);
-    cpu_facts(compute_threads(&all->device[DEVICE_CPU].compute), cpu);
+    (void)hip_cpu_facts(compute_threads(&all->device[DEVICE_CPU].compute), cpu);
     rates_recall(&all->rt->home, "cpu", cpu, &all->device[DEVICE_CPU].rates);
     err = device_start(all, &all->device[DEVICE_CPU]);
     if (!err) err = device_start(all, &all->aside);

@@ -18,12 +18,8 @@ struct try_job {
 static void try_run(struct device_job *device_job, struct compute *c)
 {
     struct try_job *t = (struct try_job *)device_job;
-    struct hip_device *device;
-    enum core_err err = compute_device(c, 0, &device);
-    if (!err) err = compute_judge(c, rates_measure(device, try_seconds, &t->rates));
-    device_job->job.err = err;
-    if (err) return;
-    hip_device_facts(device, &t->facts);
+    device_job->job.err = t->devices->kernels->measure(c, try_seconds, &t->facts, &t->rates);
+    if (device_job->job.err) return;
     // An error only means that the rate is measured again after the next start.
     if (rates_keep(&t->devices->rt->home, c->name, &t->facts, &t->rates)) return;
 }
@@ -75,7 +71,7 @@ static void try_finished(struct worker_job *job)
 
 void device_measure(struct devices *all, struct device *d)
 {
-    if (d->trying || d->number == SCHED_NO_LANE || all->closing) return;
+    if (!all->kernels || d->trying || d->number == SCHED_NO_LANE || all->closing) return;
     struct try_job *t = calloc(1, sizeof *t);
     if (!t) return;
     struct sched_lane_load *load = &all->load.lanes[d->number];

@@ -226,16 +226,6 @@ json_t *hw_peer_json(struct devices *all, const char *name)
 
 // ---- without a daemon ----
 
-static void measure_one(const char *name, uint32_t threads, struct rates *rates, char *why, size_t size)
-{
-    struct hip_device *device;
-    struct hip_options options = {.threads = threads};
-    if (hip_device_open_told(name, &options, &device, why, size)) return;
-    enum core_err err = rates_measure(device, 0.5, rates);
-    if (err) snprintf(why, size, "measuring it failed: %s", core_error_text(err));
-    hip_device_close(device);
-}
-
 // The home may be missing: then nothing is stored.
 static struct home home_of(const char *path)
 {
@@ -244,11 +234,11 @@ static struct home home_of(const char *path)
     return h;
 }
 
-static json_t *look_at(const struct home *home, bool measure, struct hip_found *f)
+static json_t *look_at(const struct home *home, const struct device_kernels *measure, struct hip_found *f)
 {
     struct rates rates = {0};
     if (f->usable && measure) {
-        measure_one(f->name, f->facts.threads, &rates, f->why, sizeof f->why);
+        measure->measure_found(f, &rates, f->why);
         f->usable = !f->why[0];
     }
     if (!f->usable) return hw_unusable_json(f);
@@ -265,13 +255,8 @@ void hw_find_cpu(const struct sched_topology *t, struct hip_found *cpu)
 {
     struct sched_placement plan;
     sched_placement_plan(&(struct sched_request){.topology = t, .peers = 1}, &plan);
-    struct hip_device *device;
-    struct hip_options options = {.threads = plan.lanes[plan.lanes_count - 1].threads};
     *cpu = (struct hip_found){.name = "cpu"};
-    if (hip_device_open_told("cpu", &options, &device, cpu->why, sizeof cpu->why)) return;
-    cpu->usable = true;
-    hip_device_facts(device, &cpu->facts);
-    hip_device_close(device);
+    cpu->usable = hip_cpu_facts(plan.lanes[plan.lanes_count - 1].threads, &cpu->facts);
 }
 
 // Files that root made in another user's home would be closed to its peer.
@@ -300,7 +285,7 @@ enum core_err hw_begin(const char *home, struct sched_topology **topology, struc
     return err;
 }
 
-enum core_err node_hw(const char *home, bool measure, json_t **out, struct node_failure *why)
+enum core_err node_hw(const char *home, const struct device_kernels *measure, json_t **out, struct node_failure *why)
 {
     struct sched_topology *t;
     *out = NULL;

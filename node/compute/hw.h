@@ -7,6 +7,7 @@
 
 #include "node/node.h"
 
+struct device_kernels;
 struct devices;
 struct hip_facts;
 struct hip_found;
@@ -17,10 +18,12 @@ struct sched_topology;
 // Without a daemon: reads the topology and opens every device, which is slow. With `measure` it times each one for
 // about a second; otherwise the report has the rates stored in the home. Blocks; CORE_ERR_IO: the machine can't be
 // read.
-CORE_MUST_USE enum core_err node_hw(const char *home, bool measure, json_t **out, struct node_failure *why);
+CORE_MUST_USE enum core_err node_hw(const char *home, const struct device_kernels *measure, json_t **out,
+                                    struct node_failure *why);
 // The same with a test of each device (hw_test.c), whose verdict on GPUs is stored in the home. It takes less than two
 // minutes, and forks: the process must have one thread.
-CORE_MUST_USE enum core_err node_hw_test(const char *home, json_t **out, struct node_failure *why);
+CORE_MUST_USE enum core_err node_hw_test(const char *home, const struct device_kernels *kernels, json_t **out,
+                                         struct node_failure *why);
 // Report for the machine described by the file at `path` (hwloc's XML), and for each of `peers` on it; its GPUs are
 // assumed to work. USAGE: no machine has that many peers; errors of reading the file (sched_topology_open_file).
 CORE_MUST_USE enum core_err node_hw_plan(const char *path, uint64_t peers, json_t **out, struct node_failure *why);

@@ -19,6 +19,7 @@
 #include "node/compute/hw_trial.h"
 #include "node/home/settings.h"
 #include "sched/placement.h"
+#include "node/compute/device_kernels.h"
 
 enum {
     GPUS_MS = 100000,  // since the beginning
@@ -34,6 +35,7 @@ struct child {
 
 // In memory that the children share. The CPU is the first.
 struct test {
+    const struct device_kernels *kernels;
     struct hip_found found[SUBJECTS];
     struct hw_trial trials[SUBJECTS];
     uint32_t count;
@@ -74,7 +76,7 @@ static void trial_start(struct test *t, uint32_t i, struct child *c)
 {
     t->trials[i] = (struct hw_trial){0};
     if (!child_start(c)) return;
-    hw_trial_run(t->found[i].name, t->found[i].facts.threads, &t->trials[i]);
+    t->kernels->trial(t->found[i].name, t->found[i].facts.threads, &t->trials[i]);
     _exit(0);
 }
 
@@ -192,7 +194,8 @@ static json_t *run_test(struct test *t, const struct sched_topology *topology)
                      json_number((double)(node_clock_ms() - begun_ms) / 1e3));
 }
 
-enum core_err node_hw_test(const char *home, json_t **out, struct node_failure *why)
+enum core_err node_hw_test(const char *home, const struct device_kernels *kernels, json_t **out,
+                           struct node_failure *why)
 {
     struct sched_topology *topology;
     *out = NULL;
@@ -200,6 +203,7 @@ enum core_err node_hw_test(const char *home, json_t **out, struct node_failure *
     if (err) return err;
     struct test *t = mmap(NULL, sizeof *t, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (t != MAP_FAILED) {
+        t->kernels = kernels;
         *out = run_test(t, topology);
         munmap(t, sizeof *t);
     }

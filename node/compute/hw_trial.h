@@ -3,7 +3,7 @@
 #ifndef NODE_COMPUTE_HW_TRIAL_H
 #define NODE_COMPUTE_HW_TRIAL_H
 
-#include "hip/compare.h"
+#include "hip/check_log.h"
 #include "node/compute/rates.h"
 
 struct hw_trial {
@@ -19,8 +19,5 @@ struct hw_trial {
     uint32_t tokens;      // of its prompt, and of its training step
     double prompt_tokens_per_s, written_tokens_per_s, lesson_tokens_per_s, fp32_tokens_per_s;
 };
-
-// `name` as for hip_device_open; `threads` are the CPU's. The CPU is compared with its portable kernels.
-void hw_trial_run(const char *name, uint32_t threads, struct hw_trial *t);
 
 #endif

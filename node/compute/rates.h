@@ -3,17 +3,13 @@
 #ifndef NODE_COMPUTE_RATES_H
 #define NODE_COMPUTE_RATES_H
 
-#include "hip/device.h"
+#include "hip/facts.h"
 #include "node/home/home.h"
 
 struct rates {
     double gflops;        // repro-fp32 matrix products, 1e9 operations a second
     double gbytes_per_s;  // reads and writes of the device's memory, 1e9 bytes a second
 };
-
-// Takes about `seconds`; sizes grow until a single launch is long enough to time. VERIFY_FAILED: the device computes
-// wrong products; errors of the device, NO_MEMORY.
-CORE_MUST_USE enum core_err rates_measure(struct hip_device *d, double seconds, struct rates *out);
 
 // Gets the stored rates of the device with these facts; false: there are none.
 bool rates_recall(const struct home *h, const char *name, const struct hip_facts *facts, struct rates *out);

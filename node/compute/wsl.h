@@ -5,7 +5,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "hip/device.h"
+#include "hip/facts.h"
 
 struct wsl {
     bool here;

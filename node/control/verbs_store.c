@@ -60,7 +60,7 @@ static struct digits_list find_digits(const struct keeper *k, const char *text, 
         *root = candidate;
         digits_add(&list, strlen(text), candidate.bytes, CORE_HASH_SIZE, NULL);
     }
-    k->of_runs->named(k->runs, text, &list, root);
+    if (k->of_runs) k->of_runs->named(k->runs, text, &list, root);
     return list;
 }
 

@@ -253,5 +253,5 @@ void verb_store_ls(struct keeper *k, struct session *s)
     l->limit = session_count(s, "limit", UINT32_MAX);
     s->state = l;
     s->hooks = (struct session_hooks){.tick = ls_tick, .flows = true, .closed = ls_closed};
-    session_send(s, json_pack("{s:o}", "runs", k->of_runs->list(k, l->rows)));
+    session_send(s, json_pack("{s:o}", "runs", k->of_runs ? k->of_runs->list(k, l->rows) : json_array()));
 }

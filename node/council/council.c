@@ -5,7 +5,6 @@
 
 #include "core/check.h"
 #include "core/json_values.h"
-#include "jobs/train/runs.h"
 #include "node/clock.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
@@ -13,6 +12,8 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/store/keeper.h"
+#include "node/parts.h"
+#include "node/voted_runs.h"
 
 // More than this after a proposal's end, others have carried it out, or owners have reverted it.
 enum { FRESH_MS = 86400000 };
@@ -146,14 +147,13 @@ void council_tick(struct council_part *c)
 
 // ---- reports ----
 
-static void about_run(json_t *o, struct slice description)
+static void about_run(const struct council_part *c, json_t *o, struct slice description)
 {
-    struct run_spec *spec = malloc(sizeof *spec);
+    const struct voted_runs *voted = c->parts->voted_runs;
     struct core_hash run;
-    const bool sound = spec && !run_spec_decode(description, spec, &run);
-    json_object_set_new(o, "run", sound ? json_hash(&run) : json_null());
-    json_object_set_new(o, "name", json_string(sound ? spec->name : ""));
-    free(spec);
+    json_t *name = voted ? voted->identify(description, &run) : NULL;
+    json_object_set_new(o, "run", name ? json_hash(&run) : json_null());
+    json_object_set_new(o, "name", name ? name : json_string(""));
 }
 
 // Lists the members that a sponsor has invited: those that would stay members, according to the proposal, and those
@@ -181,9 +181,9 @@ static void about_what(const struct council_part *c, json_t *o, const struct cou
 {
     char name[64];
     switch (p->act) {
-    case COUNCIL_START: about_run(o, p->description); break;
+    case COUNCIL_START: about_run(c, o, p->description); break;
     case COUNCIL_CHANGE:
-        about_run(o, p->description);
+        about_run(c, o, p->description);
         json_object_set_new(o, "run", json_hash(&p->object));  // the new run is known once that one has ended
         break;
     case COUNCIL_END: json_object_set_new(o, "run", json_hash(&p->object)); break;

@@ -6,17 +6,17 @@
 #include "core/defaults.h"
 #include "core/json_values.h"
 #include "core/text.h"
-#include "jobs/train/runs.h"
 #include "node/clock.h"
 #include "node/control/control_server.h"
 #include "node/control/digits.h"
 #include "node/control/names.h"
-#include "node/models/run_names.h"
 #include "node/control/verbs_store.h"
 #include "node/council/council.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/home/self.h"
+#include "node/parts.h"
+#include "node/voted_runs.h"
 
 enum { OPENED_MS = 5000, DAY_S = 86400, LASTS_S = DEFAULT_VOTING_DAYS * DAY_S };
 
@@ -186,12 +186,12 @@ static bool read_trust(struct council_part *c, struct session *s, struct council
 }
 
 // Finds a run without training, such as a task, by the first digits of its id; NULL: none, or several.
-static const struct job *job_begins(const struct peer *peer, const char *text)
+static const struct job *job_begins(const struct peer *peer, const struct voted_runs *voted, const char *text)
 {
     const struct job *job, *found = NULL;
     uint32_t count = 0;
     for (uint32_t i = 0; (job = peer_job_at(peer, i, NULL)); i++) {
-        if (job->kind == &council_kind || job->kind == &train_kind) continue;
+        if (job->kind == &council_kind || (voted && job->kind == voted->kind)) continue;
         if (!digits_begin(text, job->run.bytes, CORE_HASH_SIZE)) continue;
         found = job;
         count++;
@@ -201,15 +201,18 @@ static const struct job *job_begins(const struct peer *peer, const char *text)
 
 static bool read_end(struct council_part *c, struct session *s, struct council_proposal *p)
 {
-    struct run_status status;
+    const struct voted_runs *voted = c->parts->voted_runs;
     const char *text = session_text(s, "of");
-    const struct job *task = text && !run_fits(c->runs, text) ? job_begins(c->protocol->peer, text) : NULL;
+    const bool names_task = text && !(voted && voted->fits(c->runs, text));
+    const struct job *task = names_task ? job_begins(c->protocol->peer, voted, text) : NULL;
     if (task && !job_ended(task)) {
         p->object = task->run;
         return true;
     }
-    if (!run_named(c->runs, s, text, &p->object)) return false;
-    if (peer_run_find(c->protocol->peer, &p->object, &status) && status.stage != ROUND_ENDED) return true;
+    if (!voted) session_fail(s, CORE_ERR_NOT_FOUND, "'mycel task ls' lists them", "no such task is in progress");
+    if (!voted || !voted->find(c->runs, s, text, &p->object)) return false;
+    const struct job *run = peer_job_find(c->protocol->peer, &p->object, voted->kind);
+    if (run && !job_ended(run)) return true;
     session_fail(s, CORE_ERR_REFUSED, "'mycel runs' lists the runs in progress", "the run %s has ended",
                  session_text(s, "of"));
     return false;

@@ -45,7 +45,7 @@ static void look_at_devices(const char *home, int out)
 {
     struct node_failure why;
     json_t *hw;
-    enum core_err err = node_hw(home, false, &hw, &why);
+    enum core_err err = node_hw(home, NULL, &hw, &why);
     char *text = err ? NULL : json_dumps(hw, JSON_COMPACT);
     for (size_t at = 0; text && text[at];) {
         ssize_t n = write(out, text + at, strlen(text + at));

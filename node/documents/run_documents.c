@@ -125,7 +125,7 @@ static bool is_known(const struct run_documents *r, const struct core_hash *run)
     return false;
 }
 
-// The copy stays until the run is removed (node/models/removed_runs.h).
+// The copy stays until the run is removed (node/runs/removed_runs.h).
 static bool begin(struct run_documents *r, const struct core_hash *root)
 {
     struct shared_store *s = r->runs->store;

@@ -1,7 +1,7 @@
 #include "node/documents/text_model.h"
 
-#include "model/text/utf8.h"
-#include "node/base_models.h"
+#include "core/utf8.h"
+#include "node/models/base_models.h"
 #include "node/compute/devices.h"
 
 enum core_err text_model_open(struct text_model *m, const struct core_hash *model)

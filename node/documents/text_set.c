@@ -8,7 +8,7 @@
 
 #include "core/sign.h"
 #include "model/text/documents.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "node/documents/named_texts.h"
 #include "node/store/shared_files.h"
 

@@ -36,8 +36,8 @@
 //   HOME/offers/, offered this peer's offers with their logs, and other members' (node/steps/offers.h)
 //   HOME/runs/RUN/        a run: journal, old decisions (node/home/old_decisions.h), parameters, inner states and
 //                         updates (node/models/snapshot.h), its end (node/models/finished_runs.h)
-//   HOME/runs/forgotten   jobs removed from this peer (node/models/removed_runs.h); counted: credits from them
-//                         (node/models/credits.h)
+//   HOME/runs/forgotten   jobs removed from this peer (node/runs/removed_runs.h); counted: credits from them
+//                         (node/runs/credits.h)
 //   HOME/tasks/           other members' running programs (node/task/tasks.h); emptied at the start
 //   HOME/task-logs/       output and results that commands have fetched (tools/task/task_record.h)
 //   HOME/store/           chunks and objects by hash; shelves/ has the members' inventories (node/store/inventories.h),

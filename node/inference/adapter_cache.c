@@ -6,6 +6,7 @@
 #include "model/files/base.h"
 #include "model/tensors.h"
 #include "node/store/shared_store.h"
+#include "node/models/tensor_files.h"
 
 static void close_texts(struct cached_adapter *d)
 {

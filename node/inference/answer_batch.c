@@ -8,7 +8,7 @@
 
 #include "core/check.h"
 #include "model/files/sampling_defaults.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "node/inference/conversation.h"
 #include "node/inference/generate.h"
 #include "node/runtime.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "jobs/serve/route.h"
-#include "node/base_models.h"
+#include "node/models/base_models.h"
 #include "node/compute/devices.h"
 #include "node/home/self.h"
 #include "node/inference/loop_call.h"

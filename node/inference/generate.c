@@ -7,7 +7,7 @@
 #include "api/prompt.h"
 #include "core/check.h"
 #include "model/tensors.h"
-#include "node/base_models.h"
+#include "node/models/base_models.h"
 #include "node/compute/devices.h"
 #include "node/inference/conversation.h"
 #include "node/inference/loop_call.h"

@@ -1,7 +1,7 @@
 #include "node/inference/loaded.h"
 
 #include "model/files/base.h"
-#include "node/base_models.h"
+#include "node/models/base_models.h"
 
 // ROWS: tokens of a pass that suit a processor's caches, and that keep a GPU busy; the bits are the same. PIECE: tokens
 // of a piece, when a model that writes reads a text, as in `mycel embed`.

@@ -1,5 +1,5 @@
 // Open model: its weights, and what its file says about texts. Files are mapped once for all who use them
-// (node/base_models.h); a run may have trained the weights instead. One thread opens it; then any thread may read it.
+// (node/models/base_models.h); a run may have trained the weights instead. One thread opens it; then any thread may read it.
 #ifndef NODE_INFERENCE_LOADED_H
 #define NODE_INFERENCE_LOADED_H
 

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "model/files/base.h"
-#include "node/base_models.h"
+#include "node/models/base_models.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
 #include "node/inference/yield_rule.h"

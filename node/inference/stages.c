@@ -7,7 +7,7 @@
 #include "core/check.h"
 #include "core/json_values.h"
 #include "model/files/base.h"
-#include "node/base_models.h"
+#include "node/models/base_models.h"
 #include "node/compute/devices.h"
 #include "node/control/names.h"
 #include "node/net/network.h"

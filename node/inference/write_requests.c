@@ -8,7 +8,7 @@
 #include "model/answer/state.h"
 #include "model/files/base.h"
 #include "model/files/error_text.h"
-#include "node/base_models.h"
+#include "node/models/base_models.h"
 #include "node/clock.h"
 #include "node/inference/pipeline.h"
 

@@ -24,16 +24,6 @@ const struct finished_runs_run *finished_runs_find(const struct runs *runs, cons
     return NULL;
 }
 
-struct core_hash *finished_runs_and_open(const struct runs *runs, uint32_t *count)
-{
-    struct core_hash *ids = malloc((runs->count + runs->finished_count + 1) * sizeof *ids);
-    *count = 0;
-    for (uint32_t i = 0; ids && i < runs->finished_count; i++) ids[(*count)++] = runs->finished[i].id;
-    for (uint32_t i = 0; ids && i < runs->count; i++)
-        if (!finished_runs_find(runs, &runs->items[i]->id)) ids[(*count)++] = runs->items[i]->id;
-    return ids;
-}
-
 static enum core_err keep(struct runs *runs, const struct finished_runs_run *run)
 {
     if (runs->finished_count == runs->finished_capacity) {
@@ -193,75 +183,6 @@ static enum core_err ended_read(const struct home *home, const struct core_hash 
     return err;
 }
 
-// ---- its journal ----
-
-struct reading {
-    const struct core_hash *run;
-    uint64_t from, height;  // first wanted height; last one passed on or skipped
-    bool (*record)(void *to, uint32_t kind, struct slice payload);
-    void *to;
-};
-
-static bool lasting(void *context, uint32_t kind, struct slice payload)
-{
-    (void)context, (void)payload;
-    return kind == RUN_PERSIST_SPEC || kind == RUN_PERSIST_DECISION || kind == RUN_PERSIST_EVIDENCE ||
-           kind == RUN_PERSIST_BASE || kind == RUN_PERSIST_FAILURE || kind == RUN_PERSIST_LEARNED;
-}
-
-static bool read_one(void *context, uint32_t kind, struct slice payload)
-{
-    struct reading *r = context;
-    const bool decision = kind == RUN_PERSIST_DECISION;
-    if (payload.size < CORE_HASH_SIZE || memcmp(payload.data, r->run->bytes, CORE_HASH_SIZE)) return false;
-    if (!lasting(NULL, kind, payload)) return true;
-    struct reader in = reader_over(payload.data + CORE_HASH_SIZE, payload.size - CORE_HASH_SIZE);
-    const uint64_t height = decision ? read_u64(&in) : 0;
-    if ((decision ? height >= r->from : !r->from) && !r->record(r->to, kind, payload)) return false;
-    if (decision) r->height = height;
-    return true;
-}
-
-// Passes on old decisions that left the journal earlier. Returns the height after them; 0: no more are wanted.
-static uint64_t tell_old(struct runs *runs, const struct core_hash *run, uint64_t from,
-                         bool (*record)(void *to, uint32_t kind, struct slice payload), void *to)
-{
-    enum { SIZE = CORE_HASH_SIZE + 8 + 4 + LEDGER_VALUE_LIMIT + 4 + LEDGER_CERTIFICATE_LIMIT };
-    struct slice value, certificate;
-    uint8_t *bytes = NULL;
-    bool more = true;
-    for (; more && old_decisions_read(&runs->old, &runs->rt->home, run, from, &value, &certificate); from++) {
-        if (!bytes && !(bytes = malloc(SIZE))) return 0;
-        struct writer w = writer_over(bytes, SIZE);
-        write_hash(&w, run);
-        write_u64(&w, from);
-        write_slice(&w, value);
-        write_slice(&w, certificate);
-        more = !w.overflowed && record(to, RUN_PERSIST_DECISION, (struct slice){bytes, w.size});
-    }
-    free(bytes);
-    return more ? from : 0;
-}
-
-void finished_runs_journal(void *context, const struct core_hash *run, uint64_t from,
-                           bool (*record)(void *to, uint32_t kind, struct slice payload), void *to)
-{
-    struct runs *runs = context;
-    runtime_on_loop(runs->rt);
-    char name[RUN_FILE_NAME], path[HOME_PATH_SIZE + 256];
-    run_file_name(name, run, "journal");
-    home_file(&runs->rt->home, name, path);
-    // A member that catches up asks for the decisions after the last answer.
-    if (from > 0 && !(from = tell_old(runs, run, from, record, to))) return;
-    const bool goes_on = from > 0 && runs->read.height == from && hash_equal(&runs->read.run, run);
-    uint64_t at = goes_on ? runs->read.at : 0;
-    struct reading reading = {.run = run, .from = from, .height = goes_on ? from - 1 : 0, .record = record, .to = to};
-    if (journal_read(path, &at, read_one, &reading)) return;
-    runs->read.run = *run;
-    runs->read.height = reading.height + 1;
-    runs->read.at = at;
-}
-
 // ---- putting to rest ----
 
 struct rest_job {
@@ -280,7 +201,7 @@ static void rest_run(struct worker_job *job, struct worker *w)
     home_file(j->home, name, path);
     struct journal journal;
     job->err = journal_open(&journal, path, NULL, NULL);
-    if (!job->err) job->err = journal_rewrite(&journal, path, lasting, NULL);
+    if (!job->err) job->err = journal_rewrite(&journal, path, run_record_lasts, NULL);
     journal_close(&journal);
     if (!job->err) job->err = ended_write(j->home, &j->ended);
 }
@@ -359,7 +280,8 @@ static void begin_rest(struct runs *runs, struct local_run *r, const struct run_
     }
     e->note_count = r->note_count;
     if (r->note_count) memcpy(e->notes, r->notes, r->note_count * sizeof *e->notes);
-    journal_close(&r->journal);
+    struct run_folder *folder = run_folders_find(runs->folders, &r->id);
+    if (folder) journal_close(&folder->journal);
     j->job = (struct worker_job){.name = "rest", .priority = JOB_NORMAL, .run = rest_run, .done = rest_done};
     j->runs = runs;
     j->home = &runs->rt->home;
@@ -503,7 +425,7 @@ bool finished_runs_restore(struct runs *runs, const struct core_hash *run)
     struct ended e;
     if (ended_read(&runs->rt->home, run, &e)) return false;
     struct run_spec *spec = calloc(1, sizeof *spec);
-    if (spec) finished_runs_journal(runs, run, 0, take_spec, spec);
+    if (spec) run_folders_replay(runs->folders, run, 0, take_spec, spec);
     if (spec) e.resting.origin = (struct job_origin){spec->creator, train_kind.number, spec->created_ms};
     const bool whole =
         spec && spec->elements && !peer_rest_note(runs->protocol->peer, &e.resting) && !keep(runs, &e.run);

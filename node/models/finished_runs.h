@@ -37,14 +37,9 @@ void finished_runs_close(struct runs *runs);
 
 // Call it once a second, and when a run ends: puts runs to rest when possible.
 void finished_runs_tick(struct runs *runs);
-// For peer_options.journal; `context` is the struct runs.
-void finished_runs_journal(void *context, const struct core_hash *run, uint64_t from,
-                           bool (*record)(void *to, uint32_t kind, struct slice payload), void *to);
 
 const struct finished_runs_run *finished_runs_find(const struct runs *runs,
                                                    const struct core_hash *run);  // NULL: it doesn't rest
-// The ids of all known runs, resting or not; the caller frees them. NULL: no memory.
-struct core_hash *finished_runs_and_open(const struct runs *runs, uint32_t *count);
 // The model that it trained; zero: none.
 struct core_hash finished_runs_base(const struct finished_runs_run *run);
 struct core_id finished_runs_creator(const struct finished_runs_run *run);

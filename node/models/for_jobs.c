@@ -21,6 +21,7 @@
 #include "node/store/catalog.h"
 #include "node/store/shared_store.h"
 #include "store/object.h"
+#include "node/models/tensor_files.h"
 
 enum { SHORT_ID = 8 };
 
@@ -212,9 +213,9 @@ static bool adopt(struct keeper *k, const struct core_hash *root, void (*done)(v
     a->done = done;
     a->context = context;
     const struct catalog_object *found = catalog_find(k->runs->catalog, root);
-    if (found && found->kind == CATALOG_PARAMS) {
+    if (found && tensor_file_of(found)->kind == CATALOG_PARAMS) {
         memcpy(a->file, found->name, sizeof a->file);
-        a->config = found->config;
+        a->config = tensor_file_of(found)->config;
     }
     worker_submit(&k->files, &a->job);
     return true;

@@ -5,7 +5,7 @@
 
 #include "core/bytes.h"
 #include "node/clock.h"
-#include "node/models/removed_runs.h"
+#include "node/models/run_objects.h"
 #include "node/runtime.h"
 
 enum { ITEM_SIZE = CORE_HASH_SIZE + 8, DAY_S = 86400 };
@@ -74,7 +74,7 @@ void peer_model_cache_drop(struct peer_model_cache *h, const struct core_hash *m
     const struct core_hash gone = *model;
     memmove(item, item + 1, (size_t)(h->items + --h->count - item) * sizeof *item);
     save(h);
-    removed_runs_object(h->runs, &gone);
+    run_objects_release(h->runs, &gone);
 }
 
 bool peer_model_cache_old(const struct peer_model_cache *h, struct core_hash *model)

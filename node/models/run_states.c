@@ -10,6 +10,7 @@
 #include "node/models/runs.h"
 #include "node/runtime.h"
 #include "node/store/catalog.h"
+#include "node/models/tensor_files.h"
 
 enum {
     ROUND_ELEMENT_BYTES = 4 * sizeof(float),  // a round's files have parameters, momentum and two moments
@@ -57,10 +58,11 @@ void runs_snapshot_add(struct runs *runs, struct local_run *run, struct snapshot
     check(state->elements == run->spec.elements);
     char name[RUN_FILE_NAME];
     run_params_name(name, &run->id, state->round, state->attempt);
-    catalog_add(runs->catalog, &run->id, &state->params_hash, name, CATALOG_PARAMS, state->round, &run->spec.model);
+    tensor_file_offer(runs->catalog, &run->id, &state->params_hash, name, CATALOG_PARAMS, state->round,
+                      &run->spec.model);
     if (state->momentum)
-        catalog_add(runs->catalog, &run->id, &state->outer_hash, name, CATALOG_MOMENTUM, state->round,
-                    &run->spec.model);
+        tensor_file_offer(runs->catalog, &run->id, &state->outer_hash, name, CATALOG_MOMENTUM, state->round,
+                          &run->spec.model);
     if (run->states[0] && run->states[0]->round > state->round) {  // fetched for an audit: its file is enough
         snapshot_release(state);
         return;

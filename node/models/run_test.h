@@ -1,6 +1,6 @@
 // Test of a run (`train --test`): how many test rows its model answers rightly before and after the training. Only the
 // peer that started the run has it. The verb `train` begins it (node/train/train_test.h), and the driver of tasks has
-// the rows scored (node/task/builtin/run_scores.h). Loop's thread, except where noted.
+// the rows scored (node/evaluate/run_scores.h). Loop's thread, except where noted.
 //
 //   HOME/runs/RUN/test        this state, as JSON
 //   HOME/runs/RUN/test-rows   the rows (model/text/test_rows.h), until the test is over

@@ -1,11 +1,8 @@
 #include "node/models/runs.h"
 
-#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "core/check.h"
 #include "node/models/best_round.h"
@@ -15,12 +12,9 @@
 #include "node/models/finished_runs.h"
 #include "node/net/network.h"
 #include "node/protocol.h"
-#include "node/models/removed_runs.h"
 #include "node/models/run_certificates.h"
-#include "node/home/run_journal.h"
 #include "node/runtime.h"
-
-enum { PARK_MS = 2000 };  // after the last record in the journal of a task, a group or the council
+#include "node/models/tensor_files.h"
 
 struct local_run *runs_find(struct runs *runs, const struct core_hash *run)
 {
@@ -40,7 +34,6 @@ struct local_run *runs_add(struct runs *runs, const struct core_hash *run)
     struct local_run *r = calloc(1, sizeof *r);
     if (!r) return NULL;
     r->id = *run;
-    r->journal.fd = -1;
     r->test = run_test_load(&runs->rt->home, run);
     runs->items[runs->count++] = r;
     return r;
@@ -57,21 +50,12 @@ struct local_run *runs_get(struct runs *runs, const struct core_hash *run, enum 
         r = runs_add(runs, run);
         if (!r) *err = CORE_ERR_NO_MEMORY;
     }
-    if (!r || r->journal.fd >= 0) return r;
-    char name[RUN_FILE_NAME], path[HOME_PATH_SIZE + 256];
-    run_file_name(name, run, "journal");
-    *err = home_make_folders(&runs->rt->home, name);
-    if (*err) return r;
-    r->unmade |= !r->parked;
-    r->parked = false;
-    home_file(&runs->rt->home, name, path);
-    *err = journal_open(&r->journal, path, NULL, NULL);
+    if (r) *err = run_folders_make(runs->folders, run);
     return r;
 }
 
 static void run_free(struct local_run *r)
 {
-    journal_close(&r->journal);
     runs_snapshots_release(r);
     run_inner_release(r->pending);
     run_text_release(&r->text);
@@ -95,6 +79,7 @@ void runs_forget(struct runs *runs, struct local_run *run)
     uint32_t at = 0;
     while (runs->items[at] != run) at++;
     for (runs->count--; at < runs->count; at++) runs->items[at] = runs->items[at + 1];
+    run_folders_forget(runs->folders, &run->id);
     run_free(run);
 }
 
@@ -104,7 +89,6 @@ void runs_close(struct runs *runs)
     free(runs->items);
     runs->items = NULL;
     runs->count = runs->capacity = 0;
-    old_decisions_free(&runs->old);
     finished_runs_close(runs);
 }
 
@@ -161,77 +145,26 @@ static void restore_name(struct runs *runs, struct local_run *r)
     free(bytes);
 }
 
-static void take_spec(struct local_run *r, struct slice payload)
+enum core_err runs_described(struct runs *runs, const struct core_hash *run, struct slice payload)
 {
     struct core_hash id;
-    struct slice spec = {payload.data + CORE_HASH_SIZE, payload.size - CORE_HASH_SIZE};
+    const struct slice spec = {payload.data + CORE_HASH_SIZE, payload.size - CORE_HASH_SIZE};
+    if (!job_kind_describes(&train_kind, spec)) return CORE_ERR_OK;
+    struct local_run *r = runs_find(runs, run);
+    if (!r && !(r = runs_add(runs, run))) return CORE_ERR_NO_MEMORY;
     r->has_spec = run_spec_decode(spec, &r->spec, &id) == CORE_ERR_OK && hash_equal(&id, &r->id);
     if (r->has_spec && r->spec.name[0]) memcpy(r->name, r->spec.name, sizeof r->name);
     if (r->has_spec && r->spec.own_text[0]) snprintf(r->data_name, sizeof r->data_name, "%s", r->spec.own_text);
+    return CORE_ERR_OK;
 }
 
-// Makes all written data durable; a file in the folder makes the folder durable.
-static enum core_err sync_run(struct runs *runs, struct local_run *r)
+void runs_decided(struct runs *runs, const struct core_hash *run, struct slice payload)
 {
-    char name[RUN_FILE_NAME];
-    run_file_name(name, &r->id, "created");
-    enum core_err err = r->unmade ? home_write(&runs->rt->home, name, (struct slice){0}) : CORE_ERR_OK;
-    if (!err) err = journal_sync(&r->journal);
-    r->unmade &= err != CORE_ERR_OK;
-    return err;
-}
-
-static void park(struct local_run *r)
-{
-    if (r->has_spec || r->unmade || r->journal.fd < 0) return;
-    journal_close(&r->journal);
-    r->parked = true;
-}
-
-void runs_second(struct runs *runs)
-{
-    for (uint32_t i = 0; i < runs->count; i++) {
-        struct local_run *r = runs->items[i];
-        const enum core_err err = r->unmade && r->journal.fd >= 0 ? sync_run(runs, r) : CORE_ERR_OK;
-        if (err) runtime_disk_failed(runs->rt, err, "a new run");
-        if (runs->rt->now_ms >= r->written_ms + PARK_MS) park(r);
-    }
-}
-
-// Moves decisions that the journal doesn't need any more to the old decisions, and frees their memory.
-static enum core_err shorten(struct runs *runs, struct local_run *r)
-{
-    bool usable;
-    const enum core_err err = run_journal_shorten(&r->journal, &runs->rt->home, &r->id, &usable);
-    if (err)
-        event_emit(&runs->rt->events, "problem.journal", EV_HASH("run", &r->id), EV_TEXT("why", core_error_text(err)));
-    peer_decisions_stored(runs->protocol->peer, &r->id, old_decisions_last(&runs->rt->home, &r->id));
-    return usable ? CORE_ERR_OK : err;
-}
-
-enum core_err runs_persist(struct runs *runs, uint32_t kind, struct slice payload)
-{
-    if (payload.size < CORE_HASH_SIZE) return CORE_ERR_MALFORMED;
-    struct core_hash run;
-    memcpy(run.bytes, payload.data, CORE_HASH_SIZE);
-    enum core_err err;
-    // The record had failed on a full disk, and the run was removed since.
-    if (!runs_find(runs, &run) && tombstones_has(peer_tombstones(runs->protocol->peer), &run)) return CORE_ERR_OK;
-    struct local_run *r = runs_get(runs, &run, &err);
-    if (err) return err;
-    r->written_ms = runs->rt->now_ms;
-    err = journal_append_unsynced(&r->journal, kind, payload);
-    if (!err && !peer_persist_lazy(kind)) {
-        err = sync_run(runs, r);
-        if (err) return err;
-    }
-    if (err) return err;
-    if (kind == RUN_PERSIST_SPEC) take_spec(r, payload);
-    if (kind == RUN_PERSIST_DECISION && r->has_spec)
-        run_certificates_keep(&(struct run_certificates){&runs->rt->home, peer_gossip(runs->protocol->peer), &r->id,
-                                                         &r->spec, &r->certified},
-                              payload);
-    return kind == RUN_PERSIST_BASE ? shorten(runs, r) : CORE_ERR_OK;
+    struct local_run *r = runs_find(runs, run);
+    if (!r || !r->has_spec) return;
+    run_certificates_keep(
+        &(struct run_certificates){&runs->rt->home, peer_gossip(runs->protocol->peer), &r->id, &r->spec, &r->certified},
+        payload);
 }
 
 // ---- restart ----
@@ -239,22 +172,7 @@ enum core_err runs_persist(struct runs *runs, uint32_t kind, struct slice payloa
 struct restore {
     struct runs *runs;
     struct local_run *run;
-    uint32_t records;
-    enum core_err err;
 };
-
-static bool restore_record(void *context, uint32_t kind, struct slice payload)
-{
-    struct restore *c = context;
-    if (payload.size < CORE_HASH_SIZE || memcmp(payload.data, c->run->id.bytes, CORE_HASH_SIZE)) {
-        c->err = CORE_ERR_MALFORMED;
-        return false;
-    }
-    if (kind == RUN_PERSIST_SPEC) take_spec(c->run, payload);
-    c->err = peer_restore(c->runs->protocol->peer, kind, payload, c->runs->rt->now_ms);
-    c->records++;
-    return !c->err;
-}
 
 bool runs_serve_file(struct runs *runs, const struct core_hash *run, const struct model_config *config,
                      const char *name, const char *kind, uint64_t round, struct snapshot_head *head)
@@ -263,9 +181,10 @@ bool runs_serve_file(struct runs *runs, const struct core_hash *run, const struc
     char inner[RUN_FILE_NAME];
     run_inner_name(inner, run, round, &head->inner_hash);
     head->has_inner = head->has_inner && home_has(&runs->rt->home, inner);
-    catalog_add(runs->catalog, run, &head->params_hash, name, CATALOG_PARAMS, round, config);
-    if (head->has_momentum) catalog_add(runs->catalog, run, &head->outer_hash, name, CATALOG_MOMENTUM, round, config);
-    if (head->has_inner) catalog_add(runs->catalog, run, &head->inner_hash, inner, CATALOG_INNER, round, config);
+    tensor_file_offer(runs->catalog, run, &head->params_hash, name, CATALOG_PARAMS, round, config);
+    if (head->has_momentum)
+        tensor_file_offer(runs->catalog, run, &head->outer_hash, name, CATALOG_MOMENTUM, round, config);
+    if (head->has_inner) tensor_file_offer(runs->catalog, run, &head->inner_hash, inner, CATALOG_INNER, round, config);
     return true;
 }
 
@@ -311,60 +230,11 @@ void runs_restore_baselines(struct runs *runs, struct local_run *r)
     free(bytes);
 }
 
-// Older programs, without bases, wrote all decisions a second time.
-static void drop_second_log(const struct home *home, const struct core_hash *run)
+void runs_restored(struct runs *runs, const struct core_hash *id, uint32_t records)
 {
-    static const char *const endings[] = {"log", "head"};
-    char hex[2 * CORE_HASH_SIZE + 1], name[RUN_FILE_NAME];
-    hex_encode(hex, run->bytes, CORE_HASH_SIZE);
-    for (int i = 0; i < 2; i++) {
-        snprintf(name, sizeof name, "record/%s.%s", hex, endings[i]);
-        if (home_has(home, name)) home_remove(home, name);
-    }
-}
-
-// A crash came before the description was durable. A folder with other files stays.
-static void drop_empty(struct runs *runs, struct local_run *r)
-{
-    char name[RUN_FILE_NAME], path[HOME_PATH_SIZE + 256];
-    run_file_name(name, &r->id, "journal");
-    home_remove(&runs->rt->home, name);
-    run_file_name(name, &r->id, "created");
-    home_remove(&runs->rt->home, name);
-    run_folder_name(name, &r->id);
-    home_file(&runs->rt->home, name, path);
-    rmdir(path);
-    runs_forget(runs, r);
-}
-
-static void restore_run(struct runs *runs, const struct core_hash *id)
-{
-    if (removed_runs_restore(runs, id) || finished_runs_restore(runs, id)) {
-        drop_second_log(&runs->rt->home, id);
-        return;
-    }
-    struct local_run *r = runs_add(runs, id);
-    if (!r) return;
-    char name[RUN_FILE_NAME], path[HOME_PATH_SIZE + 256];
-    run_file_name(name, id, "journal");
-    home_file(&runs->rt->home, name, path);
-    struct restore context = {.runs = runs, .run = r};
-    uint64_t at = 0;
-    enum core_err err = journal_open(&r->journal, path, NULL, NULL);
-    const bool usable = !err && !shorten(runs, r);
-    if (!err) err = journal_read(path, &at, restore_record, &context);
-    if (!usable) journal_close(&r->journal);
-    if (err || context.err)
-        event_emit(&runs->rt->events, "problem.journal", EV_HASH("run", id),
-                   EV_TEXT("why", core_error_text(err ? err : context.err)));
-    else
-        drop_second_log(&runs->rt->home, id);
-    if (!err && !context.err && !context.records)
-        drop_empty(runs, r);
-    else
-        park(r);
-    if (!context.records || !r->has_spec) return;
-    run_files_each(&runs->rt->home, id, restore_file, &context);
+    struct local_run *r = runs_find(runs, id);
+    if (!r || !r->has_spec) return;
+    run_files_each(&runs->rt->home, id, restore_file, &(struct restore){runs, r});
     restore_text(runs, r);
     runs_restore_baselines(runs, r);
     struct run_status status;
@@ -372,41 +242,8 @@ static void restore_run(struct runs *runs, const struct core_hash *id)
         r->seen_round = status.head ? status.head->round : 0;
         r->seen_state = status.head ? status.head->state : RUN_RUNNING;
     }
-    event_emit(&runs->rt->events, "run.restored", EV_HASH("run", id), EV_U64("records", context.records),
+    event_emit(&runs->rt->events, "run.restored", EV_HASH("run", id), EV_U64("records", records),
                EV_U64("round", r->seen_round));
-}
-
-void runs_remove_folder(struct runs *runs, const struct core_hash *run)
-{
-    char folder[RUN_FILE_NAME], path[HOME_PATH_SIZE + 256];
-    run_folder_name(folder, run);
-    home_file(&runs->rt->home, folder, path);
-    DIR *dir = opendir(path);
-    if (!dir) return;
-    for (struct dirent *e; (e = readdir(dir));) {
-        char name[RUN_FILE_NAME];
-        if (e->d_name[0] == '.' || snprintf(name, sizeof name, "%s/%s", folder, e->d_name) >= (int)sizeof name)
-            continue;
-        catalog_forget_file(runs->catalog, name);
-        home_remove(&runs->rt->home, name);
-    }
-    closedir(dir);
-    rmdir(path);
-}
-
-void runs_restore(struct runs *runs)
-{
-    char path[HOME_PATH_SIZE + 256];
-    removed_runs_open(runs);
-    home_file(&runs->rt->home, "runs", path);
-    DIR *dir = opendir(path);
-    if (!dir) return;
-    for (struct dirent *e; (e = readdir(dir));) {
-        struct core_hash id;
-        if (hex_decode(id.bytes, CORE_HASH_SIZE, e->d_name)) restore_run(runs, &id);
-    }
-    closedir(dir);
-    finished_runs_sort(runs);
 }
 
 // ---- notes about rounds ----

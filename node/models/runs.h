@@ -1,5 +1,5 @@
-// Local data of each run beside the protocol's state machine: journal, training states, the mapped dataset, pending
-// results, and notes about each closed round. Loop's thread; workers hold counted references.
+// Local data of each training run beside its journal (node/runs/run_folders.h): training states, the mapped
+// dataset, pending results, and notes about each closed round. Loop's thread; workers hold counted references.
 #ifndef NODE_MODELS_RUNS_H
 #define NODE_MODELS_RUNS_H
 
@@ -13,8 +13,7 @@
 #include "model/data.h"
 #include "model/ngram.h"
 #include "node/models/best_round.h"
-#include "node/home/journal.h"
-#include "node/home/old_decisions.h"
+#include "node/runs/run_folders.h"
 #include "node/protocol.h"
 #include "node/models/run_test.h"
 #include "node/models/run_text.h"
@@ -47,10 +46,6 @@ struct local_run {
     struct core_hash id;
     bool has_spec;
     struct run_spec spec;
-    struct journal journal;
-    bool unmade;          // new, and not durable yet
-    bool parked;          // the journal is whole, but closed, since a peer may hold more jobs than it may open files
-    uint64_t written_ms;  // time of the journal's last record
     struct core_hash certified;  // hash of the members whose certificates were kept last (run_certificates.h)
     struct run_text text;
 
@@ -117,14 +112,14 @@ struct runs {
     const struct models *models;
     struct catalog *catalog;
     struct blobs *blobs;
-    const struct drivers *drivers;
+    struct run_folders *folders;
     void (*changed)(void *context, struct local_run *run);  // a round closed, or the state has changed; may be NULL
     // called with the present status
     void (*looked)(void *context, struct local_run *run, const struct run_status *status);
     // Makes the report about a run, which remains when it rests.
     json_t *(*tell)(struct runs *runs, const struct local_run *run, const struct run_status *status);
     void *context;
-    struct local_run **items;  // jobs of all kinds that don't rest
+    struct local_run **items;  // the runs that don't rest
     uint32_t count, capacity;
     uint32_t preparing;  // runs whose text is being stored, which aren't in `items` yet
     struct {             // the text whose tokens were counted last
@@ -134,12 +129,6 @@ struct runs {
     // ---- node/models/finished_runs.c ----
     struct finished_runs_run *finished;  // resting runs, in the order in which they came to rest
     uint32_t finished_count, finished_capacity;
-    struct {  // where the last reading of a journal ended
-        struct core_hash run;
-        uint64_t height, at;
-    } read;
-    struct old_decisions old;  // the block read last
-    uint64_t tombstone_bytes;  // size of the journal of node/models/removed_runs.c
 };
 
 struct local_run *runs_find(struct runs *runs, const struct core_hash *run);
@@ -147,12 +136,10 @@ struct local_run *runs_find(struct runs *runs, const struct core_hash *run);
 struct local_run *runs_get(struct runs *runs, const struct core_hash *run, enum core_err *err);
 void runs_close(struct runs *runs);
 uint64_t runs_decisions(const struct runs *runs);  // of all training runs
-// Functions for node/models/finished_runs.c and removed_runs.c, which free and rebuild runs.
+// Functions for node/models/finished_runs.c and run_objects.c, which free and rebuild runs.
 struct local_run *runs_add(struct runs *runs, const struct core_hash *run);  // NULL: no memory
 void runs_forget(struct runs *runs, struct local_run *run);
 bool runs_idle(const struct local_run *run);  // true: nothing reads or writes its data
-// Deletes all files of its folder, and the folder.
-void runs_remove_folder(struct runs *runs, const struct core_hash *run);
 // Names a run whose description has no room for it (HOME/runs/RUN/name).
 void runs_name_keep(struct runs *runs, struct local_run *run, const char *name);
 void runs_restore_baselines(struct runs *runs, struct local_run *run);
@@ -163,11 +150,10 @@ bool runs_serve_file(struct runs *runs, const struct core_hash *run, const struc
 // Finds another run's opened text that equals this one's; false: there is none.
 bool runs_text_share(struct runs *runs, const struct run_spec *spec, struct run_text *text);
 
-// Call it after peer_open: restores all runs from the home.
-void runs_restore(struct runs *runs);
-// EFFECT_PERSIST.
-CORE_MUST_USE enum core_err runs_persist(struct runs *runs, uint32_t kind, struct slice payload);
-void runs_second(struct runs *runs);  // makes new runs durable in which nothing was signed yet; parks journals
+// As in struct run_folder_hooks.
+CORE_MUST_USE enum core_err runs_described(struct runs *runs, const struct core_hash *run, struct slice payload);
+void runs_decided(struct runs *runs, const struct core_hash *run, struct slice payload);
+void runs_restored(struct runs *runs, const struct core_hash *id, uint32_t records);
 // Looks for rounds that have closed since the last call; cheap.
 void runs_watch(struct runs *runs);
 

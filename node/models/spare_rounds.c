@@ -68,7 +68,7 @@ bool spare_rounds_give_up(struct runs *runs)
 {
     uint32_t count;
     bool some = false;
-    struct core_hash *all = finished_runs_and_open(runs, &count);
+    struct core_hash *all = run_folders_ids(runs->folders, &count);
     for (uint32_t i = 0; all && i < count; i++) some |= give_up_kept(runs, &all[i]);
     free(all);
     for (uint32_t i = 0; i < runs->finished_count && !some; i++) some = give_up_oldest(runs, &runs->finished[i].id, 0);

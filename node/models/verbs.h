@@ -1,4 +1,4 @@
-// Verbs about models, and about members' contributions to runs (docs/reference/json.md). Loop's thread.
+// Verbs about models (docs/reference/json.md). Loop's thread.
 #ifndef NODE_MODELS_VERBS_H
 #define NODE_MODELS_VERBS_H
 
@@ -9,7 +9,6 @@ struct models;
 struct runs;
 struct session;
 
-void verb_credits(struct runs *runs, const struct keeper *keeper, struct session *s);
 void verb_model_add(struct runs *runs, struct models *models, struct devices *devices, struct session *s);
 void verb_model_export(struct runs *runs, struct base_models *bases, struct session *s);
 void verb_model_remove(struct runs *runs, struct models *models, struct keeper *keeper, struct session *s);

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "model/files/export.h"
-#include "node/base_models.h"
+#include "node/models/base_models.h"
 #include "node/compute/devices.h"
 #include "node/models/model_choice.h"
 #include "node/control/file_stream.h"

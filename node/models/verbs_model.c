@@ -19,7 +19,7 @@
 #include "node/models/for_keeper.h"
 #include "node/models/verbs.h"
 #include "node/models/models.h"
-#include "node/models/removed_runs.h"
+#include "node/models/run_objects.h"
 #include "node/models/runs.h"
 #include "node/runtime.h"
 #include "node/store/shared_files.h"
@@ -146,7 +146,7 @@ static void add_done(struct worker_job *job)
     if (s) ((struct add_state *)s->state)->job = NULL;
     if (s && !err) err = models_put(j->models, &j->entry);
     // If the client is gone, nothing was promised yet.
-    if (!s || err) (void)removed_runs_object(j->runs, &j->entry.root);
+    if (!s || err) (void)run_objects_release(j->runs, &j->entry.root);
     if (s && err)
         session_fail(s, err,
                      err == CORE_ERR_NO_SPACE                 ? "free some space on the home's disk"
@@ -274,7 +274,7 @@ void verb_model_remove(struct runs *runs, struct models *models, struct keeper *
     if (!found) return;
     const struct model_entry entry = *found;
     models_remove(models, entry.config.name);
-    const bool gone = removed_runs_object(runs, &entry.root);
+    const bool gone = run_objects_release(runs, &entry.root);
     keeper_model_let_go(keeper, &entry.root, entry.config.name);
     answer_when_durable(keeper, s,
                         json_pack("{s:s, s:I}", "name", entry.config.name, "freed", gone ? (json_int_t)entry.size : 0));

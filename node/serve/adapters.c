@@ -12,6 +12,7 @@
 #include "node/runtime.h"
 #include "node/serve/http/api.h"
 #include "node/models/snapshot.h"
+#include "node/models/tensor_files.h"
 
 enum { RUN_TEXT = 128 };
 
@@ -107,9 +108,9 @@ static bool choose_params(struct wanted *w)
     const struct catalog_object *o = catalog_find(runs->catalog, &w->params);
     struct model_choice *c = &w->choice;
     c->params = w->params;
-    if (o && o->kind == CATALOG_PARAMS) {
+    if (o && tensor_file_of(o)->kind == CATALOG_PARAMS) {
         w->id = o->run;
-        c->config = o->config;
+        c->config = tensor_file_of(o)->config;
         memcpy(c->params_name, o->name, sizeof c->params_name);
         return true;
     }

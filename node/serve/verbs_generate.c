@@ -9,7 +9,7 @@
 #include "core/json_values.h"
 #include "model/files/json.h"
 #include "model/files/sampling_defaults.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "node/store/catalog.h"
 #include "node/clock.h"
 #include "node/models/model_choice.h"
@@ -28,6 +28,7 @@
 #include "node/models/runs.h"
 #include "node/inference/conversation.h"
 #include "node/inference/generate.h"
+#include "node/models/tensor_files.h"
 
 enum { PROMPT_MAX = 32768, MESSAGES_MAX = 1 << 20, TOKENS_MAX = 1 << 20 };
 
@@ -167,7 +168,8 @@ static bool find_checkpoint(struct runs *runs, struct session *s, const char *ch
     struct digits_list list = {0};
     for (uint32_t i = 0; i < runs->catalog->count; i++) {
         const struct catalog_object *o = runs->catalog->objects[i];
-        if (o->kind != CATALOG_PARAMS || !digits_begin(checkpoint, o->root.bytes, CORE_HASH_SIZE)) continue;
+        if (tensor_file_of(o)->kind != CATALOG_PARAMS || !digits_begin(checkpoint, o->root.bytes, CORE_HASH_SIZE))
+            continue;
         found = o;
         digits_add(&list, strlen(checkpoint), o->root.bytes, CORE_HASH_SIZE, NULL);
     }
@@ -177,7 +179,7 @@ static bool find_checkpoint(struct runs *runs, struct session *s, const char *ch
         return false;
     }
     if (found) {
-        out->round = found->round;
+        out->round = tensor_file_of(found)->round;
         out->params = found->root;
         memcpy(out->params_name, found->name, sizeof out->params_name);
         const struct core_hash run = found->run;

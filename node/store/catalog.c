@@ -10,8 +10,6 @@
 #include "core/file.h"
 #include "core/hash_many.h"
 #include "mesh/buffer.h"
-#include "model/inner_state.h"
-#include "model/tensors.h"
 #include "node/net/network.h"
 #include "node/runtime.h"
 #include "node/store/shared_store.h"
@@ -52,7 +50,7 @@ static bool grow(struct catalog *c)
 }
 
 void catalog_add(struct catalog *c, const struct core_hash *run, const struct core_hash *root, const char *name,
-                 enum catalog_kind kind, uint64_t round, const struct model_config *config)
+                 const struct catalog_format *format, const void *shape)
 {
     check(strlen(name) < RUN_FILE_NAME && c->count <= CATALOG_MAX);
     // Runs with the same training have the same parameters, each in its own file.
@@ -61,10 +59,10 @@ void catalog_add(struct catalog *c, const struct core_hash *run, const struct co
     if (c->count == CATALOG_MAX)
         runtime_refused(c->rt, CATALOG_MAX, "states of runs that members can fetch", "`mycel runs rm` old runs");
     if (c->count == CATALOG_MAX || !grow(c)) return;
-    struct catalog_object *o = calloc(1, sizeof *o);
+    struct catalog_object *o = calloc(1, sizeof *o + format->shape_size);
     if (!o) return;
-    *o = (struct catalog_object){
-        .root = *root, .run = *run, .kind = kind, .round = round, .config = *config, .serial = ++c->serial};
+    *o = (struct catalog_object){.root = *root, .run = *run, .format = format, .serial = ++c->serial};
+    memcpy(o->shape, shape, format->shape_size);
     strncpy(o->name, name, sizeof o->name - 1);
     c->objects[c->count++] = o;
 }
@@ -119,30 +117,13 @@ struct index_job {
     uint64_t serial;
     struct core_hash root;
     char name[RUN_FILE_NAME];
-    enum catalog_kind kind;
-    struct model_config config;
+    const struct catalog_format *format;
     struct object_index index;
     struct catalog_chunk *chunks;
     uint8_t *encoded;
     size_t encoded_size;
+    uint64_t shape[];  // a copy, since the object may be forgotten meanwhile
 };
-
-// Position of part `i` in the file.
-static void part_place(const struct index_job *j, uint32_t i, uint64_t file_size, uint64_t *offset, uint64_t *size)
-{
-    if (j->kind == CATALOG_INNER) {  // a head, then three vectors (model/inner_state.h)
-        uint64_t vector = tensors_elements(&j->config) * sizeof(float), head = file_size - 3 * vector;
-        *offset = i == 0 ? 0 : head + (i - 1) * vector;
-        *size = i == 0 ? head : vector;
-        return;
-    }
-    struct tensor t = tensors_at(&j->config, i);
-    uint64_t element = j->kind == CATALOG_UPDATE ? 1 : sizeof(float);
-    uint64_t base = j->kind == CATALOG_UPDATE ? 0 : SNAPSHOT_HEAD;
-    if (j->kind == CATALOG_MOMENTUM) base += tensors_elements(&j->config) * sizeof(float);
-    *offset = base + t.offset * element;
-    *size = t.count * element;
-}
 
 static enum core_err index_part(struct index_job *j, int fd, uint8_t *buffer, uint32_t part, uint64_t offset,
                                 uint64_t size)
@@ -163,8 +144,8 @@ static enum core_err index_part(struct index_job *j, int fd, uint8_t *buffer, ui
 
 static enum core_err index_file(struct index_job *j, int fd, uint64_t file_size)
 {
-    uint32_t parts = j->kind == CATALOG_INNER ? 4 : tensors_count(&j->config);
-    if (j->kind == CATALOG_INNER && file_size != inner_state_size(&j->config)) return CORE_ERR_TOO_SHORT;
+    const uint32_t parts = j->format->parts(j->shape, file_size);
+    if (!parts) return CORE_ERR_TOO_SHORT;
     uint64_t most = parts + file_size / STORE_CHUNK_SIZE + 1;
     uint8_t *buffer = malloc(STORE_CHUNK_SIZE);
     j->index.parts = calloc(parts, sizeof *j->index.parts);
@@ -174,7 +155,7 @@ static enum core_err index_file(struct index_job *j, int fd, uint64_t file_size)
     enum core_err err = buffer && j->index.parts && j->index.chunks && j->chunks ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
     for (uint32_t i = 0; i < parts && !err; i++) {
         uint64_t offset, size;
-        part_place(j, i, file_size, &offset, &size);
+        j->format->place(j->shape, i, file_size, &offset, &size);
         err = offset + size > file_size ? CORE_ERR_TOO_SHORT : index_part(j, fd, buffer, i, offset, size);
     }
     free(buffer);
@@ -277,7 +258,7 @@ static void ask_index(struct catalog *c, struct catalog_object *o, const struct 
     else
         c->network->dropped.waiters++;
     if (o->state == CATALOG_INDEXING) return;
-    struct index_job *j = calloc(1, sizeof *j);
+    struct index_job *j = calloc(1, sizeof *j + o->format->shape_size);
     if (!j) return;
     j->job = (struct worker_job){.name = "index", .priority = JOB_NORMAL, .run = index_run, .done = index_done};
     j->catalog = c;
@@ -285,8 +266,8 @@ static void ask_index(struct catalog *c, struct catalog_object *o, const struct 
     j->serial = o->serial;
     j->root = o->root;
     memcpy(j->name, o->name, sizeof j->name);
-    j->kind = o->kind;
-    j->config = o->config;
+    j->format = o->format;
+    memcpy(j->shape, o->shape, o->format->shape_size);
     o->state = CATALOG_INDEXING;
     worker_submit(&c->rt->io, &j->job);
 }

@@ -10,15 +10,15 @@
 
 #include "core/hash.h"
 #include "core/sign.h"
-#include "model/config.h"
 #include "node/home/home.h"
 #include "store/object.h"
 
-enum catalog_kind {
-    CATALOG_PARAMS,    // fp32 tensors in a params- file, one part each
-    CATALOG_MOMENTUM,  // the same, behind the parameters
-    CATALOG_INNER,     // a whole inner- file: head, m, v, residual
-    CATALOG_UPDATE,    // int8 tensors in an update- file, one part each
+// Format of a file: where the parts of its object lie. `shape` is what the file's owner gave to catalog_add. Any thread.
+struct catalog_format {
+    size_t shape_size;
+    // Number of the object's parts; 0: a file of this size can't hold it.
+    uint32_t (*parts)(const void *shape, uint64_t file_size);
+    void (*place)(const void *shape, uint32_t part, uint64_t file_size, uint64_t *offset, uint64_t *size);
 };
 
 enum { CATALOG_MAX = 1 << 17, CATALOG_WAITERS = 16, CATALOG_QUEUED_MAX = 16 << 20, CATALOG_SERVING_MAX = 128 };
@@ -32,9 +32,7 @@ struct catalog_chunk {
 struct catalog_object {
     struct core_hash root, run;
     char name[RUN_FILE_NAME];
-    enum catalog_kind kind;
-    uint64_t round;
-    struct model_config config;
+    const struct catalog_format *format;
     enum { CATALOG_KNOWN, CATALOG_INDEXING, CATALOG_INDEXED, CATALOG_SPOILT } state;
     struct catalog_chunk *chunks;
     uint32_t chunk_count;
@@ -43,6 +41,7 @@ struct catalog_object {
     struct core_id *waiters;  // CATALOG_WAITERS while the file is indexed, else NULL
     uint32_t waiter_count;
     uint64_t serial;
+    uint64_t shape[];  // format->shape_size bytes
 };
 
 struct transfers;
@@ -62,7 +61,7 @@ struct catalog {
 
 // Notes that the file `name` contains `root`. Ignores known objects, and those beyond the limit.
 void catalog_add(struct catalog *c, const struct core_hash *run, const struct core_hash *root, const char *name,
-                 enum catalog_kind kind, uint64_t round, const struct model_config *config);
+                 const struct catalog_format *format, const void *shape);
 // Finds an object in a run's file, valid until the next change; NULL: there is none.
 const struct catalog_object *catalog_find(const struct catalog *c, const struct core_hash *root);
 void catalog_forget_file(struct catalog *c, const char *name);

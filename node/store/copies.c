@@ -269,7 +269,7 @@ void keeper_begin(struct keeper *k, const struct keep_task *task)
     } else if (task->kind == KEEP_REMOVE) {  // announced first, so that nobody relies on the copy when it is removed
         j->job = (struct worker_job){.name = "remove", .priority = JOB_NORMAL, .run = remove_run, .done = remove_done};
         say_and_wait(k, j, &(struct inventory_record){.kind = INVENTORY_DROPS, .root = task->root});
-    } else if (!k->of_runs->adopt(k, &task->root, adopted, j)) {
+    } else if (!k->of_runs || !k->of_runs->adopt(k, &task->root, adopted, j)) {
         copy_from_others(j);
     }
 }

@@ -322,8 +322,8 @@ static void say_inherited(void *keeper, const struct inventory_record *record)
 {
     struct keeper *k = keeper;
     struct inventory_record own = *record;
-    if (own.what == INVENTORY_MODEL || (own.what == INVENTORY_RESULT && !k->of_runs->is_result(k->runs, &own.root)))
-        own.what = INVENTORY_FILE;
+    const bool has_no_run = own.what == INVENTORY_RESULT && !(k->of_runs && k->of_runs->is_result(k->runs, &own.root));
+    if (own.what == INVENTORY_MODEL || has_no_run) own.what = INVENTORY_FILE;
     keeper_say(k, &own);
 }
 

@@ -6,8 +6,8 @@
 #include "core/check.h"
 #include "core/hash.h"
 #include "core/text.h"
-#include "model/text/unicode.h"
-#include "model/text/utf8.h"
+#include "core/unicode.h"
+#include "core/utf8.h"
 #include "store/keep/inventory.h"
 
 _Static_assert((int)LONG_NAME_MOST == (int)INVENTORY_NAME_MAX, "what fits a message");

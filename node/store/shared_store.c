@@ -5,7 +5,6 @@
 
 #include "core/check.h"
 #include "core/hash_many.h"
-#include "model/tensors.h"
 #include "store/object.h"
 
 enum core_err shared_store_sync(struct shared_store *s)
@@ -91,7 +90,7 @@ bool shared_store_has(struct shared_store *s, const struct core_hash *root)
     return there;
 }
 
-static enum core_err read_part(struct shared_store *s, const struct object_index *index, uint32_t part, uint8_t *out)
+enum core_err shared_store_part(struct shared_store *s, const struct object_index *index, uint32_t part, uint8_t *out)
 {
     // In pieces, so that other threads can use the store in between.
     uint64_t size = index->parts[part].size;
@@ -103,24 +102,6 @@ static enum core_err read_part(struct shared_store *s, const struct object_index
         if (err) return err;
     }
     return CORE_ERR_OK;
-}
-
-enum core_err shared_store_vector(struct shared_store *s, const struct core_hash *root,
-                                  const struct model_config *config, float *vector)
-{
-    struct object_index index;
-    pthread_mutex_lock(&s->mutex);
-    enum core_err err = object_open(s->store, root, &index);
-    pthread_mutex_unlock(&s->mutex);
-    if (err) return err;
-    if (index.part_count != tensors_count(config)) err = CORE_ERR_MALFORMED;
-    for (uint32_t i = 0; i < index.part_count && !err; i++) {
-        struct tensor t = tensors_at(config, i);
-        err = index.parts[i].size == t.count * sizeof(float) ? read_part(s, &index, i, (uint8_t *)(vector + t.offset))
-                                                             : CORE_ERR_MALFORMED;
-    }
-    object_index_free(&index);
-    return err;
 }
 
 enum core_err shared_store_bytes(struct shared_store *s, const struct core_hash *root, size_t limit, uint8_t **bytes,
@@ -139,7 +120,7 @@ enum core_err shared_store_bytes(struct shared_store *s, const struct core_hash 
         err = CORE_ERR_NO_MEMORY;
     size_t at = 0;
     for (uint32_t i = 0; i < index.part_count && !err; i++) {
-        err = read_part(s, &index, i, *bytes + at);
+        err = shared_store_part(s, &index, i, *bytes + at);
         at += index.parts[i].size;
     }
     object_index_free(&index);

@@ -10,10 +10,11 @@
 
 #include "core/error.h"
 #include "core/hash.h"
-#include "model/config.h"
 #include "node/home/home.h"
 #include "store/chunks.h"
 #include "store/seen.h"
+
+struct object_index;
 
 struct shared_store {
     pthread_mutex_t mutex;
@@ -42,9 +43,9 @@ void shared_store_give(struct shared_store *s, struct chunk_read *reads, uint32_
 CORE_MUST_USE enum core_err shared_store_take(struct shared_store *s, const struct core_hash *hash, struct slice data);
 // Does this peer have the whole object?
 bool shared_store_has(struct shared_store *s, const struct core_hash *root);
-// Reads a vector of tensors from an object with one part for each tensor.
-CORE_MUST_USE enum core_err shared_store_vector(struct shared_store *s, const struct core_hash *root,
-                                                const struct model_config *config, float *vector);
+// Reads one part of an open object into `out`, which has its size.
+CORE_MUST_USE enum core_err shared_store_part(struct shared_store *s, const struct object_index *index, uint32_t part,
+                                              uint8_t *out);
 // Reads all parts of an object, one after the other; the caller frees `bytes`.
 CORE_MUST_USE enum core_err shared_store_bytes(struct shared_store *s, const struct core_hash *root, size_t limit,
                                                uint8_t **bytes, size_t *size);

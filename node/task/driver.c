@@ -12,7 +12,6 @@
 #include "node/task/live_output.h"
 #include "node/task/lost_inputs.h"
 #include "node/task/total/map_tree.h"
-#include "node/task/builtin/run_scores.h"
 #include "node/task/tasks.h"
 #include "node/task/reach.h"
 #include "node/task/timeline.h"
@@ -40,7 +39,6 @@ static void start(void *own) { tasks_open(own); }
 static void stop(void *own) { tasks_stop(own); }
 static void shut(void *own)
 {
-    run_scores_close(own);
     lost_inputs_close(own);
     tasks_close(own);
 }
@@ -51,7 +49,6 @@ static void second(void *own)
 {
     tasks_second(own);
     tasks_sweep(own);
-    run_scores_second(own);
     lost_inputs_second(own);
     task_after_second(own);
     tasks_cancel_failed(own);
@@ -112,12 +109,12 @@ static void open_tasks(void *own, struct work_parts *p)
                                           .network = p->network,
                                           .control = p->control,
                                           .devices = p->devices,
-                                          .bases = p->bases,
                                           .store = p->store,
                                           .transfers = p->transfers,
                                           .keeper = p->keeper,
-                                          .runs = p->runs,
-                                          .peer_model_cache = p->peer_model_cache,
+                                          .run_folders = p->folders,
+                                          .model_parts = p->model_parts,
+                                          .evaluations = p->evaluations,
                                           .http = p->http};
     p->tasks = own;
 }

@@ -9,7 +9,7 @@
 #include "core/json_values.h"
 #include "gossip/gossip.h"
 #include "gossip/level.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "node/control/names.h"
 #include "node/home/self.h"
 #include "node/net/send_queue.h"

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "node/models/finished_runs.h"
+#include "node/runs/run_folders.h"
 #include "node/runtime.h"
 
 uint32_t slot_scheduler_next(const struct slot_scheduler *t, const struct slot_scheduler_part *parts, uint32_t count,
@@ -89,11 +89,11 @@ static void count_done(struct worker_job *job)
     free(j);
 }
 
-void slot_scheduler_count(struct slot_scheduler *t, const struct runs *runs, struct worker *worker)
+void slot_scheduler_count(struct slot_scheduler *t, const struct run_folders *runs, struct worker *worker)
 {
     if (t->counting || (t->counted_ms && runs->rt->now_ms < t->counted_ms + SLOT_SCHEDULER_COUNT_MS)) return;
     struct count_job *j = calloc(1, sizeof *j);
-    if (j) j->runs = finished_runs_and_open(runs, &j->count);
+    if (j) j->runs = run_folders_ids(runs, &j->count);
     if (!j || !j->runs) {
         free(j);
         return;

@@ -9,9 +9,9 @@
 #define NODE_TASK_SLOT_SCHEDULER_H
 
 #include "node/compute/worker.h"
-#include "node/models/credits.h"
+#include "node/runs/credits.h"
 
-struct runs;
+struct run_folders;
 
 enum {
     SLOT_SCHEDULER_OLDEST = 4,        // one in so many slots goes to the part that has waited longest
@@ -44,7 +44,7 @@ void slot_scheduler_wait(struct slot_scheduler *t, bool own, uint32_t places, ui
 void slot_scheduler_begin(struct slot_scheduler *t, bool own);
 void slot_scheduler_end(struct slot_scheduler *t, bool own, uint32_t places, uint64_t took_ms, uint64_t now_ms);
 // Call it when members compete for this peer's slots: counts their credits on `worker` if the last count is too old.
-void slot_scheduler_count(struct slot_scheduler *t, const struct runs *runs, struct worker *worker);
+void slot_scheduler_count(struct slot_scheduler *t, const struct run_folders *runs, struct worker *worker);
 void slot_scheduler_close(struct slot_scheduler *t);
 
 #endif

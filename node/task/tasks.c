@@ -18,15 +18,14 @@
 #include "node/home/disk_space.h"
 #include "node/store/keeper.h"
 #include "node/protocol.h"
-#include "node/models/runs.h"
 #include "node/runtime.h"
 #include "node/home/self.h"
 #include "node/task/kernel/kernel_slots.h"
-#include "node/task/builtin/model_sent.h"
 #include "node/task/offered_files.h"
 #include "node/task/reach.h"
 #include "node/borrowers.h"
 #include "sandbox/folder.h"
+#include "node/store/shared_store.h"
 
 enum {
     LOOK_MS = 50,  // interval while results wait to be kept
@@ -239,7 +238,7 @@ static void forget(struct task *t)
         part_free(p);
     }
     task_inputs_free(&t->inputs);
-    model_sent_free(t->model);
+    if (t->model) t->all->model_parts->free(t->model);
     part_reach_close(t);
     if (t->lease) close(t->lease);
     free(t->kernel);
@@ -271,7 +270,7 @@ static void lose_all(struct task *t, const char *why)
 {
     t->state = TASK_NEW;
     task_inputs_free(&t->inputs);
-    model_sent_free(t->model);
+    if (t->model) t->all->model_parts->free(t->model);
     t->model = NULL;
     while (t->parts) part_lose(t->parts, why);  // no part has begun
 }
@@ -326,8 +325,8 @@ static void prepare(struct task *t)
     char path[TASKS_PATH + INPUT_NAME_MAX + 8];
     t->state = TASK_FETCHING;
     if (t->sent == t->inputs.sent_count) {
-        if (t->builtin && t->builtin != TASK_BUILTIN_HASH)
-            builtin_read_model(t);
+        if (task_builtin_has_model(t->builtin) && t->all->model_parts)
+            t->all->model_parts->read(t);
         else if (t->kernel)
             kernel_files_prepare(t);
         else
@@ -574,6 +573,6 @@ void tasks_second(struct tasks *all)
     if (all->rt->now_ms < all->second_ms) return;
     all->second_ms = all->rt->now_ms + LOOKED_AT_MS;
     end_tasks(all);
-    if (parts_compete(all)) slot_scheduler_count(&all->turns, all->runs, &all->files);
+    if (parts_compete(all)) slot_scheduler_count(&all->turns, all->run_folders, &all->files);
     let_go(all);
 }

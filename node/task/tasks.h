@@ -13,11 +13,11 @@
 
 #include <sys/stat.h>
 
-#include "jobs/task/builtin.h"
 #include "jobs/task/task_job.h"
 #include "node/compute/worker.h"
 #include "node/home/home.h"
 #include "node/lent_reach.h"
+#include "node/task/builtin.h"
 #include "node/task/film/blender.h"
 #include "node/task/inputs.h"
 #include "node/task/total/part_value.h"
@@ -126,13 +126,13 @@ struct tasks {
     struct network *network;
     const struct control_server *control;
     struct devices *devices;
-    struct base_models *bases;
     struct shared_store *store;
     struct transfers *transfers;
     struct keeper *keeper;
-    struct runs *runs;
-    struct peer_model_cache *peer_model_cache;
-    struct http *const *http;  // points to NULL: this peer has no page
+    struct run_folders *run_folders;
+    const struct model_parts *model_parts;  // NULL: this program has none
+    struct evaluations *evaluations;        // their state
+    struct http *const *http;               // points to NULL: this peer has no page
     enum { SANDBOX_UNWANTED, SANDBOX_TRYING, SANDBOX_HOLDS, SANDBOX_NONE } sandbox;
     char why[SANDBOX_WHY_SIZE];  // why there is no sandbox, ..
     uint64_t try_ms;             // .. and the time of the next try
@@ -150,7 +150,6 @@ struct tasks {
     struct slot_thread *threads[TASK_SLOTS_MAX];  // malloc'd at a slot's first part
     struct worker files;                          // fetches and deletes files
     struct task *first;
-    struct run_scoring *scorings;      // run_scores.h
     struct input_search *searches;     // lost_inputs.h
     struct following *callers;         // sessions of task_run that follow their tasks (task_follow.c)
     struct live_output *live_outputs;  // live_output.h
@@ -327,11 +326,5 @@ CORE_MUST_USE enum core_err part_pack_result(const struct task_part *p, uint64_t
 
 // ---- total_files.c ----
 void total_files_work(struct tasks *all, const struct job *job, uint32_t kind, const struct task_work *work);
-
-// ---- builtin.c ----
-// Number of such parts that this peer takes at a time; 0: its owner lends nothing.
-uint32_t builtin_slots(const struct tasks *all, enum task_builtin what);
-void builtin_start(struct task_part *p);  // call it when its file has arrived
-void builtin_read_model(struct task *t);  // reads the task's model, which has arrived as a file; see task_prepared
 
 #endif

@@ -11,7 +11,6 @@
 #include "node/control/digits.h"
 #include "node/control/names.h"
 #include "node/protocol.h"
-#include "node/models/runs.h"
 #include "node/runtime.h"
 #include "sandbox/unconfined.h"
 #include "node/home/self.h"

@@ -20,7 +20,6 @@
 #include "node/task/verbs_task.h"
 #include "node/job_limits.h"
 #include "node/protocol.h"
-#include "node/models/runs.h"
 #include "node/runtime.h"
 #include "node/home/self.h"
 #include "node/store/shared_files.h"

@@ -15,6 +15,7 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/train/work.h"
+#include "node/models/model_kernels.h"
 
 struct apply_job {
     struct device_job device_job;

@@ -1,6 +1,6 @@
 // Credits for training: units of work, according to decided cuts and manifests.
 //
-// A run's note (node/models/credits.h): bool: the run has audits, and then slice the manifest of that height,
+// A run's note (node/runs/credits.h): bool: the run has audits, and then slice the manifest of that height,
 // audits_write's bytes, 6 x 64 u64 operations by round and slot; u64 round. Little-endian.
 #include "node/train/credits.h"
 

@@ -1,8 +1,8 @@
-// Credits for training runs (node/models/credits.h). Any thread.
+// Credits for training runs (node/runs/credits.h). Any thread.
 #ifndef NODE_TRAIN_CREDITS_H
 #define NODE_TRAIN_CREDITS_H
 
-#include "node/models/credits.h"
+#include "node/runs/credits.h"
 
 extern const struct credit_rules train_credits;
 

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "model/outer.h"
-#include "node/base_models.h"
+#include "node/models/base_models.h"
 #include "node/compute/devices.h"
 #include "node/train/train_data.h"
 #include "node/protocol.h"
@@ -19,6 +19,7 @@
 #include "node/store/transfers.h"
 #include "node/train/work.h"
 #include "store/object.h"
+#include "node/models/tensor_files.h"
 
 struct fetch_job {
     struct worker_job job;

@@ -1,9 +1,10 @@
 #include "node/train/held_out.h"
 
 #include "model/trainer.h"
-#include "node/base_models.h"
+#include "node/models/base_models.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
+#include "node/models/model_kernels.h"
 
 uint64_t work_memory(struct base_models *bases, const struct run_spec *spec, uint32_t windows)
 {

@@ -3,6 +3,7 @@
 #include "core/check.h"
 #include "core/signed.h"
 #include "node/compute/compute.h"
+#include "node/models/model_kernels.h"
 
 struct step_control {
     struct compute *compute;

@@ -4,11 +4,12 @@
 
 #include "node/compute/devices.h"
 #include "node/protocol.h"
-#include "node/base_models.h"
+#include "node/models/base_models.h"
 #include "node/runtime.h"
 #include "node/home/self.h"
 #include "node/train/learning_summary.h"
 #include "node/train/work.h"
+#include "node/models/model_kernels.h"
 
 struct loss_job {
     struct device_job device_job;
@@ -28,10 +29,10 @@ static void put_in_words(struct loss_job *j, struct compute *compute)
     const struct tokenizer *t;
     struct base *base;
     char why[CONFIG_WHY_SIZE];
-    if (!j->before.count || !j->now.count || base_hold(compute->bases, &j->spec.base, &base, why)) return;
-    if (!base_tokenizer(compute->bases, base, &t, why))
+    if (!j->before.count || !j->now.count || base_hold(*compute->bases, &j->spec.base, &base, why)) return;
+    if (!base_tokenizer(*compute->bases, base, &t, why))
         j->report = learning_summary_json(&j->before, &j->now, &j->text.data, &j->spec.model, t);
-    base_release(compute->bases, base);
+    base_release(*compute->bases, base);
 }
 
 static enum core_err measure(struct loss_job *j, struct compute *compute)

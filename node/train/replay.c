@@ -15,6 +15,8 @@
 #include "node/store/transfers.h"
 #include "node/train/inner_steps.h"
 #include "store/object.h"
+#include "node/models/model_kernels.h"
+#include "node/models/tensor_files.h"
 
 struct replay {
     struct device_job job;  // first

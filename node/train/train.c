@@ -19,6 +19,8 @@
 #include "node/store/shared_store.h"
 #include "node/train/inner_steps.h"
 #include "node/train/work.h"
+#include "node/models/model_kernels.h"
+#include "node/models/tensor_files.h"
 
 struct train_job {
     struct device_job device_job;
@@ -185,7 +187,7 @@ static void inner_written(struct worker_job *job)
         char name[RUN_FILE_NAME];
         runs_inner_saved(run, &k->inner->hash);
         run_inner_name(name, &run->id, k->round + 1, &k->inner->hash);
-        catalog_add(p->catalog, &run->id, &k->inner->hash, name, CATALOG_INNER, k->round + 1, &run->spec.model);
+        tensor_file_offer(p->catalog, &run->id, &k->inner->hash, name, CATALOG_INNER, k->round + 1, &run->spec.model);
     }
     // The disk was slower than the round: the newer state still has to be written.
     if (run && !job->err && run->pending && !runs_inner_is_saved(run, &run->pending->hash))
@@ -253,8 +255,8 @@ static void train_done(struct worker_job *job)
         run->train_asked = j->work;
         run->train_result = j->result;
         run_update_name(name, &run->id, j->work.round);
-        catalog_add(p->catalog, &run->id, &j->result.train.update_root, name, CATALOG_UPDATE, j->work.round,
-                    &run->spec.model);
+        tensor_file_offer(p->catalog, &run->id, &j->result.train.update_root, name, CATALOG_UPDATE, j->work.round,
+                          &run->spec.model);
         work_keep_inner(p, run, j->update);
         j->update = NULL;
     }

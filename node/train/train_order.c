@@ -19,6 +19,7 @@
 #include "node/models/runs.h"
 #include "node/home/self.h"
 #include "node/parts.h"
+#include "node/models/model_kernels.h"
 
 enum { DAY_S = 86400 };
 enum { RANK_TOLD = 8, CONTEXT_TOLD = 32 };  // suggested values if memory is short

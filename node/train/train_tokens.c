@@ -14,7 +14,7 @@
 #include "model/text/lesson_windows.h"
 #include "model/text/row_packer.h"
 #include "model/text/test_rows.h"
-#include "node/base_models.h"
+#include "node/models/base_models.h"
 #include "node/train/lesson/lesson_retention.h"
 #include "node/train/train_data.h"
 #include "node/store/shared_files.h"

@@ -11,7 +11,7 @@
 #include "node/train/runs_json.h"
 #include "node/train/verbs.h"
 #include "node/protocol.h"
-#include "node/models/removed_runs.h"
+#include "node/runs/removed_runs.h"
 #include "node/models/runs.h"
 #include "node/runtime.h"
 #include "node/home/self.h"
@@ -186,7 +186,7 @@ struct removal {
 static void remove_it(struct session *s, uint64_t now_ms)
 {
     const struct removal *r = s->state;
-    enum core_err err = removed_runs_add(r->runs, &r->run);
+    enum core_err err = removed_runs_add(r->runs->folders, &r->run);
     const struct local_run *data = runs_find(r->runs, &r->run);
     const uint64_t patience_ms = data && data->users ? READER_PATIENCE_MS : WORK_PATIENCE_MS;
     if (err == CORE_ERR_IN_USE && now_ms < r->since_ms + patience_ms) return;

@@ -16,7 +16,7 @@
 #include "model/compress.h"
 #include "model/outer.h"
 #include "model/text/documents.h"
-#include "node/base_models.h"
+#include "node/models/base_models.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
 #include "node/control/control_server.h"
@@ -201,7 +201,7 @@ static enum core_err start(struct work_parts *p, struct prepare_job *j, struct l
     free(bytes);
     if (err && *run && !(*run)->has_spec) {  // it never started
         runs_forget(p->runs, *run);
-        runs_remove_folder(p->runs, &id);
+        run_folders_delete(p->folders, &id);
     }
     if (err) return err;
     protocol_perform(p->protocol);

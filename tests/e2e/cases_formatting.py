@@ -7,7 +7,7 @@ from browser import Browser
 from cases_page import look
 from harness import ROOT, case, equal, expect
 
-COVERS = ("node/serve/page",)
+COVERS = ("node/serve/page", "tools/open/page")
 MAIN_CASES = ()
 FILES = ("markdown.js", "formula.js", "code.js", "repeats.js")
 
@@ -49,7 +49,7 @@ MARKS = {
 def page(shown: Browser) -> None:
     shown.open("about:blank")
     for name in FILES:
-        with open(os.path.join(ROOT, "node", "serve", "page", name), encoding="utf-8") as file:
+        with open(os.path.join(ROOT, "tools", "open", "page", name), encoding="utf-8") as file:
             shown.call("Runtime.evaluate", expression=file.read())
 
 

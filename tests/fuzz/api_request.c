@@ -5,7 +5,7 @@
 #include "api/embeddings.h"
 #include "core/check.h"
 #include "model/text/chat_v1.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

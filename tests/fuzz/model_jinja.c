@@ -2,7 +2,7 @@
 #include "core/check.h"
 #include "model/config.h"
 #include "model/jinja/jinja.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

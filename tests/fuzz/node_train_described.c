@@ -9,7 +9,7 @@
 
 #include "model/data.h"
 #include "model/tensors.h"
-#include "node/base_models.h"
+#include "node/models/base_models.h"
 #include "node/compute/compute.h"
 #include "node/store/shared_files.h"
 #include "node/train/inner_steps.h"
@@ -23,7 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 struct rig {
     struct core_key key;
     struct shared_store store;
-    struct base_models bases;
+    struct base_models bases, *shared_bases;
     struct sched_topology *topology;
     struct compute compute;
     struct core_hash roots[BASES];
@@ -71,7 +71,8 @@ static struct rig *rig(void)
     for (uint32_t i = 0; i < BASES; i++) add_base(r, i);
     r->topology = synthetic_machine("package:1 core:1 pu:1");
     compute_open(&r->compute, "cpu", r->topology, &lane);
-    r->compute.bases = &r->bases;
+    r->shared_bases = &r->bases;
+    r->compute.bases = &r->shared_bases;
     compute_begin(&r->compute);
     atexit(end);
     return r;

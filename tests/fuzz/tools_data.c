@@ -4,11 +4,11 @@
 #include <unistd.h>
 
 #include "core/check.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "tools/data/json_lines.h"
-#include "tools/data/kind.h"
+#include "tools/text/kind.h"
 #include "tools/data/source.h"
-#include "tools/data/utf16.h"
+#include "tools/text/utf16.h"
 
 static void convert(struct slice in)
 {

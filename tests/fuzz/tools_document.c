@@ -7,7 +7,7 @@
 
 #include "core/check.h"
 #include "model/text/documents.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "tools/data/document.h"
 #include "tools/data/number_format.h"
 #include "unit/tools/zipped.h"

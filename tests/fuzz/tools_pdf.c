@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "tools/data/pdf_text.h"
 
 enum { WORD = 4 /* bytes of the input */, WORDS_MOST = 2000, LINE_MOST = 400 };

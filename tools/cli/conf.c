@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "core/text.h"
-#include "tools/data/utf16.h"
+#include "tools/text/utf16.h"
 
 static const char system_file[] = "/etc/mycel/mycel.conf";
 

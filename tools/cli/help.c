@@ -88,13 +88,16 @@ void help_first_page(FILE *file, const char *mycel, const char *home, bool lives
 
 const struct command *help_group_verb(const struct command_table *table, const char **verbs)
 {
-    const char *verb = *verbs;
-    const size_t length = strcspn(verb, " ");
-    *verbs += length + (verb[length] == ' ');
-    for (size_t i = 0; i < table->count; i++) {
-        const struct command *command = &table->commands[i];
-        if (!command->sub && strlen(command->verb) == length && memcmp(command->verb, verb, length) == 0)
-            return command;
+    // A program without the application lacks some verbs.
+    while (**verbs) {
+        const char *verb = *verbs;
+        const size_t length = strcspn(verb, " ");
+        *verbs += length + (verb[length] == ' ');
+        for (size_t i = 0; i < table->count; i++) {
+            const struct command *command = &table->commands[i];
+            if (!command->sub && strlen(command->verb) == length && memcmp(command->verb, verb, length) == 0)
+                return command;
+        }
     }
     return NULL;
 }
@@ -104,7 +107,7 @@ void help_overview(FILE *file, const struct command_table *table)
     fputs("mycel: " HELP_SUMMARY "\n", file);
     for (size_t i = 0; i < table->group_count; i++) {
         const char *verbs = table->groups[i].verbs;
-        fprintf(file, "\n%s:\n", table->groups[i].title);
+        if (help_group_verb(table, &(const char *){verbs})) fprintf(file, "\n%s:\n", table->groups[i].title);
         for (const struct command *command; (command = help_group_verb(table, &verbs));)
             fprintf(file, "  %-*s %s\n", NAME_COLUMN, command->verb, command->about);
     }

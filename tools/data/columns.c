@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "tools/data/labels.h"
 #include "tools/data/talk.h"
 

@@ -8,7 +8,7 @@
 #include <strings.h>
 
 #include "core/check.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum { LOOKED_AT = 4096, NAME = 24 };  // bytes of a page that may name it, and of the name
 

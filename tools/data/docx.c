@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "tools/data/docx_styles.h"
 #include "tools/data/formula.h"
 #include "tools/data/list_numbers.h"

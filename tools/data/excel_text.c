@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "tools/data/markup.h"
 
 // A mark: this byte, and those of the look's fields; 0 in them is the cell's.

@@ -2,7 +2,7 @@
 #ifndef TOOLS_DATA_FORM_H
 #define TOOLS_DATA_FORM_H
 
-#include "tools/data/text_buffer.h"
+#include "tools/text/text_buffer.h"
 
 enum form {
     FORM_TEXT,

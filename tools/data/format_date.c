@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum { DAYS_1904 = 1462, DAY = 86400, DAY_FIRST = -115858, DAY_END = 2958466, DAY_1970 = 25569 };
 

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 static void add(struct format_section *s, enum format_part_kind kind, char letter, const char *text, size_t size)
 {

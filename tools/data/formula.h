@@ -3,7 +3,7 @@
 #ifndef TOOLS_DATA_FORMULA_H
 #define TOOLS_DATA_FORMULA_H
 
-#include "tools/data/text_buffer.h"
+#include "tools/text/text_buffer.h"
 
 enum { FORMULA_DEPTH = 64, FORMULA_NAME = 16, FORMULA_SIGN = 8 };
 

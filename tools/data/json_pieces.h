@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "tools/data/text_buffer.h"
+#include "tools/text/text_buffer.h"
 
 struct pieces {
     const char *split;   // such as "train"; NULL: none

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum {
     LABEL_BYTES = 40,

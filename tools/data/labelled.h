@@ -6,7 +6,7 @@
 
 #include "tools/data/labels.h"
 #include "tools/data/talk.h"
-#include "tools/data/text_buffer.h"
+#include "tools/text/text_buffer.h"
 
 // The lines of a document's text that are headings, in order.
 struct labelled_headings {

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "model/text/unicode.h"
+#include "core/unicode.h"
 
 // In small letters.
 static const char *const questions[] = {

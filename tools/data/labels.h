@@ -2,7 +2,7 @@
 #ifndef TOOLS_DATA_LABELS_H
 #define TOOLS_DATA_LABELS_H
 
-#include "tools/data/text_buffer.h"
+#include "tools/text/text_buffer.h"
 
 enum label { LABEL_NONE, LABEL_QUESTION, LABEL_ANSWER };
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum { BASES_MOST = 8, REPEATS_MOST = 8, ROMAN_MOST = 3999 };
 

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 #include "tools/data/format_parts.h"
-#include "tools/data/text_buffer.h"
+#include "tools/text/text_buffer.h"
 
 // The code of a format that files name by number only; NULL: none.
 const char *number_format_code(unsigned id);

@@ -6,7 +6,7 @@
 
 #include "tools/data/labels.h"
 #include "tools/data/markup.h"
-#include "tools/data/text_buffer.h"
+#include "tools/text/text_buffer.h"
 
 enum { SPACES_MOST = 256 };
 

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "tools/data/markup.h"
 
 enum { ATTRIBUTES_MOST = 32, STYLE_MOST = 1 << 20 };

@@ -4,7 +4,7 @@
 #define TOOLS_DATA_PAGE_H
 
 #include "tools/data/html.h"
-#include "tools/data/text_buffer.h"
+#include "tools/text/text_buffer.h"
 
 enum { PAGE_WORD = 16, PAGE_ATTRIBUTES = 1 << 11 };
 

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum {
     DOTS_LEAST = 5,

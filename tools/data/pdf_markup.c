@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum { NUMBER_MOST = 1000000 };
 

@@ -3,7 +3,7 @@
 #ifndef TOOLS_DATA_PDF_MARKUP_H
 #define TOOLS_DATA_PDF_MARKUP_H
 
-#include "tools/data/text_buffer.h"
+#include "tools/text/text_buffer.h"
 
 enum { PDF_MARKUP_GROWTH = 3 };
 

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "model/text/unicode.h"
-#include "model/text/utf8.h"
+#include "core/unicode.h"
+#include "core/utf8.h"
 
 enum { SEEN_BITS = 24, PROBES = 2, NUMBER_BYTES = 6 };
 

@@ -5,13 +5,13 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "tools/data/pdf_contents.h"
 #include "tools/data/pdf_lines.h"
 #include "tools/data/pdf_margins.h"
 #include "tools/data/pdf_tables.h"
 #include "tools/data/pdf_words.h"
-#include "tools/data/text_buffer.h"
+#include "tools/text/text_buffer.h"
 
 enum {
     HEADING_LINES = 5,

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "tools/data/pdf_fonts.h"
 #include "tools/data/pdf_markup.h"
 

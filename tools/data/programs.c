@@ -19,6 +19,7 @@
 #include "tools/data/pdf_fonts.h"
 #include "tools/data/pdf_markup.h"
 #include "tools/data/written.h"
+#include "tools/text/scratch_file.h"
 
 enum { MISSING = 127, LOOK_MS = 500, SAID = 512, OUTPUT_MOST = 1 << 30 /* some 15,000 pages */ };
 enum { WORDS, FONTS, PICTURES, PROGRAMS };  // only the first is needed
@@ -64,7 +65,7 @@ static void run(int fd, const char *const *command, const struct program *p, boo
 
 static struct program start(int fd, const char *const *command, bool limited)
 {
-    struct program p = {.text = written_file(), .said = written_file(), .end = -1};
+    struct program p = {.text = scratch_file_open(), .said = scratch_file_open(), .end = -1};
     int end[2];
     if (p.text < 0 || p.said < 0 || pipe2(end, O_CLOEXEC) != 0) return p;
     const pid_t child = fork();

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "tools/data/labels.h"
 
 // ---- columns ----

@@ -5,7 +5,7 @@
 
 #include "tools/data/columns.h"
 #include "tools/data/talk.h"
-#include "tools/data/text_buffer.h"
+#include "tools/text/text_buffer.h"
 
 // Totals for all tables of all files.
 struct row_totals {

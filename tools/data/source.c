@@ -10,20 +10,20 @@
 #include <unistd.h>
 
 #include "core/check.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "tools/cli/client.h"
 #include "tools/data/declared.h"
 #include "tools/data/document.h"
 #include "tools/data/json_lines.h"
 #include "tools/data/json_pieces.h"
-#include "tools/data/kind.h"
+#include "tools/text/kind.h"
 #include "tools/data/labelled.h"
 #include "tools/data/page.h"
 #include "tools/data/programs.h"
 #include "tools/data/table.h"
-#include "tools/data/unpack.h"
-#include "tools/data/utf16.h"
-#include "tools/data/western.h"
+#include "tools/text/unpack.h"
+#include "tools/text/utf16.h"
+#include "tools/text/western.h"
 #include "tools/data/whatsapp.h"
 
 enum {

@@ -2,7 +2,7 @@
 
 #include <ctype.h>
 
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "tools/data/labels.h"
 
 enum { SCRIPT_MOST = 48 /* bytes; a longer raised text is no exponent */, FONT_AREA = 0xf000 };

@@ -6,7 +6,7 @@
 
 #include "tools/data/left_out.h"
 #include "tools/data/look.h"
-#include "tools/data/text_buffer.h"
+#include "tools/text/text_buffer.h"
 
 struct styled {
     struct text_buffer text;

@@ -6,7 +6,7 @@
 #include <sys/param.h>
 
 #include "core/check.h"
-#include "tools/data/cells.h"
+#include "tools/text/cells.h"
 #include "tools/data/labels.h"
 
 enum {

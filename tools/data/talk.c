@@ -6,7 +6,7 @@
 #include <strings.h>
 
 #include "core/check.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "tools/data/labels.h"
 
 // A chat's day that is longer becomes several conversations: a model's context holds far less, and memory stays level.

@@ -4,8 +4,8 @@
 #ifndef TOOLS_DATA_TALK_H
 #define TOOLS_DATA_TALK_H
 
-#include "model/text/unicode.h"
-#include "tools/data/text_buffer.h"
+#include "core/unicode.h"
+#include "tools/text/text_buffer.h"
 #include "tools/data/written.h"
 
 enum { TALK_NAME = 96, TALK_NAMES = 256, TALK_DAY = 40 };

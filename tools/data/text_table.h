@@ -4,7 +4,7 @@
 #define TOOLS_DATA_TEXT_TABLE_H
 
 #include "tools/data/columns.h"
-#include "tools/data/text_buffer.h"
+#include "tools/text/text_buffer.h"
 
 enum { TEXT_TABLE_COLUMNS = 256 /* further cells join the last one */ };
 

@@ -1,4 +1,5 @@
 #include "tools/data/written.h"
+#include "tools/text/scratch_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -7,30 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-static int nameless(const char *folder)
-{
-    int fd = open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    if (fd >= 0 || (errno != EOPNOTSUPP && errno != EISDIR)) return fd;
-    char name[512];
-    snprintf(name, sizeof name, "%s/mycel-XXXXXX", folder);
-    fd = mkostemp(name, O_CLOEXEC);
-    if (fd >= 0) unlink(name);
-    return fd;
-}
-
-int written_file(void)
-{
-    const char *const folders[] = {getenv("TMPDIR"), "/var/tmp", "/tmp"};
-    int fd = -1;
-    for (size_t i = 0; i < 3 && fd < 0; i++)
-        if (folders[i] && *folders[i]) fd = nameless(folders[i]);
-    return fd;
-}
-
 enum core_err written_open(struct written *w, bool plain, int onto)
 {
     const off_t held = onto < 0 ? 0 : lseek(onto, 0, SEEK_END);
-    w->fd = onto < 0 ? written_file() : onto;
+    w->fd = onto < 0 ? scratch_file_open() : onto;
     w->plain = plain;
     w->size = w->used = w->piece = 0;
     w->page = w->further = 0;

@@ -28,8 +28,6 @@ struct written_mark {
     uint8_t last;
 };
 
-// An unnamed file in $TMPDIR, /var/tmp or /tmp; -1 with errno.
-int written_file(void);
 // Creates the file in $TMPDIR, /var/tmp or /tmp; or appends to the open file `onto`, which it takes over. IO with
 // errno.
 CORE_MUST_USE enum core_err written_open(struct written *w, bool plain, int onto);

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "tools/hub/home.h"
+#include "tools/open/hub_home.h"
 
 static enum core_err make_folders(char *path)
 {

@@ -17,7 +17,7 @@
 #include "tools/hub/mesh.h"
 #include "tools/hub/reply.h"
 #include "tools/hub/transfer.h"
-#include "tools/store/store_lookup.h"
+#include "tools/serve/model_lookup.h"
 
 enum { ANSWER_MAX = 8 << 20, LICENCE_SIZE = 48, FOLDERS_MAX = 16, FOLDER_SIZE = 64, PARTS_MAX = 100 };
 

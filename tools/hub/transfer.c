@@ -13,7 +13,7 @@
 #include "core/file.h"
 #include "core/library.h"
 #include "tools/cli/client.h"
-#include "tools/hub/home.h"
+#include "tools/open/hub_home.h"
 #include "tools/hub/reply.h"
 
 enum {

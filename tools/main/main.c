@@ -1,8 +1,10 @@
-// The program: the command line, and the peer that it starts.
+// The program: the runtime with the language-model application.
 #include "sim/lab/verbs.h"
 #include "tools/cli/call.h"
+#include "tools/llm/llm.h"
 
 int main(int argc, char **argv)
 {
+    application_set(&llm_application);
     return tools_main(argc, argv, lab_run_verb);
 }

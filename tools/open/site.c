@@ -16,7 +16,7 @@
 #include "node/look/http_guard.h"
 #include "node/look/http_library.h"
 #include "node/look/loopback_peer.h"
-#include "tools/hub/home.h"
+#include "tools/open/hub_home.h"
 #include "tools/open/page_storage.h"
 #include "tools/open/background_command.h"
 #include "tools/open/local_network.h"

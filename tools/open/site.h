@@ -12,7 +12,7 @@
 //   POST /errands {act ..} -> {id}            starts one in the background; GET lists all, DELETE /errands/ID stops one
 //   GET  /talks, GET PUT DELETE /talks/ID     page_storage.h
 //   GET DELETE /house                         access for other devices (local_network.h)
-//   GET POST /hub {token} -> {path, has}      whether Hugging Face's token is stored, and where (tools/hub/home.h)
+//   GET POST /hub {token} -> {path, has}      whether Hugging Face's token is stored, and where (tools/open/hub_home.h)
 //   POST /files/NAME -> {file: ID}            a dropped file
 //
 // libmicrohttpd gives each connection a thread, which may wait. Streams send an empty line a second, to detect a closed

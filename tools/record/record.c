@@ -16,7 +16,7 @@
 #include "tools/record/record_model.h"
 #include "tools/record/record_proof.h"
 #include "tools/cli/output_path.h"
-#include "tools/cli/verbs.h"
+#include "tools/llm/verbs.h"
 
 enum { PATH_SIZE = 4096, LINE_SIZE = 1024 };
 

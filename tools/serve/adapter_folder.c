@@ -13,7 +13,7 @@
 #include "tools/cli/input.h"
 #include "tools/hub/name.h"
 #include "tools/store/piped.h"
-#include "tools/store/store_lookup.h"
+#include "tools/serve/model_lookup.h"
 
 static bool holds(const char *folder, const char *name, char path[PATH_MAX])
 {

@@ -8,7 +8,7 @@
 #include "core/check.h"
 #include "tools/cli/input.h"
 #include "tools/hub/name.h"
-#include "tools/store/store_lookup.h"
+#include "tools/serve/model_lookup.h"
 #include "tools/cli/name_resolution.h"
 #include "tools/serve/with_documents.h"
 

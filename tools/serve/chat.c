@@ -7,7 +7,7 @@
 
 #include "core/check.h"
 #include "tools/cli/client.h"
-#include "tools/cli/verbs.h"
+#include "tools/llm/verbs.h"
 #include "tools/serve/answer.h"
 #include "tools/serve/with_documents.h"
 

@@ -1,6 +1,6 @@
 // generate: continues a text.
 #include "core/defaults.h"
-#include "tools/cli/verbs.h"
+#include "tools/llm/verbs.h"
 #include "tools/serve/answer.h"
 #include "tools/serve/with_documents.h"
 

@@ -9,10 +9,10 @@
 #include "node/models/model_folder.h"
 #include "tools/cli/client.h"
 #include "tools/cli/input.h"
-#include "tools/cli/verbs.h"
+#include "tools/llm/verbs.h"
 #include "tools/hub/hub.h"
 #include "tools/serve/adapter_folder.h"
-#include "tools/store/store_lookup.h"
+#include "tools/serve/model_lookup.h"
 
 static int new_file(struct call *call, int *file)
 {

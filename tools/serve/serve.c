@@ -6,11 +6,11 @@
 #include "core/check.h"
 #include "tools/cli/client.h"
 #include "tools/cli/name_resolution.h"
-#include "tools/cli/verbs.h"
+#include "tools/llm/verbs.h"
 #include "tools/hub/hub.h"
 #include "tools/serve/serve_parts.h"
 #include "tools/serve/with_documents.h"
-#include "tools/store/store_lookup.h"
+#include "tools/serve/model_lookup.h"
 
 // Its lines, without newlines and surrounding white space. NULL with the reason printed. `fields` gets the file's name
 // and the keys' line numbers, for the daemon's message about an invalid key.

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "tools/cli/client.h"
-#include "tools/cli/verbs.h"
+#include "tools/llm/verbs.h"
 #include "tools/hub/hub.h"
 
 int command_serve_key_for(struct call *call)

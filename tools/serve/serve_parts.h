@@ -2,7 +2,7 @@
 #ifndef TOOLS_SERVE_SERVE_PARTS_H
 #define TOOLS_SERVE_SERVE_PARTS_H
 
-#include "tools/cli/verbs.h"
+#include "tools/llm/verbs.h"
 
 // Fields of the verb `serve`, from the command's flags. `name` "": no model. NULL with the reason printed.
 json_t *serve_request(struct call *call, const char *name);

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "tools/cli/client.h"
-#include "tools/cli/verbs.h"
+#include "tools/llm/verbs.h"
 
 int command_serve_receipt(struct call *call)
 {

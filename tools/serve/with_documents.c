@@ -18,7 +18,7 @@
 #include "tools/cli/client.h"
 #include "tools/cli/input.h"
 #include "tools/cli/name_resolution.h"
-#include "tools/train/offers.h"
+#include "tools/store/offers.h"
 #include "tools/data/data.h"
 #include "tools/data/file_list.h"
 

@@ -11,12 +11,8 @@
 json_t *store_lookup_find(struct call *call, const char *name);
 // Whether the member that gave the name lists the object as `what`: "data", "file" ..
 bool store_lookup_is(const json_t *object, const char *name, const char *what);
-// Fetches a model with this name from other members (or MEMBER/NAME) by its hash, if this peer has none with the name.
-// `*name`: its name on this peer. Also 0 if there is none: the caller then reports it. `named`: gives a name to a model
-// that this peer has only for a run.
-int store_lookup_model(struct call *call, const char *text, bool named, const char **name);
 
-// ---- store.c, models.c ----
+// ---- store.c ----
 // Fetches an object to a new file or folder at `path`, and shows progress. The caller releases the answer, which is
 // NULL after most errors.
 int store_fetch(struct call *call, const char *object, const char *path, json_t **answer);
@@ -30,12 +26,5 @@ bool store_skip_name(int file, const json_t *answer);
 void store_say_short(const struct call *call, const char *name);
 // `store put --each`.
 int store_put_folder_each(struct call *call);
-// Opens a GGUF file, or converts a Hugging Face folder to one, with the caller's permissions.
-int model_read(struct call *call, const char *path, int *file);
-// Replaces `*file` by a copy with another chat template, or another weight type; NULL: unchanged.
-int model_change(struct call *call, const char *template, const char *weights, int *file);
-// Imports an open GGUF file as a model of this peer, and prints a line.
-// `hub`: its name on Hugging Face, or NULL.
-int model_bring(struct call *call, const char *name, const char *hub, int file);
 
 #endif

@@ -11,7 +11,7 @@
 #include "node/task/film/render_places.h"
 #include "sandbox/folder.h"
 #include "tools/cli/input.h"
-#include "tools/data/unpack.h"
+#include "tools/text/unpack.h"
 #include "tools/task/render_list.h"
 
 enum { HEAD = 17, MISSING_NAMED = 10 };

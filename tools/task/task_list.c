@@ -10,7 +10,7 @@
 #include "core/text.h"
 #include "jobs/task/task.h"
 #include "node/task/inputs.h"
-#include "tools/data/utf16.h"
+#include "tools/text/utf16.h"
 
 enum { FILE_BYTES_MAX = 128 << 20, READ_SIZE = 1 << 16, NUMBER_SIZE = 64 };
 

@@ -5,7 +5,7 @@
 
 #include "node/task/part_table.h"
 #include "tools/cli/call.h"
-#include "tools/data/text_buffer.h"
+#include "tools/text/text_buffer.h"
 
 // Starts zeroed, and has one column unless it is a table.
 struct task_list {

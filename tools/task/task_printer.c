@@ -8,7 +8,7 @@
 
 #include "core/check.h"
 #include "core/file.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "node/task/inputs.h"
 #include "tools/cli/client.h"
 

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "core/file.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "sandbox/folder.h"
 #include "sandbox/pack.h"
 #include "tools/cli/client.h"

@@ -6,23 +6,20 @@
 
 #include "core/check.h"
 #include "core/file.h"
-#include "tools/data/data.h"
+#include "tools/application.h"
 
 int task_rows_read(struct call *call, const struct task_parts *parts, struct task_rows *rows)
 {
     const struct args *args = &call->args;
     const bool scores =
         args->rest_count >= 2 && strcmp(args->rest[0], "mycel") == 0 && strcmp(args->rest[1], "score") == 0;
-    if (!scores || !parts->paths) return 0;
+    const struct application *application = application_get();
+    if (!scores || !parts->paths || !application->read_test_rows) return 0;
     *rows = (struct task_rows){.ends = malloc(parts->count * sizeof *rows->ends), .file = -1};
     check(rows->ends);
     for (size_t i = 0; i < parts->count; i++) {
-        struct data_summary summary;
-        const char *path = parts->paths[i];
-        const struct data_order order = {.paths = &path, .count = 1, .what = "test rows", .tested = true};
-        const int status = data_read(call, &order, &rows->file, &summary);
+        const int status = application->read_test_rows(call, parts->paths[i], parts->names[i], &rows->file);
         if (status) return status;
-        output_note(&call->out, "%s: %s", parts->names[i], summary.text);
         rows->ends[i] = (uint64_t)lseek(rows->file, 0, SEEK_END);
     }
     return 0;

@@ -6,8 +6,8 @@
 #include "core/check.h"
 #include "jobs/task/task.h"
 #include "node/task/placeholders.h"
-#include "tools/data/cells.h"
-#include "tools/data/western.h"
+#include "tools/text/cells.h"
+#include "tools/text/western.h"
 #include "tools/task/task_list.h"
 
 enum { LOOKED_AT = 32 };  // records in which the header is sought

@@ -15,7 +15,7 @@
 #include "tools/cli/input.h"
 #include "tools/store/piped.h"
 #include "tools/cli/output_path.h"
-#include "tools/cli/verbs.h"
+#include "tools/llm/verbs.h"
 
 enum { FILES_MAX = 256, PATH_SIZE = 4096 };
 

@@ -1,7 +1,7 @@
 // runs: lists runs, shows a run or a round, replays it, and sends commands to it.
 #include <string.h>
 
-#include "tools/cli/verbs.h"
+#include "tools/llm/verbs.h"
 #include "tools/look/health.h"
 #include "tools/look/follow.h"
 

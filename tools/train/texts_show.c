@@ -10,7 +10,7 @@
 #include "core/text.h"
 #include "model/text/documents.h"
 #include "tools/cli/output_path.h"
-#include "tools/cli/verbs.h"
+#include "tools/llm/verbs.h"
 #include "tools/data/data.h"
 
 enum { EXAMPLES = 3, SHOWN = 600 /* bytes of a text */, MESSAGES_SHOWN = 6 };

@@ -13,14 +13,14 @@
 #include "model/text/documents.h"
 #include "sandbox/folder.h"
 #include "tools/data/data.h"
-#include "tools/data/utf16.h"
+#include "tools/text/utf16.h"
 #include "tools/cli/input.h"
-#include "tools/store/store_lookup.h"
+#include "tools/serve/model_lookup.h"
 #include "tools/look/follow.h"
 #include "tools/cli/name_resolution.h"
 #include "tools/train/test_questions.h"
 #include "tools/train/train_data.h"
-#include "tools/cli/verbs.h"
+#include "tools/llm/verbs.h"
 
 enum { MODEL_FILE_MAX = 16 << 10 };
 

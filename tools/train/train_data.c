@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "tools/cli/client.h"
-#include "tools/train/offers.h"
+#include "tools/store/offers.h"
 #include "tools/cli/input.h"
 #include "tools/store/store_lookup.h"
 

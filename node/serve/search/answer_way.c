@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "model/files/json.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "node/documents/text_set.h"
 #include "node/serve/search/document_search.h"
 #include "search/whole_question.h"

@@ -7,7 +7,7 @@
 #include "api/out.h"
 #include "api/reply.h"
 #include "core/json_values.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "node/control/control_server.h"
 #include "node/documents/documents.h"
 #include "node/models/usual_models.h"

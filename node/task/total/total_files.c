@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/models/runs.h"
+#include "node/runs/run_folders.h"
 #include "node/runtime.h"
 #include "node/task/tasks.h"
 
@@ -17,7 +17,7 @@ static const char prefix[] = "total-";
 struct total_job {
     struct worker_job job;
     struct tasks *all;
-    struct local_run *folder;  // stays while this job uses it
+    struct run_folder *folder;  // stays while this job uses it
     struct task_work work;
     bool saves;
     uint8_t *bytes;
@@ -76,7 +76,7 @@ void total_files_work(struct tasks *all, const struct job *job, uint32_t kind, c
 {
     const bool saves = kind == TASK_WORK_SAVE;
     const struct slice bytes = saves ? task_total_named(job, &work->total) : (struct slice){0};
-    struct local_run *folder = runs_find(all->runs, &work->run);
+    struct run_folder *folder = run_folders_find(all->run_folders, &work->run);
     struct total_job *j = calloc(1, sizeof *j);
     uint8_t *copy = bytes.size ? malloc(bytes.size) : NULL;
     if (!j || !folder || (saves && !copy)) {

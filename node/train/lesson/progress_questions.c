@@ -5,7 +5,7 @@
 
 #include "core/check.h"
 #include "model/files/sampling_defaults.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "node/control/control_server.h"
 #include "node/models/model_choice.h"
 #include "node/inference/conversation.h"

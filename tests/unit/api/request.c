@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "model/files/sampling_defaults.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "unit_test.h"
 
 #define ASK "\"model\":\"m\",\"messages\":[{\"role\":\"user\",\"content\":\"Hi\"}]"

@@ -7,7 +7,7 @@
 
 #include "core/check.h"
 #include "model/text/tokenizer.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 
 enum { BYTES_WORD = 256, BYTES_TOKENS, BYTES_CONTROLS = 4 };
 

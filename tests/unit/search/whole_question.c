@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "model/text/documents.h"
-#include "model/text/utf8.h"
+#include "core/utf8.h"
 #include "search/column_sum.h"
 #include "unit_test.h"
 

@@ -8,6 +8,7 @@
 
 #include "tools/cli/commands.h"
 #include "tools/cli/help.h"
+#include "tools/llm/llm.h"
 
 enum { ARGV_MAX = 16 };
 
@@ -265,6 +266,7 @@ static void help_fits_the_terminal(void **state)
 
 int main(void)
 {
+    application_set(&llm_application);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(finds_verbs_and_sub_verbs),  cmocka_unit_test(words_may_begin_with_a_dash),
         cmocka_unit_test(refuses_with_a_next_step),   cmocka_unit_test(verbs_not_built_are_unknown),

@@ -7,7 +7,7 @@
 
 #include "unit_test.h"
 #include "node/models/usual_models.h"
-#include "tools/hub/home.h"
+#include "tools/open/hub_home.h"
 #include "tools/hub/listing.h"
 #include "tools/hub/name.h"
 #include "tools/hub/reply.h"

@@ -1,7 +1,7 @@
 // Labelled data as it is published: the same rows out of tables and JSON, and the name of each field that is left out.
 #include "tsan_start.h"
 
-#include "tools/data/western.h"
+#include "tools/text/western.h"
 #include "unit/tools/read_as.h"
 
 #define SAID(role, text) "{'role': '" role "', 'content': '" text "'}"

@@ -2,8 +2,8 @@
 #include "tsan_start.h"
 
 #include "tools/data/columns.h"
-#include "tools/data/kind.h"
-#include "tools/data/western.h"
+#include "tools/text/kind.h"
+#include "tools/text/western.h"
 #include "unit/tools/read_as.h"
 
 static struct source_summary summary;

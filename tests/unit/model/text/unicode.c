@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "core/philox.h"
-#include "model/text/unicode.h"
-#include "model/text/utf8.h"
+#include "core/unicode.h"
+#include "core/utf8.h"
 #include "unit/model/text/parts.h"
 
 static void mistakes_are_replaced_one_by_one(void **state)

@@ -12,7 +12,7 @@
 
 #include "fake/fake.h"
 #include "model/files/base.h"
-#include "node/base_models.h"
+#include "node/models/base_models.h"
 #include "node/compute/devices.h"
 #include "node/inference/memory.h"
 #include "node/inference/read_requests.h"

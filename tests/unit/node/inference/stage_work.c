@@ -11,7 +11,7 @@
 #include "core/philox.h"
 #include "fake/fake.h"
 #include "model/files/base.h"
-#include "node/base_models.h"
+#include "node/models/base_models.h"
 #include "node/compute/devices.h"
 #include "node/parts.h"
 #include "unit/model/tiny.h"

@@ -1,0 +1,26 @@
+// Runs that the council votes on: their kind, and the functions with which the council names and continues them. The
+// driver of that kind sets work_parts.voted_runs; without one, the council ends other jobs only. Loop's thread.
+#ifndef NODE_VOTED_RUNS_H
+#define NODE_VOTED_RUNS_H
+
+#include <jansson.h>
+
+#include "jobs/job.h"
+
+struct runs;
+struct session;
+
+struct voted_runs {
+    const struct job_kind *kind;
+    // The id of the described run, and its name as a new string. NULL: the description is invalid.
+    json_t *(*identify)(struct slice description, struct core_hash *run);
+    // Starts the described run from the last state of the ended run `from`. NOT_FOUND: this peer lacks that state yet;
+    // MALFORMED: the description doesn't continue `from`; errors of peer_run_start.
+    enum core_err (*resume)(struct runs *runs, const struct core_hash *from, struct slice description);
+    // Whether a run has this name, or an id that begins so.
+    bool (*fits)(struct runs *runs, const char *text);
+    // Finds the only such run; fails the session otherwise.
+    bool (*find)(struct runs *runs, struct session *s, const char *text, struct core_hash *run);
+};
+
+#endif
