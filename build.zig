@@ -1,6 +1,7 @@
 //! Builds mycel with nothing but Zig and Debian's libraries. The layers stand in build/layers.zig.
 //!
 //!   zig build                      zig-out/bin/mycel and what `mycel sim|bench` call, zig-out/lib/mycel (ReleaseFast unless -Ddebug)
+//!   zig build -Dllm=false          the runtime alone, for developers: without llm/, the simulator and the benchmarks
 //!   zig build program              bin/mycel alone, without symbols, as `pip install` builds it
 //!   zig build run -- ARGS          builds and runs it
 //!   zig build test [-Donly=NAME]   unit tests, tests/unit/MODULE/*.c (NAME: MODULE or MODULE/FILE)
@@ -39,6 +40,8 @@ pub const Context = struct {
     target: std.Build.ResolvedTarget,
     optimize: std.builtin.OptimizeMode,
     tsan: bool = false,
+    /// False: the runtime alone.
+    llm: bool = true,
     suite: []const u8 = "unit",
     /// Another architecture's libraries, and who runs its programs.
     sysroot: ?std.Build.LazyPath = null,
@@ -151,6 +154,7 @@ pub const Context = struct {
         const b = c.b;
         for (layers.modules ++ layers.programs) |module| {
             if (c.tsan and only == null and !module.threads) continue;
+            if (!c.llm and sources.needsLlm(module)) continue;
             const folder = b.fmt("tests/unit/{s}", .{module.name});
             for (sources.programsIn(b, folder)) |test_program| {
                 if (!sources.chosen(b, only, module.name, test_program.name)) continue;
@@ -186,24 +190,25 @@ pub fn linkSystem(root: *std.Build.Module, name: []const u8) void {
 pub fn build(b: *std.Build) void {
     const debug = b.option(bool, "debug", "Debug build with UBSan (default: ReleaseFast)") orelse false;
     const only = b.option([]const u8, "only", "Run the tests, or build the fuzzers, of this module only, or the tests of MODULE/FILE");
+    const llm = b.option(bool, "llm", "False: the runtime alone, without the language-model application") orelse true;
     // The baseline machine: kernels for wider vectors are separate files, picked at start.
     const target = b.resolveTargetQuery(.{ .cpu_model = .baseline });
-    const image_files = gpu.folder(b);
-    const images = gpu.object(b, image_files, target.result.cpu.arch);
+    const image_files = gpu.folder(b, .model);
+    const images = gpu.object(b, if (llm) image_files else gpu.folder(b, .probe), target.result.cpu.arch);
     const place = b.addInstallDirectory(.{ .source_dir = image_files, .install_dir = .prefix, .install_subdir = "images" });
     b.step("images", "The GPUs' images into zig-out/images").dependOn(&place.step);
     const live_page = page.object(b, target.result.cpu.arch);
     const fake_driver = fake.library(b, target, image_files);
     const place_fake = b.addInstallFile(fake_driver, "tests/libfakegpu.so");
     b.step("fake", "The library that plays a GPU's driver, into zig-out/tests").dependOn(&place_fake.step);
-    var c = Context{ .b = b, .target = target, .images = images, .page = live_page, .fake_driver = fake_driver, .optimize = if (debug) .Debug else .ReleaseFast };
+    var c = Context{ .b = b, .target = target, .images = images, .page = live_page, .fake_driver = fake_driver, .llm = llm, .optimize = if (debug) .Debug else .ReleaseFast };
 
     const exe = if (only == null) mycel(&c, false) else null;
     if (exe) |e| {
         b.installArtifact(e);
         client.install(&c);
         const bench = mycelBench(&c, false);
-        b.getInstallStep().dependOn(&b.addInstallArtifact(bench, .{ .dest_dir = .{ .override = .{ .custom = "lib/mycel" } } }).step);
+        if (llm) b.getInstallStep().dependOn(&b.addInstallArtifact(bench, .{ .dest_dir = .{ .override = .{ .custom = "lib/mycel" } } }).step);
         const manual = b.addSystemCommand(&.{"build/package/manual.sh"});
         for ([_][]const u8{ "manual.sh", "mycel.desktop", "mycel.svg" }) |file| manual.addFileInput(b.path(b.fmt("build/package/{s}", .{file})));
         manual.addArtifactArg(e);
@@ -279,7 +284,7 @@ pub fn build(b: *std.Build) void {
 /// Tests of kernels and sums, and the golden trajectory, as an aarch64 machine runs them; `full`: all tests of models.
 fn aarch64(b: *std.Build, step: *std.Build.Step, sysroot: []const u8, full: bool) void {
     const target = b.resolveTargetQuery(.{ .cpu_arch = .aarch64, .os_tag = .linux, .abi = .gnu, .cpu_model = .baseline, .glibc_version = .{ .major = 2, .minor = 36, .patch = 0 } });
-    const image_files = gpu.folder(b);
+    const image_files = gpu.folder(b, .model);
     var c = Context{
         .b = b,
         .target = target,
@@ -291,8 +296,8 @@ fn aarch64(b: *std.Build, step: *std.Build.Step, sysroot: []const u8, full: bool
         .page = page.object(b, .aarch64),
         .fake_driver = fake.library(b, target, image_files),
     };
-    for ([_][]const u8{ "hip", "hip/user/device", "hip/user/random", "gossip/reduce/exchange", "gossip/reduce/sum" }) |name| c.unitTests(step, name);
-    for (if (full) &[_][]const u8{"model"} else &[_][]const u8{ "model/golden", "model/forward" }) |name| c.unitTests(step, name);
+    for ([_][]const u8{ "hip", "llm/hip", "hip/user/device", "hip/user/random", "gossip/reduce/exchange", "gossip/reduce/sum" }) |name| c.unitTests(step, name);
+    for (if (full) &[_][]const u8{"llm/model"} else &[_][]const u8{ "llm/model/golden", "llm/model/forward" }) |name| c.unitTests(step, name);
 }
 
 fn runStep(b: *std.Build, exe: *std.Build.Step.Compile, name: []const u8, about: []const u8, verb: []const []const u8, unless_given: []const []const u8) void {
@@ -303,10 +308,10 @@ fn runStep(b: *std.Build, exe: *std.Build.Step.Compile, name: []const u8, about:
     b.step(name, about).dependOn(&run.step);
 }
 
-/// tests/device: the kernel tests of tests/unit/hip and the golden trajectory again, on a real GPU.
+/// tests/device: the kernel tests of tests/unit/llm/hip and the golden trajectory again, on a real GPU.
 fn deviceTests(c: *Context) *std.Build.Step.Compile {
     const b = c.b;
-    const view = layers.Module{ .name = "tests/device", .sees = &.{ "core", "hip", "model" } };
+    const view = layers.Module{ .name = "tests/device", .sees = &.{ "core", "hip", "llm/hip", "llm/model" } };
     const root = c.moduleOf(view);
     device.addSources(b, root);
     c.linkWith(root, view.sees);
@@ -317,7 +322,7 @@ fn deviceTests(c: *Context) *std.Build.Step.Compile {
 /// bench/counts/gpu.c, run with the fake driver.
 fn gpuCounts(c: *Context) void {
     const b = c.b;
-    const view = layers.Module{ .name = "bench/counts", .sees = &.{ "core", "hip", "model" } };
+    const view = layers.Module{ .name = "bench/counts", .sees = &.{ "core", "hip", "llm/hip", "llm/model" } };
     const root = c.moduleOf(view);
     root.addIncludePath(b.path("tests"));
     root.addCSourceFile(.{ .file = b.path("bench/counts/gpu.c"), .flags = c.flags() });
@@ -363,11 +368,13 @@ fn programOf(c: *Context, name: []const u8, main: layers.Module, strip: bool) *s
     return exe;
 }
 
-const main_sees = [_][]const u8{ "core", "client", "node", "tools", "sim/lab" };
+const runtime_main_sees = [_][]const u8{ "core", "client", "node", "tools", "sim/lab" };
+const main_sees = runtime_main_sees ++ [_][]const u8{"llm/tools"};
 
 /// The command line with the daemon.
 pub fn mycel(c: *Context, strip: bool) *std.Build.Step.Compile {
-    const exe = programOf(c, "mycel", .{ .name = "tools/main", .sees = &main_sees }, strip);
+    const main: layers.Module = if (c.llm) .{ .name = "tools/main", .sees = &main_sees } else .{ .name = "tools/main/runtime", .sees = &runtime_main_sees };
+    const exe = programOf(c, "mycel", main, strip);
     exe.root_module.addCSourceFile(.{ .file = version.commitSource(c.b), .flags = &.{"-g0"} });
     // For the libraries that `cluster up` brings to a machine.
     if (!c.whole) exe.root_module.addRPathSpecial("$ORIGIN/../lib/mycel/needed");

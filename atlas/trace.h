@@ -1,6 +1,6 @@
 // Trace of one round of a run: a common time line of all its peers, to find the one that slows the others down. Plain
-// values, collected from the peers (node/train/trace.c) or read from a file; the same values give the same pictures,
-// byte for byte. Texts are untrusted: pass them through atlas_label before drawing.
+// values, collected from the peers (llm/node/train/trace.c) or read from a file; the same values give the same
+// pictures, byte for byte. Texts are untrusted: pass them through atlas_label before drawing.
 //
 // Times are microseconds. A peer's times are converted to the asking peer's clock, using the round trip of the request,
 // so their error is at most half of it (`error_us`). In a settled trace, the time line begins at 0.

@@ -5,7 +5,7 @@
 #include "bench/answer_model.h"
 #include "bench/rivals.h"
 #include "core/check.h"
-#include "model/answer/answer.h"
+#include "llm/model/answer/answer.h"
 
 enum { PROMPT = 512, WRITTEN = 32, TURNS_MAX = 64, LEAST_TURNS = 3, TIMES = 2 };
 

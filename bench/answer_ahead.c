@@ -5,16 +5,16 @@
 //   editing    the model is given a text and writes it again with one word in so many bytes replaced (ahead.h)
 //   a scout    a text goes on, and a model of a tenth of the size writes ahead (scout.h). It is cut out of the larger
 //              one's matrices, so that it takes the time of such a model; 70 % of its guesses are made right
-//   its own    the same with the layer that the model brings for it (model/mtp.h)
+//   its own    the same with the layer that the model brings for it (llm/model/mtp.h)
 #include <stdlib.h>
 #include <string.h>
 
 #include "bench/answer_model.h"
 #include "core/check.h"
 #include "core/philox.h"
-#include "model/answer/prompt_lookup.h"
-#include "model/answer/answer.h"
-#include "model/answer/draft_model.h"
+#include "llm/model/answer/prompt_lookup.h"
+#include "llm/model/answer/answer.h"
+#include "llm/model/answer/draft_model.h"
 
 enum { TURNS_MAX = 32, LEAST_TURNS = 3, TEXT = 1600, DRAFT_LAYERS = 10 };
 

@@ -1,12 +1,12 @@
-// One user's tokens while another user's long prompt is read, by one batch (model/answer/batch.h), and how much longer
-// that takes than by itself. Of the prompt, some windows are read, evenly spaced: what lies before them comes from a
-// made-up prompt cache, since only time counts. --full reads all of it.
+// One user's tokens while another user's long prompt is read, by one batch (llm/model/answer/batch.h), and how much
+// longer that takes than by itself. Of the prompt, some windows are read, evenly spaced: what lies before them comes
+// from a made-up prompt cache, since only time counts. --full reads all of it.
 #include <stdlib.h>
 #include <string.h>
 
 #include "bench/answer_model.h"
 #include "core/check.h"
-#include "model/answer/batch.h"
+#include "llm/model/answer/batch.h"
 
 enum { PROMPT = 16000, WINDOW = 256, WINDOWS = 4, WRITES = 16, TOKENS_MAX = 1 << 16 };
 

@@ -1,12 +1,12 @@
-// What a long text loses and gains with keys and values in 16 and 8 bits (hip/kept.h): how well the model guesses its
-// tokens, and how long one takes behind them, beside fp32. With --full the tokens are 32,000: as many texts as the
+// What a long text loses and gains with keys and values in 16 and 8 bits (llm/hip/kept.h): how well the model guesses
+// its tokens, and how long one takes behind them, beside fp32. With --full the tokens are 32,000: as many texts as the
 // model's context asks for.
 #include <stdlib.h>
 
 #include "bench/answer_model.h"
 #include "core/check.h"
-#include "model/answer/answer.h"
-#include "model/answer/state.h"
+#include "llm/model/answer/answer.h"
+#include "llm/model/answer/state.h"
 
 enum { TYPES = HIP_KEPT_Q8 + 1, WRITTEN = 12, TEXT = 2048, FULL = 32000 };
 

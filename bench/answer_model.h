@@ -3,8 +3,8 @@
 #define BENCH_ANSWER_MODEL_H
 
 #include "bench/bench.h"
-#include "model/files/base.h"
-#include "model/text/tokenizer.h"
+#include "llm/model/files/base.h"
+#include "llm/model/text/tokenizer.h"
 
 struct answer_model {
     struct slice file;

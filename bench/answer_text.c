@@ -6,8 +6,8 @@
 #include "bench/answer_model.h"
 #include "bench/rivals.h"
 #include "core/check.h"
-#include "model/answer/answer.h"
-#include "model/model.h"
+#include "llm/model/answer/answer.h"
+#include "llm/model/model.h"
 
 enum { WINDOW = 256, WINDOWS = 16, TEXTS = 50, TEXT = 60 };
 

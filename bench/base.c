@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "model/files/base.h"
-#include "model/text/tokenizer.h"
+#include "llm/model/files/base.h"
+#include "llm/model/text/tokenizer.h"
 
 static const char *const texts[2] = {".cache/data/plays-train.txt", ".cache/data/plays-held-out.txt"};
 

@@ -3,8 +3,8 @@
 #define BENCH_BASE_H
 
 #include "core/bytes.h"
-#include "model/data.h"
-#include "model/weights.h"
+#include "llm/model/data.h"
+#include "llm/model/weights.h"
 
 struct model_base;
 

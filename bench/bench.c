@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "core/check.h"
-#include "hip/device.h"
+#include "llm/hip/device.h"
 #include "sched/placement.h"
 
 enum { MAX_SAMPLES = 256, LEAST_SAMPLES = 5 };

@@ -6,9 +6,9 @@
 
 #include "bench/yardstick.h"
 #include "core/check.h"
-#include "hip/device.h"
-#include "model/config.h"
-#include "model/model.h"
+#include "llm/hip/device.h"
+#include "llm/model/config.h"
+#include "llm/model/model.h"
 
 enum { SHAPES_MAX = 96, THREADS_MAX = 2 };
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "hip/device.h"
+#include "llm/hip/device.h"
 
 // Preset small: 12 sequences of 64, width 128, 4 heads, inner width 344, vocabulary 256, 4 layers.
 enum {

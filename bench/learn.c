@@ -7,13 +7,13 @@
 #include "bench/base.h"
 #include "gossip/reduce/sum.h"
 #include "gossip/reduce/tree.h"
-#include "hip/device.h"
-#include "jobs/train/line.h"
-#include "model/compress.h"
-#include "model/ngram.h"
-#include "model/outer.h"
-#include "model/schedule.h"
-#include "model/trainer.h"
+#include "llm/hip/device.h"
+#include "llm/jobs/train/line.h"
+#include "llm/model/compress.h"
+#include "llm/model/ngram.h"
+#include "llm/model/outer.h"
+#include "llm/model/schedule.h"
+#include "llm/model/trainer.h"
 
 enum { PEERS = 4, SEEDS_MAX = 3, HELD_OUT_WINDOWS = 1000, BASE_WINDOWS = 16 };
 

@@ -9,8 +9,8 @@
 #include "bench/step_rivals.h"
 #include "bench/usage.h"
 #include "core/check.h"
-#include "hip/device.h"
-#include "model/trainer.h"
+#include "llm/hip/device.h"
+#include "llm/model/trainer.h"
 
 enum {
     TEXT_SIZE = 1 << 16,

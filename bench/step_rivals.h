@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "bench/rivals.h"
-#include "model/config.h"
+#include "llm/model/config.h"
 
 enum { STEP_RIVALS = 3, STEP_WHY_SIZE = 256 };
 

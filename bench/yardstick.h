@@ -4,7 +4,7 @@
 #define BENCH_YARDSTICK_H
 
 #include "bench/bench.h"
-#include "hip/device.h"
+#include "llm/hip/device.h"
 
 enum { YARDSTICKS_MAX = 2 };
 

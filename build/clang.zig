@@ -11,7 +11,7 @@ const compiler = "clang";
 const sanitizers = [_][]const u8{ "-fsanitize=address,undefined", "-fno-sanitize-recover=all", "-fno-omit-frame-pointer" };
 
 /// Coverage, which leads a fuzzer, is a call for each comparison. No fuzzer's way depends on these, where tests compute most.
-const without_coverage = [_][]const u8{ "hip/cpu/", "sim/", "bench/", "tests/unit/", "tests/asan_program.c" };
+const without_coverage = [_][]const u8{ "llm/hip/cpu/", "sim/", "bench/", "tests/unit/", "tests/asan_program.c" };
 
 /// Of wide kernels: the same sources are looked at whole as portable code, and UBSan takes minutes here.
 const of_wide = [_][]const u8{ "-fsanitize=address", "-fno-omit-frame-pointer" };
@@ -124,7 +124,7 @@ pub fn asanProgram(b: *std.Build, step: *std.Build.Step, sees: []const []const u
     step.dependOn(&b.addInstallFile(result[1], "tests/mycel-asan").step);
 }
 
-/// tests/fuzz/MODULE_*.c says by its name which module (and what it sees) is linked: node_train_x.c node/train.
+/// tests/fuzz/MODULE_*.c says by its name which module (and what it sees) is linked: node_task_x.c node/task.
 fn fuzzed(b: *std.Build, file: []const u8) ?layers.Module {
     var found: ?layers.Module = null;
     for (layers.modules ++ layers.programs) |m| {

@@ -16,6 +16,7 @@ fn write(own: *std.Build.Step, _: std.Build.Step.MakeOptions) !void {
     for (layers.modules ++ layers.programs) |module| {
         if (std.mem.indexOfScalar(u8, module.name, '/') == null) try addFolder(b, module.name, &commands);
     }
+    try addFolder(b, "llm", &commands);
     try addFolder(b, "tests", &commands);
     const text = try std.json.Stringify.valueAlloc(b.allocator, commands.items, .{ .whitespace = .indent_1 });
     try b.build_root.handle.writeFile(b.graph.io, .{ .sub_path = "compile_commands.json", .data = text });

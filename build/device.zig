@@ -4,20 +4,20 @@ const layers = @import("layers.zig");
 const sources = @import("sources.zig");
 const system = @import("system.zig");
 
-/// Unit tests that run there too, each with its main under another name.
-const borrowed = [_][]const u8{ "hip/gemm.c", "hip/attention.c", "hip/elements.c", "hip/rows.c", "hip/frozen.c", "hip/answer.c", "hip/recurrence.c", "hip/fast.c", "hip/tokens.c", "model/written.c", "model/answer.c", "model/golden.c", "model/adapter.c" };
+/// Unit tests of llm/ that run there too, each with its main under another name.
+const borrowed = [_][]const u8{ "hip/gemm", "hip/attention", "hip/elements", "hip/rows", "hip/frozen", "hip/answer", "hip/recurrence", "hip/fast", "hip/tokens", "model/written", "model/answer", "model/golden", "model/adapter" };
 
 pub fn addSources(b: *std.Build, root: *std.Build.Module) void {
     root.addIncludePath(b.path("tests"));
     sources.addModule(b, root, .{ .name = "tests/device" }, &layers.flags, false);
     for (borrowed) |file| {
-        const name = b.dupe(file[0 .. file.len - 2]);
+        const name = b.dupe(file);
         std.mem.replaceScalar(u8, name, '/', '_');
         const flags = std.mem.concat(b.allocator, []const u8, &.{
             &layers.flags,
             &.{ "-DMYCEL_TEST_DEVICE", b.fmt("-Dmain={s}_main", .{name}), "-Wno-missing-prototypes", "-Wno-unused-function" },
         }) catch @panic("OOM");
-        root.addCSourceFile(.{ .file = b.path(b.fmt("tests/unit/{s}", .{file})), .flags = flags });
+        root.addCSourceFile(.{ .file = b.path(b.fmt("tests/unit/llm/{s}.c", .{file})), .flags = flags });
     }
     // Carried with the two libraries that a bare machine lacks beside it.
     root.addRPathSpecial("$ORIGIN");

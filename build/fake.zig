@@ -35,7 +35,7 @@ pub fn library(b: *std.Build, target: std.Build.ResolvedTarget, images: std.Buil
     }
     const cpp = &[_][]const u8{ "-std=c++20", "-g0", "-fno-exceptions", "-fno-rtti", "-ffp-contract=off", "-Wall", "-Wextra", "-Werror" };
     root.addCSourceFile(.{ .file = b.path("tests/fake/kernels.cpp"), .flags = cpp });
-    root.addCSourceFile(.{ .file = sources.stampOf(b, &.{ "tests/fake", "hip", "hip/gpu", "hip/gpu/kernels", "hip/user" }), .flags = &layers.flags });
+    root.addCSourceFile(.{ .file = sources.stampOf(b, &.{ "tests/fake", "hip", "hip/gpu", "llm/hip", "llm/hip/gpu", "llm/hip/gpu/kernels", "hip/user" }), .flags = &layers.flags });
     root.addObjectFile(translated(b, target, images));
     root.linkSystemLibrary("m", .{ .use_pkg_config = .no });
     return b.addLibrary(.{ .name = "fakegpu", .linkage = .dynamic, .root_module = root }).getEmittedBin();

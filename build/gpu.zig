@@ -1,5 +1,5 @@
-//! The GPUs' images: hip/gpu/kernels/kernels.hip compiled by Zig's own clang for each target, and one object that holds them all
-//! with their table (hip/gpu/gpu.h: gpu_images). No SDK of AMD's or NVIDIA's takes part. `zig clang` cannot link AMD's in one
+//! The GPUs' images: llm/hip/gpu/kernels/kernels.hip compiled by Zig's own clang for each target, and one object that holds them all
+//! with their table (hip/gpu/gpu_context.h: gpu_images). No SDK of AMD's or NVIDIA's takes part. `zig clang` cannot link AMD's in one
 //! step, so they are compiled to assembly, assembled and linked apart.
 const std = @import("std");
 const sources = @import("sources.zig");
@@ -13,7 +13,7 @@ const Target = struct {
     /// card that of the newer ones.
     family: ?[]const u8 = null,
 
-    /// Whether it has the kernel tiles_matrix (hip/gpu/kernels/matrix_units.h).
+    /// Whether it has the kernel tiles_matrix (llm/hip/gpu/kernels/matrix_units.h).
     fn hasMatrixUnits(target: Target) bool {
         return if (target.amd) !std.mem.startsWith(u8, target.name, "gfx10") else std.mem.eql(u8, target.name, "sm_80");
     }
@@ -46,8 +46,11 @@ const targets = [_]Target{
     .{ .name = "gfx1201", .amd = true, .family = "gfx12-generic" }, // RX 9070
 };
 
+/// What the images hold. A GPU is usable if its driver accepts one, so the runtime alone carries an empty kernel.
+pub const Kernels = enum { model, probe };
+
 /// The target's assembly. -ffp-contract=off: a fused multiply-add is written as one or isn't one (docs/reference/numerics.md).
-fn compile(b: *std.Build, target: Target) std.Build.LazyPath {
+fn compile(b: *std.Build, kernels: Kernels, target: Target) std.Build.LazyPath {
     const include = b.pathJoin(&.{ b.graph.zig_lib_directory.path orelse ".", "include" });
     const run = b.addSystemCommand(&.{ b.graph.zig_exe, "clang", "-x", if (target.amd) "hip" else "cuda" });
     run.setName(b.fmt("kernels for {s}", .{target.name}));
@@ -60,9 +63,11 @@ fn compile(b: *std.Build, target: Target) std.Build.LazyPath {
     if (!target.amd) run.addArg("--cuda-path=/nonexistent");
     run.addPrefixedDirectoryArg("-I", b.path("."));
     run.addArg("-S");
-    run.addFileArg(b.path("hip/gpu/kernels/kernels.hip"));
-    for (sources.filesIn(b, "hip/gpu/kernels", ".h")) |file| run.addFileInput(b.path(b.fmt("hip/gpu/kernels/{s}", .{file})));
-    for ([_][]const u8{ "hip/gpu/gpu_args.h", "hip/kernels.h", "hip/weight.h", "hip/polynomial.h", "hip/kept.h", "hip/kept_round.h", "hip/grids.h" }) |file| run.addFileInput(b.path(file));
+    run.addFileArg(b.path(if (kernels == .model) "llm/hip/gpu/kernels/kernels.hip" else "hip/gpu/probe.hip"));
+    if (kernels == .model) {
+        for (sources.filesIn(b, "llm/hip/gpu/kernels", ".h")) |file| run.addFileInput(b.path(b.fmt("llm/hip/gpu/kernels/{s}", .{file})));
+        for ([_][]const u8{ "llm/hip/gpu/gpu_args.h", "llm/hip/kernels.h", "llm/hip/weight.h", "hip/polynomial.h", "llm/hip/kept.h", "llm/hip/kept_round.h", "llm/hip/grids.h" }) |file| run.addFileInput(b.path(file));
+    }
     run.addArg("-o");
     return run.addOutputFileArg(b.fmt("{s}.s", .{target.name}));
 }
@@ -77,7 +82,7 @@ fn codeObject(b: *std.Build, target: Target) []const u8 {
 }
 
 /// A family's assembly as that of one of its cards: only what names the target differs. NVIDIA's older ones lose the
-/// blocks that share a multiprocessor, for which they have no room (hip/gpu/kernels/target.h), and the kernel for matrix units.
+/// blocks that share a multiprocessor, for which they have no room (llm/hip/gpu/kernels/target.h), and the kernel for matrix units.
 fn renamed(b: *std.Build, assembly: std.Build.LazyPath, family: []const u8, target: Target) std.Build.LazyPath {
     const run = b.addSystemCommand(&.{ "sed", "-e", b.fmt("s/{s}/{s}/g", .{ family, target.name }) });
     if (target.amd)
@@ -109,11 +114,11 @@ fn find(name: []const u8) usize {
 }
 
 /// Every image under its target's name, for tests that look into them.
-pub fn folder(b: *std.Build) std.Build.LazyPath {
+pub fn folder(b: *std.Build, kernels: Kernels) std.Build.LazyPath {
     const files = b.addWriteFiles();
     var assembly: [targets.len]std.Build.LazyPath = undefined;
     for (targets, 0..) |target, i| if (target.family == null) {
-        assembly[i] = compile(b, target);
+        assembly[i] = compile(b, kernels, target);
     };
     for (targets, 0..) |target, i| {
         if (target.family) |family| assembly[i] = renamed(b, assembly[find(family)], family, target);

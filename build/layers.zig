@@ -27,11 +27,14 @@ pub const Module = struct {
 };
 
 /// In link order: a module stands after everything that it sees.
-pub const modules = [_]Module{
+pub const modules = runtime ++ llm;
+
+/// The runtime, which sees nothing of llm/.
+pub const runtime = [_]Module{
     .{ .name = "core", .libs = &.{ "sodium", "jansson" } },
     .{ .name = "sim", .sees = &.{"core"} }, // a simulated world: for the simulator and for tests, which all see it
     .{ .name = "gossip", .sees = &.{"core"}, .libs = &.{"m"} },
-    .{ .name = "gossip/reduce", .sees = &.{"core"}, .libs = &.{"m"} },
+    .{ .name = "gossip/reduce", .sees = &.{ "core", "gossip" }, .libs = &.{"m"} },
     .{ .name = "mesh", .parts = &.{ "bulk", "discovery", "identity", "relay" }, .light = true, .threads = true, .sees = &.{"core"}, .libs = &.{ "zmq", "sodium", "msgpackc", "crypto", "pthread" } },
     .{ .name = "sched", .light = true, .sees = &.{"core"}, .libs = &.{"hwloc"} },
     .{ .name = "store", .parts = &.{"keep"}, .sees = &.{"core"}, .libs = &.{"sodium"} },
@@ -41,35 +44,15 @@ pub const modules = [_]Module{
     .{ .name = "sandbox", .light = true, .threads = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" }, .runner = true },
     .{ .name = "client", .light = true, .threads = true, .sees = &.{ "core", "gossip/reduce" }, .libs = &.{"pthread"} }, // libmycel, and the command line's talk with its peer
     .{ .name = "atlas", .sees = &.{"core"}, .libs = &.{ "m", "jansson" } },
-    .{ .name = "hip", .parts = &.{ "cpu", "gpu" }, .threads = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" }, .images = true },
-    .{
-        .name = "model", .threads = true,
-        .parts = &.{ "answer", "files", "jinja", "text" },
-        .sees = &.{ "core", "hip" },
-        .libs = &.{ "m", "jansson" },
-    },
-    .{ .name = "search", .sees = &.{ "core", "model" }, .libs = &.{"stemmer"} }, // in users' documents
-    .{ .name = "api", .light = true, .sees = &.{ "core", "model" }, .libs = &.{ "m", "jansson" } },
+    .{ .name = "hip", .parts = &.{"gpu"}, .light = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" }, .images = true },
     .{ .name = "jobs", .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain" } },
-    .{
-        .name = "jobs/train",
-        .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain", "model", "jobs" },
-        .libs = &.{"m"},
-    },
     .{ .name = "jobs/council", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain", "jobs" } },
     .{ .name = "jobs/task", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain", "jobs" } },
-    .{ .name = "jobs/steps", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "sched", "jobs/task" } },
+    .{ .name = "sched/steps", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "sched" } },
     // Users' own kernels.
-    .{ .name = "hip/user", .parts = &.{"device"}, .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "hip", "jobs/task" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/user", .parts = &.{"device"}, .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "hip" }, .libs = &.{ "m", "pthread" } },
     .{ .name = "hip/launcher", .light = true, .sees = &.{ "core", "gossip/reduce", "hip", "hip/user" } },
     .{ .name = "jobs/group", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain", "jobs" }, .libs = &.{"sodium"} },
-    .{ .name = "jobs/serve", .light = true, .sees = &.{ "core", "gossip" }, .libs = &.{"m"} },
-    .{
-        .name = "record",
-        .threads = true,
-        .sees = &.{ "core", "gossip", "gossip/reduce", "mesh", "store", "ledger", "ledger/chain", "ledger/record", "hip", "model", "jobs", "jobs/train", "jobs/task", "jobs/council" },
-        .libs = &.{ "sodium", "jansson" },
-    },
     .{
         .name = "node",
         .light = true,
@@ -81,35 +64,7 @@ pub const modules = [_]Module{
     },
     // The journals of all kinds of runs, their removal, and their credits.
     .{ .name = "node/runs", .light = true, .threads = true, .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "store", "ledger", "ledger/chain", "jobs", "node" } },
-    // What several kinds of work use, and then the kinds: none sees another (node/driver.h).
-    .{
-        .name = "node/models",
-        .light = true,
-        .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "model", "api", "jobs", "jobs/train", "node", "node/runs" },
-    },
-    // Runs models for whoever asks.
-    .{
-        .name = "node/inference",
-        .light = true,
-        .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "model", "api", "jobs", "jobs/train", "jobs/serve", "node", "node/models", "node/runs" },
-    },
-    // Texts of this machine from which models answer.
-    .{
-        .name = "node/documents",
-        .light = true,
-        .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "model", "api", "search", "jobs", "jobs/train", "jobs/serve", "node", "node/models", "node/inference", "node/runs" },
-    },
-    .{
-        .name = "node/train",
-        .parts = &.{"lesson"},
-        .light = true,
-        .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "model", "api", "search", "jobs", "jobs/train", "record", "node", "node/models", "node/inference", "node/documents", "node/runs" },
-        .libs = &.{"m"},
-    },
+    // The kinds of work: none sees another (node/driver.h).
     .{
         .name = "node/task",
         .parts = &.{ "film", "kernel", "total", "workers" },
@@ -117,32 +72,18 @@ pub const modules = [_]Module{
         .threads = true,
         .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "jobs", "jobs/task", "hip/user", "hip/launcher", "sandbox", "node", "node/runs" },
     },
-    // Parts of tasks in which a model reads a file.
-    .{
-        .name = "node/evaluate",
-        .light = true,
-        .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "model", "api", "jobs", "jobs/train", "jobs/task", "jobs/serve", "sandbox", "node", "node/runs", "node/models", "node/inference", "node/task" },
-    },
     // Shards in memory, and steps over them in the workers of node/task.
     .{
         .name = "node/steps",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "jobs", "jobs/task", "jobs/steps", "hip/user", "hip/launcher", "sandbox", "node", "node/task", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "jobs", "jobs/task", "sched/steps", "hip/user", "hip/launcher", "sandbox", "node", "node/task", "node/runs" },
     },
     .{
         .name = "node/group",
         .light = true,
         .threads = true,
         .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "jobs", "jobs/group", "node" },
-    },
-    .{
-        .name = "node/serve",
-        .parts = &.{ "http", "remote", "search", "upstream" },
-        .light = true,
-        .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "model", "api", "search", "jobs", "jobs/train", "jobs/serve", "node", "node/models", "node/inference", "node/documents", "node/runs" },
     },
     // Messages between programs that use libmycel.
     .{
@@ -170,30 +111,118 @@ pub const modules = [_]Module{
         .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "store", "ledger", "ledger/chain", "jobs", "jobs/council", "node" },
     },
     .{
-        .name = "node/record",
-        .light = true,
-        .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "ledger/record", "hip", "model", "jobs", "jobs/train", "jobs/council", "record", "node", "node/models", "node/runs" },
-    },
-    .{
         .name = "tools",
         .light = true,
         .threads = true,
-        .parts = &.{ "cli", "cluster", "data", "doctor", "hub", "kernel", "llm", "look", "open", "record", "serve", "store", "task", "text", "train" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "model", "api", "jobs", "jobs/task", "hip/user", "hip/launcher", "record", "sandbox", "node", "node/models", "node/inference", "node/train", "node/task", "node/steps", "node/group", "node/serve", "node/council", "node/record", "node/apps", "node/inspect", "node/cluster", "hip", "sched", "store", "ledger", "ledger/chain", "node/runs", "node/evaluate" },
-        .libs = &.{ "jansson", "ncursesw", "tinfo", "pthread", "png", "z", "zstd", "zip", "expat" },
+        .parts = &.{ "cli", "cluster", "doctor", "kernel", "look", "open", "store", "task", "text" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "jobs", "jobs/task", "hip/user", "hip/launcher", "sandbox", "node", "node/task", "node/steps", "node/group", "node/council", "node/apps", "node/inspect", "node/cluster", "hip", "sched", "store", "ledger", "ledger/chain", "node/runs" },
+        .libs = &.{ "jansson", "ncursesw", "tinfo", "pthread", "png", "z", "zstd" },
     },
     // `mycel lab`: real peers, started as a user starts them.
     .{ .name = "sim/lab", .light = true, .sees = &.{ "core", "client", "node", "tools" }, .libs = &.{"jansson"} },
 };
 
+/// The language-model application.
+pub const llm = [_]Module{
+    .{ .name = "llm/hip", .parts = &.{ "cpu", "gpu" }, .threads = true, .sees = &.{ "core", "hip" }, .libs = &.{ "m", "pthread" } },
+    .{
+        .name = "llm/model", .threads = true,
+        .parts = &.{ "answer", "files", "jinja", "text" },
+        .sees = &.{ "core", "hip", "llm/hip" },
+        .libs = &.{ "m", "jansson" },
+    },
+    .{ .name = "llm/search", .sees = &.{ "core", "llm/model", "hip", "llm/hip" }, .libs = &.{"stemmer"} }, // in users' documents
+    .{ .name = "llm/api", .light = true, .sees = &.{ "core", "llm/model", "hip", "llm/hip" }, .libs = &.{ "m", "jansson" } },
+    .{
+        .name = "llm/jobs/train",
+        .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain", "llm/model", "jobs", "hip", "llm/hip" },
+        .libs = &.{"m"},
+    },
+    .{ .name = "llm/jobs/serve", .light = true, .sees = &.{ "core", "gossip" }, .libs = &.{"m"} },
+    .{
+        .name = "llm/record",
+        .threads = true,
+        .sees = &.{ "core", "gossip", "gossip/reduce", "mesh", "store", "ledger", "ledger/chain", "ledger/record", "hip", "llm/hip", "llm/model", "jobs", "llm/jobs/train", "jobs/task", "jobs/council" },
+        .libs = &.{ "sodium", "jansson" },
+    },
+    // What several kinds of work use, and then the kinds: none sees another (node/driver.h).
+    .{
+        .name = "llm/node/models",
+        .light = true,
+        .threads = true,
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "llm/hip", "llm/model", "llm/api", "jobs", "llm/jobs/train", "node", "node/runs" },
+    },
+    // Runs models for whoever asks.
+    .{
+        .name = "llm/node/inference",
+        .light = true,
+        .threads = true,
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "llm/hip", "llm/model", "llm/api", "jobs", "llm/jobs/train", "llm/jobs/serve", "node", "llm/node/models", "node/runs" },
+    },
+    // Texts of this machine from which models answer.
+    .{
+        .name = "llm/node/documents",
+        .light = true,
+        .threads = true,
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "llm/hip", "llm/model", "llm/api", "llm/search", "jobs", "llm/jobs/train", "llm/jobs/serve", "node", "llm/node/models", "llm/node/inference", "node/runs" },
+    },
+    .{
+        .name = "llm/node/train",
+        .parts = &.{"lesson"},
+        .light = true,
+        .threads = true,
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "llm/hip", "llm/model", "llm/api", "llm/search", "jobs", "llm/jobs/train", "llm/record", "node", "llm/node/models", "llm/node/inference", "llm/node/documents", "node/runs" },
+        .libs = &.{"m"},
+    },
+    // Parts of tasks in which a model reads a file.
+    .{
+        .name = "llm/node/evaluate",
+        .light = true,
+        .threads = true,
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "llm/hip", "llm/model", "llm/api", "jobs", "llm/jobs/train", "jobs/task", "llm/jobs/serve", "sandbox", "node", "node/runs", "llm/node/models", "llm/node/inference", "node/task" },
+    },
+    .{
+        .name = "llm/node/serve",
+        .parts = &.{ "http", "remote", "search", "upstream" },
+        .light = true,
+        .threads = true,
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "llm/hip", "llm/model", "llm/api", "llm/search", "jobs", "llm/jobs/train", "llm/jobs/serve", "node", "llm/node/models", "llm/node/inference", "llm/node/documents", "node/runs" },
+    },
+    .{
+        .name = "llm/node/record",
+        .light = true,
+        .threads = true,
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "ledger/record", "hip", "llm/hip", "llm/model", "jobs", "llm/jobs/train", "jobs/council", "llm/record", "node", "llm/node/models", "node/runs" },
+    },
+    // The application's commands, and its table for the runtime (tools/application.h).
+    .{
+        .name = "llm/tools",
+        .light = true,
+        .threads = true,
+        .parts = &.{ "data", "hub", "record", "serve", "train" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "llm/hip", "llm/model", "llm/api", "jobs", "llm/record", "sandbox", "node", "node/runs", "tools", "llm/node/models", "llm/node/inference", "llm/node/train", "llm/node/evaluate", "llm/node/serve", "llm/node/record" },
+        .libs = &.{ "jansson", "pthread", "z", "zip", "expat" },
+    },
+};
+
+comptime {
+    @setEvalBranchQuota(100_000);
+    for (runtime) |module| for (module.sees) |seen| {
+        if (isLlm(seen)) @compileError(module.name ++ " is part of the runtime and can't see " ++ seen ++ ": add a hook (tools/application.h)");
+    };
+}
+
+pub fn isLlm(path: []const u8) bool {
+    return std.mem.startsWith(u8, path, "llm/");
+}
+
 /// Folders inside `tools/` and `bench/` that link modules directly and are called by the command line.
 pub const programs = [_]Module{
-    .{ .name = "sim/peers", .light = true, .sees = &.{ "core", "sim", "gossip", "gossip/reduce", "store", "ledger", "ledger/chain", "hip", "model", "jobs", "jobs/train", "jobs/task", "jobs/steps", "jobs/group", "jobs/council" } },
+    .{ .name = "sim/peers", .light = true, .sees = &.{ "core", "sim", "gossip", "gossip/reduce", "store", "ledger", "ledger/chain", "hip", "llm/hip", "llm/model", "jobs", "llm/jobs/train", "jobs/task", "sched/steps", "jobs/group", "jobs/council" } },
     .{
         .name = "bench",
         .light = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "model", "jobs", "jobs/train", "jobs/task", "hip/user", "jobs/council", "node" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "llm/hip", "llm/model", "jobs", "llm/jobs/train", "jobs/task", "hip/user", "jobs/council", "node" },
         .libs = &.{ "jansson", "zmq" },
     },
 };

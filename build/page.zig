@@ -1,12 +1,13 @@
 //! The pages, the live one, the chat and that of `mycel open`: each one's style and script put into its HTML, compressed, and one object that
 //! holds both forms and the policy that allows just these two by their hashes (node/look/http_page.h,
-//! node/serve/http/chat_page.h). No tool but Zig takes part.
+//! llm/node/serve/http/chat_page.h). No tool but Zig takes part.
 const std = @import("std");
 
 const Page = struct { folder: []const u8, name: []const u8, styles: []const []const u8 = &.{"page.css"}, scripts: []const []const u8 };
+const shared = "../../../../tools/open/page/"; // from the chat's folder
 const pages = [_]Page{
     .{ .folder = "node/look/page", .name = "page", .styles = &.{ "../../../tools/open/page/tokens.css", "page.css" }, .scripts = &.{ "map.js", "events.js", "films.js", "load.js", "page.js" } },
-    .{ .folder = "node/serve/page", .name = "chat", .styles = &.{ "../../../tools/open/page/tokens.css", "../../../tools/open/page/text.css", "page.css" }, .scripts = &.{ "../../../tools/open/page/markdown.js", "../../../tools/open/page/formula.js", "../../../tools/open/page/code.js", "page.js" } },
+    .{ .folder = "llm/node/serve/page", .name = "chat", .styles = &.{ shared ++ "tokens.css", shared ++ "text.css", "page.css" }, .scripts = &.{ shared ++ "markdown.js", shared ++ "formula.js", shared ++ "code.js", "page.js" } },
     .{
         .folder = "tools/open/page",
         .name = "open",

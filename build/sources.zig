@@ -54,6 +54,12 @@ pub fn chosen(b: *std.Build, only: ?[]const u8, module: []const u8, program: []c
     return std.mem.eql(u8, name, module) or std.mem.eql(u8, name, b.fmt("{s}/{s}", .{ module, program }));
 }
 
+/// Whether the module is the application's, or sees it.
+pub fn needsLlm(module: layers.Module) bool {
+    for (module.sees) |seen| if (layers.isLlm(seen)) return true;
+    return layers.isLlm(module.name);
+}
+
 /// Whether this is for `./run-tests --full`.
 pub fn full(b: *std.Build) bool {
     return b.graph.environ_map.get("MYCEL_FULL") != null;

@@ -12,19 +12,19 @@
 //
 // A random session looks like a level once in 2^24 starts. A member is never sent a feature above its level, and each
 // release adds one level. The numbers between those of the releases live on only in descriptions of jobs, which keep
-// them (jobs/train/run_spec.h); docs/reference/wire-format.md lists them all.
+// them (llm/jobs/train/run_spec.h); docs/reference/wire-format.md lists them all.
 //   0   version 0.1: topics of broadcasts below TOPIC_LEVEL_1, the messages of core/message.def, wire version 2
 //   5   version 0.2: unknown topics are forwarded, unknown messages dropped without harm; descriptions with fields
 //       (jobs/description.h) and statements; inventories; tasks, the council, layers of served models
 //  19   version 0.3: the gates below; runs of more kinds of models
-//  24   version 1.0: the gates below; lessons with retention (model/retention.h)
+//  24   version 1.0: the gates below; lessons with retention (llm/model/retention.h)
 //  25   version 1.1: members of a group have mask keys (jobs/group/mask_keys.c), and report late programs; members
 //       say which jobs they have forgotten (jobs/peer_forget.c); groups hidden from older members
 //       (node/group/naming.c); members find their sites (gossip/site.h), and pass on others' parts of a gather
 //       (jobs/group/gather.c); reduced tasks (jobs/task/reduction.h) and kernels (jobs/task/pace.c); groups sum floats
 //       exactly (GROUP_EXACT in jobs/group/group_job.h); ephemeral members, and notices that forget members
 //       (gossip/forget.h); warm workers (node/task/workers/warm.h)
-//       runs with packed rows, epochs, or rounds that follow the line (jobs/train/run_spec.h);
+//       runs with packed rows, epochs, or rounds that follow the line (llm/jobs/train/run_spec.h);
 //       tasks of `mycel score` (jobs/task/builtin.h)
 //  26   version 1.2: docs/reference/wire-format.md lists its features
 //  27   version 1.3: the same page lists its features
@@ -45,19 +45,19 @@ enum {
     LEVEL_RESTS = LEVEL_0_3,       // resting members, which vote but don't train (jobs/run_requests.h)
     LEVEL_HIDDEN = LEVEL_0_3,      // members say that they can't be reached, and get relays (node/net/relays.h)
     LEVEL_PIECES = LEVEL_0_3,      // peers tell each other which chunks they have (store/fetch_share.c)
-    LEVEL_LAYERS = LEVEL_0_3,      // layers of models outside the LLaMA and Qwen families (model/config.h)
-    LEVEL_LONG = LEVEL_0_3,        // layers for more than 8192 tokens; encoders (node/inference/encoder_slots.h)
+    LEVEL_LAYERS = LEVEL_0_3,      // layers of models outside the LLaMA and Qwen families (llm/model/config.h)
+    LEVEL_LONG = LEVEL_0_3,        // layers for more than 8192 tokens; encoders (llm/node/inference/encoder_slots.h)
     LEVEL_LINES = LEVEL_0_3,       // members tell their line's speed
-    LEVEL_FAILURES = LEVEL_1_0,    // members report that their work keeps failing (jobs/train/failure.c)
+    LEVEL_FAILURES = LEVEL_1_0,    // members report that their work keeps failing (llm/jobs/train/failure.c)
     LEVEL_TASK_LINKS = LEVEL_1_0,  // links in the results of tasks are files (sandbox/links.h)
     LEVEL_HEIRS = LEVEL_1_0,       // shares of the key that makes heirs sponsors (mesh/identity/heirs.h)
-    LEVEL_NOTICES = LEVEL_1_0,     // members confirm a leave notice (jobs/train/leave_notice.h)
+    LEVEL_NOTICES = LEVEL_1_0,     // members confirm a leave notice (llm/jobs/train/leave_notice.h)
     LEVEL_STOPS = LEVEL_1_0,       // records say that a member is stopped or asleep
     LEVEL_APPS = LEVEL_1_0,        // requests between programs (node/apps/apps.h)
     LEVEL_MINE = LEVEL_1_0,        // machines of one owner (node/own_machines.h), and questions to their models
     LEVEL_COMPARES = LEVEL_1_0,    // members of a group compare checked sums (jobs/group/compare.c)
     LEVEL_PARTS = LEVEL_1_0,       // bulk data in parts (node/net/bulk_parts.h)
-    LEVEL_QUESTIONS = LEVEL_1_0,   // members say whether a question is open (node/serve/remote/remote_questions.c)
+    LEVEL_QUESTIONS = LEVEL_1_0,   // members say whether a question is open (llm/node/serve/remote/remote_questions.c)
     LEVEL_TASK_NEEDS = 22,         // in descriptions of tasks whose parts need processors, memory or a GPU
 };
 

@@ -8,8 +8,8 @@
 //   no line --hip_check_begin--> begun --hip_check_end--> no line (passed or not run), or failed
 //                                  +--its process ends--> crashed
 //
-// A comparison with the CPU (hip/compare.h) leaves a line only if it fails. The file is locked from begin to end, so
-// `begun` in a file that isn't locked means crashed.
+// A comparison with the CPU (llm/hip/compare.h) leaves a line only if it fails. The file is locked from begin to end,
+// so `begun` in a file that isn't locked means crashed.
 #ifndef HIP_CHECK_LOG_H
 #define HIP_CHECK_LOG_H
 

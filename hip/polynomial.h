@@ -1,6 +1,6 @@
-// Polynomials for exp and log, shared by the host (hip/math.c) and the GPUs (hip/gpu/kernels/target.h). The including
-// file defines POLYNOMIAL (the functions' qualifiers), POLYNOMIAL_FMA, and the casts between a float and its bits,
-// POLYNOMIAL_BITS and POLYNOMIAL_FLOAT. hip/cpu/vector.inc repeats the same steps with vectors.
+// Polynomials for exp and log, shared by the host (llm/hip/math.c) and the GPUs (llm/hip/gpu/kernels/target.h). The
+// including file defines POLYNOMIAL (the functions' qualifiers), POLYNOMIAL_FMA, and the casts between a float and its
+// bits, POLYNOMIAL_BITS and POLYNOMIAL_FLOAT. llm/hip/cpu/vector.inc repeats the same steps with vectors.
 #ifndef HIP_POLYNOMIAL_H
 #define HIP_POLYNOMIAL_H
 

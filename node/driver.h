@@ -1,6 +1,6 @@
-// Driver of one kind of work on a peer. tools/application.c has one row for each kind; the loop, and reports about the whole
-// peer, call every row. A driver knows no other driver, and this file names none. Any function may be NULL: then the
-// driver has nothing to do at that point. Loop's thread.
+// Driver of one kind of work on a peer. tools/application.c has one row for each kind; the loop, and reports about the
+// whole peer, call every row. A driver knows no other driver, and this file names none. Any function may be NULL: then
+// the driver has nothing to do at that point. Loop's thread.
 //
 //   open -> start -> work, message, tick, second, .. -> stop (ends its threads) -> close
 #ifndef NODE_DRIVER_H

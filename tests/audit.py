@@ -1,4 +1,4 @@
-"""The stranger's check (audit/audit.c) agrees with mycel, and names what is wrong with a changed record.
+"""The stranger's check (llm/audit/audit.c) agrees with mycel, and names what is wrong with a changed record.
 
     python3 tests/audit.py --mycel zig-out/bin/mycel [--flips 60] [--seed 1] [--cc 'clang -O2'] [--record DIR]
 
@@ -80,7 +80,7 @@ int main(void)
     return 0;
 }
 """
-SOURCE = Path(__file__).resolve().parent.parent / "audit" / "audit.c"
+SOURCE = Path(__file__).resolve().parent.parent / "llm" / "audit" / "audit.c"
 
 
 def run(*words: str | Path, expect: int = 0) -> str:

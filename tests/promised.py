@@ -92,7 +92,7 @@ def drawn(sources: dict[str, str]) -> set[str]:
     program = {name: text for name, text in sources.items() if not NOT_THE_PROGRAM.match(name)}
     every = set().union(*map(literals, program.values()))
     every |= {word for text in every if text.startswith("|") for word in text.split("|")}  # lists of names
-    said = set().union(*(literals(COMPARISON.sub(";", text)) for name, text in program.items() if not name.startswith("audit/")))
+    said = set().union(*(literals(COMPARISON.sub(";", text)) for name, text in program.items() if not name.startswith(("audit/", "llm/audit/"))))
     lines = {f"signed {text}" for text in every if SIGNED.fullmatch(text)}
     lines |= {f"word {text}" for text in every if WORD.fullmatch(text)}
     lines |= {f'phrase "{text}"' for text in PHRASES & said}

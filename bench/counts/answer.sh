@@ -8,10 +8,10 @@ cd "$(dirname "$0")/../.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cc() { .venv/bin/python -m ziglang cc -target aarch64-linux-gnu.2.36 -O3 -std=gnu11 -D_GNU_SOURCE -ffp-contract=off -I. "$@"; }
-cc -c -o "$work/neon.o" hip/cpu/answer_neon.c
-cc -mcpu=generic+dotprod -c -o "$work/dotprod.o" hip/cpu/answer_dotprod.c
-cc -mcpu=generic+dotprod+i8mm -c -o "$work/i8mm.o" hip/cpu/answer_i8mm.c
-cc -o "$work/answer" bench/counts/answer_neon.c hip/weight.c core/check.c "$work"/*.o
+cc -c -o "$work/neon.o" llm/hip/cpu/answer_neon.c
+cc -mcpu=generic+dotprod -c -o "$work/dotprod.o" llm/hip/cpu/answer_dotprod.c
+cc -mcpu=generic+dotprod+i8mm -c -o "$work/i8mm.o" llm/hip/cpu/answer_i8mm.c
+cc -o "$work/answer" bench/counts/answer_neon.c llm/hip/weight.c core/check.c "$work"/*.o
 
 counted() { # ROWS ROUNDS KERNEL
     qemu-aarch64 -L .cache/aarch64/root -singlestep -d exec,nochain -D /dev/stdout "$work/answer" "$@" | grep -c '^Trace'

@@ -1,6 +1,6 @@
 // Multiplies a frozen matrix of 256 by 512 by rows of 8-bit activations, ROUNDS times, by one of aarch64's kernels:
 // answer ROWS ROUNDS neon|dotprod|i8mm. answer.sh counts what that takes.
-#include "hip/cpu/answer.h"
+#include "llm/hip/cpu/answer.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,10 +6,10 @@
 #include "core/check.h"
 #include "fake/fake.h"
 #include "hip/check_log.h"
-#include "model/answer/answer.h"
-#include "model/synthetic.h"
-#include "model/views.h"
-#include "model/weights_copy.h"
+#include "llm/model/answer/answer.h"
+#include "llm/model/synthetic.h"
+#include "llm/model/views.h"
+#include "llm/model/weights_copy.h"
 
 enum {
     PROMPT = 512,

@@ -8,7 +8,7 @@ one      one peer on one core, at each of --rates. The best held-out loss is the
 homes    four peers, each with --share of a core, on lines of 20 Mbit/s
 scaled   the same on lines that weigh as 20 Mbit/s do for a PC of 500 GFLOP/s; they read --scaled-epochs
 four     four peers without limits, for their accuracy where homes can't run; not among the default rows
-large    --large-model in Q4_K_M on two peers: accuracy and memory; then audit/audit.c replays a step
+large    --large-model in Q4_K_M on two peers: accuracy and memory; then llm/audit/audit.c replays a step
 
 Each result stays in --results under its arguments, so the same command goes on where it was interrupted. The tables show all results
 that are there, whichever rows you name. bench/methods/training.md has the method."""

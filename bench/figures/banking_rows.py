@@ -33,7 +33,7 @@ def draw(folder: str, intents: int, rows: int, held_out: int, test: int) -> dict
 
 
 def documents(rows: list[Row]) -> bytes:
-    """As the command line hands conversations to its peer (model/text/documents.h)."""
+    """As the command line hands conversations to its peer (llm/model/text/documents.h)."""
     def message(role: bytes, text: str) -> bytes:
         return struct.pack("<BII", 2, 4 + len(role) + len(text.encode()), len(role)) + role + text.encode()
 

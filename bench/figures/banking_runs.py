@@ -175,7 +175,7 @@ def large(args: argparse.Namespace, parts: Parts, model: str, record: str) -> Re
 def audit(record: str) -> Result:
     with tempfile.TemporaryDirectory() as folder:
         program = os.path.join(folder, "audit")
-        subprocess.run([*c_compiler(), "-O2", "-march=native", os.path.join(ROOT, "audit", "audit.c"), "-o", program], check=True)
+        subprocess.run([*c_compiler(), "-O2", "-march=native", os.path.join(ROOT, "llm", "audit", "audit.c"), "-o", program], check=True)
         began = os.times().children_user
         done = subprocess.run([program, record], capture_output=True, text=True)
     expect(done.returncode == 0, f"audit.c ended with {done.returncode}; the record stays in {record}:\n{done.stdout[-1000:]}{done.stderr}")

@@ -13,7 +13,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-PASSAGE = 420  # bytes, as in search/passages.h
+PASSAGE = 420  # bytes, as in llm/search/passages.h
 SATURATION, LENGTH, FLOOR = 1.5, 0.75, 0.25  # the defaults of PyPI's rank_bm25
 
 

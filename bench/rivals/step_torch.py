@@ -1,6 +1,6 @@
 """The same transformer's training step in PyTorch, on the CPU: step_torch.py LAYERS WIDTH HEADS INNER CONTEXT BATCH
 THREADS eager|compiled. Shapes, gated feed-forward, norms, rotary positions, tied head, clipping and AdamW are ours
-(model/model.h); attention is its fused one. For each line "N" on stdin: N steps, "TIME SECONDS" for each."""
+(llm/model/model.h); attention is its fused one. For each line "N" on stdin: N steps, "TIME SECONDS" for each."""
 import sys
 import time
 

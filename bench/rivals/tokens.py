@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""model/text/ beside Hugging Face's tokenizers: the same ids, and the processor time that each takes on one thread.
+"""llm/model/text/ beside Hugging Face's tokenizers: the same ids, and the processor time that each takes on one thread.
 
     bench/rivals/tokens.py TEXT TOKENIZER.. [--turns N]
 
@@ -58,10 +58,10 @@ def build() -> ctypes.CDLL:
     folder = ROOT / ".cache" / "bench"
     folder.mkdir(parents=True, exist_ok=True)
     library = folder / "libtext.so"
-    sources = [*sorted((ROOT / "model" / "text").glob("*.c")), *sorted((ROOT / "model" / "jinja").glob("*.c")),
-               ROOT / "model" / "files" / "gguf.c",
-               ROOT / "model" / "files" / "why.c", ROOT / "hip" / "weight.c",
-               ROOT / "model" / "files" / "pointer.c",
+    sources = [*sorted((ROOT / "llm" / "model" / "text").glob("*.c")), *sorted((ROOT / "llm" / "model" / "jinja").glob("*.c")),
+               ROOT / "llm" / "model" / "files" / "gguf.c",
+               ROOT / "llm" / "model" / "files" / "why.c", ROOT / "llm" / "hip" / "weight.c",
+               ROOT / "llm" / "model" / "files" / "pointer.c",
                *(file for file in sorted((ROOT / "core").glob("*.c")) if not file.stem.startswith("hash_"))]
     subprocess.run(["clang", "-O2", "-shared", "-fPIC", "-D_GNU_SOURCE", "-fno-strict-aliasing", f"-I{ROOT}",
                     "-Wl,--unresolved-symbols=ignore-all", "-o", library, *sources, "-lm", "-lsodium", "-ljansson"], check=True)

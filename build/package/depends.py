@@ -33,7 +33,7 @@ def relations(program: str) -> Iterator[str]:
         release = re.findall(r"(?:\d+:)?\d+(?:\.\d+)?", output("dpkg-query", "-W", "-f=${Version}", package))[0]
         yield f"{name} (>= {release})"
         if (name, release) == ("libstemmer0d", "2.2"):
-            yield f"{name} (<< 3)"  # which has other stems (search/languages.h)
+            yield f"{name} (<< 3)"  # which has other stems (llm/search/languages.h)
 
 
 if __name__ == "__main__":

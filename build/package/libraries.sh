@@ -131,7 +131,7 @@ build_expat() {
     cd expat
     cmaked -DEXPAT_DTD=OFF -DEXPAT_SHARED_LIBS=OFF -DEXPAT_BUILD_TOOLS=OFF -DEXPAT_BUILD_EXAMPLES=OFF -DEXPAT_BUILD_TESTS=OFF -DEXPAT_BUILD_DOCS=OFF
 }
-# Its compiler runs here, and writes the stemmers. search/languages.c knows this release by its stems.
+# Its compiler runs here, and writes the stemmers. llm/search/languages.c knows this release by its stems.
 build_snowball() {
     quiet make -j"$(nproc)" snowball CC=here-cc CFLAGS=-O0 CPPFLAGS= LDFLAGS=
     quiet make -j"$(nproc)" libstemmer.a CFLAGS="$CFLAGS"

@@ -7,31 +7,38 @@
 
 Exit status 0 when everything holds, otherwise 1 with one line a finding: FILE:LINE: what, and what to do.
 """
+import hashlib
+import os
 import pathlib
 import re
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 import circles
 import terms
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-FOLDERS = ("core", "client", "gossip", "mesh", "sched", "store", "ledger", "hip", "model", "api", "jobs", "record", "sandbox", "search",
+FOLDERS = ("core", "client", "gossip", "mesh", "sched", "store", "ledger", "hip", "jobs", "llm", "sandbox",
            "node", "atlas", "sim", "tools", "bench", "tests")
 SOURCES = (".c", ".h", ".inc", ".cpp", ".py", ".sh", ".js", ".css", ".html", ".go", ".zig")
 FREE_OF_NAMES = ("CHANGELOG.md",)  # tells of what was
 FREE_OF_TERMS = (*FREE_OF_NAMES, "build/style/terms.md")
 MAX_LINES = 600
-ONE_FILE = "audit/audit.c"  # of any length: a stranger reads and compiles it alone
+ONE_FILE = "llm/audit/audit.c"  # of any length: a stranger reads and compiles it alone
 MAX_FUNCTION = 70  # lines, from its name to its closing brace
 MAX_COLUMNS = 120
 INSTALLED = "client/mycel.h"  # other programs include it as mycel.h
-PURE = ("gossip/", "ledger/", "jobs/")
-FORBIDDEN_IN_PURE = re.compile(r"\b(clock_gettime|gettimeofday|time|rand|random|getenv|printf|fprintf|fopen|socket|"
-                               r"pthread_\w+|randombytes_buf|random_bytes)\s*\(")
-UNSAFE = re.compile(r"\b(gets|strcpy|strcat|sprintf|vsprintf|strtok|atoi|atol|atof)\s*\(")
-ASSERT = re.compile(r"^\s*assert\s*\(|#include <assert.h>")
+PURE = ("gossip/", "ledger/", "jobs/", "sched/steps/", "llm/jobs/")
+FORBIDDEN_IN_PURE = {"clock_gettime", "gettimeofday", "time", "rand", "random", "getenv", "printf", "fprintf", "fopen", "socket",
+                     "randombytes_buf", "random_bytes"}
+UNSAFE = {"gets", "strcpy", "strcat", "sprintf", "vsprintf", "strtok", "atoi", "atol", "atof"}
+CALL = re.compile(r"\b(\w+) *\(")
+ASSERT = re.compile(r"^ *assert *\(|#include <assert.h>", re.M)
+LONG_LINE = re.compile(rf"^.{{{MAX_COLUMNS + 1}}}", re.M)
+INCLUDE_UP = re.compile(r'# *include +"[^"\n]*\.\./')
+TYPEDEF = re.compile(r"typedef.*_t *;")
 # A header begins with the noun that the thing is, in the field's term: never with a clause about it.
 NO_NOUNS = {"What", "Who", "Whom", "Whose", "Where", "Whether", "How", "Those", "When", "Which", "Inside", "Between", "Among"}
 NAMED = re.compile(r"(?<![\w/.~$}-])((?:[a-z_0-9]+/)+[a-z_0-9-]+\.(?:c|h|inc|def|md|py|sh|zig|hip))\b")
@@ -46,7 +53,7 @@ def files() -> list[pathlib.Path]:
 
 
 def is_c(path: pathlib.Path) -> bool:
-    return path.suffix in (".c", ".h", ".inc") and path.relative_to(ROOT).parts[0] in FOLDERS
+    return path.suffix in (".c", ".h", ".inc") and path.relative_to(ROOT).parts[0] in FOLDERS and path.parent.name != "audit"
 
 
 def without_comments(text: str) -> str:
@@ -73,26 +80,30 @@ def check_functions(code: str, say: Callable[[int, str], None]) -> None:
             say(begin, f"{function} has {lines} lines: split it (at most {MAX_FUNCTION})")
 
 
+def report(pattern: re.Pattern[str], text: str, say: Callable[[int, str], None], what: str) -> None:
+    """Says `what` for each match, with its line."""
+    for found in pattern.finditer(text):
+        say(text.count("\n", 0, found.start()) + 1, what)
+
+
 def check_c(name: str, text: str, say: Callable[[int, str], None]) -> None:
-    lines = text.split("\n")
     code = without_comments(text)
     check_functions(code, say)
-    for number, line in enumerate(lines, 1):
-        if len(line) > MAX_COLUMNS:
-            say(number, f"{len(line)} columns: at most {MAX_COLUMNS}")
-        if re.match(r'\s*#\s*include\s+"[^"]*\.\./', line):
-            say(number, "an include goes up by '../': name it from its module's folder")
-    for number, line in enumerate(code.split("\n"), 1):
-        if UNSAFE.search(line):
-            say(number, "an unbounded or unchecked C function: use the bounded one")
-        if ASSERT.search(line) and not name.startswith("tests/"):
-            say(number, "assert vanishes in release builds: use check()")
-        if name.startswith(PURE) and FORBIDDEN_IN_PURE.search(line):
-            say(number, "pure code has no clock, randomness, threads or output: take it as an argument")
-        if re.search(r"\b\w+_t\b\s*;", line) and "typedef" in line:
-            say(number, "no _t typedefs: name the struct")
-        if not name.startswith("tests/") and re.search(r"\bexit\s*\(", line) and not name.startswith(("tools/", "node/")):
-            say(number, "library code never exits: return an error")
+    report(LONG_LINE, text, say, f"has more than {MAX_COLUMNS} columns")
+    report(INCLUDE_UP, text, say, "an include goes up by '../': name it from its module's folder")
+    report(TYPEDEF, code, say, "no _t typedefs: name the struct")
+    calls = set(CALL.findall(code))
+    forbidden = {call: "an unbounded or unchecked C function: use the bounded one" for call in calls & UNSAFE}
+    if not name.startswith("tests/"):
+        if "assert" in code:
+            report(ASSERT, code, say, "assert vanishes in release builds: use check()")
+        if "exit" in calls and not name.startswith(("tools/", "node/", "llm/tools/", "llm/node/")):
+            forbidden["exit"] = "library code never exits: return an error"
+    if name.startswith(PURE):
+        forbidden |= {call: "pure code has no clock, randomness, threads or output: take it as an argument"
+                      for call in calls if call in FORBIDDEN_IN_PURE or call.startswith("pthread_")}
+    for call, what in forbidden.items():
+        report(re.compile(rf"\b{call} *\("), code, say, what)
     if name.endswith(".h"):
         guard = re.sub(r"\W", "_", name.removeprefix("client/") if name == INSTALLED else name).upper()
         if name.startswith(FOLDERS) and f"#ifndef {guard}\n" not in text:
@@ -103,15 +114,16 @@ def check_any(name: str, text: str, say: Callable[[int, str], None]) -> None:
     lines = text.count("\n")
     if name.endswith(SOURCES) and lines > MAX_LINES and name != ONE_FILE:
         say(1, f"{lines} lines: split it (one idea a file, at most {MAX_LINES})")
-    for number, line in enumerate(text.split("\n"), 1):
-        if HERE.search(line):
-            say(number, "names a path of one machine")
-        if REGISTRY.search(line):
-            say(number, "names a package registry's host")
-        if line != line.rstrip() and not name.endswith(".md"):
-            say(number, "ends with white space")
-        if "\t" in line and not name.endswith((".txt", "Makefile", ".go", "go.mod")):
-            say(number, "has a tab")
+    if "work/" in text:
+        report(HERE, text, say, "names a path of one machine")
+    if "://" in text:
+        report(REGISTRY, text, say, "names a package registry's host")
+    if not name.endswith(".md"):
+        for number, line in enumerate(text.split("\n"), 1):
+            if line[-1:].isspace():
+                say(number, "ends with white space")
+    if not name.endswith((".txt", "Makefile", ".go", "go.mod")):
+        report(re.compile("\t.*"), text, say, "has a tab")
     if text and not text.endswith("\n"):
         say(text.count("\n") + 1, "has no newline at its end")
 
@@ -122,11 +134,12 @@ def check_header(text: str, say: Callable[[int, str], None]) -> None:
         say(1, f"begins with '{first[0]}': say first what it is, by the field's term for it")
 
 
-def check_names(name: str, text: str, names: set[str], say: Callable[[int, str], None]) -> None:
+def check_names(name: str, text: str, names: set[str], folders: set[str], say: Callable[[int, str], None]) -> None:
     """Comments and pages name only files that there are: from the root, from their own folder, or among the unit tests."""
     near = (name.rpartition("/")[0] + "/", "tests/unit/")
-    folders = {name.split("/", 1)[0] for name in names}
     for number, line in enumerate(text.split("\n"), 1):
+        if "/" not in line:
+            continue
         for found in NAMED.findall(line.replace("hip/hip_runtime.h", "")):  # the header that users' kernels include
             if found.split("/", 1)[0] in folders and names.isdisjoint((found, *(place + found for place in near))):
                 say(number, f"names {found}, which isn't there")
@@ -134,28 +147,48 @@ def check_names(name: str, text: str, names: set[str], say: Callable[[int, str],
 
 def check_metrics() -> Iterator[str]:
     """Whatever peers count stands in the manual and on the dashboard."""
-    counted = {found for path in (ROOT / "node").rglob("*.c") for found in re.findall(r'"(mycel_[a-z0-9_]+)"', path.read_text())}
+    counted = {found for folder in ("node", "llm/node") for path in (ROOT / folder).rglob("*.c")
+               for found in re.findall(r'"(mycel_[a-z0-9_]+)"', path.read_text())}
     for names in (["docs/reference/json.md"], ["tools/grafana.json", "tools/grafana-mesh.json"]):
         told = {found for name in names for found in re.findall(r"mycel_[a-z0-9_]+", (ROOT / name).read_text())}
         yield from (f"{names[0]}:1: doesn't tell of the metric {missing}" for missing in sorted(counted - told))
+
+
+def check_format(sources: list[pathlib.Path], fix: bool) -> list[str]:
+    """Runs clang-format over the sources whose contents it hasn't accepted in its last runs."""
+    formatter, memory = ROOT / ".cache/linters/bin/clang-format", ROOT / ".cache/linters/formatted"
+    if not formatter.exists():
+        sys.exit("clang-format is missing; ./run-tests --only tidy installs it")
+    style = (ROOT / ".clang-format").read_bytes()
+
+    def key(path: pathlib.Path) -> str:
+        return hashlib.blake2b(style + path.read_bytes(), digest_size=12).hexdigest()
+
+    def run(some: list[pathlib.Path]) -> list[str]:
+        result = subprocess.run([formatter, *(["-i"] if fix else ["--dry-run", "-Werror"]), *some], capture_output=True, text=True)
+        errors = [line for line in result.stderr.split("\n") if "error:" in line]
+        return errors or ([f"{some[0]}:1: clang-format failed with status {result.returncode}"] if result.returncode else [])
+
+    accepted = memory.read_text().split() if memory.exists() else []
+    known = set(accepted)
+    new = [path for path in sources if key(path) not in known]
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        findings = [line for lines in pool.map(run, [new[at:at + 40] for at in range(0, len(new), 40)]) for line in lines]
+    if new and not findings:
+        memory.write_text("\n".join([*accepted, *map(key, new)][-4 * len(sources):]))
+    return findings
 
 
 def main() -> int:
     findings = []
     checked = 0
     if "--format" in sys.argv:
-        formatter = ROOT / ".cache/linters/bin/clang-format"
-        if not formatter.exists():
-            sys.exit("clang-format is missing; ./run-tests --only tidy installs it")
-        sources = [str(p) for p in files() if is_c(p) and p.suffix != ".inc"]
-        mode = ["-i"] if "--fix" in sys.argv else ["--dry-run", "-Werror"]
-        for at in range(0, len(sources), 40):
-            result = subprocess.run([formatter, *mode, *sources[at:at + 40]], capture_output=True, text=True)
-            findings += [line for line in result.stderr.split("\n") if "error:" in line]
-        checked = len(sources)
+        sources = [p for p in files() if is_c(p) and p.suffix != ".inc"]
+        findings, checked = check_format(sources, "--fix" in sys.argv), len(sources)
     else:
         every = files()
         names = {str(path.relative_to(ROOT)) for path in every}
+        folders = {name.split("/", 1)[0] for name in names}
         table = terms.read(ROOT / "build/style/terms.md")
         for path in every:
             name = str(path.relative_to(ROOT))
@@ -177,7 +210,7 @@ def main() -> int:
                 for line, what in terms.findings(table, name, text):
                     say(line, what)
             if (is_c(path) or name.endswith((".md", ".zig"))) and name not in FREE_OF_NAMES:
-                check_names(name, text, names, say)
+                check_names(name, text, names, folders, say)
         for folder in FOLDERS:
             if (ROOT / folder).is_dir() and not (ROOT / folder / "README.md").is_file():
                 findings.append(f"{folder}/:1: has no README.md: what it is, what it must never do, where to start")

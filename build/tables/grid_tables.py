@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Writes hip/cpu/grids.inc, the vectors that the numbers of GGUF's types IQ1, IQ2 and IQ3 stand for, from PyPI's `gguf`, and
-prints for tests/unit/hip/weight.c what that makes of blocks of pseudo-random bytes, of a few other types too.
+"""Writes llm/hip/cpu/grids.inc, the vectors that the numbers of GGUF's types IQ1, IQ2 and IQ3 stand for, from PyPI's `gguf`, and
+prints for tests/unit/llm/hip/weight.c what that makes of blocks of pseudo-random bytes, of a few other types too.
 
-    build/tables/grid_tables.py hip/cpu/grids.inc
+    build/tables/grid_tables.py llm/hip/cpu/grids.inc
 """
 import pathlib
 import sys

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Writes search/*_weights.inc: for each usual encoder, a quadratic function from a question's embedding to its
-generality (search/encoder_profile.h). It is a support vector machine, cut down to its strongest directions; a linear one
+"""Writes llm/search/*_weights.inc: for each usual encoder, a quadratic function from a question's embedding to its
+generality (llm/search/encoder_profile.h). It is a support vector machine, cut down to its strongest directions; a linear one
 takes twice as many local questions for general ones. Needs PyPI's scikit-learn.
 
-    mycel serve ENCODER                  for both encoders of node/models/usual_models.h
+    mycel serve ENCODER                  for both encoders of llm/node/models/usual_models.h
     build/tables/question_weights.py http://127.0.0.1:PORT/v1
 
 The samples in questions/ were written and labelled by a language model. Those that are nearly the same as a question of
@@ -24,7 +24,7 @@ CLUBS = ROOT / "bench" / "figures" / "clubs"
 ENCODERS = {"narrow": "granite-embedding-107m", "wide": "paraphrase-multilingual"}
 SAME = 0.9  # similarity by the wide encoder
 MARGIN = 230  # generality at the machine's margin
-SQUARES, FINE, UNIT = 32, 16, 1 << 24  # as in search/encoder_profile.c
+SQUARES, FINE, UNIT = 32, 16, 1 << 24  # as in llm/search/encoder_profile.c
 BATCH, A_LINE = 64, 24
 
 
@@ -78,7 +78,7 @@ def main() -> None:
     labels = np.arange(len(new)) < len(general)
     for name in ENCODERS:
         head = f"// Written by build/tables/question_weights.py, from {new.sum()} sample questions.\n"
-        (ROOT / "search" / f"{name}_weights.inc").write_text(head + table(name, *fit(vectors[name][new], labels[new])))
+        (ROOT / "llm" / "search" / f"{name}_weights.inc").write_text(head + table(name, *fit(vectors[name][new], labels[new])))
 
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@
 #include "core/defaults.h"
 #include "hip/user/formats.h"
 #include "hip/user/records.h"
-#include "jobs/task/npy.h"
+#include "gossip/reduce/npy.h"
 
 enum { NUMBER_SIZE = 64 };
 

@@ -7,7 +7,7 @@
 
 #include "core/check.h"
 #include "hip/user/records.h"
-#include "jobs/task/aggregate.h"
+#include "gossip/reduce/aggregate.h"
 
 enum { FSUM_FLAGS = 3, NPY_START = 10, NPY_HEAD_UNIT = 128 };
 

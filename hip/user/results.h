@@ -1,5 +1,5 @@
-// Results of a launch. The totals of some blocks are an aggregate (jobs/task/aggregate.h), so `aggregate_add` merges
-// them in any order. Its fields, all with the argument's name:
+// Results of a launch. The totals of some blocks are an aggregate (gossip/reduce/aggregate.h), so `aggregate_add`
+// merges them in any order. Its fields, all with the argument's name:
 //
 //   sum, min, max  a list of N integers with that operation; sums wrap as their type does at the end
 //   fsum           a list of N floats, summed, and a list of 3 N flags, by their maximum

@@ -28,7 +28,7 @@
 #ifndef JOBS_TASK_REDUCTION_H
 #define JOBS_TASK_REDUCTION_H
 
-#include "jobs/task/aggregate.h"
+#include "gossip/reduce/aggregate.h"
 #include "jobs/task/task_parts.h"
 
 enum {

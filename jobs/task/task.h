@@ -17,7 +17,7 @@
 #define JOBS_TASK_TASK_H
 
 #include "jobs/description.h"
-#include "jobs/task/aggregate.h"
+#include "gossip/reduce/aggregate.h"
 #include "jobs/task/tail.h"
 
 enum {

@@ -28,13 +28,14 @@ enum { DEVICE_CPU = 0 };
 struct device_job {
     struct worker_job job;  // `run` and `done` are set by this module; `cancelled`, `err` and `name` as usual
     enum sched_class kind;
-    struct core_hash subject;   // the run that it belongs to; zero: none
-    double gflop;               // approximate amount of computation
-    uint64_t memory_bytes;      // device memory that it needs
-    bool for_others;            // not requested by the owner: it has the lowest priority, and may be suspended
-    bool aside;                 // on the CPU it runs beside other work, at low priority
-    bool stay;                  // if submitted again, it goes to the same device, unless that is lost
-    bool mapped;                // it uses a mapped model file (node/models/base_models.h), so it must run on the CPU
+    struct core_hash subject;  // the run that it belongs to; zero: none
+    double gflop;              // approximate amount of computation
+    uint64_t memory_bytes;     // device memory that it needs
+    bool for_others;           // not requested by the owner: it has the lowest priority, and may be suspended
+    bool aside;                // on the CPU it runs beside other work, at low priority
+    bool stay;                 // if submitted again, it goes to the same device, unless that is lost
+    // it uses a mapped model file (llm/node/models/base_models.h), so it must run on the CPU
+    bool mapped;
     bool infers;                // it needs the kernels of answers, besides those of training
     const struct device *near;  // device with its data; NULL: none
     // On the device's thread.
@@ -72,7 +73,7 @@ struct device {
     uint64_t answering_bytes;  // GPU memory used by a served model
     struct rates rates;        // zero: not measured yet
     uint64_t busy_us;          // total time of finished jobs
-    uint64_t answers_us;       // the same of answers (node/inference/memory.h)
+    uint64_t answers_us;       // the same of answers (llm/node/inference/memory.h)
     uint64_t seen_busy_us, seen_answers_us, seen_us;
     double busy;   // its recent load, 0 to 1
     bool answers;  // in the last second models answered on it

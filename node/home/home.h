@@ -24,18 +24,18 @@
 //                         (node/home/settings.c)
 //   HOME/log, log.1       output of a detached peer, and the log before (node/home/log_file.h)
 //   HOME/rates            measured rates of the devices: JSON (node/compute/rates.h)
-//   HOME/models/NAME      a pretrained model, by its name (node/models/models.h)
-//   HOME/serve            the served models, and the API's address (node/serve/serving.h)
+//   HOME/models/NAME      a pretrained model, by its name (llm/node/models/models.h)
+//   HOME/serve            the served models, and the API's address (llm/node/serve/serving.h)
 //   HOME/persons          hashes of persons' keys for the API, and who has asked how much
-//                         (node/serve/http/person_keys.h)
-//   HOME/read/            prompt cache of served models, encrypted (node/inference/prompt_cache.h)
-//   HOME/held             model files cached for other members (node/models/peer_model_cache.h)
-//   HOME/general/MODEL    its answers to general questions (node/train/lesson/general_answers.h)
-//   HOME/documents/       embeddings of documents (node/documents/embedding_files.h)
-//   HOME/data/NAME.*      texts of this peer's user (node/documents/named_texts.h)
+//                         (llm/node/serve/http/person_keys.h)
+//   HOME/read/            prompt cache of served models, encrypted (llm/node/inference/prompt_cache.h)
+//   HOME/held             model files cached for other members (llm/node/models/peer_model_cache.h)
+//   HOME/general/MODEL    its answers to general questions (llm/node/train/lesson/general_answers.h)
+//   HOME/documents/       embeddings of documents (llm/node/documents/embedding_files.h)
+//   HOME/data/NAME.*      texts of this peer's user (llm/node/documents/named_texts.h)
 //   HOME/offers/, offered this peer's offers with their logs, and other members' (node/steps/offers.h)
 //   HOME/runs/RUN/        a run: journal, old decisions (node/home/old_decisions.h), parameters, inner states and
-//                         updates (node/models/snapshot.h), its end (node/models/finished_runs.h)
+//                         updates (llm/node/models/snapshot.h), its end (llm/node/models/finished_runs.h)
 //   HOME/runs/forgotten   jobs removed from this peer (node/runs/removed_runs.h); counted: credits from them
 //                         (node/runs/credits.h)
 //   HOME/tasks/           other members' running programs (node/task/tasks.h); emptied at the start

@@ -8,7 +8,7 @@
 #ifndef NODE_STEPS_COMMAND_ORDER_H
 #define NODE_STEPS_COMMAND_ORDER_H
 
-#include "jobs/task/aggregate.h"
+#include "gossip/reduce/aggregate.h"
 #include "jobs/task/tail.h"
 
 enum { COMMAND_SENT_MAX = 63 };  // the offers are a step's 64th input

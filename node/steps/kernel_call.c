@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "hip/user/guards.h"
-#include "jobs/task/aggregate.h"
+#include "gossip/reduce/aggregate.h"
 #include "node/compute/devices.h"
 #include "node/home/self.h"
 #include "node/runtime.h"

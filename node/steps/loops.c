@@ -8,7 +8,7 @@
 
 #include "core/json_values.h"
 #include "core/text.h"
-#include "jobs/task/aggregate_text.h"
+#include "gossip/reduce/aggregate_text.h"
 #include "node/clock.h"
 #include "node/control/app.h"
 #include "node/control/control_server.h"

@@ -4,7 +4,7 @@
 #ifndef NODE_STEPS_LOOPS_H
 #define NODE_STEPS_LOOPS_H
 
-#include "jobs/steps/steps.h"
+#include "sched/steps/steps.h"
 
 struct app;
 struct session;

@@ -1,5 +1,5 @@
 // Offers: files that stay with their owner, and that named members may compute on (docs/offers.md). An offer is a shard
-// that never moves: steps over it are pinned (jobs/steps/steps.h). Loop's thread.
+// that never moves: steps over it are pinned (sched/steps/steps.h). Loop's thread.
 //
 //   offers.c          the holder's half: its offers, on disk and as verbs, and who may run what
 //   offer_log.c       the holder's signed log of others' code
@@ -28,7 +28,7 @@
 
 #include "client/frame.h"
 #include "client/mycel.h"
-#include "jobs/steps/steps.h"
+#include "sched/steps/steps.h"
 #include "node/compute/worker.h"
 #include "node/steps/kind.h"
 #include "node/steps/offer_list.h"

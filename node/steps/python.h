@@ -13,7 +13,7 @@
 #ifndef NODE_STEPS_PYTHON_H
 #define NODE_STEPS_PYTHON_H
 
-#include "jobs/task/aggregate.h"
+#include "gossip/reduce/aggregate.h"
 #include "node/steps/kind.h"
 
 enum python_block { PYTHON_NUMBER = 1, PYTHON_OBJECT, PYTHON_LIST, PYTHON_ARRAY, PYTHON_KEYS };

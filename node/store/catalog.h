@@ -13,7 +13,7 @@
 #include "node/home/home.h"
 #include "store/object.h"
 
-// Format of a file: where the parts of its object lie. `shape` is what the file's owner gave to catalog_add. Any thread.
+// Format of a file: where the parts of its object lie. `shape` is the one given to catalog_add. Any thread.
 struct catalog_format {
     size_t shape_size;
     // Number of the object's parts; 0: a file of this size can't hold it.

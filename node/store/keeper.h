@@ -73,7 +73,7 @@ struct keeper {
     struct network *network;
     struct shared_store *store;
     struct transfers *transfers;
-    struct runs *runs;                  // from node/models ..
+    struct runs *runs;                  // from llm/node/models ..
     const struct keeper_runs *of_runs;  // .. with these functions; NULL: this program has no such runs
     struct worker files;                // hashes, copies and syncs, which would delay the runs' states on rt->io
     struct keep *keep;

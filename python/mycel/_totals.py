@@ -20,7 +20,7 @@ MARK = "\x1e"
 SIMPLE = {int, float, bool}
 NUMBER, OBJECT, LIST, ARRAY, KEYS = range(1, 6)  # enum python_block
 BLOCK, FIELD = struct.Struct("<BBII"), struct.Struct("<BBIII")
-KEY_MOST, NUMBERS_MOST = 1024, 2 << 20  # jobs/task/aggregate.h
+KEY_MOST, NUMBERS_MOST = 1024, 2 << 20  # gossip/reduce/aggregate.h
 WIDE = {"f": "d", "i": "q", "b": "q", "u": "Q"}  # by the kinds of NumPy's types
 
 

@@ -8,7 +8,7 @@
 #include "jobs/council/council.h"
 #include "jobs/group/group_job.h"
 #include "jobs/task/task_job.h"
-#include "jobs/train/runs.h"
+#include "llm/jobs/train/runs.h"
 #include "sim/peers/life_world.h"
 
 enum {

@@ -1,4 +1,4 @@
-// Simulation of steps over resident shards (`mycel sim steps`, jobs/steps). One caller runs a loop of steps of every
+// Simulation of steps over resident shards (`mycel sim steps`, sched/steps). One caller runs a loop of steps of every
 // kind, while messages get lost, peers crash, stall, join and withdraw, and holders drop shards. Each total must be
 // the checker's, which adds each shard once, in integers. After the caller's end no peer may hold anything.
 #ifndef SIM_PEERS_STEPS_H

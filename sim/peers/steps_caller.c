@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "jobs/task/aggregate.h"
+#include "gossip/reduce/aggregate.h"
 #include "sim/peers/steps_world.h"
 
 enum { GIVEN_UP_MAX = 200, REPEAT_US = 10000000 };

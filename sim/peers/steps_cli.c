@@ -4,7 +4,7 @@
 #include "core/error.h"
 #include "core/philox.h"
 #include "core/sign.h"
-#include "jobs/steps/steps.h"
+#include "sched/steps/steps.h"
 #include "sim/peers/parse.h"
 #include "sim/peers/steps.h"
 

@@ -3,7 +3,7 @@
 #define SIM_PEERS_STEPS_WORLD_H
 
 #include "gossip/key_map.h"
-#include "jobs/steps/steps.h"
+#include "sched/steps/steps.h"
 #include "sim/peers/steps.h"
 #include "sim/world.h"
 

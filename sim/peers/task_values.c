@@ -4,7 +4,7 @@
 
 #include "core/check.h"
 #include "core/philox.h"
-#include "jobs/task/aggregate.h"
+#include "gossip/reduce/aggregate.h"
 
 static const double unit = 0x1p-30;
 

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "jobs/train/line.h"
-#include "jobs/train/pace.h"
+#include "llm/jobs/train/line.h"
+#include "llm/jobs/train/pace.h"
 #include "sim/peers/toy.h"
 
 // An update of 4 bits takes about 0.1 s on these lines, and the steps of a short round 0.04 s.

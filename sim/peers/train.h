@@ -3,9 +3,9 @@
 #ifndef SIM_PEERS_TRAIN_H
 #define SIM_PEERS_TRAIN_H
 
-#include "jobs/train/cut.h"
-#include "jobs/train/runs.h"
-#include "jobs/train/work.h"
+#include "llm/jobs/train/cut.h"
+#include "llm/jobs/train/runs.h"
+#include "llm/jobs/train/work.h"
 #include "sim/peers/kind.h"
 
 enum {

@@ -11,8 +11,8 @@
 
 #include "device/parts.h"
 #include "fake/fake.h"
-#include "hip/compare.h"
-#include "hip/gpu/gpu_args.h"
+#include "llm/hip/compare.h"
+#include "llm/hip/gpu/gpu_args.h"
 
 static void report(void *context, const char *name, bool differs)
 {

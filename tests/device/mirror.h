@@ -1,5 +1,5 @@
 // The kernel tests' memory on a device of its own: their stack and what they take with malloc are known here, and a
-// launch gets copies of what its arguments point to, brought back when it is done. Included before hip/device.h, so
+// launch gets copies of what its arguments point to, brought back when it is done. Included before llm/hip/device.h, so
 // that every launch comes here.
 #ifndef TESTS_DEVICE_MIRROR_H
 #define TESTS_DEVICE_MIRROR_H
@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #define hip_launch mirror_launch
-#include "hip/device.h"
+#include "llm/hip/device.h"
 #undef hip_launch
 
 void *mirror_malloc(size_t size);

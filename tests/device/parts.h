@@ -2,7 +2,7 @@
 #ifndef TESTS_DEVICE_PARTS_H
 #define TESTS_DEVICE_PARTS_H
 
-// Of tests/unit/hip and tests/unit/model, compiled for the device.
+// Of tests/unit/hip and tests/unit/llm/model, compiled for the device.
 int hip_gemm_main(void);
 int hip_attention_main(void);
 int hip_elements_main(void);

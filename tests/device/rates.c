@@ -14,8 +14,8 @@
 #include <cmocka.h>
 
 #include "device/parts.h"
-#include "hip/gpu/gpu.h"
-#include "model/trainer.h"
+#include "llm/hip/gpu/gpu.h"
+#include "llm/model/trainer.h"
 
 enum { ROUNDS = 7, ROUND_MS = 10, STEPS = 12, BLAS_TRANSPOSE = 1 };
 

@@ -5,7 +5,7 @@ from cases_dialects import client_saw
 from harness import case, equal
 from steered_model import call, steered_gguf
 
-COVERS = ("api",)
+COVERS = ("llm/api",)
 MAIN_CASES = ("openai_package_leads_through_three_calls",)
 # What each file says is only found in the one before.
 FILES = {"start.txt": "next=b-17.txt;", "b-17.txt": "last=c-40.txt;", "c-40.txt": "number=5309;"}

@@ -4,7 +4,7 @@ import json
 from cases_models import add_model, teach
 from harness import TINY_MODEL, case, equal, expect, hashes, next_line, sentences, tiny_run, until, wait_for_round
 
-COVERS = ("jobs/train", "node/train")
+COVERS = ("llm/jobs/train", "llm/node/train")
 MAIN_CASES = ("runs_have_names", "a_run_goes_on_from_another")
 
 

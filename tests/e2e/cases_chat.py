@@ -14,7 +14,7 @@ from cases_serve import ASK, request, serve
 from harness import GUARD, Skipped, case, equal, expect, until
 from steered_model import steered_gguf
 
-COVERS = ("node/serve/page", "model/jinja")
+COVERS = ("llm/node/serve/page", "llm/model/jinja")
 MAIN_CASES = ("chat_page_is_one_file", "a_talk_at_a_terminal")
 HOSTILE = r"""(() => {
   const evil = '<img src=x onerror=window.bad=1>', text = [evil, '# ' + evil, '- ' + evil, '> ' + evil, '```html', evil, '```',

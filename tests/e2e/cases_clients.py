@@ -8,7 +8,7 @@ from cases_models import add_model
 from cases_serve import serve
 from harness import GUARD, ROOT, Failed, Skipped, case, equal, expect, until
 
-COVERS = ("api", "node/serve")
+COVERS = ("llm/api", "llm/node/serve")
 PYPI = os.path.join(ROOT, ".cache", "openai")
 NPM = os.path.join(ROOT, ".cache", "openai-npm", "node_modules")
 TALK = {"model": "tiny", "messages": [{"role": "system", "content": "Be brief."}, {"role": "user", "content": "What is the band?"}]}

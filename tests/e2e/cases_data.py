@@ -9,7 +9,7 @@ from typing import Any
 from harness import ROOT, TINY_MODEL, World, case, equal, expect, sentences, until
 from tiny_model import tiny_gguf
 
-COVERS = ("tools/data", "model/text")
+COVERS = ("llm/tools/data", "llm/model/text")
 MAIN_CASES = ("data_as_people_save_it", "documents_as_people_have_them")
 
 

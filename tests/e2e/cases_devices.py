@@ -9,7 +9,7 @@ from cases_serve import answer_of, serve, spread
 from harness import ROOT, Failed, case, equal, expect, hashes, sentences, until, wait_for_round
 from tiny_model import tiny_gguf
 
-COVERS = ("hip", "node/compute", "sched", "tests/fake")
+COVERS = ("hip", "llm/hip", "node/compute", "sched", "tests/fake")
 MAIN_CASES = ("a_gpu_answers", "hardware_as_described")
 FAKE = os.path.join(ROOT, "zig-out", "tests", "libfakegpu.so")
 BUILT = []

@@ -10,7 +10,7 @@ from harness import GUARD, ROOT, Failed, Skipped, case, equal, expect, until
 from hub_server import Hub
 from tiny_model import tiny_gguf
 
-COVERS = ("api",)
+COVERS = ("llm/api",)
 MAIN_CASES = ("openai_package_asks_for_responses", "anthropic_package_asks_for_messages", "ollama_package_chats")
 
 

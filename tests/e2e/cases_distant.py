@@ -10,7 +10,7 @@ from cases_models import add_model
 from harness import GUARD, Peer, World, case, equal, expect, until
 from homes import Internet, internet, reached
 
-COVERS = ("mesh", "node/serve")
+COVERS = ("mesh", "llm/node/serve")
 MAIN_CASES = ()
 
 

@@ -17,7 +17,7 @@ from steered_model import steered_gguf
 from tiny_model import tiny_gguf
 from tiny_reranker import write_reranker
 
-COVERS = ("search", "node/documents")
+COVERS = ("llm/search", "llm/node/documents")
 ROWS = {"When does the sauna open?": "The sauna opens at five.", "Wie hoch ist der Mitgliedsbeitrag?": "48 Euro im Jahr.",
         "Who sells the otter cake?": "Odile sells it."}
 NARROW, WIDE = "ibm-granite/granite-embedding-107m-multilingual", "sentence-transformers/paraphrase-multilingual-MiniLM-L12-v2"
@@ -366,7 +366,7 @@ def each_language_gets_its_encoder(world):
             return found["by"], [source.split(":")[1] for source in found["missing"]]
 
         def encoders():
-            """Hashes of the encoders whose embeddings are on disk (search/packed_embeddings.h)."""
+            """Hashes of the encoders whose embeddings are on disk (llm/search/packed_embeddings.h)."""
             return {path.read_bytes()[44:76] for path in pathlib.Path(peer.home, "documents").glob("?" * 64)}
 
         equal(search(english), ("words", [NARROW, RERANKER]), "the first search")

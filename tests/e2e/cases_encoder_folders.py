@@ -7,7 +7,7 @@ from typing import Any
 from harness import World, case, equal, expect
 from tiny_reranker import write_reranker
 
-COVERS = ("model/files",)
+COVERS = ("llm/model/files",)
 
 
 def modules(*names: str) -> list[dict[str, str]]:

@@ -161,7 +161,7 @@ def cluster_from_one_file(world: World) -> None:
     for peer in (cluster.admin, n1, n2):
         expect(not holds_key(peer.home, world.path("lab.cluster")), f"{peer.home} holds the enrolment key")
 
-    audit = subprocess.Popen([*c_compiler(), "-O0", os.path.join(ROOT, "audit", "audit.c"), "-o", world.path("audit")])
+    audit = subprocess.Popen([*c_compiler(), "-O0", os.path.join(ROOT, "llm", "audit", "audit.c"), "-o", world.path("audit")])
     world.processes.append(audit)
     run = tiny_run(world, n1, 2, text=sentences(20_000), steps=1)
     wait_for_round([n1], run, 2)

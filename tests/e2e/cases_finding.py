@@ -12,7 +12,7 @@ from cases_serve import request
 from harness import ROOT, Peer, World, case, equal, expect, until
 from steered_model import steered_gguf
 
-COVERS = ("search", "node/documents", "node/serve/search", "tests/fixtures/receipts")
+COVERS = ("llm/search", "llm/node/documents", "llm/node/serve/search", "tests/fixtures/receipts")
 MAIN_CASES = ("folders_tell_files_apart", "receipts_of_1_0_replay")
 KEPT = pathlib.Path(ROOT, "tests", "fixtures", "receipts", "1.0")
 

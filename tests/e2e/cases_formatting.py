@@ -7,7 +7,7 @@ from browser import Browser
 from cases_page import look
 from harness import ROOT, case, equal, expect
 
-COVERS = ("node/serve/page", "tools/open/page")
+COVERS = ("llm/node/serve/page", "tools/open/page")
 MAIN_CASES = ()
 FILES = ("markdown.js", "formula.js", "code.js", "repeats.js")
 

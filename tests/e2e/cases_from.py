@@ -12,7 +12,7 @@ from cases_models import add_model
 from harness import World, case, equal, expect, until
 from model_server import ModelServer
 
-COVERS = ("node/serve",)
+COVERS = ("llm/node/serve",)
 WORDS = [{"role": "user", "content": "unusual words 4711"}]
 
 

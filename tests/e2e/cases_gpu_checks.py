@@ -5,7 +5,7 @@ from cases_devices import fake, lanes, prefer_gpus, small_run
 from cases_serve import answer_of, serve
 from harness import case, equal, expect, until, wait_for_round
 
-COVERS = ("hip", "node/compute", "tools/hw_test.c", "tests/fake")
+COVERS = ("hip", "llm/hip", "node/compute", "tools/hw_test.c", "tests/fake")
 MAIN_CASES = ("a_gpu_is_not_used_for_what_it_got_wrong",)
 LONG_CASES = ("hw_test_reports_what_goes_wrong",)
 TEST_GUARD = 250  # seconds: the command ends within four minutes by itself

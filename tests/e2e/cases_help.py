@@ -6,7 +6,7 @@ import re
 from harness import ROOT, World, case, equal, expect, sentences, until
 from tiny_model import tiny_gguf
 
-COVERS = ("core/defaults.h", "tools/cli")
+COVERS = ("core/defaults.h", "tools/cli", "llm/tools")
 MAIN_CASES = ("help_names_the_defaults_of_train", "help_has_no_numbers_of_its_own")
 
 
@@ -48,7 +48,7 @@ def help_has_no_numbers_of_its_own(world: World) -> None:
                 texts.append(file.read())
         return "".join(texts)
 
-    table = glob.glob(os.path.join(ROOT, "tools", "**", "commands*.[ch]"), recursive=True)
+    table = [file for top in ("tools", "llm/tools") for file in glob.glob(os.path.join(ROOT, top, "**", "commands*.[ch]"), recursive=True)]
     expect(table, "no command table")
     equal(re.findall(r'FLAG_\w+,[^{}]*?"([^"\n]*\([^()"]*(?<![a-z\d])(?:0\.\d|[1-9])[^()"]*\))",\s*(?:\\\s*)?(?:true|false)', read(table)), [], "defaults as literals")
     header = os.path.join(ROOT, "core", "defaults.h")

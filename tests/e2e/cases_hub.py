@@ -9,7 +9,7 @@ from harness import Skipped, World, case, equal, expect, sentences, until
 from hub_server import COMMIT, TOKEN, Hub
 from tiny_model import tiny_gguf
 
-COVERS = ("tools/hub",)
+COVERS = ("llm/tools/hub",)
 ASK = ("--prompt", "Kalo?", "--max-tokens", "4")
 REAL = "openai-community/gpt2"
 

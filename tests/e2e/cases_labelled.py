@@ -13,7 +13,7 @@ from hub_server import Hub
 from steered_model import steered_gguf
 from tiny_model import tiny_gguf
 
-COVERS = ("tools/data", "tools/serve", "node/train")
+COVERS = ("llm/tools/data", "llm/tools/serve", "llm/node/train")
 MAIN_CASES = ("parquet_is_read_with_its_labels", "a_classifier_answers_as_it_was_scored")
 BRIEF = ("--rounds", "1", "--inner-steps", "2", "--no-general")
 WRITE_PARQUET = """

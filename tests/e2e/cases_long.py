@@ -5,7 +5,7 @@ from cases_record import credits_agree, log_by_http
 from cases_released import as_released
 from harness import Peer, World, case, equal, expect, free_port, hashes, size_of, tiny_run, until, wait_for_round
 
-COVERS = ("ledger/chain", "jobs/train")
+COVERS = ("ledger/chain", "llm/jobs/train")
 MAIN_CASES = ()
 LONG_CASES = ("a_released_member_comes_back_after_long",)
 MISSED = 150  # rounds: some blocks of old decisions

@@ -7,7 +7,7 @@ from harness import case, equal, expect, next_line, until
 from small_hosts import small_hosts
 from tiny_model import gguf_pieces
 
-COVERS = ("jobs/serve", "node/inference")
+COVERS = ("llm/jobs/serve", "llm/node/inference")
 
 
 @contextlib.contextmanager

@@ -20,7 +20,7 @@ from harness import GUARD, Failed, Peer, World, case, equal, expect, free_port, 
 from model_server import ModelServer
 from steered_model import steered_gguf
 
-COVERS = ("node/serve",)
+COVERS = ("llm/node/serve",)
 MAIN_CASES = ("two_machines_of_one_owner", "a_model_answers_on_all_machines_of_its_owner")
 
 

@@ -12,7 +12,7 @@ from cases_record import credits_agree, verify
 from harness import case, equal, expect, sentences, until, wait_for_round
 from tiny_model import tiny_gguf
 
-COVERS = ("model", "node/models", "node/train")
+COVERS = ("llm/model", "llm/node/models", "llm/node/train")
 MAIN_CASES = ("models_have_names", "a_mesh_teaches_a_model")
 
 

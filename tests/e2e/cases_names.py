@@ -6,7 +6,7 @@ from cases_serve import ASK, answer_of, serve
 from harness import Peer, World, case, equal, expect, free_port, until
 from model_server import ModelServer
 
-COVERS = ("node/task", "node/serve")
+COVERS = ("node/task", "llm/node/serve")
 MAIN_CASES = ("a_shared_name_permits_nothing",)
 
 

@@ -6,7 +6,7 @@ import subprocess
 from cases_steps import run
 from harness import ROOT, Peer, World, c_compiler, case, equal, expect, free_port, until
 
-COVERS = ("node/steps", "jobs/steps", "node/task/offered_files.c", "tools/store/offers.c", "python", "hip/launcher", "client/kernel_step.c")
+COVERS = ("node/steps", "sched/steps", "node/task/offered_files.c", "tools/store/offers.c", "python", "hip/launcher", "client/kernel_step.c")
 MAIN_CASES = ("offers_give_the_pooled_answer", "offers_keep_secrets_from_third_members")
 
 

@@ -8,7 +8,7 @@ from cases_released import as_released
 from harness import case, equal, expect, tiny_run, until, wait_for_round
 from logind import Logind
 
-COVERS = ("jobs/train",)
+COVERS = ("llm/jobs/train",)
 LONG_CASES = ("a_pair_with_a_released_peer_waits_for_both",)
 
 

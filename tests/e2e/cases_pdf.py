@@ -8,7 +8,7 @@ from harness import World, case, equal, expect
 from pdf_writer import Text, lines, pdf
 from steered_model import steered_gguf
 
-COVERS = ("tools/data",)
+COVERS = ("llm/tools/data",)
 MAIN_CASES = ("a_manual_is_read_by_sections",)
 SECTIONS = {"How do I descale the kettle?": "Boil a cup of vinegar in it, and rinse it twice.", "Why does the lamp blink red?": "The base is wet.",
             "Where can I buy a new filter?": "Any dealer has them.", "How long is the guarantee?": "It lasts for two years."}

@@ -12,7 +12,7 @@ from cases_page import get
 from harness import ROOT, Peer, Result, World, case, equal, expect, free_port, sentences, tiny_run, until, wait_for_round
 from tiny_model import tiny_gguf
 
-COVERS = ("record", "ledger/record", "node/record")
+COVERS = ("llm/record", "ledger/record", "llm/node/record")
 MAIN_CASES = ("a_record_is_checked_by_strangers", "credits_are_counted_the_same_by_strangers")
 FLIPS = 400 if os.environ.get("MYCEL_FULL") else 40
 

@@ -11,7 +11,7 @@ def named(name: str, versions: Iterable[str]) -> list[str]:
     return [f"{name}_{version.replace('.', '_')}" for version in versions]
 
 
-COVERS = ("ledger", "store", "hip", "model", "jobs", "node", "tests/fixtures/homes")
+COVERS = ("ledger", "store", "hip", "llm/model", "jobs", "node", "tests/fixtures/homes")
 MAIN_CASES = (*named("released_homes_open", RELEASES), *named("released_runs_again", [LAST]))
 LONG_CASES = (*named("released_homes_half_upgraded", RELEASES), *named("released_peers_train_with_new", RELEASES),
               "released_peer_beside_a_newer_run")  # they need a released program

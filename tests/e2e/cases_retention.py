@@ -8,7 +8,7 @@ from typing import Any
 from cases_models import add_model
 from harness import ROOT, Peer, World, c_compiler, case, equal, expect, until
 
-COVERS = ("model", "node/train")
+COVERS = ("llm/model", "llm/node/train")
 FLAGS = ("--context", "64", "--audits", "0", "--rounds", "2", "--inner-steps", "5", "--json")
 
 
@@ -34,7 +34,7 @@ def prepare(world: World, peer: Peer) -> tuple[str, ...]:
 
 
 def build_audit(world: World) -> str:
-    subprocess.run([*c_compiler(), "-O1", os.path.join(ROOT, "audit", "audit.c"), "-o", world.path("audit")], check=True, timeout=300)
+    subprocess.run([*c_compiler(), "-O1", os.path.join(ROOT, "llm", "audit", "audit.c"), "-o", world.path("audit")], check=True, timeout=300)
     return str(world.path("audit"))
 
 

@@ -9,7 +9,7 @@ from cases_models import add_model
 from cases_retention import build_audit
 from harness import Peer, World, case, equal, expect, sentences, until
 
-COVERS = ("jobs/train", "gossip/reduce", "node/train")
+COVERS = ("llm/jobs/train", "gossip/reduce", "llm/node/train")
 RATE = 64  # bytes a millisecond. Updates this small aren't measured, so the peers believe their settings
 
 

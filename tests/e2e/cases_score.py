@@ -6,7 +6,7 @@ from typing import Any
 from cases_models import add_model
 from harness import Peer, World, case, equal, expect, until
 
-COVERS = ("model/answer", "model/text", "node/models", "node/task", "node/train", "tools/task", "tools/train")
+COVERS = ("llm/model/answer", "llm/model/text", "llm/node/evaluate", "llm/node/models", "node/task", "llm/node/train", "tools/task", "llm/tools/train")
 MAIN_CASES = ("members_share_the_test_rows",)
 
 # All rows of the data have one answer, which a tiny model learns in a few steps. Of the test rows, the first two are in the data.

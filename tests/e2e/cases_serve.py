@@ -11,7 +11,7 @@ from cases_discovery import Switch
 from cases_models import add_model, teach
 from harness import GUARD, case, equal, expect, size_of, until, wait_for_round
 
-COVERS = ("node/serve", "node/inference", "jobs/serve", "model/answer")
+COVERS = ("llm/node/serve", "llm/node/inference", "llm/jobs/serve", "llm/model/answer")
 MAIN_CASES = ("a_served_model_is_there_after_a_restart", "a_model_lies_on_three_peers")
 ASK = {"model": "tiny", "messages": [{"role": "user", "content": "an unusual question 4711"}], "max_tokens": 16, "seed": 3}
 

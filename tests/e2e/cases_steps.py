@@ -7,7 +7,7 @@ from cases_apps import environment
 from cases_task import lenders
 from harness import GUARD, ROOT, Peer, World, c_compiler, case, equal, expect, until
 
-COVERS = ("node/steps", "jobs/steps", "client/steps.c", "python", "examples/steps")
+COVERS = ("node/steps", "sched/steps", "client/steps.c", "python", "examples/steps")
 MAIN_CASES = ("steps_run_over_shards", "lost_shards_are_made_again")
 LONG_CASES = ("inputs_beyond_lent_memory_are_a_task",)
 

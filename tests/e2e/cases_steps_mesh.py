@@ -5,7 +5,7 @@ from cases_steps import run
 from cases_task import lenders
 from harness import Peer, World, case, equal, until
 
-COVERS = ("jobs/steps", "node/steps/views.c", "sched/shares.c")
+COVERS = ("sched/steps", "node/steps/views.c", "sched/shares.c")
 PROGRAM = "steps_mesh_program.py"
 
 

@@ -133,7 +133,7 @@ def check_the_check(text):
         raise Failed(f"{what} passes")
 
 
-KEPT = 8  # rounds of which a peer can tell (node/train/trace_log.h)
+KEPT = 8  # rounds of which a peer can tell (llm/node/train/trace_log.h)
 
 
 def paused(peer, run):

@@ -15,7 +15,7 @@ from cases_models import add_model
 from cases_serve import request
 from harness import ROOT, Skipped, case, equal, expect, until
 
-COVERS = ("node/inference", "model/answer")
+COVERS = ("llm/node/inference", "llm/model/answer")
 CACHE = os.path.join(ROOT, ".cache", "huggingface")
 
 

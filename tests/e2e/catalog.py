@@ -1,6 +1,6 @@
 """All end-to-end cases, and what their files say of them. A file cases_NAME.py has, below its imports:
 
-    COVERS = ("api", "node/serve")  folders, or files, whose changes its cases would notice: `./run-tests --quick` goes by them
+    COVERS = ("api", "llm/node/serve")  folders, or files, whose changes its cases would notice: `./run-tests --quick` goes by them
     MAIN_CASES = ("a_case",)        its cases in `./run-tests`; the first of the file where it doesn't say. The others: --deep
     LONG_CASES = ("another",)       its cases that only --full runs
 """

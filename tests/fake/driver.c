@@ -8,7 +8,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "hip/gpu/gpu_args.h"
+#include "llm/hip/gpu/gpu_args.h"
 #include "tests/fake/fake.h"
 #include "tests/fake/graph.h"
 #include "tests/fake/run.h"

@@ -1,4 +1,4 @@
-// The host as a GPU's target (hip/gpu/kernels/target.h): the threads of a block are coroutines that the fake driver
+// The host as a GPU's target (llm/hip/gpu/kernels/target.h): the threads of a block are coroutines that the fake driver
 // runs one after the other from barrier to barrier. A barrier that some threads of a block skip stops the test.
 #ifndef TESTS_FAKE_EMULATOR_H
 #define TESTS_FAKE_EMULATOR_H

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "hip/gpu/driver.h"
-#include "hip/gpu/gpu_args.h"
+#include "llm/hip/gpu/gpu_args.h"
 
 // Both vendors have these numbers.
 enum {

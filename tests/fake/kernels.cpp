@@ -1,5 +1,5 @@
 // The GPUs' kernels for the host, called by number.
-#include "hip/gpu/kernels/kernels.hip"
+#include "llm/hip/gpu/kernels/kernels.hip"
 
 #define NAME(name, args) "mycel_" #name,
 const char *const emulated_names[] = {GPU_KERNELS(NAME) nullptr};

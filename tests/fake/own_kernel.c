@@ -4,7 +4,7 @@
 #include <signal.h>
 #include <string.h>
 
-#include "hip/gpu/gpu_args.h"
+#include "llm/hip/gpu/gpu_args.h"
 #include "tests/fake/emulator.h"
 #include "tests/fake/run.h"
 

@@ -1,7 +1,7 @@
 // A reduced task, or a kernel's, among members that lie (job_mesh.h): its description, reports, claims, leases, decided
 // values with their steps, and aggregates that travel whole or in pieces. The first byte chooses the task.
 #include "fuzz/job_mesh.h"
-#include "jobs/task/aggregate_text.h"
+#include "gossip/reduce/aggregate_text.h"
 #include "jobs/task/reduction.h"
 
 enum { PARTS = 6, NUMBERS_MOST = 512 };

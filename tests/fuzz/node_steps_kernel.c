@@ -4,7 +4,7 @@
 #include "core/check.h"
 #include "fuzz/input.h"
 #include "hip/user/results.h"
-#include "jobs/task/aggregate.h"
+#include "gossip/reduce/aggregate.h"
 #include "node/steps/kernel_total.h"
 
 static const struct kernel_launch launch = {.over = 2500,

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "core/check.h"
-#include "jobs/task/aggregate_text.h"
+#include "gossip/reduce/aggregate_text.h"
 #include "node/task/total/part_value.h"
 
 static void merge_with_itself(struct slice bytes)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Chat templates of our own, one for each thing that model/jinja knows, with what Python's jinja2 makes of them when it is
-set up as transformers does: tests/golden/templates.json, which tests/unit/model/jinja.c reads.
+"""Chat templates of our own, one for each thing that llm/model/jinja knows, with what Python's jinja2 makes of them when it is
+set up as transformers does: tests/golden/templates.json, which tests/unit/llm/model/jinja.c reads.
 
     tests/golden/templates.py          writes the file (needs jinja2 3.1); commit only a difference you understand
 """

@@ -9,14 +9,14 @@ import re
 import subprocess
 import sys
 
-GPU = pathlib.Path("hip/gpu")
+GPU = {path.name: path for folder in ("hip/gpu", "llm/hip/gpu") for path in sorted(pathlib.Path(folder).glob("*.[ch]"))}
 VENDORS = {"cuda": r"cu[A-Z]\w+|CU_\w+|CUDA_ERROR_\w+", "hip": r"hip[A-Z]\w+|HIP_R_\w+", "cublasLt": r"cublasLt\w+|CUBLAS\w+|CUDA_R_\w+"}
 INCLUDES = {"cuda": ["cuda.h"], "hip": ["hip/hip_runtime_api.h", "hip/library_types.h"], "cublasLt": ["cublasLt.h"]}
 
 
 def listed(file: str, name: str) -> list[str]:
     """The words and numbers of an array's first braces."""
-    found = re.search(rf"\b{name}\[\d*\] = \{{+([^}}]*)", (GPU / file).read_text())
+    found = re.search(rf"\b{name}\[\d*\] = \{{+([^}}]*)", GPU[file].read_text())
     assert found, f"no {name} in {file}"
     return re.findall(r"\w+", found[1])
 
@@ -24,12 +24,12 @@ def listed(file: str, name: str) -> list[str]:
 def functions() -> dict[str, str]:
     """Each symbol's arguments."""
     rows = r"X\(\w+,([\w\s,]+),\s*(\([^()]*\))\)"
-    driver, blas = (re.findall(rows, (GPU / file).read_text().replace("\\\n", "")) for file in ("driver.h", "blas.c"))
+    driver, blas = (re.findall(rows, GPU[file].read_text().replace("\\\n", "")) for file in ("driver.h", "blas.c"))
     return {name: arguments for names, arguments in driver for name in re.findall(r"\w+", names)} | {"cublasLt" + n.strip(): a for n, a in blas}
 
 
 def constants() -> dict[str, str]:
-    text = "".join(path.read_text() for path in sorted(GPU.glob("*.[ch]")))
+    text = "".join(path.read_text() for path in GPU.values())
     named = {word: number for number, comment in re.findall(r"\b[A-Z_0-9]+ = (\d+)\b[^/\n]*//(.*)", text) for word in re.findall(r"\w+", comment)}
     blas = ("CUBLAS_COMPUTE_32F", "CUBLASLT_MATMUL_DESC_TRANSA", "CUBLASLT_MATMUL_DESC_TRANSB", "CUBLAS_OP_N", "CUBLAS_OP_T")
     return named | dict(zip(blas, listed("blas.c", "numbers"), strict=True))
@@ -42,7 +42,7 @@ def assertions(header: str) -> list[str]:
         if ours(name):
             lines += [f"SAME({name}, {arguments})", f'!__builtin_strcmp(SYMBOL({name}), "{name}{"_v2" * (name in renamed)}")']
     if header == "cublasLt":
-        size = re.findall(r"RESULT_SIZE = (\d+)", (GPU / "blas.c").read_text())[0]
+        size = re.findall(r"RESULT_SIZE = (\d+)", GPU["blas.c"].read_text())[0]
         lines += [f"sizeof(cublasLtMatmulHeuristicResult_t) == {size}", "offsetof(cublasLtMatmulHeuristicResult_t, algo) == 0",
                   "CUBLASLT_MATMUL_PREF_MIN_ALIGNMENT_D_BYTES == CUBLASLT_MATMUL_PREF_MIN_ALIGNMENT_A_BYTES + 3"]
     return lines

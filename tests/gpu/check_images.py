@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Looks into the GPUs' images: tests/gpu/check_images.py FOLDER [PTXAS PTXAS_12]
 
-AMD: each code object holds every kernel of hip/gpu/gpu_args.h with its arguments' size, blocks of 256 threads, no more
+AMD: each code object holds every kernel of llm/hip/gpu/gpu_args.h with its arguments' size, blocks of 256 threads, no more
 shared memory than a device has, no register spilled and enough of them free that two blocks run beside each other. NVIDIA: the PTX holds the same kernels, none
 of an operation that would change bits, nor a product and a sum that the driver may fuse, and PTXAS (if given) assembles it
 for each architecture without spilling; PTXAS_12 for those before sm_75, which CUDA 13 has dropped.
@@ -23,7 +23,7 @@ WITHOUT_MATRIX_UNITS = ("sm_61", "sm_75", "gfx10")
 
 
 def kernels():
-    text = pathlib.Path("hip/gpu/gpu_args.h").read_text()
+    text = pathlib.Path("llm/hip/gpu/gpu_args.h").read_text()
     table = text[text.index("#define GPU_KERNELS(X)") :]
     return re.findall(r"X\((\w+),", table[: table.index("enum gpu_kernel")])
 

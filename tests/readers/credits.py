@@ -36,7 +36,7 @@ class Bytes:
 
 
 class Model:
-    """What its matrices are, from the bytes of a configuration (model/config.h)."""
+    """What its matrices are, from the bytes of a configuration (llm/model/config.h)."""
 
     def __init__(self, data: bytes) -> None:
         fields = Bytes(data)

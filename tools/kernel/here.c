@@ -12,7 +12,7 @@
 
 #include "hip/user/cpu_image.h"
 #include "hip/user/guards.h"
-#include "jobs/task/aggregate.h"
+#include "gossip/reduce/aggregate.h"
 #include "node/task/kernel/kernel_task.h"
 #include "tools/kernel/run.h"
 

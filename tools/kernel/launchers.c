@@ -22,7 +22,7 @@
 #include "core/check.h"
 #include "core/file.h"
 #include "hip/user/guards.h"
-#include "jobs/task/aggregate.h"
+#include "gossip/reduce/aggregate.h"
 #include "sandbox/folder.h"
 #include "tools/cli/client.h"
 

@@ -1,7 +1,7 @@
 // The program: the runtime with the language-model application.
 #include "sim/lab/verbs.h"
 #include "tools/cli/call.h"
-#include "tools/llm/llm.h"
+#include "llm/tools/llm.h"
 
 int main(int argc, char **argv)
 {

@@ -11,7 +11,7 @@
 #include "client/steps.h"
 #include "core/check.h"
 #include "core/sign.h"
-#include "jobs/task/aggregate_text.h"
+#include "gossip/reduce/aggregate_text.h"
 #include "jobs/task/task.h"
 #include "node/steps/command_order.h"
 #include "sandbox/pack.h"

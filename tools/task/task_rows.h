@@ -1,5 +1,5 @@
 // Test rows of the parts of `mycel score`. The command reads tables and documents, as for `train --test`, so peers get
-// only conversations (model/text/documents.h). One thread.
+// only conversations (llm/model/text/documents.h). One thread.
 #ifndef TOOLS_TASK_TASK_ROWS_H
 #define TOOLS_TASK_TASK_ROWS_H
 

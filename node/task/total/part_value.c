@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "jobs/task/npy.h"
+#include "gossip/reduce/npy.h"
 #include "core/sign.h"
 #include "core/text.h"
 

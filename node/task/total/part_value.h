@@ -1,10 +1,10 @@
-// The value of a part in a reduced task, as an aggregate of one part (jobs/task/aggregate.h): read from the last line
-// of its output, or from its file result.npy. Both are untrusted. Pure; any thread.
+// The value of a part in a reduced task, as an aggregate of one part (gossip/reduce/aggregate.h): read from the last
+// line of its output, or from its file result.npy. Both are untrusted. Pure; any thread.
 #ifndef NODE_TASK_TOTAL_PART_VALUE_H
 #define NODE_TASK_TOTAL_PART_VALUE_H
 
 #include "core/hash.h"
-#include "jobs/task/aggregate.h"
+#include "gossip/reduce/aggregate.h"
 
 enum {
     PART_VALUE_LINE_MAX = 64 << 20,  // bytes

@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "jobs/task/aggregate_text.h"
+#include "gossip/reduce/aggregate_text.h"
 #include "node/control/control_server.h"
 #include "node/task/tasks.h"
 

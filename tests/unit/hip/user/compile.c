@@ -3,7 +3,7 @@
 
 #include <elf.h>
 
-#include "jobs/task/aggregate.h"
+#include "gossip/reduce/aggregate.h"
 
 static struct built b;
 

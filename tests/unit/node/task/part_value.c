@@ -8,7 +8,7 @@
 
 #include "core/philox.h"
 #include "core/sign.h"
-#include "jobs/task/aggregate_text.h"
+#include "gossip/reduce/aggregate_text.h"
 #include "unit_test.h"
 
 #define LINES(...) ((const char *const[]){__VA_ARGS__, NULL})

@@ -3,7 +3,7 @@
 
 #include <malloc.h>
 
-#include "jobs/steps/steps.h"
+#include "sched/steps/steps.h"
 #include "unit_test.h"
 
 enum { MIB = 1 << 20 };

@@ -1,5 +1,0 @@
-// Profile answer-q8 in AVX2.
-#define ANSWER_KERNEL answer_avx2
-#define ANSWER_ROWS   4
-#define ANSWER_SET    "hip/cpu/answer_x86.inc"
-#include "hip/cpu/answer.inc"

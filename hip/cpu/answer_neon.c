@@ -1,5 +1,0 @@
-// Profile answer-q8 in NEON.
-#define ANSWER_KERNEL answer_neon
-#define ANSWER_ROWS   4
-#define ANSWER_SET    "hip/cpu/answer_neon.inc"
-#include "hip/cpu/answer.inc"

@@ -1,5 +1,0 @@
-// Profile answer-q8 in plain C.
-#define ANSWER_KERNEL answer_portable
-#define ANSWER_ROWS   2
-#define ANSWER_SET    "hip/cpu/answer_plain.inc"
-#include "hip/cpu/answer.inc"

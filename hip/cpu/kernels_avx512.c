@@ -1,3 +1,0 @@
-// The kernels in AVX-512: sixteen lanes.
-#define CPU_KERNELS cpu_kernels_avx512
-#include "hip/cpu/kernels.inc"

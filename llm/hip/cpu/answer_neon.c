@@ -1,0 +1,5 @@
+// Profile answer-q8 in NEON.
+#define ANSWER_KERNEL answer_neon
+#define ANSWER_ROWS   4
+#define ANSWER_SET    "llm/hip/cpu/answer_neon.inc"
+#include "llm/hip/cpu/answer.inc"

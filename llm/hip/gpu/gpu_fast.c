@@ -1,0 +1,164 @@
+// Profile fast-bf16 on a GPU: products by the vendor's BLAS with operands converted to bfloat16, and fused attention
+// without probabilities in memory. Other shapes are computed as in repro-fp32.
+#include "core/check.h"
+#include "llm/hip/gpu/gpu.h"
+
+enum { FOURS = 4, QUERIES = 64, KEYS = 32, GRID_MAX = 65535, LINE = 256 };
+
+static uint32_t blocks(size_t count, size_t each)
+{
+    const size_t n = (count + each - 1) / each;
+    check(n <= INT32_MAX);
+    return (uint32_t)n;
+}
+
+static size_t lines(size_t size)
+{
+    return (size + LINE - 1) / LINE * LINE;
+}
+
+static bool by_fours(const void *p, uint32_t columns, size_t ld)
+{
+    return (uintptr_t)p % (FOURS * sizeof(float)) == 0 && columns % FOURS == 0 && ld % FOURS == 0;
+}
+
+static void to_bf16(struct gpu_stream *s, const float *x, size_t rows, uint32_t columns, size_t ld, void *y)
+{
+    struct gpu_to_bf16 a = {.x = x, .y = y, .rows = rows, .ld = ld, .columns = columns};
+    gpu_run(s, GPU_to_bf16, blocks(rows * columns, FOURS * GPU_BLOCK), 1, 1, &a);
+}
+
+// Scratch memory: both operands in bfloat16, then the library's workspace.
+struct turned {
+    size_t a, b;  // bytes
+};
+
+static struct turned turned_size(const struct hip_gemm *g)
+{
+    return (struct turned){lines((size_t)g->m * g->k * 2), lines((size_t)g->n * g->k * 2)};
+}
+
+static bool library_fits(const struct hip_gemm *g)
+{
+    const uint32_t a_columns = g->transpose_a ? g->m : g->k, b_columns = g->transpose_b ? g->k : g->n;
+    return g->m && g->n && g->k && g->batch <= 1 && by_fours(g->a, a_columns, g->lda) &&
+           by_fours(g->b, b_columns, g->ldb);
+}
+
+// False if the library doesn't support the shape; C is unchanged then.
+static bool library_product(struct gpu_stream *s, struct blas *blas, const struct hip_gemm *g, char *scratch)
+{
+    const uint32_t a_rows = g->transpose_a ? g->k : g->m, a_columns = g->transpose_a ? g->m : g->k;
+    const uint32_t b_rows = g->transpose_b ? g->n : g->k, b_columns = g->transpose_b ? g->k : g->n;
+    const struct turned size = turned_size(g);
+    to_bf16(s, g->a, a_rows, a_columns, g->lda, scratch);
+    to_bf16(s, g->b, b_rows, b_columns, g->ldb, scratch + size.a);
+    if (s->err) return true;
+    const struct blas_product p = {.m = g->m,
+                                   .n = g->n,
+                                   .k = g->k,
+                                   .transpose_a = g->transpose_a,
+                                   .transpose_b = g->transpose_b,
+                                   .a = (const uint16_t *)(const void *)scratch,
+                                   .b = (const uint16_t *)(const void *)(scratch + size.a),
+                                   .add = g->add,
+                                   .c = g->c,
+                                   .lda = a_columns,
+                                   .ldb = b_columns,
+                                   .ldc = g->ldc};
+    return blas_run(blas, &p, scratch + size.a + size.b, s->handle);
+}
+
+static size_t library_room(const struct hip_gemm *g)
+{
+    const struct turned size = turned_size(g);
+    return size.a + size.b + BLAS_WORKSPACE;
+}
+
+static bool fast_gemm(struct gpu_stream *s, const struct hip_gemm *g)
+{
+    struct blas *blas = library_fits(g) ? gpu_blas(s) : NULL;
+    if (!blas) return false;
+    char *scratch = gpu_scratch(s, library_room(g));
+    return !scratch || library_product(s, blas, g, scratch);  // out of memory: the stream has the error
+}
+
+static void frozen_product(struct gpu_stream *s, const struct hip_gemm *g, void *scratch)
+{
+    if (!library_fits(g) || !library_product(s, gpu_blas(s), g, scratch)) gpu_frozen_exact.product(s, g, scratch);
+}
+
+static bool fast_frozen(struct gpu_stream *s, const struct hip_frozen *f)
+{
+    static const struct gpu_frozen_by by = {library_room, frozen_product};
+    if (!gpu_blas(s)) return false;
+    gpu_frozen(s, f, &by);
+    return true;
+}
+
+static bool fused_fits(uint32_t batch, uint32_t heads, uint32_t head_dim)
+{
+    return batch && heads && head_dim <= GPU_FUSED_DIM && batch <= GRID_MAX && heads <= GRID_MAX;
+}
+
+// lse and delta are stored in the buffer for probabilities, which has context * context floats per head: too few for a
+// context of 1.
+static bool room_for_rows(uint32_t context)
+{
+    return context >= 2;
+}
+
+// Cases that the fused kernels don't support.
+static bool is_special(const float *sinks, uint32_t window, uint32_t context)
+{
+    return sinks || (window && window < context);
+}
+
+static bool fast_attention(struct gpu_stream *s, const struct hip_attention *a)
+{
+    if (!a->probs || is_special(a->sinks, a->window, a->context) || !fused_fits(a->batch, a->heads, a->head_dim) ||
+        !room_for_rows(a->context))
+        return false;
+    struct gpu_fused f = {.q = a->q, .k = a->k, .v = a->v, .y = a->y, .lse = a->probs, .ldq = a->ldq, .ldk = a->ldk};
+    f.ldy = (size_t)a->heads * a->head_dim;
+    f.context = a->context;
+    f.heads = a->heads;
+    f.group = a->heads / a->kv_heads;
+    f.dim = a->head_dim;
+    f.scale = a->scale;
+    gpu_run(s, GPU_fused, blocks(a->context, QUERIES), a->heads, a->batch, &f);
+    return true;
+}
+
+static bool fast_attention_grad(struct gpu_stream *s, const struct hip_attention_grad *a)
+{
+    if (!a->probs || is_special(a->sinks, a->window, a->context) || !fused_fits(a->batch, a->heads, a->head_dim) ||
+        !room_for_rows(a->context))
+        return false;
+    check(a->y);  // instead of probabilities, the gradient uses the forward pass's result
+    struct gpu_fused f = {.q = a->q, .k = a->k, .v = a->v, .dy = a->dy, .dq = a->dq, .dk = a->dk, .dv = a->dv};
+    f.y = (float *)(uintptr_t)a->y;
+    f.lse = a->probs;
+    f.delta = a->probs + (size_t)a->batch * a->heads * a->context;
+    f.ldq = a->ldq;
+    f.ldk = a->ldk;
+    f.ldy = (size_t)a->heads * a->head_dim;
+    f.context = a->context;
+    f.heads = a->heads;
+    f.group = a->heads / a->kv_heads;
+    f.dim = a->head_dim;
+    f.scale = a->scale;
+    gpu_run(s, GPU_fused_delta, blocks(a->context, GPU_BLOCK), a->heads, a->batch, &f);
+    gpu_run(s, GPU_fused_dq, blocks(a->context, KEYS), a->heads, a->batch, &f);
+    gpu_run(s, GPU_fused_dkv, blocks(a->context, KEYS), a->kv_heads, a->batch, &f);
+    return true;
+}
+
+bool gpu_plan_fast(struct gpu_stream *s, enum hip_kernel k, const void *args)
+{
+    if (k == HIP_KERNEL_GEMM) return fast_gemm(s, args);
+    if (k == HIP_KERNEL_FROZEN) return fast_frozen(s, args);
+    if (k == HIP_KERNEL_ATTENTION) return fast_attention(s, args);
+    if (k == HIP_KERNEL_ATTENTION_GRAD) return fast_attention_grad(s, args);
+    return false;
+}

@@ -1,0 +1,183 @@
+// Checks of kernels that the tiled dot products (kernels/tiles.h) can replace, bit for bit: the integer matrix units
+// (kernels/matrix_units.h), whose layouts differ between vendors and generations, and the kernels for few rows
+// (kernels/answer.h). Each type of matrix is compared with the dot products at its first use on an open device:
+//
+//   unknown --the same bits--> allowed
+//      +--a bit differs, the kernel fails, or the check log (hip/check_log.h) forbids the check--> refused
+//      +--no memory for the check, or the device fails before it--> unknown
+//
+// A wrong bit in training makes a member look like a liar, so training also needs a passed `mycel hw --test`.
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/philox.h"
+#include "hip/check_log.h"
+#include "llm/hip/gpu/gpu.h"
+#include "llm/hip/weight_random.h"
+
+// A whole tile, and ragged ones in each direction.
+enum {
+    ROWS = GPU_TILE_ROWS + 19,
+    OUTS = GPU_TILE_OUTS + 13,
+    LDY = OUTS + 3,
+    BLOCKS_MOST = HIP_CHUNK / GPU_ANSWER_BLOCK + 3,  // of a transposed matrix: more than a chunk
+    BLOCKS_LEAST = 7,                                // rounded up to the type's own blocks
+    LARGEST_WEIGHT = 1024,
+    // For few rows: a ragged block of outputs, and more than one part of the columns.
+    FEW_ROWS = GPU_ANSWER_ROWS - 1,
+    FEW_OUTS = GPU_ANSWER_OUT + 3,
+    FEW_BLOCKS = 72,
+};
+
+// The check's memory, on the host and on the device.
+struct trial {
+    struct gpu_answer_block x[ROWS * BLOCKS_MOST], weights[OUTS * BLOCKS_MOST];  // no type has larger blocks
+    uint32_t expected[ROWS * LDY], got[ROWS * LDY];                              // floats' bits
+};
+
+_Static_assert(FEW_OUTS *FEW_BLOCKS <= OUTS * BLOCKS_MOST, "both checks fit");
+
+static void fill_blocks(struct gpu_answer_block *blocks, size_t count, struct rng *r)
+{
+    for (struct gpu_answer_block *b = blocks; b < blocks + count; b++) {
+        for (size_t i = 0; i < sizeof b->q / sizeof *b->q; i++) b->q[i] = rng_u32(r);
+        b->scale = 1.0f + (float)(rng_u32(r) >> 9) * 0x1p-23f;
+        b->total = 0;
+        for (size_t i = 0; i < sizeof b->q; i++) b->total += ((const int8_t *)b->q)[i];
+        b->sum = b->scale * (float)b->total;
+    }
+}
+
+// ---- matrix units ----
+
+// Fills `host` with random operands, and returns their product in the copy `device`, without its y.
+static struct gpu_tiles trial_fill(struct trial *host, const struct trial *device, enum hip_weight_type type)
+{
+    struct gpu_tiles t = {.weight = {device->weights, type, OUTS, 0, 0}, .x = device->x, .ldy = LDY, .rows = ROWS};
+    struct rng r = rng_from(type, 0);
+    fill_blocks(host->x, sizeof host->x / sizeof *host->x, &r);
+    if (type == GPU_TRANSPOSED) {
+        t.weight.columns = BLOCKS_MOST * GPU_ANSWER_BLOCK;
+        t.row_size = BLOCKS_MOST * sizeof *host->weights;
+        fill_blocks(host->weights, sizeof host->weights / sizeof *host->weights, &r);
+    } else {
+        const uint32_t block = hip_weight_block(type);
+        t.weight.columns = (BLOCKS_LEAST * GPU_ANSWER_BLOCK + block - 1) / block * block;
+        t.row_size = hip_weight_row_size(type, t.weight.columns);
+        hip_weight_random(type, host->weights, OUTS * t.row_size, LARGEST_WEIGHT, type);
+    }
+    return t;
+}
+
+// Runs a kernel into `y` and downloads that. An error stays in the stream, as that of the product which asked.
+static bool trial_run(struct gpu_stream *s, enum gpu_kernel kernel, struct gpu_tiles t, void *y, uint32_t *out)
+{
+    t.y = y;
+    gpu_tiles_run(s, kernel, &t);
+    hip_download(&s->stream, out, y, sizeof *out * ROWS * LDY);
+    s->err = hip_stream_wait(&s->stream);
+    return !s->err;
+}
+
+// After one crash no other type is tried: it would run the same instructions.
+static bool has_crashed(const struct hip_facts *facts)
+{
+    struct hip_check_log log;
+    hip_checks_read(facts, &log);
+    for (const struct hip_check_line *l = log.lines; l < log.lines + log.count; l++)
+        if (l->state == HIP_CHECK_CRASHED) return true;
+    return false;
+}
+
+static enum gpu_verdict conclude(const struct gpu_stream *s, struct hip_check *c, bool same)
+{
+    const bool no_memory = s->err == CORE_ERR_NO_MEMORY;
+    hip_check_end(c, !same && !no_memory);
+    return same ? GPU_ALLOWED : no_memory ? GPU_UNKNOWN : GPU_REFUSED;
+}
+
+static enum gpu_verdict compare_matrix_units(struct gpu_stream *s, enum hip_weight_type type, struct trial *host,
+                                             struct trial *device)
+{
+    const struct hip_facts *facts = &((const struct gpu_device *)s->stream.device)->gpu.facts;
+    const struct gpu_tiles t = trial_fill(host, device, type);
+    const char *name = type == GPU_TRANSPOSED ? "gradients" : hip_weight_name(type);
+    struct hip_check c;
+    hip_upload(&s->stream, device, host, offsetof(struct trial, expected));
+    // This also waits for earlier launches, whose failure isn't the matrix units'.
+    if (!trial_run(s, GPU_tiles_large, t, device->expected, host->expected)) return GPU_UNKNOWN;
+    if (has_crashed(facts) || !hip_check_begin(&c, facts, name)) return GPU_REFUSED;
+    const bool same = trial_run(s, GPU_tiles_matrix, t, device->got, host->got) &&
+                      !memcmp(host->expected, host->got, sizeof host->got);
+    return conclude(s, &c, same);
+}
+
+// ---- few rows ----
+
+// All types share one line of the check log, since they share the kernels. A failure of the device isn't noted there.
+static enum gpu_verdict compare_few_rows(struct gpu_stream *s, enum hip_weight_type type, struct trial *host,
+                                         struct trial *device)
+{
+    const struct hip_facts *facts = &((const struct gpu_device *)s->stream.device)->gpu.facts;
+    const struct hip_weight weight = {device->weights, type, FEW_OUTS, FEW_BLOCKS * GPU_ANSWER_BLOCK, 0};
+    const size_t row_size = hip_weight_row_size(type, weight.columns);
+    struct rng r = rng_from(type, 0);
+    fill_blocks(host->x, (size_t)(FEW_ROWS + 1) * FEW_BLOCKS, &r);
+    hip_weight_random(type, host->weights, FEW_OUTS * row_size, LARGEST_WEIGHT, type);
+    hip_upload(&s->stream, device, host, offsetof(struct trial, expected));
+    // One row has a kernel of its own: it computes the last one.
+    struct gpu_answer several = {.weight = weight,
+                                 .x = device->x,
+                                 .y = (float *)device->got,
+                                 .ldy = LDY,
+                                 .row_size = row_size,
+                                 .rows = FEW_ROWS};
+    struct gpu_answer one = several;
+    one.x += (size_t)FEW_ROWS * FEW_BLOCKS;
+    one.y += (size_t)FEW_ROWS * LDY;
+    one.rows = 1;
+    gpu_answer_few(s, &several);
+    gpu_answer_few(s, &one);
+    hip_download(&s->stream, host->got, device->got, sizeof host->got);
+    const struct gpu_tiles t = {
+        .weight = weight, .x = device->x, .ldy = LDY, .row_size = row_size, .rows = FEW_ROWS + 1};
+    if (!trial_run(s, GPU_tiles_small, t, device->expected, host->expected)) return GPU_UNKNOWN;
+    if (!memcmp(host->expected, host->got, sizeof host->got)) return GPU_ALLOWED;
+    struct hip_check c;
+    return hip_check_begin(&c, facts, HIP_CHECK_FEW_ROWS) ? conclude(s, &c, false) : GPU_REFUSED;
+}
+
+// ---- both ----
+
+static enum gpu_verdict check_type(struct gpu_stream *s, enum hip_weight_type type,
+                                   enum gpu_verdict (*compare)(struct gpu_stream *, enum hip_weight_type,
+                                                               struct trial *, struct trial *))
+{
+    struct trial *host = calloc(1, sizeof *host);
+    void *device = NULL;
+    const enum core_err err = host ? hip_alloc(s->stream.device, sizeof *host, &device) : CORE_ERR_NO_MEMORY;
+    if (err != CORE_ERR_NO_MEMORY) s->err = err;  // the product itself may still have enough
+    const enum gpu_verdict verdict = err ? GPU_UNKNOWN : compare(s, type, host, device);
+    hip_free(s->stream.device, device);
+    free(host);
+    return verdict;
+}
+
+bool gpu_matrix_units_usable(struct gpu_stream *s, enum hip_weight_type type)
+{
+    struct gpu_device *d = (struct gpu_device *)s->stream.device;
+    if (!d->functions[GPU_tiles_matrix] || s->err) return false;
+    if (hip_profile_trains(s->stream.profile)) {
+        if (s->tested == GPU_UNKNOWN) s->tested = hip_checks_tested(&d->gpu.facts) ? GPU_ALLOWED : GPU_REFUSED;
+        if (s->tested == GPU_REFUSED) return false;
+    }
+    if (d->matrix_units[type] == GPU_UNKNOWN) d->matrix_units[type] = check_type(s, type, compare_matrix_units);
+    return d->matrix_units[type] == GPU_ALLOWED;
+}
+
+bool gpu_few_rows_usable(struct gpu_stream *s, enum hip_weight_type type)
+{
+    struct gpu_device *d = (struct gpu_device *)s->stream.device;
+    if (d->few_rows[type] == GPU_UNKNOWN && !s->err) d->few_rows[type] = check_type(s, type, compare_few_rows);
+    return d->few_rows[type] == GPU_ALLOWED;
+}

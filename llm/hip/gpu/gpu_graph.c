@@ -1,0 +1,158 @@
+// Passes as graphs (hip_stream_record). A written token takes hundreds of small kernels, and launching each one takes
+// about as long as running it; a graph launches them all with one call.
+//
+// While a stream records, its launches only go to a list on the host. Whatever else needs the driver's stream ends the
+// list first, so that the order stays. The list is then compared with the latest ones, grids and arguments included:
+//
+//   not seen before   it is kept, and its kernels are launched one by one
+//   seen once         the driver captures its kernels as a graph, which is launched
+//   has a graph       that is launched
+//
+// So a graph never does anything but what its list would do, and a capture never meets a call that it forbids. If the
+// driver can't make a graph, the kernels are launched one by one.
+#include <stdlib.h>
+#include <string.h>
+
+#include "llm/hip/gpu/gpu.h"
+
+enum {
+    KEPT = 16,          // lists of a stream; the one that was used longest ago goes
+    LIST_LEAST = 4096,  // bytes
+    THIS_THREAD = 1,    // CU_STREAM_CAPTURE_MODE_THREAD_LOCAL, hipStreamCaptureModeThreadLocal: others may allocate
+};
+
+// A launch in a list. Its arguments follow it, filled up to a multiple of its size.
+struct step {
+    uint32_t kernel, grid[3];
+};
+
+struct list {
+    char *bytes;
+    size_t size;
+};
+
+struct pass {
+    struct list list;
+    uint64_t used;
+    bool tried;           // to make its graph
+    void *graph, *ready;  // the driver's description, and what it launches; or NULL
+};
+
+struct gpu_graphs {
+    struct list now;
+    size_t capacity;  // of now.bytes
+    uint64_t count;   // of passes so far
+    struct pass kept[KEPT];
+};
+
+#define ARGS_SIZE(name, args) sizeof(struct args),
+static const size_t args_sizes[GPU_KERNEL_COUNT] = {GPU_KERNELS(ARGS_SIZE)};
+
+static size_t step_size(uint32_t kernel)
+{
+    return (1 + gpu_blocks(args_sizes[kernel], sizeof(struct step))) * sizeof(struct step);
+}
+
+static const struct driver *driver_of(const struct gpu_stream *s)
+{
+    return &((const struct gpu_device *)s->stream.device)->gpu.driver;
+}
+
+void gpu_record_begin(struct hip_stream *stream)
+{
+    struct gpu_stream *s = (struct gpu_stream *)stream;
+    // One list between two waits: so no graph is dropped while it runs.
+    if (!driver_of(s)->has_graphs || s->recorded) return;
+    if (!s->graphs) s->graphs = calloc(1, sizeof *s->graphs);
+    s->recording = s->recorded = s->graphs != NULL;
+}
+
+bool gpu_record_launch(struct gpu_stream *s, enum gpu_kernel kernel, const uint32_t grid[3], const void *args)
+{
+    struct gpu_graphs *g = s->graphs;
+    const size_t size = step_size(kernel);
+    if (g->now.size + size > g->capacity) {
+        const size_t capacity = g->capacity ? 2 * g->capacity : LIST_LEAST;
+        char *bytes = realloc(g->now.bytes, capacity);
+        if (!bytes) return false;
+        g->now.bytes = bytes;
+        g->capacity = capacity;
+    }
+    struct step *step = memset(g->now.bytes + g->now.size, 0, size);
+    *step = (struct step){kernel, {grid[0], grid[1], grid[2]}};
+    memcpy(step + 1, args, args_sizes[kernel]);
+    g->now.size += size;
+    return true;
+}
+
+// Returns the driver's first error, and in `what` the kernel that had it.
+static int launch_each(struct gpu_stream *s, const struct list *list, const char **what)
+{
+    int error = 0;
+    for (size_t at = 0; at < list->size && !error;) {
+        struct step *step = (struct step *)(void *)(list->bytes + at);
+        error = gpu_launch_now(s, step->kernel, step->grid, step + 1, what);
+        at += step_size(step->kernel);
+    }
+    return error;
+}
+
+static void make_graph(struct gpu_stream *s, struct pass *p)
+{
+    const struct driver *d = driver_of(s);
+    const char *what;
+    p->tried = true;
+    if (d->capture_begin(s->handle, THIS_THREAD)) return;
+    const int error = launch_each(s, &p->list, &what);
+    if (d->capture_end(s->handle, &p->graph)) p->graph = NULL;
+    if (error || !p->graph || d->graph_ready(&p->ready, p->graph, 0)) p->ready = NULL;
+}
+
+static void drop(const struct gpu_stream *s, struct pass *p)
+{
+    if (p->ready) (void)driver_of(s)->graph_ready_close(p->ready);
+    if (p->graph) (void)driver_of(s)->graph_close(p->graph);
+    free(p->list.bytes);
+    *p = (struct pass){0};
+}
+
+// The earlier pass with the list that has just ended; or NULL, and the list is kept.
+static struct pass *find_or_keep(const struct gpu_stream *s)
+{
+    struct gpu_graphs *g = s->graphs;
+    struct pass *oldest = g->kept;
+    for (struct pass *p = g->kept; p < g->kept + KEPT; p++) {
+        if (p->list.size == g->now.size && !memcmp(p->list.bytes, g->now.bytes, g->now.size)) {
+            p->used = ++g->count;
+            return p;
+        }
+        if (p->used < oldest->used) oldest = p;
+    }
+    drop(s, oldest);
+    char *copy = malloc(g->now.size);
+    if (copy)
+        *oldest = (struct pass){.list = {memcpy(copy, g->now.bytes, g->now.size), g->now.size}, .used = ++g->count};
+    return NULL;
+}
+
+int gpu_record_end(struct gpu_stream *s, const char **what)
+{
+    struct gpu_graphs *g = s->graphs;
+    s->recording = false;
+    if (s->err) g->now.size = 0;
+    if (!g->now.size) return 0;
+    struct pass *p = find_or_keep(s);
+    if (p && !p->tried) make_graph(s, p);
+    *what = "launch of a graph";
+    const int error = p && p->ready ? driver_of(s)->graph_launch(p->ready, s->handle) : launch_each(s, &g->now, what);
+    g->now.size = 0;
+    return error;
+}
+
+void gpu_graphs_close(struct gpu_stream *s)
+{
+    if (!s->graphs) return;
+    for (uint32_t i = 0; i < KEPT; i++) drop(s, s->graphs->kept + i);
+    free(s->graphs->now.bytes);
+    free(s->graphs);
+}

@@ -1,0 +1,50 @@
+#include "llm/node/models/voted_training.h"
+
+#include <stdlib.h>
+
+#include "node/home/self.h"
+#include "llm/node/models/finished_runs.h"
+#include "llm/node/models/run_names.h"
+#include "node/runtime.h"
+
+static json_t *identify(struct slice description, struct core_hash *run)
+{
+    struct run_spec *spec = malloc(sizeof *spec);
+    json_t *name = spec && !run_spec_decode(description, spec, run) ? json_string(spec->name) : NULL;
+    free(spec);
+    return name;
+}
+
+// Creates the proposed run from the last round of the ended one: every member makes the same bytes, so there is only
+// one new run.
+static enum core_err resume(struct runs *runs, const struct core_hash *from, struct slice description)
+{
+    struct peer *peer = runs->protocol->peer;
+    struct run_status status;
+    struct core_hash run;
+    char name[RUN_FILE_NAME];
+    enum core_err err;
+    const struct local_run *before = finished_runs_wake(runs, from, &err);
+    if (!before || !peer_run_find(peer, from, &status) || status.stage != ROUND_ENDED || !status.head ||
+        !runs_snapshot_file(runs, from, status.head->round, &status.head->params, name))
+        return CORE_ERR_NOT_FOUND;  // it will arrive
+    struct run_spec *spec = malloc(sizeof *spec);
+    uint8_t *bytes = malloc(RUN_SPEC_LIMIT);
+    err = spec && bytes ? run_spec_decode(description, spec, &run) : CORE_ERR_NO_MEMORY;
+    if (!err && (!spec->continues || !hash_equal(&spec->from, from))) err = CORE_ERR_MALFORMED;
+    if (!err) {
+        struct writer w = writer_over(bytes, RUN_SPEC_LIMIT);
+        spec->from_round = status.head->round;
+        spec->params = status.head->params;
+        run_spec_encode(&w, spec, &runs->self->key, &run);
+        const bool known = peer_job_find(peer, &run, &train_kind) || peer_resting_find(peer, &run);
+        if (!known) err = peer_run_start(peer, (struct slice){bytes, w.size}, runs->rt->now_ms, &runs->protocol->out);
+    }
+    free(bytes);
+    free(spec);
+    protocol_perform(runs->protocol);
+    return err;
+}
+
+const struct voted_runs voted_training = {
+    .kind = &train_kind, .identify = identify, .resume = resume, .fits = run_fits, .find = run_named};

@@ -1,0 +1,13 @@
+// Runs a trainer's inner steps (llm/record/inner_steps.h) on this peer's device, at the pace that its owner allows.
+#ifndef LLM_NODE_TRAIN_INNER_STEPS_H
+#define LLM_NODE_TRAIN_INNER_STEPS_H
+
+#include "llm/record/inner_steps.h"
+
+struct compute;
+
+// UNKNOWN_VERSION: this program doesn't know the run's numerics profile; errors of the trainer.
+CORE_MUST_USE enum core_err inner_steps_take(struct inner_steps *s, struct compute *compute,
+                                             struct train_result *result);
+
+#endif

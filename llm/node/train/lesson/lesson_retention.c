@@ -1,0 +1,48 @@
+#include "llm/node/train/lesson/lesson_retention.h"
+
+#include "core/defaults.h"
+#include "llm/model/subspace.h"
+#include "llm/model/trainer.h"
+
+// More directions, more sampled tokens or a larger weight kept no more answers of SmolLM2-135M.
+enum {
+    PERIOD = 4,
+    WEIGHT = 5,
+    SAMPLED_TOKENS = 1536,
+    DIRECTIONS = 64,
+};
+#define RATE_ALONE ((float)DEFAULT_LESSON_RATE_ALONE)  // of one member, whose noise no other update averages out
+
+bool lesson_retention_possible(const struct run_spec *spec, uint32_t level)
+{
+    return level >= RUN_SPEC_LEVEL_RETENTION && run_spec_frozen(spec) && !spec->own_text[0] &&
+           (!spec->continues || spec->retention.general);
+}
+
+struct retention lesson_retention_of(const struct model_config *config, uint32_t general)
+{
+    struct retention r = {.general = general, .period = PERIOD, .weight = WEIGHT};
+    if (config->adapter.first_frozen) return r;
+    r.directions = DIRECTIONS;
+    r.sampled = (SAMPLED_TOKENS + config->context - 1) / config->context;
+    if (r.sampled > RETENTION_SAMPLED_MAX) r.sampled = RETENTION_SAMPLED_MAX;
+    if (r.sampled > general) r.sampled = general;
+    return r;
+}
+
+void lesson_retention_settle(struct run_spec *spec, const struct dataset *data, struct lesson_given given,
+                             uint64_t budget)
+{
+    if (spec->retention.general && !retention_fits(&spec->retention, data, &spec->model))
+        spec->retention = (struct retention){0};
+    if (!spec->retention.general) return;
+    if (trainer_memory(&spec->model) + subspace_memory(&spec->model, spec->retention.directions) > budget)
+        spec->retention.directions = spec->retention.sampled = 0;
+    if (spec->level < RUN_SPEC_LEVEL_RETENTION) spec->level = RUN_SPEC_LEVEL_RETENTION;
+    if (!given.rate && spec->member_count == 1 && spec->hyper.inner_rate > RATE_ALONE)
+        spec->hyper.inner_rate = RATE_ALONE;
+    if (given.outer) return;
+    // The first update has the projection of the random first factors. Momentum would apply it more than once.
+    spec->hyper.outer_rate = 1;
+    spec->hyper.outer_momentum = 0;
+}

@@ -1,0 +1,370 @@
+#include "llm/node/train/train_order.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "core/defaults.h"
+#include "gossip/level.h"
+#include "llm/hip/device.h"
+#include "node/compute/devices.h"
+#include "llm/node/models/model_choice.h"
+#include "node/control/control_server.h"
+#include "node/control/names.h"
+#include "llm/node/models/run_names.h"
+#include "llm/node/train/held_out.h"
+#include "llm/node/train/train_adapter.h"
+#include "llm/node/models/models.h"
+#include "node/protocol.h"
+#include "llm/node/models/runs.h"
+#include "node/home/self.h"
+#include "node/parts.h"
+#include "llm/node/models/model_kernels.h"
+
+enum { DAY_S = 86400 };
+enum { RANK_TOLD = 8, CONTEXT_TOLD = 32 };  // suggested values if memory is short
+
+#define SLOW_GFLOPS    10.0  // an old core, or one of several peers on a laptop
+#define USUAL_GFLOPS   50.0  // assumed without a measurement
+#define USUAL_SHARE    0.7   // part of a device's rate for matrix products that training reaches
+#define BESIDE_STEPS_S 0.2   // time of a round beside its steps
+
+static bool read_model(struct work_parts *p, struct session *s, const struct train_request *r, struct run_spec *spec,
+                       char *why)
+{
+    const char *text = r->model_text, *name = r->model;
+    if (text) {
+        if (config_parse(text, strlen(text), &spec->model, why)) {
+            session_fail(s, CORE_ERR_USAGE, "correct the model file", "%s", why);
+            return false;
+        }
+    } else {
+        const struct model_config *preset = config_preset(name ? name : "small");
+        const struct model_entry *model = preset ? NULL : models_find(p->models, name);
+        struct model_choice other;
+        if (model) return train_adapter_read(s, r, model, spec);
+        if (model_choice_of_others_named(p->runs, name, &other)) {
+            struct model_entry theirs = {.root = other.base, .config = other.config};
+            // the exact limit is in the model's file, which is read with the text
+            theirs.config.context = TRAIN_CONTEXT_MOST;
+            return train_adapter_read(s, r, &theirs, spec);
+        }
+        if (!preset) {
+            session_fail(s, CORE_ERR_USAGE, "give small, baby, a model file, or a model of `mycel model ls`",
+                         "model '%s' not found", name);
+            return false;
+        }
+        spec->model = *preset;
+    }
+    if (config_check(&spec->model, why)) {
+        session_fail(s, CORE_ERR_USAGE, "correct the model", "%s", why);
+        return false;
+    }
+    return train_adapter_none(s, r);
+}
+
+// Memory for the trainer and the data beside it: parameters, momentum, two inner states, update and sums.
+static uint64_t memory_of(const struct model_config *model)
+{
+    if (model->family != FAMILY_BYTES && !model->adapter.rank) return work_whole_memory(model);
+    return trainer_memory(model) + 12 * tensors_elements(model) * sizeof(float);
+}
+
+// Suggests settings with which the same model would fit.
+static void tell_what_fits(const struct run_spec *spec, uint64_t budget, char out[CONFIG_WHY_SIZE])
+{
+    struct model_config c = spec->model;
+    snprintf(out, CONFIG_WHY_SIZE, "take a smaller model, or run the peers with more --memory");
+    while (c.batch > 1 && memory_of(&c) > budget) c.batch /= 2;
+    const bool shorter = spec->has_base && memory_of(&c) > budget;
+    while (shorter && c.context > CONTEXT_TOLD && memory_of(&c) > budget) c.context /= 2;
+    if (memory_of(&c) <= budget) {
+        char context[32] = "";
+        if (shorter) snprintf(context, sizeof context, " and a context of %u", c.context);
+        snprintf(out, CONFIG_WHY_SIZE, "a batch of %u%s would fit, or run the peers with more --memory", c.batch,
+                 context);
+    } else if (run_spec_whole(spec)) {
+        c.adapter = (struct adapter){.rank = RANK_TOLD, .alpha = RANK_TOLD, .targets = PROJECTIONS_ALL};
+        if (memory_of(&c) <= budget)
+            snprintf(out, CONFIG_WHY_SIZE, "an adapter fits: leave --full out%s",
+                     spec->model.batch > 1 ? ", and --batch" : "");
+    }
+}
+
+static bool fits_memory(const struct work_parts *p, struct session *s, const struct run_spec *spec)
+{
+    char fits[CONFIG_WHY_SIZE];
+    const uint64_t need = memory_of(&spec->model);
+    if (need <= p->devices->memory_bytes) return true;
+    tell_what_fits(spec, p->devices->memory_bytes, fits);
+    session_fail(s, CORE_ERR_NO_MEMORY, fits,
+                 "the model needs %.0f MB of memory, %.0f MB more than this peer's budget of %.0f MB",
+                 (double)need / 1e6, (double)(need - p->devices->memory_bytes) / 1e6,
+                 (double)p->devices->memory_bytes / 1e6);
+    return false;
+}
+
+static bool read_hyper(struct session *s, const struct train_request *r, bool brief, struct run_spec *spec)
+{
+    char why[CONFIG_WHY_SIZE] = "";
+    struct hyper_parameters h = train_plan_hyper(r, spec, brief);
+    h.inner_steps = train_count(r->inner_steps, h.inner_steps);
+    h.warmup_steps = train_count(r->warmup_steps, h.warmup_steps);
+    h.inner_rate = (float)train_number(r->inner_rate, (double)h.inner_rate);
+    h.outer_rate = (float)train_number(r->outer_rate, (double)h.outer_rate);
+    h.outer_momentum = (float)train_number(r->outer_momentum, (double)h.outer_momentum);
+    const uint32_t bits = train_count(r->bits, h.bits);
+    h.bits = bits < UINT8_MAX ? (uint8_t)bits : UINT8_MAX;
+    if (hyper_check(&h, why)) {
+        session_fail(s, CORE_ERR_USAGE, "correct the number", "%s", why);
+        return false;
+    }
+    spec->hyper = h;
+    return true;
+}
+
+// Acceptable duration of a round on the slowest machine suitable for training.
+static double patience_s(const struct run_spec *spec)
+{
+    double gflop = compute_gflop(&spec->model, spec->hyper.inner_steps);
+    // One member may have to measure the whole held-out text.
+    if (spec->has_base) gflop += compute_gflop(&spec->model, TRAIN_BASE_VAL_WINDOWS) / spec->model.batch;
+    const double seconds = gflop / SLOW_GFLOPS;
+    return seconds < RUN_DEADLINE_MS / 1000.0 ? RUN_DEADLINE_MS / 1000.0 : seconds < DAY_S ? ceil(seconds) : DAY_S;
+}
+
+// Expected duration of a round on this peer, by the rates of its devices.
+static double round_s(const struct devices *all, const struct run_spec *spec)
+{
+    double gflops = 0;
+    for (uint32_t i = 0; i < all->count; i++)
+        if (all->device[i].rates.gflops > gflops) gflops = all->device[i].rates.gflops;
+    const double steps_s = compute_gflop(&spec->model, spec->hyper.inner_steps) / (gflops > 0 ? gflops : USUAL_GFLOPS);
+    return steps_s / USUAL_SHARE + BESIDE_STEPS_S;
+}
+
+static double rounds_in(const struct devices *all, const struct run_spec *spec, double seconds)
+{
+    const double rounds = floor(seconds / round_s(all, spec));
+    return rounds < 1 ? 1 : rounds < 1e6 ? rounds : 1e6;
+}
+
+double train_order_expected_s(const struct devices *devices, const struct run_spec *spec)
+{
+    const double each = (double)spec->member_count * spec->model.batch * spec->hyper.inner_steps;
+    const double rounds =
+        spec->epochs.windows ? (double)spec->epochs.count * spec->epochs.windows / each : spec->rounds;
+    return spec->time_ms ? (double)spec->time_ms / 1000 : rounds * round_s(devices, spec);
+}
+
+static bool read_epochs(struct session *s, const struct train_request *r, struct run_spec *spec)
+{
+    if (!train_given(r->epochs)) return true;
+    if (train_given(r->rounds) || train_given(r->for_s)) {
+        session_fail(s, CORE_ERR_USAGE, "give one of them", "--epochs, --rounds and --for are mutually exclusive");
+        return false;
+    }
+    if (r->epochs < 1 || r->epochs > RUN_EPOCHS_MAX || r->epochs != floor(r->epochs)) {
+        session_fail(s, CORE_ERR_USAGE, "give 1 to 1000", "the number of epochs is out of range");
+        return false;
+    }
+    spec->epochs.count = (uint32_t)r->epochs;
+    return true;
+}
+
+static bool read_length(struct work_parts *p, struct session *s, const struct train_request *r, struct run_spec *spec)
+{
+    const double time_s = train_number(r->for_s, 0);
+    if (r->for_s < 1 || time_s > 365 * DAY_S) {
+        session_fail(s, CORE_ERR_USAGE, "1s to 365d", "the time to train is out of range");
+        return false;
+    }
+    spec->time_ms = (uint64_t)(time_s * 1000);
+    double rounds = time_s > 0 ? rounds_in(p->devices, spec, time_s)
+                               : train_number(r->rounds, spec->has_base ? DEFAULT_TUNING_ROUNDS : DEFAULT_ROUNDS),
+           deadline_s = train_number(r->deadline_s, patience_s(spec));
+    if (rounds < 1 || rounds > 1e6 || deadline_s < 0 || deadline_s > 86400) {
+        session_fail(s, CORE_ERR_USAGE, "give 1 to 1000000 rounds, and a deadline of 0 to 86400 s",
+                     "rounds or deadline are out of range");
+        return false;
+    }
+    const double weight = train_number(r->weight, DEFAULT_RUN_WEIGHT);
+    if (weight < 1 || weight > RUN_WEIGHT_MAX || weight != floor(weight)) {
+        session_fail(s, CORE_ERR_USAGE, "1 to 16", "the weight is out of range");
+        return false;
+    }
+    spec->weight = (uint32_t)weight;
+    spec->rounds = (uint32_t)rounds;
+    spec->deadline_ms = (uint32_t)(deadline_s * 1000);
+    return true;
+}
+
+// ---- continuing another run ----
+
+// The requested round, or the latest one whose parameters this peer has; if it has none, the last one, whose parameters
+// run_inputs.h then fetches. False: no such round is known.
+static bool find_round(struct work_parts *p, const struct local_run *run, const struct run_status *status, double asked,
+                       struct manifest *m)
+{
+    const uint64_t head = status->head->round, first = asked >= 0 ? (uint64_t)asked : head;
+    uint64_t cut;
+    for (uint64_t round = first;; round--) {
+        char name[RUN_FILE_NAME];
+        const bool decided = round <= head && peer_run_manifest(p->protocol->peer, &run->id, round, m, &cut);
+        if (decided && (asked >= 0 || runs_snapshot_file(p->runs, &run->id, round, &m->params, name))) return true;
+        if (asked >= 0) return false;
+        if (round == 0 || round + RUN_RETAIN_ROUNDS < head) break;
+    }
+    return peer_run_manifest(p->protocol->peer, &run->id, head, m, &cut);
+}
+
+static bool read_from(struct work_parts *p, struct session *s, const struct train_request *r, struct run_spec *spec)
+{
+    struct core_hash id;
+    struct local_run *run;
+    struct run_status status;
+    struct manifest m;
+    if (r->model || r->model_text) {
+        session_fail(s, CORE_ERR_USAGE, "leave --model out", "a run that continues another one has the same model");
+        return false;
+    }
+    if (!run_named(p->runs, s, r->from, &id) || !run_read(p->runs, s, &id, &run, &status)) return false;
+    const double asked = train_number(r->from_round, -1);
+    if (!status.head || !find_round(p, run, &status, asked, &m)) {
+        if (asked >= 0)
+            session_fail(s, CORE_ERR_NOT_FOUND, "leave the round out for the newest", "that run has no round %.0f yet",
+                         asked);
+        else
+            session_fail(s, CORE_ERR_NOT_FOUND, "wait until this peer has caught up (`mycel runs`)",
+                         "no round of that run is known here");
+        return false;
+    }
+    spec->continues = true;
+    spec->from = id;
+    spec->from_round = m.round;
+    spec->params = m.params;
+    spec->model = run->spec.model;
+    spec->dataset = run->spec.dataset;
+    spec->has_base = run->spec.has_base;
+    spec->base = run->spec.base;
+    spec->held_out = run->spec.held_out;
+    spec->retention = run->spec.retention;
+    spec->claims = run->spec.claims;
+    spec->searched = run->spec.searched;
+    spec->documents = run->spec.documents;
+    memcpy(spec->own_text, run->spec.own_text, sizeof spec->own_text);
+    return train_adapter_goes_on(s, r, spec);
+}
+
+// ---- reading the order ----
+
+bool train_order_claims(struct session *s, const struct train_request *r, struct run_claims *claims)
+{
+    const struct {
+        const char *field, *text;
+        char *to;
+    } said[] = {{"source", r->source, claims->source},
+                {"licence", r->licence, claims->licence},
+                {"bringer", r->brought_by, claims->brought_by}};
+    *claims = (struct run_claims){0};
+    for (size_t i = 0; i < sizeof said / sizeof *said; i++) {
+        const char *text = said[i].text;
+        if (text && !run_claim_valid(text)) {
+            session_fail(s, CORE_ERR_USAGE, "give a line of text, at most 255 bytes", "invalid %s of the data",
+                         said[i].field);
+            return false;
+        }
+        if (text) snprintf(said[i].to, RUN_CLAIM_SIZE, "%s", text);
+    }
+    return true;
+}
+
+static bool members_can_send(const struct work_parts *p, struct session *s, struct run_spec *spec)
+{
+    char why[CONFIG_WHY_SIZE];
+    spec->fault_model = p->self->charter.fault_model == FAULT_BYZANTINE ? LEDGER_BYZANTINE : LEDGER_TRUSTED;
+    enum core_err err = train_order_members(p, spec, why);
+    if (err) session_fail(s, err, TRAIN_ORDER_LESS, "the run cannot start: %s", why);
+    return !err;
+}
+
+bool train_order_read(struct work_parts *p, struct session *s, const struct train_request *r, bool brief,
+                      struct run_spec *spec)
+{
+    char why[CONFIG_WHY_SIZE] = "";
+    const char *name = r->name;
+    if (name && !run_name_valid(name)) {
+        session_fail(s, CORE_ERR_USAGE, "give a line of text, at most 63 bytes", "invalid run name");
+        return false;
+    }
+    if (name) snprintf(spec->name, sizeof spec->name, "%s", name);
+    struct run_claims claims;
+    if (!train_order_claims(s, r, &claims)) return false;
+    const bool good = r->from ? read_from(p, s, r, spec) : read_model(p, s, r, spec, why);
+    if (!good || !members_can_send(p, s, spec) || !fits_memory(p, s, spec) || !read_hyper(s, r, brief, spec) ||
+        !read_epochs(s, r, spec) || !read_length(p, s, r, spec))
+        return false;
+    if (run_claims_any(&claims)) spec->claims = claims;
+    const char *named = r->profile;
+    enum hip_profile profile = HIP_PROFILE_REPRO_FP32;
+    if (named && (!hip_profile_named(named, &profile) || !hip_profile_trains(profile))) {
+        session_fail(s, CORE_ERR_USAGE, "give repro-fp32, lesson-q8 or fast-bf16", "unknown profile '%s'", named);
+        return false;
+    }
+    spec->kernel_spec = hip_spec_hash(profile);
+    if (r->seed_wrong) {
+        session_fail(s, CORE_ERR_USAGE, "give a whole number below 2^63", "invalid seed");
+        return false;
+    }
+    spec->seed = r->seed;
+    return true;
+}
+
+// ---- participants ----
+
+enum core_err train_order_members(const struct work_parts *p, struct run_spec *spec, char *why)
+{
+    const struct peer *peer = p->protocol->peer;
+    spec->member_count = peer_electorate(peer, spec->members);
+    if (spec->level >= RUN_SPEC_LEVEL_WAYS) peer_electorate_ways(peer, spec->members, spec->member_count);
+    spec->elements = tensors_elements(&spec->model);
+    if (spec->fault_model != LEDGER_BYZANTINE) return CORE_ERR_OK;
+    // The updates of two rounds fit into half of the memory.
+    const uint64_t held = p->devices->memory_bytes / 8, most = held < RUN_ROUND_BYTES ? held : RUN_ROUND_BYTES,
+                   sent = run_spec_sent(spec, spec->member_count);
+    if (sent <= most) return CORE_ERR_OK;
+    snprintf(
+        why, CONFIG_WHY_SIZE,
+        "in this mesh, members may lie, so each of the %u would send %.0f MB to the others in a round, and receive "
+        "as much; the limit is %.0f MB",
+        spec->member_count, (double)sent / 1e6, (double)most / 1e6);
+    return CORE_ERR_TOO_LARGE;
+}
+
+void train_order_name_older(const struct peer *peer, uint32_t level, const char *cannot, char *why)
+{
+    const struct gossip *g = peer_gossip(peer);
+    size_t size = 0;
+    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
+        struct gossip_member m;
+        char name[64];
+        gossip_member_at(g, i, &m);
+        if (m.state != GOSSIP_ALIVE || m.level >= level || peer_tied(peer, &m) || size > CONFIG_WHY_SIZE - 128)
+            continue;
+        size += (size_t)snprintf(why + size, CONFIG_WHY_SIZE - size, "%s%s", size ? ", " : "",
+                                 member_name(peer, &m.id, name));
+    }
+    snprintf(why + size, CONFIG_WHY_SIZE - size, " would take part, but mycel before %s can't %s",
+             level_first_version(level), cannot);
+}
+
+bool train_order_plan(const struct peer *peer, struct session *s, const struct train_request *r, bool has_file,
+                      struct run_spec *spec, struct train_plan *plan)
+{
+    char older[CONFIG_WHY_SIZE];
+    const enum core_err err = train_plan_make(plan, r, peer_common_level(peer), has_file, spec);
+    if (!err) return true;
+    if (plan->lacks) train_order_name_older(peer, plan->lacks, plan->why, older);
+    session_fail(s, err, plan->remedy, "the run cannot start: %s", plan->lacks ? older : plan->why);
+    return false;
+}

@@ -1,0 +1,247 @@
+#include "llm/node/train/train_plan.h"
+
+#include <math.h>
+
+#include "core/defaults.h"
+#include "llm/hip/device.h"
+#include "llm/jobs/train/budget.h"
+#include "llm/jobs/train/line.h"
+#include "llm/model/schedule.h"
+#include "llm/node/train/lesson/lesson_length.h"
+#include "llm/node/train/train_data.h"
+
+enum { VAL_EVERY_DEFAULT = 10, BASE_VAL_EVERY = 2 };
+
+struct planning {
+    struct train_plan *plan;
+    const struct train_request *r;
+    struct run_spec *spec;
+    uint32_t level;
+};
+
+static bool trains_adapter(const struct run_spec *spec)
+{
+    return spec->has_base && !run_spec_whole(spec);
+}
+
+static bool outer_given(const struct train_request *r)
+{
+    return train_given(r->outer_rate) || train_given(r->outer_momentum);
+}
+
+struct hyper_parameters train_plan_hyper(const struct train_request *r, const struct run_spec *spec, bool brief)
+{
+    if (!spec->has_base) return hyper_defaults();
+    struct hyper_parameters h = hyper_of_adapter();
+    h.inner_steps = DEFAULT_TUNING_STEPS;
+    if (run_spec_whole(spec)) {
+        h.inner_rate = (float)DEFAULT_FULL_RATE;
+    } else if (brief && !r->old_method) {
+        h.inner_steps = spec->member_count > 1 ? LESSON_STEPS : LESSON_STEPS_ALONE;
+        h.inner_rate = (float)DEFAULT_LESSON_RATE;
+    }
+    if (train_given(r->epochs)) h.inner_steps = spec->member_count > 1 ? LESSON_STEPS : LESSON_STEPS_ALONE;
+    return h;
+}
+
+// True: the run gets what it wants, since all members have that level. Its description has the level then.
+static bool grants(const struct planning *p, bool wanted, uint32_t level)
+{
+    if (!wanted || p->level < level) return false;
+    if (p->spec->level < level) p->spec->level = level;
+    return true;
+}
+
+static enum core_err no_plan(const struct planning *p, enum core_err err, uint32_t lacks, const char *why)
+{
+    const struct run_spec *spec = p->spec;
+    p->plan->why = why;
+    p->plan->lacks = lacks;
+    p->plan->remedy = !spec->level && spec->fault_model == LEDGER_BYZANTINE ? "upgrade them"
+                      : lacks && spec->epochs.count ? "upgrade them, or give --rounds in place of --epochs"
+                      : p->r->audits > 0            ? "leave --audits out, or upgrade them"
+                      : spec->has_base              ? "upgrade them"
+                      : spec->continues             ? "upgrade them, or train from the beginning"
+                                                    : "upgrade them, or leave out --source, --licence and --brought-by";
+    return err;
+}
+
+// Adapters are trained with the integer profile if all members support it, unless the user chose one.
+static enum core_err plan_profile(const struct planning *p)
+{
+    struct run_spec *spec = p->spec;
+    enum hip_profile profile;
+    if (!p->r->profile) {
+        const bool integers = grants(p, trains_adapter(spec) && !p->r->old_method, RUN_SPEC_LEVEL_LESSONS);
+        if (!integers && trains_adapter(spec) && p->level >= RUN_SPEC_LEVEL_LESSONS)
+            p->plan->seed_off |= SEED_OFF_PROFILE;
+        spec->kernel_spec = hip_spec_hash(integers ? HIP_PROFILE_LESSON_Q8 : HIP_PROFILE_REPRO_FP32);
+    }
+    if (!hip_profile_of(&spec->kernel_spec, &profile) || profile != HIP_PROFILE_LESSON_Q8) return CORE_ERR_OK;
+    if (!trains_adapter(spec))
+        return no_plan(p, CORE_ERR_USAGE, 0, "lesson-q8 is only for adapters of a pretrained model");
+    if (grants(p, true, RUN_SPEC_LEVEL_LESSONS)) return CORE_ERR_OK;
+    return no_plan(p, CORE_ERR_UNSUPPORTED, RUN_SPEC_LEVEL_LESSONS, "compute by lesson-q8");
+}
+
+static enum core_err plan_audits(const struct planning *p)
+{
+    struct run_spec *spec = p->spec;
+    enum hip_profile profile;
+    const double percent = train_number(p->r->audits, 0);
+    const bool replays =
+        run_spec_replays(spec) && hip_profile_of(&spec->kernel_spec, &profile) && hip_profile_replays(profile);
+    if (percent < 0 || percent > 100) return no_plan(p, CORE_ERR_USAGE, 0, "--audits must be 0 to 100 percent");
+    if (percent > 0 && !replays)
+        return no_plan(p, CORE_ERR_UNSUPPORTED, 0, "audits need reproducible work: no private text, no fast-bf16");
+    if (percent > 0 && p->level < RUN_SPEC_LEVEL_AUDITS)
+        return no_plan(p, CORE_ERR_UNSUPPORTED, RUN_SPEC_LEVEL_AUDITS, "audit others' work");
+    const uint32_t rate = train_given(p->r->audits) ? (uint32_t)(percent * RUN_AUDIT_UNIT / 100)
+                          : p->r->seed_given        ? 0
+                                                    : RUN_AUDIT_RATE;
+    if (grants(p, replays && rate, RUN_SPEC_LEVEL_AUDITS)) spec->audit_rate = rate;
+    return CORE_ERR_OK;
+}
+
+static struct budget most_measures(const struct run_spec *spec)
+{
+    return spec->has_base ? (struct budget){TRAIN_BASE_VAL_WINDOWS, BASE_VAL_EVERY}
+                          : (struct budget){RUN_VAL_WINDOWS, VAL_EVERY_DEFAULT};
+}
+
+// The epochs are divided among the members, so n of them take an n-th of one's steps. The mean of their updates has
+// less noise than one update, and momentum carries it further: sqrt(n) times as far, but at most twice, since beyond
+// that the step overshoots where a round's steps have already converged. One member's update is taken as it is.
+static void plan_epochs_outer(struct run_spec *spec)
+{
+    spec->hyper.outer_rate = 1;
+    spec->hyper.outer_momentum = 1 - 1 / sqrtf((float)(spec->member_count < 4 ? spec->member_count : 4));
+}
+
+static void plan_rounds(const struct planning *p, struct budget most)
+{
+    const struct train_request *r = p->r;
+    struct run_spec *spec = p->spec;
+    spec->hyper.carry_state = false;
+    spec->hyper.residual_decay = 0;
+    // The mesh's own momentum, which all members have, replaces the effect of inner moments.
+    if (!outer_given(r)) hyper_outer_carries(&spec->hyper);
+    if (!outer_given(r) && spec->epochs.count) plan_epochs_outer(spec);
+    spec->ramp = schedule_ramp_steps(spec->hyper.inner_steps);
+    // The held-out loss is measured as often as a tenth of the time allows.
+    const struct budget looks = budget_plan(spec, p->plan->asks, most);
+    spec->val_windows = p->plan->windows ? p->plan->windows : looks.windows;
+    spec->val_every = train_count(r->val_every, looks.every);
+    // If most tokens of a text don't count for training, as with letters and their answers, most windows would have
+    // nothing to train on.
+    spec->by_learned = grants(p, spec->has_base, RUN_SPEC_LEVEL_LEARNED);
+    // Batch sizes by speed pay off only for pretrained models. Passes with more windows than a batch must end at chunks
+    // of the numerics, which other context lengths reach only with many windows.
+    const uint32_t context = spec->model.context, windows = PACE_TIMES * spec->model.batch;
+    if (grants(p, spec->has_base && !r->seed_given && !(context & (context - 1)), RUN_SPEC_LEVEL_AUDITS))
+        spec->windows_most = windows < RUN_WINDOWS_MAX ? windows : RUN_WINDOWS_MAX;
+    spec->hurries = grants(p, !r->seed_given, RUN_SPEC_LEVEL_HURRIES);
+    p->plan->follows_line =
+        grants(p, spec->hurries && !train_given(r->rounds) && !train_given(r->inner_steps), RUN_SPEC_LEVEL_LINE);
+    // If members may lie, no member decides alone.
+    spec->yields = grants(p, spec->fault_model == LEDGER_TRUSTED, RUN_SPEC_LEVEL_YIELDS);
+    // Homes with links to each other also sum, not only members that can be reached from outside.
+    grants(p, true, RUN_SPEC_LEVEL_WAYS);
+}
+
+// Some member lacks the level that the run needs, or any. Only a plain run has a form for level 0.
+static enum core_err plan_oldest(const struct planning *p, uint32_t needs)
+{
+    struct run_spec *spec = p->spec;
+    const bool audits = p->r->audits > 0;
+    spec->time_ms = 0;  // it ends after the expected number of rounds
+    if (!spec->continues && !needs && !run_claims_any(&spec->claims) && !audits) return CORE_ERR_OK;
+    return no_plan(p, CORE_ERR_UNSUPPORTED, needs ? needs : 1,
+                   spec->epochs.count                ? "count epochs"
+                   : needs == RUN_SPEC_LEVEL_LIARS   ? "sum for itself, as it must where members may lie"
+                   : needs == RUN_SPEC_LEVEL_WINDOWS ? "train on texts longer than the model's attention windows"
+                   : spec->own_text[0]               ? "train on private data"
+                   : spec->has_base                  ? "fine-tune a pretrained model"
+                   : spec->continues                 ? "continue a run"
+                   : audits                          ? "audit others' work"
+                                                     : "record the data's source");
+}
+
+enum core_err train_plan_make(struct train_plan *plan, const struct train_request *r, uint32_t level, bool has_file,
+                              struct run_spec *spec)
+{
+    const struct planning p = {plan, r, spec, level};
+    const struct budget most = most_measures(spec);
+    const bool own_length = !train_given(r->rounds) && !train_given(r->for_s) && !spec->epochs.count;
+    // Each member makes the tokens of its private text again whenever it needs them, always by the same rule.
+    const bool lesson = !r->old_method && !spec->own_text[0];
+    const bool general = !spec->own_text[0] && spec->has_base && has_file && !r->no_general;
+    const bool packable = spec->has_base && level >= RUN_SPEC_LEVEL_ROWS;
+    const uint32_t windows = train_count(r->val_windows, 0);
+    *plan = (struct train_plan){.lesson = lesson,
+                                .retains = lesson_retention_possible(spec, level) && !spec->epochs.count,
+                                .asks_general = lesson && general,
+                                .asks = json_array_size(r->ask) > 0,
+                                .own_measures = !train_given(r->val_every),
+                                .windows = windows < RUN_VAL_WINDOWS ? windows : RUN_VAL_WINDOWS,
+                                .packs = packable && (!r->old_method || spec->epochs.count),
+                                .own_length = own_length,
+                                .ends_early = own_length && !r->seed_given,
+                                .given = {.rate = train_given(r->inner_rate), .outer = outer_given(r)}};
+    if (r->seed_given) plan->seed_off = SEED_OFF_TIMING | (general && !lesson ? SEED_OFF_GENERAL : 0);
+    if (r->old_fields) plan->seed_off |= SEED_OFF_FIELDS;
+    if (packable && !plan->packs) plan->seed_off |= SEED_OFF_PACKING;
+    if (r->old_method && spec->has_base && !spec->own_text[0]) plan->seed_off |= SEED_OFF_LESSON;
+    if (spec->epochs.count && spec->own_text[0]) {
+        plan->why = "--epochs needs one text that the members share, and private texts differ in length";
+        plan->remedy = "give --rounds or --for";
+        return CORE_ERR_USAGE;
+    }
+    if (!plan->retains || r->data) spec->retention = (struct retention){0};
+    spec->by_learned = spec->hurries = spec->yields = false;
+    spec->level = spec->audit_rate = spec->windows_most = spec->steps_most = 0;
+    spec->val_every = train_count(r->val_every, most.every);
+    uint32_t needs = run_spec_needs(spec);
+    if (spec->fault_model == LEDGER_BYZANTINE && needs < RUN_SPEC_LEVEL_LIARS) needs = RUN_SPEC_LEVEL_LIARS;
+    grants(&p, true, needs ? needs : 1);
+    const enum core_err err = plan_profile(&p);
+    if (err) return err;
+    if (!spec->level) return plan_oldest(&p, needs);
+    plan_rounds(&p, most);
+    return plan_audits(&p);
+}
+
+static enum core_err fit_epochs(const struct train_plan *plan, uint64_t windows, struct run_spec *spec)
+{
+    const uint64_t all = windows * spec->epochs.count;
+    const uint64_t each = (uint64_t)spec->member_count * spec->model.batch * spec->hyper.inner_steps;
+    if (all > UINT32_MAX || all / each >= RUN_ROUNDS_MAX) return CORE_ERR_LIMIT;
+    spec->epochs.windows = (uint32_t)windows;
+    spec->rounds = (uint32_t)((all + each - 1) / each);
+    const struct budget looks = budget_plan(spec, plan->asks, most_measures(spec));
+    if (!plan->windows) spec->val_windows = looks.windows;
+    if (plan->own_measures && spec->val_every) spec->val_every = looks.every;
+    return CORE_ERR_OK;
+}
+
+enum core_err train_plan_fit(struct train_plan *plan, const struct train_data *text, uint64_t budget,
+                             struct run_spec *spec)
+{
+    const struct dataset *data = &text->text.data;
+    // Other members' private texts may have conversations, whatever this one has.
+    if (!spec->own_text[0]) spec->packed = data_packed(data, &spec->model);
+    if (spec->packed && spec->level < RUN_SPEC_LEVEL_ROWS) spec->level = RUN_SPEC_LEVEL_ROWS;
+    if (!text->brief || text->lesson_parts.bytes) plan->seed_off &= ~(uint32_t)SEED_OFF_LESSON;
+    if (!text->talks || text->brief) plan->seed_off &= ~(uint32_t)SEED_OFF_PACKING;
+    lesson_retention_settle(spec, data, plan->given, budget);
+    if (spec->epochs.count) return fit_epochs(plan, data_windows(data, &spec->model), spec);
+    if (!plan->own_length || !text->lesson_parts.bytes) return CORE_ERR_OK;
+    const struct lesson_size size = {.tokens = text->epoch_tokens,
+                                     .wordings = text->lesson_parts.wordings,
+                                     .members = spec->member_count ? spec->member_count : 1,
+                                     .step = run_spec_weight(spec),
+                                     .steps = spec->hyper.inner_steps,
+                                     .retains = spec->retention.general > 0};
+    spec->rounds = lesson_length_rounds(&size);
+    return CORE_ERR_OK;
+}

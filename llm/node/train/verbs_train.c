@@ -1,0 +1,581 @@
+// The verb train: creates a run's description from a text, and then reports like `attach`.
+//
+//   STREAMING -> fetching (run_inputs.h: what only other members have)
+//             -> asking (general_answers.h: what a pretrained model knew, to be mixed in)
+//             -> storing (a worker: stores the dataset, computes and hashes the parameters of round 0)
+//             -> started (the description is broadcast) -> following until the run ends or the client disconnects
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "core/check.h"
+#include "core/json_values.h"
+#include "llm/jobs/train/line.h"
+#include "llm/model/compress.h"
+#include "llm/model/outer.h"
+#include "llm/model/text/documents.h"
+#include "llm/node/models/base_models.h"
+#include "node/clock.h"
+#include "node/compute/devices.h"
+#include "node/control/control_server.h"
+#include "llm/node/train/plan_json.h"
+#include "llm/node/train/plan_reading.h"
+#include "llm/node/train/lesson/progress_questions.h"
+#include "llm/node/train/follow.h"
+#include "llm/node/train/lesson/general_answers.h"
+#include "llm/node/train/lesson/lesson_tests.h"
+#include "node/control/names.h"
+#include "llm/node/models/run_names.h"
+#include "llm/node/train/run_inputs.h"
+#include "llm/node/train/run_json.h"
+#include "llm/node/train/train_data.h"
+#include "llm/node/train/train_order.h"
+#include "llm/node/train/train_test.h"
+#include "llm/node/train/verbs.h"
+#include "node/driver.h"
+#include "node/store/keeper.h"
+#include "llm/node/documents/named_texts.h"
+#include "node/job_limits.h"
+#include "node/protocol.h"
+#include "llm/node/models/runs.h"
+#include "node/runtime.h"
+#include "node/home/self.h"
+#include "node/store/shared_store.h"
+#include "node/store/transfers.h"
+#include "llm/node/train/work.h"
+
+struct train_state {
+    struct follower follower;  // first
+    struct train_request request;
+    struct work_parts *work;
+    struct progress_questions *asks;
+    struct lesson_tests *tests;
+    // The stream.
+    uint8_t *bytes[2];
+    size_t size[2], capacity[2];
+    uint32_t parts;
+    struct train_file file;   // sent with the request
+    struct train_test test;   // the end of that file
+    _Atomic bool *preparing;  // setting it ends the preparation; NULL: none is running
+    // While inputs are being fetched, or the model is asked for what it knows.
+    struct prepare_job *waiting;
+    struct general_answers *asked;
+    bool told_asked;
+};
+
+static void drop_waiting(struct train_state *t);
+
+static void train_closed(struct session *s)
+{
+    struct train_state *t = s->state;
+    drop_waiting(t);
+    if (t->follower.run) t->follower.run->users--;
+    if (t->preparing) atomic_store(t->preparing, true);
+    free(t->bytes[0]);
+    free(t->bytes[1]);
+    free(t->test.rows);
+    if (t->file.fd >= 0) close(t->file.fd);
+    free(t);
+}
+
+// ---- starting ----
+
+struct prepare_job {
+    struct worker_job job;
+    struct work_parts *work;  // for a worker: store only
+    struct control_server *control;
+    uint64_t session;
+    struct run_spec spec;
+    struct run_inputs inputs;
+    struct train_data data;
+    struct train_test test;
+    char data_name[RUN_DATA_NAME], why[CONFIG_WHY_SIZE];
+    struct train_plan plan;
+    uint64_t memory_bytes;  // this peer's budget
+    const struct general_language *language;
+    json_t *general;  // answers to general questions; NULL: it wasn't asked
+    size_t mixed;     // number of them that are mixed in
+};
+
+static void prepare_free(struct prepare_job *j)
+{
+    train_data_free(&j->data);
+    json_decref(j->general);
+    free(j->test.rows);
+    free(j);
+}
+
+static void drop_waiting(struct train_state *t)
+{
+    if (t->asked) general_answers_cancel(t->asked);
+    if (t->waiting) {
+        t->work->runs->preparing--;
+        run_inputs_drop(&t->waiting->inputs);
+        prepare_free(t->waiting);
+    }
+    t->waiting = NULL;
+    t->asked = NULL;
+}
+
+static void prepare_run(struct worker_job *job, struct worker *w)
+{
+    (void)w;
+    struct prepare_job *j = (struct prepare_job *)job;
+    job->err = train_data_make(&j->data, j->work->store, j->work->bases, &j->spec, j->why);
+    if (job->err) return;
+    train_test_compare(&j->test, &j->data.file);
+    struct run_spec *spec = &j->spec;
+    if (train_plan_fit(&j->plan, &j->data, j->memory_bytes, spec)) {
+        snprintf(j->why, sizeof j->why, "%u epochs of this text take too many steps", spec->epochs.count);
+        job->err = CORE_ERR_TOO_LARGE;
+        return;
+    }
+    if (j->plan.follows_line) line_plan(spec);
+    spec->elements = tensors_elements(&spec->model);
+    spec->tensors = tensors_count(&spec->model);
+    float *params = calloc(spec->elements, sizeof *params);
+    if (!params) {
+        job->err = CORE_ERR_NO_MEMORY;
+        return;
+    }
+    if (!spec->continues) {
+        const struct core_hash *whole = run_spec_whole(spec) ? &spec->base : NULL;
+        job->err = base_first_params(j->work->bases, whole, &spec->model, spec->seed, params, j->why);
+        spec->params = tensors_hash(&spec->model, params, NULL);
+        memset(params, 0, spec->elements * sizeof *params);
+    }
+    spec->outer = outer_hash(&spec->model, spec->hyper.outer_momentum, spec->hyper.outer_momentum > 0 ? params : NULL);
+    free(params);
+    compress_first_exponents(&spec->model, &spec->hyper, (uint64_t)spec->rounds * spec->hyper.inner_steps,
+                             spec->exponents);
+}
+
+// What was mixed into the data; null: nothing.
+static json_t *general_json(const struct prepare_job *j)
+{
+    const struct retention *r = &j->spec.retention;
+    const int percent = (int)(r->general ? 100 / r->period : j->data.mix.percent);
+    return j->mixed ? json_pack("{s:I, s:i, s:s}", "answers", (json_int_t)j->mixed, "percent", percent, "language",
+                                j->language->name)
+                    : json_null();
+}
+
+static enum core_err start(struct work_parts *p, struct prepare_job *j, struct local_run **run)
+{
+    struct run_spec *spec = &j->spec;
+    if (spec->packed && peer_common_level(p->protocol->peer) < spec->level) {  // a stored data set
+        train_order_name_older(p->protocol->peer, spec->level, "read a data set of packed rows", j->why);
+        return CORE_ERR_UNKNOWN_VERSION;
+    }
+    if (peer_common_level(p->protocol->peer) < spec->level) {
+        snprintf(j->why, sizeof j->why,
+                 "a member whose mycel version doesn't support this run has just joined; try again");
+        return CORE_ERR_REFUSED;
+    }
+    enum core_err err = train_order_members(p, spec, j->why);
+    if (err) return err;
+    spec->created_ms = peer_job_time(p->protocol->peer, &train_kind, node_wall_ms());
+    uint8_t *bytes = malloc(RUN_SPEC_LIMIT);
+    if (!bytes) return CORE_ERR_NO_MEMORY;
+    struct writer w;
+    struct core_hash id;
+    // Two runs with the same training differ only in their time.
+    for (;; spec->created_ms++) {
+        w = writer_over(bytes, RUN_SPEC_LIMIT);
+        run_spec_encode(&w, spec, &p->self->key, &id);
+        if (!runs_find(p->runs, &id)) break;
+    }
+    *run = runs_get(p->runs, &id, &err);
+    if (*run && !err) {
+        // The dataset must be ready before the round requests it.
+        if ((*run)->text.state != RUN_TEXT_READY && !runs_text_share(p->runs, spec, &(*run)->text)) {
+            (*run)->text = j->data.text;
+            j->data.text = (struct run_text){0};
+        }
+        memcpy((*run)->data_name, j->data_name, sizeof j->data_name);
+        if (spec->level == 0 && spec->name[0]) runs_name_keep(p->runs, *run, spec->name);
+        err = peer_run_start(p->protocol->peer, (struct slice){bytes, w.size}, p->rt->now_ms, &p->protocol->out);
+    }
+    free(bytes);
+    if (err && *run && !(*run)->has_spec) {  // it never started
+        runs_forget(p->runs, *run);
+        run_folders_delete(p->folders, &id);
+    }
+    if (err) return err;
+    protocol_perform(p->protocol);
+    return (*run)->has_spec ? CORE_ERR_OK : p->rt->disk.full ? CORE_ERR_NO_SPACE : CORE_ERR_FAILED;
+}
+
+static void answer_started(struct work_parts *p, struct session *s, struct local_run *run, const struct prepare_job *j)
+{
+    struct follower *f = s->state;
+    f->run = run;
+    run->users++;
+    const struct train_state *t = s->state;
+    progress_questions_begin(t->asks, run, t->request.ask);
+    // A private text's questions would stand in the run's folder.
+    if (run->spec.has_base && !run->spec.own_text[0])
+        lesson_tests_begin(t->tests, run,
+                           lesson_tests_of(&j->data.lesson_parts, t->request.tests, j->general, j->language),
+                           j->plan.ends_early);
+    train_test_begin(&j->test, &p->rt->home, run);
+    json_t *plan = plan_json(p->protocol->peer, run);
+    json_t *fields = json_object_get(plan, "plan");
+    const double expected_s = train_order_expected_s(p->devices, &run->spec);
+    json_object_set_new(fields, "line", plan_line_json(&run->spec));
+    json_object_set_new(fields, "test", run_test_json(&run->test));
+    json_object_set_new(fields, "general", general_json(j));
+    json_object_set_new(fields, "expected_s", json_number(expected_s));
+    plan_reading_add(fields, &j->plan, &run->spec, &run->text.data, j->data.epoch_tokens, expected_s);
+    plan_reading_add_rows(fields, &j->data);
+    session_send(s, plan);
+    if (t->request.detach) {
+        session_end(s, 0, json_pack("{s:o}", "run", json_hash(&run->id)));
+        return;
+    }
+    s->hooks.tick = follow;
+    follow(s, p->rt->now_ms);
+}
+
+// The run starts on all peers once most members agree (node/driver.h, propose). If it continues an active run, it
+// replaces that one.
+static enum core_err propose(struct work_parts *p, struct prepare_job *j, struct session *s)
+{
+    struct run_spec *spec = &j->spec;
+    struct run_status before;
+    const bool changes = spec->continues && peer_run_find(p->protocol->peer, &spec->from, &before) &&
+                         before.stage != ROUND_ENDED && !before.given_up;
+    struct core_hash run, id;
+    uint8_t bytes[RUN_SPEC_LIMIT];
+    enum core_err err = train_order_members(p, spec, j->why);
+    if (err) return err;
+    spec->created_ms = peer_job_time(p->protocol->peer, &train_kind, node_wall_ms());
+    err = CORE_ERR_TOO_LARGE;
+    // A statement has limited room: members that aren't listed ask to take part when the run begins.
+    for (; err == CORE_ERR_TOO_LARGE && spec->member_count > 0; spec->member_count--) {
+        struct writer w = writer_over(bytes, sizeof bytes);
+        run_spec_encode(&w, spec, &p->self->key, &run);
+        const struct driver_proposal proposal = {changes, spec->from, {bytes, w.size}, spec->created_ms};
+        err = drivers_propose(p->drivers, &proposal, &id);
+    }
+    if (!err)
+        session_end(s, 0,
+                    json_pack("{s:o, s:o}", "proposal", json_hash(&id), changes ? "changes" : "run",
+                              json_hash(changes ? &spec->from : &run)));
+    return err;
+}
+
+static void prepare_done(struct worker_job *job)
+{
+    struct prepare_job *j = (struct prepare_job *)job;
+    struct work_parts *p = j->work;
+    struct session *s = control_session_find(j->control, j->session);
+    struct local_run *run = NULL;
+    p->runs->preparing--;
+    if (s) ((struct train_state *)s->state)->preparing = NULL;
+    const bool text_too_large = job->err == CORE_ERR_TOO_LARGE;
+    const bool prepared = s && !job->err;  // if the client is gone, nothing was promised yet
+    const bool proposes = s && ((struct train_state *)s->state)->request.propose;
+    char cause[JOB_LIMITS_TEXT];
+    if (prepared) job->err = proposes ? propose(p, j, s) : start(p, j, &run);
+    if (prepared && !proposes && job->err == CORE_ERR_LIMIT)
+        session_fail(s, job->err, job_limits_cause(p->protocol, cause), "the run cannot start: %s", cause);
+    else if (s && job->err)
+        session_fail(s, job->err,
+                     job->err == CORE_ERR_TOO_SHORT         ? "give a longer text"
+                     : text_too_large                       ? "give less text"
+                     : job->err == CORE_ERR_NO_SPACE        ? "free some space on the home's disk"
+                     : job->err == CORE_ERR_NOT_FOUND       ? "give --data FILE"
+                     : job->err == CORE_ERR_LIMIT           ? "wait for other runs, or cancel some"
+                     : job->err == CORE_ERR_UNKNOWN_VERSION ? "upgrade them, or give --data FILE"
+                     : job->err == CORE_ERR_USAGE           ? "give a smaller --context"
+                     : job->err == CORE_ERR_UNSUPPORTED     ? "correct the text, or take another model"
+                     : job->err == CORE_ERR_TOO_LARGE       ? TRAIN_ORDER_LESS
+                                                            : "look at the daemon's log",
+                     "the run cannot start: %s", j->why[0] ? j->why : core_error_text(job->err));
+    if (s && run && !job->err) {
+        work_baselines(p, run);
+        answer_started(p, s, run, j);
+    }
+    if (!run || job->err) run_inputs_drop(&j->inputs);
+    prepare_free(j);
+}
+
+// ---- the request ----
+
+// Finds a dataset of the store by its hash, or a named text of this machine.
+static bool find_text(struct work_parts *p, struct session *s, struct train_state *t, struct run_spec *spec)
+{
+    const struct train_request *r = &t->request;
+    struct named_texts own;
+    const char *data = r->data;
+    if (!data && !t->parts && t->file.fd < 0) {
+        if (spec->continues) return true;
+        session_fail(s, CORE_ERR_USAGE, "give --data FILE", "there is no data to train on");
+        return false;
+    }
+    memset(spec->own_text, 0, sizeof spec->own_text);  // those of the run that this one continues, ..
+    spec->searched = false;
+    spec->documents = (struct core_hash){0};
+    if (!train_order_claims(s, r, &spec->claims)) return false;  // .. like the claims about its data
+    if (!data || hex_decode(spec->dataset.bytes, CORE_HASH_SIZE, data)) return true;
+    if (named_texts_find(&p->rt->home, data, &own)) return data_named(p->runs, s, data, &spec->dataset);
+    spec->dataset = (struct core_hash){0};
+    if (own.stays)
+        memcpy(spec->own_text, own.name, sizeof spec->own_text);
+    else
+        t->file = (struct train_file){.fd = named_texts_open(&p->rt->home, own.name), .ours = true};
+    return true;
+}
+
+// Names and sizes of the files, to be searched; an older command line, and a named text, have one name for all.
+static json_t *files_of(const struct train_request *r, const struct train_file *file)
+{
+    json_t *files = r->files;
+    const char *name = r->data_name;
+    struct stat st;
+    if (json_array_size(files) && json_array_size(files) <= DOCUMENT_FILES_MAX) return json_incref(files);
+    if (file->fd < 0 || fstat(file->fd, &st)) return NULL;
+    const json_int_t size = file->held_out_from ? (json_int_t)file->held_out_from : (json_int_t)st.st_size;
+    return json_pack("[{s:s, s:I}]", "name", name && *name ? name : "text", "bytes", size);
+}
+
+// The result also answers from the texts, unless its maker doesn't want that.
+static void choose_search(struct work_parts *p, const struct train_request *r, struct prepare_job *j)
+{
+    struct run_spec *spec = &j->spec;
+    j->data.tested = j->test.rows != NULL;
+    if (r->no_search || !spec->level) {
+        spec->searched = false;
+        spec->documents = (struct core_hash){0};
+        return;
+    }
+    spec->searched |= spec->has_base && spec->own_text[0];
+    if (spec->has_base) j->data.files = files_of(r, &j->data.file);
+    // A data set has only tokens; a run that learned from it may name its documents.
+    for (uint32_t i = 0; i < p->runs->count && !spec->searched && !hash_is_zero(&spec->dataset); i++) {
+        const struct run_spec *other = &p->runs->items[i]->spec;
+        if (!p->runs->items[i]->has_spec || !hash_equal(&other->dataset, &spec->dataset)) continue;
+        spec->searched = other->searched;
+        spec->documents = other->documents;
+    }
+}
+
+// ---- what the model knew ----
+
+enum {
+    GENERAL_PERCENT = 50,     // share of the general answers in what is learned
+    ASKED_PART = 6,           // part of the run's expected time in which the model may answer, ..
+    ASKED_LEAST_MS = 120000,  // .. or this long; with a seed, as long as it takes
+    ASKED_TOLD_MS = 3000,
+};
+
+static void prepare(struct train_state *t, struct prepare_job *j)
+{
+    t->preparing = &j->job.cancelled;
+    j->data.cancelled = &j->job.cancelled;
+    worker_submit(&t->work->rt->clients, &j->job);
+}
+
+// The record says what else was learned.
+static void claim(struct run_spec *spec, size_t answers)
+{
+    char *source = spec->claims.source, all[2 * RUN_CLAIM_SIZE];
+    snprintf(all, sizeof all, "%s%swith %zu answers of %s to general questions", source, *source ? ", " : "", answers,
+             spec->model.name);
+    if (spec->level > 0 && run_claim_valid(all)) snprintf(source, RUN_CLAIM_SIZE, "%s", all);
+}
+
+static void know(void *context, json_t *answers)
+{
+    struct train_state *t = context;
+    struct prepare_job *j = t->waiting;
+    t->asked = NULL;
+    t->waiting = NULL;
+    j->data.mix = (struct corpus_mix){general_answers_documents(answers, j->language, &j->mixed), GENERAL_PERCENT,
+                                      j->spec.epochs.count > 0};
+    j->general = answers;
+    if (j->mixed) claim(&j->spec, j->mixed);
+    prepare(t, j);
+}
+
+static void ask_general(struct session *s, struct prepare_job *j)
+{
+    struct train_state *t = s->state;
+    const struct work_parts *p = t->work;
+    struct model_config config = j->spec.model;
+    uint8_t *sample = malloc(GENERAL_LANGUAGE_SAMPLE);
+    const ssize_t size = sample ? pread(j->data.file.fd, sample, GENERAL_LANGUAGE_SAMPLE, 0) : 0;
+    const uint64_t part_ms = (uint64_t)(1000 * train_order_expected_s(p->devices, &j->spec)) / ASKED_PART;
+    const uint64_t most_ms = part_ms > ASKED_LEAST_MS ? part_ms : ASKED_LEAST_MS;
+    config.adapter = (struct adapter){0};
+    j->language = general_language_of((struct slice){sample, size > 0 ? (size_t)size : 0});
+    free(sample);
+    t->waiting = j;
+    const struct general_answers_task task = {.room = p->inference,
+                                              .rt = p->rt,
+                                              .base = j->spec.base,
+                                              .config = &config,
+                                              .language = j->language,
+                                              .most_ms = t->request.seed_given ? 0 : most_ms,
+                                              .ended = know,
+                                              .context = t};
+    if (general_answers_start(&t->asked, &task)) return;
+    t->waiting = NULL;
+    prepare(t, j);
+}
+
+// ---- what only other members have ----
+
+static void inputs_here(void *context, enum core_err err, const char *missing)
+{
+    struct session *s = context;
+    struct train_state *t = s->state;
+    struct prepare_job *j = t->waiting;
+    if (err) {  // the session's end frees the rest
+        run_inputs_refuse(s, err, missing);
+        return;
+    }
+    t->waiting = NULL;
+    if (j->plan.asks_general)
+        ask_general(s, j);
+    else
+        prepare(t, j);
+}
+
+// The model may take a minute for its answers.
+static void tell_asked(struct session *s, struct train_state *t, uint64_t now_ms)
+{
+    if (t->told_asked || now_ms < s->started_ms + ASKED_TOLD_MS) return;
+    t->told_asked = true;
+    session_send(s, json_pack("{s:{s:s, s:s, s:s, s:b}}", "waiting", "peer", t->work->self->own.name, "cause",
+                              "asks the model general questions, so that it keeps what it knows", "remedy",
+                              "--no-general leaves that out", "self", true));
+}
+
+static void train_tick(struct session *s, uint64_t now_ms)
+{
+    struct train_state *t = s->state;
+    if (t->asked) tell_asked(s, t, now_ms);
+    if (t->asked) general_answers_second(t->asked);  // may end it
+    if (t->waiting) run_inputs_tell(&t->waiting->inputs, s, now_ms);
+}
+
+static void submit(struct work_parts *p, struct session *s)
+{
+    struct train_state *t = s->state;
+    const struct train_request *r = &t->request;
+    struct prepare_job *j = calloc(1, sizeof *j);
+    if (!j) {
+        session_fail(s, CORE_ERR_NO_MEMORY, "free some memory", "the run cannot start");
+        return;
+    }
+    if (!train_order_read(p, s, r, train_data_brief(&p->rt->home, r->data, &t->file), &j->spec) ||
+        !find_text(p, s, t, &j->spec) ||
+        !train_order_plan(p->protocol->peer, s, r, t->file.fd >= 0, &j->spec, &j->plan)) {
+        free(j);
+        return;
+    }
+    j->job = (struct worker_job){.name = "prepare", .priority = JOB_NORMAL, .run = prepare_run, .done = prepare_done};
+    j->work = p;
+    p->runs->preparing++;
+    j->control = s->server;
+    j->session = s->serial;
+    j->data.home = &p->rt->home;
+    j->data.parts = t->parts;
+    j->data.file = t->file;
+    j->data.lesson = j->plan.lesson;
+    j->data.retains = j->plan.retains;
+    j->spec.packed = j->plan.packs;
+    t->file.fd = -1;
+    j->test = t->test;
+    t->test.rows = NULL;
+    choose_search(p, r, j);
+    j->memory_bytes = p->devices->memory_bytes;
+    snprintf(j->data_name, sizeof j->data_name, "%s", r->data_name ? r->data_name : "");
+    for (int i = 0; i < 2; i++) {
+        j->data.bytes[i] = t->bytes[i];
+        j->data.size[i] = t->size[i];
+        t->bytes[i] = NULL;
+    }
+    t->waiting = j;
+    j->inputs = (struct run_inputs){.work = p,
+                                    .spec = &j->spec,
+                                    .data_set = !j->data.parts && j->data.file.fd < 0 && !j->spec.own_text[0] &&
+                                                !hash_is_zero(&j->spec.dataset),
+                                    .done = inputs_here,
+                                    .context = s};
+    run_inputs_fetch(&j->inputs);
+}
+
+static bool train_stream(struct session *s, uint32_t part, const void *data, size_t size)
+{
+    struct train_state *t = s->state;
+    struct work_parts *p = t->work;
+    if (size == 0) {
+        if (part + 1 == t->parts) submit(p, s);
+        return true;
+    }
+    if (t->size[0] + t->size[1] + size > p->devices->memory_bytes / 4) {
+        session_fail(s, CORE_ERR_TOO_LARGE, "run the peer with more --memory, or give less text",
+                     "the text is larger than a quarter of the memory budget (%.0f MB)",
+                     (double)p->devices->memory_bytes / 1e6);
+        return false;
+    }
+    if (t->size[part] + size > t->capacity[part]) {
+        size_t capacity = 2 * (t->size[part] + size);
+        uint8_t *grown = realloc(t->bytes[part], capacity);
+        if (!grown) {
+            session_fail(s, CORE_ERR_NO_MEMORY, "give less text", "the text does not fit into memory");
+            return false;
+        }
+        t->bytes[part] = grown;
+        t->capacity[part] = capacity;
+    }
+    memcpy(t->bytes[part] + t->size[part], data, size);
+    t->size[part] += size;
+    return true;
+}
+
+void verb_train(struct work_parts *p, struct progress_questions *asks, struct lesson_tests *tests, struct session *s)
+{
+    if (p->self->helper) {
+        session_fail(s, CORE_ERR_REFUSED, "start it at another peer, or start this one with `--lend models`",
+                     "this peer only relays for others");
+        return;
+    }
+    struct train_state *t = calloc(1, sizeof *t);
+    if (!t) return;
+    t->follower.runs = p->runs;
+    t->work = p;
+    t->asks = asks;
+    t->tests = tests;
+    t->request = train_request_of(s->request);
+    const struct train_request *r = &t->request;
+    t->file = (struct train_file){.fd = session_take_file(s), .plain = r->plain, .held_out_from = r->held_out_from};
+    s->state = t;
+    s->hooks = (struct session_hooks){.stream = train_stream, .tick = train_tick, .closed = train_closed};
+    // Refuses invalid requests before megabytes are sent.
+    struct run_spec *spec = calloc(1, sizeof *spec);
+    bool good = spec && train_test_take(s, &t->file, &t->test) && progress_questions_read(s, r->ask) &&
+                train_order_read(p, s, r, train_data_brief(&p->rt->home, r->data, &t->file), spec);
+    free(spec);
+    if (!good) return;
+    if (!lesson_tests_valid(r->tests)) {
+        session_fail(s, CORE_ERR_USAGE, "give at most 20, each with a question and an answer of 1 to 1000 bytes",
+                     "invalid test questions");
+        return;
+    }
+    double parts = train_number(r->parts, 0);
+    if (parts < 0 || parts > 2) {
+        session_fail(s, CORE_ERR_USAGE, "give 1 or 2 parts", "a dataset can't have that many parts");
+        return;
+    }
+    t->parts = (uint32_t)parts;
+    if (t->parts)
+        session_expect_stream(s, t->parts);
+    else
+        submit(p, s);
+}

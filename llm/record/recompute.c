@@ -1,0 +1,181 @@
+#include "llm/record/recompute.h"
+
+#include <sched.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "llm/hip/device.h"
+#include "llm/jobs/train/pace.h"
+#include "llm/model/files/base.h"
+#include "llm/jobs/train/epochs.h"
+#include "llm/record/inner_steps.h"
+
+// Input and devices for computing a unit.
+struct bench {
+    struct hip_device *device;
+    struct trainer *trainer;
+    struct model_base *base;
+    struct inner_state state;  // a fresh state, only for runs that keep one
+    struct dataset data;
+    struct text_index seen[2];
+    float *params;
+    int8_t *update;
+};
+
+static void close_bench(struct bench *b)
+{
+    if (b->trainer) trainer_close(b->trainer);
+    hip_device_close(b->device);
+    model_base_close(b->base);
+    if (b->state.m) inner_state_close(&b->state);
+    for (int i = 0; i < 2; i++) text_index_free(&b->seen[i]);
+    free(b->params);
+    free(b->update);
+}
+
+static enum core_err load_params(struct record_folder *f, const struct record_unit *unit, float *params)
+{
+    const struct model_config *config = &unit->spec.model;
+    struct object_index index;
+    struct slice bytes;
+    enum core_err err = record_folder_object(f, &unit->manifest.params, &index, &bytes);
+    if (err) return err;
+    if (index.part_count != tensors_count(config)) err = CORE_ERR_VERIFY_FAILED;
+    for (uint32_t i = 0; i < index.part_count && !err; i++) {
+        const struct tensor t = tensors_at(config, i);
+        const size_t size = t.count * sizeof *params;
+        if (index.parts[i].size != size)
+            err = CORE_ERR_VERIFY_FAILED;
+        else
+            memcpy(params + t.offset, bytes.data, size);
+        bytes.data += size;
+    }
+    object_index_free(&index);
+    return err;
+}
+
+static enum core_err index_texts(struct bench *b, const uint64_t sizes[2])
+{
+    b->data.train_index = &b->seen[0];
+    b->data.held_out_index = &b->seen[1];
+    const enum core_err err = text_index_make(&b->seen[0], b->data.train, sizes[0] / sizeof(uint32_t));
+    return err ? err : text_index_make(&b->seen[1], b->data.held_out, sizes[1] / sizeof(uint32_t));
+}
+
+static enum core_err load_data(struct record_folder *f, const struct record_unit *unit, struct bench *b, char *why)
+{
+    struct object_index index;
+    struct slice bytes;
+    enum core_err err = record_folder_object(f, &unit->spec.dataset, &index, &bytes);
+    if (err) return err;
+    if (index.part_count != 2) {
+        err = CORE_ERR_VERIFY_FAILED;
+    } else {
+        const uint64_t sizes[2] = {index.parts[0].size, index.parts[1].size};
+        b->data = (struct dataset){
+            .train = bytes.data, .train_size = sizes[0], .held_out = bytes.data + sizes[0], .held_out_size = sizes[1]};
+        err = unit->spec.model.family == FAMILY_BYTES ? CORE_ERR_OK : index_texts(b, sizes);
+        if (!err) err = data_check(&b->data, &unit->spec.model, why);
+    }
+    object_index_free(&index);
+    return err;
+}
+
+static enum core_err load_base(struct record_folder *f, const struct record_unit *unit, struct model_base **base,
+                               char *why)
+{
+    struct object_index index;
+    struct slice bytes;
+    enum core_err err = record_folder_object(f, &unit->spec.base, &index, &bytes);
+    if (err) return err;
+    object_index_free(&index);
+    err = model_base_open(base, bytes, why);
+    return err ? err : model_base_fits(*base, &unit->spec.model, why);
+}
+
+static enum core_err open_trainer(struct bench *b, const struct record_unit *unit, char *why)
+{
+    cpu_set_t cpus;
+    struct hip_options options = {.threads = 1};
+    if (sched_getaffinity(0, sizeof cpus, &cpus) == 0) options.threads = (uint32_t)CPU_COUNT(&cpus);
+    if (options.threads > HIP_MAX_THREADS) options.threads = HIP_MAX_THREADS;
+    enum core_err err = hip_device_open_told("cpu", &options, &b->device, why, CONFIG_WHY_SIZE);
+    if (!err)
+        err = trainer_open(&b->trainer, b->device, &unit->spec.model, b->base ? model_base_weights(b->base) : NULL, 0,
+                           why);
+    enum hip_profile profile;
+    if (!err && !hip_profile_of(&unit->spec.kernel_spec, &profile)) err = CORE_ERR_UNSUPPORTED;
+    if (!err) trainer_set_profile(b->trainer, profile);
+    return err;
+}
+
+static enum core_err open_bench(struct bench *b, struct record_folder *f, const struct record_unit *unit, char *why)
+{
+    const struct run_spec *spec = &unit->spec;
+    b->params = calloc(spec->elements, sizeof *b->params);
+    b->update = malloc(spec->elements);
+    enum core_err err = b->params && b->update ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
+    if (!err) err = load_params(f, unit, b->params);
+    if (!err) err = load_data(f, unit, b, why);
+    if (!err && run_spec_frozen(spec)) err = load_base(f, unit, &b->base, why);
+    if (!err && run_spec_carries(spec)) err = inner_state_open(&b->state, &spec->model);
+    return err ? err : open_trainer(b, unit, why);
+}
+
+uint32_t record_committed_tensors(struct record_folder *f, const struct commit *commit, struct core_hash *out)
+{
+    struct object_index index;
+    struct slice bytes;
+    uint32_t count = 0;
+    if (!record_has(&f->record, &commit->update_root) || record_folder_object(f, &commit->update_root, &index, &bytes))
+        return 0;
+    for (; count < index.part_count && count < CONFIG_TENSORS_MAX; count++) {
+        const struct object_part *part = &index.parts[count];
+        const struct core_hash chunks = hash_merkle_root(index.chunks + part->first, part->count);
+        out[count] = hash_part(part->size, &chunks);
+    }
+    object_index_free(&index);
+    return count;
+}
+
+// If the roots of the committed update's tensors are known, names the first one that differs.
+static void find_difference(const struct record_unit *unit, const struct core_hash *tensors, struct recomputed *out)
+{
+    for (uint32_t i = 0; i < unit->tensor_count && i < unit->spec.tensors && !out->named; i++) {
+        out->named = !hash_equal(&unit->tensors[i], &tensors[i]);
+        out->tensor = i;
+    }
+}
+
+enum core_err record_recompute(struct record_folder *f, const struct record_unit *unit, struct recomputed *out)
+{
+    const struct run_spec *spec = &unit->spec;
+    struct core_hash *tensors = calloc(CONFIG_TENSORS_MAX, sizeof *tensors);
+    struct bench b = {0};
+    *out = (struct recomputed){0};
+    enum core_err err = tensors ? open_bench(&b, f, unit, out->why) : CORE_ERR_NO_MEMORY;
+    if (!err) {
+        struct train_result result;
+        const struct inner_steps steps = {.spec = spec,
+                                          .data = &b.data,
+                                          .round = unit->commit.round,
+                                          .steps = manifest_steps(&unit->manifest, spec),
+                                          .slot = unit->commit.slot,
+                                          .windows = pace_windows(&unit->manifest, spec, unit->commit.slot),
+                                          .most = commit_steps(&unit->commit),
+                                          .share = epochs_share(&unit->manifest, spec, unit->commit.slot),
+                                          .params = b.params,
+                                          .exponents = unit->manifest.exponents,
+                                          .state = b.state.m ? &b.state : NULL,
+                                          .update = b.update};
+        err = inner_steps_by(&steps, b.trainer, NULL, NULL, &result);
+    }
+    if (!err) {
+        out->root = tensors_hash_update(&spec->model, b.update, tensors);
+        out->equal = hash_equal(&out->root, &unit->commit.update_root);
+        if (!out->equal) find_difference(unit, tensors, out);
+    }
+    close_bench(&b);
+    free(tensors);
+    return err;
+}

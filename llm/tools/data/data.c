@@ -1,0 +1,292 @@
+#include "llm/tools/data/data.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <fts.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "core/check.h"
+#include "tools/cli/input.h"
+#include "llm/tools/data/choices.h"
+#include "llm/tools/data/ignored.h"
+#include "llm/tools/data/source.h"
+
+struct reading {
+    struct call *call;
+    const struct data_order *order;
+    struct source_options options;
+    const char *speaker;
+    struct text_buffer question;  // all --question, between commas
+    struct written out;
+    struct talks talks;
+    struct source_summary summary;
+    uint64_t other;     // files of folders that aren't called like texts
+    uint64_t left_out;  // files of folders that should be texts and aren't
+    char first[160];    // of those
+    struct ignored ignored;
+};
+
+static int fail(struct reading *r, enum core_err err, const char *path, const char *why)
+{
+    const char *what = r->order->what;
+    json_t **choices = r->order->choices;
+    if (choices && !*choices) *choices = choices_json(&r->summary, &r->talks);
+    output_error_with(&r->call->out, choices ? *choices : NULL, core_error_name(err), "cannot read the %s %s: %s", what,
+                      path, why);
+    return core_error_exit(err);
+}
+
+static bool is_text_name(const char *name)
+{
+    static const char *const endings[] = {".txt",  ".md",  ".markdown", ".jsonl", ".ndjson", ".html", ".htm",
+                                          ".docx", ".odt", ".pdf",      ".xlsx",  ".ods",    ".csv",  ".tsv",
+                                          ".rst",  ".org", ".adoc",     ".tex",   ".text"};
+    for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++)
+        if (form_named(name, endings[i])) return true;
+    return strcmp(name, "result.json") == 0;  // Telegram's
+}
+
+// Adds what was left out of a file in which no text remains, since that may be the cause.
+static void add_left_out(const struct reading *r, const struct left_out *before, char why[SOURCE_WHY])
+{
+    char parts[SOURCE_WHY];
+    const size_t used = strlen(why);
+    left_out_tell(&r->summary.left_out, before, parts, sizeof parts);
+    if (parts[0]) snprintf(why + used, SOURCE_WHY - used, "; left out: %s", parts);
+}
+
+static int read_file(struct reading *r, const char *path, const char *name, bool of_folder)
+{
+    char why[SOURCE_WHY];
+    const int fd = open(name, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return fail(r, core_error_from_errno(errno), path, strerror(errno));
+    const struct written_mark mark = written_here(&r->out);
+    const struct source_summary before = r->summary;
+    const uint64_t documents = r->talks.documents;
+    r->options.columns.lenient = of_folder;
+    enum core_err err = source_read(fd, path, &r->options, &r->talks, &r->summary, why);
+    close(fd);
+    if (!err && r->order->read) r->order->read(r->order->context, path, written_here(&r->out).size);
+    if (!err) return 0;
+    // A folder may contain files that aren't text; a file named directly must be text.
+    const bool its_own = err == CORE_ERR_UNSUPPORTED || err == CORE_ERR_MALFORMED || err == CORE_ERR_TOO_SHORT ||
+                         err == CORE_ERR_TRUNCATED;
+    if (its_own) add_left_out(r, &before.left_out, why);
+    if (!of_folder || !its_own) return fail(r, err, path, why);
+    written_back(&r->out, mark);
+    r->talks.documents = documents;
+    r->summary = before;
+    if (r->left_out++ == 0) snprintf(r->first, sizeof r->first, "%.80s: %.*s", path, (int)strcspn(why, ";("), why);
+    return 0;
+}
+
+static int by_name(const FTSENT **a, const FTSENT **b)
+{
+    return strcmp((*a)->fts_name, (*b)->fts_name);
+}
+
+// Data sets are often files that git ignores, so training skips only such folders.
+static bool is_ignored(const struct reading *r, const FTSENT *e)
+{
+    const bool folder = e->fts_info == FTS_D || e->fts_info == FTS_DNR;
+    const bool text = e->fts_info == FTS_F && r->order->quoted && is_text_name(e->fts_name);
+    return e->fts_level > 0 && (folder || text) && ignored_has(&r->ignored, e->fts_path, folder);
+}
+
+// All texts below a folder, by name, so that the same folder gives the same data. Hidden files aren't looked at.
+static int walk_folder(struct reading *r, const char *path, bool with_rules)
+{
+    char *const paths[] = {(char *)path, NULL};
+    FTS *walk = fts_open(paths, FTS_LOGICAL | FTS_NOCHDIR, by_name);
+    if (!walk) return fail(r, CORE_ERR_IO, path, strerror(errno));
+    int status = 0;
+    r->ignored.count = 0;
+    for (FTSENT *e; status == 0 && (e = fts_read(walk)) != NULL;) {
+        const bool hidden = e->fts_level > 0 && e->fts_name[0] == '.';
+        if (e->fts_info == FTS_DP) {
+            ignored_leave(&r->ignored, e->fts_path);
+        } else if (hidden || is_ignored(r, e)) {
+            r->summary.left_out.counts[LEFT_OUT_IGNORED] += !hidden;
+            if (e->fts_info == FTS_D) fts_set(walk, e, FTS_SKIP);
+        } else if (e->fts_info == FTS_D) {
+            if (with_rules) ignored_enter(&r->ignored, e->fts_path);
+        } else if (e->fts_info == FTS_DNR || e->fts_info == FTS_ERR) {
+            status = fail(r, core_error_from_errno(e->fts_errno), e->fts_path, strerror(e->fts_errno));
+        } else if (e->fts_info == FTS_F) {
+            const bool parquet = form_named(e->fts_name, ".parquet"), earlier = r->options.columns.earlier;
+            r->summary.rows.outdated |= parquet && earlier;
+            if (is_text_name(e->fts_name) || (parquet && !earlier))
+                status = read_file(r, e->fts_path, e->fts_accpath, true);
+            else
+                r->other++;
+        }
+    }
+    fts_close(walk);
+    return status;
+}
+
+// Whoever names a folder whose texts are all ignored means these.
+static int read_folder(struct reading *r, const char *path)
+{
+    const uint64_t before = r->summary.files + r->left_out, other = r->other;
+    const struct left_out parts = r->summary.left_out;
+    for (int with_rules = 1; with_rules >= 0; with_rules--) {
+        r->other = other;
+        r->summary.left_out = parts;
+        const int status = walk_folder(r, path, with_rules);
+        if (status || r->summary.files + r->left_out > before) return status;
+    }
+    return fail(r, CORE_ERR_NOT_FOUND, path, "the folder holds no texts, tables or documents");
+}
+
+static int read_path(struct reading *r, const char *path)
+{
+    char why[SOURCE_WHY];
+    struct stat st;
+    if (input_is_standard(path)) {
+        const enum core_err err = source_read(STDIN_FILENO, "standard input", &r->options, &r->talks, &r->summary, why);
+        return err ? fail(r, err, "from standard input", why) : 0;
+    }
+    if (stat(path, &st) != 0) return fail(r, core_error_from_errno(errno), path, strerror(errno));
+    return S_ISDIR(st.st_mode) ? read_folder(r, path) : read_file(r, path, path, false);
+}
+
+// ---- the sentence ----
+
+__attribute__((format(printf, 2, 3))) static void add(struct data_summary *t, const char *format, ...)
+{
+    const size_t used = strlen(t->text);
+    va_list args;
+    va_start(args, format);
+    vsnprintf(t->text + used, sizeof t->text - used, format, args);
+    va_end(args);
+}
+
+// What stands before the next thing that is left out.
+static const char *lead(const struct data_summary *t)
+{
+    return strstr(t->text, "; left out: ") ? ", " : "; left out: ";
+}
+
+// "2 files of another kind": `what` is counted, `more` follows.
+static void left_out(struct data_summary *t, uint64_t count, const char *what, const char *more, const char *first)
+{
+    if (count == 0) return;
+    add(t, "%s%llu %s%s%s%s%s%s", lead(t), (unsigned long long)count, what, count > 1 ? "s" : "", more,
+        first[0] ? " (" : "", first, first[0] ? ")" : "");
+}
+
+// In which forms it was, and whose answers are learned.
+static void tell_forms(const struct reading *r, struct data_summary *t)
+{
+    bool some = false;
+    for (enum form f = FORM_TEXT + 1; f < FORMS; f++) {
+        const uint64_t count = r->summary.forms[f];
+        if (count == 1)
+            add(t, "%s%s", some ? ", " : "; read as ", form_name(f, false));
+        else if (count > 1)
+            add(t, "%s%llu %s", some ? ", " : "; read as ", (unsigned long long)count, form_name(f, true));
+        some |= count > 0;
+    }
+    if (r->talks.answers > 0 && !r->order->bytes && !r->order->tested)
+        add(t, "; learned: %llu answer%s%s%.60s", (unsigned long long)r->talks.answers,
+            r->talks.answers == 1 ? "" : "s", r->talks.met ? " of " : "", r->talks.met ? r->speaker : "");
+}
+
+static void tell(const struct reading *r, struct data_summary *t)
+{
+    char size[TEXT_SIZE], parts[SOURCE_WHY];
+    const struct source_summary *s = &r->summary;
+    *t = (struct data_summary){s->files, s->documents, s->bytes, s->rows.outdated && r->order->earlier, ""};
+    add(t, "%llu file%s, %llu document%s, %s of text", (unsigned long long)s->files, s->files == 1 ? "" : "s",
+        (unsigned long long)s->documents, s->documents == 1 ? "" : "s", text_bytes(size, (double)s->bytes));
+    tell_forms(r, t);
+    left_out(t, s->broken, "broken line", "", s->first);
+    left_out(t, s->rows.broken, "row", "", s->rows.first);
+    left_out(t, r->talks.bad, "answer", " marked as bad", "");
+    left_out_tell(&s->left_out, NULL, parts, sizeof parts);
+    if (parts[0]) add(t, "%s%s", lead(t), parts);
+    if (s->rows.unused[0])
+        add(t, "%sthe field%s %s", lead(t), strstr(s->rows.unused, "', ") ? "s" : "", s->rows.unused);
+    left_out(t, s->without, "line", " without known fields", "");
+    left_out(t, r->talks.without, "conversation", " without an answer", "");
+    left_out(t, r->left_out, "file", "", r->first);
+    left_out(t, r->other, "file", " of another kind", "");
+    if (s->tables > 0 && !r->order->quoted)
+        add(t, "; %llu table%s read as plain text: no columns 'from' and 'text', or 'question' and 'answer'",
+            (unsigned long long)s->tables, s->tables == 1 ? "" : "s");
+    if (s->objects > 0)
+        add(t, "; %llu .json file%s read as plain text: no list of texts or messages begins %s",
+            (unsigned long long)s->objects, s->objects == 1 ? "" : "s", s->objects == 1 ? "it" : "them");
+    if (s->mistakes > 0)
+        add(t, "; %llu place%s in it %s no UTF-8", (unsigned long long)s->mistakes, s->mistakes == 1 ? "" : "s",
+            s->mistakes == 1 ? "is" : "are");
+    if (s->western > 0)
+        add(t, "; %llu file%s converted from Windows-1252", (unsigned long long)s->western, s->western == 1 ? "" : "s");
+    if (s->rows.taken[0]) add(t, "; %s", s->rows.taken);
+    output_safe(t->text);
+}
+
+static int nobody(struct reading *r)
+{
+    char names[512], why[768];
+    talks_names(&r->talks, names, sizeof names);
+    snprintf(why, sizeof why, "it has no speaker '%.80s'; %s%s", r->speaker,
+             names[0] ? "who speaks: " : "it has no conversations", names);
+    return fail(r, CORE_ERR_NOT_FOUND, r->order->paths[0], why);
+}
+
+// Documents to quote from are no training data: their tables stay lines of text unless 1.1 knew their columns.
+static void read_flags(struct reading *r)
+{
+    const struct data_order *order = r->order;
+    const char *name;
+    r->options = (struct source_options){order->raw, order->tested, {.earlier = order->earlier || order->quoted}};
+    if (!order->args) return;
+    for (size_t i = 0; (name = args_nth(order->args, "question", i)); i++) {
+        if (i > 0) text_buffer_add(&r->question, text_slice(","));
+        text_buffer_add(&r->question, text_slice(name));
+        r->options.columns.question = text_buffer_string(&r->question);
+    }
+    r->options.columns.answer = args_text(order->args, "answer", NULL);
+    r->options.columns.earlier |= args_has(order->args, "no-labels");
+    r->speaker = args_text(order->args, "speaker", NULL);
+}
+
+int data_read(struct call *call, const struct data_order *order, int *fd, struct data_summary *summary)
+{
+    struct reading *r = calloc(1, sizeof *r);
+    check(r);
+    r->call = call;
+    r->order = order;
+    if (order->choices) *order->choices = NULL;
+    read_flags(r);
+    int status = 0;
+    enum core_err err = written_open(&r->out, order->bytes, *fd);
+    *fd = -1;
+    talks_open(&r->talks, &r->out, r->speaker);
+    r->talks.quoted = order->quoted;
+    if (err) status = fail(r, err, order->paths[0], "cannot create a temporary file in $TMPDIR, /var/tmp or /tmp");
+    for (size_t i = 0; i < order->count && status == 0; i++) status = read_path(r, order->paths[i]);
+    if (status == 0 && r->speaker && !r->talks.met) status = nobody(r);
+    const char *missing = r->summary.rows.missing;
+    if (status == 0 && (r->options.columns.question || r->options.columns.answer) && r->summary.rows.chosen == 0)
+        status = fail(r, CORE_ERR_NOT_FOUND, order->paths[0],
+                      missing[0] ? missing : "it isn't a table, so --question and --answer don't apply");
+    if (status == 0 && r->summary.documents == 0)
+        status = fail(r, CORE_ERR_TOO_SHORT, order->paths[0],
+                      r->talks.without ? "in none of its conversations does the speaker answer somebody"
+                                       : "there is no text in it");
+    if (status == 0 && (*fd = written_take(&r->out)) < 0)
+        status = fail(r, r->out.err, order->paths[0], strerror(r->out.number));
+    if (status == 0) tell(r, summary);
+    if (status == 0 && order->choices) *order->choices = choices_json(&r->summary, &r->talks);
+    written_close(&r->out);
+    talks_close(&r->talks);
+    text_buffer_free(&r->question);
+    free(r);
+    return status;
+}

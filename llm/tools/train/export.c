@@ -1,0 +1,139 @@
+// model export: the daemon sends the files through a pipe (llm/node/models/verbs_export.c); this process writes them,
+// with the caller's permissions, and renames each when it is complete.
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "core/check.h"
+#include "llm/tools/serve/answer.h"
+#include "tools/cli/client.h"
+#include "llm/tools/train/export_place.h"
+#include "llm/tools/hub/hub.h"
+#include "tools/cli/input.h"
+#include "tools/store/piped.h"
+#include "tools/cli/output_path.h"
+#include "llm/tools/verbs.h"
+
+enum { FILES_MAX = 256, PATH_SIZE = 4096 };
+
+struct export
+{
+    struct call *call;
+    struct export_place place;
+    char names[FILES_MAX][64];
+    uint32_t count;
+    bool whole;
+};
+
+static void name_of(const struct export *e, uint32_t i, bool part, char out[PATH_SIZE])
+{
+    const char *top = e->place.path, *ending = part && !e->place.device ? ".part" : "";
+    const int n = e->place.folder ? snprintf(out, PATH_SIZE, "%s/%s%s", top, e->names[i], ending)
+                                  : snprintf(out, PATH_SIZE, "%s%s", top, ending);
+    check(n < PATH_SIZE);
+}
+
+static int fail(const struct export *e, const char *path)
+{
+    const enum core_err err = core_error_from_errno(errno);
+    output_error(&e->call->out, core_error_name(err), "cannot write %s: %s", path, strerror(errno));
+    return core_error_exit(err);
+}
+
+static int begin_file(void *context, const char *name, int *file)
+{
+    struct export *e = context;
+    char path[PATH_SIZE];
+    const size_t size = strlen(name);
+    if (size >= sizeof e->names[0] || strchr(name, '/') || name[0] == '.' || e->count == FILES_MAX) {
+        output_error(&e->call->out, "MALFORMED",
+                     "the daemon sent an invalid file name; is another version running there?");
+        return core_error_exit(CORE_ERR_MALFORMED);
+    }
+    memcpy(e->names[e->count++], name, size + 1);
+    name_of(e, e->count - 1, true, path);
+    *file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+    return *file < 0 ? fail(e, path) : 0;
+}
+
+// Where only the same may be replaced: whether all that is there is.
+static int compare(const struct export *e)
+{
+    char part[PATH_SIZE], path[PATH_SIZE];
+    for (uint32_t i = 0; e->place.compare && i < e->count; i++) {
+        name_of(e, i, true, part);
+        name_of(e, i, false, path);
+        if (access(path, F_OK) == 0 && !input_same(part, path))
+            return output_path_refuse(e->call, path, " and is another model");
+    }
+    return 0;
+}
+
+// Whole files get their names; of others nothing stays.
+static int settle(struct export *e, int status)
+{
+    char part[PATH_SIZE], path[PATH_SIZE];
+    if (e->place.device) return status;
+    if (!status && e->whole) status = compare(e);
+    for (uint32_t i = 0; i < e->count; i++) {
+        name_of(e, i, true, part);
+        name_of(e, i, false, path);
+        if (status || !e->whole)
+            unlink(part);
+        else if (rename(part, path))
+            status = fail(e, path);
+    }
+    if (!status && e->whole) export_place_clear(e->call, &e->place, e->names, e->count);
+    return status;
+}
+
+int command_model_export(struct call *call)
+{
+    const struct args *args = &call->args;
+    const char *as = args_text(args, "as", "gguf"), *path = args_text(args, "output", NULL);
+    struct export e = {.call = call};
+    int ends[2], status, final = 0;
+    client_catch_interrupts();
+    if (!path || strlen(path) > PATH_SIZE - 128) {
+        output_error(&call->out, "USAGE", "'model export' needs an output path: -o PATH");
+        return core_error_exit(CORE_ERR_USAGE);
+    }
+    status = export_place_look(call, as, path, &e.place);
+    if (!status) status = answer_fetch_run(call, args->words[0]);
+    if (status) return status;
+    const bool made = e.place.folder && mkdir(path, 0777) == 0;
+    if (e.place.folder && !made && errno != EEXIST) return fail(&e, path);
+    if (pipe2(ends, O_CLOEXEC)) return fail(&e, path);
+    struct client c;
+    status = client_open(&c, call);
+    if (!status) {
+        json_t *fields = json_pack("{s:s, s:s}", "model", hub_name_here(call, args->words[0]), "as", as);
+        if (args_has(args, "weights"))
+            json_object_set_new(fields, "weights", json_string(args_text(args, "weights", "")));
+        status = client_send_file(&c, "model_export", fields, ends[1]);
+        close(ends[1]);
+        if (!status)
+            status = piped_take(&call->out, ends[0], &(struct piped){.begin = begin_file, .context = &e}, &e.whole);
+        json_t *answer = NULL;
+        for (bool last = false; !status && !last;) {
+            json_decref(answer);
+            status = client_next(&c, -1, &answer, &last, &final);
+        }
+        status = settle(&e, status ? status : final);
+        char bytes[TEXT_SIZE];
+        if (!status && call->out.json)
+            output_json(json_incref(answer));
+        else if (!status)
+            output_note(&call->out, "Wrote %s, %s", path, text_bytes(bytes, field_number(answer, "bytes", 0)));
+        json_decref(answer);
+        client_close(&c);
+    } else {
+        close(ends[1]);
+    }
+    close(ends[0]);
+    if (status && made) rmdir(path);
+    return status;
+}

@@ -1,9 +1,0 @@
-// Credits for training runs (node/runs/credits.h). Any thread.
-#ifndef NODE_TRAIN_CREDITS_H
-#define NODE_TRAIN_CREDITS_H
-
-#include "node/runs/credits.h"
-
-extern const struct credit_rules train_credits;
-
-#endif

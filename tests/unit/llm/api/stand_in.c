@@ -1,0 +1,115 @@
+// Pictures and files in conversations: what was seen earlier, or by a tool, fails no later request, whatever dialect
+// tells it; what a user asks about is refused by its place.
+#include "llm/api/dialect.h"
+#include "llm/api/read.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "unit_test.h"
+
+static const struct {
+    const struct dialect *dialect;
+    const char *request, *told;  // contents of all messages; NULL: it is refused
+    const char *field;
+} cases[] = {
+    {&openai_chat,
+     "{\"messages\":[{\"role\":\"user\",\"content\":\"Hi\"},{\"role\":\"tool\",\"tool_call_id\":\"a\",\"content\":[{"
+     "\"type\":\"text\",\"text\":\"Seen: "
+     "\"},{\"type\":\"image_url\",\"image_url\":{\"url\":\"data:image/png;base64,aa\"}}]}]}",
+     "Hi|Seen: [image omitted: this model reads text only]", NULL},
+    {&openai_chat,
+     "{\"messages\":[{\"role\":\"user\",\"content\":[{\"type\":\"text\",\"text\":\"What? "
+     "\"},{\"type\":\"image_url\",\"image_url\":{\"url\":\"data:image/"
+     "png;base64,aa\"}}]},{\"role\":\"assistant\",\"content\":\"A cat\"},{\"role\":\"user\",\"content\":\"Sure?\"}]}",
+     "What? [image omitted: this model reads text only]|A cat|Sure?", NULL},
+    {&openai_chat,
+     "{\"messages\":[{\"role\":\"user\",\"content\":\"Hi\"},{\"role\":\"tool\",\"tool_call_id\":\"a\",\"content\":"
+     "\"Below\"},{\"role\":\"user\",\"content\":[{\"type\":\"image_url\",\"image_url\":{\"url\":\"data:image/"
+     "png;base64,aa\"}}]}]}",
+     "Hi|Below|[image omitted: this model reads text only]", NULL},
+    {&openai_chat,
+     "{\"messages\":[{\"role\":\"user\",\"content\":\"Hi\"},{\"role\":\"assistant\",\"content\":\"Hi\"},{\"role\":"
+     "\"user\",\"content\":[{\"type\":\"text\",\"text\":\"What?\"},{\"type\":\"image_url\",\"image_url\":{\"url\":"
+     "\"data:image/png;base64,aa\"}}]}]}",
+     NULL, "messages[2].content"},
+    {&anthropic,
+     "{\"messages\":[{\"role\":\"user\",\"content\":[{\"type\":\"tool_result\",\"tool_use_id\":\"a\",\"content\":[{"
+     "\"type\":\"image\",\"source\":{\"type\":\"base64\",\"media_type\":\"image/png\",\"data\":\"aa\"}}]}]}]}",
+     "[image omitted: this model reads text only]", NULL},
+    {&anthropic,
+     "{\"messages\":[{\"role\":\"user\",\"content\":[{\"type\":\"tool_result\",\"tool_use_id\":\"a\",\"content\":"
+     "\"Read\"},{\"type\":\"document\",\"source\":{\"type\":\"base64\",\"media_type\":\"application/"
+     "pdf\",\"data\":\"aa\"}}]}]}",
+     "Read|[document omitted: this model reads text only]", NULL},
+    {&anthropic,
+     "{\"messages\":[{\"role\":\"user\",\"content\":[{\"type\":\"tool_result\",\"tool_use_id\":\"a\",\"content\":[{"
+     "\"type\":\"document\",\"source\":{\"type\":\"text\",\"media_type\":\"text/"
+     "plain\",\"data\":\"Deed\"}}]}]},{\"role\":\"user\",\"content\":[{\"type\":\"image\",\"source\":{\"type\":"
+     "\"base64\",\"media_type\":\"image/png\",\"data\":\"aa\"}}]}]}",
+     "Deed|[image omitted: this model reads text only]", NULL},
+    {&anthropic,
+     "{\"messages\":[{\"role\":\"user\",\"content\":[{\"type\":\"image\",\"source\":{\"type\":\"base64\",\"media_"
+     "type\":\"image/"
+     "png\",\"data\":\"aa\"}},{\"type\":\"text\",\"text\":\"What?\"}]},{\"role\":\"assistant\",\"content\":\"A "
+     "cat\"},{\"role\":\"user\",\"content\":\"Sure?\"}]}",
+     "[image omitted: this model reads text only]\n\nWhat?|A cat|Sure?", NULL},
+    {&anthropic,
+     "{\"messages\":[{\"role\":\"user\",\"content\":\"Hi\"},{\"role\":\"user\",\"content\":[{\"type\":\"text\","
+     "\"text\":\"What?\"},{\"type\":\"image\",\"source\":{\"type\":\"base64\",\"media_type\":\"image/"
+     "png\",\"data\":\"aa\"}}]}]}",
+     NULL, "messages[1].content[1]"},
+    {&openai_responses,
+     "{\"input\":[{\"role\":\"user\",\"content\":\"Hi\"},{\"type\":\"function_call_output\",\"call_id\":\"a\","
+     "\"output\":[{\"type\":\"input_image\",\"image_url\":\"data:image/png;base64,aa\"}]}]}",
+     "Hi|[image omitted: this model reads text only]", NULL},
+    {&openai_responses,
+     "{\"input\":[{\"type\":\"function_call_output\",\"call_id\":\"a\",\"output\":\"Below\"},{\"role\":\"user\","
+     "\"content\":[{\"type\":\"input_image\",\"image_url\":\"data:image/png;base64,aa\"}]}]}",
+     "Below|[image omitted: this model reads text only]", NULL},
+    {&openai_responses,
+     "{\"input\":[{\"role\":\"user\",\"content\":[{\"type\":\"input_image\",\"image_url\":\"data:image/"
+     "png;base64,aa\"}]},{\"role\":\"assistant\",\"content\":\"A cat\"},{\"role\":\"user\",\"content\":\"Sure?\"}]}",
+     "[image omitted: this model reads text only]|A cat|Sure?", NULL},
+    {&openai_responses,
+     "{\"input\":[{\"role\":\"user\",\"content\":[{\"type\":\"input_image\",\"image_url\":\"data:image/"
+     "png;base64,aa\"}]}]}",
+     NULL, "input[0].content[0]"},
+    {&ollama_chat,
+     "{\"messages\":[{\"role\":\"user\",\"content\":\"What?\",\"images\":[\"aa\"]},{\"role\":\"assistant\",\"content\":"
+     "\"A cat\"},{\"role\":\"user\",\"content\":\"Sure?\"}]}",
+     "What?\n[image omitted: this model reads text only]|A cat|Sure?", NULL},
+    {&ollama_chat, "{\"messages\":[{\"role\":\"user\",\"content\":\"What?\",\"images\":[\"aa\"]}]}", NULL,
+     "messages[0].images"},
+};
+
+static void a_picture_fails_its_own_question_alone(void **state)
+{
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const struct slice text = {(const uint8_t *)cases[i].request, strlen(cases[i].request)};
+        struct request r;
+        struct request_error why;
+        if (!request_read(&r, cases[i].dialect, text, &why)) {
+            if (!cases[i].field) fail_msg("%s: %s", cases[i].request, why.message);
+            assert_string_equal(why.field, cases[i].field);
+            continue;
+        }
+        char told[512] = "";
+        const json_t *message;
+        size_t k;
+        json_array_foreach(r.conversation, k, message)
+            snprintf(told + strlen(told), sizeof told - strlen(told), "%s%s", k ? "|" : "",
+                     json_string_value(json_object_get(message, "content")));
+        if (!cases[i].told) fail_msg("%s was read", cases[i].request);
+        assert_string_equal(told, cases[i].told);
+        request_free(&r);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_picture_fails_its_own_question_alone),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,146 @@
+// Steps of a round by bandwidth: expected values are worked out by hand from docs/reference/run-format.md.
+#include "llm/jobs/train/line.h"
+
+#include "unit_test.h"
+
+enum { HOMES = 4, ELEMENTS = 2442240 };    // an adapter of SmolLM2-135M
+enum { HOME_LINE = 2500, STEP_MS = 128 };  // 20 Mbit/s; 128 tokens at 500 GFLOP/s
+
+static struct run_spec spec_of(uint32_t rounds)
+{
+    struct run_spec s = {.level = RUN_SPEC_LEVEL_LINE,
+                         .model = {.batch = 1, .context = 128, .adapter.rank = 8},
+                         .hyper = hyper_of_adapter(),
+                         .elements = ELEMENTS,
+                         .tensors = 1,
+                         .rounds = rounds,
+                         .deadline_ms = 60000,
+                         .member_count = HOMES,
+                         .exponents = {-10},
+                         .has_base = true,
+                         .hurries = true};
+    s.hyper.inner_steps = 5;
+    for (uint32_t i = 0; i < HOMES; i++) s.members[i] = (struct run_member){.slot = i, .dialable = true};
+    line_plan(&s);
+    return s;
+}
+
+static struct manifest first_of(const struct run_spec *s)
+{
+    struct manifest m;
+    manifest_genesis(&m, s, &(struct core_hash){0});
+    return m;
+}
+
+// Closes a round in which the members had these rates, and took `step_ms` for a step.
+static void close_round(const struct run_spec *s, struct manifest *m, const uint64_t rates[HOMES], uint64_t step_ms)
+{
+    const struct manifest opened = *m;
+    const uint64_t ms = step_ms * manifest_steps(m, s).count;
+    struct pace_reports reports = {0};
+    for (uint32_t i = 0; i < s->member_count; i++)
+        pace_add_report(&reports, &(struct commit){.slot = i, .tokens = 1, .bandwidth = pace_report(s, rates[i], ms)});
+    m->round++;
+    m->elapsed_ms += ms + m->send_ms;
+    line_next(&reports, s, &opened, m);
+}
+
+static const uint64_t homes[HOMES] = {HOME_LINE, HOME_LINE, HOME_LINE, HOME_LINE};
+
+static void sending_takes_at_most_a_fifth(void **state)
+{
+    const struct run_spec s = spec_of(60);
+    struct manifest m = first_of(&s);
+    assert_int_equal(line_sent(&s, HOMES), ELEMENTS / 2 + 3 * (ELEMENTS * 6 / 8) / 4);
+    close_round(&s, &m, homes, STEP_MS);
+    // 2500 is reported as 2304: 1,221,120 / 2304 + 3 * 1,831,680 / (4 * 2304).
+    assert_int_equal(m.send_ms, 530 + 596);
+    assert_int_equal(m.step_us, 1000 * STEP_MS);
+    assert_int_equal(line_wanted(&m, &s), 36);
+    assert_int_equal(manifest_rounds(&m, &s), 1 + 295 / 36);
+    assert_int_equal(line_deadline_ms(&m, &s), 60000 * 37 / 5 + 1126);
+    while (m.round < manifest_rounds(&m, &s)) {
+        assert_true(manifest_steps(&m, &s).count * STEP_MS >= 4 * line_sent(&s, HOMES) / HOME_LINE);
+        close_round(&s, &m, homes, STEP_MS);
+    }
+    assert_int_equal(m.first_step, 300);
+}
+
+static void fast_and_unknown_lines_change_nothing(void **state)
+{
+    const uint64_t lines[][HOMES] = {{0, 0, 0, 0}, {125000, 125000, 0, 125000}};
+    for (size_t i = 0; i < 2; i++) {
+        const struct run_spec s = spec_of(20);
+        struct manifest m = first_of(&s);
+        for (; m.round < manifest_rounds(&m, &s); close_round(&s, &m, lines[i], STEP_MS)) {
+            const struct round_steps steps = manifest_steps(&m, &s);
+            assert_true(steps.count == 5 && steps.first == 5 * m.round && steps.total == 100 && steps.ramp == 4);
+        }
+        assert_int_equal(m.round, 20);
+    }
+}
+
+// Whatever members report, the run takes its steps, in several rounds.
+static void a_run_keeps_its_steps_and_enough_rounds(void **state)
+{
+    for (uint32_t rounds = 1; rounds < 300; rounds += 7) {
+        const struct run_spec s = spec_of(rounds);
+        struct manifest m = first_of(&s);
+        while (m.round < manifest_rounds(&m, &s)) {
+            assert_true(manifest_steps(&m, &s).count < 2 * s.steps_most);
+            close_round(&s, &m, (uint64_t[]){m.round % 3 ? 1 : UINT32_MAX, HOME_LINE, 0, UINT32_MAX}, 1 + m.round % 2);
+        }
+        assert_int_equal(m.first_step, 5 * rounds);
+        assert_true(m.round >= (rounds < 5 ? rounds : 5));
+    }
+}
+
+static void a_run_with_a_time_limit_uses_it(void **state)
+{
+    struct run_spec s = spec_of(200);
+    struct manifest m;
+    s.time_ms = 120000;
+    for (m = first_of(&s); m.round < manifest_rounds(&m, &s);) close_round(&s, &m, homes, STEP_MS);
+    assert_in_range(m.elapsed_ms, 114000, 126000);
+    assert_in_range(m.round, 20, 23);  // of 36 steps and 1.1 s
+}
+
+static void scales_follow_the_steps(void **state)
+{
+    struct run_spec s = spec_of(2000);
+    s.hyper.warmup_steps = 0;
+    struct manifest m = first_of(&s);
+    close_round(&s, &m, homes, 56);  // 16 times the steps, so 8 times the update
+    assert_in_range(manifest_steps(&m, &s).count, 78, 84);
+    assert_int_equal(m.exponents[0], -10 + 3);
+}
+
+static void only_adapters_of_several_members_get_few_bits(void **state)
+{
+    struct run_spec s[5];
+    for (size_t i = 0; i < 5; i++) {
+        s[i] = spec_of(20);
+        s[i].hyper.bits = 8;
+    }
+    s[1].member_count = 1;
+    s[2].retention.general = 1;
+    s[3].model.adapter.rank = 0;
+    s[4].own_text[0] = 'a';
+    for (size_t i = 0; i < 5; i++) {
+        line_plan(&s[i]);
+        assert_int_equal(s[i].hyper.bits, i ? 8 : 4);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(sending_takes_at_most_a_fifth),
+        cmocka_unit_test(fast_and_unknown_lines_change_nothing),
+        cmocka_unit_test(a_run_keeps_its_steps_and_enough_rounds),
+        cmocka_unit_test(a_run_with_a_time_limit_uses_it),
+        cmocka_unit_test(scales_follow_the_steps),
+        cmocka_unit_test(only_adapters_of_several_members_get_few_bits),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
