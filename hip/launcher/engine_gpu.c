@@ -1,344 +1,501 @@
-// Engine for one GPU. Each part needs totals of its own, and one part may be too small to fill the GPU. So several run
-// side by side, each on a stream with its own buffers; a large part takes several launches.
+// The engine on a GPU. A round has as many parts as fit the window. Neighbouring parts form a group, which is one
+// launch, if their rows lie together, the image can give each its own totals where they need that, and they are proven
+// not to meet in an array. Groups run side by side, each on its stream. A large part takes several launches.
 //
-//   device memory   marks | the inputs | for each stream: gap, buffer, gap, buffer .. gap
+//   work   marks | the inputs that have no copy of their own | for each total, its address in each slot
+//          | for each slot: gap, total, gap, total .. gap | for each stream: gap, array, gap, array .. gap
+//   out    a slab for each group: gap, elements, gap. A step's stays, as the copy of its output
 //
-// All of it is zeroed first, so the kernel's buffers never show what another program left. A GPU has no guard pages:
-// the gaps hold a pattern, which is checked after each part.
+// All parts add to one slot of totals, or each part of a round has its own. A GPU has no guard pages. So gaps hold a
+// pattern, which is checked, and the first shards of each kernel are probed on the CPU, which finds a kernel that reads
+// its neighbours' rows.
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
-#include <time.h>
 
-#include "hip/gpu/gpu_upload.h"
 #include "hip/launcher/gpu_arrays.h"
+#include "hip/launcher/gpu_copies.h"
 
 enum {
-    STREAMS_MAX = 32,
-    STREAMS_BYTES = 256 << 20,  // of all streams' buffers, unless one stream needs more
+    ROUND_BYTES = 256 << 20,  // of a round's `out`, and of all streams' arrays, unless one part needs more
+    SLOTS_BYTES = 64 << 20,
     GAP = 1024,
     PATTERN = 0x5a,
-    ALIGNMENT = 256,
-    PAGE = 2 << 20,  // drivers allocate whole ones
-    WINDOW_US = 100000,
-    WINDOW_SHORT_US = 15000,  // a frame of a screen
-    WINDOW_MOST = 1 << 21,    // blocks; AMD's grids have fewer than 2^32 threads
-    STREAM_APART = 1,
-    DEVICE_SLEEPS = 4,  // a waiting thread leaves its core to others
-    UNAVAILABLE = 46,   // CUDA_ERROR_DEVICE_UNAVAILABLE: another process has a GPU in exclusive mode
-    UNAVAILABLE_MS = 15000,
-    AGAIN_MS = 100,
+    PROBES = 3,  // so that one has neighbours on both sides
 };
 
-struct gpu_engine {
-    struct driver driver;
-    int error;  // the first one
-    void *function, *streams[STREAMS_MAX];
-    uint32_t stream_count;
-    uint8_t *memory;                         // on the device
-    uint64_t starts[KERNEL_PARAMETERS_MAX];  // of an input or inout, as it is given, in `memory`
-    uint64_t places[KERNEL_PARAMETERS_MAX];  // the end of a result's buffer in a stream's bytes
-    uint64_t input_bytes, stream_bytes;
-    uint8_t *neutral, *copy;  // a stream's bytes on the host: with neutral totals, and after a part
-    struct launcher_window window;
+// Buffers between gaps.
+struct region {
+    uint64_t begins[KERNEL_PARAMETERS_MAX];  // by argument; 0: it has none
+    uint64_t size;
+    uint32_t count;  // of its copies ..
+    uint8_t *at;     // .. in `work`
 };
 
-void launcher_window_update(struct launcher_window *w, uint32_t blocks, uint64_t took_us)
+struct group {
+    uint32_t first, count;                         // among the call's parts
+    uint64_t reached[KERNEL_PARAMETERS_MAX];       // of an array: the end of all that its parts access
+    struct gpu_slab *outs[KERNEL_PARAMETERS_MAX];  // by argument
+};
+
+static struct {
+    struct gpu_slab *work;
+    uint8_t *copy;  // on the host: the slots | a group's slabs | an array
+    uint64_t copy_size;
+    bool is_careful;  // a group has hit a gap, so each part runs alone until the guilty one is found
+    // ---- of a call ----
+    struct region totals, arrays;
+    uint8_t *tables, *array_copy, *inputs[KERNEL_PARAMETERS_MAX];
+    uint32_t round_most, arrays_reset, gathered;  // parts of a round; streams; parts
+    // ---- of a round ----
+    struct group groups[GPU_STREAMS];
+    struct kernel_call calls[GPU_STREAMS];
+    uint32_t ends[GPU_STREAMS], group_count;
+} engine;
+
+static uint64_t aligned(uint64_t size)
 {
-    if (!w->shortest_us || took_us < w->shortest_us) w->shortest_us = took_us + 1;
-    // If one block takes longer than the aim, more of them still cost nothing until the GPU is full.
-    const uint64_t usual_us = w->short_launches ? WINDOW_SHORT_US : WINDOW_US;
-    const uint64_t aim_us = w->shortest_us * 3 / 2 > usual_us ? w->shortest_us * 3 / 2 : usual_us;
-    uint64_t next = took_us > aim_us ? blocks * aim_us / took_us : (uint64_t)blocks * (4 * took_us < aim_us ? 4 : 2);
-    if (took_us <= aim_us && next < w->blocks) next = w->blocks;  // it was a batch's small rest
-    w->blocks = next < WINDOW_MOST ? (uint32_t)next : WINDOW_MOST;
+    return (size + GPU_SLACK - 1) / GPU_SLACK * GPU_SLACK;
 }
 
-// Calls the driver, unless a call has failed.
-#define CALL(e, function, ...) ((e)->error = (e)->error ? (e)->error : (e)->driver.function(__VA_ARGS__))
-
-static bool fail(struct launcher *l, const char *what)
+// From 1 to `most`.
+static uint32_t count_within(uint64_t bytes, uint64_t each, uint32_t most)
 {
-    const struct gpu_engine *e = l->engine;
-    char text[32];
-    return launcher_fail(l, "%s: %s", what, driver_error(&e->driver, e->error, text));
+    return !each || bytes / each >= most ? most : bytes < each ? 1 : (uint32_t)(bytes / each);
 }
 
-// ---- running ----
+// ---- a call's memory ----
 
-// Bytes of an argument in a stream's memory.
-static uint64_t size_in_stream(const struct launcher_plan *plan, uint32_t argument, uint32_t blocks)
+static struct region lay_out(const struct kernel_launch *l, bool (*has)(const struct kernel_argument *))
 {
-    const bool given = plan->launch.arguments[argument].kind <= KERNEL_INPUT;
-    return given ? 0 : kernel_buffer_size(&plan->launch, argument, blocks);
-}
-
-static uint8_t *stream_memory(const struct gpu_engine *e, uint32_t stream)
-{
-    return e->memory + e->input_bytes + stream * e->stream_bytes;
-}
-
-// Resets the stream's buffers, and returns the call for the part's first block.
-static struct kernel_call begin_part(struct launcher *l, uint32_t stream, uint32_t part)
-{
-    struct gpu_engine *e = l->engine;
-    uint64_t addresses[KERNEL_PARAMETERS_MAX] = {0};
-    for (uint32_t i = 0; i < l->plan.launch.count; i++) {
-        const enum kernel_kind kind = l->plan.launch.arguments[i].kind;
-        const uint64_t size = size_in_stream(&l->plan, i, launcher_blocks(&l->plan, part));
-        uint8_t *at = kind == KERNEL_INPUT ? e->memory + e->starts[i] : stream_memory(e, stream) + e->places[i] - size;
-        addresses[i] = (uintptr_t)at;
-        if (kind == KERNEL_OUT)
-            CALL(e, set, at, 0, size, e->streams[stream]);
-        else if (kernel_is_total(&l->plan.launch.arguments[i]))
-            CALL(e, upload, at, e->neutral + e->places[i] - size, size, e->streams[stream]);
+    struct region r = {.size = GAP};
+    for (uint32_t i = 0; i < l->count; i++) {
+        if (!has(&l->arguments[i])) continue;
+        r.begins[i] = r.size;
+        r.size += aligned(kernel_buffer_size(l, i, 0) + GAP);
     }
-    return kernel_call_of(&l->plan.launch, launcher_first_block(&l->plan, part), addresses);
+    if (r.size == GAP) r.size = 0;
+    return r;
 }
 
-static void launch(struct launcher *l, uint32_t stream, struct kernel_call *call, uint32_t blocks)
+// Points `inputs` to the copies of WHOLE inputs. A __constant__ may be much longer than its bytes, and the scan needs
+// whole words: those go to `work`, as INLINE ones do.
+static bool use_wholes(struct launcher *l)
 {
-    struct gpu_engine *e = l->engine;
-    void *parameters[] = {call};
-    const uint32_t x = l->plan.launch.block_x, rows = kernel_launch_threads(&l->plan.launch) / x;
-    CALL(e, launch, e->function, blocks, 1, 1, x, rows, 1, 0, e->streams[stream], parameters, NULL);
-    call->first_block += blocks;
-}
-
-static bool is_gap(const uint8_t *at)
-{
-    return at[0] == PATTERN && memcmp(at, at + 1, GAP - 1) == 0;
-}
-
-static struct gpu_buffers buffers_of(struct launcher *l, uint32_t stream)
-{
-    struct gpu_engine *e = l->engine;
-    struct gpu_buffers b = {.driver = &e->driver,
-                            .error = &e->error,
-                            .function = e->function,
-                            .stream = e->streams[stream],
-                            .launch = &l->plan.launch,
-                            .memory = stream_memory(e, stream),
-                            .marks = e->memory,
-                            .size = e->stream_bytes,
-                            .ends = e->places};
-    for (uint32_t i = 0; i < l->plan.launch.count; i++) {
-        b.given[i] = l->inputs[i] ? e->memory + e->starts[i] : NULL;
-        b.on_host[i] = l->inputs[i];
+    for (uint32_t i = 0; i < l->step.launch.count; i++) {
+        const struct kernel_argument *a = &l->step.launch.arguments[i];
+        struct launcher_memory *m = l->wholes[i];
+        if (!m || m->size + GPU_SLACK < a->value + 8) continue;
+        const uint64_t zeros = m->size > a->value ? m->size - a->value : 0;
+        if (!gpu_copy_use(l, m, zeros)) return false;
+        if (a->kind == KERNEL_INPUT || (uintptr_t)(m->on_gpu + zeros) % 8 == 0) engine.inputs[i] = m->on_gpu + zeros;
     }
-    return b;
-}
-
-static bool end_part(struct launcher *l, uint32_t stream, uint32_t part, uint64_t took_us)
-{
-    struct gpu_engine *e = l->engine;
-    void *buffers[KERNEL_PARAMETERS_MAX] = {0};
-    const struct gpu_buffers on_gpu = buffers_of(l, stream);
-    gpu_buffers_fetch(&on_gpu, l, e->copy);
-    if (CALL(e, stream_wait, e->streams[stream])) return fail(l, "the kernel failed on the GPU");
-    if (!is_gap(e->copy)) return launcher_fail(l, "the kernel accessed memory outside its buffers");
-    for (uint32_t i = 0; i < l->plan.launch.count; i++) {
-        const uint64_t size = size_in_stream(&l->plan, i, launcher_blocks(&l->plan, part));
-        if (!size) continue;
-        buffers[i] = e->copy + e->places[i] - size;
-        if (!is_gap(e->copy + e->places[i]))
-            return launcher_fail(l, "the kernel accessed memory outside its buffers: past the end of '%s'",
-                                 l->plan.launch.arguments[i].name);
-    }
-    return launcher_answer_part(l, part, took_us, buffers);
-}
-
-static uint32_t run(struct launcher *l, uint32_t part, uint32_t most)
-{
-    struct gpu_engine *e = l->engine;
-    struct kernel_call calls[STREAMS_MAX];
-    const uint64_t began_us = launcher_now_us();
-    uint32_t count = e->window.blocks / launcher_blocks_most(&l->plan);
-    if (count > most) count = most;
-    count = !count ? 1 : count < e->stream_count ? count : e->stream_count;
-    for (uint32_t s = 0; s < count; s++) calls[s] = begin_part(l, s, part + s);
-    for (bool more = true; more && !e->error;) {  // several parts fit the window, so they take one round
-        const uint64_t round_us = launcher_now_us();
-        const uint32_t window = e->window.blocks ? e->window.blocks : 1;
-        uint32_t launched = 0;
-        for (uint32_t s = 0; s < count; s++) {
-            const uint32_t left = launcher_first_block(&l->plan, part + s + 1) - calls[s].first_block;
-            more = left > window;
-            launch(l, s, &calls[s], more ? window : left);
-            launched += more ? window : left;
-        }
-        for (uint32_t s = 0; s < count; s++) CALL(e, stream_wait, e->streams[s]);
-        launcher_window_update(&e->window, launched, launcher_now_us() - round_us);
-        if (more) launcher_answer_alive(l);
-    }
-    const uint64_t took_us = (launcher_now_us() - began_us) / count;
-    for (uint32_t s = 0; s < count; s++)
-        if (!end_part(l, s, part + s, took_us)) return 0;
-    return count;
-}
-
-// ---- opening ----
-
-// A peer may be measuring a GPU in exclusive mode, and closes it afterwards.
-static int hold_context(const struct driver *d, void **context, int device)
-{
-    int error = d->context_hold(context, device);
-    for (int waited_ms = 0; error == UNAVAILABLE && waited_ms < UNAVAILABLE_MS; waited_ms += AGAIN_MS) {
-        nanosleep(&(struct timespec){.tv_nsec = AGAIN_MS * 1000000L}, NULL);
-        error = d->context_hold(context, device);
-    }
-    return error;
-}
-
-// The sandbox may hide other GPUs, so only the address tells which one is meant.
-static bool select_device(struct launcher *l, const char *pci)
-{
-    struct gpu_engine *e = l->engine;
-    int count = 0, device = 0;
-    char address[16] = "";
-    void *context = NULL;
-    CALL(e, count, &count);
-    for (int i = 0; i < count && strcasecmp(address, pci) != 0 && !CALL(e, get, &device, i); i++)
-        CALL(e, pci, address, sizeof address, device);
-    if (!e->error && strcasecmp(address, pci) != 0) return launcher_fail(l, "isn't visible in the sandbox");
-    if (e->driver.amd) {
-        if (!CALL(e, device_set, device)) (void)e->driver.device_flags(DEVICE_SLEEPS);
-    } else {
-        (void)e->driver.context_flags(device, DEVICE_SLEEPS);
-        if (!e->error) e->error = hold_context(&e->driver, &context, device);
-        if (e->error == UNAVAILABLE) return launcher_fail(l, "is in exclusive mode, and another process has it");
-        CALL(e, context_set, context);
-    }
-    return !e->error || fail(l, "can't be opened");
-}
-
-// The driver gets a copy: AMD's mustn't lie in a mapped file (gpu_device.c), and NVIDIA's must end with a zero byte.
-void *launcher_gpu_load(struct launcher *l, enum kernel_vendor vendor, void **module)
-{
-    struct gpu_engine *e = l->engine;
-    for (uint32_t i = 0; i < KERNEL_TARGETS; i++) {
-        const uint32_t row = vendor == KERNEL_NVIDIA ? i : KERNEL_TARGETS - 1 - i;  // the best first
-        const struct kernel_image *image = kernel_bundle_image(&l->bundle, kernel_targets_of(vendor) & 1u << row);
-        uint8_t *copy = image ? kernel_memory_map((image->code.size + PAGE) / PAGE * PAGE, false) : NULL;
-        if (!copy) continue;
-        memcpy(copy, image->code.data, image->code.size);
-        e->error = 0;
-        if (!CALL(e, module_open, module, copy) && !CALL(e, function, &e->function, *module, KERNEL_ENTRY))
-            return e->function;
-    }
-    if (e->error)
-        fail(l, "takes none of the kernel's images");
-    else
-        launcher_fail(l, "got no image; run the kernel again");
-    return NULL;
-}
-
-static uint64_t round_up(uint64_t size, uint64_t unit)
-{
-    return (size + unit - 1) / unit * unit;
-}
-
-static void lay_out(struct launcher *l)
-{
-    struct gpu_engine *e = l->engine;
-    e->input_bytes = GPU_ARRAY_MARKS;
-    e->stream_bytes = GAP;
-    for (uint32_t i = 0; i < l->plan.launch.count; i++) {
-        const struct kernel_argument *a = &l->plan.launch.arguments[i];
-        const uint64_t size = size_in_stream(&l->plan, i, launcher_blocks_most(&l->plan));
-        e->starts[i] = e->input_bytes;
-        e->places[i] = e->stream_bytes + size;
-        if (kernel_is_sent(a)) e->input_bytes += round_up(a->value, ALIGNMENT);
-        if (size) e->stream_bytes += round_up(size + GAP, ALIGNMENT);
-    }
-    const uint64_t streams = STREAMS_BYTES / e->stream_bytes;
-    e->stream_count = !streams ? 1 : streams < STREAMS_MAX ? (uint32_t)streams : STREAMS_MAX;
-}
-
-static bool fill_memory(struct launcher *l)
-{
-    struct gpu_engine *e = l->engine;
-    const uint64_t size = round_up(e->input_bytes + e->stream_count * e->stream_bytes, PAGE);
-    void *memory = NULL;
-    struct gpu_stage stage = {0};
-    e->neutral = malloc(e->stream_bytes);
-    e->copy = malloc(e->stream_bytes);
-    if (!e->neutral || !e->copy) return launcher_fail(l, "lends too little memory for a part's buffers");
-    if (CALL(e, alloc, &memory, size)) return fail(l, "has too little memory for the kernel's buffers");
-    e->memory = memory;
-    for (uint32_t s = 0; s < e->stream_count; s++)
-        if (!e->streams[s]) CALL(e, stream_open, &e->streams[s], STREAM_APART);
-    CALL(e, set, e->memory, 0, size, e->streams[0]);
-    CALL(e, set, stream_memory(e, 0), PATTERN, e->stream_count * e->stream_bytes, e->streams[0]);
-    for (uint32_t i = 0; i < l->plan.launch.count; i++) {
-        const struct kernel_argument *a = &l->plan.launch.arguments[i];
-        const uint64_t total = kernel_is_total(a) ? size_in_stream(&l->plan, i, 0) : 0;
-        if (total) kernel_buffer_reset(&l->plan.launch, i, 0, e->neutral + e->places[i] - total);
-        if (kernel_is_sent(a) && !e->error)
-            e->error =
-                gpu_stage_upload(&stage, &e->driver, e->streams[0], e->memory + e->starts[i], l->inputs[i], a->value);
-    }
-    CALL(e, stream_wait, e->streams[0]);
-    for (uint32_t s = 0; s < e->stream_count; s++) {
-        const struct gpu_buffers buffers = buffers_of(l, s);
-        gpu_arrays_reset(&buffers);
-    }
-    if (e->error) return fail(l, "can't take the kernel's inputs");
-    gpu_stage_close(&stage, &e->driver);
     return true;
 }
 
-// Copies the __constant__ arguments to their variables (hip/user/buffers.h).
-static bool fill_symbols(struct launcher *l)
+static bool is_in_work(const struct launcher *l, uint32_t argument)
 {
-    struct gpu_engine *e = l->engine;
-    const struct kernel_signature *s = &l->bundle.signature;
-    if (!s->count || !s->parameters[s->count - 1].symbol) return true;
-    struct kernel_call call = begin_part(l, 0, 0);
-    call.blocks = 0;
-    launch(l, 0, &call, 1);
-    return !CALL(e, stream_wait, e->streams[0]) || fail(l, "can't take the kernel's constants");
+    return kernel_is_sent(&l->step.launch.arguments[argument]) && !(l->step.split >> argument & 1) &&
+           !engine.inputs[argument];
 }
 
-static bool bind(struct launcher *l)
+static bool reserve(struct launcher *l, uint64_t size, uint64_t copy_size)
 {
-    struct gpu_engine *e = l->engine;
-    if (e->memory) CALL(e, free, e->memory);
-    free(e->neutral);
-    free(e->copy);
-    lay_out(l);
-    return fill_memory(l) && fill_symbols(l);
+    if (!engine.work || size > engine.work->block.size) {
+        gpu_slab_release(l, engine.work);
+        engine.work = gpu_slab_open(l, size);
+    }
+    if (copy_size >= engine.copy_size) {
+        free(engine.copy);
+        engine.copy = malloc(engine.copy_size = copy_size + 1);
+    }
+    return engine.work && engine.copy;
+}
+
+static struct kernel_call call_of(const struct launcher *l, uint32_t first, uint32_t slot, uint64_t *addresses)
+{
+    for (uint32_t i = 0; i < l->step.launch.count; i++)
+        if (engine.totals.begins[i])
+            addresses[i] = (uintptr_t)engine.totals.at + slot * engine.totals.size + engine.totals.begins[i];
+    return kernel_call_of(&l->step.launch, first, addresses);
+}
+
+static uint8_t *table_of(uint32_t argument, uint32_t slot)
+{
+    return engine.tables + 8 * ((uint64_t)argument * engine.totals.count + slot);
+}
+
+static void fill_tables(struct launcher *l)
+{
+    uint64_t addresses[KERNEL_PARAMETERS_MAX] = {0}, table[LAUNCHER_CALL_PARTS];
+    for (uint32_t i = 0; i < l->step.launch.count && engine.totals.count > 1; i++) {
+        if (!engine.totals.begins[i]) continue;
+        for (uint32_t slot = 0; slot < engine.totals.count; slot++)
+            table[slot] = call_of(l, 0, slot, addresses).values[i];
+        gpu_session_upload(&l->gpu, table_of(i, 0), table, 8 * (uint64_t)engine.totals.count);
+    }
+}
+
+static bool open_call(struct launcher *l)
+{
+    const struct kernel_launch *launch = &l->step.launch;
+    const uint32_t parts = l->count ? l->count : 1;
+    uint64_t size = GPU_ARRAY_MARKS, out_bytes = 0, array_bytes = 0;
+    memset(engine.inputs, 0, sizeof engine.inputs);
+    gpu_copies_begin_round();
+    if (!use_wholes(l)) return false;
+    for (uint32_t i = 0; i < launch->count; i++) {
+        const uint64_t bytes = kernel_buffer_size(launch, i, launcher_step_blocks_most(&l->step));
+        if (is_in_work(l, i)) size += aligned(bytes + 8);
+        if (launch->arguments[i].kind == KERNEL_OUT) out_bytes += bytes;
+        if (kernel_is_array(&launch->arguments[i]) && bytes > array_bytes) array_bytes = bytes;
+    }
+    engine.totals = lay_out(launch, kernel_is_total);
+    engine.arrays = lay_out(launch, kernel_is_array);
+    engine.round_most = count_within(ROUND_BYTES, out_bytes, parts);
+    if (l->parts_have_totals) engine.round_most = count_within(SLOTS_BYTES, engine.totals.size, engine.round_most);
+    engine.totals.count = l->parts_have_totals ? engine.round_most : 1;
+    engine.arrays.count = count_within(ROUND_BYTES, engine.arrays.size, parts < GPU_STREAMS ? parts : GPU_STREAMS);
+    engine.arrays_reset = engine.gathered = 0;
+    const uint64_t tables = aligned(8 * (uint64_t)launch->count * engine.totals.count);
+    const uint64_t slots = engine.totals.count * engine.totals.size;
+    const uint64_t slabs = aligned(engine.round_most * out_bytes + launch->count * (uint64_t)(2 * GAP + GPU_SLACK));
+    if (!reserve(l, size + tables + slots + engine.arrays.count * engine.arrays.size, slots + slabs + array_bytes))
+        return false;
+    engine.array_copy = engine.copy + slots + slabs;
+    engine.tables = engine.work->block.at + GPU_ARRAY_MARKS;
+    for (uint32_t i = 0; i < launch->count; i++) {
+        if (!is_in_work(l, i)) continue;
+        gpu_session_upload(&l->gpu, engine.inputs[i] = engine.tables, l->buffers[i], launch->arguments[i].value);
+        engine.tables += aligned(launch->arguments[i].value + 8);
+    }
+    engine.totals.at = engine.tables + tables;
+    engine.arrays.at = engine.totals.at + slots;
+    fill_tables(l);
+    return !l->gpu.error;
+}
+
+static void reset_totals(struct launcher *l, uint32_t slots)
+{
+    const struct region *r = &engine.totals;
+    memset(engine.copy, PATTERN, r->size);
+    for (uint32_t i = 0; i < l->step.launch.count; i++)
+        if (r->begins[i]) kernel_buffer_reset(&l->step.launch, i, 0, engine.copy + r->begins[i]);
+    for (uint32_t slot = 1; slot < slots; slot++) memcpy(engine.copy + slot * r->size, engine.copy, r->size);
+    gpu_session_upload(&l->gpu, r->at, engine.copy, slots * r->size);
+}
+
+static struct gpu_array array_of(uint32_t stream, uint32_t argument)
+{
+    return (struct gpu_array){argument, engine.arrays.at + stream * engine.arrays.size + engine.arrays.begins[argument],
+                              engine.inputs[argument], engine.work->block.at};
+}
+
+// Makes the arrays of the next stream as they are given. Parts leave them so.
+static void reset_arrays(struct launcher *l)
+{
+    const uint32_t stream = engine.arrays_reset++;
+    GPU_CALL(&l->gpu, set, engine.arrays.at + stream * engine.arrays.size, PATTERN, engine.arrays.size,
+             l->gpu.streams[0]);
+    for (uint32_t i = 0; i < l->step.launch.count; i++) {
+        const struct gpu_array a = array_of(stream, i);
+        if (engine.arrays.begins[i])
+            gpu_array_restore(l, &a, (struct kernel_range){0, kernel_buffer_size(&l->step.launch, i, 0)});
+    }
+}
+
+// ---- forming a round ----
+
+static uint32_t first_block_of(const struct launcher *l, const struct group *g)
+{
+    return launcher_step_first_block(&l->step, l->parts[g->first].number);
+}
+
+static uint32_t blocks_of(const struct launcher *l, const struct group *g)
+{
+    return launcher_step_first_block(&l->step, l->parts[g->first].number + g->count) - first_block_of(l, g);
+}
+
+static void find_reach(const struct launcher *l, const struct launcher_part *part, struct kernel_reach *reach)
+{
+    static const uint64_t nowhere[KERNEL_PARAMETERS_MAX];
+    if (!engine.arrays.size) return;
+    const struct kernel_call call =
+        kernel_call_of(&l->step.launch, launcher_step_first_block(&l->step, part->number), nowhere);
+    kernel_reach_find(reach, &l->bundle, &call, launcher_step_blocks(&l->step, part->number));
+}
+
+// Whether one launch of so many blocks can give each part its own totals (hip/user/buffers.h).
+static bool tells_parts_apart(const struct launcher *l, uint32_t blocks)
+{
+    const struct kernel_launch *launch = &l->step.launch;
+    const uint32_t tabled = l->bundle.tabled;
+    bool fits = tabled && launch->count <= KERNEL_VALUE_PARTS &&
+                (uint64_t)blocks * l->step.shards + kernel_launch_blocks(launch) <= UINT32_MAX;
+    for (uint32_t i = 0; i < launch->count; i++) fits &= !(tabled >> i & 1) || engine.totals.begins[i];
+    return fits;
+}
+
+static bool may_join(const struct launcher *l, const struct group *g, const struct kernel_reach *reach)
+{
+    const struct launcher_part *part = &l->parts[g->first + g->count], *last = part - 1;
+    bool joins = part->number == last->number + 1 && !engine.is_careful;
+    if (joins && l->parts_have_totals && engine.totals.size)
+        joins = tells_parts_apart(l, blocks_of(l, g) + launcher_step_blocks(&l->step, part->number));
+    for (uint32_t i = 0; i < l->step.launch.count && joins; i++) {
+        if (l->step.split >> i & 1)
+            joins = part->memories[i]->on_gpu == last->memories[i]->on_gpu + last->memories[i]->size;
+        if (!engine.arrays.begins[i]) continue;
+        const struct kernel_range r = gpu_array_reach(l, i, reach, false);
+        joins = r.begin == r.end || r.begin >= g->reached[i];
+    }
+    return joins;
+}
+
+// Uploads what the part lacks. False: the GPU is full.
+static bool use_rows(struct launcher *l, uint32_t index)
+{
+    if (!l->step.split) return true;
+    if (l->code->probes < PROBES) l->code->probes++, launcher_cpu_probe(l, &l->parts[index]);
+    if (index >= engine.gathered) engine.gathered = gpu_copies_gather(l, index);
+    for (uint32_t i = 0; i < l->step.launch.count; i++)
+        if (l->step.split >> i & 1 && !gpu_copy_use(l, l->parts[index].memories[i], 0)) return false;
+    return true;
+}
+
+static void form_groups(struct launcher *l, uint32_t most)
+{
+    static struct kernel_reach reach;
+    uint64_t blocks = 0;
+    engine.group_count = 0;
+    for (uint32_t index = l->ran; index < l->count && index - l->ran < most; index++) {
+        blocks += launcher_step_blocks(&l->step, l->parts[index].number);
+        if ((index > l->ran && blocks > l->code->gpu.window.blocks) || !use_rows(l, index)) return;
+        find_reach(l, &l->parts[index], &reach);
+        if (!engine.group_count || !may_join(l, &engine.groups[engine.group_count - 1], &reach)) {
+            if (engine.group_count == engine.arrays.count) return;
+            engine.groups[engine.group_count++] = (struct group){.first = index};
+        }
+        struct group *g = &engine.groups[engine.group_count - 1];
+        g->count++;
+        for (uint32_t i = 0; i < l->step.launch.count; i++) {
+            const uint64_t end = engine.arrays.begins[i] ? gpu_array_reach(l, i, &reach, false).end : 0;
+            if (end > g->reached[i]) g->reached[i] = end;
+        }
+    }
+}
+
+// Makes the group's `out` and its call. False: the GPU is full.
+static bool open_group(struct launcher *l, uint32_t stream)
+{
+    const struct launcher_step *s = &l->step;
+    struct group *g = &engine.groups[stream];
+    const struct launcher_part *part = &l->parts[g->first];
+    const uint32_t first = first_block_of(l, g), slot = l->parts_have_totals ? g->first - l->ran : 0;
+    uint64_t addresses[KERNEL_PARAMETERS_MAX] = {0};
+    if (engine.arrays.size && stream == engine.arrays_reset) reset_arrays(l);
+    for (uint32_t i = 0; i < s->launch.count; i++) {
+        addresses[i] = (uintptr_t)(engine.arrays.begins[i] ? array_of(stream, i).at : engine.inputs[i]);
+        if (s->split >> i & 1)
+            addresses[i] = (uintptr_t)part->memories[i]->on_gpu - launcher_step_offset(s, i, part->number);
+        if (s->launch.arguments[i].kind != KERNEL_OUT) continue;
+        const uint64_t size = kernel_buffer_size(&s->launch, i, blocks_of(l, g));
+        if (!(g->outs[i] = gpu_slab_open(l, size + 2 * (uint64_t)GAP))) return false;
+        for (uint64_t at = 0; at <= GAP + size; at += GAP + size)
+            GPU_CALL(&l->gpu, set, g->outs[i]->block.at + at, PATTERN, GAP, l->gpu.streams[0]);
+        addresses[i] = (uintptr_t)g->outs[i]->block.at + GAP;
+    }
+    struct kernel_call *call = &engine.calls[stream];
+    *call = call_of(l, first, slot, addresses);
+    engine.ends[stream] = first + blocks_of(l, g);
+    if (!l->parts_have_totals || !engine.totals.size || g->count == 1) return true;
+    call->values[KERNEL_VALUE_PARTS] = s->shards | (((uint64_t)first + 1) * s->shards - 1) % call->blocks << 32;
+    for (uint32_t i = 0; i < s->launch.count; i++)
+        if (l->bundle.tabled >> i & 1) call->values[i] = (uintptr_t)table_of(i, slot);
+    return true;
+}
+
+static void close_groups(struct launcher *l)
+{
+    for (const struct group *g = engine.groups; g < engine.groups + engine.group_count; g++)
+        for (uint32_t i = 0; i < l->step.launch.count; i++) gpu_slab_release(l, g->outs[i]);
+}
+
+// Returns the round's parts; fewer while the GPU has no room for their `out`. 0: not even for one.
+static uint32_t open_round(struct launcher *l)
+{
+    for (uint32_t most = engine.round_most; most && !l->gpu.error; most /= 2) {
+        uint32_t opened = 0, parts = 0;
+        gpu_copies_begin_round();
+        (void)use_wholes(l);
+        form_groups(l, most);
+        while (opened < engine.group_count && open_group(l, opened)) parts += engine.groups[opened++].count;
+        if (opened == engine.group_count) return parts;
+        close_groups(l);
+    }
+    return 0;
+}
+
+// ---- a round's results ----
+
+static enum launcher_end refuse(struct launcher *l)
+{
+    const char *what =
+        l->gpu.error ? "can't take the kernel's inputs" : "has too little memory for the kernel's buffers";
+    (void)gpu_session_fail(&l->gpu, what, l->why);
+    return LAUNCHER_REFUSED;
+}
+
+static enum launcher_end fault(struct launcher *l)
+{
+    (void)gpu_session_fail(&l->gpu, "the kernel failed on the GPU", l->why);
+    return LAUNCHER_FAULTED;
+}
+
+// `argument`: whose end lies in front of the gap; else the launch's count.
+static bool check_gap(struct launcher *l, const uint8_t *at, uint32_t argument)
+{
+    const bool is_named = argument < l->step.launch.count;
+    return (at[0] == PATTERN && memcmp(at, at + 1, GAP - 1) == 0) ||
+           launcher_fail(l, "the kernel accessed memory outside its buffers%s%s%s",
+                         is_named ? ": past the end of '" : "", is_named ? l->step.launch.arguments[argument].name : "",
+                         is_named ? "'" : "");
+}
+
+// Checks a fetched slot, and points `buffers` to its totals.
+static bool check_slot(struct launcher *l, uint32_t slot, void **buffers)
+{
+    uint8_t *at = engine.copy + slot * engine.totals.size;
+    for (uint32_t i = 0; i < l->step.launch.count; i++) {
+        if (!engine.totals.begins[i]) continue;
+        buffers[i] = at + engine.totals.begins[i];
+        if (!check_gap(l, at + engine.totals.begins[i] + kernel_buffer_size(&l->step.launch, i, 0), i)) return false;
+    }
+    return !engine.totals.size || check_gap(l, at, l->step.launch.count);
+}
+
+static bool fetch(struct launcher *l, void *to, const void *from, uint64_t size)
+{
+    if (!size) return true;
+    GPU_CALL(&l->gpu, download, to, from, size, l->gpu.streams[0]);
+    return gpu_session_wait(&l->gpu) || !fault(l);
+}
+
+// Fetches the group's `out`, to which `outs` then point, and checks the gaps around these and its arrays.
+static bool fetch_group(struct launcher *l, uint32_t stream, uint8_t **outs)
+{
+    const struct kernel_launch *launch = &l->step.launch;
+    const struct group *g = &engine.groups[stream];
+    uint8_t *at = engine.copy + engine.totals.count * engine.totals.size, gap[GAP];
+    bool is_sound = true;
+    for (uint32_t i = 0; i < launch->count && is_sound; i++) {
+        const uint64_t size = kernel_buffer_size(launch, i, blocks_of(l, g));
+        if (engine.arrays.begins[i]) {
+            const uint8_t *array = array_of(stream, i).at;
+            is_sound = fetch(l, gap, array - GAP, GAP) && check_gap(l, gap, launch->count) &&
+                       fetch(l, gap, array + size, GAP) && check_gap(l, gap, i);
+        } else if (g->outs[i]) {
+            is_sound = fetch(l, at, g->outs[i]->block.at, g->outs[i]->block.size) && check_gap(l, at, launch->count) &&
+                       check_gap(l, at + GAP + size, i);
+            outs[i] = at + GAP;
+            at += aligned(g->outs[i]->block.size);
+        }
+    }
+    return is_sound;
+}
+
+// Leaves an output on the GPU, unless the host's copy differs: its NaNs are canonical.
+static void keep_out(struct launcher *l, const struct group *g, uint32_t index, uint32_t argument, uint8_t *elements,
+                     uint64_t offset)
+{
+    struct launcher_memory *m = l->parts[index].memories[argument];
+    uint8_t *at = g->outs[argument]->block.at + GAP + offset;
+    if (index + 1 == g->first + g->count) GPU_CALL(&l->gpu, set, at + m->size, 0, GPU_SLACK, l->gpu.streams[0]);
+    if (!kernel_nans_make_canonical(l->step.launch.arguments[argument].type, elements, m->size))
+        gpu_copy_adopt(l, m, g->outs[argument], at);
+}
+
+static enum launcher_end deliver_group(struct launcher *l, uint32_t stream, uint32_t round_first, uint64_t took_us)
+{
+    static struct kernel_reach reach;
+    const struct launcher_step *s = &l->step;
+    const struct group *g = &engine.groups[stream];
+    uint8_t *outs[KERNEL_PARAMETERS_MAX] = {0};
+    if (!fetch_group(l, stream, outs)) return LAUNCHER_FAULTED;
+    for (uint32_t index = g->first; index < g->first + g->count; index++, l->ran++) {
+        const struct launcher_part *part = &l->parts[index];
+        const uint32_t before = launcher_step_first_block(s, part->number) - first_block_of(l, g);
+        void *buffers[KERNEL_PARAMETERS_MAX] = {0};
+        if (l->parts_have_totals && !check_slot(l, index - round_first, buffers)) return LAUNCHER_FAULTED;
+        find_reach(l, part, &reach);
+        for (uint32_t i = 0; i < s->launch.count; i++) {
+            const struct gpu_array a = array_of(stream, i);
+            const uint64_t offset = kernel_buffer_size(&s->launch, i, before);
+            if (engine.arrays.begins[i])
+                gpu_array_take_changes(l, &a, gpu_array_reach(l, i, &reach, true), engine.array_copy);
+            if (outs[i]) buffers[i] = outs[i] + offset;
+            if (outs[i] && part->memories[i]) keep_out(l, g, index, i, buffers[i], offset);
+        }
+        if (l->gpu.error) return fault(l);
+        if (!l->deliver(l, part, took_us, buffers)) return LAUNCHER_REFUSED;
+    }
+    return LAUNCHER_RAN;
+}
+
+static enum launcher_end run_round(struct launcher *l)
+{
+    const uint32_t first = l->ran, parts = open_round(l);
+    if (parts && (l->parts_have_totals || !first)) reset_totals(l, l->parts_have_totals ? parts : 1);
+    if (parts && !first) gpu_module_fill(&l->gpu, &l->code->gpu, &l->bundle.signature, engine.calls[0]);
+    if (!parts || !gpu_session_wait(&l->gpu)) return refuse(l);
+    if (!first) launcher_answer_alive(l);
+    const uint64_t began_us = launcher_now_us();
+    while (gpu_module_run_slice(&l->gpu, &l->code->gpu, engine.calls, engine.ends, engine.group_count))
+        launcher_answer_alive(l);
+    const uint64_t took_us = launcher_now_us() - began_us;
+    l->took_us += took_us;
+    if (l->gpu.error) return fault(l);
+    if (l->parts_have_totals && !fetch(l, engine.copy, engine.totals.at, parts * engine.totals.size))
+        return LAUNCHER_FAULTED;
+    enum launcher_end end = LAUNCHER_RAN;
+    bool is_shared = false;  // the fault lies somewhere in a group of several parts
+    for (uint32_t stream = 0; stream < engine.group_count && !end; stream++) {
+        end = deliver_group(l, stream, first, took_us / parts);
+        is_shared = end == LAUNCHER_FAULTED && !l->gpu.error && engine.groups[stream].count > 1;
+    }
+    close_groups(l);
+    if (!is_shared || !l->parts_have_totals) return end;
+    engine.is_careful = true;
+    engine.arrays_reset = 0;
+    return LAUNCHER_RAN;
+}
+
+enum launcher_end launcher_gpu_run(struct launcher *l)
+{
+    void *totals[KERNEL_PARAMETERS_MAX] = {0};
+    if (!l->gpu.vendor && !gpu_session_open(&l->gpu, l->device, l->pci, l->why)) return LAUNCHER_REFUSED;
+    if (!l->code->gpu.function && !gpu_module_open(&l->gpu, &l->code->gpu, &l->bundle, l->why)) return LAUNCHER_REFUSED;
+    if (!open_call(l) || (!l->count && !gpu_session_wait(&l->gpu))) return refuse(l);
+    const uint64_t due_us = launcher_now_us() + l->limit_us;
+    while (l->ran < l->count && (!l->ran || launcher_now_us() < due_us)) {
+        const enum launcher_end end = run_round(l);
+        if (end) return end;
+    }
+    if (l->parts_have_totals) return LAUNCHER_RAN;
+    if (!fetch(l, engine.copy, engine.totals.at, engine.totals.size) || !check_slot(l, 0, totals))
+        return LAUNCHER_FAULTED;
+    for (uint32_t i = 0; i < l->step.launch.count; i++)
+        if (totals[i]) memcpy(l->buffers[i], totals[i], kernel_buffer_size(&l->step.launch, i, 0));
+    return LAUNCHER_RAN;
 }
 
 uint64_t launcher_gpu_memory(const struct launcher_plan *plan)
 {
-    // Room for either driver with its compiler, and for the staging buffer. It isn't measured on hardware.
+    // Room for either driver with its compiler, the staging buffer and a round's results. It isn't measured on hardware.
     const uint64_t driver = UINT64_C(2) << 30;
     uint64_t bytes = driver + launcher_changes_most(&plan->launch);
     for (uint32_t i = 0; i < plan->launch.count; i++) {
-        bytes +=
-            (kernel_is_array(&plan->launch.arguments[i]) ? 1 : 2) * size_in_stream(plan, i, launcher_blocks_most(plan));
-        if (kernel_is_sent(&plan->launch.arguments[i])) bytes += plan->launch.arguments[i].value;
+        const uint64_t size = kernel_buffer_size(&plan->launch, i, launcher_blocks_most(plan));
+        bytes += plan->launch.arguments[i].kind == KERNEL_INOUT ? 2 * size : size;
     }
     return bytes;
-}
-
-const struct driver *launcher_gpu_attach(struct launcher *l, enum kernel_vendor vendor, const char *pci)
-{
-    static struct gpu_engine e;
-    l->engine = &e;
-    if (!driver_open(vendor == KERNEL_AMD, &e.driver, l->why, sizeof l->why))
-        return select_device(l, pci) ? &e.driver : NULL;
-    if (!l->why[0]) launcher_fail(l, "isn't found by its driver in the sandbox");
-    return NULL;
-}
-
-bool launcher_gpu_open(struct launcher *l, enum kernel_vendor vendor, const char *pci, bool short_launches)
-{
-    void *module;
-    if (!launcher_gpu_attach(l, vendor, pci)) return false;
-    ((struct gpu_engine *)l->engine)->window.short_launches = short_launches;
-    l->bind = bind;
-    l->run = run;
-    return launcher_gpu_load(l, vendor, &module);
 }

@@ -1,77 +1,68 @@
 #include "hip/launcher/gpu_arrays.h"
 
+#include <string.h>
+
 enum {
     CHUNK_LEAST = 4096,
     SCAN_WORDS = 64,  // of a thread, unless the array needs more than SCAN_BLOCKS
     SCAN_BLOCKS = 1 << 16,
 };
 
-#define CALL(b, function, ...) (*(b)->error = *(b)->error ? *(b)->error : (b)->driver->function(__VA_ARGS__))
-
-static uint64_t start_of(const struct gpu_buffers *b, uint32_t argument)
+struct kernel_range gpu_array_reach(const struct launcher *l, uint32_t argument, const struct kernel_reach *reach,
+                                    bool written)
 {
-    return b->ends[argument] - kernel_buffer_size(b->launch, argument, 0);
+    const uint64_t size = kernel_buffer_size(&l->step.launch, argument, 0);
+    const uint64_t element = kernel_element_size(&l->step.launch.arguments[argument]);
+    struct kernel_range r = kernel_ranges_hull((struct kernel_range){0}, &reach->written[argument], size);
+    if (!written) r = kernel_ranges_hull(r, &reach->read[argument], size);
+    const uint64_t end = (r.end + element - 1) / element * element;
+    return (struct kernel_range){r.begin / element * element, end < size ? end : size};
 }
 
-static void restore(const struct gpu_buffers *b, uint32_t argument, uint64_t begin, uint64_t end)
+void gpu_array_restore(struct launcher *l, const struct gpu_array *a, struct kernel_range r)
 {
-    uint8_t *at = b->memory + start_of(b, argument) + begin;
-    if (b->given[argument])
-        CALL(b, copy, at, b->given[argument] + begin, end - begin, b->stream);
+    if (a->given)
+        GPU_CALL(&l->gpu, copy, a->at + r.begin, a->given + r.begin, r.end - r.begin, l->gpu.streams[0]);
     else
-        CALL(b, set, at, 0, end - begin, b->stream);
+        GPU_CALL(&l->gpu, set, a->at + r.begin, 0, r.end - r.begin, l->gpu.streams[0]);
 }
 
-void gpu_arrays_reset(const struct gpu_buffers *b)
+// The last word may reach beyond the array, which at worst marks its chunk.
+static void mark_chunks(struct launcher *l, const struct gpu_array *a, struct kernel_range r, uint64_t chunk,
+                        uint8_t marks[GPU_ARRAY_MARKS])
 {
-    for (uint32_t i = 0; i < b->launch->count; i++)
-        if (kernel_is_array(&b->launch->arguments[i])) restore(b, i, 0, kernel_buffer_size(b->launch, i, 0));
+    struct gpu_session *g = &l->gpu;
+    const uint64_t words = (r.end - r.begin + 7) / 8;
+    const uint64_t blocks = words / SCAN_WORDS / kernel_launch_threads(&l->step.launch) + 1;
+    const struct kernel_call scan = {.first_block = blocks < SCAN_BLOCKS ? (uint32_t)blocks : SCAN_BLOCKS,
+                                     .values = {(uintptr_t)a->at + r.begin,
+                                                a->given ? (uintptr_t)a->given + r.begin : 0, words,
+                                                (uint64_t)__builtin_ctzll(chunk / 8), (uintptr_t)a->marks}};
+    GPU_CALL(g, set, a->marks, 0, GPU_ARRAY_MARKS, g->streams[0]);
+    gpu_module_launch(g, &l->code->gpu, 0, scan, scan.first_block);
+    GPU_CALL(g, download, marks, a->marks, GPU_ARRAY_MARKS, g->streams[0]);
+    (void)gpu_session_wait(g);
 }
 
-// Returns the bytes of a chunk. The last word may reach beyond the array, which at worst marks its chunk.
-static uint64_t mark_chunks(const struct gpu_buffers *b, uint32_t argument, uint8_t marks[GPU_ARRAY_MARKS])
+void gpu_array_take_changes(struct launcher *l, const struct gpu_array *a, struct kernel_range r, uint8_t *copy)
 {
-    const uint32_t threads = kernel_launch_threads(b->launch), x = b->launch->block_x;
-    const uint64_t size = kernel_buffer_size(b->launch, argument, 0), words = (size + 7) / 8;
-    const uint64_t blocks = words / SCAN_WORDS / threads + 1;
+    const struct kernel_launch *launch = &l->step.launch;
+    const uint64_t share = kernel_buffer_size(launch, a->argument, 0) / l->step.shards;
+    const uint64_t base = r.begin / CHUNK_LEAST * CHUNK_LEAST;  // so that chunks cut no tile
+    uint8_t marks[GPU_ARRAY_MARKS];
     uint64_t chunk = CHUNK_LEAST;
-    while (chunk * GPU_ARRAY_MARKS < size) chunk *= 2;
-    struct kernel_call scan = {.first_block = blocks < SCAN_BLOCKS ? (uint32_t)blocks : SCAN_BLOCKS,
-                               .values = {(uintptr_t)(b->memory + start_of(b, argument)), (uintptr_t)b->given[argument],
-                                          words, (uint64_t)__builtin_ctzll(chunk / 8), (uintptr_t)b->marks}};
-    CALL(b, set, b->marks, 0, GPU_ARRAY_MARKS, b->stream);
-    CALL(b, launch, b->function, scan.first_block, 1, 1, x, threads / x, 1, 0, b->stream, (void *[]){&scan}, NULL);
-    CALL(b, download, marks, b->marks, GPU_ARRAY_MARKS, b->stream);
-    CALL(b, stream_wait, b->stream);
-    return chunk;
-}
-
-static void take_changes(const struct gpu_buffers *b, struct launcher *l, uint32_t argument, uint8_t *copy)
-{
-    uint8_t marks[GPU_ARRAY_MARKS] = {0};
-    const uint64_t size = kernel_buffer_size(b->launch, argument, 0), start = start_of(b, argument);
-    const uint64_t chunk = mark_chunks(b, argument, marks);
-    for (uint64_t k = 0; k * chunk < size; k++) {
-        const uint64_t begin = k * chunk;
+    while (chunk * GPU_ARRAY_MARKS < r.end - base) chunk *= 2;
+    memset(marks, r.begin < r.end, sizeof marks);
+    if (r.end - r.begin > 2 * share + CHUNK_LEAST) mark_chunks(l, a, (struct kernel_range){base, r.end}, chunk, marks);
+    for (uint64_t k = 0; base + k * chunk < r.end; k++) {
+        const uint64_t begin = k ? base + k * chunk : r.begin;
         if (!marks[k]) continue;
-        while (k * chunk < size && marks[k]) k++;
-        const uint64_t end = k * chunk < size ? k * chunk : size;
-        CALL(b, download, copy + start + begin, b->memory + start + begin, end - begin, b->stream);
-        restore(b, argument, begin, end);
-        if (CALL(b, stream_wait, b->stream)) return;
-        kernel_changes_find(&l->changes, b->launch, &l->bundle.signature, argument, copy + start, b->on_host[argument],
-                            begin, end);
+        while (base + k * chunk < r.end && marks[k]) k++;
+        const uint64_t end = base + k * chunk < r.end ? base + k * chunk : r.end;
+        GPU_CALL(&l->gpu, download, copy + begin, a->at + begin, end - begin, l->gpu.streams[0]);
+        gpu_array_restore(l, a, (struct kernel_range){begin, end});
+        if (!gpu_session_wait(&l->gpu)) return;
+        kernel_changes_find(&l->changes, launch, &l->bundle.signature, a->argument, copy,
+                            a->given ? l->buffers[a->argument] : NULL, begin, end);
     }
-}
-
-void gpu_buffers_fetch(const struct gpu_buffers *b, struct launcher *l, uint8_t *copy)
-{
-    uint64_t at = 0;
-    for (uint32_t i = 0; i < b->launch->count; i++) {
-        if (!kernel_is_array(&b->launch->arguments[i])) continue;
-        CALL(b, download, copy + at, b->memory + at, start_of(b, i) - at, b->stream);
-        take_changes(b, l, i, copy);
-        at = b->ends[i];
-    }
-    CALL(b, download, copy + at, b->memory + at, b->size - at, b->stream);
 }

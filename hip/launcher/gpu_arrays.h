@@ -1,30 +1,27 @@
-// Arrays that are written anywhere, in a GPU's memory; inside this folder. Each stream has its own copy of them among
-// its other buffers. After a part the GPU marks the chunks that differ from the given array (hip/user/buffers.h), and
-// only these are fetched and restored. One thread.
+// Arrays that are written anywhere, in a GPU's memory; inside this folder. Each stream has its own copy of them. After a
+// part, only the bytes that it may have written (hip/user/reach.h) are fetched and restored. Where that is much more
+// than its share, the GPU first marks the chunks that differ from the given array (hip/user/buffers.h). One thread.
 #ifndef HIP_LAUNCHER_GPU_ARRAYS_H
 #define HIP_LAUNCHER_GPU_ARRAYS_H
 
-#include "hip/gpu/driver.h"
 #include "hip/launcher/engine.h"
+#include "hip/user/reach.h"
 
 enum { GPU_ARRAY_MARKS = 1024 };  // an array has at most so many chunks
 
-// A stream's buffers. Each array begins at a multiple of 8, and at least 8 bytes follow it.
-struct gpu_buffers {
-    const struct driver *driver;
-    int *error;  // the driver's first one; nothing is called after it
-    void *function, *stream;
-    const struct kernel_launch *launch;
-    uint8_t *memory, *marks;  // on the device: `size` bytes, and GPU_ARRAY_MARKS
-    uint64_t size;
-    // ---- by argument ----
-    const uint64_t *ends;                         // in `memory`
-    const uint8_t *given[KERNEL_PARAMETERS_MAX];  // each inout on the device, aligned likewise ..
-    const void *on_host[KERNEL_PARAMETERS_MAX];   // .. and on the host
+// Both copies begin at a multiple of 8, and at least 8 bytes follow them.
+struct gpu_array {
+    uint32_t argument;
+    uint8_t *at;
+    const uint8_t *given;  // NULL: zeros
+    uint8_t *marks;        // GPU_ARRAY_MARKS bytes
 };
 
-void gpu_arrays_reset(const struct gpu_buffers *b);  // makes them as they are given
-// Adds the arrays' changes to the launcher's, and restores them. All other bytes are in `copy` once the stream is done.
-void gpu_buffers_fetch(const struct gpu_buffers *b, struct launcher *l, uint8_t *copy);
+// The whole elements that the part may read or write, or with `written` those that it may write, as one range.
+struct kernel_range gpu_array_reach(const struct launcher *l, uint32_t argument, const struct kernel_reach *reach,
+                                    bool written);
+void gpu_array_restore(struct launcher *l, const struct gpu_array *a, struct kernel_range range);
+// Adds the changes within the range to the launcher's, and restores them. `copy` has room for the array.
+void gpu_array_take_changes(struct launcher *l, const struct gpu_array *a, struct kernel_range range, uint8_t *copy);
 
 #endif

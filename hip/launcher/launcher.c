@@ -15,9 +15,16 @@
 #include "core/file.h"
 #include "core/text.h"
 #include "hip/facts.h"
-#include "hip/launcher/step_engine.h"
+#include "hip/launcher/engine.h"
 
-enum { GUARD = 1 << 30, STATUS_BROKEN = 1, STATUS_FAULT = 139 };
+enum { GUARD = 16 << 20, FILE_GUARD = 1 << 30, STATUS_BROKEN = 1, STATUS_FAULT = 139 };
+
+// A launcher's files never change, so each is mapped once.
+static struct {
+    struct launcher_plan plan;
+    char text[LAUNCHER_PLAN_TEXT];  // of the plan; "": none is loaded
+    struct launcher_memory bundle, inputs[KERNEL_PARAMETERS_MAX];
+} task;
 
 bool launcher_fail(struct launcher *l, const char *format, ...)
 {
@@ -89,17 +96,17 @@ void launcher_answer_alive(const struct launcher *l)
     put(l, NULL, 0, WARM_NOTE);
 }
 
-bool launcher_answer_part(struct launcher *l, uint32_t part, uint64_t took_us, void *const *buffers)
+static bool answer_part(struct launcher *l, const struct launcher_part *part, uint64_t took_us, void *const *buffers)
 {
     static const uint8_t zeros[8];
     uint8_t head[LAUNCHER_RECORD_HEAD];
     struct writer w = writer_over(head, sizeof head);
     if (l->changes.overflowed) return launcher_fail(l, LAUNCHER_CHANGED_TOO_MUCH);
     write_u64(&w, took_us);
-    write_u64(&w, launcher_record_least(&l->plan, part) - sizeof head + l->changes.size);
+    write_u64(&w, launcher_record_least(&task.plan, part->number) - sizeof head + l->changes.size);
     put(l, head, sizeof head, WARM_PIECE);
-    for (uint32_t i = 0; i < l->plan.launch.count; i++) {
-        const uint64_t size = launcher_buffer_size(&l->plan, i, launcher_blocks(&l->plan, part));
+    for (uint32_t i = 0; i < task.plan.launch.count; i++) {
+        const uint64_t size = launcher_buffer_size(&task.plan, i, launcher_blocks(&task.plan, part->number));
         put(l, buffers[i], size, WARM_PIECE);
         put(l, zeros, -size % 8, WARM_PIECE);
     }
@@ -146,60 +153,60 @@ enum core_err launcher_inputs_pad(const struct kernel_launch *launch, const char
     return err;
 }
 
-// All launchers of a machine share the file's pages. It is read-only, and lies between guards.
-static bool map_file(struct launcher *l, const char *name, struct slice *file)
+// All launchers of a machine share the file's pages.
+bool launcher_memory_map(struct launcher_memory *m, int fd, uint64_t before, uint64_t after)
 {
     struct stat st;
+    if (fstat(fd, &st)) return false;
+    const uint64_t front = GUARD + before + kernel_memory_padding(before);
+    m->size = (uint64_t)st.st_size;
+    m->room_size = front + m->size + after + GUARD;
+    m->room = mmap(NULL, m->room_size, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (m->room == MAP_FAILED) return false;
+    uint8_t *at = (uint8_t *)m->room + front;
+    m->data = at;
+    return !m->size || mmap(at, m->size, PROT_READ, MAP_PRIVATE | MAP_FIXED, fd, 0) != MAP_FAILED;
+}
+
+static bool map_file(struct launcher *l, const char *name, struct launcher_memory *m)
+{
+    if (m->data) return true;
     const int fd = open(name, O_RDONLY | O_CLOEXEC);
-    const bool found = fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode);
-    const size_t size = found ? (size_t)st.st_size : 0;
-    uint8_t *room = mmap(NULL, size + 2 * (size_t)GUARD, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    const bool mapped = found && room != MAP_FAILED &&
-                        (!size || mmap(room + GUARD, size, PROT_READ, MAP_PRIVATE | MAP_FIXED, fd, 0) != MAP_FAILED);
-    if (mapped)
-        *file = (struct slice){room + GUARD, size};
-    else
-        launcher_fail(l, "can't read the kernel's %s: %s", name, strerror(errno));
+    const bool mapped = fd >= 0 && launcher_memory_map(m, fd, FILE_GUARD, FILE_GUARD);
+    if (!mapped) launcher_fail(l, "can't read the kernel's %s: %s", name, strerror(errno));
     if (fd >= 0) close(fd);
     return mapped;
 }
 
-// A launcher's files never change, so each is mapped once.
-static bool open_files(struct launcher *l, const char *plan)
+static bool open_plan(struct launcher *l, const char *text)
 {
-    static struct slice bundle, files[KERNEL_PARAMETERS_MAX];
-    if (!launcher_plan_read(&l->plan, plan)) return launcher_fail(l, "got an invalid launch");
-    if (!bundle.data && !map_file(l, LAUNCHER_BUNDLE, &bundle)) return false;
-    if (kernel_bundle_read(&l->bundle, bundle) || !kernel_launch_fits(&l->plan.launch, &l->bundle.signature))
-        return launcher_fail(l, "got an invalid bundle");
-    for (uint32_t i = 0; i < l->plan.launch.count; i++) {
-        const struct kernel_argument *a = &l->plan.launch.arguments[i];
-        struct slice *file = &files[i];
+    if (!launcher_plan_read(&task.plan, text)) return launcher_fail(l, "got an invalid launch");
+    if (!map_file(l, LAUNCHER_BUNDLE, l->code = &task.bundle)) return false;
+    l->step = (struct launcher_step){.launch = task.plan.launch, .shards = task.plan.parts};
+    l->parts_have_totals = true;
+    l->deliver = answer_part;
+    for (uint32_t i = 0; i < task.plan.launch.count; i++) {
+        const struct kernel_argument *a = &task.plan.launch.arguments[i];
+        struct launcher_memory *m = l->wholes[i] = kernel_is_sent(a) ? &task.inputs[i] : NULL;
         char name[32];
-        l->inputs[i] = NULL;
-        if (!kernel_is_sent(a)) continue;
+        l->buffers[i] = NULL;
+        if (!m) continue;
         snprintf(name, sizeof name, LAUNCHER_INPUT, i);
-        if (!file->data && !map_file(l, name, file)) return false;
-        if (file->size != a->value && file->size != a->value + kernel_memory_padding(a->value))
+        if (!map_file(l, name, m)) return false;
+        if (m->size != a->value && m->size != a->value + kernel_memory_padding(a->value))
             return launcher_fail(l, "got an input '%s' of another size", a->name);
-        l->inputs[i] = file->data + file->size - a->value;
+        l->buffers[i] = (void *)(uintptr_t)(m->data + m->size - a->value);
     }
+    snprintf(task.text, sizeof task.text, "%s", text);
     return true;
-}
-
-static bool open_device(struct launcher *l, const char *device, const char *pci)
-{
-    if (strcmp(device, "cpu") == 0) return launcher_cpu_open(l);
-    const enum kernel_vendor vendor = strncmp(device, "amd", strlen("amd")) == 0 ? KERNEL_AMD : KERNEL_NVIDIA;
-    return launcher_gpu_open(l, vendor, pci, strstr(device, LAUNCHER_SHORT));
 }
 
 // ---- calls ----
 
 // Only the pages that a part fills take memory.
-bool launcher_changes_map(struct launcher *l, const struct kernel_launch *launch)
+static bool map_changes(struct launcher *l)
 {
-    const uint64_t size = launcher_changes_most(launch);
+    const uint64_t size = launcher_changes_most(&l->step.launch);
     if (size <= l->changes.capacity) return true;
     kernel_memory_unmap(l->changes.data, l->changes.capacity);
     uint8_t *memory = kernel_memory_map(size, false);
@@ -207,45 +214,38 @@ bool launcher_changes_map(struct launcher *l, const struct kernel_launch *launch
     return memory || launcher_fail(l, "lends too little memory for the changes of a part");
 }
 
-static bool load_plan(struct launcher *l, const char *plan, const char *device, const char *pci)
+enum launcher_end launcher_run(struct launcher *l)
 {
-    static char loaded[LAUNCHER_PLAN_TEXT];
-    if (l->engine && strcmp(plan, loaded) == 0) return true;
-    snprintf(loaded, sizeof loaded, "%s", plan);
-    return open_files(l, plan) && launcher_changes_map(l, &l->plan.launch) &&
-           (l->engine || open_device(l, device, pci)) && l->bind(l);
+    l->ran = 0;
+    l->took_us = l->uploaded = 0;
+    if (kernel_bundle_read(&l->bundle, (struct slice){l->code->data, l->code->size}) ||
+        !kernel_launch_fits(&l->step.launch, &l->bundle.signature))
+        return launcher_fail(l, "got an invalid bundle"), LAUNCHER_REFUSED;
+    if (!map_changes(l)) return LAUNCHER_REFUSED;
+    return strcmp(l->device, "cpu") == 0 ? launcher_cpu_run(l) : launcher_gpu_run(l);
 }
 
-// Returns 0, or the process's exit status.
-static int run_parts(struct launcher *l, struct slice call, const char *device, const char *pci)
+// Once a plan is loaded, its parts are no longer refused: whatever stops them is their fault.
+static enum launcher_end serve_task(struct launcher *l, struct slice call)
 {
     struct reader r = reader_over(call.data, call.size);
     uint32_t part = read_u32(&r), left = read_u32(&r);
-    if (r.failed || r.at == r.size || call.data[call.size - 1]) return STATUS_BROKEN;
-    if (!load_plan(l, (const char *)call.data + r.at, device, pci)) {
-        put(l, l->why, strlen(l->why), WARM_NOTE);
-        return STATUS_BROKEN;
-    }
-    if (part >= l->plan.parts || left > l->plan.parts - part) return STATUS_BROKEN;
-    for (const uint64_t end_us = launcher_now_us() + LAUNCHER_BATCH_MS * UINT64_C(1000); left;) {
-        const uint32_t ran = l->run(l, part, left);
-        if (!ran) {
-            fprintf(stderr, "%s\n", l->why);
-            return STATUS_FAULT;
-        }
-        part += ran;
-        left = launcher_now_us() < end_us ? left - ran : 0;
+    if (r.failed || r.at == r.size || call.data[call.size - 1])
+        return launcher_fail(l, "got an invalid call"), LAUNCHER_REFUSED;
+    const char *text = (const char *)call.data + r.at;
+    l->count = 0;
+    if ((!l->code || strcmp(text, task.text) != 0) && (!open_plan(l, text) || launcher_run(l))) return LAUNCHER_REFUSED;
+    if (part >= task.plan.parts || left > task.plan.parts - part)
+        return launcher_fail(l, "got an invalid call"), LAUNCHER_REFUSED;
+    const uint64_t due_us = launcher_now_us() + LAUNCHER_BATCH_MS * UINT64_C(1000);
+    for (uint64_t now_us; left && (now_us = launcher_now_us()) < due_us; left -= l->ran, part += l->ran) {
+        l->limit_us = due_us - now_us;
+        l->count = left < LAUNCHER_CALL_PARTS ? left : LAUNCHER_CALL_PARTS;
+        for (uint32_t k = 0; k < l->count; k++) l->parts[k].number = part + k;
+        if (launcher_run(l)) return LAUNCHER_FAULTED;
     }
     put(l, NULL, 0, WARM_LAST);
-    return 0;
-}
-
-static int run_step(struct launcher *l, struct slice call, const char *device, const char *pci, const char *calls)
-{
-    const enum step_end end = launcher_step_serve(l, call, device, pci, calls);
-    if (end == STEP_REFUSED) put(l, l->why, strlen(l->why), WARM_NOTE);
-    if (end == STEP_FAULTED) fprintf(stderr, "%s\n", l->why);
-    return end == STEP_RAN ? 0 : end == STEP_REFUSED ? STATUS_BROKEN : STATUS_FAULT;
+    return LAUNCHER_RAN;
 }
 
 int launcher_main(const char *device, const char *pci, const char *calls, const char *answers)
@@ -258,13 +258,15 @@ int launcher_main(const char *device, const char *pci, const char *calls, const 
         fprintf(stderr, "the launcher can't open its pipes: %s\n", strerror(errno));
         return STATUS_BROKEN;
     }
-    int status = 0;
-    for (enum warm_frame_kind kind; !status && !warm_frame_read(from, &call, &kind);) {
+    enum launcher_end end = LAUNCHER_RAN;
+    l.device = device, l.pci = pci, l.calls = calls;
+    for (enum warm_frame_kind kind; !end && !warm_frame_read(from, &call, &kind);) {
         if (kind != WARM_LAST) continue;
-        const struct slice bytes = {call.data, call.size};
         const bool is_step = read_u32(&(struct reader){.data = call.data, .size = call.size}) == LAUNCHER_STEP_CALL;
-        status = is_step ? run_step(&l, bytes, device, pci, calls) : run_parts(&l, bytes, device, pci);
+        end = (is_step ? launcher_step_serve : serve_task)(&l, (struct slice){call.data, call.size});
         call.size = 0;
     }
-    return status;
+    if (end == LAUNCHER_REFUSED) put(&l, l.why, strlen(l.why), WARM_NOTE);
+    if (end == LAUNCHER_FAULTED) fprintf(stderr, "%s\n", l.why);
+    return end == LAUNCHER_RAN ? 0 : end == LAUNCHER_REFUSED ? STATUS_BROKEN : STATUS_FAULT;
 }

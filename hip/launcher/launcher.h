@@ -5,7 +5,7 @@
 //   answer   a record for each part in ascending order, sent when it has run; fewer after LAUNCHER_BATCH_MS
 //   record   u64 microseconds | u64 size | so many bytes, filled up to a multiple of 8: the buffer of each total and
 //            `out` (hip/user/buffers.h), each filled up likewise, and the arrays' changes (hip/user/changes.h)
-//   note     empty: a launch on a GPU has ended, but no part. A text: this device can't run the plan, and it exits
+//   note     empty: a GPU begins or goes on. A text: this device can't run the plan, and it exits
 //
 // Steps have calls of their own (step.h). A fault ends the process, with its cause on standard error. It is the fault
 // of the first part without a record.
@@ -76,6 +76,8 @@ CORE_MUST_USE enum core_err launcher_record_read(const struct launcher_plan *pla
 uint64_t launcher_gpu_memory(const struct launcher_plan *plan);
 
 // ---- launcher.c ----
+
+uint64_t launcher_now_us(void);  // of the monotonic clock
 
 // Puts zeros in front of each input's file in `folder`, so that it ends with a page. Mapped, it then ends at a guard.
 CORE_MUST_USE enum core_err launcher_inputs_pad(const struct kernel_launch *launch, const char *folder,

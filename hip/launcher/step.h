@@ -10,7 +10,9 @@
 //
 //   call       u32 LAUNCHER_STEP_CALL | u32 descriptors | u32 count, and so many u64 serials to forget | u32 shards |
 //              if there are shards: u32 bytes of the arguments | a memory for the bundle and each WHOLE input |
-//              for each shard: u32 number, a memory for each ROWS input, a descriptor for each output | the arguments
+//              for each shard: u32 number, a memory for each ROWS input, an output for each `out`, and a descriptor for
+//              the changes | the arguments
+//   output     u8 the launcher keeps it | if so, a memory; else a descriptor. A GPU keeps its copy for later steps
 //   memory     u64 serial | u8 its descriptor comes along, since the launcher doesn't have it
 //   answer     empty without shards; else u32 shards that ran, the first ones | u64 microseconds | u64 bytes uploaded |
 //              the aggregate of their totals (hip/user/results.h)

@@ -1,4 +1,4 @@
-// A step's call in the launcher: takes over its memory, lets an engine run its shards, and answers. Calls come from the
+// A step's call in the launcher: takes over its memory, lets the engine run its shards, and answers. Calls come from the
 // peer, which has checked them.
 #include <errno.h>
 #include <fcntl.h>
@@ -7,22 +7,18 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "core/check.h"
 #include "core/file.h"
-#include "hip/launcher/step_engine.h"
+#include "hip/launcher/gpu_copies.h"
 #include "hip/user/results.h"
 
-enum {
-    GUARD = 16 << 20,
-    COPIED_MOST = 1 << 20,  // bytes of a shared array that is copied so that it ends at a guard
-};
+enum { COPIED_MOST = 1 << 20 };  // bytes of a shared array that is copied so that it ends at a guard
 
 static struct {
-    struct step_memory **of;  // ascending by serial
+    struct launcher_memory **of;  // ascending by serial
     size_t count, room;
 } kept;
 
@@ -89,35 +85,21 @@ static size_t place_of(uint64_t serial)
     return low;
 }
 
-static void forget(uint64_t serial)
+static void forget(struct launcher *c, uint64_t serial)
 {
     const size_t at = place_of(serial);
     check(at < kept.count && kept.of[at]->serial == serial);
-    struct step_memory *m = kept.of[at];
-    memmove(kept.of + at, kept.of + at + 1, (--kept.count - at) * sizeof(struct step_memory *));
-    step_gpu_forget(m);
+    struct launcher_memory *m = kept.of[at];
+    memmove(kept.of + at, kept.of + at + 1, (--kept.count - at) * sizeof(struct launcher_memory *));
+    gpu_copy_drop(c, m);
+    gpu_module_close(&c->gpu, &m->gpu);
     if (m->cpu.memory) kernel_cpu_close(&m->cpu);
     munmap(m->room, m->room_size);
     free(m);
 }
 
-// The guards cover `before` and `after` further bytes.
-static bool map_between_guards(struct step_memory *m, int fd, uint64_t before, uint64_t after)
-{
-    struct stat st;
-    if (fstat(fd, &st)) return false;
-    const uint64_t front = GUARD + before + kernel_memory_padding(before);
-    m->size = (uint64_t)st.st_size;
-    m->room_size = front + m->size + after + GUARD;
-    m->room = mmap(NULL, m->room_size, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    if (m->room == MAP_FAILED) return false;
-    uint8_t *at = (uint8_t *)m->room + front;
-    m->data = at;
-    return !m->size || mmap(at, m->size, PROT_READ, MAP_PRIVATE | MAP_FIXED, fd, 0) != MAP_FAILED;
-}
-
 // NULL: no memory.
-static struct step_memory *read_memory(struct reader *r, uint64_t before, uint64_t after)
+static struct launcher_memory *read_memory(struct reader *r, uint64_t before, uint64_t after)
 {
     const uint64_t serial = read_u64(r);
     const size_t at = place_of(serial);
@@ -126,46 +108,47 @@ static struct step_memory *read_memory(struct reader *r, uint64_t before, uint64
         return kept.of[at];
     }
     if (kept.count == kept.room) {
-        struct step_memory **grown = realloc(kept.of, (2 * kept.room + 64) * sizeof(struct step_memory *));
+        struct launcher_memory **grown = realloc(kept.of, (2 * kept.room + 64) * sizeof(struct launcher_memory *));
         if (!grown) return NULL;
         kept.of = grown;
         kept.room = 2 * kept.room + 64;
     }
-    struct step_memory *m = calloc(1, sizeof *m);
-    if (!m || !map_between_guards(m, next_file(), before, after)) {
+    struct launcher_memory *m = calloc(1, sizeof *m);
+    if (!m || !launcher_memory_map(m, next_file(), before, after)) {
         free(m);
         return NULL;
     }
     m->serial = serial;
-    memmove(kept.of + at + 1, kept.of + at, (kept.count++ - at) * sizeof(struct step_memory *));
+    memmove(kept.of + at + 1, kept.of + at, (kept.count++ - at) * sizeof(struct launcher_memory *));
     return kept.of[at] = m;
 }
 
-// The last one, since steps go through their shards in the same order again and again.
-struct step_memory *step_memory_spare(uint64_t round)
+struct launcher_memory *launcher_step_memory_find(bool (*wanted)(const struct launcher_memory *m))
 {
     for (size_t i = kept.count; i-- > 0;)
-        if (kept.of[i]->on_gpu && kept.of[i]->used != round) return kept.of[i];
+        if (wanted(kept.of[i])) return kept.of[i];
     return NULL;
 }
 
-static bool read_memories(struct step_call *c, struct reader *r)
+static bool read_memories(struct launcher *c, struct reader *r)
 {
     const struct launcher_step *s = &c->step;
-    if (!(c->bundle = read_memory(r, 0, 0))) return false;
+    if (!(c->code = read_memory(r, 0, 0))) return false;
     for (uint32_t i = 0; i < s->launch.count; i++) {
         const bool is_whole = s->inputs[i].source == LAUNCHER_WHOLE;
         c->wholes[i] = is_whole ? read_memory(r, 0, 0) : NULL;
         if (is_whole && !c->wholes[i]) return false;
     }
-    for (struct step_shard *shard = c->shards; shard < c->shards + c->count; shard++) {
+    for (struct launcher_part *shard = c->parts; shard < c->parts + c->count; shard++) {
         shard->number = read_u32(r);
         for (uint32_t i = 0; i < s->launch.count; i++) {
-            const struct kernel_argument *a = &s->launch.arguments[i];
-            if (a->kind == KERNEL_OUT) shard->outs[i] = next_file();
-            if (!(s->split >> i & 1)) continue;
-            const uint64_t after = a->value - launcher_step_offset(s, i, shard->number + 1);
-            if (!(shard->rows[i] = read_memory(r, launcher_step_offset(s, i, shard->number), after))) return false;
+            const bool is_out = s->launch.arguments[i].kind == KERNEL_OUT, stays = is_out && read_u8(r);
+            shard->memories[i] = NULL;
+            if (is_out) shard->outs[i] = stays ? files.of[files.taken] : next_file();
+            if (!stays && !(s->split >> i & 1)) continue;
+            const uint64_t size = kernel_buffer_size(&s->launch, i, kernel_launch_blocks(&s->launch));
+            const uint64_t after = size - launcher_step_offset(s, i, shard->number + 1);
+            if (!(shard->memories[i] = read_memory(r, launcher_step_offset(s, i, shard->number), after))) return false;
         }
         if (kernel_launch_has_arrays(&s->launch)) shard->changes = next_file();
     }
@@ -175,30 +158,30 @@ static bool read_memories(struct step_call *c, struct reader *r)
 // ---- buffers ----
 
 // Can the kernel read the mapping itself? A copy of a large array on each core would take too much memory.
-static bool is_read_in_place(const struct step_call *c, uint32_t argument)
+static bool is_read_in_place(const struct launcher *c, uint32_t argument)
 {
-    const struct step_memory *m = c->wholes[argument];
+    const struct launcher_memory *m = c->wholes[argument];
     const uint64_t size = c->step.launch.arguments[argument].value;
     return m && (size > COPIED_MOST || (m->size >= size && !kernel_memory_padding(m->size)));
 }
 
-static bool has_own_buffer(const struct step_call *c, uint32_t argument)
+static bool has_own_buffer(const struct launcher *c, uint32_t argument)
 {
     const struct kernel_argument *a = &c->step.launch.arguments[argument];
     const bool is_unsplit_input = kernel_is_sent(a) && !(c->step.split >> argument & 1);
     return kernel_is_total(a) || (is_unsplit_input && !is_read_in_place(c, argument));
 }
 
-static bool open_buffers(struct step_call *c)
+static bool open_buffers(struct launcher *c)
 {
     const struct kernel_launch *l = &c->step.launch;
     for (uint32_t i = 0; i < l->count; i++) {
-        const struct step_memory *m = c->wholes[i];
+        const struct launcher_memory *m = c->wholes[i];
         const uint64_t size = kernel_buffer_size(l, i, 0), zeros = m && m->size > size ? m->size - size : 0;
         const struct slice bytes = m ? (struct slice){m->data + zeros, m->size - zeros} : c->step.inputs[i].bytes;
         c->buffers[i] = has_own_buffer(c, i) ? kernel_memory_map(size, false) : (void *)(uintptr_t)bytes.data;
         if (!has_own_buffer(c, i)) continue;
-        if (!c->buffers[i]) return launcher_fail(c->l, "lends too little memory for '%s'", l->arguments[i].name);
+        if (!c->buffers[i]) return launcher_fail(c, "lends too little memory for '%s'", l->arguments[i].name);
         if (bytes.size) memcpy(c->buffers[i], bytes.data, bytes.size);
         if (kernel_is_sent(&l->arguments[i])) (void)kernel_memory_seal(c->buffers[i], size);
         kernel_buffer_reset(l, i, 0, c->buffers[i]);
@@ -206,36 +189,38 @@ static bool open_buffers(struct step_call *c)
     return true;
 }
 
-static void close_buffers(const struct step_call *c)
+static void close_buffers(const struct launcher *c)
 {
     for (uint32_t i = 0; i < c->step.launch.count; i++)
         if (has_own_buffer(c, i)) kernel_memory_unmap(c->buffers[i], kernel_buffer_size(&c->step.launch, i, 0));
 }
 
-bool step_out_save(struct step_call *c, const struct step_shard *shard, uint32_t argument, void *elements)
+static bool save_out(struct launcher *c, const struct launcher_part *shard, uint32_t argument, void *elements)
 {
     const struct launcher_step *s = &c->step;
     const uint64_t size = kernel_out_finish(&s->launch, argument, launcher_step_first_block(s, shard->number),
                                             launcher_step_blocks(s, shard->number), elements);
     const enum core_err err = file_write_at(shard->outs[argument], (struct slice){elements, size}, 0);
-    return !err || launcher_fail(c->l, "can't keep '%s': %s", s->launch.arguments[argument].name, core_error_text(err));
+    return !err || launcher_fail(c, "can't keep '%s': %s", s->launch.arguments[argument].name, core_error_text(err));
 }
 
-// The file is as long as the changes can be, and zeroed.
-bool step_changes_save(struct step_call *c, const struct step_shard *shard)
+// The file of the changes is as long as they can be, and zeroed.
+static bool save_shard(struct launcher *c, const struct launcher_part *shard, uint64_t took_us, void *const *buffers)
 {
-    struct writer *changes = &c->l->changes;
+    (void)took_us;
+    for (uint32_t i = 0; i < c->step.launch.count; i++)
+        if (c->step.launch.arguments[i].kind == KERNEL_OUT && !save_out(c, shard, i, buffers[i])) return false;
     if (!kernel_launch_has_arrays(&c->step.launch)) return true;
-    if (changes->overflowed) return launcher_fail(c->l, LAUNCHER_CHANGED_TOO_MUCH);
-    enum core_err err = file_write_at(shard->changes, (struct slice){changes->data, changes->size}, 0);
-    if (!err && ftruncate(shard->changes, (off_t)changes->size + 1)) err = core_error_from_errno(errno);
-    changes->size = 0;
-    return !err || launcher_fail(c->l, "can't keep the changes of the arrays: %s", core_error_text(err));
+    if (c->changes.overflowed) return launcher_fail(c, LAUNCHER_CHANGED_TOO_MUCH);
+    enum core_err err = file_write_at(shard->changes, (struct slice){c->changes.data, c->changes.size}, 0);
+    if (!err && ftruncate(shard->changes, (off_t)c->changes.size + 1)) err = core_error_from_errno(errno);
+    c->changes.size = 0;
+    return !err || launcher_fail(c, "can't keep the changes of the arrays: %s", core_error_text(err));
 }
 
 // ---- a call ----
 
-static bool answer(struct step_call *c)
+static bool answer(struct launcher *c)
 {
     uint8_t head[LAUNCHER_STEP_HEAD];
     struct writer w = writer_over(head, sizeof head), frames = {0};
@@ -244,49 +229,39 @@ static bool answer(struct step_call *c)
     write_u64(&w, c->took_us);
     write_u64(&w, c->uploaded);
     // One write, so that the peer wakes once.
-    const bool sent = !kernel_totals_write(&c->step.launch, c->buffers, c->shards->number, c->ran, &totals) &&
+    const bool sent = !kernel_totals_write(&c->step.launch, c->buffers, c->parts->number, c->ran, &totals) &&
                       warm_frames_add(&frames, (struct slice){head, sizeof head}, WARM_PIECE) &&
                       warm_frames_add(&frames, totals, WARM_LAST) &&
-                      !file_write(c->l->answers, (struct slice){frames.data, frames.size});
+                      !file_write(c->answers, (struct slice){frames.data, frames.size});
     free((void *)(uintptr_t)totals.data);
     free(frames.data);
-    return sent || launcher_fail(c->l, "lends too little memory for the totals");
+    return sent || launcher_fail(c, "lends too little memory for the totals");
 }
 
-static bool open_call(struct step_call *c, struct reader *r)
+static bool open_call(struct launcher *c, struct reader *r)
 {
-    struct launcher *l = c->l;
     const uint32_t size = read_u32(r);
     check(c->count <= LAUNCHER_STEP_SHARDS && size <= r->size - r->at);
     check(!launcher_step_read(&c->step, (struct slice){r->data + r->size - size, size}));
-    if (!read_memories(c, r)) return launcher_fail(l, "can't map the kernel's inputs: %s", strerror(errno));
-    if (kernel_bundle_read(&l->bundle, (struct slice){c->bundle->data, c->bundle->size}) ||
-        !kernel_launch_fits(&c->step.launch, &l->bundle.signature))
-        return launcher_fail(l, "got an invalid bundle");
-    c->ran = 0;
-    c->took_us = c->uploaded = 0;
-    return launcher_changes_map(l, &c->step.launch) && open_buffers(c);
+    c->deliver = save_shard;
+    c->limit_us = LAUNCHER_STEP_MS * UINT64_C(1000);
+    if (!read_memories(c, r)) return launcher_fail(c, "can't map the kernel's inputs: %s", strerror(errno));
+    return open_buffers(c);
 }
 
-enum step_end launcher_step_serve(struct launcher *l, struct slice call, const char *device, const char *pci,
-                                  const char *calls)
+enum launcher_end launcher_step_serve(struct launcher *c, struct slice call)
 {
-    static struct step_call c;
     struct reader r = reader_over(call.data, call.size);
     (void)read_u32(&r);
-    if ((!files.socket && !connect_to_peer(calls)) || !receive_files(read_u32(&r))) {
-        launcher_fail(l, "can't get memory from its peer: %s", strerror(errno));
-        return STEP_REFUSED;
-    }
-    for (uint32_t count = read_u32(&r); count; count--) forget(read_u64(&r));
-    c.l = l;
-    c.count = read_u32(&r);
-    if (!c.count) return warm_frames_write(l->answers, (struct slice){0}, WARM_LAST) ? STEP_REFUSED : STEP_RAN;
-    if (!open_call(&c, &r)) return STEP_REFUSED;
-    const enum step_end end = strcmp(device, "cpu") == 0 ? step_cpu_run(&c) : step_gpu_run(&c, device, pci);
-    if (end != STEP_RAN) return end;
+    if ((!files.socket && !connect_to_peer(c->calls)) || !receive_files(read_u32(&r)))
+        return launcher_fail(c, "can't get memory from its peer: %s", strerror(errno)), LAUNCHER_REFUSED;
+    for (uint32_t count = read_u32(&r); count; count--) forget(c, read_u64(&r));
+    c->count = read_u32(&r);
+    if (!c->count) return warm_frames_write(c->answers, (struct slice){0}, WARM_LAST) ? LAUNCHER_REFUSED : LAUNCHER_RAN;
+    const enum launcher_end end = open_call(c, &r) ? launcher_run(c) : LAUNCHER_REFUSED;
+    if (end) return end;
     while (files.count) close(files.of[--files.count]);
-    if (!answer(&c)) return STEP_REFUSED;
-    close_buffers(&c);
-    return STEP_RAN;
+    if (!answer(c)) return LAUNCHER_REFUSED;
+    close_buffers(c);
+    return LAUNCHER_RAN;
 }

@@ -77,16 +77,17 @@ uint64_t kernel_out_finish(const struct kernel_launch *l, uint32_t argument, uin
     return size;
 }
 
-void kernel_nans_make_canonical(enum kernel_type type, void *numbers, uint64_t size)
+bool kernel_nans_make_canonical(enum kernel_type type, void *numbers, uint64_t size)
 {
     uint32_t *singles = numbers;
-    uint64_t *doubles = numbers;
+    uint64_t *doubles = numbers, changed = 0;
     uint32_t found = 0;  // a loop that only reads is vectorised
     for (uint64_t i = 0; type == KERNEL_F32 && i < size / 4; i++) found |= singles[i] << 1 > 0xff000000;
     for (uint64_t i = 0; found && i < size / 4; i++)
-        if (singles[i] << 1 > 0xff000000) singles[i] = 0x7fc00000;
-    for (uint64_t i = 0; type == KERNEL_F64 && i < size / 8; i++)
-        if (doubles[i] << 1 > UINT64_C(0xffe) << 52) doubles[i] = UINT64_C(0x7ff8) << 48;
+        if (singles[i] << 1 > 0xff000000) changed |= singles[i] ^ 0x7fc00000, singles[i] = 0x7fc00000;
+    for (uint64_t i = 0, nan = UINT64_C(0x7ff8) << 48; type == KERNEL_F64 && i < size / 8; i++)
+        if (doubles[i] << 1 > UINT64_C(0xffe) << 52) changed |= doubles[i] ^ nan, doubles[i] = nan;
+    return changed;
 }
 
 // ---- memory ----

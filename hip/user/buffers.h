@@ -21,6 +21,10 @@
 //   fill   copies each __constant__ argument to its variable; for one block
 //   scan   if `over` is 0, too, for `first_block` blocks: compares two arrays, and sets a mark to 1 for each chunk that
 //          differs. `values` are the array, the other or 0 for zeros, their words, log2 of a chunk's words, the marks
+//
+// One launch may run several parts of an even cut that each have their own totals. Then `values[KERNEL_VALUE_PARTS]` is
+// P | R << 32, and the value of each parameter that the bundle names as `tabled` is the address of a table of values.
+// The launch's block x takes entry (x * P + R) / blocks, in 32 bits.
 #define KERNEL_ENTRY "mycel_kernel"
 
 struct kernel_call {
@@ -32,6 +36,7 @@ struct kernel_call {
 };
 
 enum {
+    KERNEL_VALUE_PARTS = KERNEL_PARAMETERS_MAX - 1,
     KERNEL_FSUM_WORDS = 2 * 34 + 1,
     KERNEL_FSUM_INFINITY = 1,  // flags
     KERNEL_FSUM_MINUS_INFINITY = 2,
@@ -48,7 +53,7 @@ struct kernel_call kernel_call_of(const struct kernel_launch *l, uint32_t first,
 uint64_t kernel_out_finish(const struct kernel_launch *l, uint32_t argument, uint32_t first, uint32_t count,
                            void *memory);
 
-void kernel_nans_make_canonical(enum kernel_type type, void *numbers, uint64_t size);
+bool kernel_nans_make_canonical(enum kernel_type type, void *numbers, uint64_t size);  // returns whether any changed
 
 // Zeroed memory between guards that fault. It ends at the guard, so it is aligned as its size is. `shared`: with child
 // processes. NULL: no memory.

@@ -7,7 +7,7 @@
 
 enum { BUNDLE_VERSION = 1 };
 static const char bundle_magic[4] = {'M', 'Y', 'C', 'K'};
-static const char more_target[] = "more";
+static const char more_target[] = "more", reach_target[] = "reach";
 
 const struct kernel_type_facts kernel_types[KERNEL_TYPES] = {
     [KERNEL_OTHER] = {"", "a struct", "", 0},       [KERNEL_I8] = {"i8", "int8_t", "i1", 1},
@@ -159,6 +159,13 @@ static void write_more(struct writer *image, const struct kernel_signature *s)
     write_slice(image, (struct slice){bytes, w.size});
 }
 
+// Takes the last image off the list if it has this target, and returns its code.
+static struct slice take_last(struct kernel_bundle *b, const char *target)
+{
+    const bool is_last = b->image_count && strcmp(b->images[b->image_count - 1].target, target) == 0;
+    return is_last ? b->images[--b->image_count].code : (struct slice){0};
+}
+
 enum core_err kernel_bundle_read(struct kernel_bundle *b, struct slice bytes)
 {
     struct reader r = reader_over(bytes.data, bytes.size);
@@ -182,14 +189,19 @@ enum core_err kernel_bundle_read(struct kernel_bundle *b, struct slice bytes)
         r.failed |= !image->code.size || (text && image->code.data[image->code.size - 1]);
     }
     if (!reader_finished(&r)) return CORE_ERR_MALFORMED;
-    if (!b->image_count || strcmp(b->images[b->image_count - 1].target, more_target) != 0) return CORE_ERR_OK;
-    return read_more(b->images[--b->image_count].code, &b->signature) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+    const struct slice more = take_last(b, more_target), reach = take_last(b, reach_target);
+    r = reader_over(reach.data, reach.size);
+    if (reach.size > sizeof b->tabled) {
+        b->tabled = read_u32(&r);
+        b->reach = (struct slice){reach.data + r.at, reach.size - r.at};
+    }
+    return !more.size || read_more(more, &b->signature) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }
 
 enum core_err kernel_bundle_write(const struct kernel_bundle *b, struct slice *bytes)
 {
     const struct kernel_signature *s = &b->signature;
-    size_t size = sizeof *b + b->source.size;
+    size_t size = sizeof *b + b->source.size + b->reach.size;
     for (uint32_t i = 0; i < b->image_count; i++) size += b->images[i].code.size;
     uint8_t *memory = malloc(size);
     if (!memory) return CORE_ERR_NO_MEMORY;
@@ -207,11 +219,18 @@ enum core_err kernel_bundle_write(const struct kernel_bundle *b, struct slice *b
         write_u64(&w, p->default_bits);
     }
     write_slice(&w, b->source);
-    write_u8(&w, (uint8_t)(b->image_count + has_more(s)));
+    write_u8(&w, (uint8_t)(b->image_count + !!b->reach.size + has_more(s)));
     for (const struct kernel_image *image = b->images; image < b->images + b->image_count; image++) {
         kernel_name_write(&w, image->target);
         write_u8(&w, image->vectorised);
         write_slice(&w, image->code);
+    }
+    if (b->reach.size) {
+        kernel_name_write(&w, reach_target);
+        write_u8(&w, 0);
+        write_u32(&w, (uint32_t)(sizeof b->tabled + b->reach.size));
+        write_u32(&w, b->tabled);
+        write_bytes(&w, b->reach.data, b->reach.size);
     }
     if (has_more(s)) write_more(&w, s);
     check(!w.overflowed);

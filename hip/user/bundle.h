@@ -11,6 +11,10 @@
 //   more       u16 block_z | u8 has rows | u16 fields | each field | for each parameter: u8 is a symbol | u32 length |
 //              u32 size | if that isn't 0: text record | u16 first field | u16 fields
 //   field      text name | u32 offset | u32 count | u8 type | u8 is loose
+//
+// In front of that may stand an image with the target "reach", which releases before 1.3 ignore:
+//
+//   reach      u32 tabled | the program of reach.h
 #ifndef HIP_USER_BUNDLE_H
 #define HIP_USER_BUNDLE_H
 
@@ -89,6 +93,8 @@ struct kernel_image {
 struct kernel_bundle {
     struct kernel_signature signature;
     struct slice source;
+    struct slice reach;  // empty: nothing is proven
+    uint32_t tabled;     // a bit for each parameter whose value GPUs' images can take from a table (buffers.h)
     uint32_t image_count;
     struct kernel_image images[KERNEL_IMAGES_MAX];
 };

@@ -22,6 +22,7 @@
 #include "hip/user/lanes.h"
 #include "hip/user/marks.h"
 #include "hip/user/races.h"
+#include "hip/user/reach_program.h"
 #include "hip/user/signature.h"
 #include "hip/user/source.h"
 
@@ -65,6 +66,7 @@ struct compilation {
     struct toolchain tools;
     struct kernel_bundle bundle;
     struct kernel_needs needs;
+    struct reach_program program;  // of the bundle's `reach`
     struct kernel_source source;
     enum excerpt_reach reach;  // of the text that compiles
     struct slice text;         // the source, between the runtime and the entry
@@ -115,6 +117,7 @@ static enum core_err write_text(struct compilation *c)
     fprintf(to, "#define MYCEL_INDEX_Y %u\n#define MYCEL_INDEX_Z %u\n", r->block_index_y, r->block_index_z);
     fprintf(to, "#define MYCEL_BLOCK_Z %u\n#define MYCEL_ROWS %d\n#define MYCEL_SHARED %u\n", block_depth(r), r->rows,
             r->shared);
+    fprintf(to, "#define MYCEL_TABLED %uu\n", c->bundle.tabled);
     if (c->needs.symbols[0]) fprintf(to, "#define MYCEL_SYMBOLS %s\n", c->needs.symbols);
     fprintf(to, "#define MYCEL_BLOCK_X %u\n#define MYCEL_BLOCK_Y %u\n#include <mycel_runtime.h>\n", r->block_x,
             r->block_y);
@@ -143,6 +146,18 @@ static enum core_err probe_source(struct compilation *c, const char *action, str
     return toolchain_run(&c->tools, TOOLCHAIN_CLANG, "signature", flags, c->text, output, c->request->log);
 }
 
+// Parameters that atomics change may be totals, which a launch of several parts takes from tables.
+static void prove_reach(struct compilation *c, struct slice module)
+{
+    const struct kernel_request *r = c->request;
+    const uint32_t count = c->bundle.signature.count;
+    reach_program_compile(&c->program, module, &r->usage, (uint32_t[]){r->block_x, r->block_y, block_depth(r)});
+    c->bundle.reach = (struct slice){c->program.bytes, c->program.size};
+    c->bundle.tabled = 0;
+    for (uint32_t i = 0; i < count && count <= KERNEL_VALUE_PARTS && c->program.size; i++)
+        c->bundle.tabled |= (uint32_t)(kernel_usage_total(&r->usage, i) != NULL) << i;
+}
+
 static enum core_err compile_usage(struct compilation *c)
 {
     struct kernel_request *r = c->request;
@@ -155,6 +170,7 @@ static enum core_err compile_usage(struct compilation *c)
     enum core_err err = write_text(c);
     if (!err) err = toolchain_run(&c->tools, TOOLCHAIN_CLANG, "usage", flags, c->text, &module, r->log);
     if (!err) err = kernel_usage_read(&r->usage, module, r->block_x * r->block_y * block_depth(r));
+    if (!err) prove_reach(c, module);
     release(&module);
     if (err || !r->usage.adds_reals_locally) return err;
     snprintf(r->log, sizeof r->log,
@@ -218,7 +234,9 @@ static enum core_err find_signature(struct compilation *c)
     struct findings found = {0};
     enum core_err err = CORE_ERR_OK;
     if (kernel_cache_get(&key, &bytes) && !kernel_bundle_read(&c->bundle, bytes) &&
-        c->bundle.source.size == sizeof found) {
+        c->bundle.source.size == sizeof found && c->bundle.reach.size <= sizeof c->program.bytes) {
+        if (c->bundle.reach.size)
+            c->bundle.reach.data = memcpy(c->program.bytes, c->bundle.reach.data, c->bundle.reach.size);
         memcpy(&found, c->bundle.source.data, sizeof found);
         c->needs = found.needs;
         c->reach = found.reach;

@@ -341,6 +341,38 @@ const char *ir_inner(struct ir *m, const char *type, uint64_t index)
     return fields[index];
 }
 
+bool ir_is_struct(struct ir *m, const char *type)
+{
+    type = unnamed_type(m, type);
+    return type[*type == '<'] == '{';
+}
+
+static uint64_t measure(struct ir *m, const char *type, uint64_t *alignment);
+
+// Returns the offset of the field, or the struct's size if it has no such field.
+static uint64_t measure_struct(struct ir *m, const char *type, uint64_t field, uint64_t *alignment)
+{
+    char **fields;
+    const uint32_t count = ir_split(m, strchr(type, '{') + 1, &fields);
+    uint64_t size = 0, own;
+    *alignment = 1;
+    for (uint32_t i = 0; i < count; i++) {
+        const uint64_t bytes = measure(m, fields[i], &own);
+        if (*type == '<') own = 1;
+        size = (size + own - 1) / own * own;
+        if (i == field) return size;
+        size += bytes;
+        if (own > *alignment) *alignment = own;
+    }
+    return (size + *alignment - 1) / *alignment * *alignment;
+}
+
+uint64_t ir_offset(struct ir *m, const char *type, uint64_t field)
+{
+    uint64_t alignment;
+    return measure_struct(m, unnamed_type(m, type), field, &alignment);
+}
+
 static uint64_t measure(struct ir *m, const char *type, uint64_t *alignment)
 {
     type = *type && type[strlen(type) - 1] == '*' ? "ptr" : unnamed_type(m, type);  // as Clang 14 writes it
@@ -350,19 +382,7 @@ static uint64_t measure(struct ir *m, const char *type, uint64_t *alignment)
         while (*alignment < size) *alignment *= 2;
         return *alignment;
     }
-    if (ir_starts(type + (*type == '<'), "{")) {
-        char **fields;
-        const uint32_t count = ir_split(m, strchr(type, '{') + 1, &fields);
-        uint64_t size = 0, own;
-        *alignment = 1;
-        for (uint32_t i = 0; i < count; i++) {
-            const uint64_t field = measure(m, fields[i], &own);
-            if (*type == '<') own = 1;
-            size = (size + own - 1) / own * own + field;
-            if (own > *alignment) *alignment = own;
-        }
-        return (size + *alignment - 1) / *alignment * *alignment;
-    }
+    if (ir_is_struct(m, type)) return measure_struct(m, type, UINT64_MAX, alignment);
     *alignment = ir_among(type, "i1 i8")            ? 1
                  : ir_among(type, "i16")            ? 2
                  : ir_among(type, "i32 float")      ? 4

@@ -63,6 +63,8 @@ struct ir_instruction {
 struct ir_instruction ir_instruction(struct ir *m, uint32_t line);
 
 uint64_t ir_size(struct ir *m, const char *type);  // bytes, with padding
+bool ir_is_struct(struct ir *m, const char *type);
+uint64_t ir_offset(struct ir *m, const char *type, uint64_t field);  // bytes in front of a struct's field
 // Steps into an array's or a vector's element, or a struct's field `index`. Returns its type.
 const char *ir_inner(struct ir *m, const char *type, uint64_t index);
 

@@ -129,6 +129,7 @@ static bool follow_local(struct analysis *a, const struct ir_instruction *i)
 static uint64_t follow_index(struct analysis *a, const struct ir_instruction *i)
 {
     if (strcmp(i->detail, "@mycel_block") == 0) return 1;
+    if (strcmp(i->detail, "@mycel_row_index") == 0) return a->threads;
     uint64_t scale = operands_of(a, i, ir_among(i->op, "select"), i->count).scale;
     if (!scale) return 0;
     const uint64_t constant = i->count == 2 ? number_at(i, 1) : 0;

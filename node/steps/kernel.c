@@ -10,7 +10,11 @@
 #include "node/runtime.h"
 #include "node/task/kernel/kernel_slots.h"
 
-enum { ORPHAN_MS = 1000 };  // for a call whose step is over, before its launcher is killed
+enum {
+    ORPHAN_MS = 1000,   // for a call whose step is over, before its launcher is killed
+    SLOW_FACTOR = 8,    // a GPU that is so much slower than another is no home of shards ..
+    SETTLED_CALLS = 4,  // .. once its launches have had time to grow
+};
 
 _Static_assert((int)KERNEL_STEP_ON_CPUS == LAUNCHER_ON_CPUS && (int)KERNEL_STEP_ON_GPUS == LAUNCHER_ON_GPUS &&
                    (int)KERNEL_STEP_RAW_TOTAL == LAUNCHER_RAW_TOTAL && (int)KERNEL_STEP_WHOLE == LAUNCHER_WHOLE &&
@@ -95,11 +99,65 @@ static struct step_launcher *launcher_at(struct kernel_connection *c, const stru
 
 // ---- dealing ----
 
-// 0: unknown.
+// Zeros: unknown.
+static struct kernel_speed record_of(const struct step_launcher *l, const struct kernel_work *k)
+{
+    const struct kernel_speed *s = &l->speeds[k->bundle % KERNEL_SPEEDS];
+    return s->bundle == k->bundle ? *s : (struct kernel_speed){0};
+}
+
 static double speed_of(const struct step_launcher *l, const struct kernel_work *k)
 {
-    return l->speeds[k->bundle % KERNEL_SPEEDS].bundle == k->bundle ? l->speeds[k->bundle % KERNEL_SPEEDS].blocks_per_us
-                                                                    : 0;
+    return record_of(l, k).last;
+}
+
+static bool is_home(const struct step_launcher *l, const struct kernel_work *k)
+{
+    for (uint32_t i = 0; i < k->home_count; i++)
+        if (k->homes[i] == l) return true;
+    return false;
+}
+
+static bool has_rows(const struct step_launcher *l, const struct kernel_work *k, uint32_t shard)
+{
+    const uint32_t input = k->step.inputs[__builtin_ctz(k->step.split)].index;
+    return step_launcher_holds(l, step_work_input(k->w, input, shard)->serial);
+}
+
+struct taker {
+    const struct kernel_work *k;
+    const struct step_launcher *l;
+};
+
+static bool is_at_home(const void *context, uint32_t shard, uint32_t place, uint32_t places)
+{
+    const struct taker *t = context;
+    for (uint32_t i = 0; i < t->k->home_count; i++)
+        if (has_rows(t->k->homes[i], t->k, shard)) return t->k->homes[i] == t->l;
+    return t->k->homes[(uint64_t)place * t->k->home_count / places] == t->l;
+}
+
+// A core spares a GPU the uploads of shards that no GPU has.
+static bool is_on_no_gpu(const void *context, uint32_t shard, uint32_t place, uint32_t places)
+{
+    const struct taker *t = context;
+    (void)place, (void)places;
+    for (uint32_t i = 0; i < t->k->home_count; i++)
+        if (has_rows(t->k->homes[i], t->k, shard)) return false;
+    return true;
+}
+
+bool kernel_work_take(struct kernel_work *k, const struct step_launcher *l, uint32_t *shard)
+{
+    const struct taker t = {k, l};
+    if (is_home(l, k)) return step_work_take_if(k->w, is_at_home, &t, shard);
+    return (k->home_count && step_work_take_if(k->w, is_on_no_gpu, &t, shard)) || step_work_take(k->w, l->node, shard);
+}
+
+// Whether a shard of the queue is the launcher's to take.
+static bool has_a_shard(struct kernel_work *k, const struct step_launcher *l)
+{
+    return !is_home(l, k) || step_work_take_if(k->w, is_at_home, &(struct taker){k, l}, NULL);
 }
 
 struct crew {
@@ -126,7 +184,28 @@ static uint32_t share_of(const struct crew *crew, const struct step_launcher *l,
     return (uint32_t)share + (rounds_up || (!weighs && share < 1));
 }
 
-// As many launchers as there are queued shards, GPUs first.
+// A home takes its shards in one call, unless cores or slow GPUs want a share.
+static uint32_t share_with_homes(const struct crew *crew, const struct step_launcher *l, struct kernel_work *k)
+{
+    if (!has_a_shard(k, l)) return 0;
+    return is_home(l, k) && k->home_count == crew->count && !k->is_careful ? LAUNCHER_STEP_SHARDS
+                                                                           : share_of(crew, l, k);
+}
+
+static void find_homes(struct kernel_work *k, const struct crew *crew)
+{
+    double best = 0;
+    k->home_count = 0;
+    for (uint32_t i = 0; i < crew->count && crew->of[i]->device != DEVICE_CPU; i++)
+        if (record_of(crew->of[i], k).best > best) best = record_of(crew->of[i], k).best;
+    for (uint32_t i = 0; i < crew->count && crew->of[i]->device != DEVICE_CPU && k->step.split; i++) {
+        const struct kernel_speed own = record_of(crew->of[i], k);
+        const bool is_slow = own.calls >= SETTLED_CALLS && own.best * SLOW_FACTOR < best;
+        if (!is_slow && k->home_count < KERNEL_HOMES) k->homes[k->home_count++] = crew->of[i];
+    }
+}
+
+// As many launchers as there are queued shards, GPUs first; all of them, if they may have its rows.
 static void gather_crew(struct kernel_work *k, struct crew *crew, char why[STEP_WHY_SIZE])
 {
     struct kernel_connection *c = k->connection;
@@ -134,7 +213,7 @@ static void gather_crew(struct kernel_work *k, struct crew *crew, char why[STEP_
     uint32_t idle = 0;
     for (int gpus = 1; gpus >= 0; gpus--) {
         for (uint32_t slot = 0; (slot = slot_set_next(&usable, slot)) < TASK_SLOTS_MAX; slot++) {
-            if (idle >= step_work_queued(k->w)) return;
+            if (idle >= step_work_queued(k->w) && !(gpus && k->step.split)) return;
             if ((kernel_slot_device(c->tasks, slot) != DEVICE_CPU) != gpus) continue;
             struct step_launcher *l = launcher_at(c, &usable, slot, why);
             if (!l) continue;
@@ -150,11 +229,12 @@ static void deal(struct kernel_work *k)
     char why[STEP_WHY_SIZE] = "";
     struct crew crew = {0};
     gather_crew(k, &crew, why);
+    find_homes(k, &crew);
     if (!crew.count) step_work_refuse(k->w, why[0] ? why : "lends nothing to kernels");
     for (uint32_t i = 0; i < crew.count && step_work_queued(k->w); i++) {
         struct step_launcher *l = crew.of[i];
         if (warm_worker_wake(l->worker)) {
-            const uint32_t share = l->worker->answers ? share_of(&crew, l, k) : 0;
+            const uint32_t share = l->worker->answers ? share_with_homes(&crew, l, k) : 0;
             if (share || !l->worker->answers) step_launcher_call(l, share ? k : NULL, share);
             if (l->worker->answers) crew.of[i] = NULL;
         }

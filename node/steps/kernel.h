@@ -9,6 +9,8 @@
 //   2. A fault is reported only for a call of one shard. After a fault of a larger call, the work goes shard by shard.
 //   3. A device that can't run a work is barred from it. Without any device the work is refused.
 //   4. A launcher that sees an offer's rows runs no work but over that offer, so all that it runs is in the log.
+//   5. With several GPUs, each shard of rows has a home among them, and no other of them takes it: the GPU that has a
+//      copy, or else the one of its place in the work. Cores, and GPUs that are much slower, take any shard.
 //
 // Files: kernel.c deals out the shards, kernel_call.c has a launcher's calls, kernel_total.c the totals.
 #ifndef NODE_STEPS_KERNEL_H
@@ -19,7 +21,7 @@
 #include "node/steps/kind.h"
 #include "node/task/kernel/kernel_launcher.h"
 
-enum { KERNEL_SPEEDS = 8 };
+enum { KERNEL_SPEEDS = 8, KERNEL_HOMES = 64 };
 
 struct kernel_work {
     struct kernel_work *next;
@@ -30,6 +32,8 @@ struct kernel_work {
     uint64_t barred;  // a bit for each device
     char why[STEP_WHY_SIZE];
     bool is_careful;
+    struct step_launcher *homes[KERNEL_HOMES];  // the GPUs that divide its shards, while they are dealt
+    uint32_t home_count;
     struct slice arguments;   // the work's, or over an offer ..
     uint8_t own_arguments[];  // .. a copy with this holder's number of rows
 };
@@ -48,14 +52,14 @@ struct step_launcher {
     bool has_failed;              // its GPU can't run this bundle, as `refusal` says
     uint64_t failed_bundle;
     char refusal[LAUNCHER_REFUSAL_SIZE];
-    struct {
-        uint64_t bundle;
-        double blocks_per_us;
+    struct kernel_speed {
+        uint64_t bundle, calls;
+        double last, best;  // blocks a microsecond
     } speeds[KERNEL_SPEEDS];
     // ---- its open call ----
     struct kernel_work *work;  // NULL: it has no shards, or their work is over
     uint32_t shards[LAUNCHER_STEP_SHARDS], count;
-    int outs[LAUNCHER_STEP_FILES];  // for each shard, each output
+    struct shard outs[LAUNCHER_STEP_FILES];  // for each shard, each output
     uint32_t out_count;
     uint64_t due_ms;  // by the step's time limit
     bool has_begun;   // a GPU has loaded the kernel
@@ -75,6 +79,7 @@ extern const struct step_kind kernel_step_kind;
 
 // ---- kernel.c ----
 void kernel_connection_serve(struct kernel_connection *c);  // gives its idle launchers work
+bool kernel_work_take(struct kernel_work *k, const struct step_launcher *l, uint32_t *shard);  // as step_work_take
 void kernel_work_bar(struct kernel_work *k, uint32_t device, const char *why);
 
 // ---- kernel_call.c ----

@@ -14,8 +14,8 @@
 #include "node/steps/kernel.h"
 
 enum {
-    OUT_BYTES = 256 << 20,  // of a call's outputs, unless one shard has more
-    MEMORY_SIZE = 9,
+    OUT_BYTES = 256 << 20,     // of a call's outputs, unless one shard has more
+    MEMORY_SIZE = 10,          // of a memory or an output
     ANSWER_BYTES = 128 << 20,  // more than the totals of any launch have
 };
 
@@ -83,12 +83,24 @@ static void write_memory(struct step_launcher *l, struct draft *d, const struct 
 }
 
 // The launcher can write it, but not change its size, unless it `shrinks`.
-static void add_out(struct step_launcher *l, struct draft *d, uint64_t size, bool shrinks)
+static void add_out(struct step_launcher *l, struct draft *d, uint64_t size, bool shrinks, uint64_t serial)
 {
     const int fd = memfd_create("mycel-shard", MFD_CLOEXEC | MFD_ALLOW_SEALING);
     d->failed |=
         fd < 0 || ftruncate(fd, (off_t)size) || fcntl(fd, F_ADD_SEALS, F_SEAL_GROW | (shrinks ? 0 : F_SEAL_SHRINK));
-    if (fd >= 0) d->files[d->file_count++] = l->outs[l->out_count++] = fd;
+    if (fd < 0) return;
+    d->files[d->file_count++] = fd;
+    l->outs[l->out_count++] = (struct shard){.serial = serial, .file = fd};
+}
+
+// A GPU's launcher keeps the output under the serial that it will have.
+static void write_out(struct step_launcher *l, struct draft *d, uint64_t size, uint64_t serial)
+{
+    write_u8(&d->bytes, l->device != DEVICE_CPU);
+    add_out(l, d, size, false, serial);
+    if (l->device == DEVICE_CPU || d->failed) return;
+    d->file_count--;
+    write_memory(l, d, &(struct shard){.serial = serial, .file = l->outs[l->out_count - 1].file});
 }
 
 // Its number within the launch: over an offer, that has no other.
@@ -117,7 +129,7 @@ static void write_shards(struct step_launcher *l, struct draft *d, struct kernel
     for (uint32_t i = 0; i < s->launch.count; i++)
         if (s->inputs[i].source == LAUNCHER_WHOLE) write_memory(l, d, step_work_input(k->w, s->inputs[i].index, 0));
     for (uint32_t shard; l->count < most && d->file_count + files_each <= LAUNCHER_STEP_FILES &&
-                         out_bytes < OUT_BYTES && !d->failed && step_work_take(k->w, l->node, &shard);) {
+                         out_bytes < OUT_BYTES && !d->failed && kernel_work_take(k, l, &shard);) {
         if (!has_its_rows(k, shard)) {
             kernel_work_blame(k, shard, KERNEL_STEP_CRASHED, "its rows have another size than the launch says", true);
             continue;
@@ -128,11 +140,11 @@ static void write_shards(struct step_launcher *l, struct draft *d, struct kernel
             if (s->split >> i & 1) write_memory(l, d, step_work_input(k->w, s->inputs[i].index, shard));
             if (s->launch.arguments[i].kind != KERNEL_OUT) continue;
             const uint64_t size = launcher_step_bytes(s, i, in_launch(k, shard));
-            add_out(l, d, size, false);
+            write_out(l, d, size, step_work_serial(k->w));
             out_bytes += size;
         }
         if (!kernel_launch_has_arrays(&s->launch)) continue;
-        add_out(l, d, launcher_changes_most(&s->launch) + 1, true);
+        add_out(l, d, launcher_changes_most(&s->launch) + 1, true, step_work_serial(k->w));
         out_bytes += kernel_changes_most(&s->launch) / s->shards;
     }
 }
@@ -140,7 +152,7 @@ static void write_shards(struct step_launcher *l, struct draft *d, struct kernel
 void step_launcher_call(struct step_launcher *l, struct kernel_work *k, uint32_t most)
 {
     if (most > LAUNCHER_STEP_SHARDS) most = LAUNCHER_STEP_SHARDS;
-    const size_t memories = k ? (size_t)(most + 1) * k->step.input_count : 0;
+    const size_t memories = k ? (size_t)(most + 1) * (k->step.input_count + k->step.output_count) : 0;
     const size_t room = 32 + 8 * (size_t)l->drops.count + 4 * (size_t)most + MEMORY_SIZE * memories;
     struct draft d = {.bytes = writer_over(malloc(room), room)};
     struct warm_call call = {.files = d.files, .seconds = KERNEL_LOAD_S, .answer_most = ANSWER_BYTES};
@@ -174,19 +186,22 @@ void step_launcher_call(struct step_launcher *l, struct kernel_work *k, uint32_t
 
 static void close_call(struct step_launcher *l)
 {
-    while (l->out_count)
-        if (l->outs[--l->out_count] >= 0) close(l->outs[l->out_count]);
+    while (l->out_count) {
+        const struct shard *out = &l->outs[--l->out_count];
+        if (out->file >= 0) close(out->file);
+        if (out->file >= 0 && l->worker) step_launcher_drop(l, out->serial);
+    }
     l->work = NULL;
     l->count = 0;
 }
 
 void step_launcher_clear(struct step_launcher *l)
 {
+    l->worker = NULL;
     close_call(l);
     free(l->held.of);
     free(l->drops.of);
     l->held = l->drops = (struct serials){0};
-    l->worker = NULL;
 }
 
 // False: the driver has reported one of the shards.
@@ -194,10 +209,11 @@ static bool keep_outputs(struct step_launcher *l, uint32_t index)
 {
     const uint32_t outputs = l->work->step.output_count;
     for (uint32_t i = 0; i < outputs; i++) {
-        int *file = &l->outs[index * outputs + i];
-        (void)fcntl(*file, F_ADD_SEALS, F_SEAL_SHRINK);  // before its size is read; if this fails, so does sealing it
-        const bool kept = step_work_keep(l->work->w, i, l->shards[index], *file);
-        *file = -1;
+        struct shard *out = &l->outs[index * outputs + i];
+        (void)fcntl(out->file, F_ADD_SEALS, F_SEAL_SHRINK);  // before its size is read; if this fails, so does sealing
+        const bool kept = step_work_keep_as(l->work->w, i, l->shards[index], out->file, out->serial);
+        if (!kept) step_launcher_drop(l, out->serial);
+        out->file = -1;
         if (!kept) return false;
     }
     return true;
@@ -222,8 +238,11 @@ static bool take_answer(struct step_launcher *l, struct slice answer)
         effort.blocks += launcher_step_blocks(&k->step, in_launch(k, l->shards[i]));
         is_whole = is_whole && keep_outputs(l, i);
     }
-    l->speeds[k->bundle % KERNEL_SPEEDS].bundle = k->bundle;
-    l->speeds[k->bundle % KERNEL_SPEEDS].blocks_per_us = (double)effort.blocks / ((double)effort.took_us + 1);
+    struct kernel_speed *speed = &l->speeds[k->bundle % KERNEL_SPEEDS];
+    if (speed->bundle != k->bundle) *speed = (struct kernel_speed){.bundle = k->bundle};
+    speed->last = (double)effort.blocks / ((double)effort.took_us + 1);
+    speed->best = speed->last > speed->best ? speed->last : speed->best;
+    speed->calls++;
     if (is_whole && kernel_total_sign(aggregate, &effort, &value)) step_work_refuse(k->w, "is out of memory");
     if (value.data) step_work_done(k->w, l->shards, ran, value);
     for (uint32_t i = value.data ? ran : 0; i < l->count; i++) step_work_return(k->w, l->shards[i]);

@@ -74,12 +74,20 @@ struct step_kind {
 
 // Takes the next shard of the queue; one on that memory node comes first. False: it is empty.
 bool step_work_take(struct step_work *w, int node, uint32_t *shard);
+// The same for the first that is `wanted`; `place` is its index among the work's `places` shards, which ascend. If
+// `shard` is NULL, it stays in the queue.
+bool step_work_take_if(struct step_work *w,
+                       bool (*wanted)(const void *context, uint32_t shard, uint32_t place, uint32_t places),
+                       const void *context, uint32_t *shard);
 uint32_t step_work_queued(const struct step_work *w);
-// An input of a taken shard. A whole collection gives the same for all.
+// An input of a shard. A whole collection gives the same for all.
 const struct shard *step_work_input(const struct step_work *w, uint32_t input, uint32_t shard);
 // Hands over an output that stays, before step_work_done: a memfd that allows sealing, and that nobody has mapped for
 // writing. The driver seals and closes it. False: that failed, or it has no room; the shard has been reported.
 bool step_work_keep(struct step_work *w, uint32_t output, uint32_t shard, int file);
+// The same with a serial of step_work_serial, by which a worker can know the output before it is made.
+bool step_work_keep_as(struct step_work *w, uint32_t output, uint32_t shard, int file, uint64_t serial);
+uint64_t step_work_serial(struct step_work *w);
 // `aggregate`: the valid sum of exactly these shards' values, which is copied; empty: they have none.
 void step_work_done(struct step_work *w, const uint32_t *shards, uint32_t count, struct slice aggregate);
 // Puts a taken shard back into the queue.

@@ -106,6 +106,14 @@ static bool lies_on(const struct work *w, uint32_t index, int node)
     return true;
 }
 
+static bool take(struct work *w, uint32_t index, uint32_t *shard)
+{
+    w->stages[index] = TAKEN;
+    w->queued--;
+    *shard = w->shards[index];
+    return true;
+}
+
 bool step_work_take(struct step_work *seen, int node, uint32_t *shard)
 {
     struct work *w = (struct work *)seen;
@@ -118,10 +126,17 @@ bool step_work_take(struct step_work *seen, int node, uint32_t *shard)
         chosen = i;
         break;
     }
-    w->stages[chosen] = TAKEN;
-    w->queued--;
-    *shard = w->shards[chosen];
-    return true;
+    return take(w, chosen, shard);
+}
+
+bool step_work_take_if(struct step_work *seen,
+                       bool (*wanted)(const void *context, uint32_t shard, uint32_t place, uint32_t places),
+                       const void *context, uint32_t *shard)
+{
+    struct work *w = (struct work *)seen;
+    for (uint32_t i = w->cursor; i < w->count; i++)
+        if (w->stages[i] == QUEUED && wanted(context, w->shards[i], i, w->count)) return !shard || take(w, i, shard);
+    return false;
 }
 
 uint32_t step_work_queued(const struct step_work *seen)
@@ -161,7 +176,17 @@ static bool digest_file(struct resident *r)
     return true;
 }
 
+uint64_t step_work_serial(struct step_work *seen)
+{
+    return ++((struct work *)seen)->loan->all->serials;
+}
+
 bool step_work_keep(struct step_work *seen, uint32_t output, uint32_t shard, int file)
+{
+    return step_work_keep_as(seen, output, shard, file, step_work_serial(seen));
+}
+
+bool step_work_keep_as(struct step_work *seen, uint32_t output, uint32_t shard, int file, uint64_t serial)
 {
     struct work *w = (struct work *)seen;
     struct stat st;
@@ -175,6 +200,7 @@ bool step_work_keep(struct step_work *seen, uint32_t output, uint32_t shard, int
         return false;
     }
     r->shard.file = file;
+    r->shard.serial = serial;
     r->offer = w->offer;
     struct resident **place = &w->made[(size_t)i * seen->output_count + output];
     resident_release(*place);

@@ -1,11 +1,14 @@
 """The first kernel on a GPU: drivers in unusual places, their demands on the sandbox, and what `hw --test` says of it."""
+import collections
 import json
 import os
 import re
 import shutil
+import struct
 import subprocess
 import sys
 from pathlib import Path
+from typing import Any
 
 from cases_devices import FAKE, fake
 from cases_gpu_checks import TEST_GUARD, troubles
@@ -147,6 +150,39 @@ def a_kernel_runs_on_ones_own_gpu(world: World) -> None:
         told = failure(nobody, mix(world, "--here", "--on", "gpu", *words), status)["message"]
         expect(said in told and "failed in block" in told, told)
     equal(os.listdir(world.path("tmp")), [], "temporary files")
+
+
+def traced(world: World, vendor: str, *words: str) -> tuple[dict[str, Any], dict[str, list[int]]]:
+    """Runs a kernel on one emulated GPU. Returns its result, and the numbers of the driver's calls."""
+    calls: dict[str, list[int]] = collections.defaultdict(list)
+    trace = world.file("trace", "")
+    done = world.peer("none").json(*words, "--here", "--on", "gpu", env={f"MYCEL_{vendor}_LIBRARY": FAKE, "MYCEL_FAKE_DEVICES": "1", "MYCEL_FAKE_TRACE": trace})
+    with open(trace) as file:
+        for _, call, number in map(str.split, file):
+            calls[call].append(int(number))
+    return done, calls
+
+
+@case
+def neighbouring_parts_are_one_launch(world: World) -> None:
+    """With totals for each part, and with an array that is then fetched once and never scanned. A slow machine has shorter launches, so only a part of
+    the gain is required."""
+    fake()
+    source = world.file("light.hip", """__global__ void k(int n, float *y, int64_t *count, float *sum) {
+        const int i = blockIdx.x * blockDim.x + threadIdx.x;
+        if (i < n) y[i] += 2 * i, atomicAdd(count, i), atomicAdd(sum, i / 4.0f); }""")
+    n = 100_001
+    world.file("y", struct.pack("<f", 1) * n)
+    for vendor in ("CUDA", "HIP"):
+        done, calls = traced(world, vendor, "kernel", "run", source, "--over", str(n), "--block", "32", f"n={n}", "y=inout:@y", "count=sum:1", "sum=fsum:1")
+        with open(world.path(done["results"].pop("y")["file"]), "rb") as file:
+            expect(file.read()[128:] == struct.pack(f"<{n}f", *range(1, 2 * n, 2)), "y differs")
+        equal(done["results"], {"count": [n * (n - 1) // 2], "sum": [struct.unpack("<f", struct.pack("<f", n * (n - 1) / 8))[0]]}, "the totals")
+        expect(not calls["scan"] and sum(calls["download"]) < 2 * 4 * n, f"scans {calls['scan']}, downloads {sum(calls['download'])}")
+        expect(max(calls["launch"]) > 2 * n / 32 / 32, f"no launch had more than two of the 32 parts: {calls['launch']}")
+    source = world.file("sum.hip", "__global__ void k(int *count) { atomicAdd(count, 1); }")
+    done, calls = traced(world, "HIP", "kernel", "run", source, "--grid", "1024", "--block", "32", "count=sum:1")
+    expect(done["results"]["count"] == [1024 * 32] and len(calls["launch"]) <= 64, f"{done['results']} by {len(calls['launch'])} launches")
 
 
 PROGRAM = r"""

@@ -3,6 +3,7 @@ import os
 import subprocess
 
 from cases_apps import environment
+from cases_devices import FAKE, fake
 from cases_kernel_mesh import gpu_lender, has_launcher
 from cases_task import lenders
 from harness import GUARD, ROOT, Peer, World, c_compiler, case, equal, expect, until
@@ -48,6 +49,18 @@ def kernel_steps_have_one_hash_on_all_vendors(world: World) -> None:
     first, cpus = lenders(world, 2)
     gpus = [gpu_lender(world, first, name, vendor, "--lend-gpu") for name, vendor in (("red", "HIP"), ("green", "CUDA"))]
     run(world, first, "vendors", *cpus, *gpus)
+
+
+@case
+def two_gpus_divide_rows_and_keep_outputs(world: World) -> None:
+    """Each shard is uploaded once, and no output. The driver fails if a GPU gets more than 200 launches for 24 steps over many shards."""
+    fake()
+    peer = world.founder()
+    peer.run("down")
+    peer.up("--cpus", "2", "--lend", "tasks", "--lend-share", "100", "--lend-gpu", "--rest", "never",
+            env={"MYCEL_HIP_LIBRARY": FAKE, "MYCEL_FAKE_DEVICES": "2", "MYCEL_FAKE_FAIL": "user_launch:200"})
+    until(lambda: "task.lends" in peer.log() and peer.log().count("device.found") >= 2, "it lends both GPUs")
+    run(world, peer, "two_gpus")
 
 
 @case

@@ -152,6 +152,26 @@ def vendors():
                                          tags=mycel.Sum(1), found=mycel.Hits(4), y=mycel.Out("f4"), on="gpu")
 
 
+def two_gpus():
+    grow = mesh.kernel("""__global__ void grow(const float *now, float *next, unsigned odd, uint64_t *bits) {
+        const uint64_t i = mycel_index();
+        if (i >= mycel_over) return;
+        atomicAdd(bits, __float_as_uint(now[i]));
+        next[i] = i == 7 && odd ? __uint_as_float(odd) : now[i] + 1; }""")
+    wanted = np.arange(100_001, dtype="f4")
+    state, uploads = mesh.shard(wanted), {}
+    for step in range(24):
+        odd = 0xffc00123 * (step == 22)  # a NaN, whose bits the next launch must find canonical
+        r = grow.launch(over=len(wanted), now=state, next=mycel.Out("f4", keep=True), odd=odd, bits=mycel.Sum(1), on="gpu")
+        assert r.bits[0] == wanted.view("u4").sum(dtype="u8"), step
+        state, wanted = r.next, wanted + 1
+        wanted.view("u4")[7] = 0x7fc00000 if step >= 22 else wanted.view("u4")[7]
+        for row in r.devices if step < 23 else ():
+            uploads[row["device"]] = uploads.get(row["device"], 0) + row["uploaded_bytes"]
+    assert state.gather().tobytes() == wanted.tobytes()
+    assert sum(uploads.values()) == wanted.nbytes and len(uploads) == 2 and min(uploads.values()) > wanted.nbytes / 3, uploads
+
+
 def older():
     assert check(launch(x, tag)).hash == check(launch(mesh.shard(x), mesh.shard(tag))).hash
 

@@ -14,11 +14,13 @@
 //   MYCEL_FAKE_HOST_MEMORY=BYTES .. and takes so much of the host's memory
 //   MYCEL_FAKE_EXCLUSIVE=FILE    NVIDIA's exclusive mode: a process with a context locks this file
 //   MYCEL_FAKE_FAIL=CALL:AFTER[:once]   CALL (a field of hip/gpu/driver.h: alloc, launch, stream_wait, module_open ...)
-//                                fails after so many that worked, from then on or once
+//                                fails after so many that worked, from then on or once. `user_launch`: of a user's kernel
 //   MYCEL_FAKE_FLIP=NAME         kernels whose names begin so (llm/hip/gpu/gpu_args.h: "answer_row") get one bit wrong
 //   MYCEL_FAKE_CRASH=NAME        .. kill the process
 //   MYCEL_FAKE_FORGE=PIPE        each launch of a user's kernel writes the head of a launcher's answer there: its kind
 //                                and part are the kernel's second argument, its size the third
+//   MYCEL_FAKE_TRACE=FILE        gets a line "DEVICE CALL NUMBER" for each alloc, upload, download and copy with its
+//                                bytes, each launch of a user's kernel with its blocks, and each scan with its bytes
 //   MYCEL_FAKE_LOST=PATH         device N is lost while the file PATH.N is there: every call on it fails. On NVIDIA's
 //                                side what was open stays broken until the device is closed, as with the real driver
 #ifndef TESTS_FAKE_FAKE_H

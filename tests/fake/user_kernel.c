@@ -26,6 +26,7 @@ extern const char translator[], translator_header[];
 
 static struct user_kernel {
     struct kernel_cpu cpu;        // AMD's
+    uint32_t tabled;              // .. with its bundle's
     struct emulator_grid grid;    // NVIDIA's
 } kernels[KERNELS_MAX], *kernel;  // the one that is being opened or launched
 static unsigned kernel_count;
@@ -59,6 +60,21 @@ static void scan(const struct kernel_call *call)
         if (now[k] != (before ? before[k] : 0)) ((char *)(uintptr_t)call->values[4])[k >> call->values[3]] = 1;
 }
 
+// A CPU's image knows no tables of totals either.
+static void run_source(const struct kernel_call *call, uint32_t blocks)
+{
+    const uint64_t parts = kernel->tabled && call->blocks ? call->values[KERNEL_VALUE_PARTS] : 0;
+    if (!parts) kernel_cpu_run(&kernel->cpu, call, blocks, false);
+    for (uint32_t x = 0; parts && x < blocks; x++) {
+        struct kernel_call one = *call;
+        const uint32_t part = (x * (uint32_t)parts + (uint32_t)(parts >> 32)) / call->blocks;
+        for (uint32_t i = 0; i < KERNEL_VALUE_PARTS; i++)
+            if (kernel->tabled >> i & 1) one.values[i] = ((const uint64_t *)(uintptr_t)call->values[i])[part];
+        one.first_block += x;
+        kernel_cpu_run(&kernel->cpu, &one, 1, false);
+    }
+}
+
 bool user_kernel_launch(void *function, const unsigned grid[3], const unsigned block[3], const void *parameters)
 {
     struct sigaction before;
@@ -77,7 +93,7 @@ bool user_kernel_launch(void *function, const unsigned grid[3], const unsigned b
     else if (!((const struct kernel_call *)parameters)->over)
         scan(parameters);
     else
-        kernel_cpu_run(&kernel->cpu, parameters, grid[0], false);
+        run_source(parameters, grid[0]);
     sigaction(SIGSEGV, &before, NULL);
     return true;
 }
@@ -142,6 +158,7 @@ static const struct kernel_image *find_source(const Elf64_Ehdr *object, struct s
     for (const struct kernel_image *image = bundle.images; is_bundle && image < bundle.images + bundle.image_count;
          image++)
         has_object |= !memcmp(image->code.data, object, image->code.size);
+    kernel->tabled = bundle.tabled;
     return has_object ? kernel_bundle_image(&bundle, kernel_cpu_targets()) : NULL;
 }
 

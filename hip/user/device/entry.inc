@@ -29,7 +29,22 @@ struct mycel_argument {
 #endif
     }
 };
+#if defined(MYCEL_USAGE)
+#define MYCEL_ARGUMENT(i) mycel_argument{mycel_number(i), i}
+#elif defined(MYCEL_GPU)
+// In a launch of several parts, each has its own totals (hip/user/buffers.h).
+MYCEL_INLINE uint64_t mycel_of_part(uint64_t value, uint64_t parts, unsigned first_block)
+{
+    if (!parts) return value;
+    const unsigned part = ((mycel_block() - first_block) * (unsigned)parts + (unsigned)(parts >> 32)) / mycel_blocks();
+    return ((const __attribute__((address_space(1))) uint64_t *)value)[part];
+}
+#define MYCEL_ARGUMENT(i)                                                                                            \
+    mycel_argument{mycel_of_part(mycel_this.values[i], MYCEL_TABLED >> i & 1 ? mycel_this.values[31] : 0, \
+                                 mycel_this.first_block), i}
+#else
 #define MYCEL_ARGUMENT(i) mycel_argument{mycel_this.values[i], i}
+#endif
 
 // The helpers of hip/user/buffers.h. CPUs need no scan, and fill at each call.
 #ifdef MYCEL_GPU

@@ -158,11 +158,7 @@ MYCEL_INLINE void mycel_barrier()
     __nvvm_barrier_sync(0);
 }
 #else
-#ifdef MYCEL_USAGE
-extern mycel_call mycel_this;
-#else
 static mycel_call mycel_this;
-#endif
 static unsigned mycel_this_block, mycel_this_unit;
 static unsigned mycel_this_x, mycel_this_y, mycel_this_z;  // of the block, with rows
 #define MYCEL_SIZE(k, offset) return mycel_this.sizes[k]
@@ -182,8 +178,8 @@ MYCEL_INLINE unsigned mycel_row() { return MYCEL_BLOCK_ROWS > 1 ? mycel_thread()
 #ifndef MYCEL_USAGE
 MYCEL_INLINE unsigned mycel_block() { return mycel_this_block; }
 MYCEL_INLINE unsigned mycel_blocks() { return mycel_this.blocks; }
-#endif
 MYCEL_INLINE uint64_t mycel_all() { return mycel_this.over; }
+#endif
 #endif
 
 #ifdef MYCEL_USAGE
@@ -191,6 +187,8 @@ extern "C" {
 __attribute__((const)) unsigned mycel_block(), mycel_block_y(), mycel_block_z();
 __attribute__((const)) unsigned mycel_blocks(), mycel_blocks_y(), mycel_blocks_z();
 __attribute__((const)) void *mycel_pointer(int parameter);
+__attribute__((const)) uint64_t mycel_number(int parameter), mycel_all(), mycel_row_index();
+__attribute__((const)) unsigned mycel_row_block();
 }
 template <int change> void mycel_change(void *at, uint64_t value, int line = 0);  // enum kernel_change of usage.h
 MYCEL_INLINE unsigned mycel_block_x() { return mycel_block(); }
@@ -232,7 +230,14 @@ struct dim3 {
 #define mycel_over    mycel_all()
 #define __syncthreads mycel_barrier
 constexpr int warpSize = 32;
-#if MYCEL_ROWS && !defined(MYCEL_USAGE)
+#if MYCEL_ROWS && defined(MYCEL_USAGE)  // where mycel_block() stands for blockIdx.x
+MYCEL_INLINE unsigned mycel_block_rank() { return mycel_row_block(); }
+#else
+MYCEL_INLINE unsigned mycel_block_rank() { return mycel_block(); }
+#endif
+#if MYCEL_ROWS && defined(MYCEL_USAGE)
+MYCEL_INLINE uint64_t mycel_index() { return mycel_row_index(); }
+#elif MYCEL_ROWS
 MYCEL_INLINE unsigned mycel_width() { MYCEL_SIZE(3, 284); }
 MYCEL_INLINE unsigned mycel_height() { MYCEL_SIZE(4, 288); }
 MYCEL_INLINE unsigned mycel_depth() { MYCEL_SIZE(5, 292); }

@@ -83,7 +83,7 @@ MYCEL_SPARE thread_block this_thread_block() { return {}; }
 #define MYCEL_NO_GRID "blocks never wait for each other: launch one kernel after the other"
 struct grid_group {
     static __device__ uint64_t num_blocks() { return (uint64_t)gridDim.x * gridDim.y * gridDim.z; }
-    static __device__ uint64_t block_rank() { return mycel_block(); }
+    static __device__ uint64_t block_rank() { return mycel_block_rank(); }
     static __device__ uint64_t size() { return num_blocks() * MYCEL_THREADS; }
     static __device__ uint64_t num_threads() { return size(); }
     static __device__ uint64_t thread_rank() { return block_rank() * MYCEL_THREADS + mycel_thread(); }

@@ -1,7 +1,7 @@
 // Parts of a launch, and the size of a GPU's launches.
 #include <string.h>
 
-#include "hip/launcher/engine.h"
+#include "hip/launcher/gpu_session.h"
 #include "unit_test.h"
 
 static struct launcher_plan plan_of(uint64_t over, enum kernel_kind kind, uint64_t value)

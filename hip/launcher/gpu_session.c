@@ -1,0 +1,199 @@
+#include "hip/launcher/gpu_session.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <time.h>
+
+enum {
+    PAGE = 2 << 20,
+    SPARE_MOST = 64 << 20,  // bytes
+    WINDOW_US = 100000,
+    WINDOW_SHORT_US = 15000,  // a frame of a screen
+    WINDOW_MOST = 1 << 21,    // blocks; AMD's grids have fewer than 2^32 threads
+    STREAM_APART = 1,
+    DEVICE_SLEEPS = 4,  // a waiting thread leaves its core to others
+    OUT_OF_MEMORY = 2,  // of both drivers
+    UNAVAILABLE = 46,   // CUDA_ERROR_DEVICE_UNAVAILABLE: another process has a GPU in exclusive mode
+    UNAVAILABLE_MS = 15000,
+    AGAIN_MS = 100,
+};
+
+static bool refuse(char why[LAUNCHER_WHY_SIZE], const char *text)
+{
+    snprintf(why, LAUNCHER_WHY_SIZE, "%s", text);
+    return false;
+}
+
+bool gpu_session_fail(const struct gpu_session *g, const char *what, char why[LAUNCHER_WHY_SIZE])
+{
+    char text[32];
+    snprintf(why, LAUNCHER_WHY_SIZE, "%s: %s", what,
+             driver_error(&g->driver, g->error ? g->error : OUT_OF_MEMORY, text));
+    return false;
+}
+
+// ---- opening ----
+
+// A peer may be measuring a GPU in exclusive mode, and closes it afterwards.
+static int hold_context(const struct driver *d, void **context, int device)
+{
+    int error = d->context_hold(context, device);
+    for (int waited_ms = 0; error == UNAVAILABLE && waited_ms < UNAVAILABLE_MS; waited_ms += AGAIN_MS) {
+        nanosleep(&(struct timespec){.tv_nsec = AGAIN_MS * 1000000L}, NULL);
+        error = d->context_hold(context, device);
+    }
+    return error;
+}
+
+// The sandbox may hide other GPUs, so only the address tells which one is meant.
+bool gpu_session_open(struct gpu_session *g, const char *device, const char *pci, char why[LAUNCHER_WHY_SIZE])
+{
+    const bool amd = strncmp(device, "amd", strlen("amd")) == 0;
+    int count = 0, number = 0;
+    char address[16] = "";
+    void *context = NULL;
+    why[0] = 0;
+    if (driver_open(amd, &g->driver, why, LAUNCHER_WHY_SIZE))
+        return !why[0] && refuse(why, "isn't found by its driver in the sandbox");
+    GPU_CALL(g, count, &count);
+    for (int i = 0; i < count && strcasecmp(address, pci) != 0 && !GPU_CALL(g, get, &number, i); i++)
+        GPU_CALL(g, pci, address, sizeof address, number);
+    if (!g->error && strcasecmp(address, pci) != 0) return refuse(why, "isn't visible in the sandbox");
+    if (amd) {
+        if (!GPU_CALL(g, device_set, number)) (void)g->driver.device_flags(DEVICE_SLEEPS);
+    } else {
+        (void)g->driver.context_flags(number, DEVICE_SLEEPS);
+        if (!g->error) g->error = hold_context(&g->driver, &context, number);
+        if (g->error == UNAVAILABLE) return refuse(why, "is in exclusive mode, and another process has it");
+        GPU_CALL(g, context_set, context);
+    }
+    g->vendor = amd ? KERNEL_AMD : KERNEL_NVIDIA;
+    g->short_launches = strstr(device, LAUNCHER_SHORT);
+    return !GPU_CALL(g, stream_open, g->streams, STREAM_APART) || gpu_session_fail(g, "can't be opened", why);
+}
+
+void gpu_module_close(struct gpu_session *g, struct gpu_module *m)
+{
+    if (m->module) GPU_CALL(g, module_close, m->module);
+    kernel_memory_unmap((void *)(uintptr_t)m->image.data, m->image.size);
+    *m = (struct gpu_module){0};
+}
+
+// The driver gets a copy: AMD's mustn't lie in a mapped file (gpu_device.c), and NVIDIA's must end with a zero byte.
+bool gpu_module_open(struct gpu_session *g, struct gpu_module *m, const struct kernel_bundle *b,
+                     char why[LAUNCHER_WHY_SIZE])
+{
+    const struct kernel_signature *s = &b->signature;
+    for (uint32_t i = 0; i < KERNEL_TARGETS; i++) {
+        const uint32_t row = g->vendor == KERNEL_NVIDIA ? i : KERNEL_TARGETS - 1 - i;  // the best first
+        const struct kernel_image *image = kernel_bundle_image(b, kernel_targets_of(g->vendor) & 1u << row);
+        const size_t size = image ? (image->code.size + PAGE) / PAGE * PAGE : 0;
+        uint8_t *copy = image ? kernel_memory_map(size, false) : NULL;
+        if (!copy) continue;
+        g->error = 0;
+        gpu_module_close(g, m);
+        *m = (struct gpu_module){.image = {memcpy(copy, image->code.data, image->code.size), size},
+                                 .block_x = s->block_x,
+                                 .rows = s->block_y * (s->block_z ? s->block_z : 1),
+                                 .window.short_launches = g->short_launches};
+        if (!GPU_CALL(g, module_open, &m->module, copy) &&
+            !GPU_CALL(g, function, &m->function, m->module, KERNEL_ENTRY))
+            return true;
+    }
+    return g->error ? gpu_session_fail(g, "takes none of the kernel's images", why)
+                    : refuse(why, "got no image; run the kernel again");
+}
+
+// ---- memory ----
+
+static void free_spare(struct gpu_session *g, struct gpu_block *spare)
+{
+    if (spare->at) GPU_CALL(g, free, spare->at);
+    *spare = (struct gpu_block){0};
+}
+
+struct gpu_block gpu_session_allocate(struct gpu_session *g, uint64_t size)
+{
+    void *at = NULL;
+    for (struct gpu_block *spare = g->spares; spare < g->spares + GPU_SPARES && !at; spare++)
+        if (spare->size == size) at = spare->at, *spare = (struct gpu_block){0};
+    for (int attempt = 0; attempt < 2 && !at && GPU_CALL(g, alloc, &at, size) == OUT_OF_MEMORY; attempt++) {
+        g->error = 0;
+        at = NULL;
+        for (uint32_t k = 0; k < GPU_SPARES; k++) free_spare(g, &g->spares[k]);
+    }
+    if (at) GPU_CALL(g, set, at, 0, size, g->streams[0]);
+    return (struct gpu_block){g->error ? NULL : at, size};
+}
+
+// A driver waits for the GPU when it frees memory, and a loop of steps asks for the same sizes again and again.
+void gpu_session_free(struct gpu_session *g, struct gpu_block block)
+{
+    if (!block.at || block.size > SPARE_MOST) {
+        free_spare(g, &block);
+        return;
+    }
+    uint32_t place = 0;
+    while (place + 1 < GPU_SPARES && g->spares[place].at) place++;
+    free_spare(g, &g->spares[place]);
+    memmove(g->spares + 1, g->spares, place * sizeof *g->spares);
+    g->spares[0] = block;
+}
+
+void gpu_session_upload(struct gpu_session *g, void *to, const void *from, uint64_t size)
+{
+    if (!g->error) g->error = gpu_stage_upload(&g->stage, &g->driver, g->streams[0], to, from, size);
+}
+
+bool gpu_session_wait(struct gpu_session *g)
+{
+    return !GPU_CALL(g, stream_wait, g->streams[0]);
+}
+
+// ---- launches ----
+
+void launcher_window_update(struct launcher_window *w, uint32_t blocks, uint64_t took_us)
+{
+    if (!w->shortest_us || took_us < w->shortest_us) w->shortest_us = took_us + 1;
+    // If one block takes longer than the aim, more of them still cost nothing until the GPU is full.
+    const uint64_t usual_us = w->short_launches ? WINDOW_SHORT_US : WINDOW_US;
+    const uint64_t aim_us = w->shortest_us * 3 / 2 > usual_us ? w->shortest_us * 3 / 2 : usual_us;
+    uint64_t next = took_us > aim_us ? blocks * aim_us / took_us : (uint64_t)blocks * (4 * took_us < aim_us ? 4 : 2);
+    if (took_us <= aim_us && next < w->blocks) next = w->blocks;  // it was a batch's small rest
+    w->blocks = next < WINDOW_MOST ? (uint32_t)next : WINDOW_MOST;
+}
+
+void gpu_module_launch(struct gpu_session *g, const struct gpu_module *m, uint32_t stream, struct kernel_call call,
+                       uint32_t blocks)
+{
+    if (!g->streams[stream]) GPU_CALL(g, stream_open, &g->streams[stream], STREAM_APART);
+    GPU_CALL(g, launch, m->function, blocks, 1, 1, m->block_x, m->rows, 1, 0, g->streams[stream], (void *[]){&call},
+             NULL);
+}
+
+void gpu_module_fill(struct gpu_session *g, const struct gpu_module *m, const struct kernel_signature *s,
+                     struct kernel_call call)
+{
+    call.blocks = 0;
+    if (s->count && s->parameters[s->count - 1].symbol) gpu_module_launch(g, m, 0, call, 1);
+}
+
+bool gpu_module_run_slice(struct gpu_session *g, struct gpu_module *m, struct kernel_call *calls, const uint32_t *ends,
+                          uint32_t count)
+{
+    const uint64_t began_us = launcher_now_us();
+    const uint32_t window = m->window.blocks ? m->window.blocks : 1;
+    uint32_t launched = 0;
+    bool more = false;
+    for (uint32_t s = 0; s < count; s++) {
+        const uint32_t left = ends[s] - calls[s].first_block, blocks = left < window ? left : window;
+        if (blocks) gpu_module_launch(g, m, s, calls[s], blocks);
+        calls[s].first_block += blocks;
+        launched += blocks;
+        more |= blocks < left;
+    }
+    for (uint32_t s = 0; s < count; s++) GPU_CALL(g, stream_wait, g->streams[s]);
+    launcher_window_update(&m->window, launched, launcher_now_us() - began_us);
+    return more && !g->error;
+}

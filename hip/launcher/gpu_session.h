@@ -1,0 +1,72 @@
+// A process's session with one GPU: the driver, users' images, memory, and launches in time slices. It lives as long as
+// the process. One thread.
+#ifndef HIP_LAUNCHER_GPU_SESSION_H
+#define HIP_LAUNCHER_GPU_SESSION_H
+
+#include "hip/gpu/gpu_upload.h"
+#include "hip/launcher/launcher.h"
+
+enum { GPU_STREAMS = 32, GPU_SPARES = 4 };
+
+// Device memory.
+struct gpu_block {
+    uint8_t *at;
+    uint64_t size;
+};
+
+// Starts zeroed.
+struct gpu_session {
+    struct driver driver;
+    enum kernel_vendor vendor;  // KERNEL_CPU: it isn't open
+    int error;                  // the driver's first one; nothing is called after it
+    bool short_launches;
+    void *streams[GPU_STREAMS];           // the first is open, and takes all copies
+    struct gpu_stage stage;               // of the first stream
+    struct gpu_block spares[GPU_SPARES];  // freed, and kept for the next allocation of their size
+};
+
+#define GPU_CALL(g, function, ...) ((g)->error = (g)->error ? (g)->error : (g)->driver.function(__VA_ARGS__))
+
+// Size of a GPU's launches. It grows from one block to about 100 ms of work, so that the owner's programs get the GPU
+// between two launches. Starts zeroed; pure.
+struct launcher_window {
+    uint32_t blocks;  // 0: one
+    uint64_t shortest_us;
+    bool short_launches;  // 15 ms instead, for a GPU that may drive a screen
+};
+void launcher_window_update(struct launcher_window *w, uint32_t blocks, uint64_t took_us);
+
+// A bundle's image on the GPU. Starts zeroed.
+struct gpu_module {
+    void *module, *function;
+    struct slice image;      // the driver's copy
+    uint32_t block_x, rows;  // threads of a block
+    struct launcher_window window;
+};
+
+// `device` and `pci` are those of launcher_main. Each of these returns false with `why`.
+bool gpu_session_open(struct gpu_session *g, const char *device, const char *pci, char why[LAUNCHER_WHY_SIZE]);
+bool gpu_module_open(struct gpu_session *g, struct gpu_module *m, const struct kernel_bundle *b,
+                     char why[LAUNCHER_WHY_SIZE]);
+bool gpu_session_fail(const struct gpu_session *g, const char *what, char why[LAUNCHER_WHY_SIZE]);  // "WHAT: ERROR"
+void gpu_module_close(struct gpu_session *g, struct gpu_module *m);
+
+// The memory is zeroed, so a kernel never sees what another program left. Without `at`, the GPU is full; that sets no
+// error.
+struct gpu_block gpu_session_allocate(struct gpu_session *g, uint64_t size);
+void gpu_session_free(struct gpu_session *g, struct gpu_block block);
+void gpu_session_upload(struct gpu_session *g, void *to, const void *from, uint64_t size);
+bool gpu_session_wait(struct gpu_session *g);  // for the first stream. False: there is an error
+
+// Queues one launch, whatever the window says.
+void gpu_module_launch(struct gpu_session *g, const struct gpu_module *m, uint32_t stream, struct kernel_call call,
+                       uint32_t blocks);
+// Fills the __constant__ variables that are arguments of the call, if the signature has any.
+void gpu_module_fill(struct gpu_session *g, const struct gpu_module *m, const struct kernel_signature *s,
+                     struct kernel_call call);
+// Runs one time slice, and waits for it: each of `count` calls on a stream of its own, up to the block in front of its
+// `end`, but for no more blocks than the window has. Advances their first blocks, and returns whether any are left.
+bool gpu_module_run_slice(struct gpu_session *g, struct gpu_module *m, struct kernel_call *calls, const uint32_t *ends,
+                          uint32_t count);
+
+#endif

@@ -1,0 +1,293 @@
+// A value is a set of up to four intervals of signed numbers of its width. So an index that wraps, or goes round a
+// periodic edge, stays two narrow intervals. Operations take each pair of intervals in 128 bits, and wrap the result.
+#include "hip/user/reach.h"
+
+#include <string.h>
+
+struct wide {
+    __int128 low, high;
+};
+
+static __int128 least(__int128 a, __int128 b)
+{
+    return a < b ? a : b;
+}
+
+static __int128 greatest(__int128 a, __int128 b)
+{
+    return a > b ? a : b;
+}
+
+// ---- sets ----
+
+// `of` has room for one more than `most`.
+static void insert(struct kernel_interval *of, uint32_t *count, uint32_t most, struct kernel_interval i)
+{
+    uint32_t first = 0, end, closest = 0;
+    while (first < *count && (__int128)of[first].high + 1 < i.low) first++;
+    for (end = first; end < *count && of[end].low <= (__int128)i.high + 1; end++)
+        i = (struct kernel_interval){(int64_t)least(i.low, of[end].low), (int64_t)greatest(i.high, of[end].high)};
+    memmove(of + first + 1, of + end, (*count - end) * sizeof *of);
+    of[first] = i;
+    *count = *count + 1 - (end - first);
+    if (*count <= most) return;
+    for (uint32_t k = 1; k < most; k++)
+        if ((__int128)of[k + 1].low - of[k].high < (__int128)of[closest + 1].low - of[closest].high) closest = k;
+    of[closest].high = of[closest + 1].high;
+    memmove(of + closest + 1, of + closest + 2, (--*count - closest - 1) * sizeof *of);
+}
+
+// Adds the numbers from `low` to `high`, wrapped to the set's width.
+static void add(struct reach_set *s, __int128 low, __int128 high)
+{
+    const __int128 all = (__int128)1 << s->bits, half = all / 2;
+    if (low > high) return;
+    if (high - (all - 1) >= low) low = -half, high = half - 1;
+    const __int128 shift = ((low + half) & (all - 1)) - half - low;
+    low += shift, high += shift;
+    insert(s->of, &s->count, REACH_SET_MAX, (struct kernel_interval){(int64_t)low, (int64_t)least(high, half - 1)});
+    if (high >= half)
+        insert(s->of, &s->count, REACH_SET_MAX, (struct kernel_interval){(int64_t)-half, (int64_t)(high - all)});
+}
+
+static void add_any(struct reach_set *s)
+{
+    add(s, 0, (__int128)1 << 64);
+}
+
+// Cuts the intervals at zero, and returns their number. Without a sign, negative numbers are the large ones.
+static uint32_t pieces_of(const struct reach_set *s, bool is_signed, struct wide pieces[REACH_SET_MAX + 1])
+{
+    const __int128 lift = is_signed ? 0 : (__int128)1 << s->bits;
+    uint32_t count = 0;
+    for (const struct kernel_interval *i = s->of; i < s->of + s->count; i++) {
+        if (i->low < 0) pieces[count++] = (struct wide){i->low + lift, least(i->high, -1) + lift};
+        if (i->high >= 0) pieces[count++] = (struct wide){greatest(i->low, 0), i->high};
+    }
+    return count;
+}
+
+// ---- operations ----
+
+static void add_corners(struct reach_set *s, __int128 a, __int128 b, __int128 c, __int128 d)
+{
+    add(s, least(least(a, b), least(c, d)), greatest(greatest(a, b), greatest(c, d)));
+}
+
+// Both have at most 64 bits beside their sign, and `b` is positive. The program has no library for wider divisions.
+static __int128 quotient(__int128 a, __int128 b)
+{
+    return a < 0 ? -(__int128)((uint64_t)-a / (uint64_t)b) : (uint64_t)a / (uint64_t)b;
+}
+
+// A remainder has its dividend's sign.
+static void add_remainders(struct reach_set *s, struct wide a, struct wide b)
+{
+    const __int128 sign = a.low < 0 ? -1 : 1, low = least(a.low * sign, a.high * sign), high = low + a.high - a.low;
+    const bool is_narrow = b.low == b.high && high - low < b.low;
+    const __int128 first = is_narrow ? (uint64_t)low % (uint64_t)b.low : high < b.low ? low : 0;
+    const __int128 last = is_narrow ? (uint64_t)high % (uint64_t)b.low : least(high, b.high - 1);
+    const __int128 top = first <= last ? last : b.high - 1;
+    add_corners(s, first * sign, top * sign, top * sign, top * sign);
+    if (first > last) add_corners(s, 0, 0, 0, last * sign);
+}
+
+// The number with all of its lower bits set.
+static __int128 filled(__int128 x)
+{
+    return x ? ((__int128)1 << (64 - __builtin_clzll((uint64_t)x))) - 1 : 0;
+}
+
+static void add_masked(struct reach_set *s, struct wide a, struct wide b)
+{
+    const __int128 mask = b.low, below = (mask & -mask) - 1;
+    if (mask != b.high || !mask || (mask | below) != filled(mask))
+        add(s, 0, least(a.high, b.high));
+    else if (!below && mask < UINT64_MAX)
+        add_remainders(s, a, (struct wide){mask + 1, mask + 1});
+    else if (a.high <= filled(mask))
+        add(s, a.low & mask, a.high & mask);
+    else
+        add(s, 0, mask);
+}
+
+static void add_shifted(struct reach_set *s, enum reach_operation op, struct wide a, struct wide b)
+{
+    if (b.low < 0 || b.high >= s->bits) {
+        add_any(s);
+        return;
+    }
+    const __int128 fewest = (__int128)1 << b.low, most = (__int128)1 << b.high;
+    if (op == REACH_SHL)
+        add_corners(s, a.low * fewest, a.low * most, a.high * fewest, a.high * most);
+    else
+        add_corners(s, a.low >> b.low, a.low >> b.high, a.high >> b.low, a.high >> b.high);
+}
+
+// A division by zero is a fault, or gives any number; so it is left out only beside other divisors.
+static void add_divided(struct reach_set *s, enum reach_operation op, struct wide a, struct wide b)
+{
+    b.low += !b.low;
+    if (b.low < 0 || b.high < b.low)
+        add_any(s);
+    else if (op == REACH_SREM || op == REACH_UREM)
+        add_remainders(s, a, b);
+    else
+        add_corners(s, quotient(a.low, b.low), quotient(a.low, b.high), quotient(a.high, b.low),
+                    quotient(a.high, b.high));
+}
+
+static void add_pair(struct reach_set *s, enum reach_operation op, struct wide a, struct wide b)
+{
+    const __int128 half = (__int128)1 << (s->bits - 1);
+    const __int128 spread = op == REACH_OR || op == REACH_XOR ? filled(least(a.high, b.high)) : 0;
+    const struct wide larger = a.high > b.high ? a : b;
+    switch (op) {
+    case REACH_ONWARDS: add(s, b.low < 0 ? -half : a.low, b.high > 0 ? half - 1 : a.high); break;
+    case REACH_ADD: add(s, a.low + b.low, a.high + b.high); break;
+    case REACH_SUB: add(s, a.low - b.high, a.high - b.low); break;
+    case REACH_MUL: add_corners(s, a.low * b.low, a.low * b.high, a.high * b.low, a.high * b.high); break;
+    case REACH_SHL:
+    case REACH_ASHR:
+    case REACH_LSHR: add_shifted(s, op, a, b); break;
+    case REACH_SDIV:
+    case REACH_SREM:
+    case REACH_UDIV:
+    case REACH_UREM: add_divided(s, op, a, b); break;
+    case REACH_SMIN:
+    case REACH_UMIN: add(s, least(a.low, b.low), least(a.high, b.high)); break;
+    case REACH_SMAX:
+    case REACH_UMAX: add(s, greatest(a.low, b.low), greatest(a.high, b.high)); break;
+    case REACH_AND: add_masked(s, a, b); break;
+    case REACH_OR: add(s, greatest(a.low, b.low), larger.high | spread); break;
+    case REACH_XOR: add(s, larger.low & ~spread, larger.high | spread); break;
+    case REACH_EQ: add(s, greatest(a.low, b.low), least(a.high, b.high)); break;
+    case REACH_NE: add(s, a.low, least(a.high, b.high - 1)), add(s, greatest(a.low, b.low + 1), a.high); break;
+    case REACH_SLT:
+    case REACH_ULT: add(s, a.low, least(a.high, b.high - 1)); break;
+    case REACH_SLE:
+    case REACH_ULE: add(s, a.low, least(a.high, b.high)); break;
+    case REACH_SGT:
+    case REACH_UGT: add(s, greatest(a.low, b.low + 1), a.high); break;
+    case REACH_SGE:
+    case REACH_UGE: add(s, greatest(a.low, b.low), a.high); break;
+    case REACH_EITHER: add(s, a.low, a.high), add(s, b.low, b.high); break;
+    default: add(s, a.low, a.high);
+    }
+}
+
+// ---- the program ----
+
+static void note_access(struct kernel_ranges *all, uint32_t parameters, const struct reach_set *at,
+                        const struct reach_set *size)
+{
+    if (!size->count) return;
+    const int64_t most = size->of[0].low < 0 ? INT64_MAX : size->of[size->count - 1].high;
+    for (; parameters && most; parameters &= parameters - 1) {
+        struct kernel_ranges *r = &all[__builtin_ctz(parameters)];
+        for (const struct kernel_interval *i = at->of; i < at->of + at->count; i++)
+            insert(r->of, &r->count, KERNEL_RANGES_MAX,
+                   (struct kernel_interval){i->low, (int64_t)least((__int128)i->high + most - 1, INT64_MAX)});
+    }
+}
+
+static void compute(struct reach_set *s, enum reach_operation op, const struct reach_set *a, const struct reach_set *b)
+{
+    struct wide left[REACH_SET_MAX + 1], right[REACH_SET_MAX + 1];
+    if (op == REACH_EITHER && !a->count) a = b;
+    if (op == REACH_EITHER && !b->count) b = a;
+    const uint32_t lefts = pieces_of(a, op < REACH_UDIV, left), rights = pieces_of(b, op < REACH_UDIV, right);
+    for (uint32_t i = 0; i < lefts; i++)
+        for (uint32_t k = 0; k < rights; k++) add_pair(s, op, left[i], right[k]);
+    // A step that no thread takes leaves the first value.
+    for (uint32_t i = 0; op == REACH_ONWARDS && i < lefts; i++) add(s, left[i].low, left[i].high);
+}
+
+// False: the program is invalid.
+static bool run(struct kernel_reach *reach, struct slice program, const struct wide *inputs)
+{
+    struct reach_set *values = reach->values;
+    struct reader r = reader_over(program.data, program.size);
+    for (uint32_t n = 0; r.at < r.size; n++) {
+        const uint32_t op = read_u8(&r), bits = read_u8(&r), a = read_u16(&r), b = read_u16(&r);
+        const uint64_t number = read_u64(&r);
+        const bool has_operands = op > REACH_INPUT;
+        if (r.failed || op >= REACH_OPERATIONS || bits - 1 >= 64 || (has_operands && (a >= n || b >= n)) ||
+            (op == REACH_INPUT && number >= REACH_INPUTS))
+            return false;
+        struct reach_set *s = &values[n];
+        s->count = 0;
+        s->bits = bits;
+        if (op == REACH_ANY)
+            add_any(s);
+        else if (op == REACH_CONSTANT)
+            add(s, number, number);
+        else if (op == REACH_INPUT)
+            add(s, inputs[number].low, inputs[number].high);
+        else if (op == REACH_READ || op == REACH_WRITE)
+            note_access(op == REACH_READ ? reach->read : reach->written, (uint32_t)number, &values[a], &values[b]);
+        else
+            compute(s, op, &values[a], &values[b]);
+    }
+    return true;
+}
+
+// Sets the block's inputs to the largest box that begins at block `first` and has at most `most` blocks. Returns its
+// blocks.
+static uint64_t take_box(struct wide *inputs, const uint32_t grid[3], uint64_t first, uint64_t most)
+{
+    uint64_t blocks = 1;
+    bool is_whole = true;  // along the axes so far
+    for (uint32_t axis = 0; axis < 3; first /= grid[axis++]) {
+        const uint64_t at = first % grid[axis];
+        const uint64_t count = is_whole ? (uint64_t)least(grid[axis] - at, most / blocks) : 1;
+        inputs[REACH_BLOCK + axis] = (struct wide){at, at + count - 1};
+        blocks *= count;
+        is_whole &= count == grid[axis];
+    }
+    return blocks;
+}
+
+void kernel_reach_find(struct kernel_reach *reach, const struct kernel_bundle *b, const struct kernel_call *call,
+                       uint32_t blocks)
+{
+    const struct kernel_signature *s = &b->signature;
+    bool is_proven = b->reach.size - 1 < (size_t)REACH_NODES_MAX * REACH_NODE_SIZE && call->grid[0] && call->grid[1] &&
+                     call->grid[2];
+    struct wide inputs[REACH_INPUTS];
+    for (uint32_t i = 0; i < KERNEL_PARAMETERS_MAX; i++) {
+        reach->read[i].count = reach->written[i].count = 0;
+        inputs[i] = (struct wide){call->values[i], call->values[i]};
+    }
+    for (uint32_t axis = 0; axis < 3; axis++) {
+        inputs[REACH_GRID + axis] = (struct wide){call->grid[axis], call->grid[axis]};
+        inputs[REACH_AXES + axis] = (struct wide){call->axes[axis], call->axes[axis]};
+    }
+    inputs[REACH_OVER] = (struct wide){call->over, call->over};
+    inputs[REACH_THREAD] = (struct wide){0, s->block_x * s->block_y * (s->block_z ? s->block_z : 1) - 1};
+    for (uint64_t done = 0; done < blocks && is_proven;) {
+        done += take_box(inputs, call->grid, call->first_block + done, blocks - done);
+        is_proven = run(reach, b->reach, inputs);
+    }
+    for (uint32_t i = 0; i < s->count && !is_proven; i++) {
+        reach->read[i].count = 1;
+        reach->read[i].of[0] = (struct kernel_interval){INT64_MIN, INT64_MAX};
+        reach->written[i] = reach->read[i];
+    }
+}
+
+struct kernel_range kernel_range_within(struct kernel_interval i, uint64_t offset, uint64_t size)
+{
+    const __int128 begin = greatest((__int128)i.low + offset, 0), end = least((__int128)i.high + offset + 1, size);
+    return begin < end ? (struct kernel_range){(uint64_t)begin, (uint64_t)end} : (struct kernel_range){0};
+}
+
+struct kernel_range kernel_ranges_hull(struct kernel_range hull, const struct kernel_ranges *r, uint64_t size)
+{
+    for (uint32_t k = 0; k < r->count; k++) {
+        const struct kernel_range one = kernel_range_within(r->of[k], 0, size);
+        if (one.end && (!hull.end || one.begin < hull.begin)) hull.begin = one.begin;
+        if (one.end > hull.end) hull.end = one.end;
+    }
+    return hull;
+}
