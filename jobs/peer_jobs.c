@@ -299,19 +299,36 @@ uint32_t peer_electorate(const struct peer *p, struct run_member *members)
     return count;
 }
 
+// Is the member among `ids`, or with `by_host` another one of its host?
+static bool is_represented(const struct peer *p, const struct gossip_member *m, const struct core_id *ids,
+                           uint32_t count, bool by_host)
+{
+    struct gossip_member other;
+    for (uint32_t i = 0; i < count; i++) {
+        if (id_equal(&ids[i], &m->id)) return true;
+        if (by_host && gossip_member_find(p->gossip, &ids[i], &other) && hash_equal(&other.host, &m->host)) return true;
+    }
+    return false;
+}
+
 uint32_t peer_deciders(const struct peer *p, uint32_t level, struct core_id *ids, uint32_t max)
 {
+    enum { HOSTS_ENOUGH = 3 };  // with one decider on each, a majority outlives any host
+    enum { NEW_HOSTS, OTHER_HOSTS, ANY_HOST };
     uint32_t count = 0;
     for (int ephemeral = 0; ephemeral < 2 && !count; ephemeral++) {
         if (peer_ephemeral((void *)(uintptr_t)p, &p->key.id) == ephemeral) ids[count++] = p->key.id;
-        for (int same_host = 0; same_host < 2; same_host++)
+        for (int pass = NEW_HOSTS; pass <= ANY_HOST; pass++) {
             for (uint32_t i = 0; i < gossip_member_count(p->gossip) && count < max; i++) {
                 struct gossip_member m;
                 gossip_member_at(p->gossip, i, &m);
-                if (!m.self && m.state == GOSSIP_ALIVE && m.level >= level && m.ephemeral == ephemeral &&
-                    hash_equal(&m.host, &p->shared.host) == same_host)
-                    ids[count++] = m.id;
+                const bool can_vote =
+                    !m.self && m.state == GOSSIP_ALIVE && m.level >= level && m.ephemeral == ephemeral;
+                const bool fits_pass = pass == ANY_HOST || !hash_equal(&m.host, &p->shared.host);
+                if (can_vote && fits_pass && !is_represented(p, &m, ids, count, pass == NEW_HOSTS)) ids[count++] = m.id;
             }
+            if (pass == NEW_HOSTS && count >= HOSTS_ENOUGH) break;
+        }
     }
     return count - (count % 2 == 0);
 }

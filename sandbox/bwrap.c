@@ -179,6 +179,14 @@ static void add_gpus(struct bwrap *b, const struct sandbox_affinity *affinity)
         add_all(b, (const char *const[]){"--ro-bind-try", folders[i], folders[i], NULL});
 }
 
+// hwloc reads the processors and memory nodes here, and MPI doesn't start without them.
+static void add_topology(struct bwrap *b)
+{
+    static const char *const folders[] = {"/sys/devices/system/cpu", "/sys/devices/system/node"};
+    for (size_t i = 0; i < sizeof folders / sizeof *folders; i++)
+        add_all(b, (const char *const[]){"--ro-bind-try", folders[i], folders[i], NULL});
+}
+
 // Before 5.14, Linux counts all of the user's processes against the limit, so it must leave room for the other slots'.
 static uint32_t process_limit(uint32_t own)
 {
@@ -211,7 +219,10 @@ void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *prog
     add_etc(b, o->reach && o->reach->network);
     if (!(without & BWRAP_WITHOUT_PROC)) add_all(b, (const char *const[]){"--proc", "/proc", NULL});
     add_all(b, (const char *const[]){"--dev", "/dev", NULL});
-    if (o->gpus) add_gpus(b, o->affinity);
+    if (o->gpus)
+        add_gpus(b, o->affinity);
+    else
+        add_topology(b);
     if (without & BWRAP_WITHOUT_INIT) {
         add(b, "--as-pid-1");
         add_bind(b, "--ro-bind", folder, BWRAP_RUNNER, RUNNER_PATH);

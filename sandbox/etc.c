@@ -17,7 +17,7 @@ static const char *const shown[] = {"/etc/alternatives",
                                     "/etc/localtime",
                                     "/etc/mime.types",
                                     "/etc/{timezone,os-release,services,protocols,papersize}",
-                                    "/etc/{R,java,java-*,octave,matplotlibrc,ImageMagick-*}",
+                                    "/etc/{R,java,java-*,octave,matplotlibrc,ImageMagick-*,openmpi}",
                                     "/etc/ssl/{certs,openssl.cnf}",
                                     "/etc/{crypto-policies,pki/ca-trust,pki/java,pki/tls/certs,pki/tls/cert.pem}"};
 

@@ -70,11 +70,12 @@ static bool is_drawn_by(const char *root, const char *node, const char *pci)
     return same;
 }
 
-size_t gpu_nodes_of_card(const char *root, const char *pci, char names[GPU_NODES_MAX][GPU_NODE_SIZE], size_t count)
+// Marks the nodes that the card needs. False: none of them is the card's own.
+static bool mark_card(const char *root, char *address, char names[GPU_NODES_MAX][GPU_NODE_SIZE], size_t count,
+                      bool kept[GPU_NODES_MAX])
 {
-    char kept[GPU_NODES_MAX][GPU_NODE_SIZE], address[16], own[32];
-    size_t used = 0, found = 0;
-    snprintf(address, sizeof address, "%s", pci);
+    char own[32];
+    bool found = false;
     for (char *c = address; *c; c++) *c = (char)tolower((unsigned char)*c);  // CUDA writes capitals
     const int minor = nvidia_minor(root, address);
     snprintf(own, sizeof own, "nvidia%d", minor);
@@ -83,12 +84,24 @@ size_t gpu_nodes_of_card(const char *root, const char *pci, char names[GPU_NODES
         const bool drawn = strncmp(names[i], "dri/", 4) == 0,
                    numbered = strncmp(names[i], "nvidia", 6) == 0 && isdigit((unsigned char)names[i][6]);
         const bool is_own = drawn ? is_drawn_by(root, names[i], address) : numbered && strcmp(names[i], own) == 0;
-        if ((drawn || numbered) && !is_own) continue;
-        found += is_own;
-        memcpy(kept[used++], names[i], GPU_NODE_SIZE);
+        kept[i] |= is_own || (!drawn && !numbered);
+        found |= is_own;
     }
-    if (!found) return count;
-    memcpy(names, kept, used * sizeof kept[0]);
+    return found;
+}
+
+size_t gpu_nodes_of_card(const char *root, const char *pci, char names[GPU_NODES_MAX][GPU_NODE_SIZE], size_t count)
+{
+    bool kept[GPU_NODES_MAX] = {0};
+    size_t used = 0;
+    for (size_t size; *pci; pci += size + (pci[size] == ',')) {
+        char address[16];
+        size = strcspn(pci, ",");
+        snprintf(address, sizeof address, "%.*s", (int)size, pci);
+        if (!mark_card(root, address, names, count, kept)) return count;
+    }
+    for (size_t i = 0; i < count; i++)
+        if (kept[i]) memmove(names[used++], names[i], GPU_NODE_SIZE);
     return used;
 }
 

@@ -10,8 +10,9 @@ enum { GPU_NODES_MAX = 160, GPU_NODE_SIZE = 64, GPU_GROUPS_MAX = 8, GPU_FOLDERS_
 // Finds device files of AMD's, Intel's, NVIDIA's and WSL2's drivers in `dev` (/dev): "dri/renderD128". Excludes those
 // that configure or monitor a card, or show pictures.
 size_t gpu_nodes_find(const char *dev, char names[GPU_NODES_MAX][GPU_NODE_SIZE]);
-// Keeps those of the card at this PCI address, and those that all cards share; all, if the system doesn't say which are
-// the card's. `root` is "" for this machine, or a folder with sys/ and proc/. Returns their number.
+// Keeps those of the cards at these PCI addresses, which commas separate, and those that all cards share; all, if the
+// system doesn't say which are a card's. `root` is "" for this machine, or a folder with sys/ and proc/.
+// Returns their number.
 size_t gpu_nodes_of_card(const char *root, const char *pci, char names[GPU_NODES_MAX][GPU_NODE_SIZE], size_t count);
 // Finds the groups whose members may open them, except for root's.
 size_t gpu_nodes_groups(const char *dev, gid_t groups[GPU_GROUPS_MAX]);

@@ -114,7 +114,9 @@ enum core_err holder_run(const char *socket_path, const struct sandbox_order *or
     if (!err && !send_order(fd, (struct iovec){packet, size}, order->lease)) err = CORE_ERR_IO;
     free(packet);
     struct pollfd p[] = {{.fd = fd, .events = POLLIN}, {.fd = order->asker > 0 ? order->asker : -1, .events = POLLIN}};
-    while (!err) {
+    for (bool has_warned = false; !err;) {
+        if (!has_warned && order->warned && atomic_load(order->warned))
+            has_warned = send(fd, &(char){SANDBOX_WARN}, 1, MSG_NOSIGNAL) == 1;
         if ((order->cancelled && atomic_load(order->cancelled)) || (p[1].revents && !pass_on(order->asker, fd))) {
             end->how = SANDBOX_CANCELLED;
             (void)shutdown(fd, SHUT_WR);  // then the holder ends the program, and answers

@@ -4,7 +4,7 @@
 //   u32 count, and pairs: an entry, and the additional path at which the program sees it
 //   u32 count, and the program's words   u64 bytes of memory   u64 of disk   u32 processes   u32 seconds   u32 cpus
 //   u8 1: it may use GPUs; plus 2: it belongs to the peer's owner; plus 4: it has an affinity, which follows:
-//   16 u64, bitmap of its processors   its GPU, or empty
+//   16 u64, bitmap of its processors   its GPUs, or empty
 //   plus 8: it has normal priority; plus 16: it has a reach, which follows: u8 1: the network   u32 count, and pairs:
 //   u8 1: lent writable, plus 2: writable now, plus 4: needed; the folder   u32 count, and the hidden paths
 //   plus 32: it has SANDBOX_OFFER

@@ -1,4 +1,4 @@
-// A launch: the processes of one sandbox, from their start to their end. Internals of sandbox.c, for reused.c only.
+// A launch: the processes of one sandbox, from their start to their end. Internals of sandbox.c, for this folder only.
 #ifndef SANDBOX_LAUNCH_H
 #define SANDBOX_LAUNCH_H
 
@@ -7,6 +7,7 @@
 #include "core/bytes.h"
 #include "core/hash.h"
 #include "sandbox/groups.h"
+#include "sandbox/usage.h"
 
 struct sandbox_end;
 struct sandbox_order;
@@ -19,6 +20,7 @@ struct launch {
     bool has_watchdog, has_ended;
     int status;
     bool yields;  // its session has its priority
+    struct usage_gauge gauge;
     struct group group;
     char not_grouped[GROUPS_WHY_SIZE];  // empty: it has a control group
     // bubblewrap's report: the pid of the namespace's first process, and later the program's exit status

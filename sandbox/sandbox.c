@@ -9,13 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "core/file.h"
@@ -43,7 +43,7 @@ enum {
     FROZEN_TICKS = 20,  // of processor time that may pass until all processes have stopped
     STOP_MS = 5000,     // time for killed processes to disappear
     GRACE_S = 30,       // from SIGTERM to SIGKILL, unless the time limit is shorter
-    FILES_MAX = 1024,
+    FILES_MAX = 16384,
     STARTS_MOST = 5,                      // of one sandbox, while the mounts keep changing
     COULD_NOT = 125,                      // exit status of the child before bubblewrap runs
     WATCHDOG_FD = WATCHDOG_TIMER_FD + 1,  // its program
@@ -67,7 +67,9 @@ struct child {
     char *const *words;
     const struct bwrap *bwrap;  // NULL: the program is unconfined
     bool writes_outside;        // to a lent folder, where the limit of its disk doesn't hold
-    const char *top;            // for root: the folder shown as /tmp, since nobody can't reach its real path; else NULL
+    // A worker's allocations fail at its limit. Other programs may reserve more than they use, as sanitizers do.
+    bool limits_allocations;
+    const char *top;  // for root: the folder shown as /tmp, since nobody can't reach its real path; else NULL
     int null, out, err, tells, calls, asks;
     int group;            // file for entering it; -1: no group
     int lease, watchdog;  // the timer, and the program that watches it; -1: none
@@ -157,7 +159,7 @@ static void run_child(const struct child *c)
     (void)setpriority(PRIO_PROCESS, 0, c->nice);
     if (c->limits.cpus && sched_setaffinity(0, sizeof c->cpus, &c->cpus)) _exit(COULD_NOT);
     if (!limit(RLIMIT_CORE, 0) || !limit(RLIMIT_NOFILE, FILES_MAX) ||
-        (c->group < 0 && !limit(RLIMIT_DATA, c->limits.memory_bytes)) ||
+        (c->limits_allocations && !limit(RLIMIT_DATA, c->limits.memory_bytes)) ||
         (!c->writes_outside && !limit(RLIMIT_FSIZE, c->limits.disk_bytes)) || (c->top && !become_nobody(c)) ||
         (unconfined_is_on() && !stand_alone(c->peer)))
         _exit(COULD_NOT);
@@ -170,13 +172,6 @@ static void run_child(const struct child *c)
 
 // ---- the parent ----
 
-uint64_t launch_now_ms(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
-}
-
 static bool refuse_other_mounts(const struct sandbox_order *o, struct launch *t)
 {
     const struct core_hash now = mounts_fingerprint(o->reach, o->gpus, sandbox_shows);
@@ -185,9 +180,16 @@ static bool refuse_other_mounts(const struct sandbox_order *o, struct launch *t)
     return true;
 }
 
+// Without a control group, the next look comes before the program can have filled the rest of its memory.
+static uint64_t look_gap_ms(const struct sandbox_order *o, const struct launch *t)
+{
+    const uint64_t fills_ms = usage_gauge_fill_ms(&t->gauge, o->limits.memory_bytes);
+    return t->not_grouped[0] && o->asker <= 0 ? MIN(MAX(fills_ms, SOON_MS), LOOK_MS) : LOOK_MS;
+}
+
 static enum sandbox_how judge(const struct sandbox_order *o, struct launch *t, uint64_t since_ms, uint64_t *peak_bytes)
 {
-    const uint64_t memory_bytes = usage_memory(t->pid);
+    const uint64_t memory_bytes = usage_gauge_read(&t->gauge, t->pid);
     if (memory_bytes > *peak_bytes) *peak_bytes = memory_bytes;
     if (o->cancelled && atomic_load(o->cancelled)) return SANDBOX_CANCELLED;
     if (t->gets_mounts && refuse_other_mounts(o, t)) return SANDBOX_CANCELLED;
@@ -259,6 +261,7 @@ static void let_it_run(const struct sandbox_order *o, struct launch *t)
 
 struct freezer {
     bool wanted, frozen;
+    bool warned;     // the asker has sent SANDBOX_WARN
     uint64_t ticks;  // of processor time that the program had taken when it was frozen
     uint32_t looks;
 };
@@ -269,7 +272,8 @@ static bool hear(int asker, struct freezer *f)
     char byte = 0;
     if (recv(asker, &byte, 1, MSG_DONTWAIT) < 0 && (errno == EAGAIN || errno == EINTR)) return true;
     f->wanted = byte == SANDBOX_FREEZE;
-    return f->wanted || byte == SANDBOX_THAW;
+    f->warned |= byte == SANDBOX_WARN;
+    return f->wanted || f->warned || byte == SANDBOX_THAW;
 }
 
 // Stops or continues the processes below the namespace's first one. False: they have computed while frozen. That counts
@@ -316,7 +320,8 @@ void launch_watch(const struct sandbox_order *o, struct launch *t, struct sandbo
 {
     const uint64_t since_ms = launch_now_ms();
     enum sandbox_how how = SANDBOX_ENDED;
-    uint64_t look_ms = since_ms + LOOK_MS;
+    t->gauge = (struct usage_gauge){0};
+    uint64_t look_ms = since_ms + look_gap_ms(o, t);
     struct freezer f = {0};
     while (how == SANDBOX_ENDED) {
         struct pollfd p[] = {{.fd = t->pid_fd, .events = POLLIN},
@@ -341,8 +346,10 @@ void launch_watch(const struct sandbox_order *o, struct launch *t, struct sandbo
         else if (due)
             how = judge(o, t, since_ms, &end->memory_bytes);
         if (due || (!f.frozen && look_ms > launch_now_ms() + LOOK_MS))
-            look_ms = launch_now_ms() + (f.frozen ? FROZEN_LOOK_MS : LOOK_MS);
-        if (how == SANDBOX_LATE && !f.frozen) warn(o, t, &end->memory_bytes);
+            look_ms = launch_now_ms() + (f.frozen ? FROZEN_LOOK_MS : look_gap_ms(o, t));
+        const bool is_warned = how == SANDBOX_ENDED && (f.warned || (o->warned && atomic_load(o->warned)));
+        if (is_warned) how = SANDBOX_CANCELLED;
+        if ((how == SANDBOX_LATE || (is_warned && t->asks < 0)) && !f.frozen) warn(o, t, &end->memory_bytes);
         if (how != SANDBOX_ENDED) stop(t);
     }
     const bool has_expired = t->has_watchdog && WIFSIGNALED(t->status) && WTERMSIG(t->status) == WATCHDOG_EXPIRED;
@@ -380,13 +387,6 @@ static void say_why(const struct sandbox_order *o, int status, char why[SANDBOX_
         snprintf(why, SANDBOX_WHY_SIZE, "bubblewrap exited without a message");
 }
 
-int launch_make_file(const char *folder, const char *name)
-{
-    char path[PATH_ROOM];
-    snprintf(path, sizeof path, "%s/%s", folder, name);
-    return open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-}
-
 static void choose_cpus(struct child *c, const struct sandbox_affinity *affinity)
 {
     _Static_assert(SANDBOX_CPUS == CPU_SETSIZE, "an affinity has a bit for each processor");
@@ -415,6 +415,7 @@ static enum core_err start(const struct sandbox_order *o, char *const *words, co
                       .err = launch_make_file(o->folder, "err"),
                       .calls = calls,
                       .group = t->group.enter,
+                      .limits_allocations = t->group.enter < 0 && o->asker > 0,
                       .lease = o->lease > 0 ? o->lease : -1,
                       .watchdog = o->lease > 0 ? lease_watchdog_open() : -1,
                       .nice = nice_of(o),

@@ -19,21 +19,24 @@
 enum {
     SANDBOX_CPUS = 1024,
     SANDBOX_PCI_SIZE = 16,
+    SANDBOX_GPUS_MAX = 16,
 };
 
 #define SANDBOX_OFFER "/offer"
 
 struct sandbox_limits {
-    uint64_t memory_bytes, disk_bytes;  // for each process; for all together
+    uint64_t memory_bytes, disk_bytes;  // for all processes together
     uint32_t processes;                 // including threads
     uint32_t seconds;
     uint32_t cpus;  // the first so many cpus of those that the calling thread may use; 0: all
 };
 
-// The processors and the GPU that a program gets alone.
+// The processors and the GPUs that a program gets alone.
 struct sandbox_affinity {
     uint64_t cpus[SANDBOX_CPUS / 64];  // bitmap of the kernel's numbers
-    char gpu[SANDBOX_PCI_SIZE];        // its PCI address, "0000:3b:00.0"; "": all
+    // their PCI addresses, "0000:3b:00.0,0000:3c:00.0"; "": all that sandbox_order.gpus allows
+    char gpu[SANDBOX_GPUS_MAX * SANDBOX_PCI_SIZE];
+    bool needs_no_gpu;  // for the caller, who then clears sandbox_order.gpus
 };
 
 // An entry in `sent`, and the additional path at which the program sees it.
@@ -57,12 +60,14 @@ struct sandbox_order {
     bool dedicated;                     // the machine is there for such programs: they have normal priority
     const struct sandbox_reach *reach;  // NULL: none
     const _Atomic bool *cancelled;      // may be NULL
+    const _Atomic bool *warned;         // the same, but SIGTERM comes first, as at the time limit
     int asker;  // a socket that ends the program when its other end closes, and takes the bytes below; 0: none
     int lease;  // a timer that ends the program (lease.h); 0: none
 };
 
 // All processes of a frozen program are stopped. One that computes all the same, woken by a timer, ends as LATE.
-enum { SANDBOX_FREEZE = 'F', SANDBOX_THAW = 'T' };
+// SANDBOX_WARN acts as sandbox_order.warned.
+enum { SANDBOX_FREEZE = 'F', SANDBOX_THAW = 'T', SANDBOX_WARN = 'W' };
 
 enum sandbox_how {
     SANDBOX_ENDED,   // it ended by itself: `code`

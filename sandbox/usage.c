@@ -9,10 +9,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "sandbox/launch.h"
+
 enum { BLOCK = 512, PATH = 4200, FAMILY_MOST = 1024 };
+enum {
+    SHARED_LEAST = 32 << 20,  // bytes beside the largest process, from which on shared pages are worth finding
+    SHARED_PAUSES = 20,
+    FILL_PER_MS = 2 << 20,  // bytes of memory that a program can fill
+};
 
 struct process {
     pid_t pid, parent;
@@ -99,16 +107,43 @@ static void mark_below(struct process *list, size_t count)
     }
 }
 
-static uint64_t pages_by_parents(pid_t root)
+// The proportional set size; the resident size for a process that doesn't tell it.
+static uint64_t shared_bytes_of(const struct process *p)
+{
+    char path[64], line[128];
+    unsigned long long kib;
+    uint64_t bytes = p->pages * (uint64_t)sysconf(_SC_PAGESIZE);
+    snprintf(path, sizeof path, "/proc/%ld/smaps_rollup", (long)p->pid);
+    FILE *file = fopen(path, "re");
+    while (file && fgets(line, sizeof line, file))
+        if (sscanf(line, "Pss: %llu kB", &kib) == 1) bytes = kib * 1024;
+    if (file) fclose(file);
+    return bytes;
+}
+
+struct memory_sum {
+    bool divides_shared;
+    uint64_t bytes, largest;
+};
+
+static void add_memory(struct memory_sum *sum, const struct process *p)
+{
+    const uint64_t bytes = sum->divides_shared ? shared_bytes_of(p) : p->pages * (uint64_t)sysconf(_SC_PAGESIZE);
+    sum->bytes += bytes;
+    if (bytes > sum->largest) sum->largest = bytes;
+}
+
+static struct memory_sum memory_by_parents(pid_t root, bool divides_shared)
 {
     struct process *list;
     const size_t count = read_all("/proc", NULL, &list);
-    uint64_t pages = 0;
+    struct memory_sum sum = {.divides_shared = divides_shared};
     for (size_t i = 0; i < count; i++) list[i].below = list[i].pid == root;
     mark_below(list, count);
-    for (size_t i = 0; i < count; i++) pages += list[i].below ? list[i].pages : 0;
+    for (size_t i = 0; i < count; i++)
+        if (list[i].below) add_memory(&sum, &list[i]);
     free(list);
-    return pages;
+    return sum;
 }
 
 bool usage_lives(pid_t root, bool with_root)
@@ -151,18 +186,40 @@ static bool add_children(struct family *f, pid_t pid)
     return listed;
 }
 
-uint64_t usage_memory(pid_t root)
+static struct memory_sum sum_memory(pid_t root, bool divides_shared)
 {
     struct family f = {.pids = {root}, .count = 1};
-    uint64_t pages = 0;
+    struct memory_sum sum = {.divides_shared = divides_shared};
     for (size_t i = 0; i < f.count; i++) {
         char pid[24];
         struct process p;
         snprintf(pid, sizeof pid, "%ld", (long)f.pids[i]);
-        if (read_process("/proc", pid, NULL, &p)) pages += p.pages;
-        if (!add_children(&f, f.pids[i])) return pages_by_parents(root) * (uint64_t)sysconf(_SC_PAGESIZE);
+        if (read_process("/proc", pid, NULL, &p)) add_memory(&sum, &p);
+        if (!add_children(&f, f.pids[i])) return memory_by_parents(root, divides_shared);
     }
-    return pages * (uint64_t)sysconf(_SC_PAGESIZE);
+    return sum;
+}
+
+uint64_t usage_memory(pid_t root)
+{
+    return sum_memory(root, false).bytes;
+}
+
+uint64_t usage_gauge_read(struct usage_gauge *g, pid_t root)
+{
+    const struct memory_sum resident = sum_memory(root, false);
+    const uint64_t began_ms = launch_now_ms();
+    if (resident.bytes - resident.largest < SHARED_LEAST) return g->bytes = resident.bytes;
+    if (began_ms >= g->shared_due_ms) {
+        g->shared_bytes = sum_memory(root, true).bytes;
+        g->shared_due_ms = began_ms + SHARED_PAUSES * (launch_now_ms() - began_ms);
+    }
+    return g->bytes = MIN(resident.bytes, MAX(g->shared_bytes, resident.largest));
+}
+
+uint64_t usage_gauge_fill_ms(const struct usage_gauge *g, uint64_t bytes)
+{
+    return (bytes - MIN(g->bytes, bytes)) / FILL_PER_MS;
 }
 
 // For a kernel that lists no children.

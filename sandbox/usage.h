@@ -6,8 +6,19 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-// Memory of a process and all its descendants, in bytes.
+// Resident memory of a process and all its descendants, in bytes. A page counts for each process that maps it.
 uint64_t usage_memory(pid_t root);
+
+// Repeated readings of the same, in which processes divide the pages that they share. The kernel visits every page for
+// that, so the gauge asks it only where it matters, and for a twentieth of the time at most. It starts zeroed.
+struct usage_gauge {
+    uint64_t bytes;                        // the last reading
+    uint64_t shared_bytes, shared_due_ms;  // the kernel's last answer, and the earliest time of the next
+};
+uint64_t usage_gauge_read(struct usage_gauge *g, pid_t root);
+// The least time in which a program can grow from the last reading to so many bytes.
+uint64_t usage_gauge_fill_ms(const struct usage_gauge *g, uint64_t bytes);
+
 // Sends a signal to all descendants of a process, and `with_root` to itself, parents first. Returns the ticks of
 // processor time that they have taken.
 uint64_t usage_signal_below(pid_t root, bool with_root, int signal);

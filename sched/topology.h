@@ -10,14 +10,15 @@
 
 #include "core/error.h"
 
-#define SCHED_MAX_CPUS   1024
-#define SCHED_MAX_NODES  64
-#define SCHED_MAX_PCI    64
-#define SCHED_MAX_CACHES 8
-#define SCHED_MAX_KINDS  8
-#define SCHED_MAX_GROUPS 64  // kinds times nodes; a machine with more counts as having one kind
-#define SCHED_NO_NODE    UINT32_MAX
-#define SCHED_WHY_SIZE   256
+#define SCHED_MAX_CPUS    1024
+#define SCHED_MAX_NODES   64
+#define SCHED_MAX_PCI     64
+#define SCHED_MAX_BRIDGES 8
+#define SCHED_MAX_CACHES  8
+#define SCHED_MAX_KINDS   8
+#define SCHED_MAX_GROUPS  64  // kinds times nodes; a machine with more counts as having one kind
+#define SCHED_NO_NODE     UINT32_MAX
+#define SCHED_WHY_SIZE    256
 
 // A set of the kernel's cpu numbers.
 struct sched_cpus {
@@ -59,9 +60,10 @@ struct sched_kind {
 struct sched_pci {
     char address[16];  // "0000:3b:00.0"
     uint16_t vendor, device, class_id;
-    char name[64];           // "NVIDIA 10de:2335" if no better name is known
-    uint64_t nodes;          // bitmap of the nearest memory nodes; all of them if the machine doesn't say
-    struct sched_cpus near;  // nearest usable cpus; all of them if the machine doesn't say
+    char name[64];                        // "NVIDIA 10de:2335" if no better name is known
+    uint64_t nodes;                       // bitmap of the nearest memory nodes; all of them if the machine doesn't say
+    struct sched_cpus near;               // nearest usable cpus; all of them if the machine doesn't say
+    uint16_t bridges[SCHED_MAX_BRIDGES];  // its way from the host bridge down: each bridge's number from 1, then 0
 };
 
 struct sched_facts {

@@ -245,6 +245,14 @@ static bool is_gpu(hwloc_obj_t o)
     return topology_is_gpu(o->attr->pcidev.vendor_id, o->attr->pcidev.class_id);
 }
 
+static void extract_bridges(hwloc_obj_t o, struct sched_pci *p)
+{
+    uint32_t depth = 0;
+    for (hwloc_obj_t at = o->parent; at && at->type == HWLOC_OBJ_BRIDGE; at = at->parent) depth++;
+    for (hwloc_obj_t at = o->parent; depth-- > 0; at = at->parent)
+        if (depth < SCHED_MAX_BRIDGES) p->bridges[depth] = (uint16_t)(at->logical_index + 1);
+}
+
 static void extract_pci_one(const struct extract *x, hwloc_obj_t o, struct sched_pci *p)
 {
     const struct hwloc_pcidev_attr_s *a = &o->attr->pcidev;
@@ -252,6 +260,7 @@ static void extract_pci_one(const struct extract *x, hwloc_obj_t o, struct sched
     p->vendor = a->vendor_id;
     p->device = a->device_id;
     p->class_id = a->class_id;
+    extract_bridges(o, p);
     const char *name = hwloc_obj_get_info_by_name(o, "PCIDevice");
     if (name) {
         snprintf(p->name, sizeof p->name, "%s", name);

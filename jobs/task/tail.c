@@ -11,7 +11,7 @@ struct row {
 
 #define AT(member) offsetof(struct task_tail, member)
 
-// By ascending tag. All bytes together must fit DESCRIPTION_LIMIT beside the longest program: 1.5 KiB are left.
+// By ascending tag. All bytes together must fit DESCRIPTION_LIMIT beside the longest program: 0.4 KiB are left.
 static const struct row rows[] = {
     {32, BYTES, AT(reach.folders), REACH_FOLDERS_BYTES},
     {33, NUMBER, AT(reach.network), 1},
@@ -24,6 +24,8 @@ static const struct row rows[] = {
     {51, BYTES, AT(after), TASK_AFTER_MAX *(uint64_t)CORE_HASH_SIZE},
     {52, NUMBER, AT(measured), 1},
     {53, NUMBER, AT(shell_1_3), 1},
+    {54, NUMBER, AT(gpus), TASK_GPUS_MAX},
+    {55, BYTES, AT(hosts), TASK_HOSTS_MAX *(uint64_t)TASK_HOST_SIZE},
     {56, NUMBER, AT(large_leases), 1},
 };
 enum { ROWS = sizeof rows / sizeof *rows };
@@ -60,7 +62,15 @@ bool task_tail_is_sound(const struct task_tail *tail)
 {
     for (const struct row *row = rows; row < rows + ROWS; row++)
         if (amount_of(tail, row) > row->most) return false;
-    return tail->after.size % CORE_HASH_SIZE == 0 && task_reach_is_sound(&tail->reach);
+    const bool has_whole_ids = tail->after.size % CORE_HASH_SIZE == 0 && tail->hosts.size % TASK_HOST_SIZE == 0;
+    return has_whole_ids && tail->gpus != 1 && task_reach_is_sound(&tail->reach);
+}
+
+bool task_tail_allows_host(const struct task_tail *tail, const struct core_id *member)
+{
+    for (size_t at = 0; at < tail->hosts.size; at += TASK_HOST_SIZE)
+        if (memcmp(tail->hosts.data + at, member->bytes, TASK_HOST_SIZE) == 0) return true;
+    return !tail->hosts.size;
 }
 
 void task_tail_write(struct writer *w, const struct task_tail *tail)

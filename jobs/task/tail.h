@@ -5,7 +5,7 @@
 //
 //   32 folders   33 u64 1: the network   34 names of variables   35 their hash   36 working folder     (reach.h)
 //   48 u64 placeholders   49 u64 jobs   50 u64 halt   51 ids of earlier tasks   52 u64 1: measured
-//   53 u64 1: shell rules of 1.3   56 u64 1: large leases
+//   53 u64 1: shell rules of 1.3   54 u64 GPUs   55 hosts   56 u64 1: large leases
 #ifndef JOBS_TASK_TAIL_H
 #define JOBS_TASK_TAIL_H
 
@@ -14,7 +14,7 @@
 
 enum { TASK_TAIL_FIRST = 32 };  // the lowest tag
 
-enum { TASK_AFTER_MAX = 16, TASK_LEASE_SMALL = 128 };
+enum { TASK_AFTER_MAX = 16, TASK_LEASE_SMALL = 128, TASK_GPUS_MAX = 16, TASK_HOSTS_MAX = 128, TASK_HOST_SIZE = 8 };
 
 // The placeholders that are replaced in a program's words (node/task/placeholders.h).
 enum task_placeholders {
@@ -34,6 +34,8 @@ struct task_tail {
     struct slice after;     // ids of tasks that must succeed first; the task begins paused, and its maker resumes it
     uint64_t measured;      // 1: results have their usage (result.h), which members of 1.1 can't read
     uint64_t shell_1_3;     // 1: TASK_PLACEHOLDERS_1_3. Members of 1.2 take a larger `placeholders` for malformed
+    uint64_t gpus;          // that a part needs, if they are more than the one of task_spec.gpu
+    struct slice hosts;     // the first TASK_HOST_SIZE bytes of each id of the only members that may run parts
     uint64_t large_leases;  // 1: a worker may lease more than TASK_LEASE_SMALL parts (leases.c)
 };
 
@@ -41,6 +43,7 @@ bool task_tail_is_empty(const struct task_tail *tail);
 bool task_tail_equal(const struct task_tail *a, const struct task_tail *b);
 // Are all fields within their limits, and canonical?
 bool task_tail_is_sound(const struct task_tail *tail);
+bool task_tail_allows_host(const struct task_tail *tail, const struct core_id *member);
 void task_tail_write(struct writer *w, const struct task_tail *tail);
 // Takes a field of untrusted bytes; one that is zero or empty fails the reader. False: the tag is unknown.
 bool task_tail_take(struct task_tail *tail, struct description *d, uint16_t tag, struct slice value);

@@ -22,6 +22,7 @@ enum {
     FIELD_BEST,
     FIELD_SHORT = DESCRIPTION_SHOWN + 1,
     FIELD_TARGETS,
+    FIELD_PRIORITY,
 };
 enum { DIGITS_WORD = 16 };  // bytes, including the final zero
 
@@ -35,7 +36,13 @@ bool task_spec_is_kernel(const struct task_spec *spec)
 
 bool task_spec_has_needs(const struct task_spec *spec)
 {
-    return spec->cpus || spec->memory_bytes || spec->gpu || !task_reach_is_empty(&spec->tail.reach);
+    return spec->cpus || spec->memory_bytes || spec->gpu || spec->tail.hosts.size ||
+           !task_reach_is_empty(&spec->tail.reach);
+}
+
+uint32_t task_spec_gpus(const struct task_spec *spec)
+{
+    return spec->tail.gpus ? (uint32_t)spec->tail.gpus : spec->gpu;
 }
 
 bool task_spec_has_side_effects(const struct task_spec *spec)
@@ -52,7 +59,8 @@ static bool is_new_kernel(const struct task_spec *spec)
 
 uint32_t task_spec_level(const struct task_spec *spec)
 {
-    if (spec->tail.shell_1_3 || spec->tail.large_leases) return LEVEL_1_3;
+    const struct task_tail *tail = &spec->tail;
+    if (tail->shell_1_3 || tail->gpus || tail->hosts.size || tail->large_leases) return LEVEL_1_3;
     if (is_new_kernel(spec)) return LEVEL_1_2;
     if (!task_tail_is_empty(&spec->tail)) return LEVEL_1_2;
     const bool scores = spec->program.size && task_builtin_of(spec->program) == TASK_BUILTIN_SCORE;
@@ -115,6 +123,7 @@ void task_spec_encode(struct writer *w, const struct task_spec *spec, const stru
     task_tail_write(w, &spec->tail);
     if (spec->short_from) description_put_number(w, FIELD_SHORT, spec->short_from);
     if (spec->targets) description_put_number(w, FIELD_TARGETS, spec->targets);
+    if (spec->priority) description_put_number(w, FIELD_PRIORITY, spec->priority);
     description_end(w, creator, run);
 }
 
@@ -180,6 +189,8 @@ static bool take_field(struct task_spec *spec, struct description *d, uint16_t t
         spec->short_from = small;
     else if (tag == FIELD_TARGETS)
         spec->targets = small;
+    else if (tag == FIELD_PRIORITY)
+        spec->priority = small;
     else
         return false;
     return true;
@@ -197,7 +208,7 @@ enum core_err task_spec_decode(struct slice bytes, struct task_spec *spec, struc
     spec->creator = d.creator;
     spec->created_ms = d.created_ms;
     while (description_field(&d, &tag, &value))
-        if ((tag < DESCRIPTION_SHOWN || tag == FIELD_SHORT || tag == FIELD_TARGETS) &&
+        if ((tag < DESCRIPTION_SHOWN || (tag >= FIELD_SHORT && tag <= FIELD_PRIORITY)) &&
             !take_field(spec, &d, tag, value))
             return CORE_ERR_UNKNOWN_VERSION;
     const bool sound = !d.fields.failed && spec->parts > 0 && spec->parts <= TASK_PARTS_MAX &&

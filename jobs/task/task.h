@@ -9,6 +9,7 @@
 //   32 and above: the tail (tail.h)
 //   0x8001 u64 first short part: short parts are begun last, so that all peers end together. Advisory
 //   0x8002 u64 the targets that a kernel was compiled for, as a mask of kernel_targets (hip/user/bundle.h). Advisory
+//   0x8003 u64 priority among its creator's tasks: parts of a higher one get a slot first. Advisory
 //
 // If two peers have to run each part so that their results can be compared, the first word is "mycel:twice", followed
 // by the program. The number of parts is doubled: the second half repeats the first. "mycel:digits-3" pads numbers with
@@ -30,6 +31,7 @@ enum {
     TASK_RETRIES_MAX = 100,
     TASK_SECONDS_MAX = 30 * 24 * 3600,
     TASK_CPUS_MAX = 4096,
+    TASK_PRIORITY_MAX = 1000000,
 };
 
 struct task_spec {
@@ -52,6 +54,7 @@ struct task_spec {
     uint32_t best;             // K of top and bottom
     uint32_t short_from;       // parts from this one on are short; 0: unknown
     uint32_t targets;          // of a kernel; 0: unknown
+    uint32_t priority;
     struct task_tail tail;
     uint32_t member_count;
     struct core_id members[TASK_DECIDERS_MAX];
@@ -63,6 +66,7 @@ struct task_spec {
 bool task_spec_is_kernel(const struct task_spec *spec);
 // Does a part need more than one slot of a peer, and its empty sandbox?
 bool task_spec_has_needs(const struct task_spec *spec);
+uint32_t task_spec_gpus(const struct task_spec *spec);  // that a part needs
 // A part with a writable folder or the network has side effects. It gets no speculative copy and no replica.
 bool task_spec_has_side_effects(const struct task_spec *spec);
 // Level that a member's program needs to take part.

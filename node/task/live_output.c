@@ -37,6 +37,7 @@ struct live_worker {
     struct core_id id;
     uint64_t question;  // the open one; 0: none
     uint64_t due_ms;    // of the next question
+    bool is_done;       // nothing of an ended task runs there any more
     bool caught_up;     // it has once given all that it had, or failed to answer
     struct live_run *runs;
     uint32_t run_count;
@@ -48,16 +49,12 @@ struct live_output {
     struct session *session;
     uint64_t wanted;
     uint32_t parts;
+    bool has_ended;  // the task
     struct live_worker workers[WORKERS_MAX];
     uint32_t worker_count;
 };
 
 // ---- the worker ----
-
-static bool is_running(const struct task_part *p)
-{
-    return p->stage == PART_RUNNING && !p->batch && p->usage.began_ms;
-}
 
 static struct output_cursor find_cursor(struct slice cursors, const struct task_part *p)
 {
@@ -65,6 +62,20 @@ static struct output_cursor find_cursor(struct slice cursors, const struct task_
     for (struct output_cursor c; output_cursor_read(&r, &c);)
         if (c.part == p->input_number && c.began_ms == p->usage.began_ms) return c;
     return (struct output_cursor){.part = p->input_number, .began_ms = p->usage.began_ms};
+}
+
+static const char *const stream_names[OUTPUT_STREAMS] = {"out", "err"};
+
+// A cancelled part counts as running until the asker has all its output.
+static bool is_running(const struct task_part *p, struct slice cursors)
+{
+    char path[TASKS_PATH + INPUT_NAME_MAX];
+    struct stat st;
+    for (size_t i = 0; p->stage == PART_CANCELLED && i < OUTPUT_STREAMS; i++) {
+        part_path(p, stream_names[i], path);
+        if (lstat(path, &st) == 0 && (uint64_t)st.st_size > find_cursor(cursors, p).at[i]) return true;
+    }
+    return p->stage == PART_RUNNING && !p->batch && p->usage.began_ms;
 }
 
 // Progress bars end their lines with a carriage return.
@@ -76,6 +87,7 @@ static struct slice read_lines(const struct task_part *p, const char *name, uint
     const ssize_t got = fd >= 0 ? pread(fd, buffer, room, (off_t)at) : 0;
     if (fd >= 0) close(fd);
     size_t size = got > 0 ? (size_t)got : 0;
+    if (p->stage == PART_CANCELLED && size < room) return (struct slice){buffer, size};
     while (size && buffer[size - 1] != '\n' && buffer[size - 1] != '\r') size--;
     if (size == 1 && buffer[0] == '\r') size = 0;  // a bar's first state hasn't ended
     if (!size && got == (ssize_t)room) size = utf8_whole((struct slice){buffer, room});
@@ -85,16 +97,16 @@ static struct slice read_lines(const struct task_part *p, const char *name, uint
 // `buffer` has TELL_BYTES, as the writer.
 static void write_pieces(const struct task *t, const struct message_output_ask *ask, struct writer *w, uint8_t *buffer)
 {
-    static const char *const names[OUTPUT_STREAMS] = {"out", "err"};
     uint32_t left = 0;
-    for (const struct task_part *p = t->parts; p && left < RUNNING_MAX; p = p->next) left += is_running(p);
+    for (const struct task_part *p = t->parts; p && left < RUNNING_MAX; p = p->next)
+        left += is_running(p, ask->cursors);
     for (const struct task_part *p = t->parts; p && left; p = p->next) {
-        if (!is_running(p)) continue;
+        if (!is_running(p, ask->cursors)) continue;
         const size_t room = ((w->capacity - w->size) / left-- - OUTPUT_PIECE_HEAD) / OUTPUT_STREAMS;
         const bool is_wanted = ask->wanted == LIVE_ALL || ask->wanted == LIVE_PART + (uint64_t)p->input_number;
         struct output_piece piece = {.from = find_cursor(ask->cursors, p), .ran_ms = t->all->rt->now_ms - p->began_ms};
         for (size_t i = 0; is_wanted && i < OUTPUT_STREAMS; i++)
-            piece.text[i] = read_lines(p, names[i], piece.from.at[i], buffer + i * room, room);
+            piece.text[i] = read_lines(p, stream_names[i], piece.from.at[i], buffer + i * room, room);
         output_piece_write(w, &piece);
     }
 }
@@ -189,6 +201,7 @@ bool live_output_poll(struct live_output *live, const struct job *job)
     bool caught_up = true;
     task_status(job, &status);
     live->parts = task_spec_distinct(status.spec);
+    live->has_ended = job_ended(job);
     for (uint32_t i = 0; task_worker_at(job, i, &worker); i++) {
         const bool answers = worker.alive && gossip_member_find(g, &worker.id, &member) && member.level >= LEVEL_1_2;
         struct live_worker *w = find_worker(live, &worker.id);
@@ -197,9 +210,9 @@ bool live_output_poll(struct live_output *live, const struct job *job)
             w->id = worker.id;
         }
         if (w && !answers) w->run_count = 0;
-        if (!w || !answers) continue;
+        if (!w || !answers || w->is_done) continue;
         if (live->all->rt->now_ms >= w->due_ms && live->session->output_used < CLIENT_BYTES) ask(live, w, &job->run);
-        caught_up &= w->caught_up;
+        caught_up &= live->has_ended ? w->is_done : w->caught_up;
     }
     return caught_up;
 }
@@ -251,7 +264,8 @@ static enum core_err take_pieces(struct live_output *live, struct live_worker *w
     const bool has_more = 2 * longest * count * OUTPUT_STREAMS > TELL_BYTES;  // a stream has filled half of its room
     w->question = 0;
     w->caught_up |= !has_more;
-    w->due_ms = live->all->rt->now_ms + (has_more ? 0 : POLL_MS);
+    w->is_done = live->has_ended && !count;
+    w->due_ms = live->all->rt->now_ms + (has_more ? 0 : live->has_ended ? POLL_MS / 4 : POLL_MS);
     return r.failed ? CORE_ERR_MALFORMED : CORE_ERR_OK;
 }
 

@@ -27,7 +27,8 @@ struct live_output;
 // Sends {"output": ..} lines to the session until it is closed. NULL: no memory.
 struct live_output *live_output_open(struct tasks *all, struct session *s, uint64_t wanted);
 void live_output_close(struct live_output *live);  // accepts NULL
-// Asks the workers that are due. True: each has given all that it has, or has had its time.
+// Asks the workers that are due. True: each has given all that it has, or has had its time; of a cancelled task: all
+// its programs have ended, too.
 bool live_output_poll(struct live_output *live, const struct job *job);
 // The running parts, by the workers' last answers: [{part, state, peer, peer_id, start_ms, seconds}].
 json_t *live_output_running_json(const struct live_output *live);

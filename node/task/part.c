@@ -26,8 +26,9 @@
 #include "node/task/tasks.h"
 
 enum {
-    ALONE_MS = 3000,  // how long another member may still find room for a result
-    CODE_STALE = 66,  // EX_NOINPUT
+    ALONE_MS = 3000,       // how long another member may still find room for a result
+    CANCELLED_MS = 10000,  // how long the output of a cancelled part stays for its task's maker
+    CODE_STALE = 66,       // EX_NOINPUT
     CODE_MEMORY = 137,
     CODE_DISK = 153,
     NAME_SIZE = sizeof "/task/" + INPUT_NAME_MAX,
@@ -80,7 +81,9 @@ static enum core_err run_program(struct task_part *p)
                                         .whole_paths = p->kind->whole_paths && p->kind->whole_paths(p->program),
                                         .affinity = &p->affinity,
                                         .limits = p->limits,
+                                        .threads = p->need.cpus,
                                         .cancelled = &p->job.cancelled,
+                                        .warned = &p->warned,
                                         .lease = p->task->lease,
                                         .reused = p->reuses ? &p->task->all->threads[p->slot]->sandbox : NULL};
     part_table_row(&p->task->inputs.table, p->input_number, part_name(p, name), &row);
@@ -149,6 +152,14 @@ void part_cancel(struct task_part *p)
     if (p->worker && p->worker->user) warm_channel_end(p->worker, WARM_CLOSED, 0, "");
 }
 
+void part_warn(struct task_part *p)
+{
+    if (p->stage == PART_RUNNING && !p->kind->begin && !p->task->builtin)
+        atomic_store(&p->warned, true);
+    else
+        part_cancel(p);
+}
+
 void part_give_back(struct task_part *p)
 {
     p->given_back = true;
@@ -170,14 +181,15 @@ void part_lose(struct task_part *p, const char *why)
 enum { QUEUED_MAX = 16 * TASK_SLOTS_MAX };
 
 // Finds the parts that wait for a thread; returns their number.
-static uint32_t find_queued(const struct tasks *all, struct task_part **found, struct slot_scheduler_part *parts)
+static uint32_t find_queued(const struct tasks *all, bool with_gpus, struct task_part **found,
+                            struct slot_scheduler_part *parts)
 {
     uint32_t count = 0;
     for (const struct task *t = all->first; t; t = t->next) {
         for (struct task_part *p = t->parts; p && count < QUEUED_MAX; p = p->next) {
-            if (p->stage != PART_QUEUED || p->stopped) continue;
+            if (p->stage != PART_QUEUED || p->stopped || (p->need.gpus && !with_gpus)) continue;
             found[count] = p;
-            parts[count++] = (struct slot_scheduler_part){t->owner, p->queued_ms, task_is_own(t)};
+            parts[count++] = (struct slot_scheduler_part){t->owner, p->queued_ms, task_is_own(t), p->priority};
         }
     }
     return count;
@@ -187,7 +199,7 @@ bool parts_compete(const struct tasks *all)
 {
     static struct task_part *found[QUEUED_MAX];  // the loop's, and too large for its stack
     static struct slot_scheduler_part parts[QUEUED_MAX];
-    const uint32_t count = find_queued(all, found, parts);
+    const uint32_t count = find_queued(all, true, found, parts);
     for (uint32_t i = 1; i < count; i++)
         if (!id_equal(&parts[i].owner, &parts[0].owner)) return true;
     return false;
@@ -198,20 +210,26 @@ static uint32_t places(const struct tasks *all)
     return tasks_slots(all) ? tasks_slots(all) : 1;
 }
 
-struct task_part *parts_next(const struct tasks *all)
+static struct task_part *choose_next(const struct tasks *all, bool with_gpus)
 {
     static struct task_part *found[QUEUED_MAX];  // the loop's, and too large for its stack
     static struct slot_scheduler_part parts[QUEUED_MAX];
-    const uint32_t count = find_queued(all, found, parts);
+    const uint32_t count = find_queued(all, with_gpus, found, parts);
     return count ? found[slot_scheduler_next(&all->turns, parts, count, all->rt->now_ms)] : NULL;
+}
+
+struct task_part *parts_next(const struct tasks *all)
+{
+    return choose_next(all, true);
 }
 
 bool part_keeps_turn(struct task_part *p, const struct task_part *rival)
 {
     struct tasks *all = p->task->all;
     const uint64_t now_ms = all->rt->now_ms;
-    const struct slot_scheduler_part both[] = {{rival->task->owner, rival->queued_ms, task_is_own(rival->task)},
-                                               {p->task->owner, now_ms, task_is_own(p->task)}};
+    const struct slot_scheduler_part both[] = {
+        {rival->task->owner, rival->queued_ms, task_is_own(rival->task), rival->priority},
+        {p->task->owner, now_ms, task_is_own(p->task), p->priority}};
     struct slot_scheduler turns = all->turns;
     slot_scheduler_end(&turns, both[1].own, places(all), now_ms - p->began_ms, now_ms);
     if (slot_scheduler_next(&turns, both, 2, now_ms) == 0) return false;
@@ -237,6 +255,7 @@ static void run(struct task_part *p)
         return;
     }
     slot_scheduler_begin(&all->turns, task_is_own(p->task));
+    slot_scheduler_hold(&all->turns, &p->task->owner, (int32_t)slot_set_count(&p->slots), all->rt->now_ms);
     p->stage = PART_RUNNING;
     p->usage.began_ms = node_wall_ms();
     p->began_ms = all->rt->now_ms;
@@ -261,15 +280,18 @@ void part_leave_slot(struct task_part *p)
 {
     struct tasks *all = p->task->all;
     part_room_free(p);
+    slot_scheduler_hold(&all->turns, &p->task->owner, -(int32_t)slot_set_count(&p->slots), all->rt->now_ms);
     slot_scheduler_end(&all->turns, task_is_own(p->task), places(all), all->rt->now_ms - p->began_ms, all->rt->now_ms);
 }
 
 // The next part may need more room than there is: then no other part overtakes it, so that it doesn't wait forever.
+// While it waits for GPUs, parts that need none do, since they can't prolong that wait.
 void parts_start(struct tasks *all)
 {
     while (!all->stopping) {
         struct task_part *next = parts_next(all);
         char why[TASK_WHY_SIZE];
+        if (next && part_room_waits_for_gpus(next) && !part_room_lacks(next, why)) next = choose_next(all, false);
         if (next && part_room_lacks(next, why)) {
             part_lose(next, why);  // the owner lends less than when it came
             continue;
@@ -326,6 +348,16 @@ static void report_value(struct task_part *p)
     free((void *)(uintptr_t)reply.value.data);
 }
 
+// The program of a cancelled part has ended. Its task's maker may still ask for its last output.
+static void part_linger(struct task_part *p)
+{
+    const struct core_hash run = p->task->run;
+    p->stage = PART_CANCELLED;
+    p->stopped = true;
+    p->kept_ms = p->task->all->rt->now_ms;
+    tasks_tell(p->task->all, &run, &(struct task_reply){.what = TASK_STOPPED, .part = p->number});
+}
+
 static void part_done(struct worker_job *job)
 {
     struct task_part *p = (struct task_part *)job;
@@ -340,6 +372,10 @@ static void part_done(struct worker_job *job)
     const bool cancelled = job->err == CORE_ERR_INTERRUPTED || p->end.how == SANDBOX_CANCELLED;
     // The part may have seen its worker end before it saw its own cancellation: that is no failure of its program.
     const bool cut_short = cancelled || (had_worker && (job->err || p->end.code || p->batch));
+    if (atomic_load(&p->warned) && !all->stopping) {
+        part_linger(p);
+        return;
+    }
     // Its watchdog may have been faster than this loop.
     if (cancelled && p->task->lease && !atomic_load(&job->cancelled)) p->stopped = true;
     if (cut_short && p->stopped && !all->stopping) {
@@ -491,7 +527,8 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
         .digits = spec->digits,
         .placeholders =
             (enum task_placeholders)(spec->tail.placeholders | (spec->tail.shell_1_3 ? TASK_PLACEHOLDERS_1_3 : 0)),
-        .need = {spec->cpus, spec->memory_bytes, batch ? batch->device != DEVICE_CPU : spec->gpu},
+        .need = {spec->cpus, spec->memory_bytes, batch ? batch->device != DEVICE_CPU : task_spec_gpus(spec)},
+        .priority = spec->priority,
         .device = batch ? batch->device : 0,
         .batch = batch,
         .value = {.op = spec->reduce, .best = spec->best, .part = work->part % task_spec_distinct(spec)},
@@ -527,6 +564,10 @@ bool part_tick(struct task_part *p)
 {
     if (p->stopped && (p->stage == PART_WAITING || p->stage == PART_QUEUED)) {
         part_stopped(p);
+        return true;
+    }
+    if (p->stage == PART_CANCELLED && p->task->all->rt->now_ms >= p->kept_ms + CANCELLED_MS) {
+        part_drop(p);
         return true;
     }
     if (p->batch) return kernel_batch_tick(p);

@@ -272,7 +272,7 @@ static void put_quoted(FILE *file, const char *text)
     fputc('\'', file);
 }
 
-// Writes the shell's commands that enter the working folder and set the variables.
+// Writes the shell's commands that set the variables.
 static enum core_err write_start(const struct part_reach *r, const char *folder)
 {
     const struct task_reach *needs = &r->needs.reach;
@@ -285,9 +285,8 @@ static enum core_err write_start(const struct part_reach *r, const char *folder)
         if (fd >= 0) close(fd);
         return err;
     }
-    fputs(needs->workdir.size ? "cd " : ": ", file);
-    if (needs->workdir.size) put_quoted(file, (const char *)needs->workdir.data);
-    check(!needs->variables.size || r->values.size);
+    fputs(":", file);
+    check(r->values.size);
     size_t value = VARIABLES_SALT, at = 0;
     for (const char *name; (name = task_reach_next_variable(needs, &at));) {
         const char *text = (const char *)r->values.data + value;
@@ -299,14 +298,24 @@ static enum core_err write_start(const struct part_reach *r, const char *folder)
     return fclose(file) || failed ? CORE_ERR_NO_SPACE : CORE_ERR_OK;
 }
 
-// The values reach no command line. They are set after the sandbox's own shell has set its limits, which LD_PRELOAD
-// could prevent.
-static enum core_err prefix_words(struct program_reach *r, struct sandbox_order *order)
+// Puts a shell before the program, which sets the threads, enters the working folder and sets the variables. Their
+// values reach no command line. They are set after the sandbox's own shell has set its limits, which LD_PRELOAD could
+// prevent.
+static enum core_err prefix_words(struct program_reach *r, const struct task_reach *needs, struct sandbox_order *order)
 {
-    static const char *const start[] = {
-        "/bin/sh", "-c", "set -- \"$(cat \"$1\" && rm \"$1\")\" \"$@\" && eval \"shift 2 && ${1:?}\" && exec \"$@\"",
-        "mycel", "/tmp/.mycel-start"};
+    static const char script[] = "[ -z \"$1\" ] || export OMP_NUM_THREADS=\"$1\"\n"
+                                 "[ -z \"$2\" ] || cd \"$2\" || exit\n"
+                                 "[ -z \"$3\" ] || eval \"$(cat \"$3\" && rm \"$3\" || echo ' && false')\" || exit\n"
+                                 "shift 3 && exec \"$@\"";
+    const char *const start[] = {"/bin/sh",
+                                 "-c",
+                                 script,
+                                 "mycel",
+                                 r->threads,
+                                 needs->workdir.size ? (const char *)needs->workdir.data : "",
+                                 needs->variables.size ? "/tmp/.mycel-start" : ""};
     const size_t first = sizeof start / sizeof *start;
+    if (!r->threads[0] && !needs->workdir.size && !needs->variables.size) return CORE_ERR_OK;
     size_t count = 0;
     while (order->words[count]) count++;
     r->words = calloc(first + count + 1, sizeof *r->words);
@@ -347,7 +356,7 @@ enum core_err program_reach_open(struct program_reach *r, const struct task *t, 
     order->dedicated = atomic_load(&t->all->dedicated);
     // A lent folder would cover the files that a film brings along at their original paths.
     if (order->place_count) r->lent.count = 0;
-    if (!r->lent.count && task_reach_is_empty(needs)) return CORE_ERR_OK;
+    if (!r->lent.count && task_reach_is_empty(needs)) return prefix_words(r, needs, order);
     if (unconfined_is_on())
         list_needed(needs, &r->reach);
     else if (!(err = lent_reach_show(&r->lent, t->all->rt->home.path, &r->reach, &r->hidden)) &&
@@ -355,9 +364,8 @@ enum core_err program_reach_open(struct program_reach *r, const struct task *t, 
         err = CORE_ERR_FAILED;  // the owner has just taken it back
     if (!err) hold_folders(r, needs);
     if (!err && (r->reach.folder_count || r->reach.network)) order->reach = &r->reach;
-    if (err || (!needs->workdir.size && !needs->variables.size)) return err;
-    err = write_start(t->reach, order->folder);
-    return err ? err : prefix_words(r, order);
+    if (!err && needs->variables.size) err = write_start(t->reach, order->folder);
+    return err ? err : prefix_words(r, needs, order);
 }
 
 void program_reach_close(struct program_reach *r)

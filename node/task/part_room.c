@@ -2,6 +2,7 @@
 // part without needs takes one slot, a film's frame all of them, others as many as sched/parts.h says.
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "core/check.h"
@@ -42,7 +43,7 @@ const char *tasks_slots_limit(const struct tasks *all)
 
 static struct sched_part_need need_of(const struct task_spec *spec)
 {
-    return (struct sched_part_need){spec->cpus, spec->memory_bytes, spec->gpu};
+    return (struct sched_part_need){spec->cpus, spec->memory_bytes, task_spec_gpus(spec)};
 }
 
 static struct sched_part_room room_of(const struct tasks *all)
@@ -85,7 +86,7 @@ uint32_t part_room_count(const struct tasks *all, const struct task_spec *spec, 
     snprintf(why, TASK_WHY_SIZE, "%.*s", TASK_WHY_SIZE - 1, text);
     if (!each) return 0;
     const uint32_t count = room.slots / each;
-    return need.gpu && room.gpus < count ? room.gpus : count;
+    return need.gpus ? MIN(room.gpus / need.gpus, count) : count;
 }
 
 // ---- what running parts hold ----
@@ -100,6 +101,17 @@ static struct slot_set free_slots(const struct tasks *all, const struct task *ig
     return free;
 }
 
+// The same for GPUs, as in task_part.gpus.
+static uint64_t free_gpus(const struct tasks *all, const struct task *ignored)
+{
+    uint64_t free = 0;
+    for (uint32_t i = 1; i < all->devices->count; i++) free |= UINT64_C(1) << (i - 1);
+    for (const struct task *t = all->first; t; t = t->next)
+        for (const struct task_part *p = t->parts; p && t != ignored; p = p->next)
+            if (p->has_slots) free &= ~p->gpus;
+    return free;
+}
+
 uint32_t part_room_now(const struct task *t, const struct task_spec *spec)
 {
     const struct sched_part_need need = need_of(spec);
@@ -110,26 +122,36 @@ uint32_t part_room_now(const struct task *t, const struct task_spec *spec)
     const uint32_t each = whole ? room.slots : sched_part_slots(&need, &room, text);
     const uint32_t count = each ? slot_set_count(&slots) / each : 0;
     const uint32_t most = whole ? 1 : part_room_count(t->all, spec, why);
-    return count < most ? count : most;
+    const uint32_t by_gpus = need.gpus ? (uint32_t)__builtin_popcountll(free_gpus(t->all, t)) / need.gpus : most;
+    return MIN(count, MIN(most, by_gpus));
 }
 
-static bool is_held(const struct tasks *all, uint32_t device)
+// NULL: its place is unknown.
+static const struct sched_pci *place_of(const struct devices *devices, uint32_t device)
 {
-    for (const struct task *t = all->first; t; t = t->next)
-        for (const struct task_part *p = t->parts; p; p = p->next)
-            if (p->has_slots && p->gpu == device) return true;
-    return false;
+    const char *pci = devices->device[device].facts.pci;
+    return pci[0] ? sched_topology_pci(devices->topology, pci) : NULL;
 }
 
-// The GPU that has least to do, of those that no part holds; 0: there is none. A worker stays on its own.
-static uint32_t free_gpu(const struct task_part *p)
+// GPUs that no part holds, near each other, and if possible without other work. A worker stays on its own.
+static uint64_t choose_gpus(const struct task_part *p)
 {
-    const struct tasks *all = p->task->all;
-    uint32_t best = 0;
-    if (p->device) return is_held(all, p->device) ? 0 : p->device;
-    for (uint32_t i = 1; i < all->devices->count; i++)
-        if (!is_held(all, i) && (!best || all->devices->device[i].busy < all->devices->device[best].busy)) best = i;
-    return best;
+    const struct devices *devices = p->task->all->devices;
+    const struct sched_pci *places[SCHED_MAX_DEVICES] = {0};
+    const uint64_t free = free_gpus(p->task->all, NULL);
+    uint64_t idle = 0;
+    if (p->device) return free & UINT64_C(1) << (p->device - 1);
+    for (uint32_t i = 1; i < devices->count; i++) {
+        places[i - 1] = place_of(devices, i);
+        idle |= (uint64_t)(devices->device[i].busy < 0.1) << (i - 1);
+    }
+    const uint64_t chosen = sched_part_gpus(devices->topology, places, free & idle, p->need.gpus);
+    return chosen ? chosen : sched_part_gpus(devices->topology, places, free, p->need.gpus);
+}
+
+bool part_room_waits_for_gpus(const struct task_part *p)
+{
+    return p->need.gpus && !choose_gpus(p);
 }
 
 bool part_room_lacks(const struct task_part *p, char why[TASK_WHY_SIZE])
@@ -146,7 +168,7 @@ bool part_room_fits(const struct task_part *p)
     char why[SCHED_WHY_SIZE];
     const uint32_t wanted = slots_for(all, p, why);
     const struct slot_set free = free_slots(all, NULL);
-    return wanted && slot_set_count(&free) >= wanted && (!p->need.gpu || free_gpu(p));
+    return wanted && slot_set_count(&free) >= wanted && !part_room_waits_for_gpus(p);
 }
 
 // ---- processors ----
@@ -179,14 +201,47 @@ static struct sched_cpus other_peers_cpus(const struct devices *devices, uint32_
     return taken;
 }
 
+// Each of the part's GPUs gets an equal share of its `count` processors near it.
+static struct sched_cpus choose_cpus(struct task_part *p, struct sched_cpus taken, uint32_t count)
+{
+    const struct devices *devices = p->task->all->devices;
+    const struct sched_cpus own = part_room_cpus(p->task->all);
+    struct sched_cpus chosen = {{0}}, near;
+    if (!p->gpus) sched_part_cpus(devices->topology, &own, &taken, NULL, count, &chosen);
+    for (uint64_t rest = p->gpus; rest; rest &= rest - 1) {
+        const uint32_t device = 1 + (uint32_t)__builtin_ctzll(rest), left = (uint32_t)__builtin_popcountll(rest);
+        const uint32_t share = (count + left - 1) / left;
+        sched_part_cpus(devices->topology, &own, &taken, place_of(devices, device), share, &near);
+        for (size_t i = 0; i < sizeof near.bits / sizeof *near.bits; i++) {
+            chosen.bits[i] |= near.bits[i];
+            taken.bits[i] |= near.bits[i];
+        }
+        count -= share;
+    }
+    return chosen;
+}
+
+// The list stays empty if a GPU has no address.
+static void list_gpus(struct task_part *p)
+{
+    char *list = p->affinity.gpu;
+    for (uint64_t rest = p->gpus; rest; rest &= rest - 1) {
+        const char *pci = p->task->all->devices->device[1 + __builtin_ctzll(rest)].facts.pci;
+        const size_t used = strlen(list);
+        if (!pci[0]) {
+            list[0] = 0;
+            return;
+        }
+        snprintf(list + used, sizeof p->affinity.gpu - used, "%s%s", used ? "," : "", pci);
+    }
+}
+
 // Parts that need no processors of their own share those that the peer lends.
 static void choose_affinity(struct task_part *p, const struct sched_part_room *room)
 {
     const struct tasks *all = p->task->all;
-    const struct devices *devices = all->devices;
     uint32_t count = p->need.cpus;
-    const char *pci = p->gpu ? devices->device[p->gpu].facts.pci : "";
-    if (!count && p->need.gpu) count = room->cpus / room->gpus ? room->cpus / room->gpus : 1;
+    if (!count && p->need.gpus) count = MAX(room->cpus / room->gpus * p->need.gpus, 1);
     p->pinned = count > 0;
     if (!count) count = room->slots;
     const struct sched_cpus own = part_room_cpus(all);
@@ -194,12 +249,11 @@ static void choose_affinity(struct task_part *p, const struct sched_part_room *r
     if (p->pinned)
         taken = taken_cpus(all);
     else if (!sched_cpus_count(&own))
-        taken = other_peers_cpus(devices, count);
-    struct sched_cpus chosen;
-    sched_part_cpus(devices->topology, &own, &taken, pci[0] ? sched_topology_pci(devices->topology, pci) : NULL, count,
-                    &chosen);
-    p->affinity = (struct sandbox_affinity){.gpu = ""};
-    snprintf(p->affinity.gpu, sizeof p->affinity.gpu, "%s", pci);
+        taken = other_peers_cpus(all->devices, count);
+    const struct sched_cpus chosen = choose_cpus(p, taken, count);
+    // A part that takes the whole peer shares its GPUs with no other.
+    p->affinity = (struct sandbox_affinity){.needs_no_gpu = !p->need.gpus && !p->kind->whole};
+    list_gpus(p);
     for (uint32_t cpu = 0; cpu < SANDBOX_CPUS; cpu++)
         if (sched_cpus_has(&chosen, cpu)) p->affinity.cpus[cpu / 64] |= UINT64_C(1) << cpu % 64;
     p->limits.cpus = sched_cpus_count(&chosen);
@@ -216,7 +270,8 @@ void part_room_take(struct task_part *p)
     const struct slot_set free = free_slots(all, NULL);
     struct slot_set slots = {{0}};
     check(wanted && wanted <= slot_set_count(&free));
-    p->gpu = p->need.gpu ? free_gpu(p) : 0;
+    p->gpus = p->need.gpus ? choose_gpus(p) : 0;
+    p->gpu = (uint32_t)__builtin_ffsll((long long)p->gpus);
     for (uint32_t i = 0, slot = 0; i < wanted; i++, slot++) {
         slot = slot_set_next(&free, slot);
         slot_set_add(&slots, slot);

@@ -21,6 +21,7 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
     enum core_err err =
         o->whole_paths && !o->task->offered && !render_places_find(&places, sent) ? CORE_ERR_NO_MEMORY : CORE_ERR_OK;
     struct program_reach reach = {0};
+    if (o->threads) snprintf(reach.threads, sizeof reach.threads, "%u", o->threads);
     struct sandbox_order order = {.folder = o->folder,
                                   .sent = count ? sent : NULL,
                                   .sent_names = names,
@@ -31,8 +32,10 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
                                   .limits = o->limits,
                                   .affinity = o->affinity,
                                   .own = task_is_own(o->task),
-                                  .gpus = atomic_load(&o->task->all->gpus),
+                                  .gpus =
+                                      atomic_load(&o->task->all->gpus) && !(o->affinity && o->affinity->needs_no_gpu),
                                   .cancelled = o->cancelled,
+                                  .warned = o->warned,
                                   .asker = o->asker,
                                   .lease = o->lease};
     if (o->task->offered) return offered_files_run(o->task->offered, &order, end);  // it reaches nothing that is lent

@@ -15,7 +15,8 @@ struct program_order {
     bool whole_paths;                         // it sees the sent files at their original paths (render_places.h)
     const struct sandbox_affinity *affinity;  // NULL: none
     struct sandbox_limits limits;
-    const _Atomic bool *cancelled;
+    uint32_t threads;  // for OMP_NUM_THREADS; 0: it isn't set
+    const _Atomic bool *cancelled, *warned;
     int asker, lease;                // as sandbox_order's
     struct reused_sandbox **reused;  // of the calling thread; NULL: the program gets a sandbox of its own
 };

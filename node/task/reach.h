@@ -60,6 +60,7 @@ void part_reach_leave(struct task_part *p);  // its input is stale: this peer lo
 bool part_reach_is_stale(const struct task_part *p);
 
 struct program_reach {
+    char threads[12];  // the caller's value for OMP_NUM_THREADS; "": none
     struct lent_reach lent;
     struct sandbox_reach reach;
     char *hidden;
@@ -68,8 +69,8 @@ struct program_reach {
     size_t held_count;
 };
 
-// Adds the reach to an order, whose words may be replaced. The order points into `r`, which begins zeroed. Close it
-// also after an error.
+// Adds the reach to an order, whose words may be replaced. The order points into `r`, which begins zeroed but for
+// `threads`. Close it also after an error.
 CORE_MUST_USE enum core_err program_reach_open(struct program_reach *r, const struct task *t,
                                                struct sandbox_order *order);
 void program_reach_close(struct program_reach *r);

@@ -1,26 +1,87 @@
 #include "node/task/slot_scheduler.h"
 
+#include <math.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "node/runs/run_folders.h"
 #include "node/runtime.h"
 
+enum {
+    HELD_MS = 1000,   // a slot that is held counts so much at once, so that several free slots go to several members
+    GIVER_TIMES = 4,  // a member with the standing 1 gets so many further shares
+};
+
+// ---- members' use ----
+
+static double used_ms_of(const struct slot_user *u, uint64_t now_ms)
+{
+    const double left = exp(-(double)(now_ms - u->at_ms) / SLOT_SCHEDULER_FADE_MS);
+    return u->used_ms * left + (double)u->slots * SLOT_SCHEDULER_FADE_MS * (1 - left);
+}
+
+static uint32_t find_user(const struct slot_scheduler *t, const struct core_id *id)
+{
+    uint32_t at = 0;
+    while (at < t->user_count && !id_equal(&t->users[at].id, id)) at++;
+    return at;
+}
+
+void slot_scheduler_hold(struct slot_scheduler *t, const struct core_id *member, int32_t slots, uint64_t now_ms)
+{
+    uint32_t at = find_user(t, member);
+    const bool is_new = at == t->user_count;
+    if (is_new && slots < 0) return;  // it was replaced
+    if (at == SLOT_SCHEDULER_USERS) {
+        at = 0;
+        for (uint32_t i = 1; i < t->user_count; i++)
+            if (used_ms_of(&t->users[i], now_ms) < used_ms_of(&t->users[at], now_ms)) at = i;
+    }
+    struct slot_user *u = &t->users[at];
+    t->user_count += at == t->user_count;
+    if (is_new) *u = (struct slot_user){.id = *member, .at_ms = now_ms};
+    u->used_ms = used_ms_of(u, now_ms);
+    u->at_ms = now_ms;
+    u->slots = (uint32_t)MAX((int32_t)u->slots + slots, 0);
+}
+
+// ---- the next part ----
+
+struct turn_order {
+    double used_ms, standing;
+};
+
+static struct turn_order order_of(const struct slot_scheduler *t, const struct core_id *member, uint64_t now_ms)
+{
+    const uint32_t at = find_user(t, member);
+    const double standing = credits_standing(&t->credits, member);
+    const struct slot_user *u = &t->users[at];
+    const double used_ms = at < t->user_count ? used_ms_of(u, now_ms) + (double)u->slots * HELD_MS : 0;
+    return (struct turn_order){used_ms / (1 + GIVER_TIMES * MAX(standing, 0)), standing};
+}
+
+static bool goes_before(const struct slot_scheduler *t, const struct slot_scheduler_part *a,
+                        const struct slot_scheduler_part *b, uint64_t now_ms)
+{
+    if (a->own != b->own) return a->own == (t->others || now_ms < t->owner_ms);
+    if (id_equal(&a->owner, &b->owner))
+        return a->priority != b->priority ? a->priority > b->priority : a->since_ms < b->since_ms;
+    const struct turn_order x = order_of(t, &a->owner, now_ms), y = order_of(t, &b->owner, now_ms);
+    if (x.used_ms < y.used_ms || x.used_ms > y.used_ms) return x.used_ms < y.used_ms;
+    return x.standing > y.standing || (x.standing >= y.standing && a->since_ms < b->since_ms);
+}
+
 uint32_t slot_scheduler_next(const struct slot_scheduler *t, const struct slot_scheduler_part *parts, uint32_t count,
                              uint64_t now_ms)
 {
-    const bool oldest = t->given % SLOT_SCHEDULER_OLDEST == SLOT_SCHEDULER_OLDEST - 1,
-               own = t->others || now_ms < t->owner_ms;
-    uint32_t best = 0;
-    double most = credits_standing(&t->credits, &parts[0].owner);
-    for (uint32_t i = 1; i < count; i++) {
-        const double standing = credits_standing(&t->credits, &parts[i].owner);
-        const bool older = parts[i].since_ms < parts[best].since_ms;
-        const bool before = oldest ? older : standing > most || (standing >= most && older);
-        if (parts[i].own == parts[best].own ? !before : parts[i].own != own) continue;
-        best = i;
-        most = standing;
-    }
-    return best;
+    uint32_t first = 0;
+    for (uint32_t i = 1; i < count; i++)
+        if (goes_before(t, &parts[i], &parts[first], now_ms)) first = i;
+    // Among members that are level, a part may have lost to another member's, though it goes before its own member's.
+    for (uint32_t i = 0; i < count; i++)
+        if (id_equal(&parts[i].owner, &parts[first].owner) && goes_before(t, &parts[i], &parts[first], now_ms))
+            first = i;
+    return first;
 }
 
 static void owner_first(struct slot_scheduler *t, uint32_t places, uint64_t now_ms)
@@ -36,7 +97,6 @@ void slot_scheduler_wait(struct slot_scheduler *t, bool own, uint32_t places, ui
 
 void slot_scheduler_begin(struct slot_scheduler *t, bool own)
 {
-    t->given++;
     if (own)
         t->own++;
     else

@@ -21,8 +21,9 @@ enum {
     LACKING_SIZE = 200,
     WAIT_SIZE = 400,
     UNATTENDED_MS = 60000,
-    LIVE_MS = 8000,     // for the output so far, which a program may write faster than it is sent
-    MEMBERS_MS = 1000,  // until all have said what they lend
+    LIVE_MS = 8000,        // for the output so far, which a program may write faster than it is sent
+    LAST_WORDS_MS = 5000,  // for the output of a cancelled task's programs, which may take longer to end
+    MEMBERS_MS = 1000,     // until all have said what they lend
 };
 
 static const char lacks_program[] = "has no '";  // the same text as in tasks.c
@@ -42,6 +43,8 @@ struct following {
     uint64_t told_ms, work_ms;  // work_ms: last time at which a worker was present
     uint64_t members_ms;        // when the client is told who meets the task's needs; 0: it was, or there are none
     struct live_output *live;   // NULL: running parts aren't reported
+    bool last_words;            // .. also after the task was cancelled
+    bool only_present;          // results whose members are away are left out
     bool told_halt;
     // ---- of a reduced task ----
     bool every;  // the parts in its total are reported, too
@@ -140,8 +143,8 @@ static bool tell_parts(struct following *f, struct session *s, const struct job 
     for (uint32_t p = 0; p < task_spec_distinct(spec) && f->reported_count < status->counted / spec->replicas; p++) {
         struct task_part_result r[2];
         if (f->reported[p] & TOLD || !results_of(job, spec, p, r)) continue;
-        if (!builtin && f->waits && !can_be_had(f->all, &r[0].object)) {
-            all = false;
+        if (!builtin && (f->waits || f->only_present) && !can_be_had(f->all, &r[0].object)) {
+            all &= !f->waits;
             continue;
         }
         if (!parts) parts = json_array();
@@ -380,6 +383,8 @@ static void follow_tick(struct session *s, uint64_t now_ms)
     }
     task_status(job, &status);
     if (s->output_used > OUTPUT_HELD) return;
+    const bool hears_last_words = f->last_words && f->live && now_ms < s->started_ms + LAST_WORDS_MS;
+    if (hears_last_words && job_ended(job) && !live_output_poll(f->live, job)) return;
     const bool reduced = status.spec->reduce && !f->every;
     if (f->early && !reduced) tell_signed(f, s, job, &status);
     const bool all_told = reduced ? tell_reduced(f, s, job, &status) : tell_parts(f, s, job, &status);
@@ -450,7 +455,9 @@ static void begin_following(struct tasks *all, struct session *s, const struct c
                             .members_ms = waits && task_spec_has_needs(status.spec) ? all->rt->now_ms + MEMBERS_MS : 0,
                             .early = waits && session_flag(s, "early"),
                             .every = !waits && session_flag(s, "every"),
+                            .only_present = session_flag(s, "present"),
                             .takes = session_flag(s, "take"),
+                            .last_words = session_flag(s, "last_words"),
                             .unattended = session_flag(s, "unattended")};
     f->live = open_live(all, s, job);
     all->followers++;

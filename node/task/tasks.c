@@ -91,6 +91,10 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
     why[0] = 0;
     if (builtin ? !builtin_slots(all, builtin) : !t->offered && (!o->lend_percent || !kind->is_lent(o))) return 0;
     if (warm_replaces(all, spec->program)) return 0;
+    if (!task_tail_allows_host(&spec->tail, &all->self->key.id)) {
+        snprintf(why, TASK_WHY_SIZE, "isn't named by --host");
+        return 0;
+    }
     if (all->rt->now_ms < all->drains_ms) {
         snprintf(why, TASK_WHY_SIZE, "is being drained");
         return 0;
@@ -441,6 +445,11 @@ void tasks_tick(struct tasks *all)
     all->look_ms = all->rt->now_ms + LOOK_MS;
     for (struct task *t = all->first; t; t = t->next) {
         if (t->asked && all->sandbox != SANDBOX_TRYING) task_say_lent(t);
+        const bool has_ended = t->parts && !t->warm && is_over(all, &t->run);
+        for (struct task_part *p = t->parts; p && has_ended; p = p->next) {
+            if (p->stage == PART_RUNNING && !p->kind->begin) part_warn(p);
+            p->stopped |= p->stage == PART_QUEUED;
+        }
         for (struct task_part *p = t->parts; p; p = p->next)
             if (part_tick(p)) {
                 all->look_ms = 0;  // then checks the others, since the changes may have affected the list
@@ -480,10 +489,10 @@ static void end_tasks(struct tasks *all)
             link = &t->next;
             continue;
         }
-        for (struct task_part *p = t->parts; p; p = p->next) part_cancel(p);
+        for (struct task_part *p = t->parts; p; p = p->next) (t->warm ? part_cancel : part_warn)(p);
         for (struct task_part *p = t->parts, *next; p; p = next) {
             next = p->next;
-            if (p->stage != PART_FETCHING && p->stage != PART_RUNNING) part_drop(p);
+            if (p->stage != PART_FETCHING && p->stage != PART_RUNNING && p->stage != PART_CANCELLED) part_drop(p);
         }
         if (!t->kernel) warm_workers_end(t);  // a launcher serves the member's next task with the same files
         if (warm_workers_serve(t) || t->parts || t->state == TASK_FETCHING) {

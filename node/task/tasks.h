@@ -38,12 +38,13 @@ struct task_part {
     struct worker_job *on_device;  // for builtin.c, while there is one
     struct task_part *next;
     struct task *task;
-    uint32_t number, seconds;
+    uint32_t number, seconds, priority;
     struct sched_part_need need;
     bool has_slots;                    // while it runs (part_room.c), it holds ..
     struct slot_set slots;             // .. these, ..
     uint32_t slot;                     // .. of which the first is its thread
-    uint32_t gpu;                      // the device that it holds; 0: none
+    uint64_t gpus;                     // the devices that it holds, as bits from device 1 on, ..
+    uint32_t gpu;                      // .. and the first of them; 0: none
     uint32_t device;                   // the GPU that it must get; 0: any
     bool pinned;                       // it has its processors for itself
     struct sandbox_affinity affinity;  // its processors, and perhaps a GPU
@@ -55,15 +56,16 @@ struct task_part {
     uint8_t *program_copy;
     bool given_back;       // cancelled because this peer rests: the task is told
     bool stopped;          // .. or because the task has asked for that
+    _Atomic bool warned;   // its task was cancelled: it gets SIGTERM, and its output stays for a while (PART_CANCELLED)
     bool reuses;           // it may run in the sandbox of the part before
     bool may_lack_object;  // if it leaves nothing
     bool links;            // symbolic links in its output become files
     const struct part_kind *kind;
     struct warm_channel *worker;  // that has its turn (warm_worker.h); NULL: it runs its own program
-    enum { PART_WAITING, PART_FETCHING, PART_QUEUED, PART_RUNNING, PART_KEEPING } stage;
+    enum { PART_WAITING, PART_FETCHING, PART_QUEUED, PART_RUNNING, PART_KEEPING, PART_CANCELLED } stage;
     uint64_t queued_ms;  // since when it has waited for a thread
     uint64_t began_ms;   // .. and when it got one
-    uint64_t kept_ms;    // since when its result has been waiting to be kept
+    uint64_t kept_ms;    // since when its result has been waiting to be kept, or it is CANCELLED
     char folder[TASKS_PATH];
     uint32_t folder_number;
     bool has_folder, keeps_folder;            // empty, from an earlier part; for a later one
@@ -254,6 +256,7 @@ uint32_t part_room_count(const struct tasks *all, const struct task_spec *spec, 
 uint32_t part_room_now(const struct task *t, const struct task_spec *spec);
 // Does the peer lend too little for the part, whatever runs? `why` has the reason.
 bool part_room_lacks(const struct task_part *p, char why[TASK_WHY_SIZE]);
+bool part_room_waits_for_gpus(const struct task_part *p);  // other parts hold them
 // Is there room for the part now?
 bool part_room_fits(const struct task_part *p);
 // Takes the room, which must fit, and sets the part's slot, limits and affinity.
@@ -299,6 +302,7 @@ bool parts_compete(const struct tasks *all);
 // Each of these may end the part, and free it.
 bool part_tick(struct task_part *p);  // true: it has ended
 void part_cancel(struct task_part *p);
+void part_warn(struct task_part *p);                         // the same, but a running program gets SIGTERM first
 void part_give_back(struct task_part *p);                    // .. and others take it
 void part_say(const struct task_part *p, const char *text);  // on its thread: adds text to its error output
 // On its thread: converts the end of the program into an exit status that scripts know.

@@ -160,6 +160,7 @@ json_t *task_json(const struct tasks *all, const struct job *job)
     json_object_set_new(task, "after", after_json(spec->tail.after));
     json_object_set_new(task, "jobs", spec->tail.jobs ? json_integer((json_int_t)spec->tail.jobs) : json_null());
     json_object_set_new(task, "halt", spec->tail.halt ? json_integer((json_int_t)spec->tail.halt) : json_null());
+    json_object_set_new(task, "priority", json_integer(spec->priority));
     if (spec->targets) json_object_set_new(task, "targets", json_integer(spec->targets));
     return task;
 }

@@ -33,7 +33,8 @@ struct reading {
     uint64_t session;
     int file;
     struct task_draft draft;
-    struct reach_order reach;  // the draft's points here
+    struct reach_order reach;                        // the draft's points here, ..
+    uint8_t hosts[TASK_HOSTS_MAX * TASK_HOST_SIZE];  // .. and here
     _Atomic uint64_t stored;
 };
 
@@ -187,7 +188,7 @@ static bool is_same_command(const struct task_spec *a, const struct task_spec *b
     const bool same_parts = a->parts == b->parts && a->replicas == b->replicas && a->first == b->first &&
                             a->digits == b->digits && hash_equal(&a->inputs, &b->inputs);
     const bool same_limits = a->seconds == b->seconds && a->retries == b->retries && a->cpus == b->cpus &&
-                             a->memory_bytes == b->memory_bytes && a->gpu == b->gpu;
+                             a->memory_bytes == b->memory_bytes && a->gpu == b->gpu && a->priority == b->priority;
     const bool same_program =
         a->program.size == b->program.size && memcmp(a->program.data, b->program.data, a->program.size) == 0;
     const bool same_total = a->reduce == b->reduce && a->best == b->best;
@@ -313,6 +314,8 @@ static const char *what_is_wrong(const struct task_spec *spec)
     if (spec->digits > TASK_DIGITS_MAX) return "a part's number has 19 digits at most";
     if (spec->tail.placeholders > TASK_PLACEHOLDERS_NONE) return "placeholders must be 0 to 7";
     if (spec->cpus > TASK_CPUS_MAX) return "--cpus must be 1 to 4096";
+    if (spec->tail.gpus > TASK_GPUS_MAX) return "--gpus must be 1 to 16";
+    if (spec->priority > TASK_PRIORITY_MAX) return "--priority must be 0 to 1000000";
     if (spec->short_from && spec->short_from >= spec->parts) return "short_from must be a part's number";
     return spec->retries > TASK_RETRIES_MAX ? "--retries must be 0 to 100" : NULL;
 }
@@ -329,7 +332,10 @@ static const char *read_spec(struct session *s, struct task_spec *spec)
     spec->cpus = session_count(s, "cpus", 0);
     const double memory = session_number(s, "memory", 0);
     spec->memory_bytes = memory >= 0x1p63 ? INT64_MAX : memory > 0 ? (uint64_t)memory : 0;
-    spec->gpu = session_flag(s, "gpu");
+    const uint32_t gpus = session_count(s, "gpus", 0);
+    spec->gpu = gpus || session_flag(s, "gpu");
+    spec->tail.gpus = gpus > 1 ? gpus : 0;
+    spec->priority = session_count(s, "priority", 0);
     spec->short_from = session_count(s, "short_from", 0);
     spec->targets = session_count(s, "targets", 0);
     const uint32_t placeholders = session_count(s, "placeholders", 0);
@@ -355,6 +361,24 @@ static const char *read_reach(struct reading *r, struct session *s)
     const bool would_repeat_effects = spec->replicas > 1 && task_spec_has_side_effects(spec);
     return would_repeat_effects ? "--replicas 2 would repeat what a part does to a writable folder or the network"
                                 : NULL;
+}
+
+// False: the session has failed.
+static bool read_hosts(struct reading *r, struct session *s)
+{
+    const json_t *names = json_object_get(s->request, "hosts");
+    if (json_array_size(names) > TASK_HOSTS_MAX) {
+        session_fail(s, CORE_ERR_USAGE, "name fewer", "--host takes %d peers at most", TASK_HOSTS_MAX);
+        return false;
+    }
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        struct core_id id;
+        if (!member_resolve(r->all->protocol->peer, s, name ? name : "", &id)) return false;
+        memcpy(r->hosts + i * TASK_HOST_SIZE, id.bytes, TASK_HOST_SIZE);
+    }
+    r->draft.spec.tail.hosts = (struct slice){r->hosts, json_array_size(names) * TASK_HOST_SIZE};
+    return true;
 }
 
 void verb_task_run(struct tasks *all, struct session *s)
@@ -384,7 +408,8 @@ void verb_task_run(struct tasks *all, struct session *s)
             session_fail(s, CORE_ERR_USAGE, "see 'mycel help task run'", "%s", wrong);
         return;
     }
-    if (!task_order_read(all, s, &r->draft.order) || !task_after_read(all, s, r->draft.after, &r->draft.spec)) {
+    if (!task_order_read(all, s, &r->draft.order) || !task_after_read(all, s, r->draft.after, &r->draft.spec) ||
+        !read_hosts(r, s)) {
         free(r);
         free(w);
         return;
@@ -394,7 +419,7 @@ void verb_task_run(struct tasks *all, struct session *s)
     if (r->draft.order.builtin && (task_spec_has_needs(&r->draft.spec) || r->draft.spec.reduce)) {
         free(r);
         free(w);
-        session_fail(s, CORE_ERR_USAGE, "leave out --cpus, --memory, --gpu, --folder, --env and --reduce",
+        session_fail(s, CORE_ERR_USAGE, "leave out --cpus, --memory, --gpu, --host, --folder, --env and --reduce",
                      "built-in programs take no resource requirements, and have totals of their own");
         return;
     }

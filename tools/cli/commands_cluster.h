@@ -42,8 +42,14 @@ static const struct flag cluster_admin_flags[] = {
         "timeout", 0, FLAG_DURATION, "TIME", "how long to wait for a peer (" DEFAULT_OF(CLUSTER_WAIT_S) "s)", false \
     }
 
+#define DRAIN_FLAG                                                                               \
+    {                                                                                            \
+        "drain", 0, FLAG_SWITCH, NULL, "let running parts finish before their peer stops", false \
+    }
+
 static const struct flag cluster_up_flags[] = {
     HOSTS_FLAG,
+    DRAIN_FLAG,
     {"per-gpu", 0, FLAG_SWITCH, NULL, "start a peer for each GPU of a host", false},
     {"admin", 0, FLAG_TEXT, "HOST", "make this host an administrator, too; repeatable", true},
     {"seeds", 0, FLAG_TEXT, "HOSTS", "machines that all ask (the first three hosts)", true},
@@ -59,7 +65,7 @@ static const struct flag cluster_upgrade_flags[] = {
     WAIT_FLAG,
     {"now", 0, FLAG_SWITCH, NULL, "don't wait for running parts; they begin again", false},
 };
-static const struct flag cluster_down_flags[] = {HOSTS_FLAG};
+static const struct flag cluster_down_flags[] = {HOSTS_FLAG, DRAIN_FLAG};
 
 static const struct flag cluster_run_flags[] = {
     {"cluster", 0, FLAG_FILE, "FILE", "join this lasting cluster (a mesh for this job)", false},

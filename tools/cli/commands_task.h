@@ -41,6 +41,9 @@ static const struct flag task_run_flags[] = {
     {"cpus", 0, FLAG_COUNT, "N", "processors that each part needs, at each peer", false},
     {"memory", 0, FLAG_SIZE, "SIZE", "memory that each part needs, such as 4G", false},
     {"gpu", 0, FLAG_SWITCH, NULL, "each part needs a GPU", false},
+    {"gpus", 0, FLAG_COUNT, "N", "each part needs N GPUs of one host", false},
+    {"host", 0, FLAG_TEXT, "NAMES", "run only on these peers: n1,n[4-6]; repeatable", true},
+    {"priority", 0, FLAG_NUMBER, "N", "go before your tasks with a lower number (0)", false},
     TASK_REACH_FLAGS,
     {"replicas", 0, FLAG_NUMBER, "N", "2: two peers compute each part, and must agree " USUAL(REPLICAS), false},
     {"dry-run", 0, FLAG_SWITCH, NULL, "print each part's command, and run nothing", false},
@@ -96,7 +99,9 @@ static const struct flag task_hold_flags[] = {
      command_task_show}, \
     {"task", "logs", "ID [PART]", 1, 2, false, FLAGS(task_logs_flags), "show the programs' stdout and stderr", \
      "PART is a part's name, or its number as '#7'. Fetched output is kept for 30 days.", command_task_logs}, \
-    {"task", "cancel", "ID", 1, 1, false, NULL, 0, "cancel a task and remove its data", \
+    {"task", "cancel", "ID..", 1, ARGS_WORDS_MAX, false, NULL, 0, "cancel tasks, and keep their output", \
+     "Running parts get SIGTERM, and SIGKILL after 30 s. 'mycel task logs ID' prints their output; results are " \
+     "deleted.\n" \
      "For the member that started it, and for founders. A majority can do it by 'mycel council propose end ID'.", \
      command_task_cancel}, \
     {"task", "hold", "", 0, 0, false, FLAGS(task_hold_flags), "run programs for a peer", args_internal, \

@@ -105,6 +105,27 @@ static bool is_set(const struct args *args, const char *line)
     return false;
 }
 
+static bool is_set_again(const struct args *args, const char *line)
+{
+    const char *set, *value = line + strcspn(line, "=\n");
+    value += strspn(value, "= ");
+    for (size_t i = 0; (set = args_nth(args, "set", i)); i++) {
+        const char *its = set + strcspn(set, "=");
+        its += strspn(its, "= ");
+        if (strncmp(set, line, key_length(line)) == 0 && strlen(its) == strcspn(value, "\n") &&
+            strncmp(its, value, strlen(its)) == 0)
+            return true;
+    }
+    return false;
+}
+
+void cluster_file_say_dropped(const struct call *call, const struct cluster_file *file)
+{
+    for (const char *line = file->settings; *line; line = strchr(line, '\n') + 1)
+        if (is_set(&call->args, line) && !is_set_again(&call->args, line))
+            output_note(&call->out, "--set drops the setting '%.*s'.", (int)strcspn(line, "\n"), line);
+}
+
 // A key of --set replaces all of its lines; "KEY=" removes them.
 static int edit_settings(const struct call *call, struct cluster_file *file)
 {

@@ -21,6 +21,8 @@ int cluster_file_save(const struct call *call, const char *path, const struct cl
 int cluster_file_hide(const struct call *call, const char *path);
 // Tells which folders the file's settings open to programs, and whether the network.
 void cluster_file_say_reach(const struct call *call, const struct cluster_file *file);
+// Names the file's settings that --set is about to replace or remove.
+void cluster_file_say_dropped(const struct call *call, const struct cluster_file *file);
 // Applies the call's --seeds, which replace the file's, and its --set.
 int cluster_file_edit(const struct call *call, struct cluster_file *file);
 // Reads the call's --for, if it has one; 'ever' is 0.

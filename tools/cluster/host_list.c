@@ -98,6 +98,15 @@ static bool is_numeric_address(const char *word)
     return inet_pton(AF_INET, word, bytes) == 1 || inet_pton(AF_INET6, word, bytes) == 1;
 }
 
+// MPICH writes a host's number of slots behind a colon: `n1:4`.
+static char *cut_slots(char *word)
+{
+    char *colon = strchr(word, ':');
+    const bool has_slots = colon && colon[1] && !colon[1 + strspn(colon + 1, "0123456789")];
+    if (has_slots) *colon = '\0';
+    return word;
+}
+
 static enum core_err add_line(struct host_list *list, char *line, char error[ARGS_ERROR_SIZE])
 {
     const char *first = NULL;
@@ -105,7 +114,7 @@ static enum core_err add_line(struct host_list *list, char *line, char error[ARG
     line[strcspn(line, "#")] = '\0';
     while (!err && line && *(line += strspn(line, gaps))) {
         if (first && begins_with_attribute(line)) break;
-        const char *word = strsep(&line, gaps);
+        const char *word = cut_slots(strsep(&line, gaps));
         if (!first) first = word;
         const bool names_the_address = is_numeric_address(first) && !is_numeric_address(word);  // as in /etc/hosts
         if (!names_the_address) err = host_list_add(list, word, error);

@@ -42,9 +42,11 @@ struct fleet {
     char folder[CHARTER_NAME_MAX + 16];
     struct cluster_paths paths;  // empty: no file is written
     struct remote_plan plan;
-    struct remote *hosts;  // as in `named`
-    bool changed;          // the administrator's home
-    json_t *ids;           // of the started peers, as keys
+    struct remote *hosts;   // as in `named`
+    bool changed;           // the administrator's home
+    bool has_new_settings;  // so running peers restart
+    atomic_uint running;    // parts on all hosts, while they are drained
+    json_t *ids;            // of the started peers, as keys
     uint64_t end_ms;
     void (*step)(struct fleet *f, struct remote *host);
     atomic_size_t next;
@@ -167,7 +169,11 @@ static int open_cluster(struct fleet *f, bool exists)
     char id[9];
     hex_encode(id, f->file.charter.id.bytes, sizeof id / 2);
     snprintf(f->folder, sizeof f->folder, "%s-%s", name, id);
+    char settings[sizeof f->file.settings];
+    memcpy(settings, f->file.settings, sizeof settings);
+    cluster_file_say_dropped(call, &f->file);
     status = cluster_file_edit(call, &f->file);
+    f->has_new_settings = strcmp(settings, f->file.settings) != 0;
     if (!status && f->plan.verb == REMOTE_UP) cluster_file_say_reach(call, &f->file);
     return status ? status : store_file(f);
 }
@@ -265,6 +271,42 @@ static void finish_parts(struct fleet *f, struct remote *host)
     }
 }
 
+static void count_running(struct fleet *f, struct remote *host)
+{
+    bool drains = args_has(&f->call->args, "drain");
+    atomic_fetch_add(&f->running, remote_drain(host, &drains));
+}
+
+// Before all hosts' peers stop or restart: says what that ends, or with --drain waits for it.
+static void finish_all_parts(struct fleet *f)
+{
+    char count[TEXT_SIZE];
+    for (uint32_t before = 0, parts = 1; parts; before = parts) {
+        atomic_store(&f->running, 0);
+        on_all(f, count_running);
+        parts = atomic_load(&f->running);
+        text_things(count, parts, "running part");
+        if (parts && !args_has(&f->call->args, "drain")) {
+            output_note(&f->call->out, "Ending %s, to begin again from the start (--drain waits instead).", count);
+            return;
+        }
+        if (parts && parts != before) output_note(&f->call->out, "Waiting for %s.", count);
+    }
+}
+
+static void take_down(struct fleet *f)
+{
+    char count[TEXT_SIZE];
+    for (struct remote *host = f->hosts; host < f->hosts + f->named.count && !f->all_known; host++) {
+        const uint32_t tasks = host->cause[0] ? 0 : remote_count_unfetched(host);
+        if (tasks)
+            output_note(&f->call->out, "%s has given %s with unfetched results; fetch them on another host.",
+                        host->destination, text_things(count, tasks, "task"));
+    }
+    finish_all_parts(f);
+    on_all(f, stop);
+}
+
 // A program that fails on one host may fail on all, so the others keep theirs.
 static void replace_programs(struct fleet *f)
 {
@@ -312,6 +354,7 @@ static void await_all(struct fleet *f)
 static int bring_up(struct fleet *f)
 {
     replace_programs(f);
+    if (f->has_new_settings) finish_all_parts(f);
     on_all(f, start);
     // Only now it is known which hosts work, and at which ports.
     if (!f->file.seeds.count) {
@@ -431,7 +474,7 @@ static int visit_hosts(struct fleet *f)
     as_caller(f, false);
     int status = f->plan.verb == REMOTE_UP ? bring_up(f) : 0;
     if (f->plan.verb == REMOTE_UPGRADE) replace_programs(f);
-    if (f->plan.verb == REMOTE_DOWN) on_all(f, stop);
+    if (f->plan.verb == REMOTE_DOWN) take_down(f);
     for (size_t i = 0; i < f->named.count; i++) ssh_close(&f->hosts[i].ssh);
     if (!status) status = store_hosts(f);
     if (!status && f->paths.lasting[0]) status = cluster_paths_save(f->call, &f->paths);

@@ -392,6 +392,19 @@ uint32_t remote_drain(struct remote *r, bool *drains)
     return parts;
 }
 
+uint32_t remote_count_unfetched(struct remote *r)
+{
+    uint32_t count = 0;
+    for (size_t i = 0; i < r->peer_count; i++) {
+        json_t *status = r->peers[i].pid ? ask(r, &r->peers[i], "status") : NULL, *task;
+        size_t k;
+        json_array_foreach(json_object_get(status, "tasks"), k, task) count +=
+            field_true(task, "own") ? (uint32_t)field_number(task, "queued", 1) : 0;
+        json_decref(status);
+    }
+    return count;
+}
+
 void remote_replace(struct remote *r)
 {
     const bool as_service = run(r, no_input, "has_services") == 0;

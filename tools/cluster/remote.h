@@ -17,7 +17,7 @@ struct remote_plan {
     struct program_archive program;
     struct slice file;  // the cluster file's text
     bool per_gpu;
-    bool drains;  // an upgrade lets running parts finish
+    bool drains;  // running parts finish before their peer stops
     uint64_t wait_ms;
 };
 
@@ -53,6 +53,8 @@ void remote_start(struct remote *r);
 // Returns the number of parts that run on the host, after a second at most. With `*drains` no further ones begin for a
 // while; it is cleared if a peer is too old for that.
 uint32_t remote_drain(struct remote *r, bool *drains);
+// Returns the number of tasks that were given on the host, and whose results nobody has fetched.
+uint32_t remote_count_unfetched(struct remote *r);
 // Restarts the peers one by one with the new program. Each is back in the mesh and in its runs before the next stops.
 void remote_replace(struct remote *r);
 // Waits until its peers see all these ids (keys of an object) alive, or until that time. Sets `seen`, never `cause`.

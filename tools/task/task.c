@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -19,6 +20,7 @@
 #include "tools/cli/client.h"
 #include "tools/cli/input.h"
 #include "tools/cli/verbs.h"
+#include "tools/cluster/host_list.h"
 #include "tools/task/input_watch.h"
 #include "tools/task/task_names.h"
 #include "tools/task/task_offers.h"
@@ -48,6 +50,7 @@ struct order {
     struct named_files named;
     char key[TASK_KEY_SIZE];  // of the command
     struct task_take take;
+    json_t *hosts;
 };
 
 // ---- what goes along ----
@@ -216,6 +219,36 @@ static void hint_at_files(const struct order *o)
                     "The lines name files, which --lines doesn't send: give --files, or their --folder.");
 }
 
+// A part's stdin is empty. True: it has warned.
+static bool warn_of_unread_input(const struct call *call)
+{
+    static const char *const readers[] = {"lines", "files", "table"};
+    const char *path;
+    struct stat st;
+    int waiting = 0;
+    for (size_t i = 0; i < sizeof readers / sizeof *readers; i++)
+        for (size_t k = 0; (path = args_nth(&call->args, readers[i], k)); k++)
+            if (strcmp(path, "-") == 0) return false;
+    const bool is_pipe = fstat(STDIN_FILENO, &st) == 0 && S_ISFIFO(st.st_mode);
+    if (!is_pipe || args_has(&call->args, "attached") || ioctl(STDIN_FILENO, FIONREAD, &waiting) || !waiting)
+        return false;
+    output_note(&call->out, "No part reads the piped input: give --lines - for a part per line, or --send a file.");
+    return true;
+}
+
+static int read_hosts(struct order *o)
+{
+    static struct host_list list;
+    char error[ARGS_ERROR_SIZE];
+    const char *word;
+    list.count = 0;
+    for (size_t i = 0; (word = args_nth(&o->call->args, "host", i)); i++)
+        if (host_list_add(&list, word, error)) return task_refuse(o->call, "%s", error);
+    o->hosts = json_array();
+    for (size_t i = 0; i < list.count; i++) json_array_append_new(o->hosts, json_string(list.names[i]));
+    return 0;
+}
+
 // ---- the request ----
 
 static json_t *request(const struct order *o)
@@ -258,6 +291,9 @@ static int run(struct order *o)
     json_t *fields = request(o);
     if (!fields) return task_refuse(o->call, "the program's arguments must be valid UTF-8");
     json_object_update_new(fields, batch_fields(o));
+    json_object_update_new(
+        fields, json_pack("{s:I, s:I, s:O}", "gpus", (json_int_t)args_number(&o->call->args, "gpus", 0), "priority",
+                          (json_int_t)args_number(&o->call->args, "priority", 0), "hosts", o->hosts));
     json_object_update(fields, o->reach.fields);
     if (!args_has(&o->call->args, "timeout")) json_object_del(fields, "seconds");  // the peer knows the default
     client_catch_interrupts();
@@ -389,7 +425,11 @@ int task_run(struct call *call, const struct task_watch *watch)
     if (!status) status = task_command_read(call, &o.parts, &o.command);
     if (!status) status = check_program(&o);
     if (!status) status = check_flags(&o);
+    if (!status) status = read_hosts(&o);
+    const bool has_warned = status || watch || warn_of_unread_input(call);
     if (!status) status = args_has(&call->args, "dry-run") ? print_commands(&o) : run_missing_parts(&o);
+    if (!has_warned) (void)warn_of_unread_input(call);  // the pipe's writer may have been slower than this command
+    json_decref(o.hosts);
     close_packed(&o);
     task_rows_free(&o.rows);
     task_reach_free(&o.reach);

@@ -1,5 +1,6 @@
 #include "tools/task/task_command.h"
 
+#include <regex.h>
 #include <stdlib.h>
 
 #include "core/check.h"
@@ -44,6 +45,18 @@ static bool is_column(const struct part_row *row, const char *name)
     return false;
 }
 
+// GNU parallel's replacement strings that may also be a program's own braces: {-1}, {2..}, {0#}, {:-text}, {/a/b}.
+static bool may_be_parallels(const char *inside)
+{
+    static const char pattern[] = "^(-[0-9]+(\\.|/|//|/\\.)?|0[#%]|-?[0-9]+(/?\\.\\.\\.?|\\+[./]+|=.*=)|"
+                                  "[0-9]*(:-.*|:[0-9]+(:[0-9]+)?|##?[^ ]+|%%?[^ ]+|/[^/ ]+/[^/ ]*))$";
+    regex_t compiled;
+    check(regcomp(&compiled, pattern, REG_EXTENDED | REG_NOSUB) == 0);
+    const bool fits = regexec(&compiled, inside, 0, NULL, 0) == 0;
+    regfree(&compiled);
+    return fits;
+}
+
 // Other braces stay, since awk, Python and the shell have their own. Those stand among code; a word without spaces or
 // commas has none.
 static int check_braces(const struct call *call, const struct part_row *row, const char *word, struct slice inside,
@@ -58,6 +71,8 @@ static int check_braces(const struct call *call, const struct part_row *row, con
         is_foreign |= strcmp(whole, of_parallel[i]) == 0;
     if (is_foreign)
         return task_refuse(call, "GNU parallel's {%s} isn't supported; if you mean the text, give --literal", whole);
+    if (!is_column(row, name) && !is_column(row, whole) && may_be_parallels(whole))
+        output_note(&call->out, "{%s} stays as it is: mycel doesn't know this placeholder of GNU parallel's.", whole);
     const bool is_place = !name[strspn(name, "0123456789#")],
                has_names = row->names[row->columns - 1][0] || row->names[0][0];
     if (!args_has(&call->args, "table") || is_place || is_column(row, name) || is_column(row, whole)) return 0;

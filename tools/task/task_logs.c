@@ -84,6 +84,25 @@ static bool take_answer(void *context, json_t *answer)
     return !l->status && l->awaited_count && !has_ended;
 }
 
+// Prints what `task cancel` has kept. False: it has kept nothing of the wanted parts.
+static bool print_cancelled(struct logs *l)
+{
+    char number[TEXT_SIZE], *text = NULL;
+    size_t room = 0;
+    bool has_any = false;
+    FILE *file = task_record_cancelled(&l->view.record, "re");
+    while (file && getline(&text, &room, file) > 0) {
+        json_t *output = json_loads(text, 0, NULL);
+        const uint64_t part = (uint64_t)field_number(output, "part", 0);
+        if (is_awaited(l, output)) task_printer_live(&l->printer, output, task_names_get(l->view.names, part, number));
+        has_any |= is_awaited(l, output);
+        json_decref(output);
+    }
+    free(text);
+    if (file) fclose(file);
+    return has_any;
+}
+
 static void print_total(struct logs *l)
 {
     struct task_text texts[2] = {{.fd = -1}, {.fd = -1}};
@@ -115,6 +134,7 @@ static int print_logs(struct logs *l, const char *wanted)
         const json_t *recorded = l->awaited[p] ? task_record_result(&l->view.record, p) : NULL;
         if (recorded) print_result(l, recorded, false);
     }
+    if (is_over) l->is_running |= print_cancelled(l);
     if (!wanted && !l->printer.ends) print_total(l);
     if (l->awaited_count < l->wanted_count || l->is_running) return 0;
     if (json_object_get(task, "reduce") && l->wanted_count) {

@@ -1,6 +1,4 @@
-// task ls and cancel.
-#include <string.h>
-
+// task ls.
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 #include "tools/task/task_result.h"
@@ -31,24 +29,6 @@ int command_task_ls(struct call *call)
     table_print(&table, &call->out);
     if (i == 0)
         output_note(&call->out, "No tasks yet; 'mycel help task run' shows how to run a program over many files.");
-    json_decref(answer);
-    return status;
-}
-
-int command_task_cancel(struct call *call)
-{
-    json_t *answer;
-    const int status = client_ask(call, "task_cancel", json_pack("{s:s}", "task", call->args.words[0]),
-                                  2 * CLIENT_PATIENCE_MS, &answer);
-    if (!answer) return status;
-    if (call->out.json) {
-        output_json(answer);
-        return status;
-    }
-    if (strcmp(field_text(answer, "state", ""), "cancelled") == 0)
-        output_note(&call->out, "Cancelled.");
-    else
-        output_note(&call->out, "Most members that decide are offline: it ends when they are back.");
     json_decref(answer);
     return status;
 }

@@ -21,7 +21,8 @@ enum {
     FILE_PATH = TASK_PATH + 16,
     TOP_SIZE = TASK_PATH - NAME_SIZE - 1,
     KEPT_S = 30 * 24 * 3600,
-    RECORDS_MAX = 1000,
+    RECORDS_MAX = 100000,
+    SWEEP_S = 600,             // least time between two searches for old records
     TEXT_MAX = 2 << 20,        // bytes of one stream of a part: its beginning and its end, ..
     LATE_TEXT_MAX = 4096,      // .. or so many, once the task has ..
     TASK_BYTES_MAX = 1 << 30,  // .. so many
@@ -65,7 +66,7 @@ static int by_age(const void *a, const void *b)
 
 static void measure(int top, struct entry *e)
 {
-    static const char *const files[] = {"order", "results", "output", "total"};
+    static const char *const files[] = {"order", "results", "output", "total", "cancelled"};
     char path[NAME_SIZE + 16];
     struct stat st;
     for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
@@ -99,10 +100,23 @@ static size_t list_records(const char *top, const char *id, const char *command,
     return count;
 }
 
+// A search looks at every record, so a file's time tells when the last one was.
+static bool is_sweep_due(const char *top)
+{
+    char path[TASK_PATH];
+    struct stat st;
+    snprintf(path, sizeof path, "%s/.swept", top);
+    if (stat(path, &st) == 0 && llabs(time(NULL) - st.st_mtim.tv_sec) < SWEEP_S) return false;
+    const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd >= 0) close(fd);
+    return true;
+}
+
 static void remove_old_records(const char *top)
 {
     char path[TASK_PATH];
     struct entry *entries;
+    if (!is_sweep_due(top)) return;
     const size_t count = list_records(top, "", NULL, &entries);
     uint64_t bytes = 0;
     for (size_t i = count; i-- > 0;) {
@@ -171,11 +185,11 @@ static void report_trouble(const struct call *call, struct task_record *r)
     r->broken = true;
 }
 
-void task_record_begin(const struct call *call, const char *id, const char *command, json_t *order,
+void task_record_begin(const struct call *call, const char *id, const char *command, json_t *order, bool is_new,
                        struct task_record *r)
 {
     char top[TOP_SIZE], path[FILE_PATH];
-    if (task_record_open(call, id, r) || !find_top(call, top)) return;
+    if ((!is_new && task_record_open(call, id, r)) || !find_top(call, top)) return;
     remove_old_records(top);
     snprintf(r->folder, sizeof r->folder, "%s/%.*s-%s", top, ID_DIGITS, id, command ? command : "");
     path_of(r, "order", path);
@@ -300,6 +314,12 @@ bool task_record_total(const struct task_record *r, struct task_text *text)
     return text->fd >= 0;
 }
 
+FILE *task_record_cancelled(const struct task_record *r, const char *mode)
+{
+    char path[FILE_PATH];
+    return r->order ? fopen(path_of(r, "cancelled", path), mode) : NULL;
+}
+
 void task_record_outdate(const struct task_record *r)
 {
     char path[FILE_PATH];
@@ -323,4 +343,17 @@ json_t *task_record_ended(const struct task_record *r)
 {
     char path[FILE_PATH];
     return r->order ? json_load_file(path_of(r, "end", path), 0, NULL) : NULL;
+}
+
+void task_record_cancel(const struct task_record *r, const json_t *task)
+{
+    char path[FILE_PATH];
+    if (r->order) (void)json_dump_file(task, path_of(r, "cancel", path), JSON_COMPACT);  // else the peer is asked again
+}
+
+json_t *task_record_last_state(const struct task_record *r)
+{
+    char path[FILE_PATH];
+    json_t *task = task_record_ended(r);
+    return task || !r->order ? task : json_load_file(path_of(r, "cancel", path), 0, NULL);
 }

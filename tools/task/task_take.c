@@ -260,7 +260,8 @@ static void take_task(struct taking *t, json_t *task)
     snprintf(t->id, CORE_ID_HEX, "%s", field_text(task, "id", ""));
     t->task = json_incref(task);
     t->own = field_true(task, "own");
-    if (take->order) task_record_begin(t->call, t->id, take->command, take->order, &t->record);
+    if (take->order)
+        task_record_begin(t->call, t->id, take->command, take->order, !t->goes_on && !take->by_id, &t->record);
     if (take->resumes) return;
     if (t->out->json)
         output_json(json_pack("{s:s, s:I, s:b}", "id", t->id, "parts", (json_int_t)take->parts, "goes_on", t->goes_on));

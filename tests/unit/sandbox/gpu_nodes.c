@@ -74,6 +74,13 @@ static void a_card_has_files_of_its_own(void **state)
     assert_int_equal(gpu_nodes_of_card(top, "0000:3B:00.0", names, 6), 4);
     static const char *const own[] = {"dri/renderD129", "kfd", "nvidia1", "nvidiactl"};
     for (size_t i = 0; i < 4; i++) assert_string_equal(names[i], own[i]);
+    make(top, "proc/driver/nvidia/gpus/0000:5e:00.0");
+    snprintf(path, sizeof path, "%s/proc/driver/nvidia/gpus/0000:5e:00.0/information", top);
+    assert_non_null(f = fopen(path, "we"));
+    fprintf(f, "Device Minor: \t 0\n");
+    fclose(f);
+    for (size_t i = 0; i < 6; i++) snprintf(names[i], GPU_NODE_SIZE, "%s", all[i]);
+    assert_int_equal(gpu_nodes_of_card(top, "0000:3b:00.0,0000:5e:00.0", names, 6), 5);  // and nvidia0
     folder_remove(top);
 }
 

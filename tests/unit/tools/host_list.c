@@ -40,6 +40,10 @@ static void ranges_are_expanded(void **state)
     list.count = 0;
     assert_int_equal(host_list_add_lines(&list, several, error), CORE_ERR_OK);
     assert_string_equal(joined(), "oak elm ash fir yew 10.0.0.1 10.0.0.2 10.0.0.3");
+    char mpich[] = "n1:4\nn[2-3]:16 binding=core\n10.0.0.1:2\nfd00::1\n::1";
+    list.count = 0;
+    assert_int_equal(host_list_add_lines(&list, mpich, error), CORE_ERR_OK);
+    assert_string_equal(joined(), "n1 n2 n3 10.0.0.1 fd00::1 ::1");
 }
 
 static void mistakes_are_refused(void **state)

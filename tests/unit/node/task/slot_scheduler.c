@@ -14,7 +14,7 @@ static struct core_id member(uint8_t number)
 
 static struct slot_scheduler_part part(uint8_t owner, uint64_t since_ms)
 {
-    return (struct slot_scheduler_part){member(owner), since_ms, owner == OWNER};
+    return (struct slot_scheduler_part){member(owner), since_ms, owner == OWNER, 0};
 }
 
 // 1 gave all operations, which 2 took; 3 gave a quarter of the parts, 2 the others, and 1 took them all.
@@ -53,15 +53,47 @@ static void who_gave_most_goes_first(void **state)
     slot_scheduler_close(&t);
 }
 
-static void nobody_waits_for_ever(void **state)
+// Two members' parts wait all the time for four slots. Returns the first one's share of the slots' time.
+static double share_of_first(const uint8_t members[2], const uint64_t each_ms[2])
 {
+    enum { SLOTS = 4, STEP_MS = 1000, END_MS = 8 * 3600 * 1000 };
     struct slot_scheduler t = counted();
-    const struct slot_scheduler_part parts[] = {part(3, 9), part(2, 1), part(3, 8)};
-    uint32_t lowest = 0;
-    for (t.given = 0; t.given < 4 * SLOT_SCHEDULER_OLDEST; t.given++)
-        lowest += slot_scheduler_next(&t, parts, 3, 1000) == 1;
-    assert_int_equal(lowest, 4);
+    const struct slot_scheduler_part parts[] = {part(members[0], 2), part(members[1], 1)};
+    uint64_t end_ms[SLOTS] = {0}, first_ms = 0;
+    uint32_t holder[SLOTS] = {0};
+    for (uint64_t now = 0; now < END_MS; now += STEP_MS)
+        for (uint32_t i = 0; i < SLOTS; i++) {
+            if (end_ms[i] <= now) {
+                if (end_ms[i]) slot_scheduler_hold(&t, &parts[holder[i]].owner, -1, now);
+                holder[i] = slot_scheduler_next(&t, parts, 2, now);
+                end_ms[i] = now + each_ms[holder[i]];
+                slot_scheduler_hold(&t, &parts[holder[i]].owner, 1, now);
+            }
+            first_ms += holder[i] ? 0 : STEP_MS;
+        }
     slot_scheduler_close(&t);
+    return (double)first_ms / END_MS / SLOTS;
+}
+
+static void shares_count_slot_time(void **state)
+{
+    const double short_beside_long = share_of_first((uint8_t[]){4, 5}, (uint64_t[]){1000, 120000});
+    assert_true(short_beside_long > 0.45 && short_beside_long < 0.55);
+    const double taker = share_of_first((uint8_t[]){2, 4}, (uint64_t[]){1000, 1000});
+    assert_true(taker > 0.49 && taker < 0.51);
+    // A standing of 0.25 is worth a second share.
+    const double giver = share_of_first((uint8_t[]){3, 2}, (uint64_t[]){1000, 1000});
+    assert_true(giver > 0.65 && giver < 0.68);
+}
+
+static void priority_orders_a_members_own_parts(void **state)
+{
+    struct slot_scheduler t = {0};
+    struct slot_scheduler_part parts[] = {part(4, 5), part(5, 3), part(4, 1)};
+    parts[0].priority = 1;
+    assert_int_equal(slot_scheduler_next(&t, parts, 3, 1000), 0);
+    slot_scheduler_hold(&t, &parts[0].owner, 1, 1000);
+    assert_int_equal(slot_scheduler_next(&t, parts, 3, 2000), 1);  // it gains nothing against others
 }
 
 // A peer with so many places, whose owner's parts of 1 s and others' of `each_ms` wait all the time. What part of the
@@ -131,11 +163,9 @@ static void his_first_part_takes_the_next_place(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(members_stand_by_what_they_gave),
-        cmocka_unit_test(who_gave_most_goes_first),
-        cmocka_unit_test(nobody_waits_for_ever),
-        cmocka_unit_test(the_owners_parts_go_first),
-        cmocka_unit_test(his_first_part_takes_the_next_place),
+        cmocka_unit_test(members_stand_by_what_they_gave), cmocka_unit_test(who_gave_most_goes_first),
+        cmocka_unit_test(shares_count_slot_time),          cmocka_unit_test(priority_orders_a_members_own_parts),
+        cmocka_unit_test(the_owners_parts_go_first),       cmocka_unit_test(his_first_part_takes_the_next_place),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

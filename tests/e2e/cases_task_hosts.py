@@ -1,0 +1,121 @@
+"""Jobs on a cluster's hosts: ordinary programs, GPUs, priorities, chosen hosts, and cancelling."""
+import os
+import shutil
+
+from cases_devices import fake
+from cases_task import lenders
+from harness import ROOT, Skipped, await_lending, case, equal, expect, until
+from reach_world import give, on_disk
+
+COVERS = ("node/task", "sandbox", "tools/task", "sched")
+LONG_CASES = ("mpirun_runs_in_a_part",)
+
+POOL = """
+import mmap, multiprocessing, os, time
+files = [open("/dev/null") for _ in range(1500)]
+shadow = mmap.mmap(-1, 1 << 40, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | 0x4000)  # MAP_NORESERVE, as sanitizers do
+table = b"x" * (60 << 20)
+with multiprocessing.get_context("fork").Pool(12) as pool:
+    pool.map(time.sleep, [1, 1])
+print(os.environ["OMP_NUM_THREADS"], os.path.exists("/sys/devices/system/cpu/online"))
+"""
+
+
+def alone(world, *flags, env=None):
+    peer = world.peer("p1")
+    peer.run("init", "test", "--name", "p1", "--listen", "127.0.0.1:0")
+    peer.up("--lend", "tasks", *flags, env=env)
+    await_lending(peer)
+    return peer
+
+
+def submit(peer, *words):
+    return peer.run("task", "run", "--detach", *words).out.strip()
+
+
+def runs(peer, task):
+    return ",running," in peer.run("task", "show", task, "--csv").out
+
+
+def shared_folder(world):
+    on_disk(world, as_user=False)
+    os.mkdir(world.path("work"))
+    os.chmod(world.path("work"), 0o777)
+    give(world.path("work"))
+    return world.path("work")
+
+
+@case
+def ordinary_programs_run(world):
+    """Many open files, terabytes of reserved addresses, and forked workers whose shared memory counts once."""
+    peer = alone(world, "--cpus", "1", "--memory", "512M", "--lend-share", "100")
+    world.file("pool.py", POOL)
+    done = peer.run("task", "run", "-q", "--retries", "0", "--cpus", "1", "--send", "pool.py", "--", "python3", "pool.py")
+    equal(done.out, "1 True\n", "its threads, and the processors for hwloc")
+    own = peer.run("task", "run", "-q", "--cpus", "1", "--env", "OMP_NUM_THREADS=5", "--", "printenv", "OMP_NUM_THREADS")
+    equal(own.out, "5\n", "--env goes first")
+    expect("{-1}" in peer.run("task", "run", "--dry-run", "--list", "a", "--", "echo", "{}", "{-1}").err, "a placeholder of parallel's")
+    expect("piped input" in peer.run("task", "run", "--", "true", stdin="a\n").err, "input that nobody reads")
+    equal(peer.run("task", "run", "--dry-run", "--lines", "-", "--", "awk", "{print}", "{}", stdin="a\n").err, "", "neither warning")
+
+
+@case
+def mpirun_runs_in_a_part(world):
+    """Open MPI finds the processors, and starts its ranks."""
+    if not shutil.which("mpirun.openmpi"):
+        raise Skipped("NO OPEN MPI HERE")
+    done = alone(world, "--cpus", "1").run("task", "run", "-q", "--", "mpirun.openmpi", "--oversubscribe", "-n", "2", "echo", "rank")
+    equal(done.out, "rank\nrank\n", "both ranks")
+
+
+@case
+def parts_share_a_hosts_gpus(world):
+    """Of four cards, two parts get a pair each. A third waits, and keeps no part without a GPU off the processors."""
+    server = os.path.join(ROOT, "tests", "fixtures", "topology", "server-2x64-8gpu.xml")
+    peer = alone(world, "--lend-gpu", "--cpus", "256", "--lend-share", "4",
+                 env={**fake(), "MYCEL_FAKE_DEVICES": "4", "MYCEL_FAKE_BUSES": "01,81,21,a1", "HWLOC_XMLFILE": server})
+    until(lambda: peer.log().count("device.found") >= 4, "it has its cards")
+    holders = [submit(peer, "--gpus", "2", "--cpus", "2", "--", "sleep", f"30{i}") for i in range(2)]
+    until(lambda: all(runs(peer, task) for task in holders), "both run")
+    waiting = submit(peer, "--gpus", "2", "--cpus", "2", "--", "test", "-d", "/sys/bus")
+    # Only a sandbox with GPUs shows the buses.
+    peer.run("task", "run", "-q", "--retries", "0", "--", "test", "!", "-d", "/sys/bus")
+    equal(peer.json("task", "show", waiting)["task"]["counted"], 0, "the third waits")
+    peer.run("task", "cancel", holders[0])
+    peer.run("task", "get", waiting)
+    greedy = submit(peer, "--gpus", "5", "--", "true")
+    until(lambda: "lends 4 GPUs, and a part needs 5" in str(peer.json("task", "show", greedy)["task"]["workers"]), "it says what it lacks")
+
+
+@case
+def priority_and_hosts_place_a_job(world):
+    """Jobs that wait for the one slot of a chosen host get it by their priority."""
+    work = shared_folder(world)
+    first, _ = lenders(world, 3, "--lend-folder", f"{work}:rw")
+    here = ("--workdir", f"{work}:rw", "--host", "p3", "--shell")
+    gate = submit(first, *here, "--", "touch began; until test -e open; do sleep 0.05; done")
+    until(lambda: os.path.exists(f"{work}/began"), "the gate holds p3's slot")
+    jobs = [submit(first, *here, "--priority", str(n), "--", f"echo {n} >> order") for n in (0, 7, 3)]
+    third = world.peer("p3")
+    until(lambda: sum(name.startswith("part-") for _, folders, _ in os.walk(f"{third.home}/tasks") for name in folders) == 4, "all wait there")
+    world.file("work/open", "")
+    for task in (gate, *jobs):
+        first.run("task", "get", task)
+        equal([part["peer"] for part in first.json("task", "show", task)["results"]], ["p3"], "its host")
+    equal(open(f"{work}/order").read().split(), ["7", "3", "0"], "the order")
+    expect("p9" in first.run("task", "run", "--host", "p[2,9]", "--", "true", status=1).err, "an unknown host is named")
+
+
+@case
+def cancel_warns_and_keeps_the_output(world):
+    """The output of finished and running parts stays, with what they print after SIGTERM."""
+    first, _ = lenders(world, 3)
+    script = 'trap "printf saved-{}; exit 1" TERM; echo epoch-{}; test {} = 1 || { sleep 300 & wait; }'
+    pair = submit(first, "--each", "1-2", "--shell", "--", script)
+    other = submit(first, "--each", "3-3", "--shell", "--", script)
+    until(lambda: "epoch-3" in first.run("task", "logs", other).out and
+          sorted(first.run("task", "logs", pair).out.split()) == ["epoch-1", "epoch-2"], "one part has ended, and two run")
+    expect("not found" in first.run("task", "cancel", pair, "ffffffff", other, status=1).err, "an unknown id stops no other")
+    first.run("down")
+    equal(sorted(first.run("task", "logs", pair).out.split()), ["epoch-1", "epoch-2", "saved-2"], "the first task's output")
+    equal(first.run("task", "logs", other).out.split(), ["epoch-3", "saved-3"], "the second's")
