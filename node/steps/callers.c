@@ -15,6 +15,7 @@
 #include "node/protocol.h"
 #include "node/steps/loops.h"
 #include "node/steps/stepping.h"
+#include "node/task/refusal.h"
 
 enum {
     SESSION_BYTES = 256 << 10,  // that wait in the program's session, above which answers wait here
@@ -462,7 +463,7 @@ static void explain_failure(struct caller *c, uint64_t call, const struct steps_
              callers_source_form(c->all, c->connection, e->collection, 0)
                  ? "keep an array or file unchanged while its collection is open"
                  : "the function or kernel that made it must give the same bytes each time");
-    else if (e->outcome == STEPS_REFUSED && why[0] && strcmp(why, "lends nothing to tasks") != 0)
+    else if (e->outcome == STEPS_REFUSED && why[0] && refusal_of(why) != REFUSAL_LENDS_NOTHING)
         fail(c, call, MYCEL_REFUSED, "no member can run the step: %s %s%s%s", member, why, also, older);
     else if (e->outcome == STEPS_REFUSED)
         fail(c, call, MYCEL_REFUSED, "no member accepts tasks; run 'mycel lend tasks' on some%s%s", also, older);

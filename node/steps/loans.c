@@ -20,6 +20,7 @@
 #include "node/runtime.h"
 #include "node/steps/stepping.h"
 #include "node/task/tasks.h"
+#include "node/task/refusal.h"
 
 enum {
     PAGE = 4096,
@@ -71,8 +72,8 @@ static uint64_t room_bytes(struct stepping *all)
 const char *loans_denial(const struct stepping *all, const struct core_id *member)
 {
     const struct node_options *o = all->parts->self->options;
-    if (!o->lend_percent || !o->lends_tasks) return LOANS_NOTHING;
-    return borrowers_serves(all->parts->borrowers, member) ? NULL : LOANS_TO_OTHERS;
+    if (!o->lend_percent || !o->lends_tasks) return refusal_words(REFUSAL_LENDS_NOTHING);
+    return borrowers_serves(all->parts->borrowers, member) ? NULL : refusal_words(REFUSAL_LENDS_TO_OTHERS);
 }
 
 const char *loans_hindrance(const struct stepping *all, const struct core_id *member)
@@ -80,7 +81,7 @@ const char *loans_hindrance(const struct stepping *all, const struct core_id *me
     const struct tasks *tasks = all->parts->tasks;
     const struct node_options *o = all->parts->self->options;
     const bool others = !stepping_is_self(all, member);
-    if (tasks->stopping) return LOANS_NOTHING;
+    if (tasks->stopping) return refusal_words(REFUSAL_LENDS_NOTHING);
     if (others && all->parts->devices->rests[0]) return "rests";
     if (others && o->when_idle && !tasks->idle.idle) return "is in use";
     if (tasks->sandbox == SANDBOX_NONE) return "has no working sandbox (mycel doctor)";

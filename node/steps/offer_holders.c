@@ -11,6 +11,7 @@
 #include "node/control/names.h"
 #include "node/protocol.h"
 #include "node/steps/stepping.h"
+#include "node/task/refusal.h"
 
 enum { ID_DIGITS_LEAST = 8 };
 
@@ -55,9 +56,9 @@ bool holders_have(const struct holders *h, const struct core_id *member)
 
 static enum mycel_error error_of(const char *why)
 {
-    if (strcmp(why, offer_state_why(OFFER_CHANGED)) == 0) return MYCEL_MISMATCH;
-    return strncmp(why, offer_state_why(OFFER_ABSENT), strlen(offer_state_why(OFFER_ABSENT))) ? MYCEL_REFUSED
-                                                                                              : MYCEL_MEMBER_LOST;
+    const enum task_refusal refusal = refusal_of(why);
+    if (refusal == REFUSAL_OFFER_CHANGED) return MYCEL_MISMATCH;
+    return refusal == REFUSAL_SILENT ? MYCEL_MEMBER_LOST : MYCEL_REFUSED;
 }
 
 // ---- opening ----
@@ -223,7 +224,8 @@ void holders_why(const struct steps_effect *e, char why[STEPS_WHY_SIZE])
     if (e->outcome == STEPS_FULL) snprintf(why, STEPS_WHY_SIZE, "lacks the memory");
     if (!why[0] || !text_is_plain(why, strlen(why))) snprintf(why, STEPS_WHY_SIZE, "refuses");
     // Its terms speak of lending once no offer names this peer.
-    if (strcmp(why, LOANS_NOTHING) == 0 || strcmp(why, LOANS_TO_OTHERS) == 0)
+    const enum task_refusal refusal = refusal_of(why);
+    if (refusal == REFUSAL_LENDS_NOTHING || refusal == REFUSAL_LENDS_TO_OTHERS)
         snprintf(why, STEPS_WHY_SIZE, "doesn't offer it to you");
 }
 

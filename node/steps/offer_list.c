@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "node/task/refusal.h"
+
 bool offer_name_take(struct slice text, char name[OFFER_NAME_SIZE])
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_";
@@ -44,9 +46,8 @@ const char *offer_state_name(enum offer_state state)
 
 const char *offer_state_why(enum offer_state state)
 {
-    static const char *const whys[] = {[OFFER_CHANGED] = "has changed its files since it offered them",
-                                       [OFFER_CLOSED] =
-                                           "can't open its files since its restart, and must offer them again",
-                                       [OFFER_ABSENT] = "doesn't answer"};
-    return whys[state];
+    static const enum task_refusal refusals[] = {[OFFER_CHANGED] = REFUSAL_OFFER_CHANGED,
+                                                 [OFFER_CLOSED] = REFUSAL_OFFER_CLOSED,
+                                                 [OFFER_ABSENT] = REFUSAL_SILENT};
+    return state == OFFER_READY ? NULL : refusal_words(refusals[state]);
 }

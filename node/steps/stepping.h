@@ -121,8 +121,6 @@ uint32_t callers_source_form(const struct stepping *all, uint64_t connection, ui
 uint64_t callers_want(struct stepping *all, uint64_t connection, uint32_t collection, uint32_t shard, uint64_t call);
 
 // ---- loans.c ----
-#define LOANS_NOTHING   "lends nothing to tasks"
-#define LOANS_TO_OTHERS "lends itself to others"
 // Why the owner doesn't lend this peer to the member's tasks, after this peer's name; NULL: it does.
 const char *loans_denial(const struct stepping *all, const struct core_id *member);
 const char *loans_hindrance(const struct stepping *all, const struct core_id *member);  // .. and why it can't work now

@@ -12,6 +12,7 @@
 #include "node/store/shared_store.h"
 #include "node/store/transfers.h"
 #include "node/task/verbs_task.h"
+#include "node/task/refusal.h"
 
 enum {
     // A worker gives its reason for 5 s after a failed fetch, so one that stays for longer has failed twice.
@@ -162,7 +163,7 @@ static bool is_complained_of(const struct job *job)
 {
     struct task_worker_status w;
     for (uint32_t i = 0; task_worker_at(job, i, &w); i++)
-        if (w.alive && strncmp(w.why, TASK_CANT_FETCH, strlen(TASK_CANT_FETCH)) == 0) return true;
+        if (w.alive && refusal_of(w.why) == REFUSAL_CANT_FETCH) return true;
     return false;
 }
 

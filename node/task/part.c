@@ -24,6 +24,7 @@
 #include "node/task/reach.h"
 #include "node/task/program.h"
 #include "node/task/tasks.h"
+#include "node/task/refusal.h"
 
 enum {
     ALONE_MS = 3000,       // how long another member may still find room for a result
@@ -439,7 +440,8 @@ static void input_here(void *context, enum core_err err)
     const char *name;
     struct stat st;
     if (err) {
-        snprintf(why, sizeof why, TASK_CANT_FETCH "what part %u needs: %s", p->number, core_error_text(err));
+        snprintf(why, sizeof why, "%s what part %u needs: %s", refusal_words(REFUSAL_CANT_FETCH), p->number,
+                 core_error_text(err));
         part_lose(p, why);
         return;
     }

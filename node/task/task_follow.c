@@ -12,6 +12,7 @@
 #include "node/task/live_output.h"
 #include "node/task/total/total_report.h"
 #include "node/task/verbs_task.h"
+#include "node/task/refusal.h"
 
 enum {
     TELL_MS = 500,
@@ -256,7 +257,7 @@ static bool are_older(const struct job *job)
 {
     struct task_worker_status w;
     for (uint32_t i = 0; task_worker_at(job, i, &w); i++)
-        if (w.alive && strncmp(w.why, "has no 'mycel:", 14) == 0) return true;
+        if (w.alive && refusal_of(w.why) == REFUSAL_TOO_OLD) return true;
     return false;
 }
 

@@ -26,6 +26,7 @@
 #include "node/borrowers.h"
 #include "sandbox/folder.h"
 #include "node/store/shared_store.h"
+#include "node/task/refusal.h"
 
 enum {
     LOOK_MS = 50,  // interval while results wait to be kept
@@ -100,7 +101,7 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
         return 0;
     }
     if (!builtin && !t->offered && !borrowers_serves(all->borrowers, &spec->creator)) {
-        snprintf(why, TASK_WHY_SIZE, "lends itself to others");
+        snprintf(why, TASK_WHY_SIZE, "%s", refusal_words(REFUSAL_LENDS_TO_OTHERS));
         return 0;
     }
     if (all->devices->rests[0] && !id_equal(&spec->creator, &all->self->key.id)) {
@@ -295,7 +296,8 @@ static void sent_here(void *context, enum core_err err)
     struct task *t = context;
     char why[TASK_WHY_SIZE];
     if (err && err != CORE_ERR_EXISTS) {
-        snprintf(why, sizeof why, TASK_CANT_FETCH "the files of --send: %s", core_error_text(err));
+        snprintf(why, sizeof why, "%s the files of --send: %s", refusal_words(REFUSAL_CANT_FETCH),
+                 core_error_text(err));
         lose_all(t, why);
         return;
     }
@@ -315,7 +317,8 @@ static void list_here(void *context, enum core_err err)
     if (!err) err = task_inputs_read((struct slice){bytes, size}, &t->inputs);
     free(bytes);
     if (err) {
-        snprintf(why, sizeof why, TASK_CANT_FETCH "the task's list of files: %s", core_error_text(err));
+        snprintf(why, sizeof why, "%s the task's list of files: %s", refusal_words(REFUSAL_CANT_FETCH),
+                 core_error_text(err));
         lose_all(t, why);
         return;
     }

@@ -30,9 +30,6 @@
 enum { TASKS_PATH = HOME_PATH_SIZE + 512, TASKS_DIGITS = 8 };
 enum { TASKS_SLOT_FILES = 16 };  // open files that this peer needs for a slot's sandbox and worker
 
-// The beginning of a worker's reason after a failed fetch. The task's maker looks for it (lost_inputs.h).
-#define TASK_CANT_FETCH "can't fetch "
-
 struct task_part {
     struct worker_job job;         // runs on the thread `slot`
     struct worker_job *on_device;  // for builtin.c, while there is one

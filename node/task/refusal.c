@@ -1,0 +1,32 @@
+#include "node/task/refusal.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+#include "core/check.h"
+
+static const char *const words[REFUSALS] = {
+    [REFUSAL_LENDS_NOTHING] = "lends nothing to tasks",
+    [REFUSAL_LENDS_TO_OTHERS] = "lends itself to others",
+    [REFUSAL_OFFER_CHANGED] = "has changed its files since it offered them",
+    [REFUSAL_OFFER_CLOSED] = "can't open its files since its restart, and must offer them again",
+    [REFUSAL_SILENT] = "doesn't answer",
+    [REFUSAL_CANT_FETCH] = "can't fetch",
+    [REFUSAL_TOO_OLD] = "has no 'mycel:",
+};
+
+const char *refusal_words(enum task_refusal refusal)
+{
+    check(refusal > REFUSAL_OTHER && refusal < REFUSALS);
+    return words[refusal];
+}
+
+enum task_refusal refusal_of(const char *why)
+{
+    for (enum task_refusal refusal = REFUSAL_OTHER + 1; refusal < REFUSALS; refusal++) {
+        const size_t size = strlen(words[refusal]);
+        const bool may_have_details = refusal >= REFUSAL_SILENT;
+        if (strncmp(why, words[refusal], size) == 0 && (may_have_details || !why[size])) return refusal;
+    }
+    return REFUSAL_OTHER;
+}
