@@ -35,6 +35,7 @@ struct self {
     bool fault_update;           // its training results are wrong
     bool fault_sum;              // its sums are wrong
     bool fault_slow;             // its steps take 3 s longer
+    bool fault_drowsy;           // its store hears of members by their events alone
     bool fault_begun;            // it ends once a group's operation has begun
     uint32_t levels_behind;      // it announces a level that is so much lower (gossip/level.h)
     uint64_t certificate_ttl_s;  // lifetime of certificates that it issues; 0: unlimited

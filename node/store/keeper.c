@@ -520,7 +520,7 @@ void keeper_second(struct keeper *k)
 {
     inventories_age(&k->inventories, (k->rt->now_ms - k->aged_ms) * (SELF_DAY_MS / k->self->day_ms), k->rt->now_ms);
     k->aged_ms = k->rt->now_ms;
-    update_members(k);
+    if (!k->self->fault_drowsy) update_members(k);
     measure_room(k);
     if (k->self->options->disk_bytes) (void)keeper_make_room(k, 0);  // the owner may have lowered the limit
     if (keeper_recall_second(k)) tell_all(k);

@@ -34,9 +34,11 @@ def a_running_group_takes_up_found_sites(world: World) -> None:
     lab = TwoSites(world, 3, "20ms", apart=False)
     team = Team(world, lab.peers)
     team.do("gather", SIZE)
-    equal(set(lab.labels(lab.peers[0])), {""}, "sites in one room")
+    # On a busy machine, late answers can give the room a label. Its bearers then doubt it for up to 6 minutes before they give it
+    # up (gossip/site.h); tests/unit/gossip/site.c holds the whole change under 9.
+    expect(not lab.are_found(), "two sites in one room")
     lab.move_apart()
-    lab.wait_until_found()
+    lab.wait_until_found(guard=9 * 60 + GUARD)
     until(lambda: lab.crossing(lambda: team.do("gather", SIZE))[0] < 1.9 * 3 * SIZE, "a gather crosses once", guard=30)
 
 

@@ -167,7 +167,10 @@ def task_survives_a_killed_worker(world):
 @case
 def a_newcomers_result_outlives_it(world):
     """A worker that has only just joined is killed as soon as its result counts: the result has its second copy by then."""
-    first, (newcomer,) = lenders(world, 2)
+    first = world.founder()
+    # However long the part takes, the worker's store is as it would be in its first second.
+    newcomer = world.member("p2", first, "--lend", "tasks", env={"MYCEL_FAULT": "drowsy"})
+    await_lending(newcomer)
     task = first.run("task", "run", "--detach", "--", "sh", "-c", "head -c 30000000 /dev/urandom > noise").out.strip()
     until(lambda: "task.counted" in first.log(), "the result counts", every=0.001)
     newcomer.kill()
