@@ -79,6 +79,12 @@ class Hosts:
         os.mknod(path("etc/crontab"), 0o20000, 0)
         for program in ("sbin/sshd", "sbin/cron", "bin/crontab"):
             shutil.copy(f"{PACKAGES}/usr/{program}", path("local/bin"))
+        # From OpenSSH 9.8 on, sshd starts further programs for each connection.
+        helpers = ""
+        for program, setting in (("sshd-session", "SshdSessionPath"), ("sshd-auth", "SshdAuthPath")):
+            if os.path.exists(f"{PACKAGES}/usr/lib/openssh/{program}"):
+                shutil.copy(f"{PACKAGES}/usr/lib/openssh/{program}", path("local/bin"))
+                helpers += f"{setting} /usr/local/bin/{program}\n"
         for key in ("etc/host_key", "user_key"):
             must("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", path(key))
         for name in self.names:
@@ -92,7 +98,7 @@ class Hosts:
         os.chmod(path("etc/key_of_host"), 0o755)
         settings = " ".join(f"{name}={value}" for name, value in {"MYCEL_CONF": "", **variables}.items())
         file("etc/sshd_config", "HostKey /etc/host_key\nAuthorizedKeysFile none\nAuthorizedKeysCommand /etc/key_of_host\n"
-             f"AuthorizedKeysCommandUser root\nPasswordAuthentication no\nKbdInteractiveAuthentication no\nPidFile none\nSetEnv {settings}\n")
+             f"AuthorizedKeysCommandUser root\nPasswordAuthentication no\nKbdInteractiveAuthentication no\nPidFile none\nSetEnv {settings}\n{helpers}")
         with open(path("etc/host_key.pub")) as public:
             file("known_hosts", f"n* {public.read()}")
         file("ssh_config", f"User lab\nIdentityFile {path('user_key')}\nIdentityAgent none\nUserKnownHostsFile {path('known_hosts')}\n"
