@@ -9,6 +9,8 @@
 //!   zig build aarch64 -Daarch64=D  those of kernels, sums and training as an aarch64 machine runs them (qemu-user); all with MYCEL_FULL=1
 //!   zig build asan|tsan            the same tests under ASan+UBSan (clang) or TSan (Zig)
 //!   zig build asan-program         the whole program under ASan+UBSan, zig-out/tests/mycel-asan
+//!   zig build tsan-program         the runtime under TSan, zig-out/tests/mycel-tsan
+//!   zig build coverage             unit tests, and zig-out/tests/mycel-coverage, counting lines (tests/coverage.py)
 //!   zig build fuzz                 libFuzzer targets into zig-out/fuzz (clang), tests/fuzz/*.c
 //!   zig build hostile              the attacker of the end-to-end tests, zig-out/tests/hostile
 //!   zig build test:device          what needs a GPU: tests/device (skipped aloud where there is none)
@@ -252,6 +254,10 @@ pub fn build(b: *std.Build) void {
     const tsan = b.step("tsan", "Unit tests under ThreadSanitizer");
     t.unitTests(tsan, only);
     sources.needTests(b, tsan, only);
+    const raced = programOf(&t, "mycel-tsan", runtime_main, false);
+    raced.root_module.addCSourceFile(.{ .file = b.path("tests/sanitized_program.c"), .flags = t.flags() });
+    raced.root_module.addIncludePath(b.path("tests"));
+    b.step("tsan-program", "The runtime with ThreadSanitizer, into zig-out/tests").dependOn(&b.addInstallFile(raced.getEmittedBin(), "tests/mycel-tsan").step);
 
     if (hostile(&c)) |program| {
         const install = b.addInstallArtifact(program, .{ .dest_dir = .{ .override = .{ .custom = "tests" } } });
@@ -265,8 +271,11 @@ pub fn build(b: *std.Build) void {
         aarch64(b, b.step("aarch64", "Kernels, sums and training on aarch64, by qemu-user"), sysroot, sources.full(b));
 
     const held = clang.Held{ .images = images, .page = live_page, .runner = sandbox_runner.object(b, target) };
-    clang.asanTests(b, b.step("asan", "Unit tests under ASan and UBSan"), only, held, fake_driver);
-    clang.asanProgram(b, b.step("asan-program", "The program with ASan and UBSan, into zig-out/tests"), &main_sees, held);
+    clang.tests(b, b.step("asan", "Unit tests under ASan and UBSan"), .asan, only, held, fake_driver);
+    clang.wholeProgram(b, b.step("asan-program", "The program with ASan and UBSan, into zig-out/tests"), .asan, &main_sees, held);
+    const coverage = b.step("coverage", "Unit tests and the program, counting the lines that they run (tests/coverage.py)");
+    clang.tests(b, coverage, .coverage, only, held, fake_driver);
+    if (only == null) clang.wholeProgram(b, coverage, .coverage, &main_sees, held);
     clang.fuzzers(b, b.step("fuzz", "Build the fuzzers into zig-out/fuzz"), only, held);
 
     compile_commands.step(b);
@@ -370,10 +379,11 @@ fn programOf(c: *Context, name: []const u8, main: layers.Module, strip: bool) *s
 
 const runtime_main_sees = [_][]const u8{ "core", "client", "node", "tools", "sim/lab" };
 const main_sees = runtime_main_sees ++ [_][]const u8{"llm/tools"};
+const runtime_main = layers.Module{ .name = "tools/main/runtime", .sees = &runtime_main_sees };
 
 /// The command line with the daemon.
 pub fn mycel(c: *Context, strip: bool) *std.Build.Step.Compile {
-    const main: layers.Module = if (c.llm) .{ .name = "tools/main", .sees = &main_sees } else .{ .name = "tools/main/runtime", .sees = &runtime_main_sees };
+    const main: layers.Module = if (c.llm) .{ .name = "tools/main", .sees = &main_sees } else runtime_main;
     const exe = programOf(c, "mycel", main, strip);
     exe.root_module.addCSourceFile(.{ .file = version.commitSource(c.b), .flags = &.{"-g0"} });
     // For the libraries that `cluster up` brings to a machine.

@@ -1,4 +1,4 @@
-//! ASan+UBSan tests, the program with both, and libFuzzer targets: the system's clang over the same table (Zig ships neither runtime).
+//! Tests and the program under ASan+UBSan or with counters of lines, and libFuzzer targets: the system's clang over the same table (Zig ships none of these runtimes).
 const std = @import("std");
 const layers = @import("layers.zig");
 const nearest = @import("only.zig");
@@ -10,8 +10,13 @@ const compiler = "clang";
 /// The same for tests and fuzzers, so that each source is compiled once for both.
 const sanitizers = [_][]const u8{ "-fsanitize=address,undefined", "-fno-sanitize-recover=all", "-fno-omit-frame-pointer" };
 
+const counters = [_][]const u8{ "-fprofile-instr-generate", "-fcoverage-mapping" };
+
+/// Named as its suite.
+pub const Flavour = enum { asan, coverage };
+
 /// Coverage, which leads a fuzzer, is a call for each comparison. No fuzzer's way depends on these, where tests compute most.
-const without_coverage = [_][]const u8{ "llm/hip/cpu/", "sim/", "bench/", "tests/unit/", "tests/asan_program.c" };
+const without_coverage = [_][]const u8{ "llm/hip/cpu/", "sim/", "bench/", "tests/unit/", "tests/sanitized_program.c" };
 
 /// Of wide kernels: the same sources are looked at whole as portable code, and UBSan takes minutes here.
 const of_wide = [_][]const u8{ "-fsanitize=address", "-fno-omit-frame-pointer" };
@@ -21,9 +26,13 @@ pub const Held = struct { images: std.Build.LazyPath, page: std.Build.LazyPath, 
 
 const Objects = struct {
     b: *std.Build,
-    extra: []const []const u8,
+    flavour: Flavour = .asan,
     held: Held,
     built: std.StringHashMapUnmanaged([]const std.Build.LazyPath) = .empty,
+
+    fn extra(o: *const Objects) []const []const u8 {
+        return if (o.flavour == .asan) &sanitizers else &counters;
+    }
 
     /// `source`: the file `path`, or a unit that it is joined into.
     fn compile(o: *Objects, path: []const u8, source: std.Build.LazyPath, light: bool, headers: std.Build.LazyPath) ?std.Build.LazyPath {
@@ -35,11 +44,11 @@ const Objects = struct {
         run.addArgs(&layers.flags);
         if (std.mem.startsWith(u8, path, "tests/fuzz/")) run.addArg("-Wno-missing-prototypes"); // libFuzzer declares what it calls
         if (isa) |wanted| run.addArgs(wanted.flags);
-        run.addArgs(if (isa == null) o.extra else &of_wide);
+        run.addArgs(if (isa == null or o.flavour == .coverage) o.extra() else &of_wide);
         const covered = for (without_coverage) |folder| {
             if (std.mem.startsWith(u8, path, folder)) break false;
         } else isa == null;
-        if (covered) run.addArg("-fsanitize=fuzzer-no-link");
+        if (covered and o.flavour == .asan) run.addArg("-fsanitize=fuzzer-no-link");
         run.addPrefixedDirectoryArg("-I", headers);
         run.addPrefixedDirectoryArg("-I", b.path("tests"));
         run.addArgs(&.{ "-MD", "-MF" });
@@ -85,7 +94,7 @@ const Objects = struct {
         } else false;
         const run = b.addSystemCommand(&.{ compiler, "-fuse-ld=lld" });
         run.setName(b.fmt("clang link {s}", .{path}));
-        run.addArgs(o.extra);
+        run.addArgs(o.extra());
         run.addArgs(link);
         for (paths) |file| run.addFileArg(o.compile(file, b.path(file), light, sources.headersOf(b, view)).?);
         run.addArg("-Wl,--start-lib"); // as out of a library: only what the program needs is linked
@@ -99,17 +108,17 @@ const Objects = struct {
     }
 };
 
-pub fn asanTests(b: *std.Build, step: *std.Build.Step, only: ?[]const u8, held: Held, fake_driver: std.Build.LazyPath) void {
+pub fn tests(b: *std.Build, step: *std.Build.Step, flavour: Flavour, only: ?[]const u8, held: Held, fake_driver: std.Build.LazyPath) void {
     sources.needTests(b, step, only);
-    var o = Objects{ .b = b, .held = held, .extra = &sanitizers };
+    var o = Objects{ .b = b, .held = held, .flavour = flavour };
     for (layers.modules ++ layers.programs) |m| {
         const folder = b.fmt("tests/unit/{s}", .{m.name});
         for (sources.programsIn(b, folder)) |test_program| {
             if (!sources.chosen(b, only, m.name, test_program.name)) continue;
-            if (sources.leftOut(b, step, "asan", m.name, test_program.name)) continue;
+            if (sources.leftOut(b, step, @tagName(flavour), m.name, test_program.name)) continue;
             const sees = std.mem.concat(b.allocator, []const u8, &.{ &.{ m.name, "sim" }, m.sees }) catch @panic("OOM");
             const result = o.program(test_program.files, sees, &.{"-lcmocka"});
-            const run = b.addSystemCommand(&.{ "tests/run-unit", "asan", m.name, test_program.name });
+            const run = b.addSystemCommand(&.{ "tests/run-unit", @tagName(flavour), m.name, test_program.name });
             run.addFileArg(result[1]);
             run.addFileArg(fake_driver);
             step.dependOn(&sources.asTest(b, run).step);
@@ -117,11 +126,11 @@ pub fn asanTests(b: *std.Build, step: *std.Build.Step, only: ?[]const u8, held: 
     }
 }
 
-/// zig-out/tests/mycel-asan: the whole program, from the objects of the tests. tests/sanitized_peers.py runs peers of it.
-pub fn asanProgram(b: *std.Build, step: *std.Build.Step, sees: []const []const u8, held: Held) void {
-    var o = Objects{ .b = b, .held = held, .extra = &sanitizers };
-    const result = o.program(&.{ "tools/main/main.c", "tests/asan_program.c" }, sees, &.{});
-    step.dependOn(&b.addInstallFile(result[1], "tests/mycel-asan").step);
+/// zig-out/tests/mycel-FLAVOUR: the whole program, from the objects of the tests. tests/sanitized_peers.py runs peers of it.
+pub fn wholeProgram(b: *std.Build, step: *std.Build.Step, flavour: Flavour, sees: []const []const u8, held: Held) void {
+    var o = Objects{ .b = b, .held = held, .flavour = flavour };
+    const result = o.program(&.{ "tools/main/main.c", "tests/sanitized_program.c" }, sees, &.{});
+    step.dependOn(&b.addInstallFile(result[1], b.fmt("tests/mycel-{t}", .{flavour})).step);
 }
 
 /// tests/fuzz/MODULE_*.c says by its name which module (and what it sees) is linked: node_task_x.c node/task.
@@ -138,7 +147,7 @@ fn fuzzed(b: *std.Build, file: []const u8) ?layers.Module {
 }
 
 pub fn fuzzers(b: *std.Build, step: *std.Build.Step, only: ?[]const u8, held: Held) void {
-    var o = Objects{ .b = b, .held = held, .extra = &sanitizers };
+    var o = Objects{ .b = b, .held = held };
     var names = std.ArrayList([]const u8).empty;
     var found = only == null;
     for (sources.cFiles(b, "tests/fuzz")) |file| {

@@ -3,6 +3,7 @@
 
     tests/quick.py units    modules to test: those that the change touches, then those that see them (build/layers.zig)
     tests/quick.py cases    end-to-end cases: a journey from init to generate, and the main ones of the files that cover the change
+    tests/quick.py changed  end-to-end cases that the change adds or edits, which --quick repeats under load
     tests/quick.py          both, and the files that decided
     tests/quick.py check    every file of cases names what it covers (tests/e2e/catalog.py), and every module has a main case
 
@@ -100,14 +101,15 @@ def main_cases() -> list[catalog.Case]:
     return [case for case in catalog.every_case() if case.tier == "main"]
 
 
+def has_cases(file: str) -> bool:
+    return bool(re.fullmatch(r"tests/e2e/cases_\w+\.py", file)) and (ROOT / file).exists()
+
+
 def cases(files: list[str]) -> list[str]:
     main = main_cases()
     chosen = list(ALWAYS) if files else [case.name for case in main]
     for file in files:
-        if re.fullmatch(r"tests/e2e/cases_\w+\.py", file) and (ROOT / file).exists():
-            chosen += cases_changed(file)
-        else:
-            chosen += covering(file, main)
+        chosen += cases_changed(file) if has_cases(file) else covering(file, main)
     return list(dict.fromkeys(chosen))
 
 
@@ -139,6 +141,8 @@ def main() -> int:
         print(*units(files))
     elif sys.argv[1:2] == ["cases"]:
         print(*cases(files))
+    elif sys.argv[1:2] == ["changed"]:
+        print(*(name for file in files if has_cases(file) for name in cases_changed(file)))
     elif not sys.argv[1:]:
         print(f"changed: {' '.join(files) if files else 'git names no change, so everything'}")
         print(f"units:   {' '.join(units(files))}\ncases:   {' '.join(cases(files))}")

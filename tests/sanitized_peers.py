@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Runs tasks, kernels, warm calls and steps on real peers under ASan and UBSan: `./zig.sh build install fake asan-program` builds them.
+"""Runs tasks, kernels, warm calls and steps on real peers under a sanitizer: tests/sanitized_peers.py asan|tsan [CASE...]
 
+`./zig.sh build install fake asan-program` builds them with ASan and UBSan, `tsan-program` with ThreadSanitizer.
 A case may pass although a peer has died, or has leaked memory. So each process writes its reports to a file, and any such file is a failure.
-A kernel's launcher can't reach that folder; its report ends it, which fails its case. Arguments name other cases.
+A kernel's launcher can't reach that folder; its report ends it, which fails its case.
 """
 import os
 import pathlib
@@ -11,22 +12,29 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-OUT = ROOT / ".cache" / "tests" / "asan-peers"
-CASES = ("totals_are_exact", "a_total_waits_for_its_maker", "a_kernel_has_one_result_on_cpus_and_gpus", "workers_stay_warm",
-         "steps_run_over_shards", "lost_shards_are_made_again", "kernels_run_over_rows_that_stay", "parts_reach_lent_folders")
+CASES = {
+    "asan": ("totals_are_exact", "a_total_waits_for_its_maker", "a_kernel_has_one_result_on_cpus_and_gpus", "workers_stay_warm",
+             "steps_run_over_shards", "lost_shards_are_made_again", "kernels_run_over_rows_that_stay", "parts_reach_lent_folders"),
+    "tsan": ("totals_are_exact", "workers_stay_warm", "steps_run_over_shards"),
+}
 
 
 def main() -> int:
-    shutil.rmtree(OUT, ignore_errors=True)
-    OUT.mkdir(parents=True)
-    options = f"log_path={OUT}/report:print_stacktrace=1"
-    env = os.environ | {"ASAN_OPTIONS": f"{options}:detect_leaks=1", "UBSAN_OPTIONS": options}
-    ran = subprocess.run([sys.executable, ROOT / "tests" / "e2e" / "run.py", "--binary", ROOT / "zig-out" / "tests" / "mycel-asan", "--out", OUT,
-                          "--jobs", "3", *(sys.argv[1:] or CASES)], env=env, check=False)
-    reports = sorted(OUT.glob("report.*"))
+    if len(sys.argv) < 2 or sys.argv[1] not in CASES:
+        print(__doc__, file=sys.stderr)
+        return 2
+    sanitizer, cases = sys.argv[1], sys.argv[2:]
+    out = ROOT / ".cache" / "tests" / f"{sanitizer}-peers"
+    shutil.rmtree(out, ignore_errors=True)
+    out.mkdir(parents=True)
+    options = f"log_path={out}/report:print_stacktrace=1"
+    env = os.environ | {"ASAN_OPTIONS": f"{options}:detect_leaks=1", "UBSAN_OPTIONS": options, "TSAN_OPTIONS": f"log_path={out}/report"}
+    ran = subprocess.run([sys.executable, ROOT / "tests" / "e2e" / "run.py", "--binary", ROOT / "zig-out" / "tests" / f"mycel-{sanitizer}",
+                          "--out", out, "--jobs", "3", *(cases or CASES[sanitizer])], env=env, check=False)
+    reports = sorted(out.glob("report.*"))
     for report in reports[:3]:
         print(report.read_text(errors="replace")[:4000])
-    print(f"sanitizers' reports: {len(reports)}{f', in {OUT}' if reports else ''}")
+    print(f"sanitizers' reports: {len(reports)}{f', in {out}' if reports else ''}")
     return 1 if ran.returncode or reports else 0
 
 

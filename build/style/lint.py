@@ -5,8 +5,9 @@
     build/style/lint.py FILE...     those of them that are named
     build/style/lint.py --all       also those that did not change
 
-clang-tidy reads C, ruff Python, mypy Python outside tests/, shellcheck shell scripts. Exit status 0 when they find
-nothing, otherwise 1; 77 where the clone is too shallow to tell what changed.
+clang-tidy reads C, ruff Python, mypy Python outside tests/, shellcheck shell scripts. Their settings lie in the root,
+where editors find them: .clang-tidy, .ruff.toml and .mypy.ini. Exit status 0 when they find nothing,
+otherwise 1; 77 where the clone is too shallow to tell what changed.
 """
 import os
 import pathlib
@@ -23,21 +24,12 @@ FIRST_RELEASE, LAST_RELEASE = "7c1afd8", "4df9e925"  # tests/e2e/released.py
 BY_A_MOVE = re.compile(r"^#include .*|\b[A-Z0-9_]+_H\b|(?<!\S)//(?! NOLINT).*|\s", re.M)
 SKIPPED = 77
 
-# What is wrong wherever it stands. Left out: what this code does on purpose (bits of floats compared as memory, bytes
-# without a last 0, signed bytes of weights) and what formatted code can't help (parameters of one type side by side).
-CHECKS = ",".join((
-    "-*", "bugprone-*", "misc-redundant-expression", "performance-*", "-performance-no-int-to-ptr",
-    "-bugprone-easily-swappable-parameters", "-bugprone-implicit-widening-of-multiplication-result",
-    "-bugprone-misplaced-widening-cast", "-bugprone-narrowing-conversions", "-bugprone-not-null-terminated-result",
-    "-bugprone-reserved-identifier", "-bugprone-signed-char-misuse", "-bugprone-suspicious-memory-comparison",
-    "-bugprone-suspicious-string-compare"))
 C_FLAGS = ("-std=gnu11", "-D_GNU_SOURCE", "-fno-strict-aliasing", "-I.", "-Itests")
 WIDE = ("-mavx2", "-mfma", "-mf16c")
 WIDEST = (*WIDE, "-mavx512f", "-mavx512bw", "-mavx512dq", "-mavx512vl", "-mavx512vnni")
 INSTRUCTIONS = {"_avx2.c": WIDE, "_avx512.c": WIDEST, "_vnni.c": WIDEST}  # build/layers.zig
 FOREIGN = ("_neon.c", "_dotprod.c", "_i8mm.c")  # aarch64's, whose headers clang-tidy hasn't here
-# B023: a function made in a loop and called in the same turn of it.
-RUFF = ("check", "--isolated", "--quiet", "--output-format", "concise", "--select", "E4,E7,E9,F,W,B,UP", "--ignore", "B023")
+RUFF = ("check", "--quiet", "--output-format", "concise")
 
 
 def git(*arguments: str) -> list[str] | None:
@@ -87,7 +79,7 @@ def run(command: list[str]) -> tuple[bool, str]:
 
 def check_c(name: str) -> tuple[bool, str]:
     more = next((flags for end, flags in INSTRUCTIONS.items() if name.endswith(end)), ())
-    return run([f"{LINTERS}/clang-tidy", "--quiet", "--warnings-as-errors=*", f"--checks={CHECKS}", name, "--", *C_FLAGS, *more])
+    return run([f"{LINTERS}/clang-tidy", "--quiet", name, "--", *C_FLAGS, *more])
 
 
 def main() -> int:
@@ -109,7 +101,7 @@ def main() -> int:
     if python:
         jobs.append([f"{tools}/ruff", *RUFF, *python])
     if typed:
-        jobs.append([f"{tools}/mypy", "--strict", "--ignore-missing-imports", "--no-error-summary", *typed])
+        jobs.append([f"{tools}/mypy", "--no-error-summary", *typed])
     if shell:
         jobs.append([f"{LINTERS}/shellcheck", *shell])
     started = time.monotonic()

@@ -105,7 +105,7 @@ def editors_follow_the_code(world: World) -> None:
     run("./zig.sh", "build", "compile-commands").good()
     with open(os.path.join(ROOT, "compile_commands.json")) as file:
         commands = {entry["file"]: entry for entry in json.load(file)}
-    sources = run("git", "ls-files", "*.c", ":!docs", ":!examples", ":!audit").out.split()
+    sources = run("git", "ls-files", "*.c", ":!docs", ":!examples").out.split()
     equal([name for name in sources if name not in commands and os.path.exists(os.path.join(ROOT, name))], [], "sources without a command")
     wide = "_avx512.c" if os.uname().machine == "x86_64" else "_dotprod.c"
     for name in ("core/bytes.c", "tests/unit/core/bytes.c", "tests/hostile/main.c", next(n for n in commands if n.endswith(wide))):

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""End-to-end cases over the built program: tests/e2e/run.py [--list] [--tier T] [--full] [--jobs N] [--binary PATH] [NAME...]
+"""End-to-end cases over the built program: tests/e2e/run.py [--list] [--tier T] [--full] [--jobs N] [--repeat N] [--load] [--binary PATH] [NAME...]
 
 Prints a line a case, as it ends. --jobs runs so many at a time, those of one file in one process, one after the other:
 most of a case's time is waiting, and each has ports and folders of its own. .cache/tests/e2e/ (--out) gets e2e.count ("passed
 failed skipped"), e2e.log (what failed or was skipped, a line each) and the logs of the peers of a failed case, in a folder of its name.
+--repeat and --load find cases that fail by chance: a case that fails once has failed.
 catalog.py says which cases are in which tier. A long one runs only by `--tier long`, or by its whole name.
 """
 import argparse
@@ -15,6 +16,7 @@ import os
 import random
 import shutil
 import signal
+import subprocess
 import sys
 import time
 import traceback
@@ -61,7 +63,6 @@ def run_case(function, binary, out=OUT):
     """("OK" | "FAIL" | "SKIP", why)."""
     name = function.__name__
     kept = os.path.join(out, name)
-    shutil.rmtree(kept, ignore_errors=True)
     world = World(name, binary)
     failed = True
     try:
@@ -104,6 +105,19 @@ def end_cleanly():
     random.seed()  # a process forked off looks for ports elsewhere
 
 
+@contextlib.contextmanager
+def busy_processors(count):
+    """Keeps so many processors busy, in sessions of their own as other people's programs are, until this process ends."""
+    spin = f"import os\nwhile os.getppid() == {os.getpid()}: sum(range(10 ** 6))"
+    spinners = [subprocess.Popen([sys.executable, "-c", spin], start_new_session=True) for _ in range(count)]
+    try:
+        yield
+    finally:
+        for spinner in spinners:
+            spinner.kill()
+            spinner.wait()
+
+
 def turn(case):
     """When the case's file begins: lower ones first."""
     return FIRST.index(case.file) if case.file in FIRST else len(FIRST)
@@ -138,9 +152,13 @@ def main():
     parser.add_argument("--tier", action="append", choices=TIERS, help="these only; without it main and deep")
     parser.add_argument("--full", action="store_true", help="larger sizes, and each case but the long ones three times, for chance's sake")
     parser.add_argument("--jobs", type=int, default=1, help="so many at a time")
+    parser.add_argument("--repeat", type=int, default=1, metavar="N", help="run each case N times")
+    parser.add_argument("--load", action="store_true", help="keep every processor busy meanwhile")
     parser.add_argument("--out", default=OUT, help="the folder for counts and logs")
     parser.add_argument("names", nargs="*", help="run these only; a part of the name suffices")
     args = parser.parse_args()
+    if args.repeat < 1:
+        parser.error("--repeat must be at least 1")
     if args.full:
         os.environ["MYCEL_FULL"] = "1"  # read by cases as they are loaded
     cases = sorted(every_case(), key=turn)
@@ -160,8 +178,11 @@ def main():
         print(f"{args.binary} is not there; ./quickstart --build-only builds it", file=sys.stderr)
         return 1
     os.makedirs(args.out, exist_ok=True)
+    for case in chosen:  # here, so that a repetition that passes leaves the logs of one that failed
+        shutil.rmtree(os.path.join(args.out, case.name), ignore_errors=True)
     again = [c for c in chosen if args.full and c.tier != "long"]
-    results = run_all(chosen + 2 * again, os.path.abspath(args.binary), max(args.jobs, 1), args.out)
+    with busy_processors(len(os.sched_getaffinity(0)) if args.load else 0):
+        results = run_all(args.repeat * chosen + 2 * again, os.path.abspath(args.binary), max(args.jobs, 1), args.out)
     counts = {verdict: sum(r[1] == verdict for r in results) for verdict in ("OK", "FAIL", "SKIP")}
     noted = [f"{verdict} {name}: {(why.splitlines() or [''])[0]}\n" for name, verdict, why in results if verdict != "OK"]
     with open(os.path.join(args.out, "e2e.count"), "w") as out:

@@ -1,7 +1,9 @@
-// Definitions that the program has only under the sanitizers (build/clang.zig). A kernel's launcher is the program,
+// Definitions that the program has only under the sanitizers. A kernel's launcher is the program,
 // too, and must start in the sandbox.
 #include <stddef.h>
 #include <sys/resource.h>
+
+#include "tsan_start.h"
 
 const char version_commit[] = "";
 
@@ -13,7 +15,7 @@ const char *__asan_default_options(void)
     return "detect_leaks=0";
 }
 
-// Without control groups the sandbox limits memory by RLIMIT_DATA, which counts AddressSanitizer's terabytes of shadow.
+// Without control groups the sandbox limits memory by RLIMIT_DATA, which counts a sanitizer's terabytes of shadow.
 int setrlimit(__rlimit_resource_t resource, const struct rlimit *limit)
 {
     return resource == RLIMIT_DATA ? 0 : prlimit(0, resource, limit, NULL);
