@@ -5,23 +5,6 @@
 
 #include "client/explain.h"
 
-// As kernel_merge_finish does. A part compares its NaNs in the same form, so this may come before the merge.
-static void make_nans_canonical(uint8_t *array, uint64_t length, struct slice floats)
-{
-    for (size_t offset = 0; offset < floats.size; offset++) {
-        for (uint64_t at = offset; floats.data[offset] == 4 && at + 4 <= length; at += floats.size) {
-            uint32_t bits;
-            memcpy(&bits, array + at, 4);
-            if (bits << 1 > 0xff000000) memcpy(array + at, &(uint32_t){0x7fc00000}, 4);
-        }
-        for (uint64_t at = offset; floats.data[offset] == 8 && at + 8 <= length; at += floats.size) {
-            uint64_t bits;
-            memcpy(&bits, array + at, 8);
-            if (bits << 1 > UINT64_C(0xffe) << 52) memcpy(array + at, &(uint64_t){UINT64_C(0x7ff8) << 48}, 8);
-        }
-    }
-}
-
 void kernel_arrays_add(struct kernel_arrays *a, uint32_t argument, const char *name, struct slice layout,
                        const void *given, uint64_t length)
 {
@@ -31,9 +14,7 @@ void kernel_arrays_add(struct kernel_arrays *a, uint32_t argument, const char *n
     a->names[argument] = name;
     a->elements[argument] = (uint32_t)layout.size - 1;
     if (!array->bytes || !array->tiles) a->err = explain(MYCEL_NO_MEMORY, "out of memory for the array '%s'", name);
-    if (a->err || !given) return;
-    memcpy(array->bytes, given, length);
-    make_nans_canonical(array->bytes, length, (struct slice){layout.data + 1, layout.size - 1});
+    if (!a->err && given) memcpy(array->bytes, given, length);
 }
 
 void kernel_arrays_merge(struct kernel_arrays *a, struct slice output, uint32_t first, uint32_t blocks)

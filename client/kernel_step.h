@@ -9,7 +9,7 @@
 //   argument   slice name | u8 role | u8 is signed | u64 size | u64 bytes | slice text | slice data
 //              INPUT: the last `bytes` that the caller gives, filled up to `size`. LISTED: `data`, which `text` says.
 //              OUT: `size` bytes for each thread. ARRAY: it has `bytes`, and `data` is u8 granule | for each byte of
-//              an element: the size of the float that begins there, or 0. INOUT: both an INPUT and an ARRAY
+//              an element: 0. INOUT: both an INPUT and an ARRAY
 #ifndef CLIENT_KERNEL_STEP_H
 #define CLIENT_KERNEL_STEP_H
 

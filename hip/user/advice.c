@@ -68,8 +68,9 @@ bool advice_is_type(const char *name)
 }
 
 // Writes what replaces the message. Returns whether it is about a function of the host.
-static bool write_message(FILE *to, const char *message, const char *hosts, const char *missing)
+static bool write_message(FILE *to, const char *message, const struct advice_facts *facts)
 {
+    const char *hosts = facts->hosts, *missing = facts->missing;
     char name[KERNEL_NAME_SIZE] = "", called[KERNEL_NAME_SIZE + 2];
     for (size_t i = 0; i < sizeof unknown_name_errors / sizeof *unknown_name_errors; i++) {
         const char *at = message + strlen(unknown_name_errors[i]);
@@ -98,7 +99,7 @@ static bool write_message(FILE *to, const char *message, const char *hosts, cons
     return is_hosts_function;
 }
 
-bool advice_give(char log[KERNEL_LOG_SIZE], const char *hosts, const char *missing)
+bool advice_give(char log[KERNEL_LOG_SIZE], const struct advice_facts *facts)
 {
     char before[KERNEL_LOG_SIZE], *rest = memcpy(before, log, sizeof before);
     FILE *to = fmemopen(log, KERNEL_LOG_SIZE - 1, "w");
@@ -113,7 +114,7 @@ bool advice_give(char log[KERNEL_LOG_SIZE], const char *hosts, const char *missi
         if (shows_driver && !message) continue;
         if (message) message += strlen(" error: ");
         fprintf(to, "%s%.*s", line == before ? "" : "\n", message ? (int)(message - line) : (int)strlen(line), line);
-        if (message) blames_host |= write_message(to, message, hosts, missing) && !errors;
+        if (message) blames_host |= write_message(to, message, facts) && !errors;
         errors += message != NULL;
     }
     fclose(to);

@@ -171,16 +171,5 @@ enum core_err kernel_merge_add(struct kernel_merge *m, struct slice changes, uin
 
 struct slice kernel_merge_finish(struct kernel_merge *m, uint32_t argument)
 {
-    const struct kernel_argument *a = &m->launch->arguments[argument];
-    const struct kernel_record r = kernel_record_of(m->signature, argument);
-    const uint64_t length = kernel_array_length(m->launch, argument);
-    uint8_t *array = m->arrays[argument].bytes;
-    if (a->kind != KERNEL_INOUT) return (struct slice){array, length};
-    // A NaN that was given may have passed through the kernel, and only some devices keep its bits.
-    kernel_nans_make_canonical(a->type, array, length);
-    for (uint64_t at = 0; a->type == KERNEL_OTHER && at < length; at += r.size)
-        for (const struct kernel_field *f = r.fields; f < r.fields + r.count; f++)
-            kernel_nans_make_canonical(f->type, array + at + f->offset,
-                                       (uint64_t)f->count * kernel_types[f->type].size);
-    return (struct slice){array, length};
+    return (struct slice){m->arrays[argument].bytes, m->arrays[argument].length};
 }

@@ -5,7 +5,8 @@
 //   changes   any number of: u8 argument | u32 tile | u64 a bit for each changed granule | those granules
 //
 //   1. A changed number or field comes whole, and padding never. So parts may write different fields of one struct.
-//   2. NaN comes canonical, and one NaN for another is no change. So all devices return the same bytes.
+//   2. NaN comes canonical, and one NaN for another is no change. So all devices return the same bytes, and a NaN that
+//      was given keeps its bits.
 //   3. Two parts that change one granule must give it the same bits.
 //
 // Pure; any thread.
@@ -41,7 +42,7 @@ CORE_MUST_USE enum core_err kernel_merge_open(struct kernel_merge *m, const stru
 // Adds the untrusted changes of `count` blocks from `first` on. MALFORMED, or VERIFY_FAILED by rule 3, with `why`.
 CORE_MUST_USE enum core_err kernel_merge_add(struct kernel_merge *m, struct slice changes, uint32_t first,
                                              uint32_t count, char why[KERNEL_WHY_SIZE]);
-// The array after all parts, with each NaN canonical; it lasts until the merge is closed.
+// The array after all parts; it lasts until the merge is closed.
 struct slice kernel_merge_finish(struct kernel_merge *m, uint32_t argument);
 void kernel_merge_close(struct kernel_merge *m);
 

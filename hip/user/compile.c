@@ -1,7 +1,8 @@
 // Steps, each of them a run of Clang or its linker:
 //
-//   source      the file to the text of one kernel (source.h), which all other steps take
-//   signature   the source without optimisation, to LLVM's text (signature.h); its declaration, for the defaults
+//   source      finds the kernel in the file, and cuts its text out (source.h)
+//   signature   the whole file to the kernel's module (whole.h), which is the source of all other steps. If the file
+//               doesn't compile whole, that is the cut text: it goes to LLVM's text without optimisation (signature.h)
 //   usage       source and entry to LLVM's text (usage.h)
 //   NVIDIA      source and entry to PTX
 //   AMD, plain  source and entry to an object; link
@@ -12,27 +13,18 @@
 
 #include <pthread.h>
 #include <sched.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "hip/user/advice.h"
 #include "hip/user/cache.h"
+#include "hip/user/compilation.h"
 #include "hip/user/lanes.h"
 #include "hip/user/marks.h"
 #include "hip/user/races.h"
-#include "hip/user/reach_program.h"
-#include "hip/user/signature.h"
-#include "hip/user/source.h"
 
-enum { FLAGS_SIZE = 1536 };
-
-static const char language_flags[] = TOOLCHAIN_LANGUAGE;
 static const char gpu_flags[] = "--cuda-device-only -nogpuinc -fuse-cuid=none";
 static const char cpu_flags[] = "-O3 -fPIC -fvisibility=hidden -fno-stack-protector -fno-asynchronous-unwind-tables";
-static const char float_pair[] = "<2 x float>";
-static const char inline_all[] = "-mllvm -inline-threshold=1000000";
 
 // By the rows of kernel_targets.
 static const struct {
@@ -46,213 +38,6 @@ static const struct {
      32},
     {"--target=aarch64-linux-gnu", 16},
 };
-
-// An image as it is cached: u8 is vectorised | why it isn't, with a NUL | code
-struct compiled {
-    struct slice bytes;
-    enum core_err err;
-    char log[KERNEL_LOG_SIZE];
-};
-
-// Cached with the signature.
-struct findings {
-    struct kernel_needs needs;
-    struct kernel_usage usage;
-    enum excerpt_reach reach;
-};
-
-struct compilation {
-    struct kernel_request *request;
-    struct toolchain tools;
-    struct kernel_bundle bundle;
-    struct kernel_needs needs;
-    struct reach_program program;  // of the bundle's `reach`
-    struct kernel_source source;
-    enum excerpt_reach reach;  // of the text that compiles
-    struct slice text;         // the source, between the runtime and the entry
-    struct compiled images[KERNEL_TARGETS];
-    _Atomic uint32_t next_row;
-};
-
-static void release(struct slice *bytes)
-{
-    free((void *)(uintptr_t)bytes->data);
-    *bytes = (struct slice){0};
-}
-
-static uint32_t block_depth(const struct kernel_request *r)
-{
-    return r->block_z ? r->block_z : 1;
-}
-
-static struct core_hash key_of(const struct compilation *c, const char *what)
-{
-    const struct kernel_request *r = c->request;
-    struct hash_state state;
-    char head[256];
-    const int size = snprintf(head, sizeof head, "%s %.64s %u %u %u %u %u %d %u", what, c->source.name, r->block_x,
-                              r->block_y, r->block_index_y, r->block_index_z, block_depth(r), r->rows, r->shared);
-    hash_begin(&state);
-    hash_add(&state, c->tools.identity.bytes, CORE_HASH_SIZE);
-    hash_add(&state, head, (size_t)size + 1);
-    hash_add(&state, c->source.hash.bytes, CORE_HASH_SIZE);
-    return hash_end(&state);
-}
-
-static bool waits(const struct kernel_needs *needs)
-{
-    return needs->barriers || needs->shuffles || needs->lockstep;
-}
-
-// The text for the compiler; with the entry once the signature is known.
-static enum core_err write_text(struct compilation *c)
-{
-    const struct kernel_request *r = c->request;
-    const struct kernel_signature *s = &c->bundle.signature;
-    char *text = NULL;
-    size_t size = 0;
-    FILE *to = open_memstream(&text, &size);
-    if (!to) return CORE_ERR_NO_MEMORY;
-    if (c->needs.shuffles || c->needs.lockstep) fputs("#define MYCEL_PLACES\n", to);
-    fprintf(to, "#define MYCEL_INDEX_Y %u\n#define MYCEL_INDEX_Z %u\n", r->block_index_y, r->block_index_z);
-    fprintf(to, "#define MYCEL_BLOCK_Z %u\n#define MYCEL_ROWS %d\n#define MYCEL_SHARED %u\n", block_depth(r), r->rows,
-            r->shared);
-    fprintf(to, "#define MYCEL_TABLED %uu\n", c->bundle.tabled);
-    if (c->needs.symbols[0]) fprintf(to, "#define MYCEL_SYMBOLS %s\n", c->needs.symbols);
-    fprintf(to, "#define MYCEL_BLOCK_X %u\n#define MYCEL_BLOCK_Y %u\n#include <mycel_runtime.h>\n", r->block_x,
-            r->block_y);
-    fputs("MYCEL_SOURCE_BEGIN\n#define MYCEL_FILE ", to);
-    kernel_source_quote(to, r->file);
-    fputs(c->source.texts[c->reach], to);
-    if (!s->name[0]) fputs("auto *mycel_chosen = &MYCEL_KERNEL;\n", to);
-    if (s->name[0]) {
-        fprintf(to, "%s#define MYCEL_LAUNCH MYCEL_KERNEL(", waits(&c->needs) ? "#define MYCEL_FIBERS\n" : "");
-        for (uint32_t i = 0; i < s->count && !s->parameters[i].symbol; i++)
-            fprintf(to, "%sMYCEL_ARGUMENT(%u)", i ? ", " : "", i);
-        fputs(")\n#include <mycel_entry.h>\n", to);
-    }
-    const bool failed = fclose(to);
-    release(&c->text);
-    c->text = (struct slice){(const uint8_t *)text, size};
-    return failed ? CORE_ERR_NO_MEMORY : CORE_ERR_OK;
-}
-
-// ---- the signature; as it is cached: a bundle without images, whose source is the struct findings ----
-
-static enum core_err probe_source(struct compilation *c, const char *action, struct slice *output)
-{
-    char flags[FLAGS_SIZE];
-    snprintf(flags, sizeof flags, "-x c++ --target=x86_64-linux-gnu %s -DMYCEL_PROBE %s", language_flags, action);
-    return toolchain_run(&c->tools, TOOLCHAIN_CLANG, "signature", flags, c->text, output, c->request->log);
-}
-
-// Parameters that atomics change may be totals, which a launch of several parts takes from tables.
-static void prove_reach(struct compilation *c, struct slice module)
-{
-    const struct kernel_request *r = c->request;
-    const uint32_t count = c->bundle.signature.count;
-    reach_program_compile(&c->program, module, &r->usage, (uint32_t[]){r->block_x, r->block_y, block_depth(r)});
-    c->bundle.reach = (struct slice){c->program.bytes, c->program.size};
-    c->bundle.tabled = 0;
-    for (uint32_t i = 0; i < count && count <= KERNEL_VALUE_PARTS && c->program.size; i++)
-        c->bundle.tabled |= (uint32_t)(kernel_usage_total(&r->usage, i) != NULL) << i;
-}
-
-static enum core_err compile_usage(struct compilation *c)
-{
-    struct kernel_request *r = c->request;
-    struct slice module = {0};
-    char flags[FLAGS_SIZE];
-    snprintf(flags, sizeof flags,
-             "-x c++ --target=x86_64-linux-gnu %s %s -DMYCEL_USAGE -O1 -funroll-loops -mllvm -unroll-runtime=false "
-             "-mllvm -unroll-allow-partial=false -fdiscard-value-names -S -emit-llvm",
-             language_flags, inline_all);
-    enum core_err err = write_text(c);
-    if (!err) err = toolchain_run(&c->tools, TOOLCHAIN_CLANG, "usage", flags, c->text, &module, r->log);
-    if (!err) err = kernel_usage_read(&r->usage, module, r->block_x * r->block_y * block_depth(r));
-    if (!err) prove_reach(c, module);
-    release(&module);
-    if (err || !r->usage.adds_reals_locally) return err;
-    snprintf(r->log, sizeof r->log,
-             "%s:%u: error: atomicAdd on floats in shared memory depends on the threads' order: add to a float * that "
-             "is bound to fsum:N, or use integers",
-             r->file, r->usage.adds_reals_line);
-    return CORE_ERR_USAGE;
-}
-
-static enum core_err compile_signature(struct compilation *c)
-{
-    struct kernel_request *r = c->request;
-    struct kernel_signature *s = &c->bundle.signature;
-    struct slice module = {0}, printed = {0};
-    char action[KERNEL_NAME_SIZE + 80];
-    enum core_err err = toolchain_prepare(&c->tools, r->log);
-    if (!err) err = write_text(c);
-    if (!err) err = probe_source(c, "-O0 -g -fstandalone-debug -S -emit-llvm", &module);
-    if (!err) err = kernel_signature_read(s, &c->needs, module, r->file, c->source.name, r->log);
-    if (!err) c->needs.pairs = strstr((const char *)module.data, float_pair);
-    snprintf(action, sizeof action, "-fsyntax-only -Xclang -ast-print -Xclang -ast-dump-filter -Xclang %s", s->name);
-    if (!err && c->source.has_defaults) err = probe_source(c, action, &printed);
-    if (!err && c->source.has_defaults) kernel_signature_defaults(s, (const char *)printed.data);
-    if (!err) err = compile_usage(c);
-    s->block_x = r->block_x;
-    s->block_y = r->block_y;
-    s->block_z = r->block_z > 1 ? r->block_z : 0;
-    s->rows = r->rows;
-    release(&module);
-    release(&printed);
-    return err;
-}
-
-// Functions without __device__ may be the kernel's, or host code with the same names, which needn't compile. So the
-// first attempt has them, and the second doesn't.
-static enum core_err choose_reach(struct compilation *c)
-{
-    char *log = c->request->log, first[KERNEL_LOG_SIZE];
-    const bool has_unmarked = *c->source.texts[EXCERPT_ALL];
-    c->reach = has_unmarked ? EXCERPT_ALL : EXCERPT_DEVICE;
-    enum core_err err = compile_signature(c);
-    if (err != CORE_ERR_USAGE) return err;
-    memcpy(first, log, sizeof first);
-    if (has_unmarked) {
-        c->reach = EXCERPT_DEVICE;
-        c->bundle.signature = (struct kernel_signature){0};
-        log[0] = 0;
-        err = compile_signature(c);
-    }
-    if (err == CORE_ERR_USAGE && advice_give(log, c->source.hosts, c->source.missing) && has_unmarked) {
-        memcpy(log, first, sizeof first);  // the kernel does call one
-        (void)advice_give(log, c->source.hosts, c->source.missing);
-    }
-    return err;
-}
-
-static enum core_err find_signature(struct compilation *c)
-{
-    const struct core_hash key = key_of(c, "signature");
-    struct slice bytes = {0};
-    struct findings found = {0};
-    enum core_err err = CORE_ERR_OK;
-    if (kernel_cache_get(&key, &bytes) && !kernel_bundle_read(&c->bundle, bytes) &&
-        c->bundle.source.size == sizeof found && c->bundle.reach.size <= sizeof c->program.bytes) {
-        if (c->bundle.reach.size)
-            c->bundle.reach.data = memcpy(c->program.bytes, c->bundle.reach.data, c->bundle.reach.size);
-        memcpy(&found, c->bundle.source.data, sizeof found);
-        c->needs = found.needs;
-        c->reach = found.reach;
-        c->request->usage = found.usage;
-    } else {
-        release(&bytes);
-        c->bundle = (struct kernel_bundle){.source = {(const uint8_t *)&found, sizeof found}};
-        err = choose_reach(c);
-        found = (struct findings){c->needs, c->request->usage, c->reach};
-        if (!err) err = kernel_bundle_write(&c->bundle, &bytes);
-        if (!err) kernel_cache_put(&key, bytes);
-    }
-    release(&bytes);
-    c->bundle.source = c->request->source;
-    return err;
-}
 
 // ---- images ----
 
@@ -290,8 +75,9 @@ static enum core_err compile_text(struct compilation *c, int row, struct recipe 
 {
     char flags[FLAGS_SIZE];
     const bool is_rewritten = r.marks || r.splits_pairs;
-    snprintf(flags, sizeof flags, "%s %s %s -fdiscard-value-names %s%s", r.source, r.both, language_flags,
-             r.marks ? "-DMYCEL_MARKS " : "", is_rewritten ? "-Xclang -disable-llvm-passes -S -emit-llvm" : r.output);
+    snprintf(flags, sizeof flags, "%s %s %s %s -fdiscard-value-names %s%s", r.source, r.both, language_flags,
+             compilation_linking(c, kernel_targets[row].vendor), r.marks ? "-DMYCEL_MARKS " : "",
+             is_rewritten ? "-Xclang -disable-llvm-passes -S -emit-llvm" : r.output);
     enum core_err err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
     if (err || !is_rewritten) return err;
     if (r.splits_pairs) split_pairs(*code);
@@ -381,7 +167,7 @@ static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes,
     } else if (c->request->traced && c->needs.clang >= 15) {
         err = compile_traced(c, row, target, code);
     } else {  // each thread waits by itself, whatever became of its loops
-        snprintf(flags, sizeof flags, "%s%s", target, c->request->plain ? " -fsanitize=local-bounds" : "");
+        snprintf(flags, sizeof flags, "%s -fsanitize=local-bounds", target);
         const bool marks = c->needs.lockstep || c->needs.shuffles;
         err = compile_text(c, row, (struct recipe){"-x c++", "-w", flags, "-c", marks, false}, code);
     }
@@ -393,7 +179,7 @@ static struct core_hash key_of_image(const struct compilation *c, int row)
     char what[KERNEL_NAME_SIZE];
     snprintf(what, sizeof what, "%s%s%s", kernel_targets[row].name, c->request->plain ? " plain" : "",
              c->request->traced ? " traced" : "");
-    return key_of(c, what);
+    return compilation_key(c, what);
 }
 
 static uint32_t lanes_of(const struct compilation *c, int row)
@@ -472,7 +258,11 @@ static enum core_err find_images(struct compilation *c)
     }
     if (!missing) return CORE_ERR_OK;
     enum core_err err = toolchain_prepare(&c->tools, c->request->log);
-    if (!err) err = write_text(c);
+    if (!err) err = compilation_write_text(c);
+    if (!err && waits(&c->needs)) err = compilation_place_module(c, KERNEL_CPU);
+    for (int row = 0; row < KERNEL_TARGETS && !err; row++)
+        if (c->request->targets >> row & 1 && !c->images[row].bytes.data)
+            err = compilation_place_module(c, kernel_targets[row].vendor);
     if (err) return err;
     const int most = sched_getaffinity(0, sizeof cores, &cores) ? 1 : CPU_COUNT(&cores);
     while (started + 1 < missing && started + 1 < most && !pthread_create(&threads[started], NULL, compile_missing, c))
@@ -507,15 +297,19 @@ enum core_err kernel_compile(struct kernel_request *r)
     r->log[0] = r->scalar[0] = r->lacking[0] = 0;
     if (!r->block_x || !r->block_y || (uint64_t)r->block_x * r->block_y * block_depth(r) > KERNEL_BLOCK_MAX)
         snprintf(r->log, sizeof r->log, "a block has 1 to %d threads", KERNEL_BLOCK_MAX);
-    if (!r->source.size || r->source.size > KERNEL_SOURCE_MAX)
+    if (!r->source.size || (r->source.size > KERNEL_SOURCE_MAX && !module_is(r->source)))
         snprintf(r->log, sizeof r->log, "%s %s", r->file, r->source.size ? "has more than 1 MiB" : "is empty");
     if (r->log[0]) return CORE_ERR_USAGE;
     struct compilation *c = calloc(1, sizeof *c);
     enum core_err err = c ? toolchain_find(&c->tools, r) : CORE_ERR_NO_MEMORY;
     if (c) c->request = r;
-    if (!err) err = kernel_source_open(&c->source, &c->tools, r);
+    if (!err && module_is(r->source))
+        c->source =
+            (struct kernel_source){.files = hash_bytes(r->source.data, r->source.size), .name = "", .missing = ""};
+    else if (!err)
+        err = kernel_source_open(&c->source, &c->tools, r);
     if (!err) snprintf(r->missing, sizeof r->missing, "%s", c->source.missing);
-    if (!err) err = find_signature(c);
+    if (!err) err = compilation_find_signature(c);
     if (!err && c->source.launches && r->block_is_guessed) {
         snprintf(
             r->log, sizeof r->log,
@@ -532,6 +326,7 @@ enum core_err kernel_compile(struct kernel_request *r)
     if (c->tools.folder[0]) kernel_cache_trim();
     toolchain_close(&c->tools);
     release(&c->text);
+    release(&c->module);
     release(&c->source.bytes);
     for (int row = 0; row < KERNEL_TARGETS; row++) release(&c->images[row].bytes);
     free(c);

@@ -9,20 +9,22 @@ enum { KERNEL_LOG_SIZE = 8192, KERNEL_OPTIONS_MAX = 64 };
 
 struct kernel_request {
     // ---- given ----
-    struct slice source;
-    const char *file;  // its name in errors; headers are looked for beside it
-    const char *name;  // of the kernel, such as "ns::k<float>"; NULL: the only one
+    struct slice source;  // C++, or the module of a program's kernel (module.h)
+    const char *file;     // its name in errors; headers are looked for beside it
+    const char *name;     // of the kernel, such as "ns::k<float>"; NULL: the only one
     const char *defines[KERNEL_OPTIONS_MAX], *folders[KERNEL_OPTIONS_MAX];  // -D NAME[=VALUE] and -I
     uint32_t define_count, folder_count;
     bool block_is_guessed;  // then a source that launches its kernels is refused: it has its own idea of the block
-    uint32_t block_x, block_y, block_z;  // 0 stands for a block_z of 1
-    bool rows;                           // the grid has two or three dimensions
-    uint32_t shared;                     // bytes of `extern __shared__`
-    uint32_t targets;                    // a mask of kernel_targets; 0 gives the signature alone
-    bool plain;   // CPU code runs thread by thread, and traps outside of its arrays: the reference
-    bool traced;  // .. and reports its accesses (races.h), unless Clang is older than 15
+    uint32_t block_x, block_y, block_z;    // 0 stands for a block_z of 1
+    bool rows;                             // the grid has two or three dimensions
+    uint32_t shared;                       // bytes of `extern __shared__`
+    uint32_t targets;                      // a mask of kernel_targets; 0 gives the signature alone
+    bool plain;                            // CPU code runs thread by thread: the reference
+    bool traced;                           // .. and reports its accesses (races.h), unless Clang is older than 15
     uint8_t block_index_y, block_index_z;  // blockIdx.y and .z of all blocks; 0 but for a trial
+    bool cut;                              // only the cutter is tried, also if the file compiles whole
     // ---- found ----
+    bool is_whole;  // Clang's HIP mode has compiled the file
     struct kernel_usage usage;
     struct slice bundle;            // the caller frees it
     char log[KERNEL_LOG_SIZE];      // of an error: the compiler's words, or ours
@@ -33,5 +35,9 @@ struct kernel_request {
 
 // USAGE: the source is wrong. UNSUPPORTED: no compiler. IO, NO_MEMORY.
 CORE_MUST_USE enum core_err kernel_compile(struct kernel_request *r);
+
+// Some macros choose how a kernel is compiled: MYCEL_FLOAT_MATH (device/math.inc), and for a program's module
+// MYCEL_ROUNDED_SUMS (whole.h).
+bool kernel_request_defines(const struct kernel_request *r, const char *macro);
 
 #endif

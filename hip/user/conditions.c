@@ -52,17 +52,29 @@ static const char *path_of(struct ir *m, const struct toolchain *tools, const st
     return *file->path == '/' ? file->path : ir_format(m, "%s/%s", tools->sources, file->path);
 }
 
+static bool is_found(struct excerpt *e, const struct toolchain *tools, const struct inclusion *i)
+{
+    const char *from = path_of(e->tokens.m, tools, i->from);
+    const char *folder = strcmp(i->from->path, e->file) == 0
+                             ? tools->sources
+                             : ir_format(e->tokens.m, "%.*s", (int)(strrchr(from, '/') - from), from);
+    return kernel_includes_find(tools, i->is_angled ? NULL : folder, i->name);
+}
+
+bool conditions_need_system(struct excerpt *e, const struct toolchain *tools)
+{
+    const struct inclusion *i = e->tokens.inclusions;
+    while (i && (is_found(e, tools, i) || kernel_includes_is_sdk(i->name))) i = i->next;
+    return i;
+}
+
 const char *conditions_missing_headers(struct excerpt *e, const struct toolchain *tools)
 {
     struct ir *m = e->tokens.m;
     const char *missing = "";
     for (const struct inclusion *i = e->tokens.inclusions; i; i = i->next) {
-        const char *from = path_of(m, tools, i->from);
-        const char *folder = strcmp(i->from->path, e->file) == 0
-                                 ? tools->sources
-                                 : ir_format(m, "%.*s", (int)(strrchr(from, '/') - from), from);
-        if (is_known_header(i) || strstr(missing, i->name)) continue;
-        if (kernel_includes_find(tools, i->is_angled ? NULL : folder, i->name)) continue;
+        if (is_known_header(i) || kernel_includes_is_sdk(i->name) || strstr(missing, i->name)) continue;
+        if (is_found(e, tools, i)) continue;
         missing = ir_format(m, "%s%s%s", missing, *missing ? ", " : "", i->name);
     }
     return missing;

@@ -67,7 +67,11 @@ static uint32_t skip_initialiser(const struct tokens *t, uint32_t at, uint32_t e
 {
     while (at < end && !tokens_is(t, at, ", ;")) {
         const uint32_t behind = tokens_is(t, at, "( [ { <") ? tokens_skip(t, at) : at + 1;
-        const bool is_comparison = tokens_is(t, at, "<") && !tokens_is(t, behind - 1, ">");
+        // A template's arguments follow its name, and have no assignment.
+        bool is_comparison = tokens_is(t, at, "<") && (!tokens_is(t, behind - 1, ">") || tokens_is(t, at + 1, "< =") ||
+                                                       !t->all[at - 1].spelling->is_name);
+        for (uint32_t k = at + 1; k < behind && tokens_is(t, at, "<"); k++)
+            is_comparison |= tokens_is(t, k, "=") && t->all[k - 1].spelling->is_name && !tokens_is(t, k + 1, "=");
         at = is_comparison ? at + 1 : behind;
     }
     return at;

@@ -135,8 +135,10 @@ static bool takes_foreign_type(const struct tokens *t, const struct declaration 
     for (uint32_t at = d->first; at < end; at++) {
         const struct spelling *s = t->all[at].spelling;
         if (!s->is_name || at + 1 == d->parameters) continue;
-        const bool follows_type = at > d->first && !tokens_is(t, at - 1, "const struct") &&
-                                  (t->all[at - 1].spelling->is_name || tokens_is(t, at - 1, "* & >"));
+        uint32_t before = at - 1;
+        while (before > d->first && before < at && tokens_is(t, before, "const volatile")) before--;
+        const bool follows_type = at > d->first && !tokens_is(t, before, "const struct") &&
+                                  (t->all[before].spelling->is_name || tokens_is(t, before, "* & >"));
         const bool is_parameter = follows_type && tokens_is(t, at + 1, ", ) = [ >");
         if (is_parameter) continue;
         if (d->is_ours ? s->declared & DECLARED_USERS_OTHER && at < d->parameters && tokens_is(t, at + 2, "(")
@@ -277,6 +279,13 @@ static void write_token(const struct tokens *t, uint32_t at, bool *is_dynamic, F
     if (*is_dynamic && tokens_is(t, at, "]") && !tokens_is(t, at + 1, "[")) fputs(" asm(\"mycel_dynamic\")", to);
 }
 
+const char *excerpt_instance(const struct excerpt *e)
+{
+    const struct tokens *t = &e->tokens;
+    const char *arguments = e->arguments < t->count ? tokens_text(t, e->arguments, t->count) : "<>";
+    return ir_format(t->m, "::%s%s", qualified_name(t->m, e->kernel), e->kernel->is_template ? arguments : "");
+}
+
 void excerpt_write(struct excerpt *e, FILE *to)
 {
     const struct tokens *t = &e->tokens;
@@ -298,8 +307,6 @@ void excerpt_write(struct excerpt *e, FILE *to)
         write_token(t, at, &is_dynamic, to);
         before = k;
     }
-    const char *arguments = e->arguments < t->count ? tokens_text(t, e->arguments, t->count) : "<>";
-    fprintf(to, "\n#define MYCEL_KERNEL ::%s%s", qualified_name(t->m, e->kernel),
-            e->kernel->is_template ? arguments : "");
+    fprintf(to, "\n#define MYCEL_KERNEL %s", excerpt_instance(e));
     write_place(e, &t->all[e->kernel->parameters], to);
 }

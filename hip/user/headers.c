@@ -14,6 +14,14 @@
     __has_include("hip/user/device/intrinsics.inc") && \
     __has_include("hip/user/device/standard.inc") && \
     __has_include("hip/user/device/warps.inc") && \
+    __has_include("hip/user/device/whole.inc") && \
+    __has_include("hip/user/device/atomics.inc") && \
+    __has_include("hip/user/device/operations.inc") && \
+    __has_include("hip/user/device/link.inc") && \
+    __has_include("hip/user/device/api.inc") && \
+    __has_include("hip/user/device/api_cuda.inc") && \
+    __has_include("hip/user/device/api_hip.inc") && \
+    __has_include("hip/user/host_calls.h") && \
     __has_include("hip/polynomial.h")
 #define EMBED(name, file)                                                                                           \
     __asm__(".pushsection .rodata\n.globl " #name "\n.hidden " #name "\n" #name ": .incbin \"" file "\"\n.byte 0\n" \
@@ -31,6 +39,14 @@ EMBED(kernel_text_functions, "hip/user/device/functions.inc");
 EMBED(kernel_text_intrinsics, "hip/user/device/intrinsics.inc");
 EMBED(kernel_text_standard, "hip/user/device/standard.inc");
 EMBED(kernel_text_warps, "hip/user/device/warps.inc");
+EMBED(kernel_text_whole, "hip/user/device/whole.inc");
+EMBED(kernel_text_atomics, "hip/user/device/atomics.inc");
+EMBED(kernel_text_operations, "hip/user/device/operations.inc");
+EMBED(kernel_text_link, "hip/user/device/link.inc");
+EMBED(kernel_text_api, "hip/user/device/api.inc");
+EMBED(kernel_text_api_cuda, "hip/user/device/api_cuda.inc");
+EMBED(kernel_text_api_hip, "hip/user/device/api_hip.inc");
+EMBED(kernel_text_host_calls, "hip/user/host_calls.h");
 EMBED(kernel_text_polynomial, "hip/polynomial.h");
 
 // The prelude has what the usual headers declare. These only say which dialect the source has, and hide a real SDK
@@ -38,6 +54,15 @@ EMBED(kernel_text_polynomial, "hip/polynomial.h");
 static const char cuda[] = "#pragma once\n#undef __HIPCC__\n#define __CUDACC__ 1\n";
 static const char hip[] = "#define __HIPCC__ 1\n";
 static const char assertions[] = "#ifdef NDEBUG\n#define assert(...) ((void)0)\n#endif\n";
+static const char cuda_constants[] =
+    "#define CUDART_INF_F INFINITY\n#define CUDART_NAN_F NAN\n#define CUDART_INF HUGE_VAL\n"
+    "#define CUDART_PI M_PI\n#define CUDART_PI_F 3.141592654f\n";
+
+// For `mycel cc`, the driver names the dialect. It finds HIP's by MYCEL_INCLUDES_HIP.
+static const char whole_cuda[] = "#pragma once\n#include <mycel_api_cuda.h>\n"
+                                 "#ifndef MYCEL_PROGRAM\n#undef __HIPCC__\n#define __CUDACC__ 1\n#endif\n";
+static const char whole_hip[] = "#include <mycel_api_hip.h>\n#define MYCEL_INCLUDES_HIP\n"
+                                "#ifndef MYCEL_PROGRAM\n#define __HIPCC__ 1\n#endif\n";
 
 const struct kernel_header kernel_headers[] = {
     {"mycel_runtime.h", kernel_text_runtime},
@@ -51,25 +76,49 @@ const struct kernel_header kernel_headers[] = {
     {"mycel_standard.h", kernel_text_standard},
     {"mycel_warps.h", kernel_text_warps},
     {"mycel_polynomial.h", kernel_text_polynomial},
-    {"cuda.h", cuda},
-    {"cuda_runtime.h", cuda},
-    {"hip/hip_runtime.h", hip},
-    {"assert.h", assertions},
-    {"cassert", assertions},
-    {"cuda_runtime_api.h", ""},
-    {"device_launch_parameters.h", ""},
-    {"device_functions.h", ""},
-    {"vector_types.h", ""},
-    {"vector_functions.h", ""},
-    {"cooperative_groups.h", ""},
-    {"stdint.h", ""},
-    {"stddef.h", ""},
-    {"limits.h", ""},
-    {"float.h", ""},
-    {"math.h", ""},
-    {"cstdint", ""},
-    {"cmath", ""},
-    {"math_constants.h", "#define CUDART_INF_F INFINITY\n#define CUDART_NAN_F NAN\n#define CUDART_INF HUGE_VAL\n"
-                         "#define CUDART_PI M_PI\n#define CUDART_PI_F 3.141592654f\n"},
+    {"mycel_whole.h", kernel_text_whole},
+    {"mycel_atomics.h", kernel_text_atomics},
+    {"mycel_operations.h", kernel_text_operations},
+    {"mycel_link.h", kernel_text_link},
+    {"mycel_api.h", kernel_text_api},
+    {"mycel_api_cuda.h", kernel_text_api_cuda},
+    {"mycel_api_hip.h", kernel_text_api_hip},
+    {"mycel_host_calls.h", kernel_text_host_calls},
+    {"stubs/cuda.h", cuda},
+    {"stubs/cuda_runtime.h", cuda},
+    {"stubs/hip/hip_runtime.h", hip},
+    {"stubs/assert.h", assertions},
+    {"stubs/cassert", assertions},
+    {"stubs/cuda_runtime_api.h", ""},
+    {"stubs/device_launch_parameters.h", ""},
+    {"stubs/device_functions.h", ""},
+    {"stubs/vector_types.h", ""},
+    {"stubs/vector_functions.h", ""},
+    {"stubs/cooperative_groups.h", ""},
+    {"stubs/stdint.h", ""},
+    {"stubs/stddef.h", ""},
+    {"stubs/limits.h", ""},
+    {"stubs/float.h", ""},
+    {"stubs/math.h", ""},
+    {"stubs/cstdint", ""},
+    {"stubs/cmath", ""},
+    {"stubs/math_constants.h", cuda_constants},
+    {"sdk/cuda.h", whole_cuda},
+    {"sdk/cuda_runtime.h", whole_cuda},
+    {"sdk/cuda_runtime_api.h", whole_cuda},
+    {"sdk/cuda_profiler_api.h", whole_cuda},
+    {"sdk/driver_types.h", whole_cuda},
+    {"sdk/vector_types.h", whole_cuda},
+    {"sdk/vector_functions.h", whole_cuda},
+    {"sdk/device_launch_parameters.h", ""},
+    {"sdk/device_functions.h", ""},
+    {"sdk/math_constants.h", cuda_constants},
+    {"sdk/cooperative_groups.h", ""},
+    {"sdk/cooperative_groups/reduce.h", ""},
+    {"sdk/cooperative_groups/scan.h", ""},
+    {"sdk/hip/hip_runtime.h", whole_hip},
+    {"sdk/hip/hip_runtime_api.h", "#include <mycel_api_hip.h>\n"},
+    {"sdk/hip/hip_vector_types.h", whole_hip},
+    {"sdk/hip/hip_cooperative_groups.h", ""},
     {NULL, NULL},
 };

@@ -1,4 +1,5 @@
-// The headers that mycel brings for users' kernels: those of device/, and stand-ins for CUDA's, HIP's and C's.
+// The headers that mycel brings for users' kernels: those of device/; in stubs/, the cutter's stand-ins for CUDA's,
+// HIP's and C's; and in sdk/, CUDA's and HIP's for a file that is compiled whole.
 #ifndef HIP_USER_HEADERS_H
 #define HIP_USER_HEADERS_H
 

@@ -7,6 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "hip/user/headers.h"
+
 enum { HEADERS_MAX = 256 };
 
 struct search {
@@ -109,7 +111,17 @@ static bool has_file(const char *folder, const char *name)
 
 bool kernel_includes_find(const struct toolchain *t, const char *beside, const char *name)
 {
-    bool found = has_file(t->folder, name) || (beside && (has_file(beside, name) || has_file(t->working, name)));
+    char stubs[PATH_MAX];
+    snprintf(stubs, sizeof stubs, "%s/stubs", t->folder);
+    bool found = has_file(stubs, name) || has_file(t->folder, name) ||
+                 (beside && (has_file(beside, name) || has_file(t->working, name)));
     for (uint32_t i = 0; i < t->request->folder_count && !found; i++) found = has_file(t->request->folders[i], name);
     return found;
+}
+
+bool kernel_includes_is_sdk(const char *name)
+{
+    const struct kernel_header *h = kernel_headers;
+    while (h->name && (strncmp(h->name, "sdk/", 4) != 0 || strcmp(h->name + 4, name) != 0)) h++;
+    return h->name;
 }

@@ -11,5 +11,6 @@
 bool kernel_includes_hash(const struct toolchain *t, struct slice source, struct core_hash *hash);
 // Whether the compiler finds a header. `beside`: the folder of the file that names it in quotes; NULL for <name>.
 bool kernel_includes_find(const struct toolchain *t, const char *beside, const char *name);
+bool kernel_includes_is_sdk(const char *name);  // mycel has it for a file that is compiled whole
 
 #endif

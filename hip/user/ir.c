@@ -97,10 +97,49 @@ bool ir_among(const char *word, const char *words)
     return false;
 }
 
+// The name that a line defines or declares, and its bytes; NULL: there is none.
+static const char *defined_name(const char *line, size_t *size)
+{
+    const bool is_function = ir_starts(line, "define ") || ir_starts(line, "declare ");
+    const char *name = is_function ? strchr(line, '@') : *line && strchr("@%!", *line) ? line : NULL;
+    if (name) *size = 1 + ir_span(name + 1, " (");
+    return name;
+}
+
+// Its place in the index, which has the numbers of lines from 1 on.
+static uint32_t *index_place(const struct ir *m, const char *name, size_t size)
+{
+    uint32_t hash = 0;
+    for (size_t k = 0; k < size; k++) hash = (hash ^ (uint8_t)name[k]) * 16777619u;
+    for (;; hash++) {
+        uint32_t *place = &m->index[hash % m->index_size];
+        size_t other_size = 0;
+        const char *other = *place ? defined_name(m->lines[*place - 1], &other_size) : NULL;
+        if (!other || (other_size == size && memcmp(other, name, size) == 0)) return place;
+    }
+}
+
+void ir_index(struct ir *m)
+{
+    m->index_size = 2 * m->count + 1;
+    m->index = ir_allocate(m, m->index_size, sizeof *m->index);
+    for (uint32_t i = m->count; i-- > 0;) {
+        size_t size;
+        const char *name = defined_name(m->lines[i], &size);
+        if (name) *index_place(m, name, size) = i + 1;
+    }
+}
+
+int ir_line_of(const struct ir *m, const char *name)
+{
+    return (int)*index_place(m, name, strlen(name)) - 1;
+}
+
 const char *ir_definition(const struct ir *m, const char *name)
 {
     const size_t size = strlen(name);
-    for (uint32_t i = 0; i < m->count; i++)
+    const uint32_t known = m->index ? (uint32_t)ir_line_of(m, name) : 0;
+    for (uint32_t i = known; i < m->count && (!m->index || i == known); i++)
         if (strncmp(m->lines[i], name, size) == 0 && ir_starts(m->lines[i] + size, " = "))
             return m->lines[i] + size + 3;
     return NULL;
@@ -108,7 +147,8 @@ const char *ir_definition(const struct ir *m, const char *name)
 
 int ir_function(const struct ir *m, const char *keyword, const char *name)
 {
-    for (uint32_t i = 0; i < m->count; i++) {
+    const uint32_t known = m->index ? (uint32_t)ir_line_of(m, name) : 0;
+    for (uint32_t i = known; i < m->count && (!m->index || i == known); i++) {
         const char *at = ir_starts(m->lines[i], keyword) ? strchr(m->lines[i], '@') : NULL;
         if (at && ir_starts(at, name) && at[strlen(name)] == '(') return (int)i;
     }

@@ -11,6 +11,7 @@
 struct ir {
     char **lines;
     uint32_t count;
+    uint32_t *index, index_size;  // of ir_index
     struct ir_memory *memory;
     jmp_buf failure;
     char why[KERNEL_WHY_SIZE];
@@ -28,6 +29,9 @@ __attribute__((format(printf, 2, 3))) char *ir_format(struct ir *m, const char *
 bool ir_starts(const char *text, const char *start);
 // Whether `word` is one of `words`, which are separated by spaces.
 bool ir_among(const char *word, const char *words);
+// Makes the next three functions fast, for a large module. No name may change afterwards.
+void ir_index(struct ir *m);
+int ir_line_of(const struct ir *m, const char *name);  // that defines or declares it, after ir_index; -1: none
 // What follows "NAME = " in the line that defines a global, a type or metadata; NULL: there is none.
 const char *ir_definition(const struct ir *m, const char *name);
 // The line that begins with `keyword` ("define ", "declare ") for a function such as "@f"; -1: there is none.

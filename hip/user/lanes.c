@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "hip/user/barriers.h"
-#include "hip/user/lanes_code.h"
+#include "hip/user/lanes_bounds.h"
 
 static const char *block_slot(struct lanes_code *c, const struct flow_block *b, const char *what)
 {
@@ -219,6 +219,7 @@ static void write_code(struct lanes_code *c, const struct flow_block *b, const c
     c->lanes = lanes;
     c->mask = lanes_emit(c, "bitcast %s %s to <%u x i1>", c->bits, c->lanes, c->width);
     for (struct flow_instruction *i = b->code; i < b->code + b->size - 1; i++) {
+        lanes_check_bounds(c, i);
         if (!flow_is(i, "phi")) lanes_compute(c, i);
         save_value(c, i);
     }
@@ -299,6 +300,7 @@ static bool rewrite_or_fail(struct rewriting *r, struct slice module)
     flow_read(&c->flow, c->m, "@mycel_one_thread");
     for (uint32_t k = 0; k < f->code_size; k++) require_known(c->m, &f->code[k]);
     uniformity_find(&c->flow, c->width);
+    for (uint32_t k = 0; k < f->code_size; k++) f->code[k].leaves_block |= flow_is(&f->code[k], "alloca");
     if (!barriers_hold(&c->flow)) ir_fail(c->m, "whether all threads reach each __syncthreads() together");
     c->bits = ir_format(c->m, "i%u", c->width);
     c->forms = ir_allocate(c->m, f->code_size, sizeof *c->forms);

@@ -90,6 +90,12 @@ static const char *call_intrinsic(struct lanes_code *c, const char *type, const 
     return NULL;
 }
 
+void lanes_trap(struct lanes_code *c)
+{
+    (void)call_intrinsic(c, "void", "@llvm.trap", "");
+    fputs("unreachable\n", c->body);
+}
+
 // ---- forms ----
 
 bool lanes_has(const struct flow_instruction *i, enum lanes_form form)
@@ -162,7 +168,7 @@ static void change_memory(struct lanes_code *c, const char *op, const char *type
                           const char *value)
 {
     const char *old = lanes_load(c, address, type);
-    if (ir_among(op, "add sub and or xor")) {
+    if (ir_among(op, "add sub and or xor fadd")) {
         value = lanes_emit(c, "%s %s %s, %s", op, type, old, value);
     } else if (ir_among(op, "min max umin umax")) {
         const char *wins = lanes_emit(c, "icmp %c%s %s %s, %s", *op == 'u' ? 'u' : 's', strstr(op, "min") ? "lt" : "gt",
@@ -465,8 +471,8 @@ static void require_divisors(struct lanes_code *c, const char *wide, const char 
     zero = lanes_emit(c, "icmp ne %s %s, 0", c->bits, lanes_emit(c, "and %s %s, %s", c->bits, zero, c->lanes));
     fprintf(c->body, "br i1 %s, label %%zero%u, label %%done%u\nzero%u:\n", zero, label, label, label);
     fprintf(c->body, "store volatile i8 0, ptr inttoptr (i64 %d to ptr)\n", KERNEL_ADDRESS_DIVISION);
-    (void)call_intrinsic(c, "void", "@llvm.trap", "");
-    fprintf(c->body, "unreachable\ndone%u:\n", label);
+    lanes_trap(c);
+    fprintf(c->body, "done%u:\n", label);
 }
 
 // No vector instruction divides integers, but the quotient of two doubles is exact enough for 32 bits.
@@ -534,7 +540,7 @@ static void refuse_unknown_call(struct lanes_code *c, const struct flow_instruct
                   "abs bitreverse bswap ceil copysign ctlz ctpop cttz fabs floor fma fptosi fptoui fshl fshr is memcpy "
                   "memmove memset rint sadd scmp smax smin sqrt ssub trap trunc uadd ucmp umax umin usub")
             : ir_among(i->detail, "@mycel_thread @mycel_shuffle @mycel_barrier") || ir_starts(i->detail, add_words) ||
-                  ir_starts(i->detail, "@_ZL9mycel_hit");
+                  ir_starts(i->detail, "@_ZL9mycel_hit") || ir_starts(i->detail, "@_ZL11mycel_print");
     if (!known) ir_fail(c->m, "a call of %.80s", i->detail + 1);
 }
 

@@ -50,5 +50,6 @@ const char *lanes_slot_of(struct lanes_code *c, const struct flow_instruction *i
 const char *lanes_operand(struct lanes_code *c, const struct flow_operand *o, enum lanes_form form);
 // Writes an instruction that is neither a phi nor a branch, and sets its forms but LANES_KEPT.
 void lanes_compute(struct lanes_code *c, const struct flow_instruction *i);
+void lanes_trap(struct lanes_code *c);  // ends the block
 
 #endif

@@ -73,6 +73,13 @@ static struct bare_type strip(struct ir *m, const char *node, bool pointers)
     return t;
 }
 
+bool kernel_node_is_const(struct ir *m, const char *variable)
+{
+    const char *node = linked(m, variable, "type");
+    while (has_tag(m, node, "typedef volatile_type array_type")) node = linked(m, node, "baseType");
+    return has_tag(m, node, "const_type");
+}
+
 // ---- fields ----
 
 struct flattening {

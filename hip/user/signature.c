@@ -11,15 +11,7 @@
 enum { PRIVATE_BYTES_MAX = 32 << 10 };
 enum visit { UNSEEN, ENTERED, LEFT };
 
-struct probe {
-    struct ir m;
-    const char *file;
-    struct kernel_signature *signature;
-    struct kernel_needs *needs;
-    uint8_t *visits;  // of functions, by their line
-    const char *shared_names;
-    uint64_t shared_bytes, private_bytes;
-};
+static const char no_variables[] = "variables outside of a block aren't offered: make it const, or an argument";
 
 // ---- debug information ----
 
@@ -34,9 +26,9 @@ static const char *node_of(struct ir *m, const char *line)
     return ir_definition(m, node_name_of(m, line));
 }
 
-__attribute__((noreturn)) static void refuse_at(struct probe *p, const char *node, const char *what)
+__attribute__((noreturn)) static void refuse_at(struct kernel_probe *p, const char *node, const char *what)
 {
-    struct ir *m = &p->m;
+    struct ir *m = p->m;
     const char *scope =
         *kernel_node_field(m, node, "file") ? node : ir_definition(m, kernel_node_field(m, node, "scope"));
     const char *file = kernel_node_field(m, ir_definition(m, kernel_node_field(m, scope, "file")), "filename");
@@ -45,9 +37,9 @@ __attribute__((noreturn)) static void refuse_at(struct probe *p, const char *nod
     ir_fail(m, "%s:%s: error: %s", is_header ? file : p->file, kernel_node_field(m, node, "line"), what);
 }
 
-static void read_parameter(struct probe *p, const char *variable)
+static void read_parameter(struct kernel_probe *p, const char *variable)
 {
-    struct ir *m = &p->m;
+    struct ir *m = p->m;
     const unsigned long place = strtoul(kernel_node_field(m, variable, "arg"), NULL, 10);
     const char *name = kernel_node_field(m, variable, "name");
     if (place - 1 >= KERNEL_PARAMETERS_MAX) refuse_at(p, variable, "a kernel has at most 32 parameters");
@@ -80,47 +72,113 @@ static void read_parameter(struct probe *p, const char *variable)
 
 // ---- what the kernel reaches ----
 
-static void visit_function(struct probe *p, int line);
+static void visit_function(struct kernel_probe *p, int line);
 
-// The host fills a __constant__ that has only zeros, so it is an argument.
-static void visit_constant(struct probe *p, const char *name, const char *definition, const char *user)
+static const char *variable_of(struct ir *m, const char *definition)
 {
-    struct ir *m = &p->m;
+    return ir_definition(m, kernel_node_field(m, node_of(m, definition), "var"));
+}
+
+// The host fills a __constant__ that has only zeros, or to which its code copies.
+static bool is_filled_by_host(struct kernel_probe *p, const char *definition)
+{
+    const char *value, *name = kernel_node_field(p->m, variable_of(p->m, definition), "name");
+    (void)module_global_type(p->m, definition, &value);
+    return ir_among(value, "zeroinitializer 0 0.000000e+00 null") || ir_among(name, p->overwritten);
+}
+
+// Makes a variable an argument. Returns its name in C++.
+static const char *add_symbol(struct kernel_probe *p, const char *definition, const char *user)
+{
+    struct ir *m = p->m;
     struct kernel_signature *s = p->signature;
-    const char *rest = strstr(definition, "global ") + strlen("global ");
-    (void)ir_word(m, &rest);
-    if (!ir_among(ir_word(m, &rest), "zeroinitializer 0 0.000000e+00 null") || ir_among(name, p->shared_names)) return;
-    p->shared_names = ir_format(m, "%s %s", p->shared_names, name);
     if (s->count == KERNEL_PARAMETERS_MAX) refuse_at(p, node_of(m, user), "more than 32 parameters and __constant__s");
-    const char *variable = ir_definition(m, kernel_node_field(m, node_of(m, definition), "var"));
-    const char *whole = kernel_layout_add_symbol(m, s, variable);
+    const char *variable = variable_of(m, definition), *whole = kernel_layout_add_symbol(m, s, variable);
     if (!whole) refuse_at(p, variable, "a __constant__ holds numbers, or structs of them: make a pointer a parameter");
     for (uint32_t i = 0; i + 1 < s->count; i++)
         if (strcmp(s->parameters[i].name, s->parameters[s->count - 1].name) == 0)
             refuse_at(p, variable, "arguments are bound by name: rename this __constant__, since another has its name");
-    const size_t used = strlen(p->needs->symbols), room = sizeof p->needs->symbols - used;
-    if ((size_t)snprintf(p->needs->symbols + used, room, "MYCEL_SYMBOL(%s, %u) ", whole, s->count - 1) >= room)
-        refuse_at(p, variable, "the names of the __constant__s are too long");
+    return whole;
 }
 
-static void visit_global(struct probe *p, const char *name, const char *definition, const char *user)
+static void let_entry_fill(struct kernel_probe *p, const char *name, const char *definition)
 {
-    struct ir *m = &p->m;
+    const size_t used = strlen(p->needs->symbols), room = sizeof p->needs->symbols - used;
+    if ((size_t)snprintf(p->needs->symbols + used, room, "MYCEL_SYMBOL(%s, %u) ", name, p->signature->count - 1) >=
+        room)
+        refuse_at(p, variable_of(p->m, definition), "the names of the __constant__s are too long");
+}
+
+static void add_shared(struct kernel_probe *p, uint64_t bytes, const char *user)
+{
+    p->shared_bytes += bytes;
+    if (p->shared_bytes > KERNEL_SHARED_MAX) refuse_at(p, node_of(p->m, user), "more than 48 KiB of shared memory");
+}
+
+static void visit_name(struct kernel_probe *p, const char *name, const char *user);
+
+static void visit_whole_global(struct kernel_probe *p, const char *name, const char *definition, const char *user)
+{
+    struct ir *m = p->m;
+    const char *value, *type = module_global_type(m, definition, &value);
+    const char *head = module_global_head(m, definition);
+    const bool is_shared = strstr(head, "addrspace(3)");
+    const bool is_first_dynamic = is_shared && !*value && !p->has_dynamic_memory;
+    p->has_dynamic_memory |= is_first_dynamic;
+    if (is_first_dynamic && !p->dynamic_bytes && !p->is_program)
+        refuse_at(p, node_of(m, user), "extern __shared__ needs its size: give --shared BYTES");
+    if (is_shared) {
+        add_shared(p, *value ? ir_size(m, type) : is_first_dynamic * p->dynamic_bytes, user);
+        return;
+    }
+    if (!*value)
+        refuse_at(p, node_of(m, user),
+                  ir_format(m, "%.80s isn't offered: a kernel uses no variable of another file", name + 1));
+    struct module_variable **last = &p->variables;
+    while (*last) last = &(*last)->next;
+    *last = ir_allocate(m, 1, sizeof **last);
+    **last = (struct module_variable){.global = name,
+                                      .definition = definition,
+                                      .user = user,
+                                      .is_constant = strstr(head, "addrspace(4)") || ir_among("constant", head)};
+    for (const char *at = value; !ir_starts(value, "c\"") && (at = strstr(at, "ptr @")); at++)
+        visit_name(p, ir_name(m, at + strlen("ptr ")), user);
+}
+
+static void visit_global(struct kernel_probe *p, const char *name, const char *definition, const char *user)
+{
+    struct ir *m = p->m;
     const char *type = strstr(definition, "global ");
     if (!type || strstr(name, "mycel_this")) return;
     if (strstr(definition, ", align 4096") && !ir_starts(definition, "external")) {  // the probe's mark
-        visit_constant(p, name, definition, user);
+        if (is_filled_by_host(p, definition)) let_entry_fill(p, add_symbol(p, definition, user), definition);
         return;
     }
     if (strcmp(name, "@mycel_dynamic") == 0 && ir_starts(definition, "external"))
         refuse_at(p, node_of(m, user), "extern __shared__ needs its size: give --shared BYTES");
-    if (!strstr(definition, "section \"mycel_shared\""))
-        refuse_at(p, node_of(m, user), "variables outside of a block aren't offered: make it const, or an argument");
-    if (ir_among(name, p->shared_names)) return;
-    p->shared_names = ir_format(m, "%s %s", p->shared_names, name);
+    if (!strstr(definition, "section \"mycel_shared\"")) refuse_at(p, node_of(m, user), no_variables);
     type += strlen("global ");
-    p->shared_bytes += ir_size(m, ir_word(m, &type));
-    if (p->shared_bytes > KERNEL_SHARED_MAX) refuse_at(p, node_of(m, user), "more than 48 KiB of shared memory");
+    add_shared(p, ir_size(m, ir_word(m, &type)), user);
+}
+
+// Makes arguments of a whole file's variables: a __constant__ is filled, and a __device__ one is a pointer.
+static void bind_variables(struct kernel_probe *p)
+{
+    struct kernel_signature *s = p->signature;
+    for (struct module_variable *v = p->variables; v; v = v->next) {
+        const char *variable = variable_of(p->m, v->definition);
+        const bool is_const = !*kernel_node_field(p->m, variable, "name") || kernel_node_is_const(p->m, variable);
+        if (v->is_constant && (is_const || !is_filled_by_host(p, v->definition))) continue;
+        if (!is_filled_by_host(p, v->definition)) refuse_at(p, node_of(p->m, v->user), no_variables);
+        (void)add_symbol(p, v->definition, v->user);
+        v->parameter = s->count - 1;
+        v->place = v->is_constant ? MODULE_SYMBOL : MODULE_LIFTED;
+        struct kernel_parameter *added = &s->parameters[v->parameter];
+        if (v->is_constant)
+            let_entry_fill(p, ir_format(p->m, "mycel_symbol_%u", v->parameter), v->definition);
+        else
+            added->pointer = true, added->symbol = false, added->length = 0;
+    }
 }
 
 static bool is_exact_intrinsic(struct ir *m, const char *name)
@@ -140,20 +198,23 @@ static const char *plain_name(struct ir *m, const char *name)
     return size > 0 ? ir_format(m, "%.*s", (int)size, rest) : name + 1;
 }
 
-static void visit_name(struct probe *p, const char *name, const char *user)
+static void visit_name(struct kernel_probe *p, const char *name, const char *user)
 {
-    struct ir *m = &p->m;
-    p->needs->barriers |= strcmp(name, "@mycel_barrier") == 0;
-    p->needs->shuffles |= strcmp(name, "@mycel_shuffle") == 0;
+    struct ir *m = p->m;
+    p->needs->barriers |= ir_among(name, "@mycel_barrier @mycel_link_barrier");
+    p->needs->shuffles |= ir_among(name, "@mycel_shuffle @mycel_link_shuffle");
     p->signature->wide_index |= strstr(name, "mycel_index") != NULL;
     if (ir_among(name, "@mycel_barrier @mycel_shuffle @mycel_thread") || is_exact_intrinsic(m, name)) return;
+    if (p->is_whole && ir_starts(name, "@mycel_link_")) return;
     const int line = ir_function(m, "define ", name);
     const char *definition = line < 0 ? ir_definition(m, name) : NULL;
     if (line >= 0 && p->visits[line] == ENTERED) refuse_at(p, node_of(m, user), "recursion isn't offered");
+    if (definition && p->visits[ir_line_of(m, name)]) return;
+    if (definition) p->visits[ir_line_of(m, name)] = LEFT;
     if (line >= 0)
         visit_function(p, line);
     else if (definition)
-        visit_global(p, name, definition, user);
+        (p->is_whole ? visit_whole_global : visit_global)(p, name, definition, user);
     else
         refuse_at(
             p, node_of(m, user),
@@ -161,9 +222,9 @@ static void visit_name(struct probe *p, const char *name, const char *user)
                       plain_name(m, name)));
 }
 
-static void visit_instruction(struct probe *p, uint32_t number)
+static void visit_instruction(struct kernel_probe *p, uint32_t number)
 {
-    struct ir *m = &p->m;
+    struct ir *m = p->m;
     const char *line = m->lines[number];
     if (strstr(line, " x86_fp80") || strstr(line, " fp128") || strstr(line, " half") || strstr(line, " bfloat")) {
         if (strstr(line, "!dbg ")) refuse_at(p, node_of(m, line), "only float and double are offered");
@@ -182,11 +243,11 @@ static void visit_instruction(struct probe *p, uint32_t number)
     for (const char *at = line; (at = strchr(at, '@')); at++) visit_name(p, ir_name(m, at), line);
 }
 
-static void visit_function(struct probe *p, int line)
+static void visit_function(struct kernel_probe *p, int line)
 {
     if (p->visits[line]) return;
     p->visits[line] = ENTERED;
-    for (uint32_t i = (uint32_t)line + 1, end = ir_function_end(&p->m, i); i < end; i++) visit_instruction(p, i);
+    for (uint32_t i = (uint32_t)line + 1, end = ir_function_end(p->m, i); i < end; i++) visit_instruction(p, i);
     p->visits[line] = LEFT;
 }
 
@@ -201,41 +262,54 @@ static int find_kernel(struct ir *m)
     return line;
 }
 
-static void read_kernel(struct probe *p, const char *name)
+void kernel_signature_refuse(struct kernel_probe *p, const char *line, const char *what)
 {
-    struct ir *m = &p->m;
-    const int line = find_kernel(m);
-    const char *node = node_of(m, m->lines[line]);
-    const char *scope = ir_format(m, "scope: %s,", node_name_of(m, m->lines[line]));
-    snprintf(p->signature->name, sizeof p->signature->name, "%s", name);
-    for (uint32_t i = 0; i < m->count; i++) {
-        const char *text = m->lines[i], *version = *text == '!' ? strstr(text, "clang version ") : NULL;
-        if (version) p->needs->clang = (uint8_t)strtoul(version + strlen("clang version "), NULL, 10);
-        if (strstr(text, "!DILocalVariable(") && strstr(text, "arg: ") && strstr(text, scope)) read_parameter(p, text);
-    }
-    p->visits = ir_allocate(m, m->count, 1);
-    visit_function(p, line);
-    p->needs->lockstep &= p->shared_bytes > 0;
-    if (p->private_bytes > PRIVATE_BYTES_MAX) refuse_at(p, node, "a thread has more than 32 KiB of arrays");
+    refuse_at(p, node_of(p->m, line), what);
 }
 
-static bool read_or_fail(struct probe *p, struct slice module, const char *name)
+void kernel_signature_visit(struct kernel_probe *p, uint32_t line)
 {
-    if (setjmp(p->m.failure)) return false;
-    ir_open(&p->m, module);
-    read_kernel(p, name);
+    p->visits = ir_allocate(p->m, p->m->count, 1);
+    visit_function(p, (int)line);
+    p->needs->lockstep &= p->shared_bytes > 0;
+    if (p->private_bytes > PRIVATE_BYTES_MAX)
+        kernel_signature_refuse(p, p->m->lines[line], "a thread has more than 32 KiB of arrays");
+}
+
+uint32_t kernel_signature_find(struct kernel_probe *p, const char *name)
+{
+    struct ir *m = p->m;
+    const uint32_t line = (uint32_t)find_kernel(m);
+    const char *scope = ir_format(m, "scope: %s,", node_name_of(m, m->lines[line]));
+    *p->signature = (struct kernel_signature){0};
+    *p->needs = (struct kernel_needs){0};
+    snprintf(p->signature->name, sizeof p->signature->name, "%s", name);
+    for (uint32_t i = 0; i < m->count; i++) {
+        const char *text = m->lines[i];
+        if (strstr(text, "!DILocalVariable(") && strstr(text, "arg: ") && strstr(text, scope)) read_parameter(p, text);
+    }
+    kernel_signature_visit(p, line);
+    bind_variables(p);
+    return line;
+}
+
+static bool read_or_fail(struct kernel_probe *p, struct slice module, const char *name)
+{
+    if (setjmp(p->m->failure)) return false;
+    ir_open(p->m, module);
+    ir_index(p->m);
+    (void)kernel_signature_find(p, name);
     return true;
 }
 
-enum core_err kernel_signature_read(struct kernel_signature *s, struct kernel_needs *needs, struct slice module,
-                                    const char *file, const char *name, char why[KERNEL_WHY_SIZE])
+enum core_err kernel_signature_read(struct kernel_probe p, struct slice module, const char *name,
+                                    char why[KERNEL_WHY_SIZE])
 {
-    struct probe p = {.file = file, .signature = s, .needs = needs, .shared_names = ""};
-    *s = (struct kernel_signature){0};
-    *needs = (struct kernel_needs){0};
+    struct ir m = {0};
+    p.m = &m;
     const bool read = read_or_fail(&p, module, name);
-    snprintf(why, KERNEL_WHY_SIZE, "%s%.280s", ir_starts(p.m.why, "the type") ? "not offered: " : "", p.m.why);
-    ir_close(&p.m);
+    snprintf(why, KERNEL_WHY_SIZE, "%s%.280s", ir_starts(m.why, "the type") ? "not offered: " : "", m.why);
+    ir_close(&m);
     return read ? CORE_ERR_OK : CORE_ERR_USAGE;
 }
 

@@ -3,7 +3,7 @@
 #ifndef HIP_USER_SIGNATURE_H
 #define HIP_USER_SIGNATURE_H
 
-#include "hip/user/bundle.h"
+#include "hip/user/module.h"
 
 struct kernel_needs {
     bool barriers, shuffles;
@@ -13,11 +13,32 @@ struct kernel_needs {
     char symbols[2048];  // "MYCEL_SYMBOL(name, parameter) " for each __constant__ that is an argument
 };
 
-// Fills all of `s` but its block and defaults. `name`: the kernel's, whose address is mycel_chosen.
+struct kernel_probe {
+    struct ir *m;
+    const char *file;
+    const char *overwritten;  // names of variables to which the host copies, separated by spaces
+    struct kernel_signature *signature;
+    struct kernel_needs *needs;
+    bool is_whole;           // the module is one of module_open
+    bool is_program;         // .. for `mycel cc`, whose launches give the next
+    uint32_t dynamic_bytes;  // of its `extern __shared__`
+    // ---- found ----
+    struct module_variable *variables;  // of a whole file
+    uint8_t *visits;                    // of functions and globals, by their line
+    uint64_t shared_bytes, private_bytes;
+    bool has_dynamic_memory;
+};
+
+// Fills all of the signature but its block and defaults. `name`: the kernel's, whose address is mycel_chosen.
 // USAGE, with `why`.
-CORE_MUST_USE enum core_err kernel_signature_read(struct kernel_signature *s, struct kernel_needs *needs,
-                                                  struct slice module, const char *file, const char *name,
+CORE_MUST_USE enum core_err kernel_signature_read(struct kernel_probe p, struct slice module, const char *name,
                                                   char why[KERNEL_WHY_SIZE]);
+// The same in a module that is open; it leaves by ir_fail. Returns the line of the kernel.
+uint32_t kernel_signature_find(struct kernel_probe *p, const char *name);
+// Only finds the needs and variables of the kernel at this line, and refuses what it mustn't reach.
+void kernel_signature_visit(struct kernel_probe *p, uint32_t line);
+// Fails with a message at the place in the source from which this line comes.
+__attribute__((noreturn)) void kernel_signature_refuse(struct kernel_probe *p, const char *line, const char *what);
 // Takes the defaults that are plain numbers from the kernel's declaration, as Clang prints it.
 void kernel_signature_defaults(struct kernel_signature *s, const char *printed);
 

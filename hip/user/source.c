@@ -1,4 +1,4 @@
-// As it is cached: u8 launches | u8 has defaults | name, both texts, hosts and missing headers, each with a NUL
+// As it is cached: a u8 for each truth of struct kernel_source | each of its texts with a NUL, the kernel's names first
 #include "hip/user/source.h"
 
 #include <stdlib.h>
@@ -9,8 +9,12 @@
 #include "hip/user/includes.h"
 
 // -MG: a header that is missing is empty. -dD and -dI: macros and #include directives stay in the output.
-static const char preprocessing[] = "-x c++ --target=x86_64-linux-gnu " TOOLCHAIN_LANGUAGE " -E -dD -dI -Xclang -MG "
-                                    "-Xclang -dependency-file -Xclang /dev/null -Xclang -MT -Xclang kernel";
+#define PREPROCESSING " -E -dD -dI -Xclang -MG -Xclang -dependency-file -Xclang /dev/null -Xclang -MT -Xclang kernel"
+static const char preprocessing[] = "-x c++ --target=x86_64-linux-gnu " TOOLCHAIN_LANGUAGE PREPROCESSING;
+// For host code that ends with #error unless it sees the system's macros.
+static const char hosted_preprocessing[] = "-x c++ --target=" TOOLCHAIN_HOST " -std=c++20 -w" PREPROCESSING;
+
+enum { TRUTHS = 4 };
 
 struct cutting {
     const struct toolchain *tools;
@@ -32,35 +36,38 @@ static bool is_cuda(const char *file)
     return suffix && ir_among(suffix, ".cu .cuh");
 }
 
-// All that stands in front of the source, but for its name.
-static void write_options(FILE *to, const struct kernel_request *r)
+void kernel_source_write(FILE *to, const struct kernel_request *r)
 {
-    fprintf(to, "#line 1 \"<command line>\"\n#include <mycel_prelude.h>\n#define %s 1\n",
-            is_cuda(r->file) ? "__CUDACC__" : "__HIPCC__");
+    fprintf(to, "#line 1 \"<command line>\"\n#define %s 1\n", is_cuda(r->file) ? "__CUDACC__" : "__HIPCC__");
     for (uint32_t i = 0; i < r->define_count; i++) {
         const char *define = r->defines[i], *value = strchr(define, '=');
         fprintf(to, "#define %.*s %s\n", (int)strcspn(define, "="), define, value ? value + 1 : "1");
     }
-}
-
-static enum core_err preprocess(struct toolchain *t, struct kernel_request *r, const char *arguments,
-                                struct slice *output)
-{
-    char *text = NULL;
-    size_t size = 0;
-    FILE *to = open_memstream(&text, &size);
-    if (!to) return CORE_ERR_NO_MEMORY;
-    write_options(to, r);
     fputs("#line 1 ", to);
     kernel_source_quote(to, r->file);
     fputc('\n', to);
     const size_t mark = r->source.size >= 3 && memcmp(r->source.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
     fwrite(r->source.data + mark, 1, r->source.size - mark, to);
+}
+
+static enum core_err preprocess(struct toolchain *t, struct kernel_request *r, const char *arguments,
+                                struct slice *output)
+{
+    char *text = NULL, second_log[KERNEL_LOG_SIZE];
+    size_t size = 0;
+    FILE *to = open_memstream(&text, &size);
+    if (!to) return CORE_ERR_NO_MEMORY;
+    fputs("#line 1 \"<command line>\"\n#include <mycel_prelude.h>\n", to);
+    kernel_source_write(to, r);
     fprintf(to, "\n\n#line 1 \"<--name>\"\n" EXCERPT_ARGUMENTS " %s\n", arguments);
     enum core_err err = fclose(to) ? CORE_ERR_NO_MEMORY : toolchain_prepare(t, r->log);
-    if (!err)
-        err = toolchain_run(t, TOOLCHAIN_PREPROCESSOR, "source", preprocessing,
-                            (struct slice){(const uint8_t *)text, size}, output, r->log);
+    const struct slice input = {(const uint8_t *)text, size};
+    if (!err) err = toolchain_run(t, TOOLCHAIN_PREPROCESSOR, "source", preprocessing, input, output, r->log);
+    if (err == CORE_ERR_USAGE &&
+        !toolchain_run(t, TOOLCHAIN_PREPROCESSOR, "source", hosted_preprocessing, input, output, second_log)) {
+        r->log[0] = 0;
+        err = CORE_ERR_OK;
+    }
     free(text);
     return err;
 }
@@ -120,6 +127,24 @@ static void refuse_launches(struct excerpt *e)
                     k->file->path, k->line);
 }
 
+// The names in the arguments of calls such as cudaMemcpyToSymbol that say which variable is meant.
+static const char *overwritten_names(const struct tokens *t)
+{
+    const char *names = "";
+    for (uint32_t at = 0; at < t->count; at++) {
+        const char *called = t->all[at].spelling->text;
+        const bool is_first = strstr(called, "MemcpyToSymbol");
+        if ((!is_first && !strstr(called, "GetSymbolAddress")) || !tokens_is(t, at + 1, "(")) continue;
+        bool is_in_first = true;
+        for (uint32_t k = at + 2, end = tokens_skip(t, at + 1); k < end; k++) {
+            is_in_first &= !tokens_is(t, k, ",");
+            const char *name = t->all[k].spelling->text + (*t->all[k].spelling->text == '"');
+            if (is_in_first == is_first) names = ir_format(t->m, "%s %.*s", names, (int)strcspn(name, "\""), name);
+        }
+    }
+    return names;
+}
+
 static void cut_kernel(struct excerpt *e, void *context)
 {
     const struct cutting *c = context;
@@ -137,13 +162,16 @@ static void cut_kernel(struct excerpt *e, void *context)
         launches |= tokens_is(t, at, "<<< hipLaunchKernelGGL");
         has_defaults |= d && d->is_kernel && d->is_kept && at < d->head_end && tokens_is(t, at, "=");
     }
-    fprintf(c->to, "%c%c%s%c", (int)launches, (int)has_defaults, name->text, 0);
+    const bool truths[TRUTHS] = {launches, has_defaults, tokens_spelling(&e->tokens, "__HIPCC__", 9)->is_defined,
+                                 launches || conditions_need_system(e, c->tools)};
+    fwrite(truths, 1, sizeof truths, c->to);
+    fprintf(c->to, "%s%c%s%c", name->text, 0, excerpt_instance(e), 0);
     excerpt_write(e, c->to);
     fputc(0, c->to);
     (void)excerpt_keep(e, EXCERPT_ALL);
     if (count_kept(e) > marked) excerpt_write(e, c->to);
     conditions_check(e, c->tools, c->request->source, missing);
-    fprintf(c->to, "%c%s%c%s%c", 0, hosts, 0, missing, 0);
+    fprintf(c->to, "%c%s%c%s%c%s%c", 0, hosts, 0, missing, 0, overwritten_names(t), 0);
 }
 
 static enum core_err cut(struct toolchain *t, struct kernel_request *r, struct slice *bytes)
@@ -177,8 +205,9 @@ static bool find_key(const struct toolchain *t, const struct kernel_request *r, 
 
 static bool unpack(struct kernel_source *s)
 {
-    const char **const fields[] = {&s->name, &s->texts[0], &s->texts[1], &s->hosts, &s->missing};
-    const char *at = (const char *)s->bytes.data + 2, *end = (const char *)s->bytes.data + s->bytes.size;
+    const char **const fields[] = {&s->name,  &s->kernel,  &s->texts[0],   &s->texts[1],
+                                   &s->hosts, &s->missing, &s->overwritten};
+    const char *at = (const char *)s->bytes.data + TRUTHS, *end = (const char *)s->bytes.data + s->bytes.size;
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
         if (at >= end || !memchr(at, 0, (size_t)(end - at))) return false;
         *fields[i] = at;
@@ -186,20 +215,27 @@ static bool unpack(struct kernel_source *s)
     }
     s->launches = s->bytes.data[0];
     s->has_defaults = s->bytes.data[1];
+    s->is_hip = s->bytes.data[2];
+    s->is_hosted = s->bytes.data[3];
     s->hash = hash_bytes(s->bytes.data, s->bytes.size);
     return true;
 }
 
+bool kernel_source_is_current(const struct kernel_source *s, const struct toolchain *t)
+{
+    struct core_hash now;
+    return find_key(t, t->request, &now) && hash_equal(&now, &s->files);
+}
+
 enum core_err kernel_source_open(struct kernel_source *s, struct toolchain *t, struct kernel_request *r)
 {
-    struct core_hash key, later;
     *s = (struct kernel_source){0};
-    const bool is_cached = find_key(t, r, &key);
-    if (!is_cached || !kernel_cache_get(&key, &s->bytes)) {
+    const bool is_cached = find_key(t, r, &s->files);
+    if (!is_cached) s->files = (struct core_hash){0};
+    if (!is_cached || !kernel_cache_get(&s->files, &s->bytes)) {
         const enum core_err err = cut(t, r, &s->bytes);
         if (err) return err;
-        // A header that was edited meanwhile would put its new code under the old key.
-        if (is_cached && find_key(t, r, &later) && hash_equal(&key, &later)) kernel_cache_put(&key, s->bytes);
+        if (kernel_source_is_current(s, t)) kernel_cache_put(&s->files, s->bytes);
     }
     return unpack(s) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }

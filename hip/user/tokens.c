@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PADDING = 8 };
+enum { PADDING = 8, EXPANSIONS_MAX = 8 };
 
 static bool is_digit(char c)
 {
@@ -91,7 +91,11 @@ static const struct source_file *file_named(struct tokens *t, const char *text, 
     if (*at) return *at;
     const char *path = unquote(t->m, quoted);
     *at = ir_allocate(t->m, 1, sizeof **at);
-    **at = (struct source_file){.path = path, .quoted = quoted, .is_ours = ir_starts(path, ours) || *path == '<'};
+    const bool is_system = ir_starts(text + strlen(quoted), " 1 3") && *path != '<';
+    **at = (struct source_file){.path = path,
+                                .quoted = quoted,
+                                .is_ours = ir_starts(path, ours) || *path == '<' || is_system,
+                                .is_system = is_system};
     return *at;
 }
 
@@ -105,8 +109,8 @@ static void read_macro(struct tokens *t, const struct token *place, const char *
         s->defined_in = place->file;
         s->defined_at = place->line;
     }
-    s->definitions =
-        ir_format(t->m, "%s %.*s", s->definitions ? s->definitions : "", (int)strcspn(text + size, "\n"), text + size);
+    s->latest = ir_format(t->m, "%.*s", (int)strcspn(text + size, "\n"), text + size);
+    s->definitions = ir_format(t->m, "%s %s", s->definitions ? s->definitions : "", s->latest);
 }
 
 // Returns whether it is a token. Sets `place` to the line before the next one.
@@ -118,7 +122,7 @@ static bool read_directive(struct tokens *t, struct token *place, const char *te
         if (ir_starts(end, " \"")) place->file = file_named(t, end + 1, ours);
     } else if (ir_starts(text, "#define ") || ir_starts(text, "#undef ")) {
         read_macro(t, place, strchr(text, ' ') + 1, text[1] == 'd');
-    } else if (ir_starts(text, "#include ")) {
+    } else if (ir_starts(text, "#include ") && !place->file->is_system) {
         const char *name = text + strlen("#include <");
         struct inclusion **last = &t->inclusions;
         while (*last) last = &(*last)->next;
@@ -126,12 +130,32 @@ static bool read_directive(struct tokens *t, struct token *place, const char *te
         **last = (struct inclusion){ir_format(t->m, "%.*s", (int)strcspn(name, "\">\n"), name), name[-1] == '<',
                                     place->file, NULL};
     }
-    // Other pragmas are hints, or would change how floats are rounded. Macros aren't expanded in any.
+    // Other pragmas are hints, or would change how floats are rounded. The preprocessor expands no macros in them.
     if (ir_starts(text, "#pragma pack")) return true;
     if (!ir_starts(text, "#pragma unroll") && !ir_starts(text, "#pragma nounroll")) return false;
     text = strstr(text, "unroll") + strlen("unroll");
     text += strspn(text, " ");
     return *text != '0' && text[strspn(text, "0123456789 ")] == '\n';
+}
+
+// Replaces the macros in a pragma by their latest definitions.
+static const char *expand(struct tokens *t, const char *text, size_t size, int depth)
+{
+    const char *done = "";
+    for (size_t at = 0, step; at < size; at += step) {
+        step = tokens_measure(text + at);
+        const struct spelling *s = tokens_spelling(t, text + at, step);
+        const bool expands = s->is_defined && *s->latest != '(' && depth < EXPANSIONS_MAX;
+        done = ir_format(t->m, "%s%s", done, expands ? expand(t, s->latest, strlen(s->latest), depth + 1) : s->text);
+    }
+    return done;
+}
+
+static struct spelling *expand_pragma(struct tokens *t, const char *text, size_t size)
+{
+    const size_t head = strcspn(text, "(\n");
+    const char *all = ir_format(t->m, "%.*s%s", (int)head, text, expand(t, text + head, size - head, 0));
+    return tokens_spelling(t, all, strlen(all));
 }
 
 void tokens_read(struct tokens *t, struct ir *m, const char *text, const char *ours)
@@ -146,8 +170,8 @@ void tokens_read(struct tokens *t, struct ir *m, const char *text, const char *o
         const bool is_directive = begins_line && *text == '#';
         const size_t size = is_directive ? strcspn(text, "\n") : tokens_measure(text);
         begins_line = *text == '\n';
-        if (is_directive ? read_directive(t, &place, text, ours) : !begins_line) {
-            place.spelling = tokens_spelling(t, text, size);
+        if ((is_directive ? read_directive(t, &place, text, ours) : !begins_line) && !place.file->is_system) {
+            place.spelling = is_directive ? expand_pragma(t, text, size) : tokens_spelling(t, text, size);
             t->all[t->count++] = place;
         }
         for (size_t k = 0; k < size; k++) place.line += *text++ == '\n';

@@ -9,7 +9,8 @@ enum { SPELLING_BUCKETS = 1 << 13 };
 
 struct source_file {
     const char *path, *quoted;  // the latter as a string literal
-    bool is_ours;               // a header of device/
+    bool is_ours;               // a header of device/, or ..
+    bool is_system;             // .. of the system, of which only the macros count
     struct source_file *next;
 };
 
@@ -20,6 +21,7 @@ struct spelling {
     struct spelling *next;
     // ---- of a macro ----
     const char *definitions;  // all that it ever had; NULL: none
+    const char *latest;
     const struct source_file *defined_in;
     uint32_t defined_at;  // the line of the first
     bool is_defined;      // at the end of the source

@@ -1,11 +1,12 @@
 #include "hip/user/toolchain.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <glob.h>
 #include <libgen.h>
 #include <spawn.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +19,7 @@
 #include "core/file.h"
 #include "hip/user/headers.h"
 
-enum { CLANG_NEWEST = 30, CLANG_OLDEST = 14, WORDS_MAX = 96, LAST_WORDS = 9, OUTPUT_MAX = 256 << 20 };
+enum { CLANG_NEWEST = 30, CLANG_OLDEST = 14, WORDS_MAX = 128 + 2 * KERNEL_OPTIONS_MAX, OUTPUT_MAX = 256 << 20 };
 
 enum core_err toolchain_read(int fd, size_t most, struct slice *bytes)
 {
@@ -35,8 +36,7 @@ enum core_err toolchain_read(int fd, size_t most, struct slice *bytes)
     return err;
 }
 
-// Runs a program with these three files. False: it failed.
-static bool run_program(char *const *words, const int files[3])
+bool toolchain_spawn(char *const *words, const int files[3])
 {
     posix_spawn_file_actions_t actions;
     pid_t pid;
@@ -114,7 +114,7 @@ static bool take_zig_of_python(struct toolchain *t)
     struct slice path = {0};
     const int none = open("/dev/null", O_RDWR | O_CLOEXEC), out = memfd_create("ziglang", MFD_CLOEXEC);
     const bool taken = find_on_path("python3", python) &&
-                       run_program((char *[]){python, option, script, NULL}, (int[]){none, out, none}) &&
+                       toolchain_spawn((char *[]){python, option, script, NULL}, (int[]){none, out, none}) &&
                        !toolchain_read(out, PATH_MAX, &path) && take_compiler(t, (const char *)path.data);
     free((void *)(uintptr_t)path.data);
     close(none);
@@ -185,7 +185,7 @@ enum core_err toolchain_find(struct toolchain *t, struct kernel_request *r)
 
 static int open_in_folder(const struct toolchain *t, const char *name, const char *suffix, char path[PATH_MAX])
 {
-    snprintf(path, PATH_MAX, "%s/%.40s%.8s", t->folder, name, suffix);
+    snprintf(path, PATH_MAX, "%s/%.54s%.8s", t->folder, name, suffix);
     return open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 }
 
@@ -199,10 +199,14 @@ enum core_err toolchain_prepare(struct toolchain *t, char log[KERNEL_LOG_SIZE])
     snprintf(t->folder, sizeof t->folder, "%.2000s%s%.2000s/mycel-kernel-XXXXXX", *base == '/' ? "" : t->working,
              *base == '/' ? "" : "/", base);
     if (!mkdtemp(t->folder)) t->folder[0] = 0;
-    snprintf(path, sizeof path, "%s/hip", t->folder);
-    enum core_err err = !t->folder[0] || mkdir(path, 0700) ? CORE_ERR_IO : CORE_ERR_OK;
+    enum core_err err = t->folder[0] ? CORE_ERR_OK : CORE_ERR_IO;
     for (const struct kernel_header *h = kernel_headers; h->name && !err; h++) {
-        const int fd = open_in_folder(t, h->name, "", path);
+        int fd = open_in_folder(t, h->name, "", path);
+        for (char *slash = path + strlen(t->folder); fd < 0 && (slash = strchr(slash + 1, '/'));) {
+            *slash = 0;
+            (void)mkdir(path, 0700);
+            fd = open_in_folder(t, h->name, "", path);
+        }
         err = file_write(fd, (struct slice){(const uint8_t *)h->text, strlen(h->text)});
         close(fd);
     }
@@ -210,22 +214,27 @@ enum core_err toolchain_prepare(struct toolchain *t, char log[KERNEL_LOG_SIZE])
     return err;
 }
 
-static void remove_folder(const char *path)
+static int remove_entry(const char *path, const struct stat *facts, int kind, struct FTW *place)
 {
-    DIR *folder = opendir(path);
-    for (const struct dirent *entry; folder && (entry = readdir(folder));) unlinkat(dirfd(folder), entry->d_name, 0);
-    if (folder) closedir(folder);
-    rmdir(path);
+    (void)facts, (void)kind, (void)place;
+    return remove(path), 0;
 }
 
 void toolchain_close(struct toolchain *t)
 {
-    char inner[PATH_MAX];
-    if (!t->folder[0]) return;
-    snprintf(inner, sizeof inner, "%s/hip", t->folder);
-    remove_folder(inner);
-    remove_folder(t->folder);
+    if (t->folder[0]) (void)nftw(t->folder, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
     t->folder[0] = 0;
+}
+
+void toolchain_resources(const struct toolchain *t, char path[PATH_MAX])
+{
+    static const char *const places[] = {"/lib", "/../lib/zig", "/../lib"};
+    path[0] = 0;
+    for (size_t i = 0; i < sizeof places / sizeof *places && t->is_zig && !path[0]; i++) {
+        const int size = snprintf(path, PATH_MAX, "%.*s%s/include/stddef.h", (int)(strrchr(t->linker, '/') - t->linker),
+                                  t->linker, places[i]);
+        path[size >= PATH_MAX || access(path, R_OK) ? 0 : (size_t)size - strlen("/include/stddef.h")] = 0;
+    }
 }
 
 // Copies a program's messages without the notes that point into our headers.
@@ -247,39 +256,72 @@ static void keep_messages(const struct toolchain *t, const char *text, char log[
     if (!log[0]) snprintf(log, KERNEL_LOG_SIZE, "%s failed without a message", t->clang);
 }
 
+struct command {
+    char *words[WORDS_MAX + 1];
+    size_t count;
+    bool failed;  // for want of memory
+};
+
+__attribute__((format(printf, 2, 3))) static void add_word(struct command *c, const char *format, ...)
+{
+    va_list list;
+    check(c->count < WORDS_MAX);
+    va_start(list, format);
+    const bool made = vasprintf(&c->words[c->count], format, list) >= 0;
+    va_end(list);
+    c->count += made;
+    c->failed |= !made;
+    c->words[c->count] = NULL;
+}
+
+static void add_flags(struct command *c, const struct toolchain *t, const char *flags)
+{
+    for (int size; *flags; flags += size + strspn(flags + size, " ")) {
+        size = (int)strcspn(flags, " ");
+        if (*flags == '@')
+            add_word(c, "%s/%.*s.out", t->folder, size - 1, flags + 1);
+        else if (size)
+            add_word(c, "%.*s", size, flags);
+    }
+}
+
+// From and to the standard files, the compiler's output doesn't depend on the folder's name.
+static void add_folders(struct command *c, const struct toolchain *t, enum toolchain_program program)
+{
+    char resources[PATH_MAX];
+    add_flags(c, t, "-o - - -Xclang -working-directory -Xclang");
+    add_word(c, "%s", t->sources);
+    add_word(c, "-iquote%s", t->working);
+    add_word(c, "-I%s", t->folder);
+    if (program != TOOLCHAIN_HOSTED) add_word(c, "-I%s/stubs", t->folder);
+    if (program == TOOLCHAIN_WHOLE || program == TOOLCHAIN_HOSTED) add_word(c, "-I%s/sdk", t->folder);
+    if (program == TOOLCHAIN_CLANG) return;
+    toolchain_resources(t, resources);
+    if (resources[0]) add_word(c, "-resource-dir=%s", resources);
+    for (uint32_t i = 0; i < t->request->folder_count; i++) {
+        const char *folder = t->request->folders[i];
+        add_word(c, "-I%s%s%s", *folder == '/' ? "" : t->working, *folder == '/' ? "" : "/", folder);
+    }
+}
+
 enum core_err toolchain_run(const struct toolchain *t, enum toolchain_program program, const char *job,
                             const char *flags, struct slice input, struct slice *output, char log[KERNEL_LOG_SIZE])
 {
-    char paths[3][PATH_MAX], copy[2048], *words[WORDS_MAX + KERNEL_OPTIONS_MAX] = {0}, *rest = copy;
+    char paths[3][PATH_MAX];
     const bool links = program == TOOLCHAIN_LINKER;
     const int files[3] = {open_in_folder(t, job, ".in", paths[0]), open_in_folder(t, job, ".out", paths[1]),
                           open_in_folder(t, job, ".log", paths[2])};
-    size_t count = 0;
-    // From and to the standard files, the compiler's output doesn't depend on the folder's name.
-    snprintf(copy, sizeof copy, "%s%s%s",
-             !t->is_zig ? ""
-             : links    ? "ld.lld "
-                        : "clang ",
-             flags, links ? "" : " -o - -");
-    words[count++] = (char *)(uintptr_t)(links ? t->linker : t->clang);
-    const char *const linking[LAST_WORDS] = {paths[0], "-o", paths[1]};
-    const char *const compiling[LAST_WORDS] = {"-Xclang", "-working-directory", "-Xclang", t->sources,
-                                               "-iquote", t->working,           "-I",      t->folder};
-    while (rest && count < WORDS_MAX - LAST_WORDS) words[count++] = strsep(&rest, " ");
-    check(!rest);
-    memcpy(words + count, links ? linking : compiling, sizeof linking);
-    enum core_err err = files[1] < 0 || files[2] < 0 ? CORE_ERR_IO : file_write_at(files[0], input, 0);
-    char **folders = words + count + LAST_WORDS - 1;
-    const uint32_t folder_count = program == TOOLCHAIN_PREPROCESSOR ? t->request->folder_count : 0;
-    for (uint32_t i = 0; i < folder_count && !err; i++) {
-        const char *folder = t->request->folders[i];
-        if (asprintf(&folders[i], "-I%s%s%s", *folder == '/' ? "" : t->working, *folder == '/' ? "" : "/", folder) > 0)
-            continue;
-        folders[i] = NULL;
-        err = CORE_ERR_NO_MEMORY;
-    }
+    struct command c = {0};
+    add_word(&c, "%s", links ? t->linker : t->clang);
+    if (t->is_zig) add_word(&c, links ? "ld.lld" : "clang");
+    add_flags(&c, t, flags);
+    if (links) add_word(&c, "%s", paths[0]), add_word(&c, "-o"), add_word(&c, "%s", paths[1]);
+    if (!links) add_folders(&c, t, program);
+    enum core_err err = c.failed                       ? CORE_ERR_NO_MEMORY
+                        : files[1] < 0 || files[2] < 0 ? CORE_ERR_IO
+                                                       : file_write_at(files[0], input, 0);
     struct slice messages = {0};
-    if (!err && !run_program(words, files)) err = CORE_ERR_USAGE;
+    if (!err && !toolchain_spawn(c.words, files)) err = CORE_ERR_USAGE;
     const int made = err ? -1 : open(paths[1], O_RDONLY | O_CLOEXEC);  // the linker replaces the file
     if (!err) err = toolchain_read(made, OUTPUT_MAX, output);
     if (err == CORE_ERR_USAGE && !toolchain_read(files[2], OUTPUT_MAX, &messages))
@@ -287,7 +329,7 @@ enum core_err toolchain_run(const struct toolchain *t, enum toolchain_program pr
     else if (err)
         snprintf(log, KERNEL_LOG_SIZE, "can't use the compiler's files in %s: %s", t->folder, core_error_text(err));
     free((void *)(uintptr_t)messages.data);
-    for (uint32_t i = 0; i < folder_count; i++) free(folders[i]);
+    while (c.count) free(c.words[--c.count]);
     for (int i = 0; i < 3; i++) close(files[i]);
     close(made);
     return err;

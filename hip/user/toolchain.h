@@ -8,12 +8,19 @@
 #include "core/hash.h"
 #include "hip/user/compile.h"
 
-// The first line fixes the bits; the last accepts what nvcc does.
+#define TOOLCHAIN_LENIENCE "-Wno-c++11-narrowing -Wno-register -Wno-reserved-user-defined-literal"  // as nvcc has
+
+// The first line fixes the bits.
 #define TOOLCHAIN_LANGUAGE                                                                                      \
     "-ffp-contract=off -fdenormal-fp-math=ieee -fwrapv -fno-strict-float-cast-overflow -fsigned-char "          \
     "-std=c++20 -ffreestanding -nostdinc -w -fno-exceptions -fno-rtti -fno-threadsafe-statics -ferror-limit=3 " \
-    "-fno-strict-aliasing -fno-math-errno -fno-color-diagnostics -fno-spell-checking "                          \
-    "-Wno-c++11-narrowing -Wno-register -Wno-reserved-user-defined-literal"
+    "-fno-strict-aliasing -fno-math-errno -fno-color-diagnostics -fno-spell-checking " TOOLCHAIN_LENIENCE
+
+#ifdef __aarch64__
+#define TOOLCHAIN_HOST "aarch64-linux-gnu"
+#else
+#define TOOLCHAIN_HOST "x86_64-linux-gnu"
+#endif
 
 // With --target, pip also works in a Python that is externally managed.
 #define TOOLCHAIN_INSTALL "'pip install --target ~/.local/share/mycel ziglang==0.16.0'"
@@ -28,7 +35,13 @@ struct toolchain {
     char folder[PATH_MAX - 64];  // "" until toolchain_prepare
 };
 
-enum toolchain_program { TOOLCHAIN_PREPROCESSOR, TOOLCHAIN_CLANG, TOOLCHAIN_LINKER };
+enum toolchain_program {     // with the folders of headers.h that it sees
+    TOOLCHAIN_PREPROCESSOR,  // stubs, and the request's
+    TOOLCHAIN_WHOLE,         // stubs, sdk, and the request's
+    TOOLCHAIN_HOSTED,        // sdk, the request's and the system's
+    TOOLCHAIN_CLANG,         // stubs
+    TOOLCHAIN_LINKER,
+};
 
 // Sets the programs of `t`: MYCEL_CLANG, a Zig of PyPI's ziglang, or the system's clang with lld. Returns NULL, or the
 // remedy if there is none.
@@ -39,11 +52,16 @@ CORE_MUST_USE enum core_err toolchain_prepare(struct toolchain *t, char log[KERN
 void toolchain_close(struct toolchain *t);                                                      // removes it
 
 // Runs a program on `input` with `flags`, which are separated by spaces. `job` is a name that no other thread uses at
-// the time. `output` gets what it made, followed by a NUL; the caller frees it. USAGE, with the program's words in
-// `log`; IO, NO_MEMORY.
+// the time; a flag @JOB is the file that such a job has made. `output` gets what it made, followed by a NUL; the caller
+// frees it. USAGE, with the program's words in `log`; IO, NO_MEMORY.
 CORE_MUST_USE enum core_err toolchain_run(const struct toolchain *t, enum toolchain_program program, const char *job,
                                           const char *flags, struct slice input, struct slice *output,
                                           char log[KERNEL_LOG_SIZE]);
+
+// Runs any program with these three files. False: it failed.
+bool toolchain_spawn(char *const *words, const int files[3]);
+// The folder of Zig's own headers, which its Clang doesn't find by itself; "" for another compiler.
+void toolchain_resources(const struct toolchain *t, char path[PATH_MAX]);
 
 // Reads a whole file of up to `most` bytes, followed by a NUL; the caller frees it.
 CORE_MUST_USE enum core_err toolchain_read(int fd, size_t most, struct slice *bytes);

@@ -87,9 +87,12 @@ static uint32_t follow_call(struct analysis *a, const struct ir_instruction *i)
     if (ir_starts(i->detail, change)) {
         const uint64_t kind = strtoull(i->detail + strlen(change), NULL, 10) % KERNEL_CHANGES;
         note_access(a, i, 0, 1u << kind);
+        a->usage->atomics |= (uint16_t)(1u << kind);
         if (kind < KERNEL_CHANGE_FLOAT || !operands_of(a, i, 0, 0).local) return 0;
         a->usage->adds_reals_locally = true;
         a->usage->adds_reals_line = (uint32_t)number_at(i, i->count - 1);
+    } else if (strcmp(i->detail, "@mycel_old_value") == 0) {
+        note_access(a, i, 0, 0);
     } else if (ir_starts(i->detail, "@llvm.mem")) {
         note_access(a, i, 0, 1u << KERNEL_CHANGE_STORE);
         note_access(a, i, 1, 0);
@@ -107,6 +110,7 @@ static uint32_t follow_pointers(struct analysis *a, const struct ir_instruction 
 {
     if (ir_among(i->op, "call")) return follow_call(a, i);
     if (ir_among(i->op, "store ptrtoint")) a->escaped |= operands_of(a, i, 0, 0).parameters;
+    a->usage->follows_pointers |= ir_among(i->op, "inttoptr") || (ir_among(i->op, "load") && has_pointers(i->type));
     if (ir_among(i->op, "store")) note_access(a, i, 1, 1u << KERNEL_CHANGE_STORE);
     if (ir_among(i->op, "load")) return note_access(a, i, 0, 0), has_pointers(i->type) ? a->escaped : 0;
     if (ir_among(i->op, "inttoptr")) return a->escaped;
@@ -290,6 +294,9 @@ static void analyse(struct analysis *a)
     a->usage->block_z =
         ir_function(m, "declare ", "@mycel_block_z") >= 0 && ir_function(m, "declare ", "@mycel_blocks_z") < 0;
     a->usage->shuffles = ir_function(m, "declare ", "@mycel_shuffle") >= 0;
+    a->usage->shows_order =
+        ir_function(m, "declare ", "@mycel_old_value") >= 0 || ir_function(m, "declare ", "@mycel_shows_order") >= 0;
+    a->usage->fences = ir_function(m, "declare ", "@mycel_fence") >= 0;
     a->usage->grid_x = ir_function(m, "declare ", "@mycel_blocks") >= 0;
 }
 

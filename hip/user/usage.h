@@ -37,6 +37,12 @@ struct kernel_usage {
     bool shared;                                      // it has shared memory
     bool arrays;                                      // shared, local or constant ones
     bool shuffles;
+    // ---- only in a whole file's module ----
+    uint16_t atomics;  // as `changes`, on any memory
+    bool rounds_sums;  // by whole_settle_atomics
+    bool shows_order;  // it uses an atomic's old value, or swaps
+    bool fences;
+    bool follows_pointers;  // it loads an address from memory, or makes one of a number
     bool grid_x;            // it reads gridDim.x
     uint32_t signed_scale;  // the largest multiple of blockIdx.x that it takes for a signed 32-bit number; or 0
 };

@@ -10,6 +10,7 @@ import os
 import pathlib
 import subprocess
 import tempfile
+import warnings
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -155,9 +156,17 @@ def _text(value: Any) -> str | None:
     return None
 
 
+def _is_raw(value: Any) -> bool:
+    """A memoryview of numbers has a type, which must be the parameter's."""
+    return isinstance(value, bytes | bytearray) or isinstance(value, memoryview) and value.format in ("B", "b", "c")
+
+
 def _array(name: str, value: Any) -> Any:
     if hasattr(value, "filled") and _numpy().ma.is_masked(value):
         raise UsageError(f"invalid argument {name}: a masked array would lose its mask; give its filled(0), or its data and its mask apart")
+    if getattr(value, "ndim", 0) > 1 and _numpy().isfortran(_numpy().asarray(value)):
+        warnings.warn(f"{name} is in Fortran order, and the kernel gets it in C order, row by row: pass {name}.T for the order that it has in "
+                      f"memory, or numpy.ascontiguousarray({name}) for rows", stacklevel=2)
     array = _numpy().ascontiguousarray(value)
     if array.dtype.hasobject or array.dtype.kind in "SU":
         raise UsageError(f"invalid argument {name}: expected a number, an array of numbers, bytes, or a result such as mycel.Sum(1)")
@@ -178,7 +187,7 @@ def _word(name: str, value: Any, folder: pathlib.Path) -> str:
     path = folder / f"input-{name}"
     if isinstance(value, Collection):
         return f"{name}={_kernel_steps.write_sample(name, value, path)}@{path}"
-    if isinstance(value, bytes | bytearray | memoryview):
+    if _is_raw(value):
         path.write_bytes(value)
         return f"{name}=@{path}"
     with path.open("wb") as file:
@@ -214,7 +223,7 @@ def _argument(name: str, value: Any) -> Argument:
         return Argument(name, "rows", None)
     if isinstance(value, Collection):
         return Argument(name, "collection", (value.whole, value.dtype, value.shape), value)
-    if isinstance(value, bytes | bytearray | memoryview):
+    if _is_raw(value):
         data = _numpy().frombuffer(bytes(value), "u1")
         return Argument(name, None, (data.size, data[:6].tobytes() == b"\x93NUMPY" and data[:128].tobytes()), data)
     array = _array(name, value)

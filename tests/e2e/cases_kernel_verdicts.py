@@ -112,3 +112,33 @@ def a_kernel_follows_its_headers(world: World) -> None:
         world.file(name, text)
         if wanted:
             equal(here(world, "source/k.hip", "--over", "1", "--block", "1", "sum=sum:1", "--json").good().json["results"], {"sum": [wanted]}, f"after {name}")
+
+
+WINDOW = """__global__ void window(int width, const int *x, int *sum)
+{
+    int near[8], i = threadIdx.x, own = 0;
+    __shared__ int common[256];
+    if (blockIdx.x != 3) return;  // no trial runs this block
+    for (int j = 0; j < abs(width); j++) near[j] = x[j] + i;
+    common[i] = i;
+    __syncthreads();
+    for (int j = 0; j < abs(width); j++) own += near[(j + i) % abs(width)] - common[i + (width < 0)];
+    atomicAdd(sum, own);
+}"""
+
+
+@case
+def local_arrays_and_read_totals_have_one_verdict(world: World) -> None:
+    """Each block checks the bounds of its own and its shared arrays. A kernel that reads its total isn't cut."""
+    world.env["XDG_CACHE_HOME"] = os.path.join(ROOT, "zig-out", "tests", "kernel-cache")
+    world.file("x", struct.pack("<64i", *[1] * 64))
+    words = ("kernel", "run", world.file("window.hip", WINDOW), "--here", "--grid", "8", "x=@x", "sum=sum:1", "--json")
+    first, _ = lenders(world, 2)
+    equal(json.loads(first.run(*words, "width=8").out)["results"]["sum"], [256 * 8], "the sum within the bounds")
+    for width in (10, -8):
+        told = json.loads(first.run(*words, f"width={width}", status=1).out.splitlines()[-1])
+        expect("outside" in told["message"], f"width {width}: {told}")
+    take = world.file("take.hip", "__global__ void take(int *taken) { if (*taken < 100) atomicAdd(taken, 1); }")
+    for where in (["--here"], []):
+        ran = first.run("kernel", "run", take, "--over", "5000", "--block", "1", "taken=sum:1", "--json", *where, guard=10 * GUARD)
+        equal(json.loads(ran.out.splitlines()[-1])["results"]["taken"], [100], f"the total {where}")

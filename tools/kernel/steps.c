@@ -137,15 +137,10 @@ static void write_layout(struct writer *w, const struct kernel_run *run, uint32_
 {
     const struct kernel_argument *a = &run->launch.arguments[argument];
     const struct kernel_record r = kernel_record_of(&run->bundle.signature, argument);
-    const struct kernel_field number = {.type = a->type};
     const uint32_t element = r.size ? r.size : kernel_element_size(a);
     write_u32(w, 1 + element);
     write_u8(w, (uint8_t)kernel_array_granule(a));
-    for (uint32_t at = 0; at < element; at++) {
-        const struct kernel_field *f = a->type == KERNEL_OTHER ? kernel_record_field(&r, at) : &number;
-        const uint32_t size = f && (f->type == KERNEL_F32 || f->type == KERNEL_F64) ? kernel_types[f->type].size : 0;
-        write_u8(w, size && at % size == 0 ? (uint8_t)size : 0);
-    }
+    for (uint32_t at = 0; at < element; at++) write_u8(w, 0);
 }
 
 static void write_argument(struct writer *w, const struct call *call, const struct kernel_run *run, uint32_t i)

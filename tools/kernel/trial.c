@@ -317,7 +317,7 @@ int kernel_run_try_older(struct call *call, struct kernel_run *run)
 
 // ---- all of it ----
 
-static void find_conflict(struct kernel_run *run)
+static void find_conflict(const struct call *call, struct kernel_run *run)
 {
     for (uint32_t i = 0; i < run->launch.count && !run->undivided[0]; i++) {
         const struct kernel_argument *a = &run->launch.arguments[i];
@@ -325,6 +325,15 @@ static void find_conflict(struct kernel_run *run)
         if (change)
             snprintf(run->undivided, sizeof run->undivided, "it changes %s=%s by %s, so parts couldn't be merged",
                      a->name, kernel_kind_names[a->kind], change);
+        // A part would read only its own share. Rows must be cut, and `if (x < *least) atomicMin(..)` is right there.
+        const bool is_extreme = a->kind == KERNEL_MIN || a->kind == KERNEL_MAX;
+        const bool is_read = !change && (is_extreme || a->kind == KERNEL_SUM) && run->request.usage.read >> i & 1;
+        if (is_read && is_extreme && (run->steps.split || run->steps.kept))
+            kernel_run_warn(call, run, "%s reads %s, which has only the %s of the same shard",
+                            run->bundle.signature.name, a->name, a->kind == KERNEL_MIN ? "minimum" : "maximum");
+        else if (is_read)
+            snprintf(run->undivided, sizeof run->undivided, "it reads %s=%s, of which a part has only its own share",
+                     a->name, kernel_kind_names[a->kind]);
     }
 }
 
@@ -350,7 +359,7 @@ int kernel_run_examine(struct call *call, struct kernel_run *run)
         kernel_run_warn(call, run,
                         "%s has an index of type int, which wraps from block %llu on: use int64_t and mycel_index()",
                         run->bundle.signature.name, (1ull << 31) / usage.signed_scale);
-    if (kernel_launch_blocks(l) > 1) find_conflict(run);
+    if (kernel_launch_blocks(l) > 1) find_conflict(call, run);
     int status = usage.block_y && !l->axes[0] ? try_second_row(call, run, &run->request.block_index_y, 'y') : 0;
     if (!status && usage.block_z && axes_given(call) < 3)
         status = try_second_row(call, run, &run->request.block_index_z, 'z');

@@ -3,12 +3,12 @@
 
 #define MYCEL_MORE(name, single)                                \
     MYCEL_SPARE float name##f(float x) { return single; }       \
-    MYCEL_SPARE float name(float x) { return single; }          \
+    MYCEL_SPARE_MATH float name(float x) { return single; }     \
     template <class T> MYCEL_INLINE double name(T x) { return mycel_##name(x); }
 #define MYCEL_WIDENED(name) MYCEL_MORE(name, mycel_##name(x))
 #define MYCEL_WIDENED_TWO(name)                                                  \
     MYCEL_SPARE float name##f(float x, float y) { return mycel_##name(x, y); }   \
-    MYCEL_SPARE float name(float x, float y) { return mycel_##name(x, y); }      \
+    MYCEL_SPARE_MATH float name(float x, float y) { return mycel_##name(x, y); } \
     template <class A, class B> MYCEL_INLINE double name(A x, B y) { return mycel_##name(x, y); }
 
 // ---- powers and logarithms ----
@@ -258,21 +258,22 @@ MYCEL_WIDENED_TWO(fdim)
 MYCEL_MORE(nearbyint, rintf(x))
 MYCEL_WIDENED(logb)
 
-#define MYCEL_PARTS(T, f, Bits)                                                                                 \
-    MYCEL_SPARE T ldexp##f(T x, int by) { return mycel_ldexp(x, by); }                                          \
-    MYCEL_SPARE T scalbn##f(T x, int by) { return mycel_ldexp(x, by); }                                         \
-    MYCEL_SPARE T frexp##f(T x, int *exponent) { return mycel_frexp(x, exponent); }                             \
-    MYCEL_SPARE T modf##f(T x, T *whole) { return *whole = trunc(x), copysign(isinf(x) ? 0 : x - *whole, x); }  \
-    MYCEL_SPARE T nextafter##f(T x, T y) { return mycel_next_after<T, Bits>(x, y); }                            \
-    MYCEL_SPARE int ilogb##f(T x) { return x != x ? INT_MIN : (int)mycel_logb(x); }                             \
-    MYCEL_SPARE long lrint##f(T x) { return rint(x); }                                                          \
-    MYCEL_SPARE long lround##f(T x) { return round(x); }                                                        \
-    MYCEL_SPARE long long llrint##f(T x) { return rint(x); }                                                    \
-    MYCEL_SPARE long long llround##f(T x) { return round(x); }
+#define MYCEL_PARTS(T, f, Bits) \
+    MYCEL_SPARE_MATH T ldexp##f(T x, int by) { return mycel_ldexp(x, by); } \
+    MYCEL_SPARE_MATH T scalbn##f(T x, int by) { return mycel_ldexp(x, by); } \
+    MYCEL_SPARE_MATH T frexp##f(T x, int *exponent) { return mycel_frexp(x, exponent); } \
+    MYCEL_SPARE_MATH T modf##f(T x, T *whole) { return *whole = trunc(x), copysign(isinf(x) ? 0 : x - *whole, x); } \
+    MYCEL_SPARE_MATH T nextafter##f(T x, T y) { return mycel_next_after<T, Bits>(x, y); } \
+    MYCEL_SPARE_MATH int ilogb##f(T x) { return x != x ? INT_MIN : (int)mycel_logb(x); } \
+    MYCEL_SPARE_MATH long lrint##f(T x) { return rint(x); } \
+    MYCEL_SPARE_MATH long lround##f(T x) { return round(x); } \
+    MYCEL_SPARE_MATH long long llrint##f(T x) { return rint(x); } \
+    MYCEL_SPARE_MATH long long llround##f(T x) { return round(x); }
 MYCEL_PARTS(double, , long)
 MYCEL_PARTS(float, , int)
 MYCEL_PARTS(float, f, int)
-template <class T> requires __is_integral(T) MYCEL_INLINE double ldexp(T x, int by) { return mycel_ldexp(x, by); }
+template <class T, class = char[__is_integral(T) ? 1 : -1]>
+MYCEL_INLINE double ldexp(T x, int by) { return mycel_ldexp(x, by); }
 template <class T> MYCEL_INLINE bool signbit(T x) { return x == x && __double_as_longlong(x) < 0; }
 MYCEL_SPARE float nanf(const char *) { return NAN; }
 MYCEL_SPARE double nan(const char *) { return NAN; }

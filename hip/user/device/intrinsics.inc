@@ -1,10 +1,13 @@
 // CUDA's and HIP's intrinsics that have one result, in plain C++; and the names of types from the C headers.
 
+#if !defined(MYCEL_PROGRAM) || defined(MYCEL_HIP)
 using uchar = unsigned char;
 using ushort = unsigned short;
 using uint = unsigned;
 using ulong = unsigned long;
 using ullong = unsigned long long;
+#endif
+#ifndef MYCEL_HOSTED
 using u_char = unsigned char;
 using u_short = unsigned short;
 using u_int = unsigned;
@@ -19,6 +22,7 @@ using intmax_t = long;
 using uintmax_t = unsigned long;
 using float_t = float;
 using double_t = double;
+#endif
 
 // ---- memory; hints for caches are left out ----
 

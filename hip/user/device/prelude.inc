@@ -5,13 +5,19 @@
 
 #include "mycel_constants.h"
 
+#ifndef MYCEL_WHOLE
 #define __global__      __global__
 #define __device__      __device__
 #define __host__        __host__
 #define __shared__      __shared__
 #define __constant__    __constant__
 #define __forceinline__ __forceinline__
+#endif
+#ifdef MYCEL_PROGRAM
+#define __managed__ __attribute__((unavailable("managed memory isn't offered: copy with MemcpyToSymbol")))
+#else
 #define __managed__
+#endif
 #define __grid_constant__
 #define __maxnreg__(count)
 #define __align__(bytes)               __attribute__((aligned(bytes)))
@@ -44,7 +50,8 @@
 #define safeAtomicAdd    atomicAdd
 #define unsafeAtomicAdd  atomicAdd
 
-// Sources test these to choose between old and new names.
+// Sources test these to choose between old and new names. A program has those of its dialect.
+#ifndef MYCEL_PROGRAM
 #define CUDA_VERSION         12000
 #define CUDART_VERSION       12000
 #define __CUDACC_VER_MAJOR__ 12
@@ -52,8 +59,14 @@
 #define HIP_VERSION          60200000
 #define HIP_VERSION_MAJOR    6
 #define HIP_VERSION_MINOR    2
+#endif
 
 #define MYCEL_SPARE template <class = void> MYCEL_INLINE
+#ifdef MYCEL_HOSTED  // <cmath> leaves its own functions to the host only if ours are no templates
+#define MYCEL_SPARE_MATH MYCEL_INLINE
+#else
+#define MYCEL_SPARE_MATH MYCEL_SPARE
+#endif
 
 #include "mycel_vectors.h"
 #include "mycel_functions.h"

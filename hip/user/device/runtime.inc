@@ -1,8 +1,10 @@
 // The runtime that users' kernels see, for AMD, NVIDIA and CPUs. Every function has one result, to the bit. The driver
 // defines a request's fields (compile.h), such as MYCEL_BLOCK_X; MYCEL_PROBE while it reads the signature;
-// MYCEL_USAGE for usage.h; MYCEL_LANES for code that goes through the vectoriser.
+// MYCEL_USAGE for usage.h; MYCEL_LANES for code that goes through the vectoriser. A whole file's front end
+// (whole.inc) takes only what is the same for all targets.
 #pragma once
 
+#ifndef MYCEL_WHOLE
 using int8_t = signed char;
 using int16_t = short;
 using int32_t = int;
@@ -78,6 +80,8 @@ using uintptr_t = unsigned long;
 __shared__ __attribute__((aligned(16))) char mycel_dynamic_memory[MYCEL_SHARED] asm("mycel_dynamic");
 #endif
 #define MYCEL_INLINE  static inline __device__
+#define MYCEL_ANYWHERE MYCEL_INLINE
+#define MYCEL_THREADS_MOST MYCEL_THREADS
 #define MYCEL_THREADS (MYCEL_BLOCK_X * MYCEL_BLOCK_Y * MYCEL_BLOCK_Z)
 #define MYCEL_BLOCK_ROWS (MYCEL_BLOCK_Y * MYCEL_BLOCK_Z)  // a GPU's block has y and z as one axis
 #define MYCEL_BALLOT  32  // as the lane of mycel_shuffle: all lanes' values, 0 or 1, as bits. It also orders memory
@@ -256,7 +260,6 @@ MYCEL_INLINE uint64_t mycel_index() { return (uint64_t)mycel_block() * MYCEL_THR
 
 // ---- warps ----
 
-MYCEL_INLINE unsigned __lane_id() { return mycel_thread() & 31; }
 #if defined(MYCEL_PLACES) && !defined(MYCEL_GPU) && !defined(MYCEL_LANES) && !defined(MYCEL_PROBE) && \
     !defined(MYCEL_USAGE)
 MYCEL_INLINE void mycel_name_partners(unsigned mask);
@@ -272,6 +275,8 @@ MYCEL_INLINE void mycel_require_own_warp(bool inside)
     if (!inside) *(volatile char *)1001 = 0;
 #endif
 }
+#endif
+MYCEL_INLINE unsigned __lane_id() { return mycel_thread() & 31; }
 template <class T> MYCEL_INLINE T __shfl(T value, unsigned lane, unsigned width = 32)
 {
     mycel_require_own_warp(width <= 32 || ((mycel_thread() ^ lane) & (width - 1)) < 32);
@@ -287,6 +292,8 @@ template <class T> MYCEL_INLINE T __shfl(T value, unsigned lane, unsigned width 
         } words = __builtin_bit_cast(mycel_words, value);
         for (int &word : words.of) word = mycel_shuffle(word, lane);
         return __builtin_bit_cast(T, words);
+    } else if constexpr (sizeof(T) == 2) {
+        return __builtin_bit_cast(T, (short)mycel_shuffle(__builtin_bit_cast(short, value), lane));
     } else {
         return (T)mycel_shuffle(value, lane);
     }
@@ -326,9 +333,18 @@ template <class T> MYCEL_INLINE T __shfl_up(T value, unsigned by)
     return __shfl_up(value, by, 32);
 }
 
+// Their layouts are in hip/user/buffers.h.
+struct mycel_fsum {
+    uint64_t words[2][34], flags;
+};
+struct mycel_hits {
+    uint64_t count, room, values[];
+};
+
 // ---- what isn't offered ----
 
 #define MYCEL_REFUSED(why) __attribute__((unavailable(why)))
+#ifndef MYCEL_WHOLE
 #define MYCEL_REFUSE(name, why) template <class... A> __device__ int name(A...) MYCEL_REFUSED(why);
 #define MYCEL_ORDER "it shows the order of threads, which differs between devices; mycel_hit() collects values"
 MYCEL_REFUSE(atomicCAS, MYCEL_ORDER)
@@ -375,14 +391,6 @@ struct mycel_no_value {
         return {};                                                                                              \
     }                                                                                                           \
     template <class V> __device__ double name(mycel_fsum *, V) MYCEL_REFUSED("use mycel_add(&sums[i], x)");
-
-// Their layouts are in hip/user/buffers.h.
-struct mycel_fsum {
-    uint64_t words[2][34], flags;
-};
-struct mycel_hits {
-    uint64_t count, room, values[];
-};
 
 MYCEL_ATOMIC(atomicAdd, add, +, *at + v)
 MYCEL_ATOMIC(atomicSub, add, -, *at + v)
@@ -483,6 +491,7 @@ MYCEL_ADD_REAL(atomicAdd, float, +)
 MYCEL_ADD_REAL(atomicAdd, double, +)
 MYCEL_ADD_REAL(atomicSub, float, -)
 MYCEL_ADD_REAL(atomicSub, double, -)
+#endif
 
 // ---- integers ----
 
@@ -521,17 +530,17 @@ MYCEL_INLINE double __longlong_as_double(long long x) { return __builtin_bit_cas
 
 #include "mycel_math.h"
 
-template <class A, class B> MYCEL_INLINE auto min(A a, B b)
+template <class A, class B> MYCEL_ANYWHERE auto min(A a, B b)
 {
     const decltype(a + b) x = a, y = b;
     return y < x || x != x ? y : x;
 }
-template <class A, class B> MYCEL_INLINE auto max(A a, B b)
+template <class A, class B> MYCEL_ANYWHERE auto max(A a, B b)
 {
     const decltype(a + b) x = a, y = b;
     return y > x || x != x ? y : x;
 }
-template <class T> MYCEL_INLINE auto abs(T x)
+template <class T, class = char[__is_arithmetic(T) || __is_enum(T) ? 1 : -1]> MYCEL_INLINE auto abs(T x)
 {
     if constexpr (__is_integral(T)) return x < 0 ? -x : +x;
     else return fabs(x);

@@ -22,6 +22,8 @@ MYCEL_USING_MATH(nearbyint) MYCEL_USING_MATH(ldexp) MYCEL_USING_MATH(scalbn) MYC
 MYCEL_USING_MATH(modf) MYCEL_USING_MATH(nextafter) MYCEL_USING_MATH(ilogb) MYCEL_USING_MATH(lrint)
 MYCEL_USING_MATH(lround) MYCEL_USING_MATH(llrint) MYCEL_USING_MATH(llround) MYCEL_USING_MATH(nan)
 
+#ifndef MYCEL_HOSTED
+
 // ---- types ----
 
 using nullptr_t = decltype(nullptr);
@@ -131,5 +133,7 @@ template <class T, size_t count> struct array {
     constexpr const T *end() const { return elements + count; }
     constexpr size_t size() const { return count; }
 };
+
+#endif
 
 }

@@ -1,17 +1,33 @@
 // Vector types, such as float4, with CUDA's sizes and alignments. In a CUDA source they are aggregates; a HIP source
 // also gets the constructors. HIP's operators work in both, element by element.
 
+// The cutter (hip/user/excerpt.c) learns the dialect after these lines, and knows an operator by its concept.
+#ifndef MYCEL_ANYWHERE
+#define MYCEL_HIP_HAS(...) MYCEL_IN_HIP __VA_ARGS__
+#define MYCEL_MAKER        MYCEL_SPARE constexpr
+#define MYCEL_OPERATOR     template <mycel_vector V> MYCEL_INLINE constexpr
+template <class V> concept mycel_vector = requires { typename V::mycel_vector; };
+#else
+#ifdef MYCEL_HIP
+#define MYCEL_HIP_HAS(...) __VA_ARGS__
+#else
+#define MYCEL_HIP_HAS(...)
+#endif
+#define MYCEL_MAKER    template <class = void> MYCEL_ANYWHERE constexpr
+#define MYCEL_OPERATOR template <class V, class = typename V::mycel_vector> MYCEL_ANYWHERE constexpr
+#endif
+
 #define MYCEL_VECTOR(V, T, alignment, members, parameters, values, same) \
     struct alignas(alignment) V {                                        \
         using mycel_vector = T;                                          \
         T MYCEL_LIST members;                                            \
-        MYCEL_IN_HIP V() = default;                                      \
-        MYCEL_IN_HIP constexpr V parameters : MYCEL_LIST values {}       \
+        MYCEL_HIP_HAS(V() = default;)                                    \
+        MYCEL_HIP_HAS(constexpr V parameters : MYCEL_LIST values {})     \
         MYCEL_LIST same                                                  \
     };                                                                   \
-    MYCEL_SPARE constexpr V make_##V parameters { return {MYCEL_LIST members}; }
+    MYCEL_MAKER V make_##V parameters { return {MYCEL_LIST members}; }
 #define MYCEL_LIST(...)     __VA_ARGS__
-#define MYCEL_SAME(V, T, ...) (MYCEL_IN_HIP explicit constexpr V(T all) : __VA_ARGS__ {})
+#define MYCEL_SAME(V, T, ...) (MYCEL_HIP_HAS(explicit constexpr V(T all) : __VA_ARGS__ {}))
 #define MYCEL_VECTORS(name, T)                                                                                      \
     MYCEL_VECTOR(name##1, T, sizeof(T), (x), (T x), (x(x)), ())                                                     \
     MYCEL_VECTOR(name##2, T, 2 * sizeof(T), (x, y), (T x, T y), (x(x), y(y)), MYCEL_SAME(name##2, T, x(all), y(all))) \
@@ -33,7 +49,8 @@ MYCEL_VECTORS(ulonglong, unsigned long long)
 MYCEL_VECTORS(float, float)
 MYCEL_VECTORS(double, double)
 
-template <class V> concept mycel_vector = requires { typename V::mycel_vector; };
+// A CUDA program brings its own.
+#if defined(MYCEL_HIP) || !defined(MYCEL_PROGRAM)
 
 // `statement` is a macro of a member's name.
 #define MYCEL_EACH(statement, op)                                   \
@@ -46,7 +63,6 @@ template <class V> concept mycel_vector = requires { typename V::mycel_vector; }
 #define MYCEL_OF_NUMBER(m, op) a.m = b op a.m
 #define MYCEL_UNARY(m, op)     a.m = op a.m
 #define MYCEL_COMPARE(m, op)   same = same && a.m op b.m
-#define MYCEL_OPERATOR         template <mycel_vector V> MYCEL_INLINE constexpr
 #define MYCEL_BINARY(op)                                                                                      \
     MYCEL_OPERATOR V operator op(V a, V b) { MYCEL_EACH(MYCEL_BY_VECTOR, op); return a; }                     \
     MYCEL_OPERATOR V operator op(V a, typename V::mycel_vector b) { MYCEL_EACH(MYCEL_BY_NUMBER, op); return a; } \
@@ -67,3 +83,7 @@ MYCEL_BINARY(>>)
 MYCEL_OPERATOR V operator-(V a) { MYCEL_EACH(MYCEL_UNARY, -); return a; }
 MYCEL_OPERATOR V operator~(V a) { MYCEL_EACH(MYCEL_UNARY, ~); return a; }
 MYCEL_OPERATOR bool operator==(V a, V b) { bool same = true; MYCEL_EACH(MYCEL_COMPARE, ==); return same; }
+#if __cplusplus < 202002
+MYCEL_OPERATOR bool operator!=(V a, V b) { return !(a == b); }
+#endif
+#endif

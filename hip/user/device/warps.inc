@@ -32,7 +32,7 @@ MYCEL_SPARE void __syncwarp(uint64_t mask = ~0u) { __ballot_sync(mask, 0); }
 // A warp's first thread may have ended, so the first of those that are left writes.
 MYCEL_SPARE int __syncthreads_count(int yes)
 {
-    __shared__ int counts[(MYCEL_THREADS + 31) / 32];
+    __shared__ int counts[(MYCEL_THREADS_MOST + 31) / 32];
     const unsigned votes = __ballot(yes), present = __ballot(1);
     const bool leads = __lane_id() + 1 == __ffs(present);
     int count = 0;
@@ -40,7 +40,7 @@ MYCEL_SPARE int __syncthreads_count(int yes)
     __syncthreads();
     if (leads) counts[mycel_thread() / 32] = __popc(votes);
     __syncthreads();
-    for (const int one : counts) count += one;
+    for (int warp = 0; warp < (MYCEL_THREADS + 31) / 32; warp++) count += counts[warp];
     __syncthreads();
     return count;
 }
@@ -73,7 +73,7 @@ struct thread_block {
     static __device__ dim3 group_dim() { return blockDim; }
     static __device__ dim3 dim_threads() { return blockDim; }
     static __device__ void sync() { __syncthreads(); }
-    template <class G> requires requires(G g) { g.mycel_is_block; } __device__ operator G() const
+    template <class G, class = decltype(G::mycel_is_block)> __device__ operator G() const
     {
         return {MYCEL_THREADS, true};
     }

@@ -64,7 +64,6 @@ static void parts_merge_by_field_without_padding(void **state)
     char why[KERNEL_WHY_SIZE];
     open_merge(&m);
     memcpy(wanted, given, sizeof wanted);
-    memcpy(&wanted[3].heat, &(uint32_t){0x7fc00000}, 4);
     for (uint32_t part = PARTS; part-- > 0;) {
         write_part(wanted, part);
         write_part(now, part);

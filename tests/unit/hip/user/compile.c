@@ -19,13 +19,14 @@ static void what_isnt_offered_names_its_line(void **state)
         {"", "__shared__ float s; atomicAdd(&s, 1.f); *f = s;", "floats in shared memory"},
         {"", "f[atomicAdd(n, 1)] = 1;", "old value"},
         {"", "atomicCAS(n, 0, 1);", "order of threads"},
+        {"", "__threadfence();", "never wait"},
         {"", "printf(\"a\");", "no output"},
         {"", "*f = unknown;", "*f = unknown;"},
         {"", "*f = __builtin_sinf(*f);", "calls no library"},
         {"extern \"C\" int system(const char *);", "system(\"ls\");", "system isn't offered"},
-        {"__device__ int counter;", "counter++;", "make it const"},
+        {"__device__ int counter = 1;", "counter++;", "make it const"},
         {"", "asm(\"nop\");", "assembly"},
-        {"", "*f = *f * 0.1L;", "only float and double"},
+        {"", "*f = *f * (_Float16)*n;", "only float and double"},
         {"", "__shared__ float s[12289]; s[*n] = 1;", "48 KiB"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {

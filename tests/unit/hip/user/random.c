@@ -243,11 +243,13 @@ static bool compare_builds(uint64_t seed, struct slice input)
     const uint32_t local = kernel_cpu_targets(), baseline = 1u << kernel_target_find("x86-64");
     write_kernel(seed, &plain.request);
     wide.request = plain.request;
+    plain.request.cut = seed % 2 == 0;
     char *source = (char *)(uintptr_t)plain.request.source.data;
     const uint32_t x = plain.request.block_x, y = plain.request.block_y;
     const uint64_t over = (uint64_t)BLOCKS * x * y * plain.request.block_z;
     compile_for(&plain, local & -local, true);
     compile_for(&wide, local & ~baseline, false);
+    assert_true(wide.request.is_whole);
     run(&reference, &plain, 0, over, words, input, seed & 4);
     for (uint32_t i = 0; i < wide.bundle.image_count; i++) {
         run(&other, &wide, i, over, words, input, seed & 8);

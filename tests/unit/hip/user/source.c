@@ -1,4 +1,4 @@
-// Whole files: host code is cut away, and what the kernel reaches stays as it is, or is refused.
+// Whole files: Clang or the cutter leaves host code out, and what the kernel reaches stays as it is, or is refused.
 #include "unit/hip/user/harness.h"
 
 #include "hip/user/inventory.h"
@@ -20,9 +20,10 @@ static void prepare(const char *file, const char *source, const char *name, cons
 }
 
 // The sum that one thread leaves in `out`.
-static int64_t result_of(const char *file, const char *source, const char *name, const char *define)
+static int64_t result_by(bool cut, const char *file, const char *source, const char *name, const char *define)
 {
     prepare(file, source, name, define);
+    b.request.cut = cut;
     b.request.targets = kernel_cpu_targets() & -kernel_cpu_targets();
     if (kernel_compile(&b.request)) fail_msg("%s", b.request.log);
     assert_int_equal(kernel_bundle_read(&b.bundle, b.request.bundle), CORE_ERR_OK);
@@ -30,6 +31,16 @@ static int64_t result_of(const char *file, const char *source, const char *name,
     const int64_t result = (int64_t)r.results.of[r.launch.count - 1].values[0];
     ran_free(&r);
     built_free(&b);
+    return result;
+}
+
+// A file that compiles whole gives the same when it is cut.
+static int64_t result_of(const char *file, const char *source, const char *name, const char *define)
+{
+    const int64_t result = result_by(false, file, source, name, define);
+    if (!b.request.is_whole) return result;
+    assert_int_equal(result_by(true, file, source, name, define), result);
+    b.request.is_whole = true;
     return result;
 }
 
@@ -116,7 +127,7 @@ static void the_sources_own_names_win(void **state)
         "struct float2 { int x, y, z; };\n__device__ float2 make_float2(int x, int y) { return {x, y, 5}; }\n"
         "typedef char uint;\nconst int erf = 70;\n__device__ float log2f(float) { return 600; }\n"
         "inline __device__ int4 operator*(int4 a, int b) { return make_int4(8000, 0, 0, 0); }\n"
-        "int unmarked(int x) { return 90000 * x; }\n__device__ int unmarked(double) { return 0; }" KERNEL(
+        "int unmarked(int x) { return 90000 * x; }" KERNEL(
             "make_float2(1, 2).z - sizeof(uint) + erf + (int)log2f(2) + (int4{} * 2.0 + 1).x + unmarked(1)");
     assert_int_equal(result_of("k.cu", own, NULL, NULL), 4 + 70 + 600 + 8001 + 90000);
     static const char functor[] = "struct Twice { __device__ int operator()(int x) const { return 2 * x; } };\n"
@@ -126,6 +137,60 @@ static void the_sources_own_names_win(void **state)
     assert_int_equal(result_of("k.hip", KERNEL("int3{7}.z"), NULL, NULL), 7);
     assert_int_equal(result_of("k.cu", KERNEL("int3{7}.z"), NULL, NULL), 0);
     assert_int_equal(result_of("k.cu", "__global__ void k(int *out) {}" KERNEL("4"), "k:2", NULL), 4);
+}
+
+// By the rules of C++ and HIP.
+static void a_kernel_means_what_clang_says(void **state)
+{
+    static const struct {
+        const char *source;
+        int64_t result;
+    } cases[] = {
+        {"enum { TILE = 1 << 5, ROWS = 8, MIDDLE = TILE >> 1 };" KERNEL("ROWS"), 8},
+        {"constexpr int M = 4; namespace wide { constexpr int T = 1 << 5, M = T >> 1;" KERNEL("M") "}", 16},
+        {"__device__ int f(int x, int const by) { return x / by; }\n"
+         "__device__ float f(float x, int const half) { return x / half; }" KERNEL("10 * f(3.f, 2)"),
+         15},
+        {"#define ONE 1\n#pragma pack(push, ONE)\nstruct row { char c; int n; };\n#pragma pack(pop)" KERNEL(
+             "sizeof(row)"),
+         5},
+        {"static int log2(int) { return 7; }" KERNEL("10 * log2(3)"), 15},
+        {"int f(int) { return 9; }\n__device__ int f(double) { return 3; }" KERNEL("f(1)"), 3},
+        {"#include <unistd.h>\n#ifndef _POSIX_VERSION\n#error for Unix\n#endif\n"
+         "int main() { return sleep(1); }" KERNEL("std::sqrt(49.f) + std::erf(0.f)"),
+         7},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        assert_int_equal(result_of("k.hip", cases[i].source, NULL, NULL), cases[i].result);
+        assert_true(b.request.is_whole);
+    }
+    // Another kernel of the file may use what this one mustn't.
+    assert_int_equal(result_of("k.cu",
+                               "__global__ void other(int *n) { n[atomicCAS(n, 0, 1)] = printf(\"\"); }" KERNEL("2"),
+                               "k", NULL),
+                     2);
+    assert_true(b.request.is_whole);
+}
+
+static void variables_are_arguments(void **state)
+{
+    static const char source[] = "__constant__ int gravity = 10, mass = 3;\n__device__ long count;\n"
+                                 "__global__ void k() { atomicAdd(&count, gravity * mass); }\n"
+                                 "int main() { const int moon = 2; cudaMemcpyToSymbol(gravity, &moon, sizeof moon); }";
+    prepare("k.cu", source, NULL, NULL);
+    b.request.targets = kernel_cpu_targets() & -kernel_cpu_targets();
+    if (kernel_compile(&b.request)) fail_msg("%s", b.request.log);
+    assert_int_equal(kernel_bundle_read(&b.bundle, b.request.bundle), CORE_ERR_OK);
+    run(&r, &b, 0, 5, WORDS("gravity=2", "count=sum:1"), (struct slice){0}, false);
+    assert_int_equal(r.results.of[1].values[0], 5 * 2 * 3);
+    ran_free(&r);
+    built_free(&b);
+    prepare("k.cu", "__constant__ int g = 10;" KERNEL("g") "int main() { cudaMemcpyToSymbol(g, 0, 4); }", NULL, NULL);
+    b.request.cut = true;
+    assert_int_equal(kernel_compile(&b.request), CORE_ERR_OK);
+    assert_int_equal(kernel_bundle_read(&b.bundle, b.request.bundle), CORE_ERR_OK);
+    assert_string_equal(b.bundle.signature.parameters[1].name, "g");
+    built_free(&b);
 }
 
 static void nothing_changes_in_silence(void **state)
@@ -200,7 +265,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(host_code_is_cut_away),           cmocka_unit_test(launches_show_instances_and_blocks),
         cmocka_unit_test(the_sources_own_names_win),       cmocka_unit_test(nothing_changes_in_silence),
-        cmocka_unit_test(usual_names_have_their_meanings),
+        cmocka_unit_test(usual_names_have_their_meanings), cmocka_unit_test(a_kernel_means_what_clang_says),
+        cmocka_unit_test(variables_are_arguments),
     };
     return cmocka_run_group_tests(tests, use_own_zig, NULL);
 }

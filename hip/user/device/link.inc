@@ -1,0 +1,159 @@
+// The functions that a whole file's module calls (whole.inc), for one target. Clang links the module to this text, and
+// inlines all of them. The driver defines MYCEL_EXACT_SUMS if each float that gets an atomicAdd is bound to an fsum.
+
+#include "mycel_operations.h"
+
+#ifdef MYCEL_GPU
+#define MYCEL_ON_DEVICE __attribute__((device))
+#else
+#define MYCEL_ON_DEVICE
+#endif
+#define MYCEL_LINK extern "C" inline MYCEL_ON_DEVICE __attribute__((always_inline))
+
+#define MYCEL_ANSWERS(name, x_, y_, z_)                   \
+    MYCEL_LINK unsigned mycel_link_##name##x() { return x_; } \
+    MYCEL_LINK unsigned mycel_link_##name##y() { return y_; } \
+    MYCEL_LINK unsigned mycel_link_##name##z() { return z_; }
+MYCEL_ANSWERS(thread_, mycel_x(), mycel_y(), mycel_z())
+MYCEL_ANSWERS(size_, MYCEL_BLOCK_X, MYCEL_BLOCK_Y, MYCEL_BLOCK_Z)
+MYCEL_ANSWERS(block_, mycel_block_x(), mycel_block_y(), mycel_block_z())
+MYCEL_ANSWERS(blocks_, mycel_blocks_x(), mycel_blocks_y(), mycel_blocks_z())
+MYCEL_LINK unsigned mycel_link_thread() { return mycel_thread(); }
+MYCEL_LINK unsigned mycel_link_threads() { return MYCEL_THREADS; }
+MYCEL_LINK unsigned mycel_link_block() { return mycel_block_rank(); }
+MYCEL_LINK uint64_t mycel_link_number() { return mycel_index(); }
+MYCEL_LINK uint64_t mycel_link_over() { return mycel_all(); }
+MYCEL_LINK void mycel_link_barrier() { mycel_barrier(); }
+MYCEL_LINK void mycel_link_partners(unsigned mask) { mycel_name_partners(mask); }
+MYCEL_LINK void mycel_link_own_warp(int inside) { mycel_require_own_warp(inside); }
+MYCEL_LINK int mycel_link_shuffle(int value, unsigned lane) { return mycel_shuffle(value, lane); }
+MYCEL_LINK void mycel_link_add(mycel_fsum *sum, double x) { mycel_add(sum, x); }
+MYCEL_LINK void mycel_link_hit(mycel_hits *hits, uint64_t value) { mycel_hit(hits, value); }
+
+// ---- atomics. On a CPU, a launch with one on an array runs on one core ----
+
+#ifdef MYCEL_USAGE
+extern "C" {
+__attribute__((const)) uint64_t mycel_old_value(void *at);  // stays only where the value is used
+void mycel_shows_order(), mycel_fence();
+}
+#endif
+
+template <class T, class Signed> MYCEL_INLINE T mycel_change_by(T *at, int operation, T value, T expected)
+{
+#ifdef MYCEL_USAGE
+    switch (operation) {
+    case MYCEL_ATOMIC_ADD: atomicAdd(at, value); break;
+    case MYCEL_ATOMIC_MIN: atomicMin((Signed *)at, value); break;
+    case MYCEL_ATOMIC_UNSIGNED_MIN: atomicMin(at, value); break;
+    case MYCEL_ATOMIC_MAX: atomicMax((Signed *)at, value); break;
+    case MYCEL_ATOMIC_UNSIGNED_MAX: atomicMax(at, value); break;
+    default: atomicXor(at, value ^ expected);
+    }
+    if (operation >= MYCEL_ATOMIC_SWAP) mycel_shows_order();
+    return mycel_old_value(at);
+#elif defined(MYCEL_GPU) || defined(MYCEL_LANES)
+    switch (operation) {
+    case MYCEL_ATOMIC_ADD: return MYCEL_FETCH(add, at, value);
+    case MYCEL_ATOMIC_MIN: return MYCEL_FETCH(min, (Signed *)at, (Signed)value);
+    case MYCEL_ATOMIC_UNSIGNED_MIN: return MYCEL_FETCH(min, at, value);
+    case MYCEL_ATOMIC_MAX: return MYCEL_FETCH(max, (Signed *)at, (Signed)value);
+    case MYCEL_ATOMIC_UNSIGNED_MAX: return MYCEL_FETCH(max, at, value);
+    case MYCEL_ATOMIC_AND: return MYCEL_FETCH(and, at, value);
+    case MYCEL_ATOMIC_OR: return MYCEL_FETCH(or, at, value);
+    case MYCEL_ATOMIC_XOR: return MYCEL_FETCH(xor, at, value);
+    case MYCEL_ATOMIC_SWAP: return __atomic_exchange_n(at, value, __ATOMIC_RELAXED);
+    default: __atomic_compare_exchange_n(at, &expected, value, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
+    }
+    return expected;
+#else
+    const T old = *at;
+    switch (operation) {
+    case MYCEL_ATOMIC_ADD: *at = old + value; break;
+    case MYCEL_ATOMIC_MIN: *at = (Signed)value < (Signed)old ? value : old; break;
+    case MYCEL_ATOMIC_UNSIGNED_MIN: *at = value < old ? value : old; break;
+    case MYCEL_ATOMIC_MAX: *at = (Signed)value > (Signed)old ? value : old; break;
+    case MYCEL_ATOMIC_UNSIGNED_MAX: *at = value > old ? value : old; break;
+    case MYCEL_ATOMIC_AND: *at = old & value; break;
+    case MYCEL_ATOMIC_OR: *at = old | value; break;
+    case MYCEL_ATOMIC_XOR: *at = old ^ value; break;
+    default: *at = operation == MYCEL_ATOMIC_SWAP || old == expected ? value : old;
+    }
+    return old;
+#endif
+}
+MYCEL_LINK unsigned mycel_link_atomic32(void *at, int operation, unsigned value, unsigned expected)
+{
+    return mycel_change_by<unsigned, int>((unsigned *)at, operation, value, expected);
+}
+MYCEL_LINK uint64_t mycel_link_atomic64(void *at, int operation, uint64_t value, uint64_t expected)
+{
+    return mycel_change_by<uint64_t, int64_t>((uint64_t *)at, operation, value, expected);
+}
+
+template <class T> MYCEL_INLINE T mycel_add_to(T *at, T x, int line)
+{
+#if defined(MYCEL_USAGE)
+    return mycel_add_real(at, x, line), mycel_old_value(at);
+#elif defined(MYCEL_EXACT_SUMS)
+    return mycel_add_real(at, x, line), 0;
+#elif defined(MYCEL_GPU) || defined(MYCEL_LANES)
+    return MYCEL_FETCH(add, at, x);
+#else
+    const T old = *at;
+    return *at = old + x, old;
+#endif
+}
+MYCEL_LINK float mycel_link_add_float(float *at, float x, int line) { return mycel_add_to(at, x, line); }
+MYCEL_LINK double mycel_link_add_double(double *at, double x, int line) { return mycel_add_to(at, x, line); }
+
+MYCEL_LINK void mycel_link_fence()
+{
+#if defined(MYCEL_USAGE)
+    mycel_fence();
+#elif defined(MYCEL_NVIDIA)
+    __nvvm_membar_gl();
+#elif defined(MYCEL_AMD)
+    __builtin_amdgcn_fence(__ATOMIC_SEQ_CST, "agent");
+#endif
+}
+
+// ---- printf ----
+
+#ifdef MYCEL_USAGE
+extern "C" void kernel_prints(void *buffer, const void *format, const void *values);  // any use of them is assumed
+MYCEL_LINK void mycel_link_print(void *buffer, const char *format, const uint64_t *values, unsigned, unsigned)
+{
+    kernel_prints(buffer, format, values);
+}
+#else
+// Returns its words. `to` null: it only counts them.
+MYCEL_INLINE unsigned mycel_copy_text(uint64_t *to, const char *text)
+{
+    unsigned size = 0;
+    for (; text && size < MYCEL_PRINTED_TEXT_MAX && ((const volatile char *)text)[size]; size++)
+        if (to) ((char *)to)[size] = text[size];
+    if (to) ((char *)to)[size] = 0;
+    return size / 8 + 1;
+}
+
+// Cores print at the same time, so this atomic is a real one everywhere.
+MYCEL_APART void mycel_print(uint64_t *buffer, const char *format, const uint64_t *values, unsigned count,
+                             unsigned strings, uint64_t place)
+{
+    uint64_t words = MYCEL_PRINTED_HEAD + count + mycel_copy_text(nullptr, format);
+    for (unsigned k = 0; k < count; k++) words += strings >> k & 1 ? mycel_copy_text(nullptr, (char *)values[k]) : 0;
+    const uint64_t first = 1 + __atomic_fetch_add(buffer, words, __ATOMIC_RELAXED);
+    if (first + words > MYCEL_PRINTED_BYTES / 8) return;
+    uint64_t *to = buffer + first;
+    *to++ = words << 32 | count, *to++ = place, *to++ = strings;
+    for (unsigned k = 0; k < count; k++) *to++ = values[k];
+    to += mycel_copy_text(to, format);
+    for (unsigned k = 0; k < count; k++) to += strings >> k & 1 ? mycel_copy_text(to, (char *)values[k]) : 0;
+}
+MYCEL_LINK void mycel_link_print(void *buffer, const char *format, const uint64_t *values, unsigned count,
+                                 unsigned strings)
+{
+    mycel_print((uint64_t *)buffer, format, values, count, strings, (uint64_t)mycel_block_rank() << 32 | mycel_thread());
+}
+#endif

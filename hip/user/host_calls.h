@@ -1,0 +1,65 @@
+// Runtime of whole programs, as libmycel exports it. device/api.inc gives these calls HIP's and CUDA's names, and
+// users' programs include this file through it. All operations of a process go to one queue, in order. A function that
+// returns an int returns an enum mycel_host_error, and prints the cause of a failure. Any thread.
+#ifndef HIP_USER_HOST_CALLS_H
+#define HIP_USER_HOST_CALLS_H
+
+#include <stddef.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+enum mycel_host_error {  // both vendors have these numbers
+    MYCEL_HOST_OK,
+    MYCEL_HOST_VALUE,
+    MYCEL_HOST_MEMORY,
+    MYCEL_HOST_CONFIGURATION = 9,
+    MYCEL_HOST_SYMBOL = 13,
+    MYCEL_HOST_FUNCTION = 98,
+    MYCEL_HOST_NO_DEVICE = 100,
+    MYCEL_HOST_DEVICE = 101,
+    MYCEL_HOST_HANDLE = 400,
+    MYCEL_HOST_FAULT = 719,  // stays: all later calls return it
+};
+
+// As both vendors number them.
+enum { MYCEL_HOST_TO_HOST, MYCEL_HOST_TO_DEVICE, MYCEL_HOST_FROM_DEVICE, MYCEL_HOST_ON_DEVICE, MYCEL_HOST_BY_ADDRESS };
+
+struct mycel_host_shape {
+    unsigned grid[3], block[3];
+    size_t shared;  // bytes of `extern __shared__`
+};
+
+// Constructors that Clang writes register each file's unit, and the host's names for what it has.
+void *mycel_host_register(const void *unit);
+void mycel_host_register_kernel(void *unit, const void *handle, const char *name);
+void mycel_host_register_variable(void *unit, const void *shadow, const char *name);
+
+int mycel_host_allocate(void **at, size_t bytes);
+int mycel_host_free(void *at);
+// Rows of `width` bytes, whose beginnings lie a pitch apart.
+int mycel_host_copy(void *to, size_t to_pitch, const void *from, size_t from_pitch, size_t width, size_t height,
+                    int direction);
+int mycel_host_fill(void *to, size_t pitch, int byte, size_t width, size_t height);
+int mycel_host_has_symbol(const void *shadow);  // 1 or 0
+// The device's address of `bytes` at `offset` in a variable. `size` gets the variable's.
+int mycel_host_symbol(const void *shadow, size_t offset, size_t bytes, void **at, size_t *size);
+
+// <<<>>> pushes its shape, evaluates the arguments, and pops it.
+void mycel_host_push(const struct mycel_host_shape *shape);
+void mycel_host_pop(struct mycel_host_shape *shape);
+int mycel_host_launch(const void *handle, const struct mycel_host_shape *shape, void **arguments);
+int mycel_host_wait(void);
+int mycel_host_time(double *ms);  // waits, and reads a clock
+int mycel_host_reset(void);       // frees all arrays; variables get their first values again
+int mycel_host_device(const char **name, size_t *free_bytes, size_t *bytes);
+
+int mycel_host_fail(int error, const char *why);  // makes it this thread's last error, and prints `why` unless NULL
+int mycel_host_last_error(int clears);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

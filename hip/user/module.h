@@ -1,0 +1,76 @@
+// Module of one kernel: LLVM's text of the kernel and all that it reaches, the same for every target. It is extracted
+// from the unoptimised module that Clang's HIP mode makes of a whole file (device/whole.inc), so Clang has resolved
+// every name. Pure; any thread.
+//
+// Its one external function, mycel_link_kernel, takes an i64 or a pointer for each parameter of the signature. Pointers
+// have no address spaces; a global's definition has 3 for shared memory, 4 for constants and 1 for symbols. Comments
+// at the top say what compiling needs:
+//
+//   ; mycel module NAME
+//   ; lockstep 0|1
+//   ; parameter NAME u64|pointer       for each one, but only in a program's module
+#ifndef HIP_USER_MODULE_H
+#define HIP_USER_MODULE_H
+
+#include "hip/user/ir.h"
+
+#define MODULE_START "; mycel module "
+
+// A parameter of the kernel as it is written.
+struct module_argument {
+    const char *name, *type;
+    uint64_t size;
+    bool is_struct;  // it is passed by its address
+};
+
+// Some bytes of an argument, and the signature's parameter that gives them.
+struct module_piece {
+    enum { MODULE_NUMBER, MODULE_POINTER, MODULE_BYTES } kind;  // the latter: the parameter points to them ..
+    uint32_t argument, parameter;
+    uint64_t offset, size;
+    uint64_t from;  // .. this many bytes in front
+};
+
+// A __device__ or __constant__ variable that the kernel reaches.
+struct module_variable {
+    const char *global, *definition;
+    const char *user;  // a line that names it
+    bool is_constant;
+    // ---- by the caller ----
+    enum { MODULE_KEPT, MODULE_SYMBOL, MODULE_LIFTED } place;  // in the image; filled by the entry; at a pointer
+    uint32_t parameter;
+    uint64_t offset;  // from that pointer
+    struct module_variable *next;
+};
+
+struct module_kernel {
+    uint32_t line;  // of its definition
+    const struct kernel_signature *signature;
+    bool lockstep, lists_parameters;
+    struct module_piece *pieces;
+    uint32_t piece_count;
+    struct module_variable *variables;
+};
+
+// Whether mycel_link_kernel gets a pointer for it.
+static inline bool kernel_parameter_is_address(const struct kernel_parameter *p)
+{
+    return p->pointer || p->size || p->symbol;
+}
+
+// Opens the module of a whole file. Functions with a `struct ir` leave by ir_fail.
+void module_open(struct ir *m, struct slice whole);
+bool module_is_kernel(const char *line);
+uint32_t module_arguments(struct ir *m, uint32_t line, struct module_argument **all);
+const char *module_global_head(struct ir *m, const char *definition);  // the words in front of its type
+// The type of a global, and its first value, which is "" if another file defines it.
+const char *module_global_type(struct ir *m, const char *definition, const char **value);
+void module_write(struct ir *m, const struct module_kernel *k, FILE *to);
+
+bool module_is(struct slice source);
+bool module_calls(struct slice module, const char *function);  // such as "mycel_link_barrier"
+// Gives valid text for this vendor, which the caller frees. `shared`: bytes of `extern __shared__`. NO_MEMORY.
+CORE_MUST_USE enum core_err module_place(struct slice module, enum kernel_vendor vendor, uint32_t shared,
+                                         struct slice *text);
+
+#endif
