@@ -8,6 +8,7 @@ NVCC_12_VERSION=12.4.131 # for the cards before sm_75
 GPU_HEADERS="nvidia-cuda-runtime==13.2.86 triton==3.9.0" # the second has HIP's
 BLAS_HEADERS="nvidia-cublas==13.4.3.11 nvidia-cuda-crt==13.5.37 nvidia-cuda-cccl==13.3.5.0.6"
 RATTLER_VERSION=0.30.0
+BIOME_VERSION=2.4.10 # conda-forge's, as the next
 LINTERS="clang-format=14.0.6 clang-tools=14.0.6 clang-14=14.0.6 shellcheck=0.10.0" # conda-forge's; the third has headers
 RUFF_VERSION=0.17.8
 MYPY_VERSION=2.5.0
@@ -180,7 +181,8 @@ setup_conda() {
 # The programs that build/style/tidy.py and lint.py call.
 setup_linters() {
     # shellcheck disable=SC2086
-    setup_conda linters $LINTERS && .venv/bin/pip install -q --disable-pip-version-check "ruff==$RUFF_VERSION" "mypy==$MYPY_VERSION"
+    setup_conda linters $LINTERS && setup_conda biome "biome=$BIOME_VERSION" &&
+        .venv/bin/pip install -q --disable-pip-version-check "ruff==$RUFF_VERSION" "mypy==$MYPY_VERSION"
 }
 
 # pytest in .venv, under which the end-to-end cases run, too.

@@ -25,6 +25,7 @@ struct link_event;
 struct map_runs;
 struct metrics;
 struct session;
+struct work_list;
 struct work_parts;
 
 enum { DRIVERS_MAX = 24 };
@@ -118,7 +119,8 @@ struct driver {
 
     // ---- reports ----
     void (*status)(void *own, json_t *status);
-    void (*members)(void *own, json_t *rows);  // adds to the rows of the verb peers
+    void (*list_work)(void *own, struct work_list *l);  // adds its rows (node/look/work_list.h)
+    void (*members)(void *own, json_t *rows);           // adds to the rows of the verb peers
     void (*metrics)(void *own, struct metrics *m);
     void (*checks)(void *own, struct checks *c);    // checks for `status` and `doctor`
     void (*findings)(void *own, struct checks *c);  // for `doctor` alone: they leave this peer's health as it is

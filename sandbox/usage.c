@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -220,6 +221,33 @@ uint64_t usage_gauge_read(struct usage_gauge *g, pid_t root)
 uint64_t usage_gauge_fill_ms(const struct usage_gauge *g, uint64_t bytes)
 {
     return (bytes - MIN(g->bytes, bytes)) / FILL_PER_MS;
+}
+
+// Its own ticks, and those of the children that it has waited for.
+static uint64_t ticks_with_children(pid_t pid)
+{
+    char path[64], text[1024];
+    unsigned long long t[4];
+    snprintf(path, sizeof path, "/proc/%ld/stat", (long)pid);
+    const char *at = read_stat(path, text),
+               *format = " %*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %llu %llu %llu %llu";
+    return at && sscanf(at + 1, format, t, t + 1, t + 2, t + 3) == 4 ? t[0] + t[1] + t[2] + t[3] : 0;
+}
+
+bool usage_children_ms(uint64_t *ms)
+{
+    struct family f = {.pids = {getpid()}, .count = 1};
+    struct rusage ended = {0};
+    uint64_t ticks = 0;
+    (void)getrusage(RUSAGE_CHILDREN, &ended);
+    for (size_t i = 0; i < f.count; i++) {
+        if (i) ticks += ticks_with_children(f.pids[i]);
+        if (!add_children(&f, f.pids[i])) return false;
+    }
+    *ms = ticks * 1000 / (uint64_t)sysconf(_SC_CLK_TCK) +
+          (uint64_t)(ended.ru_utime.tv_sec + ended.ru_stime.tv_sec) * 1000 +
+          (uint64_t)(ended.ru_utime.tv_usec + ended.ru_stime.tv_usec) / 1000;
+    return true;
 }
 
 // For a kernel that lists no children.

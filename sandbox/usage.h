@@ -22,6 +22,9 @@ uint64_t usage_gauge_fill_ms(const struct usage_gauge *g, uint64_t bytes);
 // Sends a signal to all descendants of a process, and `with_root` to itself, parents first. Returns the ticks of
 // processor time that they have taken.
 uint64_t usage_signal_below(pid_t root, bool with_root, int signal);
+// Processor time of all descendants of this process, living or ended, in milliseconds. False: the kernel lists no
+// children, or there are too many.
+bool usage_children_ms(uint64_t *ms);
 // Is a descendant of the process alive, or `with_root` the process itself? Zombies aren't.
 bool usage_lives(pid_t root, bool with_root);
 // Does the process wait for an event? Also true if there is no such process.

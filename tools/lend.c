@@ -13,19 +13,23 @@
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 
+static bool is_on(const struct args *args, const char *flag)
+{
+    return strcmp(args_text(args, flag, "no"), "yes") == 0;
+}
+
 void lend_options(struct node_options *o, const struct args *args)
 {
     const char *what = args_text(args, "lend", "models");
     o->lends_tasks = strstr(what, "tasks");
     o->lends_render = strstr(what, "render");
     o->when_idle = strcmp(args_text(args, "when", "always"), "idle") == 0;
-    o->lends_gpus = args_has(args, "lend-gpu");
-    o->lends_network = args_has(args, "lend-network");
+    o->lends_gpus = is_on(args, "lend-gpu");
+    o->lends_network = is_on(args, "lend-network");
     o->trusts_lasting = strcmp(args_text(args, "trust", "none"), "lasting") == 0;
     const char *whom, *folder;
-    while (o->lend_folder_count < NODE_LEND_FOLDERS_MAX &&
-           (folder = args_nth(args, "lend-folder", o->lend_folder_count)) != NULL)
-        o->lend_folders[o->lend_folder_count++] = folder;
+    for (size_t i = 0; i < NODE_LEND_FOLDERS_MAX && (folder = args_nth(args, "lend-folder", i)); i++)
+        if (strcmp(folder, "none") != 0) o->lend_folders[o->lend_folder_count++] = folder;
     while (o->lend_to_count < NODE_LEND_TO_MAX && (whom = args_nth(args, "lend-to", o->lend_to_count)) != NULL)
         o->lend_to[o->lend_to_count++] = whom;
     o->lend_percent =
@@ -133,8 +137,7 @@ static void put_reach(json_t *fields, const struct args *args)
             json_array_append_new(json_object_get(fields, "lend_folders"), output_text(whole));
     }
     free(here);
-    if (args_has(args, "lend-network") || args_has(args, "no-network"))
-        put(fields, "lend_network", json_boolean(!args_has(args, "no-network")));
+    if (args_has(args, "lend-network")) put(fields, "lend_network", json_boolean(is_on(args, "lend-network")));
 }
 
 int command_lend(struct call *call)
@@ -144,14 +147,14 @@ int command_lend(struct call *call)
     char rest[512] = "";
     const char *word;
     check(fields && to);
-    if (args->word_count) put(fields, "lend", json_string(args->words[0]));
+    const char *what = args->word_count ? args->words[0] : args_text(args, "lend", NULL);
+    if (what) put(fields, "lend", json_string(what));
     for (size_t i = 0; (word = args_nth(args, "lend-to", i)); i++) json_array_append_new(to, output_text(word));
     if (json_array_size(to)) json_object_set(fields, "lend_to", to);
     json_decref(to);
     put_numbers(fields, args);
     put_reach(fields, args);
-    if (args_has(args, "lend-gpu"))
-        put(fields, "lend_gpu", json_boolean(strcmp(args_text(args, "lend-gpu", ""), "yes") == 0));
+    if (args_has(args, "lend-gpu")) put(fields, "lend_gpu", json_boolean(is_on(args, "lend-gpu")));
     if (args_has(args, "gpus")) put(fields, "gpus", output_text(args_text(args, "gpus", "")));
     if (args_has(args, "when")) put(fields, "when", json_string(args_text(args, "when", "")));
     for (size_t i = 0, size = 0; (word = args_nth(args, "rest", i)) && size < sizeof rest; i++)

@@ -18,6 +18,7 @@
 #include "tools/application.h"
 #include "tools/lend.h"
 #include "tools/login.h"
+#include "tools/rename.h"
 #include "tools/running_flags.h"
 #include "tools/service.h"
 
@@ -325,13 +326,15 @@ int command_up(struct call *call)
 {
     if (args_has(&call->args, "cluster")) {
         int status = cluster_enrol(call, stop_for_settings);
+        if (!status) rename_say_name_stays(call);
         const bool restarts = args_has(&call->args, "detach") || args_has(&call->args, "at-login");
         if (!status && restarts && is_running(call->home) && running_flags_differ(call, home_holder(call->home)))
             status = stop_for_settings(call);
         return status ? status : run_peer(call, true, call->changed);
     }
     if (!was_typed(call, "name")) return run_peer(call, args_has(&call->args, "if-needed"), false);
-    output_error(&call->out, "USAGE", "--name names a new peer, so 'up' takes it only with --cluster FILE");
+    output_error(&call->out, "USAGE",
+                 "--name names a new peer, so 'up' takes it only with --cluster FILE; 'mycel rename' renames this one");
     return core_error_exit(CORE_ERR_USAGE);
 }
 
@@ -415,6 +418,7 @@ int command_join(struct call *call)
                     created.name, mesh);
     else
         output_note(&call->out, "Admitted to the mesh %s (%.8s).", created.name, mesh);
+    rename_say_name_stays(call);
     say_port(call, created.port_taken, created.port);
     return created.runs ? pass_hint(call) : run_peer(call, args_has(args, "if-needed"), !created.before);
 }

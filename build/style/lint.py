@@ -5,8 +5,8 @@
     build/style/lint.py FILE...     those of them that are named
     build/style/lint.py --all       also those that did not change
 
-clang-tidy reads C, ruff Python, mypy Python outside tests/, shellcheck shell scripts. Their settings lie in the root,
-where editors find them: .clang-tidy, .ruff.toml and .mypy.ini. Exit status 0 when they find nothing,
+clang-tidy reads C, ruff Python, mypy Python outside tests/, shellcheck shell scripts, Biome JavaScript. Their settings lie in
+the root, where editors find them: .clang-tidy, .ruff.toml, .mypy.ini and biome.jsonc. Exit status 0 when they find nothing,
 otherwise 1; 77 where the clone is too shallow to tell what changed.
 """
 import os
@@ -44,7 +44,7 @@ def origins(*how: str) -> dict[str, str | None]:
 
 
 def only_moved(name: str, origin: str) -> bool:
-    if not name.endswith((".c", ".py", ".sh")) and not is_shell(name):
+    if not name.endswith((".c", ".py", ".sh", ".js")) and not is_shell(name):
         return True  # no linter reads it
     before, after = git("show", f"{LAST_RELEASE}:{origin}") or [], (ROOT / name).read_text().splitlines()
     if name.endswith(".c"):
@@ -96,6 +96,7 @@ def main() -> int:
     python = [n for n in names if n.endswith(".py")]
     typed = [n for n in python if not n.startswith("tests/")]
     shell = [n for n in names if is_shell(n)]
+    scripts = [n for n in names if n.endswith(".js")]
     tools = str(ROOT / ".venv/bin")
     jobs = []
     if python:
@@ -104,6 +105,8 @@ def main() -> int:
         jobs.append([f"{tools}/mypy", "--no-error-summary", *typed])
     if shell:
         jobs.append([f"{LINTERS}/shellcheck", *shell])
+    if scripts:
+        jobs.append([f"{ROOT}/.cache/biome/bin/biome", "lint", "--error-on-warnings", "--colors=off", *scripts])
     started = time.monotonic()
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         results = [*pool.map(run, jobs), *pool.map(check_c, c)]
@@ -111,7 +114,7 @@ def main() -> int:
         if not clean:
             print(said.replace(f"{ROOT}/", ""), end="")
     bad = sum(not clean for clean, _ in results)
-    print(f"lint: {len(c)} C files, {len(python)} Python, {len(shell)} shell; {bad} with findings"
+    print(f"lint: {len(c)} C files, {len(python)} Python, {len(shell)} shell, {len(scripts)} JavaScript; {bad} with findings"
           f" ({time.monotonic() - started:.0f} s)")
     return 1 if bad else 0
 

@@ -2,7 +2,7 @@
 // before, so a lost statement is mended by the next, and each is repeated with the worker's offer.
 //
 //   ATTEMPTS   u64 the worker's Unix ms | u8 1: it has come late, and asks for the others' | f32 parts a second of all
-//              its slots, for a kernel | for each: u32 first part | u16 count | u8 1: a copy | u32 its age in ms |
+//              its slots, for a kernel | for each: u32 first part | u16 count | u8 flags | u32 its age in ms |
 //              u32 ms that it should take, 0: unknown. It holds 256 attempts, of which members of 1.2 read 64
 //   FURTHER_ATTEMPTS   the same for the rest. It follows each full ATTEMPTS, and replaces only its own kind. Beside a
 //              member before 1.3 it isn't sent, so others may repeat those attempts, unless they are leased
@@ -126,6 +126,9 @@ void task_claims_presume(struct task_job *m, struct task_worker *w, const uint32
 
 // ---- hearing ----
 
+// Flags of an attempt. A member of 1.2 takes any flag for the first, so it never gets the second.
+enum { ATTEMPT_IS_COPY = 1, ATTEMPT_WAITS = 2 };
+
 static bool is_range(const struct task_job *m, const struct task_claim *c)
 {
     return c->first < m->spec.parts && c->count && c->count <= m->spec.parts - c->first && c->count <= TASK_NEIGHBOURS;
@@ -187,7 +190,9 @@ void task_attempts_word(struct task_job *m, const struct core_id *author, struct
         struct task_claim c = {.until_ms = now_ms + SILENT_MS, .source = TASK_CLAIM_TOLD, .is_further = is_further};
         c.first = read_u32(&r);
         c.count = read_u16(&r);
-        c.copy = read_u8(&r);
+        const uint8_t flags = read_u8(&r);
+        c.copy = flags & ATTEMPT_IS_COPY;
+        c.waits = flags & ATTEMPT_WAITS;
         const uint32_t age_ms = read_u32(&r);
         c.expected_ms = read_u32(&r);
         if (r.failed || !is_range(m, &c)) return;
@@ -256,6 +261,8 @@ static void say_new_batches(struct task_job *m, struct outbox *out)
 
 static void say_attempts(struct task_job *m, uint64_t now_ms, struct outbox *out)
 {
+    const struct job_options *o = m->job->options;
+    const bool are_all_new = !o->lowest_level || o->lowest_level(o->context) >= LEVEL_1_3;
     enum task_statement what = TASK_STATEMENT_ATTEMPTS;
     uint8_t body[ATTEMPTS_FULL];
     struct writer w = writer_over(body, sizeof body);
@@ -268,7 +275,7 @@ static void say_attempts(struct task_job *m, uint64_t now_ms, struct outbox *out
         if (!a->claimed) continue;
         write_u32(&w, a->part);
         write_u16(&w, (uint16_t)a->count);
-        write_u8(&w, a->copy);
+        write_u8(&w, (uint8_t)((a->copy ? ATTEMPT_IS_COPY : 0) | (a->waits && are_all_new ? ATTEMPT_WAITS : 0)));
         write_u32(&w, (uint32_t)(now_ms - a->since_ms));
         write_u32(&w, a->expected_ms);
         m->said[m->said_count++] = (struct task_range){a->part, a->count};
@@ -277,10 +284,7 @@ static void say_attempts(struct task_job *m, uint64_t now_ms, struct outbox *out
         what = TASK_STATEMENT_FURTHER_ATTEMPTS;
         w.size = ATTEMPTS_HEAD;
     }
-    const struct job_options *o = m->job->options;
-    const bool is_known_to_all =
-        what == TASK_STATEMENT_ATTEMPTS || !o->lowest_level || o->lowest_level(o->context) >= LEVEL_1_3;
-    if (is_known_to_all) task_broadcast(m, what, (struct slice){body, w.size}, out);
+    if (what == TASK_STATEMENT_ATTEMPTS || are_all_new) task_broadcast(m, what, (struct slice){body, w.size}, out);
     m->claims_said_ms = now_ms;
     m->is_late = false;
 }

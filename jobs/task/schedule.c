@@ -392,8 +392,10 @@ static void take_results(struct task_job *m, const struct task_reply *reply, uin
 static void attempt_replied(struct task_job *m, struct task_attempt *a, const struct task_reply *reply, uint64_t now_ms)
 {
     const struct task_attempt was = *a;
-    if (reply->what == TASK_BEGAN) {
-        a->began = true;
+    if (reply->what == TASK_BEGAN || reply->what == TASK_WAITS) {
+        a->waits = reply->what == TASK_WAITS;
+        a->began |= !a->waits;
+        if (a->waits != was.waits) a->said = false;
         return;
     }
     if (reply->what == TASK_RAN && !m->batches) {

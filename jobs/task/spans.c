@@ -28,11 +28,12 @@ static void counted_spans(const struct task_job *m, uint64_t now_ms, uint64_t un
     }
 }
 
-static void running_span(const struct task_job *m, const struct core_id *worker, struct task_range parts,
+static void running_span(const struct task_job *m, const struct core_id *worker, struct task_range parts, bool began,
                          uint64_t for_ms, span_fn *each, void *context)
 {
     if (m->parts[parts.first].report) return;
-    each(context, &(struct task_span){*worker, parts.first, parts.count, TASK_SPAN_RUNNING, -(int64_t)for_ms, for_ms});
+    each(context, &(struct task_span){*worker, parts.first, parts.count, began ? TASK_SPAN_RUNNING : TASK_SPAN_WAITING,
+                                      -(int64_t)for_ms, for_ms});
 }
 
 void task_spans(const struct job *job, uint64_t now_ms, uint64_t unix_ms, span_fn *each, void *context)
@@ -43,9 +44,11 @@ void task_spans(const struct job *job, uint64_t now_ms, uint64_t unix_ms, span_f
         const struct task_worker *w = &m->workers[i];
         for (const struct task_claim *c = w->claims; w->alive && i != m->self && c < w->claims + w->claim_count; c++)
             if (c->source == TASK_CLAIM_TOLD && c->since_ms <= now_ms)
-                running_span(m, &w->id, (struct task_range){c->first, c->count}, now_ms - c->since_ms, each, context);
+                running_span(m, &w->id, (struct task_range){c->first, c->count}, !c->waits, now_ms - c->since_ms, each,
+                             context);
         for (const struct task_attempt *a = m->attempts; i == m->self && a < m->attempts + m->attempt_count; a++)
             if (a->claimed && !a->ran && a->since_ms <= now_ms)
-                running_span(m, &w->id, (struct task_range){a->part, a->count}, now_ms - a->since_ms, each, context);
+                running_span(m, &w->id, (struct task_range){a->part, a->count}, a->began && !a->waits,
+                             now_ms - a->since_ms, each, context);
     }
 }

@@ -7,8 +7,8 @@
 
 struct task_span {
     struct core_id worker;
-    uint32_t part, count;  // neighbours
-    enum { TASK_SPAN_RUNNING, TASK_SPAN_DONE, TASK_SPAN_FAILED } state;
+    uint32_t part, count;                                                                   // neighbours
+    enum { TASK_SPAN_RUNNING, TASK_SPAN_DONE, TASK_SPAN_FAILED, TASK_SPAN_WAITING } state;  // WAITING: for a slot
     int64_t began_ms;  // relative to now, so it is negative unless the worker's clock is ahead
     uint64_t took_ms;  // 0: unknown
 };

@@ -43,6 +43,7 @@ struct task_claim {
     uint32_t first, count;
     uint32_t expected_ms;  // of a kernel's batch; 0: unknown
     bool copy;
+    bool waits;       // for a slot, which other work has
     bool is_further;  // it came in FURTHER_ATTEMPTS
     enum { TASK_CLAIM_TOLD, TASK_CLAIM_PRESUMED, TASK_CLAIM_DROPPED } source;
     uint64_t rank;                // its start by its worker's clock
@@ -97,6 +98,7 @@ struct task_attempt {
     bool copy;
     bool started, asked;      // the driver has been told to run it; it has the latest request
     bool began, ran, failed;  // the driver's news
+    bool waits;               // between TASK_WAITS and TASK_BEGAN; only reports depend on it
     bool stopped;
 };
 

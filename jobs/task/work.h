@@ -44,6 +44,7 @@ enum task_reply_kind {
     TASK_LOADED,  // `value` has its bytes, or is empty
     TASK_BEGAN,   // the program has got a slot
     TASK_STOPPED,
+    TASK_WAITS,  // the part, or the batch on `slot`, has long had no slot; TASK_BEGAN follows once it has one
 };
 
 struct task_reply {

@@ -230,7 +230,8 @@ static void stranger_refuse(struct bulk *b, struct stranger *s)
         s->fd = -1;
         return;
     }
-    atomic_fetch_add(&b->refused, 1);
+    // A connection that closes without a byte has asked for nothing: a cluster's members try each other's ports so.
+    if (s->have) atomic_fetch_add(&b->refused, 1);
     stranger_close(s);
 }
 

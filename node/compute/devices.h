@@ -77,7 +77,19 @@ struct device {
     uint64_t seen_busy_us, seen_answers_us, seen_us;
     double busy;   // its recent load, 0 to 1
     bool answers;  // in the last second models answered on it
+    // Its load by tasks, kernels, steps and calls, whose processes node/task runs.
+    struct {
+        double busy;
+        const char *doing;  // the kind of one of them; NULL: none runs
+        struct core_hash subject;
+    } programs;
 };
+
+// Its recent load by this peer's own jobs and by programs, 0 to 1.
+static inline double device_busy(const struct device *d)
+{
+    return d->busy + d->programs.busy < 1 ? d->busy + d->programs.busy : 1;
+}
 
 // Waits until no device is being measured: called once, then removed.
 struct devices_watch {

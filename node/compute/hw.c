@@ -172,10 +172,12 @@ static json_t *peer_device_json(struct devices *all, struct device *d)
     const struct sched_lane *place = d->number == SCHED_NO_LANE ? NULL : &all->placement.lanes[d->number];
     json_t *o =
         json_pack("{s:s, s:s, s:s}", "device", d->name, "model", d->facts.name, "state", device_state_name(state));
-    json_object_set_new(o, "doing", j ? json_string(j->job.name) : d->answers ? json_string("answer") : json_null());
-    json_object_set_new(o, "run", j && !hash_is_zero(&j->subject) ? json_hash(&j->subject) : json_null());
+    const char *doing = j ? j->job.name : d->answers ? "answer" : d->programs.doing;
+    const struct core_hash *subject = j ? &j->subject : doing && !d->answers ? &d->programs.subject : NULL;
+    json_object_set_new(o, "doing", doing ? json_string(doing) : json_null());
+    json_object_set_new(o, "run", subject && !hash_is_zero(subject) ? json_hash(subject) : json_null());
     put(o, "waiting", device_waiting(d));
-    json_object_set_new(o, "busy", json_number(d->busy));
+    json_object_set_new(o, "busy", json_number(device_busy(d)));
     put(o, "threads", place ? place->threads : 0);
     json_object_set_new(o, "cpus", place ? cpus_text(&place->cpus) : json_string(""));
     put(o, "memory_bytes", place ? place->memory_bytes : 0);

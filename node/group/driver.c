@@ -8,6 +8,7 @@
 #include "node/driver.h"
 #include "node/group/groups.h"
 #include "node/home/self.h"
+#include "node/look/work_list.h"
 #include "node/parts.h"
 #include "node/protocol.h"
 
@@ -76,6 +77,35 @@ static void status(void *own, json_t *status)
     json_object_set_new(status, "groups", list);
 }
 
+static void list_group(struct groups *all, const struct job *job, struct work_list *l)
+{
+    char title[WORK_TITLE_SIZE], cause[GROUP_WAIT_SIZE];
+    struct group_look look;
+    struct group_member_look member;
+    group_look(job, &look);
+    const bool waits = reasons_wait(all, groups_find(all, &job->run), job, &look, cause);
+    snprintf(title, sizeof title, "%.*s", (int)look.spec->name.size, (const char *)look.spec->name.data);
+    work_list_add(l, &(struct work_item){.kind = WORK_OF_GROUP,
+                                         .id = {job->run.bytes, CORE_HASH_SIZE},
+                                         .owner = &look.spec->creator,
+                                         .title = title,
+                                         .state = waits ? WORK_WAITING : WORK_RUNNING,
+                                         .created_s = look.spec->created_ms / 1000,
+                                         .partial = !look.member,  // only members count its operations
+                                         .done = look.operation,
+                                         .cause = cause});
+    for (uint32_t i = 0; group_member_at(job, i, &member); i++)
+        if (member.programs && !member.gone) work_list_host(l, &member.id, member.programs);
+}
+
+static void list_work(void *own, struct work_list *l)
+{
+    struct groups *all = own;
+    const struct job *job;
+    for (uint32_t i = 0; (job = peer_job_at(all->parts->protocol->peer, i, &group_kind)); i++)
+        if (!job_ended(job) && !job_given_up(job)) list_group(all, job, l);
+}
+
 const struct driver group_driver = {
     .kind = &group_kind,
     .frames = frames,
@@ -89,4 +119,5 @@ const struct driver group_driver = {
     .cancelled = cancelled,
     .detached = detached,
     .status = status,
+    .list_work = list_work,
 };

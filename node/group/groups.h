@@ -136,6 +136,11 @@ void calls_forget(struct group *g);   // and what is kept for late ones
 void reasons_fail(const struct groups *all, const struct group *g, struct app *app, uint64_t call,
                   const struct group_work *work);
 void reasons_note_end(const struct groups *all, struct group *g);  // programs may call after the job has gone
+enum { GROUP_WAIT_SIZE = 320 };
+// Does the group wait? `cause` then says for what. `g`: NULL if no program of this peer is in it.
+bool reasons_wait(const struct groups *all, const struct group *g, const struct job *job, const struct group_look *look,
+                  char cause[GROUP_WAIT_SIZE]);
+// Logs a long wait of this peer's programs, once a minute.
 void reasons_log_wait(const struct groups *all, struct group *g, const struct job *job, const struct group_look *look);
 
 // ---- work.c ----

@@ -136,15 +136,38 @@ static uint64_t awaited(const struct groups *all, const struct group *g, const s
     return 0;
 }
 
+// Since when a program of this peer has waited for an answer; now: none does.
+static uint64_t waiting_since_ms(const struct groups *all, const struct group *g)
+{
+    uint64_t since_ms = all->parts->rt->now_ms;
+    for (const struct program *p = g->programs; p < g->programs + g->count; p++)
+        if ((p->call || p->opening) && p->since_ms < since_ms) since_ms = p->since_ms;
+    return since_ms;
+}
+
+bool reasons_wait(const struct groups *all, const struct group *g, const struct job *job, const struct group_look *look,
+                  char cause[GROUP_WAIT_SIZE])
+{
+    char names[256];
+    const bool is_late = g && all->parts->rt->now_ms >= waiting_since_ms(all, g) + WAITS_MS;
+    name_slots(all, job, job->stuck ? missing(job) : is_late ? awaited(all, g, job, look) : 0, names);
+    cause[0] = 0;
+    if (job->stuck)
+        snprintf(cause, GROUP_WAIT_SIZE, "too few of its peers can be reached%s%s", names[0] ? "; missing: " : "",
+                 names);
+    else if (!look->calls)
+        snprintf(cause, GROUP_WAIT_SIZE, "%u of the %u programs that it needs have joined", look->size,
+                 look->spec->ranks ? look->spec->ranks : look->spec->least);
+    else if (names[0])
+        snprintf(cause, GROUP_WAIT_SIZE, "the programs on %s haven't called the present operation yet", names);
+    return cause[0];
+}
+
 void reasons_log_wait(const struct groups *all, struct group *g, const struct job *job, const struct group_look *look)
 {
     const uint64_t now_ms = all->parts->rt->now_ms;
-    uint64_t since_ms = now_ms;
+    const uint64_t since_ms = waiting_since_ms(all, g);
     char names[256];
-    for (uint32_t i = 0; i < g->count; i++) {
-        const struct program *p = &g->programs[i];
-        if ((p->call || p->opening) && p->since_ms < since_ms) since_ms = p->since_ms;
-    }
     if (now_ms < since_ms + WAITS_MS || now_ms < g->quiet_ms) return;
     g->quiet_ms = now_ms + WAITS_AGAIN_MS;
     name_slots(all, job, awaited(all, g, job, look), names);

@@ -101,9 +101,7 @@ static enum core_err write_heirs(const struct home *home, const struct charter *
     return err;
 }
 
-// Reads a home without its lock. False: it has no valid member. The certificate's slices are invalid afterwards.
-static bool read_member(const char *path, struct charter *charter, struct certificate *own,
-                        struct node_created *created)
+bool setup_read_member(const char *path, struct charter *charter, struct certificate *own, struct node_created *created)
 {
     struct home home = {.lock = -1};
     uint8_t *bytes[2] = {NULL, NULL};
@@ -130,7 +128,7 @@ static enum core_err find_founder(const struct node_init_options *o, const char 
 {
     struct charter charter;
     struct certificate own;
-    if (!read_member(o->home, &charter, &own, created)) return CORE_ERR_NOT_FOUND;
+    if (!setup_read_member(o->home, &charter, &own, created)) return CORE_ERR_NOT_FOUND;
     const char *differs = strcmp(charter.name, name) != 0                            ? "belongs to another mesh"
                           : !(own.roles & ROLE_FOUNDER)                              ? "didn't found its mesh"
                           : (charter.fault_model == FAULT_BYZANTINE) != o->byzantine ? "has another --fault-model"
@@ -305,7 +303,7 @@ static bool is_member(const struct home *home, const struct invitation *token, s
 {
     struct charter charter;
     struct certificate own;
-    return read_member(home->path, &charter, &own, created) && hash_equal(&charter.id, &token->mesh);
+    return setup_read_member(home->path, &charter, &own, created) && hash_equal(&charter.id, &token->mesh);
 }
 
 // For a member that joins again: the user may want to change the listen address.

@@ -193,6 +193,7 @@ const struct driver inspect_driver = {
     .next_ms = next_ms,
     .second = second,
     .status = status,
+    .list_work = load_list_work,
     .members = members,
     .findings = findings,
 };

@@ -22,6 +22,7 @@
 
 struct checks;
 struct session;
+struct work_list;
 
 // These numbers are sent to other peers and never change.
 enum inspect_what {
@@ -104,6 +105,7 @@ struct inspect {
     struct bulk_ports bulk_ports;
     struct clocks clocks;
     struct load_meter meter;
+    struct heard_work *heard;       // other members' work, from their latest rows (load_verb.c)
     struct load_asking *loads;      // open questions for load
     struct inspect_wait *waiting;   // sessions that wait for one member's answer
     uint32_t probes_for_others;     // that haven't ended
@@ -171,6 +173,7 @@ CORE_MUST_USE enum core_err load_asked(struct inspect *all, const struct core_id
                                        const struct message_inspect_ask *ask);
 CORE_MUST_USE enum core_err load_told(struct inspect *all, const struct core_id *from,
                                       const struct message_inspect_tell *tell);
+void load_list_work(void *inspect, struct work_list *l);
 void load_tick(struct inspect *all);
 uint64_t load_next_ms(const struct inspect *all);
 void load_close(struct inspect *all);

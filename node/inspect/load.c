@@ -4,11 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/check.h"
+#include "gossip/level.h"
 #include "node/compute/devices.h"
-#include "node/driver.h"
 #include "node/home/disk_space.h"
 #include "node/inspect/report.h"
+#include "node/look/work_list.h"
 #include "node/net/network.h"
+#include "node/protocol.h"
 #include "node/runtime.h"
 
 enum { FRESH_MS = 400, DEVICE_SIZE = 36, JOB_SIZE = 4, DOING_SIZE = 12, STAT_FIELDS = 8, STAT_IDLE = 3, STAT_IO = 4 };
@@ -65,16 +68,34 @@ static void read_traffic(struct load_meter *m, const struct work_parts *p, uint6
     m->rx_bytes = rx;
 }
 
-static uint64_t parts_running(const struct work_parts *p)
+// Writes the work that runs here while there is room, and returns the number of tasks' and kernels' parts among it.
+static uint64_t write_work(struct writer *w, const struct work_parts *p)
 {
-    json_t *status = json_object(), *task;
-    uint64_t count = 0;
+    json_t *list = work_list_json(p, NULL), *item;
+    const bool is_understood = peer_common_level(p->protocol->peer) >= LEVEL_1_3;
+    uint64_t parts = 0;
     size_t i;
-    DRIVERS_EACH(p->drivers, status, row->kind ? row->status(own, status) : (void)0);
-    json_array_foreach(json_object_get(status, "tasks"), i, task) count +=
-        (uint64_t)json_integer_value(json_object_get(task, "running_here"));
-    json_decref(status);
-    return count;
+    json_array_foreach(list, i, item)
+    {
+        const json_t *here = json_object_get(item, "busy_here");
+        const enum work_item_kind kind = work_kind_of(json_string_value(json_object_get(item, "kind")));
+        const char *owner = json_string_value(json_object_get(item, "by_id"));
+        uint8_t entry[DEVICE_SIZE] = {0};
+        char id[2 * WORK_ID_SIZE + 1];
+        if (kind == WORK_OF_TASK || kind == WORK_OF_KERNEL) parts += (uint64_t)json_integer_value(here);
+        if (!json_is_integer(here) || !owner || !is_understood || w->size + DEVICE_SIZE > w->capacity) continue;
+        struct writer head = writer_over(entry, sizeof entry);
+        struct core_id by;
+        write_u16(&head, LOAD_WORK);
+        write_u8(&head, (uint8_t)kind);
+        write_u32(&head, (uint32_t)json_integer_value(here));
+        snprintf(id, sizeof id, "%s", json_string_value(json_object_get(item, "id")));
+        check(hex_decode(entry + head.size, WORK_ID_SIZE, id) && hex_decode(by.bytes, CORE_ID_SIZE, owner));
+        memcpy(entry + head.size + WORK_ID_SIZE, by.bytes, LOAD_KEY_SIZE);
+        write_bytes(w, entry, sizeof entry);
+    }
+    json_decref(list);
+    return parts;
 }
 
 static void write_device(struct writer *w, const struct devices *all, const struct device *d)
@@ -84,13 +105,19 @@ static void write_device(struct writer *w, const struct devices *all, const stru
     const uint64_t memory = cpu ? 0 : d->facts.memory_bytes;
     char doing[DOING_SIZE + 1] = "";
     if (!j && cpu) j = all->aside.current ? all->aside.current : all->lent.current;
-    snprintf(doing, sizeof doing, "%s", j ? j->job.name : d->answers ? "answer" : "");
+    const bool runs_programs = !j && !d->answers && d->programs.doing;
+    const struct core_hash *subject = j ? &j->subject : runs_programs ? &d->programs.subject : &(struct core_hash){{0}};
+    snprintf(doing, sizeof doing, "%s",
+             j               ? j->job.name
+             : d->answers    ? "answer"
+             : runs_programs ? d->programs.doing
+                             : "");
     write_u16(w, device_number(d->name));
     write_u8(w, (uint8_t)device_state(all, d));
-    write_u8(w, (uint8_t)(100 * d->busy));
+    write_u8(w, (uint8_t)(100 * device_busy(d)));
     write_u64(w, memory);
     write_u64(w, cpu ? 0 : d->answering_bytes + (j ? j->memory_bytes : 0));
-    write_bytes(w, j ? j->subject.bytes : (uint8_t[JOB_SIZE]){0}, JOB_SIZE);
+    write_bytes(w, subject->bytes, JOB_SIZE);
     write_bytes(w, doing, DOING_SIZE);
 }
 
@@ -117,14 +144,14 @@ void load_meter_read(struct load_meter *m, const struct work_parts *p)
     (void)disk_space_measure(p->rt->home.path, &disk);
     numbers[LOAD_DISK] = disk.size;
     numbers[LOAD_DISK_FREE] = disk.left;
-    numbers[LOAD_PARTS] = parts_running(p);
     for (const struct device *d = all->device; d < all->device + all->count; d++) {
         if (device_state(all, d) == DEVICE_ELSEWHERE) continue;
         if (w.size + DEVICE_SIZE <= sizeof devices) write_device(&w, all, d);
         if (d == &all->device[DEVICE_CPU]) continue;
         numbers[LOAD_GPUS]++;
-        numbers[LOAD_GPUS_BUSY] += (uint64_t)(1000 * d->busy);
+        numbers[LOAD_GPUS_BUSY] += (uint64_t)(1000 * device_busy(d));
     }
+    numbers[LOAD_PARTS] = write_work(&w, p);
     for (int i = 0; i < LOAD_SUMS; i++) write_u64(&row, numbers[i]);
     write_bytes(&row, devices, w.size);
     m->row_size = row.size;
@@ -163,6 +190,22 @@ static json_t *device_json(struct reader *in)
                      (json_int_t)used, "doing", doing[0] ? doing : NULL, "run", strcmp(job, "00000000") ? job : NULL);
 }
 
+// NULL: it is of a later release's kind.
+static json_t *work_json(struct reader *in)
+{
+    uint8_t id[WORK_ID_SIZE], owner[LOAD_KEY_SIZE];
+    char id_text[2 * sizeof id + 1], owner_text[2 * sizeof owner + 1];
+    const char *kind = work_kind_name(read_u8(in));
+    const uint32_t busy = read_u32(in);
+    read_bytes(in, id, sizeof id);
+    read_bytes(in, owner, sizeof owner);
+    hex_encode(id_text, id, sizeof id);
+    hex_encode(owner_text, owner, sizeof owner);
+    return kind ? json_pack("{s:s, s:s, s:s, s:I}", "kind", kind, "id", id_text, "by", owner_text, "busy",
+                            (json_int_t)busy)
+                : NULL;
+}
+
 json_t *load_row_json(struct slice row)
 {
     struct reader in = reader_over(row.data, row.size);
@@ -170,9 +213,16 @@ json_t *load_row_json(struct slice row)
     if (!row.size) return json_pack("{s:b}", "private", true);
     for (int i = 0; i < LOAD_SUMS; i++) numbers[i] = read_u64(&in);
     if (in.failed || (in.size - in.at) % DEVICE_SIZE) return NULL;
-    json_t *o = json_pack("{s:b}", "private", false), *devices = json_array();
+    json_t *o = json_pack("{s:b}", "private", false), *devices = json_array(), *work = json_array();
     load_numbers_json(o, numbers, LOAD_CPUS);
-    while (in.at < in.size) json_array_append_new(devices, device_json(&in));
+    for (size_t at = in.at; at < row.size; at += DEVICE_SIZE) {
+        struct reader device = reader_over(row.data + at, DEVICE_SIZE), entry = device;
+        if (read_u16(&entry) == LOAD_WORK)
+            json_array_append_new(work, work_json(&entry));
+        else
+            json_array_append_new(devices, device_json(&device));
+    }
+    json_object_set_new(o, "work", work);
     json_object_set_new(o, "devices", devices);
     return o;
 }

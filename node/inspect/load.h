@@ -1,9 +1,11 @@
 // This peer's load, and its row as other members get it. Rates are averages since the previous measurement, so nothing
 // is measured while nobody looks. Loop's thread.
 //
-//   row      empty if the load is private; else u64 numbers[LOAD_SUMS], of the whole machine | devices
+//   row      empty if the load is private; else u64 numbers[LOAD_SUMS], of the whole machine | devices | work
 //   device   u16 device_number | u8 enum device_state | u8 percent busy | u64 memory | u64 of that in use |
 //            4 bytes of its job's id | 12 bytes: what it does, letters padded with zeros
+//   work     u16 LOAD_WORK | u8 enum work_item_kind | u32 busy | 8 bytes of its id | 8 bytes of its owner's | zeros up to a
+//            device's size. Older watchers would take it for a device, so it is left out beside them.
 #ifndef NODE_INSPECT_LOAD_H
 #define NODE_INSPECT_LOAD_H
 
@@ -11,6 +13,8 @@
 
 #include "node/inspect/load_tree.h"
 #include "node/parts.h"
+
+enum { LOAD_WORK = 0xffff, LOAD_KEY_SIZE = 8 };
 
 struct load_meter {
     uint64_t at_ms;

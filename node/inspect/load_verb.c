@@ -3,12 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/check.h"
 #include "core/json_values.h"
 #include "gossip/level.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
 #include "node/home/self.h"
 #include "node/inspect/inspect.h"
+#include "node/look/work_list.h"
 #include "node/node.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
@@ -131,6 +133,76 @@ enum core_err load_told(struct inspect *all, const struct core_id *from, const s
     return CORE_ERR_OK;
 }
 
+// ---- others' work ----
+// Only its leader and its workers know of a loop or of calls. Other members hear of them while they watch the load.
+
+enum { HEARD_MS = 5000, HEARD_MAX = 4096 };
+
+struct heard_work {
+    struct heard_work *next;
+    enum work_item_kind kind;
+    uint8_t id[WORK_ID_SIZE];
+    struct core_id owner, host;
+    uint32_t busy;
+    uint64_t until_ms;
+};
+
+// Frees what has expired, and all of that host. Returns the number of the others.
+static uint32_t forget_work(struct inspect *all, const struct core_id *host, uint64_t now_ms)
+{
+    uint32_t count = 0;
+    for (struct heard_work **at = &all->heard, *h; (h = *at);) {
+        if (now_ms < h->until_ms && !(host && id_equal(&h->host, host))) {
+            at = &h->next;
+            count++;
+        } else {
+            *at = h->next;
+            free(h);
+        }
+    }
+    return count;
+}
+
+// Puts the owners' names into a row's `work`, and notes what the list of work may lack.
+static void take_work(struct inspect *all, const struct gossip_member *host, json_t *work)
+{
+    const uint64_t now_ms = all->parts->rt->now_ms;
+    uint32_t count = forget_work(all, &host->id, now_ms);
+    json_t *item;
+    size_t i;
+    json_array_foreach(work, i, item)
+    {
+        struct gossip_member owner;
+        char name[64];
+        if (!find_key(inspect_gossip(all), strtoull(json_string_value(json_object_get(item, "by")), NULL, 16), &owner))
+            continue;
+        json_object_set_new(item, "by", json_string(member_name(all->parts->protocol->peer, &owner.id, name)));
+        const enum work_item_kind kind = work_kind_of(json_string_value(json_object_get(item, "kind")));
+        const bool is_news = (kind == WORK_OF_LOOP || kind == WORK_OF_CALLS) && !host->self && !owner.self;
+        struct heard_work *h = is_news && count++ < HEARD_MAX ? malloc(sizeof *h) : NULL;
+        if (!h) continue;
+        *h = (struct heard_work){.next = all->heard,
+                                 .kind = kind,
+                                 .owner = owner.id,
+                                 .host = host->id,
+                                 .busy = (uint32_t)json_integer_value(json_object_get(item, "busy")),
+                                 .until_ms = now_ms + HEARD_MS};
+        check(hex_decode(h->id, sizeof h->id, json_string_value(json_object_get(item, "id"))));
+        all->heard = h;
+    }
+}
+
+void load_list_work(void *inspect, struct work_list *l)
+{
+    struct inspect *all = inspect;
+    (void)forget_work(all, NULL, all->parts->rt->now_ms);
+    for (const struct heard_work *h = all->heard; h; h = h->next) {
+        work_list_add(
+            l, &(struct work_item){.kind = h->kind, .id = {h->id, sizeof h->id}, .partial = true, .owner = &h->owner});
+        work_list_host(l, &h->host, h->busy);
+    }
+}
+
 // ---- the watcher ----
 
 static void write_entry(struct writer *w, const struct gossip_member *m, bool shown)
@@ -139,7 +211,7 @@ static void write_entry(struct writer *w, const struct gossip_member *m, bool sh
     write_u8(w, (uint8_t)((shown ? LOAD_SHOWN : 0) | (m->dialable ? LOAD_REACHED : 0)));
 }
 
-static void take_answer(const struct inspect *all, struct load_asking *a)
+static void take_answer(struct inspect *all, struct load_asking *a)
 {
     const struct slice answer = load_tree_answer(&a->tree);
     struct reader in = reader_over(answer.data, answer.size);
@@ -154,6 +226,7 @@ static void take_answer(const struct inspect *all, struct load_asking *a)
         if (known && numbers) {
             json_t *row = json_pack("{s:s, s:o}", "name", member_name(all->parts->protocol->peer, &m.id, name), "id",
                                     json_id(&m.id));
+            take_work(all, &m, json_object_get(numbers, "work"));
             json_object_update(row, numbers);
             json_array_append_new(json_object_get(a->verb.answer, "rows"), row);
         }
@@ -278,4 +351,5 @@ uint64_t load_next_ms(const struct inspect *all)
 void load_close(struct inspect *all)
 {
     while (all->loads) drop(all, all->loads);
+    (void)forget_work(all, NULL, UINT64_MAX);
 }

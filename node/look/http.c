@@ -275,7 +275,7 @@ static enum MHD_Result serve(struct http *h, struct request *r, const char *url,
 {
     struct MHD_Connection *c = r->connection;
     char run[HTTP_RUN_SIZE] = "";
-    if (!http_host_allowed(http_header(&h->library, c, "Host"), h->port))
+    if (!http_host_is_loopback(http_header(&h->library, c, "Host")))
         return refuse(h, c, 403, "this page is for this machine only: use http://127.0.0.1, with the port");
     if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0)
         return refuse(h, c, 405, "method not allowed: use GET or HEAD");

@@ -1,6 +1,7 @@
 #include "node/look/http_guard.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -14,6 +15,20 @@ bool http_host_allowed(const char *host, uint16_t port)
         if (port == 80 && strcasecmp(host, names[i]) == 0) return true;  // browsers omit port 80
     }
     return false;
+}
+
+bool http_host_is_loopback(const char *host)
+{
+    const char *colon = host ? strrchr(host, ':') : NULL;
+    const unsigned long port = colon && !strchr(colon, ']') ? strtoul(colon + 1, NULL, 10) : 80;
+    return port && port <= UINT16_MAX && http_host_allowed(host, (uint16_t)port);
+}
+
+bool http_origin_allowed(const char *origin, const char *host)
+{
+    static const char scheme[] = "http://";
+    return !origin || (http_host_is_loopback(host) && strncmp(origin, scheme, sizeof scheme - 1) == 0 &&
+                       strcasecmp(origin + sizeof scheme - 1, host) == 0);
 }
 
 static bool take_run(const char *text, char run[HTTP_RUN_SIZE])

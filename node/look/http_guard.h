@@ -29,6 +29,10 @@ enum { HTTP_RUN_SIZE = 65 };
 
 // Does a Host header (NULL: none) name this server: localhost, 127.0.0.1 or [::1], with its port?
 bool http_host_allowed(const char *host, uint16_t port);
+// The same with any port, since an ssh tunnel may begin at another one. A rebound name is still refused.
+bool http_host_is_loopback(const char *host);
+// Does a request come from the page that it is sent to, or (NULL) from none? Pages on other local ports are strangers.
+bool http_origin_allowed(const char *origin, const char *host);
 // The target of a path. If there is a run's id or its beginning, `run` receives it in lower-case hex.
 enum http_target http_target_of(const char *path, char run[HTTP_RUN_SIZE]);
 // Does an Accept-Encoding header (NULL: none) allow gzip?

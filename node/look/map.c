@@ -114,7 +114,7 @@ static void write_devices(struct maps *all, uint32_t level, bool shows_load, str
         else
             snprintf(name, sizeof name, "%.31s", l->facts.name);
         write_u8(w, i != DEVICE_CPU);
-        write_u8(w, !shows_load ? UINT8_MAX : (uint8_t)(l->busy < 1 ? l->busy * 100 : 100));
+        write_u8(w, !shows_load ? UINT8_MAX : (uint8_t)(device_busy(l) * 100));
         write_slice(w, (struct slice){(const uint8_t *)name, strlen(name)});
     }
     DRIVERS_EACH(all->drivers, lends, row->lends(own, w));

@@ -113,7 +113,7 @@ static void devices(struct metrics *m, const struct work_parts *p)
                      LABEL("device", p->devices->device[i].name));
     metrics_family(m, "mycel_device_busy_ratio", "gauge", "Part of the time lately that the device computed.");
     for (uint32_t i = 0; i < p->devices->count; i++)
-        metrics_with(m, "mycel_device_busy_ratio", p->devices->device[i].busy,
+        metrics_with(m, "mycel_device_busy_ratio", device_busy(&p->devices->device[i]),
                      LABEL("device", p->devices->device[i].name));
 }
 

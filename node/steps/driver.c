@@ -282,6 +282,7 @@ const struct driver steps_driver = {
     .cancelled = callers_cancel,
     .detached = callers_detach,
     .status = status,
+    .list_work = loops_list,
     .shards = views_shards,
     .find_flows = views_find_tree,
     .flows = views_tree,

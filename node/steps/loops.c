@@ -1,10 +1,9 @@
 #include "node/steps/loops.h"
 
-#include <fcntl.h>
+#include <endian.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "core/json_values.h"
 #include "core/text.h"
@@ -14,10 +13,12 @@
 #include "node/control/control_server.h"
 #include "node/control/names.h"
 #include "node/home/self.h"
+#include "node/look/work_list.h"
 #include "node/protocol.h"
+#include "node/runtime.h"
 #include "node/steps/stepping.h"
 
-enum { SPANS = 512, FAILURES = 8, COMMAND_SIZE = 200, LOG_SIZE = 2048, TOTAL_MAX = 16 << 10, PREVIEW = 200 };
+enum { SPANS = 512, FAILURES = 8, LOG_SIZE = 2048, TOTAL_MAX = 16 << 10, PREVIEW = 200 };
 
 struct loop_span {
     struct core_id member;
@@ -37,7 +38,7 @@ struct loop {
     uint64_t connection, created_s;
     uint64_t steps, failed, spans;  // so far; the last two count round their rings
     bool ended, cancelled;
-    char command[COMMAND_SIZE];
+    char command[WORK_TITLE_SIZE];
     struct loop_span span[SPANS];
     struct loop_failure failure[FAILURES];
     size_t total_size;  // of the latest total, which is here unless it is larger than `total`
@@ -53,22 +54,6 @@ static struct loop *loop_of(const struct stepping *all, uint64_t connection)
 
 // ---- the record ----
 
-// The program's words, which every user of the machine can read, too.
-static void read_command(const struct app *app, char out[COMMAND_SIZE])
-{
-    char path[32];
-    snprintf(path, sizeof path, "/proc/%d/cmdline", app->pid);
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    const ssize_t size = fd < 0 ? -1 : read(fd, out, COMMAND_SIZE - 1);
-    if (fd >= 0) close(fd);
-    for (ssize_t i = 0; i + 1 < size; i++)
-        if ((uint8_t)out[i] < ' ') out[i] = ' ';
-    if (size <= 0) snprintf(out, COMMAND_SIZE, "%s", app->program);
-    const char *space = strchrnul(out, ' '), *slash = memrchr(out, '/', (size_t)(space - out));
-    if (slash) memmove(out, slash + 1, strlen(slash));
-    text_mend(out);
-}
-
 bool loops_begin(struct stepping *all, uint64_t connection, const struct app *app)
 {
     struct loop *l = loop_of(all, connection);
@@ -78,7 +63,9 @@ bool loops_begin(struct stepping *all, uint64_t connection, const struct app *ap
     l->next = all->loops;
     l->connection = connection;
     l->created_s = node_wall_s();
-    read_command(app, l->command);
+    work_title_of_process(app->pid, l->command);
+    if (!l->command[0]) snprintf(l->command, sizeof l->command, "%s", app->program);
+    text_mend(l->command);
     all->loops = l;
     return true;
 }
@@ -232,6 +219,76 @@ void verb_loops(void *stepping, struct session *s)
         json_array_append_new(list, loop);
     }
     session_end(s, 0, json_pack("{s:o}", "loops", list));
+}
+
+// ---- in the list of work ----
+
+static bool has_worked_lately(const struct loop *l, const struct core_id *member, uint64_t now_us)
+{
+    for (const struct loop_span *s = l->span; s < l->span + (l->spans < SPANS ? l->spans : SPANS); s++)
+        if (now_us < s->end_us + WORK_RECENT_MS * UINT64_C(1000) && id_equal(&s->member, member)) return true;
+    return false;
+}
+
+static void list_loop(const struct stepping *all, const struct loop *l, struct work_list *list)
+{
+    char cause[STEPS_WHY_SIZE + 80] = "no member lends itself to it yet", name[64];
+    const uint64_t now_us = node_clock_us(), id = htobe64(l->connection);
+    struct steps_lender m;
+    bool runs = false, has_lender = false;
+    for (uint32_t at = 0; steps_next_lender(all->machine, l->connection, &at, &m);) {
+        runs |= m.open || has_worked_lately(l, &m.id, now_us);
+        has_lender |= m.slots > 0;
+        if (m.why[0])
+            snprintf(cause, sizeof cause, "%s %s", member_name(all->parts->protocol->peer, &m.id, name), m.why);
+    }
+    work_list_add(list, &(struct work_item){.kind = WORK_OF_LOOP,
+                                            .id = {(const uint8_t *)&id, sizeof id},
+                                            .owner = &all->parts->self->key.id,
+                                            .title = l->command,
+                                            .state = runs         ? WORK_RUNNING
+                                                     : has_lender ? WORK_IDLE
+                                                                  : WORK_WAITING,
+                                            .created_s = l->created_s,
+                                            .done = l->steps,
+                                            .failed = l->failed,
+                                            .cause = has_lender ? "its program starts no step at present" : cause,
+                                            .cancel_verb = "loop_cancel",
+                                            .cancel_field = "loop"});
+    for (uint32_t at = 0; steps_next_lender(all->machine, l->connection, &at, &m);)
+        if (m.open || has_worked_lately(l, &m.id, now_us))
+            work_list_host(list, &m.id, m.open < m.slots ? m.open : m.slots);
+}
+
+static void list_loan(const struct stepping *all, const struct loan *loan, struct work_list *list)
+{
+    const uint64_t id = htobe64(loan->caller.connection);
+    uint32_t queued;
+    const uint32_t busy = work_running(all, loan, &queued);
+    const bool runs = busy || (loan->worked_ms && all->parts->rt->now_ms < loan->worked_ms + WORK_RECENT_MS);
+    if (!runs && !queued && !loan->shards) return;
+    work_list_add(list,
+                  &(struct work_item){.kind = WORK_OF_LOOP,
+                                      .id = {(const uint8_t *)&id, sizeof id},
+                                      .partial = true,
+                                      .owner = &loan->caller.leader,
+                                      .state = runs     ? WORK_RUNNING
+                                               : queued ? WORK_WAITING
+                                                        : WORK_IDLE,
+                                      .cause = queued ? "this peer has no free slot, or is starting its workers"
+                                                      : "this peer holds its shards, but computes nothing at present"});
+    if (runs) work_list_host(list, &all->parts->self->key.id, busy);
+}
+
+void loops_list(void *stepping, struct work_list *list)
+{
+    const struct stepping *all = stepping;
+    for (const struct loop *l = all->loops; l; l = l->next)
+        if (!l->ended && !l->cancelled) list_loop(all, l, list);
+    for (const struct loan *loan = all->loans; loan; loan = loan->next) {
+        const struct loop *own = loop_of(all, loan->caller.connection);
+        if (!own || !own->cancelled) list_loan(all, loan, list);
+    }
 }
 
 void verb_loop_cancel(void *stepping, struct session *s)

@@ -1,6 +1,6 @@
-// Loops of steps, for the browser page: the recent past of each connection whose steps this peer leads. Only the leader
-// knows a loop, and only in memory, until LOOPS_KEPT newer ones have ended. A step costs it no allocation. Loop's
-// thread.
+// Loops of steps, for the list of work and the browser page: the recent past of each connection whose steps this peer
+// leads. Only the leader knows a loop, and only in memory, until LOOPS_KEPT newer ones have ended. A step costs it no
+// allocation. Loop's thread.
 #ifndef NODE_STEPS_LOOPS_H
 #define NODE_STEPS_LOOPS_H
 
@@ -9,6 +9,7 @@
 struct app;
 struct session;
 struct stepping;
+struct work_list;
 
 enum { LOOPS_KEPT = 16 };
 
@@ -19,6 +20,7 @@ void loops_done(struct stepping *all, const struct steps_effect *e);
 void loops_detach(struct stepping *all, uint64_t connection);
 void loops_close(struct stepping *all);
 
+void loops_list(void *stepping, struct work_list *list);  // its own loops, and those whose shards it holds
 void verb_loops(void *stepping, struct session *s);
 void verb_loop_cancel(void *stepping, struct session *s);
 

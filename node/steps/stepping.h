@@ -55,10 +55,11 @@ struct loan {
     struct stepping *all;
     struct steps_caller caller;
     struct holding *holdings;
-    uint64_t bytes;   // of its shards, also of those that are arriving, ..
-    uint32_t shards;  // .. and their number
-    bool is_lent;     // at its beginning the owner lent to the caller's tasks
-    uint64_t offers;  // bitmap of the slots of those that it has used
+    uint64_t bytes;      // of its shards, also of those that are arriving, ..
+    uint32_t shards;     // .. and their number
+    bool is_lent;        // at its beginning the owner lent to the caller's tasks
+    uint64_t offers;     // bitmap of the slots of those that it has used
+    uint64_t worked_ms;  // when its latest work ended
 };
 
 struct stepping {
@@ -177,6 +178,8 @@ void work_head_write(struct writer *w, const struct work_head *h);
 void work_begin(struct stepping *all, const struct steps_effect *e);
 void work_stop(struct stepping *all, const struct loan *l, uint64_t ticket);  // as pulls_stop
 void work_turn(struct stepping *all);  // wakes the kinds, and ends the works that are done
+// The loan's shards that workers are computing; `queued` gets those that wait for one.
+uint32_t work_running(const struct stepping *all, const struct loan *l, uint32_t *queued);
 uint64_t work_next_ms(const struct stepping *all);
 extern const struct step_kind place_step_kind, gather_step_kind;
 

@@ -478,6 +478,7 @@ static void work_end(struct stepping *all, struct work **at)
 {
     struct work *w = *at;
     *at = w->next;
+    w->loan->worked_ms = all->parts->rt->now_ms;
     all->kinds[w->kind]->end(all->states[w->kind], &w->seen);
     work_free(w);
 }
@@ -505,6 +506,17 @@ void work_turn(struct stepping *all)
         else
             work_end(all, at);
     }
+}
+
+uint32_t work_running(const struct stepping *all, const struct loan *l, uint32_t *queued)
+{
+    uint32_t count = *queued = 0;
+    for (const struct work *w = all->works; w; w = w->next) {
+        if (w->loan != l) continue;
+        count += w->open - w->queued;
+        *queued += w->queued;
+    }
+    return count;
 }
 
 uint64_t work_next_ms(const struct stepping *all)

@@ -12,7 +12,9 @@
 #include "node/task/live_output.h"
 #include "node/task/lost_inputs.h"
 #include "node/task/total/map_tree.h"
+#include "node/task/task_rows.h"
 #include "node/task/tasks.h"
+#include "node/task/workers/warm_calls.h"
 #include "node/task/reach.h"
 #include "node/task/timeline.h"
 #include "node/task/verbs_task.h"
@@ -33,6 +35,7 @@ static void cancel(void *own, struct session *s) { verb_task_cancel(own, s); }
 static void taken(void *own, struct session *s) { verb_task_taken(own, s); }
 static void drain(void *own, struct session *s) { session_end(s, 0, json_pack("{s:i}", "parts", tasks_drain(own))); }
 static void worker_open(void *own, struct session *s) { verb_worker_open(own, s); }
+static void calls_queued(void *own, struct session *s) { verb_calls_queued(own, s); }
 static void film_frame(void *own, struct session *s) { verb_film_frame(*((struct tasks *)own)->http, s); }
 
 static void start(void *own) { tasks_open(own); }
@@ -51,6 +54,7 @@ static void second(void *own)
     tasks_sweep(own);
     lost_inputs_second(own);
     task_after_second(own);
+    task_rows_second(own);
     tasks_cancel_failed(own);
 }
 static bool news(void *own) { return tasks_have_news(own); }
@@ -96,6 +100,7 @@ static const struct driver_verb verbs[] = {
     {"task_taken", taken},
     {"task_drain", drain},
     {"worker_open", worker_open},
+    {"calls_queued", calls_queued},
     {"film_frame", film_frame},
     {0},
 };
@@ -126,6 +131,12 @@ static void status(void *own, json_t *status)
     json_object_set_new(status, "tasks", tasks_going_on_json(own));
     json_object_set_new(status, "lending", tasks_lending_json(own));
     json_object_set_new(status, "warm_workers", warm_workers_json(own));
+}
+
+static void list_work(void *own, struct work_list *l)
+{
+    task_rows_list(own, l);
+    warm_calls_list(own, l);
 }
 
 static void checks(void *own, struct checks *c)
@@ -210,6 +221,7 @@ const struct driver map_driver = {
     .news = news,
     .lending = lending,
     .status = status,
+    .list_work = list_work,
     .metrics = metrics,
     .checks = checks,
     .lends = lends,

@@ -261,66 +261,74 @@ static bool are_older(const struct job *job)
     return false;
 }
 
-// Reports why nothing goes on: no member lends itself, those that do lack something, or the members with the results
-// are gone. If they lack the program and no person reads that, it becomes an error after a while: false.
-static bool tell_wait(struct following *f, struct session *s, const struct job *job, bool all_told, uint64_t now_ms)
+// No member lends itself, or those that do lack something.
+bool task_lacks_workers(const struct tasks *all, const struct job *job, struct task_wait *wait)
 {
     struct task_worker_status w, one = {0};
     struct task_status status;
-    char name[64], names[LACKING_SIZE], cause[WAIT_SIZE], remedy[WAIT_SIZE], id[2 * CORE_HASH_SIZE + 1];
+    char name[64], names[LACKING_SIZE], *cause = wait->cause, *remedy = wait->remedy;
     uint32_t workers = 0;
+    _Static_assert(sizeof wait->cause == WAIT_SIZE && sizeof wait->remedy == WAIT_SIZE, "both are written whole");
     task_status(job, &status);
     for (uint32_t i = 0; task_worker_at(job, i, &w); i++) {
         workers += w.alive && w.slots;
         if (w.alive && w.why[0]) one = w;
     }
-    if (!f->work_ms || (all_told && workers >= status.spec->replicas)) f->work_ms = now_ms;
-    if (now_ms < f->work_ms + PATIENCE_MS) return true;
+    if (workers >= status.spec->replicas) return false;
     const bool wants = !workers && one.why && one.why[0] && task_spec_has_needs(status.spec);
     const bool kernel = !workers && one.why && one.why[0] && task_spec_is_kernel(status.spec);
-    const char *peer = "", *lacking = workers ? "" : who_lacks(f->all, job, names);
-    hex_encode(id, job->run.bytes, CORE_HASH_SIZE);
-    snprintf(remedy, sizeof remedy, "let some peers accept tasks with 'mycel lend tasks'");
-    if (!all_told) {
-        snprintf(cause, sizeof cause, "the peers with the results are offline");
-        snprintf(remedy, sizeof remedy, "wait until they are back");
-    } else if (lacking[0] && are_older(job)) {
-        snprintf(cause, sizeof cause, "the lending peers run a mycel that doesn't support this task: %s", lacking);
-        snprintf(remedy, sizeof remedy, "upgrade it there");
+    const char *lacking = workers ? "" : who_lacks(all, job, names);
+    *wait = (struct task_wait){.remedy = "let some peers accept tasks with 'mycel lend tasks'",
+                               .lasts = lacking[0] || wants || kernel};
+    if (lacking[0] && are_older(job)) {
+        snprintf(cause, WAIT_SIZE, "the lending peers run a mycel that doesn't support this task: %s", lacking);
+        snprintf(remedy, WAIT_SIZE, "upgrade it there");
     } else if (lacking[0]) {
-        snprintf(cause, sizeof cause, "no peer that accepts tasks has '%.80s': %s",
+        snprintf(cause, WAIT_SIZE, "no peer that accepts tasks has '%.80s': %s",
                  (const char *)status.spec->program.data, lacking);
         text_mend(cause);
-        snprintf(remedy, sizeof remedy, "install it there, under /usr");
+        snprintf(remedy, WAIT_SIZE, "install it there, under /usr");
     } else if (kernel) {
-        who_lends_too_little(f->all, job, "no peer can run the kernel", cause);
-        snprintf(remedy, sizeof remedy,
+        who_lends_too_little(all, job, "no peer can run the kernel", cause);
+        snprintf(remedy, WAIT_SIZE,
                  "lend more by 'mycel lend tasks', a GPU with --lend-gpu; or use your own GPU with --here --on gpu");
     } else if (wants && !task_reach_is_empty(&status.spec->tail.reach)) {
-        who_lends_too_little(f->all, job, "no peer has what a part needs", cause);
-        snprintf(remedy, sizeof remedy, "lend it by 'mycel lend tasks --lend-folder DIR[:rw] --lend-network'");
+        who_lends_too_little(all, job, "no peer has what a part needs", cause);
+        snprintf(remedy, WAIT_SIZE, "lend it by 'mycel lend tasks --lend-folder DIR[:rw] --lend-network'");
     } else if (wants) {
-        who_lends_too_little(f->all, job, "no peer lends enough for a part", cause);
-        snprintf(remedy, sizeof remedy, "ask for less, or lend more by 'mycel lend tasks --lend-share PERCENT'");
+        who_lends_too_little(all, job, "no peer lends enough for a part", cause);
+        snprintf(remedy, WAIT_SIZE, "ask for less, or lend more by 'mycel lend tasks --lend-share PERCENT'");
     } else if (one.why && one.why[0]) {
-        peer = member_name(f->all->protocol->peer, &one.id, name);
-        snprintf(cause, sizeof cause, "%s", one.why);
-        snprintf(remedy, sizeof remedy, "let another peer accept tasks with 'mycel lend tasks'");
+        snprintf(wait->peer, sizeof wait->peer, "%s", member_name(all->protocol->peer, &one.id, name));
+        snprintf(cause, WAIT_SIZE, "%s", one.why);
+        snprintf(remedy, WAIT_SIZE, "let another peer accept tasks with 'mycel lend tasks'");
     } else {
-        snprintf(cause, sizeof cause, "%s",
+        snprintf(cause, WAIT_SIZE, "%s",
                  workers ? "--replicas 2 needs two peers that accept tasks, and there is one"
                          : "no peer accepts tasks");
     }
-    if (all_told && (lacking[0] || wants || kernel) && f->unattended && now_ms >= f->work_ms + UNATTENDED_MS) {
-        session_fail(s, CORE_ERR_REFUSED, remedy, "%s", cause);
+    return true;
+}
+
+// Reports why nothing goes on: workers are lacking, or the members with the results are gone. If the lack lasts and no
+// person reads that, it becomes an error after a while: false.
+static bool tell_wait(struct following *f, struct session *s, const struct job *job, bool all_told, uint64_t now_ms)
+{
+    struct task_wait wait = {.cause = "the peers with the results are offline", .remedy = "wait until they are back"};
+    char id[2 * CORE_HASH_SIZE + 1];
+    if ((all_told && !task_lacks_workers(f->all, job, &wait)) || !f->work_ms) f->work_ms = now_ms;
+    if (now_ms < f->work_ms + PATIENCE_MS) return true;
+    if (wait.lasts && f->unattended && now_ms >= f->work_ms + UNATTENDED_MS) {
+        session_fail(s, CORE_ERR_REFUSED, wait.remedy, "%s", wait.cause);
         return false;
     }
-    if (strcmp(cause, f->waited) == 0) return true;
-    snprintf(f->waited, sizeof f->waited, "%s", cause);
-    const size_t used = strlen(remedy);
+    if (strcmp(wait.cause, f->waited) == 0) return true;
+    snprintf(f->waited, sizeof f->waited, "%s", wait.cause);
+    const size_t used = strlen(wait.remedy);
+    hex_encode(id, job->run.bytes, CORE_HASH_SIZE);
     if (task_made_here(f->all, job))
-        snprintf(remedy + used, sizeof remedy - used, ", or end it by 'mycel task cancel %.8s'", id);
-    session_wait(s, peer, cause, remedy);
+        snprintf(wait.remedy + used, sizeof wait.remedy - used, ", or end it by 'mycel task cancel %.8s'", id);
+    session_wait(s, wait.peer, wait.cause, wait.remedy);
     return true;
 }
 

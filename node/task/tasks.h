@@ -54,6 +54,7 @@ struct task_part {
     bool given_back;       // cancelled because this peer rests: the task is told
     bool stopped;          // .. or because the task has asked for that
     _Atomic bool warned;   // its task was cancelled: it gets SIGTERM, and its output stays for a while (PART_CANCELLED)
+    bool waits;            // the task was told TASK_WAITS
     bool reuses;           // it may run in the sandbox of the part before
     bool may_lack_object;  // if it leaves nothing
     bool links;            // symbolic links in its output become files
@@ -160,8 +161,9 @@ struct tasks {
     uint32_t folders;             // number of folders created
     uint64_t drains_ms;           // until then no part begins
     uint64_t look_ms, second_ms, sweep_ms;
-    uint32_t followers;  // number of sessions that follow results
-    uint64_t reported;   // number of results at the last report
+    uint64_t used_ms, read_ms;  // processor time of its programs, and when that was read (task_rows.h)
+    uint32_t followers;         // number of sessions that follow results
+    uint64_t reported;          // number of results at the last report
 };
 
 // Deletes the data of tasks that were running when this peer stopped.

@@ -65,12 +65,12 @@ static int64_t column_ms(const struct timeline *t)
 
 static void place(void *context, const struct task_span *span)
 {
-    static const char *const states[] = {"running", "done", "failed"};
+    static const char *const states[] = {"running", "done", "failed", "waiting"};
     struct timeline *t = context;
     struct host *h = host_of(t, &span->worker);
     const int64_t at_ms = span->began_ms - t->from_ms, took_ms = (int64_t)span->took_ms;
     if (!h) return;
-    h->parts += span->state != TASK_SPAN_RUNNING;
+    h->parts += span->state == TASK_SPAN_DONE || span->state == TASK_SPAN_FAILED;
     const bool has_bar = t->spans <= BARS_MAX || (span->state != TASK_SPAN_DONE && t->bars < BARS_MAX);
     t->bars += has_bar;
     if (has_bar)

@@ -91,6 +91,13 @@ static void program_line(const struct task_spec *spec, uint32_t parts, char out[
     text_mend(out);
 }
 
+void task_title(const struct task_spec *spec, uint32_t parts, char *out, size_t size)
+{
+    char line[PROGRAM_LINE];
+    program_line(spec, parts, line);
+    snprintf(out, size, "%s", line);
+}
+
 json_t *task_workers_json(const struct tasks *all, const struct job *job)
 {
     json_t *list = json_array();

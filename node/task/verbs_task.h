@@ -60,4 +60,16 @@ const struct job *task_after_awaited(const struct tasks *all, const struct job *
 // The reason why the task can never begin; NULL: there is none, or another peer made it.
 const char *task_after_failure(const struct tasks *all, const struct job *job, char text[TASK_FAILURE_SIZE]);
 
+// The command as a user would type it, in one line.
+void task_title(const struct task_spec *spec, uint32_t parts, char *out, size_t size);
+
+struct task_wait {
+    char peer[64];  // the subject of `cause`; "": it is a whole clause
+    char cause[400], remedy[400];
+    bool lasts;  // workers lack the program or what a part needs, which won't change by itself
+};
+
+// True if too few members can work on the task; `wait` then says why.
+bool task_lacks_workers(const struct tasks *all, const struct job *job, struct task_wait *wait);
+
 #endif

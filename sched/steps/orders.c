@@ -164,6 +164,19 @@ bool steps_next_edge(const struct steps *s, uint32_t *at, struct steps_edge *edg
     return false;
 }
 
+bool steps_next_lender(const struct steps *s, uint64_t connection, uint32_t *at, struct steps_lender *lender)
+{
+    const struct connection *c = s->connections;
+    while (c && c->caller.connection != connection) c = c->next;
+    while (c && *at < c->lender_count && c->lenders[*at].state == LENDER_UNUSED) ++*at;
+    if (!c || *at >= c->lender_count) return false;
+    const struct lender *l = &c->lenders[*at];
+    *lender = (struct steps_lender){l->member.id, 0, lender_is_ready(c, *at) ? l->terms.slots : 0, l->terms.why};
+    for (const struct step *step = c->steps; step; step = step->next) lender->open += step->lenders[*at].open;
+    ++*at;
+    return true;
+}
+
 // ---- writing an order ----
 
 struct writing {

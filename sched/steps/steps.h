@@ -149,6 +149,17 @@ struct steps_edge {
 // Iterates over that tree, for `mycel map`; `*at` starts as 0. False: there are no more edges.
 bool steps_next_edge(const struct steps *s, uint32_t *at, struct steps_edge *edge);
 
+// A member that a connection has asked to lend.
+struct steps_lender {
+    struct core_id id;
+    uint32_t open;    // shards of running steps that it has yet to answer
+    uint32_t slots;   // that it lends
+    const char *why;  // its reason for lending none, or ""
+};
+
+// Iterates over a connection's lenders; `*at` starts as 0. False: there are no more.
+bool steps_next_lender(const struct steps *s, uint64_t connection, uint32_t *at, struct steps_lender *lender);
+
 // ---- effects ----
 
 enum steps_outcome {

@@ -70,12 +70,13 @@ static int rewrite(const struct call *call, const char *path, const char *const 
 
 int lab_conf_keep(const struct call *call, unsigned count)
 {
-    static const char *const limits[] = {"cpus", "memory", "gpus", "share"}, *const http[] = {"http"};
-    const char *values[4];
+    static const char *const limits[] = {"cpus", "memory", "gpus", "share", "lend"}, *const http[] = {"http"};
+    enum { LIMITS = sizeof limits / sizeof *limits };
+    const char *values[LIMITS];
     char path[PATH_SIZE], port[16];
     bool any = false;
     int status = 0;
-    for (size_t i = 0; i < 4; i++) {
+    for (size_t i = 0; i < LIMITS; i++) {
         values[i] = args_text(&call->args, limits[i], NULL);
         any = any || values[i];
     }
@@ -86,7 +87,7 @@ int lab_conf_keep(const struct call *call, unsigned count)
         return core_error_exit(CORE_ERR_USAGE);
     }
     path_of(path, call->home, 0, any);
-    if (any) status = rewrite(call, path, limits, values, 4);
+    if (any) status = rewrite(call, path, limits, values, LIMITS);
     for (unsigned k = 1; status == 0 && args_has(&call->args, "http") && k <= count; k++) {
         snprintf(port, sizeof port, "%llu", (unsigned long long)(first ? first + k - 1 : 0));
         values[0] = port;

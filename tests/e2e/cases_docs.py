@@ -195,6 +195,8 @@ def document(path):
                 print(f"     {path}:{block.line} NOT RUN: {block.why_not}", flush=True)
         if any(b.why_not is None for b in shell):
             scene = Scene(world, path)
+            if path == "docs/tutorial.md":  # its reader may have made the README's peer
+                scene.run(Block(0, "sh", "mycel init garden && mycel up --detach"))
             for block in shell:
                 if block.why_not is None:
                     scene.run(block)

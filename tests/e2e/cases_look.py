@@ -187,7 +187,7 @@ def top_on_a_terminal(world):
     top = Terminal(first, "top")
     top.shows("healthy")
     top.shows("p2")
-    for key, what in (("2", "ADDRESS"), ("3", "BUSY"), ("4", "no runs yet"), ("5", "looking at p1"), ("?", "the next tab")):
+    for key, what in (("2", "ADDRESS"), ("3", "BUSY"), ("4", "no work at present"), ("5", "looking at p1"), ("?", "the next tab")):
         top.press(key)
         top.shows(what)
     top.resize(10, 20)
@@ -318,7 +318,7 @@ def strangers_names(world):
             safe(text.out + text.err, " ".join(words), columns)
         top = Terminal(first, "top")
         top.shows("healthy")
-        for key, what in (("2", "ADDRESS"), ("3", "BUSY"), ("4", "no runs yet"), ("5", "looking at")):
+        for key, what in (("2", "ADDRESS"), ("3", "BUSY"), ("4", "no work at present"), ("5", "looking at")):
             top.press(key)
             top.shows(what)
         top.press("q")

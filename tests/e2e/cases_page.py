@@ -185,10 +185,10 @@ def page_is_one_file(world):
 def page_refuses(world):
     """A foreign Host, other methods, other paths and bytes that are no request are told so; the peer goes on."""
     mesh, port = with_page(world)
-    for host in ("evil.example", f"evil.example:{port}", "127.0.0.1", f"127.0.0.1:{port + 1}", f"localhost:{port}.evil.example"):
+    for host in ("evil.example", f"evil.example:{port}", f"evil.example:{port + 1}", "127.0.0.1:0", f"localhost:{port}.evil.example"):
         for path in ("/", "/api/v1/status", "/metrics", "/healthz"):
             equal(get(port, path, Host=host).status, 403, f"{path} for {host}")
-    for host in (f"localhost:{port}", f"127.0.0.1:{port}", f"[::1]:{port}"):
+    for host in (f"localhost:{port}", f"127.0.0.1:{port}", f"[::1]:{port}", f"127.0.0.1:{port + 1}", "127.0.0.1"):  # the last two: tunnels
         equal(get(port, "/healthz", Host=host).status, 200, host)
     expect(raw(port, b"GET / HTTP/1.1\r\n\r\n").split(b"\r\n")[0].split()[1] in (b"400", b"403"), "no Host at all")
     for method in ("POST", "PUT", "DELETE", "OPTIONS", "PATCH"):

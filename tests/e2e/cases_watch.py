@@ -111,7 +111,7 @@ def groups_in_top(world: World) -> None:
     ben = world.member("ben", anna)
     text = "import sys, mycel\nteam = mycel.connect().group('flowers')\nsys.stdin.read()"
     with subprocess.Popen([sys.executable, "-c", text], env=environment(world, ben), stdin=subprocess.PIPE):
-        until(lambda: re.search(r"running +flowers +1 +0 +1\n", anna.run("top", "--once").out), "top lists the group")
+        until(lambda: re.search(r"\ngroup +\w{8} +running +ben +1 +flowers\n +on ben \(1\)\n", anna.run("top", "--once").out), "top lists the group")
 
 
 @case

@@ -289,6 +289,9 @@ enum core_err args_check_value(char error[ARGS_ERROR_SIZE], const char *shown, c
     case FLAG_CHOICE:
         if (choice_allowed(flag->value, value)) return CORE_ERR_OK;
         return args_refuse(error, "%s %.60s is not one of %s", shown, value, flag->value);
+    case FLAG_YES_NO:
+        if (choice_allowed("yes|no", value)) return CORE_ERR_OK;
+        return args_refuse(error, "%s %.60s is not one of yes|no", shown, value);
     }
     return CORE_ERR_FAILED;
 }
@@ -312,7 +315,7 @@ static enum core_err set_flag(struct args *args, const struct flag *flag, const 
         return CORE_ERR_OK;
     }
     if (args->set_count == ARGS_SET_MAX) return args_refuse(args->error, "more than %d flags", ARGS_SET_MAX);
-    if (!flag->repeat && flag->kind != FLAG_SWITCH && args_has(args, flag->name))
+    if (!flag->repeat && flag->kind != FLAG_SWITCH && flag->kind != FLAG_YES_NO && args_has(args, flag->name))
         return args_refuse(args->error, "--%s is given twice; give it once", flag->name);
     char shown[NEAREST_WORD_MAX + 3];
     snprintf(shown, sizeof shown, "--%s", flag->name);
@@ -340,6 +343,8 @@ static enum core_err parse_flag(struct args *args, const struct command_table *t
     const char *name = is_long ? given + 2 : given + 1;
     size_t length = is_long ? strcspn(name, "=") : 1;
     const struct flag *flag = find_flag(table, args->command, name, length, is_long ? 0 : name[0]);
+    const struct flag *network = args_flag(table, args->command, "lend-network");
+    if (network && is_long && strcmp(name, "no-network") == 0) return set_flag(args, network, "no");
     if (!flag) return unknown_flag(args, table, given);
     const char *inside = name[length] == '=' && is_long ? name + length + 1 : NULL;
     if (!is_long && name[1] != '\0') inside = name + 1;  // -c5
@@ -349,6 +354,8 @@ static enum core_err parse_flag(struct args *args, const struct command_table *t
         return set_flag(args, flag, "");
     }
     if (inside) return set_flag(args, flag, inside);
+    if (flag->kind == FLAG_YES_NO && (*i + 1 >= argc || !choice_allowed("yes|no", argv[*i + 1])))
+        return set_flag(args, flag, "yes");
     if (*i + 1 >= argc)
         return args_refuse(args->error, "--%s needs a value: --%s %s", flag->name, flag->name, flag->value);
     return set_flag(args, flag, argv[++*i]);

@@ -27,6 +27,7 @@ enum flag_kind {
     FLAG_SIZE,      // 4GB, 512MB, 2GiB: bytes
     FLAG_SHARE,     // a whole number of percent, 1 to 100; the sign may be left out
     FLAG_CHOICE,    // one of the choices in `value`, separated by '|'
+    FLAG_YES_NO,    // yes or no; yes may be left out
 };
 
 struct flag {

@@ -116,7 +116,7 @@ int client_no_daemon(struct call *call)
     else if (access(key, F_OK) != 0)
         output_error(&call->out, "NO_DAEMON",
                      "no peer found in %s; 'mycel init NAME' starts a mesh, 'mycel join TOKEN' joins one, 'mycel lab "
-                     "up 4' tries one here",
+                     "up 4 --lend tasks' tries one here",
                      call->home);
     else if (home_process_is_starved(home_holder(call->home)))
         say_starved(call, "NO_DAEMON");

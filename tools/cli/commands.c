@@ -123,6 +123,11 @@ static const struct command commands[] = {
      "for example with another --listen, and need no new token. A member that has lost the others, since their "
      "addresses changed, finds them by a new token or by --sponsor, also while its peer runs.",
      command_join},
+    {"rename", NULL, "NAME", 1, 1, false, FLAGS(rename_flags), "give this peer another name",
+     "Stop the peer first. It keeps its key, and so its role, its data and what others have permitted it. Names are "
+     "certified: a founder does that itself, a cluster's member needs --cluster, and any other member needs --token "
+     "with a new invitation.",
+     command_rename},
     {"leave", NULL, "", 0, 0, false, NULL, 0, "take this peer out of the mesh",
      "The peer finishes its round, hands over, tells the others and stops. They replace its copies and no longer wait "
      "for it. It doesn't start at login any more. Its home stays on disk: 'mycel up' brings it back; delete the home "
@@ -190,10 +195,10 @@ static const struct command commands[] = {
      "Peers are drawn within their hosts and sites; distances show round-trip times. Members that don't report "
      "their links within a second are paler. The same snapshot gives the same picture.",
      command_map},
-    {"open", NULL, "", 0, 0, false, FLAGS(open_flags), "use mycel in your browser",
+    {"open", NULL, "[ID]", 0, 1, false, FLAGS(open_flags), "use mycel in your browser",
      "Chat, train models, invite friends, download models, and watch the mesh. The page works only on this "
      "machine and only for you, and does what the commands do (docs/open.md). Ctrl-C closes it; so do 15 minutes "
-     "without use.",
+     "without use. With an ID, it opens at that task.",
      command_open},
     {"council", NULL, "", 0, 0, false, NULL, 0, "proposals and votes of the mesh's members", NULL, command_council_ls},
     {"council", "propose", "WHAT OF", 1, 2, false, FLAGS(propose_flags), "make a proposal to all members",
@@ -348,7 +353,7 @@ static const struct command commands[] = {
 };
 
 static const struct command_group groups[] = {
-    {"Start or join a mesh", "open init invite join up down leave cluster mine lend conf"},
+    {"Start or join a mesh", "open init invite join up down rename leave cluster mine lend conf"},
     {"Inspect it", "status doctor peers ping top map hw logs trace"},
     {"Train language models", "train runs data model record"},
     {"Use language models", "chat generate serve"},

@@ -103,6 +103,10 @@ static const struct flag cluster_run_flags[] = {
      "Their homes stay, and 'cluster up' starts them again. Without hosts it takes all of 'cluster up'; hosts that "   \
      "you name are taken off that list.",                                                                              \
      command_cluster_down},                                                                                            \
+    {"cluster", "ls", "", 0, 0, false, NULL, 0, "list your clusters and their hosts",                                  \
+     "Lists the clusters that you have founded or joined as this user, and the hosts of 'cluster up'. It asks no "     \
+     "host; 'mycel status --all' on a member shows their health.",                                                     \
+     command_cluster_ls},                                                                                              \
     {"cluster", "run", "", 0, 0, true, FLAGS(cluster_run_flags), "run a command in a batch job, with a peer per task", \
      "Start it for every task, by srun or mpirun: srun mycel cluster run -- mycel train --data corpus/\n"              \
      "Rank 0 waits for the job's ephemeral peers and runs the command. Then all end with its exit status. Without "    \

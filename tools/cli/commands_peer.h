@@ -52,9 +52,9 @@
         {"lend-to", 0, FLAG_TEXT, "WHOM", "a member, or founder, sponsor; repeatable (all)", true},                 \
         {"lend-share", 0, FLAG_SHARE, "PERCENT", "share of limits for others' programs " USUAL(LEND_SHARE_PERCENT), \
          false},                                                                                                    \
-        {"lend-gpu", 0, FLAG_SWITCH, NULL, "let others' programs use the GPUs (docs/tasks.md)", false},             \
+        {"lend-gpu", 0, FLAG_YES_NO, "[yes|no]", "let others' programs use the GPUs (docs/tasks.md)", false},       \
         {"lend-folder", 0, FLAG_TEXT, "DIR[:rw]", "show a folder to others' programs; repeatable", true},           \
-        {"lend-network", 0, FLAG_SWITCH, NULL, "let others' programs use the network", false},                      \
+        {"lend-network", 0, FLAG_YES_NO, "[yes|no]", "let others' programs use the network", false},                \
         {"trust", 0, FLAG_CHOICE, "lasting|none", "members whose objects Python unpickles (none)", false},          \
     {                                                                                                               \
         "when", 0, FLAG_CHOICE, "always|idle", "when others' tasks may start (always)", false                       \
@@ -62,12 +62,12 @@
 
 // The same for a running peer.
 static const struct flag lend_flags[] = {
+    {"lend", 0, FLAG_CHOICE, "models|tasks|render|tasks,render|none", "the same as the first argument", false},
     {"lend-to", 0, FLAG_TEXT, "WHOM", "a member, or founder, sponsor; repeatable (all)", true},
     {"lend-share", 0, FLAG_SHARE, "PERCENT", "share of this peer's limits for others' programs", false},
-    {"lend-gpu", 0, FLAG_CHOICE, "yes|no", "let others' programs use the GPUs", false},
+    {"lend-gpu", 0, FLAG_YES_NO, "[yes|no]", "let others' programs use the GPUs", false},
     {"lend-folder", 0, FLAG_TEXT, "DIR[:rw]", "folders that they see, or none; repeatable", true},
-    {"lend-network", 0, FLAG_SWITCH, NULL, "let them use the network", false},
-    {"no-network", 0, FLAG_SWITCH, NULL, "take the network back", false},
+    {"lend-network", 0, FLAG_YES_NO, "[yes|no]", "let them use the network; no: also --no-network", false},
     {"when", 0, FLAG_CHOICE, "always|idle", "when others' tasks may start", false},
     {"cpus", 0, FLAG_COUNT, "N", "CPUs to compute with", false},
     {"memory", 0, FLAG_SIZE, "SIZE", "memory limit: 4GB", false},
@@ -176,7 +176,13 @@ static const struct flag ping_flags[] = {
     {"all", 0, FLAG_SWITCH, NULL, "print the round trips that all members know", false},
 };
 
+static const struct flag rename_flags[] = {
+    {"token", 0, FLAG_TEXT, "TOKEN", "an invitation to this mesh; - is stdin", false},
+    {"cluster", 0, FLAG_FILE, "FILE", "the file of this peer's cluster; - is stdin", false},
+};
+
 static const struct flag logs_flags[] = {
+    {"follow", 'f', FLAG_SWITCH, NULL, "go on printing new lines, until Ctrl-C", false},
     {"lines", 'n', FLAG_COUNT, "N", "number of lines " USUAL(LOG_LINES), false},
 };
 

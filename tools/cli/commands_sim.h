@@ -24,6 +24,7 @@ static const struct flag hosts_list_flags[] = {
 
 static const struct flag lab_up_flags[] = {
     LIMITS,
+    {"lend", 0, FLAG_CHOICE, "models|tasks|render|tasks,render|none", "what each peer lends (models)", false},
     {"http", 0, FLAG_NUMBER, "PORT", "live page of peer K at PORT + K - 1", false},
     {"hosts", 0, FLAG_COUNT, "H", "spread the peers over H network namespaces (none)", false},
     LIMIT_FLAGS,

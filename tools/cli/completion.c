@@ -63,7 +63,7 @@ static void case_of(FILE *file, const struct command_table *t, const char *key, 
 static void value_case(FILE *file, const char *key, const struct command *c, const struct flag *flag)
 {
     char offers[COMPLETIONS_SIZE];
-    if (flag->kind == FLAG_SWITCH) return;
+    if (flag->kind == FLAG_SWITCH || flag->kind == FLAG_YES_NO) return;
     completions_of(c, flag, offers);
     fprintf(file, "    \"%s --%s\") value=1 words=\"", key, flag->name);
     if (flag->kind == FLAG_CHOICE) choices(file, flag);
@@ -142,7 +142,7 @@ static void fish_flag(FILE *file, const struct command *c, const struct flag *fl
         fputs(" -xa '", file);
         choices(file, flag);
         fputc('\'', file);
-    } else if (flag->kind != FLAG_SWITCH) {
+    } else if (flag->kind != FLAG_SWITCH && flag->kind != FLAG_YES_NO) {
         fputs(completions_files(c, flag) ? " -rF" : " -x", file);
         fish_offers(file, c, flag);
     }

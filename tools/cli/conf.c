@@ -80,7 +80,7 @@ static enum core_err check_key(const char *where, const struct flag *key, const 
     if (!*value) return CORE_ERR_OK;
     if (strcmp(shown(safe, value), value) != 0 && strlen(value) < sizeof safe)
         return args_refuse(error, "%s '%s' contains bytes that aren't plain text; write it again", label, safe);
-    if (key->kind != FLAG_SWITCH) return args_check_value(error, label, key, value);
+    if (key->kind != FLAG_SWITCH && key->kind != FLAG_YES_NO) return args_check_value(error, label, key, value);
     if (strcmp(value, "yes") == 0 || strcmp(value, "no") == 0) return CORE_ERR_OK;
     return args_refuse(error, "%s '%s' is neither yes nor no", label, safe);
 }
@@ -271,7 +271,7 @@ enum core_err conf_apply(const struct conf *conf, const struct command_table *ta
         const struct conf_line *line;
         for (size_t n = 0; (line = conf_of(conf, conf->keys[i], n)); n++) {
             bool is_switch = flag->kind == FLAG_SWITCH;
-            if (is_switch && strcmp(line->value, "yes") != 0) continue;
+            if ((is_switch || flag->kind == FLAG_YES_NO) && strcmp(line->value, "yes") != 0) continue;
             args->from_conf = true;
             if (args_add(args, flag, is_switch ? "" : line->value))
                 return args_refuse(args->error, "more than %d flags with those of mycel.conf; leave some out",
@@ -288,6 +288,7 @@ void conf_example(FILE *file, const struct conf *conf)
           file);
     for (size_t i = 0; i < conf->key_count; i++) {
         const struct flag *key = conf->keys[i];
-        fprintf(file, "\n# %s\n#%s = %s\n", key->about, key->name, key->kind == FLAG_SWITCH ? "yes|no" : key->value);
+        fprintf(file, "\n# %s\n#%s = %s\n", key->about, key->name,
+                key->kind == FLAG_SWITCH || key->kind == FLAG_YES_NO ? "yes|no" : key->value);
     }
 }

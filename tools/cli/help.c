@@ -81,7 +81,7 @@ void help_first_page(FILE *file, const char *mycel, const char *home, bool lives
         write_step(file, mycel, "open", "a page in your browser that begins with you");
         write_step(file, mycel, "init NAME", "start a mesh of your own");
         write_step(file, mycel, "join TOKEN --detach", "join one; a member's 'mycel invite' prints TOKEN");
-        write_step(file, mycel, "lab up 4", "try it first: four peers on this machine");
+        write_step(file, mycel, "lab up 4 --lend tasks", "try it first: four peers on this machine");
     }
     fputs("\nAll commands: mycel help\n", file);
 }
@@ -113,7 +113,7 @@ void help_overview(FILE *file, const struct command_table *table)
     }
     fputs("\nFlags of every command:\n", file);
     write_flags(file, table->common, table->common_count);
-    fputs("\nTo try it on this machine:  mycel lab up 4\n"
+    fputs("\nTo try it on this machine:  mycel lab up 4 --lend tasks\n"
           "A command's flags:          mycel help train\n",
           file);
 }

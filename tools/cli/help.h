@@ -6,7 +6,7 @@
 
 #include "tools/cli/args.h"
 
-#define HELP_SUMMARY "a gossip mesh for tasks, exact sums and shared language models"
+#define HELP_SUMMARY "a peer-to-peer runtime for tasks, GPU kernels and language models"
 
 // Output of `mycel` without arguments: a description and the next commands. They depend on whether `home` has a peer
 // (`lives`), and on the process that runs it (0: none); `mycel` is the beginning of commands for that home

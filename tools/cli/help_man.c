@@ -94,9 +94,10 @@ static void overview(FILE *file, const struct command_table *t)
 {
     heading(file, "mycel", 1, HELP_SUMMARY);
     fputs(".SH SYNOPSIS\n.B mycel\n.I COMMAND\n.RI [ ARGUMENTS ]\n.SH DESCRIPTION\n"
-          "A machine that runs mycel is a peer in a mesh of machines of different owners. The mesh trains language "
-          "models, and "
-          "anyone can replay any part of the training and compare the bits.\n.SH COMMANDS\n",
+          "mycel is a peer-to-peer runtime. Machines form a mesh without a coordinator, and run programs, Python "
+          "functions and HIP or CUDA kernels on their CPUs and GPUs. The mesh adds up the results exactly, and goes "
+          "on when peers leave or crash. The same work gives the same bits on every machine, so any member can check "
+          "another's part. Training and serving language models are built on this.\n.SH COMMANDS\n",
           file);
     for (size_t i = 0; i < t->group_count; i++) {
         const char *verbs = t->groups[i].verbs;
@@ -140,7 +141,7 @@ static void conf_page(FILE *file, const struct command_table *t)
         fputs(".TP\n.B ", file);
         escaped(file, key->name);
         fputs(" = \\fI", file);
-        escaped(file, key->kind == FLAG_SWITCH ? "yes|no" : key->value);
+        escaped(file, key->kind == FLAG_SWITCH || key->kind == FLAG_YES_NO ? "yes|no" : key->value);
         fputs("\\fR\n", file);
         escaped(file, key->about);
         fputs(key->repeat ? "; one a line\n" : "\n", file);

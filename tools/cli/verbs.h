@@ -7,6 +7,7 @@
 int command_init(struct call *call);
 int command_up(struct call *call);
 int command_join(struct call *call);
+int command_rename(struct call *call);
 int command_leave(struct call *call);
 int command_down(struct call *call);
 int command_invite(struct call *call);

@@ -4,6 +4,7 @@
 
 #include "tools/cli/call.h"
 
+int command_cluster_ls(struct call *call);
 int command_cluster_new(struct call *call);
 int command_cluster_rotate(struct call *call);
 int command_cluster_admin(struct call *call);

@@ -4,6 +4,7 @@
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 #include "tools/look/status_wait.h"
+#include "tools/look/work_text.h"
 #include "tools/council.h"
 #include "tools/look/health.h"
 
@@ -229,7 +230,7 @@ static void print_lanes(const json_t *s)
         else
             printf(" %.24s,", field_text(l, "model", ""));
         printf(" %.0f %% busy", 100 * field_number(l, "busy", 0));
-        if (doing) printf(", %s %.8s", doing, field_text(l, "run", ""));
+        if (doing) printf(", %s%s%.8s", doing, field_text(l, "run", NULL) ? " " : "", field_text(l, "run", ""));
         if (waiting > 0) printf(", %.0f waiting", waiting);
         printf("\n");
     }
@@ -265,27 +266,33 @@ static void print_served(const json_t *served, const json_t *computes)
     }
 }
 
-// Programs of other members and its own, with their peers and owners.
-static void print_tasks(const json_t *tasks)
+// A line for each piece of work, and below it the hosts that work on it, or the reason why none does.
+static void print_work(const json_t *s)
 {
-    const json_t *t, *worker;
-    size_t i, k;
-    json_array_foreach(tasks, i, t)
-    {
-        char text[2048], lead[16];
-        const double failed = field_number(t, "failed", 0), here = field_number(t, "running_here", 0);
-        size_t used =
-            (size_t)snprintf(text, sizeof text, "%.8s  %s  %.0f of %.0f parts", field_text(t, "id", ""),
-                             field_text(t, "state", "?"), field_number(t, "counted", 0), field_number(t, "parts", 0));
-        if (failed > 0) used += (size_t)snprintf(text + used, sizeof text - used, ", %.0f failed", failed);
-        used += (size_t)snprintf(text + used, sizeof text - used, ", for %s: %.200s", field_text(t, "by", "?"),
-                                 field_text(t, "program", ""));
-        json_array_foreach(json_object_get(t, "workers"), k, worker) if (used < sizeof text) used += (size_t)snprintf(
-            text + used, sizeof text - used, "%s%s", k ? ", " : "; run by ", json_string_value(worker));
-        if (here > 0 && used < sizeof text) snprintf(text + used, sizeof text - used, "; %.0f of them here", here);
-        snprintf(lead, sizeof lead, "%-8s ", i == 0 ? "tasks" : "");
-        output_wrapped(stdout, 9, lead, text);
+    enum { SHOWN = 20 };
+    const json_t *all = json_object_get(s, "work");
+    const size_t count = json_array_size(all), shown = count < SHOWN ? count : SHOWN;
+    const double more = (double)(count - shown) + field_number(s, "work_omitted", 0);
+    if (!all) printf("%-8s not told, since the running peer is an older mycel; restart it\n", "work");
+    for (size_t i = 0; i < shown; i++) {
+        const json_t *row = json_array_get(all, i);
+        const char *title = field_text(row, "title", ""), *kind = field_text(row, "kind", "?");
+        char text[3 * WORK_TEXT_SIZE], part[WORK_TEXT_SIZE], left[TEXT_SIZE];
+        work_text_progress(part, row, false);
+        snprintf(text, sizeof text, "%.8s  %s  %s%s%s for %s%s%s", field_text(row, "id", ""),
+                 field_text(row, "state", "?"), part, part[0] ? ", " : "", kind, field_text(row, "by", "?"),
+                 title[0] ? ": " : "", title);
+        output_wrapped(stdout, 11, i ? "         " : "work     ", text);
+        const double left_s = field_number(row, "left_s", 0);
+        if (work_text_hosts(part, row)[0]) {
+            snprintf(text, sizeof text, "%s%s%s%s", part, left_s > 0 ? "; about " : "",
+                     left_s > 0 ? text_seconds(left, left_s) : "", left_s > 0 ? " left" : "");
+            output_wrapped(stdout, 11, "           ", text);
+        }
+        // The lines on runs have their reasons.
+        if (strcmp(kind, "run") != 0 && work_text_reason(part, row)[0]) output_wrapped(stdout, 11, "           ", part);
     }
+    if (more > 0) printf("%-8s and %.0f more: 'mycel top' and 'mycel task ls' list them\n", "", more);
 }
 
 static void print_council(const json_t *open)
@@ -356,7 +363,7 @@ int command_status(struct call *call)
     print_network(out, s);
     print_lanes(s);
     print_served(json_object_get(s, "served"), json_object_get(s, "computes"));
-    print_tasks(json_object_get(s, "tasks"));
+    print_work(s);
     print_council(json_object_get(s, "council"));
     print_lending(json_object_get(s, "lending"));
     printf("%-8s %s of %s", "memory", text_bytes(used, field_number(s, "memory_used_bytes", 0)),

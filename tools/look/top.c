@@ -13,6 +13,7 @@
 
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
+#include "tools/look/top_log.h"
 
 enum { ASK_EVERY_MS = 1000, LOAD_EVERY_MS = 2000, ASK_GAP_MS = 400, LOAD_PATIENCE_MS = 15000 };
 enum { KEY_WAIT_MS = 50, ESCAPE_MS = 25, ESCAPE = 27, DELETE = 127 };
@@ -33,6 +34,8 @@ struct top {
     char run[TOP_ID_SIZE];
     bool shows_run;
     uint64_t wishes, run_wishes;
+    json_t *request;               // to cancel a piece of work, with its `verb`; NULL: none
+    char outcome[TOP_EVENT_SIZE];  // of the latest one, until the next key
 };
 
 static uint64_t now(void)
@@ -54,11 +57,30 @@ static void rest(struct top *t, uint64_t wait_ms, const uint64_t *counter, uint6
     while (!t->ending && *counter == seen && pthread_cond_timedwait(&t->wake, &t->mutex, &until) == 0) continue;
 }
 
+// With the mutex, which it releases while it asks.
+static void send_request(struct top *t)
+{
+    json_t *request = t->request;
+    char verb[TEXT_SIZE];
+    t->request = NULL;
+    snprintf(verb, sizeof verb, "%s", field_text(request, "verb", ""));
+    pthread_mutex_unlock(&t->mutex);
+    json_t *answer = client_ask_once(t->home, verb, request, LOAD_PATIENCE_MS);
+    pthread_mutex_lock(&t->mutex);
+    if (answer && !json_object_get(answer, "error"))
+        snprintf(t->outcome, sizeof t->outcome, "%s", field_text(answer, "state", "cancelled"));
+    else
+        snprintf(t->outcome, sizeof t->outcome, "not cancelled: %s",
+                 field_text(answer, "message", "the peer doesn't answer"));
+    json_decref(answer);
+}
+
 static void *refresh_data(void *context)
 {
     struct top *t = context;
     pthread_mutex_lock(&t->mutex);
     for (uint64_t turn = 0; !t->ending; turn++) {
+        if (t->request) send_request(t);
         const size_t every = 1 + json_array_size(json_object_get(t->data.last.peers, "peers")) / PEERS_A_SECOND;
         const uint64_t seen = t->run_wishes;
         const bool shows_run = t->shows_run;
@@ -177,6 +199,12 @@ struct screen {
     bool color;
     bool anew;  // another view: painted whole, over whatever else wrote on the terminal
     uint64_t version;
+    const char *program;
+    struct top_log log;
+    bool follows;               // the log's end stays in sight
+    json_t *asked;              // the row that the user is asked about before it is cancelled; NULL: none
+    bool has_log, can_cancel;   // the selected row
+    char note[TOP_EVENT_SIZE];  // in place of the keys
 };
 
 // Moves the selection, which follows its subject when rows change places. Returns its line; UINT32_MAX: there is none.
@@ -218,7 +246,9 @@ static void wish(struct screen *s, const struct top_lines *view, uint32_t room)
     struct top *t = s->t;
     const struct top_display *d = &s->display;
     const bool table = d->tab == TOP_PEERS && !d->details[0], member = d->tab != TOP_RUNS && d->details[0];
-    json_t *ids = table && d->sort >= SORT_CPU && d->sort <= SORT_SENT ? NULL : json_array();
+    // Members' rows also tell of loops and calls that this peer has no part in.
+    const bool needs_all = d->tab == TOP_RUNS || (table && d->sort >= SORT_CPU && d->sort <= SORT_SENT);
+    json_t *ids = needs_all ? NULL : json_array();
     for (uint32_t i = view->fixed + s->scroll; table && i < view->count && i < view->fixed + s->scroll + room; i++)
         if (view->ids[i]) json_array_append_new(ids, json_string(view->ids[i]));
     if (member) json_array_append_new(ids, json_string(d->details));
@@ -237,15 +267,40 @@ static void paint_foot(const struct screen *s, const struct top_lines *view, uin
     const struct top_display *d = &s->display;
     char foot[TOP_LINE_SIZE] = "";
     if (s->typing || d->filter[0]) top_append(foot, BOLD "/%s%s  " PLAIN, d->filter, s->typing ? "_" : "");
-    top_append(foot, DIM "%s",
-               s->typing                ? "Enter keep  Esc clear"
-               : d->details[0]          ? "Esc back  ? help  q quit"
-               : d->tab == TOP_PEERS    ? "Enter details  / filter  s sort  r reverse  ? help  q quit"
-               : selected != UINT32_MAX ? "Enter details  / filter  ? help  q quit"
-                                        : "/ filter  ? help  q quit");
+    if (s->asked)
+        top_append(foot,
+                   WARN "Cancel %s %.8s? What it is computing is lost. " BOLD "y" PLAIN " yes  " BOLD "n" PLAIN " no",
+                   field_text(s->asked, "kind", ""), field_text(s->asked, "id", ""));
+    else if (s->note[0])
+        top_append(foot, BOLD "%s", s->note);
+    else if (s->typing || s->log.task[0])
+        top_append(foot, DIM "%s", s->typing ? "Enter keep  Esc clear" : "Esc back  End follow  q quit");
+    else
+        top_append(foot, DIM "%s%s%s%s%s? help  q quit",
+                   d->details[0]            ? "Esc back  "
+                   : selected != UINT32_MAX ? "Enter details  "
+                                            : "",
+                   s->has_log ? "l log  " : "", s->can_cancel ? "c cancel  " : "", d->details[0] ? "" : "/ filter  ",
+                   d->tab == TOP_PEERS && !d->details[0] ? "s sort  r reverse  " : "");
     if (view->count - view->fixed > room)
         top_append(foot, "  %u-%u of %u", s->scroll + 1, s->scroll + room, view->count - view->fixed);
     if (d->height > 2) paint((int)d->height - 1, foot, d->width, s->color, false);
+}
+
+// With the mutex. NULL: no piece of work is selected.
+static const json_t *selected_work(const struct screen *s)
+{
+    const struct top_display *d = &s->display;
+    return d->tab == TOP_RUNS ? top_work_row(&s->t->data, d->details[0] ? d->details : d->selected) : NULL;
+}
+
+// With the mutex.
+static void note_selection(struct screen *s)
+{
+    const json_t *row = selected_work(s);
+    s->has_log = strcmp(field_text(row, "kind", ""), "task") == 0;
+    s->can_cancel = json_is_object(json_object_get(row, "cancel"));
+    memcpy(s->note, s->t->outcome, sizeof s->note);
 }
 
 static void draw(struct screen *s)
@@ -259,11 +314,17 @@ static void draw(struct screen *s)
     d->now_ms = now();
     pthread_mutex_lock(&s->t->mutex);
     top_header(&s->t->data, d, &header);
-    top_view(&s->t->data, d, &view);
+    if (s->log.task[0])
+        top_log_view(&s->log, d, &view);
+    else
+        top_view(&s->t->data, d, &view);
     const uint32_t taken = header.count + view.fixed + 1, room = d->height > taken ? d->height - taken : 0;
     const uint32_t selected = select_row(s, &view);
-    if (selected == UINT32_MAX && !d->details[0] && !d->help) d->selected[0] = 0;
+    if (selected == UINT32_MAX && !d->details[0] && !d->help && !s->log.task[0]) d->selected[0] = 0;
+    if (s->log.task[0] && s->follows && s->moves >= 0) s->moves = INT32_MAX;
     scroll_view(s, &view, selected, room);
+    s->follows = s->scroll + room >= view.count - view.fixed;
+    note_selection(s);
     if (s->t->data.last.peers) wish(s, &view, room);
     s->version = s->t->version;
     pthread_mutex_unlock(&s->t->mutex);
@@ -314,6 +375,35 @@ static void show_details(struct screen *s, bool shown)
     s->scroll = shown ? 0 : s->tab_scroll;
 }
 
+// The keys that act on a piece of work. False: it is none of them.
+static bool take_work_key(struct screen *s, int key)
+{
+    struct top *t = s->t;
+    const bool closes_log = s->log.task[0] && (key == ESCAPE || key == 'l');
+    const bool is_taken = s->asked || closes_log || key == 'l' || key == 'c';
+    pthread_mutex_lock(&t->mutex);
+    const json_t *row = selected_work(s);
+    t->outcome[0] = 0;
+    if (s->asked && key == 'y' && !t->request) {
+        t->request = json_deep_copy(json_object_get(s->asked, "cancel"));
+        snprintf(t->outcome, sizeof t->outcome, "cancelling");
+        t->run_wishes++;
+        pthread_cond_broadcast(&t->wake);
+    } else if (closes_log) {
+        top_log_close(&s->log);
+        s->scroll = 0;
+    } else if (!s->asked && key == 'l' && s->has_log && row) {
+        top_log_open(&s->log, s->program, t->home, field_text(row, "id", ""));
+        s->follows = true;
+    }
+    json_t *asked = !s->asked && key == 'c' && s->can_cancel ? json_deep_copy(row) : NULL;
+    pthread_mutex_unlock(&t->mutex);
+    json_decref(s->asked);
+    s->asked = asked;
+    s->anew |= is_taken;
+    return is_taken;
+}
+
 // False: out.
 static bool take_key(struct screen *s, int key)
 {
@@ -321,6 +411,7 @@ static bool take_key(struct screen *s, int key)
     const struct top_display before = *d;
     const int32_t page = d->height > 12 ? (int32_t)d->height - 10 : 2;
     if (s->typing && type_filter(s, key)) return true;
+    if (key != KEY_RESIZE && take_work_key(s, key)) return true;
     if (key >= '1' && key < '1' + TOP_TABS) d->tab = (enum top_tab)(key - '1');
     switch (key) {
     case 'q': return false;
@@ -355,6 +446,7 @@ static bool take_key(struct screen *s, int key)
     }
     if (key != '?' && key != 'h' && key != KEY_RESIZE) d->help = false;
     if (d->tab != before.tab) d->filter[0] = d->details[0] = 0;
+    if (d->tab != before.tab || d->help) top_log_close(&s->log);
     if (d->tab != before.tab || d->sort != before.sort || d->reversed != before.reversed) go_to_first(s);
     s->anew = d->tab != before.tab || d->help != before.help || d->details[0] != before.details[0] || key == KEY_RESIZE;
     return true;
@@ -384,7 +476,7 @@ static int watch(struct call *call, struct top *t)
                      getenv("TERM") ? getenv("TERM") : "not set");
         return 4;
     }
-    struct screen s = {.t = t, .display = {.utf8 = output_utf8()}, .color = call->out.color};
+    struct screen s = {.t = t, .display = {.utf8 = output_utf8()}, .color = call->out.color, .program = call->program};
     noecho();
     keypad(stdscr, TRUE);
     curs_set(0);
@@ -394,8 +486,10 @@ static int watch(struct call *call, struct top *t)
     client_catch_interrupts();
     for (int key = KEY_RESIZE; !client_interrupted() && terminal_is_there(); key = getch()) {
         if (key != ERR && !take_key(&s, key)) break;
-        if (key != ERR || has_news(&s)) draw(&s);
+        if (top_log_read(&s.log) || key != ERR || has_news(&s)) draw(&s);
     }
+    top_log_close(&s.log);
+    json_decref(s.asked);
     endwin();
     delscreen(terminal);
     return 0;
@@ -436,6 +530,8 @@ static int once(struct call *call, struct top *t)
     json_decref(none);
     usleep(2 * ASK_GAP_MS * 1000);
     top_data_take_load(&t->data, ask_load(t->home, NULL), NULL);
+    answers = (struct top_answers){.status = client_ask_quietly(t->home, "status", NULL, LOAD_EVERY_MS)};
+    top_data_take(&t->data, &answers, now());  // with the work that the members have just told
     struct top_display display = {.width = output_columns() > OUTPUT_WIDTH ? output_columns() : OUTPUT_WIDTH,
                                   .height = 1000,
                                   .utf8 = output_utf8(),

@@ -134,7 +134,8 @@ void top_peer_details(const struct top_data *d, const json_t *peer, const struct
 // Bars for CPUs, memory, GPUs and disk, of the totals or a row.
 void top_meters(const json_t *load, const struct top_display *display, struct top_lines *out);
 
-// top_work.c: runs, tasks and groups
+// top_work.c
+const json_t *top_work_row(const struct top_data *d, const char *id);  // in the list of work; NULL: none
 void top_work(const struct top_data *d, const struct top_display *display, struct top_lines *out);
 void top_work_details(const struct top_data *d, const struct top_display *display, struct top_lines *out);
 

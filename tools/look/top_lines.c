@@ -173,8 +173,8 @@ const char *top_safe(char out[ATLAS_LABEL_MAX + 1], const json_t *object, const 
 
 enum tint top_state_tint(const char *state)
 {
-    static const char *const words[] = {[TINT_DIM] = "|left|stopped|not told|",
-                                        [TINT_GOOD] = "|alive|up|running|done|healthy|",
+    static const char *const words[] = {[TINT_DIM] = "|left|stopped|not told|idle|",
+                                        [TINT_GOOD] = "|alive|up|running|done|ready|healthy|",
                                         [TINT_WARN] = "|suspect|waiting|paused|probing|warning|",
                                         [TINT_BAD] = "|dead|lost|failed|failing|"};
     char word[TEXT_SIZE];

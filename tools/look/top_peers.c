@@ -63,6 +63,24 @@ static const char *why_no_load(const json_t *peer, const json_t *load)
     return !load ? "" : json_is_null(load) ? "no answer" : field_true(load, "private") ? "load is private" : NULL;
 }
 
+// "task, calls for anna; loop for ben". False: the member tells no work, as in a mesh with members of 1.2.
+static bool append_work(char *line, const json_t *load)
+{
+    const json_t *all = json_object_get(load, "work"), *item;
+    size_t i;
+    json_array_foreach(all, i, item)
+    {
+        char owner[ATLAS_LABEL_MAX + 1];
+        const json_t *next = json_array_get(all, i + 1);
+        top_append(line, "%s", field_text(item, "kind", "?"));
+        if (json_equal(json_object_get(item, "by"), json_object_get(next, "by")))
+            top_append(line, ", ");
+        else
+            top_append(line, " for %s%s", top_safe(owner, item, "by", "?"), next ? "; " : "");
+    }
+    return json_array_size(all) > 0;
+}
+
 // Its problems by their names, or else its work.
 static void append_note(char *line, const json_t *peer, const json_t *load)
 {
@@ -73,6 +91,7 @@ static void append_note(char *line, const json_t *peer, const json_t *load)
         top_append(line, "%s%s", top_marks[top_state_tint(field_text(peer, "health", ""))], troubles);
         return;
     }
+    if (append_work(line, load)) return;
     json_array_foreach(json_object_get(load, "devices"), i, device) if (field_text(device, "doing", NULL)) first =
         device;
     if (first) top_append(line, "%s %.8s ", field_text(first, "doing", ""), field_text(first, "run", ""));
@@ -342,6 +361,8 @@ void top_peer_details(const struct top_data *d, const json_t *peer, const struct
                       text_bytes(rx, field_number(load, "rx_bytes_per_s", 0)),
                       text_things(parts, field_number(load, "parts", 0), "part"));
     }
+    char work[TOP_LINE_SIZE] = "";
+    if (append_work(work, load)) top_lines_say(out, display->width, 4, DIM "RUN " PLAIN "%s", work);
     top_lines_add(out, "%s", "");
     add_devices(load, hw, display, out);
     top_shards(json_object_get(hw, "shards"), out);

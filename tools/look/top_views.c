@@ -10,7 +10,7 @@
 
 enum { SILENT_MS = 3000, TALL = 18, BAR = 16, LINES_A_PROBLEM = 8 };
 
-static const char *const tab_names[TOP_TABS] = {"peers", "links", "devices", "runs", "events"};
+static const char *const tab_names[TOP_TABS] = {"peers", "links", "devices", "work", "events"};
 
 // ---- the header ----
 
@@ -226,6 +226,8 @@ static void help(const struct top_display *display, struct top_lines *out)
                 {"Tab, right, left", "the next tab, the one before"},
                 {"down, up, j, k", "a row; Page Down and Up a screen, Home and End all the way"},
                 {"Enter, Esc", "details of the row, and back"},
+                {"l", "follow the log of the selected task"},
+                {"c", "cancel the selected work, after a question"},
                 {"/", "filter the rows; Enter keeps the filter, Esc clears it"},
                 {"s, r", "sort the peers by the next column; reverse the order"},
                 {"?, h", "this help"},

@@ -1,14 +1,16 @@
-// The tab of `top` for runs, tasks and groups, and their details.
+// The tab of `top` for work, and its details.
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "tools/cli/client.h"
 #include "tools/look/health.h"
 #include "tools/look/plot.h"
 #include "tools/look/top.h"
+#include "tools/look/work_text.h"
 
-enum { CURVE_MAX = 1000, WIDE = 100 };
+enum { CURVE_MAX = 1000, WIDE = 100, INDENT = 8, OWNER_MAX = 12 };
 
 static void curve(const struct top_data *d, const struct top_display *display, struct top_lines *out)
 {
@@ -39,74 +41,72 @@ static void curve(const struct top_data *d, const struct top_display *display, s
     }
 }
 
-static void tasks(const struct top_data *d, const struct top_display *display, struct top_lines *out)
+// ---- the list ----
+
+struct widths {
+    int owner, done;
+};
+
+static bool matches(const json_t *row, const char *filter)
 {
-    static const struct table_column columns[] = {
-        {"TASK", false, 0}, {"STATE  ", false, 0}, {"PARTS", true, 0},     {"FAILED", true, 0},
-        {"HERE", true, 0},  {"FOR", false, 32},    {"PROGRAM", false, 32}, {"RUN BY", false, 32},
-    };
-    const json_t *all = json_object_get(d->last.status, "tasks");
-    struct table t;
-    size_t i, k;
-    json_t *task, *worker;
-    if (json_array_size(all) == 0) return;
-    top_lines_add(out, "%s", "");
-    top_table_open(&t, columns, sizeof columns / sizeof *columns, display);
-    json_array_foreach((json_t *)all, i, task)
-    {
-        char text[ATLAS_LABEL_MAX + 1], program[TABLE_CELL_MAX], workers[TABLE_CELL_MAX] = "";
-        const char *state = field_text(task, "state", "?");
-        size_t used = 0;
-        json_array_foreach(json_object_get(task, "workers"), k, worker)
-        {
-            atlas_label(text, json_string_value(worker), ATLAS_LABEL_MAX);
-            if (used < sizeof workers)
-                used += (size_t)snprintf(workers + used, sizeof workers - used, "%s%s", k ? ", " : "", text);
-        }
-        snprintf(program, sizeof program, "%s", field_text(task, "program", ""));
-        for (char *c = program; *c; c++)
-            if (*c < 0x20 || *c > 0x7e) *c = '?';
-        table_add(&t, TINT_NONE, "%.8s", field_text(task, "id", ""));
-        table_add(&t, top_state_tint(state), "%s", state);
-        table_add(&t, TINT_NONE, "%.0f/%.0f", field_number(task, "counted", 0), field_number(task, "parts", 0));
-        table_add(&t, TINT_NONE, "%.0f", field_number(task, "failed", 0));
-        table_add(&t, TINT_NONE, "%.0f", field_number(task, "running_here", 0));
-        table_add(&t, TINT_NONE, "%s", top_safe(text, task, "by", "?"));
-        table_add(&t, TINT_NONE, "%s", program);
-        table_add(&t, TINT_NONE, "%s", workers);
-    }
-    top_lines_table(out, &t, all, display->filter);
+    static const char *const keys[] = {"kind", "id", "state", "by", "title"};
+    char line[TOP_LINE_SIZE] = "", hosts[WORK_TEXT_SIZE];
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) top_append(line, "%s ", field_text(row, keys[i], ""));
+    top_append(line, "%s", work_text_hosts(hosts, row));
+    return strcasestr(line, filter) != NULL;
 }
 
-static void groups(const struct top_data *d, const struct top_display *display, struct top_lines *out)
+// Below a row: the hosts that work on it, and the reason why it doesn't run.
+static void add_notes(const json_t *row, const struct top_display *display, struct top_lines *out)
 {
-    static const struct table_column columns[] = {{"GROUP", false, 0},   {"STATE  ", false, 0}, {"NAME", false, 32},
-                                                  {"PROGRAMS", true, 0}, {"HERE", true, 0},     {"PEERS", true, 0}};
-    const json_t *all = json_object_get(d->last.status, "groups"), *group;
-    struct table t;
+    char text[WORK_TEXT_SIZE], failed[2 * TEXT_SIZE] = "";
+    const bool waits = strcmp(field_text(row, "state", ""), "waiting") == 0;
+    if (field_number(row, "failed", 0) > 0)
+        snprintf(failed, sizeof failed, BAD "%.0f failed " DIM, field_number(row, "failed", 0));
+    if (work_text_hosts(text, row)[0] || failed[0])
+        top_lines_say(out, display->width, INDENT, "%*s" DIM "%s%s", INDENT, "", failed, text);
+    if (work_text_reason(text, row)[0])
+        top_lines_say(out, display->width, INDENT, "%*s%s%s", INDENT, "", waits ? WARN : DIM, text);
+}
+
+static void add_row(const json_t *row, struct widths w, const struct top_display *display, struct top_lines *out)
+{
+    char owner[ATLAS_LABEL_MAX + 1], done[WORK_TEXT_SIZE], left[TEXT_SIZE] = "", busy[TEXT_SIZE] = "";
+    const char *state = field_text(row, "state", "?");
+    const uint32_t at = out->count;
+    atlas_label(owner, field_text(row, "by", "?"), (size_t)w.owner);
+    if (field_number(row, "left_s", 0) > 0) text_seconds(left, field_number(row, "left_s", 0));
+    if (field_number(row, "host_count", 0) > 0) snprintf(busy, sizeof busy, "%.0f", field_number(row, "busy", 0));
+    top_lines_add(out, "%-6.6s  %.8s  %s%-7.7s" PLAIN "  %-*s  %*s  %4s  %5s  %s", field_text(row, "kind", "?"),
+                  field_text(row, "id", ""), top_marks[top_state_tint(state)], state, w.owner, owner, w.done,
+                  work_text_progress(done, row, true), busy, left, field_text(row, "title", ""));
+    if (out->count > at) out->ids[at] = field_text(row, "id", NULL);
+    add_notes(row, display, out);
+}
+
+static void add_list(const json_t *all, const struct top_display *display, struct top_lines *out)
+{
+    struct widths w = {sizeof "FOR" - 1, sizeof "DONE" - 1};
+    const json_t *row;
     size_t i;
-    if (json_array_size(all) == 0) return;
-    top_lines_add(out, "%s", "");
-    top_table_open(&t, columns, sizeof columns / sizeof *columns, display);
-    json_array_foreach(all, i, group)
+    json_array_foreach(all, i, row)
     {
-        char text[ATLAS_LABEL_MAX + 1];
-        const char *state = field_text(group, "state", "?");
-        table_add(&t, TINT_NONE, "%.8s", field_text(group, "id", ""));
-        table_add(&t, top_state_tint(state), "%s", state);
-        table_add(&t, TINT_NONE, "%s", top_safe(text, group, "name", "?"));
-        table_add(&t, TINT_NONE, "%.0f", field_number(group, "programs", 0));
-        table_add(&t, TINT_NONE, "%.0f", field_number(group, "programs_here", 0));
-        table_add(&t, TINT_NONE, "%zu", json_array_size(json_object_get(group, "members")));
+        char text[WORK_TEXT_SIZE];
+        w.owner = MAX(w.owner, (int)atlas_label(text, field_text(row, "by", "?"), OWNER_MAX));
+        w.done = MAX(w.done, (int)strlen(work_text_progress(text, row, true)));
     }
-    top_lines_table(out, &t, all, display->filter);
+    top_lines_add(out, DIM "KIND    ID        STATE    %-*s  %*s  BUSY   LEFT  WHAT" PLAIN, w.owner, "FOR", w.done,
+                  "DONE");
+    out->fixed = out->count;
+    json_array_foreach(all, i, row) if (matches(row, display->filter)) add_row(row, w, display, out);
 }
 
-// On a wide screen, also the model and the sent bytes. `filter`: NULL for rows that can't be selected.
+// Figures of training runs, also of ended ones; on a wide screen, also the model and the sent bytes. `filter`: NULL for
+// rows that can't be selected.
 static void run_rows(const json_t *all, const char *filter, const struct top_display *display, struct top_lines *out)
 {
     static const struct table_column columns[] = {
-        {"ID", false, 0},    {"STATE  ", false, 0}, {"NAME", false, 32}, {"ROUND", true, 0},   {"  LOSS", true, 0},
+        {"RUN", false, 0},   {"STATE  ", false, 0}, {"NAME", false, 32}, {"ROUND", true, 0},   {"  LOSS", true, 0},
         {"   VAL", true, 0}, {"TOK/S", true, 0},    {"PEERS", true, 0},  {"MODEL", false, 32}, {"   SENT", true, 0},
     };
     const bool wide = display->width >= WIDE;
@@ -133,30 +133,39 @@ static void run_rows(const json_t *all, const char *filter, const struct top_dis
     top_lines_table(out, &t, filter ? all : NULL, filter ? filter : "");
 }
 
+const json_t *top_work_row(const struct top_data *d, const char *id)
+{
+    return top_find(json_object_get(d->last.status, "work"), "id", id);
+}
+
 void top_work(const struct top_data *d, const struct top_display *display, struct top_lines *out)
 {
-    const json_t *all = json_object_get(d->last.runs, "runs");
+    const json_t *work = json_object_get(d->last.status, "work"), *runs = json_object_get(d->last.runs, "runs"), *run;
+    const json_t *shards = json_object_get(d->last.status, "shards");
+    const double omitted = field_number(d->last.status, "work_omitted", 0);
     size_t i;
-    json_t *run;
-    run_rows(all, display->filter, display, out);
-    json_array_foreach((json_t *)all, i, run)
+    if (json_array_size(work))
+        add_list(work, display, out);
+    else
+        top_lines_add(out, DIM "%s",
+                      work ? "no work at present; 'mycel task run -- hostname' starts some"
+                           : "the running peer is an older mycel, and lists no work; restart it");
+    if (omitted > 0) top_lines_add(out, DIM "and %.0f more that aren't running: 'mycel task ls'" PLAIN, omitted);
+    if (json_array_size(shards)) top_lines_add(out, "%s", "");
+    top_shards(shards, out);
+    if (!json_array_size(runs)) return;
+    top_lines_add(out, "%s", "");
+    const uint32_t first = out->count;
+    run_rows(runs, display->filter, display, out);
+    for (uint32_t k = first; k < out->count; k++)  // the list above selects those
+        if (out->ids[k] && top_work_row(d, out->ids[k])) out->ids[k] = NULL;
+    json_array_foreach(runs, i, run)
     {
-        const json_t *wait = json_object_get(run, "waiting");
         char text[512];
         if (client_list_resting(text, sizeof text, run))
             top_lines_say(out, display->width, 9, "%.8s continues without resting members: %s",
                           field_text(run, "id", ""), text);
-        if (!json_is_object(wait)) continue;
-        client_describe_wait(NULL, text, sizeof text, wait);
-        top_lines_say(out, display->width, 9, "%.8s " WARN "%s%s", field_text(run, "id", ""), client_wait_lead(wait),
-                      text);
     }
-    if (json_array_size(all) == 0) top_lines_add(out, DIM "no runs yet; 'mycel train --data FILE' starts one");
-    tasks(d, display, out);
-    groups(d, display, out);
-    const json_t *shards = json_object_get(d->last.status, "shards");
-    if (json_array_size(shards)) top_lines_add(out, "%s", "");
-    top_shards(shards, out);
     curve(d, display, out);
 }
 
@@ -177,42 +186,38 @@ static void run_details(const struct top_data *d, const struct top_display *disp
     curve(d, display, out);
 }
 
-static void name_list(const char *lead, const json_t *names, const struct top_display *display, struct top_lines *out)
+static void add_fact(const char *name, const char *text, const struct top_display *display, struct top_lines *out)
 {
-    char line[TOP_LINE_SIZE] = "", label[ATLAS_LABEL_MAX + 1];
-    const json_t *name;
-    size_t i;
-    json_array_foreach(names, i, name)
-    {
-        atlas_label(label, json_is_string(name) ? json_string_value(name) : "?", ATLAS_LABEL_MAX);
-        top_append(line, "%s%s", i ? ", " : "", label);
-    }
-    top_lines_say(out, display->width, 9, DIM "%-8s " PLAIN "%s", lead, line);
+    if (text[0]) top_lines_say(out, display->width, 9, DIM "%-8s " PLAIN "%s", name, text);
+}
+
+static void row_details(const json_t *row, const struct top_display *display, struct top_lines *out)
+{
+    char line[TOP_LINE_SIZE] = "", text[WORK_TEXT_SIZE];
+    const char *state = field_text(row, "state", "?");
+    top_lines_add(out, BOLD "%s %.8s" PLAIN " for %s, %s%s" PLAIN, field_text(row, "kind", "?"),
+                  field_text(row, "id", ""), top_safe(text, row, "by", "?"), top_marks[top_state_tint(state)], state);
+    add_fact("what", field_text(row, "title", ""), display, out);
+    add_fact("since", field_text(row, "created", ""), display, out);
+    if (field_number(row, "total", 0) > 0) top_append_meter(line, top_share(row, "done", "total"), 20, display->utf8);
+    top_append(line, "%s%s", line[0] ? "  " : "", work_text_progress(text, row, false));
+    if (field_number(row, "left_s", 0) > 0)
+        top_append(line, "; about %s left", text_seconds(text, field_number(row, "left_s", 0)));
+    add_fact("done", line, display, out);
+    add_fact("runs", work_text_hosts(text, row), display, out);
+    add_fact("reason", work_text_reason(text, row), display, out);
 }
 
 void top_work_details(const struct top_data *d, const struct top_display *display, struct top_lines *out)
 {
     const json_t *run = top_find(json_object_get(d->last.runs, "runs"), "id", display->details);
-    const json_t *task = top_find(json_object_get(d->last.status, "tasks"), "id", display->details);
-    const json_t *group = top_find(json_object_get(d->last.status, "groups"), "id", display->details);
-    char line[TOP_LINE_SIZE] = "", name[ATLAS_LABEL_MAX + 1];
-    if (run) {
-        json_t *one = json_pack("[O]", run);
-        run_rows(one, NULL, display, out);
-        json_decref(one);
-        if (strcmp(field_text(d->last.shown, "id", ""), display->details) == 0) run_details(d, display, out);
-    } else if (task) {
-        top_append_meter(line, top_share(task, "counted", "parts"), 20, display->utf8);
-        top_lines_add(out, BOLD "task %.8s" PLAIN " for %s", display->details, top_safe(name, task, "by", "?"));
-        top_lines_add(out, DIM "parts    " PLAIN "%s of %.0f, %.0f failed", line, field_number(task, "parts", 0),
-                      field_number(task, "failed", 0));
-        top_lines_say(out, display->width, 9, DIM "program  " PLAIN "%s", field_text(task, "program", ""));
-        name_list("run by", json_object_get(task, "workers"), display, out);
-    } else if (group) {
-        top_lines_add(out, BOLD "group %s" PLAIN " with %.0f programs", top_safe(name, group, "name", "?"),
-                      field_number(group, "programs", 0));
-        name_list("members", json_object_get(group, "members"), display, out);
-    } else {
-        top_lines_add(out, DIM "%.8s has ended, or is forgotten" PLAIN, display->details);
-    }
+    const json_t *row = top_work_row(d, display->details);
+    if (row) row_details(row, display, out);
+    if (!row && !run) top_lines_add(out, DIM "%.8s has ended" PLAIN, display->details);
+    if (!run) return;
+    json_t *one = json_pack("[O]", run);
+    if (row) top_lines_add(out, "%s", "");
+    run_rows(one, NULL, display, out);
+    json_decref(one);
+    if (strcmp(field_text(d->last.shown, "id", ""), display->details) == 0) run_details(d, display, out);
 }

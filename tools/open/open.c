@@ -1,6 +1,7 @@
 // open: opens the web interface in the browser.
 #include <stdarg.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #include "core/check.h"
@@ -29,9 +30,13 @@ __attribute__((format(printf, 3, 4))) static int fail(struct call *call, enum co
 int command_open(struct call *call)
 {
     struct site *site = NULL;
-    char ticket[SITE_TICKET_SIZE], link[96];
+    char ticket[SITE_TICKET_SIZE], link[160];
     const uint64_t port = args_number(&call->args, "port", 0);
     if (port > UINT16_MAX) return fail(call, CORE_ERR_USAGE, "--port takes a port, 1 to 65535");
+    const char *work = call->args.word_count ? call->args.words[0] : "";
+    if (strlen(work) > 64 || work[strspn(work, "0123456789abcdef")])
+        return fail(call, CORE_ERR_USAGE, "invalid id '%.64s': expected the hex digits that 'mycel status' prints",
+                    work);
     client_catch_interrupts();
     const enum core_err err = site_open(&site, call->home, call->program, (uint16_t)port);
     if (err) site_close(site);
@@ -42,7 +47,7 @@ int command_open(struct call *call)
         output_note(&call->out, "Port %u is in use by another program, so the page has port %u.", (unsigned)port,
                     site_port(site));
     site_ticket(site, ticket);
-    snprintf(link, sizeof link, "http://127.0.0.1:%u/#%s", site_port(site), ticket);
+    snprintf(link, sizeof link, "http://127.0.0.1:%u/#%s%s%s", site_port(site), ticket, work[0] ? "+work/" : "", work);
     const bool wanted = !call->out.json && !args_has(&call->args, "no-browser"), shown = wanted && desktop_open(link);
     if (call->out.json)
         output_json(json_pack("{s:s,s:i}", "link", link, "port", site_port(site)));

@@ -371,9 +371,8 @@ static enum MHD_Result answer(struct site *s, struct MHD_Connection *c, const ch
 static void let_in(struct site *s, struct MHD_Connection *c, const char *url, const char *method, struct request *r)
 {
     const struct http_library *l = &s->library;
-    const char *origin = http_header(l, c, "Origin");
-    const bool own = !origin || (strncmp(origin, "http://", 7) == 0 && http_host_allowed(origin + 7, s->port));
-    if (!own || !http_host_allowed(http_header(l, c, "Host"), s->port)) {
+    const char *origin = http_header(l, c, "Origin"), *host = http_header(l, c, "Host");
+    if (!http_host_is_loopback(host) || !http_origin_allowed(origin, host)) {
         r->refused = 403;
         r->why = "this page is for this machine only";
     } else if (strcmp(url, "/key") != 0 && !same(http_header(l, c, "X-Mycel-Key"), s->key)) {

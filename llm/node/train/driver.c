@@ -132,6 +132,11 @@ static void status(void *own, json_t *status)
     json_object_set_new(status, "runs", runs_json(runs_of(own), STATUS_RESTING));
 }
 
+static void list_work(void *own, struct work_list *l)
+{
+    runs_list_work(runs_of(own), l);
+}
+
 static bool find_flows(void *own, struct session *s, struct map_runs *found)
 {
     return map_runs_find(runs_of(own), s, found);
@@ -158,6 +163,7 @@ const struct driver train_driver = {
     .message = message,
     .second = second,
     .status = status,
+    .list_work = list_work,
     .metrics = metrics,
     .checks = checks,
     .find_flows = find_flows,

@@ -1,9 +1,13 @@
 #include "llm/node/train/runs_json.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "llm/jobs/train/cut.h"
 #include "llm/node/train/run_json.h"
 #include "llm/node/models/finished_runs.h"
+#include "node/look/work_list.h"
 #include "node/protocol.h"
 
 struct listed {
@@ -41,4 +45,80 @@ json_t *runs_json(struct runs *runs, uint32_t resting)
         if (list[i].run) json_array_append_new(all, list[i].run);
     free(list);
     return all;
+}
+
+// ---- in the list of work ----
+
+enum { PACE_ROUNDS = 5, WAIT_TOLD_MS = 5000 };
+
+// By the latest rounds that this peer has seen close; 0: there are too few.
+static double seconds_left(const struct local_run *run, const struct run_status *status)
+{
+    if (run->note_count < 2 || !status->head || status->head->round >= status->rounds) return 0;
+    const struct run_note *last = &run->notes[run->note_count - 1];
+    const struct run_note *first = last - (run->note_count > PACE_ROUNDS ? PACE_ROUNDS : run->note_count - 1);
+    if (last->round <= first->round) return 0;
+    const double round_s = (double)(last->closed_ms - first->closed_ms) / 1000 / (double)(last->round - first->round);
+    return round_s * (double)(status->rounds - status->head->round);
+}
+
+// Its hosts are the members whose updates made the latest round, or in the first round all members.
+static void list_hosts(struct runs *runs, const struct run_status *status, struct work_list *l)
+{
+    struct manifest manifest;
+    struct slice value, certificate;
+    struct cut cut;
+    uint64_t height = 0;
+    const struct peer *peer = runs->protocol->peer;
+    const bool has_cut = peer_run_manifest(peer, &status->run, status->head->round, &manifest, &height) && height &&
+                         peer_run_decision(peer, &status->run, height, &value, &certificate) &&
+                         !cut_decode(value, &cut);
+    for (const struct run_member *m = status->head->members; m < status->head->members + status->head->member_count;
+         m++)
+        if (!has_cut || cut.slots >> m->slot & 1) work_list_host(l, &m->id, 1);
+}
+
+static void list_run(struct runs *runs, const struct local_run *run, const struct run_status *status,
+                     struct work_list *l)
+{
+    char cause[512] = "it is queued behind other runs, or waits for its members", title[WORK_TITLE_SIZE];
+    const char *told = run_state_text(status);
+    const bool is_paused = strcmp(told, "paused") == 0;
+    if (!is_paused && strcmp(told, "running") != 0 && strcmp(told, "waiting") != 0) return;
+    const bool is_active = strcmp(told, "running") == 0;
+    json_t *wait = is_paused   ? NULL
+                   : is_active ? run_stalled_json(runs, status, WAIT_TOLD_MS)
+                               : run_waiting_json(runs, status, 0);
+    if (wait)
+        snprintf(cause, sizeof cause, "%s: %s", json_string_value(json_object_get(wait, "peer")),
+                 json_string_value(json_object_get(wait, "cause")));
+    snprintf(title, sizeof title, "%s%s%s", run->name, run->name[0] ? ": " : "", run->spec.model.name);
+    work_list_add(l, &(struct work_item){.kind = WORK_OF_RUN,
+                                         .id = {run->id.bytes, CORE_HASH_SIZE},
+                                         .owner = &run->spec.creator,
+                                         .title = title,
+                                         .state = is_paused            ? WORK_PAUSED
+                                                  : is_active && !wait ? WORK_RUNNING
+                                                                       : WORK_WAITING,
+                                         .created_s = run->spec.created_ms / 1000,
+                                         .done = status->head ? status->head->round : 0,
+                                         .total = status->rounds,
+                                         .left_s = seconds_left(run, status),
+                                         .cause = is_paused ? "a member has paused it" : cause,
+                                         .remedy = is_paused ? "'mycel runs resume' continues it"
+                                                             : json_string_value(json_object_get(wait, "remedy")),
+                                         .cancel_verb = "runs_cancel",
+                                         .cancel_field = "run"});
+    if (is_active && !wait) list_hosts(runs, status, l);
+    json_decref(wait);
+}
+
+void runs_list_work(struct runs *runs, struct work_list *l)
+{
+    for (uint32_t i = 0; i < peer_run_count(runs->protocol->peer); i++) {
+        struct run_status status;
+        peer_run_at(runs->protocol->peer, i, &status);
+        const struct local_run *run = runs_find(runs, &status.run);
+        if (run && run->has_spec) list_run(runs, run, &status, l);
+    }
 }

@@ -9,5 +9,7 @@ struct runs;
 
 // Sorted, the latest last; of the resting ones only the last `resting`.
 json_t *runs_json(struct runs *runs, uint32_t resting);
+struct work_list;
+void runs_list_work(struct runs *runs, struct work_list *l);  // the runs that haven't ended
 
 #endif

@@ -86,7 +86,7 @@ function showStatus() {
     ["received", bytes(s.rx_bytes)], ["memory used", `${bytes(s.memory_used_bytes)} of ${bytes(s.memory_bytes)}`],
     ["refused", count(s.refused)], ["up for", span(s.uptime_s)], ...answering(s),
     ...voting(s.council)]);
-  showTasks(s.tasks);
+  showWork(s.work);
   $("problems").hidden = n === 0;
   showProblems($("problem-list"), s.problems);
   showProblems($("member-problems"), (s.member_problems || []).slice(0, PROBLEM_ROWS));
@@ -364,23 +364,26 @@ function results(t) {
 
 // ---- tasks ----
 
-// Who runs what for whom.
-function showTasks(tasks) {
-  const key = JSON.stringify(tasks);
-  $("tasks").hidden = tasks.length === 0;
+// The list of work, without training runs, which have a section of their own.
+function showWork(work) {
+  const rows = work.filter((w) => w.kind !== "run"), key = JSON.stringify(rows);
+  $("tasks").hidden = rows.length === 0;
   if ($("task-list").dataset.key === key) return;
   $("task-list").dataset.key = key;
-  $("task-list").replaceChildren(...tasks.map((t) => {
-    const box = el("article", null, "run"), head = el("div", null, "head"), bar = el("progress"), list = el("dl"), who = el("p", "Run by ", "dim");
-    const program = named(t.program), by = el("span", "for ");
-    by.append(named(t.by));
-    head.append(el("h3", t.id.slice(0, 8)), el("span", t.state), by, program);
-    bar.max = t.parts;
-    bar.value = t.counted;
-    bar.setAttribute("aria-label", "parts with a result");
-    facts(list, [["parts", `${count(t.counted)} of ${count(t.parts)}`], ["failed", count(t.failed)], ["running here", count(t.running_here)]]);
-    t.workers.forEach((name, i) => who.append(i ? ", " : "", named(name)));
-    box.append(head, bar, list, t.workers.length ? who : el("p", "Not started yet.", "dim"));
+  $("task-list").replaceChildren(...rows.map((w) => {
+    const box = el("article", null, "run"), head = el("div", null, "head"), bar = el("progress"), list = el("dl"), who = el("p", "Runs on ", "dim");
+    const by = el("span", "for "), title = el("h3"), link = title.appendChild(el("a", `${w.kind} ${w.id.slice(0, 8)}`));
+    box.id = `work-${w.id.slice(0, 16)}`;
+    link.href = `#${box.id}`;
+    by.append(named(w.by));
+    head.append(title, el("span", w.state), by, named(w.title));
+    [bar.max, bar.value, bar.hidden] = [w.total || 1, w.done || 0, !w.total];
+    bar.setAttribute("aria-label", `${w.unit}s done`);
+    facts(list, [...(w.done === null ? [] : [[`${w.unit}s`, w.total ? `${count(w.done)} of ${count(w.total)}` : count(w.done)]]), ["failed", count(w.failed)],
+      ["running now", count(w.busy)], ...(w.left_s ? [["left", span(Math.ceil(w.left_s))]] : [])]);
+    w.hosts.forEach((host, i) => who.append(i ? ", " : "", named(host.peer)));
+    if (w.host_count > w.hosts.length) who.append(` and ${count(w.host_count - w.hosts.length)} more`);
+    box.append(head, bar, list, w.waiting ? el("p", [w.waiting.cause, w.waiting.remedy].filter(Boolean).join("; "), "dim") : who);
     return box;
   }));
 }

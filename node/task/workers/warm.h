@@ -47,6 +47,7 @@ struct session;
 struct task;
 struct task_part;
 struct tasks;
+struct warm_caller;
 struct warm_user;
 
 enum {
@@ -104,6 +105,7 @@ struct warm_channel {
     // ---- the asker's ----
     struct warm_letter *order;  // the OPEN, while it is DIALLING
     bool waits;                 // the program has been told so
+    uint64_t answered_ms;       // for warm_calls.h, as are the asker's `open` and `answers`
     // ---- the lender's ----
     struct task *task;
     struct task_part *part;  // its turn, or the one that it waits for; NULL: none
@@ -128,7 +130,7 @@ struct warm_channel {
     // ---- a local worker's ----
     const struct warm_user *user;  // NULL: nobody wants callbacks
     void *context;
-    struct core_hash content;
+    struct core_hash content;  // for any other worker, at both ends: its program's connection
     uint32_t index;
     bool has_affinity;     // its user has chosen one
     bool wakes;            // its user waits for `ready`
@@ -148,6 +150,7 @@ struct warm_letter {
 struct warm {
     int ready;  // epoll, over the streams of all channels; 0: there was no channel yet
     struct warm_channel *first;
+    struct warm_caller *callers;       // warm_calls.h
     uint64_t numbers;                  // the last one of a channel that this peer opened
     struct warm_letter *own, *latest;  // messages to this peer itself
 };

@@ -12,6 +12,7 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/task/tasks.h"
+#include "node/task/workers/warm_calls.h"
 
 struct order {
     struct message message;
@@ -97,6 +98,8 @@ void verb_worker_open(struct tasks *all, struct session *s)
         session_fail(s, CORE_ERR_LIMIT, "run fewer Python programs at a time", "this peer has too many warm workers");
         return;
     }
+    c->content = o.message.worker_open.connection;
+    warm_calls_opened(c, s);
     const int file = session_take_file(s);
     if (warm_stream_attach(&c->stream, file, file) && (c->order = warm_letter_new(&o.message)))
         warm_asker_dial(c);

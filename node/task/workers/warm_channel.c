@@ -13,6 +13,7 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/task/tasks.h"
+#include "node/task/workers/warm_calls.h"
 #include "node/task/workers/warm_worker.h"
 
 enum {
@@ -139,6 +140,7 @@ void warm_channel_end(struct warm_channel *c, enum warm_state end, uint32_t valu
     c->end = end;
     c->value = value;
     snprintf(c->text, sizeof c->text, "%s", text);
+    if (c->asks) warm_calls_ended(c);
     if (!c->asks)
         warm_lender_kill(c);
     else if (end == WARM_CLOSED || !notify(c, end, value, c->text))
@@ -180,6 +182,7 @@ static enum core_err pass_on(struct warm_channel *c)
         warm_worker_received(c, frames.bytes);
     else
         send_data(c, frames.bytes);
+    if (c->asks) c->open += frames.lasts;
     if (!c->asks && !c->is_local && c->phase == CHANNEL_RUNNING) warm_lender_answered(c, &frames);
     return CORE_ERR_OK;
 }
@@ -230,7 +233,10 @@ static enum core_err take_data(struct warm_channel *c, const struct message *m)
     }
     s->credit += (uint32_t)m->worker_data.written;
     if (c->phase == CHANNEL_ENDING || !m->bulk.size) return CORE_ERR_OK;
-    if (!c->asks) warm_lender_called(c, &frames);
+    if (c->asks)
+        warm_calls_answered(c, frames.lasts);
+    else
+        warm_lender_called(c, &frames);
     deliver(c, m->bulk);
     return CORE_ERR_OK;
 }
@@ -350,6 +356,7 @@ void warm_second(struct tasks *all)
         if (link) link->kept_ms = all->rt->now_ms;  // a link that gossip doesn't need closes when it seems idle
     }
     warm_lender_review(all, false);
+    warm_calls_second(all);
 }
 
 void warm_stop(struct tasks *all)
@@ -365,6 +372,7 @@ void warm_close(struct tasks *all)
     struct warm *w = &all->warm;
     for (struct warm_channel *c; (c = w->first); channel_free(c)) w->first = c->next;
     for (struct warm_letter *l; (l = w->own); free(l)) w->own = l->next;
+    warm_calls_close(all);
     if (w->ready > 0) close(w->ready);
     w->ready = 0;
 }

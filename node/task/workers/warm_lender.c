@@ -209,6 +209,7 @@ enum core_err warm_lender_open(struct tasks *all, const struct core_id *from, co
         return CORE_ERR_OK;
     }
     c->seconds = (uint32_t)o->seconds;
+    c->content = o->connection;
     warm_channel_say(c, WARM_WAITS, part_room_count(all, &t->warm->spec, why));
     if (c->phase == CHANNEL_WAITING) warm_turn_ask(c);
     return CORE_ERR_OK;

@@ -37,6 +37,31 @@ static void hosts(void **state)
     assert_false(http_host_allowed(endless, 6180));
 }
 
+static void a_tunnel_may_begin_at_any_port(void **state)
+{
+    static const char *const good[] = {"127.0.0.1:6181", "localhost:1", "[::1]:65535", "localhost", "[::1]"};
+    static const char *const bad[] = {"evil.example:6181",
+                                      "localhost:6181.evil",
+                                      "localhost:0",
+                                      "localhost:65536",
+                                      "localhost:06181",
+                                      "localhost:",
+                                      "localhost:+1",
+                                      "127.0.0.1.evil:1",
+                                      "localhost:1:1",
+                                      "[::1]x",
+                                      ""};
+    for (size_t i = 0; i < sizeof good / sizeof *good; i++) assert_true(http_host_is_loopback(good[i]));
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) assert_false(http_host_is_loopback(bad[i]));
+    assert_false(http_host_is_loopback(NULL));
+    assert_true(http_origin_allowed("http://127.0.0.1:6181", "127.0.0.1:6181"));
+    assert_true(http_origin_allowed(NULL, "127.0.0.1:6181"));
+    assert_false(http_origin_allowed("http://127.0.0.1:8000", "127.0.0.1:6181"));  // another program's page
+    assert_false(http_origin_allowed("http://evil.example:6181", "evil.example:6181"));
+    assert_false(http_origin_allowed("null", "127.0.0.1:6181"));
+    assert_false(http_origin_allowed("http://127.0.0.1:6181", NULL));
+}
+
 static enum http_target target(const char *path, char run[HTTP_RUN_SIZE])
 {
     memset(run, 'z', HTTP_RUN_SIZE);
@@ -104,6 +129,7 @@ static void encodings(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_tunnel_may_begin_at_any_port),
         cmocka_unit_test(hosts),
         cmocka_unit_test(paths),
         cmocka_unit_test(encodings),

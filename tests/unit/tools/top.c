@@ -63,7 +63,7 @@ static void eighty_columns_hold_what_matters(void **state)
     assert_in_range(l.count, 10, 13);
     text = plain(&l);
     assert_non_null(strstr(text, "more: `mycel status`\n"));
-    assert_non_null(strstr(text, "[4 runs]"));
+    assert_non_null(strstr(text, "[4 work]"));
     free(text);
     top_data_close(&d);
 }

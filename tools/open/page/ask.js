@@ -37,8 +37,8 @@ class Refused extends Error {
 
 // The link's ticket is good once; the key lasts as long as this tab, also over a reload.
 async function enter() {
-  const ticket = location.hash.slice(1);
-  history.replaceState(now.room, "", "/");
+  const ticket = location.hash.slice(1).replace(/\+?work\/.*/, "");
+  if (!followWorkLink(location.hash)) history.replaceState(now.room, "", "/");
   if (!ticket) return;
   const answer = await fetch("/key", { method: "POST", body: JSON.stringify({ ticket }) }), told = await answer.json();
   if (answer.ok) sessionStorage.setItem("key", told.key);

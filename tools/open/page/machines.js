@@ -34,7 +34,7 @@ function hostsOf(members, map, load) {
   for (const m of members) {
     const known = mapped.get(m.id), key = known ? `${known.site}/${known.host}` : m.id;
     if (!hosts.has(key)) hosts.set(key, { site: known?.site || "", peers: [] });
-    hosts.get(key).peers.push({ id: m.id, name: m.name, state: m.state, self: m.self, problems: m.problems, hw: known?.hw, load: rows.get(m.id) });
+    hosts.get(key).peers.push({ id: m.id, name: m.name, state: m.state, self: m.self, version: m.version, addresses: m.addresses, problems: m.problems, hw: known?.hw, load: rows.get(m.id) });
   }
   const all = [...hosts.values()].map((h) => ({ ...h, name: h.peers.map((p) => p.name).sort(byName).join(", "), load: loadOfHost(h.peers),
     problems: h.peers.flatMap((p) => p.problems.map((problem) => ({ ...problem, peer: p.name }))) }));
@@ -57,7 +57,8 @@ function hostState(host) {
   const away = host.peers.every((p) => p.state !== "alive"), shards = heldShards(host).reduce((n, held) => n + held.count, 0);
   if (away) return host.peers[0].state === "dead" ? "lost" : host.peers[0].state;
   if (!host.load) return host.peers.some((p) => p.load?.private) ? "load is private" : "load not told";
-  const doing = new Set(host.peers.flatMap((p) => p.load?.devices || []).map((d) => d.doing).filter(Boolean));
+  const told = host.peers.flatMap((p) => p.load?.work || []).map((w) => `${w.kind} for ${w.by}`);
+  const doing = new Set(told.length ? told : host.peers.flatMap((p) => p.load?.devices || []).map((d) => d.doing).filter(Boolean));
   return [host.load.parts && many(host.load.parts, "part", "parts"), shards && many(shards, "shard", "shards"), ...doing].filter(Boolean).join(", ") || "idle";
 }
 
@@ -82,7 +83,11 @@ function gpusOf(host, machine) {
 
 function hostDevices(host) {
   const machine = host.peers.find((p) => p.hw)?.hw.machine, list = el("ul", null, "devices");
-  if (!machine) return el("p", "Its hardware isn't known: it is away, or runs mycel 1.0.", "dim");
+  for (const p of host.peers) list.append(deviceRow(`Peer ${p.name}`, [p.version && `mycel ${p.version}`, ...(p.addresses || []), `id ${p.id.slice(0, 8)}`].filter(Boolean).join(", "), []));
+  if (!machine) {
+    list.append(el("li", "Its hardware isn't known: it is away, or runs mycel 1.0.", "dim"));
+    return list;
+  }
   list.append(deviceRow("Processor", `${machine.model || ""}, ${many(machine.cores, "core", "cores")}`, []));
   for (const n of machine.nodes || []) {
     const facts = [bytes(n.memory_bytes), n.cpus && `CPUs ${n.cpus}`, machine.packages > 1 && `socket ${n.package}`];

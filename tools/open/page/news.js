@@ -10,6 +10,14 @@ function newsOfRun(r, self, nameOf) {
   return { icon: "teach", about: r.name || "A model", text, room: "teach", done: r.round, all: r.rounds };
 }
 
+const NEWS_OF_WORK = 6;
+
+function newsOfWork(w) {
+  const thing = { loop: "loop of steps", calls: "Python program" }[w.kind] || w.kind, done = progressText(w), runs = w.state === "running";
+  const text = runs ? `runs on ${many(w.host_count, "machine", "machines")}${done && `: ${done} done`}.` : `${w.state === "ready" ? "has ended" : "waits"}: ${w.waiting?.cause}.`;
+  return { icon: "work", room: "work", about: w.own ? `Your ${thing}` : `A ${thing} of ${w.by}`, text, done: w.done, all: runs && w.total };
+}
+
 function newsOfStore(credits, self) {
   const own = credits.members.find((m) => m.id === self) || {}, keeps = own.keeps_bytes && `keeps ${bytes(own.keeps_bytes)} of others' files`, kept = own.kept_bytes && `has ${bytes(own.kept_bytes)} of its files kept by others`;
   return keeps || kept ? [{ icon: "book", about: "This machine", text: `${[keeps, kept].filter(Boolean).join(", and ")}.` }] : [];
@@ -21,17 +29,18 @@ function news(status, runs, credits, nameOf) {
   const served = status.served.map((s) => ({ icon: "talk", about: s.name, room: "friends",
     text: s.state !== "ready" ? `${s.state === "loading" ? "is being loaded to answer" : `can't answer: ${s.why}`}.` : `answers whoever may ask${others(s).length ? `, with the help of ${inWords(others(s))}` : ""}. ${s.questions ? `It has answered ${many(s.questions, "question", "questions")}.` : "Nobody has asked yet."}` }));
   const helps = (status.computes || []).map((c) => ({ icon: "models", about: "This machine", text: `computes a part of a model for ${c.peer}.` }));
-  const tasks = status.tasks.map((t) => ({ icon: "work", room: "work", about: t.own ? "Your task" : `A task of ${t.by}`, text: `runs on ${many((t.workers || []).length, "machine", "machines")}: ${t.counted} of ${t.parts} parts are done.`, done: t.counted, all: t.parts }));
+  const tasks = (status.work || []).filter((w) => w.kind !== "run" && w.state !== "idle").slice(0, NEWS_OF_WORK).map(newsOfWork);
   return [...active.map((r) => newsOfRun(r, status.id, nameOf)), ...served, ...helps, ...tasks, ...newsOfStore(credits, status.id)];
 }
 
 // The first sentence of the screen.
 function headline(status, peers, runs) {
   const here = peers.filter((p) => !p.self && p.state === "alive").map((p) => p.name), away = peers.filter((p) => !p.self && ["dead", "suspect"].includes(p.state)).length;
-  const tasks = status.tasks.length, learning = runs.filter((r) => r.state === "running"), answering = status.served.filter((s) => s.state === "ready");
+  const inState = (state) => (status.work || []).filter((w) => w.kind !== "run" && w.state === state).length;
+  const tasks = inState("running"), waiting = inState("waiting"), learning = runs.filter((r) => r.state === "running"), answering = status.served.filter((s) => s.state === "ready");
   const these = (all, one, more) => all.length > 0 && (all.length === 1 && all[0].name ? `${all[0].name} ${one}` : `${many(all.length, `model ${one}`, `models ${more}`)}`);
   const alone = peers.length === 1, who = alone ? "" : here.length === 0 ? "Nobody else is here" : here.length <= 3 ? `${inWords(here)} ${here.length === 1 ? "is" : "are"} here with you` : `${here.length} friends' machines are here with yours`;
-  const what = [tasks > 0 && many(tasks, "task runs", "tasks run"), these(learning, "is learning", "are learning"), these(answering, "answers questions", "answer questions")].filter(Boolean);
+  const what = [tasks > 0 && many(tasks, "task runs", "tasks run"), waiting > 0 && many(waiting, "task waits", "tasks wait"), these(learning, "is learning", "are learning"), these(answering, "answers questions", "answer questions")].filter(Boolean);
   const text = what.length ? inWords(what) : away && !here.length ? "" : alone ? "This machine is ready" : "All is quiet";
   return `${[who && `${who}${away ? `, ${many(away, "machine is", "machines are")} away` : ""}`, text.replace(/^one (?=model|task)/, "One ")].filter(Boolean).join(". ")}.`;
 }

@@ -7,7 +7,7 @@ const now = { room: sessionStorage.getItem("room") || "home", status: null, time
 function go(room, focus = true, back = false) {
   const left = room !== now.room;
   if (left && !now.lost) trouble("");  // it was about what one did there
-  if (left && !back) history.pushState(room, "");
+  if (left && !back) history.pushState(room, "", "/");
   now.places[now.room] = scrollY;
   now.room = room;
   mesh.found = null;

@@ -12,11 +12,12 @@ function button(text, act, name, only) {
   return node;
 }
 
-// For what can't be undone: true if the answer is `yes`, which is the button's text.
-function sure(question, yes) {
+// For what can't be undone: true if the answer is `yes`, which is the button's text, as `no` is.
+function sure(question, yes, no = "Cancel") {
   const dialog = $("sure");
   say($("sure-question"), question);
   say($("sure-yes"), yes);
+  say($("sure-no"), no);
   dialog.showModal();
   // Not "close": that event comes a frame later, when the dialog may show the next question.
   return new Promise((done) => {

@@ -1,20 +1,40 @@
-// The screen Work: all tasks, kernels and loops of steps, and of the chosen one its time line, failures, total and tree. Commands,
-// names and logs are strangers' texts, and stay texts.
-const LISTED = 30;
-const work = { all: [], chosen: sessionStorage.getItem("work") || "", logs: new Map() };
+// The screen Work: the list of work (`work` of the peer's status) and what has ended lately, and of the chosen one its time line,
+// failures, total and tree. Commands, names and logs are strangers' texts, and stay texts.
+const LISTED = 30, LOAD_PEER_MS = 30, LOAD_LEAST_MS = 2000;
+const KINDS = { task: "Task", kernel: "Kernel", loop: "Loop of steps", calls: "Python's calls", group: "Group", run: "Training run" };
+const work = { all: [], chosen: sessionStorage.getItem("work") || "", logs: new Map(), loadAt: 0 };
 const isActive = (w) => !["done", "cancelled"].includes(w.state);
+const titleOf = (w) => w.title || KINDS[w.kind] || w.kind;
+const linkTo = (id) => `#work/${id.slice(0, 16)}`;
 
-function workText(w) {
-  const progress = w.loop ? many(w.steps, "step", "steps") : `${w.counted} of ${many(w.parts, "part", "parts")}`;
-  return [w.own ? "yours" : `for ${w.by}`, w.state === "ready" ? "all parts ended" : w.state, progress, w.failed && `${w.failed} failed`].filter(Boolean).join(", ");
+function progressText(w) {
+  if (w.done === null) return "";
+  return w.total ? `${w.done} of ${many(w.total, w.unit, `${w.unit}s`)}` : many(w.done, w.unit, `${w.unit}s`);
 }
 
+function workText(w) {
+  const state = w.state === "ready" ? "all parts ended" : w.state, left = w.left_s && `about ${duration(1000 * Math.ceil(w.left_s))} left`;
+  return [w.own ? "yours" : `for ${w.by}`, state, progressText(w), w.failed && `${w.failed} failed`, left].filter(Boolean).join(", ");
+}
+
+function hostsText(w) {
+  const names = (w.hosts || []).map((h) => (h.busy ? `${h.peer} (${h.busy})` : h.peer)), more = w.host_count - names.length;
+  return names.length ? `Runs on ${inWords(more ? [...names, `${more} more`] : names)}.` : "";
+}
+
+const reasonText = (w) => (w.waiting ? `${w.state === "waiting" ? "It waits: " : ""}${[w.waiting.cause, w.waiting.remedy].filter(Boolean).join("; ")}.` : "");
+
 function workRow(w) {
-  const node = el("li"), choose = button("", () => chooseWork(w.id));
-  choose.append(el("code", w.order), el("span", workText(w), w.failed ? "failed" : "dim"));
-  if (isActive(w) && !w.loop) {
+  const node = el("li"), choose = el("a");
+  choose.href = linkTo(w.id);
+  choose.addEventListener("click", (event) => {
+    event.preventDefault();
+    chooseWork(w.id);
+  });
+  choose.append(el("code", titleOf(w)), el("span", workText(w), w.failed ? "failed" : w.state === "waiting" ? "waits" : "dim"));
+  if (w.state === "running" && w.total) {
     const bar = choose.appendChild(el("progress"));
-    [bar.max, bar.value] = [w.parts, w.counted];
+    [bar.max, bar.value] = [w.total, w.done];
     bar.setAttribute("aria-hidden", "true");
   }
   if (w.id === work.chosen) choose.setAttribute("aria-current", "true");
@@ -22,10 +42,23 @@ function workRow(w) {
   return node;
 }
 
+// `id` may be the beginning of one.
 function chooseWork(id) {
   sessionStorage.setItem("work", work.chosen = id);
+  history.replaceState(now.room, "", id ? linkTo(id) : "/");
   work.logs.clear();
   look();
+}
+
+// Follows a link that was typed or pasted. False: the address is none.
+function followWorkLink(hash) {
+  const [, id] = /work\/([0-9a-f]+)$/.exec(hash) || [];
+  if (!id) return false;
+  now.room = "work";
+  sessionStorage.setItem("work", work.chosen = id);
+  work.logs.clear();
+  history.replaceState(now.room, "", linkTo(id));
+  return true;
 }
 
 async function partLog(w, f) {
@@ -37,11 +70,11 @@ async function partLog(w, f) {
 function failureRow(w, f) {
   const node = el("li"), more = openable(`${w.id} ${f.part}`), log = el("pre", work.logs.get(f.part) ?? "Fetching its log…");
   const why = f.why || (f.status === 124 ? "timed out" : `exit status ${f.status}`), line = el("summary");
-  line.append(el("strong", `${w.loop ? "Step" : "Part"} ${f.part + 1}`), f.peer && " on ", el("bdi", f.peer), `: ${why}${f.tries > 1 ? `, after ${f.tries} tries` : ""}`);
+  line.append(el("strong", `${w.kind === "loop" ? "Step" : "Part"} ${f.part + 1}`), f.peer && " on ", el("bdi", f.peer), `: ${why}${f.tries > 1 ? `, after ${f.tries} tries` : ""}`);
   more.append(line, log);
   more.addEventListener("toggle", async () => {
     if (!more.open || work.logs.has(f.part)) return;
-    const text = w.loop ? f.log || "The program got the details." : await partLog(w, f).catch((cause) => `The log can't be fetched: ${cause.message}`);
+    const text = w.kind === "loop" ? f.log || "The program got the details." : await partLog(w, f).catch((cause) => `The log can't be fetched: ${cause.message}`);
     if (work.chosen === w.id) work.logs.set(f.part, text);
     say(log, text);
   });
@@ -57,40 +90,68 @@ function showFailures(w, failures) {
 
 function showTotal(w, told) {
   $("work-total").parentNode.hidden = !told.preview;
-  say($("total-title"), w.loop ? "Total of the last step" : `Total of ${told.summed} of ${many(w.parts, "part", "parts")}`);
+  say($("total-title"), w.kind === "loop" ? "Total of the last step" : `Total of ${told.summed} of ${many(w.total, "part", "parts")}`);
   say($("work-total"), told.preview || "");
   $("work-tree").parentNode.hidden = !told.tree.length;
   renew($("work-tree"), told.tree, () => aggregateTree(told.tree));
 }
 
-async function showChosen(w) {
-  const told = w.loop ? (await peer("loops", { loop: w.id })).loops.find(({ id }) => id === w.id) : await peer("task_timeline", { task: w.id });
-  if (w.id !== work.chosen || !told?.hosts) return;  // another one was chosen meanwhile
-  say($("work-order"), w.order);
-  say($("work-facts"), `${w.loop ? "Loop of steps" : w.targets ? "Kernel" : "Task"} ${w.id.slice(0, 8)}: ${workText(w)}.${w.failure ? ` ${w.failure}.` : ""}`);
-  $("work-cancel").hidden = !w.own || !isActive(w);
-  renew($("timeline"), [told.hosts, told.span_ms], () => timeline(told, w.loop ? ["step", "shards"] : ["part", "parts"]));
-  showFailures(w, told.failures);
-  showTotal(w, told);
+// Any member knows a task's time line, but only its leader a loop's. Other work has none.
+async function historyOf(w) {
+  if (w.kind === "task" || w.kind === "kernel") return peer("task_timeline", { task: w.id });
+  return w.kind === "loop" && w.own ? (await peer("loops", { loop: w.id })).loops.find(({ id }) => id === w.id) : null;
 }
 
-// Those that go on first, then the newest.
+async function showChosen(w) {
+  const told = await historyOf(w);
+  if (w.id !== work.chosen) return;  // another one was chosen meanwhile
+  const { hosts = [], span_ms: span = 0, failures = [], tree = [], preview, summed } = told || {};
+  say($("work-order"), titleOf(w));
+  say($("work-facts"), `${KINDS[w.kind] || w.kind} ${w.id.slice(0, 8)}: ${workText(w)}.${w.failure ? ` ${w.failure}.` : ""} ${hostsText(w)}`.trim());
+  say($("work-reason"), reasonText(w));
+  $("work-reason").hidden = !w.waiting;
+  $("work-reason").className = w.state === "waiting" ? "waits" : "dim";
+  $("work-cancel").hidden = !w.own || !w.cancel;
+  $("timeline").parentNode.hidden = !told;
+  $("legend").hidden = !hosts.length;
+  renew($("timeline"), [hosts, span], () => timeline({ hosts, span_ms: span }, w.kind === "loop" ? ["step", "shards"] : ["part", "parts"]));
+  showFailures(w, failures);
+  showTotal(w, { preview, summed, tree });
+}
+
+// What has ended, in the form of the list of work.
+async function endedWork() {
+  const { tasks } = await peer("task_ls"), { loops } = await peer("loops");
+  return [...loops.map((l) => ({ ...l, kind: "loop", own: true, title: l.order, unit: "step", done: l.steps })),
+    ...tasks.map((t) => ({ ...t, kind: t.targets ? "kernel" : "task", title: t.order, unit: "part", done: t.counted, total: t.parts }))]
+    .filter((w) => !isActive(w)).sort((a, b) => b.created.localeCompare(a.created));
+}
+
+// The members' load tells the peer of loops and calls that it has no part in.
+function askForOthersWork() {
+  if (Date.now() < work.loadAt) return;
+  work.loadAt = Date.now() + Math.max(LOAD_LEAST_MS, now.status.peers_up * LOAD_PEER_MS);
+  peer("load").catch(() => {});
+}
+
 async function lookAtWork() {
-  const { tasks } = await peer("task_ls"), loops = (await peer("loops")).loops.map((loop) => ({ ...loop, loop: true, own: true }));
-  work.all = [...loops, ...tasks].sort((a, b) => isActive(b) - isActive(a) || b.created.localeCompare(a.created));
-  const chosen = work.all.find((w) => w.id === work.chosen) || work.all[0];
-  const listed = work.all.filter((w, i) => i < LISTED || isActive(w) || w === chosen);
+  askForOthersWork();
+  const ended = await endedWork(), { work: active = [], work_omitted: omitted = 0 } = now.status;
+  work.all = [...active.filter((w) => !ended.some(({ id }) => id === w.id)), ...ended];
+  const chosen = (work.chosen && work.all.find((w) => w.id.startsWith(work.chosen))) || work.all[0];
+  const listed = work.all.filter((w, i) => i < LISTED || isActive(w) || w === chosen), more = work.all.length - listed.length + omitted;
   work.chosen = chosen?.id || "";
   $("no-work").hidden = !!chosen;
   $("work-parts").hidden = !chosen;
   renew($("work-list"), [work.chosen, listed.map((w) => [w.id, workText(w)])], () => listed.map(workRow));
-  say($("work-older"), listed.length < work.all.length ? `And ${work.all.length - listed.length} older ones: mycel task ls` : "");
+  say($("work-older"), more ? `And ${more} more: mycel task ls` : "");
   if (chosen) await showChosen(chosen);
 }
 
 $("work-cancel").addEventListener("click", async () => {
   const w = work.all.find(({ id }) => id === work.chosen);
-  if (!await sure(`Stop ${w.order}? What it is computing now is lost.`, "Stop it")) return;
-  if (!w.loop) await act("end-task", { task: w.id });
-  else await peer("loop_cancel", { loop: w.id }).then(look, (why) => trouble(why.message));
+  if (!await sure(`Cancel ${titleOf(w)}? What it is computing now is lost.`, "Yes, cancel it", "No, keep it")) return;
+  if (w.kind === "loop") await peer("loop_cancel", { loop: w.id }).then(look, (why) => trouble(why.message));
+  else await act(...(w.kind === "run" ? ["cancel", { run: w.id }] : ["end-task", { task: w.id }]));
 });
+addEventListener("hashchange", () => { if (followWorkLink(location.hash)) go("work", true, true); });

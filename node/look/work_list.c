@@ -1,0 +1,173 @@
+#include "node/look/work_list.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "core/check.h"
+#include "core/json_values.h"
+#include "core/text.h"
+#include "node/control/names.h"
+#include "node/driver.h"
+#include "node/home/self.h"
+#include "node/protocol.h"
+
+enum { TEXT_MAX = 512 };
+
+static const struct {
+    const char *name, *unit;
+} kinds[WORK_KINDS] = {
+    [WORK_OF_TASK] = {"task", "part"},   [WORK_OF_KERNEL] = {"kernel", "part"},    [WORK_OF_LOOP] = {"loop", "step"},
+    [WORK_OF_CALLS] = {"calls", "call"}, [WORK_OF_GROUP] = {"group", "operation"}, [WORK_OF_RUN] = {"run", "round"}};
+
+static const char *const states[] = {"running", "waiting", "paused", "idle", "ready"};
+
+const char *work_kind_name(enum work_item_kind kind)
+{
+    return kind < WORK_KINDS ? kinds[kind].name : NULL;
+}
+
+enum work_item_kind work_kind_of(const char *name)
+{
+    for (enum work_item_kind kind = WORK_OF_TASK; name && kind < WORK_KINDS; kind++)
+        if (strcmp(kinds[kind].name, name) == 0) return kind;
+    return 0;
+}
+
+void work_title_of_process(int32_t pid, char out[WORK_TITLE_SIZE])
+{
+    char path[32];
+    snprintf(path, sizeof path, "/proc/%d/cmdline", pid);
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const ssize_t size = fd < 0 ? -1 : read(fd, out, WORK_TITLE_SIZE - 1);
+    if (fd >= 0) close(fd);
+    out[size > 0 ? size : 0] = 0;
+    const char *slash = strrchr(out, '/');  // in the first word, which a zero still ends
+    for (ssize_t i = 0; i + 1 < size; i++)
+        if ((uint8_t)out[i] < ' ') out[i] = ' ';
+    if (slash) memmove(out, slash + 1, strlen(slash));
+    text_mend(out);
+}
+
+// ---- rows ----
+
+static json_t *line_json(const char *text)
+{
+    char line[TEXT_MAX];
+    snprintf(line, sizeof line, "%s", text ? text : "");
+    for (char *c = line; (c = strpbrk(c, "\n\r\t"));) *c = ' ';
+    text_mend(line);
+    return json_string(line);
+}
+
+static json_t *count_json(bool known, uint64_t count)
+{
+    return known ? json_integer((json_int_t)(count & INT64_MAX)) : json_null();
+}
+
+static json_t *item_json(const struct work_parts *p, const struct work_item *item, const char *id)
+{
+    char name[64];
+    const bool runs = item->state == WORK_RUNNING;
+    json_t *o = json_pack("{s:s, s:s, s:s, s:o, s:s?, s:o, s:b, s:o}", "kind", kinds[item->kind].name, "id", id,
+                          "state", states[item->state], "title", line_json(item->title), "by",
+                          item->owner ? member_name(p->protocol->peer, item->owner, name) : NULL, "by_id",
+                          item->owner ? json_id(item->owner) : json_null(), "own",
+                          item->owner && id_equal(item->owner, &p->self->key.id), "created",
+                          item->created_s ? json_time(item->created_s) : json_null());
+    json_object_update_new(o, json_pack("{s:s, s:o, s:o, s:o, s:o}", "unit", kinds[item->kind].unit, "done",
+                                        count_json(!item->partial, item->done), "total",
+                                        count_json(item->total, item->total), "failed", count_json(true, item->failed),
+                                        "left_s", runs && item->left_s > 0 ? json_number(item->left_s) : json_null()));
+    json_object_set_new(o, "waiting",
+                        runs || !item->cause ? json_null()
+                                             : json_pack("{s:o, s:o}", "cause", line_json(item->cause), "remedy",
+                                                         line_json(item->remedy)));
+    json_object_set_new(o, "cancel",
+                        item->cancel_verb ? json_pack("{s:s, s:s}", "verb", item->cancel_verb, item->cancel_field, id)
+                                          : json_null());
+    return o;
+}
+
+void work_list_add(struct work_list *l, const struct work_item *item)
+{
+    char id[2 * CORE_HASH_SIZE + 1], key[2 * WORK_ID_SIZE + 1];
+    check(work_kind_name(item->kind) && item->id.size >= WORK_ID_SIZE && item->id.size <= CORE_HASH_SIZE);
+    hex_encode(id, item->id.data, item->id.size);
+    hex_encode(key, item->id.data, WORK_ID_SIZE);
+    l->row = json_object_get(l->by_id, key);
+    if (l->row && !item->partial) json_object_update_new(l->row, item_json(l->parts, item, id));
+    if (l->row || (item->state != WORK_RUNNING && l->resting++ >= WORK_RESTING_MAX)) return;
+    json_t *row = item_json(l->parts, item, id);
+    json_object_update_new(row, json_pack("{s:[], s:i, s:i, s:n}", "hosts", "host_count", 0, "busy", 0, "busy_here"));
+    if (json_array_append_new(l->rows, row) == 0 && json_object_set(l->by_id, key, row) == 0) l->row = row;
+}
+
+static void add_to(json_t *row, const char *key, uint32_t more)
+{
+    json_t *sum = json_object_get(row, key);
+    json_integer_set(sum, json_integer_value(sum) + more);
+}
+
+void work_list_host(struct work_list *l, const struct core_id *member, uint32_t busy)
+{
+    char name[64], id[2 * CORE_ID_SIZE + 1], key[2 * WORK_ID_SIZE + sizeof id];
+    if (!l->row) return;
+    hex_encode(id, member->bytes, CORE_ID_SIZE);
+    snprintf(key, sizeof key, "%.*s%s", 2 * WORK_ID_SIZE, json_string_value(json_object_get(l->row, "id")), id);
+    if (json_object_get(l->by_id, key)) return;
+    json_object_set_new(l->by_id, key, json_true());
+    add_to(l->row, "host_count", 1);
+    add_to(l->row, "busy", busy);
+    if (id_equal(member, &l->parts->self->key.id)) json_object_set_new(l->row, "busy_here", json_integer(busy));
+    json_t *hosts = json_object_get(l->row, "hosts");
+    if (json_array_size(hosts) == WORK_HOSTS_MAX) return;
+    json_array_append_new(hosts,
+                          json_pack("{s:s, s:s, s:I}", "peer", member_name(l->parts->protocol->peer, member, name),
+                                    "id", id, "busy", (json_int_t)busy));
+}
+
+bool work_list_has_room(const struct work_list *l)
+{
+    return l->resting < WORK_RESTING_MAX;
+}
+
+void work_list_omit(struct work_list *l, uint32_t count)
+{
+    check(!count || !work_list_has_room(l));
+    l->resting += count;
+}
+
+// ---- the list ----
+
+static const char *text_of(const json_t *row, const char *key)
+{
+    const char *text = json_string_value(json_object_get(row, key));
+    return text ? text : "";
+}
+
+static int by_state_and_age(const void *a, const void *b)
+{
+    const json_t *x = *(json_t *const *)a, *y = *(json_t *const *)b;
+    const int rests = (strcmp(text_of(x, "state"), "running") != 0) - (strcmp(text_of(y, "state"), "running") != 0);
+    const int younger = strcmp(text_of(x, "created"), text_of(y, "created"));
+    return rests ? rests : younger ? younger : strcmp(text_of(x, "id"), text_of(y, "id"));
+}
+
+json_t *work_list_json(const struct work_parts *p, uint32_t *omitted)
+{
+    struct work_list l = {.parts = p, .rows = json_array(), .by_id = json_object()};
+    DRIVERS_EACH(p->drivers, list_work, row->list_work(own, &l));
+    const size_t count = json_array_size(l.rows);
+    json_t **rows = calloc(count + 1, sizeof(json_t *)), *sorted = json_array();
+    for (size_t i = 0; rows && i < count; i++) rows[i] = json_array_get(l.rows, i);
+    if (rows) qsort(rows, count, sizeof(json_t *), by_state_and_age);
+    for (size_t i = 0; rows && i < count; i++) json_array_append(sorted, rows[i]);
+    if (omitted) *omitted = l.resting > WORK_RESTING_MAX ? l.resting - WORK_RESTING_MAX : 0;
+    free(rows);
+    json_decref(l.rows);
+    json_decref(l.by_id);
+    return sorted;
+}

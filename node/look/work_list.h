@@ -1,0 +1,83 @@
+// List of all work that this peer knows: tasks, kernels, loops, Python's calls, groups and runs. `status`, `top` and
+// the pages draw from it (docs/reference/json.md, work). Each driver adds its rows in its hook `list_work`, only while
+// somebody looks. Loop's thread.
+//
+// Several drivers may report one piece of work, as when this peer leads a loop and also holds its shards. Reports with
+// one id become one row: a report that is `partial` replaces nothing, and only adds hosts that the row lacks.
+#ifndef NODE_LOOK_WORK_LIST_H
+#define NODE_LOOK_WORK_LIST_H
+
+#include <jansson.h>
+
+#include "core/bytes.h"
+#include "core/sign.h"
+#include "node/parts.h"
+
+// These numbers are sent to other peers and never change.
+enum work_item_kind {
+    WORK_OF_TASK = 1,
+    WORK_OF_KERNEL,
+    WORK_OF_LOOP,
+    WORK_OF_CALLS,
+    WORK_OF_GROUP,
+    WORK_OF_RUN,
+    WORK_KINDS
+};
+
+enum work_item_state {
+    WORK_RUNNING,
+    WORK_WAITING,  // it needs something that it doesn't get
+    WORK_PAUSED,
+    WORK_IDLE,   // its program is connected, but asks for nothing
+    WORK_READY,  // it has ended, and its results wait to be fetched
+};
+
+enum {
+    WORK_RESTING_MAX = 100,  // rows that aren't running; further ones are only counted
+    WORK_HOSTS_MAX = 16,     // named in a row; further ones are only counted
+    WORK_ID_SIZE = 8,        // bytes of a loop's or calls' id, and the beginning of every other
+    WORK_TITLE_SIZE = 200,
+    WORK_RECENT_MS = 3000,  // a host counts as working for so long after its latest result
+};
+
+// Texts may be any bytes. Whatever is unknown stays zero.
+struct work_item {
+    enum work_item_kind kind;
+    struct slice id;
+    bool partial;  // this peer only works for it, or has heard of it
+    const struct core_id *owner;
+    const char *title;
+    enum work_item_state state;
+    uint64_t created_s;
+    uint64_t done, total, failed;  // in the kind's unit: parts, steps, calls, operations or rounds
+    double left_s;
+    const char *cause, *remedy;  // of any state but RUNNING, as a clause each
+    // The verb that cancels it, and the field for its id; NULL: this peer can't cancel it.
+    const char *cancel_verb, *cancel_field;
+};
+
+struct work_list {
+    const struct work_parts *parts;
+    json_t *rows, *by_id;
+    json_t *row;       // the latest one; NULL: it was only counted
+    uint32_t resting;  // rows that aren't running, listed or not
+};
+
+// Asks all drivers. The caller releases the array; running work comes first, then the oldest. `omitted` may be NULL.
+json_t *work_list_json(const struct work_parts *p, uint32_t *omitted);
+
+// ---- for drivers ----
+void work_list_add(struct work_list *l, const struct work_item *item);
+// A member works on the latest item: it runs `busy` of its parts, shards, calls or programs now, or 0 between two.
+void work_list_host(struct work_list *l, const struct core_id *member, uint32_t busy);
+// A driver with a long queue adds rows while there is room, and counts the rest by work_list_omit.
+bool work_list_has_room(const struct work_list *l);
+void work_list_omit(struct work_list *l, uint32_t count);
+// The command line of a process of this machine, as a title; all users here can read it, too. "": it is gone.
+void work_title_of_process(int32_t pid, char out[WORK_TITLE_SIZE]);
+
+// ---- pure ----
+const char *work_kind_name(enum work_item_kind kind);  // NULL: there is no such kind
+enum work_item_kind work_kind_of(const char *name);    // 0: there is none
+
+#endif

@@ -1,0 +1,216 @@
+#include "node/task/task_rows.h"
+
+#include <stdio.h>
+
+#include "jobs/task/spans.h"
+#include "node/clock.h"
+#include "node/compute/devices.h"
+#include "node/home/self.h"
+#include "node/protocol.h"
+#include "node/runtime.h"
+#include "node/task/kernel/kernel_batch.h"
+#include "node/task/verbs_task.h"
+#include "sandbox/holder.h"
+#include "sandbox/usage.h"
+
+enum {
+    HOSTS_MAX = 256,
+    WAITS_MS = 1000,
+    PACE_MS = 60000,      // the parts that have ended within this time give the task's pace
+    PARTS_A_SECOND = 32,  // with more programs, their processor time is read less often
+};
+
+// ---- who works, and how fast ----
+
+struct activity {
+    struct activity_host {
+        struct core_id id;
+        uint32_t busy;
+    } hosts[HOSTS_MAX];
+    uint32_t host_count, busy;
+    uint32_t ended, ended_lately;
+    uint64_t ended_ms, running_ms;  // sums of the parts' times
+    int64_t first_ms;               // start of the earliest part, relative to now
+};
+
+static void note_span(void *context, const struct task_span *span)
+{
+    struct activity *a = context;
+    const bool runs = span->state == TASK_SPAN_RUNNING;
+    const int64_t ago_ms = -(span->began_ms + (int64_t)span->took_ms);
+    if (span->state == TASK_SPAN_WAITING) return;
+    if (span->began_ms < a->first_ms) a->first_ms = span->began_ms;
+    *(runs ? &a->running_ms : &a->ended_ms) += span->took_ms;
+    a->busy += runs;
+    a->ended += !runs;
+    a->ended_lately += !runs && ago_ms < PACE_MS;
+    if (ago_ms >= WORK_RECENT_MS) return;
+    uint32_t i = 0;
+    while (i < a->host_count && !id_equal(&a->hosts[i].id, &span->worker)) i++;
+    if (i == HOSTS_MAX) return;
+    if (i == a->host_count) a->hosts[a->host_count++] = (struct activity_host){.id = span->worker};
+    a->hosts[i].busy += runs;
+}
+
+// Short parts go by the recent pace, which includes the time between them. Long ones go by their mean time.
+static double seconds_left(const struct activity *a, uint32_t open)
+{
+    if (a->ended_lately > 4 * a->busy) {
+        const int64_t window_ms = -a->first_ms < PACE_MS ? -a->first_ms : PACE_MS;
+        return (double)open * (double)window_ms / a->ended_lately / 1000;
+    }
+    if (!a->ended || !a->busy) return 0;
+    const double mean_ms = (double)a->ended_ms / a->ended;
+    return (open * mean_ms - (double)a->running_ms) / a->busy / 1000;
+}
+
+// ---- a row ----
+
+static enum work_item_state explain(const struct tasks *all, const struct job *job, const struct task_status *status,
+                                    const struct activity *a, struct task_wait *wait)
+{
+    char id[TASKS_DIGITS + 1];
+    const struct job *earlier = task_after_awaited(all, job);
+    hex_encode(id, (earlier ? earlier : job)->run.bytes, TASKS_DIGITS / 2);
+    if (status->complete || status->halted) {
+        snprintf(wait->cause, sizeof wait->cause, "%s",
+                 status->complete ? "all parts have ended" : "too many parts have failed (--halt)");
+        if (task_made_here(all, job))
+            snprintf(wait->remedy, sizeof wait->remedy, "'mycel task get %s' fetches the results", id);
+        return WORK_READY;
+    }
+    if (a->host_count && !job->stuck) return WORK_RUNNING;
+    if (job->stuck) {
+        snprintf(wait->cause, sizeof wait->cause, "too few of the peers that decide its results can be reached");
+        snprintf(wait->remedy, sizeof wait->remedy, "'mycel peers' shows the missing ones");
+    } else if (earlier) {
+        snprintf(wait->cause, sizeof wait->cause, "task %s comes first", id);
+    } else if (status->state == RUN_PAUSED) {
+        snprintf(wait->cause, sizeof wait->cause, "it comes after other tasks, and its owner's peer has to start it");
+    } else if (!task_lacks_workers(all, job, wait)) {
+        const bool awaits_total = status->counted == status->spec->parts;
+        snprintf(wait->cause, sizeof wait->cause, "%s",
+                 awaits_total ? "its total is being added up"
+                              : "its workers are busy with other work, or are fetching its files");
+    }
+    return WORK_WAITING;
+}
+
+static void add_row(const struct tasks *all, const struct job *job, struct work_list *l)
+{
+    char title[WORK_TITLE_SIZE], cause[sizeof(struct task_wait)];
+    struct task_wait wait = {0};
+    struct activity a = {0};
+    struct task_status raw;
+    uint32_t parts;
+    task_status(job, &raw);
+    if (!raw.complete) task_spans(job, all->rt->now_ms, node_wall_ms(), note_span, &a);
+    if (!a.host_count && !work_list_has_room(l)) {
+        work_list_omit(l, 1);
+        return;
+    }
+    const enum work_item_state state = explain(all, job, &raw, &a, &wait);
+    const struct task_status status = task_counts(job, &parts);
+    const bool may_cancel = job_obeys(job, &all->self->key.id, RUN_CANCEL);
+    task_title(raw.spec, parts, title, sizeof title);
+    snprintf(cause, sizeof cause, "%s%s%s", wait.peer, wait.peer[0] ? " " : "", wait.cause);
+    work_list_add(l, &(struct work_item){.kind = task_spec_is_kernel(raw.spec) ? WORK_OF_KERNEL : WORK_OF_TASK,
+                                         .id = {job->run.bytes, CORE_HASH_SIZE},
+                                         .owner = &raw.spec->creator,
+                                         .title = title,
+                                         .state = state,
+                                         .created_s = raw.spec->created_ms / 1000,
+                                         .done = status.counted,
+                                         .total = parts,
+                                         .failed = status.failed,
+                                         .left_s = seconds_left(&a, raw.spec->parts - raw.counted),
+                                         .cause = cause,
+                                         .remedy = wait.remedy,
+                                         .cancel_verb = may_cancel ? "task_cancel" : NULL,
+                                         .cancel_field = "task"});
+    for (uint32_t i = 0; i < a.host_count; i++) work_list_host(l, &a.hosts[i].id, a.hosts[i].busy);
+}
+
+void task_rows_list(const struct tasks *all, struct work_list *l)
+{
+    const struct job *job;
+    for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++)
+        if (!job_ended(job)) add_row(all, job, l);
+}
+
+// A claimed part may get no slot for long, and shouldn't look like work meanwhile. Telling may change the lists of
+// parts, so each search begins anew.
+static struct task_part *part_with_news(const struct tasks *all)
+{
+    for (const struct task *t = all->first; t; t = t->next) {
+        for (struct task_part *p = t->parts; p && !t->warm; p = p->next) {
+            const bool waits = p->stage == PART_QUEUED && all->rt->now_ms >= p->queued_ms + WAITS_MS;
+            if (p->stage <= PART_RUNNING && waits != p->waits) return p;
+        }
+    }
+    return NULL;
+}
+
+static void tell_waits(struct tasks *all)
+{
+    for (struct task_part *p; (p = part_with_news(all));) {
+        const struct core_hash run = p->task->run;
+        p->waits = !p->waits;
+        tasks_tell(all, &run,
+                   &(struct task_reply){.what = p->waits ? TASK_WAITS : TASK_BEGAN,
+                                        .part = p->number,
+                                        .slot = p->batch ? p->batch->slot : 0});
+    }
+}
+
+// ---- the devices' load ----
+
+static bool computes(const struct task_part *p)
+{
+    return p->has_slots && p->stage == PART_RUNNING && !(p->worker && p->worker->frozen);
+}
+
+static void note_doing(struct device *d, const struct task_part *p)
+{
+    const struct task *t = p->task;
+    const bool is_call = t->warm && p->worker && !p->worker->is_local;
+    d->programs.doing = work_kind_name(is_call    ? WORK_OF_CALLS
+                                       : t->warm  ? WORK_OF_LOOP
+                                       : p->batch ? WORK_OF_KERNEL
+                                                  : WORK_OF_TASK);
+    d->programs.subject = is_call ? p->worker->content : t->warm ? (struct core_hash){{0}} : t->run;
+}
+
+// The share of this peer's processors that its programs have used since the last reading; negative: it isn't due. Where
+// that can't be read, as for a holder's programs, each slot in use counts as a busy processor.
+static double processors_share(struct tasks *all, uint32_t running)
+{
+    const uint64_t now_ms = all->rt->now_ms, passed_ms = now_ms - all->read_ms, before_ms = all->used_ms;
+    const double cpus = all->devices->placement.cpus ? all->devices->placement.cpus : 1;
+    const bool is_first = !all->read_ms;
+    if (!is_first && passed_ms < running / PARTS_A_SECOND * UINT64_C(1000) + 500) return -1;
+    if (holder_socket() || !usage_children_ms(&all->used_ms)) return running / cpus;
+    all->read_ms = now_ms;
+    return is_first || all->used_ms < before_ms ? -1 : (double)(all->used_ms - before_ms) / (double)passed_ms / cpus;
+}
+
+void task_rows_second(struct tasks *all)
+{
+    struct device *cpu = &all->devices->device[DEVICE_CPU];
+    uint32_t running = 0;
+    bool has_parts = false;
+    tell_waits(all);
+    for (struct device *d = cpu; d < cpu + all->devices->count; d++) d->programs.doing = NULL;
+    for (const struct task *t = all->first; t; t = t->next) {
+        for (const struct task_part *p = t->parts; p; p = p->next) {
+            has_parts = true;
+            running += computes(p);
+            if (computes(p)) note_doing(cpu + p->gpu, p);
+        }
+    }
+    if (!has_parts) all->read_ms = 0;
+    for (struct device *d = cpu; d < cpu + all->devices->count; d++) {
+        const double share = d != cpu ? d->programs.doing != NULL : has_parts ? processors_share(all, running) : 0;
+        if (share >= 0) d->programs.busy = (d->programs.busy + (share < 1 ? share : 1)) / 2;
+    }
+}

@@ -1,0 +1,153 @@
+"""The list of work, as `status` and `top` show it, beside what the system says."""
+import glob
+import os
+import re
+import subprocess
+import sys
+import time
+
+from cases_apps import environment
+from cases_look import Terminal
+from cases_page import get
+from cases_python_sent import CLOUDPICKLE, need_cloudpickle
+from harness import ROOT, Peer, World, await_lending, case, equal, expect, free_port, tiny_run, until
+
+COVERS = ("node/look", "node/inspect", "tools/look", "node/task/task_rows.c", "node/task/workers/warm_calls.c", "node/steps/loops.c")
+MAIN_CASES = ("all_work_in_one_list",)
+PROGRAMS = {"loop": "mesh.map_reduce(lambda n: os.system(f'sleep {n}'), mesh.shard([7001]), 'sum')",
+            "calls": "list(mesh.map(lambda n: os.system(f'sleep {n}'), [7002], here=0))",
+            "group": "team = mesh.group('flowers'); sys.stdin.read()"}
+
+
+def processes() -> dict[int, tuple[int, str, float]]:
+    """Each process's parent, command, and seconds of processor time with its ended children."""
+    found = {}
+    for folder in glob.glob("/proc/[0-9]*"):
+        try:
+            with open(f"{folder}/stat") as stat, open(f"{folder}/cmdline", errors="replace") as words:
+                fields = stat.read().rpartition(")")[2].split()
+                found[int(folder[6:])] = int(fields[1]), words.read().replace("\0", " ").strip(), sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
+        except OSError:
+            continue
+    return found
+
+
+def below(peer: Peer) -> list[tuple[int, str, float]]:
+    every, family = processes(), [peer.pid()]
+    for pid in family:
+        family += [child for child, (parent, *_) in every.items() if parent == pid]
+    return [every[pid] for pid in family[1:]]
+
+
+def rows(peer: Peer) -> dict[str, dict]:
+    return {row["kind"] + ("" if row["state"] == "running" else f" {row['state']}"): row for row in peer.json("status")["work"]}
+
+
+def start(world: World, peer: Peer, kind: str) -> subprocess.Popen[bytes]:
+    env = environment(world, peer)
+    env["PYTHONPATH"] += f":{CLOUDPICKLE}"
+    program = world.file(f"my_{kind}.py", f"import mycel, os, sys\nmesh = mycel.connect()\n{PROGRAMS[kind]}\n")
+    world.processes.append(subprocess.Popen([sys.executable, program], env=env, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL))
+    return world.processes[-1]
+
+
+def agrees_on_processor(peer: Peer) -> bool:
+    before, began = sum(seconds for *_, seconds in below(peer)), time.monotonic()
+    until(lambda: time.monotonic() > began + 2, "two seconds pass")
+    used = (sum(seconds for *_, seconds in below(peer)) - before) / (time.monotonic() - began)
+    cpu = peer.json("status")["lanes"][0]
+    return cpu["doing"] == "kernel" and cpu["busy"] > 0 and used / 2 < cpu["busy"] < 1.5 * used
+
+
+@case
+def all_work_in_one_list(world: World) -> None:
+    """All kinds run at once. Each row names the host below which the system has its process, and a waiting one its reason."""
+    need_cloudpickle()
+    anna = world.founder("anna")
+    workers = {name: world.member(name, anna, "--lend", "tasks", "--rest", "never", "--show", "load") for name in ("w1", "w2", "w3", "w4")}
+    await_lending(*workers.values())
+    until(lambda: all(list(peer.states().values()) == ["alive"] * 5 for peer in (anna, *workers.values())), "all see all")
+
+    def host_of(command: str) -> str:
+        return until(lambda: next((name for name, peer in workers.items() if any(words == command for _, words, _ in below(peer))), ""), f"{command} runs")
+
+    start(world, anna, "loop")
+    hosts = {"loop": host_of("sleep 7001")}
+    start(world, anna, "calls")
+    hosts["calls"] = host_of("sleep 7002")
+    anna.run("task", "run", "--detach", "--", "sleep", "7003")
+    hosts["task"] = host_of("sleep 7003")
+    (hosts["kernel"],) = set(workers) - set(hosts.values())
+    world.start("--home", anna.home, "kernel", "run", f"{ROOT}/examples/kernels/primes.hip", "--over", "4e9", "count=sum:1")
+    start(world, workers["w1"], "group")
+    hosts["group"] = "w1"
+    anna.run("task", "run", "--detach", "--", "no-such-program")
+
+    def seen(peer: Peer) -> dict[str, list[tuple[str, int]]]:
+        return {kind: [(host["peer"], host["busy"]) for host in row["hosts"]] for kind, row in rows(peer).items()}
+
+    wanted = {**{kind: [(name, 1)] for kind, name in hosts.items()}, "task waiting": []}
+    until(lambda: seen(anna) == wanted, lambda: f"anna lists {seen(anna)}, not {wanted}")
+    listed = rows(anna)
+    equal({kind: row["by"] for kind, row in listed.items()}, {**dict.fromkeys(listed, "anna"), "group": "w1"}, "owners")
+    expect(all(listed[kind]["title"].endswith(f"my_{kind}.py") for kind in ("loop", "calls")), f"programs: {listed}")
+    until(lambda: "has 'no-such-program'" in rows(anna)["task waiting"]["waiting"]["cause"], "the reason for the wait")
+    until(lambda: rows(anna).get("kernel", {}).get("left_s"), "the kernel's time left")
+    until(lambda: agrees_on_processor(workers[hosts["kernel"]]), "the load of the kernel's processor is the system's")
+    until(lambda: workers[hosts["task"]].json("status")["lanes"][0]["busy"] < 0.1, "a sleeping part loads no processor")
+
+    run = tiny_run(world, anna, 100_000)
+    row = until(lambda: (r := rows(anna).get("run", {})).get("left_s") and r, "the run's time left")
+    equal((row["id"], row["by"], row["total"], bool(row["hosts"])), (run, "anna", 100_000, True), "the run's row")
+    anna.run("runs", "pause", run)
+    until(lambda: rows(anna).get("run paused", {}).get("hosts") == [], "a paused run has no hosts")
+
+    def top_shows_all() -> str:  # on a member that has no part in the loop and the calls
+        text = workers[hosts["task"]].run("top", "--once").out
+        lines = [rf"\n{kind} +\w{{8}} +running .*\n +on {name} \(1\)\n" for kind, name in hosts.items()]
+        return text if all(re.search(line, text) for line in (*lines, rf"\n{hosts['calls']} .* calls")) else ""
+
+    text = until(top_shows_all, lambda: workers[hosts["task"]].run("top", "--once").out)
+    expect(max(map(len, (text + anna.run("status", status=None).out).replace(world.folder, "").splitlines())) <= 80, "wider than 80 columns")
+
+
+@case
+def top_opens_logs_and_cancels(world: World) -> None:
+    """`l` follows a task's output, and `c` cancels it, but only after a yes."""
+    anna = world.founder("anna")
+    anna.run("lend", "tasks")
+    await_lending(anna)
+    anna.run("task", "run", "--detach", "--shell", "--", r"printf 'ripe \033[2Jplums\n' | tr p P; sleep 600")
+    top = Terminal(anna, "top")
+    top.press("4")
+    top.shows("c cancel")
+    top.press("l")
+    top.shows("Plums")
+    expect(b"\x1b[2JPlums" not in top.written, "a program's output steers the terminal")
+    top.press("lc")
+    top.shows("Cancel task")
+    top.press("n")
+    top.shows("c cancel")
+    equal([task["state"] for task in anna.json("task", "ls")["tasks"]], ["running"], "after a no")
+    top.press("cy")
+    until(lambda: anna.json("task", "ls")["tasks"][0]["state"] == "cancelled", "the task is cancelled")
+    top.shows("no work at present")
+    top.press("q")
+    until(top.ended, "q ends it")
+
+
+@case
+def refused_calls_say_why(world: World) -> None:
+    """Calls wait while the only worker is taken, and the row says so. The page's data comes through a tunnel's port, too."""
+    need_cloudpickle()
+    anna, port = world.peer("anna"), free_port()
+    anna.run("init", "test", "--name", "anna", "--listen", f"127.0.0.1:{free_port()}")
+    anna.up("--cpus", "1", "--http", str(port), "--lend", "tasks")
+    await_lending(anna)
+    anna.run("task", "run", "--detach", "--", "sleep", "7003")
+    until(lambda: any(words == "sleep 7003" for _, words, _ in below(anna)), "the part runs")
+    start(world, anna, "calls")
+    anna.run("task", "run", "--detach", "--", "sleep", "7004")
+    until(lambda: set(rows(anna)) == {"task", "calls waiting", "task waiting"}, lambda: f"one runs, two wait: {rows(anna)}")
+    until(lambda: "anna has no free slot" in rows(anna)["calls waiting"]["waiting"]["cause"], lambda: f"the reason: {rows(anna)}")
+    until(lambda: b"my_calls.py" in get(port, "/api/v1/status", Host=f"127.0.0.1:{port + 1}").body, "the list, through a tunnel")

@@ -1,0 +1,53 @@
+#include "tools/look/work_text.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/cli/client.h"
+
+__attribute__((format(printf, 2, 3))) static void append(char *out, const char *format, ...)
+{
+    const size_t used = strlen(out);
+    va_list args;
+    va_start(args, format);
+    vsnprintf(out + used, WORK_TEXT_SIZE - used, format, args);
+    va_end(args);
+}
+
+char *work_text_progress(char out[WORK_TEXT_SIZE], const json_t *row, bool brief)
+{
+    const double done = field_number(row, "done", -1), total = field_number(row, "total", 0);
+    const double failed = field_number(row, "failed", 0);
+    out[0] = 0;
+    if (done < 0) return out;
+    append(out, "%.0f", done);
+    if (total > 0) append(out, "%s%.0f", brief ? "/" : " of ", total);
+    if (brief) return out;
+    append(out, " %s%s", field_text(row, "unit", "part"), (total > 0 ? total : done) == 1 ? "" : "s");
+    if (failed > 0) append(out, ", %.0f failed", failed);
+    return out;
+}
+
+char *work_text_hosts(char out[WORK_TEXT_SIZE], const json_t *row)
+{
+    const json_t *hosts = json_object_get(row, "hosts"), *host;
+    const double more = field_number(row, "host_count", 0) - (double)json_array_size(hosts);
+    size_t i;
+    out[0] = 0;
+    json_array_foreach(hosts, i, host)
+    {
+        append(out, "%s%.32s", i ? ", " : "on ", field_text(host, "peer", "?"));
+        if (field_number(host, "busy", 0) > 0) append(out, " (%.0f)", field_number(host, "busy", 0));
+    }
+    if (more > 0) append(out, " and %.0f more", more);
+    return out;
+}
+
+char *work_text_reason(char out[WORK_TEXT_SIZE], const json_t *row)
+{
+    const json_t *wait = json_object_get(row, "waiting");
+    const char *remedy = field_text(wait, "remedy", "");
+    snprintf(out, WORK_TEXT_SIZE, "%s%s%s", field_text(wait, "cause", ""), remedy[0] ? "; " : "", remedy);
+    return out;
+}
