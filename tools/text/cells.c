@@ -51,6 +51,18 @@ enum cells cells_look(struct slice record, uint8_t delimiter, bool open, size_t 
     }
 }
 
+bool cells_hide_delimiter(struct slice record, uint8_t delimiter)
+{
+    for (size_t at = 0, end; at < record.size;) {
+        const uint8_t *next = memchr(record.data + at, delimiter, record.size - at);
+        if (!next) return false;
+        const size_t between = (size_t)(next - record.data);
+        if (quoted_cell(record, delimiter, at, &end) == CELLS_WHOLE && end > between) return true;
+        at = between + 1;
+    }
+    return false;
+}
+
 bool cells_next(struct slice *record, uint8_t delimiter, struct slice *cell)
 {
     if (!record->data) return false;

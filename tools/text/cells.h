@@ -14,6 +14,8 @@ enum cells {
 
 // Checks the record after each new line. At first, *at is 0 and `open` false; then pass the results of the last call.
 enum cells cells_look(struct slice record, uint8_t delimiter, bool open, size_t *at);
+// Does a quoted cell of a whole record hold the delimiter?
+bool cells_hide_delimiter(struct slice record, uint8_t delimiter);
 // The record's next cell, in place without its quotation marks; false at its end.
 bool cells_next(struct slice *record, uint8_t delimiter, struct slice *cell);
 

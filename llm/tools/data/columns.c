@@ -161,6 +161,30 @@ static void read_names(struct columns_row row, bool earlier, struct columns *c, 
     }
 }
 
+// The digit or letter that ends the name of a question's choice, as of "B", "choice2" or "Option B"; 0: it is none.
+static int choice_mark(struct slice name)
+{
+    static const char stems[] = "|choice|option|ending|sol|choice |option |ending |";
+    const int last = name.size > 0 && name.size < COLUMNS_CHOICE ? tolower(name.data[name.size - 1]) : 0;
+    const bool is_letter = last >= 'a' && last <= 'j';
+    if (name.size == 1) return is_letter ? last : 0;
+    return (is_letter || isdigit(last)) && among(stems, (struct slice){name.data, name.size - 1}) ? last : 0;
+}
+
+// Adds the columns of multiple choice, if there are the first two. The answer names one, so each keeps its name.
+static void ask_choices(struct columns_row header, struct columns *c)
+{
+    bool has[UINT8_MAX + 1] = {0};
+    for (int i = 0; i < header.count; i++) has[choice_mark(cell_at(header, i))] |= i != c->at[COLUMN_ANSWER];
+    const bool are_choices = (has['a'] && has['b']) || (has['1'] && (has['0'] || has['2']));
+    for (int i = 0; are_choices && i < header.count && c->asked_count < COLUMNS_NAMED; i++) {
+        const struct slice name = cell_at(header, i);
+        if (i == c->at[COLUMN_ANSWER] || !choice_mark(name)) continue;
+        snprintf(c->choices[c->asked_count], COLUMNS_CHOICE, "%.*s", (int)name.size, (const char *)name.data);
+        ask(c, i);
+    }
+}
+
 // Adds all columns that an answer depends on, by their names in the first row. Training programs keep the question in
 // their model's template as "text": that is none.
 static void ask_named(const struct columns_row *rows, size_t count, bool earlier, struct columns *c)
@@ -172,6 +196,7 @@ static void ask_named(const struct columns_row *rows, size_t count, bool earlier
     for (int kind = textless ? COLUMN_CONTEXT : COLUMN_MESSAGE; kind <= COLUMN_MORE; kind++)
         for (int i = c->at[kind]; i >= 0 && i < rows[0].count; i++)
             if (i != c->at[COLUMN_ANSWER] && column_of(cell_at(rows[0], i), earlier) == kind) ask(c, i);
+    if (!earlier && c->asked_count > 0) ask_choices(rows[0], c);
 }
 
 // Whether the speakers and messages below the header are a list instead, as "Name | Value" may be. In a chat people
@@ -411,6 +436,7 @@ static bool by_choice(const struct columns_row *rows, size_t count, const struct
     if (!choice->question && choice->earlier) ask(c, named.at[COLUMN_QUESTION]);
     if (!choice->question && !choice->earlier && *header)
         ask_named(rows + *header - 1, count - *header + 1, false, &named);
+    if (named.asked_count > 0) memcpy(c->choices, named.choices, sizeof c->choices);
     for (int i = 0; i < named.asked_count; i++) ask(c, named.asked[i]);
     for (int i = 0; c->asked_count == 0 && i < c->count; i++)
         if (i != *answer && count_questions(rows, count, i, &first)) ask(c, i);

@@ -8,6 +8,7 @@
 #include "core/bytes.h"
 
 enum { COLUMNS_WHY = 400, COLUMNS_HEADER_ROWS = 10, COLUMNS_LOOKED_AT = 64, COLUMNS_NAMED = 26, COLUMNS_NAME = 48 };
+enum { COLUMNS_CHOICE = 16 };
 
 enum column {
     COLUMN_SPEAKER,
@@ -26,12 +27,13 @@ enum column {
 };
 
 struct columns {
-    int at[COLUMNS];                        // index of each column; -1: none
-    int asked[COLUMNS_NAMED], asked_count;  // those that make the question; 0: the rows are messages
-    int count;                              // of the header
-    bool plain;                             // they are called "question" and "answer", or the like
-    bool guessed;                           // by their content
-    bool outdated;                          // without `earlier`, the rows would be others
+    int at[COLUMNS];                              // index of each column; -1: none
+    int asked[COLUMNS_NAMED], asked_count;        // those that make the question; 0: the rows are messages
+    char choices[COLUMNS_NAMED][COLUMNS_CHOICE];  // as `asked`: the name of one of several choices, or ""
+    int count;                                    // of the header
+    bool plain;                                   // they are called "question" and "answer", or the like
+    bool guessed;                                 // by their content
+    bool outdated;                                // without `earlier`, the rows would be others
 };
 
 struct columns_row {

@@ -125,9 +125,15 @@ static bool write_pair(const struct columns *c, struct columns_row row, bool exa
     const struct slice answer = cell_of(row, c->at[COLUMN_ANSWER], exact);
     const struct slice system = cell_of(row, c->at[COLUMN_SYSTEM], exact);
     struct text_buffer question = {0};
+    bool has_choice = false;
     for (int i = 0; i < c->asked_count; i++) {
         const struct slice part = cell_of(row, c->asked[i], exact);
-        if (question.size > 0 && part.size > 0) text_buffer_add(&question, text_slice("\n\n"));
+        const bool is_choice = c->choices[i][0];
+        if (part.size == 0) continue;
+        if (question.size > 0) text_buffer_add(&question, text_slice(is_choice && has_choice ? "\n" : "\n\n"));
+        if (is_choice) text_buffer_add(&question, text_slice(c->choices[i]));
+        if (is_choice) text_buffer_add(&question, text_slice(": "));
+        has_choice |= is_choice;
         text_buffer_add(&question, part);
     }
     // A context alone asks nothing, but Alpaca's input does.

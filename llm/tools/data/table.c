@@ -22,9 +22,10 @@ enum {
 // As cells_next. A space divides only the first cell from the rest.
 static bool next_cell(struct slice *record, const struct data_table *t, int number, struct slice *cell)
 {
-    const uint8_t *tab = t->unquoted && record->size > 0 ? memchr(record->data, '\t', record->size) : NULL;
+    const uint8_t *tab =
+        (t->unquoted || t->is_bare) && record->size > 0 ? memchr(record->data, '\t', record->size) : NULL;
     *cell = (struct slice){record->data, tab ? (size_t)(tab - record->data) : record->size};
-    const bool own_quotes = t->unquoted && text_count_of(*cell, '"') == 2 && !text_holds(*cell, "\n");
+    const bool own_quotes = t->is_bare || (t->unquoted && text_count_of(*cell, '"') == 2 && !text_holds(*cell, "\n"));
     if (!own_quotes && (t->delimiter != ' ' || number == 0)) return cells_next(record, t->delimiter, cell);
     *record = tab ? text_from(*record, cell->size + 1) : (struct slice){0};
     return cell->data != NULL;
@@ -171,6 +172,7 @@ static enum table_kind open_table(struct data_table *t, struct first_records *f,
     const bool unquoted = known && t->delimiter == '\t' && has_bare_quote(head);
     t->columns.outdated |= unquoted && unchosen.earlier;
     t->unquoted = unquoted && !unchosen.earlier;
+    t->counts_tabs = known && t->delimiter == '\t' && !unchosen.earlier;
     rows_note(d->totals, f->rows, f->count, header, &t->columns, known);
     if (known) {
         d->totals->chosen++;
@@ -274,6 +276,14 @@ static bool quotes_are_letters(const struct data_table *t)
     return t->delimiter == '\t' || t->sheet;
 }
 
+// Is the line a whole row, whose quotation marks are letters? It has as many tabs as the header, and its marks would join
+// some of its cells; or they would join it to the next line, although the file's writer quotes no cells.
+static bool is_bare_row(const struct data_table *t, struct slice line, enum cells found)
+{
+    if (!t->counts_tabs || text_count_of(line, '\t') + 1 != (size_t)t->columns.count) return false;
+    return found == CELLS_OPEN ? t->unquoted : cells_hide_delimiter(line, '\t');
+}
+
 static void read_line(struct data_table *t, struct slice line, struct talks *talks)
 {
     const bool letters = quotes_are_letters(t), before = t->open;
@@ -285,7 +295,8 @@ static void read_line(struct data_table *t, struct slice line, struct talks *tal
     if (before) text_buffer_add(&t->record, text_slice("\n"));
     text_buffer_add(&t->record, line);
     const enum cells found = cells_look(text_buffer_from(&t->record, 0), t->delimiter, before, &t->looked);
-    t->open = found == CELLS_OPEN;
+    t->is_bare = !before && is_bare_row(t, line, found);
+    t->open = found == CELLS_OPEN && !t->is_bare;
     if (found == CELLS_WRONG || (t->open && t->record.size > (letters ? LETTER_OPEN : OPEN)) ||
         (letters && before && t->line == t->began + 1 && are_two(t)))
         read_apart(t, talks);

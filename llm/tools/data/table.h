@@ -10,6 +10,8 @@ enum { TABLE_WHY = COLUMNS_WHY };
 struct data_table {
     uint8_t delimiter;
     bool unquoted;                // its writer quotes no cells: marks around one are the text's own
+    bool counts_tabs;             // a line with a tab for each of the header's may be split at all of them
+    bool is_bare;                 // the present record is
     struct sheet *sheet;          // reads the cells if no column has a meaning; NULL: some have
     struct first_records *first;  // takes the records instead, while the columns are sought; or NULL
     struct columns columns;

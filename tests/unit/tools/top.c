@@ -68,6 +68,34 @@ static void eighty_columns_hold_what_matters(void **state)
     top_data_close(&d);
 }
 
+static void work_has_its_hosts_or_its_reason(void **state)
+{
+    static struct top_data d;
+    d.last.status = json_loads(
+        "{\"work_omitted\": 4900, \"work\": ["
+        "{\"kind\": \"task\", \"id\": \"aaaaaaaa11\", \"state\": \"running\", \"by\": \"anna\", \"title\": \"gzip {}\","
+        " \"done\": 3, \"total\": 80, \"failed\": 1, \"left_s\": 100, \"busy\": 5, \"host_count\": 3,"
+        " \"hosts\": [{\"peer\": \"ben\", \"busy\": 4}, {\"peer\": \"cleo\", \"busy\": 0}]},"
+        "{\"kind\": \"calls\", \"id\": \"bbbbbbbb22\", \"state\": \"waiting\", \"by\": \"ben\", \"done\": null,"
+        " \"waiting\": {\"cause\": \"cleo rests\", \"remedy\": \"wake her\"}}]}",
+        0, NULL);
+    struct top_display display = {.tab = TOP_RUNS, .width = 80, .height = 24};
+    struct top_lines l = {0};
+    top_view(&d, &display, &l);
+    assert_string_equal(l.ids[1], "aaaaaaaa11");
+    char *text = plain(&l);
+    assert_non_null(strstr(text, "running  anna  3/80     5  1m40s  gzip {}\n"
+                                 "        1 failed on ben (4), cleo and 1 more\n"));
+    assert_non_null(strstr(text, "\n        cleo rests; wake her\nand 4900 more"));
+    free(text);
+    memcpy(display.filter, "CLEO", sizeof "CLEO");  // a host of the first
+    top_view(&d, &display, &l);
+    text = plain(&l);
+    assert_true(strstr(text, "aaaaaaaa") && !strstr(text, "bbbbbbbb"));
+    free(text);
+    top_data_close(&d);
+}
+
 // The first letters of the table's rows.
 static void expect_order(const struct top_data *d, const struct top_display *display, const char *letters)
 {
@@ -138,8 +166,8 @@ static void closed_rounds_take_one_line(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(rows_are_sorted_and_filtered), cmocka_unit_test(failures_of_members_come_first),
-        cmocka_unit_test(closed_rounds_take_one_line), cmocka_unit_test(a_sentence_goes_on_below),
-        cmocka_unit_test(eighty_columns_hold_what_matters)};
+        cmocka_unit_test(rows_are_sorted_and_filtered),     cmocka_unit_test(failures_of_members_come_first),
+        cmocka_unit_test(closed_rounds_take_one_line),      cmocka_unit_test(a_sentence_goes_on_below),
+        cmocka_unit_test(work_has_its_hosts_or_its_reason), cmocka_unit_test(eighty_columns_hold_what_matters)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

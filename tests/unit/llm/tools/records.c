@@ -203,6 +203,31 @@ static void quotes_stay_where_no_program_wrote_them(void **state)
           "");
 }
 
+// Rows of MultiNLI and QQP begin a quotation in one cell, and end it in another or never.
+static void unpaired_quotes_join_no_cells(void **state)
+{
+    gives("a.tsv", "premise\thypothesis\tid\tlabel\n'Go on\tHe said go'\t7\t0\nRye\tOat\t8\t1\n", none,
+          "user: \"Go on\n\nHe said go\"|assistant: 0|\nuser: Rye\n\nOat|assistant: 1|\n", "'id'");
+    gives("a.tsv", "premise\tid\tlabel\n'Go on\t\t0\nA 5' nail\t\t1\nStop'\t\t2\n", none,
+          "user: \"Go on|assistant: 0|\nuser: A 5\" nail|assistant: 1|\nuser: Stop\"|assistant: 2|\n", "'id'");
+    gives("a.tsv", "premise\tid\tlabel\nA 5' nail\t\t1\n'Go on\t\t0\nStop'\t\t2\n", none,
+          "user: A 5\" nail|assistant: 1|\nuser: \"Go on|assistant: 0|\nuser: Stop\"|assistant: 2|\n", "'id'");
+    gives("a.tsv", "question\tanswer\n'a\tb'\t'one\ntwo'\n", none, "user: a\tb|assistant: one\ntwo|\n", "");
+}
+
+static void choices_are_part_of_the_question(void **state)
+{
+    gives("a.csv", "question,A,B,C,answer\nTree?,oak,elm,,B\n", none, "user: Tree?\n\nA: oak\nB: elm|assistant: B|\n",
+          "");
+    gives("a.jsonl", "{'question': 'Tree?', 'choice1': 'oak', 'choice2': 'elm', 'label': 1}", none,
+          "user: Tree?\n\nchoice1: oak\nchoice2: elm|assistant: 1|\n", "");
+    gives("a.csv", "Option A,Option B,question,answer\noak,elm,Tree?,A\n", none,
+          "user: Tree?\n\nOption A: oak\nOption B: elm|assistant: A|\n", "");
+    gives("a.csv", "question,B,answer\nTree?,7,oak\n", none, "user: Tree?|assistant: oak|\n", "'B'");
+    gives("a.csv", "question,A,B,answer\nTree?,oak,elm,B\n", by("question", "answer"), "user: Tree?|assistant: B|\n",
+          "");
+}
+
 // The pound sign and quotation marks of a text that was converted twice.
 static void few_signs_are_western_whatever_they_look_like(void **state)
 {
@@ -229,6 +254,8 @@ int main(void)
         cmocka_unit_test(tables_keep_their_separator_with_or_without_a_header),
         cmocka_unit_test(one_of_several_splits_is_read),
         cmocka_unit_test(a_list_is_a_text_and_its_total_no_row),
+        cmocka_unit_test(unpaired_quotes_join_no_cells),
+        cmocka_unit_test(choices_are_part_of_the_question),
         cmocka_unit_test(quotes_stay_where_no_program_wrote_them),
         cmocka_unit_test(few_signs_are_western_whatever_they_look_like),
     };
