@@ -205,7 +205,9 @@ void task_rows_second(struct tasks *all)
         for (const struct task_part *p = t->parts; p; p = p->next) {
             has_parts = true;
             running += computes(p);
-            if (computes(p)) note_doing(cpu + p->gpu, p);
+            if (computes(p) && !p->gpus) note_doing(cpu, p);
+            for (uint64_t gpus = computes(p) ? p->gpus : 0; gpus; gpus &= gpus - 1)
+                note_doing(cpu + 1 + __builtin_ctzll(gpus), p);
         }
     }
     if (!has_parts) all->read_ms = 0;
