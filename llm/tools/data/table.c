@@ -276,8 +276,8 @@ static bool quotes_are_letters(const struct data_table *t)
     return t->delimiter == '\t' || t->sheet;
 }
 
-// Is the line a whole row, whose quotation marks are letters? It has as many tabs as the header, and its marks would join
-// some of its cells; or they would join it to the next line, although the file's writer quotes no cells.
+// Is the line a whole row, whose quotation marks are letters? It has as many tabs as the header, and its marks would
+// join some of its cells; or they would join it to the next line, although the file's writer quotes no cells.
 static bool is_bare_row(const struct data_table *t, struct slice line, enum cells found)
 {
     if (!t->counts_tabs || text_count_of(line, '\t') + 1 != (size_t)t->columns.count) return false;
