@@ -12,10 +12,19 @@ struct pair {
     struct pair *next;
 };
 
+enum claim {
+    IN_LANES,  // barriers hold in the vectoriser's order
+    IN_WAVES,  // .. in any order
+    IN_WARPS,  // threads wait, also at shuffles, only together with all that will wait again
+};
+
+// The arrays are by place.
 struct proof {
     struct flow *f;
-    bool *has_barrier, *has_work;  // by place; the latter in the block or behind it
-    uint8_t *seen;                 // a bit for each pair of spots
+    enum claim claim;
+    bool *waits;                    // in the block
+    bool *will_wait, *will_matter;  // in the block or behind it; the latter has what a wait must come after
+    uint8_t *seen;                  // a bit for each pair of spots
     struct pair *open;
 };
 
@@ -42,48 +51,107 @@ static void add_pair(struct proof *p, struct spot a, struct spot b)
     *p->open = pair;
 }
 
-// Returns whether the function has a barrier.
-static bool find_work(struct proof *p)
+static void spread_backwards(const struct flow *f, bool *has)
 {
-    const struct flow *f = p->f;
-    bool any = false;
-    for (const struct flow_instruction *i = f->code; i < f->code + f->code_size; i++) {
-        const bool waits = flow_calls(i, "@mycel_barrier");
-        any |= waits;
-        p->has_barrier[i->block->place] |= waits;
-        p->has_work[i->block->place] |= flow_is(i, "store atomicrmw call") && ir_among(i->type, "void");
-    }
-    for (bool grown = any; grown;) {
+    for (bool grown = true; grown;) {
         grown = false;
         for (uint32_t at = f->block_count; at-- > 0;)
-            for (uint32_t k = 0; k < f->order[at]->after_count && !p->has_work[at]; k++)
-                grown |= p->has_work[at] = p->has_work[f->order[at]->after[k]->place];
+            for (uint32_t k = 0; k < f->order[at]->after_count && !has[at]; k++)
+                grown |= has[at] = has[f->order[at]->after[k]->place];
     }
-    return any;
 }
 
-bool barriers_hold(struct flow *f)
+static bool traps(const struct flow_block *b)
+{
+    return flow_is(&b->code[b->size - 1], "unreachable");
+}
+
+static void find_work(struct proof *p)
+{
+    const struct flow *f = p->f;
+    for (const struct flow_instruction *i = f->code; i < f->code + f->code_size; i++) {
+        const bool waits = flow_calls(i, "@mycel_barrier") || (p->claim == IN_WARPS && flow_calls(i, "@mycel_shuffle"));
+        const bool works = flow_is(i, "store atomicrmw cmpxchg") || (flow_is(i, "call") && ir_among(i->type, "void"));
+        p->will_wait[i->block->place] = p->waits[i->block->place] |= waits;
+        p->will_matter[i->block->place] |= p->claim == IN_WARPS ? waits : works && (p->claim == IN_LANES || !traps(i->block));
+    }
+    spread_backwards(f, p->will_wait);
+    spread_backwards(f, p->will_matter);
+}
+
+static void part_lanes(struct proof *p)
+{
+    for (uint32_t at = 0; at < p->f->block_count; at++) {
+        const struct flow_block *b = p->f->order[at];
+        for (uint32_t k = 1; k < b->after_count && !uniformity_branches_alike(b); k++)
+            for (uint32_t other = 0; other < k; other++)
+                if (p->claim == IN_LANES ||
+                    (p->will_matter[b->after[k]->place] && p->will_matter[b->after[other]->place]))
+                    add_pair(p, spot_after(b, k), spot_after(b, other));
+    }
+}
+
+static bool holds(struct flow *f, enum claim claim)
 {
     const size_t count = f->block_count;
-    struct proof p = {.f = f, .has_barrier = ir_allocate(f->m, count, 1), .has_work = ir_allocate(f->m, count, 1)};
-    if (!find_work(&p)) return true;
+    bool *flags = ir_allocate(f->m, 3 * count, 1);
+    struct proof p = {
+        .f = f, .claim = claim, .waits = flags, .will_wait = flags + count, .will_matter = flags + 2 * count};
+    find_work(&p);
+    if (!p.will_wait[0]) return true;
     p.seen = ir_allocate(f->m, count * count / 2 + 1, 1);
-    for (uint32_t at = 0; at < count; at++) {
-        const struct flow_block *b = f->order[at];
-        for (uint32_t k = 1; k < b->after_count && !uniformity_branches_alike(b); k++)
-            for (uint32_t other = 0; other < k; other++) add_pair(&p, spot_after(b, k), spot_after(b, other));
-    }
-    while (p.open) {
+    for (part_lanes(&p); p.open;) {
         const struct pair pair = *p.open;
         const struct flow_block *b = pair.earlier.block;
+        const uint32_t later = pair.later.block->place;
         p.open = pair.next;
-        if (!p.has_work[pair.later.block->place]) continue;
+        // In any order, what a lane has done since they parted may come after the other's barrier.
+        if (claim != IN_WAVES && !p.will_matter[later]) continue;
         if (pair.earlier.again) {
             add_pair(&p, (struct spot){b, false}, pair.later);
             continue;
         }
-        if (p.has_barrier[b->place]) return false;
+        if (p.waits[b->place] || (claim == IN_WAVES && !b->after_count &&
+                                  !traps(b) && p.will_wait[later]))
+            return false;
         for (uint32_t k = 0; k < b->after_count; k++) add_pair(&p, spot_after(b, k), pair.later);
     }
     return true;
+}
+
+bool barriers_hold(struct flow *f)
+{
+    return holds(f, IN_LANES);
+}
+
+static bool shuffles_have_all_lanes(const struct flow *f)
+{
+    for (const struct flow_instruction *i = f->code; i < f->code + f->code_size; i++)
+        if (flow_calls(i, "@mycel_shuffle") && uniformity_lanes_of(i->block)->place) return false;
+    return true;
+}
+
+static void prove_or_fail(struct ir *m, struct slice module, uint32_t threads, struct kernel_convergence *found)
+{
+    struct flow f;
+    if (setjmp(m->failure)) return;
+    ir_open(m, module);
+    flow_read(&f, m, "@mycel_one_thread");
+    uniformity_find(&f, 32);
+    if (holds(&f, IN_WARPS))
+        found->warps = threads % 32 == 0 && shuffles_have_all_lanes(&f) ? KERNEL_WARPS_WHOLE : KERNEL_WARPS_THINNED;
+    if (!holds(&f, IN_WAVES)) return;
+    found->wave_most = 32;
+    flow_read(&f, m, "@mycel_one_thread");
+    uniformity_find(&f, threads > 32 ? 64 : 32);
+    if (holds(&f, IN_WAVES)) found->wave_most = 64;
+}
+
+struct kernel_convergence kernel_convergence_find(struct slice module, uint32_t threads)
+{
+    struct ir m = {0};
+    struct kernel_convergence found = {0};
+    prove_or_fail(&m, module, threads, &found);
+    ir_close(&m);
+    return found;
 }

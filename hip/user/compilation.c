@@ -148,6 +148,7 @@ static enum core_err compile_usage(struct compilation *c)
     if (!err && module_is(r->source))
         whole_settle_atomics(&c->bundle.signature, &r->usage, kernel_request_defines(r, "MYCEL_ROUNDED_SUMS"));
     if (!err) prove_reach(c, module);
+    if (!err) c->needs.divides = strstr((const char *)module.data, "div ") || strstr((const char *)module.data, "rem ");
     const char *version = err ? NULL : strstr((const char *)module.data, "clang version ");
     if (version) c->needs.clang = (uint8_t)strtoul(version + strlen("clang version "), NULL, 10);
     release(&module);

@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "hip/user/barriers.h"
 #include "hip/user/reach_program.h"
 #include "hip/user/whole.h"
 
@@ -33,6 +34,7 @@ struct compilation {
     struct slice module;       // of a whole file; else the cut text is the source
     uint32_t placed;           // a bit for each vendor whose bitcode of the module has been written
     struct slice text;         // the source, between the runtime and the entry
+    struct kernel_convergence convergence;
     struct compiled images[KERNEL_TARGETS];
     _Atomic uint32_t next_row;
 };

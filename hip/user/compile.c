@@ -4,8 +4,9 @@
 //   signature   the whole file to the kernel's module (whole.h), which is the source of all other steps. If the file
 //               doesn't compile whole, that is the cut text: it goes to LLVM's text without optimisation (signature.h)
 //   usage       source and entry to LLVM's text (usage.h)
+//   convergence if threads wait for each other on a GPU: as for the vectoriser, to LLVM's text (barriers.h)
 //   NVIDIA      source and entry to PTX
-//   AMD, plain  source and entry to an object; link
+//   AMD, plain  source and entry to an object; link. For AMD perhaps by way of LLVM's text (gpu_code.h)
 //   vectorised  source and entry to LLVM's text; rewrite (lanes.h); to an object; link. If any of it fails: plain
 //
 // If threads wait for each other, source and entry first become unoptimised LLVM text, which gets marks (marks.h).
@@ -19,6 +20,7 @@
 
 #include "hip/user/cache.h"
 #include "hip/user/compilation.h"
+#include "hip/user/gpu_code.h"
 #include "hip/user/lanes.h"
 #include "hip/user/marks.h"
 #include "hip/user/races.h"
@@ -94,7 +96,8 @@ static enum core_err compile_text(struct compilation *c, int row, struct recipe 
 static enum core_err compile_nvidia(struct compilation *c, int row, struct slice *code)
 {
     char source[FLAGS_SIZE / 4], module[FLAGS_SIZE / 4], both[FLAGS_SIZE / 4];
-    snprintf(source, sizeof source, "-x cuda --cuda-gpu-arch=%s %s", kernel_targets[row].name, gpu_flags);
+    snprintf(source, sizeof source, "-x cuda --cuda-gpu-arch=%s %s -DMYCEL_WARPS=%u", kernel_targets[row].name,
+             gpu_flags, c->convergence.warps);
     snprintf(module, sizeof module, "--target=nvptx64-nvidia-cuda -march=%s", kernel_targets[row].name);
     snprintf(both, sizeof both, "-O3 -nogpulib --cuda-path=/nonexistent -Xclang -target-feature -Xclang +ptx63 %s",
              inline_all);
@@ -102,7 +105,7 @@ static enum core_err compile_nvidia(struct compilation *c, int row, struct slice
         compile_text(c, row, (struct recipe){source, module, both, "-S", waits(&c->needs), false}, code);
     if (err) return err;
     code->size++;
-    if (!strstr((const char *)code->data, ".func")) return CORE_ERR_OK;
+    if (!strstr((const char *)code->data, ".func")) return kernel_ptx_correct(code);
     snprintf(c->images[row].log, KERNEL_LOG_SIZE, "%s: error: a function can't be inlined, which GPUs need",
              c->request->file);
     return CORE_ERR_USAGE;
@@ -110,14 +113,28 @@ static enum core_err compile_nvidia(struct compilation *c, int row, struct slice
 
 static enum core_err compile_amd(struct compilation *c, int row, struct slice *code)
 {
+    static const char object[] = "-S -Xclang -emit-obj";
     const char *target = kernel_targets[row].name;
     char source[FLAGS_SIZE / 4], module[FLAGS_SIZE / 4], both[FLAGS_SIZE / 4];
-    snprintf(source, sizeof source, "-x hip --offload-arch=%s %s", target, gpu_flags);
+    snprintf(source, sizeof source, "-x hip --offload-arch=%s %s -DMYCEL_WARPS=%u", target, gpu_flags,
+             c->convergence.warps);
     snprintf(module, sizeof module, "--target=amdgcn-amd-amdhsa -mcpu=%s", target);
     snprintf(both, sizeof both, "-O3 -nogpulib -mcode-object-version=%d -mllvm -amdgpu-function-calls=false %s",
              strstr(target, "generic") ? 6 : 5, inline_all);
-    const struct recipe r = {source, module, both, "-S -Xclang -emit-obj", waits(&c->needs), false};
-    const enum core_err err = compile_text(c, row, r, code);
+    const bool merges = c->needs.barriers && c->convergence.wave_most < (ir_starts(target, "gfx9") ? 64u : 32u);
+    const bool is_corrected = merges || c->needs.divides;
+    const struct recipe r = {source, module, both, is_corrected ? "-S -emit-llvm" : object, waits(&c->needs), false};
+    enum core_err err = compile_text(c, row, r, code);
+    if (!err && is_corrected) {
+        char flags[FLAGS_SIZE];
+        struct slice optimised = *code;
+        *code = (struct slice){0};
+        err = kernel_amd_correct(optimised, merges ? "@llvm.amdgcn.s.barrier" : NULL, code);
+        release(&optimised);
+        snprintf(flags, sizeof flags, "-x ir %s %s %s %s %s", module, both, language_flags,
+                 merges ? "-fno-unroll-loops" : "-Xclang -disable-llvm-passes", object);
+        if (!err) err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
+    }
     return err ? err : pass(c, row, TOOLCHAIN_LINKER, "-shared --no-undefined", code);
 }
 
@@ -137,6 +154,32 @@ static enum core_err compile_traced(struct compilation *c, int row, const char *
     return err ? err : pass(c, row, TOOLCHAIN_CLANG, flags, code);
 }
 
+// One thread, optimised but with its loops and branches, as LLVM's text.
+static enum core_err compile_thread(struct compilation *c, int row, const char *target, uint32_t lanes,
+                                    struct slice *code)
+{
+    char source[64], flags[FLAGS_SIZE];
+    snprintf(source, sizeof source, "-x c++ -DMYCEL_LANES=%u -fconvergent-functions", lanes);
+    snprintf(flags, sizeof flags,
+             "%s %s -fno-vectorize -fno-slp-vectorize -mllvm -unroll-runtime=false -mllvm -unroll-allow-partial=false",
+             target, inline_all);
+    return compile_text(c, row, (struct recipe){source, "-w", flags, "-S -emit-llvm", waits(&c->needs), c->needs.pairs},
+                        code);
+}
+
+// Without a proof, GPUs take the ways that always hold. The module is that of the first row, a CPU's.
+static void find_convergence(struct compilation *c)
+{
+    const struct kernel_request *r = c->request;
+    struct slice thread = {0};
+    char target[FLAGS_SIZE / 2];
+    snprintf(target, sizeof target, "%s %s", cpu_targets[0].flags, cpu_flags);
+    if (c->needs.clang >= 15 && !compile_thread(c, 0, target, 32, &thread))
+        c->convergence = kernel_convergence_find(thread, r->block_x * r->block_y * block_depth(r));
+    if (c->needs.lockstep) c->convergence.warps = KERNEL_WARPS_APART;
+    release(&thread);
+}
+
 // `lanes` 0: the plain build.
 static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes, struct slice *code)
 {
@@ -150,14 +193,7 @@ static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes,
         return CORE_ERR_UNSUPPORTED;
     }
     if (lanes) {
-        char source[64];
-        snprintf(source, sizeof source, "-x c++ -DMYCEL_LANES=%u -fconvergent-functions", lanes);
-        snprintf(flags, sizeof flags,
-                 "%s %s -fno-vectorize -fno-slp-vectorize -mllvm -unroll-runtime=false -mllvm "
-                 "-unroll-allow-partial=false",
-                 target, inline_all);
-        const struct recipe one_thread = {source, "-w", flags, "-S -emit-llvm", waits(&c->needs), c->needs.pairs};
-        err = compile_text(c, row, one_thread, code);
+        err = compile_thread(c, row, target, lanes, code);
         struct slice thread = *code;
         *code = (struct slice){0};
         if (!err) err = kernel_lanes_rewrite(thread, lanes, code, c->images[row].log);
@@ -264,6 +300,11 @@ static enum core_err find_images(struct compilation *c)
         if (c->request->targets >> row & 1 && !c->images[row].bytes.data)
             err = compilation_place_module(c, kernel_targets[row].vendor);
     if (err) return err;
+    bool is_for_gpus = false;
+    for (int row = 0; row < KERNEL_TARGETS; row++)
+        is_for_gpus |=
+            c->request->targets >> row & 1 && !c->images[row].bytes.data && kernel_targets[row].vendor != KERNEL_CPU;
+    if (is_for_gpus && (c->needs.barriers || c->needs.shuffles)) find_convergence(c);
     const int most = sched_getaffinity(0, sizeof cores, &cores) ? 1 : CPU_COUNT(&cores);
     while (started + 1 < missing && started + 1 < most && !pthread_create(&threads[started], NULL, compile_missing, c))
         started++;

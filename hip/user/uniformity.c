@@ -41,6 +41,7 @@ struct flow_shape uniformity_of(const struct flow_operand *o, const struct flow_
     int64_t value;
     if (!o->made)
         return shape_with(0, true, flow_constant(o, &value) && value ? (uint32_t)__builtin_ctzll((uint64_t)value) : 0);
+    if (flow_is(o->made, "atomicrmw cmpxchg")) return varying_shape;
     return uniformity_scatters(o->made->block, o->source ? o->source : user) ? varying_shape : o->made->shape;
 }
 
@@ -227,7 +228,8 @@ static struct flow_shape shape_of(struct ir *m, const struct flow_instruction *i
     if (flow_is(i, "phi")) return shape_of_phi(i);
     if (flow_is(i, "alloca")) return shape_with((int64_t)ir_size(m, i->detail), true, 0);
     if (flow_calls(i, "@mycel_thread")) return shape_with(1, true, (uint32_t)__builtin_ctz(width));
-    if (flow_calls(i, "@mycel_shuffle")) return flow_is_ballot(i) ? shape_with(0, true, 0) : varying_shape;
+    if (flow_calls(i, "@mycel_shuffle"))
+        return flow_is_ballot(i) && width <= 32 ? shape_with(0, true, 0) : varying_shape;
     struct flow_shape two[2] = {0};
     bool uniform = true;
     int64_t c = 0;

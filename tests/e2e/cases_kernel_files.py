@@ -88,6 +88,29 @@ def parts_of_a_warp_have_one_result(world: World) -> None:
     expect("in different branches" in " ".join(here(world, *words, "one_way=1").good(1).err.split()), "the branches aren't named")
 
 
+TABLE = """struct Table { unsigned of[20000]; constexpr Table() : of() { for (unsigned i = 0; i < 20000; i++) of[i] = i * i; } };
+__constant__ constexpr Table squares;
+__global__ void k(unsigned *out, int n)
+{
+    const int i = mycel_index();
+    if (i >= n) return;
+    unsigned sum = squares.of[i * 400];
+    for (int by = 16; by; by /= 2) sum += __shfl_xor(sum, by);
+    out[i] = sum;
+}"""
+
+
+@case
+def nvidias_image_has_a_large_table_and_a_thinned_warp(world: World) -> None:
+    """The emulated driver refuses more than 64 KiB of constant memory, and gives a shuffle garbage from a thread that has ended."""
+    env = {**fake(), "MYCEL_FAKE_DEVICES": "1"}
+    here(world, world.file("table.cu", TABLE), "--over", "64", "--block", "64", "out=out:1", "n=50", "--on", "gpu", env=env).good()
+    sums = [(i * 400) ** 2 * (i < 50) for i in range(64)]
+    for by in (16, 8, 4, 2, 1):
+        sums = [(sums[i] + sums[i ^ by]) % 2**32 * (i < 50) for i in range(64)]
+    equal(list(struct.unpack("<64I", Path(world.path("out.npy")).read_bytes()[-256:])), sums, "the sums")
+
+
 FROM_PYTHON = """import mycel
 k = mycel.kernel(open("main.cu").read(), "count<long>", defines={"SCALE": 7}, include=["my headers"])
 print(k.launch(over=32, block=32, total=mycel.Sum(1)).total[0])

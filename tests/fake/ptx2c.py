@@ -197,6 +197,8 @@ def main() -> None:
     text = re.sub(r"\bmma\.[^;]*;", lambda m: " ".join(m[0].split()), text)
     text = re.sub(r"(\S+): \.branchtargets([^;]*);", lambda m: f"!static void*{m[1]}[]={{{','.join('&&' + label for label in m[2].replace(',', ' ').split())}}};", text)
     text = re.sub(r"\.visible \.entry (\w+)\(([^)]*)\)\s*\{", entry, text)
+    if sum(int(bits) // 8 * int(count or 1) for bits, count in re.findall(r"\.const \.align \d+ \.\w(\d+)\s+[\w$]+(?:\[(\d+)\])?", text)) > 64 << 10:
+        sys.exit("ptx2c: more than 64 KiB of constant memory")
     print("struct ptx_host ptx_host;")
     counts: collections.Counter[str] = collections.Counter()  # since the last label or jump
     for line in filter(None, map(str.strip, text.split("\n"))):

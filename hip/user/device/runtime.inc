@@ -85,6 +85,13 @@ __shared__ __attribute__((aligned(16))) char mycel_dynamic_memory[MYCEL_SHARED] 
 #define MYCEL_THREADS (MYCEL_BLOCK_X * MYCEL_BLOCK_Y * MYCEL_BLOCK_Z)
 #define MYCEL_BLOCK_ROWS (MYCEL_BLOCK_Y * MYCEL_BLOCK_Z)  // a GPU's block has y and z as one axis
 #define MYCEL_BALLOT  32  // as the lane of mycel_shuffle: all lanes' values, 0 or 1, as bits. It also orders memory
+#ifndef MYCEL_WARPS  // enum kernel_warps of hip/user/barriers.h, for GPUs
+#define MYCEL_WARPS 0
+#endif
+#define MYCEL_WHOLE_WARPS 2
+#if MYCEL_WARPS
+#undef MYCEL_PLACES
+#endif
 
 // ---- threads ----
 
@@ -114,7 +121,10 @@ MYCEL_INLINE void mycel_barrier()
 MYCEL_INLINE int mycel_shuffle(int value, unsigned lane)  // a wave of 64 is two warps
 {
     const unsigned half = __builtin_amdgcn_mbcnt_hi(~0u, __builtin_amdgcn_mbcnt_lo(~0u, 0)) & 32;
-    if (lane != MYCEL_BALLOT) return __builtin_amdgcn_ds_bpermute((half | lane) * 4, value);
+    if (lane != MYCEL_BALLOT) {  // LLVM promises nothing of an idle lane's value
+        const int got = __builtin_amdgcn_ds_bpermute((half | lane) * 4, value);
+        return MYCEL_WARPS == MYCEL_WHOLE_WARPS || __builtin_amdgcn_ballot_w64(true) >> (half | lane) & 1 ? got : 0;
+    }
     __builtin_amdgcn_fence(__ATOMIC_RELEASE, "wavefront");
     __builtin_amdgcn_wave_barrier();
     __builtin_amdgcn_fence(__ATOMIC_ACQUIRE, "wavefront");
@@ -152,7 +162,14 @@ MYCEL_INLINE int mycel_exchange(bool waits, int value, unsigned lane)
     }
     return 0;
 }
-MYCEL_INLINE int mycel_shuffle(int value, unsigned lane) { return mycel_exchange(true, value, lane); }
+MYCEL_INLINE int mycel_shuffle(int value, unsigned lane)
+{
+    if (!MYCEL_WARPS) return mycel_exchange(true, value, lane);
+    if (lane == MYCEL_BALLOT) return __nvvm_bar_warp_sync(~0u), __nvvm_vote_ballot_sync(~0u, value);
+    const unsigned present = MYCEL_WARPS == MYCEL_WHOLE_WARPS ? ~0u : __nvvm_vote_ballot_sync(~0u, true);
+    const int got = __nvvm_shfl_sync_idx_i32(~0u, value, lane, 31);
+    return present == ~0u || present >> lane & 1 ? got : 0;
+}
 // Unlike bar.sync, it doesn't need a warp's threads to arrive together.
 MYCEL_INLINE void mycel_barrier()
 {
