@@ -255,7 +255,6 @@ static bool may_join(const struct launcher *l, const struct group *g, const stru
 static bool use_rows(struct launcher *l, uint32_t index)
 {
     if (!l->step.split) return true;
-    if (l->code->probes < PROBES) l->code->probes++, launcher_cpu_probe(l, &l->parts[index]);
     if (index >= engine.gathered) engine.gathered = gpu_copies_gather(l, index);
     for (uint32_t i = 0; i < l->step.launch.count; i++)
         if (l->step.split >> i & 1 && !gpu_copy_use(l, l->parts[index].memories[i], 0)) return false;
@@ -448,6 +447,10 @@ static enum launcher_end run_round(struct launcher *l)
     if (parts && !first) gpu_module_fill(&l->gpu, &l->code->gpu, &l->bundle.signature, engine.calls[0]);
     if (!parts || !gpu_session_wait(&l->gpu)) return refuse(l);
     if (!first) launcher_answer_alive(l);
+    for (uint32_t k = 0; l->step.split && k < parts && l->code->probes < PROBES; k++, l->code->probes++) {
+        launcher_cpu_probe(l, &l->parts[first + k]);
+        launcher_answer_alive(l);
+    }
     const uint64_t began_us = launcher_now_us();
     while (gpu_module_run_slice(&l->gpu, &l->code->gpu, engine.calls, engine.ends, engine.group_count))
         launcher_answer_alive(l);

@@ -302,12 +302,10 @@ static void blame_call(struct step_launcher *l)
                           words[0] ? words : "the kernel crashed", is_second || is_foreign);
 }
 
-// Did the process end by itself, other than by a guard that its kernel hit?
+// Did the process end before its kernel began?
 static bool failed_to_load(const struct step_launcher *l)
 {
-    const struct warm_channel *worker = l->worker;
-    const bool by_guard = worker->end == WARM_EXITED && strncmp(worker->text, "the kernel ", 11) == 0;
-    return l->refusal[0] || !worker->answers || (l->work && !l->has_begun && !by_guard);
+    return l->refusal[0] || !l->worker->answers || (l->work && !l->has_begun);
 }
 
 static void ended(struct warm_channel *worker)
