@@ -493,7 +493,8 @@ enum launcher_end launcher_gpu_run(struct launcher *l)
 
 uint64_t launcher_gpu_memory(const struct launcher_plan *plan)
 {
-    // Room for either driver with its compiler, the staging buffer and a round's results. It isn't measured on hardware.
+    // Room for either driver with its compiler, the staging buffer and a round's results. It isn't measured on
+    // hardware.
     const uint64_t driver = UINT64_C(2) << 30;
     uint64_t bytes = driver + launcher_changes_most(&plan->launch);
     for (uint32_t i = 0; i < plan->launch.count; i++) {

@@ -1,5 +1,5 @@
-// A step's call in the launcher: takes over its memory, lets the engine run its shards, and answers. Calls come from the
-// peer, which has checked them.
+// A step's call in the launcher: takes over its memory, lets the engine run its shards, and answers. Calls come from
+// the peer, which has checked them.
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>

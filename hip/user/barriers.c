@@ -73,7 +73,8 @@ static void find_work(struct proof *p)
         const bool waits = flow_calls(i, "@mycel_barrier") || (p->claim == IN_WARPS && flow_calls(i, "@mycel_shuffle"));
         const bool works = flow_is(i, "store atomicrmw cmpxchg") || (flow_is(i, "call") && ir_among(i->type, "void"));
         p->will_wait[i->block->place] = p->waits[i->block->place] |= waits;
-        p->will_matter[i->block->place] |= p->claim == IN_WARPS ? waits : works && (p->claim == IN_LANES || !traps(i->block));
+        p->will_matter[i->block->place] |=
+            p->claim == IN_WARPS ? waits : works && (p->claim == IN_LANES || !traps(i->block));
     }
     spread_backwards(f, p->will_wait);
     spread_backwards(f, p->will_matter);
@@ -111,8 +112,7 @@ static bool holds(struct flow *f, enum claim claim)
             add_pair(&p, (struct spot){b, false}, pair.later);
             continue;
         }
-        if (p.waits[b->place] || (claim == IN_WAVES && !b->after_count &&
-                                  !traps(b) && p.will_wait[later]))
+        if (p.waits[b->place] || (claim == IN_WAVES && !b->after_count && !traps(b) && p.will_wait[later]))
             return false;
         for (uint32_t k = 0; k < b->after_count; k++) add_pair(&p, spot_after(b, k), pair.later);
     }

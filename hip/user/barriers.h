@@ -1,6 +1,6 @@
 // Proofs that barriers and shuffles hold where threads run together. Vectorised lanes run the blocks in one fixed order
-// (lanes.c), so a barrier holds only the lanes that are in its block. That is right if all other lanes have nothing left
-// to do but return. A GPU chooses its own order.
+// (lanes.c), so a barrier holds only the lanes that are in its block. That is right if all other lanes have nothing
+// left to do but return. A GPU chooses its own order.
 #ifndef HIP_USER_BARRIERS_H
 #define HIP_USER_BARRIERS_H
 

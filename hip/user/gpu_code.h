@@ -8,12 +8,14 @@
 // Rewrites an optimised module for AMD; the caller frees the text. NO_MEMORY.
 //
 // LLVM divides integers by a product of floats if it knows that they have at most 24 bits, and that can be too large by
-// one (github.com/llvm/llvm-project/issues/201186). So each dividend passes through empty assembly, which hides its bits.
+// one (github.com/llvm/llvm-project/issues/201186). So each dividend passes through empty assembly, which hides its
+// bits.
 //
 // A wave runs the two sides of a branch one after the other, and a barrier holds all of it. So the threads of one side
 // would pass the barrier before those of the other have done what lies in front of it. `barrier`, unless NULL, is a
 // function such as "@llvm.amdgcn.s.barrier" whose calls in the entry become one: the entry turns into a loop that ends
-// with the call, and in which each thread goes on where it left off. A thread that ends passes it once more. The result needs the optimiser again.
+// with the call, and in which each thread goes on where it left off. A thread that ends passes it once more. The result
+// needs the optimiser again.
 CORE_MUST_USE enum core_err kernel_amd_correct(struct slice module, const char *barrier, struct slice *text);
 
 // Moves all constants of PTX to global memory if they exceed the 64 KiB of NVIDIA's constant memory. `ptx` ends with a

@@ -188,7 +188,8 @@ static bool has_one_exit(const struct compiler *c, const struct flow_block *head
     return exits == 1;
 }
 
-// Clang turns `i < n` into `i != n`. If that alone ends the loop, and `i` can't overflow, it approaches n from one side.
+// Clang turns `i < n` into `i != n`. If that alone ends the loop, and `i` can't overflow, it approaches n from one
+// side.
 static void order_exit_test(const struct compiler *c, const struct flow_instruction *phi,
                             const struct flow_operand *next, struct fact *test)
 {

@@ -71,15 +71,6 @@ __attribute__((constructor)) static void read_environment(void)
     fake_control.crash = getenv("MYCEL_FAKE_CRASH");
 }
 
-static void trace(const char *call, uint64_t number)
-{
-    const char *path = getenv("MYCEL_FAKE_TRACE");
-    FILE *file = path ? fopen(path, "ae") : NULL;
-    if (!file) return;
-    fprintf(file, "%d %s %llu\n", current.device, call, (unsigned long long)number);
-    fclose(file);
-}
-
 static bool gone(int device)
 {
     char path[4096];
@@ -290,7 +281,7 @@ static int fake_pci(char *text, int size, int device)
 static int fake_alloc(void **address, size_t size)
 {
     CALL_ON("alloc", current.device);
-    trace("alloc", size);
+    system_trace(current.device, "alloc", size);
     arena_open();
     const size_t whole = (size + 4095) / 4096 * 4096;
     if (!size || whole > fake_control.memory - fake_control.live || arena.used + whole > arena_size)
@@ -349,7 +340,7 @@ static int fake_upload(void *to, const void *from, size_t size, void *stream)
 {
     (void)stream;
     CALL_ON("upload", current.device);
-    trace("upload", size);
+    system_trace(current.device, "upload", size);
     if (current.amd && user_kernel_is_open() && system_is_mapped_file(from)) return BROKEN;  // AMD's may hang
     if (fake_control.watch) fake_control.from_files += system_is_mapped_file(from);
     return transfer(to, from, size);
@@ -359,7 +350,7 @@ static int fake_download(void *to, const void *from, size_t size, void *stream)
 {
     (void)stream;
     CALL_ON("download", current.device);
-    trace("download", size);
+    system_trace(current.device, "download", size);
     return transfer(to, from, size);
 }
 
@@ -367,7 +358,7 @@ static int fake_copy(void *to, const void *from, size_t size, void *stream)
 {
     (void)stream;
     CALL_ON("copy", current.device);
-    trace("copy", size);
+    system_trace(current.device, "copy", size);
     return transfer(to, from, size);
 }
 
@@ -495,7 +486,7 @@ static int fake_launch(void *function, unsigned gx, unsigned gy, unsigned gz, un
     if (user_kernel_is(function)) {
         const struct kernel_call *given = args[0];
         if (call("user_launch")) return BROKEN;
-        trace(given->over ? "launch" : "scan", given->over ? gx : 8 * given->values[2]);
+        system_trace(current.device, given->over ? "launch" : "scan", given->over ? gx : 8 * given->values[2]);
         jobs_run();
         return user_kernel_launch(function, (unsigned[]){gx, gy, gz}, (unsigned[]){bx, by, bz}, args[0]) ? 0
                                                                                                          : BAD_ADDRESS;

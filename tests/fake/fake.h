@@ -14,7 +14,7 @@
 //   MYCEL_FAKE_HOST_MEMORY=BYTES .. and takes so much of the host's memory
 //   MYCEL_FAKE_EXCLUSIVE=FILE    NVIDIA's exclusive mode: a process with a context locks this file
 //   MYCEL_FAKE_FAIL=CALL:AFTER[:once]   CALL (a field of hip/gpu/driver.h: alloc, launch, stream_wait, module_open ...)
-//                                fails after so many that worked, from then on or once. `user_launch`: of a user's kernel
+//                                fails after so many that worked, from then on or once; `user_launch` is users'
 //   MYCEL_FAKE_FLIP=NAME         kernels whose names begin so (llm/hip/gpu/gpu_args.h: "answer_row") get one bit wrong
 //   MYCEL_FAKE_CRASH=NAME        .. kill the process
 //   MYCEL_FAKE_FORGE=PIPE        each launch of a user's kernel writes the head of a launcher's answer there: its kind

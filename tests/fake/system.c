@@ -118,3 +118,12 @@ bool system_is_mapped_file(const void *address)
     if (maps) fclose(maps);
     return found;
 }
+
+void system_trace(int device, const char *call, uint64_t number)
+{
+    const char *path = getenv("MYCEL_FAKE_TRACE");
+    FILE *file = path ? fopen(path, "ae") : NULL;
+    if (!file) return;
+    fprintf(file, "%d %s %llu\n", device, call, (unsigned long long)number);
+    fclose(file);
+}

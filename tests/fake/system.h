@@ -4,6 +4,7 @@
 #define TESTS_FAKE_SYSTEM_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 // Everything that loading an image needs: a thread, a compiler, memory, a card that is new enough.
 int system_load_image(const void *image, bool amd, int device);
@@ -13,5 +14,6 @@ void system_context_release(void);
 // False: no such attribute.
 bool system_attribute(int attribute, int *value);
 bool system_is_mapped_file(const void *address);
+void system_trace(int device, const char *call, uint64_t number);  // MYCEL_FAKE_TRACE of fake.h
 
 #endif
