@@ -191,6 +191,15 @@ static void note_access(struct kernel_ranges *all, uint32_t parameters, const st
     }
 }
 
+static bool lies_within(const struct reach_set *a, const struct reach_set *b)
+{
+    uint32_t inside = 0;
+    for (const struct kernel_interval *i = a->of; i < a->of + a->count; i++)
+        for (const struct kernel_interval *k = b->of; k < b->of + b->count; k++)
+            inside += k->low <= i->low && i->high <= k->high;
+    return inside == a->count;
+}
+
 static void compute(struct reach_set *s, enum reach_operation op, const struct reach_set *a, const struct reach_set *b)
 {
     struct wide left[REACH_SET_MAX + 1], right[REACH_SET_MAX + 1];
@@ -226,6 +235,8 @@ static bool run(struct kernel_reach *reach, struct slice program, const struct w
             add(s, inputs[number].low, inputs[number].high);
         else if (op == REACH_READ || op == REACH_WRITE)
             note_access(op == REACH_READ ? reach->read : reach->written, (uint32_t)number, &values[a], &values[b]);
+        else if (op == REACH_BEYOND)
+            add(s, 0, lies_within(&values[a], &values[b]) ? -1 : 0);
         else
             compute(s, op, &values[a], &values[b]);
     }

@@ -54,6 +54,7 @@ enum reach_operation {
     REACH_READ, REACH_WRITE,    // b bytes at offset a of the parameters in the mask `number`
     REACH_EITHER,
     REACH_WHEN,                 // a, unless b is empty
+    REACH_BEYOND,               // empty if a lies within b
     REACH_ONWARDS,              // a, and all that steps of b reach from there without a signed overflow
     REACH_ADD, REACH_SUB, REACH_MUL, REACH_SHL, REACH_ASHR, REACH_SDIV, REACH_SREM, REACH_SMIN, REACH_SMAX,
     REACH_RESIZE,               // extends a's sign, or cuts its high bits

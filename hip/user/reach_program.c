@@ -2,8 +2,8 @@
 // access's context: the comparisons that hold on every way there. They narrow the values that they compare, and an
 // access whose context can't hold for a range of blocks reaches nothing.
 //
-// A loop's variable is its first value, or what comes round the loop. While the latter is built, the variable stands
-// for all that its step can reach; the loop's own test then cuts that off.
+// A loop's variable is its first value, or what comes round the loop, which the loop's test cuts off. That is built
+// twice: of any value, and then of those among these that the first value's steps can reach.
 #include "hip/user/reach_program.h"
 
 #include <stdlib.h>
@@ -208,27 +208,37 @@ static void order_exit_test(const struct compiler *c, const struct flow_instruct
         test->test = REACH_ULT;
 }
 
+// What comes round the loop if its variable is one of `guess`.
+static uint32_t build_round(struct compiler *c, const struct flow_instruction *phi, const struct flow_operand *next,
+                            struct fact *context, uint32_t guess)
+{
+    c->visits[phi - c->flow.code].variable = 1 + guess;
+    c->age++;
+    const uint32_t round = build_if(c, next, context);
+    c->age++;
+    return round;
+}
+
 // `next` comes round the loop; NULL: several values do.
 static uint32_t build_loop(struct compiler *c, const struct flow_instruction *phi, uint32_t first,
                            const struct flow_operand *next)
 {
-    struct visit *v = &c->visits[phi - c->flow.code];
-    if (!next) return v->variable - 1;
+    const uint32_t all = any(c, bits_of(phi->type));
+    if (!next) return all;
     const struct flow_instruction *sum = next->made;
     const bool steps = sum && flow_is(sum, "add") && (sum->operands[0].made == phi || sum->operands[1].made == phi);
     struct fact *context = context_of_edge(c, next->source, phi->block);
     if (steps && sum->operands[0].made == phi) order_exit_test(c, phi, next, context);
-    if (steps && ir_among("nsw", sum->flags))
-        v->variable =
-            1 + apply(c, REACH_ONWARDS, first, build(c, &sum->operands[sum->operands[0].made == phi], context));
-    else if (steps && ir_among("nuw", sum->flags))
-        v->variable = 1 + apply(c, REACH_UGE, v->variable - 1, first);
-    c->age++;
-    const uint32_t round = build_if(c, next, context);
-    // The sum wraps here, although it can't in the kernel.
-    const uint32_t kept = apply(c, REACH_EQ, round, v->variable - 1);
-    c->age++;
-    return apply(c, REACH_EITHER, first, kept);
+    const uint32_t loose = build_round(c, phi, next, context, all);
+    if (!steps) return apply(c, REACH_EITHER, first, loose);
+    const uint32_t step = build(c, &sum->operands[sum->operands[0].made == phi], context);
+    const uint32_t guess =
+        apply(c, REACH_EITHER, first, apply(c, REACH_EQ, loose, apply(c, REACH_ONWARDS, first, step)));
+    const uint32_t tight = build_round(c, phi, next, context, guess);
+    // The guess holds if the sum can't overflow, or if no round leads out of it.
+    const uint32_t rest =
+        ir_among("nsw", sum->flags) ? first : apply(c, REACH_WHEN, loose, apply(c, REACH_BEYOND, tight, guess));
+    return apply(c, REACH_EITHER, apply(c, REACH_EITHER, first, apply(c, REACH_EQ, tight, guess)), rest);
 }
 
 static uint32_t build_phi(struct compiler *c, const struct flow_instruction *phi)
