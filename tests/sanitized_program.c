@@ -16,7 +16,9 @@ const char *__asan_default_options(void)
 }
 
 // Without control groups the sandbox limits memory by RLIMIT_DATA, which counts a sanitizer's terabytes of shadow.
-int setrlimit(__rlimit_resource_t resource, const struct rlimit *limit)
+// ThreadSanitizer calls it before it has started.
+__attribute__((disable_sanitizer_instrumentation)) int setrlimit(__rlimit_resource_t resource,
+                                                                 const struct rlimit *limit)
 {
     return resource == RLIMIT_DATA ? 0 : prlimit(0, resource, limit, NULL);
 }
