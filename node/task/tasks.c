@@ -383,7 +383,7 @@ void task_begin(struct task *t, const struct task_spec *spec)
 
 // ---- requests by jobs ----
 
-struct task *tasks_find_or_add(struct tasks *all, const struct core_hash *run)
+struct task *tasks_find_or_add(struct tasks *all, const struct core_hash *run, const struct task_spec *spec)
 {
     for (struct task *t = all->first; t; t = t->next)
         if (hash_equal(&t->run, run)) return t;
@@ -392,7 +392,8 @@ struct task *tasks_find_or_add(struct tasks *all, const struct core_hash *run)
     if (!t) return NULL;
     hex_encode(id, run->bytes, CORE_HASH_SIZE);
     snprintf(name, sizeof name, "tasks/%.16s", id);
-    *t = (struct task){.next = all->first, .all = all, .run = *run};
+    *t = (struct task){
+        .next = all->first, .all = all, .run = *run, .owner = spec->creator, .builtin = task_builtin_of(spec->program)};
     home_file(&all->rt->home, name, t->folder);
     all->first = t;
     return t;
@@ -416,10 +417,8 @@ void tasks_work(struct tasks *all, uint32_t kind, struct slice payload)
     task_status(job, &status);
     const enum task_builtin builtin = task_builtin_of(status.spec->program);
     const bool lends = builtin ? builtin_slots(all, builtin) > 0 : all->self->options->lend_percent > 0;
-    struct task *t = lends ? tasks_find_or_add(all, &work->run) : NULL;
+    struct task *t = lends ? tasks_find_or_add(all, &work->run, status.spec) : NULL;
     if (!t) return;
-    t->builtin = builtin;
-    t->owner = status.spec->creator;
     if (kind == TASK_WORK_LEND) {
         t->asked = true;
         if (all->sandbox != SANDBOX_TRYING) task_say_lent(t);  // otherwise a tick does that

@@ -177,7 +177,8 @@ void tasks_second(struct tasks *all);
 // Are there results that following clients haven't seen?
 bool tasks_have_news(struct tasks *all);
 
-struct task *tasks_find_or_add(struct tasks *all, const struct core_hash *run);  // NULL: no memory
+// NULL: no memory. A task's owner and kind never change, since its parts' threads read them.
+struct task *tasks_find_or_add(struct tasks *all, const struct core_hash *run, const struct task_spec *spec);
 // Fetches the files of a NEW task, and then lets its parts go on.
 void task_begin(struct task *t, const struct task_spec *spec);
 // Number of parts that this peer takes of a task. If it is 0, `why` has the reason, if the owner would want to know it.

@@ -71,11 +71,8 @@ void tasks_lent_anew(struct tasks *all)
     for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
         struct task_status status;
         task_status(job, &status);
-        struct task *t = job_ended(job) ? NULL : tasks_find_or_add(all, &job->run);
-        if (!t) continue;
-        t->builtin = task_builtin_of(status.spec->program);
-        t->owner = status.spec->creator;
-        t->asked = true;
+        struct task *t = job_ended(job) ? NULL : tasks_find_or_add(all, &job->run, status.spec);
+        if (t) t->asked = true;
     }
     tasks_review(all, ends_all);
 }

@@ -122,7 +122,7 @@ static struct task *task_for(struct tasks *all, const struct warm_order *o)
     }
     random_bytes(&run, sizeof run);  // names its folder, which an earlier one's removal mustn't hit
     struct warm_task *warm = malloc(sizeof *warm + spec.program.size);
-    struct task *t = warm ? tasks_find_or_add(all, &run) : NULL;
+    struct task *t = warm ? tasks_find_or_add(all, &run, &spec) : NULL;
     if (!t) {
         free(warm);
         return NULL;
@@ -131,7 +131,6 @@ static struct task *task_for(struct tasks *all, const struct warm_order *o)
     warm->spec.program.data = memcpy(warm->program, spec.program.data, spec.program.size);
     t->warm = warm;
     t->offered = offered_files_hold(o->offered);
-    t->owner = spec.creator;
     return keep_reach(t, &reach.order) && add_folders(t, folders_for(all, o, &reach)) ? t : NULL;
 }
 
