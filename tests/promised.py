@@ -59,6 +59,7 @@ UNSEEN = {
     "word lib/libmycel.so.1",  # the archive of `cluster up` has that name still, joined from two literals
     "word -layout",  # an option of pdftotext
     *(f"word hip/cpu/answer_{name}.inc" for name in ("neon", "plain", "x86")),  # files that the compiler includes
+    "word -Xclang", "word -iquote", "word -working-directory",  # options of Clang
     "word switch",  # an instruction of LLVM
     # Names within the documents that are read.
     *(f"word {name}" for name in ("_x article blockquote dd div dl dt figcaption figure h1 h2 h3 h4 h5 h6 hr main nav option "

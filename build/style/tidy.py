@@ -140,7 +140,7 @@ def check_names(name: str, text: str, names: set[str], folders: set[str], say: C
     for number, line in enumerate(text.split("\n"), 1):
         if "/" not in line:
             continue
-        for found in NAMED.findall(line.replace("hip/hip_runtime.h", "")):  # the header that users' kernels include
+        for found in NAMED.findall(re.sub(r"hip/hip_\w+\.h", "", line)):  # headers that users' kernels include
             if found.split("/", 1)[0] in folders and names.isdisjoint((found, *(place + found for place in near))):
                 say(number, f"names {found}, which isn't there")
 

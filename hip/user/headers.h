@@ -4,7 +4,7 @@
 #define HIP_USER_HEADERS_H
 
 struct kernel_header {
-    const char *name, *text;
+    const char *folder, *name, *text;
 };
 extern const struct kernel_header kernel_headers[];  // the last has no name
 

@@ -122,6 +122,6 @@ bool kernel_includes_find(const struct toolchain *t, const char *beside, const c
 bool kernel_includes_is_sdk(const char *name)
 {
     const struct kernel_header *h = kernel_headers;
-    while (h->name && (strncmp(h->name, "sdk/", 4) != 0 || strcmp(h->name + 4, name) != 0)) h++;
+    while (h->name && (strcmp(h->folder, "sdk/") != 0 || strcmp(h->name, name) != 0)) h++;
     return h->name;
 }

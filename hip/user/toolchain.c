@@ -185,7 +185,7 @@ enum core_err toolchain_find(struct toolchain *t, struct kernel_request *r)
 
 static int open_in_folder(const struct toolchain *t, const char *name, const char *suffix, char path[PATH_MAX])
 {
-    snprintf(path, PATH_MAX, "%s/%.54s%.8s", t->folder, name, suffix);
+    snprintf(path, PATH_MAX, "%s/%.20s%.42s", t->folder, name, suffix);
     return open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 }
 
@@ -201,11 +201,11 @@ enum core_err toolchain_prepare(struct toolchain *t, char log[KERNEL_LOG_SIZE])
     if (!mkdtemp(t->folder)) t->folder[0] = 0;
     enum core_err err = t->folder[0] ? CORE_ERR_OK : CORE_ERR_IO;
     for (const struct kernel_header *h = kernel_headers; h->name && !err; h++) {
-        int fd = open_in_folder(t, h->name, "", path);
+        int fd = open_in_folder(t, h->folder, h->name, path);
         for (char *slash = path + strlen(t->folder); fd < 0 && (slash = strchr(slash + 1, '/'));) {
             *slash = 0;
             (void)mkdir(path, 0700);
-            fd = open_in_folder(t, h->name, "", path);
+            fd = open_in_folder(t, h->folder, h->name, path);
         }
         err = file_write(fd, (struct slice){(const uint8_t *)h->text, strlen(h->text)});
         close(fd);
