@@ -35,14 +35,19 @@ static int begin(struct mycel_group *g)
     return MYCEL_OK;
 }
 
-static int end(struct mycel_group *g, int err)
+static int release(struct mycel_group *g, int err)
 {
-    if (g->host) host_sum_ended(g->host, err);
     pthread_mutex_lock(&g->lock);
     g->busy = false;
     g->left |= err == MYCEL_CANCELLED;
     pthread_mutex_unlock(&g->lock);
     return err;
+}
+
+static int end(struct mycel_group *g, int err)
+{
+    if (g->host) host_sum_ended(g->host, err);
+    return release(g, err);
 }
 
 // ---- open, info, close ----
@@ -260,4 +265,15 @@ int mycel_all_gather(struct mycel_group *g, const void *data, size_t bytes,
         return explain(MYCEL_USAGE, "mycel_all_gather needs a group, a function, and 1 GiB of data at most");
     const int err = begin(g);
     return err ? err : end(g, gather(g, data, bytes, each, context));
+}
+
+int mycel_host_exchange(struct mycel_group *g, struct mycel_exchange *x)
+{
+    if (!g || !x || !x->sent || !x->received)
+        return explain(MYCEL_USAGE, "mycel_host_exchange needs a group, and pieces to send and to receive");
+    int err = begin(g);
+    if (err) return err;
+    x->done = false;
+    const bool has_run = g->host && host_sum_try_exchange(g->host, x, &err);
+    return has_run ? end(g, err) : release(g, MYCEL_OK);
 }

@@ -53,6 +53,7 @@ struct host_sum {
     pid_t process;     // a forked child is no rank
     unsigned cancels;  // of mycel_cancel, before this operation
     bool broken;       // an admitted operation couldn't end
+    bool diverted;     // an exchange was, so the next operation has passed the gate already
     _Atomic uint64_t count;
 };
 
@@ -269,6 +270,83 @@ static int sum(struct host_sum *h, struct mycel_operation *o)
     return error ? explain(error, "overflow: a sum doesn't fit its type; use a wider one") : MYCEL_OK;
 }
 
+// ---- the exchange ----
+
+// Each rank puts these out before its first chunk.
+struct sizes {
+    uint64_t sent[RANKS_MAX], received[RANKS_MAX];  // by the other rank; NOT_TAKEN for a piece without a place
+};
+static const uint64_t NOT_TAKEN = UINT64_MAX;
+
+static const struct mycel_piece *piece_for(const struct mycel_exchange *x, uint32_t rank)
+{
+    return &x->sent[x->is_personal ? rank : 0];
+}
+
+static struct sizes *sizes_of(const struct host_sum *h, uint32_t rank)
+{
+    return (struct sizes *)(void *)h->board->buffers[rank][1];
+}
+
+// Finds the longest piece that moves between two ranks. False: a rank expects another size than it is sent.
+static bool sizes_agree(const struct host_sum *h, uint64_t *longest)
+{
+    *longest = 0;
+    for (uint32_t from = 0; from < h->ranks; from++)
+        for (uint32_t to = 0; to < h->ranks; to++) {
+            const uint64_t expected = sizes_of(h, to)->received[from];
+            if (expected == NOT_TAKEN) continue;
+            if (expected != sizes_of(h, from)->sent[to]) return false;
+            if (from != to && expected > *longest) *longest = expected;
+        }
+    return true;
+}
+
+// The bytes of a piece that belong to the chunk from `at` on.
+static size_t chunk_bytes(const struct mycel_piece *piece, size_t at, size_t share)
+{
+    if (!piece->data || at >= piece->bytes) return 0;
+    return piece->bytes - at < share ? piece->bytes - at : share;
+}
+
+// In each turn a rank puts out a chunk of its pieces, and behind the barrier takes that of the others. A buffer has a
+// share for each rank if the pieces are personal. False: as for pass_barrier.
+static bool move_all(struct host_sum *h, const struct mycel_exchange *x, uint64_t longest)
+{
+    const size_t share = x->is_personal ? CHUNK / h->ranks / ALIGN * ALIGN : CHUNK;
+    const size_t own_share = x->is_personal ? h->rank * share : 0;
+    for (size_t at = 0, turn = 0; at < longest; at += share, turn++) {
+        for (uint32_t r = 0; r < (x->is_personal ? h->ranks : 1); r++) {
+            const size_t bytes = x->is_personal && r == h->rank ? 0 : chunk_bytes(&x->sent[r], at, share);
+            if (bytes) memcpy(h->board->buffers[h->rank][turn & 1] + r * share, x->sent[r].data + at, bytes);
+        }
+        if (!pass_barrier(h)) return false;
+        for (uint32_t r = 0; r < h->ranks; r++) {
+            const size_t bytes = r == h->rank ? 0 : chunk_bytes(&x->received[r], at, share);
+            if (bytes) memcpy(x->received[r].data + at, h->board->buffers[r][turn & 1] + own_share, bytes);
+        }
+    }
+    const struct mycel_piece *kept = &x->received[h->rank];
+    if (kept->data && kept->bytes) memmove(kept->data, piece_for(x, h->rank)->data, kept->bytes);
+    return true;
+}
+
+static int exchange(struct host_sum *h, struct mycel_exchange *x)
+{
+    uint64_t longest;
+    for (uint32_t r = 0; r < h->ranks; r++) {
+        sizes_of(h, h->rank)->sent[r] = piece_for(x, r)->bytes;
+        sizes_of(h, h->rank)->received[r] = x->received[r].data ? x->received[r].bytes : NOT_TAKEN;
+    }
+    h->broken = !pass_barrier(h);
+    x->done = !h->broken && sizes_agree(h, &longest);
+    h->broken |= x->done && !move_all(h, x, longest);
+    h->count += !h->broken;
+    return h->broken ? MYCEL_MEMBER_LOST : MYCEL_OK;
+}
+
+// ---- operations ----
+
 static bool is_plain_float_sum(const struct mycel_operation *o)
 {
     const bool adds = o->op == MYCEL_SUM || o->op == MYCEL_MEAN;
@@ -290,19 +368,36 @@ static int leave(struct host_sum *h)
                                       "the group again");
 }
 
-bool host_sum_try(struct host_sum *h, struct mycel_operation *o, int *err)
+// Runs the sum `o` or the exchange `x` if all ranks come with the same call; with neither, it diverts them.
+static bool try_call(struct host_sum *h, struct mycel_operation *o, struct mycel_exchange *x, int *err)
 {
-    if (!h->board || h->process != getpid()) return false;
     h->cancels = atomic_load(&h->m->cancels);
     pthread_mutex_t *present = &h->board->ranks[h->rank].present;
-    const bool wants = o && !h->broken && is_plain_float_sum(o) && all_take_part(h) && pthread_mutex_lock(present) == 0;
-    if (wants) h->board->ranks[h->rank].call = (struct sum_call){o->count, o->label, o->type, o->op, o->flags, 0};
+    const bool wants = (o || x) && !h->broken && all_take_part(h) && pthread_mutex_lock(present) == 0;
+    if (wants)  // no sum has the type 0
+        h->board->ranks[h->rank].call = o ? (struct sum_call){o->count, o->label, o->type, o->op, o->flags, 0}
+                                          : (struct sum_call){.op = x->is_personal};
     const bool admitted = is_admitted(h, !wants) && wants;
-    if (admitted) *err = sum(h, o);
+    if (admitted) *err = o ? sum(h, o) : exchange(h, x);
     if (wants) pthread_mutex_unlock(present);
     if (!h->broken && (admitted || !is_cancelled(h))) return admitted;
     *err = leave(h);
     return true;
+}
+
+bool host_sum_try(struct host_sum *h, struct mycel_operation *o, int *err)
+{
+    const bool has_passed = h->diverted;
+    h->diverted = false;
+    if (!h->board || h->process != getpid() || has_passed) return false;
+    return try_call(h, o && is_plain_float_sum(o) ? o : NULL, NULL, err);
+}
+
+bool host_sum_try_exchange(struct host_sum *h, struct mycel_exchange *x, int *err)
+{
+    if (!h->board || h->process != getpid() || h->diverted || x->ranks != h->ranks) return false;
+    h->diverted = !try_call(h, NULL, x, err);
+    return !h->diverted;
 }
 
 // ---- the meeting ----

@@ -1,5 +1,6 @@
-"""Sums from Python beside Gloo: 10 M floats and a DDP step, with each rank on a peer of its own on this machine. Needs PyTorch and numpy.
+"""Collectives from Python beside Gloo: sums of 10 M floats, a DDP step, and broadcast, all_gather and all_to_all of 24 MB from each rank.
 
+Each rank has a peer of its own on this machine. It needs PyTorch and numpy.
 The same programs measure Gloo and mycel in turn. A time is that of the slowest rank, after a barrier. The DDP step trains four linear layers
 of 1,024 by 1,024 on 32 rows."""
 import argparse
@@ -13,7 +14,7 @@ from harness import expect
 from figures.common import load, median_and_range, open_world, print_head, print_machine, print_row, start_lab
 
 PROGRAM = """
-import json, sys, time
+import functools, json, sys, time
 import numpy, torch, torch.distributed as dist
 import mycel, mycel.torch
 rank, ranks, repeats, count, path = *map(int, sys.argv[1:5]), sys.argv[5]
@@ -31,6 +32,9 @@ work = {"tensor, Gloo": lambda: dist.all_reduce(tensor),
         "team.empty, to another": lambda: team.sum(given, out=result),
         "DDP step, Gloo": lambda: models["Gloo"](rows).sum().backward(),
         "DDP step, mycel": lambda: models["mycel"](rows).sum().backward()}
+sent, received, gathered = torch.randn(6_000_000), torch.empty(6_000_000), [torch.empty(6_000_000) for _ in range(ranks)]
+for call, tensors in ((dist.broadcast, (sent, 0)), (dist.all_gather, (gathered, sent)), (dist.all_to_all_single, (received, sent))):
+    work |= {f"{call.__name__}, {name}": functools.partial(call, *tensors, group=group) for name, group in groups.items()}
 took = {name: [] for name in work}
 for name, call in work.items():
     for _ in range(repeats + 3):

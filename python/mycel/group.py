@@ -56,6 +56,10 @@ class _Member(ctypes.Structure):
     _fields_ = [("rank", U32), ("self", U32), ("id", ctypes.c_uint8 * 32), ("name", ctypes.c_char_p)]
 
 
+class _Exchange(ctypes.Structure):
+    _fields_ = [("ranks", U32), ("is_personal", U32), ("sent", Pointer), ("received", Pointer), ("done", U32)]
+
+
 _EACH = ctypes.CFUNCTYPE(None, Pointer, U32, Pointer, SIZE)
 _EACH_MEMBER = ctypes.CFUNCTYPE(None, Pointer, ctypes.POINTER(_Member))
 declare("mycel_group_open", INT, Pointer, ctypes.c_char_p, ctypes.POINTER(_Options), ctypes.POINTER(Pointer))
@@ -64,6 +68,7 @@ declare("mycel_group_exact", INT, Pointer, ctypes.POINTER(INT))
 declare("mycel_group_members", INT, Pointer, _EACH_MEMBER, Pointer)
 declare("mycel_group_close", None, Pointer)
 declare("mycel_all_reduce", INT, Pointer, ctypes.POINTER(_Operation))
+declare("mycel_host_exchange", INT, Pointer, ctypes.POINTER(_Exchange))
 declare("mycel_all_gather", INT, Pointer, Pointer, SIZE, _EACH, Pointer)
 
 
@@ -241,6 +246,16 @@ class Group:
         each = _EACH(lambda _, rank, found, length: parts.append(ctypes.string_at(found, length) if length else b""))
         self._operate("mycel_all_gather", pointer, size, each, None)
         return parts
+
+    def _exchange_on_host(self, sent: Sequence[memoryview], received: Sequence[memoryview | None]) -> bool:
+        """mycel_host_exchange of client/exchange.h. `sent` has one piece for all ranks, or one for each. False: go on with `all_gather`."""
+        if not hasattr(library, "mycel_host_exchange"):
+            return False
+        own, others = ((U64 * (2 * len(pieces)))(*[number for piece in pieces for number in (_writable(piece) if piece else (piece is not None, 0))])
+                       for pieces in (sent, received))  # an empty piece needs any address but 0
+        exchange = _Exchange(len(received), len(sent) > 1, ctypes.addressof(own), ctypes.addressof(others))
+        self._operate("mycel_host_exchange", ctypes.byref(exchange))
+        return bool(exchange.done)
 
     # ---- leaving ----
 

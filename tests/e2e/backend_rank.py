@@ -37,6 +37,9 @@ class Store:
             time.sleep(0.02)
         return pathlib.Path(FOLDER, key).read_bytes()
 
+    def check(self, keys: list[str]) -> bool:
+        return all(os.path.exists(f"{FOLDER}/{key}") for key in keys)
+
 
 def reduced(own: link.MeshLink, numbers: list[float], op: str = "sum") -> list[float]:
     vector = array("f", numbers)

@@ -15,11 +15,11 @@ LONG_CASES = ("diloco_goes_on_without_a_diverged_member", "diloco_refuses_anothe
 FOLDER = os.path.join(ROOT, ".cache", "torch")
 
 
-def start(world: World, peer: Peer, *words: str) -> subprocess.Popen[str]:
+def start(world: World, peer: Peer, *words: str, program: str = "diloco_program.py") -> subprocess.Popen[str]:
     if not os.path.exists(os.path.join(FOLDER, "ready")):
         raise Skipped("NO PyTorch HERE: ./run-tests --only long fetches it from PyPI")
     env = environment(world, peer) | {"OMP_NUM_THREADS": "1", "GLOO_SOCKET_IFNAME": "lo", "HF_HUB_OFFLINE": "1", "CUDA_VISIBLE_DEVICES": ""}
-    process = subprocess.Popen([f"{FOLDER}/bin/python", os.path.join(ROOT, "tests", "e2e", "diloco_program.py"), *words], env=env,
+    process = subprocess.Popen([f"{FOLDER}/bin/python", os.path.join(ROOT, "tests", "e2e", program), *words], env=env,
                                cwd=world.folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     world.processes.append(process)
     return process
@@ -34,6 +34,13 @@ def finish(*programs: subprocess.Popen[str]) -> None:
 def on_two_peers(world: World, check: str) -> None:
     anna = world.founder("anna")
     finish(start(world, anna, check, anna.home, world.member("ben", anna).home))
+
+
+@case
+def torch_collectives_and_shards(world: World) -> None:
+    """Three ranks get their pieces in shared memory and through their peers, and each has its own factor. Equal tensors make equal shards."""
+    peer = world.founder("anna")
+    finish(start(world, peer, program="collectives_program.py"))
 
 
 @case

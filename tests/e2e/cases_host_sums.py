@@ -42,6 +42,13 @@ def ranks_of_one_host_get_the_peers_errors(world):
 
 
 @case
+def ranks_of_one_host_exchange_bytes(world):
+    """As PyTorch's broadcast, gathers and all_to_all do."""
+    wanted = {"personal": True, "to all": True, "to one": True, "sizes": [0, 1, 2], "other call": "Mismatch", "late": True, "after": True}
+    equal(seen(ranks(world, world.lab(2), "exchanges", "exchanges")), [wanted] * 3, "what the ranks saw")
+
+
+@case
 def ranks_of_one_host_notice_a_lost_one(world):
     """A rank is killed in the middle of a sum, or stops for longer than the group's timeout."""
     peers = world.lab(2)

@@ -63,6 +63,27 @@ def errors():
     return seen | {"late": total(RANK)[-2:].tolist(), "after": total(RANK)[-2:].tolist()}
 
 
+def exchanges():
+    """Pieces that end inside a share, and behind several chunks. A late rank and sizes that differ leave the bytes to the peers."""
+    def piece(source, target):
+        return random.Random(f"{source} {target}").randbytes((0, 77, 2_500_001)[(source + 2 * target) % 3])
+
+    def exchange(targets, sources, own=RANK, more=0):
+        received = [memoryview(bytearray(len(piece(rank, own)) + more)) if rank in sources else None for rank in range(3)]
+        if not team._exchange_on_host([memoryview(bytearray(piece(RANK, target))) for target in targets], received):
+            return team.gather(RANK)
+        return all(received[rank] == piece(rank, own) for rank in sources)
+
+    def on_time(*arguments):
+        """A busy machine makes ranks late, too."""
+        return next(found for found in (exchange(*arguments) for _ in range(100)) if isinstance(found, bool))
+
+    seen = {"personal": on_time(range(3), range(3)), "to all": on_time([0], range(3), 0), "to one": on_time([1], range(3) if RANK == 1 else (), 1),
+            "sizes": exchange([0], range(3), 0, RANK == 2), "other call": error_of(lambda: exchange([0], ()) if RANK else team.sum(1.0))}
+    time.sleep(RANK == 1)
+    return seen | {"late": exchange([0], range(3), 0) in (True, [0, 1, 2]), "after": on_time(range(3), range(3))}
+
+
 def until_lost():
     """Nearly all of its time lies between the barriers of a sum."""
     vector, end = array("f", bytes(16 << 20)), time.monotonic() + 120
@@ -78,4 +99,4 @@ def until_lost():
     return None
 
 
-print(json.dumps({"bits": bits, "errors": errors}.get(WHAT, until_lost)()))
+print(json.dumps({"bits": bits, "errors": errors, "exchanges": exchanges}.get(WHAT, until_lost)()))

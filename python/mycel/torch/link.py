@@ -10,7 +10,7 @@ import struct
 import threading
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Protocol
 from urllib.parse import parse_qs, urlparse
 
@@ -26,6 +26,7 @@ _HEAD = struct.Struct("<IqB")  # sender's rank, tag, whether more of the message
 _PIECE = (4 << 20) - 64  # of a request's 4 MiB
 _WAITING = 64 << 20  # bytes of unread messages, above which senders wait
 _LOOK_S = 0.25  # between two looks at the store, while the other ranks are missing
+_MEETING = 3  # further operations until the ranks of one host have their shared memory (client/host_meeting.h)
 log = logging.getLogger("mycel")
 
 
@@ -34,6 +35,7 @@ class Store(Protocol):
 
     def set(self, key: str, value: str) -> None: ...
     def get(self, key: str) -> bytes: ...
+    def check(self, keys: list[str]) -> bool: ...
 
 
 class Link(Protocol):
@@ -44,6 +46,7 @@ class Link(Protocol):
 
     def all_reduce(self, data: memoryview, kind: str, op: str) -> None: ...
     def all_gather(self, data: bytes | memoryview) -> list[bytes]: ...
+    def exchange(self, sent: Sequence[memoryview], received: Sequence[memoryview | None]) -> bool: ...
     def send(self, rank: int, tag: int, data: memoryview) -> None: ...
     def receive(self, rank: int | None, tag: int, timeout: float) -> tuple[int, bytes]: ...
     def cancel(self) -> None: ...
@@ -128,6 +131,11 @@ class MeshLink:
     def all_gather(self, data: bytes | memoryview) -> list[bytes]:
         return self._group.all_gather(data)
 
+    def exchange(self, sent: Sequence[memoryview], received: Sequence[memoryview | None]) -> bool:
+        """Between ranks of one host: sends one piece to all, or one to each, and fills the places that aren't None. False for all ranks: nothing
+        has moved, and they must go on with `all_gather`."""
+        return self._group._exchange_on_host(sent, received)
+
     def send(self, rank: int, tag: int, data: memoryview) -> None:
         for at in range(0, max(1, len(data)), _PIECE):
             piece = data[at : at + _PIECE]
@@ -201,7 +209,12 @@ def open_link(store: Store, rank: int, size: int, timeout: float) -> MeshLink:
     with contextlib.suppress(mycel.Unsupported):  # the libmycel of 1.0 can't ask
         if not group.exact:
             log.warning("a peer of this group runs mycel 1.0: until it is upgraded, all_reduce loses small floats beside large ones")
-    return MeshLink(mesh, group)
+    store.set(f"{group.name}-meets-{rank}", "1")
+    link = MeshLink(mesh, group)
+    if store.check([f"{group.name}-meets-{other}" for other in range(size)]):  # ranks with the package of 1.2 meet beside their first collectives
+        for _ in range(_MEETING):
+            link.all_gather(b"")
+    return link
 
 
 def open_rendezvous(url: str, timeout: float = math.inf) -> Group:

@@ -1,15 +1,16 @@
 """Backend `mycel` of torch.distributed: collectives as sums and gathers of a mesh's group.
 
 Sums, means, minima and maxima go through the link's all_reduce, so every rank gets the same bits whatever the order.
-All other collectives gather everybody's bytes and pick from them. One thread a group runs its collectives in the order
-of the calls; point-to-point messages are requests to the member where the other rank's program runs, and overtake them.
+The other collectives copy through shared memory if all ranks are on one host; else they gather everybody's bytes and pick from them.
+One thread a group runs its collectives in the order of the calls;
+point-to-point messages are requests to the member where the other rank's program runs, and overtake them.
 """
 
 from __future__ import annotations
 
 import ctypes
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
@@ -46,7 +47,20 @@ def _bytes_of(tensor: Tensor) -> memoryview:
 
 
 def _on_cpu(tensor: Tensor) -> Tensor:
-    return tensor.detach().cpu().contiguous()
+    return tensor.detach().cpu().resolve_conj().resolve_neg().contiguous()
+
+
+def _is_its_bytes(tensor: Tensor) -> bool:
+    return tensor.device.type == "cpu" and tensor.is_contiguous() and not tensor.is_conj() and not tensor.is_neg()
+
+
+def _overlap(a: Tensor, b: Tensor) -> bool:
+    """Of contiguous tensors."""
+    return bool(a.data_ptr() < b.data_ptr() + b.nbytes and b.data_ptr() < a.data_ptr() + a.nbytes)
+
+
+def _storage_of(tensor: Tensor) -> int:
+    return int(tensor.untyped_storage().data_ptr())
 
 
 def _tensor_from(data: bytes | memoryview, like: Tensor) -> Tensor:
@@ -145,16 +159,15 @@ class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unu
         """The reduction of all ranks' tensors, on the processor. With `in_place` it may be written to `tensor`."""
         kind = op.op if hasattr(op, "op") else op
         own = _on_cpu(tensor)
+        if kind == ReduceOp.PREMUL_SUM:  # each rank has a factor of its own
+            return self._reduce(own * (op.factor.cpu() if isinstance(op.factor, Tensor) else op.factor), ReduceOp.SUM, True)
         if own.is_complex() and kind in (ReduceOp.SUM, ReduceOp.AVG):
             return torch.view_as_complex(self._reduce(torch.view_as_real(own), op))
         if kind in _OPS and (own.dtype in _SUMMED or own.dtype in _SMALL and kind != ReduceOp.AVG):
-            out = own.to(torch.int32) if own.dtype in _SMALL else own if in_place and not own.is_neg() else own.clone()
+            out = own.to(torch.int32) if own.dtype in _SMALL else own if in_place else own.clone()
             self._link.all_reduce(_bytes_of(out), str(out.dtype).removeprefix("torch."), _OPS[kind])
             return out.to(own.dtype)
         given = [_tensor_from(data, own) for data in self._link.all_gather(_bytes_of(own))]
-        if kind == ReduceOp.PREMUL_SUM:
-            factor = op.factor
-            return torch.stack([t * factor for t in given]).sum(0)
         if kind not in _FOLDS:
             raise NotImplementedError(f"{kind} of {own.dtype} isn't supported by the mycel backend")
         total = given[0]
@@ -209,16 +222,43 @@ class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unu
 
     # ---- gathers ----
 
-    def _gather(self, tensor: Tensor) -> list[Tensor]:
-        own = _on_cpu(tensor)
-        return [_tensor_from(data, own) for data in self._link.all_gather(_bytes_of(own))]
+    def _moved(self, sent: Sequence[Tensor], outputs: Sequence[Tensor | None]) -> bool:
+        """As `Link.exchange`; `sent` is on the processor, and contiguous."""
+        places = [out if out is None or _is_its_bytes(out) else torch.empty(out.shape, dtype=out.dtype) for out in outputs]
+        if not self._link.exchange([_bytes_of(t) for t in sent], [None if place is None else _bytes_of(place) for place in places]):
+            return False
+        for out, place in zip(outputs, places, strict=True):
+            if out is not None and place is not None and place is not out:
+                out.detach().copy_(place)
+        return True
+
+    def _gather(self, source: Tensor | None, outputs: Sequence[Tensor | None]) -> None:
+        """Each output gets its rank's source; None gives or takes nothing."""
+        own = torch.empty(0) if source is None else _on_cpu(source)
+        if len(outputs) != self._link.size:
+            raise ValueError(f"the collective needs a tensor for each of {self._link.size} ranks, not {len(outputs)}")
+        if any(out is not None and rank != self._link.rank and _overlap(out, own) for rank, out in enumerate(outputs)):
+            own = own.clone()
+        if not self._moved([own], outputs):
+            for out, data in zip(outputs, self._link.all_gather(_bytes_of(own)), strict=True):
+                if out is not None:
+                    out.detach().copy_(_tensor_from(data, out))
+
+    def _gather_as(self, source: Tensor, outputs: Sequence[Tensor]) -> None:
+        """The outputs may have another type than the source."""
+        places = [out if out.dtype == source.dtype else torch.empty(out.shape, dtype=source.dtype) for out in outputs]
+        self._gather(source, places)
+        for out, place in zip(outputs, places, strict=True):
+            if place is not out:
+                out.detach().copy_(place)
+
+    def _from_root(self, root: int, output: Tensor | None) -> list[Tensor | None]:
+        return [output if rank == root else None for rank in range(self._link.size)]
 
     def allgather(self, outputs: list[list[Tensor]], inputs: list[Tensor], opts: Any = None) -> Work:
         def call() -> None:
             for row, source in zip(outputs, inputs, strict=True):
-                own = _on_cpu(source)
-                for out, data in zip(row, self._link.all_gather(_bytes_of(own)), strict=True):
-                    out.detach().copy_(_tensor_from(data, out))
+                self._gather(source, row)
 
         return self._start(outputs, call)
 
@@ -231,7 +271,10 @@ class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unu
     def all_gather_single_coalesced(self, outputs: list[Tensor], sources: list[Tensor], opts: Any = None) -> Work:
         def call() -> None:
             for out, source in zip(outputs, sources, strict=True):
-                out.detach().copy_(torch.cat([t.reshape(-1) for t in self._gather(source)]).view(out.shape))
+                whole = out.detach() if out.is_contiguous() else torch.empty(out.shape, dtype=out.dtype)
+                self._gather_as(source, whole.view(self._link.size, source.numel()).unbind())
+                if not out.is_contiguous():
+                    out.detach().copy_(whole)
 
         return self._start(outputs, call)
 
@@ -239,10 +282,7 @@ class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unu
         def call() -> None:
             for t in tensors:
                 root = self._link.rank == opts.rootRank
-                own = _on_cpu(t) if root else None
-                given = self._link.all_gather(_bytes_of(own) if own is not None else b"")
-                if not root:
-                    t.detach().copy_(_tensor_from(given[opts.rootRank], t))
+                self._gather(t if root else None, self._from_root(opts.rootRank, None if root else t))
 
         return self._start(tensors, call)
 
@@ -250,10 +290,10 @@ class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unu
         def call() -> None:
             root = self._link.rank == opts.rootRank
             for i, source in enumerate(inputs):
-                given = self._gather(source)
                 if root:
-                    for out, t in zip(outputs[i], given, strict=True):
-                        out.detach().copy_(t)
+                    self._gather_as(source, outputs[i])
+                else:
+                    self._gather(source, [None] * self._link.size)
 
         return self._start(outputs, call)
 
@@ -261,7 +301,10 @@ class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unu
         def call() -> None:
             root = self._link.rank == opts.rootRank
             for i, out in enumerate(outputs):
-                own = torch.cat([_on_cpu(t).reshape(-1) for t in inputs[i]]) if root else None
+                parts = [_on_cpu(t) for t in inputs[i]] if root else [torch.empty(0)] * self._link.size
+                if self._moved(parts, self._from_root(opts.rootRank, out)):
+                    continue
+                own = torch.cat([t.reshape(-1) for t in parts]) if root else None
                 given = self._link.all_gather(_bytes_of(own) if own is not None else b"")[opts.rootRank]
                 each = out.numel() * out.element_size()
                 part = memoryview(given)[self._link.rank * each : (self._link.rank + 1) * each]
@@ -271,9 +314,7 @@ class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unu
 
     def alltoall(self, outputs: list[Tensor], inputs: list[Tensor], opts: Any = None) -> Work:
         def call() -> None:
-            own = torch.cat([_on_cpu(t).reshape(-1) for t in inputs])
-            sizes = torch.tensor([t.numel() for t in inputs], dtype=torch.int64)
-            self._exchange(outputs, own, sizes)
+            self._exchange(outputs, [_on_cpu(t) for t in inputs])
 
         return self._start(outputs, call)
 
@@ -282,17 +323,20 @@ class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unu
     ) -> Work:
         def call() -> None:
             size = self._link.size
-            width = source[0].numel() if source.dim() and len(source) else 1
             rows = source_sizes or [len(source) // size] * size
             out_rows = output_sizes or [len(output) // size] * size
-            parts = list(output.detach().split(out_rows))
-            sizes = torch.tensor([n * width for n in rows], dtype=torch.int64)
-            self._exchange(parts, _on_cpu(source).reshape(-1), sizes)
+            self._exchange(output.detach().split(out_rows), _on_cpu(source).split(rows))
 
         return self._start([output], call)
 
-    def _exchange(self, outputs: list[Tensor], own: Tensor, sizes: Tensor) -> None:
-        """Each rank's part of everybody's `own`, which is split by `sizes`."""
+    def _exchange(self, outputs: Sequence[Tensor], parts: Sequence[Tensor]) -> None:
+        """Each output gets its rank's part for this one."""
+        if len(outputs) != self._link.size or len(parts) != self._link.size:
+            raise ValueError(f"all_to_all needs a part for each of {self._link.size} ranks, not {len(parts)} and {len(outputs)}")
+        written = set(map(_storage_of, outputs))
+        if self._moved([part.clone() if _storage_of(part) in written else part for part in parts], outputs):
+            return
+        own, sizes = torch.cat([part.reshape(-1) for part in parts]), torch.tensor([part.numel() for part in parts], dtype=torch.int64)
         head = self._link.all_gather(_bytes_of(sizes))
         given = self._link.all_gather(_bytes_of(own))
         rank = self._link.rank
