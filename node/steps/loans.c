@@ -228,6 +228,11 @@ struct resident *resident_new(struct loan *l, uint64_t bytes, uint32_t shard, bo
     return r;
 }
 
+const char *resident_lack(const struct stepping *all)
+{
+    return has_file_to_spare(all) ? "has no memory for a shard" : LOANS_NO_FILES;
+}
+
 bool resident_make_file(struct resident *r)
 {
     r->shard.file = memfd_create("mycel-shard", MFD_CLOEXEC | MFD_ALLOW_SEALING);

@@ -258,7 +258,7 @@ static enum core_err take_piece(struct stepping *all, const struct core_id *from
     if (!room ||
         (!a->adopted && m->bulk.size &&
          pwrite(a->resident->shard.file, m->bulk.data, m->bulk.size, (off_t)a->got) != (ssize_t)m->bulk.size)) {
-        fetch_end(f, STEPS_FULL, "has no memory for it");
+        fetch_end(f, STEPS_FULL, resident_lack(all));
         return CORE_ERR_OK;
     }
     if (m->bulk.size) crypto_onetimeauth_update(&a->digest, m->bulk.data, m->bulk.size);

@@ -196,7 +196,7 @@ bool step_work_keep_as(struct step_work *seen, uint32_t output, uint32_t shard, 
         i < w->count && !fstat(file, &st) ? resident_new(w->loan, (uint64_t)st.st_size, shard, false) : NULL;
     if (!r) {
         if (file >= 0) close(file);
-        fail_shard(w, shard, STEPS_FULL, text_of("has no memory for an output"));
+        fail_shard(w, shard, STEPS_FULL, text_of(resident_lack(w->loan->all)));
         return false;
     }
     r->shard.file = file;

@@ -165,8 +165,9 @@ void steps_step_fail(struct connection *c, struct step *step, enum steps_outcome
     struct steps_effect *e = &step->done->effect;
     step->changed = true;
     if (e->outcome != STEPS_OK) return;
-    if (outcome != STEPS_REFUSED) letter_bytes_drop(&step->done->bytes);
-    if (lender != NOBODY || outcome != STEPS_REFUSED)
+    const bool is_declined = outcome == STEPS_REFUSED || outcome == STEPS_FULL;  // a member may have told why
+    if (!is_declined) letter_bytes_drop(&step->done->bytes);
+    if (lender != NOBODY || !is_declined)
         e->member = lender == NOBODY ? (struct core_id){0} : c->lenders[lender].member.id;
     e->outcome = outcome;
     e->collection = collection;
@@ -405,7 +406,8 @@ static void take_failure(struct steps *s, struct connection *c, struct step *ste
         set_detail(step, a->tail);
     }
     c->untold |= o->fetched || o->recipe->output_count;  // a silent holder may have made shards that nobody knows of
-    if (a->outcome != STEPS_REFUSED || step->done->effect.outcome != STEPS_OK) return;
+    const bool has_declined = a->outcome == STEPS_REFUSED || a->outcome == STEPS_FULL;
+    if (!has_declined || step->done->effect.outcome != STEPS_OK) return;
     set_detail(step, a->tail);
     step->done->effect.member = c->lenders[lender].member.id;
 }
