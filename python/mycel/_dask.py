@@ -8,14 +8,19 @@ That adds no traffic, since Dask passes every task's result through the caller a
 """
 import contextlib
 import functools
+import os
+import socket
 import threading
+import time
 import types
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from mycel._calls import Future, Original, run_here
+from mycel._channel import STATE, WAITS
 from mycel._errors import Error
 from mycel._pool import SLOTS_MOST
+from mycel._worker import HEAD, NOTICE
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
@@ -23,18 +28,39 @@ if TYPE_CHECKING:
 SHUFFLES = {"maybe_buffered_partd"}  # makes the folder of a data frame's shuffle
 STORES = {"load_store_chunk", "store_chunk"}
 FIELDS = "func", "args", "kwargs", "value", "dsk"  # of Dask's tasks, and of functools.partial
-CPUS_ASSUMED = 64
+CPUS_ASSUMED = 64  # at least, for a member that hides its load
+ANSWER_SECONDS = 5.0
 ASKED_MOST = 32  # members whose processors are counted
 Submit = Callable[..., Future]
 
 
+def _ask_slots(mesh: "Mesh", members: list[str]) -> dict[str, int]:
+    """A member that hides its load still tells its number of slots to whoever asks it for a worker. Those that refuse or are late have none."""
+    slots, due = dict.fromkeys(members, 0), time.monotonic() + ANSWER_SECONDS
+    with contextlib.ExitStack() as channels:
+        ends = {}
+        for member in members:
+            own, other = map(channels.enter_context, socket.socketpair())
+            with contextlib.suppress(Error):
+                mesh.command("worker_open", file=other.fileno(), member=member, connection=os.urandom(32).hex(), program=["true"])
+                ends[member] = own
+        for member, end in ends.items():
+            with contextlib.suppress(OSError), end:
+                end.settimeout(max(due - time.monotonic(), 0.001))
+                notice = end.recv(HEAD.size + STATE.size, socket.MSG_WAITALL).ljust(HEAD.size + STATE.size, b"\0")
+                state, count = STATE.unpack_from(notice, HEAD.size)
+                slots[member] = count * (HEAD.unpack_from(notice)[1] == NOTICE and state == WAITS)
+    return slots
+
+
 def tasks_at_a_time(mesh: "Mesh") -> int:
     """Two for each processor of the members, so that no worker waits for a round trip. With more, Dask would hold more chunks in memory."""
-    members = [member.id for member in mesh.members() if member.alive]
-    cpus = []
+    members, rows = [member.id for member in mesh.members() if member.alive], []
     with contextlib.suppress(Error):  # a peer of release 1.0
-        cpus = [row["cpus"] for row in mesh.command("load", peers=members[:ASKED_MOST])["rows"] if "cpus" in row]
-    cpus += [CPUS_ASSUMED] * (min(len(members), ASKED_MOST) - len(cpus))  # these don't tell
+        rows = mesh.command("load", peers=members[:ASKED_MOST])["rows"]
+    mesh.slots_told |= _ask_slots(mesh, [row["id"] for row in rows if "cpus" not in row and row["id"] not in mesh.slots_told])
+    cpus = [row["cpus"] if "cpus" in row else max(CPUS_ASSUMED, mesh.slots_told[row["id"]]) for row in rows]
+    cpus += [CPUS_ASSUMED] * (min(len(members), ASKED_MOST) - len(cpus))  # these don't answer
     return max(1, 2 * sum(min(one, SLOTS_MOST) for one in cpus) * len(members) // len(cpus))
 
 

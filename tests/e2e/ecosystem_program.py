@@ -102,11 +102,13 @@ def timeouts(mesh):
 
 def slow_start(mesh):
     """Of a local mesh's Python, as on a busy member."""
-    os.environ["PYTHONUSERBASE"] = base = os.path.abspath("base")
-    os.makedirs(folder := f"{base}/lib/python3.{sys.version_info.minor}/site-packages")
-    with open(f"{folder}/usercustomize.py", "w") as file:
-        file.write("import time\ntime.sleep(2)\n")
+    os.makedirs(folder := os.path.abspath("start"))
+    # The workers get no PYTHONPATH at their start, and a venv's Python ignores usercustomize. So a script stands for the executable.
+    with open(os.open(python := f"{folder}/python", os.O_WRONLY | os.O_CREAT, 0o755), "w") as file:
+        file.write(f'#!/bin/sh\nsleep 2\ntouch "{folder}/slept"\nexec "{sys.executable}" "$@"\n')
+    sys.executable = python
     said = str(raises(mycel.TaskError, mesh.executor(timeout=1).submit(time.sleep, 50).result))
+    assert os.path.exists(f"{folder}/slept"), "the worker's start wasn't slow"
     assert "timeout=" in said, f"the call never began: {said}"
 
 
