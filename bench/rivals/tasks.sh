@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs what `mycel bench tasks` is measured beside with --compare, into .cache/bench: Ray, Dask and HyperQueue, each in
 # an environment of its own; an empty one for the system's GNU parallel; and one with Ray and Dask for
-# `python3 bench/figures calls` and `steps`; Flower for `offers`, and TPC-H's generator for `tpch`. Whatever cannot be had
+# `python3 bench/figures calls`, `steps` and `tables`; Flower for `offers`, and TPC-H's generator for `tpch`. Whatever cannot be had
 # is left out, and said. Names as arguments choose among these.
 cd "$(dirname "$0")/../.." || exit 1
 mkdir -p .cache/bench
@@ -26,6 +26,6 @@ install hyperqueue 'import hyperqueue' hyperqueue==0.27.0
 install parallel 'import shutil; assert shutil.which("parallel")' pip
 # Workers in a sandbox run the Python of /usr, so the rivals get that one, too.
 PATH=/usr/bin:$PATH
-install calls 'import ray, dask.distributed, sklearn' ray==2.61.0 distributed==2026.11.0 scikit-learn==1.9.1
+install calls 'import ray, dask.distributed, dask.dataframe, sklearn' ray==2.61.0 distributed==2026.11.0 scikit-learn==1.9.1 pandas==3.1.2 pyarrow==27.0.0
 install offers 'import flwr, cloudpickle' flwr==1.42.0 cloudpickle
 install tpch 'import sys' tpchgen-cli==4.0.0

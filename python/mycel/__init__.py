@@ -13,6 +13,7 @@
     best = min(mesh.map(energy, range(10_000)))   # on every machine that lends itself to tasks
     total = mesh.group("flowers", min_ranks=2).sum([1, 2, 3])     # with programs on other machines
 
+`help(mycel.stats)` has pooled means, variances and quantiles of tables that stay on the members; import it by `from mycel import stats`.
 `with mycel.local(4) as mesh:` starts a mesh on this machine instead, for a first try.
 
 From Ray and Dask, with `pool = mesh.executor()`:
@@ -61,7 +62,7 @@ from mycel._kernels import Array, FSum, Grid, Hits, InOut, Kernel, KernelError, 
 from mycel._local import local
 from mycel._mesh import Member, Mesh, connect
 from mycel._messages import Message, Subscription
-from mycel._steps import Collection
+from mycel._steps import Collection, shard_number
 from mycel._tasks import TaskError
 from mycel.group import Group, GroupInfo, Reduced
 
@@ -69,6 +70,6 @@ __all__ = [
     "Array", "Cancelled", "Collection", "Error", "FSum", "Grid", "Group", "GroupInfo", "Hits", "InOut", "Kernel", "KernelError", "KernelResults",
     "LimitReached", "Max", "Member", "MemberLost", "Mesh", "Message", "Min", "Mismatch", "NoPeer", "NotFinite", "NotFound", "Out",
     "Reduced", "Refused", "Restarted", "Shared", "Subscription", "Sum", "SumOverflow", "TaskError", "TimedOut", "Unreachable",
-    "Unsupported", "UsageError", "connect", "kernel", "local",
+    "Unsupported", "UsageError", "connect", "kernel", "local", "shard_number",
 ]
 __version__ = _version.read()

@@ -3,6 +3,7 @@
 The thread that waits for results draws it. In a terminal it is erased before each result, so that your loop's own lines stay whole.
 """
 import concurrent.futures
+import logging
 import contextlib
 import os
 import sys
@@ -92,3 +93,15 @@ class Bar:
         erase()
         if self._output is not None:
             self._show(done)
+
+
+class Warnings:
+    """Warnings about calls, each once for a function, and in place of the bar. Any thread."""
+
+    def __init__(self) -> None:
+        self._given: dict[tuple[str, str], object] = {}
+
+    def warn(self, pace: str, what: str, why: str = "") -> None:
+        if self._given.setdefault((pace.rpartition("*")[0], what), own := object()) is own:
+            erase()
+            logging.getLogger("mycel").warning("%s", f"{what}: {why}" if why else what)

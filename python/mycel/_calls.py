@@ -152,10 +152,12 @@ class Job:
     """The calls of one executor or map. Only the pool's thread changes it, but for `cancelling` and `private`."""
 
     def __init__(self, trusted: Callable[[dict[str, Any]], bool], wanted: Needs, here: float, chunk: int | None, packages: tuple[str, ...],
-                 in_caller: Callable[[Original, Future, str], None]) -> None:
+                 in_caller: Callable[[Original, Future, str], None], falls_back: bool = False) -> None:
         self.trusted, self.needs, self.here, self.chunk, self.packages, self.in_caller = trusted, wanted, here, chunk, packages, in_caller
         world = wanted.world._replace(watched=()) if here == math.inf else wanted.world
-        self.place = (world.cwd, tuple(sys.path), _reach.environment(world), world) if here else None  # of its workers on this machine
+        self.place = (world.cwd, tuple(sys.path), _reach.environment(world), world) if here or falls_back else None  # of its workers here
+        self.falls_back = falls_back  # calls that no member can run rightly go to this machine, also without `here`
+        self.takes_turns = False  # .. and then run one at a time, since they no longer have a working folder each
         self.queue: collections.deque[Call] = collections.deque()
         self.late: collections.deque[Call] = collections.deque()  # calls that members are late with, for this machine
         self.mesh_from = 0.0  # the time from which members get its calls
@@ -174,8 +176,22 @@ class Job:
     def may_stay(self) -> bool:
         return bool(self.here) and not self.has_left
 
+    def may_fall_back(self) -> bool:
+        """Calls with effects beyond their sandbox mustn't run twice."""
+        return self.falls_back and not (self.has_left and self.needs.world.has_side_effects())
+
+    def fall_back(self) -> None:
+        self.here, self.takes_turns = self.here or math.inf, self.takes_turns or not self.here
+
+    def staying(self) -> str:
+        return "the calls run on this machine alone" + ", one at a time" * self.takes_turns
+
+    def is_relieved(self, now: float) -> bool:
+        """Whether the members' workers take the place of this machine's children."""
+        return now >= self.mesh_from and not self.late and not self.private
+
     def memmaps(self) -> int:
-        return _memmaps.SHARED if self.needs.world.own or self.may_stay() else _memmaps.READ_ONLY
+        return _memmaps.SHARED if self.needs.world.own or (self.may_stay() and not self.takes_turns) else _memmaps.READ_ONLY
 
     def may_go_to(self, key: bytes) -> bool:
         return not self.private or self.trusted({"peer_id": key.hex()})
@@ -266,7 +282,7 @@ def _batch(function: Any) -> list[Original]:
     return function.items if type(function).__name__ == "BatchedCalls" else []
 
 
-def _pace(function: Any) -> str:
+def pace_of(function: Any) -> str:
     """scikit-learn wraps the functions of joblib's batches once more."""
     batch = _batch(function)
     function = batch[0][0] if batch else function
@@ -303,11 +319,11 @@ class Packer:
         """`known` has the last ones of an executor. joblib's batches hold their arguments, so they travel as arguments."""
         marks: set[Any] = set()
         if _batch(function):
-            return None, marks, _pace(function)
+            return None, marks, pace_of(function)
         data, = dump([function], marks, memmaps=job.memmaps())
         if len(known) >= FUNCTIONS_KEPT and data not in known:
             known.clear()
-        return known.get(data) or known.setdefault(data, Shared(data)), marks, _pace(function)
+        return known.get(data) or known.setdefault(data, Shared(data)), marks, pace_of(function)
 
     def call(self, job: Job, future: Future, original: Original, function: tuple[Shared | None, set[Any], str]) -> Call:
         shared, marks, pace = function

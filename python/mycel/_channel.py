@@ -16,8 +16,8 @@ import weakref
 from collections.abc import Iterator
 from typing import Any
 
-from mycel import _reach
-from mycel._calls import Call, Shared
+from mycel import _bar, _reach, _tasks
+from mycel._calls import Call, Job, Shared
 from mycel._worker import HEAD, LAST, NOTE, NOTICE, PIECE, PIECE_MOST, frames
 from mycel._world import World
 
@@ -102,6 +102,19 @@ class Worker:
     def is_here(self) -> bool:
         """Whether it sees this machine as the caller does."""
         return not self.lender or bool(self.kind.world.own)
+
+    def runs(self, job: Job) -> bool:
+        return any(call.job is job for call in self.open.values())
+
+    def show(self, note: bytes) -> None:
+        """Prints what a call has printed."""
+        text = note[1:].decode(errors="replace")
+        with contextlib.suppress(OSError, ValueError):  # nobody reads it any more
+            if self.lender:
+                _tasks.show(text, self.name)
+            else:
+                _bar.erase()
+                print(text, end="", file=sys.stdout if note[:1] == b"\1" else sys.stderr, flush=True)
 
     def spawn(self) -> None:
         """A session of its own keeps Ctrl-C from the child."""

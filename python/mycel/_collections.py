@@ -1,4 +1,4 @@
-"""The caller's data as collections (mycel/_steps.py): rows of an array or a .npy file, items of a list, and values that all holders get."""
+"""The caller's data as collections (mycel/_steps.py): rows of an array, a table or a .npy file, items of a list, and shared values."""
 import os
 import pathlib
 import pickle
@@ -16,6 +16,10 @@ if TYPE_CHECKING:
     from mycel._mesh import Mesh
 
 PIECE = 8 << 20  # bytes of an array that are copied at a time, if its rows don't lie in order
+# A call of pandas costs a millisecond, and a group-by gives each key once for each shard. So a table has fewer shards than an array: TABLE_SHARDS, or
+# more where they would exceed TABLE_ROWS.
+TABLE_SHARDS, TABLE_ROWS = 16, 1 << 19
+SHARDS_MOST, ROWS_LEAST = 256, 1024
 
 
 def _is_array(value: Any) -> bool:
@@ -87,8 +91,17 @@ def of_items(mesh: "Mesh", items: Sequence[Any], files: bool = False) -> Collect
             _copy(opened.fileno(), 0, os.fstat(opened.fileno()).st_size, file)
     size = sum(sum(map(len, one)) if isinstance(one, list) else one.stat().st_size for one in sources)
     made = open_collection(mesh, ITEMS, len(sources), size, write)
-    names = [None if isinstance(one, list) else (one.name, isinstance(item, str)) for item, one in zip(items, sources, strict=True)]
+    names = [None if isinstance(one, list) else (os.fsdecode(item), isinstance(item, str)) for item, one in zip(items, sources, strict=True)]
     made.code, made.names = code, names if any(names) else None
+    return made
+
+
+def _of_table(mesh: "Mesh", table: Any) -> Collection:
+    """Its slices are copies, so the table may change afterwards."""
+    shards = min(SHARDS_MOST, max(TABLE_SHARDS, -(-len(table) // TABLE_ROWS)))
+    each = max(ROWS_LEAST, -(-len(table) // shards))
+    made = of_items(mesh, slices := [table.iloc[at:at + each].copy() for at in range(0, len(table) or 1, each)])
+    made.slices = slices
     return made
 
 
@@ -107,9 +120,12 @@ def shard(mesh: "Mesh", data: Any) -> Collection:
         return _placed(_of_npy(mesh, data))
     if isinstance(data, list | tuple | range):
         return _placed(of_items(mesh, data))
+    if (pandas := sys.modules.get("pandas")) and isinstance(data, pandas.DataFrame | pandas.Series):
+        return _placed(_of_table(mesh, data))
     if not _is_array(data):
         found = f"an array of shape {data.shape} and type {data.dtype}" if type(data).__name__ == "ndarray" else f"a {type(data).__name__}"
-        raise UsageError(f"shard takes a NumPy array of numbers with rows, a .npy file, or a list whose items become the shards; not {found}")
+        raise UsageError("shard takes a NumPy array of numbers with rows, a DataFrame or Series of pandas, a .npy file, or a list whose items become "
+                         f"the shards; not {found}")
     return _placed(_of_array(mesh, data))
 
 

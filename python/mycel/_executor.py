@@ -3,12 +3,13 @@ import collections
 import concurrent.futures
 import contextlib
 import functools
+import itertools
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
-from mycel import _dask, _reach
+from mycel import _dask, _memmaps, _reach
 from mycel._bar import Bar
 from mycel._calls import FUNCTIONS_KEPT, Call, Future, Job, Needs, Original, Shared, run_here, settle
 from mycel._errors import UsageError
@@ -72,10 +73,12 @@ class Caller:
 
 class Executor(concurrent.futures.Executor):
     """Runs calls on the members that lend themselves; `Mesh.executor` makes one. For the first `here` seconds they run on this machine alone.
-    `chunk`: so many go into each part, on members of release 1.0."""
+    `chunk`: so many go into each part, on members of release 1.0. `falls_back`: calls that no member can run rightly run on this machine, unless
+    they have special needs."""
 
     def __init__(self, mesh: "Mesh", trust: Any = None, wanted: Needs = NO_NEEDS, here: float = 0, chunk: int | None = None,
-                 packages: tuple[str, ...] = (), initializer: Callable[..., object] | None = None, initargs: Iterable[Any] = ()) -> None:
+                 packages: tuple[str, ...] = (), initializer: Callable[..., object] | None = None, initargs: Iterable[Any] = (),
+                 falls_back: bool = False) -> None:
         if chunk is not None and chunk < 1:
             raise UsageError("chunk must be 1 or more")
         if not here >= 0:
@@ -85,7 +88,7 @@ class Executor(concurrent.futures.Executor):
         trust = True if trust is None and mesh._roster.is_own_machine() else trust
         wanted = wanted._replace(world=_reach.complete(wanted.world, mesh._roster.is_own_machine()))
         fits_here = not wanted.are_special() and _reach.is_here(wanted.world)
-        self.job = Job(truster(mesh, trust), wanted, here if fits_here else 0, chunk, packages, Caller().add)
+        self.job = Job(truster(mesh, trust), wanted, here if fits_here else 0, chunk, packages, Caller().add, falls_back and fits_here)
         self._functions: dict[bytes, Shared] = {}
         self._settings: dict[frozenset[Any], Settings] = {}  # by the marks of calls
         self._trusts_all = trust is True
@@ -103,6 +106,7 @@ class Executor(concurrent.futures.Executor):
         for some in (call.pickles, call.buffers):
             some[:] = [one if isinstance(one, Shared) else Shared(one) for one in some]
         self.job.initializer, self.job.needs, self.job.here = call, self.job.needs._replace(initializer=call.number), 0
+        self.job.falls_back = False
 
     @property
     def _max_workers(self) -> int:
@@ -110,6 +114,11 @@ class Executor(concurrent.futures.Executor):
         if time.monotonic() > self._counted[1] + COUNTED_SECONDS:
             self._counted = _dask.tasks_at_a_time(self.mesh), time.monotonic()
         return self._counted[0]
+
+    @property
+    def _may_use_caller(self) -> bool:
+        """For calls that can't be pickled."""
+        return bool(self.job.here) and not self.job.takes_turns
 
     @property
     def seconds(self) -> float | None:
@@ -123,12 +132,12 @@ class Executor(concurrent.futures.Executor):
             return future
         return self.submit_all([(fn, args, kwargs)])[0]
 
-    def submit_all(self, calls: Iterable[Original]) -> list[Future]:
-        """Submits each `(function, args, kwargs)`. A function that follows itself is pickled once."""
+    def submit_all(self, calls: Iterable[Original] = (), *, originals: Iterable[Original] = ()) -> list[Future]:
+        """Submits each `(function, args, kwargs)`. A function that follows itself is pickled once. `originals` is another name for `calls`."""
         futures: list[Future] = []
         packed: list[Call] = []
         last, function, due = None, None, time.thread_time() + POST_SECONDS
-        for original in calls:
+        for original in itertools.chain(calls, originals):
             futures.append(future := self._new_future())
             try:
                 if function is None or original[0] is not last:
@@ -138,10 +147,10 @@ class Executor(concurrent.futures.Executor):
                 if call.buffers and call.awaited():
                     self._await(call)
                 else:
-                    call.original = original if self.job.here else None
+                    call.original = original if self._may_use_caller else None
                     packed.append(call)
             except Exception as error:  # a call that can't be sent fails alone
-                if self.job.here:
+                if self._may_use_caller:
                     self.job.in_caller(original, future, f"{type(error).__name__}: {error}")
                 else:
                     settle(future, error=error)
@@ -221,6 +230,8 @@ class Executor(concurrent.futures.Executor):
         if self.job.initializer:  # the call may use what that has loaded
             function = function[0], function[1] | self.job.initializer.marks, function[2]
         call = self.pool.packer.call(self.job, future, original, function)
+        if _memmaps.MARK in call.marks:
+            self.pool.warn(call.pace, _memmaps.WARNING)
         if not (values := self._changed_settings(call.marks)):
             return call
         if not self._trusts_all:

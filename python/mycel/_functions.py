@@ -2,7 +2,11 @@
 its present shard; node/steps/python.c has its bytes, and mycel/_holder.py runs it. Packages, and large arguments that repeat, are shared
 collections, so they travel once.
 
-Plain inputs become a collection of batches of calls. Sums are exact, so the batches don't show in the total.
+Plain inputs become a collection of batches of calls. Sums are exact, and a batch has whole runs (mycel/_holder.py), so the batches don't show in
+the total.
+
+Only a function's results tell who can add them up. So its first step asks the peers for the total. Small values that they can't add come inside
+that total; a larger one fails the step, which then runs again and sends each value to the caller. The function's later steps do that at once.
 """
 import collections
 import concurrent.futures
@@ -18,15 +22,16 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from mycel import _collections, _holder, _interpreter, _offers, _reach, _steps, _tasks
+from mycel import _collections, _holder, _interpreter, _offers, _reach, _steps, _tasks, _totals
 from mycel._calls import CALL_SECONDS, LARGE, SECONDS_MOST, Call, Future, Needs, Shared
 from mycel._channel import BOOT
 from mycel._environment import Environment, Environments
 from mycel._errors import LimitReached, MemberLost, Refused, Restarted, Unsupported, UsageError
 from mycel._executor import Executor
+from mycel._merger import Merger
 from mycel._steps import Collection, Fault, Holders, Listener
-from mycel._tasks import TaskError, lines, log
-from mycel._world import World
+from mycel._tasks import DependenceError, TaskError, lines, log
+from mycel._world import World, is_within
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
@@ -39,7 +44,13 @@ SHARES_KEPT = 4  # steps for which an unused one stays
 WORLDS_KEPT = 8  # with their workers
 CLEARED_KEPT = 256
 SOURCES_KEPT = 16
-BATCHES = 256  # of plain inputs, or 16 for each member
+BATCHES = 256  # of plain inputs, or 16 for each member ..
+RUNS = 1024  # .. up to the number of their runs
+CARRIED_MOST = 4 << 20  # bytes of all values that a total carries
+TOO_LARGE = "the total has more than"  # the peer's words, in node/steps/callers.c
+GENERATORS = re.compile(r"numpy\.random\S* \w*(ctor|Generator|RandomState)|random Random|torch(\._C)? Generator")  # a mark's module and name
+SAME_NUMBERS = ("the function holds a random generator, and each shard gets a copy of it, so all draw the same numbers. Make one for each call, as in "
+                "numpy.random.default_rng([seed, mycel.shard_number()])")
 HOPELESS_SECONDS = 60.0  # until calls fail whose needs no member meets
 NO_PLACE = 2**32 - 1
 # With one seed, sets have one order in all workers: so sums over them and pickles of them have the same bits everywhere.
@@ -70,6 +81,7 @@ class Order(NamedTuple):
     offers: Holders | None = None
     source: bytes = b""  # for their logs
     rows: Any = None  # as a Plan's
+    carried: int = 0  # likewise
 
 
 def parse_op(op: str) -> tuple[int, int]:
@@ -99,6 +111,12 @@ def _failure(fault: Fault, what: str) -> TaskError:
     return TaskError(f"Python {how} on {fault.member}{f', in shard {fault.shard}' if what == 'shard' else ''}{': ' + text if text else ''}")
 
 
+def _absolute_path(files: Collection, world: World) -> str:
+    """One that lies in no lent folder."""
+    paths = (name[0] for name in files.names or () if name and os.path.isabs(name[0]))
+    return next((path for path in paths if not any(is_within(path, folder) for folder, _ in world.folders)), "")
+
+
 class Functions:
     """The Python steps of one connection, in one process. Any thread."""
 
@@ -113,10 +131,15 @@ class Functions:
         self._shares: dict[int, tuple[int, Collection | None]] = {}  # by the numbers of arguments: their last step, and their collection
         self._python = ""  # the hash of this Python, once a member lacks it
         self._sources: dict[bytes, bytes] = {}  # of functions over offers, by their pickles
+        self._merged_here: set[str] = set()  # the paces of functions whose last total the peers couldn't add up
         self._steps = 0
         self._refusals = 0  # a holder's refusal holds for a program, so each further try is another one
 
     # ---- pickling ----
+
+    def warn(self, pace: str, text: str, why: str = "") -> None:
+        """Once for a function."""
+        self._mesh._workers().warn(pace, text, why)
 
     def _executor(self, options: Options) -> Executor:
         if options not in self._executors:
@@ -135,6 +158,8 @@ class Functions:
             packed = executor.pickle(function)
             if not all(one.whole for one in found.values()):
                 raise UsageError("the function itself refers to a collection of shards: pass that in args=, and it gets the shard")
+            if any(isinstance(mark, tuple) and GENERATORS.fullmatch(f"{mark[0]} {getattr(mark[1], 'co_name', mark[1])}") for mark in packed[1]):
+                self.warn(packed[2], SAME_NUMBERS)
             calls = [executor.pack(UNUSED, (function, one, {}), packed) for one in arguments]
             packages = (*options.packages, *{"numpy" for one in found.values() if one.shape is not None})
             for call in calls:
@@ -147,6 +172,9 @@ class Functions:
 
     def _over_shards(self, options: Options, function: Callable[..., Any], arguments: tuple[Any, ...]) -> Order:
         order, (call,) = self._pack(options, function, [arguments])
+        tables = {one.table_rows for one in order.inputs if not one.whole and (one.shape is not None or one.table_rows is not None)}
+        if len(tables) > 1:
+            raise UsageError("a table's shards lie together only with those of a table with equally many rows: make arrays its columns, or Series")
         offers = next((one.offers for one in order.inputs if one.offers), None)
         if not offers:
             return order._replace(call=call, shared=call.shared())
@@ -164,8 +192,10 @@ class Functions:
         order, calls = self._pack(options, function, ((one, *args) for one in inputs))
         if not all(one.whole for one in order.inputs):
             raise UsageError("a collection of shards can be in args= only if the inputs are a collection, too")
-        count = min(len(calls), max(BATCHES, 16 * len(self._mesh.members()) if len(calls) > BATCHES else 0))
-        cuts = [len(calls) * at // count for at in range(count + 1)]
+        runs = min(len(calls), RUNS)
+        count = min(runs, max(BATCHES, 16 * len(self._mesh.members()) if len(calls) > BATCHES else 0))
+        starts, first_runs = [len(calls) * at // runs for at in range(runs + 1)], [runs * at // count for at in range(count + 1)]
+        cuts = [starts[run] for run in first_runs]
         used = [{one for call in calls[first:end] for one in call.shared()} for first, end in itertools.pairwise(cuts)]
         common = {one for one, batches in collections.Counter(itertools.chain(*used)).items() if batches > 1}
 
@@ -174,11 +204,11 @@ class Functions:
             with open(file, "wb", closefd=False) as output:
                 pickler = pickle.Pickler(output, 5)
                 pickler.fast = True  # without a memo, equal batches have equal bytes
-                pickler.dump((cuts[batch], own, [call.body() for call in calls[cuts[batch]:cuts[batch + 1]]]))
+                pickler.dump((starts[first_runs[batch]:first_runs[batch + 1]], own, [call.body() for call in calls[cuts[batch]:cuts[batch + 1]]]))
         size = sum(len(one.data) for some in used for one in some - common)
         size += sum(len(one) for call in calls for one in (*call.pickles, *call.buffers) if isinstance(one, bytes))
         batches = _steps.open_collection(self._mesh, _steps.ITEMS, count, size, write)
-        return order._replace(inputs=[batches, *order.inputs], shared=list(common), calls=-(-len(calls) // count))
+        return order._replace(inputs=[batches, *order.inputs], shared=list(common), calls=max(end - first for first, end in itertools.pairwise(cuts)))
 
     # ---- a step's bytes ----
 
@@ -245,16 +275,19 @@ class Functions:
         if order.offers and order.call and (function := order.call.function):  # the worker runs the very bytes that its peer has logged
             shared[function.number] = slice(-8 - len(function.data), -8)
             code = order.source + function.data + struct.pack("<II", len(order.source), len(function.data))
-        plan = mode, op, views, shared, order.call and order.call.body(), order.rows
+        plan = mode, op, views, shared, order.call and order.call.body(), order.rows, order.carried
         seconds = min((order.options.needs.seconds or CALL_SECONDS) * order.calls, SECONDS_MOST)
-        head = struct.pack("<IBI", seconds, *(parse_op(op) if op else (0, 0)))
+        head = struct.pack("<IBI", seconds, *(parse_op(op) if mode == _holder.TOTAL else (0, 0)))
         return [greeting, *inputs, *files], ways + head + pickle.dumps(plan, 5) + code, hash((order.pace, ways, greeting.number, self._refusals))
 
     # ---- running ----
 
-    def _note(self, skipped: dict[bytes, str], member: bytes, what: int, data: bytes) -> None:
+    def _note(self, order: Order, skipped: dict[bytes, str], member: bytes, what: int, data: bytes) -> None:
         if what == _steps.MISSING:
             skipped[member] = data.decode(errors="replace")
+        elif what == _steps.OUTPUT and data.startswith(_holder.USE_NOTE):
+            if why := _reach.dependence(os.fsdecode(data.removeprefix(_holder.USE_NOTE)), order.options.needs.world):
+                self.warn(order.pace, "results may be wrong", why)
         elif what == _steps.OUTPUT:
             with contextlib.suppress(OSError, ValueError):  # nobody reads it any more
                 _tasks.show(data.decode(errors="replace"), _steps.name_of(self._mesh, member))
@@ -284,7 +317,7 @@ class Functions:
             skipped: dict[bytes, str] = {}
             try:
                 total, made = _steps.run(self._mesh, _steps.PYTHON, inputs, arguments, program=program, outputs=[(None, ())] * (mode == _holder.KEEP),
-                                         or_task=or_task, members=order.members, note=functools.partial(self._note, skipped), each=each)
+                                         or_task=or_task, members=order.members, note=functools.partial(self._note, order, skipped), each=each)
                 if self._lacks_python(skipped):
                     continue
                 for one in made:
@@ -293,8 +326,12 @@ class Functions:
                     order.offers.note_step(skipped)
                 return total, made
             except Fault as fault:
+                if mode == _holder.TOTAL and fault.data.rstrip().endswith(_totals.UNFIT.encode()):
+                    raise _totals.Unfit from None
                 self._clear(order, _failure(fault, "shard" if order.call else "input"), next(rounds))
             except LimitReached as error:
+                if TOO_LARGE in str(error):
+                    raise _totals.Unfit from None
                 if or_task:  # a task's inputs needn't fit into the members' memory together
                     raise Unsupported(str(error)) from None
                 raise
@@ -314,18 +351,51 @@ class Functions:
                 if self._minds_refusal(order, error, began):
                     if order.offers:
                         raise
-                    raise TaskError("; ".join(filter(None, [order.private, str(error)]))) from None
+                    raise (DependenceError if order.private else TaskError)("; ".join(filter(None, [order.private, str(error)]))) from None
                 if str(error) != told and time.monotonic() > began + _tasks.LATE_SECONDS:
                     log.warning("waiting: %s", told := str(error))
                 time.sleep(min(2.0, (time.monotonic() - began) / 2))
 
-    def total(self, options: Options, function: Callable[..., Any], inputs: Collection | list[Any], args: tuple[Any, ...], op: str) -> bytes:
-        """Unsupported: the inputs are plain, and need a task."""
+    def _merge_here(self, order: Order, op: str) -> Merger:
+        merger, values = Merger(op), dict[int, tuple[bytes, bytes]]()
+
+        def take(member: bytes, shard: int, data: bytes) -> None:
+            if order.offers:  # the holder may yet turn out to be missing
+                values[shard] = member, data
+            elif shard not in values:  # a step that begins again repeats values
+                values[shard] = member, b""
+                merger.add(data)
+        self._run(order, _holder.VALUES, op, take)
+        for member, data in values.values():
+            if order.offers and member not in order.offers.missing:
+                merger.add(data)
+        return merger
+
+    def _total(self, order: Order, op: str, count: int) -> Callable[[], Any]:
+        merger = None
+        if order.pace not in self._merged_here:
+            with contextlib.suppress(_totals.Unfit):
+                total = self._run(order._replace(carried=0 if ":" in op else CARRIED_MOST // count), _holder.TOTAL, op)[0]
+                if _totals.CARRIED.encode() not in total:
+                    return lambda: _totals.read(total, ":" in op)
+                merger = carried if (carried := Merger(op)).add_carried(total) else None
+        merger = merger or self._merge_here(order, op)
+
+        def merged() -> Any:
+            flat = merger.total()
+            others = self._merged_here - {order.pace} if len(self._merged_here) < CLEARED_KEPT else set()
+            self._merged_here = others | {order.pace} if merger.needs_caller else others
+            return flat
+        return merged
+
+    def total(self, options: Options, function: Callable[..., Any], inputs: Collection | list[Any], args: tuple[Any, ...], op: str) -> Callable[[], Any]:
+        """A function that gives the flat total, or raises because the results don't fit each other. Unsupported: the inputs are plain, and need a
+        task."""
         if isinstance(inputs, Collection):
-            return self._run(self._over_shards(options, function, (inputs, *args)), _holder.TOTAL, op)[0]
+            return self._total(self._over_shards(options, function, (inputs, *args)), op, inputs.shards_most)
         order = self._over_inputs(options, function, inputs, args)
         with order.inputs[0]:
-            return self._run(order, _holder.TOTAL, op)[0]
+            return self._total(order, op, len(inputs))
 
     def each(self, options: Options, function: Callable[..., Any], inputs: Sequence[Collection]) -> Iterator[Any]:
         values: dict[int, tuple[bytes, bytes]] = {}
@@ -346,7 +416,11 @@ class Functions:
             rows = _offers.row_type(rows, items)
             options = options._replace(packages=(*options.packages, "numpy"))
         with contextlib.nullcontext(items) if isinstance(items, Collection) else _collections.of_items(self._mesh, items, files=True) as source:
-            made = self._run(self._over_shards(options, function, (source, *args))._replace(rows=rows), _holder.KEEP)[1][0]
+            order = self._over_shards(options, function, (source, *args))
+            if not options.needs.world.own and (absolute := _absolute_path(source, options.needs.world)):
+                self.warn(order.pace, f"a sandbox can't have files at absolute paths, so the loader gets {_holder.FILES}{absolute} for {absolute}. "
+                                      "Relative paths stay as they are")
+            made = self._run(order._replace(rows=rows), _holder.KEEP)[1][0]
         if rows is not None:
             made.dtype, made.shape, made.boxed = rows.base, (_steps.OwnRows(), *rows.shape), False
         return made

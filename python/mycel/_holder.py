@@ -2,17 +2,24 @@
 and answers, mycel/_functions.py makes a step's `Plan`. It travels as a text, with mycel/_worker.py.
 
 A *box* is a Python object as a shard: u64 count | u64 size of each piece | the pieces, aligned. These are its pickle and the memory of its
-arrays, so that a worker reads arrays where they lie.
+arrays, so that a worker reads arrays where they lie. A shard that is made again must have the same bytes, so equal values get equal boxes.
+
+A *run* is a shard's call, or some calls over plain inputs. The data alone decides the runs, and each gets the function as the caller had it. So
+what calls change in its closure or its global variables can't make a total depend on who holds which shards.
 """
 import contextlib
 import ctypes
+import io
 import mmap
 import os
 import pickle
 import socket
 import struct
+import sys
 import time
 import weakref
+import zlib
+from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 ALIGNMENT = 64
@@ -21,7 +28,12 @@ ANSWER_MOST = 4 << 20  # bytes, likewise
 RECORD_MOST = 1 << 30
 FILES_MOST = 128
 RESULT, ERROR = range(2)
-TOTAL, EACH, KEEP = range(3)  # what becomes of the results
+TOTAL, EACH, KEEP, VALUES = range(4)  # what becomes of the results. VALUES: the caller adds them up
+KEPT_BYTES = 64 << 10  # from this size on, a function is loaded again only if calls change it
+USE_NOTE = b"\0use:"  # begins a note with a use that may be harmless (mycel/_watch.py), among a call's output
+TOLD_MOST = 256  # such notes in a step
+FILES = "/tmp/.files"  # noqa: S108 - in a sandbox
+Pieces = list[bytes | memoryview]
 
 
 class Plan(NamedTuple):
@@ -33,11 +45,12 @@ class Plan(NamedTuple):
     shared: dict[int, bytes | int | slice]  # by their numbers: the bytes, the input that has them, or their place behind the plan's pickle
     call: Any  # None: each shard of the first input is the first one's place, its own shared bytes, and calls
     rows: Any  # None, or the NumPy type of a row: a result is kept as such rows, without a box
+    carried: int  # bytes of a value that a total can carry to the caller (mycel/_totals.py)
 
 
-def box(pickled: bytes, buffers: list[pickle.PickleBuffer]) -> list[bytes | memoryview]:
+def box(pickled: bytes, buffers: list[pickle.PickleBuffer]) -> Pieces:
     pieces = [memoryview(pickled), *(buffer.raw() for buffer in buffers)]
-    found: list[bytes | memoryview] = [struct.pack(f"<{1 + len(pieces)}Q", len(pieces), *map(len, pieces))]
+    found: Pieces = [struct.pack(f"<{1 + len(pieces)}Q", len(pieces), *map(len, pieces))]
     at = len(found[0])
     for piece in pieces:
         found += bytes(-at % ALIGNMENT), piece
@@ -54,13 +67,73 @@ def _unbox(data: memoryview) -> Any:
     return pickle.loads(pieces[0], buffers=pieces[1:])
 
 
-def _boxed(value: Any) -> bytes:
+def _pickler_class() -> Any:
     try:
-        from cloudpickle import dumps
+        from cloudpickle import Pickler
     except ImportError:
-        from pickle import dumps  # type: ignore[assignment, unused-ignore]
+        from pickle import Pickler  # type: ignore[assignment, unused-ignore]
+    return Pickler
+
+
+def _value_bytes(dtype: Any, at: int = 0) -> Iterator[int]:
+    """The offsets in an element that hold its value. The others are padding."""
+    if dtype.subdtype:
+        for offset in range(at, at + dtype.itemsize, dtype.base.itemsize or 1):
+            yield from _value_bytes(dtype.base, offset)
+    elif dtype.names:
+        for name in dtype.names:
+            yield from _value_bytes(dtype.fields[name][0], at + dtype.fields[name][1])
+    else:
+        has_80_bits = dtype.char in "gG" and sys.modules["numpy"].finfo(dtype).nmant == 63
+        yield from (at + offset for offset in range(dtype.itemsize) if not has_80_bits or offset % 16 < 10)
+
+
+def _without_padding(array: Any) -> Any:
+    """The array, or a copy whose padding has zeros."""
+    dtype = array.dtype
+    may_be_padded = (dtype.names or dtype.char in "gG") and not dtype.hasobject
+    padding = sorted(set(range(dtype.itemsize)) - set(_value_bytes(dtype))) if may_be_padded else []
+    if padding:
+        array = array.copy("C")
+        array.view(sys.modules["numpy"].ndarray).reshape(-1).view("u1").reshape(-1, dtype.itemsize)[:, padding] = 0
+    return array
+
+
+def torch_storage(data: Any, dtype: Any) -> Any:
+    import torch  # type: ignore[import-not-found, unused-ignore]
+    untyped = torch.frombuffer(bytearray(data), dtype=torch.uint8).clone().untyped_storage() if len(data) else torch.UntypedStorage(0)
+    return untyped if dtype is None else torch.storage.TypedStorage(wrap_storage=untyped, dtype=dtype, _internal=True)
+
+
+def _boxed(value: Any) -> Pieces:
+    numpy, torch = sys.modules.get("numpy"), sys.modules.get("torch")
+
+    class Canonical(_pickler_class()):  # type: ignore[misc]
+        def reducer_override(self, one: Any) -> Any:
+            if numpy and type(one) in (numpy.ndarray, numpy.recarray) and (clean := _without_padding(one)) is not one:
+                return clean.__reduce_ex__(5)
+            if torch and torch.is_storage(one) and (untyped := getattr(one, "_untyped_storage", one)).device.type == "cpu":
+                data = ctypes.string_at(untyped.data_ptr(), untyped.nbytes())  # its own pickle has its address
+                return torch_storage, (pickle.PickleBuffer(data), getattr(one, "dtype", None))
+            return getattr(super(), "reducer_override", lambda _: NotImplemented)(one)
     buffers: list[pickle.PickleBuffer] = []
-    return b"".join(box(dumps(value, 5, buffer_callback=buffers.append), buffers))
+    Canonical(file := io.BytesIO(), 5, buffer_callback=buffers.append).dump(value)
+    return box(file.getvalue(), buffers)
+
+
+def _fingerprint(function: Any) -> object:
+    """Changes with its state."""
+    buffers: list[pickle.PickleBuffer] = []
+    try:
+        _pickler_class()(file := io.BytesIO(), 5, buffer_callback=buffers.append).dump(function)
+    except Exception:  # a call has left something in it, such as an open file
+        return object()
+    return [zlib.crc32(piece) for piece in (file.getbuffer(), *(buffer.raw() for buffer in buffers))]
+
+
+def count_rows(shard: Any) -> int | None:
+    shape = getattr(shard, "shape", None)
+    return int(shape[0]) if shape else len(shard) if isinstance(shard, list) else None
 
 
 def _as_rows(value: Any, row: Any) -> bytes:
@@ -70,7 +143,59 @@ def _as_rows(value: Any, row: Any) -> bytes:
     array = numpy.asarray(value)
     if array.shape[:1] != (0,) and (array.ndim == 0 or array.dtype != row.base or array.shape[1:] != row.shape):
         raise TypeError(f"rows= says {row.base} in the shape {('n', *row.shape)}, but the function has returned {array.dtype} in the shape {array.shape}")
-    return bytes(array.tobytes())
+    return bytes(_without_padding(array).tobytes())
+
+
+# ---- files that go along ----
+
+def _has_bytes(path: str, data: memoryview) -> bool:
+    with contextlib.suppress(OSError), open(path, "rb") as file:
+        pieces = (data[at:at + ANSWER_MOST] for at in range(0, len(data), ANSWER_MOST))
+        return os.fstat(file.fileno()).st_size == len(data) and all(file.read(len(piece)) == bytes(piece) for piece in pieces)
+    return False
+
+
+def _remove(path: str) -> None:
+    import shutil
+    with contextlib.suppress(OSError):
+        (shutil.rmtree if os.path.isdir(path) and not os.path.islink(path) else os.unlink)(path)
+
+
+def _remove_namesakes(name: str, known: set[str]) -> None:
+    """A file of the working folder, and those that its loader has made of it, such as an index."""
+    for entry in set(os.listdir()) - known:
+        if entry.partition(".")[0] == name.partition(".")[0]:
+            _remove(entry)
+
+
+def place_file(given: str, data: memoryview, watch: Any, cleanup: contextlib.ExitStack) -> str:
+    """Makes the path lead to the data, and returns it. Nothing is created outside of the worker's own folders: so an absolute path gets such a
+    folder before it, and for a relative one the working folder may move."""
+    if _has_bytes(given, data):  # the file itself, on this machine or in a lent folder
+        return given
+    parts = [part for part in given.split("/") if part not in ("", ".")]
+    is_below = not os.path.isabs(given) and ".." not in parts
+    if is_below and os.getcwd() == watch.sandbox and not os.path.lexists(parts[0]):
+        cleanup.callback(_remove_namesakes, parts[0], set(os.listdir()))
+        cleanup.callback(os.chdir, watch.sandbox)
+    else:
+        import tempfile
+        top = FILES if watch.sandbox else tempfile.mkdtemp(prefix="mycel-files-")
+        cleanup.callback(_remove, top)
+        watch.exempt(top)
+        if os.path.isabs(given):
+            given = top + os.path.normpath(given)
+        else:
+            os.makedirs(folder := os.path.join(top, *"_" * parts.count("..")), exist_ok=True)
+            cleanup.callback(os.chdir, os.getcwd())
+            os.chdir(folder)
+    os.makedirs(os.path.dirname(given) or ".", exist_ok=True)
+    with open(given, "xb") as file:
+        file.write(data)
+    return given
+
+
+# ---- steps ----
 
 
 class Memory:
@@ -117,13 +242,15 @@ class Memory:
 class Step:
     """`number` and `inputs` are those of the shard that runs."""
 
-    def __init__(self, worker: Any, modules: dict[str, Any]) -> None:
-        self.worker, self.modules = worker, modules
+    def __init__(self, worker: Any, modules: dict[str, Any], channel: Any, after_call: Any) -> None:
+        self.worker, self.modules, self._channel, self._after_call = worker, modules, channel, after_call
         self.begin(b"")
 
     def begin(self, pickled: bytes) -> None:
         self._pickled = pickled
         self._plan: Plan | None = None
+        self._is_stateful = False  # calls have changed a large function
+        self._told: set[str] = set()  # uses
         self.rest()
 
     def rest(self) -> None:
@@ -132,6 +259,9 @@ class Step:
         self._shared: dict[int, Any] = {}
         self._wholes: dict[int, bytes] = {}
         self._cleanup = contextlib.ExitStack()
+        self._kept: tuple[Any, object] | None = None  # the blob of a large function that stays between runs, and its fingerprint
+        self._runs = 0  # since that was compared
+        self._comparing = 0.0  # seconds that it took
 
     def argument(self, collection: int) -> Any:
         assert self._plan
@@ -152,54 +282,108 @@ class Step:
         if not details or details[self.number] is None:
             return _unbox(data)
         import pathlib
-        import tempfile
-        name, is_text = details[self.number]
-        path = pathlib.Path(self._cleanup.enter_context(tempfile.TemporaryDirectory()), name)
-        path.write_bytes(data)
-        return str(path) if is_text else path
+        given, is_text = details[self.number]
+        with self.modules["watch"].paused():
+            path = place_file(given, data, self.modules["watch"], self._cleanup)
+        return path if is_text else pathlib.Path(path)
 
     def _bytes(self, shared: bytes | int | slice) -> bytes | memoryview:
         return self.inputs[shared] if isinstance(shared, int) else self._pickled[shared] if isinstance(shared, slice) else shared
 
-    def _calls(self) -> list[tuple[int, Any]]:
-        """With their places."""
+    def _calls(self) -> list[tuple[int, Any, bool]]:
+        """With their places, and whether each begins a run."""
         plan = self._plan = self._plan or Plan(*pickle.loads(self._pickled))
         self._shared = self._shared or {name: self.worker.Blob(self._bytes(one)) for name, one in plan.shared.items()}
         if plan.call:
-            return [(self.number, self.worker.resolve(plan.call, self._shared))]
-        first, own, calls = pickle.loads(self.inputs[0])
+            return [(self.number, self.worker.resolve(plan.call, self._shared), True)]
+        starts, own, calls = pickle.loads(self.inputs[0])
         shared = self._shared | {name: self.worker.Blob(data) for name, data in own.items()}
-        return [(place, self.worker.resolve(call, shared)) for place, call in enumerate(calls, first)]
+        return [(place, self.worker.resolve(call, shared), place in starts) for place, call in enumerate(calls, starts[0])]
 
-    def _result(self, place: int, call: Any) -> bytes:
+    def _begin_run(self, function: Any) -> None:
+        """`function` is a blob. A large one stays loaded, and `answer` checks that no call has changed it."""
+        self._runs += 1
+        if function and (len(function.data) < KEPT_BYTES or self._is_stateful):
+            function.function = None
+        elif function and not (self._kept and self._kept[0] is function):
+            with contextlib.suppress(Exception):  # the call reports that
+                function.function = pickle.loads(function.data)
+            with self.modules["watch"].paused():
+                self._kept = function, _fingerprint(function.function)
+
+    def _value(self, place: int, call: Any) -> Pieces:
         assert self._plan
-        watch, totals, op = self.modules["watch"], self.modules["totals"], self._plan.op
-        if self._plan.mode == EACH:
-            data: bytes = self.worker.run(self.modules, *call)[1]
-        else:
-            watch.begin()
-            function, arguments, named = self.worker.load(*call)
-            result = function(*arguments, **named)
-            if self._plan.mode == KEEP:
-                data = _boxed(result) if self._plan.rows is None else _as_rows(result, self._plan.rows)
-            else:
-                data = totals.write(totals.flatten(self.modules["labels"].flatten(result, op, place == 0), ":" in op), place)
-            watch.end(data)
-        watch.check()
-        return data
+        plan, totals = self._plan, self.modules["totals"]
+        function, arguments, named = self.worker.load(*call)
+        self.modules["watch"].see_arguments(function, arguments, named)
+        result = function(*arguments, **named)
+        if plan.mode == KEEP:
+            return [b"".join(_boxed(result)) if plan.rows is None else _as_rows(result, plan.rows)]
+        flat = self.worker.flat_value(self.modules, result, plan.op, place)
+        pieces: Pieces = totals.write_or_carry(flat, place, plan.carried) if plan.mode == TOTAL else totals.write(flat, place, False)
+        return pieces
 
-    def run(self, number: int, inputs: list[memoryview]) -> tuple[int, bytes]:
-        """The shard's record. That of an error is u32 the call's place | u32 0 | its traceback."""
-        self.number, self.inputs, place, results = number, inputs, number, []
+    def _result(self, place: int, call: Any, begins_run: bool) -> Pieces:
+        assert self._plan
+        watch, self.modules["world"].shard_number = self.modules["watch"], place
+        watch.begin()
         try:
-            with self._cleanup:
-                for place, call in self._calls():
-                    results.append(self._result(place, call))
+            if begins_run:
+                self._begin_run(call[0])
+            if self._plan.mode == EACH:
+                loading = watch.uses
+                pieces = [self.worker.run(self.modules, *call)[1]]
+                watch.uses |= loading
+            else:
+                pieces = self._value(place, call)
+        except Exception:
+            watch.check()  # what the sandbox lacks may be the cause
+            raise
+        finally:
+            with watch.paused():
+                self._cleanup.close()
+        if self._plan.mode != EACH:
+            watch.end(pieces[0] if self._plan.mode == KEEP else b"")
+        for use in set(watch.check()) - self._told if len(self._told) < TOLD_MOST else ():
+            self._told.add(use)
+            self._channel.note(1, [USE_NOTE.decode() + use])
+        return pieces
+
+    def _run(self, number: int, inputs: list[memoryview]) -> tuple[int, Pieces]:
+        """The shard's record. That of an error is u32 the call's place | u32 0 | its traceback."""
+        self.number, self.inputs, place, results = number, inputs, number, Pieces()
+        try:
+            for place, call, begins_run in self._calls():
+                results += self._result(place, call, begins_run)
             if (size := sum(map(len, results))) > RECORD_MOST:
                 raise ValueError(f"the result takes {size} bytes, and a shard's may take {RECORD_MOST}: make more shards")
-            return RESULT, b"".join(results)
+            return RESULT, results
         except BaseException as error:  # whoever waits for the step gets it
-            return ERROR, struct.pack("<II", place, 0) + self.worker.failure(error)[2].encode(errors="replace")[-(1 << 16):]
+            return ERROR, [struct.pack("<II", place, 0) + self.worker.failure(error)[2].encode(errors="replace")[-(1 << 16):]]
+
+    def _run_some(self, shards: list[tuple[int, list[memoryview]]]) -> Pieces:
+        due, size, records, self._channel.said = time.monotonic() + CALL_SECONDS + 4 * self._comparing, 0, Pieces(), 0
+        for shard in shards:
+            outcome, pieces = self._run(*shard)
+            self._after_call()
+            size += (own := sum(map(len, pieces)))
+            records += struct.pack("<BI", outcome, own), *pieces
+            if outcome == ERROR or size > ANSWER_MOST or time.monotonic() > due:
+                break
+        return records
+
+    def answer(self, shards: list[tuple[int, list[memoryview]]]) -> bytes:
+        """The records of the first shards. If a run may have seen another one's changes of a large function, they run again."""
+        self._runs = 0
+        records = self._run_some(shards)
+        if self._kept and shards:
+            began = time.monotonic()
+            self._is_stateful = _fingerprint(self._kept[0].function) != self._kept[1]
+            self._comparing = time.monotonic() - began
+        if self._kept and self._is_stateful:
+            self._kept, self._comparing = None, 0.0
+            records = self._run_some(shards) if self._runs > 1 else records
+        return b"".join(records)
 
 
 _step: Step | None = None
@@ -222,7 +406,7 @@ def _receive(worker: Any, calls: Any) -> bytes:
 def serve(worker: Any, modules: dict[str, Any], memory: Memory, channel: Any, after_call: Any) -> None:
     """`worker` has the names of mycel/_worker.py."""
     global _step  # noqa: PLW0603
-    _step = Step(worker, modules)
+    _step = Step(worker, modules, channel, after_call)
     channel.answer(0, worker.RAN)
     while True:
         known = len(memory.shards)
@@ -232,14 +416,5 @@ def serve(worker: Any, modules: dict[str, Any], memory: Memory, channel: Any, af
             _step.begin(plan)
         elif not shards or len(memory.shards) < known:
             _step.rest()
-        due, size, records, channel.said = time.monotonic() + CALL_SECONDS, 0, list[bytes](), 0
-        for shard in shards:
-            outcome, data = _step.run(*shard)
-            after_call()
-            records += struct.pack("<BI", outcome, len(data)), data
-            size += len(data)
-            if outcome == ERROR or size > ANSWER_MOST or time.monotonic() > due:
-                break
-        channel.write(worker.frames(b"".join(records)))
-        message = data = b""
-        shards, records, shard = [], [], (0, [])
+        channel.write(worker.frames(_step.answer(shards)))
+        message, shards = b"", []

@@ -9,6 +9,8 @@ SHARED, READ_ONLY = 1, 2
 MARK = ("numpy", "a shared memory map")  # among a call's marks
 WHY = ("a call gets a writable numpy.memmap, whose file a member's sandbox can't share. Return the values instead, or if calls only read it, open it "
        "with mode='r'")
+WARNING = ('calls get a writable numpy.memmap, so they run on this machine alone, and what they write changes its file. Open it with mode="c" to give '
+           'each call a copy, or with mode="r" if they only read it')
 
 
 class _Reduced:

@@ -77,6 +77,7 @@ class Mesh:
         self._roster = Roster(functools.partial(_peers, self.home))
         self._reopens = False  # a pool's connection: executors may get calls after the program has closed its own
         self.python_is_lacked = False  # by a member, so that tasks take this one along
+        self.slots_told: dict[str, int] = {}  # by the ids of members that hide their load
         call(None, "mycel_open", ctypes.byref(self._handle), self.home)
 
     def close(self) -> None:
@@ -262,8 +263,8 @@ class Mesh:
         `cpus`, `memory` (bytes, or a text like "4G") and `gpu` are what a call needs: only members that lend as much take part.
         `timeout` has the seconds that one call may run: an hour by default, math.inf for 30 days. Each of these four implies `here=0`.
         `folders=["/data", "/results:rw"]` and `network=True` take the members that lend these, and `env=["TOKEN"]` or `env={"A": "b"}` sends
-        variables. If calls use other files, variables or the network, all stay on this machine with a warning; once some have left, they raise
-        TaskError. `folders=[]`, `env=[]` and `network=False` say that they need none.
+        variables. If calls use other files, variables or the network, they run on this machine with a warning. If you have asked for members, by
+        `here=0` or a call's needs, they raise TaskError instead. `folders=[]`, `env=[]` and `network=False` say that they need none.
         A long map shows a progress bar in terminals and notebooks; `progress` turns that on or off.
         Results are numbers, texts, lists, dicts, bytes, arrays or other values without code. Objects of your own kinds could run code in
         your process: they are opened only from this machine, and from members that you name in `trust`. Only they get variables that your
@@ -277,20 +278,21 @@ class Mesh:
             if len(held) < len(inputs) or all(one.whole for one in held):
                 raise UsageError("map takes either collections, of which one has shards, or other inputs; functools.partial adds further arguments")
             return self._python_steps().each(self._options(trust, needs, packages), function, held)
-        here = (0 if chunk else _executor.HERE_SECONDS) if here is None else here
-        executor = _executor.Executor(self, trust, needs, here, chunk, _packages.named(packages))
+        seconds = (0 if chunk else _executor.HERE_SECONDS) if here is None else here
+        executor = _executor.Executor(self, trust, needs, seconds, chunk, _packages.named(packages), falls_back=here != 0)
         return _executor.run_map(executor, function, list(zip(*inputs, strict=False)), progress)
 
     def map_reduce(self, function: Callable[..., Any], inputs: Collection | Iterable[Any], op: str = "sum", *, args: tuple[Any, ...] = (),
                    cpus: int | None = None, memory: int | str | None = None, gpu: bool = False, packages: Iterable[str] = (),
                    trust: Trust = None, folders: Folders = None, env: Env = None, network: bool | None = None, timeout: float | None = None) -> Any:
-        """The total of `function(x, *args)` for all inputs, added up inside the mesh: the results themselves never come here. The inputs
-        of a collection (see `shard`) are its shards; a collection in `args` gives its shard of the same number.
+        """The exact total of `function(x, *args)` for all inputs. The inputs of a collection (see `shard`) are its shards; a collection in `args`
+        gives its shard of the same number. The members add up numbers and arrays, so that these results never come here. Your process merges
+        tables, results with infinities, and totals of more than 2,097,152 numbers, with the same bits.
 
-        A result is a number, an array, a Series, DataFrame or named tuple, or lists, tuples and dicts of these, by texts or integers. Keys and
-        labels are merged. `op` is "sum", "mean", "min" or "max", by element; "top:K" and "bottom:K" give the best K as a list of `(value, input)`,
-        or of `(value, shard's number)`. Sums are exact, as those of `math.fsum`. A call that fails raises TaskError. The rest is as for `map` with
-        `here=0`.
+        A result is a number, an array, a date, a Series or a DataFrame, or lists, tuples, named tuples and dicts of these. Keys and labels are
+        merged. `op` is "sum", "mean", "min" or "max", by element; "top:K" and "bottom:K" give the best K as a list of `(value, input)`, or of
+        `(value, shard's number)`. Sums are exact, as those of `math.fsum`. "mean" is the mean of the results; `mycel.stats` has that of the rows.
+        A call that fails raises TaskError. The rest is as for `executor`.
         """
         _check_inputs(inputs, args)
         needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network), timeout)
@@ -300,15 +302,16 @@ class Mesh:
 
     def shard(self, data: Any) -> Collection:
         """Spreads data over the memory of the members that lend themselves, for `map_reduce`, `map` and kernels to run over many times: the rows
-        of an array or a .npy file, or the items of a list, each of which is a shard. A shard that was lost is sent again, so leave the data
-        unchanged; otherwise that raises Mismatch. LimitReached: the members lack the memory."""
+        of an array, a DataFrame, a Series or a .npy file, or the items of a list, each of which is a shard. A shard that was lost is sent again,
+        so leave the data unchanged; otherwise that raises Mismatch. LimitReached: the members lack the memory."""
         return _collections.shard(self, data)
 
     def load(self, function: Callable[..., Any], items: Collection | Iterable[Any], *, args: tuple[Any, ...] = (), cpus: int | None = None,
              memory: int | str | None = None, packages: Iterable[str] = (), trust: Trust = None,
              folders: Folders = None, env: Env = None, network: bool | None = None, timeout: float | None = None, rows: Any = None) -> Collection:
         """Makes a shard of `function(item, *args)` for each item, on the member where it stays. An item that is the path of a file takes the
-        file along. The items may be a collection's shards, too. A lost shard is made again, so the function must give the same result each time.
+        file along, and the function gets that path; in a sandbox, an absolute one gets a temporary folder before it.
+        The items may be a collection's shards, too. A lost shard is made again, so the function must give the same result each time.
         For kernels over offers it returns an array, and `rows` is the NumPy type of its rows, such as ("f4", 13)."""
         _check_inputs(items, args)
         options = self._options(trust, _calls.needs(cpus, memory, False, _reach.asked(folders, env, network), timeout), packages)
@@ -335,7 +338,7 @@ class Mesh:
         it has left them. If it raises, they raise BrokenExecutor.
         """
         needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network), timeout)
-        return _executor.Executor(self, trust, needs, packages=_packages.named(packages), initializer=initializer, initargs=initargs)
+        return _executor.Executor(self, trust, needs, packages=_packages.named(packages), initializer=initializer, initargs=initargs, falls_back=True)
 
     def kernel(self, source: str, name: str | None = None, *, defines: Mapping[str, object] | None = None,
                include: Iterable[str | os.PathLike[str]] = ()) -> "_kernels.Kernel":

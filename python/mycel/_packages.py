@@ -1,5 +1,8 @@
 """Packages that calls need on another machine: those that their code imports (mycel/_imports.py), and those that these use in turn.
 
+Installed ones go as whole distributions, with their dependencies. So do the installed packages of their extras, since pandas, for one, computes
+otherwise without pyarrow. Extras for a package's developers are left out, and so are the extras of extras, which would lead to nearly everything.
+
 Large installed ones are objects of the mesh's store, `python-NAME-HASH`, which members keep for the next call. A task names them by the hash
 of the object that this peer stored itself: a package's code runs where results are trusted, and any member can give an object that name.
 The others, such as your own modules, go along with each task.
@@ -31,9 +34,11 @@ from mycel._errors import Error, UsageError
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
 
-SYSTEM = {"mycel", "__main__", "sitecustomize", "usercustomize", "pip", "setuptools", "pkg_resources", "_distutils_hack"}
+SYSTEM = {"mycel", "__main__", "sitecustomize", "usercustomize", "pip"}
 INSTALLED = {"site-packages", "dist-packages"}
 TESTS = "tests"
+FOR_DEVELOPERS = re.compile(r"(.*[-_])?(test(s|ing)?|docs?|dev(el(op)?)?|lint|check|cover|typ(e|ing)|mypy|benchmarks?|examples|build|maintenance|"
+                            r"enabler)([-_].*)?")  # names of extras
 LEFT_OUT = (".pyi", ".a")
 CODE = (".py", ".pyc", ".so")
 LARGE = 256 << 10  # bytes
@@ -70,6 +75,8 @@ def _locate(name: str) -> list[pathlib.Path]:
     if name not in sys.modules:
         return _locate_spec(importlib.util.find_spec(name))
     tops = _tops(getattr(sys.modules[name], "__file__", None), getattr(sys.modules[name], "__path__", None))
+    if tops and any((folder / "__init__.py").exists() and is_installed(folder) for folder in tops[0].parents[:-1]):
+        return _locate_spec(importlib.machinery.PathFinder.find_spec(name))  # a part of an installed package has a second name
     if tops and _top(tops[0].name) == name:
         return tops
     # It has taken another module's attributes, as tlz takes those of toolz, or put another object in its place.
@@ -110,16 +117,18 @@ def needed(*pickles: bytes, packages: Iterable[str] = ()) -> dict[str, list[path
     search.modules.update(named(packages), *map(_imports.loaded_by_texts, pickles[:2]), ["cloudpickle"])
     places: dict[str, list[pathlib.Path]] = {}
     yours: dict[str, list[pathlib.Path]] = {}
-    while new := set(filter(_is_sent, map(_top, search.modules))) - places.keys():
-        for name in new:
-            tops = places[name] = _locate(name)
-            if tops and is_installed(tops[0]):
-                places[name] = [*tops, *_beside(name, tops[0].parent)]
-                search.modules |= _required_by(name)
-            elif tops:
-                yours[name] = tops
-            search.modules |= _used_by(name)
-        search.follow(yours)
+    for with_extras in (False, True):
+        search.modules.update(*(_required_by(name, True) for name in places))
+        while new := set(filter(_is_sent, map(_top, search.modules))) - places.keys():
+            for name in new:
+                tops = places[name] = _locate(name)
+                if tops and is_installed(tops[0]):
+                    places[name] = [*tops, *_beside(name, tops[0].parent)]
+                    search.modules |= _required_by(name, False)
+                elif tops:
+                    yours[name] = tops
+                search.modules |= set() if with_extras else _used_by(name)
+            search.follow(yours)
     if "mycel" in map(_top, search.modules):  # a module of yours imports it. Its own uses are those of a caller, so they aren't followed
         places["mycel"] = _locate("mycel")
         places |= needed(packages=[name for name in ("joblib", "torch") if f"mycel.{name}" in search.modules and name not in places])
@@ -180,11 +189,17 @@ def _installed_by(distribution: str) -> list[str]:
 
 
 @functools.cache
-def _required_by(name: str) -> frozenset[str]:
-    """Its dependencies, which it may import late, or which this process hasn't loaded at all."""
-    lines = [line for one in _distributions().get(name, []) if one for line in importlib.metadata.requires(one) or ()]
-    wanted = [re.split(r"[^\w.-]", line)[0] for line in lines if "extra" not in line.partition(";")[2]]
-    return frozenset(module for one in wanted for module in _installed_by(one))
+def _required_by(name: str, extras: bool) -> frozenset[str]:
+    """The modules of its distribution and its dependencies, or those of its extras. It may import them late, or this process never has."""
+    own = [one for one in _distributions().get(name, []) if one]
+    wanted: dict[str, set[str]] = {}  # distributions, with the extras that name them; "": all installations need it
+    for line in (line for one in own for line in importlib.metadata.requires(one) or ()):
+        wanted.setdefault(re.split(r"[^\w.-]", line)[0], set()).update(re.findall(r"""extra *== *["']([^"']+)""", line) or [""])
+
+    def is_for_users(its: set[str]) -> bool:
+        return any(not FOR_DEVELOPERS.fullmatch(extra) for extra in its - {"all"} or its)
+    chosen = [one for one, its in wanted.items() if is_for_users(its)] if extras else [*own, *(one for one, its in wanted.items() if "" in its)]
+    return frozenset(module for one in chosen for module in _installed_by(one))
 
 
 def _beside(name: str, folder: pathlib.Path) -> list[pathlib.Path]:
@@ -311,13 +326,15 @@ def send(mesh: "Mesh", program: list[str], packages: dict[str, list[pathlib.Path
     """Puts small packages into the folder, and large ones into the store: their hashes there, by their names."""
     folder.mkdir()
     hashes: dict[str, str] = {}
-    for package, tops in packages.items():
-        name, files = _object(package, *tops) if is_installed(tops[0]) else ("", {})
+    objects = {package: _object(package, *tops) if is_installed(tops[0]) else ("", {}) for package, tops in packages.items()}
+    if sum(bool(name) for name, _ in objects.values()) > MOST:  # the largest get the places
+        objects = dict(sorted(objects.items(), key=lambda item: -sum(path.stat().st_size for path in item[1][1].values())))
+    for package, (name, files) in objects.items():
         if name and len(hashes) < MOST:
             try:
                 hashes[package] = store(mesh, program, name, functools.partial(place, files))
                 continue
             except Error as error:
                 log.info("%s goes along with each call: %s", package, error)
-        place(files_of(tops), folder, link=False)
+        place(files_of(packages[package]), folder, link=False)
     return hashes

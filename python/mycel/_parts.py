@@ -38,7 +38,7 @@ class Batch:
 
     def timed(self, call: Call, seconds: float, loading: float) -> None:
         def note() -> None:
-            self.heard, self.waits, self.owner.loading = time.monotonic(), False, loading
+            self.heard, self.waits, self.owner.loading = time.monotonic(), self.job.stays(), loading
             self.owner.pool.timed(call, seconds)
         self.owner.pool.post(note)
 
@@ -48,6 +48,14 @@ class Batch:
             if not self.owner.pool.serving:
                 log.warning("waiting: %s", text)
         self.owner.pool.post(note)
+
+    def depends(self, calls: list[Call], why: str) -> bool:
+        def keep() -> None:
+            self.owner.pool.keep_here(self.job, calls[0].pace, why)
+            self.waits = True  # so that the pool takes all its parts back
+        if self.job.may_fall_back():
+            self.owner.pool.post(keep)
+        return self.job.may_fall_back()
 
     def crashed(self, calls: list[Call]) -> None:
         """Each gets a part to itself, to find the one that did it."""
@@ -104,7 +112,7 @@ class Parts:
 
     def feed(self, job: Job, members: int, workers: int | None, older_only: bool, now: float) -> None:
         """`members`: the older ones; `workers`: the warm ones that are up, None if there will be none."""
-        if any(batch.waits for batch in self.tasks if batch.job.needs == job.needs):
+        if any(batch.waits and not batch.job.stays() for batch in self.tasks if batch.job.needs == job.needs):
             return
         chosen = self._all(job, now) if workers is None else self._share(job, members, workers, now)
         parts: list[list[Call]] = []

@@ -11,11 +11,10 @@ Invariants
   4. A worker has one call, or as many as it should finish in WINDOW_SECONDS. If one takes longer, it gives the others back.
   5. A call goes to an idle worker when it is submitted, and the next one when an answer comes. All else waits for `_review`, which runs
      every REVIEW_SECONDS while there are calls, and at once when workers are lacking.
-  6. No member's result counts for a call that depends on this machine (mycel/_reach.py). Its whole job stays here if none of the job's calls
-     has left; else the call fails. The member's worker ends, since it may have kept what the call saw.
+  6. No member's result counts for a call that depends on this machine (mycel/_reach.py). Its whole job stays here from then on, unless its
+     caller has asked for members; then the call fails. The member's worker ends, since it may have kept what the call saw.
 """
 import collections
-import contextlib
 import math
 import os
 import queue
@@ -65,7 +64,7 @@ class Pool:
         self._recruiter = _recruiter.Recruiter(mesh, self.errand, self._fail_waiting, self._not_asked)
         self._parts = Parts(self, mesh)
         self._lock = threading.RLock()  # the garbage collector may close a mesh at any time
-        self._inbox: collections.deque[Callable[[], None]] = collections.deque()
+        self._inbox: collections.deque[Callable[[], object]] = collections.deque()
         self._wake = -1  # an eventfd, while the thread runs
         self._errands: queue.SimpleQueue[tuple[Callable[[], Any], Callable[[Any], None]] | None] = queue.SimpleQueue()
         self._errands_open = 0
@@ -75,12 +74,12 @@ class Pool:
         self._children_most = max(1, len(os.sched_getaffinity(0)) // 2)
         self._review_at = self._wanted_at = 0.0
         self._told = ""
-        self._warned: set[tuple[str, str]] = set()  # of dependences: the function, and what follows from it
+        self.warn = _bar.Warnings().warn  # any thread
         self._closing = False
 
     # ---- any thread ----
 
-    def post(self, work: Callable[[], None]) -> None:
+    def post(self, work: Callable[[], object]) -> None:
         with self._lock:
             self._inbox.append(work)
             if self._wake >= 0:
@@ -171,7 +170,7 @@ class Pool:
 
     def _accept(self, job: Job, calls: list[Call]) -> None:
         # A caller that has all its results may have changed a file just now. One in a stream of calls can't know which of them would see that.
-        streaming = job in self._jobs or any(call.job is job for worker in self.workers.values() for call in worker.open.values())
+        streaming = job in self._jobs or any(worker.runs(job) for worker in self.workers.values())
         if self._recruiter.sources.changed(thorough=not streaming):
             self._outdate_workers()
         for call in calls:
@@ -179,7 +178,11 @@ class Pool:
         now = time.monotonic()
         job.mesh_from = job.mesh_from or now + job.here
         for call in calls:
-            if _memmaps.MARK in call.marks and not job.needs.world.own and not self._keep_here(call, _memmaps.WHY) and call.begin():
+            if _memmaps.MARK not in call.marks or job.needs.world.own:
+                continue
+            if job.may_stay() or job.may_fall_back():  # the executor has warned
+                self._stay(job)
+            elif call.begin():
                 settle(call.future, error=TaskError(_memmaps.WHY))
         self._enlist(job, now)
         job.queue += calls
@@ -208,7 +211,9 @@ class Pool:
         if worker.lender:
             fits = worker.kind == job.needs and worker.edition is self._recruiter.environment
             return fits and now >= job.mesh_from and job.may_go_to(worker.lender.key)
-        return worker.edition == self._edition and worker.kind == job.place and not (worker.resting and _members_relieve(job, now))
+        if not job.here or (job.takes_turns and any(not one.lender and one is not worker and one.runs(job) for one in self.workers.values())):
+            return False
+        return worker.edition == self._edition and worker.kind == job.place and not (worker.resting and job.is_relieved(now))
 
     def has_idle(self, job: Job, now: float) -> bool:
         return any(self.takes(worker, job, now) for worker in self._idle)
@@ -336,31 +341,29 @@ class Pool:
             if not self._is_outdated(worker) and self._recruiter.sources.watch_imported(os.fsdecode(data[1:]), worker.made_ns):
                 self._outdate_workers()
         elif data[:1] != bytes([USED]):
-            _show(worker, data)
+            worker.show(data)
         elif (call := next(iter(worker.open.values()), None)) and not worker.depends and not call.job.stays():
             why = _reach.dependence(use := os.fsdecode(data[1:]), call.job.needs.world)
-            if not why or self._keep_here(call, why):
+            may_be_text = use[0] == _watch.ARGUMENT  # no more than that to the call
+            if not why or ((call.job.may_stay() or not may_be_text) and self.keep_here(call.job, call.pace, why)):
                 return
-            if use[0] == _watch.ARGUMENT:  # it may be no more than a text to the call
-                self._warn(call, "results may be wrong", why)
+            if may_be_text:
+                self.warn(call.pace, "results may be wrong", why)
             else:
                 worker.depends = why
 
-    def _keep_here(self, call: Call, why: str) -> bool:
-        """Keeps all calls of its job on this machine. False: it is too late for that."""
-        job = call.job
-        if job.may_stay() and not job.stays():
-            job.mesh_from = math.inf
-            self._warn(call, "the calls run on this machine alone", why)
-            for worker in [one for one in self.workers.values() if one.lender and any(its.job is job for its in one.open.values())]:
-                self._end(worker, YIELDED, 0, "")
-        return job.stays()
+    def _stay(self, job: Job) -> None:
+        job.fall_back()
+        job.mesh_from = math.inf
+        for worker in [one for one in self.workers.values() if one.lender and one.runs(job)]:
+            self._end(worker, YIELDED, 0, "")
 
-    def _warn(self, call: Call, what: str, why: str) -> None:
-        if (key := (call.pace.rpartition("*")[0], what)) not in self._warned:
-            self._warned.add(key)
-            _bar.erase()
-            log.warning("%s: %s", what, why)
+    def keep_here(self, job: Job, pace: str, why: str) -> bool:
+        """Keeps all further calls of the job on this machine. False: its caller has asked for members."""
+        if (job.may_stay() or job.may_fall_back()) and not job.stays():
+            self._stay(job)
+            self.warn(pace, job.staying(), why)
+        return job.stays()
 
     def _take_notice(self, worker: Worker, data: bytes) -> None:
         state, value = STATE.unpack_from(data)
@@ -447,11 +450,13 @@ class Pool:
         self.put_back([call for call in calls if not call.future.done()])
 
     def _run_in_caller(self, place: Any, why: str) -> None:
-        for job in [job for job in self._jobs if job.place == place]:
+        for job in [job for job in self._jobs if job.here and job.place == place]:
             for waiting in (job.queue, job.late):
                 while waiting:
                     if (call := waiting.popleft()).begin() and call.original:
                         job.in_caller(call.original, call.future, why)
+                    elif call.future.running():
+                        settle(call.future, error=TaskError(why))
 
     # ---- the review ----
 
@@ -530,7 +535,7 @@ class Pool:
     def _start_children(self, job: Job, now: float) -> None:
         """One at once, and twice as many while calls keep waiting."""
         children = [one for one in self.workers.values() if one.kind == job.place and one.edition == self._edition]
-        room = self._children_most - (self.serving if _members_relieve(job, now) else 0) - len(children)
+        room = (1 if job.takes_turns else self._children_most - (self.serving if job.is_relieved(now) else 0)) - len(children)
         if children and not (all(one.open for one in children) and now > job.since + BACKLOG_SECONDS
                              and self.backlog(job) > BACKLOG_SECONDS):
             return
@@ -557,6 +562,9 @@ class Pool:
         if self._recruiter.older and not first.private and not first.needs.world.has_reach():
             for job in jobs:
                 self._parts.feed(job, self._recruiter.older, None if refused else ready, bool(self._recruiter.lenders(job)), now)
+        elif refused and first.private and first.falls_back and (first.takes_turns or not first.here):  # trusted members may still come
+            first.fall_back()
+            self.warn(first.queue[0].pace, first.staying(), first.why_private())
         elif refused and now > since + TOLD_SECONDS:
             self._explain(jobs, now > since + HOPELESS_SECONDS)
 
@@ -578,19 +586,3 @@ class Pool:
             _bar.erase()
             log.warning("%s", text)
         self._told = text
-
-
-def _members_relieve(job: Job, now: float) -> bool:
-    """The members' workers take the place of this machine's children."""
-    return now >= job.mesh_from and not job.late and not job.private
-
-
-def _show(worker: Worker, note: bytes) -> None:
-    """Prints what a call has printed."""
-    text = note[1:].decode(errors="replace")
-    with contextlib.suppress(OSError, ValueError):  # nobody reads it any more
-        if worker.lender:
-            _tasks.show(text, worker.name)
-        else:
-            _bar.erase()
-            print(text, end="", file=sys.stdout if note[:1] == b"\1" else sys.stderr, flush=True)

@@ -163,8 +163,8 @@ def _of_file(kind: str, name: str, world: World) -> str:
         return ""
     folder = _shown(path if os.path.isdir(path) else os.path.dirname(path))
     if kind == _watch.WRITE:
-        return (f"a call writes the file {_shown(path)}, which would be lost with a member's sandbox. Return the data, delete scratch files, or add "
-                f"folders=[{folder + ':rw'!r}] if members lend that folder")
+        return (f"a call writes the file {_shown(path)}, which would be lost with a member's sandbox. Return the data, add folders=[] if it is a "
+                f"scratch file, or add folders=[{folder + ':rw'!r}] if members lend that folder")
     verb = {_watch.READ: "reads", _watch.LIST: "lists the files of", _watch.ARGUMENT: "gets the path"}[kind]
     is_named = any(is_within(path, named) for named, _ in world.folders)
     remedy = "Give it the absolute path" if is_named else f"Pass the file's data instead, or add folders=[{folder!r}] if members lend that folder"

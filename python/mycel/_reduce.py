@@ -1,23 +1,31 @@
 """`Mesh.map_reduce`. It is a step (mycel/_functions.py). Plain inputs are a reduced task instead (docs/tasks.md), in which each call is a part,
 while a member runs mycel 1.1 or older, or if they exceed the members' memory. Both add the same flat values (mycel/_totals.py) by the same code,
-so they give the same bits."""
+so they give the same bits. So does the caller (mycel/_merger.py), for an executor's calls: those whose values a task can't add, and those that
+need this machine."""
+import functools
 import itertools
-import struct
+import sys
 from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
 from mycel import _labels, _totals
-from mycel._calls import Call, Future, settle
+from mycel._calls import Call, Future, pace_of, settle
 from mycel._errors import Unsupported, UsageError
 from mycel._executor import Executor
 from mycel._functions import Options, parse_op
-from mycel._steps import Collection
-from mycel._tasks import Task, TaskError, cleared, ending, lines, log
+from mycel._merger import ERRORS, Merger
+from mycel._steps import Collection, HolderFunction
+from mycel._tasks import DependenceError, Task, TaskError, cleared, ending, lines, log
+from mycel._worker import REDUCTION
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
 
 INPUTS_MOST = 100_000
+UNEVEN = ('"mean" is the mean of the shards\' results, and these shards {}, so their rows don\'t weigh equally. mycel.stats.mean gives the pooled mean '
+          "of all rows")
+UNNAMED = ("the results' rows are merged by an index of unnamed integers. If these are row numbers, the total is wrong: make the group keys the index. "
+           "If they are keys, name the index, by rename_axis()")
 
 
 class Reduction(Task):
@@ -29,11 +37,15 @@ class Reduction(Task):
         packed = executor.pickle(function)
         parts = [[executor.pack(self.total, (function, (one, *args), {}), packed)] for one in inputs]
         if executor.job.private:  # every member can read a task's files
-            raise TaskError(f"{executor.job.why_private()}True")
+            raise DependenceError(f"{executor.job.why_private()}True")
         super().__init__(executor.mesh, parts, self)
 
     def timed(self, call: Call, seconds: float, loading: float) -> None:
         """Its parts have no results of their own."""
+
+    def depends(self, calls: list[Call], why: str) -> bool:
+        """Its parts fail with their uses."""
+        return False
 
     def crashed(self, calls: list[Call]) -> None:
         """Its parts have one call each."""
@@ -63,17 +75,40 @@ class Reduction(Task):
         return [(one["value"], one["part"] - 1) for one in best]
 
 
-def _shaped(flat: Callable[[], Any], inputs: Sequence[Any] | None, op: str) -> Any:
+def _shaped(flat: Callable[[], Any], inputs: Sequence[Any] | None, op: str, warn: Callable[[str], None]) -> Any:
     """The flat total in the results' shape. A ranking gets the inputs instead of their places."""
     def ranking(best: list[tuple[Any, int]]) -> list[tuple[Any, Any]]:
         return best if inputs is None else [(value, inputs[place]) for value, place in best]
     try:
         total = flat()
+        keys, leaves = ("".join(total), total.values()) if isinstance(total, dict) else ("", [total])
+        frame = getattr(sys.modules.get("pandas"), "DataFrame", None)
+        if any(type(leaf) is frame and _labels.has_unnamed_integers(leaf) for leaf in leaves):
+            warn(UNNAMED)
         if ":" in op:
             total = {key: ranking(best) for key, best in total.items()} if isinstance(total, dict) else ranking(total)
-        return _labels.restore(_totals.restore(total))
-    except (ValueError, TypeError, LookupError, AttributeError, OverflowError, RecursionError, struct.error) as error:
+        total = _totals.restore(total)
+        return _labels.restore(total) if _labels.MARK in keys else total
+    except ERRORS as error:
         raise TaskError(f"the results can't be merged: {error}") from None
+
+
+def by_calls(executor: Executor, function: Callable[..., Any], inputs: list[Any], op: str, args: tuple[Any, ...]) -> Any:
+    merger = Merger(op)
+    try:
+        futures = executor.submit_all((function, (one, *args), {REDUCTION: (op, place)}) for place, one in enumerate(inputs))[::-1]
+        for place in range(len(inputs)):
+            if error := futures[-1].exception():
+                raise TaskError(f"the call for input {place} failed: {type(error).__name__}: {error}") from error
+            merger.add(futures.pop().result())
+    except BaseException:
+        executor.abort()
+        raise
+    return _shaped(merger.total, inputs, op, _warner(executor.mesh, function))
+
+
+def _warner(mesh: "Mesh", function: Callable[..., Any]) -> Callable[[str], None]:
+    return lambda text: mesh._python_steps().warn(pace_of(function), text)
 
 
 def by_task(executor: Executor, function: Callable[..., Any], inputs: list[Any], op: str, args: tuple[Any, ...] = ()) -> Any:
@@ -86,21 +121,47 @@ def by_task(executor: Executor, function: Callable[..., Any], inputs: list[Any],
             task.cancel()
             if not isinstance(error, TaskError):
                 raise
+            if _totals.UNFIT in str(error):
+                return by_calls(executor, function, inputs, op, args)
             executor.job.needs = executor.job.needs._replace(world=cleared(executor.job.needs.world, error, rounds))
     task.thread.join()  # the command still ends the task
-    return _shaped(lambda: total, inputs, op)
+    return _shaped(lambda: total, inputs, op, _warner(executor.mesh, function))
+
+
+def _unevenness(mesh: "Mesh", options: Options, shards: Collection) -> str:
+    """How the shards differ in length; "": they don't. Holders of offers aren't asked, since they log and count each function."""
+    if shards.offers:
+        return "may differ in length" * (len(shards.holders) > 1)
+    if shards.shard_rows is None:
+        shards.shard_rows = set(mesh._python_steps().each(options, HolderFunction("count_rows"), [shards]))
+    lengths = {rows for rows in shards.shard_rows if isinstance(rows, int)}
+    return f"have from {min(lengths)} to {max(lengths)} rows" if len(lengths) > 1 else ""
+
+
+def _over_inputs(mesh: "Mesh", options: Options, function: Callable[..., Any], inputs: list[Any], op: str, args: tuple[Any, ...]) -> Any:
+    executor = functools.partial(Executor, mesh, options.trust, options.needs, packages=options.packages, falls_back=True)
+    try:
+        try:
+            return _shaped(mesh._python_steps().total(options, function, inputs, args, op), inputs, op, _warner(mesh, function))
+        except Unsupported:
+            return by_task(executor(), function, inputs, op, args)
+    except DependenceError as error:
+        here = executor()
+        if not here.job.falls_back or any(isinstance(one, Collection) for one in args):  # a shared value lies on the members
+            raise
+        here.pool.post(functools.partial(here.pool.keep_here, here.job, pace_of(function), str(error)))
+    return by_calls(here, function, inputs, op, args)
 
 
 def run(mesh: "Mesh", options: Options, function: Callable[..., Any], inputs: Collection | Iterable[Any], op: str, args: tuple[Any, ...]) -> Any:
     parse_op(op)
     if isinstance(inputs, Collection):
-        total = mesh._python_steps().total(options, function, inputs, args, op)
-        return _shaped(lambda: _totals.read(total, ":" in op), None, op)
+        warn = _warner(mesh, function)
+        total = _shaped(mesh._python_steps().total(options, function, inputs, args, op), None, op, warn)
+        if op == "mean" and (how := _unevenness(mesh, options, inputs)):
+            warn(UNEVEN.format(how))
+        return total
     listed = list(inputs)
     if not 0 < len(listed) <= INPUTS_MOST:
         raise UsageError(f"map_reduce takes 1 to {INPUTS_MOST} inputs, not {len(listed)}")
-    try:
-        total = mesh._python_steps().total(options, function, listed, args, op)
-    except Unsupported:
-        return by_task(Executor(mesh, options.trust, options.needs, packages=options.packages), function, listed, op, args)
-    return _shaped(lambda: _totals.read(total, ":" in op), listed, op)
+    return _over_inputs(mesh, options, function, listed, op, args)

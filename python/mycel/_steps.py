@@ -117,6 +117,19 @@ class _Holder:
         return importlib.import_module, ("mycel_holder",)
 
 
+class HolderFunction:
+    """Is unpickled as a function of that module."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+
+    def __call__(self, *_: Any) -> Any:
+        raise UsageError("only a worker can call this")
+
+    def __reduce__(self) -> Any:
+        return getattr, (_Holder(), self.name)
+
+
 _pickling = threading.local()
 
 
@@ -170,7 +183,9 @@ class Collection:
         self.mesh, self.dtype, self.shape, self.whole = mesh, dtype, shape, form == WHOLE
         self.number = next(_numbers)
         self.boxed = dtype is None  # its shards are Python objects (mycel/_holder.py)
-        self.names: list[tuple[str, bool] | None] | None = None  # of items that are files, and whether their paths were texts
+        self.names: list[tuple[str, bool] | None] | None = None  # the paths of items that are files, and whether they were texts
+        self.slices: list[Any] = []  # of a DataFrame or Series: its items, which its writer keeps anyway
+        self.shard_rows: set[int | None] | None = None  # the lengths that its shards have, once they are known
         self.code: tuple[set[Any], list[bytes]] = set(), []  # the marks and pickles in which to look for its packages
         self.written: Any = None  # of a shared array that a kernel has written: its elements
         self.offers: Holders | None = None  # of `Mesh.data`, and of what is loaded from it
@@ -191,7 +206,16 @@ class Collection:
     @property
     def rows(self) -> int | OwnRows:
         """Its number of rows, for a kernel's `over` and arguments. Of offers it stands for each holder's own."""
-        return OwnRows() if self.offers else self._count
+        return OwnRows() if self.offers else len(self)
+
+    @property
+    def table_rows(self) -> int | None:
+        return sum(map(len, self.slices)) if self.slices else None
+
+    @property
+    def shards_most(self) -> int:
+        """At least its number of shards."""
+        return max(1, self._count if self.shape is None or self.offers else min(-(-self._count // 1024), 256))
 
     def load(self, function: Callable[..., Any], **options: Any) -> "Collection":
         """As `mesh.load(function, self, **options)`."""
@@ -200,22 +224,24 @@ class Collection:
     def __len__(self) -> int:
         if self.offers and self.shape:
             raise UsageError("each holder has its own number of rows: give a kernel `.rows` instead, or count them by map_reduce(len, ..)")
-        return self._count
+        return self._count if self.table_rows is None else self.table_rows
 
     def __bool__(self) -> bool:
-        return self._count > 0
+        return self._count > 0 and self.table_rows != 0
 
     def __iter__(self) -> Iterator[Any]:
         raise UsageError("a collection lies on the members: fetch it with gather(), or give it to map or map_reduce")
 
     def gather(self) -> Any:
-        """Fetches it: an array, or a list of the items. These arrive as results of `Mesh.map` do."""
+        """Fetches it: an array, a table, or a list of the items. These arrive as results of `Mesh.map` do."""
         if self.written is not None:
             return self.written.copy()
         if self.whole:
             raise UsageError("a shared value isn't gathered: you have it")
         if self.is_files:
             raise UsageError("an offer's files stay with their owner: give them to load, map or map_reduce")
+        if self.slices and self.handle():  # from the members they would need trust
+            return sys.modules["pandas"].concat(self.slices)
         if self.shape is None or self.offers:
             return list(self.mesh.map(copy.copy, self))
         rows = numpy().empty(self.shape, self.dtype)
@@ -230,7 +256,7 @@ class Collection:
     def close(self) -> None:
         """Frees the members' memory."""
         with self.mesh._closing:
-            handle, self._handle, self.written = self._handle, Pointer(), None
+            handle, self._handle, self.written, self.slices = self._handle, Pointer(), None, []
             if handle and self.mesh._handle:
                 library.mycel_collection_close(handle)
 
@@ -253,7 +279,17 @@ class Collection:
 
     def __repr__(self) -> str:
         what = "shared" if self.whole else f"of {self._count} {'holders' if self.offers else 'rows' if self.shape else 'items'}"
+        what = what if self.table_rows is None else f"of {self.table_rows} rows"
         return f"<collection {what}{'' if self._handle else ', closed'}>"
+
+
+def shard_number() -> int:
+    """Inside a function of `map_reduce`, `load`, or a `map` over collections: the number of its shard, or the position of its plain input, from 0
+    on. `numpy.random.default_rng([seed, mycel.shard_number()])` gives each call its own random numbers, and the same ones on any mesh."""
+    number: int | None = getattr(sys.modules.get("mycel_world"), "shard_number", None)
+    if number is None:
+        raise UsageError("only calls of map_reduce, of load, and of a map over collections have a shard's number")
+    return number
 
 
 def numpy() -> Any:

@@ -39,6 +39,10 @@ class TaskError(Error):
     """The process that should have run the call has ended, or no member can run it."""
 
 
+class DependenceError(TaskError):
+    """The calls of a step or a reduced task need what only this machine has."""
+
+
 class RemoteTraceback(Exception):
     """Where an exception was raised on the other machine: the cause of the exception that you get."""
 
@@ -54,6 +58,9 @@ class Listener(Protocol):
 
     def waiting(self, text: str) -> None:
         """No member takes parts, for this reason."""
+
+    def depends(self, calls: list[Call], why: str) -> bool:
+        """A part's calls need this machine. True: they will run there."""
 
     def crashed(self, calls: list[Call]) -> None:
         """Python ended in a part of several calls, which stay without results."""
@@ -274,6 +281,8 @@ class Task:
             return
         finally:
             file.unlink(missing_ok=True)
+        if depends and self.listener.depends(calls, depends):
+            return
         show(said, peer)
         for future, data in zip(futures, results, strict=True):
             open_result(future, data, trusted, peer, depends)
@@ -339,7 +348,7 @@ def cleared(world: World, error: TaskError, rounds: int) -> World:
     uses = _reach.uses_in(str(error))
     why = _reach.first_dependence(uses, world)
     if why or not uses or rounds > _reach.ROUNDS_MOST:
-        raise (TaskError(why) if why else error) from None
+        raise (DependenceError(why) if why else error) from None
     return _reach.cleared(world, uses, rounds)
 
 

@@ -2,6 +2,9 @@
 texts. So a worker makes a nested result flat (`flatten`), and the caller rebuilds its shape from the total (`restore`). Steps carry both in the
 plain form of node/steps/python.h (`write`, `read`); a reduced task takes JSON. It travels as a text, like mycel/_worker.py.
 
+The peers can't add tables (mycel/_labels.py), infinities, or values beyond their limits. Such values are `Unfit`, and the caller adds them
+(mycel/_merger.py). They have the same form, with one more kind of block: TABLE, whose `count` bytes follow its key.
+
 The key of a nested value is its path. Each step of it is MARK and one of these:
 
     s TEXT, x HEX, i INTEGER   a key of a dict; in hex if it has MARK or a zero
@@ -10,6 +13,7 @@ The key of a nested value is its path. Each step of it is MARK and one of these:
     d                          last: an empty dict
 """
 import array
+import importlib
 import math
 import operator
 import struct
@@ -18,27 +22,38 @@ from typing import Any
 
 MARK = "\x1e"
 SIMPLE = {int, float, bool}
-NUMBER, OBJECT, LIST, ARRAY, KEYS = range(1, 6)  # enum python_block
+NUMBER, OBJECT, LIST, ARRAY, KEYS, TABLE = range(1, 7)  # enum python_block, and one more
 BLOCK, FIELD = struct.Struct("<BBII"), struct.Struct("<BBIII")
-KEY_MOST, NUMBERS_MOST = 1024, 2 << 20  # gossip/reduce/aggregate.h
+KEY_MOST, KEYS_MOST, NUMBERS_MOST = 1024, 1 << 20, 2 << 20  # of the peers' aggregates
+BLOCK_NUMBERS = 1 << 14  # that the caller adds at a time, so that they stay in the cache
+CARRIED = "\x1dcarried value "  # and a call's place: the key of its value's size and words
+UNFIT = "<the caller adds this value>"
+Pieces = list[bytes | memoryview]
 WIDE = {"f": "d", "i": "q", "b": "q", "u": "Q"}  # by the kinds of NumPy's types
 
 
-def _numpy() -> Any:
-    import numpy  # type: ignore[import-not-found, unused-ignore]
-    return numpy
+class Unfit(Exception):
+    """The peers can't add this value. A failed step or task shows the caller its text."""
+
+
+def load_numpy() -> Any:
+    return importlib.import_module("numpy")
+
+
+def load_pandas() -> Any:
+    return importlib.import_module("pandas")
 
 
 # ---- in a worker ----
 
 def _leaf(value: Any) -> Any:
-    """The value as a number, a list of numbers or an array; None if it has parts."""
-    if type(value) in SIMPLE:
+    """The value as a number, a list of numbers, an array or a table; None if it has parts."""
+    if type(value) in SIMPLE or type(value) is bytes:
         return value
     if isinstance(value, dict):
         return None
     if getattr(value, "ndim", 0):
-        value = _numpy().asarray(value)
+        value = load_numpy().asarray(value)
         if value.dtype.kind not in WIDE or value.dtype.itemsize > 8:
             raise TypeError(f"the result has an array of {value.dtype}: expected integers, or floats of up to 64 bits")
         return value
@@ -88,13 +103,21 @@ def flatten(result: Any, ranks: bool) -> Any:
     return dict(_entries(result, "", ranks)) if leaf is None else leaf
 
 
-def _numbers(numbers: Any) -> bytes:
+def _check_finite(has_nan: bool, for_peers: bool) -> None:
+    """Of numbers that aren't all finite."""
+    if has_nan:
+        raise ValueError("the result has NaN")
+    if for_peers:
+        raise Unfit(UNFIT)
+
+
+def _numbers(numbers: Any, for_peers: bool) -> bytes:
     kinds = set(map(type, numbers))
     try:
         if float not in kinds:
             return b"q" + array.array("q", numbers).tobytes()
         if not all(map(math.isfinite, numbers)):
-            raise ValueError("the result has NaN or an infinite number")
+            _check_finite(any(map(math.isnan, numbers)), for_peers)
         if len(kinds) == 1:
             return b"d" + array.array("d", numbers).tobytes()
         types = "".join("d" if type(one) is float else "q" for one in numbers)
@@ -103,40 +126,54 @@ def _numbers(numbers: Any) -> bytes:
         raise ValueError("the result has an integer of more than 64 bits") from None
 
 
-def _block(key: str | None, leaf: Any) -> bytes:
-    if hasattr(leaf, "shape"):
-        if leaf.dtype.kind == "f" and not _numpy().isfinite(leaf).all():
-            raise ValueError("the result has an array with NaN or an infinite number")
-        kind = WIDE[leaf.dtype.kind]
-        shape, count, numbers = ARRAY, leaf.size, kind.encode() + leaf.astype("<" + kind, copy=False).tobytes()
+def _block(key: str | None, leaf: Any, for_peers: bool) -> Pieces:
+    name, numbers = key or "", Pieces()
+    if type(leaf) is bytes:
+        shape, count, numbers = TABLE, len(leaf), [leaf]
+    elif hasattr(leaf, "shape"):
+        if leaf.dtype.kind == "f" and not load_numpy().isfinite(leaf).all():
+            _check_finite(load_numpy().isnan(leaf).any(), for_peers)
+        kind = WIDE[leaf.dtype.kind]  # a copy, since the next call may change the array
+        shape, count, numbers = ARRAY, leaf.size, [kind.encode(), leaf.astype("<" + kind, "C").reshape(-1).view("u1").data]
         name = key if key is not None else ",".join(map(str, leaf.shape)) * (leaf.ndim > 1)
     else:
         listed = isinstance(leaf, list | tuple)
-        shape, count, numbers, name = LIST if listed else NUMBER, len(leaf) if listed else 1, _numbers(leaf if listed else [leaf]), key or ""
+        shape, count, numbers = LIST if listed else NUMBER, len(leaf) if listed else 1, [_numbers(leaf if listed else [leaf], for_peers)]
     written = name.encode()
-    if len(written) > KEY_MOST or count > NUMBERS_MOST:
-        raise ValueError(f"the result has a key of more than {KEY_MOST} bytes, or more than {NUMBERS_MOST} numbers")
-    return b"".join((BLOCK.pack(shape, key is not None, count, len(written)), written, numbers))
+    if for_peers and (shape == TABLE or len(written) > KEY_MOST or count > NUMBERS_MOST):
+        raise Unfit(UNFIT)
+    return [BLOCK.pack(shape, key is not None, count, len(written)) + written, *numbers]
 
 
-def write(flat: Any, place: int) -> bytes:
-    """ValueError: it is beyond the limits."""
+def write(flat: Any, place: int, for_peers: bool) -> Pieces:
+    """ValueError: nobody can add it. Unfit: the peers can't."""
     if not isinstance(flat, dict):
-        return struct.pack("<II", place, 1) + _block(None, flat)
-    blocks = [BLOCK.pack(OBJECT, False, 0, 0) + b"q"]
+        return [struct.pack("<II", place, 1), *_block(None, flat, for_peers)]
+    mark = BLOCK.pack(OBJECT, False, 0, 0) + b"q"
+    if for_peers and len(flat) > KEYS_MOST:
+        raise Unfit(UNFIT)
     if flat and set(map(type, flat.values())) <= SIMPLE and max(map(len, flat)) <= KEY_MOST // 4:
         keys = "\0".join(flat).encode() + b"\0"
-        blocks.append(BLOCK.pack(KEYS, True, len(flat), len(keys)) + keys + _numbers(list(flat.values())))
-    else:
-        blocks += [_block(key, leaf) for key, leaf in flat.items()]
-    return struct.pack("<II", place, len(blocks)) + b"".join(blocks)
+        return [struct.pack("<II", place, 2), mark, BLOCK.pack(KEYS, True, len(flat), len(keys)), keys, _numbers(list(flat.values()), for_peers)]
+    return [struct.pack("<II", place, 1 + len(flat)), mark, *(piece for key, leaf in flat.items() for piece in _block(key, leaf, for_peers))]
+
+
+def write_or_carry(flat: Any, place: int, carried_most: int) -> Pieces:
+    """For the peers. An unfit value of up to so many bytes goes as integers under a key of its own, so that its call needn't run again."""
+    try:
+        return write(flat, place, True)
+    except Unfit:
+        pieces = write(flat, place, False)
+        if (size := sum(map(len, pieces))) > carried_most:
+            raise
+    return write({f"{CARRIED}{place}": [size, *array.array("I", b"".join([*pieces, bytes(-size % 4)]))]}, place, True)
 
 
 # ---- in the caller ----
 
 def array_of(numbers: Any) -> Any:
     """Of float64 or int64, or of Python's integers if one doesn't fit."""
-    exact = _numpy().array(numbers, dtype=object)
+    exact = load_numpy().array(numbers, dtype=object)
     try:
         return exact.astype("float64" if any(isinstance(x, float) for x in exact.flat) else "int64")
     except OverflowError:
@@ -150,8 +187,13 @@ def _read_numbers(data: bytes, at: int, count: int, as_array: bool) -> tuple[Any
         numbers = [int(text) if text.lstrip(b"-").isdigit() else float(text) for text in data[at + 4:end].split(b",")]
         return array_of(numbers) if as_array else numbers, end
     if as_array:
-        return _numpy().frombuffer(data, "<f8" if kind == "d" else "<i8", count, at).copy(), at + 8 * count
+        return load_numpy().frombuffer(data, "<f8" if kind == "d" else "<i8", count, at).copy(), at + 8 * count
     return list(struct.unpack_from(f"<{count}{kind}", data, at)), at + 8 * count
+
+
+def other_shape(key: str | None, *places: int) -> ValueError:
+    where = "" if key is None else f"under the key {_shown(key)}, "
+    return ValueError(f"{where}the result for input {max(places)} has another shape than that for input {min(places)}")
 
 
 def read(data: bytes, ranks: bool) -> Any:
@@ -171,8 +213,7 @@ def read(data: bytes, ranks: bool) -> Any:
         elif key and not named:
             value = value.reshape(list(map(int, key.split(","))))
         if other := fields.get(name := key if named else None):
-            where = f"under the key {_shown(key)}, " if named else ""
-            raise ValueError(f"{where}the result for input {max(first, other[1])} has another shape than that for input {min(first, other[1])}")
+            raise other_shape(name, first, other[1])
         fields[name] = value, first
     total = fields.pop(None)[0]
     return {key: value for key, (value, _) in fields.items()} if isinstance(total, dict) else total

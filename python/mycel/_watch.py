@@ -28,11 +28,11 @@ ANY = "*"  # among the cleared uses: all that the caller would have to judge
 USES_MOST = 4096  # of a call
 RECENT_NS = 50_000_000  # a folder that changes again so soon may keep its time
 NOBODY, LIBRARY, USER = range(3)  # who asks
-# They look for code and for facts of the machine.
-QUIET_MODULES = {"_frozen_importlib", "_frozen_importlib_external", "importlib", "zipimport", "pkgutil", "linecache", "inspect", "tokenize", "site",
-                 "sysconfig", "platform", "mimetypes", "zoneinfo", "gettext", "uuid", "ssl"}
-QUIET_FUNCTIONS = {"realpath", "_joinrealpath", "resolve", "which", "find_library", "_get_default_tempdir", "_rmtree_safe_fd",
-                   "_rmtree_safe_fd_step", "_fwalk"}
+# They look for code, or for the source lines of a message.
+QUIET_MODULES = {"_frozen_importlib", "_frozen_importlib_external", "importlib", "zipimport", "inspect", "site", "sysconfig", "traceback", "warnings",
+                 "_py_warnings"}
+QUIET_FUNCTIONS = {"realpath", "_joinrealpath", "resolve", "find_library", "_get_default_tempdir", "_rmtree_safe_fd", "_rmtree_safe_fd_step", "_fwalk"}
+SYSTEM_READERS = {"pkgutil", "platform", "mimetypes", "zoneinfo", "gettext", "uuid", "ssl"}  # standard modules that count as libraries
 OFFER = "/offer"  # a holder's offered files (mycel/_holder.py)
 DEVICES = ("/proc", "/sys", "/dev")
 SYSTEM = ("/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/etc", "/run", "/var/run")
@@ -62,6 +62,12 @@ def _callers() -> Iterator[tuple[str, types.FrameType]]:
         if package and package != __name__:
             yield package, frame
         frame = frame.f_back
+
+
+def _makes_folders() -> bool:
+    """Whether the call makes sure of a folder and its parents, which ends alike whichever of them exist."""
+    return any(frame.f_code.co_name == "makedirs" or (frame.f_code.co_name == "mkdir" and frame.f_locals.get("parents"))
+               for package, frame in _callers() if package in ("os", "pathlib"))
 
 
 class _Wrapper:
@@ -114,7 +120,8 @@ class Watch:
 
     def __init__(self, worlds: Any, world: Any, sandbox: str, libraries: Iterable[str], tell: Callable[[str], None] | None = None) -> None:
         self.uses: dict[str, None] = {}  # of the present call
-        self._world, self._sandbox, self._tell, self._is_within = world, sandbox, tell, worlds.is_within
+        self._world, self._tell, self._is_within = world, tell, worlds.is_within
+        self.sandbox = sandbox
         self._pid, self._running, self._busy = os.getpid(), False, threading.local()
         self._cwd, self._home = os.getcwd(), os.path.expanduser("~")
         self._libraries = {"mycel", "cloudpickle", *libraries}
@@ -129,6 +136,7 @@ class Watch:
         self._above = {folder[:at] or "/" for folder, _ in self._folders for at, letter in enumerate(folder) if letter == "/"}
         self._made: set[str] = set()  # files and folders that this process has created
         self._scratch: set[str] = set()  # those that are temporary, or a library's cache
+        self._ensured: set[str] = set()  # those that are folders which the caller may have, too, with files in them
         self._written: set[str] = set()  # by the present call
         self._set = {name for name, _ in world.env}  # variables that calls have anywhere
         self._iterated: set[str] = set()
@@ -174,7 +182,20 @@ class Watch:
             if (os.fsencode(os.path.basename(root)) in result and _exists(root)) if root else _holds_files(path):
                 self._use(WRITE, self._name(root or path))
         if len(self._made) + len(self._scratch) > USES_MOST:
-            self._made, self._scratch = set(filter(_exists, self._made)), set(filter(_exists, self._scratch))
+            self._made, self._scratch, self._ensured = (set(filter(_exists, paths)) for paths in (self._made, self._scratch, self._ensured))
+
+    @contextlib.contextmanager
+    def paused(self) -> Iterator[None]:
+        """For the worker's own work during a call."""
+        before, self._running = self._running, False
+        try:
+            yield
+        finally:
+            self._running = before
+
+    def exempt(self, folder: str) -> None:
+        """A temporary folder of the worker's own."""
+        self._made.add(folder)
 
     def _guard(self, see: Callable[..., None], *arguments: Any) -> None:
         """The watch never fails a call, and doesn't watch itself."""
@@ -198,8 +219,8 @@ class Watch:
     # ---- who asks ----
 
     def _is_installed(self, entry: str) -> bool:
-        if self._sandbox:  # the small packages that were sent share one folder with the user's
-            return entry != f"{self._sandbox}/call/packages"
+        if self.sandbox:  # the small packages that were sent share one folder with the user's
+            return entry != f"{self.sandbox}/call/packages"
         with contextlib.suppress(OSError):
             return entry.endswith("-packages") or any(name.endswith(".dist-info") for name in os.listdir(entry))
         return False
@@ -213,6 +234,7 @@ class Watch:
             if package in sys.stdlib_module_names:
                 if asker == USER and (package in QUIET_MODULES or frame.f_code.co_name in QUIET_FUNCTIONS):
                     return NOBODY
+                asker = LIBRARY if package in SYSTEM_READERS else asker
             elif not self._is_library(package, frame):
                 break
             elif frame.f_code.co_name == "<module>":
@@ -258,18 +280,18 @@ class Watch:
 
     def _name(self, path: str, given: str = "/") -> str:
         """As the caller knows it."""
-        if not self._sandbox:
+        if not self.sandbox:
             return path
-        if self._is_within(path, f"{self._sandbox}/call"):
-            return PACKAGES + os.path.relpath(path, f"{self._sandbox}/call/packages")
+        if self._is_within(path, f"{self.sandbox}/call"):
+            return PACKAGES + os.path.relpath(path, f"{self.sandbox}/call/packages")
         if self._is_within(path, self._home):
             return f"~/{os.path.relpath(path, self._home)}"
-        is_relative = self._cwd == self._sandbox and (self._is_within(path, self._cwd) or not os.path.isabs(given))
+        is_relative = self._cwd == self.sandbox and (self._is_within(path, self._cwd) or not os.path.isabs(given))
         return f"./{os.path.relpath(path, self._cwd)}" if is_relative else path
 
     def _differs(self, path: str, lists: bool) -> bool:
         """Whether the call may see something else here than it would in the other kind of worker."""
-        if not self._sandbox:
+        if not self.sandbox:
             is_anywhere = not lists and (path in self._above or path in self._temporary or path in (self._cwd, self._home, "/"))
             return not is_anywhere and not self._is_system(path) and _exists(path) and not self._travels(path)
         if not _exists(path):
@@ -285,7 +307,7 @@ class Watch:
     def _watch_files(self) -> dict[str, Callable[..., None]]:
         for name in ("stat", "lstat", "access"):
             setattr(os, name, _Wrapper(name, lambda path: self._guard(self._look, path)))
-        for ground in {self._sandbox, self._home, "/tmp", *self._above} if self._sandbox else ():  # noqa: S108
+        for ground in {self.sandbox, self._home, "/tmp", *self._above} if self.sandbox else ():  # noqa: S108
             if os.access(ground, os.W_OK) and not self._is_lent(ground, False):
                 self._grounds[ground] = 0, set(os.listdir(ground))
 
@@ -306,9 +328,12 @@ class Watch:
     def _look(self, given: Any, kind: str = READ) -> None:
         given = os.fsdecode(given)
         path = os.path.abspath(given)
-        if self._is_in(path, self._installed) or self._is_device(path) or self._holder(path, self._made) or self._is_lent(path, False):
+        is_own = (holder := self._holder(path, self._made)) and holder not in self._ensured
+        if is_own or self._is_in(path, self._installed) or self._is_device(path) or self._is_lent(path, False):
             return
-        if self._differs(path, kind == LIST) and (asker := self._asker()) != NOBODY and not (asker == LIBRARY and self._is_setting(path)):
+        lists = kind == LIST or (kind == ARGUMENT and (path in self._ensured or (path != "/" and self._is_within(self._cwd, path))))
+        differs = self._differs(path, lists) and not _makes_folders()
+        if differs and (asker := self._asker()) != NOBODY and not (asker == LIBRARY and self._is_setting(path)):
             self._use(kind, self._name(path, given))
 
     def _list(self, given: Any) -> None:
@@ -327,15 +352,14 @@ class Watch:
                 self._write(name)
 
     def _make_folder(self, given: Any, _mode: int, folder: int | None) -> None:
-        """A call that makes sure of a folder may go on to read it."""
-        if folder not in (None, -1):
-            return
+        """A call that makes sure of a folder may go on to read it. That is a use, but making it is none."""
         path = os.path.abspath(os.fsdecode(given))
-        is_new = not _exists(path)
-        if is_new == bool(self._sandbox) and not self._is_made_by_tempfile():
-            self._look(given, LIST)
-        if is_new:
-            self._write(given)
+        if folder not in (None, -1) or _exists(path):
+            return
+        holder = self._holder(path, self._made)
+        self._write(given)
+        if self.sandbox and path not in self._scratch and (not holder or holder in self._ensured):
+            self._ensured.add(path)
 
     @staticmethod
     def _is_made_by_tempfile() -> bool:
@@ -351,13 +375,13 @@ class Watch:
     def _write(self, given: Any, creates: bool = True) -> None:
         given = os.fsdecode(given)
         path = os.path.abspath(given)
-        is_refused = bool(self._sandbox) and self._is_within(path, OFFER)  # the call gets an error, and no keyword would help
+        is_refused = bool(self.sandbox) and self._is_within(path, OFFER)  # the call gets an error, and no keyword would help
         if is_refused or self._is_device(path) or self._is_lent(path, True):
             return
         asker, exists, is_own = self._asker(), _exists(path), bool(self._holder(path, self._made))
         if asker != USER and not is_own and (self._is_setting(path) or self._is_in(path, self._installed)):
             return
-        if is_own or (creates and not exists):
+        if (is_own and exists) or (creates and not exists):
             self._create(path, given, asker, is_own)
         elif not exists:
             self._look(given)
@@ -368,11 +392,11 @@ class Watch:
         folder = os.path.dirname(path)
         if not is_own and self._is_scratch(path, asker):
             self._scratch.add(path)
-        elif not is_own and (self._is_lent(path, False) or (self._sandbox and _exists(folder) and not os.access(folder, os.W_OK))):
+        elif not is_own and (self._is_lent(path, False) or (self.sandbox and _exists(folder) and not os.access(folder, os.W_OK))):
             self._use(WRITE, self._name(path, given))
         elif not is_own:
             self._look(os.path.dirname(given) or ".")
-        if not is_own and _exists(folder):
+        if (not is_own or folder in self._ensured) and _exists(folder):
             self._made.add(path)
         self._written.add(path)
 
@@ -383,9 +407,9 @@ class Watch:
         for word in re.findall(r"""[^\s'"=<>|;&()]+""", line[:4096]):
             path = os.path.dirname(re.split(r"[*?]", word)[0]) or "." if "*" in word and PATH.fullmatch(word.replace("*", "a")) else word
             if path != word or PATH.fullmatch(word):
-                self._look(os.path.join(os.fsdecode(folder or ""), path), READ if path == word else LIST)
-            elif word.isidentifier() and not any(_exists(f"{entry}/{word}") for entry in os.get_exec_path()):  # as in `ls data`
-                self._look(os.path.join(os.fsdecode(folder or ""), word), ARGUMENT)
+                self._look(os.path.join(os.fsdecode(folder or ""), path), READ if path == word and os.path.abspath(path) not in self._ensured else LIST)
+            elif word in ("*", "./*") or not (word.startswith("-") or any(os.path.isfile(f"{entry}/{word}") for entry in os.get_exec_path())):
+                self._look(os.path.join(os.fsdecode(folder or ""), "." if word in ("*", "./*") else word), ARGUMENT)  # as in `ls data` or `du .`
 
     def _search(self, ground: str) -> None:
         """Adds the new entries of a sandbox's folder to the written paths. They stay new while they are empty folders."""
@@ -449,6 +473,13 @@ class Watch:
                 watch._iterated.update(names)
                 return iter(names)
 
+            def get(self, name: str, default: Any = None) -> Any:
+                watch._guard(watch._read_variable, name, default)
+                try:
+                    return super().__getitem__(name)
+                except KeyError:
+                    return default
+
             def setdefault(self, name: str, value: Any = None) -> Any:
                 watch._guard(watch._read_variable, name, value)
                 watch._set.add(name)
@@ -458,20 +489,22 @@ class Watch:
                 return dict, (self.copy(),)
         os.environ.__class__ = Environ
 
-    def _read_variable(self, name: str, default: str | None = None) -> None:
+    def _read_variable(self, name: str, default: Any = None) -> None:
         if name in self._iterated:
             self._iterated.remove(name)
-        elif name not in self._set and (name in os.environ) != bool(self._sandbox) and not MACHINE.fullmatch(name):
+        elif name not in self._set and (name in os.environ) != bool(self.sandbox) and not MACHINE.fullmatch(name):
             reader = next((one for one in _callers() if one[0] not in ("os", "collections", "_collections_abc", "posixpath")), None)
             if not reader or not (reader[0] in sys.stdlib_module_names or self._is_library(*reader)):
-                self._use(VARIABLE, name if default is None else f"{name}={default}")
+                self._use(VARIABLE, f"{name}={default}" if isinstance(default, str) else name)
 
     def _read_command_line(self, parses: bool) -> None:
         if self._asker() in ((USER, LIBRARY) if parses else (USER,)):
             self._use(COMMAND_LINE, "sys.argv")
 
-    def check(self) -> None:
-        """For a step or a reduced task, whose results the caller never sees: an error takes the uses there (mycel/_reach.py)."""
+    def check(self) -> list[str]:
+        """For a step or a reduced task, whose results the caller never sees: an error takes the uses there (mycel/_reach.py). Returns the
+        paths among arguments, which may be mere texts."""
         if uses := [use for use in self.uses if use[0] != ARGUMENT]:
             uses.sort(key=lambda use: use[0] in (WRITE, CONNECT))  # of a long text only the end arrives
             raise RuntimeError("the call depends on its sandbox: " + "".join(f"<use:{os.fsencode(use).hex()}>" for use in uses[-64:]))
+        return list(self.uses)[:64]

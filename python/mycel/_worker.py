@@ -15,6 +15,7 @@ import sys
 import threading
 import time
 import types
+from collections.abc import Callable
 from typing import Any
 
 # Frames of node/task/workers/warm.h.
@@ -25,6 +26,7 @@ PIECE_MOST = (64 << 10) - HEAD.size
 ANSWER = struct.Struct("<QBd")
 RAN, RETURNED, UNLOADABLE, UNSENDABLE = range(4)
 SETTINGS = "\0settings"  # among a call's named arguments
+REDUCTION = "\0reduction"  # likewise: the op and the call's place. The result becomes a value for the caller (mycel/_merger.py)
 # A call that has no processors of its own shares the member's with as many others as there are processors.
 THREADS = ("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS", "BLIS_NUM_THREADS", "NUMEXPR_NUM_THREADS", "NUMBA_NUM_THREADS")
 IMPORTED, USED = 3, 4  # NOTEs that name a module's file, and a use (mycel/_watch.py); 1 and 2 have output
@@ -50,6 +52,8 @@ def enter(modules: dict[str, Any], fields: tuple[Any, ...], on_member: bool, has
         os.environ.setdefault(name, "1")
     if is_sandboxed:
         os.environ["MYCEL_WORKER"] = "1"
+        sent = [entry for entry in sys.path if modules["world"].is_within(entry, folder) and not entry.startswith(sys.prefix)]
+        os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [*sent, os.environ.get("PYTHONPATH")]))  # for the Pythons that calls start
     modules["watch"] = modules["watch"].Watch(modules["world"], world, folder * is_sandboxed, libraries, tell)
 
 
@@ -64,6 +68,17 @@ def module_of(name: str, source: bytes) -> Any:
     module = sys.modules[f"mycel_{name}"] = types.ModuleType(f"mycel_{name}")
     exec(compile(source, f"mycel/_{name}.py", "exec"), vars(module))  # noqa: S102
     return module
+
+
+class Modules(dict[str, Any]):
+    """mycel's modules that travel as texts, each loaded at its first use."""
+
+    def __init__(self, source_of: "Callable[[str], bytes]") -> None:
+        self._source_of = source_of
+        super().__init__({name: module_of(name, source_of(name)) for name in ("values", "world", "watch")})
+
+    def __missing__(self, name: str) -> Any:
+        return self.setdefault(name, module_of(name, self._source_of(name)))
 
 
 class Blob:
@@ -165,6 +180,10 @@ def failure(error: BaseException) -> tuple[bool, BaseException, str]:
     return False, error, "".join(traceback.format_exception(type(error), error, own and own.tb_next or own))
 
 
+def flat_value(modules: dict[str, Any], result: Any, op: str, place: int) -> Any:
+    return modules["totals"].flatten(modules["labels"].flatten(result, op, place == 0), ":" in op)
+
+
 def run(modules: dict[str, Any], *call: Any) -> tuple[int, bytes]:
     """The call's outcome and its value."""
     outcome, watch = UNLOADABLE, modules["watch"]
@@ -172,8 +191,13 @@ def run(modules: dict[str, Any], *call: Any) -> tuple[int, bytes]:
     try:
         loaded, arguments, named = load(*call)
         outcome = RAN
+        op, place = named.pop(REDUCTION, ("", modules["world"].shard_number))
+        modules["world"].shard_number = place
         watch.see_arguments(loaded, arguments, named)
-        value: tuple[bool, Any, str] = True, loaded(*arguments, **named), ""
+        result = loaded(*arguments, **named)
+        if op:
+            result = b"".join(modules["totals"].write(flat_value(modules, result, op, place), place, False))
+        value: tuple[bool, Any, str] = True, result, ""
     except BaseException as error:  # whoever waits for the result gets it
         value = failure(error)
     try:
@@ -304,7 +328,7 @@ def serve(calls: io.BufferedReader, answers: int, sources: dict[str, bytes], fil
           libraries: list[str], on_member: bool, world: tuple[Any, ...]) -> None:
     """The arguments after `answers` are the first message, whose answer says that the worker is up."""
     runs_steps = on_member and "MYCEL_STEPS" in os.environ
-    modules = {name: module_of(name, sources[name]) for name in sources if name in ("values", "world", "watch") or (runs_steps and name != "worker")}
+    modules = Modules(sources.__getitem__)
     put(files)
     own = modules["world"].World(*world).own
     is_here = bool(own) or not on_member
@@ -332,6 +356,7 @@ def serve(calls: io.BufferedReader, answers: int, sources: dict[str, bytes], fil
     while True:
         number, *call = channel.waiting.get()
         began, channel.said = time.perf_counter(), 0
+        modules["world"].shard_number = None
         outcome, value = run(modules, *call)
         after_call()
         seconds = time.perf_counter() - began
@@ -372,22 +397,23 @@ def plain(value: Any) -> Any:
 
 
 def enter_part() -> dict[str, Any]:
-    modules = {name: module_of(name, read(f"{name}.py")) for name in ("values", "world", "watch")}
+    modules = Modules({name: read(f"{name}.py") for name in ("values", "world", "watch", "labels", "totals")}.__getitem__)
     enter(modules, pickle.loads(read("world")), True, bool(read("has_processors")), read("libraries").decode().split())
     return modules
 
 
 def give_value(number: int, op: str) -> None:
     import json
-    folder, call, watch = os.getcwd(), calls_of(number)[0], enter_part()["watch"]
+    folder, call, modules = os.getcwd(), calls_of(number)[0], enter_part()
+    watch, modules["world"].shard_number = modules["watch"], number - 1
     watch.begin()
     function, arguments, named = load(*call)
     result = function(*arguments, **named)
     watch.end(b"")
     watch.check()
     os.chdir(folder)
-    result = module_of("labels", read("labels.py")).flatten(result, op, number == 1)
-    result = module_of("totals", read("totals.py")).flatten(result, ":" in op)
+    result = flat_value(modules, result, op, number - 1)
+    modules["totals"].write(result, 0, True)  # raises if the peers can't add it
     with contextlib.suppress(FileNotFoundError):
         os.unlink("result.npy")
     if getattr(result, "ndim", 0):

@@ -11,6 +11,7 @@ FILES, VARIABLES, NETWORK = "files", "variables", "network"
 HOME = "/tmp/.home"  # noqa: S108 - in a sandbox. Apart from the working folder, so that ~/a and ./a are two paths, as at the caller
 ZONES = "/usr/share/zoneinfo"
 Pairs = tuple[tuple[str, str], ...]
+shard_number: int | None = None  # in a worker: of the call that runs, for `mycel.shard_number`
 
 
 class World(NamedTuple):

@@ -68,7 +68,7 @@ class MeshBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
         self.initializer = {name: value for name, value in (self.options | options).items() if name in ("initializer", "initargs")}
         self.mesh = self.mesh or _connection(*local_homes, os.environ.get("MYCEL_HOME"))
         self.all_jobs = max(ALL_LEAST, _processors(self.mesh))
-        self.executor = Executor(self.mesh, self.trust, self.needs, self.here, packages=self.packages, **self.initializer)
+        self.executor = Executor(self.mesh, self.trust, self.needs, self.here, packages=self.packages, falls_back=self.here != 0, **self.initializer)
         return self.effective_n_jobs(n_jobs)
 
     def submit(self, func: Callable[[], Any], callback: Callable[[Any], None] | None = None) -> Any:

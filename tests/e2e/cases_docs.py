@@ -34,7 +34,7 @@ SLOW = 2 * GUARD  # seconds for one command
 LOOKS = re.compile(r"^\s*mycel (--home \S+ +)?(status|doctor|ping|peers|map|trace|runs show|runs verify)\b")
 FENCE = re.compile(r"^( *)```(.*)$")
 SAVED = re.compile(r"Save this as `([\w.]+)`[^`]*```\w*\n(.*?)```", re.S)
-PACKAGES = [os.path.join(ROOT, *path) for path in (["python"], [".cache", "numpy"], [".cache", "cloudpickle"])]
+PACKAGES = [os.path.join(ROOT, *path) for path in (["python"], [".cache", "pandas"], [".cache", "cloudpickle"])]
 SCP = """#!/bin/sh
 # scp MACHINE:FILE FOLDER between the homes of the test
 exec cp "%s/${1%%%%:*}/${1#*:}" "$2"
@@ -214,7 +214,7 @@ def docs_examples(world):
     """The examples of the manual's pages print what the pages show."""
     need_sandbox()
     if not all(map(os.path.isdir, PACKAGES)):
-        raise Skipped("NO numpy HERE: ./run-tests --only e2e fetches it from PyPI")
+        raise Skipped("NO pandas HERE: ./run-tests --deep fetches it from PyPI")
     anna = world.founder("anna", mesh="garden")
     ben = world.member("ben", anna)
     for peer in (anna, ben):

@@ -79,6 +79,14 @@ def kernels_run_over_offers(world: World) -> None:
 
 
 @case
+def offers_give_pooled_statistics(world: World) -> None:
+    """mycel.stats over two holders' rows."""
+    anna, *holders = mesh_of(world, "ben", "cleo")
+    offer_rows(world, holders)
+    analyse(world, anna, "pooled")
+
+
+@case
 def offers_keep_secrets_from_third_members(world: World) -> None:
     """Rows, values, arguments, output and tracebacks reach no third member, and no home. An ordinary step shows that the tap works."""
     subprocess.run([*c_compiler(), "-shared", "-fPIC", "-o", world.path("tap.so"), os.path.join(ROOT, "tests", "e2e", "message_tap.c"), "-ldl"], check=True)

@@ -89,18 +89,19 @@ if __name__ == "__main__":
     main()
 """,
     "target/lazy/__init__.py": "def triple(x):\n    import needed\n    return needed.triple(x)\n", "target/needed.py": TRIPLE,
-    "target/optional.py": "", "target/plug.py": TRIPLE,
-    **{f"target/{wheel}-1.dist-info/{file}": text for wheel, top in (("lazy", "lazy"), ("needed_thing", "needed"), ("optional", "optional"),
-                                                                      ("plug_in", "plug"))
+    "target/optional.py": "", "target/tester.py": "", "target/sibling.py": "", "target/plug.py": TRIPLE,
+    **{f"target/{wheel}-1.dist-info/{file}": text for wheel, top in (("lazy", "lazy\nsibling"), ("needed_thing", "needed"), ("optional", "optional"),
+                                                                      ("plug_in", "plug"), ("tester", "tester"))
        for file, text in (("top_level.txt", top), ("METADATA", f"Name: {wheel}\nVersion: 1\n"))},
     "target/needed_thing-1.dist-info/top_level.txt": "", "target/needed_thing-1.dist-info/RECORD": "needed.py,,\n",
-    "target/lazy-1.dist-info/METADATA": 'Name: lazy\nVersion: 1\nRequires-Dist: Needed-Thing>=1\nRequires-Dist: optional; extra == "all"\n',
+    "target/lazy-1.dist-info/METADATA": 'Name: lazy\nVersion: 1\nRequires-Dist: Needed-Thing>=1\nRequires-Dist: optional; extra == "all"\n'
+                                        'Requires-Dist: tester; extra == "test"\nRequires-Dist: tester; extra == "all"\n',
 }
 
 
 @case
 def modules_go_along(world: World) -> None:
-    """Each way in which a call reaches a module; and what it can't reach stays at home."""
+    """Each way in which a call or its child reaches a module, with whole distributions and their extras; what it can't reach stays at home."""
     need_cloudpickle()
     anna = world.founder("anna")
     lend(anna)
@@ -114,17 +115,20 @@ def imports_inside(x):
 def computed(x): return sum(importlib.import_module(name[::-1]).triple(x) for name in ("txet_yb", "gulp")) // 2
 def sent(x):
     import importlib.util
-    found = [name for name in ("sdrowssap", "lanoitpo") if importlib.util.find_spec(name[::-1])]
+    found = [name for name in ("sdrowssap", "lanoitpo", "retset", "gnilbis") if importlib.util.find_spec(name[::-1])]
     return found + [name for name in os.listdir(sys.modules["bare"].__path__[0]) if name not in ("tools.py", "__pycache__")]
+def in_child(x):
+    import subprocess
+    return int(subprocess.check_output([sys.executable, "-c", f"import later, lazy; print(later.triple(lazy.triple({x})))"])) // 3
 mesh = mycel.connect()
-functions = [abs, later.triple, triple, imports_inside, own.work.work, lazy.triple, computed, sent]
-print(list(mesh.map(lambda function: function(2), functions, chunk=8, packages=["by_text", "plug-in"], folders=[])))
+functions = [abs, later.triple, triple, imports_inside, own.work.work, lazy.triple, computed, in_child, sent]
+print(list(mesh.map(lambda function: function(2), functions, chunk=9, packages=["by_text", "plug-in"], folders=[])))
 print([name for name in ("inside", "far", "needed", "by_text", "plug") if name in sys.modules])
 try:
     mesh.executor(packages=["no_such"])
 except mycel.UsageError as error:
     print(str(error)[:27])
-""", more=(world.path("target"),)), ["[2, 6, 6, 6, 6, 6, 6, []]", "[]", "package 'no_such' not found"], "results")
+""", more=(world.path("target"),)), ["[2, 6, 6, 6, 6, 6, 6, 6, ['lanoitpo', 'gnilbis']]", "[]", "package 'no_such' not found"], "results")
 
 
 @case
@@ -139,6 +143,28 @@ import pathlib, mycel._packages
 for name in ("solver", "fast"):
     print(*(path.name for path in mycel._packages._beside(name, pathlib.Path("site"))))
 """, more=(world.path("site"),)), ["solver.libs solver-1.dist-info", "fast.libs fast-1.dist-info"], "what goes along")
+
+
+@case
+def a_caller_without_a_store_packs_once(world: World) -> None:
+    """Also if a module inside of an installed package has a second name at the top level, as those of Cython do."""
+    need_cloudpickle()
+    anna = world.founder("anna")
+    lend(world.member("ben", anna))
+    anna.run("down")
+    anna.up("--store", "none")
+    write(world, {"site-packages/heavy/__init__.py": "import sys\nfrom heavy import _inner\nsys.modules['_inner'] = _inner\n_inner.__name__ = '_inner'\n",
+                  "site-packages/heavy/_inner.py": "", "site-packages/heavy/data": "x" * 3_000_000})
+    equal(run(world, anna, """
+import heavy, mycel, pathlib
+def written(): return int(pathlib.Path("/proc/self/io").read_text().split("wchar:")[1].split()[0])
+mesh, sizes = mycel.connect(), []
+for _ in range(3):
+    before = written()
+    mesh.map_reduce(lambda _: len(heavy.__name__), [1])
+    sizes.append(written() - before)
+print(sizes[0] > 3_000_000, sizes[2] < 1_000_000)
+""", more=(world.path("site-packages"),)), ["True True"], "whether the first step has packed the package, and the third hasn't")
 
 
 @case

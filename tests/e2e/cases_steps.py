@@ -52,6 +52,19 @@ def lost_shards_are_made_again(world: World) -> None:
 
 
 @case
+def steps_see_their_paths_and_a_fresh_function(world: World) -> None:
+    """A loader's path keeps its folders, and makes no file outside of the worker's own. A closure's state doesn't pass from shard to shard."""
+    run(world, lenders(world, 2)[0], "paths_and_state")
+
+
+@case
+def too_many_shards_name_open_files(world: World) -> None:
+    """Each shard takes one."""
+    first, rest = lenders(world, 2)
+    run(world, first, "open_files", *rest)
+
+
+@case
 def steps_keep_their_bits_as_members_come_and_go(world: World) -> None:
     """Twenty steps of k-means give the bits that math.fsum gives over the same shards."""
     first, rest = lenders(world, 3)

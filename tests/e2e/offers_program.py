@@ -4,6 +4,7 @@ import math
 import os
 import pathlib
 import stat
+import statistics
 import subprocess
 import sys
 import threading
@@ -61,6 +62,13 @@ def survey(folder):
         with contextlib.suppress(PermissionError):
             path.write_text("written")
     return {name: (stat.S_ISREG(path.lstat().st_mode), path.read_bytes().count(b"x")) for name, path in files.items()}, (folder / "new").exists()
+
+
+def pooled():
+    from mycel import stats
+    rows = [*range(1, 11), *range(101, 111)]
+    sites = mesh.data("heart").load(read)
+    assert (stats.mean(sites), stats.variance(sites), stats.quantile(sites)) == (statistics.mean(rows), statistics.variance(rows), statistics.median(rows))
 
 
 def totals():

@@ -1,9 +1,12 @@
 """A user's programs for cases_steps.py: `steps_program.py NAME HOME...` runs the function NAME, with the homes of the lending peers."""
 import concurrent.futures
 import contextlib
+import copy
+import logging
 import math
 import os
 import pathlib
+import resource
 import signal
 import subprocess
 import sys
@@ -18,6 +21,13 @@ GUARD = 180
 mesh = mycel.connect()
 homes = sys.argv[2:]
 draw = np.random.default_rng(1)
+warnings = []
+
+
+def warned(*words):
+    """Once, since the last look."""
+    assert len(warnings) == bool(words) and all(word in warnings[0] for word in words), f"{words} aren't the one warning: {warnings}"
+    warnings.clear()
 
 
 def until(holds, what):
@@ -137,7 +147,7 @@ def values():
     with raises(mycel.TaskError, "shape"):
         mesh.map_reduce(lambda part: {"a": part[:, 0]}, X)
     with raises(mycel.TaskError, "NaN"):
-        mesh.map_reduce(lambda part: part[0] * np.inf, X)
+        mesh.map_reduce(lambda part: part[0] * np.nan, X)
     with raises(mycel.UsageError, "5000 rows and 4999"):
         mesh.map_reduce(nested, X, args=(mesh.shard(labels[1:]),))
     with raises(mycel.UsageError, "args="):
@@ -149,18 +159,77 @@ def values():
     os.kill(os.getpid(), signal.SIGKILL)
 
 
+def files():
+    """A loader sees its path as it was given."""
+    def read(path):
+        pathlib.Path(f"{path}.index").touch()
+        return str(path), type(path) is str, pathlib.Path(path).read_text()
+    os.makedirs("shop/data/cats")
+    os.makedirs("shop/call/dogs")
+    os.chdir("shop")
+    paths = ["data/cats/1.txt", pathlib.Path("call/dogs/1.txt"), "./2.txt", "../3.txt", "data/../../shop/4.txt", "../" * 40 + os.path.abspath("5.txt")]
+    for number, path in enumerate(paths):
+        pathlib.Path(path).write_text(str(number))
+    assert mesh.load(read, paths).gather() == [(str(path), type(path) is str, str(number)) for number, path in enumerate(paths)]
+    warned()
+    (seen, _, text), = mesh.load(read, [os.path.abspath(paths[0])]).gather()
+    assert seen.endswith(os.path.abspath(paths[0])) and text == "0"
+    warned("absolute paths")
+    with mycel.local(1) as own:
+        given = [*paths, os.path.abspath(paths[0])]
+        assert own.load(str, given).gather() == list(map(str, given))
+
+
+def state():
+    """Each shard gets the function as the caller has it, also a large one, and may ask for its number."""
+    rows = mesh.shard(np.arange(8192))
+    for ballast in (b"", bytes(100_000)):
+        calls = [ballast]
+        assert mesh.map_reduce(lambda part: part[0] < 2048 or calls.append(1) or len(calls), rows) == 2 + 6 * 2  # noqa: B023
+        assert mesh.map_reduce(lambda _: calls.append(1) or len(calls), range(2048)) == 1024 * (2 + 3)  # noqa: B023
+    warned()
+    assert mesh.map_reduce(lambda part: draw.choice(part), rows) == sum(copy.deepcopy(draw).choice(part) for part in np.split(np.arange(8192), 8))
+    warned("same numbers", "mycel.shard_number()")
+    assert list(mesh.map(lambda _: mycel.shard_number(), rows)) == list(range(8))
+    assert mesh.map_reduce(lambda x: x * mycel.shard_number(), range(3000)) == sum(x * x for x in range(3000))
+    with raises(mycel.UsageError, "map_reduce"):
+        mycel.shard_number()
+
+
+def paths_and_state():
+    state()
+    files()
+
+
+def open_files():
+    """The lender may have 4,096 open files."""
+    resource.prlimit(pid_of(homes[0]), resource.RLIMIT_NOFILE, (4096, 4096))
+    with raises(mycel.LimitReached, "p2 has too few open files"):
+        mesh.shard(list(range(5000)))
+
+
+def padded(part):
+    """Its padding differs with each call."""
+    record = np.dtype([("kind", "u1"), ("inner", np.dtype([("a", "u1"), ("value", "f8")], align=True), 2), ("long", "g")], align=True)
+    rows = np.frombuffer(bytearray(os.urandom(len(part) * record.itemsize)), record)
+    rows["kind"], rows["inner"]["a"], rows["inner"]["value"], rows["long"] = 1, 2, 3, 4
+    return {"rows": rows}
+
+
 def losses():
     rows = draw.normal(size=(8192, 30))
     X, changed = mesh.shard(rows), mesh.shard(other := rows.copy())
     with mesh.shard(rows * 2) as source:
         loaded = mesh.load(np.negative, source)
     unsteady = mesh.load(lambda part: os.urandom(8), X)
+    records = mesh.load(padded, X)
     wanted = by_shards(column_sums, rows, 1024)
     other[:, 0] += 1
     assert held(homes[0]) and np.array_equal(mesh.map_reduce(column_sums, X), wanted)
     os.kill(pid_of(homes[0]), signal.SIGKILL)
     assert np.array_equal(mesh.map_reduce(column_sums, X), wanted), "after a holder's end"
     assert np.array_equal(mesh.map_reduce(column_sums, loaded), -2 * wanted), "what was made of a closed collection"
+    assert mesh.map_reduce(lambda part: part["rows"]["inner"]["value"].sum() + float(part["rows"]["long"].sum()), records) == 10 * len(rows)
     with raises(mycel.Mismatch, "changed", "array"):
         mesh.map_reduce(column_sums, changed)
     with raises(mycel.Mismatch, "same bytes"):
@@ -318,4 +387,5 @@ def examples():
     logistic.main()
 
 
+logging.getLogger("mycel").addFilter(lambda record: warnings.append(record.getMessage()) or True)
 globals()[sys.argv[1]]()

@@ -191,12 +191,12 @@ def settings(lender: str) -> None:
     chosen.SCALE, chosen.MORE["add"] = 10, 5
     wanted = list(map(work.apply, [1, 2, 3]))
     assert wanted == [25, 45, 65] == list(mesh.map(work.apply, [1, 2, 3], here=0.001))
-    error = error_of(mesh.executor().submit(work.apply, 1))
+    error = error_of(Executor(mesh).submit(work.apply, 1))  # as with here=0
     assert "TaskError: your script has changed chosen.MORE, chosen.SCALE, work.EARLY," in error, error
     assert "worker_started" not in pathlib.Path(lender, "log").read_text(), "a member that isn't trusted was asked"
     assert list(mesh.map(work.apply, [1, 2, 3], here=0, trust=["p2"])) == wanted
     assert mesh.map_reduce(work.apply, [1, 2, 3], trust=True) == sum(wanted)
-    assert "chosen.SCALE" in error_of(mesh.executor().submit(work.apply, 1)), "a warm worker that isn't trusted got a setting"
+    assert "chosen.SCALE" in error_of(Executor(mesh).submit(work.apply, 1)), "a warm worker that isn't trusted got a setting"
     assert _reduce.by_task(mesh.executor(True), work.apply, [1], "sum") == wanted[0]
     with contextlib.suppress(mycel.TaskError):
         raise AssertionError(f"a task that all can read gave {_reduce.by_task(mesh.executor(['p2']), work.apply, [1], 'sum')}")

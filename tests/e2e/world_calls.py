@@ -1,4 +1,6 @@
 """The functions that world_program.py sends to workers."""
+import gettext
+import linecache
 import locale
 import os
 import pathlib
@@ -24,6 +26,18 @@ def count_by_number(number: int) -> tuple[int, bool]:
 
 def count_by_shell(number: int) -> int:
     return int(subprocess.run(f"cat data/{number}/*.csv 2>&- | wc -l", shell=True, capture_output=True, check=True).stdout)
+
+
+def count_by_grep(_: Any) -> int:
+    return len(subprocess.getoutput("grep -rhx 1 .").split())
+
+
+def first_line(file: str) -> str:
+    return linecache.getline(file, 1)
+
+
+def translated(folder: str) -> bool:
+    return bool(gettext.find("shop", folder, ["de"]))
 
 
 def count_after_making(folder: str) -> int:

@@ -1,5 +1,6 @@
 """A user's programs for cases_python_world.py: `world_program.py NAME` runs the function NAME. Its folder has data/0 to data/3, with a file each."""
 import fractions
+import functools
 import glob
 import http.server
 import importlib
@@ -45,6 +46,8 @@ def warned(*words: str) -> None:
 
 def unlent() -> None:
     """The member lends no folder."""
+    os.makedirs("data/de/LC_MESSAGES")
+    pathlib.Path("data/de/LC_MESSAGES/shop.mo").touch()
     mesh = mycel.connect()
     assert list(mesh.map(calls.harmless, range(4), here=0)) == list(mesh.map(calls.harmless, range(4), here=60)) == [0, 1, 2, 3]
     assert mesh.map_reduce(calls.harmless, range(4)) == 6
@@ -59,15 +62,19 @@ def unlent() -> None:
 
     for function, argument in ((calls.count, f"{HERE}/data/1"), (calls.count_by_shell, 1), (calls.count_after_making, "data"), (os.listdir, "."),
                                (calls.count_beside_module, 0), (calls.write, "c.txt"), (calls.write, "~/c.txt"), (calls.write_by_shell, 1),
-                               (calls.keep_in_folder, 0)):
-        raises(mesh.executor().submit(function, argument).result, "sandbox", "file")  # type: ignore[arg-type]
+                               (calls.keep_in_folder, 0), (calls.first_line, "data/0/a.csv"), (calls.translated, "data")):
+        raises(functools.partial(mesh.map, function, [argument], here=0), "sandbox", "file")  # type: ignore[arg-type]
     warnings.clear()
     raises(lambda: mesh.map(calls.variable, ["PROJECT"], here=0), "env=['PROJECT']")
     assert list(mesh.map(calls.count_by_number, [1], here=0, folders=[])) == [(0, True)], "its caller said that it needs no files"
     assert list(mesh.map(os.path.basename, ["data/0/a.csv"], here=0)) == ["a.csv"]
     warned("results may be wrong", "data/0/a.csv")
-    assert list(mycel.connect().map(subprocess.getoutput, ["ls data | wc -l"], here=SOON)) == ["4"]
+    assert list(mycel.connect().map(subprocess.getoutput, ["ls data | wc -l"], here=SOON)) == ["5"]
     warned("this machine alone", f"folders=['{HERE}/data']")
+    assert list(mesh.map(subprocess.getoutput, ["grep -rhx 1 . | wc -l"], here=0)) != ["4"]
+    warned("results may be wrong", f"folders=['{HERE}']")
+    mesh.map_reduce(calls.count_by_grep, [1])
+    warned("results may be wrong", f"folders=['{HERE}']")
 
     late = mycel.connect()
     executor = mycel._executor.Executor(late, here=SOON)
@@ -76,13 +83,16 @@ def unlent() -> None:
         assert time.monotonic() < end, "no call has left"
         executor.submit_all([(time.sleep, (0.05,), {})] * 4)
     raises(executor.submit(calls.count_by_number, 1).result, "data/1")
+    executor.job.falls_back = True  # as a map's
+    assert executor.submit(calls.count_by_number, 1).result(GUARD) == (1, False)
+    warned("this machine alone", "data/1")
 
 
 def totals() -> None:
     """Steps and reduced tasks."""
     mesh = mycel.connect()
     for _ in range(2):
-        raises(lambda: mesh.map_reduce(calls.count_by_number, range(4)), f"{HERE}/data/")
+        raises(lambda: mesh.map_reduce(calls.count_by_number, range(4), cpus=1), f"{HERE}/data/")
     raises(lambda: mesh.load(calls.write, ["made.txt"]), "made.txt")
     raises(lambda: _reduce.by_task(mesh.executor(), calls.count_by_shell, [1], "sum"), f"{HERE}/data/1")
     assert _reduce.by_task(mesh.executor(), calls.harmless, [1, 2], "sum") == 3
@@ -91,8 +101,10 @@ def totals() -> None:
     pathlib.Path("table.py").write_text("import glob\nFILES = glob.glob('data/*')\ndef size(_): return len(FILES)\n")
     size = importlib.import_module("table").size
     for _ in range(2):  # a worker has imported it by the second time
-        raises(lambda: mesh.map_reduce(size, [1]), f"{HERE}/data")
-        raises(mesh.executor().submit(size, 1).result, f"{HERE}/data")
+        raises(lambda: mesh.map_reduce(size, [1], cpus=1), f"{HERE}/data")
+        raises(lambda: mesh.map(size, [1], here=0), f"{HERE}/data")
+    assert mesh.map_reduce(size, [1]) == 4
+    warned("this machine alone", f"{HERE}/data")
 
 
 def lent() -> None:
@@ -145,14 +157,19 @@ def zones() -> None:
 def memmaps() -> None:
     import numpy  # type: ignore[import-not-found, unused-ignore]
     mesh, table = mycel.connect(), numpy.memmap("table", "float64", "w+", shape=8)
+    when_warned = []
+    logging.getLogger("mycel").filters.insert(0, lambda _: when_warned.append(table.any()) or True)  # type: ignore[func-returns-value]
     list(mesh.map(calls.fill, [table[1::2]] * 4, range(4), here=SOON))
-    assert table.tolist() == [0, 1, 0, 2, 0, 3, 0, 4]
-    warned("numpy.memmap")
+    assert table.tolist() == [0, 1, 0, 2, 0, 3, 0, 4] and when_warned == [False]
+    warned("numpy.memmap", "changes its file", 'mode="c"')
+    assert list(mesh.map(calls.fill, [numpy.memmap("table", "float64", "c")] * 2, [0, 2])) == [11, 13] and table[0] == 0
+    warned()
     for view in (table, table[::2], numpy.asarray(table)):
         raises(mesh.executor().submit(calls.fill, view, 0).result, "read-only", kind=ValueError)
     assert list(mesh.map(sum, [table], here=0)) == [10]
     with mycel.local(1) as own:
         assert list(own.map(calls.fill, [table], [0], here=0)) == [11] and table[0] == 1
+    warned("numpy.memmap", "changes its file")
 
 
 def own_machine() -> None:
@@ -214,7 +231,7 @@ def command_line() -> None:
         warned("this machine alone", "sys.argv")
     for _ in range(2):  # a worker has imported it by the second time
         raises(lambda: mesh.map(scaled, [1], here=0), "sys.argv")
-        raises(lambda: mesh.map_reduce(scaled, [1, 2]), "sys.argv")
+        raises(lambda: mesh.map_reduce(scaled, [1, 2], cpus=1), "sys.argv")
     raises(lambda: _reduce.by_task(mesh.executor(), scaled, [1], "sum"), "sys.argv")
     assert list(mesh.map(scaled, [1], here=0, env=[])) == [1], "the command line has reached a sandbox"
     with mycel.local(1) as own:

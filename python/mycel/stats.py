@@ -1,0 +1,298 @@
+"""Pooled statistics of a collection: those that its rows would give in one table, with the same bits however they are split into shards.
+
+    from mycel import stats
+    sales = mesh.shard(table)                         # or mesh.load(..), or mesh.data(name).load(..)
+    stats.mean(sales, "price")
+    stats.quantile(sales, [0.5, 0.9], "price", by="shop")
+
+`column` chooses a shard's numbers: the name of a DataFrame's column or of a record's field, the index of an array's column, or a function of the
+shard. Without it, each shard is a Series or an array, and all its numbers count. `by` chooses group keys in the same ways, or is a list of such
+choices; the result is then pandas' Series or DataFrame, by sorted keys. As in pandas, missing numbers and rows with missing keys are left out.
+
+Sums, means, variances and standard deviations are computed without rounding, and then rounded once. Further keywords, such as `trust`, are those
+of `Mesh.map_reduce`. Only sums, counts, extremes and group keys leave the holders.
+"""
+import builtins
+import importlib
+import math
+from collections.abc import Callable, Iterator
+from fractions import Fraction
+from typing import Any
+
+import numpy as np  # type: ignore[import-not-found, unused-ignore]
+
+from mycel._errors import MemberLost, UsageError
+from mycel._steps import Collection
+
+__all__ = ["count", "histogram", "mean", "quantile", "std", "sum", "variance"]
+LIMB_BITS = 30  # sums of LIMB_ROWS limbs are exact in doubles
+LIMB_ROWS = 1 << 16
+SCALE_BITS = 8 * LIMB_BITS  # numbers are scaled by multiples of this, so that their squares neither overflow nor underflow
+COUNTS_WANTED = 4096  # numbers of a shard in a round of a quantile's search
+DIGIT_BITS_LEAST = 4
+SIGN = np.uint64(1 << 63)
+Limbs = dict[int, Any]  # by a power of two: its factor for each group
+
+
+# ---- on a holder ----
+
+def _chosen(shard: Any, choice: Any) -> Any:
+    if choice is None or callable(choice):
+        return shard if choice is None else choice(shard)
+    return shard[:, choice] if isinstance(shard, np.ndarray) and not shard.dtype.names else shard[choice]
+
+
+def _keys(shard: Any, by: Any) -> Any:
+    pandas = importlib.import_module("pandas")
+    levels = [pandas.Index(_chosen(shard, one), tupleize_cols=False) for one in (by if isinstance(by, list) else [by])]
+    return pandas.MultiIndex.from_arrays(levels) if len(levels) > 1 else levels[0]
+
+
+def _rows(shard: Any, column: Any, by: Any, groups: Any) -> tuple[Any, Any]:
+    """The numbers that count, as doubles or integers of 64 bits, and the position of each one's group."""
+    values = _chosen(shard, column)
+    if hasattr(values, "columns"):
+        raise TypeError("the shard is a DataFrame: name one of its columns")
+    if not len(values):
+        return np.empty(0), np.empty(0, "i8")
+    present = ~(values.isna().to_numpy() if hasattr(values, "isna") else np.ma.getmaskarray(values)).ravel()
+    values = np.asarray(values[present].infer_objects() if hasattr(values, "isna") else np.ravel(values)[present]).ravel()
+    if len(values) and (values.dtype.kind not in "biuf" or values.dtype.itemsize > 8):
+        raise TypeError(f"the column has {values.dtype}: expected integers, or floats of up to 64 bits")
+    values = values.astype({"b": "i8", "i": "i8", "u": "u8"}.get(values.dtype.kind, "f8"), copy=False)
+    places = np.zeros(len(present), "i8") if by is None else groups.get_indexer(_keys(shard, by))
+    if len(places) != len(present):
+        raise ValueError(f"the shard has {len(present)} numbers, and {len(places)} group keys")
+    counts = (places[present] >= 0) & ~np.isnan(values)
+    return values[counts], places[present][counts]
+
+
+def _group_sizes(shard: Any, by: Any) -> Any:
+    if not len(shard):
+        return importlib.import_module("pandas").Series()
+    keys = _keys(shard, by)
+    return importlib.import_module("pandas").Series(0, keys).groupby(level=list(range(keys.nlevels)), observed=True).size()
+
+
+def _add_limbs(limbs: Limbs, values: Any, scale: int, places: Any, groups: int) -> None:
+    """Adds values * 2**scale, which is exact since each limb has a fixed range of bits."""
+    while len(values) and (largest := abs(values).max()):
+        low = (math.frexp(largest)[1] - 1) // LIMB_BITS * LIMB_BITS
+        limb = np.trunc(values * 2.0 ** -low)
+        limbs[low + scale] = limbs.get(low + scale, 0) + np.bincount(places, limb, groups).astype("i8")
+        values = values - limb * 2.0 ** low
+        if 2 * np.count_nonzero(values) < len(values):
+            values, places = values[values != 0], places[values != 0]
+
+
+def _products(a: Any, b: Any) -> tuple[Any, Any]:
+    """The rounded products and their errors (Dekker, 1971)."""
+    def halves(x: Any) -> tuple[Any, Any]:
+        high = (scaled := x * (2.0 ** 27 + 1)) - (scaled - x)
+        return high, x - high
+    (a_high, a_low), (b_high, b_low), rounded = halves(a), halves(b), a * b
+    return rounded, a_low * b_low - (((rounded - a_high * b_high) - a_low * b_high) - a_high * b_low)
+
+
+def _scaled_terms(values: Any, places: Any) -> Iterator[tuple[list[Any], int, Any]]:
+    """Doubles of moderate size whose sums, times 2**scale, are some of the values; that scale; and those values' groups."""
+    if values.dtype.kind != "f":
+        low = values & values.dtype.type(0xffffffff)
+        yield [term.astype("f8") for term in (values - low, low) if term.any()], 0, places
+        return
+    classes = (np.frexp(values)[1] + SCALE_BITS // 2) // SCALE_BITS
+    for number in range(classes.min(), classes.max() + 1):
+        yield [np.ldexp(values[classes == number], -number * SCALE_BITS)], number * SCALE_BITS, places[classes == number]
+
+
+def _moments(shard: Any, column: Any, by: Any, groups: Any, highest: int) -> dict[str, Any]:
+    """Each group's counts, and its sums of the powers up to `highest`."""
+    (values, places), size = _rows(shard, column, by, groups), len(groups)
+    found: dict[str, Any] = {"count": np.bincount(places, minlength=size), "sums": {}, "squares": {}}
+    for name, infinity in (("above", math.inf), ("below", -math.inf)):
+        if (values == infinity).any():
+            found[name] = np.bincount(places[values == infinity], minlength=size)
+    values, step = np.where(np.isfinite(values), values, 0), max(LIMB_ROWS, min(4 * size, 1 << 52 - LIMB_BITS))
+    for at in range(0, len(values) if highest else 0, step):
+        for terms, scale, its in _scaled_terms(values[at:at + step], places[at:at + step]):
+            for term in terms:
+                _add_limbs(found["sums"], term, scale, its, size)
+            for product in (one for a in terms for b in terms if highest > 1 for one in _products(a, b)):
+                _add_limbs(found["squares"], product, 2 * scale, its, size)
+    return found
+
+
+def _extremes(shard: Any, column: Any, by: Any, groups: Any) -> dict[str, float]:
+    values = _rows(shard, column, by, groups)[0].astype("f8")
+    return {"negated least": -values.min(), "largest": values.max()} if len(values) else {}
+
+
+def _bin_counts(shard: Any, column: Any, by: Any, groups: Any, edges: Any) -> Any:
+    values, places = _rows(shard, column, by, groups)
+    inside, width = (edges[0] <= values) & (values <= edges[-1]), len(edges) - 1
+    bins = np.minimum(np.searchsorted(edges, values[inside], "right") - 1, width - 1)  # the last bin has its right edge, too
+    return np.bincount(places[inside] * width + bins, minlength=len(groups) * width).reshape(-1, width)
+
+
+def _digit_counts(shard: Any, column: Any, by: Any, groups: Any, prefixes: Any, known: int, bits: int) -> Any:
+    """For each rank that is sought, and each group: of the numbers that begin with its `known` bits, how many go on with each digit."""
+    values, places = _rows(shard, column, by, groups)
+    raw = (values.astype("f8") + 0.0).view("u8")
+    ordered = np.where(raw & SIGN, ~raw, raw | SIGN) >> np.uint64(64 - known - bits)  # integers in the order of the doubles
+    heads, cells = ordered >> np.uint64(bits), (places << bits) + (ordered & np.uint64((1 << bits) - 1)).astype("i8")
+    return np.stack([np.bincount(cells[heads == its[places]], minlength=len(groups) << bits) for its in prefixes])
+
+
+# ---- in the caller ----
+
+class _Pool:
+    """The rows of a collection, in groups. Without `by` they are one group."""
+
+    def __init__(self, data: Collection, column: Any, by: Any, options: dict[str, Any]) -> None:
+        if not isinstance(data, Collection) or data.whole or data.is_files:
+            raise UsageError("statistics need a collection of rows: make one by mesh.shard(table), mesh.load(read, files) or mesh.data(name).load(read)")
+        self._data, self._column, self._by, self._holders = data, column, by, None
+        self._options: dict[str, Any] = options | {"packages": [*options.get("packages", ()), "numpy", *["pandas"] * (by is not None)]}
+        self.groups: Any = [None] if by is None else self._reduce(_group_sizes, "sum", by).sort_index().index
+
+    def _reduce(self, function: Callable[..., Any], op: str, *arguments: Any) -> Any:
+        total = self._data.mesh.map_reduce(function, self._data, op, args=arguments, **self._options)
+        if self._holders not in (None, self._data.holders):
+            raise MemberLost(f"the holders changed from {self._holders} to {self._data.holders} between the steps of a statistic: compute it again")
+        self._holders = self._data.holders  # type: ignore[assignment]
+        return total
+
+    def total(self, function: Callable[..., Any], *arguments: Any, op: str = "sum") -> Any:
+        return self._reduce(function, op, self._column, self._by, self.groups, *arguments)
+
+    def labelled(self, rows: Any, columns: Any = None) -> Any:
+        """`rows` has each group's number, or its row of numbers."""
+        if self._by is None:
+            return rows[0] if columns is not None else np.asarray(rows).tolist()[0]
+        pandas, name = importlib.import_module("pandas"), None if callable(self._column) else self._column
+        return pandas.Series(rows, self.groups, name=name) if columns is None else pandas.DataFrame(rows, self.groups, columns)
+
+
+def _exact_sums(limbs: Limbs, size: int) -> tuple[list[int], int]:
+    """Each group's integer, and the power of two that all have as a factor."""
+    lowest = min(limbs, default=0)
+    return builtins.sum((limb.astype(object) << power - lowest for power, limb in limbs.items()), np.zeros(size, object)).tolist(), lowest
+
+
+def _quotient(numerator: int, denominator: int, power: int) -> float:
+    """numerator / denominator * 2**power, rounded once."""
+    try:
+        return (numerator << max(power, 0)) / (denominator << max(-power, 0))
+    except OverflowError:
+        return math.inf if numerator > 0 else -math.inf
+
+
+def _root(numerator: int, denominator: int, power: int) -> float:
+    """The square root of that, rounded once: an inexact root of 64 bits or more is made odd, so it is never taken for a tie."""
+    shift = max(0, 130 + denominator.bit_length() - numerator.bit_length())
+    shift += (shift + power) % 2
+    root = math.isqrt((numerator << shift) // denominator)
+    return _quotient(root | (root * root * denominator != numerator << shift), 1, (power - shift) // 2)
+
+
+def _infinities(moments: dict[str, Any]) -> Any:
+    """The sum of each group's infinite numbers; 0: it has none."""
+    above, below = (moments.get(name, 0 * moments["count"]) > 0 for name in ("above", "below"))
+    return np.select([above & below, above, below], [math.nan, math.inf, -math.inf], 0.0)
+
+
+def _sums(pool: _Pool, divides: bool) -> Any:
+    moments = pool.total(_moments, 1)
+    sums, power = _exact_sums(moments["sums"], len(pool.groups))
+    divisors = moments["count"].tolist() if divides else [1] * len(sums)
+    finite = [_quotient(total, divisor, power) if divisor else math.nan for total, divisor in zip(sums, divisors, strict=True)]
+    return pool.labelled(np.where(_infinities(moments) != 0, _infinities(moments), finite))
+
+
+def _spreads(pool: _Pool, ddof: int, finish: Callable[[int, int, int], float]) -> Any:
+    if not isinstance(ddof, int) or ddof < 0:
+        raise UsageError(f"invalid ddof {ddof!r}: expected 1 for a sample, or 0 for a population")
+    moments = pool.total(_moments, 2)
+    (sums, power), (squares, square_power) = (_exact_sums(moments[name], len(pool.groups)) for name in ("sums", "squares"))
+    lowest = min(2 * power, square_power)
+    found = [finish((n * square << square_power - lowest) - (total * total << 2 * power - lowest), n * (n - ddof), lowest) if n > ddof else math.nan
+             for n, total, square in zip(moments["count"].tolist(), sums, squares, strict=True)]
+    return pool.labelled(np.where(_infinities(moments) != 0, math.nan, found))
+
+
+def _order_statistics(pool: _Pool, ranks: Any) -> Any:
+    """The numbers that have these ranks, from 0 on; `ranks` has a column for each group. Each step finds some more bits of them all."""
+    prefixes, known = np.zeros(ranks.shape, "u8"), 0
+    while known < 64 and ranks.size:
+        bits = min(64 - known, max(DIGIT_BITS_LEAST, (COUNTS_WANTED // ranks.size).bit_length() - 1))
+        counts = pool.total(_digit_counts, prefixes, known, bits).reshape(*ranks.shape, 1 << bits)
+        is_before = counts.cumsum(axis=2) <= ranks[:, :, None]
+        prefixes = prefixes << np.uint64(bits) | np.minimum(is_before.sum(axis=2), (1 << bits) - 1).astype("u8")
+        ranks, known = ranks - (counts * is_before).sum(axis=2), known + bits
+    return np.where(prefixes & SIGN, prefixes ^ SIGN, ~prefixes).view("f8")
+
+
+def _between(low: float, high: float, share: Fraction) -> float:
+    if low == high or not share:
+        return low
+    return low + high if math.isinf(low) or math.isinf(high) else float(Fraction(low) + (Fraction(high) - Fraction(low)) * share)
+
+
+def count(data: Collection, column: Any = None, *, by: Any = None, **options: Any) -> Any:
+    """The number of values that aren't missing."""
+    pool = _Pool(data, column, by, options)
+    return pool.labelled(pool.total(_moments, 0)["count"])
+
+
+def sum(data: Collection, column: Any = None, *, by: Any = None, **options: Any) -> Any:
+    """The sum, as a float."""
+    return _sums(_Pool(data, column, by, options), False)
+
+
+def mean(data: Collection, column: Any = None, *, by: Any = None, **options: Any) -> Any:
+    """The mean of all rows; NaN if there are none."""
+    return _sums(_Pool(data, column, by, options), True)
+
+
+def variance(data: Collection, column: Any = None, *, by: Any = None, ddof: int = 1, **options: Any) -> Any:
+    """The variance of a sample, as in pandas; with `ddof=0` that of a population, as in NumPy."""
+    return _spreads(_Pool(data, column, by, options), ddof, _quotient)
+
+
+def std(data: Collection, column: Any = None, *, by: Any = None, ddof: int = 1, **options: Any) -> Any:
+    """The standard deviation: the square root of the exact variance."""
+    return _spreads(_Pool(data, column, by, options), ddof, _root)
+
+
+def histogram(data: Collection, bins: Any = 10, column: Any = None, *, by: Any = None, range: tuple[float, float] | None = None,
+              **options: Any) -> tuple[Any, Any]:
+    """The counts and the bins' edges, as `numpy.histogram` gives them. `bins` has the edges, or is a number of equal bins over `range`, which is by
+    default that of all values. With `by`, the counts are a DataFrame with a row for each group."""
+    if isinstance(bins, str):
+        raise UsageError(f"invalid bins {bins!r}: expected their number, or their edges")
+    pool = _Pool(data, column, by, options)
+    if range is None and np.ndim(bins) == 0 and (ends := pool.total(_extremes, op="max")):
+        range = 0 - ends["negated least"], ends["largest"]
+    try:
+        edges = np.histogram_bin_edges(np.empty(0), bins, range)
+    except (TypeError, ValueError) as error:
+        raise UsageError(f"invalid bins or range: {error}") from None
+    if len(edges) < 2:
+        raise UsageError("invalid bins: expected two edges or more")
+    return pool.labelled(pool.total(_bin_counts, edges), np.arange(len(edges) - 1)), edges
+
+
+def quantile(data: Collection, q: Any = 0.5, column: Any = None, *, by: Any = None, **options: Any) -> Any:
+    """The exact quantile, or an array of those for a list `q`; with `by`, a DataFrame with a column for each. Between two values it is linear, as in
+    pandas and NumPy. It takes 7 to 17 steps, and no row travels. Integers count as doubles."""
+    shares = np.ravel(q).tolist()
+    if not all(isinstance(share, int | float) and 0 <= share <= 1 for share in shares):
+        raise UsageError(f"invalid quantile {q!r}: expected numbers from 0 to 1")
+    pool = _Pool(data, column, by, options)
+    counts = pool.total(_moments, 0)["count"].tolist()
+    positions = [Fraction(str(share)) * max(n - 1, 0) for share in shares for n in counts]  # 0.1 means a tenth
+    ranks = np.array([list(map(rounded, positions)) for rounded in (math.floor, math.ceil)], "i8").reshape(2 * len(shares), len(counts))
+    lows, highs = _order_statistics(pool, ranks).reshape(2, len(positions)).tolist()
+    found = [_between(low, high, at % 1) if n else math.nan for low, high, at, n in zip(lows, highs, positions, counts * len(shares), strict=True)]
+    rows = np.array(found).reshape(len(shares), len(counts)).T
+    return pool.labelled(rows, shares) if np.ndim(q) else pool.labelled(rows[:, 0])
