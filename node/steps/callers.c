@@ -453,7 +453,7 @@ static void explain_failure(struct caller *c, uint64_t call, const struct steps_
     if (!text_is_plain(why, strlen(why))) snprintf(why, sizeof why, "gave an invalid reason");
     const bool named = !sodium_is_zero(e->member.bytes, sizeof e->member.bytes);
     if (named) member_name(c->all->parts->protocol->peer, &e->member, member);
-    if (e->outcome == STEPS_FULL && strcmp(why, LOANS_NO_FILES) == 0)
+    if (e->outcome == STEPS_FULL && refusal_of(why) == REFUSAL_NO_FILES)
         fail(c, call, MYCEL_LIMIT,
              "%s %s, and each shard takes one; put several items into each shard, or raise its 'ulimit -Hn'", member,
              why);

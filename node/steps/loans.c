@@ -230,7 +230,7 @@ struct resident *resident_new(struct loan *l, uint64_t bytes, uint32_t shard, bo
 
 const char *resident_lack(const struct stepping *all)
 {
-    return has_file_to_spare(all) ? "has no memory for a shard" : LOANS_NO_FILES;
+    return has_file_to_spare(all) ? "has no memory for a shard" : refusal_words(REFUSAL_NO_FILES);
 }
 
 bool resident_make_file(struct resident *r)

@@ -136,7 +136,6 @@ struct resident *loan_shard(const struct loan *l, uint32_t collection, uint32_t 
 void loan_drop(struct loan *l, uint32_t collection, struct steps_range range);
 // A shard without a file yet, with one user. NULL: no room. `exempt`: it needn't fit into the lent memory.
 struct resident *resident_new(struct loan *l, uint64_t bytes, uint32_t shard, bool exempt);
-#define LOANS_NO_FILES "has too few open files"
 const char *resident_lack(const struct stepping *all);  // why there was no room, after this peer's name
 bool resident_make_file(struct resident *r);            // an empty one, whose pages will lie on its node
 bool resident_seal(struct resident *r);

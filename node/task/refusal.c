@@ -10,6 +10,7 @@ static const char *const words[REFUSALS] = {
     [REFUSAL_LENDS_TO_OTHERS] = "lends itself to others",
     [REFUSAL_OFFER_CHANGED] = "has changed its files since it offered them",
     [REFUSAL_OFFER_CLOSED] = "can't open its files since its restart, and must offer them again",
+    [REFUSAL_NO_FILES] = "has too few open files",
     [REFUSAL_SILENT] = "doesn't answer",
     [REFUSAL_CANT_FETCH] = "can't fetch",
     [REFUSAL_TOO_OLD] = "has no 'mycel:",

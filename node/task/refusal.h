@@ -10,6 +10,7 @@ enum task_refusal {
     REFUSAL_LENDS_TO_OTHERS,
     REFUSAL_OFFER_CHANGED,
     REFUSAL_OFFER_CLOSED,
+    REFUSAL_NO_FILES,
     // ---- details may follow their words ----
     REFUSAL_SILENT,
     REFUSAL_CANT_FETCH,
