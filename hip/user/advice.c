@@ -16,9 +16,7 @@ static const char other_types[] = "cudaTextureObject_t hipTextureObject_t cudaSu
 static const struct {
     const char *names, *advice;
 } refusals[] = {
-    {small_floats, "use float; pass 16-bit data as uint16_t, and convert its bits"},
-    {"*2half* *2bfloat16* __bfloat16* __low2* __high2* __halves2* __h[a-z]* h2[a-z]* hexp hlog hsqrt hrsqrt",
-     "use float; pass 16-bit data as uint16_t, and convert its bits"},
+    {"__nv_fp8* __hip_fp8* rocblas_half", "use half or float"},
     {"__activemask coalesced_threads coalesced_group binary_partition labeled_partition",
      TOGETHER "name them by a condition: __ballot_sync(~0u, condition)"},
     {"__smid __nanosleep wall_clock64 __clock* clock_t", "the time and place of a thread differ between devices"},
@@ -26,14 +24,13 @@ static const struct {
     {"__match_a* match_any match_all __reduce_*_sync", "write it with __shfl_sync and __ballot_sync"},
     {"tex[123]D* texCubemap* texture surf[123]D* surface *TextureObject_t *SurfaceObject_t",
      "pass the image as a pointer, and index it"},
-    {"curand* hiprand* rocrand*", "use mycel_random(seed, index)"},
-    {"cub hipcub rocprim thrust",
-     "a kernel has no library: use shuffles, shared memory, or cooperative_groups::reduce"},
+    {"rocrand*", "use hiprand, or mycel_random(seed, index)"},
+    {"rocprim thrust", "use CUB's sums and scans, shuffles, or cooperative_groups::reduce"},
     {"nvcuda wmma rocwmma __builtin_amdgcn_mfma* __builtin_amdgcn_wmma*",
      "matrix units round differently on each device: write the loops with fmaf"},
     {"__builtin_amdgcn_* __nvvm_* __ockl_* __ocml_*", "it exists on one kind of device only: write it in C++"},
     {"cuda memcpy_async __pipeline_*", "copy by assignments, wait by __syncthreads(), and use atomicAdd and its like"},
-    {"*Complex cuC[a-z]* hipC[a-z]* complex", "use float2 or double2, and write the arithmetic"},
+    {"complex", "use cuComplex.h or hip/hip_complex.h"},
     {"__*_r[zud]", "floats are rounded to the nearest: use the form with _rn"},
     {"__v[a-z]*[24] __dp2a*", "write it for each byte or half of the word"},
     {"lgamma* tgamma* erfinv* erfcinv* erfcx* normcdfinv* [jy][01n] [jy][01n]f cyl_bessel* norm[34]d* rnorm* rhypot*",
@@ -41,6 +38,11 @@ static const struct {
     {"free fprintf puts exit", "a kernel has no heap, no files and no output but its arguments"},
     {"cuda[A-Z]* hip[A-Z]*", "it belongs to the host's runtime; launch one kernel after the other from Python or C"},
 };
+
+// These come with their headers in a file that compiles whole, but the cutter doesn't know them.
+static const char whole_names[] =
+    "half half2 __half* *bfloat16* *2half* __low2* __high2* __halves2* __h[a-z]* h2[a-z]* hexp "
+    "hlog hsqrt hrsqrt curand* hiprand* cub hipcub *Complex cuC[a-z]* hipC[a-z]*";
 
 // Errors of Clang whose first quote is a name that it doesn't know.
 static const char *const unknown_name_errors[] = {"use of undeclared identifier '",
@@ -88,6 +90,10 @@ static bool write_message(FILE *to, const char *message, const struct advice_fac
         fprintf(to, "%s is a variable of the host: make it const, or an argument", name);
     else if (advice)
         fprintf(to, "%s isn't offered: %s", name, advice);
+    else if (is_unknown && fits(name, whole_names))
+        fprintf(to, "%s needs its header, in a file that compiles whole, and this one doesn't: %s%.*s", name,
+                *missing ? "it lacks " : "", (int)strcspn(*missing ? missing : facts->whole, "\n"),
+                *missing ? missing : facts->whole);
     else if (is_unknown && strstr(message, "in namespace 'std'"))
         fprintf(to, "std::%s isn't offered: of the standard library, kernels have math, limits and type traits", name);
     else if (strstr(message, "'mycel_chosen'"))

@@ -181,7 +181,10 @@ static enum core_err bind_saved(struct kernel_launch *l, const struct kernel_sig
     const struct kernel_record r = kernel_record_of(s, argument);
     const char *colon = strrchr(text, ':');
     const size_t size = colon ? (size_t)(colon - text) : 0;
-    const enum kernel_type named = colon ? type_named(text, size) : p->type;
+    const enum kernel_type named = !colon ? p->type
+                                   : kernel_record_is_half(&r) && strncmp(text, "f16:", 4) == 0
+                                       ? KERNEL_U16
+                                       : type_named(text, size);
     const bool described = r.count && strchr("['", *text), is_void = p->type == KERNEL_OTHER && !r.size;
     const bool counts_structs =
         r.size && (!colon || described || (strlen(r.name) == size && !memcmp(r.name, text, size)));
@@ -300,6 +303,7 @@ static enum core_err check_numbers(const struct kernel_argument *a, const struct
     const char given[] = {n->type, (char)('0' + n->width), 0};
     const struct kernel_type_facts *type = &kernel_types[r->count ? r->fields->type : a->type];
     bool fits = !type->size || strcmp(type->numpy, given) == 0;
+    if (kernel_record_is_half(r) && strcmp(given, "f2") == 0) return CORE_ERR_OK;
     // An array of numbers may fill a struct that has such members, and bytes any.
     for (const struct kernel_field *f = r->fields; f < r->fields + r->count; f++)
         fits |= f->loose || strcmp(kernel_types[f->type].numpy, given) == 0 || strcmp(given, "u1") == 0;
@@ -353,6 +357,7 @@ static enum core_err shape_inout(struct kernel_argument *a, const struct kernel_
     const char given[] = {n->type, (char)('0' + n->width), 0};
     enum kernel_type plain = n->type ? KERNEL_I8 : KERNEL_U8;
     while (n->type && plain < KERNEL_BOOL && strcmp(kernel_types[plain].numpy, given) != 0) plain++;
+    if (kernel_record_is_half(r) && strcmp(given, "f2") == 0) plain = KERNEL_U16;
     if (r->size && take_struct(a, r, why)) return CORE_ERR_USAGE;
     if (a->type == KERNEL_OTHER && !r->size) a->type = plain, a->adapted = true;  // void *
     const bool is_npy = n->width > 0;

@@ -88,14 +88,14 @@ static const struct {
     [KERNEL_AMD] = {"amd", "amdgcn-amd-amdhsa", "-Xclang -mlink-builtin-bitcode -Xclang @amd"},
 };
 
-// Clang links only bitcode.
+// Clang links only bitcode. Its functions are inlined here, before any is optimised: otherwise the structs that they
+// pass may stay whole values, which the vectoriser doesn't know.
 enum core_err compilation_place_module(struct compilation *c, enum kernel_vendor vendor)
 {
     struct slice text = {0}, bitcode = {0};
     char flags[FLAGS_SIZE];
     if (!c->module.data || c->placed >> vendor & 1) return CORE_ERR_OK;
-    snprintf(flags, sizeof flags, "-x ir --target=%s -nogpulib -w -Xclang -disable-llvm-passes -c -emit-llvm",
-             module_forms[vendor].target);
+    snprintf(flags, sizeof flags, "-x ir --target=%s -nogpulib -w -O0 -c -emit-llvm", module_forms[vendor].target);
     enum core_err err = module_place(c->module, vendor, c->request->shared, &text);
     if (!err)
         err =

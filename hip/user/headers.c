@@ -21,6 +21,12 @@
     __has_include("hip/user/device/api.inc") && \
     __has_include("hip/user/device/api_cuda.inc") && \
     __has_include("hip/user/device/api_hip.inc") && \
+    __has_include("hip/user/device/floats.inc") && \
+    __has_include("hip/user/device/sdk.inc") && \
+    __has_include("hip/user/device/half.inc") && \
+    __has_include("hip/user/device/complex.inc") && \
+    __has_include("hip/user/device/collectives.inc") && \
+    __has_include("hip/user/device/random.inc") && \
     __has_include("hip/user/host_calls.h") && \
     __has_include("hip/polynomial.h")
 #define EMBED(name, file)                                                                                           \
@@ -46,6 +52,12 @@ EMBED(kernel_text_link, "hip/user/device/link.inc");
 EMBED(kernel_text_api, "hip/user/device/api.inc");
 EMBED(kernel_text_api_cuda, "hip/user/device/api_cuda.inc");
 EMBED(kernel_text_api_hip, "hip/user/device/api_hip.inc");
+EMBED(kernel_text_floats, "hip/user/device/floats.inc");
+EMBED(kernel_text_sdk, "hip/user/device/sdk.inc");
+EMBED(kernel_text_half, "hip/user/device/half.inc");
+EMBED(kernel_text_complex, "hip/user/device/complex.inc");
+EMBED(kernel_text_collectives, "hip/user/device/collectives.inc");
+EMBED(kernel_text_random, "hip/user/device/random.inc");
 EMBED(kernel_text_host_calls, "hip/user/host_calls.h");
 EMBED(kernel_text_polynomial, "hip/polynomial.h");
 
@@ -63,6 +75,18 @@ static const char whole_cuda[] = "#pragma once\n#include <mycel_api_cuda.h>\n"
                                  "#ifndef MYCEL_PROGRAM\n#undef __HIPCC__\n#define __CUDACC__ 1\n#endif\n";
 static const char whole_hip[] = "#include <mycel_api_hip.h>\n#define MYCEL_INCLUDES_HIP\n"
                                 "#ifndef MYCEL_PROGRAM\n#define __HIPCC__ 1\n#endif\n";
+static const char small_floats[] = "#include <mycel_half.h>\n", complex_numbers[] = "#include <mycel_complex.h>\n";
+static const char random_numbers[] = "#include <mycel_random.h>\n", collectives[] = "#include <mycel_collectives.h>\n";
+// OpenMP in the host's code, with a team of one thread.
+static const char one_thread[] = "#pragma once\n#include <time.h>\n"
+                                 "static inline int omp_get_thread_num(void) { return 0; }\n"
+                                 "static inline int omp_get_num_threads(void) { return 1; }\n"
+                                 "static inline int omp_get_max_threads(void) { return 1; }\n"
+                                 "static inline int omp_get_num_procs(void) { return 1; }\n"
+                                 "static inline void omp_set_num_threads(int most) { (void)most; }\n"
+                                 "static inline double omp_get_wtime(void) {\n"
+                                 "    struct timespec now;\n    clock_gettime(CLOCK_MONOTONIC, &now);\n    return "
+                                 "now.tv_sec + 1e-9 * now.tv_nsec;\n}\n";
 
 const struct kernel_header kernel_headers[] = {
     {"", "mycel_runtime.h", kernel_text_runtime},
@@ -83,6 +107,12 @@ const struct kernel_header kernel_headers[] = {
     {"", "mycel_api.h", kernel_text_api},
     {"", "mycel_api_cuda.h", kernel_text_api_cuda},
     {"", "mycel_api_hip.h", kernel_text_api_hip},
+    {"", "mycel_floats.h", kernel_text_floats},
+    {"", "mycel_sdk.h", kernel_text_sdk},
+    {"", "mycel_half.h", kernel_text_half},
+    {"", "mycel_complex.h", kernel_text_complex},
+    {"", "mycel_collectives.h", kernel_text_collectives},
+    {"", "mycel_random.h", kernel_text_random},
     {"", "mycel_host_calls.h", kernel_text_host_calls},
     {"stubs/", "cuda.h", cuda},
     {"stubs/", "cuda_runtime.h", cuda},
@@ -120,5 +150,30 @@ const struct kernel_header kernel_headers[] = {
     {"sdk/", "hip/hip_runtime_api.h", "#include <mycel_api_hip.h>\n"},
     {"sdk/", "hip/hip_vector_types.h", whole_hip},
     {"sdk/", "hip/hip_cooperative_groups.h", ""},
+    {"sdk/", "cuda_fp16.h", small_floats},
+    {"sdk/", "cuda_bf16.h", small_floats},
+    {"sdk/", "hip/hip_fp16.h", small_floats},
+    {"sdk/", "hip/hip_bf16.h", small_floats},
+    {"sdk/", "hip/hip_bfloat16.h", small_floats},
+    {"sdk/", "cuComplex.h", complex_numbers},
+    {"sdk/", "hip/hip_complex.h", complex_numbers},
+    {"sdk/", "curand_kernel.h", random_numbers},
+    {"sdk/", "hiprand_kernel.h", random_numbers},
+    {"sdk/", "hiprand/hiprand_kernel.h", random_numbers},
+    {"sdk/", "cub/cub.cuh", collectives},
+    {"sdk/", "cub/block/block_reduce.cuh", collectives},
+    {"sdk/", "cub/block/block_scan.cuh", collectives},
+    {"sdk/", "cub/block/block_load.cuh", collectives},
+    {"sdk/", "cub/block/block_store.cuh", collectives},
+    {"sdk/", "cub/warp/warp_reduce.cuh", collectives},
+    {"sdk/", "cub/warp/warp_scan.cuh", collectives},
+    {"sdk/", "hipcub/hipcub.hpp", collectives},
+    {"sdk/", "hipcub/block/block_reduce.hpp", collectives},
+    {"sdk/", "hipcub/block/block_scan.hpp", collectives},
+    {"sdk/", "hipcub/block/block_load.hpp", collectives},
+    {"sdk/", "hipcub/block/block_store.hpp", collectives},
+    {"sdk/", "hipcub/warp/warp_reduce.hpp", collectives},
+    {"sdk/", "hipcub/warp/warp_scan.hpp", collectives},
+    {"serial/", "omp.h", one_thread},
     {NULL, NULL, NULL},
 };

@@ -254,14 +254,15 @@ static void write_function(struct extraction *x, uint32_t first)
         body[k - first] = *hints ? ir_format(m, "%s%s", line, hints) : line;
     }
     // A kernel copies each struct that it gets. If it is optimised before it is inlined, and knows that the original
-    // stays as it is, then a copy that is only read goes away.
-    const char *head = rename_globals(x, function_head(m, m->lines[first])), *inlined = "alwaysinline ";
-    for (const char *at; first == x->kernel->line && (at = strstr(head, " byref(")); inlined = "") {
+    // stays as it is, then a copy that is only read goes away. It must also be a function when it gets marks (marks.h).
+    const char *head = rename_globals(x, function_head(m, m->lines[first]));
+    for (const char *at; first == x->kernel->line && (at = strstr(head, " byref("));) {
         const char *rest = at + strlen(" byref(");
         const uint64_t size = ir_size(m, ir_word(m, &rest));
         head = ir_format(m, "%.*s noalias readonly dereferenceable(%" PRIu64 "%s", (int)(at - head), head, size, rest);
     }
-    fprintf(x->to, "define internal %s %sconvergent nounwind {\n", head, inlined);
+    fprintf(x->to, "define internal %s %sconvergent nounwind {\n", head,
+            first == x->kernel->line ? "" : "alwaysinline ");
     // Behind the allocas, which the inliner only takes as fixed at the top of the function.
     for (uint32_t k = 1; k < end - first; k++) {
         if (!body[k]) continue;

@@ -185,3 +185,8 @@ void kernel_record_describe(FILE *to, const struct kernel_record *r)
     if (r->size > end) fprintf(to, "('', '|V%u')", r->size - end);
     fputc(']', to);
 }
+
+bool kernel_record_is_half(const struct kernel_record *r)
+{
+    return r->count && (strcmp(r->name, "__half") == 0 || strcmp(r->name, "__half2") == 0);
+}

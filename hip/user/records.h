@@ -26,5 +26,6 @@ uint32_t kernel_record_granule(const struct kernel_record *r);
 // `text` may go on behind that. Returns the description's length; 0: they differ, with `why`.
 size_t kernel_record_compare(const struct kernel_record *r, const char *text, char why[KERNEL_WHY_SIZE]);
 void kernel_record_describe(FILE *to, const struct kernel_record *r);  // in that form
+bool kernel_record_is_half(const struct kernel_record *r);             // or a pair of them; their bits count as u16
 
 #endif

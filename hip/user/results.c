@@ -315,7 +315,9 @@ enum core_err kernel_out_head(const struct kernel_launch *l, const struct kernel
     FILE *to = open_memstream(&text, &size);
     if (!to) return CORE_ERR_NO_MEMORY;
     fwrite("\x93NUMPY\1\0\0\0{'descr': ", 1, NPY_START + strlen("{'descr': "), to);
-    if (!a->as_records)
+    if (kernel_record_is_half(&r) && (a->as_records ? !description && r.size == 2 : a->type == KERNEL_U16))
+        fputs("'<f2'", to);
+    else if (!a->as_records)
         fprintf(to, "'<%s'", kernel_types[a->type].numpy);
     else if (description)
         fputs(description, to);

@@ -1,11 +1,12 @@
 // Math functions that are built on those of math.inc, so all devices give the same bits. Floats go through doubles,
-// unless a second expression is given.
+// unless a second expression is given, or floats.inc is chosen.
 
 #define MYCEL_MORE(name, single)                                \
     MYCEL_SPARE float name##f(float x) { return single; }       \
     MYCEL_SPARE_MATH float name(float x) { return single; }     \
     template <class T> MYCEL_INLINE double name(T x) { return mycel_##name(x); }
 #define MYCEL_WIDENED(name) MYCEL_MORE(name, mycel_##name(x))
+#define MYCEL_EITHER(name)  MYCEL_MORE(name, mycel_float_math ? mycel_##name##f(x) : (float)mycel_##name(x))
 #define MYCEL_WIDENED_TWO(name)                                                  \
     MYCEL_SPARE float name##f(float x, float y) { return mycel_##name(x, y); }   \
     MYCEL_SPARE_MATH float name(float x, float y) { return mycel_##name(x, y); } \
@@ -64,12 +65,12 @@ MYCEL_INLINE double mycel_hypot(double x, double y)
     return isinf(x) || isinf(y) ? INFINITY : sqrt(fma(large, large, small * small)) / scale;
 }
 
-MYCEL_WIDENED(exp2)
-MYCEL_WIDENED(exp10)
-MYCEL_WIDENED(expm1)
-MYCEL_MORE(log2, mycel_log(x) * M_LOG2E)
-MYCEL_MORE(log10, mycel_log(x) * M_LOG10E)
-MYCEL_WIDENED(log1p)
+MYCEL_EITHER(exp2)
+MYCEL_EITHER(exp10)
+MYCEL_EITHER(expm1)
+MYCEL_MORE(log2, mycel_float_math ? mycel_log2f(x) : (float)(mycel_log(x) * M_LOG2E))
+MYCEL_MORE(log10, mycel_float_math ? mycel_log10f(x) : (float)(mycel_log(x) * M_LOG10E))
+MYCEL_EITHER(log1p)
 MYCEL_MORE(rsqrt, 1 / sqrtf(x))
 MYCEL_WIDENED(cbrt)
 MYCEL_WIDENED(rcbrt)
@@ -112,8 +113,8 @@ MYCEL_INLINE double mycel_atanh(double x)
     return size > 1 ? NAN : copysign(0.5 * mycel_log1p(2 * size / (1 - size)), x);
 }
 
-MYCEL_WIDENED(sinh)
-MYCEL_WIDENED(cosh)
+MYCEL_EITHER(sinh)
+MYCEL_EITHER(cosh)
 MYCEL_WIDENED(asinh)
 MYCEL_WIDENED(acosh)
 MYCEL_WIDENED(atanh)
@@ -133,13 +134,13 @@ MYCEL_INLINE double mycel_sinpi(double x, int more = 0)
 }
 MYCEL_INLINE double mycel_cospi(double x) { return mycel_sinpi(x, 1); }
 
-MYCEL_WIDENED(atan)
-MYCEL_WIDENED(asin)
-MYCEL_WIDENED(acos)
+MYCEL_EITHER(atan)
+MYCEL_EITHER(asin)
+MYCEL_EITHER(acos)
 MYCEL_WIDENED(sinpi)
 MYCEL_WIDENED(cospi)
 #define MYCEL_BOTH(name, T, sine, cosine) \
-    MYCEL_SPARE void name(T x, T *s, T *c) { *s = mycel_##sine(x), *c = mycel_##cosine(x); }
+    MYCEL_SPARE void name(T x, T *s, T *c) { *s = sine(x), *c = cosine(x); }
 MYCEL_BOTH(sincos, double, sin, cos)
 MYCEL_BOTH(sincos, float, sin, cos)
 MYCEL_BOTH(sincosf, float, sin, cos)
@@ -188,7 +189,7 @@ MYCEL_INLINE double mycel_erfc(double x, double factor = 1)
 }
 MYCEL_INLINE double mycel_normcdf(double x) { return 0.5 * mycel_erfc(-x, 0.5); }
 
-MYCEL_WIDENED(erf)
+MYCEL_EITHER(erf)
 MYCEL_WIDENED(erfc)
 MYCEL_WIDENED(normcdf)
 

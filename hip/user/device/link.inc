@@ -154,6 +154,7 @@ MYCEL_APART void mycel_print(uint64_t *buffer, const char *format, const uint64_
 MYCEL_LINK void mycel_link_print(void *buffer, const char *format, const uint64_t *values, unsigned count,
                                  unsigned strings)
 {
-    mycel_print((uint64_t *)buffer, format, values, count, strings, (uint64_t)mycel_block_rank() << 32 | mycel_thread());
+    const uint64_t place = (uint64_t)mycel_block_rank() << 32 | mycel_thread();
+    mycel_print((uint64_t *)buffer, format, values, count, strings, place);
 }
 #endif

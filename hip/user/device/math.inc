@@ -196,11 +196,13 @@ MYCEL_INLINE double mycel_atan2(double y, double x)
     return x != x || y != y ? NAN : copysign(fma(eighths, 0x1.921fb54442d18p-1, rest), y);
 }
 
+#include "mycel_floats.h"
+
 MYCEL_ONE(exp, polynomial_exp(x))
 MYCEL_ONE(log, mycel_log_limits(x, polynomial_log(x)))
-MYCEL_ONE(sin, mycel_sin(x))
-MYCEL_ONE(cos, mycel_cos(x))
-MYCEL_ONE(tan, mycel_tan(x))
-MYCEL_ONE(tanh, mycel_tanh(x))
-MYCEL_TWO(atan2, mycel_atan2(x, y))
-MYCEL_TWO(pow, mycel_pow(x, y))
+MYCEL_ONE(sin, mycel_float_math ? mycel_sinf(x) : (float)mycel_sin(x))
+MYCEL_ONE(cos, mycel_float_math ? mycel_cosf(x) : (float)mycel_cos(x))
+MYCEL_ONE(tan, mycel_float_math ? mycel_tanf(x) : (float)mycel_tan(x))
+MYCEL_ONE(tanh, mycel_float_math ? mycel_tanhf(x) : (float)mycel_tanh(x))
+MYCEL_TWO(atan2, mycel_float_math ? mycel_atan2f(x, y) : (float)mycel_atan2(x, y))
+MYCEL_TWO(pow, mycel_float_math ? mycel_powf(x, y) : (float)mycel_pow(x, y))

@@ -23,6 +23,8 @@ static inline int use_own_zig(void **state)
     return failed;
 }
 
+static const char *built_macro;  // for all builds; or NULL
+
 struct built {
     struct kernel_request request;
     struct kernel_bundle bundle;
@@ -33,6 +35,8 @@ static inline enum core_err try_build(struct built *b, const char *source, uint3
 {
     b->request = (struct kernel_request){.source = {(const uint8_t *)source, strlen(source)},
                                          .file = "k.hip",
+                                         .defines = {built_macro},
+                                         .define_count = built_macro != NULL,
                                          .block_x = x,
                                          .block_y = y,
                                          .targets = targets,
