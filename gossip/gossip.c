@@ -464,9 +464,11 @@ void gossip_line_set(struct gossip *g, uint32_t class, uint64_t now_ms, struct o
     gossip_self_renew(g, now_ms, out);
 }
 
-enum core_err gossip_certificate_set(struct gossip *g, struct slice certificate, uint64_t now_ms, struct outbox *out)
+enum core_err gossip_certificate_set(struct gossip *g, struct slice name, struct slice certificate, uint64_t now_ms,
+                                     struct outbox *out)
 {
-    if (certificate.size > GOSSIP_CERTIFICATE_MAX) return CORE_ERR_TOO_LARGE;
+    if (name.size > GOSSIP_NAME_MAX || certificate.size > GOSSIP_CERTIFICATE_MAX) return CORE_ERR_TOO_LARGE;
+    g->self.name = keep(g->name, name);
     g->self.certificate = keep(g->certificate, certificate);
     gossip_self_renew(g, now_ms, out);
     return CORE_ERR_OK;

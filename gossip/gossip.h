@@ -217,8 +217,8 @@ void gossip_stopped_set(struct gossip *g, bool stopped, uint64_t now_ms, struct 
 // announced.
 void gossip_line_set(struct gossip *g, uint32_t class, uint64_t now_ms, struct outbox *out);
 // As gossip_addresses_set, for a new certificate of the same key and name.
-CORE_MUST_USE enum core_err gossip_certificate_set(struct gossip *g, struct slice certificate, uint64_t now_ms,
-                                                   struct outbox *out);
+CORE_MUST_USE enum core_err gossip_certificate_set(struct gossip *g, struct slice name, struct slice certificate,
+                                                   uint64_t now_ms, struct outbox *out);
 // Forgets members whose certificates no longer verify (after a revocation) and hangs up on them.
 void gossip_recheck(struct gossip *g, uint64_t now_ms, struct outbox *out);
 // Takes members that are dead or have left off the table, until they return (gossip/forget.h); skips all others. If

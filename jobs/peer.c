@@ -541,9 +541,10 @@ void peer_hidden_set(struct peer *p, bool hidden, uint64_t now_ms, struct outbox
     peer_step_finish(p, now_ms, out);
 }
 
-enum core_err peer_certificate_set(struct peer *p, struct slice certificate, uint64_t now_ms, struct outbox *out)
+enum core_err peer_certificate_set(struct peer *p, struct slice name, struct slice certificate, uint64_t now_ms,
+                                   struct outbox *out)
 {
-    enum core_err err = gossip_certificate_set(p->gossip, certificate, now_ms, peer_step_begin(p, now_ms));
+    enum core_err err = gossip_certificate_set(p->gossip, name, certificate, now_ms, peer_step_begin(p, now_ms));
     peer_step_finish(p, now_ms, out);
     return err;
 }

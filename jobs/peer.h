@@ -181,8 +181,8 @@ bool peer_recalls(const struct peer *p);
 // As gossip_addresses_set, gossip_certificate_set, gossip_recheck, gossip_cast (for topics of other modules).
 CORE_MUST_USE enum core_err peer_addresses_set(struct peer *p, struct slice addresses, uint64_t now_ms,
                                                struct outbox *out);
-CORE_MUST_USE enum core_err peer_certificate_set(struct peer *p, struct slice certificate, uint64_t now_ms,
-                                                 struct outbox *out);
+CORE_MUST_USE enum core_err peer_certificate_set(struct peer *p, struct slice name, struct slice certificate,
+                                                 uint64_t now_ms, struct outbox *out);
 void peer_recheck(struct peer *p, uint64_t now_ms, struct outbox *out);
 // As gossip_forget, for at most PEER_FORGET_MAX members.
 enum { PEER_FORGET_MAX = 100 };

@@ -1,5 +1,7 @@
 #include "node/own_certificate.h"
 
+#include <string.h>
+
 #include "core/check.h"
 #include "node/home/self.h"
 #include "node/net/network.h"
@@ -15,7 +17,8 @@ bool own_certificate_take(const struct work_parts *p, struct slice certificate)
         return false;
     }
     links_set_certificate(p->network->links, certificate);
-    err = peer_certificate_set(p->protocol->peer, certificate, p->rt->now_ms, &p->protocol->out);
+    const struct slice name = {(const uint8_t *)p->self->own.name, strlen(p->self->own.name)};
+    err = peer_certificate_set(p->protocol->peer, name, certificate, p->rt->now_ms, &p->protocol->out);
     check(!err);  // it was verified, so it fits
     protocol_perform(p->protocol);
     return true;

@@ -6,7 +6,8 @@
 
 struct work_parts;
 
-// Stores a verified certificate for this peer's key and name, and advertises it at once. False: the disk refused it.
+// Stores a verified certificate for this peer's key, and advertises it at once with its name.
+// False: the disk refused it.
 bool own_certificate_take(const struct work_parts *p, struct slice certificate);
 
 #endif

@@ -114,7 +114,7 @@ void council_heirs_hear(struct council_part *c, enum cast_topic topic, struct sl
 
 // ---- once a second ----
 
-// This heir replaces the founder now.
+// This heir replaces the founder now. If it was renamed, the paper gives it its earlier name again.
 static void inherit(struct council_part *c)
 {
     const struct self *self = c->self;
@@ -122,7 +122,7 @@ static void inherit(struct council_part *c)
     struct certificate own;
     if (!paper.size || self->own.roles & ROLE_SPONSOR || revocations_took_role(&self->revoked, &self->key.id) ||
         certificate_verify(paper, &self->charter, &self->revoked, node_wall_s(), &own) ||
-        strcmp(own.name, self->own.name))
+        !id_equal(&own.key, &self->key.id))
         return;
     if (own_certificate_take(c->parts, paper)) event_emit(&c->rt->events, "node.heir", EV_ID("of", &own.issuer));
 }

@@ -148,10 +148,18 @@ static const char *text_of(const json_t *row, const char *key)
     return text ? text : "";
 }
 
+// Work that takes turns with other work keeps its place.
+static bool has_begun(const json_t *row)
+{
+    const bool was_running =
+        strcmp(text_of(row, "state"), "waiting") == 0 && json_integer_value(json_object_get(row, "done"));
+    return was_running || strcmp(text_of(row, "state"), "running") == 0;
+}
+
 static int by_state_and_age(const void *a, const void *b)
 {
     const json_t *x = *(json_t *const *)a, *y = *(json_t *const *)b;
-    const int rests = (strcmp(text_of(x, "state"), "running") != 0) - (strcmp(text_of(y, "state"), "running") != 0);
+    const int rests = has_begun(y) - has_begun(x);
     const int younger = strcmp(text_of(x, "created"), text_of(y, "created"));
     return rests ? rests : younger ? younger : strcmp(text_of(x, "id"), text_of(y, "id"));
 }

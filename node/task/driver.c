@@ -35,7 +35,7 @@ static void cancel(void *own, struct session *s) { verb_task_cancel(own, s); }
 static void taken(void *own, struct session *s) { verb_task_taken(own, s); }
 static void drain(void *own, struct session *s) { session_end(s, 0, json_pack("{s:i}", "parts", tasks_drain(own))); }
 static void worker_open(void *own, struct session *s) { verb_worker_open(own, s); }
-static void calls_queued(void *own, struct session *s) { verb_calls_queued(own, s); }
+static void calls_left(void *own, struct session *s) { verb_calls_left(own, s); }
 static void film_frame(void *own, struct session *s) { verb_film_frame(*((struct tasks *)own)->http, s); }
 
 static void start(void *own) { tasks_open(own); }
@@ -100,7 +100,7 @@ static const struct driver_verb verbs[] = {
     {"task_taken", taken},
     {"task_drain", drain},
     {"worker_open", worker_open},
-    {"calls_queued", calls_queued},
+    {"calls_left", calls_left},
     {"film_frame", film_frame},
     {0},
 };

@@ -297,7 +297,8 @@ bool task_lacks_workers(const struct tasks *all, const struct job *job, struct t
         snprintf(remedy, WAIT_SIZE, "lend it by 'mycel lend tasks --lend-folder DIR[:rw] --lend-network'");
     } else if (wants) {
         who_lends_too_little(all, job, "no peer lends enough for a part", cause);
-        snprintf(remedy, WAIT_SIZE, "ask for less, or lend more by 'mycel lend tasks --lend-share PERCENT'");
+        snprintf(remedy, WAIT_SIZE, "ask for less, or lend more by 'mycel lend tasks %s'",
+                 status.spec->gpu ? "--lend-gpu" : "--lend-share PERCENT");
     } else if (one.why && one.why[0]) {
         snprintf(wait->peer, sizeof wait->peer, "%s", member_name(all->protocol->peer, &one.id, name));
         snprintf(cause, WAIT_SIZE, "%s", one.why);

@@ -474,6 +474,7 @@ class Pool:
                 del self._jobs[job]
         self._review_workers(now)
         self._parts.review(now)
+        self._recruiter.tell_unfinished(self._jobs, self.workers.values(), now)
         self._dispatch()
         wanted: dict[Needs | Job, list[Job]] = {}  # jobs that the same workers can serve
         for job in list(self._jobs):

@@ -1,11 +1,13 @@
 """Recruiting of warm workers: which members are asked for one, and the packages that they start with. The pool's thread; whatever waits for the
 peer or the disk is an errand, which another thread runs."""
+import collections
 import dataclasses
+import functools
 import hashlib
 import os
 import socket
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
 from mycel import _interpreter, _reach, _tasks
@@ -21,6 +23,7 @@ IDLE_SECONDS = 120  # until a worker without calls ends
 MEMBERS_SECONDS = 2.0  # the age of the list of members, while calls wait
 COMING_SECONDS = 0.5  # a worker that has no slot by then may wait for long, so another member is asked, too
 LENDERS_MOST = 10_000  # each new world makes one of each member
+TELL_SECONDS = 1.0  # between two reports of the unfinished calls
 ASKED_MOST = 8  # members whose answers are outstanding
 PAUSES = 0.25, 2.0, 60.0  # after a refusal: the first one, the longest while no member works, and the longest
 TOO_OLD = "or this machine's peer must be upgraded: folders, env and network need mycel 1.2"
@@ -52,6 +55,7 @@ class Recruiter(Environments):
         self._connection = os.urandom(32)
         self._busy = self._listing = False
         self._failed_at = self._listed_at = -MEMBERS_SECONDS
+        self._told_at = time.monotonic()
         self._members: list[Any] | None = None  # those with warm workers
         self.older = 0  # the number of the others
         self._lenders: dict[tuple[bytes, Needs], Lender] = {}
@@ -130,6 +134,21 @@ class Recruiter(Environments):
             asking -= count and not lender.slots
         return new
 
+    def _connection_for(self, needs: Needs) -> str:
+        """A member lets the workers of one connection and order wait for each other's slots, and it doesn't see all of their needs."""
+        return hashlib.sha256(self._connection + repr(needs).encode()).hexdigest()
+
+    def tell_unfinished(self, jobs: Iterable[Job], workers: Iterable[Worker], now: float) -> None:
+        """Gives the peer's list of work the number of unfinished calls. Nothing depends on the answer, which is an error before 1.3."""
+        if now < self._told_at + TELL_SECONDS or not self._lenders:
+            return
+        self._told_at = now
+        unfinished = collections.Counter(call.job.needs for worker in workers for call in worker.open.values())
+        for job in jobs:
+            unfinished[job.needs] += len(job.queue)
+        for needs, count in unfinished.items():
+            self._errand(functools.partial(self._mesh.command, "calls_left", connection=self._connection_for(needs), unfinished=count), lambda _: None)
+
     def _ask(self, lender: Lender, needs: Needs, environment: Environment, now: float) -> Worker:
         worker = Worker(needs, environment, lender, now)
         self._errand(lambda: self._open(lender, needs, environment, worker.other_end),
@@ -141,10 +160,8 @@ class Recruiter(Environments):
         words = _reach.own_python(needs.world) if needs.world.own else _interpreter.command(python[0]) if python else [_interpreter.NAME]
         for_gpus = environment.for_gpus if needs.gpu or lender.level >= _reach.LEVEL else []  # the member knows whether it has one
         words = _reach.words(needs.world, 0 if needs.gpu else len(for_gpus)) + words
-        # A member lets the workers of one connection and order wait for each other's slots, and it doesn't see all of their needs.
-        connection = hashlib.sha256(self._connection + repr(needs).encode()).hexdigest()
         boot = "import os; os.environ['MYCEL_HAS_PROCESSORS'] = '1'\n" * needs.has_processors() + BOOT
-        self._mesh.command("worker_open", file=end.fileno(), member=lender.key.hex(), connection=connection, program=[*words, "-c", boot],
+        self._mesh.command("worker_open", file=end.fileno(), member=lender.key.hex(), connection=self._connection_for(needs), program=[*words, "-c", boot],
                            stored=environment.stored + python + for_gpus, seconds=needs.seconds or CALL_SECONDS, idle_s=IDLE_SECONDS,
                            cpus=needs.cpus, memory=needs.memory, gpu=needs.gpu)
         end.close()

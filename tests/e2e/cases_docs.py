@@ -27,7 +27,7 @@ from fresh_system import need_sandbox
 from harness import GUARD, ROOT, Failed, Skipped, await_lending, case, expect, sentences, until
 
 COVERS = ("docs", "README.md")
-MAIN_CASES = ("docs_readme", "docs_links")
+MAIN_CASES = ("docs_readme", "docs_links", "docs_figures")
 MACHINES = ("anna", "ben", "cleo")
 ROUNDS = 3
 SLOW = 2 * GUARD  # seconds for one command
@@ -233,6 +233,17 @@ def docs_examples(world):
                                   timeout=SLOW)
             expect(not done.returncode, f"{page}:{block.line}: exit {done.returncode}\n{done.stdout[-600:]}{done.stderr[-600:]}")
             compare(page, block, done.stdout)
+
+
+@case
+def docs_figures(world):
+    """Each figure in the README's table is that of the page on performance."""
+    table = prose(os.path.join(ROOT, "README.md")).split("## Figures")[1].split("\n## ")[0]
+    rows = re.findall(r"^\|[^|]*(\| \d[^|]*)(\| \d[^|]*)\|", table, re.M)
+    lines = prose(os.path.join(ROOT, "docs", "performance.md")).splitlines()
+    expect(rows, "the README has no table of figures")
+    for ours, theirs in rows:
+        expect(any(ours in line and theirs in line for line in lines), f"no row of docs/performance.md has {ours}{theirs}")
 
 
 def prose(path):

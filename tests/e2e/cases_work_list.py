@@ -15,7 +15,7 @@ from harness import ROOT, Peer, World, await_lending, case, equal, expect, free_
 COVERS = ("node/look", "node/inspect", "tools/look", "node/task/task_rows.c", "node/task/workers/warm_calls.c", "node/steps/loops.c")
 MAIN_CASES = ("all_work_in_one_list",)
 PROGRAMS = {"loop": "mesh.map_reduce(lambda n: os.system(f'sleep {n}'), mesh.shard([7001]), 'sum')",
-            "calls": "list(mesh.map(lambda n: os.system(f'sleep {n}'), [7002], here=0))",
+            "calls": "list(mesh.map(lambda n: os.system(f'sleep {n}'), map(int, sys.argv[1:]), here=0))",
             "group": "team = mesh.group('flowers'); sys.stdin.read()"}
 
 
@@ -43,11 +43,11 @@ def rows(peer: Peer) -> dict[str, dict]:
     return {row["kind"] + ("" if row["state"] == "running" else f" {row['state']}"): row for row in peer.json("status")["work"]}
 
 
-def start(world: World, peer: Peer, kind: str) -> subprocess.Popen[bytes]:
+def start(world: World, peer: Peer, kind: str, *words: str) -> subprocess.Popen[bytes]:
     env = environment(world, peer)
     env["PYTHONPATH"] += f":{CLOUDPICKLE}"
     program = world.file(f"my_{kind}.py", f"import mycel, os, sys\nmesh = mycel.connect()\n{PROGRAMS[kind]}\n")
-    world.processes.append(subprocess.Popen([sys.executable, program], env=env, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL))
+    world.processes.append(subprocess.Popen([sys.executable, program, *words], env=env, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL))
     return world.processes[-1]
 
 
@@ -73,7 +73,7 @@ def all_work_in_one_list(world: World) -> None:
 
     start(world, anna, "loop")
     hosts = {"loop": host_of("sleep 7001")}
-    start(world, anna, "calls")
+    start(world, anna, "calls", "7002")
     hosts["calls"] = host_of("sleep 7002")
     anna.run("task", "run", "--detach", "--", "sleep", "7003")
     hosts["task"] = host_of("sleep 7003")
@@ -146,8 +146,9 @@ def refused_calls_say_why(world: World) -> None:
     await_lending(anna)
     anna.run("task", "run", "--detach", "--", "sleep", "7003")
     until(lambda: any(words == "sleep 7003" for _, words, _ in below(anna)), "the part runs")
-    start(world, anna, "calls")
+    start(world, anna, "calls", "1", "2", "3")
     anna.run("task", "run", "--detach", "--", "sleep", "7004")
     until(lambda: set(rows(anna)) == {"task", "calls waiting", "task waiting"}, lambda: f"one runs, two wait: {rows(anna)}")
     until(lambda: "anna has no free slot" in rows(anna)["calls waiting"]["waiting"]["cause"], lambda: f"the reason: {rows(anna)}")
+    until(lambda: rows(anna)["calls waiting"]["total"] == 3, lambda: f"the map's length: {rows(anna)}")
     until(lambda: b"my_calls.py" in get(port, "/api/v1/status", Host=f"127.0.0.1:{port + 1}").body, "the list, through a tunnel")

@@ -279,8 +279,8 @@ static void print_work(const json_t *s)
         const char *title = field_text(row, "title", ""), *kind = field_text(row, "kind", "?");
         char text[3 * WORK_TEXT_SIZE], part[WORK_TEXT_SIZE], left[TEXT_SIZE];
         work_text_progress(part, row, false);
-        snprintf(text, sizeof text, "%.8s  %s  %s%s%s for %s%s%s", field_text(row, "id", ""),
-                 field_text(row, "state", "?"), part, part[0] ? ", " : "", kind, field_text(row, "by", "?"),
+        snprintf(text, sizeof text, "%s %.8s  %s  %s%sfor %s%s%s", kind, field_text(row, "id", ""),
+                 field_text(row, "state", "?"), part, part[0] ? " " : "", field_text(row, "by", "?"),
                  title[0] ? ": " : "", title);
         output_wrapped(stdout, 11, i ? "         " : "work     ", text);
         const double left_s = field_number(row, "left_s", 0);

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 
 #include "node/clock.h"
@@ -20,9 +21,10 @@ struct warm_caller {
     char title[WORK_TITLE_SIZE];
     char refusal[REFUSAL_SIZE];  // the latest; "": a worker has answered since
     uint64_t created_s, seen_ms;
-    uint64_t done, queued;
-    uint64_t done_before;  // a second ago
-    double pace;           // calls a second, smoothed
+    uint64_t done;
+    uint64_t total, unfinished, told_ms;  // by the program's latest report
+    uint64_t done_before;                 // a second ago
+    double pace;                          // calls a second, smoothed
 };
 
 static struct warm_caller *caller_of(const struct tasks *all, const struct core_hash *connection)
@@ -78,13 +80,29 @@ void warm_calls_ended(const struct warm_channel *c)
              c->end == WARM_REFUSED ? "" : "'s worker has ended:", c->text[0] ? c->text : "other work needed its slot");
 }
 
-void verb_calls_queued(struct tasks *all, struct session *s)
+static bool knows_total(const struct warm_caller *caller, uint64_t now_ms)
+{
+    return caller->told_ms && now_ms < caller->told_ms + LINGER_MS && caller->done < caller->total;
+}
+
+// While the number falls, the total stays: the program may run some of the calls on its own machine.
+static void take_report(struct warm_caller *caller, uint64_t unfinished, uint64_t now_ms)
+{
+    if (knows_total(caller, now_ms) && unfinished <= caller->unfinished)
+        caller->done = MAX(caller->done, caller->total - unfinished);
+    else
+        caller->total = caller->done + unfinished;
+    caller->unfinished = unfinished;
+    caller->told_ms = now_ms;
+}
+
+void verb_calls_left(struct tasks *all, struct session *s)
 {
     struct core_hash connection;
     const char *digits = session_text(s, "connection");
     const bool is_named = digits && hex_decode(connection.bytes, CORE_HASH_SIZE, digits);
     struct warm_caller *caller = is_named ? caller_of(all, &connection) : NULL;
-    if (caller) caller->queued = session_count(s, "queued", 0);
+    if (caller) take_report(caller, session_count(s, "unfinished", 0), all->rt->now_ms);
     session_end(s, 0, NULL);
 }
 
@@ -119,7 +137,7 @@ void warm_calls_close(struct tasks *all)
 
 // The workers of one connection, at one end.
 struct workers {
-    uint32_t count, busy, open;
+    uint32_t count, busy;
     bool lately;                         // one has answered
     const struct warm_channel *waiting;  // one that has no slot yet
 };
@@ -134,7 +152,6 @@ static struct workers workers_of(const struct tasks *all, bool asks, const struc
         const bool runs = c->phase == CHANNEL_RUNNING;
         w.count++;
         w.busy += runs && c->open;
-        w.open += c->open;
         w.lately |= runs && c->answers && all->rt->now_ms < (asks ? c->answered_ms : c->since_ms) + WORK_RECENT_MS;
         if (!runs) w.waiting = c;
     }
@@ -151,7 +168,7 @@ static void add_asked(const struct tasks *all, const struct warm_caller *caller,
     if (w.waiting)
         snprintf(cause, sizeof cause, "%s %s", member_name(all->protocol->peer, &w.waiting->peer, name),
                  w.waiting->waits ? "has no free slot, or is fetching its packages" : "hasn't answered yet");
-    const uint64_t left = caller->queued ? caller->queued + w.open : 0;
+    const uint64_t left = knows_total(caller, all->rt->now_ms) ? caller->total - caller->done : 0;
     work_list_add(l, &(struct work_item){.kind = WORK_OF_CALLS,
                                          .id = {caller->connection.bytes, WORK_ID_SIZE},
                                          .owner = &all->self->key.id,

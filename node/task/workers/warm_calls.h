@@ -11,8 +11,7 @@
 void warm_calls_opened(struct warm_channel *c, const struct session *s);
 void warm_calls_answered(struct warm_channel *c, uint32_t answers);
 void warm_calls_ended(const struct warm_channel *c);
-void verb_calls_queued(struct tasks *all,
-                       struct session *s);  // a program says how many of its calls have no worker yet
+void verb_calls_left(struct tasks *all, struct session *s);  // a program says how many calls are unfinished
 void warm_calls_second(struct tasks *all);
 void warm_calls_close(struct tasks *all);
 

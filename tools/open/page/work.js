@@ -7,13 +7,15 @@ const isActive = (w) => !["done", "cancelled"].includes(w.state);
 const titleOf = (w) => w.title || KINDS[w.kind] || w.kind;
 const linkTo = (id) => `#work/${id.slice(0, 16)}`;
 
+const roughly = (s) => (s < 120 ? `${Math.ceil(s)} s` : s < 7200 ? `${Math.round(s / 60)} min` : `${Math.round(s / 3600)} h`);
+
 function progressText(w) {
   if (w.done === null) return "";
   return w.total ? `${w.done} of ${many(w.total, w.unit, `${w.unit}s`)}` : many(w.done, w.unit, `${w.unit}s`);
 }
 
 function workText(w) {
-  const state = w.state === "ready" ? "all parts ended" : w.state, left = w.left_s && `about ${duration(1000 * Math.ceil(w.left_s))} left`;
+  const state = w.state === "ready" ? "all parts ended" : w.state, left = w.left_s && `about ${roughly(w.left_s)} left`;
   return [w.own ? "yours" : `for ${w.by}`, state, progressText(w), w.failed && `${w.failed} failed`, left].filter(Boolean).join(", ");
 }
 

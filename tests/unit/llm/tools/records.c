@@ -225,7 +225,7 @@ static void choices_are_part_of_the_question(void **state)
           "user: Tree?\n\nOption A: oak\nOption B: elm|assistant: A|\n", "");
     gives("a.csv", "question,B,answer\nTree?,7,oak\n", none, "user: Tree?|assistant: oak|\n", "'B'");
     gives("a.csv", "question,A,B,answer\nTree?,oak,elm,B\n", by("question", "answer"), "user: Tree?|assistant: B|\n",
-          "");
+          "'A', 'B'");
 }
 
 // The pound sign and quotation marks of a text that was converted twice.
