@@ -4,6 +4,7 @@ from harness import Peer, World, case, equal, expect, free_port, until
 
 COVERS = ("node/council", "mesh")
 MAIN_CASES = ("heirs_let_others_in",)
+LONG_CASES = ("a_renamed_heir_inherits",)
 
 
 @case
@@ -94,3 +95,18 @@ def heirs_let_others_in(world: World) -> None:
     ben.run("council", "shut-out", "anna", status=4)
     equal(eve.json("council", "shut-out", "dora")["name"], "dora", "whom an heir shuts out")
     until(lambda: not [p for p in (ben, carl, fred, older) if "dora" in p.states()], "dora is no member for anybody")
+
+
+@case
+def a_renamed_heir_inherits(world: World) -> None:
+    """Its sealed certificate has its earlier name, under which the others then know it again."""
+    hasty = {"MYCEL_FAULT": "hasty"}
+    anna = world.founder("anna", env=hasty)
+    ben, carl = world.member("ben", anna, env=hasty), world.member("carl", anna, env=hasty)
+    anna.json("council", "heirs", "ben")
+    until(lambda: all(heirs(p).get("heirs") == ["ben"] and len(heirs(p)["holders"]) == 2 for p in (ben, carl)), "both know the will")
+    ben.run("down")
+    ben.run("rename", "attic", "--token", anna.json("invite")["token"])
+    anna.kill()
+    ben.up(env=hasty)
+    until(lambda: ben.json("status")["role"] == "sponsor" and carl.states().get("ben") == "alive", "it inherits")
