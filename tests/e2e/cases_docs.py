@@ -273,4 +273,4 @@ def docs_links(world):
         if name == "CHANGELOG.md":  # tells of files that were
             continue
         for path in re.findall(r"`((?:docs|tools|tests|build)/[\w./-]+)`", text):
-            expect(os.path.exists(os.path.join(ROOT, path)), f"{name}: {path} is not there")
+            expect(any(os.path.exists(os.path.join(ROOT, start, path)) for start in ("", os.path.dirname(name))), f"{name}: {path} is not there")
