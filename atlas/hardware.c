@@ -157,6 +157,22 @@ static void add_shards(const struct machine *m, uint32_t box, const char *gpu, d
     }
 }
 
+// A holder's arrays lie near all of its cores, so they are shown once, at the machine's first memory.
+static void add_arrays(const struct machine *m, uint32_t box)
+{
+    const json_t *row;
+    for (uint32_t i = 0; i < m->peer_count; i++) {
+        const struct atlas_peer *p = &m->s->peers[m->peers[i]];
+        for (size_t k = 0; k < USERS_MAX && (row = entry_at(p->hw, "arrays", k)); k++) {
+            char name[ATLAS_LABEL_MAX + 1], size[ATLAS_LABEL_MAX + 1];
+            const double count = number_of(row, "count", 0);
+            atlas_label(name, text_of(row, "for"), ATLAS_LABEL_MAX);
+            atlas_boxes_add(m->b, box, ITEM_LINE, "%s: %.7g array%s, %s", name, count, count == 1 ? "" : "s",
+                            atlas_bytes(size, number_of(row, "bytes", 0)));
+        }
+    }
+}
+
 static void add_gpu(const struct machine *m, uint32_t parent, const char *place, const char *model)
 {
     char memory[ATLAS_LABEL_MAX + 1] = "";
@@ -300,6 +316,7 @@ static void add_sockets(const struct machine *m, uint32_t host)
             atlas_boxes_add(m->b, box, ITEM_MEMORY, "memory %.4g: %s%s%.24s", number_of(other, "node", 0),
                             atlas_bytes(size, number_of(other, "memory_bytes", 0)), cpus[0] ? ", cpus " : "", cpus);
             add_shards(m, box, NULL, number_of(other, "node", 0));
+            if (!k) add_arrays(m, box);
             add_gpus_near(m, box, (int)k);
         }
     }

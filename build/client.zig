@@ -1,4 +1,4 @@
-//! libmycel: client/ with what it uses of core/ and of the exact sums, as a shared and a static library that need libc alone. All functions but those
+//! libmycel: client/ and arrays/ with what they use of other modules, as a shared and a static library that need libc and libm alone. All functions but those
 //! of client/mycel.h get a prefix, so that they never meet a program's own names in the static one.
 const std = @import("std");
 const build = @import("../build.zig");
@@ -7,8 +7,10 @@ const sources = @import("sources.zig");
 const version = @import("version.zig");
 
 // python/wheel_builder.py reads these names, too.
-const of_core = [_][]const u8{ "core/bytes.c", "core/check.c", "core/error.c" };
-const of_sums = [_][]const u8{ "gossip/reduce/exchange_exact.c", "gossip/reduce/exchange_float.c", "gossip/reduce/tiles.c" };
+const of_core = [_][]const u8{ "core/bytes.c", "core/check.c", "core/cpu.c", "core/error.c" };
+const of_sums = [_][]const u8{ "gossip/reduce/exact.c", "gossip/reduce/exchange_exact.c", "gossip/reduce/exchange_float.c", "gossip/reduce/tiles.c" };
+const of_kernels = [_][]const u8{ "hip/user/buffers.c", "hip/user/bundle.c", "hip/user/cpu_image.c", "hip/user/launch.c", "hip/user/race_detector.c" };
+const of_variables = [_][]const u8{ "kernel_cpu_tracer", "kernel_kind_names", "kernel_targets", "kernel_types" };
 
 const Libraries = struct { shared: *std.Build.Step.Compile, static: *std.Build.Step.Compile };
 
@@ -19,7 +21,10 @@ fn libraries(c: *build.Context, strip: bool) Libraries {
     for (sources.filesIn(b, "client", ".h")) |file| {
         if (!std.mem.eql(u8, file, "mycel.h")) prefix(b, b.fmt("client/{s}", .{file}), &flags);
     }
-    for ([_][]const u8{ "core/bytes.h", "core/error.h", "gossip/reduce/exchange.h", "gossip/reduce/exchange_parts.h", "gossip/reduce/tiles.h" }) |file| prefix(b, file, &flags);
+    for (sources.filesIn(b, "arrays", ".h")) |file| prefix(b, b.fmt("arrays/{s}", .{file}), &flags);
+    for (of_kernels) |file| prefix(b, b.fmt("{s}h", .{file[0 .. file.len - 1]}), &flags);
+    for (of_variables) |name| flags.append(b.allocator, b.fmt("-D{s}=libmycel_{s}", .{ name, name })) catch @panic("OOM");
+    for ([_][]const u8{ "core/bytes.h", "core/cpu.h", "core/error.h", "gossip/reduce/exact.h", "gossip/reduce/exchange.h", "gossip/reduce/exchange_parts.h", "gossip/reduce/tiles.h" }) |file| prefix(b, file, &flags);
     flags.append(b.allocator, "-Dcore_check_failed=libmycel_core_check_failed") catch @panic("OOM");
     // The first number is the soname's. Functions are added, none is removed.
     const numbers = std.SemanticVersion.parse(version.text(b)) catch @panic("MYCEL_VERSION isn't MAJOR.MINOR.PATCH");
@@ -48,18 +53,21 @@ pub fn install(c: *build.Context) void {
     b.getInstallStep().dependOn(&b.addInstallFile(b.addWriteFiles().add("mycel.pc", described), "lib/pkgconfig/mycel.pc").step);
 }
 
+fn moduleNamed(name: []const u8) layers.Module {
+    for (layers.modules) |module| if (std.mem.eql(u8, module.name, name)) return module;
+    unreachable;
+}
+
 fn rootOf(c: *build.Context, flags: []const []const u8, strip: bool) *std.Build.Module {
     const b = c.b;
-    const module = for (layers.modules) |m| {
-        if (std.mem.eql(u8, m.name, "client")) break m;
-    } else unreachable;
-    const root = c.moduleFor(module, c.target);
+    const root = c.moduleFor(moduleNamed("arrays"), c.target); // it sees all that the client does
     root.strip = strip;
-    for (sources.filesOf(b, module)) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = flags });
+    for (sources.filesOf(b, moduleNamed("client"))) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = flags });
     for (of_core) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = flags });
     const fast = std.mem.concat(b.allocator, []const u8, &.{ flags, &.{"-O2"} }) catch @panic("OOM");
-    for (of_sums) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = fast });
-    root.addCSourceFile(.{ .file = sources.stampOf(b, &.{ "client", "core", "gossip/reduce" }), .flags = flags });
+    for (sources.filesOf(b, moduleNamed("arrays"))) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = fast });
+    for (of_sums ++ of_kernels) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = fast });
+    root.addCSourceFile(.{ .file = sources.stampOf(b, &.{ "arrays", "client", "core", "gossip/reduce", "hip/user" }), .flags = flags });
     return root;
 }
 

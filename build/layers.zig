@@ -52,6 +52,8 @@ pub const runtime = [_]Module{
     // Users' own kernels.
     .{ .name = "hip/user", .parts = &.{"device"}, .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "hip" }, .libs = &.{ "m", "pthread" } },
     .{ .name = "hip/launcher", .light = true, .sees = &.{ "core", "gossip/reduce", "hip", "hip/user" } },
+    // Arrays that kernels change: the queues of libmycel, and their holders on a mesh.
+    .{ .name = "arrays", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "hip/user" }, .libs = &.{ "m", "pthread" } },
     .{ .name = "jobs/group", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain", "jobs" }, .libs = &.{"sodium"} },
     .{
         .name = "node",
@@ -115,7 +117,7 @@ pub const runtime = [_]Module{
         .light = true,
         .threads = true,
         .parts = &.{ "cli", "cluster", "doctor", "kernel", "look", "open", "store", "task", "text" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "jobs", "jobs/task", "hip/user", "hip/launcher", "sandbox", "node", "node/task", "node/steps", "node/group", "node/council", "node/apps", "node/inspect", "node/cluster", "hip", "sched", "store", "ledger", "ledger/chain", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays", "sandbox", "node", "node/task", "node/steps", "node/group", "node/council", "node/apps", "node/inspect", "node/cluster", "hip", "sched", "store", "ledger", "ledger/chain", "node/runs" },
         .libs = &.{ "jansson", "ncursesw", "tinfo", "pthread", "png", "z", "zstd" },
     },
     // `mycel lab`: real peers, started as a user starts them.

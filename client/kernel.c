@@ -22,13 +22,14 @@
 #include "client/connection.h"
 #include "client/explain.h"
 #include "client/json_field.h"
+#include "client/kernel_compile.h"
 #include "client/kernel_step.h"
 #include "core/bytes.h"
 
 enum {
     ARGUMENTS_MAX = 32,
     OPTIONS_MAX = 48,
-    WORDS_MAX = ARGUMENTS_MAX + OPTIONS_MAX + 28,
+    WORDS_MAX = ARGUMENTS_MAX + OPTIONS_MAX + 30,
     PATH_SIZE = 4096,
     NPY_START = 10,
     READ_SIZE = 1 << 16
@@ -48,6 +49,8 @@ struct shape {
 struct mycel_kernel {
     struct mycel *m;  // NULL: it runs on this machine, without a peer
     char *source, *name;
+    char *program, *clang;  // of mycel_kernel_tools; the latter as a word of the environment
+    uint64_t identity;
     pthread_mutex_t lock;
     struct shape *shapes;        // the latest first
     char *options[OPTIONS_MAX];  // -D and -I
@@ -56,7 +59,9 @@ struct mycel_kernel {
 
 struct launching {
     const struct mycel_kernel *k;
+    struct mycel *m;
     struct shape *shape;  // to be prepared; NULL: the command runs the launch
+    bool only_compiles;   // its `prepared` is then a bundle
     char folder[PATH_SIZE];
     char *words[WORDS_MAX + 1];
     size_t count;
@@ -67,6 +72,17 @@ struct launching {
     size_t size;
 };
 
+static uint64_t new_identity(void)
+{
+    static _Atomic uint64_t last;
+    return ++last;
+}
+
+uint64_t kernel_identity(const struct mycel_kernel *k)
+{
+    return k->identity;
+}
+
 int mycel_kernel_open(struct mycel *m, const char *source, const char *name, struct mycel_kernel **out)
 {
     if (!source || !out) return explain(MYCEL_USAGE, "mycel_kernel_open needs a source and a place for the kernel");
@@ -74,6 +90,7 @@ int mycel_kernel_open(struct mycel *m, const char *source, const char *name, str
     if (k)
         *k = (struct mycel_kernel){
             .m = m, .source = strdup(source), .name = name ? strdup(name) : NULL, .lock = PTHREAD_MUTEX_INITIALIZER};
+    if (k) k->identity = new_identity();
     if (k && k->source && (!name || k->name)) return MYCEL_OK;
     mycel_kernel_close(k);
     *out = NULL;
@@ -97,10 +114,20 @@ int mycel_kernel_option(struct mycel_kernel *k, const char *option)
     k->options[k->option_count] = strdup(option);
     if (!k->options[k->option_count]) return explain(MYCEL_NO_MEMORY, "out of memory");
     k->option_count++;
+    k->identity = new_identity();
     pthread_mutex_lock(&k->lock);  // launches that were prepared have other code
     for (struct shape *s; (s = k->shapes); shape_release(s)) k->shapes = s->next;
     pthread_mutex_unlock(&k->lock);
     return MYCEL_OK;
+}
+
+int mycel_kernel_tools(struct mycel_kernel *k, const char *program, const char *clang)
+{
+    free(k->program);
+    free(k->clang);
+    k->program = program ? strdup(program) : NULL;
+    if (!clang || asprintf(&k->clang, "MYCEL_CLANG=%s", clang) < 0) k->clang = NULL;
+    return (program && !k->program) || (clang && !k->clang) ? explain(MYCEL_NO_MEMORY, "out of memory") : MYCEL_OK;
 }
 
 void mycel_kernel_close(struct mycel_kernel *k)
@@ -109,6 +136,8 @@ void mycel_kernel_close(struct mycel_kernel *k)
     while (k && k->option_count) free(k->options[--k->option_count]);
     if (k) free(k->source);
     if (k) free(k->name);
+    if (k) free(k->program);
+    if (k) free(k->clang);
     free(k);
 }
 
@@ -188,9 +217,11 @@ static void add_program(struct launching *l)
 {
     const char *named = getenv("MYCEL_PROGRAM");
     char path[PATH_SIZE] = "";
-    add_word(l, "%s", named && *named ? named : l->k->m && find_peers_program(l->k->m, path) ? path : "mycel");
-    if (l->k->m) add_word(l, "--home");
-    if (l->k->m) add_word(l, "%s", l->k->m->home);
+    if (l->k->clang && !getenv("MYCEL_CLANG")) add_word(l, "env"), add_word(l, "%s", l->k->clang);
+    if (!named || !*named) named = l->k->program;
+    add_word(l, "%s", named ? named : l->m && find_peers_program(l->m, path) ? path : "mycel");
+    if (l->m) add_word(l, "--home");
+    if (l->m) add_word(l, "%s", l->m->home);
 }
 
 static int write_file(const char *path, const void *data, size_t bytes)
@@ -233,10 +264,10 @@ static int make_command(struct launching *l, const struct mycel_launch *launch)
     snprintf(path, sizeof path, "%s/kernel.hip", l->folder);
     int err = write_file(path, l->k->source, strlen(l->k->source));
     add_program(l);
-    const char *const words[] = {"kernel", l->shape ? "prepare" : "run", path, "--json", "--quiet", "--attached", "-o",
-                                 l->folder};
+    const char *verb = l->only_compiles ? "compile" : l->shape ? "prepare" : "run";
+    const char *const words[] = {"kernel", verb, path, "--json", "--quiet", "--attached", "-o", l->folder};
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) add_word(l, "%s", words[i]);
-    if (!l->k->m) add_word(l, "--here");
+    if (!l->m) add_word(l, "--here");
     add_grid(l, launch);
     add_word(l, "--on=%s", devices[launch->on]);
     if (launch->replicas) add_word(l, "--replicas=%u", launch->replicas);
@@ -259,7 +290,7 @@ static int make_command(struct launching *l, const struct mycel_launch *launch)
 // Reads until the command ends. If this side closes early, the command cancels its task.
 static int read_output(struct launching *l, int fd)
 {
-    struct mycel *m = l->k->m;
+    struct mycel *m = l->m;
     const unsigned cancels = m ? atomic_load(&m->cancels) : 0;
     int err = MYCEL_OK;
     if (m) connection_sleep(m);
@@ -356,7 +387,7 @@ static int take_prepared(const struct launching *l)
                          fread(s->prepared, 1, s->prepared_size, file) == s->prepared_size;
     if (file) fclose(file);
     if (!is_read) return explain(MYCEL_UNSUPPORTED, "%s can't prepare a step; is it mycel 1.2 or later?", l->words[0]);
-    return size ? mycel_kernel_share(l->k->m, s->prepared, s->prepared_size, &s->code) : MYCEL_OK;
+    return size && !l->only_compiles ? mycel_kernel_share(l->m, s->prepared, s->prepared_size, &s->code) : MYCEL_OK;
 }
 
 static int take_results(const struct launching *l, struct mycel_launch *launch)
@@ -396,6 +427,17 @@ static int run_child(struct launching l, struct mycel_launch *launch)
     remove_folder(&l);
     while (l.count) free(l.words[--l.count]);
     free(l.output);
+    return err;
+}
+
+int kernel_compile_bundle(const struct mycel_kernel *k, struct mycel *m, struct mycel_launch like, void **bundle,
+                          size_t *bytes)
+{
+    struct shape made = {0};
+    const int err = run_child((struct launching){.k = k, .m = m, .shape = &made, .only_compiles = true}, &like);
+    if (err) free(made.prepared);
+    *bundle = err ? NULL : made.prepared;
+    *bytes = made.prepared_size;
     return err;
 }
 
@@ -485,7 +527,7 @@ static int launch_as_step(struct mycel_kernel *k, struct mycel_launch *launch, b
     if (known) err = run_shape(k, known, launch, advice);
     shape_release(known);
     if (*advice == KERNEL_STEP_PREPARE) {
-        err = run_child((struct launching){.k = k, .shape = fresh}, launch);
+        err = run_child((struct launching){.k = k, .m = k->m, .shape = fresh}, launch);
         // The peer or its program may be of release 1.1. A mistake of the caller shows again.
         *advice = is_bound || err == MYCEL_CANCELLED ? KERNEL_STEP_REPORT : KERNEL_STEP_GIVE_TASK;
         if (!err) err = run_shape(k, use_shape(k, fresh, true), launch, advice);
@@ -515,5 +557,5 @@ int mycel_kernel_launch(struct mycel_kernel *k, struct mycel_launch *launch)
         return explain(MYCEL_USAGE, "rows and outputs that stay need a mesh, and have no replicas");
     uint32_t advice = KERNEL_STEP_GIVE_TASK;
     const int err = may_step ? launch_as_step(k, launch, is_bound, &advice) : MYCEL_OK;
-    return advice == KERNEL_STEP_GIVE_TASK ? run_child((struct launching){.k = k}, launch) : err;
+    return advice == KERNEL_STEP_GIVE_TASK ? run_child((struct launching){.k = k, .m = k->m}, launch) : err;
 }

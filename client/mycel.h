@@ -25,6 +25,7 @@ enum mycel_error {
     MYCEL_NO_MEMORY,
     MYCEL_IO,
     MYCEL_UNSUPPORTED,  // the peer, or the member asked, runs a version of mycel without this call
+    MYCEL_FAULT,        // a queued kernel has faulted or has a race, or an array is invalid since then
     // The same for a whole group:
     MYCEL_MEMBER_LOST = 32,
     MYCEL_MISMATCH,
@@ -131,6 +132,35 @@ int mycel_kernel_open(struct mycel *m, const char *source, const char *name, str
 int mycel_kernel_option(struct mycel_kernel *k, const char *option);           // "-DNAME=VALUE" or "-IFOLDER"
 int mycel_kernel_launch(struct mycel_kernel *k, struct mycel_launch *launch);  // a mistake in the source is USAGE
 void mycel_kernel_close(struct mycel_kernel *k);                               // before mycel_close
+
+// ---- arrays that kernels change: they stay on their devices, and launches queue (docs/arrays.md) ----
+
+// A queue has arrays, and runs the operations on them in order. A call waits only for data that it returns. The first
+// call after an operation has failed returns that error. Operations behind it are dropped, and the arrays that any of
+// these would have written are invalid until you write or fill them whole.
+struct mycel_queue;
+struct mycel_array;
+// `m` NULL: kernels run on this machine's cores, in your process. Else they run on the members that lend to tasks.
+int mycel_queue_open(struct mycel *m, struct mycel_queue **out);
+// Queues a launch, and waits if it has totals. A `value` is a number, a total, "null", or "array": `data` is then the
+// array, and `bytes` an offset in it. NULL: the kernel reads `data`, which is copied. `hash` isn't set.
+int mycel_queue_launch(struct mycel_queue *q, struct mycel_kernel *k, struct mycel_launch *launch);
+int mycel_queue_wait(struct mycel_queue *q);  // until all operations have run
+// Writes where the arrays lie as JSON, which is cut if it doesn't fit (docs/arrays.md); 16 KiB suffice.
+void mycel_queue_places(struct mycel_queue *q, char *json, size_t size);
+void mycel_queue_cancel(struct mycel_queue *q);  // queued operations fail with CANCELLED; safe in a signal handler
+void mycel_queue_close(struct mycel_queue *q);   // drops queued operations; its arrays can then only be closed
+
+// Makes an array of zeros. `alignment` is a power of two up to 4096; 0: the largest one that divides `bytes`.
+int mycel_array_open(struct mycel_queue *q, size_t bytes, size_t alignment, struct mycel_array **out);
+int mycel_array_write(struct mycel_array *a, size_t offset, const void *data, size_t bytes);
+int mycel_array_read(struct mycel_array *a, size_t offset, void *data, size_t bytes);
+int mycel_array_fill(struct mycel_array *a, size_t offset, int byte, size_t bytes);
+int mycel_array_copy(struct mycel_array *to, size_t to_offset, struct mycel_array *from, size_t from_offset,
+                     size_t bytes);  // as memmove
+// BLAKE2b-256 of its bytes. `float_bytes` 4 or 8: they are such floats, and all NaNs count as one; else 0.
+int mycel_array_hash(struct mycel_array *a, uint32_t float_bytes, uint8_t hash[32]);
+void mycel_array_close(struct mycel_array *a);  // queued operations still have it
 
 // ---- groups: programs on several machines that sum vectors and exchange bytes ----
 

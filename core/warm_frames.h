@@ -9,6 +9,9 @@
 enum { WARM_HEAD = 5, WARM_FRAME_MAX = 64 << 10 };  // a frame's size includes its head
 enum warm_frame_kind { WARM_PIECE, WARM_LAST, WARM_NOTE, WARM_NOTICE };
 
+// The program of a worker that holds arrays (arrays/holder.h); its lender runs its own mycel for that.
+#define ARRAY_HOLDER_WORD "mycel-arrays"
+
 struct warm_frames {
     struct slice bytes;  // whole frames
     uint32_t lasts;      // their number of LAST frames

@@ -31,7 +31,7 @@ except ModuleNotFoundError:  # Python 3.10
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent
 FLAGS = ("-std=gnu11", "-D_GNU_SOURCE", "-O2", "-fPIC", "-ffp-contract=off", "-fno-strict-aliasing", "-fno-sanitize=undefined", "-s", "-shared",
-         "-lpthread", "-Wl,-soname,libmycel.so.1", "-Wl,--no-undefined")
+         "-lpthread", "-lm", "-Wl,-soname,libmycel.so.1", "-Wl,--no-undefined")
 GLIBC = (2, 28)
 ZIG = (sys.executable, "-m", "ziglang")
 HEADERS = ("zmq.h", "sodium.h", "msgpack.h", "hwloc.h", "jansson.h", "curses.h", "openssl/evp.h", "zlib.h", "png.h", "zstd.h", "zip.h", "expat.h",
@@ -45,7 +45,7 @@ def _project() -> dict[str, Any]:
 
 
 def _compile(out: pathlib.Path) -> None:
-    sources = sorted(map(str, (ROOT / "client").glob("*.c")))
+    sources = sorted(str(file) for folder in ("arrays", "client") for file in (ROOT / folder).glob("*.c"))
     if not sources:
         raise SystemExit("mycel-mesh is built from the whole repository: clone it, and name the folder python in it")
     sources += [str(ROOT / file) for file in re.findall(r'"([\w/]+\.c)"', (ROOT / "build" / "client.zig").read_text(encoding="utf-8"))]

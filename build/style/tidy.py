@@ -20,7 +20,7 @@ import circles
 import terms
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-FOLDERS = ("core", "client", "gossip", "mesh", "sched", "store", "ledger", "hip", "jobs", "llm", "sandbox",
+FOLDERS = ("core", "arrays", "client", "gossip", "mesh", "sched", "store", "ledger", "hip", "jobs", "llm", "sandbox",
            "node", "atlas", "sim", "tools", "bench", "tests")
 SOURCES = (".c", ".h", ".inc", ".cpp", ".py", ".sh", ".js", ".css", ".html", ".go", ".zig")
 FREE_OF_NAMES = ("CHANGELOG.md",)  # tells of what was

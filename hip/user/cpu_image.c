@@ -9,10 +9,7 @@
 
 #include "core/cpu.h"
 
-enum {
-    IMAGE_MEMORY_MAX = 64 << 20,
-    STACKS_BYTES = KERNEL_BLOCK_MAX * (64 << 10),  // as in device/entry.inc
-};
+enum { IMAGE_MEMORY_MAX = 64 << 20 };
 
 #if defined(__aarch64__)
 enum { MACHINE = EM_AARCH64, RELATIVE = R_AARCH64_RELATIVE };
@@ -20,7 +17,7 @@ enum { MACHINE = EM_AARCH64, RELATIVE = R_AARCH64_RELATIVE };
 enum { MACHINE = EM_X86_64, RELATIVE = R_X86_64_RELATIVE };
 #endif
 
-void (*kernel_cpu_tracer)(const uint8_t *at, uint64_t size, uint32_t writes);
+_Thread_local void (*kernel_cpu_tracer)(const uint8_t *at, uint64_t size, uint32_t writes);
 
 static void trace(const uint8_t *at, uint64_t size, uint32_t writes)
 {
@@ -117,7 +114,7 @@ static enum core_err load(struct kernel_cpu *k, struct slice code)
     }
     if (head.e_entry >= k->size) return CORE_ERR_MALFORMED;
     k->memory = kernel_memory_map(k->size, false);
-    k->stacks = kernel_memory_map(STACKS_BYTES, false);
+    if (k->has_own_stacks) k->stacks = kernel_memory_map(KERNEL_CPU_STACKS, false);
     if (!k->memory || !k->stacks) return CORE_ERR_NO_MEMORY;
     for (uint32_t i = 0; i < head.e_phnum && read_segment(code, &head, i, &p); i++)
         memcpy(k->memory + p.p_vaddr, code.data + p.p_offset, p.p_filesz);
@@ -135,12 +132,25 @@ static enum core_err load(struct kernel_cpu *k, struct slice code)
     return CORE_ERR_OK;
 }
 
-enum core_err kernel_cpu_open(struct kernel_cpu *k, struct slice code)
+enum core_err kernel_cpu_open_on(struct kernel_cpu *k, struct slice code, uint8_t *stacks)
 {
-    *k = (struct kernel_cpu){0};
+    *k = (struct kernel_cpu){.has_own_stacks = !stacks};
+    k->stacks = stacks;
     const enum core_err err = load(k, code);
     if (err) kernel_cpu_close(k);
     return err;
+}
+
+enum core_err kernel_cpu_open(struct kernel_cpu *k, struct slice code)
+{
+    return kernel_cpu_open_on(k, code, NULL);
+}
+
+uint32_t kernel_cpu_block(const uint8_t *stacks)
+{
+    uint32_t block;
+    memcpy(&block, stacks, sizeof block);
+    return block;
 }
 
 // The image has no marks for the sanitizer's check of function types.
@@ -154,6 +164,6 @@ __attribute__((no_sanitize("undefined"))) void kernel_cpu_run(const struct kerne
 void kernel_cpu_close(struct kernel_cpu *k)
 {
     kernel_memory_unmap(k->memory, k->size);
-    kernel_memory_unmap(k->stacks, STACKS_BYTES);
+    if (k->has_own_stacks) kernel_memory_unmap(k->stacks, KERNEL_CPU_STACKS);
     *k = (struct kernel_cpu){0};
 }

@@ -6,20 +6,26 @@
 
 #include "hip/user/buffers.h"
 
+enum { KERNEL_CPU_STACKS = KERNEL_BLOCK_MAX * (64 << 10) };  // bytes, as in device/entry.inc
+
 struct kernel_cpu {
     uint8_t *memory, *stacks;
+    bool has_own_stacks;
     size_t size;
     void (*entry)(const struct kernel_call *call, uint32_t count, void *stacks, uint32_t reverse);
 };
 
-// A traced image calls it before each access to memory (races.h); or NULL.
-extern void (*kernel_cpu_tracer)(const uint8_t *at, uint64_t size, uint32_t writes);
+// A traced image calls it before each access to memory (race_detector.h); or NULL.
+extern _Thread_local void (*kernel_cpu_tracer)(const uint8_t *at, uint64_t size, uint32_t writes);
 
 // The targets that this CPU runs, as a mask; MYCEL_ISA sets a limit.
 uint32_t kernel_cpu_targets(void);
 
 // MALFORMED, NO_MEMORY, REFUSED: the system allows no executable memory.
 CORE_MUST_USE enum core_err kernel_cpu_open(struct kernel_cpu *k, struct slice code);
+// The same with stacks of KERNEL_CPU_STACKS bytes, which all images of a thread may share.
+CORE_MUST_USE enum core_err kernel_cpu_open_on(struct kernel_cpu *k, struct slice code, uint8_t *stacks);
+uint32_t kernel_cpu_block(const uint8_t *stacks);  // the last one that began on them
 // Runs `count` blocks from call->first_block on. `reverse`: blocks and their threads or warps, the last one first.
 void kernel_cpu_run(const struct kernel_cpu *k, const struct kernel_call *call, uint32_t count, bool reverse);
 void kernel_cpu_close(struct kernel_cpu *k);

@@ -192,22 +192,10 @@ void kernel_guards_fail(const struct kernel_guards *g, enum kernel_fault fault, 
     end_process(g, fault, cause, NULL);
 }
 
-#define OUTSIDE "the kernel accessed memory outside its buffers"
-
 __attribute__((noreturn)) static void blame_address(const struct kernel_guards *g, uintptr_t at)
 {
-    if (at == KERNEL_ADDRESS_DIVISION)
-        end_process(g, KERNEL_FAULT_OTHER, "the kernel divided an integer by zero", NULL);
-    if (at == KERNEL_ADDRESS_WIDE_SHUFFLE)
-        end_process(g, KERNEL_FAULT_OTHER,
-                    "a shuffle reaches beyond its warp of 32 threads: write warpSize for a width of 64, warpSize / 2 "
-                    "for a step of 32",
-                    NULL);
-    if (at == KERNEL_ADDRESS_SPLIT_SHUFFLE)
-        end_process(
-            g, KERNEL_FAULT_TRAP,
-            "threads shuffle or vote with each other in different branches: make the call once, outside the branch",
-            NULL);
+    const char *cause = kernel_address_cause(at);
+    if (cause) end_process(g, at == KERNEL_ADDRESS_SPLIT_SHUFFLE ? KERNEL_FAULT_TRAP : KERNEL_FAULT_OTHER, cause, NULL);
     for (uint32_t i = 0; i < g->launch->count; i++) {
         const struct kernel_argument *a = &g->launch->arguments[i];
         const uintptr_t begin = (uintptr_t)g->buffers[i] - bytes_before(g, i);
@@ -218,11 +206,11 @@ __attribute__((noreturn)) static void blame_address(const struct kernel_guards *
         if (offset < size && a->kind == KERNEL_OUT)
             end_process(g, KERNEL_FAULT_FOREIGN, "the kernel accessed other blocks' elements of", a->name);
         if (offset < size)
-            end_process(g, KERNEL_FAULT_OTHER, OUTSIDE ": without inout:@FILE, it wrote to the input", a->name);
-        if (offset < size + NEAR) end_process(g, KERNEL_FAULT_OTHER, OUTSIDE ": past the end of", a->name);
-        if (begin - at <= NEAR) end_process(g, KERNEL_FAULT_BEFORE, OUTSIDE ": before", a->name);
+            end_process(g, KERNEL_FAULT_OTHER, KERNEL_OUTSIDE ": without inout:@FILE, it wrote to the input", a->name);
+        if (offset < size + NEAR) end_process(g, KERNEL_FAULT_OTHER, KERNEL_OUTSIDE ": past the end of", a->name);
+        if (begin - at <= NEAR) end_process(g, KERNEL_FAULT_BEFORE, KERNEL_OUTSIDE ": before", a->name);
     }
-    end_process(g, KERNEL_FAULT_OTHER, OUTSIDE, NULL);
+    end_process(g, KERNEL_FAULT_OTHER, KERNEL_OUTSIDE, NULL);
 }
 
 void kernel_guards_blame(const struct kernel_guards *g, const void *at)
@@ -253,8 +241,7 @@ static void on_fault(int number, siginfo_t *info, void *context)
     if (number == SIGSEGV && open_chunk(caught, (uintptr_t)info->si_addr)) return;
     if (number == SIGSEGV || number == SIGBUS) blame_address(caught, (uintptr_t)info->si_addr);
     if (number == SIGFPE) blame_address(caught, KERNEL_ADDRESS_DIVISION);
-    end_process(caught, KERNEL_FAULT_TRAP, "the kernel trapped, or went outside of a shared, local or constant array",
-                NULL);
+    end_process(caught, KERNEL_FAULT_TRAP, KERNEL_TRAPPED, NULL);
 }
 
 void kernel_guards_catch(const struct kernel_guards *g)

@@ -25,6 +25,19 @@ enum kernel_fault {             // exit status of the process
 
 // An image writes to these addresses to fault for a reason. Those for shuffles are also in device/.
 enum { KERNEL_ADDRESS_WIDE_SHUFFLE = 1001, KERNEL_ADDRESS_DIVISION, KERNEL_ADDRESS_SPLIT_SHUFFLE };
+#define KERNEL_OUTSIDE "the kernel accessed memory outside its buffers"
+#define KERNEL_TRAPPED "the kernel trapped, or went outside of a shared, local or constant array"
+
+// The reason of such an address; NULL: it is another one.
+static inline const char *kernel_address_cause(uintptr_t at)
+{
+    if (at == KERNEL_ADDRESS_WIDE_SHUFFLE)
+        return "a shuffle reaches beyond its warp of 32 threads: write warpSize for a width of 64, warpSize / 2 for a "
+               "step of 32";
+    if (at == KERNEL_ADDRESS_SPLIT_SHUFFLE)
+        return "threads shuffle or vote with each other in different branches: make the call once, outside the branch";
+    return at == KERNEL_ADDRESS_DIVISION ? "the kernel divided an integer by zero" : NULL;
+}
 
 struct kernel_guards {
     const struct kernel_launch *launch;

@@ -3,10 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hip/user/cpu_image.h"
 #include "hip/user/ir.h"
-
-enum { NEAR = 4096 };  // bytes in front of an array that no guard may cover
+#include "hip/user/race_detector.h"
 
 // ---- the image ----
 
@@ -41,115 +39,44 @@ enum core_err kernel_races_instrument(struct slice module, struct slice *text)
     return ir_rewrite(module, write_traced, NULL, text);
 }
 
-// ---- the detector ----
+// ---- a process that only seeks races ----
 
-// Of a granule. Turns count from 1 here, and 0 is none.
-struct history {
-    uint32_t reader;       // the first that read what it hadn't written
-    uint32_t writer : 31;  // the last
-    uint32_t changed : 1;  // it no longer has the bits that were given
-};
-
-// A granule that the running block has written, as it was before.
-struct written {
-    uint64_t offset, bits;
-    uint32_t argument;
-    struct history history;
-};
-
-static struct {  // the image's calls have no argument for it
-    const struct kernel_guards *guards;
-    const struct kernel_signature *signature;
-    struct history *histories[KERNEL_PARAMETERS_MAX];
-    uint64_t lengths[KERNEL_PARAMETERS_MAX];
-    struct written *written;
-    size_t count, room;
-    uint32_t turn;
-} detector;
+static struct kernel_race_detector detector;
+static const struct kernel_guards *guards;
+static const struct kernel_signature *signature;
 
 uint32_t kernel_races_block(uint32_t turn)
 {
-    return turn % 2 ? kernel_launch_blocks(detector.guards->launch) - 1 - turn / 2 : turn / 2;
+    return turn % 2 ? kernel_launch_blocks(guards->launch) - 1 - turn / 2 : turn / 2;
 }
 
-// `reads`: the other turn does; else both write it.
-__attribute__((noreturn)) static void report(uint32_t argument, uint64_t offset, uint32_t writer, uint32_t other,
-                                             bool reads)
+static void end_at_race(void *context, const struct kernel_race *race)
 {
     char place[2 * KERNEL_NAME_SIZE + 32], text[KERNEL_WHY_SIZE];
-    const uint32_t a = kernel_races_block(writer - 1), b = kernel_races_block(other - 1);
-    kernel_array_place(detector.guards->launch, detector.signature, argument, offset, place);
-    if (reads)
-        snprintf(text, sizeof text,
-                 "a race: block %u reads %s, which block %u writes: read one array, and write another", b, place, a);
-    else
-        snprintf(text, sizeof text, "a race: block %u and block %u give %s different values", a, b, place);
-    kernel_guards_fail(detector.guards, KERNEL_FAULT_RACE, text);
-}
-
-static void note_write(uint32_t argument, uint64_t offset, uint32_t granule, struct history *h)
-{
-    if (detector.count == detector.room) {
-        detector.room = 2 * detector.room + 1024;
-        detector.written = reallocarray(detector.written, detector.room, sizeof *detector.written);
-        if (!detector.written) abort();
-    }
-    struct written *w = &detector.written[detector.count++];
-    *w = (struct written){.offset = offset, .argument = argument, .history = *h};
-    memcpy(&w->bits, (const uint8_t *)detector.guards->buffers[argument] + offset, granule);
-    h->writer = detector.turn & INT32_MAX;
-}
-
-static void note_access(const uint8_t *at, uint64_t size, uint32_t writes)
-{
-    const struct kernel_guards *g = detector.guards;
-    for (uint32_t i = 0; size && i < g->launch->count; i++) {
-        const uint64_t start = (uintptr_t)at - (uintptr_t)g->buffers[i];
-        if (detector.histories[i] && -start - 1 < NEAR) kernel_guards_blame(g, at);
-        if (start >= detector.lengths[i]) continue;
-        const uint32_t granule = kernel_array_granule(&g->launch->arguments[i]);
-        for (uint64_t offset = start - start % granule; offset < start + size && offset < detector.lengths[i];
-             offset += granule) {
-            struct history *h = &detector.histories[i][offset / granule];
-            if (h->writer == detector.turn) continue;
-            if (writes)
-                note_write(i, offset, granule, h);
-            else if (h->changed)
-                report(i, offset, h->writer, detector.turn, true);
-            else if (!h->reader)
-                h->reader = detector.turn;
-        }
-    }
+    (void)context;
+    if (!race) abort();
+    if (race->kind == KERNEL_RACE_BEFORE) kernel_guards_blame(guards, detector.regions[race->region].bytes - 1);
+    kernel_array_place(guards->launch, signature, race->region, race->offset, place);
+    kernel_race_describe(race, kernel_races_block(race->writer), kernel_races_block(race->other), place, text);
+    kernel_guards_fail(guards, KERNEL_FAULT_RACE, text);
 }
 
 bool kernel_races_open(const struct kernel_guards *g, const struct kernel_signature *s)
 {
-    detector.guards = g;
-    detector.signature = s;
-    detector.turn = 1;
-    kernel_cpu_tracer = note_access;
+    guards = g;
+    signature = s;
+    detector = (struct kernel_race_detector){.count = g->launch->count, .report = end_at_race};
     for (uint32_t i = 0; i < g->launch->count; i++) {
         const struct kernel_argument *a = &g->launch->arguments[i];
-        if (!kernel_is_array(a)) continue;
-        detector.lengths[i] = kernel_array_length(g->launch, i);
-        detector.histories[i] = calloc(detector.lengths[i] / kernel_array_granule(a) + 1, sizeof(struct history));
-        if (!detector.histories[i]) return false;
+        if (kernel_is_array(a))
+            detector.regions[i] = (struct kernel_race_region){.bytes = g->buffers[i],
+                                                              .length = kernel_array_length(g->launch, i),
+                                                              .granule = kernel_array_granule(a)};
     }
-    return true;
+    return kernel_race_detector_open(&detector);
 }
 
-// Only now is it known what the block leaves. Writing the bits that are there already disturbs nobody.
 void kernel_races_end_turn(void)
 {
-    for (const struct written *w = detector.written; w < detector.written + detector.count; w++) {
-        const uint32_t granule = kernel_array_granule(&detector.guards->launch->arguments[w->argument]);
-        if (memcmp(&w->bits, (const uint8_t *)detector.guards->buffers[w->argument] + w->offset, granule) == 0)
-            continue;
-        if (w->history.writer) report(w->argument, w->offset, w->history.writer, detector.turn, false);
-        if (w->history.reader && w->history.reader != detector.turn)
-            report(w->argument, w->offset, detector.turn, w->history.reader, true);
-        detector.histories[w->argument][w->offset / granule].changed = true;
-    }
-    detector.count = 0;
-    detector.turn++;
+    kernel_race_detector_end_turn(&detector);
 }

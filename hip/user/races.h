@@ -1,10 +1,6 @@
-// Race detector for arrays that are written anywhere (changes.h). A traced image reports each
-// access to memory. Its blocks run one after the other on one copy of the arrays. A race is a block that
-//
-//   reads what another block changes, or
-//   writes other bits than another block has written.
-//
-// A race ends the process (guards.h). There is one detector in a process, for one thread.
+// Traced images, which report each access to memory to a race detector (race_detector.h), and the search for races in
+// a process of its own. Its blocks run one after the other on one copy of the arrays (changes.h). A race ends that
+// process (guards.h). One thread.
 #ifndef HIP_USER_RACES_H
 #define HIP_USER_RACES_H
 

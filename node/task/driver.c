@@ -131,6 +131,7 @@ static void status(void *own, json_t *status)
     json_object_set_new(status, "tasks", tasks_going_on_json(own));
     json_object_set_new(status, "lending", tasks_lending_json(own));
     json_object_set_new(status, "warm_workers", warm_workers_json(own));
+    json_object_set_new(status, "arrays", warm_holders_json(own, NULL));
 }
 
 static void list_work(void *own, struct work_list *l)
@@ -222,6 +223,7 @@ const struct driver map_driver = {
     .lending = lending,
     .status = status,
     .list_work = list_work,
+    .arrays = warm_holders_json,
     .metrics = metrics,
     .checks = checks,
     .lends = lends,

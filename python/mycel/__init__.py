@@ -41,9 +41,11 @@ exception. Results pass through your process, also those of Dask's tasks and tho
 wait. You may use a mesh from several threads, and in forked processes.
 """
 from mycel import _version
+from mycel._arrays import DeviceArray, array, zeros
 from mycel._errors import (
     Cancelled,
     Error,
+    KernelError,
     LimitReached,
     MemberLost,
     Mismatch,
@@ -58,7 +60,7 @@ from mycel._errors import (
     Unsupported,
     UsageError,
 )
-from mycel._kernels import Array, FSum, Grid, Hits, InOut, Kernel, KernelError, KernelResults, Max, Min, Out, Shared, Sum, kernel
+from mycel._kernels import Array, FSum, Grid, Hits, InOut, Kernel, KernelResults, Max, Min, Out, Shared, Sum, kernel
 from mycel._local import local
 from mycel._mesh import Member, Mesh, connect
 from mycel._messages import Message, Subscription
@@ -67,9 +69,9 @@ from mycel._tasks import TaskError
 from mycel.group import Group, GroupInfo, Reduced
 
 __all__ = [
-    "Array", "Cancelled", "Collection", "Error", "FSum", "Grid", "Group", "GroupInfo", "Hits", "InOut", "Kernel", "KernelError", "KernelResults",
+    "Array", "Cancelled", "Collection", "DeviceArray", "Error", "FSum", "Grid", "Group", "GroupInfo", "Hits", "InOut", "Kernel", "KernelError", "KernelResults",
     "LimitReached", "Max", "Member", "MemberLost", "Mesh", "Message", "Min", "Mismatch", "NoPeer", "NotFinite", "NotFound", "Out",
     "Reduced", "Refused", "Restarted", "Shared", "Subscription", "Sum", "SumOverflow", "TaskError", "TimedOut", "Unreachable",
-    "Unsupported", "UsageError", "connect", "kernel", "local", "shard_number",
+    "Unsupported", "UsageError", "array", "connect", "kernel", "local", "shard_number", "zeros",
 ]
 __version__ = _version.read()

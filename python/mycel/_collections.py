@@ -134,7 +134,9 @@ def share(mesh: "Mesh", value: Any) -> Collection:
         return _placed(_steps.share_bytes(mesh, bytes(value)))
     if _is_array(value):
         rows = value.view()
-        return _placed(open_collection(mesh, WHOLE, len(rows), rows.nbytes, lambda _first, _count, file: _write_rows(rows, file), rows.dtype, rows.shape))
+        made = open_collection(mesh, WHOLE, len(rows), rows.nbytes, lambda _first, _count, file: _write_rows(rows, file), rows.dtype, rows.shape)
+        made.given = rows
+        return _placed(made)
     code: tuple[set[Any], list[bytes]] = set(), []
     pieces = _box(value, code)
     made = open_collection(mesh, WHOLE, 1, sum(map(len, pieces)), lambda _first, _count, file: write_all(file, pieces))

@@ -73,6 +73,12 @@ class Unsupported(Error):
     code = 11
 
 
+class KernelError(Error):
+    """A kernel faulted or has a race, or two members got different results for a part of it."""
+
+    code = 12
+
+
 class MemberLost(Error, ConnectionError):
     """A program of a group with `ranks` ended, or was later than its timeout."""
 
@@ -106,7 +112,7 @@ class Restarted(Error):
 _CLASSES = {
     kind.code: kind
     for kind in (UsageError, NoPeer, Refused, NotFound, Unreachable, TimedOut, Cancelled, LimitReached, OutOfMemory, InputOutputError,
-                 Unsupported, MemberLost, Mismatch, SumOverflow, NotFinite, Restarted)
+                 Unsupported, KernelError, MemberLost, Mismatch, SumOverflow, NotFinite, Restarted)
 }
 
 

@@ -15,9 +15,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from mycel import _kernel_steps, _program, _scratch
+from mycel import _array_launch, _kernel_steps, _program, _scratch
 from mycel._advice import install_command
-from mycel._errors import Error, NoPeer, Refused, TimedOut, Unsupported, UsageError
+from mycel._arrays import DeviceArray
+from mycel._errors import Error, KernelError, NoPeer, Refused, TimedOut, Unsupported, UsageError
 from mycel._kernel_steps import Argument, Shape
 from mycel._library import Pointer
 from mycel._offers import SOURCE_MOST
@@ -98,10 +99,6 @@ class Found(NamedTuple):
     values: Any
 
 
-class KernelError(Error):
-    """A part of the kernel faulted, or two members got different results for it."""
-
-
 class KernelResults:
     """Each result is an attribute, and an item, with its argument's name. `hash` covers them all; `devices` has each device's share and rate."""
 
@@ -119,6 +116,17 @@ class KernelResults:
 
     def __repr__(self) -> str:
         return f"<results {', '.join(self._results)}, hash {self.hash[:8]}>"
+
+
+class QueuedResults(KernelResults):
+    """The totals of a launch over arrays that stay. These have their own `hash()` and `places()`."""
+
+    def __init__(self, results: dict[str, Any]) -> None:
+        self.__dict__.update(results)
+        self._results = results
+
+    def __repr__(self) -> str:
+        return f"<results {', '.join(self._results)}>" if self._results else "<queued launch>"
 
 
 def _numpy() -> Any:
@@ -306,11 +314,16 @@ def _run_step(mesh: "Mesh", shape: Shape, given: dict[str, Any], arguments: list
     return KernelResults(results, answer)
 
 
-def _environment() -> dict[str, str]:
-    """With the compiler of this Python's packages, if it has one."""
+def compiler() -> str | None:
+    """That of this Python's packages, unless MYCEL_CLANG names another."""
     found = None if "MYCEL_CLANG" in os.environ else importlib.util.find_spec("ziglang")
     zig = pathlib.Path(found.origin).with_name("zig") if found and found.origin else None
-    return {**os.environ, **({"MYCEL_CLANG": str(zig)} if zig and zig.is_file() else {})}
+    return str(zig) if zig and zig.is_file() else None
+
+
+def _environment() -> dict[str, str]:
+    zig = compiler()
+    return {**os.environ, **({"MYCEL_CLANG": zig} if zig else {})}
 
 
 def _run(words: list[str], folder: str, guard: int) -> dict[str, Any]:
@@ -340,6 +353,7 @@ class Kernel:
                  include: Iterable[str | os.PathLike[str]] = ()) -> None:
         self.mesh, self.source, self.name = mesh, source, name
         self._shapes: dict[Any, Shape] = {}
+        self._launcher: _array_launch.Launcher | None = None
         folders = [include] if isinstance(include, str | os.PathLike) else include
         self.options = [*(f"--define={macro}={int(value) if isinstance(value, bool) else value}" for macro, value in (defines or {}).items()),
                         *(f"--include={os.path.abspath(folder)}" for folder in folders)]
@@ -355,8 +369,16 @@ class Kernel:
         Of a collection's rows, thread i may read row i and those of its block. Over offers, each holder launches `over=X.rows` threads of its own.
         Those that are called like an option here go into the dict `arguments`. With `replicas=2` two members run each part and must agree.
         `timeout` is a part's limit in seconds. A part that faults raises KernelError, a late one TimedOut.
+
+        If an argument is a `DeviceArray`, the launch is queued where that array is, and changes it in place. None is then a null pointer.
         """
-        asked = {**(arguments or {}), **named}
+        asked = {**arguments, **named} if arguments else named
+        for value in asked.values():
+            if type(value) is DeviceArray:
+                if replicas != 1 or timeout or on not in (None, "cpu"):
+                    raise UsageError("a launch over arrays that stay runs where they are, without `on`, `replicas` or `timeout`")
+                self._launcher = self._launcher or _array_launch.Launcher(self)
+                return QueuedResults(self._launcher.launch(value, asked, over, block))
         _check_offers(asked, over)
         if isinstance(over, OwnRows):
             over = 1  # the holders put in their own

@@ -158,8 +158,8 @@ _waiter = _Waiter()
 os.register_at_fork(after_in_child=lambda: setattr(_waiter, "jobs", None))
 
 
-def call(connection: Pointer | None, name: str, *arguments: Any) -> None:
-    """Calls a function that returns an error code, and raises what it explains."""
+def call(connection: Pointer | None, name: str, *arguments: Any, cancel: Callable[[], None] | None = None) -> None:
+    """Calls a function that returns an error code, and raises what it explains. `cancel` ends its wait, if mycel_cancel doesn't."""
     function = getattr(library, name, None)
     if function is None:
         raise error_of(11, f"this libmycel has no {name}: install the mycel that this package came with")
@@ -170,7 +170,7 @@ def call(connection: Pointer | None, name: str, *arguments: Any) -> None:
             raise error_of(code, library.mycel_explain().decode(errors="replace"))
 
     if threading.current_thread() is threading.main_thread():
-        _waiter.run(work, lambda: library.mycel_cancel(connection) if connection else None)
+        _waiter.run(work, cancel or (lambda: library.mycel_cancel(connection) if connection else None))
     else:
         work()
 

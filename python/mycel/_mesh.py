@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
-from mycel import _calls, _collections, _executor, _functions, _kernels, _offers, _packages, _pool, _reach, _reduce
+from mycel import _arrays, _calls, _collections, _executor, _functions, _kernels, _offers, _packages, _pool, _reach, _reduce
 from mycel._errors import NotFound, UsageError
 from mycel._library import EACH, LINE, CMember, CMessage, Pointer, address_of, call, library
 from mycel._messages import Bytes, Subscription, encode, take
@@ -74,6 +74,7 @@ class Mesh:
         self._closing = threading.RLock()  # the garbage collector may close a collection at any time
         self._pool: _pool.Pool | None = None
         self._steps: _functions.Functions | None = None
+        self._queues: dict[int, _arrays.Queue] = {}  # by process
         self._roster = Roster(functools.partial(_peers, self.home))
         self._reopens = False  # a pool's connection: executors may get calls after the program has closed its own
         self.python_is_lacked = False  # by a member, so that tasks take this one along
@@ -86,6 +87,8 @@ class Mesh:
             self._pool.close()
         with self._closing:
             handle, self._handle = self._handle, Pointer()
+        if queue := self._queues.pop(os.getpid(), None):
+            queue.close()
         if handle:
             library.mycel_close(handle)
 
@@ -326,6 +329,15 @@ class Mesh:
     def share(self, value: Any) -> Collection:
         """Sends an array, or any other value, to each holder once. As an argument of a step it stands for the whole value."""
         return _collections.share(self, value)
+
+    def array(self, values: Any, dtype: Any = None) -> "_arrays.DeviceArray":
+        """A copy of the values that kernels change in place, in the memory of the members that lend themselves. A loop runs on one of them, and
+        on several if that is faster; it goes on when one is lost. LimitReached: they lack the memory. See `help(mycel.DeviceArray)`."""
+        return _arrays.array_on(self, values, dtype)
+
+    def zeros(self, shape: int | tuple[int, ...], dtype: Any) -> "_arrays.DeviceArray":
+        """As `array`, of zeros."""
+        return _arrays.zeros_on(self, shape, dtype)
 
     def executor(self, trust: Trust = None, *, cpus: int | None = None, memory: int | str | None = None,
                  gpu: bool = False, packages: Iterable[str] = (),

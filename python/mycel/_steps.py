@@ -188,6 +188,7 @@ class Collection:
         self.shard_rows: set[int | None] | None = None  # the lengths that its shards have, once they are known
         self.code: tuple[set[Any], list[bytes]] = set(), []  # the marks and pickles in which to look for its packages
         self.written: Any = None  # of a shared array that a kernel has written: its elements
+        self.given: Any = None  # of any shared array: the caller's
         self.offers: Holders | None = None  # of `Mesh.data`, and of what is loaded from it
         self.is_files = False  # .. and it is the former
         self.is_placed = False  # a lender has it
@@ -256,7 +257,7 @@ class Collection:
     def close(self) -> None:
         """Frees the members' memory."""
         with self.mesh._closing:
-            handle, self._handle, self.written, self.slices = self._handle, Pointer(), None, []
+            handle, self._handle, self.written, self.given, self.slices = self._handle, Pointer(), None, None, []
             if handle and self.mesh._handle:
                 library.mycel_collection_close(handle)
 

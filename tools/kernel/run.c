@@ -14,6 +14,7 @@
 #include "core/text.h"
 #include "hip/user/cpu_image.h"
 #include "hip/user/formats.h"
+#include "hip/user/queued.h"
 #include "tools/cli/client.h"
 #include "tools/cli/input.h"
 #include "tools/cli/output_path.h"
@@ -65,7 +66,7 @@ int kernel_run_compile(struct call *call, struct kernel_run *run, uint32_t targe
     struct kernel_request *r = &run->request;
     free((void *)(uintptr_t)r->bundle.data);
     r->targets = targets;
-    enum core_err err = kernel_compile(r);
+    enum core_err err = run->is_queued ? kernel_compile_for_queue(r) : kernel_compile(r);
     if (!err) err = kernel_bundle_read(&run->bundle, r->bundle);
     if (!err && r->lacking[0]) output_note(&call->out, "%s", r->lacking);
     if (!err) return 0;
@@ -169,6 +170,13 @@ int kernel_run_turn_outs(const struct call *call, struct kernel_run *run, enum k
     return kernel_run_map_outs(call, run, run->room);
 }
 
+int kernel_run_read_source(struct call *call, struct kernel_run *run, uint32_t blocks, struct kernel_grid *grid)
+{
+    kernel_run_name_source(call, &run->request);
+    const int status = read_grid(call, &run->request, blocks, grid);
+    return status ? status : read_whole(call, run->request.file, &run->request.source);
+}
+
 int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks)
 {
     const struct args *args = &call->args;
@@ -177,9 +185,7 @@ int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks)
     char why[KERNEL_WHY_SIZE];
     struct kernel_grid grid;
     *run = (struct kernel_run){0};
-    kernel_run_name_source(call, &run->request);
-    int status = read_grid(call, &run->request, blocks, &grid);
-    if (!status) status = read_whole(call, run->request.file, &run->request.source);
+    int status = kernel_run_read_source(call, run, blocks, &grid);
     if (!status) status = kernel_run_compile(call, run, 0);
     if (status) return status;
     if (run->request.missing[0])

@@ -18,6 +18,7 @@ struct kernel_run {
     uint32_t blocks;                            // that are run
     uint32_t room;                              // blocks whose elements each `out` holds
     char undivided[KERNEL_WHY_SIZE];            // why the grid must be one part, on one core or GPU; or ""
+    bool is_queued;                             // its bundle is one of hip/user/queued.h
     json_t *warnings;                           // texts for --json, or NULL
     struct {                                    // for steps.c; each by argument
         uint32_t split, kept;
@@ -38,6 +39,8 @@ struct kernel_run {
 // Reads the source, gets the signature, binds the arguments and examines the launch. `blocks`: the most that will be
 // run, or 0 for all.
 int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks);
+// Its first step: reads the flags and the source.
+int kernel_run_read_source(struct call *call, struct kernel_run *run, uint32_t blocks, struct kernel_grid *grid);
 int kernel_run_map_outs(const struct call *call, struct kernel_run *run,
                         uint32_t room);  // replaces each `out` and array
 // Makes each `out` of numbers KERNEL_OUT or KERNEL_SCATTERED, and replaces it.

@@ -321,6 +321,7 @@ extern "C" void mycel_kernel(const mycel_call *call, unsigned count, char *stack
     MYCEL_FILL;
     for (unsigned k = 0, x = 0, y = 0, z = 0; k < count; k++) {
         mycel_this_block = mycel_this.first_block + (reverse ? count - 1 - k : k);
+        *(volatile unsigned *)stacks = mycel_this_block;  // for the report of a fault
 #if MYCEL_ROWS
         // A light block takes little longer than two divisions, so they are only for the first one.
         if (!k || reverse) {

@@ -48,6 +48,7 @@ struct task;
 struct task_part;
 struct tasks;
 struct warm_caller;
+struct warm_order;
 struct warm_user;
 
 enum {
@@ -127,6 +128,8 @@ struct warm_channel {
     bool in_call, frozen;
     bool retires;              // it ends after its next answer
     bool is_late, is_garbled;  // why this peer has ended it as WARM_EXCEEDED
+    bool holds_arrays;         // at both ends: it is a holder (warm_holder.c). It has noted ..
+    uint64_t arrays, array_bytes;
     // ---- a local worker's ----
     const struct warm_user *user;  // NULL: nobody wants callbacks
     void *context;
@@ -196,6 +199,13 @@ void warm_lender_withdraw(struct tasks *all);  // ends all workers, since the ow
 // Is the task only for members without warm workers, and this peer none of them?
 bool warm_replaces(const struct tasks *all, struct slice program);
 json_t *warm_workers_json(const struct tasks *all);  // those that run here, for `status`
+
+// ---- warm_holder.c ----
+// If the order is for a holder of arrays, makes it one for this peer's own program and all free processors.
+bool warm_holder_order(struct tasks *all, struct warm_order *order);
+void warm_holder_adopt(struct warm_channel *c);
+void warm_holder_heard(struct warm_channel *c, struct slice frames);
+json_t *warm_holders_json(void *own, const struct core_id *only);  // as a driver's `arrays`
 
 // ---- warm_turns.c ----
 extern const struct part_kind warm_part_kind;

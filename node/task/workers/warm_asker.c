@@ -100,6 +100,7 @@ void verb_worker_open(struct tasks *all, struct session *s)
     }
     c->content = o.message.worker_open.connection;
     warm_calls_opened(c, s);
+    c->holds_arrays = strcmp((const char *)o.program, ARRAY_HOLDER_WORD) == 0;
     const int file = session_take_file(s);
     if (warm_stream_attach(&c->stream, file, file) && (c->order = warm_letter_new(&o.message)))
         warm_asker_dial(c);

@@ -138,6 +138,7 @@ void warm_calls_close(struct tasks *all)
 // The workers of one connection, at one end.
 struct workers {
     uint32_t count, busy;
+    bool hold_arrays;
     bool lately;                         // one has answered
     const struct warm_channel *waiting;  // one that has no slot yet
 };
@@ -151,7 +152,8 @@ static struct workers workers_of(const struct tasks *all, bool asks, const struc
         if (!belongs_to(c, asks, connection) || (member && !id_equal(&c->peer, member))) continue;
         const bool runs = c->phase == CHANNEL_RUNNING;
         w.count++;
-        w.busy += runs && c->open;
+        w.busy += runs && (c->open || (c->holds_arrays && c->in_call));
+        w.hold_arrays |= c->holds_arrays;
         w.lately |= runs && c->answers && all->rt->now_ms < (asks ? c->answered_ms : c->since_ms) + WORK_RECENT_MS;
         if (!runs) w.waiting = c;
     }
@@ -169,7 +171,7 @@ static void add_asked(const struct tasks *all, const struct warm_caller *caller,
         snprintf(cause, sizeof cause, "%s %s", member_name(all->protocol->peer, &w.waiting->peer, name),
                  w.waiting->waits ? "has no free slot, or is fetching its packages" : "hasn't answered yet");
     const uint64_t left = knows_total(caller, all->rt->now_ms) ? caller->total - caller->done : 0;
-    work_list_add(l, &(struct work_item){.kind = WORK_OF_CALLS,
+    work_list_add(l, &(struct work_item){.kind = w.hold_arrays ? WORK_OF_LOOP : WORK_OF_CALLS,
                                          .id = {caller->connection.bytes, WORK_ID_SIZE},
                                          .owner = &all->self->key.id,
                                          .title = caller->title,
@@ -177,7 +179,7 @@ static void add_asked(const struct tasks *all, const struct warm_caller *caller,
                                                   : w.waiting || is_refused ? WORK_WAITING
                                                                             : WORK_IDLE,
                                          .created_s = caller->created_s,
-                                         .done = caller->done,
+                                         .done = w.hold_arrays ? 0 : caller->done,
                                          .total = left ? caller->done + left : 0,
                                          .left_s = caller->pace > 0 ? (double)left / caller->pace : 0,
                                          .cause = cause});
@@ -192,7 +194,7 @@ static void add_lent(const struct tasks *all, const struct warm_channel *c, stru
 {
     const struct workers w = workers_of(all, false, &c->content, &c->peer);
     const bool runs = w.busy || w.lately;
-    work_list_add(l, &(struct work_item){.kind = WORK_OF_CALLS,
+    work_list_add(l, &(struct work_item){.kind = w.hold_arrays ? WORK_OF_LOOP : WORK_OF_CALLS,
                                          .id = {c->content.bytes, WORK_ID_SIZE},
                                          .partial = true,
                                          .owner = &c->peer,

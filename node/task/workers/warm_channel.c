@@ -182,7 +182,8 @@ static enum core_err pass_on(struct warm_channel *c)
         warm_worker_received(c, frames.bytes);
     else
         send_data(c, frames.bytes);
-    if (c->asks) c->open += frames.lasts;
+    if (c->asks) c->open += frames.lasts, c->in_call = frames.in_call;
+    if (c->holds_arrays && !c->asks) warm_holder_heard(c, frames.bytes);
     if (!c->asks && !c->is_local && c->phase == CHANNEL_RUNNING) warm_lender_answered(c, &frames);
     return CORE_ERR_OK;
 }

@@ -188,16 +188,17 @@ static struct warm_channel *add_worker(struct task *t, uint64_t number, uint32_t
 enum core_err warm_lender_open(struct tasks *all, const struct core_id *from, const struct message *m)
 {
     const struct message_worker_open *o = &m->worker_open;
-    const struct warm_order order = {.member = *from,
-                                     .connection = o->connection,
-                                     .program = m->bulk,
-                                     .folders = o->folders,
-                                     .cpus = (uint32_t)o->cpus,
-                                     .memory_bytes = o->memory,
-                                     .gpu = o->gpu};
+    struct warm_order order = {.member = *from,
+                               .connection = o->connection,
+                               .program = m->bulk,
+                               .folders = o->folders,
+                               .cpus = (uint32_t)o->cpus,
+                               .memory_bytes = o->memory,
+                               .gpu = o->gpu};
     if (!is_valid(&order) || o->cpus > TASK_CPUS_MAX || !o->seconds || o->seconds > TASK_SECONDS_MAX)
         return CORE_ERR_MALFORMED;
     char why[TASK_WHY_SIZE];
+    const bool holds_arrays = warm_holder_order(all, &order);
     struct task *t = admit(all, &order, why);
     struct warm_channel *c =
         t ? add_worker(t, o->number, o->idle_s < WARM_IDLE_S ? (uint32_t)o->idle_s : WARM_IDLE_S) : NULL;
@@ -209,6 +210,7 @@ enum core_err warm_lender_open(struct tasks *all, const struct core_id *from, co
     }
     c->seconds = (uint32_t)o->seconds;
     c->content = o->connection;
+    if (holds_arrays) warm_holder_adopt(c);
     warm_channel_say(c, WARM_WAITS, part_room_count(all, &t->warm->spec, why));
     if (c->phase == CHANNEL_WAITING) warm_turn_ask(c);
     return CORE_ERR_OK;

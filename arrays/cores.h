@@ -1,0 +1,59 @@
+// Thread pool that runs a range of blocks on this machine's cores, and survives their faults. The calling thread is
+// core 0. Each core begins with the same share of every job, so that its data stay in its caches and on its memory
+// node; then it takes what others have left.
+//
+// Invariants
+//   1. A helper works only between its entry at the open gate and its exit, and a job ends only when the gate is closed
+//      and empty. So a helper that wakes late delays nothing.
+//   2. A thread jumps out of a signal's handler only while it is in a job's `run`. Other faults go to the handler that
+//      the process had before.
+#ifndef ARRAYS_CORES_H
+#define ARRAYS_CORES_H
+
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { ARRAY_CORES_MAX = 1024 };
+
+struct array_cores;
+
+struct array_job {
+    // `run` may be left at any instruction, so it takes no lock and no memory. `begin` may: it precedes a core's first
+    // `run`, and may be NULL. False: no memory.
+    bool (*begin)(void *context, uint32_t core);
+    void (*run)(void *context, uint32_t core, uint32_t first, uint32_t count);
+    void *context;
+    uint32_t first, count;
+    bool is_serial;        // one call of `run`, on core 0
+    uint64_t expected_ns;  // of one core; 0: unknown
+    // ---- answers ----
+    enum array_job_end { JOB_RAN, JOB_FAULTED, JOB_LEFT, JOB_INTERRUPTED, JOB_NO_MEMORY } end;
+    uint32_t width;  // cores that it was shared among
+    int signal;      // of a fault, as the next two
+    uintptr_t address;
+    uint32_t core;
+};
+
+// Gets the address of a fault in `run`, and may wait. True: the access may be repeated.
+typedef bool array_trap(void *context, uintptr_t address);
+
+// For all cores that this thread may use, or MYCEL_CORES of them. Helpers start when a job needs them. `trap` may be
+// NULL. NULL: no memory.
+struct array_cores *array_cores_open(array_trap *trap, void *context);
+uint32_t array_cores_count(const struct array_cores *all);
+void array_cores_close(struct array_cores *all);
+
+// One thread of array_thread_start at a time.
+void array_cores_run(struct array_cores *all, struct array_job *job);
+__attribute__((noreturn)) void array_cores_leave(void);  // from within `run`: the job ends as LEFT
+// Ends the running job, and all further ones until array_cores_resume. Any thread; safe in a signal's handler.
+void array_cores_interrupt(struct array_cores *all);
+void array_cores_resume(struct array_cores *all);
+
+// Starts a thread that can run kernels: it gets no asynchronous signals, and has the default rounding of floats.
+bool array_thread_start(pthread_t *thread, void (*function)(void *context), void *context);
+uint64_t array_clock_ns(void);
+void array_pause(void);  // one turn of a loop that waits
+
+#endif

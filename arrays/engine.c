@@ -1,0 +1,328 @@
+#include "arrays/engine.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "arrays/totals.h"
+#include "arrays/trial.h"
+#include "hip/user/guards.h"
+
+enum { BYTES_PER_NS = 8, NEAR_BYTES = 1 << 30 };
+
+// A core's totals: each ends at a guard, and the rest of its first page is a margin.
+struct engine_core {
+    _Alignas(128) struct kernel_call call;
+    uint8_t *stacks;
+    uint64_t run;  // the last one in which it took part
+    struct {
+        uint8_t *memory, *buffer;
+        uint64_t room;
+    } totals[KERNEL_PARAMETERS_MAX];
+};
+
+struct array_engine {
+    struct array_cores *cores;
+    struct array_engine_hooks hooks;
+    struct engine_core *of;
+    struct writer totals;
+    // ---- of the running operation ----
+    uint64_t runs;
+    const struct array_operation *op;
+    struct kernel_launch launch;
+    const uint8_t *stray;  // a byte of a margin that has changed
+    struct array_trial trial;
+};
+
+struct array_engine *array_engine_open(struct array_engine_hooks hooks)
+{
+    struct array_engine *e = calloc(1, sizeof *e);
+    if (!e) return NULL;
+    e->hooks = hooks;
+    e->cores = array_cores_open(hooks.trap, hooks.context);
+    const size_t size = e->cores ? array_cores_count(e->cores) * sizeof *e->of : 0;
+    e->of = size ? aligned_alloc(_Alignof(struct engine_core), size) : NULL;
+    if (e->of) return memset(e->of, 0, size), e;
+    array_engine_close(e);
+    return NULL;
+}
+
+struct array_cores *array_engine_cores(const struct array_engine *e)
+{
+    return e->cores;
+}
+
+void array_engine_close(struct array_engine *e)
+{
+    if (!e) return;
+    for (uint32_t k = 0; e->of && k < array_cores_count(e->cores); k++) {
+        kernel_memory_unmap(e->of[k].stacks, KERNEL_CPU_STACKS);
+        for (uint32_t i = 0; i < KERNEL_PARAMETERS_MAX; i++)
+            kernel_memory_unmap(e->of[k].totals[i].memory, e->of[k].totals[i].room);
+    }
+    array_cores_close(e->cores);
+    free(e->totals.data);
+    free(e->of);
+    free(e);
+}
+
+// ---- transfers ----
+
+static void run_transfer(void *context, uint32_t core, uint32_t first, uint32_t count)
+{
+    const struct array_operation *op = ((const struct array_engine *)context)->op;
+    const uint64_t begin = (uint64_t)first * ARRAY_PIECE, size = MIN((uint64_t)count * ARRAY_PIECE, op->size - begin);
+    const struct array_operand *o = op->operands;
+    uint8_t *bytes = o->array->memory.bytes + o->number + begin;
+    (void)core;
+    if (!size) return;
+    if (op->kind == ARRAY_FILL) memset(bytes, op->byte, size);
+    if (op->kind == ARRAY_COPY) memmove(bytes, o[1].array->memory.bytes + o[1].number + begin, size);
+    if (op->kind == ARRAY_WRITE) memcpy(bytes, (const uint8_t *)op->data + begin, size);
+    if (op->kind == ARRAY_READ) memcpy((uint8_t *)op->data + begin, bytes, size);
+}
+
+// ---- a core's part in a launch ----
+
+static size_t margin_of(const uint8_t *buffer)
+{
+    return (uintptr_t)buffer % (uintptr_t)getpagesize();
+}
+
+// The margin has a pattern that the total's own operation changes.
+static uint8_t margin_pattern(const struct kernel_argument *a)
+{
+    if (a->kind == KERNEL_MIN) return a->type <= KERNEL_I64 ? 0x7f : 0xff;
+    return a->kind == KERNEL_MAX ? (a->type <= KERNEL_I64 ? 0x80 : 0) : 0xa5;
+}
+
+static uint8_t *reset_total(const struct kernel_launch *l, struct engine_core *c, uint32_t argument)
+{
+    const uint64_t size = kernel_buffer_size(l, argument, 0), room = size + kernel_memory_padding(size);
+    __typeof__(*c->totals) *t = &c->totals[argument];
+    if (t->room != room) {
+        kernel_memory_unmap(t->memory, t->room);
+        t->memory = kernel_memory_map(room, false);
+        t->room = t->memory ? room : 0;
+        if (!t->memory) return NULL;
+    }
+    t->buffer = t->memory + room - size;
+    memset(t->memory, margin_pattern(&l->arguments[argument]), margin_of(t->buffer));
+    kernel_buffer_reset(l, argument, 0, t->buffer);
+    return t->buffer;
+}
+
+static bool prepare_call(struct array_engine *e, struct engine_core *c)
+{
+    uint64_t addresses[KERNEL_PARAMETERS_MAX];
+    if (!c->stacks && !(c->stacks = kernel_memory_map(KERNEL_CPU_STACKS, false))) return false;
+    for (uint32_t i = 0; i < e->op->count; i++) {
+        const struct array_operand *o = &e->op->operands[i];
+        const bool is_total = o->kind >= MYCEL_VALUE_SUM;
+        addresses[i] = (uintptr_t)(is_total   ? reset_total(&e->launch, c, i)
+                                   : o->array ? o->array->memory.bytes + o->number
+                                              : o->data);
+        if (is_total && !addresses[i]) return false;
+    }
+    c->call = kernel_call_of(&e->launch, 0, addresses);
+    c->run = e->runs;
+    return true;
+}
+
+static bool begin_blocks(void *context, uint32_t core)
+{
+    struct array_engine *e = context;
+    struct kernel_cpu *image = &e->op->code->loaded[core];
+    return prepare_call(e, &e->of[core]) &&
+           (image->entry || !kernel_cpu_open_on(image, e->op->code->image, e->of[core].stacks));
+}
+
+static void run_blocks(void *context, uint32_t core, uint32_t first, uint32_t count)
+{
+    struct array_engine *e = context;
+    e->of[core].call.first_block = first;
+    kernel_cpu_run(&e->op->code->loaded[core], &e->of[core].call, count, false);
+}
+
+// A holder may have to open a chunk for it, so this runs as a job.
+static void check_margins(void *context, uint32_t core, uint32_t first, uint32_t count)
+{
+    struct array_engine *e = context;
+    (void)core, (void)first, (void)count;
+    for (uint32_t i = 0; i < e->op->count; i++) {
+        const struct mycel_array *a = e->op->written >> i & 1 ? e->op->operands[i].array : NULL;
+        for (int side = 0; a && a->memory.size && side < 2 && !e->stray; side++) {
+            const bool has_margin =
+                side ? a->memory.bytes + a->memory.size < a->memory.end : margin_of(a->memory.bytes);
+            if (has_margin && (!e->hooks.has || e->hooks.has(e->hooks.context, a, side ? a->memory.size - 1 : 0)))
+                e->stray = array_memory_stray(&a->memory, side);
+        }
+    }
+}
+
+// False: no memory.
+static bool merge_totals(struct array_engine *e, struct slice *totals)
+{
+    const struct kernel_launch *l = &e->launch;
+    const size_t size = array_totals_offset(l, l->count);
+    if (size > e->totals.capacity) {
+        free(e->totals.data);
+        e->totals.data = malloc(size);
+        e->totals.capacity = e->totals.data ? size : 0;
+        if (!e->totals.data) return false;
+    }
+    array_totals_reset(l, e->totals.data);
+    for (const struct engine_core *c = e->of; c < e->of + array_cores_count(e->cores); c++) {
+        for (uint32_t i = 0; c->run == e->runs && i < l->count; i++) {
+            if (!kernel_is_total(&l->arguments[i])) continue;
+            const uint8_t *buffer = c->totals[i].buffer, *margin = c->totals[i].memory;
+            const bool is_intact = margin == buffer || (*margin == margin_pattern(&l->arguments[i]) &&
+                                                        !memcmp(margin, margin + 1, margin_of(buffer) - 1));
+            if (!is_intact) e->stray = buffer - 1;
+            array_total_merge(l, i, e->totals.data, buffer);
+        }
+    }
+    *totals = (struct slice){e->totals.data, size};
+    return true;
+}
+
+// ---- faults ----
+
+struct suspect {
+    uint64_t distance;
+    uint32_t operand;
+    bool is_before;
+};
+
+static void suspect_buffer(struct suspect *s, uint32_t operand, const uint8_t *bytes, uint64_t size, uintptr_t at)
+{
+    const bool is_before = at < (uintptr_t)bytes;
+    const uint64_t distance = is_before ? (uintptr_t)bytes - at : at - MIN(at, (uintptr_t)bytes + size);
+    if (distance < s->distance) *s = (struct suspect){distance, operand, is_before};
+}
+
+static void blame_address(const struct array_engine *e, uintptr_t at, char *cause, size_t room)
+{
+    struct suspect s = {.distance = NEAR_BYTES};
+    for (uint32_t i = 0; i < e->op->count; i++) {
+        const struct array_operand *o = &e->op->operands[i];
+        if (o->kind == MYCEL_VALUE_ARRAY)
+            suspect_buffer(&s, i, o->array ? o->array->memory.bytes : NULL, o->array ? o->array->memory.size : 0, at);
+        for (uint32_t k = 0; o->kind >= MYCEL_VALUE_SUM && k < array_cores_count(e->cores); k++)
+            if (e->of[k].run == e->runs)
+                suspect_buffer(&s, i, e->of[k].totals[i].buffer, kernel_buffer_size(&e->launch, i, 0), at);
+    }
+    if (s.distance == NEAR_BYTES) {
+        snprintf(cause, room, KERNEL_OUTSIDE);
+        return;
+    }
+    const struct array_operand *o = &e->op->operands[s.operand];
+    const bool is_null = o->kind == MYCEL_VALUE_ARRAY && !o->array;
+    snprintf(cause, room, KERNEL_OUTSIDE ": %s '%s'",
+             is_null       ? "through the null pointer"
+             : s.is_before ? "before"
+                           : "past the end of",
+             e->op->code->bundle.signature.parameters[s.operand].name);
+}
+
+static int explain_end(const struct array_engine *e, const struct array_job *job, char *why)
+{
+    char name[2 * KERNEL_NAME_SIZE], cause[KERNEL_WHY_SIZE], block[32] = "";
+    const uintptr_t at = job->end != JOB_FAULTED ? (uintptr_t)e->stray
+                         : job->signal == SIGFPE ? KERNEL_ADDRESS_DIVISION
+                                                 : job->address;
+    const bool has_trapped = job->end == JOB_FAULTED && (job->signal == SIGILL || job->signal == SIGTRAP);
+    const char *known = has_trapped ? KERNEL_TRAPPED : kernel_address_cause(at);
+    array_operation_name(e->op, name);
+    if (job->end == JOB_INTERRUPTED || job->end == JOB_NO_MEMORY) {
+        snprintf(why, ARRAY_WHY_SIZE, "%s %s", name, job->end == JOB_NO_MEMORY ? "ran out of memory" : "was cancelled");
+        return job->end == JOB_NO_MEMORY ? MYCEL_NO_MEMORY : MYCEL_CANCELLED;
+    }
+    if (e->op->kind != ARRAY_LAUNCH) {
+        snprintf(why, ARRAY_WHY_SIZE, "%s failed: its memory can't be accessed", name);
+        return MYCEL_FAULT;
+    }
+    if (job->end == JOB_LEFT && e->trial.race[0]) {
+        snprintf(why, ARRAY_WHY_SIZE, "%s has %s", name, e->trial.race);
+        return MYCEL_FAULT;
+    }
+    if (job->end != JOB_RAN) snprintf(block, sizeof block, " in block %u", kernel_cpu_block(e->of[job->core].stacks));
+    if (!known) blame_address(e, at, cause, sizeof cause);
+    snprintf(why, ARRAY_WHY_SIZE, "%s failed%s: %s", name, block, known ? known : cause);
+    return MYCEL_FAULT;
+}
+
+// ---- launches ----
+
+// False: the job says why the launch must fail.
+static bool seek_races(struct array_engine *e, struct array_job *job)
+{
+    const uint64_t budget_ns = array_trial_budget(e->op);
+    if (!budget_ns) return true;
+    if (!prepare_call(e, e->of)) return job->end = JOB_NO_MEMORY, false;
+    e->trial = (struct array_trial){.op = e->op,
+                                    .call = e->of->call,
+                                    .stacks = e->of->stacks,
+                                    .first = job->first,
+                                    .count = job->count,
+                                    .budget_ns = budget_ns};
+    struct array_job ended;
+    const bool passed = array_trial_run(&e->trial, e->cores, &ended);
+    e->op->code->untraced_ns = 0;
+    e->stray = e->trial.stray;
+    if (passed) e->of->run = 0;  // the trial's totals don't count, also if this core gets no block
+    if (!passed) *job = ended;
+    return passed;
+}
+
+static int run_launch(struct array_engine *e, struct array_job *job, struct array_outcome *out)
+{
+    struct mycel_code *code = e->op->code;
+    if (!code->image.size) {
+        snprintf(out->why, ARRAY_WHY_SIZE, "kernel %s wasn't compiled for this processor", code->bundle.signature.name);
+        return MYCEL_UNSUPPORTED;
+    }
+    if (!code->loaded && (code->loaded = calloc(array_cores_count(e->cores), sizeof *code->loaded)))
+        code->cores = array_cores_count(e->cores);
+    if (!code->loaded) return job->end = JOB_NO_MEMORY, explain_end(e, job, out->why);
+    array_launch_describe(e->op, &e->launch);
+    code->runs++;
+    job->begin = begin_blocks;
+    job->run = run_blocks;
+    job->expected_ns = code->block_ns > 0 ? (uint64_t)(code->block_ns * job->count) + 1 : 0;
+    if (!seek_races(e, job)) return explain_end(e, job, out->why);
+    const uint64_t began_ns = array_clock_ns();
+    array_cores_run(e->cores, job);
+    out->took_ns = array_clock_ns() - began_ns;
+    code->untraced_ns += out->took_ns;
+    code->block_ns = (double)out->took_ns * job->width / job->count;
+    if (job->end != JOB_RAN) array_code_unload(code);
+    if (job->end == JOB_RAN && e->op->written) {
+        *job = (struct array_job){.run = check_margins, .context = e, .count = 1};
+        array_cores_run(e->cores, job);
+    }
+    if (job->end == JOB_RAN && e->op->has_totals && !merge_totals(e, &out->totals)) job->end = JOB_NO_MEMORY;
+    return job->end == JOB_RAN && !e->stray ? MYCEL_OK : explain_end(e, job, out->why);
+}
+
+int array_engine_run(struct array_engine *e, const struct array_operation *op, uint32_t first, uint32_t count,
+                     struct array_outcome *out)
+{
+    struct array_job job = {.context = e, .first = first, .count = count, .is_serial = op->flags & MYCEL_CALL_SERIAL};
+    e->op = op;
+    e->runs++;
+    e->stray = NULL;
+    out->totals = (struct slice){0};
+    out->took_ns = 0;
+    out->why[0] = 0;
+    if (op->kind == ARRAY_LAUNCH) return run_launch(e, &job, out);
+    const uint64_t began_ns = array_clock_ns();
+    job.run = run_transfer;
+    job.expected_ns = MIN(op->size, (uint64_t)count * ARRAY_PIECE) / BYTES_PER_NS + 1;
+    array_cores_run(e->cores, &job);
+    out->took_ns = array_clock_ns() - began_ns;
+    return job.end == JOB_RAN ? MYCEL_OK : explain_end(e, &job, out->why);
+}

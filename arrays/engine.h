@@ -1,0 +1,39 @@
+// Engine that runs operations on this machine's cores, in place: for a queue without a peer, and for a holder. Each
+// core has its own copy of a kernel's image, and its own totals. One thread of array_thread_start at a time.
+//
+// Before the 1st, 2nd, 4th, 8th .. launch of a kernel, some of its blocks run traced, and are undone: for 10 ms at
+// first, and then for 1 ms or 4 % of the kernel's time since the last search. MYCEL_RACES=all traces all blocks of
+// every launch, and MYCEL_RACES=none none.
+#ifndef ARRAYS_ENGINE_H
+#define ARRAYS_ENGINE_H
+
+#include "arrays/cores.h"
+#include "arrays/operation.h"
+
+// Flags beside enum mycel_call_flag.
+enum { ARRAY_TRACE_ALL = 1 << 16 };
+
+struct array_engine;
+
+// For arrays that this process has only in part; both are NULL otherwise.
+struct array_engine_hooks {
+    array_trap *trap;
+    bool (*has)(void *context, const struct mycel_array *a, uint64_t offset);
+    void *context;
+};
+
+struct array_outcome {
+    struct slice totals;  // of these blocks (totals.h); valid until the next run
+    uint64_t took_ns;     // without the search for races
+    char why[ARRAY_WHY_SIZE];
+};
+
+struct array_engine *array_engine_open(struct array_engine_hooks hooks);  // NULL: no memory
+struct array_cores *array_engine_cores(const struct array_engine *e);
+void array_engine_close(struct array_engine *e);
+
+// Runs `count` blocks from `first` on. FAULT, CANCELLED, NO_MEMORY or UNSUPPORTED, with `why`.
+CORE_MUST_USE int array_engine_run(struct array_engine *e, const struct array_operation *op, uint32_t first,
+                                   uint32_t count, struct array_outcome *out);
+
+#endif

@@ -1,0 +1,199 @@
+#include "arrays/holder.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "arrays/copies.h"
+#include "arrays/engine.h"
+
+enum {
+    READ_SIZE = 256 << 10,
+    HELD_NS = 1000000,  // for which the answers to short runs wait for each other
+    NOTE_NS = 500000000,
+    OWN_MEMORY = 24 << 20,
+};
+
+struct holder {
+    int calls, answers;
+    struct array_engine *engine;
+    struct array_letter hello;
+    pthread_mutex_t reading;  // of `in`; taken first
+    struct array_stream in;
+    pthread_mutex_t lock;  // of all that follows
+    pthread_cond_t news;
+    struct array_copies copies;
+    uint64_t flushed_ns, noted_ns, noted_bytes, waited_ns;
+    bool is_resetting, has_ended;
+    const char *failure;
+};
+
+// ---- with the lock ----
+
+static void end(struct holder *h, const char *failure)
+{
+    if (!h->has_ended) h->failure = failure;
+    h->has_ended = true;
+    pthread_cond_broadcast(&h->news);
+}
+
+static void note_arrays(struct holder *h)
+{
+    uint8_t bytes[12];
+    struct writer w = writer_over(bytes, sizeof bytes);
+    uint32_t count = 0;
+    for (uint32_t number = 0; number < h->copies.array_room; number++) count += h->copies.arrays[number].array != NULL;
+    write_u32(&w, count);
+    write_u64(&w, h->noted_bytes = h->copies.bytes);
+    array_stream_note(&h->copies.out, (struct slice){bytes, w.size});
+    h->noted_ns = array_clock_ns();
+}
+
+static void flush(struct holder *h)
+{
+    struct array_stream *out = &h->copies.out;
+    h->flushed_ns = array_clock_ns();
+    if (h->copies.failure) end(h, h->copies.failure);
+    if (h->noted_bytes != h->copies.bytes && h->flushed_ns > h->noted_ns + NOTE_NS) note_arrays(h);
+    for (struct slice left; !h->has_ended && (left = array_stream_pending(out)).size;) {
+        const ssize_t n = write(h->answers, left.data, left.size);
+        if (n > 0) array_stream_take(out, (size_t)n);
+        if (n < 0 && errno != EINTR) end(h, NULL);
+    }
+}
+
+// ---- a run's threads ----
+
+static bool trap(void *context, uintptr_t address)
+{
+    struct holder *h = context;
+    enum array_trap_answer answer;
+    pthread_mutex_lock(&h->lock);
+    while ((answer = array_copies_trap(&h->copies, address)) == TRAP_WAIT && !h->is_resetting && !h->has_ended) {
+        const uint64_t began_ns = array_clock_ns();
+        flush(h);
+        pthread_cond_wait(&h->news, &h->lock);
+        h->waited_ns += array_clock_ns() - began_ns;
+    }
+    pthread_mutex_unlock(&h->lock);
+    return answer == TRAP_REPEAT;
+}
+
+static bool has_chunk(void *context, const struct mycel_array *a, uint64_t offset)
+{
+    struct holder *h = context;
+    // A chunk that isn't in use wasn't written, and a look would count as its use.
+    pthread_mutex_lock(&h->lock);
+    const enum array_chunk_state state = array_copies_state(&h->copies, a, offset);
+    pthread_mutex_unlock(&h->lock);
+    return state != CHUNK_ABSENT && state != CHUNK_IDLE;
+}
+
+// With both locks, of which it gives up `reading` if other holders take part. False: it has.
+static bool run(struct holder *h)
+{
+    struct array_copies *c = &h->copies;
+    struct array_outcome out;
+    const bool is_shared = c->is_shared;
+    h->waited_ns = 0;
+    pthread_mutex_unlock(&h->lock);
+    if (is_shared) pthread_mutex_unlock(&h->reading);
+    const int err = array_engine_run(h->engine, c->run, c->first, c->count, &out);
+    pthread_mutex_lock(&h->lock);
+    const uint64_t waited_ns = h->waited_ns / array_cores_count(array_engine_cores(h->engine));
+    if (err && err != MYCEL_FAULT && !h->is_resetting) {
+        fprintf(stderr, "%s\n", out.why);
+        end(h, "");
+    }
+    array_copies_end_run(c, out.took_ns - MIN(waited_ns, out.took_ns), out.totals, err ? out.why : NULL);
+    if (is_shared || err || out.totals.size || array_clock_ns() > h->flushed_ns + HELD_NS) flush(h);
+    if (h->is_resetting) pthread_cond_broadcast(&h->news);
+    return !is_shared;
+}
+
+// ---- reading ----
+
+static void stop_run(struct holder *h)
+{
+    h->is_resetting = true;
+    array_cores_interrupt(array_engine_cores(h->engine));
+    pthread_cond_broadcast(&h->news);
+    while (h->copies.run && !h->has_ended) pthread_cond_wait(&h->news, &h->lock);
+    array_cores_resume(array_engine_cores(h->engine));
+    h->is_resetting = false;
+}
+
+// With both locks; it gives up `lock` while it waits. False: no more will come.
+static bool next_letter(struct holder *h, struct array_letter *letter)
+{
+    while (!h->has_ended && !array_stream_next(&h->in, letter)) {
+        uint8_t *room = array_stream_room(&h->in, READ_SIZE);
+        flush(h);
+        if (!room) end(h, "it got an invalid letter, or is out of memory");
+        if (h->has_ended) break;
+        pthread_mutex_unlock(&h->lock);
+        const ssize_t n = read(h->calls, room, READ_SIZE);
+        const bool has_closed = !n || (n < 0 && errno != EINTR);
+        pthread_mutex_lock(&h->lock);
+        if (n > 0) h->in.frames.size += (size_t)n;
+        if (has_closed) end(h, NULL);
+    }
+    return !h->has_ended;
+}
+
+static void serve(void *context)
+{
+    struct holder *h = context;
+    struct array_letter letter;
+    for (bool goes_on = true; goes_on;) {
+        bool reads = true;
+        pthread_mutex_lock(&h->reading);
+        pthread_mutex_lock(&h->lock);
+        while (reads && (goes_on = next_letter(h, &letter))) {
+            if (letter.type == LETTER_RESET) stop_run(h);
+            if (letter.type == LETTER_MARK) note_arrays(h);
+            if (letter.type == LETTER_HELLO)
+                array_stream_put(&h->copies.out, h->hello);
+            else
+                array_copies_take(&h->copies, &letter);
+            if (letter.type == LETTER_CHUNKS && h->copies.run) pthread_cond_broadcast(&h->news);
+            if (letter.type == LETTER_READ || h->copies.failure) flush(h);
+            if (letter.type == LETTER_RUN && !h->has_ended) reads = run(h);
+        }
+        pthread_mutex_unlock(&h->lock);
+        if (reads) pthread_mutex_unlock(&h->reading);
+    }
+}
+
+// Without control groups, a sandbox counts the stacks of a core as if they were used.
+static uint64_t memory_for_arrays(uint64_t memory, uint32_t cores)
+{
+    struct rlimit limit;
+    const bool counts_stacks = !getrlimit(RLIMIT_DATA, &limit) && limit.rlim_cur != RLIM_INFINITY;
+    const uint64_t own = OWN_MEMORY + (counts_stacks ? (cores + 1) * (KERNEL_CPU_STACKS + (UINT64_C(9) << 20)) : 0);
+    return memory > own ? (memory - own) / 10 * 9 : 0;  // the rest is for twins
+}
+
+int array_holder_main(uint64_t memory, const char *calls, const char *answers)
+{
+    static struct holder h = {
+        .reading = PTHREAD_MUTEX_INITIALIZER, .lock = PTHREAD_MUTEX_INITIALIZER, .news = PTHREAD_COND_INITIALIZER};
+    pthread_t thread;
+    pthread_mutex_lock(&h.lock);
+    h.calls = open(calls, O_RDONLY | O_CLOEXEC);
+    h.answers = open(answers, O_WRONLY | O_CLOEXEC);
+    h.engine = array_engine_open((struct array_engine_hooks){trap, has_chunk, &h});
+    if (h.calls < 0 || h.answers < 0 || !h.engine) end(&h, "it can't open its pipes, or is out of memory");
+    const uint32_t cores = h.engine ? array_cores_count(array_engine_cores(h.engine)) : 0;
+    h.hello = (struct array_letter){LETTER_HELLO, .number = cores, .at = memory_for_arrays(memory, cores),
+                                    .count = (uint64_t)getpagesize()};
+    for (int i = 0; i < 2 && !h.has_ended; i++)
+        if (!array_thread_start(&thread, serve, &h) || pthread_detach(thread)) end(&h, "it can't start a thread");
+    while (!h.has_ended) pthread_cond_wait(&h.news, &h.lock);
+    if (h.failure && *h.failure) fprintf(stderr, "%s\n", h.failure);
+    return h.failure ? EXIT_FAILURE : EXIT_SUCCESS;  // with the lock, so its threads stop
+}

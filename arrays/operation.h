@@ -1,0 +1,124 @@
+// Arrays, compiled kernels and the operations on them, as a queue, a leader and a holder all have them. An operation
+// keeps its arrays and its kernel alive. Counts of users are atomic; all else belongs to the thread that has the
+// operation, unless a field says otherwise.
+#ifndef ARRAYS_OPERATION_H
+#define ARRAYS_OPERATION_H
+
+#include <stdatomic.h>
+
+#include "arrays/calls.h"
+#include "arrays/memory.h"
+#include "hip/user/cpu_image.h"
+
+enum {
+    ARRAY_WHY_SIZE = 640,
+    ARRAY_PIECE = 64 << 10,  // bytes of a "block" of the operations that aren't launches
+    ARRAY_COPIED_ALIGNMENT = 64,
+};
+
+struct mycel_array {
+    struct array_memory memory;  // on a mesh, the caller's has the last checkpoint
+    uint64_t address;            // of the caller's bytes
+    _Atomic uint32_t users;
+    uint32_t number;  // among those that holders know; 0: they don't
+    // ---- the caller's, under its queue's lock ----
+    struct mycel_queue *queue;
+    struct mycel_array *next, *previous;
+    bool is_invalid;
+    char *cause;  // of that; may be NULL
+};
+
+struct array_use {
+    uint8_t flags, alignment, granule;  // as in hip/user/queued.h
+    uint16_t totals;
+};
+
+struct mycel_code {
+    struct mycel_queue *queue;      // NULL on a holder
+    _Atomic uint32_t users, opens;  // all of the latter are one user
+    uint64_t queued;                // launches, under its queue's lock
+    uint32_t number;                // as an array's
+    struct slice bytes;
+    struct kernel_bundle bundle;
+    struct slice image, traced;  // for this machine; each may be empty
+    struct array_use uses[KERNEL_PARAMETERS_MAX];
+    // ---- the engine's, or the leader's ----
+    struct kernel_cpu *loaded;  // by core
+    uint32_t cores;
+    uint64_t runs, untraced_ns;  // the latter since the last search for races
+    double block_ns;             // 0: unknown
+};
+
+enum array_operation_kind {
+    ARRAY_LAUNCH,
+    ARRAY_FILL,  // `size` bytes of operand 0, as the next three
+    ARRAY_COPY,  // .. from operand 1
+    ARRAY_WRITE,
+    ARRAY_READ,
+    // Only on a mesh:
+    ARRAY_RESERVE,  // ends when the holders have memory for `size` bytes of arrays
+    ARRAY_ADMIT,    // the caller has opened operand 0
+    ARRAY_FORGET,   // the caller has closed operand 0, or `code`
+};
+
+struct array_operand {
+    enum mycel_value_kind kind;
+    uint64_t number;
+    struct mycel_array *array;
+    void *data;  // BYTES: within the operation. A total: the caller's place for it
+};
+
+struct array_operation {
+    struct array_operation *next;
+    enum array_operation_kind kind;
+    uint32_t flags;    // enum mycel_call_flag
+    uint32_t blocks;   // at least 1
+    uint32_t written;  // a bit for each operand
+    uint64_t serial;   // in its queue
+    size_t weight;     // its bytes in memory
+    struct mycel_code *code;
+    uint64_t launch, over[3];  // the former counts the kernel's, from 1 on
+    uint64_t size;
+    uint8_t byte;
+    bool has_totals;
+    void *data;     // of a WRITE or READ: the caller's, or `room`
+    uint8_t *room;  // aligned bytes behind the operands
+    // ---- the leader's ----
+    uint64_t digest;   // of what the caller has got
+    void *copy;        // of the caller's `data`; freed with it
+    uint32_t awaited;  // mask of holders
+    bool is_saved;     // it has written or read the checkpoint, so it needn't run again
+    // ----
+    uint32_t count;
+    struct array_operand operands[];
+};
+
+// Each has one user. NULL: no memory. The arguments are those of array_memory_map.
+struct mycel_array *array_new(uint64_t size, uint64_t padded, uint64_t address, bool is_open);
+struct mycel_array *array_hold(struct mycel_array *a);
+void array_release(struct mycel_array *a);
+// Copies an untrusted bundle. MALFORMED, UNKNOWN_VERSION, NO_MEMORY.
+CORE_MUST_USE enum core_err array_code_new(struct slice bundle, struct mycel_code **out);
+void array_code_unload(struct mycel_code *code);  // its images, whose state a fault has left behind
+void array_code_release(struct mycel_code *code);
+
+// Zeroed, with `room` bytes. NULL: no memory.
+struct array_operation *array_operation_new(enum array_operation_kind kind, uint32_t count, size_t room);
+// Checks a call against its kernel, and makes its operation. USAGE or NO_MEMORY, with `why`.
+CORE_MUST_USE int array_launch_new(const struct mycel_call *call, struct array_operation **out,
+                                   char why[KERNEL_WHY_SIZE]);
+// A FILL, COPY, WRITE or READ. `from`: of a COPY; else NULL. Errors as above.
+CORE_MUST_USE int array_transfer_new(enum array_operation_kind kind, struct array_operand to,
+                                     const struct array_operand *from, uint64_t size, size_t room,
+                                     struct array_operation **out, char why[KERNEL_WHY_SIZE]);
+void array_operation_free(struct array_operation *op);
+
+// A launch as hip/user has it, in which arrays are inputs. Only the first `count` arguments are set.
+void array_launch_describe(const struct array_operation *op, struct kernel_launch *l);
+// "launch 7 of kernel heat", or "a copy".
+void array_operation_name(const struct array_operation *op, char name[2 * KERNEL_NAME_SIZE]);
+// Names a byte of an operand's array, such as "next[7]".
+void array_operation_place(const struct array_operation *op, uint32_t operand, uint64_t offset,
+                           char place[2 * KERNEL_NAME_SIZE]);
+
+#endif

@@ -1,0 +1,586 @@
+#include "arrays/queue.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/param.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "arrays/crew.h"
+#include "arrays/engine.h"
+#include "arrays/totals.h"
+#include "client/blake2b.h"
+#include "client/connection.h"
+#include "client/explain.h"
+#include "core/check.h"
+
+enum {
+    DEPTH = 4096,            // serials; a caller that gets so far ahead waits for ..
+    DEPTH_FREED = 512,       // .. so many
+    SERIAL_WEIGHT = 4096,    // bytes of an operation that take one more serial
+    COPIED_MOST = 64 << 10,  // bytes of a write that doesn't wait
+    HASHED_AT_ONCE = 4 << 20,
+    CALLER_SPIN_NS = 20000,
+    THREAD_SPIN_NS = 100000,
+};
+
+static pthread_once_t forks_once = PTHREAD_ONCE_INIT;
+static uint32_t generation;
+static uint32_t trace_flags;
+static _Thread_local uint64_t ticket;
+
+// ---- its thread ----
+
+struct array_operation *queue_take(struct mycel_queue *q)
+{
+    pthread_mutex_lock(&q->lock);
+    struct array_operation *ops = q->first;
+    q->first = q->last = NULL;
+    pthread_mutex_unlock(&q->lock);
+    return ops;
+}
+
+void queue_finish(struct mycel_queue *q, uint64_t serial)
+{
+    if (serial > q->finished) q->finished = serial;
+    if (serial < q->awaited) return;
+    pthread_mutex_lock(&q->lock);
+    q->awaited = UINT64_MAX;
+    pthread_cond_broadcast(&q->progress);
+    pthread_mutex_unlock(&q->lock);
+}
+
+static void invalidate(struct mycel_array *a, const char *why)
+{
+    if (!a || a->is_invalid) return;
+    a->is_invalid = true;
+    free(a->cause);
+    a->cause = strdup(why);
+}
+
+static void append(struct mycel_queue *q, struct array_operation *op)
+{
+    op->next = NULL;
+    *(q->last ? &q->last->next : &q->first) = op;
+    q->last = op;
+}
+
+void queue_fail(struct mycel_queue *q, struct array_operation *ops, int err, const char *why)
+{
+    pthread_mutex_lock(&q->lock);
+    struct queue_failure *f = &q->failures[q->failure_count % QUEUE_FAILURES];
+    *f = (struct queue_failure){.first = q->finished + 1, .last = q->submitted, .err = err};
+    snprintf(f->why, sizeof f->why, "%s", why);
+    q->failure_count++;
+    q->is_unreported = true;
+    struct array_operation *const lists[] = {ops, q->first};
+    q->first = q->last = NULL;
+    for (int k = 0; k < 2; k++) {
+        for (struct array_operation *op = lists[k], *next; op; op = next) {
+            next = op->next;
+            for (uint32_t i = 0; i < op->count; i++)
+                if (op->written >> i & 1) invalidate(op->operands[i].array, why);
+            for (struct mycel_array *a = q->arrays; a && op->flags & MYCEL_CALL_STORED_POINTERS; a = a->next)
+                invalidate(a, why);
+            if (op->kind >= ARRAY_ADMIT)
+                append(q, op);
+            else
+                array_operation_free(op);
+        }
+    }
+    // Those that stay get new serials, so that they count as operations that haven't run.
+    for (struct array_operation *op = q->first; op; op = op->next) op->serial = ++q->submitted;
+    q->finished = f->last;
+    q->awaited = UINT64_MAX;
+    pthread_cond_broadcast(&q->progress);
+    pthread_mutex_unlock(&q->lock);
+}
+
+void queue_tell_places(struct mycel_queue *q, char *json)
+{
+    pthread_mutex_lock(&q->lock);
+    free(q->places);
+    q->places = json;
+    q->wants_places = false;
+    pthread_cond_broadcast(&q->progress);
+    pthread_mutex_unlock(&q->lock);
+}
+
+bool queue_sleep_begin(struct mycel_queue *q, uint64_t taken)
+{
+    q->sleeps = true;
+    if (q->submitted <= taken && !q->is_closed) return true;
+    q->sleeps = false;
+    return false;
+}
+
+void queue_sleep_end(struct mycel_queue *q)
+{
+    q->sleeps = false;
+}
+
+static void await_operations(struct mycel_queue *q)
+{
+    const uint64_t until_ns = q->spins ? array_clock_ns() + THREAD_SPIN_NS : 0;
+    eventfd_t count;
+    while (q->submitted == q->finished && array_clock_ns() < until_ns) array_pause();
+    if (!queue_sleep_begin(q, q->finished)) return;
+    (void)poll(&(struct pollfd){.fd = q->wake, .events = POLLIN}, 1, -1);
+    queue_sleep_end(q);
+    (void)eventfd_read(q->wake, &count);
+}
+
+static int run_operation(struct mycel_queue *q, const struct array_operation *op, struct array_outcome *out)
+{
+    struct kernel_launch l;
+    if (op->kind == ARRAY_FORGET) return MYCEL_OK;
+    array_cores_resume(array_engine_cores(q->engine));
+    if (op->serial <= q->cancelled) array_cores_interrupt(array_engine_cores(q->engine));
+    const int err = array_engine_run(q->engine, op, 0, op->blocks, out);
+    if (err || !op->has_totals) return err;
+    array_launch_describe(op, &l);
+    array_totals_deliver(op, &l, out->totals.data);
+    return MYCEL_OK;
+}
+
+static void run_here(void *context)
+{
+    struct mycel_queue *q = context;
+    struct array_outcome out;
+    while (!q->is_closed) {
+        await_operations(q);
+        for (struct array_operation *op = queue_take(q), *next; op; op = next) {
+            const int err = run_operation(q, op, &out);
+            if (err) {
+                queue_fail(q, op, err, out.why);
+                break;
+            }
+            const uint64_t serial = op->serial;
+            next = op->next;
+            array_operation_free(op);
+            queue_finish(q, serial);
+        }
+    }
+}
+
+// ---- waiting ----
+
+int queue_check(const struct mycel_queue *q)
+{
+    if (q->generation != generation)
+        return explain(MYCEL_USAGE, "a forked process can't use its parent's arrays: make new ones");
+    return q->is_closed ? explain(MYCEL_USAGE, "the arrays' queue or connection is closed") : MYCEL_OK;
+}
+
+// With the lock.
+static int report(struct mycel_queue *q, uint32_t number)
+{
+    const struct queue_failure *f = &q->failures[number % QUEUE_FAILURES];
+    if (number + 1 == q->failure_count) q->is_unreported = false;
+    return explain((enum mycel_error)f->err, "%s", f->why);
+}
+
+// With the lock. An operation that may have been dropped by a failure that is forgotten counts as failed.
+static int result_of(struct mycel_queue *q, uint64_t serial)
+{
+    for (uint32_t back = 1; back <= q->failure_count; back++) {
+        const struct queue_failure *f = &q->failures[(q->failure_count - back) % QUEUE_FAILURES];
+        if (serial > f->last) break;
+        if (serial >= f->first || back == QUEUE_FAILURES) return report(q, q->failure_count - back);
+    }
+    return MYCEL_OK;
+}
+
+static int await(struct mycel_queue *q, uint64_t serial, uint32_t patience_ms)
+{
+    const uint64_t began_ns = array_clock_ns(), until_ns = began_ns + patience_ms * UINT64_C(1000000);
+    const struct timespec until = {(time_t)(until_ns / 1000000000), (long)(until_ns % 1000000000)};
+    while (q->spins && q->finished < serial && array_clock_ns() < began_ns + CALLER_SPIN_NS) array_pause();
+    if (q->finished >= serial && !q->failure_count) return MYCEL_OK;
+    pthread_mutex_lock(&q->lock);
+    for (int late = 0; !late;) {
+        q->awaited = MIN(q->awaited, serial);
+        if (q->finished >= serial) break;
+        late = patience_ms ? pthread_cond_timedwait(&q->progress, &q->lock, &until)
+                           : pthread_cond_wait(&q->progress, &q->lock);
+    }
+    ticket = serial;
+    const int err = q->finished >= serial ? result_of(q, serial) : MYCEL_PENDING;
+    pthread_mutex_unlock(&q->lock);
+    return err;
+}
+
+void mycel_queue_patience(struct mycel_queue *q, uint32_t ms)
+{
+    q->patience_ms = ms;
+}
+
+uint64_t mycel_queue_ticket(void)
+{
+    return ticket;
+}
+
+int mycel_queue_await(struct mycel_queue *q, uint64_t serial)
+{
+    return await(q, serial, q->patience_ms);
+}
+
+int mycel_queue_wait(struct mycel_queue *q)
+{
+    int err = q ? queue_check(q) : explain(MYCEL_USAGE, "mycel_queue_wait needs a queue");
+    if (err) return err;
+    pthread_mutex_lock(&q->lock);
+    const uint64_t serial = q->submitted;
+    const bool is_idle = q->finished >= serial;
+    if (q->is_unreported) err = report(q, q->failure_count - 1);
+    pthread_mutex_unlock(&q->lock);
+    return err || is_idle ? err : await(q, serial, q->patience_ms);
+}
+
+void mycel_queue_places(struct mycel_queue *q, char *json, size_t size)
+{
+    if (size) *json = 0;
+    if (q->generation != generation) return;
+    pthread_mutex_lock(&q->lock);
+    q->wants_places = q->m;
+    if (q->m) (void)eventfd_write(q->wake, 1);
+    while (q->wants_places && !q->is_closed) pthread_cond_wait(&q->progress, &q->lock);
+    if (q->engine)
+        snprintf(json, size, "{\"holders\":[{\"cores\":%u,\"share\":1,\"bytes\":%llu}]}",
+                 array_cores_count(array_engine_cores(q->engine)), (unsigned long long)q->bytes);
+    else
+        snprintf(json, size, "%s", q->places ? q->places : "{\"holders\":[]}");
+    pthread_mutex_unlock(&q->lock);
+}
+
+void mycel_queue_cancel(struct mycel_queue *q)
+{
+    if (!q || q->generation != generation) return;
+    const int error = errno;
+    q->cancelled = q->submitted;
+    if (q->engine) array_cores_interrupt(array_engine_cores(q->engine));
+    if (q->m) mycel_cancel(q->m);
+    (void)eventfd_write(q->wake, 1);
+    errno = error;
+}
+
+// ---- submitting ----
+
+// With the lock.
+static int check_arrays(const struct mycel_queue *q, const struct array_operation *op)
+{
+    const bool replaces = op->kind != ARRAY_LAUNCH && op->written && op->size == op->operands->array->memory.size &&
+                          (op->kind != ARRAY_COPY || op->operands[1].array != op->operands->array);
+    for (uint32_t i = 0; i < op->count; i++) {
+        const struct mycel_array *a = op->operands[i].array;
+        if (a && a->queue != q)
+            return explain(MYCEL_USAGE, "the arrays of a launch or a copy must belong to one queue or connection");
+        if (a && a->is_invalid && (i || !replaces))
+            return explain(MYCEL_FAULT, "%s is invalid until it is written whole, since %s",
+                           op->code ? op->code->bundle.signature.parameters[i].name : "the array",
+                           a->cause ? a->cause : "an operation failed");
+    }
+    if (replaces) op->operands->array->is_invalid = false;
+    return MYCEL_OK;
+}
+
+// Takes over the operation. `waits`: until it has run.
+static int submit(struct mycel_queue *q, struct array_operation *op, bool waits, uint32_t patience_ms)
+{
+    const bool never_fails = op->kind >= ARRAY_ADMIT;
+    pthread_mutex_lock(&q->lock);
+    int err = never_fails ? MYCEL_OK : q->is_unreported ? report(q, q->failure_count - 1) : check_arrays(q, op);
+    if (!err && q->is_closed) err = never_fails ? MYCEL_USAGE : queue_check(q);
+    const uint64_t serial = op->serial = q->submitted + 1 + op->weight / SERIAL_WEIGHT;
+    if (!err && op->kind == ARRAY_LAUNCH) op->launch = ++op->code->queued;
+    if (!err) append(q, op);
+    if (!err) q->submitted = serial;
+    pthread_mutex_unlock(&q->lock);
+    if (err) {
+        array_operation_free(op);
+        return err;
+    }
+    if (q->sleeps && atomic_exchange(&q->sleeps, false)) (void)eventfd_write(q->wake, 1);
+    if (waits) return await(q, serial, patience_ms);
+    const bool is_full = !never_fails && serial > q->finished + DEPTH;
+    return is_full ? await(q, serial - DEPTH + DEPTH_FREED, patience_ms) : MYCEL_OK;
+}
+
+int mycel_queue_call(struct mycel_queue *q, const struct mycel_call *call)
+{
+    struct array_operation *op;
+    char why[KERNEL_WHY_SIZE];
+    if (!q || !call || !call->code || call->code->queue != q)
+        return explain(MYCEL_USAGE, "mycel_queue_call needs a queue, and a call of one of its kernels");
+    int err = queue_check(q);
+    if (err) return err;
+    if ((err = array_launch_new(call, &op, why))) return explain((enum mycel_error)err, "%s", why);
+    op->flags |= trace_flags;
+    return submit(q, op, op->has_totals, q->patience_ms);
+}
+
+struct transfer {
+    enum array_operation_kind kind;
+    struct array_operand to, from;
+    size_t size;
+    void *data;
+    int byte;
+    bool is_patient;
+};
+
+static int submit_transfer(struct transfer t)
+{
+    const bool has_data = t.kind == ARRAY_WRITE || t.kind == ARRAY_READ;
+    const bool is_copied = t.kind == ARRAY_WRITE && t.size <= COPIED_MOST;
+    struct array_operation *op;
+    char why[KERNEL_WHY_SIZE];
+    if (!t.to.array || (t.kind == ARRAY_COPY && !t.from.array) || (has_data && t.size && !t.data))
+        return explain(MYCEL_USAGE, "an array or its data is missing");
+    struct mycel_queue *q = t.to.array->queue;
+    int err = queue_check(q);
+    if (err) return err;
+    err = array_transfer_new(t.kind, t.to, t.from.array ? &t.from : NULL, t.size, is_copied ? t.size : 0, &op, why);
+    if (err) return explain((enum mycel_error)err, "%s", why);
+    op->byte = (uint8_t)t.byte;
+    if (is_copied && t.size) memcpy(op->room, t.data, t.size);
+    if (!is_copied) op->data = t.data;
+    return submit(q, op, has_data && !is_copied, t.is_patient ? 0 : q->patience_ms);
+}
+
+int mycel_array_write(struct mycel_array *a, size_t offset, const void *data, size_t bytes)
+{
+    return submit_transfer((struct transfer){
+        .kind = ARRAY_WRITE, .to = {.array = a, .number = offset}, .size = bytes, .data = (void *)(uintptr_t)data});
+}
+
+int mycel_array_read(struct mycel_array *a, size_t offset, void *data, size_t bytes)
+{
+    return submit_transfer(
+        (struct transfer){.kind = ARRAY_READ, .to = {.array = a, .number = offset}, .size = bytes, .data = data});
+}
+
+int mycel_array_fill(struct mycel_array *a, size_t offset, int byte, size_t bytes)
+{
+    return submit_transfer(
+        (struct transfer){.kind = ARRAY_FILL, .to = {.array = a, .number = offset}, .size = bytes, .byte = byte});
+}
+
+int mycel_array_copy(struct mycel_array *to, size_t to_offset, struct mycel_array *from, size_t from_offset,
+                     size_t bytes)
+{
+    return submit_transfer((struct transfer){.kind = ARRAY_COPY,
+                                             .to = {.array = to, .number = to_offset},
+                                             .from = {.array = from, .number = from_offset},
+                                             .size = bytes});
+}
+
+int mycel_array_hash(struct mycel_array *a, uint32_t float_bytes, uint8_t hash[32])
+{
+    if (!a || !hash || (float_bytes && float_bytes != 4 && float_bytes != 8))
+        return explain(MYCEL_USAGE, "mycel_array_hash needs an array, floats of 0, 4 or 8 bytes, and room for a hash");
+    struct blake2b state = blake2b_begin();
+    void *piece = malloc(HASHED_AT_ONCE);
+    int err = piece ? MYCEL_OK : explain(MYCEL_NO_MEMORY, "out of memory");
+    for (uint64_t at = 0; !err && at < a->memory.size; at += HASHED_AT_ONCE) {
+        const size_t size = MIN(HASHED_AT_ONCE, a->memory.size - at);
+        err = submit_transfer((struct transfer){
+            .kind = ARRAY_READ, .to = {.array = a, .number = at}, .size = size, .data = piece, .is_patient = true});
+        if (!err && float_bytes) kernel_nans_make_canonical(float_bytes == 4 ? KERNEL_F32 : KERNEL_F64, piece, size);
+        if (!err) blake2b_add(&state, piece, size);
+    }
+    blake2b_end(&state, hash);
+    free(piece);
+    return err;
+}
+
+// ---- opening and closing ----
+
+static void queue_release(struct mycel_queue *q)
+{
+    if (--q->users) return;
+    array_engine_close(q->engine);
+    mycel_close(q->m);
+    free(q->places);
+    if (q->wake >= 0) close(q->wake);
+    pthread_cond_destroy(&q->progress);
+    pthread_mutex_destroy(&q->lock);
+    free(q);
+}
+
+// An ADMIT or FORGET. False: no memory; without a FORGET, holders keep the thing until the queue is closed.
+static bool announce(struct mycel_queue *q, enum array_operation_kind kind, struct mycel_array *a,
+                     struct mycel_code *code)
+{
+    struct array_operation *op = array_operation_new(kind, a ? 1 : 0, 0);
+    if (!op) return false;
+    if (a) op->operands[0] = (struct array_operand){.kind = MYCEL_VALUE_ARRAY, .array = array_hold(a)};
+    if ((op->code = code)) code->users++;
+    (void)submit(q, op, false, 0);
+    return true;
+}
+
+static int reserve(struct mycel_queue *q, uint64_t bytes)
+{
+    if (bytes < q->capacity) return MYCEL_OK;
+    if (!q->m)
+        return explain(MYCEL_LIMIT, "the arrays need %llu MiB, but this machine has %llu MiB of memory",
+                       (unsigned long long)(bytes >> 20), (unsigned long long)(q->capacity >> 20));
+    struct array_operation *op = array_operation_new(ARRAY_RESERVE, 0, 0);
+    if (!op) return explain(MYCEL_NO_MEMORY, "out of memory");
+    op->size = bytes;
+    return submit(q, op, true, 0);
+}
+
+int mycel_array_open(struct mycel_queue *q, size_t bytes, size_t alignment, struct mycel_array **out)
+{
+    if (out) *out = NULL;
+    if (!q || !out || alignment > 4096 || alignment & (alignment - 1))
+        return explain(MYCEL_USAGE, "mycel_array_open needs a queue, a power of two up to 4096 or 0, and a place");
+    int err = queue_check(q);
+    if (err) return err;
+    pthread_mutex_lock(&q->lock);
+    const uint64_t all = q->bytes + MIN(bytes, UINT64_MAX / 2);
+    pthread_mutex_unlock(&q->lock);
+    if ((err = reserve(q, all))) return err;
+    struct mycel_array *a = array_new(bytes, alignment ? (bytes + alignment - 1) & -alignment : bytes, 0, true);
+    if (a && q->m && !announce(q, ARRAY_ADMIT, a, NULL)) array_release(a), a = NULL;
+    if (!a) return explain(MYCEL_NO_MEMORY, "out of memory for an array of %zu bytes", bytes);
+    pthread_mutex_lock(&q->lock);
+    a->queue = q;
+    if ((a->next = q->arrays)) a->next->previous = a;
+    q->arrays = *out = a;
+    q->bytes += bytes;
+    q->users++;
+    pthread_mutex_unlock(&q->lock);
+    return MYCEL_OK;
+}
+
+void mycel_array_close(struct mycel_array *a)
+{
+    if (!a || a->queue->generation != generation) return;
+    struct mycel_queue *q = a->queue;
+    pthread_mutex_lock(&q->lock);
+    *(a->previous ? &a->previous->next : &q->arrays) = a->next;
+    if (a->next) a->next->previous = a->previous;
+    q->bytes -= a->memory.size;
+    // An earlier launch may reach it through a stored pointer.
+    const bool is_in_use = q->m || q->finished < q->submitted;
+    pthread_mutex_unlock(&q->lock);
+    if (is_in_use) (void)announce(q, ARRAY_FORGET, a, NULL);
+    array_release(a);
+    queue_release(q);
+}
+
+uint64_t mycel_array_address(const struct mycel_array *a)
+{
+    return a->address;
+}
+
+size_t mycel_array_bytes(const struct mycel_array *a)
+{
+    return a->memory.size;
+}
+
+struct mycel_array *mycel_array_at(struct mycel_queue *q, uint64_t address, size_t *offset)
+{
+    pthread_mutex_lock(&q->lock);
+    struct mycel_array *a = q->arrays;
+    while (a && address - a->address > a->memory.size) a = a->next;
+    if (a) *offset = address - a->address;
+    pthread_mutex_unlock(&q->lock);
+    return a;
+}
+
+int mycel_code_open(struct mycel_queue *q, const void *bundle, size_t bytes, struct mycel_code **out)
+{
+    if (!q || !bundle || !out) return explain(MYCEL_USAGE, "mycel_code_open needs a queue, a bundle and a place");
+    const int unusable = queue_check(q);
+    if (unusable) return unusable;
+    const enum core_err err = array_code_new((struct slice){bundle, bytes}, out);
+    if (err == CORE_ERR_NO_MEMORY) return explain(MYCEL_NO_MEMORY, "out of memory for a kernel");
+    if (err) return explain(MYCEL_UNSUPPORTED, "invalid bundle: was the kernel compiled by another release of mycel?");
+    (*out)->queue = q;
+    (*out)->opens = 1;
+    q->users++;
+    return MYCEL_OK;
+}
+
+void mycel_code_close(struct mycel_code *code)
+{
+    if (!code || code->queue->generation != generation || --code->opens) return;
+    struct mycel_queue *q = code->queue;
+    if (q->m) (void)announce(q, ARRAY_FORGET, NULL, code);
+    array_code_release(code);
+    queue_release(q);
+}
+
+static void count_fork(void)
+{
+    generation++;
+}
+
+static void prepare_process(void)
+{
+    const char *races = getenv("MYCEL_RACES");
+    if (races && strcmp(races, "all") == 0) trace_flags = ARRAY_TRACE_ALL;
+    if (races && strcmp(races, "none") == 0) trace_flags = MYCEL_CALL_UNTRACED;
+    (void)pthread_atfork(NULL, NULL, count_fork);
+}
+
+static int start_queue(struct mycel_queue *q, const struct mycel *m)
+{
+    cpu_set_t cores;
+    if (q->wake < 0) return explain(MYCEL_IO, "cannot open a descriptor: %s", strerror(errno));
+    const int err = m ? mycel_open(&q->m, m->home) : MYCEL_OK;
+    if (err) return err;
+    if (!m && !(q->engine = array_engine_open((struct array_engine_hooks){0})))
+        return explain(MYCEL_NO_MEMORY, "out of memory");
+    q->spins = !m && !sched_getaffinity(0, sizeof cores, &cores) && CPU_COUNT(&cores) > 1;
+    q->capacity = m ? 0 : (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)getpagesize();
+    if (array_thread_start(&q->thread, m ? crew_lead : run_here, q)) return MYCEL_OK;
+    return explain(MYCEL_NO_MEMORY, "cannot start a thread");
+}
+
+int mycel_queue_open(struct mycel *m, struct mycel_queue **out)
+{
+    pthread_condattr_t monotonic;
+    if (!out) return explain(MYCEL_USAGE, "mycel_queue_open needs a place for the queue");
+    struct mycel_queue *q = *out = aligned_alloc(_Alignof(struct mycel_queue), sizeof *q);
+    if (!q) return explain(MYCEL_NO_MEMORY, "out of memory");
+    pthread_once(&forks_once, prepare_process);
+    *q = (struct mycel_queue){.wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
+                              .generation = generation,
+                              .users = 1,
+                              .awaited = UINT64_MAX,
+                              .lock = PTHREAD_ADAPTIVE_MUTEX_INITIALIZER_NP};
+    pthread_condattr_init(&monotonic);
+    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    pthread_cond_init(&q->progress, &monotonic);
+    pthread_condattr_destroy(&monotonic);
+    const int err = start_queue(q, m);
+    if (err) queue_release(q), *out = NULL;
+    return err;
+}
+
+void mycel_queue_close(struct mycel_queue *q)
+{
+    if (!q || q->generation != generation) return;
+    pthread_mutex_lock(&q->lock);
+    check(!q->is_closed);
+    q->is_closed = true;
+    pthread_mutex_unlock(&q->lock);
+    mycel_queue_cancel(q);
+    pthread_join(q->thread, NULL);
+    queue_fail(q, NULL, MYCEL_CANCELLED, "its queue was closed");
+    for (struct array_operation *op = queue_take(q), *next; op; op = next) {
+        next = op->next;
+        array_operation_free(op);
+    }
+    queue_forget_codes(q);
+    queue_release(q);
+}

@@ -1,0 +1,66 @@
+// Queue of operations on arrays (client/mycel.h). Callers' threads check and submit operations. The queue's own thread
+// takes them in order, and runs them on this machine's cores (engine.h) or leads them on a mesh (crew.h).
+//
+// Invariants
+//   1. Serials ascend. All operations up to `finished` have run or were dropped, and none of these still uses a
+//      caller's memory.
+//   2. A failure drops every operation that was submitted, but for an ADMIT or FORGET. None is submitted
+//      until a call has returned the error.
+//   3. No operation is submitted that would read an invalid array.
+#ifndef ARRAYS_QUEUE_H
+#define ARRAYS_QUEUE_H
+
+#include <pthread.h>
+
+#include "arrays/operation.h"
+
+enum { QUEUE_FAILURES = 8 };
+
+struct queue_failure {
+    uint64_t first, last;  // serials
+    int err;
+    char why[ARRAY_WHY_SIZE];
+};
+
+struct mycel_queue {
+    struct mycel *m;  // its own connection; NULL: it runs without a peer
+    struct array_engine *engine;
+    pthread_t thread;
+    int wake;             // an eventfd, for its thread
+    uint32_t generation;  // of the process: a forked child has none of its threads
+    bool spins;           // before a thread sleeps
+    _Atomic uint32_t users, patience_ms;
+    _Atomic uint64_t capacity;  // bytes of arrays that surely fit
+    _Atomic bool is_closed, wants_places;
+    _Alignas(128) _Atomic uint64_t submitted;
+    _Atomic uint64_t cancelled;  // the last serial that is
+    _Atomic bool sleeps;
+    _Alignas(128) _Atomic uint64_t finished;
+    _Atomic uint64_t awaited;  // the least serial for which a caller sleeps
+    _Atomic uint32_t failure_count;
+    _Alignas(128) pthread_mutex_t lock;  // of all that follows
+    pthread_cond_t progress;
+    struct array_operation *first, *last;  // that its thread hasn't taken
+    struct queue_failure failures[QUEUE_FAILURES];
+    bool is_unreported;  // the last failure
+    struct mycel_array *arrays;
+    uint64_t bytes;
+    struct cached_code *codes;  // named.c
+    char *places;               // for mycel_queue_places
+};
+
+// ---- for its thread ----
+struct array_operation *queue_take(struct mycel_queue *q);  // all that wait
+void queue_finish(struct mycel_queue *q, uint64_t serial);
+// Takes over the operations that haven't run, of which the first has failed.
+void queue_fail(struct mycel_queue *q, struct array_operation *ops, int err, const char *why);
+void queue_tell_places(struct mycel_queue *q, char *json);  // takes it over; answers `wants_places`
+// False: operations after `taken` wait. Otherwise `wake` can be read as soon as some do, until queue_sleep_end.
+bool queue_sleep_begin(struct mycel_queue *q, uint64_t taken);
+void queue_sleep_end(struct mycel_queue *q);
+
+// ---- for callers ----
+CORE_MUST_USE int queue_check(const struct mycel_queue *q);  // USAGE: it is closed, or another process's
+void queue_forget_codes(struct mycel_queue *q);              // named.c
+
+#endif

@@ -1,0 +1,67 @@
+// Plans for a loop of launches: which holders take part, and each one's share of every grid and array. One holder is
+// the default. A plan changes when measured times say that another would be faster, and its trial is affordable: all
+// changes and all trials that fail cost at most SPREAD_PERCENT of the loop's time, as far as that is known. Pure.
+#ifndef ARRAYS_SPREAD_H
+#define ARRAYS_SPREAD_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { ARRAY_HOLDERS_MAX = 32, SPREAD_PERCENT = 8 };
+
+struct spread_holder {
+    bool is_ready;
+    uint32_t cores;
+    uint64_t memory;  // for arrays
+    double round_trip_ns, bytes_per_ns;
+    double speed;  // its cores, until launches have shown more
+};
+
+struct spread_plan {
+    uint32_t count;
+    uint8_t holders[ARRAY_HOLDERS_MAX];
+    double ends[ARRAY_HOLDERS_MAX];  // of their shares; the last is 1
+};
+
+// Measurements since the last review.
+struct spread_window {
+    uint32_t runs, waits;  // the latter: results that the caller has waited for
+    double wall_ns;
+    double alone_ns;                    // that these runs took when one holder had them
+    double took_ns[ARRAY_HOLDERS_MAX];  // by holder
+};
+
+// It starts zeroed, but for `forced`.
+struct spread {
+    uint32_t forced;  // the number of holders, whatever it costs; 0: as pays
+    struct spread_holder holders[ARRAY_HOLDERS_MAX];
+    struct spread_plan plan;
+    struct spread_window window;
+    uint32_t windows;   // since the plan began
+    uint32_t failures;  // of trials; each doubles the wait for the next
+    bool is_beaten;     // the plan of several was slower than one holder
+    double busy_ns, spent_ns;
+    double run_ns;  // the mean of the last window
+};
+
+struct spread_load {
+    uint64_t bytes, dirty_bytes;  // of all arrays; of those that a checkpoint would fetch
+    uint64_t waiting;             // operations
+};
+
+uint32_t spread_mask(const struct spread_plan *plan);
+double spread_share(const struct spread_plan *plan, uint32_t place);
+uint64_t spread_memory(const struct spread *s);  // of all that are ready
+bool spread_fits(const struct spread *s, const struct spread_plan *plan, uint64_t bytes);
+// The nearest holders that have the memory, or as many as are forced. False: those that are ready lack it.
+bool spread_least(const struct spread *s, uint64_t bytes, struct spread_plan *plan);
+// Ends the window if it is long enough. True: `plan` should replace the present one.
+bool spread_review(struct spread *s, struct spread_load load, struct spread_plan *plan);
+void spread_adopt(struct spread *s, const struct spread_plan *plan);
+// The time after which a run of several holders counts as a failed trial; 0: never. `alone_ns`: one holder's.
+double spread_patience_ns(const struct spread *s, uint64_t bytes, double alone_ns);
+void spread_give_up(struct spread *s, double lost_ns);
+// The longest round trip of a member that could make the loop faster; 0: none could.
+double spread_reach_ns(const struct spread *s, struct spread_load load);
+
+#endif

@@ -1,0 +1,17 @@
+// Totals of a queued launch: the buffers of hip/user/buffers.h, one behind the other, each filled up to a multiple of
+// 8 bytes. Cores and holders merge them in any order, with the same bits. Pure; any thread.
+#ifndef ARRAYS_TOTALS_H
+#define ARRAYS_TOTALS_H
+
+#include "arrays/operation.h"
+
+// Bytes in front of an argument's buffer; `l->count` gives those of all.
+size_t array_totals_offset(const struct kernel_launch *l, uint32_t argument);
+void array_totals_reset(const struct kernel_launch *l, uint8_t *totals);
+// Adds one argument's untrusted buffer, or those of all arguments.
+void array_total_merge(const struct kernel_launch *l, uint32_t argument, uint8_t *totals, const uint8_t *buffer);
+void array_totals_merge(const struct kernel_launch *l, uint8_t *totals, const uint8_t *others);
+// Writes the results to the places that the operation names.
+void array_totals_deliver(const struct array_operation *op, const struct kernel_launch *l, const uint8_t *totals);
+
+#endif

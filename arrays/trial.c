@@ -1,0 +1,127 @@
+#include "arrays/trial.h"
+
+#include <sys/param.h>
+#include <time.h>
+
+#include "arrays/engine.h"
+
+enum { FIRST_NS = 10000000, LEAST_NS = 1000000, MOST_NS = 100000000, PERCENT = 4 };
+#define UNLIMITED_NS (UINT64_C(1) << 62)
+
+uint64_t array_trial_budget(const struct array_operation *op)
+{
+    const struct mycel_code *code = op->code;
+    // Writes through stored pointers, and those of real atomics, couldn't be undone.
+    const uint32_t untraced =
+        MYCEL_CALL_SERIAL | MYCEL_CALL_ONE_HOST | MYCEL_CALL_STORED_POINTERS | MYCEL_CALL_UNTRACED;
+    bool has_array = false;
+    if (!code->traced.size || op->flags & untraced) return 0;
+    if (op->flags & ARRAY_TRACE_ALL) return UNLIMITED_NS;
+    if (code->runs & (code->runs - 1)) return 0;
+    for (uint32_t i = 0; i < op->count; i++) has_array |= op->operands[i].array != NULL;
+    if (!has_array) return 0;
+    return code->runs == 1 ? FIRST_NS : MIN(MOST_NS, MAX(LEAST_NS, code->untraced_ns * PERCENT / 100));
+}
+
+// Two rows of neighbouring blocks take turns: one from `start` on, and one `jump` blocks further. Then the rest follows.
+static uint32_t block_of(const struct array_trial *t, uint32_t turn)
+{
+    const uint64_t pairs = MIN(t->jump, t->count - t->jump);
+    const uint64_t place = turn < 2 * pairs  ? turn / 2 + turn % 2 * (uint64_t)t->jump
+                           : t->jump > pairs ? turn - pairs
+                                             : turn;
+    return t->first + (uint32_t)((t->start + place) % t->count);
+}
+
+// The first trial begins with the last block and the first ones, and each later one elsewhere.
+static void choose_blocks(struct array_trial *t)
+{
+    const uint64_t runs = t->op->code->runs, row = t->call.grid[0];
+    t->start = runs == 1 ? t->count - 1 : (uint32_t)((runs * UINT64_C(0x9e3779b97f4a7c15) >> 32) % t->count);
+    t->jump = row < t->count ? (uint32_t)row : t->count / 2;
+}
+
+static uint64_t thread_clock_ns(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
+}
+
+// The thread's clock is slow to read, but a busy machine mustn't shorten the search.
+static void end_if_late(void *context)
+{
+    struct array_trial *t = context;
+    if (array_clock_ns() < t->until_ns) return;
+    const uint64_t used_ns = thread_clock_ns();
+    if (used_ns >= t->until_thread_ns) array_cores_leave();
+    t->until_ns = array_clock_ns() + t->until_thread_ns - used_ns;
+}
+
+static void note_race(void *context, const struct kernel_race *race)
+{
+    struct array_trial *t = context;
+    char place[2 * KERNEL_NAME_SIZE];
+    if (race && race->kind == KERNEL_RACE_BEFORE) {
+        t->stray = t->detector.regions[race->region].bytes - 1;
+    } else if (race) {
+        array_operation_place(t->op, t->operands[race->region], race->offset, place);
+        kernel_race_describe(race, block_of(t, race->writer), block_of(t, race->other), place, t->race);
+    }
+    array_cores_leave();
+}
+
+// Operands that alias are one region, which is named after one that is written.
+static void add_region(struct array_trial *t, uint32_t operand)
+{
+    const struct array_operand *o = &t->op->operands[operand];
+    const struct array_memory *m = &o->array->memory;
+    struct kernel_race_detector *d = &t->detector;
+    uint32_t k = 0, granule = t->op->code->uses[operand].granule;
+    while (k < d->count && d->regions[k].bytes != m->bytes) k++;
+    if (k == d->count) d->regions[d->count++] = (struct kernel_race_region){.bytes = m->bytes, .length = m->size};
+    if (!(t->op->written >> operand & 1)) return;
+    if (m->size % granule || o->number % granule) granule = 1;
+    d->regions[k].granule = d->regions[k].granule ? MIN(granule, d->regions[k].granule) : granule;
+    t->operands[k] = operand;
+}
+
+static void trace_blocks(void *context, uint32_t core, uint32_t first, uint32_t count)
+{
+    struct array_trial *t = context;
+    (void)core, (void)first, (void)count;
+    for (uint32_t turn = 0; turn < t->count && turn < INT32_MAX - 1; turn++) {
+        t->call.first_block = block_of(t, turn);
+        kernel_cpu_run(&t->image, &t->call, 1, false);
+        kernel_race_detector_end_turn(&t->detector);
+        end_if_late(t);
+    }
+}
+
+static void undo_blocks(void *context, uint32_t core, uint32_t first, uint32_t count)
+{
+    (void)core, (void)first, (void)count;
+    kernel_race_detector_undo(&((struct array_trial *)context)->detector);
+}
+
+bool array_trial_run(struct array_trial *t, struct array_cores *cores, struct array_job *job)
+{
+    t->detector = (struct kernel_race_detector){.report = note_race, .tick = end_if_late, .context = t, .undoes = true};
+    for (uint32_t i = 0; i < t->op->count; i++)
+        if (t->op->operands[i].array) add_region(t, i);
+    choose_blocks(t);
+    *job = (struct array_job){.run = trace_blocks, .context = t, .count = 1};
+    // Without memory for the search, the launch may still run.
+    if (!kernel_cpu_open_on(&t->image, t->op->code->traced, t->stacks) && kernel_race_detector_open(&t->detector)) {
+        t->until_ns = array_clock_ns() + t->budget_ns;
+        t->until_thread_ns = thread_clock_ns() + t->budget_ns;
+        array_cores_run(cores, job);
+    }
+    if (job->end == JOB_RAN || (job->end == JOB_LEFT && !t->race[0] && !t->stray)) {
+        job->run = undo_blocks;
+        array_cores_run(cores, job);
+    }
+    kernel_race_detector_close(&t->detector);
+    kernel_cpu_close(&t->image);
+    return job->end == JOB_RAN;
+}

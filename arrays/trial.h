@@ -1,0 +1,33 @@
+// Trial before a launch: some of its blocks run traced on the arrays themselves (hip/user/race_detector.h), and all
+// their writes are undone. It finds races, and reads in front of an array. The engine's thread.
+#ifndef ARRAYS_TRIAL_H
+#define ARRAYS_TRIAL_H
+
+#include "arrays/cores.h"
+#include "arrays/operation.h"
+#include "hip/user/race_detector.h"
+
+struct array_trial {
+    // ---- given; the rest is zero ----
+    const struct array_operation *op;
+    struct kernel_call call;  // with totals that are thrown away
+    uint8_t *stacks;
+    uint32_t first, count;  // the blocks to choose from
+    uint64_t budget_ns;     // of the processor's time
+    // ---- found, if its job ends as LEFT ----
+    char race[KERNEL_WHY_SIZE];
+    const uint8_t *stray;
+    // ---- its own ----
+    struct kernel_race_detector detector;
+    struct kernel_cpu image;
+    uint32_t operands[KERNEL_PARAMETERS_MAX];  // by region
+    uint32_t start, jump;
+    uint64_t until_ns, until_thread_ns;
+};
+
+// The time that the kernel's present run may spend on a trial; 0: it has none.
+uint64_t array_trial_budget(const struct array_operation *op);
+// False: the launch must fail, as `job` says.
+bool array_trial_run(struct array_trial *t, struct array_cores *cores, struct array_job *job);
+
+#endif

@@ -1,0 +1,91 @@
+#include "hip/user/queued.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "hip/user/records.h"
+
+enum { USE_BYTES = 5 };
+
+static uint16_t mergeable_totals(const struct kernel_usage *u, const struct kernel_parameter *p, uint32_t index)
+{
+    struct kernel_launch l;
+    uint32_t totals = 0;
+    if (u->read >> index & 1) return 0;
+    for (enum kernel_kind kind = KERNEL_SUM; kind <= KERNEL_HITS; kind++) {
+        l.arguments[index] = (struct kernel_argument){.kind = kind, .type = p->type};
+        totals |= (uint32_t)(kernel_kind_takes(kind, p->type) && !kernel_usage_conflict(u, &l, index)) << kind;
+    }
+    return (uint16_t)totals;
+}
+
+static void write_uses(struct writer *w, const struct kernel_signature *s, const struct kernel_usage *u)
+{
+    const uint32_t reals = 1u << KERNEL_CHANGE_FLOAT | 1u << KERNEL_CHANGE_DOUBLE;
+    for (uint32_t i = 0; i < s->count; i++) {
+        const struct kernel_record record = kernel_record_of(s, i);
+        const uint32_t changes = u->changes[i], atomics = changes & ~reals & ~(1u << KERNEL_CHANGE_STORE);
+        const uint32_t granule =
+            record.count ? kernel_record_granule(&record) : kernel_types[s->parameters[i].type].size;
+        write_u8(w, (changes ? KERNEL_USE_WRITES : 0) | (atomics ? KERNEL_USE_ATOMICS : 0) |
+                        (changes & reals ? KERNEL_USE_ADDS_REALS : 0));
+        write_u8(w, u->alignments[i]);
+        write_u8(w, granule ? (uint8_t)granule : 1);
+        write_u16(w, mergeable_totals(u, &s->parameters[i], i));
+    }
+}
+
+// Adds the images of `from` to `b`, as traced ones.
+static enum core_err add_traced(struct kernel_bundle *b, struct slice from)
+{
+    struct kernel_bundle *traced = malloc(sizeof *traced);
+    const enum core_err err = traced ? kernel_bundle_read(traced, from) : CORE_ERR_NO_MEMORY;
+    for (uint32_t i = 0; !err && i < traced->image_count; i++) {
+        // An old Clang leaves the calls out, and the detector couldn't undo what such an image writes.
+        if (!memmem(traced->images[i].code.data, traced->images[i].code.size, "mycel_trace", 11)) continue;
+        struct kernel_image *image = &b->images[b->image_count++];
+        *image = (struct kernel_image){.code = traced->images[i].code};
+        snprintf(image->target, sizeof image->target, KERNEL_TRACED_IMAGE "%.32s", traced->images[i].target);
+    }
+    free(traced);
+    return err;
+}
+
+// Each kind of processor is traced by its plainest target.
+static enum core_err compile_traced_images(const struct kernel_request *r, struct kernel_request *traced)
+{
+    const uint32_t neon = 1u << kernel_target_find("neon"), x86 = kernel_targets_of(KERNEL_CPU) & ~neon;
+    *traced = *r;
+    traced->plain = traced->traced = true;
+    traced->targets = (r->targets & neon) | (r->targets & x86 ? 1u << kernel_target_find("x86-64") : 0);
+    return kernel_compile(traced);
+}
+
+enum core_err kernel_compile_for_queue(struct kernel_request *r)
+{
+    _Static_assert(KERNEL_TARGETS + 4 <= KERNEL_IMAGES_MAX, "two traced images, the uses and `more` fit");
+    uint8_t uses[KERNEL_PARAMETERS_MAX * USE_BYTES];
+    struct writer w = writer_over(uses, sizeof uses);
+    enum core_err err = kernel_compile(r);
+    if (err) return err;
+    const struct slice plain = r->bundle;
+    struct kernel_request *traced = calloc(1, sizeof *traced);
+    struct kernel_bundle *b = malloc(sizeof *b);
+    r->bundle = (struct slice){0};
+    err = traced && b ? kernel_bundle_read(b, plain) : CORE_ERR_NO_MEMORY;
+    if (!err) err = compile_traced_images(r, traced);
+    if (!err) err = add_traced(b, traced->bundle);
+    if (!err) {
+        write_uses(&w, &b->signature, &r->usage);
+        if (w.size) b->images[b->image_count++] = (struct kernel_image){KERNEL_USES_IMAGE, false, {uses, w.size}};
+        b->source = (struct slice){uses, 0};  // no holder needs it
+        err = kernel_bundle_write(b, &r->bundle);
+    }
+    if (err) snprintf(r->log, sizeof r->log, "%s", traced && traced->log[0] ? traced->log : core_error_text(err));
+    if (traced) free((void *)(uintptr_t)traced->bundle.data);
+    free((void *)(uintptr_t)plain.data);
+    free(traced);
+    free(b);
+    return err;
+}

@@ -1,0 +1,55 @@
+"""Arrays that kernels change: queued launches without a peer, on several members, and through losses."""
+import os
+import subprocess
+
+import array_scripts
+from cases_task import lenders
+from harness import GUARD, ROOT, Skipped, World, c_compiler, case, equal, expect, until
+
+COVERS = ("arrays", "python/mycel/_arrays.py", "python/mycel/_array_launch.py", "hip/user/queued.c", "hip/user/race_detector.c",
+          "node/task/workers/warm_holder.c")
+MAIN_CASES = ("arrays_outlive_a_holder",)
+PYTHON = os.path.join(ROOT, ".venv", "bin", "python")
+
+
+def prepare(world: World) -> dict[str, str]:
+    """Writes the kernels, builds the C program, and returns the environment for both languages."""
+    numpy, prefix = os.path.join(ROOT, ".cache", "numpy"), os.path.dirname(os.path.dirname(os.path.realpath(world.binary)))
+    if not os.path.isdir(numpy):
+        raise Skipped("NO numpy PACKAGE HERE: ./run-tests --only e2e fetches it from PyPI")
+    world.file("kernels.hip", array_scripts.KERNELS)
+    subprocess.run([*c_compiler(), world.file("main.c", array_scripts.PROGRAM), f"-I{prefix}/include", f"{prefix}/lib/libmycel.a", "-lpthread", "-lm",
+                    "-o", world.path("main")], check=True)
+    return {**world.env, "PYTHONPATH": f"{ROOT}/python:{numpy}", "MYCEL_LIBRARY": f"{prefix}/lib/libmycel.so.1", "MYCEL_PROGRAM": world.binary,
+            "PYTHONDONTWRITEBYTECODE": "1", "OMP_NUM_THREADS": "1"}
+
+
+def run(world: World, env: dict[str, str], *words: str, status: int = 0) -> str:
+    ran = subprocess.run(words, capture_output=True, text=True, timeout=10 * GUARD, check=False, cwd=world.folder, env=env)
+    equal(ran.returncode, status, f"exit status of {words[0]} ({ran.stdout} {ran.stderr[-1500:]})")
+    return ran.stdout
+
+
+@case
+def arrays_change_in_place_without_a_peer(world: World) -> None:
+    """Loops equal NumPy's; totals, races, faults, mistakes, Ctrl-C and a fork; the same from C."""
+    env = prepare(world) | {"MYCEL_CORES": "3"}
+    run(world, env, PYTHON, world.file("here.py", array_scripts.HERE))
+    said = run(world, env, world.path("main"))
+    expect("launch 3 of kernel mix failed: the kernel accessed memory outside its buffers: past the end of 'to'" in said, said)
+
+
+@case
+def arrays_outlive_a_holder(world: World) -> None:
+    """A loop on three members exchanges only borders, and equals NumPy's through a kill and a join. A killed caller leaves nothing."""
+    first, (second, third, killed, late) = lenders(world, 5)
+    late.run("lend", "models")
+    env = prepare(world) | {"MYCEL_HOME": first.home}
+    run(world, env | {"MYCEL_SPREAD": "3", "LIMIT_S": "60"}, PYTHON, world.file("mesh.py", array_scripts.MESH), str(killed.pid()), killed.home, world.binary, "--home", late.home, "lend", "tasks",
+        status=-9)
+    until(lambda: not any(peer.ask("status")["warm_workers"] for peer in (second, third, late)), "the holders have ended")
+    said = run(world, env, world.path("main"), "mesh")
+    expect("past the end of 'to' (on p" in said, said)
+    for peer in (second, third, late):
+        peer.run("lend", "models")
+    expect("no member holds arrays" in (said := run(world, env, world.path("main"), "mesh", status=1)), said)

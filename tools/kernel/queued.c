@@ -1,0 +1,58 @@
+// Commands for queued launches: `kernel compile`, with which libmycel makes bundles (client/kernel_compile.h), and
+// `kernel holder`, which a peer starts in its sandbox (arrays/holder.h).
+#include "hip/user/queued.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "arrays/holder.h"
+#include "core/file.h"
+#include "hip/user/cpu_image.h"
+#include "tools/cli/client.h"
+#include "tools/cli/verbs.h"
+#include "tools/kernel/run.h"
+
+enum { TARGETS_MS = 1000 };
+
+// The plainest target of this kind of processor serves members that come later.
+static int find_targets(struct call *call, uint32_t *targets)
+{
+    const uint32_t own = kernel_cpu_targets(), cpus = kernel_targets_of(KERNEL_CPU);
+    json_t *answer;
+    *targets = UINT32_C(1) << (31 - __builtin_clz(own));
+    if (args_has(&call->args, "here")) return 0;
+    const int status = client_ask(call, "map", json_pack("{s:b, s:i}", "targets", true, "patience_ms", TARGETS_MS),
+                                  CLIENT_PATIENCE_MS, &answer);
+    *targets |= (own & -own) | ((uint32_t)field_number(answer, "targets", 0) & cpus);
+    if (field_number(answer, "silent", 0) > 0) *targets = cpus;
+    json_decref(answer);
+    return status;
+}
+
+int command_kernel_compile(struct call *call)
+{
+    static struct kernel_run run = {.is_queued = true};
+    struct kernel_grid grid;
+    char path[HOME_PATH_SIZE + 16];
+    uint32_t targets = 0;
+    snprintf(path, sizeof path, "%s/prepared", args_text(&call->args, "output", "."));
+    int status = kernel_run_read_source(call, &run, 1, &grid);
+    if (!status) status = find_targets(call, &targets);
+    if (!status) status = kernel_run_compile(call, &run, targets);
+    const int fd = status ? -1 : open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (!status && (fd < 0 || file_write(fd, run.request.bundle))) {
+        output_error(&call->out, "IO", "can't write the compiled kernel to its temporary folder");
+        status = core_error_exit(CORE_ERR_IO);
+    }
+    if (fd >= 0) close(fd);
+    if (!status) output_json(json_pack("{s:{}}", "results"));
+    kernel_run_close(&run);
+    return status;
+}
+
+int command_kernel_holder(struct call *call)
+{
+    const char *const *words = call->args.words;
+    return array_holder_main(strtoull(words[1], NULL, 10), words[2], words[3]);
+}
