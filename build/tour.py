@@ -1,6 +1,6 @@
-"""The tour of ./quickstart: four peers on this machine become a mesh, count words and primes, train a language model, and check each other's work.
+"""The tour of ./quickstart: four peers on this machine become a mesh, count words and primes, heat a plate, train a language model, and check each other's work.
 
-It runs in the repository's root, with mycel on the PATH and MYCEL_HOME set, and uses only mycel's commands. A step is a
+It runs in the repository's root, with mycel on the PATH and MYCEL_HOME set, and uses only mycel's commands and its library. A step is a
 function of a Tour that begins with `tour.heading`; STEPS has their order. Training lasts a fixed time, so a slow machine
 gets a weaker model in the same time. The mesh stays up after the last step; Ctrl-C or a failure stops it.
 """
@@ -24,10 +24,13 @@ from pathlib import Path
 from types import FrameType
 from typing import Any
 
+from tour_heat import Plate
+
 Json = dict[str, Any]
 
 SETTINGS = {peer: {"site": site, "lend": "tasks"} for peer, site in enumerate(("north", "north", "south", "south"), 1)}  # for mycel.conf
 VICTIM = 4
+HEAT_STEPS = 1000
 TEXTS = ("--data", ".cache/data/plays-train.txt", "--held-out", ".cache/data/plays-held-out.txt")
 MODEL = ("--model", "examples/plays/tiny.ini", "--inner-steps", "20", "--rate", "0.01")
 TRAINING = "30s"
@@ -236,6 +239,28 @@ def move_centres(tour: Tour) -> None:
     tour.screen.say("From Python or C the rows stay where they are, and each further step sends only the centres: docs/steps.md")
 
 
+def heat_plate(tour: Tour) -> None:
+    """Runs a loop of kernels on all peers through a kill, and again without a peer."""
+    tour.heading("Heat spreads through a plate whose strips stay on the four peers", "the plate")
+    os.environ["MYCEL_SPREAD"] = str(len(SETTINGS))  # so small a plate would stay on one
+    plate = Plate(tour.home / "lab" / "1")
+    plate.queue_steps(HEAT_STEPS // 2)
+    tour.screen.write(f"  {HEAT_STEPS // 2} steps on {', '.join(plate.holders())}, which exchange only their borders")
+    plate.queue_steps(HEAT_STEPS // 2)
+    tour.mycel("lab", "kill", str(VICTIM))
+    tour.screen.write(f"  p{VICTIM} is killed (kill -9). The others go back to a checkpoint, and finish.")
+    picture, on_mesh = plate.finish()
+    tour.mycel("lab", "unconfine" if tour.no_sandbox else "restart", str(VICTIM))
+    tour.screen.write("\n".join(f"    |{line}|" for line in picture))
+    plate = Plate(None)
+    plate.queue_steps(HEAT_STEPS)
+    alone = plate.finish()[1]
+    tour.screen.write(f"  hash on the mesh      {on_mesh[:16]}\n  hash without a peer   {alone[:16]}")
+    if on_mesh != alone:
+        raise TourError("the plate differs from the one that was computed without a peer")
+    tour.screen.say(f"p{VICTIM} is back. The kernel declares nothing about what it reads: docs/arrays.md")
+
+
 class Training:
     """Follows a run, kills a peer and starts it again."""
 
@@ -350,7 +375,7 @@ def suggest(tour: Tour) -> None:
   mycel help                       all commands; by hand: docs/tutorial.md""")
 
 
-STEPS: tuple[Callable[[Tour], None], ...] = (form_mesh, show_placement, count_words, count_primes, move_centres, train, replay, write, suggest)
+STEPS: tuple[Callable[[Tour], None], ...] = (form_mesh, show_placement, count_words, count_primes, move_centres, heat_plate, train, replay, write, suggest)
 
 
 def interrupt(number: int, _: FrameType | None) -> None:

@@ -182,7 +182,6 @@ int main(int count, char **words)
 # With MYCEL_SPREAD=3. Its arguments: a holder's process to kill, its home, and then a command that starts another one.
 MESH = COMMON + """
 import subprocess, time
-signal.alarm(int(os.environ.get("LIMIT_S", 0)))
 mesh = mycel.connect()
 plate = np.random.default_rng(1).random((1024, 1000), "f4")
 a, b = heat_steps(mesh.array(plate), mesh.array(plate), 10)

@@ -45,7 +45,7 @@ def arrays_outlive_a_holder(world: World) -> None:
     first, (second, third, killed, late) = lenders(world, 5)
     late.run("lend", "models")
     env = prepare(world) | {"MYCEL_HOME": first.home}
-    run(world, env | {"MYCEL_SPREAD": "3", "LIMIT_S": "60"}, PYTHON, world.file("mesh.py", array_scripts.MESH), str(killed.pid()), killed.home, world.binary, "--home", late.home, "lend", "tasks",
+    run(world, env | {"MYCEL_SPREAD": "3"}, PYTHON, world.file("mesh.py", array_scripts.MESH), str(killed.pid()), killed.home, world.binary, "--home", late.home, "lend", "tasks",
         status=-9)
     until(lambda: not any(peer.ask("status")["warm_workers"] for peer in (second, third, late)), "the holders have ended")
     said = run(world, env, world.path("main"), "mesh")

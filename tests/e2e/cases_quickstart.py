@@ -7,7 +7,7 @@ import subprocess
 from fresh_system import need_sandbox, with_own_programs, without_sandbox
 from harness import GUARD, ROOT, Peer, World, case, equal, expect, next_line, sentences
 
-COVERS = ("quickstart", "build/demo.sh", "build/tour.py", "examples/plays")
+COVERS = ("quickstart", "build/demo.sh", "build/tour.py", "build/tour_heat.py", "examples/plays")
 SANDBOXED, UNCONFINED = "Each program runs in a sandbox", "This system allows no sandbox"
 
 
@@ -71,7 +71,8 @@ def quickstart_tours_the_mesh(world: World) -> None:
 
 
 def ran_whole(said: str, how: str) -> None:
-    for shown in (r"[\d,]+ words, [\d,]+ different", "664,579 primes", r"moves to \(1.0, 1.0\), amid 50,000 points", r"signed +(\w{64})\n +replayed +\1", "Try next"):
+    for shown in (r"[\d,]+ words, [\d,]+ different", "664,579 primes", r"moves to \(1.0, 1.0\), amid 50,000 points",
+                  r"hash on the mesh +(\w{16})\n +hash without a peer +\1", r"signed +(\w{64})\n +replayed +\1", "Try next"):
         expect(re.search(shown, said), f"no {shown!r} in:\n{said}")
     equal([way for way in (SANDBOXED, UNCONFINED) if way in said], [how], f"how the programs ran:\n{said}")
 

@@ -1,0 +1,119 @@
+"""Loops of kernels over arrays that stay, beside gcc -O3 -march=native, OpenMP and MPI.
+
+  host    without a peer: the stencil at 2048² on all cores beside OpenMP, the cost of a launch from Python, and six loops on one core beside gcc
+  mesh    the stencil at 4096² on one peer and on two, each in a network namespace and bound to a core, beside two ranks of MPI. Needs root
+  second  the six loops on one such peer, and with a second one, near and 60 ms away. Needs root
+
+Times are the least of --times runs on one host. Those of a mesh are whole loops, with their checkpoints and the move to the second peer.
+Each loop's result is compared with that of its twin in C. It needs gcc, NumPy (./run-tests --only e2e fetches it), and for MPI mpicc."""
+import argparse
+import json
+import os
+import shutil
+import subprocess
+from statistics import geometric_mean
+from typing import Any
+
+from harness import ROOT, Peer, World, equal, expect, until
+
+from figures.common import load, open_world, print_head, print_machine, print_row, sent_bytes
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+CORES = sorted(os.sched_getaffinity(0))
+ONE_CORE = ("taskset", "-c", str(CORES[0]))
+LOOPS = {"fdtd": (1024, 400), "lattice": (512, 200), "gradients": (512, 200), "search": (1 << 20, 10), "lu": (1024, 4), "wavefront": (2048, 30)}
+
+
+def build_twin(world: World, compiler: str, *flags: str) -> str:
+    program = world.path("twin" + "".join(flags))
+    subprocess.run([compiler, "-O3", "-march=native", *flags, os.path.join(HERE, "arrays_twins.c"), "-o", program], check=True)
+    return program
+
+
+def twin(words: tuple[str, ...], name: str, size: int, steps: int, times: int) -> tuple[float, float]:
+    """The least seconds, and the sum."""
+    said = [subprocess.run([*words, name, str(size), str(steps)], capture_output=True, text=True, check=True).stdout.split() for _ in range(times)]
+    return min((float(seconds), float(total)) for seconds, total in said)
+
+
+def ours(world: World, name: str, size: int, steps: int, times: int = 1, peer: Peer | None = None, before: tuple[str, ...] = ()) -> Any:
+    library = os.path.join(os.path.dirname(os.path.dirname(world.binary)), "lib", "libmycel.so.1")
+    env = {**world.env, "PYTHONPATH": f"{ROOT}/python:{ROOT}/.cache/numpy", "MYCEL_LIBRARY": library, "MYCEL_PROGRAM": world.binary, "OPENBLAS_NUM_THREADS": "1",
+           "PYTHONDONTWRITEBYTECODE": "1", **({"MYCEL_HOME": peer.home} if peer else {})}
+    words = [*before, os.path.join(ROOT, ".venv", "bin", "python"), os.path.join(HERE, "arrays_loops.py"), "mesh" if peer else "here", name, str(size), str(steps)]
+    runs = [json.loads(subprocess.run(words, env=env, stdout=subprocess.PIPE, check=True).stdout) for _ in range(times)]
+    return min(runs, key=lambda run: run["seconds"])
+
+
+def compare(world: World, name: str, size: int, steps: int, times: int, program: tuple[str, ...]) -> float:
+    """`program`: the twin's words, of which all but the last apply to both."""
+    (seconds, total), run = twin(program, name, size, steps, times), ours(world, name, size, steps, times, before=program[:-1])
+    expect(abs(run["sum"] / total - 1) < 1e-3, f"{name} gives {run['sum']}, and its twin {total}")
+    print_row(name, size, f"{1000 * run['seconds'] / steps:.3g}", f"{1000 * seconds / steps:.3g}", f"{run['seconds'] / seconds:.2f}")
+    return float(run["seconds"] / seconds)
+
+
+def measure_host(world: World, times: int) -> None:
+    print_head("all cores", "size", "mycel, ms a step", "OpenMP", "ratio")
+    compare(world, "stencil", 2048, 2000, times, (build_twin(world, "gcc", "-fopenmp"),))
+    print()
+    print_head("one core", "size", "mycel, ms a step", "gcc", "ratio")
+    program = (*ONE_CORE, build_twin(world, "gcc"))
+    print(f"\ngeometric mean: {geometric_mean([compare(world, name, *sizes, times, program) for name, sizes in LOOPS.items()]):.2f}\n")
+    for name, what in (("empty", "an empty launch"), ("total", "a launch with a total")):
+        print(f"{what} from Python: {10 * ours(world, name, 1, 100_000, times)['seconds']:.1f} µs")
+
+
+def start_two(world: World, *limits: str) -> list[Peer]:
+    """Only the first one lends."""
+    peers: list[Peer] = world.lab_on_hosts(2, 2, *limits, home="lab" + "".join(limits))
+    until(lambda: all(len(peer.states()) == 2 for peer in peers), "both know each other")
+    peers[0].run("lend", "tasks")
+    until(lambda: "task.lends" in peers[0].log(), "the first peer lends itself")
+    return peers
+
+
+def lend_second(peers: list[Peer]) -> None:
+    peers[1].run("lend", "tasks")
+    until(lambda: "task.lends" in peers[1].log(), "the second peer lends itself")
+
+
+def measure_mesh(world: World, steps: int) -> None:
+    peers = start_two(world)
+    one = ours(world, "stencil", 4096, steps, peer=peers[0])
+    lend_second(peers)
+    before = sent_bytes(peers)
+    two = ours(world, "stencil", 4096, steps, peer=peers[0])
+    equal(two["hash"], one["hash"], "the hash on two peers")
+    print_head("stencil at 4096²", "ms a step", "between holders, MB a step", "checkpoints", "largest part of the arrays")
+    for name, run in (("one peer", one), ("two peers", two)):
+        print_row(name, f"{1000 * run['seconds'] / steps:.2f}", f"{run['exchanged_bytes'] / steps / 1e6:.2f}", run["checkpoints"],
+                  f"{max(holder['bytes'] for holder in run['holders']) / (8 * 4096**2):.0%}")
+    print(f"\ntwo peers are {one['seconds'] / two['seconds']:.2f} times as fast as one; all their traffic is {(sent_bytes(peers) - before) / steps / 1e6:.2f} MB a step")
+    if shutil.which("mpicc"):
+        words = ("env", "OMPI_ALLOW_RUN_AS_ROOT=1", "OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1", "OMPI_MCA_btl=tcp,self", "mpirun", "-n", "2", build_twin(world, "mpicc", "-DWITH_MPI"))
+        seconds = twin(words, "stencil", 4096, steps, 1)[0]
+        print(f"two ranks of MPI take {1000 * seconds / steps:.2f} ms a step; mycel takes {two['seconds'] / seconds:.2f} times that")
+
+
+def measure_second(world: World) -> None:
+    print_head("loop", "second peer", "alone, s", "with it, s", "ratio", "holders")
+    for where, limits in (("near", ()), ("60 ms away", ("--delay", "30ms"))):
+        peers = start_two(world, *limits)
+        alone = {name: ours(world, name, size, 8 * steps, peer=peers[0]) for name, (size, steps) in LOOPS.items()}
+        lend_second(peers)
+        for name, (size, steps) in LOOPS.items():
+            run, seconds = ours(world, name, size, 8 * steps, peer=peers[0]), alone[name]["seconds"]
+            equal(run["hash"], alone[name]["hash"], f"the hash of {name}")
+            print_row(name, where, f"{seconds:.2f}", f"{run['seconds']:.2f}", f"{run['seconds'] / seconds:.2f}", len(run["holders"]))
+        world.run("--home", world.labs_on_hosts[-1], "lab", "down").good()
+
+
+def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
+    parser.add_argument("part", nargs="?", choices=("host", "mesh", "second"), default="host")
+    parser.add_argument("--times", type=int, default=3)
+    parser.add_argument("--steps", type=int, default=4000, help="of the stencil on a mesh")
+    args = parser.parse_args(words)
+    with open_world("arrays", args.binary) as world:
+        print_machine(f", {load()}")
+        {"host": lambda: measure_host(world, args.times), "mesh": lambda: measure_mesh(world, args.steps), "second": lambda: measure_second(world)}[args.part]()
