@@ -24,8 +24,10 @@ static unsigned pattern(long i)
 
 static void *memory(long count, size_t each)
 {
-    void *bytes = malloc((size_t)count * each);
-    if (!bytes) abort();
+    static void *all[8];  // they last as long as the process
+    static int made;
+    void *bytes = all[made++] = malloc((size_t)count * each);
+    if (!all[made - 1]) abort();
     return memset(bytes, 1, (size_t)count * each);  // its pages are there before the clock starts
 }
 
@@ -42,7 +44,6 @@ static void report(const float *reals, const int *integers, long count)
     double sum = 0;
     for (long i = 0; i < count; i++) sum += reals ? (double)reals[i] * reals[i] : integers[i];
     printf("%f %.17g\n", took, sum);
-    exit(0);
 }
 
 static void heat_rows(const float *restrict now, float *restrict next, int n, int rows)
@@ -80,7 +81,6 @@ static void stencil(int n, int steps)
     MPI_Finalize();
 #endif
     if (!rank) report(a, NULL, (long)rows * n);
-    exit(0);
 }
 
 static void fdtd(int n, int steps)
@@ -217,8 +217,10 @@ int main(int count, char **words)
         void (*run)(int size, int steps);
     } loops[] = {{"stencil", stencil}, {"fdtd", fdtd}, {"lattice", lattice},    {"gradients", gradients},
                  {"search", search},   {"lu", lu},     {"wavefront", wavefront}};
-    for (size_t i = 0; count == 4 && i < sizeof loops / sizeof *loops; i++)
-        if (!strcmp(words[1], loops[i].name))
-            loops[i].run((int)strtol(words[2], NULL, 10), (int)strtol(words[3], NULL, 10));
+    for (size_t i = 0; count == 4 && i < sizeof loops / sizeof *loops; i++) {
+        if (strcmp(words[1], loops[i].name) != 0) continue;
+        loops[i].run((int)strtol(words[2], NULL, 10), (int)strtol(words[3], NULL, 10));
+        return 0;
+    }
     return 2;
 }
