@@ -23,7 +23,7 @@ uint64_t array_trial_budget(const struct array_operation *op)
     return code->runs == 1 ? FIRST_NS : MIN(MOST_NS, MAX(LEAST_NS, code->untraced_ns * PERCENT / 100));
 }
 
-// Two rows of neighbouring blocks take turns: one from `start` on, and one `jump` blocks further. Then the rest follows.
+// Two rows of neighbouring blocks take turns: one from `start` on, and one `jump` blocks further. The rest follows.
 static uint32_t block_of(const struct array_trial *t, uint32_t turn)
 {
     const uint64_t pairs = MIN(t->jump, t->count - t->jump);
