@@ -46,6 +46,7 @@ enum run_persist {
     RUN_PERSIST_BASE = CHAIN_PERSIST_BASE,
     RUN_PERSIST_FAILURE = 8,  // run, reason for which the job ended
     RUN_PERSIST_LEARNED = 9,  // run: its maker ended it, since the model has learned enough
+    RUN_PERSIST_ORDER = 10,   // run, a statement of this peer that waits for a decision; all of them stay
 };
 
 // RESTS: this peer computes for its owner's runs only; PAUSED: not even for those.
@@ -88,6 +89,8 @@ struct job_options {
     // this peer's level. So does a member that isn't known yet.
     uint32_t (*level_of)(void *context, const struct core_id *id);
     uint32_t (*lowest_level)(void *context);
+    // Do both members run on one host? NULL: none do.
+    bool (*share_host)(void *context, const struct core_id *one, const struct core_id *other);
     // Is the member ephemeral (gossip/members.h)? NULL: none is.
     bool (*ephemeral)(void *context, const struct core_id *id);
     // Can others open a connection to the member, so that it may sum for them? NULL: they can.
@@ -114,6 +117,7 @@ struct job_status {
     enum run_state state;
     uint64_t created_ms;  // older runs go first
     bool ready;           // has everything that it needs to take part
+    bool only_keeps;      // its work is done, and it stays only until its maker has fetched the results
     // For kinds whose runs queue; otherwise zero.
     enum turn_need need;     // its need for a turn
     struct core_id creator;  // its maker
@@ -156,7 +160,7 @@ struct job_kind {
     void (*close)(void *own);
     // Enters height 0, which the description implies: chain_enter, then chain_begin.
     void (*genesis)(void *own, uint64_t now_ms, struct outbox *out);
-    // Restores a record of this kind's own from the run's journal (RUN_PERSIST_COMMIT); may be NULL.
+    // Restores a record of this kind's own from the run's journal (RUN_PERSIST_COMMIT, ORDER); may be NULL.
     enum core_err (*restore)(void *own, uint32_t kind, struct slice record);
     void (*started)(void *own, uint64_t now_ms);                      // all records have been restored; may be NULL
     void (*hold_changed)(void *own, uint64_t now_ms);                 // job->held changed; may be NULL

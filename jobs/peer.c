@@ -90,6 +90,7 @@ enum core_err peer_open(struct peer **out, const struct peer_options *options, u
         .state_of = peer_state_of,
         .level_of = peer_level_of,
         .ephemeral = peer_ephemeral,
+        .share_host = peer_share_host,
         .place_of = peer_place_of,
         .relayed = peer_relayed,
         .may_command = peer_may_command,

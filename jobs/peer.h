@@ -31,10 +31,11 @@ enum { PEER_OUTBOX_EFFECTS = 8192, PEER_OUTBOX_JOB_EFFECTS = 96, PEER_OUTBOX_BYT
 
 // Limits of the table of jobs (peer_table.c).
 enum peer_limit {
-    PEER_LIMIT_RUNS,   // one maker's unfinished runs of the kinds that queue
-    PEER_LIMIT_MAKER,  // one maker's unfinished jobs
-    PEER_LIMIT_ALL,    // all makers' unfinished jobs
-    PEER_LIMIT_OLDER,  // unfinished jobs that members before version 1.1 can hold
+    PEER_LIMIT_RUNS,     // one maker's unfinished runs of the kinds that queue
+    PEER_LIMIT_MAKER,    // one maker's unfinished jobs
+    PEER_LIMIT_ALL,      // all makers' unfinished jobs
+    PEER_LIMIT_OLDER,    // unfinished jobs that members before version 1.1 can hold
+    PEER_LIMIT_KEEPING,  // jobs that only keep results
 };
 enum { PEER_OLDER_JOBS = 64 };
 

@@ -118,6 +118,7 @@ static bool is_in_the_way(const struct peer *p, const struct job *j, uint64_t no
     const bool orphan = now_ms >= p->opened_ms + STUCK_MS && !gossip_member_find(p->gossip, &j->origin.maker, &maker);
     if (!orphan && !chain_broken(j->chain) && (!j->stuck || now_ms < j->stuck_since_ms + STUCK_MS)) return false;
     const struct peer_share s = peer_share_of(p, &j->origin.maker);
+    if (job_status(j).only_keeps) return 4 * s.all_keeping > 3 * 2 * PEER_KEEPING_TIMES * p->jobs_max;
     return 4 * s.open > 3 * s.most || 4 * s.all > 3 * 2 * p->jobs_max;
 }
 

@@ -170,6 +170,13 @@ uint32_t peer_members_of_level(void *context, uint32_t level, struct core_id *id
     return count;
 }
 
+bool peer_share_host(void *context, const struct core_id *one, const struct core_id *other)
+{
+    const struct gossip *g = ((const struct peer *)context)->gossip;
+    struct gossip_member a, b;
+    return gossip_member_find(g, one, &a) && gossip_member_find(g, other, &b) && hash_equal(&a.host, &b.host);
+}
+
 bool peer_ephemeral(void *context, const struct core_id *id)
 {
     return gossip_is_ephemeral(((const struct peer *)context)->gossip, id);
@@ -303,11 +310,9 @@ uint32_t peer_electorate(const struct peer *p, struct run_member *members)
 static bool is_represented(const struct peer *p, const struct gossip_member *m, const struct core_id *ids,
                            uint32_t count, bool by_host)
 {
-    struct gossip_member other;
-    for (uint32_t i = 0; i < count; i++) {
-        if (id_equal(&ids[i], &m->id)) return true;
-        if (by_host && gossip_member_find(p->gossip, &ids[i], &other) && hash_equal(&other.host, &m->host)) return true;
-    }
+    for (uint32_t i = 0; i < count; i++)
+        if (id_equal(&ids[i], &m->id) || (by_host && peer_share_host((void *)(uintptr_t)p, &ids[i], &m->id)))
+            return true;
     return false;
 }
 

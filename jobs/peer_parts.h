@@ -16,7 +16,10 @@ enum {
     PEER_RESTING_TIMES = 8,    // other members' resting runs, in multiples of jobs_max
     PEER_TOMBSTONE_TIMES = 4,  // tombstones, the same
     PEER_MISSED = 16,          // runs that others began while this peer's disk was full
+    PEER_KEEPING_TIMES =
+        4,  // one maker's jobs that only keep results, in multiples of jobs_max; all makers: twice that
     PEER_STATES = 256,
+    PEER_INDEX = 8192,
     PEER_PLACE_US = 1000,
     PEER_STRANGER_MS = 10000,
     PEER_TOLD = 64,         // number of resting runs, the latest ones, that are announced on a new link
@@ -44,6 +47,7 @@ struct peer {
     uint64_t line;                      // as job_options.line says
     uint32_t line_class;                // the class that gossip advertises
     struct job **jobs;                  // by kind; within a kind oldest first, by their makers' clocks
+    struct job *index[PEER_INDEX];      // the latest job whose id begins with these bits, or NULL
     uint32_t job_count, job_capacity;   // the capacity is also that of `active` and `turns`
     uint32_t jobs_max, runs_max;        // as in peer_options
     uint64_t bequeath_ms;               // earliest time to ask lasting members again (peer_bequeath.c)
@@ -89,9 +93,10 @@ bool peer_older_reads(const struct peer *p, uint32_t level);  // an older member
 
 // A maker's part of the table.
 struct peer_share {
-    uint32_t open, queued, ended;  // its unfinished jobs; those of them that queue; its ended ones
-    uint32_t most;                 // limit of `open`
-    uint32_t all;                  // unfinished jobs of all makers
+    uint32_t open, queued, ended;   // its unfinished jobs; those of them that queue; its ended ones
+    uint32_t most;                  // limit of `open`
+    uint32_t all;                   // unfinished jobs of all makers
+    uint32_t keeping, all_keeping;  // jobs that only keep results, which count for none of the above
 };
 struct peer_share peer_share_of(const struct peer *p, const struct core_id *maker);
 
@@ -117,6 +122,7 @@ bool peer_may_command(void *context, const struct core_hash *run, const struct c
                       enum run_command_kind kind);
 bool peer_stored_decision(void *context, const struct core_hash *run, uint64_t height, struct slice *value,
                           struct slice *certificate);
+bool peer_share_host(void *context, const struct core_id *one, const struct core_id *other);
 bool peer_ephemeral(void *context, const struct core_id *id);
 uint32_t peer_members_of_level(void *context, uint32_t level, struct core_id *ids, uint32_t max);
 uint32_t peer_level_of(void *context, const struct core_id *id);

@@ -5,6 +5,8 @@
 //   strangers    makers that aren't members, since anybody can invent a key: together they have an eighth of that
 //   all          from 2 * jobs_max unfinished jobs on, only makers with fewer than PEER_JOBS_ASSURED get more; at
 //                4 * jobs_max nobody does
+//   results      a job that only keeps its results isn't unfinished. A maker has at most PEER_KEEPING_TIMES * jobs_max
+//                of those; from twice as many of all makers on, only makers with fewer than PEER_JOBS_ASSURED get more
 //   reserved     a kind with `has_place` (the council) counts for none of these
 //   older        members before LEVEL_1_1 hold PEER_OLDER_JOBS unfinished jobs of all makers. While one is present,
 //                this peer makes no job that such a member would have to refuse, and leaves a place for the council
@@ -19,8 +21,15 @@
 
 // ---- lookup ----
 
+static uint32_t index_of(const struct core_hash *run)
+{
+    return (uint32_t)(run->bytes[0] | run->bytes[1] << 8) % PEER_INDEX;
+}
+
 struct job *peer_find(const struct peer *p, const struct core_hash *run)
 {
+    struct job *indexed = p->index[index_of(run)];
+    if (indexed && hash_equal(&indexed->run, run)) return indexed;
     for (uint32_t i = 0; i < p->job_count; i++)
         if (p->jobs[i]->run.bytes[0] == run->bytes[0] && hash_equal(&p->jobs[i]->run, run)) return p->jobs[i];
     return NULL;
@@ -75,7 +84,7 @@ enum core_err peer_job_insert(struct peer *p, struct job *j)
     }
     uint32_t at = p->job_count++;
     for (; at > 0 && goes_before(j, p->jobs[at - 1]); at--) p->jobs[at] = p->jobs[at - 1];
-    p->jobs[at] = j;
+    p->jobs[at] = p->index[index_of(&j->run)] = j;
     return CORE_ERR_OK;
 }
 
@@ -84,6 +93,7 @@ void peer_job_remove(struct peer *p, const struct job *j)
     uint32_t at = 0;
     check(p->step_outbox.count == 0);
     while (p->jobs[at] != j) at++;
+    if (p->index[index_of(&j->run)] == j) p->index[index_of(&j->run)] = NULL;
     job_close(p->jobs[at]);
     memmove(&p->jobs[at], &p->jobs[at + 1], (--p->job_count - at) * sizeof(void *));
 }
@@ -119,11 +129,14 @@ struct peer_share peer_share_of(const struct peer *p, const struct core_id *make
     for (uint32_t i = 0; i < p->job_count; i++) {
         const struct job *j = p->jobs[i];
         if (j->kind->has_place) continue;
-        const bool open = !job_ended(j) && !job_abandoned(j);
+        const bool goes_on = !job_ended(j) && !job_abandoned(j);
+        const bool keeps = goes_on && j->kind->concurrent && job_status(j).only_keeps, open = goes_on && !keeps;
         s.all += open;
+        s.all_keeping += keeps;
         if (stranger ? !peer_is_stranger(p, &j->origin.maker) : !id_equal(&j->origin.maker, maker)) continue;
         s.open += open;
-        s.ended += !open;
+        s.keeping += keeps;
+        s.ended += !goes_on;
         s.queued += open && !j->kind->concurrent;
     }
     return s;
@@ -154,6 +167,10 @@ static enum core_err find_room(const struct peer *p, const struct job *j, enum c
     if (s.open >= s.most || s.ended >= s.most + PEER_ENDED_SLACK) return refuse(p, PEER_LIMIT_MAKER, s.most);
     if (s.all >= 4 * p->jobs_max) return refuse(p, PEER_LIMIT_ALL, 4 * p->jobs_max);
     if (s.all >= 2 * p->jobs_max && s.open >= PEER_JOBS_ASSURED) return refuse(p, PEER_LIMIT_ALL, 2 * p->jobs_max);
+    const uint32_t keeps_most = PEER_KEEPING_TIMES * s.most, all_keep_most = 2 * PEER_KEEPING_TIMES * p->jobs_max;
+    if (s.keeping >= keeps_most) return refuse(p, PEER_LIMIT_KEEPING, keeps_most);
+    if (s.all_keeping >= all_keep_most && s.keeping >= PEER_JOBS_ASSURED)
+        return refuse(p, PEER_LIMIT_KEEPING, all_keep_most);
     if (how == CHAIN_MADE && count_at_older(p) >= PEER_OLDER_JOBS &&
         peer_older_reads(p, description_level(j->description)))
         return refuse(p, PEER_LIMIT_OLDER, PEER_OLDER_JOBS - 1);

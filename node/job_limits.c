@@ -16,6 +16,8 @@ static const struct {
                         "close some groups, or cancel some tasks (`mycel task ls`) or runs (`mycel runs`)"},
     [PEER_LIMIT_OLDER] = {"unfinished runs, tasks and groups while members run mycel 1.0 or older",
                           "upgrade these members, or wait until some jobs have ended"},
+    [PEER_LIMIT_KEEPING] = {"finished tasks whose results nobody has fetched",
+                            "fetch some by `mycel task get`, or drop them by `mycel task cancel`"},
 };
 
 void job_limits_refused(struct protocol *p, enum peer_limit limit, uint32_t most)
@@ -46,7 +48,8 @@ json_t *job_limits_json(const struct protocol *p)
     const struct job *job;
     json_t *older = json_array();
     uint32_t held = 0, unfinished = 0;
-    for (; (job = peer_job_at(p->peer, held, NULL)); held++) unfinished += !job_ended(job);
+    for (; (job = peer_job_at(p->peer, held, NULL)); held++)
+        unfinished += !job_ended(job) && !job_status(job).only_keeps;
     for (uint32_t i = 0; i < gossip_member_count(g); i++) {
         struct gossip_member m;
         char name[CHECKS_NAME_MAX];

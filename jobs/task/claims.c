@@ -397,7 +397,7 @@ static bool copy_if_late(struct task_job *m, const struct task_claim *c, uint64_
 
 bool task_find_straggler(struct task_job *m, uint64_t part_ms, uint32_t most, uint64_t now_ms, struct task_attempt *a)
 {
-    if (m->leases) return false;
+    if (m->leases || m->queue) return false;  // a queue's jobs say nothing about each other's times
     for (uint32_t i = 0; i < m->worker_count; i++) {
         const struct task_worker *w = &m->workers[(m->self + i) % m->worker_count];
         for (const struct task_claim *c = w->claims; c && w->claims_count && c < w->claims + w->claim_count; c++)

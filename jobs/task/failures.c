@@ -41,8 +41,11 @@ bool task_may_retry(const struct task_job *m, uint32_t part)
     const enum task_retry_rank own = task_retry_rank(m, part, m->self);
     const uint32_t excluded = task_twins_worker(m, part);
     if (own != TASK_NEVER_FAILED && !m->knows_workers) return false;
-    for (uint32_t i = 0; own != TASK_NEVER_FAILED && i < m->worker_count; i++)
-        if (task_worker_is_usable(&m->workers[i]) && i != excluded && task_retry_rank(m, part, i) < own) return false;
+    for (uint32_t i = 0; own != TASK_NEVER_FAILED && i < m->worker_count; i++) {
+        const struct task_worker *w = &m->workers[i];
+        const bool will_take = task_worker_is_usable(w) || (w->alive && w->pauses);  // a pause lasts seconds
+        if (will_take && i != excluded && task_retry_rank(m, part, i) < own) return false;
+    }
     return true;
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "jobs/task/queue_parts.h"
 #include "jobs/task/reduction.h"
 
 enum {
@@ -26,6 +27,7 @@ void task_broadcast(struct task_job *m, enum task_statement what, struct slice b
     statement_encode(&w, &statement, m->job->options->key);
     check(!w.overflowed);
     outbox_cast(out, TOPIC_STATEMENT, (struct slice){bytes, w.size});
+    if (!task_statement_is_routine(what)) m->active_ms = m->job->now_ms;
 }
 
 // ---- waiting reports ----
@@ -103,8 +105,14 @@ static void drop(struct task_job *m, uint32_t at)
     memmove(&m->waiting[at], &m->waiting[at + 1], (m->waiting_count - at) * sizeof m->waiting[0]);
 }
 
+static void release_own(const struct task_part_result *r)
+{
+    free((void *)(uintptr_t)r->carried.data);
+}
+
 void task_results_free(struct task_job *m)
 {
+    while (m->done_count) release_own(&m->done[--m->done_count]);
     while (m->waiting_count) drop(m, m->waiting_count - 1);
     key_map_close(&m->marks);
     free(m->waiting);
@@ -130,8 +138,11 @@ void task_result_own(struct task_job *m, const struct task_part_result *r, struc
         m->done_room = room;
     }
     if (m->reduction && r->outcome == TASK_PART_DONE && !task_fold_keep(m, r->part, &r->object, value)) return;
+    uint8_t *carried = r->carried.size ? malloc(r->carried.size) : NULL;
+    if (r->carried.size && !carried) return;
     if (!m->done_count) m->done_ms = now_ms;
-    m->done[m->done_count++] = *r;
+    m->done[m->done_count] = *r;
+    m->done[m->done_count++].carried.data = carried ? memcpy(carried, r->carried.data, r->carried.size) : NULL;
     if (task_is_tried_again(m, r)) {
         task_failure_note(m, r);
         return;
@@ -197,6 +208,7 @@ static void report_all(struct task_job *m, uint64_t now_ms)
     if (again_count) qsort(again, again_count, sizeof *again, ascending);
     const uint32_t kept = report(m, m->done, settled, false, now_ms);
     (void)report(m, again, again_count, true, now_ms);  // if it is missed, failures.c repeats it
+    for (uint32_t i = 0; i < kept; i++) release_own(&m->done[i]);
     m->done_count = settled - kept;
     memmove(m->done, m->done + kept, m->done_count * sizeof *m->done);
     m->done_ms = now_ms;
@@ -281,7 +293,7 @@ void task_results_word(struct task_job *m, const struct core_id *author, struct 
 // A part is open again if the result that was heard can't count.
 static void reopen_part(struct task_job *m, uint32_t p)
 {
-    if (m->parts[p].report || task_open(m, p)) return;
+    if (m->parts[p].report || task_open(m, p) || task_part_is_barred(m, p)) return;
     task_set_open(m, p, true);
     if (m->run_by) m->run_by[p] = TASK_NOBODY;
     task_reassign(m, p, m->parts[p].tried);
@@ -295,7 +307,10 @@ static void reopen_all(struct task_job *m, const struct task_report *report)
 
 void task_results_withdraw(struct task_job *m)
 {
-    while (m->done_count) reopen_part(m, m->done[--m->done_count].part);
+    while (m->done_count) {
+        release_own(&m->done[--m->done_count]);
+        reopen_part(m, m->done[m->done_count].part);
+    }
 }
 
 void task_results_settle(struct task_job *m)
@@ -303,7 +318,10 @@ void task_results_settle(struct task_job *m)
     uint32_t kept = 0;
     m->own_undecided = 0;
     for (uint32_t i = 0; i < m->done_count; i++) {
-        if (m->parts[m->done[i].part].report) continue;
+        if (m->parts[m->done[i].part].report || task_part_is_barred(m, m->done[i].part)) {
+            release_own(&m->done[i]);
+            continue;
+        }
         m->done[kept++] = m->done[i];
         m->own_undecided += !task_is_tried_again(m, &m->done[i]);
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "jobs/task/queue_parts.h"
 #include "jobs/task/reduction.h"
 
 enum core_err task_reduction_open(struct task_job *m, uint64_t now_ms)
@@ -82,7 +83,7 @@ uint32_t task_parts_of(const struct task_job *m, const struct task_set *set)
 
 bool task_is_complete(const struct task_job *m)
 {
-    return m->counted == m->spec.parts && (!m->reduction || !m->reduction->held);
+    return m->counted == task_parts_due(m) && (!m->reduction || !m->reduction->held);
 }
 
 // ---- results ----

@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "jobs/task/queue_parts.h"
 #include "jobs/task/schedule.h"
 
 enum {
@@ -166,7 +167,7 @@ void task_lease_release(struct task_job *m, uint32_t part)
 
 static bool is_free(const struct task_job *m, uint32_t part)
 {
-    return !m->leases->lessees[part] && !m->parts[part].report;
+    return !m->leases->lessees[part] && !m->parts[part].report && !task_part_is_barred(m, part);
 }
 
 static bool may_grant(const struct task_job *m)

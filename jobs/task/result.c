@@ -7,7 +7,10 @@ enum {
     VALUE_VERSION = 1,
     VALUE_HAS_STEP = 1,
     VALUE_HAS_LEASES = 2,
+    VALUE_HAS_ORDERS = 4,
     HOLDER = 64,
+    CARRIES = 65,  // like HOLDER, it is no valid set of fields
+    CARRIES_HEAD = 1 + 2,
     RESULT_MOST = 1 + 4 + 1 + 4 + 8 + CORE_HASH_SIZE + 16
 };
 
@@ -20,6 +23,22 @@ _Static_assert(TASK_VALUE_HEAD + TASK_STEP_LIMIT + TASK_REPORT_LIMIT <= LEDGER_V
 static const uint64_t TIME_END_MS = UINT64_C(1) << 47;  // in the year 6429
 static const char domain[] = "mycel parts v1";
 
+static void write_section(struct writer *w, struct slice section)
+{
+    if (!section.size) return;
+    write_u16(w, (uint16_t)section.size);
+    write_bytes(w, section.data, section.size);
+}
+
+static struct slice read_section(struct reader *r)
+{
+    const uint16_t size = read_u16(r);
+    r->failed = r->failed || !size || size > r->size - r->at;
+    if (r->failed) return (struct slice){0};
+    r->at += size;
+    return (struct slice){r->data + r->at - size, size};
+}
+
 // ---- one result ----
 
 static void write_result(struct writer *w, const struct task_part_result *r, uint32_t next)
@@ -28,6 +47,8 @@ static void write_result(struct writer *w, const struct task_part_result *r, uin
     const int has = (r->outcome == TASK_PART_FAILED ? HAS_FAILED : 0) | (r->part != next ? HAS_PART : 0) |
                     (r->tried ? HAS_TRIED : 0) | (r->code ? HAS_CODE : 0) | (r->size ? HAS_SIZE : 0) |
                     (hash_is_zero(&r->object) ? 0 : HAS_OBJECT) | timing;
+    if (r->carried.size) write_u8(w, CARRIES);
+    write_section(w, r->carried);
     write_u8(w, (uint8_t)has);
     if (has & HAS_PART) write_u32(w, r->part);
     if (has & HAS_TRIED) write_u8(w, r->tried);
@@ -46,8 +67,13 @@ static void write_result(struct writer *w, const struct task_part_result *r, uin
 
 static struct task_part_result read_fields(struct reader *in, uint32_t next, uint8_t *has)
 {
+    struct task_part_result r = {.part = next};
     *has = read_u8(in);
-    struct task_part_result r = {.part = next, .outcome = *has & HAS_FAILED ? TASK_PART_FAILED : TASK_PART_DONE};
+    if (*has == CARRIES) {
+        r.carried = read_section(in);
+        *has = read_u8(in);
+    }
+    r.outcome = *has & HAS_FAILED ? TASK_PART_FAILED : TASK_PART_DONE;
     if (*has & HAS_PART) r.part = read_u32(in);
     if (*has & HAS_TRIED) r.tried = read_u8(in);
     if (*has & HAS_CODE) r.code = read_u32(in);
@@ -76,7 +102,7 @@ static struct task_part_result read_result(struct reader *in, uint32_t next, boo
     const bool sound = timed_soundly && r.part < TASK_PARTS_MAX && (!(has & HAS_PART) || r.part > next) &&
                        (!(has & HAS_TRIED) || r.tried) && (!(has & HAS_CODE) || r.code) &&
                        (!(has & HAS_SIZE) || r.size) && (!(has & HAS_OBJECT) || !hash_is_zero(&r.object));
-    in->failed |= !sound;
+    in->failed |= !sound || (r.carried.size && has & (HAS_FAILED | HAS_SIZE | HAS_OBJECT));
     return r;
 }
 
@@ -145,7 +171,8 @@ uint32_t task_report_write_held(struct writer *w, const struct task_part_result 
     uint32_t written = 0;
     if (holder->holds) write_holder(&out, holder);
     for (uint32_t next = 0; written < count && written < TASK_REPORT_RESULTS; next = results[written++].part + 1) {
-        if (sizeof bytes - out.size < RESULT_MOST) break;
+        const size_t carried = results[written].carried.size;
+        if (sizeof bytes - out.size < RESULT_MOST + (carried ? CARRIES_HEAD + carried : 0)) break;
         write_result(&out, &results[written], next);
     }
     check(written > 0 && !out.overflowed);
@@ -210,17 +237,16 @@ bool task_report_signed(const struct task_report *report, const struct core_hash
 
 void task_value_write(struct writer *w, const struct task_value *v)
 {
-    write_u8(w, VALUE_VERSION + (v->step.kind ? VALUE_HAS_STEP : 0) + (v->leases.size ? VALUE_HAS_LEASES : 0));
+    write_u8(w, VALUE_VERSION + (v->step.kind ? VALUE_HAS_STEP : 0) + (v->leases.size ? VALUE_HAS_LEASES : 0) +
+                    (v->orders.size ? VALUE_HAS_ORDERS : 0));
     write_u64(w, v->height);
     write_u8(w, (uint8_t)v->state);
     write_u8(w, (uint8_t)v->member_count);
     for (uint32_t i = 0; i < v->member_count; i++) write_id(w, &v->members[i]);
     write_u16(w, (uint16_t)v->count);
     if (v->step.kind) task_step_write(w, &v->step);
-    if (v->leases.size) {
-        write_u16(w, (uint16_t)v->leases.size);
-        write_bytes(w, v->leases.data, v->leases.size);
-    }
+    write_section(w, v->leases);
+    write_section(w, v->orders);
     write_bytes(w, v->reports.data, v->reports.size);
 }
 
@@ -231,8 +257,8 @@ bool task_value_read(struct slice bytes, struct task_value *v)
     *v = (struct task_value){.height = read_u64(&r)};
     const uint8_t state = read_u8(&r);
     v->member_count = read_u8(&r);
-    if (has > (VALUE_HAS_STEP | VALUE_HAS_LEASES) || state < RUN_RUNNING || state > RUN_CANCELLED || !v->member_count ||
-        v->member_count > TASK_DECIDERS_MAX)
+    if (has > (VALUE_HAS_STEP | VALUE_HAS_LEASES | VALUE_HAS_ORDERS) || state < RUN_RUNNING || state > RUN_CANCELLED ||
+        !v->member_count || v->member_count > TASK_DECIDERS_MAX)
         return false;
     v->state = (enum run_state)state;
     for (uint32_t i = 0; i < v->member_count; i++) {
@@ -242,12 +268,9 @@ bool task_value_read(struct slice bytes, struct task_value *v)
     }
     v->count = read_u16(&r);
     if (has & VALUE_HAS_STEP) task_step_read(&r, &v->step);
-    if (has & VALUE_HAS_LEASES) {
-        const uint16_t size = read_u16(&r);
-        if (r.failed || !size || size > r.size - r.at) return false;
-        v->leases = (struct slice){bytes.data + r.at, size};
-        r.at += size;
-    }
+    if (has & VALUE_HAS_LEASES) v->leases = read_section(&r);
+    if (has & VALUE_HAS_ORDERS) v->orders = read_section(&r);
+    if (r.failed) return false;
     v->reports = (struct slice){bytes.data + r.at, bytes.size - r.at};
     for (uint32_t i = 0; i < v->count && !r.failed; i++) (void)task_report_read(&r);
     return reader_finished(&r);

@@ -2,10 +2,12 @@
 // count. Pure; any thread.
 //
 //   value    u8 1 | u64 height | u8 state | u8 deciders, ids | u16 count | reports; with a step (step.h): u8 2, and the
-//            step before the reports; with leases (leases.c): 2 more, and u16 size | requests before the reports
+//            step before the reports; with leases (leases.c): 2 more, and u16 size | requests before the reports;
+//            with orders (queue.c): 4 more, and u16 size | orders behind the requests
 //   report   u16 bytes behind this | id worker | signature | holder, in a reduced task | results, ascending by part
 //   holder   u8 64 | u32 the worker's decisions | 8 bytes of its host | u64 site | 3 i32 coordinates | u8 reachable
-//   result   u8 fields present | u32 part | u8 try | u32 exit status | u64 size | hash object |
+//   result   optionally u8 65, u16 size, the bytes that it carries |
+//            u8 fields present | u32 part | u8 try | u32 exit status | u64 size | hash object |
 //            u8 device, u32 microseconds (only behind a holder), or a usage (only in a measured task: tail.h)
 //   usage    u64 Unix ms of its start | u32 ms | u32 KiB
 //
@@ -40,6 +42,7 @@ struct task_part_result {
     uint8_t device;    // of a kernel's part: the worker's number for the device (node/task/kernel/kernel_slots.h) ..
     uint32_t took_us;  // .. and its time; 0: unknown
     struct task_usage usage;
+    struct slice carried;  // a small output in place of an object, so the deciders keep it: a view into the report
 };
 
 enum {
@@ -101,7 +104,7 @@ struct task_value {
     struct core_id members[TASK_DECIDERS_MAX];
     uint32_t count;
     struct task_step step;
-    struct slice leases, reports;  // views into the value's bytes
+    struct slice leases, orders, reports;  // views into the value's bytes
 };
 
 void task_value_write(struct writer *w, const struct task_value *v);

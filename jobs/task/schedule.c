@@ -1,7 +1,7 @@
 // This peer's attempts at a task's parts (schedule.h), and its offer to the others.
 //
-//   OFFER   u8 parts that the worker takes at a time, at most 64 | text: why it takes none | if it takes more: u8 0 |
-//           u16 their number. Members before 1.3 take the zero for the text's end
+//   OFFER   u8 parts that the worker takes at a time, at most 64 | text: why it takes none | if it takes more, or
+//           pauses: u8 0 | u16 their number | if it pauses: u8 1. Members before 1.3 take the zero for the text's end
 #include "jobs/task/schedule.h"
 
 #include <stdio.h>
@@ -13,6 +13,7 @@
 #include "core/text.h"
 #include "gossip/level.h"
 #include "jobs/task/builtin.h"
+#include "jobs/task/queue_parts.h"
 
 enum {
     ALIVE_MS = 250,          // interval of checks which workers are present
@@ -24,7 +25,7 @@ enum {
     MEET_MS = 1000,          // .. and for all of them, before a failed part is tried here again
     LOST_MS = 5000,          // pause of a peer after it has lost a part
     COPY_YIELDS = 4,         // a copy gives way to a part that has waited for so many times task_news_ms
-    OFFER_TAIL = 3,          // bytes behind the text
+    OFFER_TAIL = 3,          // bytes behind the text, without the one for a pause
     REQUESTS_MOST = 40,      // to the driver at once: twice as many fit PEER_OUTBOX_JOB_EFFECTS
 };
 
@@ -40,6 +41,13 @@ void task_offer_soon(struct task_job *m, uint64_t now_ms)
     if (m->offer_ms > due_ms + OFFER_SOON_MS) m->offer_ms = due_ms + OFFER_SOON_MS;
 }
 
+static void note_pause(struct task_job *m, struct task_worker *w, bool pauses)
+{
+    if (!w) return;
+    m->unshared |= w->pauses != pauses;
+    w->pauses = pauses;
+}
+
 void task_offer_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms)
 {
     char why[TASK_WHY_SIZE] = "";
@@ -53,6 +61,8 @@ void task_offer_word(struct task_job *m, const struct core_id *author, struct sl
     }
     text_mend(why);
     if (task_worker_note(m, author, MIN(slots, TASK_SLOTS_MAX), why)) task_offer_soon(m, now_ms);
+    note_pause(m, task_worker_find(m, author),
+               1 + strlen(why) + OFFER_TAIL < body.size && body.data[body.size - 1] == 1);
 }
 
 static void look_around(struct task_job *m, uint64_t now_ms)
@@ -64,12 +74,13 @@ static void look_around(struct task_job *m, uint64_t now_ms)
     m->older_count = 0;
     for (struct task_worker *w = m->workers; w && w < m->workers + m->worker_count; w++) {
         const bool alive = task_worker_is_here(m, &w->id);
-        if (alive && !w->alive) {  // it has missed the news during its absence
+        if (alive && (!w->alive || w->has_returned)) {  // it has missed the news during its absence
             task_offer_soon(m, now_ms);
             task_results_repeat(m, now_ms + TASK_LAG_MS);
         }
         m->unshared |= alive != w->alive;
         w->alive = alive;
+        w->has_returned = false;
         w->older = !w->claims_ms && w != task_self(m) && o->level_of && o->level_of(o->context, &w->id) < LEVEL_1_2;
         m->older_count += w->older;
         task_claims_review(m, w, now_ms);
@@ -80,23 +91,27 @@ static void look_around(struct task_job *m, uint64_t now_ms)
 static bool send_offer(struct task_job *m, uint32_t slots, const char *why, uint64_t now_ms, struct outbox *out)
 {
     const struct task_worker *self = task_self(m);
-    const bool news = self ? self->slots != slots || strcmp(task_worker_why(self), why) != 0 : slots || why[0];
+    const bool pauses = why == left_out && !task_is_left_out(m);
+    const bool news = self ? self->slots != slots || self->pauses != pauses || strcmp(task_worker_why(self), why) != 0
+                           : slots || why[0];
     if (!news && !self) return false;  // a peer that has never lent anything
     if (news) {
         (void)task_worker_note(m, &m->job->options->key->id, slots, why);
+        note_pause(m, task_self(m), pauses);
         m->offer_gap_ms = OFFER_MS;
     }
     const bool sends = news || now_ms >= m->offer_ms;
     if (sends) {
         uint8_t body[TASK_WHY_SIZE];
         struct writer w = writer_over(body, sizeof body);
-        const bool has_tail = slots > TASK_SLOTS_1_2;
+        const bool has_tail = slots > TASK_SLOTS_1_2 || pauses;
         write_u8(&w, (uint8_t)MIN(slots, TASK_SLOTS_1_2));
         write_bytes(&w, why, strnlen(why, sizeof body - 1 - (has_tail ? OFFER_TAIL : 0)));
         if (has_tail) {
             write_u8(&w, 0);
             write_u16(&w, (uint16_t)slots);
         }
+        if (pauses) write_u8(&w, 1);
         task_broadcast(m, TASK_STATEMENT_OFFER, (struct slice){body, w.size}, out);
         m->offered_ms = now_ms;
         m->offer_ms = now_ms + m->offer_gap_ms;
@@ -111,7 +126,7 @@ static bool send_offer(struct task_job *m, uint32_t slots, const char *why, uint
 
 bool task_may_run(const struct task_job *m, uint32_t part)
 {
-    if (!task_open(m, part) || m->parts[part].ran) return false;
+    if (!task_open(m, part) || m->parts[part].ran || (m->queue && m->queue->rows[part].is_paused)) return false;
     if (m->run_by) {
         const uint32_t twin = task_twin(m, part);
         if (m->parts[twin].attempts || m->parts[twin].ran || m->run_by[twin] == m->self) return false;
@@ -132,6 +147,15 @@ static bool any_part_waits(const struct task_job *m)
     for (uint32_t p = task_next_open(m, m->first_open); p < m->spec.parts; p = task_next_open(m, p + 1))
         if (task_is_waiting(m, p)) return true;
     return false;
+}
+
+bool task_wants_slot(const struct job *job)
+{
+    const struct task_job *m = job->own;
+    if (!m->would_take || job_ended(job) || job->stuck) return false;
+    for (const struct task_attempt *a = m->attempts; a < m->attempts + m->attempt_count; a++)
+        if (!a->began) return true;
+    return any_part_waits(m);
 }
 
 // ---- the list of attempts, the oldest first ----
@@ -321,6 +345,11 @@ static void take_parts(struct task_job *m, uint32_t slots, uint32_t free, uint64
     }
 }
 
+static bool is_settled(const struct task_job *m, uint32_t part)
+{
+    return m->parts[part].report || (m->queue && m->queue->rows[part].state == ENTRY_CANCELLED);
+}
+
 void task_schedule(struct task_job *m, uint64_t now_ms, struct outbox *out)
 {
     if (!m->asked) {
@@ -342,11 +371,12 @@ void task_schedule(struct task_job *m, uint64_t now_ms, struct outbox *out)
     const bool works = !m->job->leaving && !m->job->hold && !m->job->options->observe && !m->lost_ms;
     const bool offered = send_offer(m, works ? trusted : 0, m->slots && !trusted ? left_out : m->why, now_ms, out);
     if (offered) task_failures_repeat(m, now_ms);
-    while (m->first_open < m->spec.parts && m->parts[m->first_open].report) m->first_open++;
+    while (m->first_open < m->spec.parts && is_settled(m, m->first_open)) m->first_open++;
 
     const bool begins = trusted && m->state == RUN_RUNNING && !task_halts(m);
-    const bool takes = begins && works && m->self != TASK_NOBODY && now_ms >= m->begin_ms &&
-                       m->own_undecided < TASK_OWN_MOST && task_fold_takes_parts(m);
+    m->would_take = begins && works && m->self != TASK_NOBODY;
+    const bool takes = m->would_take && !m->defers && now_ms >= m->begin_ms && m->own_undecided < TASK_OWN_MOST &&
+                       task_fold_takes_parts(m);
     (void)fill_slots(m, now_ms);
     stop_attempts(m, begins, now_ms);
     const uint32_t free = fill_slots(m, now_ms);
@@ -379,6 +409,7 @@ static void take_results(struct task_job *m, const struct task_reply *reply, uin
                                  .code = reply->code,
                                  .size = reply->size,
                                  .object = reply->object,
+                                 .carried = reply->carried,
                                  .worker = m->job->options->key->id,
                                  .device = reply->device,
                                  .took_us = reply->took_us < UINT32_MAX ? (uint32_t)reply->took_us : UINT32_MAX};
@@ -406,7 +437,11 @@ static void attempt_replied(struct task_job *m, struct task_attempt *a, const st
     }
     remove_attempt(m, a);
     if (m->batches) task_batch_ended(m, &was, reply->what == TASK_RAN ? reply->count : 0, reply->took_us);
-    if (reply->what == TASK_LOST) {
+    // One job's inputs mustn't stop the others of its queue.
+    if (reply->what == TASK_LOST && reply->lacks_input && m->queue) {
+        const struct task_reply failure = {.part = was.part, .outcome = TASK_PART_FAILED, .code = TASK_CODE_NO_INPUT};
+        if (!task_entry_pause(m, was.part, now_ms)) take_results(m, &failure, 1, was.tried, now_ms);
+    } else if (reply->what == TASK_LOST) {
         m->lost_ms = now_ms + LOST_MS;
         snprintf(m->why, sizeof m->why, "%.*s", TASK_WHY_SIZE - 2, reply->why);
     }
@@ -430,9 +465,11 @@ void task_work_replied(struct task_job *m, const struct task_reply *reply, uint6
         if (!task_attempts_reserve(m, m->slots)) m->slots = MIN(m->slots, m->attempt_room);
         m->ahead = reply->ahead < m->slots ? reply->ahead : m->slots;
         m->usable = reply->usable;
+        m->defers = reply->defers;
         snprintf(m->why, sizeof m->why, "%.*s", TASK_WHY_SIZE - 2, reply->why);
     } else if (reply->what == TASK_TAKEN) {
-        if (!task_may_be_taken(m) || !id_equal(&m->spec.creator, &m->job->options->key->id)) return;
+        if (!task_may_be_taken(m) || (m->queue && m->queue->pending_adds)) return;
+        if (!id_equal(&m->spec.creator, &m->job->options->key->id)) return;
         m->taken = true;
         if (!m->taken_ms) m->taken_ms = now_ms ? now_ms : 1;
     } else if (reply->what == TASK_ENDED && m->batches) {  // its batch has ended with TASK_RAN

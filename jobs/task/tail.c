@@ -27,6 +27,8 @@ static const struct row rows[] = {
     {54, NUMBER, AT(gpus), TASK_GPUS_MAX},
     {55, BYTES, AT(hosts), TASK_HOSTS_MAX *(uint64_t)TASK_HOST_SIZE},
     {56, NUMBER, AT(large_leases), 1},
+    {57, NUMBER, AT(queue), 1},
+    {58, NUMBER, AT(carried), TASK_CARRIED_MAX},
 };
 enum { ROWS = sizeof rows / sizeof *rows };
 

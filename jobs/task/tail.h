@@ -5,7 +5,8 @@
 //
 //   32 folders   33 u64 1: the network   34 names of variables   35 their hash   36 working folder     (reach.h)
 //   48 u64 placeholders   49 u64 jobs   50 u64 halt   51 ids of earlier tasks   52 u64 1: measured
-//   53 u64 1: shell rules of 1.3   54 u64 GPUs   55 hosts   56 u64 1: large leases
+//   53 u64 1: shell rules of 1.3   54 u64 GPUs   55 hosts   56 u64 1: large leases   57 u64 1: a queue
+//   58 u64 carried bytes
 #ifndef JOBS_TASK_TAIL_H
 #define JOBS_TASK_TAIL_H
 
@@ -15,6 +16,7 @@
 enum { TASK_TAIL_FIRST = 32 };  // the lowest tag
 
 enum { TASK_AFTER_MAX = 16, TASK_LEASE_SMALL = 128, TASK_GPUS_MAX = 16, TASK_HOSTS_MAX = 128, TASK_HOST_SIZE = 8 };
+enum { TASK_CARRIED_MAX = 1024 };
 
 // The placeholders that are replaced in a program's words (node/task/placeholders.h).
 enum task_placeholders {
@@ -37,6 +39,8 @@ struct task_tail {
     uint64_t gpus;          // that a part needs, if they are more than the one of task_spec.gpu
     struct slice hosts;     // the first TASK_HOST_SIZE bytes of each id of the only members that may run parts
     uint64_t large_leases;  // 1: a worker may lease more than TASK_LEASE_SMALL parts (leases.c)
+    uint64_t queue;         // 1: its parts are single jobs that its maker adds (queue.h)
+    uint64_t carried;       // a result of at most so many bytes may stand in its report, and has no object (result.h)
 };
 
 bool task_tail_is_empty(const struct task_tail *tail);

@@ -60,7 +60,8 @@ static bool is_new_kernel(const struct task_spec *spec)
 uint32_t task_spec_level(const struct task_spec *spec)
 {
     const struct task_tail *tail = &spec->tail;
-    if (tail->shell_1_3 || tail->gpus || tail->hosts.size || tail->large_leases) return LEVEL_1_3;
+    if (tail->shell_1_3 || tail->gpus || tail->hosts.size || tail->large_leases || tail->queue || tail->carried)
+        return LEVEL_1_3;
     if (is_new_kernel(spec)) return LEVEL_1_2;
     if (!task_tail_is_empty(&spec->tail)) return LEVEL_1_2;
     const bool scores = spec->program.size && task_builtin_of(spec->program) == TASK_BUILTIN_SCORE;
@@ -141,10 +142,20 @@ static bool members_sound(const struct task_spec *spec)
     return spec->member_count > 0;
 }
 
+// A queue names the one program that its workers must have, and leaves the rest to its entries.
+static bool queue_sound(const struct task_spec *spec)
+{
+    const char *program = (const char *)spec->program.data;
+    const bool is_one_word = strlen(program) + 1 == spec->program.size && strncmp(program, "mycel:", 6) != 0;
+    const bool has_order = spec->tail.jobs || spec->tail.halt || spec->tail.after.size || spec->short_from;
+    return is_one_word && !has_order && spec->replicas == 1 && !spec->reduce && hash_is_zero(&spec->inputs);
+}
+
 static bool tail_sound(const struct task_spec *spec, uint32_t level)
 {
     if (task_tail_is_empty(&spec->tail)) return true;
     if (level < task_spec_level(spec) || !task_tail_is_sound(&spec->tail)) return false;
+    if (spec->tail.queue) return queue_sound(spec);
     return spec->replicas == 1 || !task_spec_has_side_effects(spec);
 }
 

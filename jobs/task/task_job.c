@@ -17,7 +17,8 @@
 //             the creator announces that it has fetched all results (TAKEN); that ends the task, and all peers delete
 //               its data
 //
-// A reduced task adds its parts' values up inside the mesh, and a counted part may reopen there: reduction.h.
+// A reduced task adds its parts' values up inside the mesh, and a counted part may reopen there: reduction.h. A queue
+// gets its parts by further decisions: queue.h.
 //
 // Invariants
 //   1. Each part has one result that counts: the first one, by the order of values and within them. A value whose
@@ -36,6 +37,7 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "jobs/task/queue_parts.h"
 #include "jobs/task/reduction.h"
 
 // Each decision costs its voters a disk write and is sent to everybody, so results that arrive within GATHER_MS share
@@ -47,6 +49,7 @@ enum {
     LAST_MS = 5,         // .. or this, if no part is open any more, or parts wait for a place under --jobs
     LATE_MS = 10000,     // from then on the workers repeat their offers rarely
     GONE_MS = 20000,
+    QUIET_MS = 10000,  // without an event for so long, no decision is on its way
     KEPT_MS = 7 * 24 * 3600 * 1000,
     REPORTS_ROOM = LEDGER_VALUE_LIMIT - TASK_VALUE_HEAD - TASK_STEP_LIMIT - 2 - TASK_LEASES_BYTES,
 };
@@ -76,7 +79,7 @@ static bool state_follows(const struct task_job *m, const struct task_value *v, 
 {
     if (v->state == m->state) return true;
     if (v->state == RUN_DONE && m->reduction) return task_is_complete(m) && !v->step.kind;
-    if (v->state == RUN_DONE) return m->counted + parts == m->spec.parts;
+    if (v->state == RUN_DONE) return m->counted + parts == task_parts_due(m) && !v->orders.size;
     return run_state_may_follow(m->state, v->state);
 }
 
@@ -90,8 +93,8 @@ static bool is_twins(const struct task_job *m, const struct task_part_result *r)
 
 static bool may_count(const struct task_job *m, const struct task_report *report, const struct task_part_result *r)
 {
-    return !m->parts[r->part].report && !is_twins(m, r) && !task_is_stale(m, report, r->part) &&
-           task_lease_covers(m, r);
+    return !m->parts[r->part].report && !task_part_is_barred(m, r->part) && !is_twins(m, r) &&
+           !task_is_stale(m, report, r->part) && task_lease_covers(m, r);
 }
 
 uint32_t task_count(struct task_job *m, const struct task_report *report)
@@ -160,8 +163,9 @@ static bool follows(void *own, uint64_t height, struct slice value)
     uint32_t at, parts;
     if (!task_value_read(value, &v) || v.height != height) return false;
     const bool same = same_members(m, &v),
-               changes = v.count || v.state != m->state || !same || v.step.kind || v.leases.size;
+               changes = v.count || v.state != m->state || !same || v.step.kind || v.leases.size || v.orders.size;
     if (task_leases_judge(m, v.leases) == CONSENSUS_INVALID) return false;
+    if (task_orders_judge(m, v.orders) == CONSENSUS_INVALID) return false;
     if (v.step.kind && !task_step_follows(m, &v.step)) return false;
     return changes && (same || changed_member(m, &v, &at)) && results_follow(m, &v, &parts) &&
            state_follows(m, &v, parts);
@@ -174,7 +178,7 @@ static bool leaves(const struct task_job *m, uint32_t i)
 }
 
 // A total beyond the limits (aggregate.h) has no fields, so it stands in its decision and every peer has it.
-static bool is_too_large(const struct task_job *m)
+bool task_is_too_large(const struct task_job *m)
 {
     struct slice total;
     return m->reduction && task_total_bytes(m, &total) && total.size && aggregate_read(total).too_large;
@@ -188,7 +192,7 @@ bool task_may_be_taken(const struct task_job *m)
 // No further part can make a total smaller, and a halted task has nothing more to give.
 static bool is_futile(const struct task_job *m)
 {
-    return is_too_large(m) || (m->taken && task_is_halted(m));
+    return task_is_too_large(m) || (m->taken && task_is_halted(m));
 }
 
 // Does this peer know a reason for the change of state?
@@ -206,6 +210,7 @@ static enum consensus_validity judge(void *own, uint64_t height, struct slice va
     uint32_t at;
     if (!follows(own, height, value) || !task_value_read(value, &v)) return CONSENSUS_INVALID;
     if (!is_wanted(m, v.state) || task_leases_judge(m, v.leases) != CONSENSUS_VALID) return CONSENSUS_DOUBTED;
+    if (task_orders_judge(m, v.orders) != CONSENSUS_VALID) return CONSENSUS_DOUBTED;
     if (same_members(m, &v)) return CONSENSUS_VALID;
     const bool known = changed_member(m, &v, &at) && (leaves(m, at) || m->gone_ms[at]);
     return known ? CONSENSUS_VALID : CONSENSUS_DOUBTED;
@@ -244,25 +249,30 @@ static bool replace_member(const struct task_job *m, struct task_value *v, uint6
 
 static void propose(struct task_job *m, uint64_t now_ms, struct outbox *out)
 {
-    uint8_t reports[REPORTS_ROOM], leases[TASK_LEASES_BYTES], bytes[LEDGER_VALUE_LIMIT];
+    uint8_t reports[REPORTS_ROOM], leases[TASK_LEASES_BYTES], orders[TASK_ORDERS_BYTES], bytes[LEDGER_VALUE_LIMIT];
     struct task_value v = {.height = chain_height(m->job->chain), .state = m->state, .member_count = m->member_count};
     memcpy(v.members, m->members, sizeof v.members);
     if (!chain_member(m->job->chain, &m->job->options->key->id) || chain_offered(m->job->chain)) return;
     const bool replaced = replace_member(m, &v, now_ms);
     const uint64_t gap_ms = task_is_large(m) ? LARGE_MS : GATHER_MS + (uint64_t)m->worker_count * GATHER_EACH_MS;
-    const uint64_t due_ms = m->gather_ms + (m->open && !m->spec.tail.jobs ? gap_ms : LAST_MS);
+    const uint64_t due_ms =
+        m->gather_ms + ((m->open || (m->queue && m->queue->pending_adds)) && !m->spec.tail.jobs ? gap_ms : LAST_MS);
     struct writer requests = writer_over(leases, sizeof leases);
     task_leases_plan(m, &requests, now_ms);
     v.leases = (struct slice){leases, requests.size};
-    struct writer w = writer_over(reports, sizeof reports);
+    struct writer w = writer_over(orders, sizeof orders);
+    task_orders_plan(m, &w, now_ms);
+    v.orders = (struct slice){orders, w.size};
+    w = writer_over(reports, sizeof reports - (m->queue ? 2 + sizeof orders : 0));
     uint32_t parts = 0;
-    if (now_ms >= due_ms || v.leases.size || m->waiting_bytes >= sizeof reports)
+    if (now_ms >= due_ms || v.leases.size || v.orders.size || m->waiting_bytes >= w.capacity)
         v.count = task_results_batch(m, &w, &parts);
     else if (m->waiting_count)
         task_wake(m, due_ms);
     v.reports = (struct slice){reports, w.size};
     enum run_state wanted;
-    const bool done = m->taken && (m->reduction ? task_is_complete(m) : m->counted + parts == m->spec.parts);
+    const bool has_all = m->reduction ? task_is_complete(m) : m->counted + parts == task_parts_due(m);
+    const bool done = m->taken && has_all && !v.orders.size;
     if (m->reduction && !done) task_steps_plan(m, parts, now_ms, &v.step);
     if (done)
         v.state = RUN_DONE;
@@ -270,7 +280,7 @@ static void propose(struct task_job *m, uint64_t now_ms, struct outbox *out)
         v.state = RUN_CANCELLED;
     else if (run_requests_state(&m->job->requests, m->state, &wanted))
         v.state = wanted;
-    if (!replaced && !v.count && !v.step.kind && !v.leases.size && v.state == m->state) return;
+    if (!replaced && !v.count && !v.step.kind && !v.leases.size && !v.orders.size && v.state == m->state) return;
     w = writer_over(bytes, sizeof bytes);
     task_value_write(&w, &v);
     check(!w.overflowed);
@@ -282,7 +292,7 @@ static void propose(struct task_job *m, uint64_t now_ms, struct outbox *out)
 // Tells the simulator and readers of the log that the results can be fetched.
 static void tell_counted(const struct task_job *m)
 {
-    if (task_is_complete(m) && m->state != RUN_DONE && m->job->started)
+    if (!m->queue && task_is_complete(m) && m->state != RUN_DONE && m->job->started)
         event_emit(&m->job->options->events, "task.counted", EV_HASH("task", &m->job->run),
                    EV_U64("parts", m->spec.parts), EV_U64("failed", m->failed));
 }
@@ -327,9 +337,10 @@ static void decided(void *own, uint64_t height, struct slice value, const struct
     memcpy(m->members, v.members, sizeof m->members);
     m->state = v.state;
     task_leases_decided(m, v.leases, now_ms);
-    if (v.count) m->counted_ms = now_ms;
+    task_orders_decided(m, v.orders, now_ms);
+    if (v.count || v.orders.size) m->counted_ms = now_ms;
     task_results_settle(m);
-    m->gather_ms = now_ms;
+    m->gather_ms = m->active_ms = now_ms;
     chain_enter(m->job->chain, m->members, m->member_count, m->state == RUN_DONE || m->state == RUN_CANCELLED);
     if (v.count || v.step.kind) tell_counted(m);
 }
@@ -376,12 +387,13 @@ static enum core_err open_job(struct job *job, uint64_t now_ms)
     if (!m->claimed || !m->failers || !m->part_counted_ms || !task_attempts_reserve(m, 0)) return CORE_ERR_NO_MEMORY;
     if (!m->parts || !m->open_bits || !m->blocks || (m->spec.replicas > 1 && !m->run_by)) return CORE_ERR_NO_MEMORY;
     for (uint32_t i = 0; i < m->block_count; i++) m->blocks[i].owner = TASK_NOBODY;
-    for (uint32_t i = 0; i < m->spec.parts; i++) task_set_open(m, i, true);
+    for (uint32_t i = 0; i < m->spec.parts && !m->spec.tail.queue; i++) task_set_open(m, i, true);
     if (m->run_by) memset(m->run_by, 0xff, m->spec.parts * sizeof *m->run_by);
     for (uint32_t i = 0; i < m->spec.parts; i++) m->parts[i].owner = m->parts[i].helper = TASK_NOBODY;
     m->member_count = m->spec.member_count;
     memcpy(m->members, m->spec.members, sizeof m->members);
     if (task_spec_is_kernel(&m->spec) && task_batches_open(m)) return CORE_ERR_NO_MEMORY;
+    if (m->spec.tail.queue && task_queue_open(m)) return CORE_ERR_NO_MEMORY;
     const bool needs_leases = task_spec_has_side_effects(&m->spec) || m->spec.tail.jobs;
     if (needs_leases && !m->batches && task_leases_open(m)) return CORE_ERR_NO_MEMORY;
     return m->spec.reduce ? task_reduction_open(m, now_ms) : CORE_ERR_OK;
@@ -393,6 +405,7 @@ static void close_job(void *own)
     task_reduction_close(m);
     task_workers_free(m);
     task_leases_close(m);
+    task_queue_close(m);
     free(m->attempts);
     free(m->said);
     free(m->batches);
@@ -417,10 +430,27 @@ static void genesis(void *own, uint64_t now_ms, struct outbox *out)
 static void started(void *own, uint64_t now_ms)
 {
     struct task_job *m = own;
-    m->counted_ms = now_ms;
+    m->counted_ms = m->active_ms = now_ms;
     const bool has_restarted = m->job->wake_repeats > 0;
     m->is_late = has_restarted || m->job->options->unix_ms + now_ms > m->spec.created_ms + LATE_MS;
+    if (m->queue) m->queue->is_new = !m->is_late && id_equal(&m->spec.creator, &m->job->options->key->id);
     tell_counted(m);
+}
+
+static enum core_err restore(void *own, uint32_t kind, struct slice record)
+{
+    return kind == RUN_PERSIST_ORDER ? task_order_restore(own, record) : CORE_ERR_OK;
+}
+
+// Members that don't vote learn of decisions by announcing their heads, so whatever may lead to one ends the quiet.
+static bool is_quiet(void *own)
+{
+    const struct task_job *m = own;
+    enum run_state wanted;
+    const bool awaits_decision = m->waiting_count || m->taken || (m->queue && m->queue->pending_count) ||
+                                 run_requests_state(&m->job->requests, m->state, &wanted);
+    const bool adds_up = m->reduction && !task_is_complete(m);
+    return !awaits_decision && !adds_up && m->job->now_ms >= m->active_ms + QUIET_MS;
 }
 
 static void ask_again(void *own)
@@ -440,6 +470,7 @@ static void work(struct task_job *m, uint64_t now_ms, struct outbox *out)
     note_gone(m, now_ms);
     // The creator hasn't fetched the results in time.
     if (now_ms >= m->counted_ms + KEPT_MS && task_may_be_taken(m)) m->taken = true;
+    task_queue_advance(m, now_ms, out);
     task_schedule(m, now_ms, out);
     task_results_say(m, now_ms, out);
     if (m->reduction) {
@@ -474,7 +505,8 @@ static uint64_t next_ms(const void *own)
 static void get_status(const void *own, struct job_status *status)
 {
     const struct task_job *m = own;
-    *status = (struct job_status){.state = m->state, .created_ms = m->spec.created_ms};
+    *status = (struct job_status){
+        .state = m->state, .created_ms = m->spec.created_ms, .only_keeps = !m->queue && task_is_complete(m)};
 }
 
 static const struct core_id *maker(const void *own)
@@ -488,7 +520,10 @@ static void statement_heard(void *own, const struct statement *statement, uint64
 {
     struct task_job *m = own;
     if (chain_ended(m->job->chain)) return;
-    if (statement->what == TASK_STATEMENT_RESULTS)
+    if (!task_statement_is_routine(statement->what)) m->active_ms = now_ms;
+    if (statement->what >= TASK_ORDER_ADD)
+        task_order_word(m, statement, now_ms, out);
+    else if (statement->what == TASK_STATEMENT_RESULTS)
         task_results_word(m, &statement->author, statement->body, now_ms);
     else if (statement->what == TASK_STATEMENT_OFFER)
         task_offer_word(m, &statement->author, statement->body, now_ms);
@@ -540,6 +575,7 @@ const struct job_kind task_kind = {
     .open = open_job,
     .close = close_job,
     .genesis = genesis,
+    .restore = restore,
     .started = started,
     .ask_again = ask_again,
     .advance = advance,
@@ -550,50 +586,5 @@ const struct job_kind task_kind = {
     .message = message,
     .statement = statement_heard,
     .work_done = work_done,
-    .chain = {.judge = judge, .follows = follows, .decided = decided, .electorate = electorate},
+    .chain = {.judge = judge, .follows = follows, .decided = decided, .electorate = electorate, .is_quiet = is_quiet},
 };
-
-// ---- reports ----
-
-void task_status(const struct job *job, struct task_status *status)
-{
-    const struct task_job *m = job->own;
-    *status = (struct task_status){.spec = &m->spec,
-                                   .state = m->state,
-                                   .counted = m->counted,
-                                   .failed = m->failed,
-                                   .waiting = m->waiting_count,
-                                   .running = m->attempt_count,
-                                   .complete = task_is_complete(m),
-                                   .too_large = is_too_large(m),
-                                   .halted = task_is_halted(m),
-                                   .left_out = task_is_left_out(m),
-                                   .lease_ms = task_lease_until_ms(m),
-                                   .taken = m->taken};
-}
-
-bool task_part_result(const struct job *job, uint32_t part, struct task_part_result *result)
-{
-    const struct task_job *m = job->own;
-    if (part >= m->spec.parts || !m->parts[part].report) return false;
-    *result = task_result_at(m->parts[part].report, m->parts[part].at, part);
-    return true;
-}
-
-bool task_report_at(const struct job *job, uint32_t index, struct task_report *report)
-{
-    const struct task_job *m = job->own;
-    if (index >= m->waiting_count) return false;
-    *report = task_report_of((struct slice){m->waiting[index].bytes, m->waiting[index].size});
-    return true;
-}
-
-bool task_worker_at(const struct job *job, uint32_t index, struct task_worker_status *worker)
-{
-    const struct task_job *m = job->own;
-    if (index >= m->worker_count) return false;
-    const struct task_worker *w = &m->workers[index];
-    *worker =
-        (struct task_worker_status){.id = w->id, .slots = w->slots, .alive = w->alive, .why = w->why ? w->why : ""};
-    return true;
-}

@@ -19,12 +19,15 @@ struct task_status {
     bool too_large;     // its total is beyond the limits (aggregate.h): the voters cancel the task
     bool halted;        // so many parts have failed that no more begin, and the others have ended
     bool left_out;      // this peer fails parts while others don't, and takes hardly any
+    bool would_take;    // this peer takes its parts, unless it defers the task (work.h)
     uint64_t lease_ms;  // this peer's programs must have stopped by then, even if the job doesn't act
     bool taken;         // the peer that gave the task has all results: the task is about to end
 };
 
 // `job` is of task_kind; the pointers are valid as long as the job.
 void task_status(const struct job *job, struct task_status *status);
+// Does a part wait for a slot of this peer, or would it if the peer didn't defer the task?
+bool task_wants_slot(const struct job *job);
 // The result that counts for `part`. False: there is none yet.
 bool task_part_result(const struct job *job, uint32_t part, struct task_part_result *result);
 

@@ -72,6 +72,8 @@ struct task_worker {
     uint64_t results_ms;  // .. at this time
     uint64_t gained_ms;   // when it last became the owner of a waiting part
     bool alive;
+    bool has_returned;          // its offer has shown that, before the next check which workers are present
+    bool pauses;                // it has no slots for a moment, after its failures
     bool shares;                // the blocks were distributed to it, too
     bool older;                 // it runs version 1.1
     bool failing;               // its latest result is a failure
@@ -137,9 +139,12 @@ struct task_job {
     struct task_reduction *reduction;  // reduction.h; NULL: the task isn't reduced
     struct task_batches *batches;      // NULL: the task isn't a kernel
     struct task_leases *leases;        // NULL: its parts need none
+    struct task_queue *queue;          // queue_parts.h; NULL: the task is no queue
+    uint64_t active_ms;                // time of the last event that may lead to a decision
 
     // ---- heard.c ----
-    struct task_part_result *done;  // results of this peer that aren't in a report yet, unordered
+    struct task_part_result
+        *done;  // results of this peer that aren't in a report yet, unordered; they own what they carry
     uint32_t done_count, done_room;
     uint64_t done_ms;  // since when
     struct task_waiting *waiting;
@@ -163,6 +168,8 @@ struct task_job {
     uint32_t attempt_room, attempt_count, ran_count;
     bool asked;             // the driver was asked how much this peer lends ..
     uint32_t slots, ahead;  // .. and this is the answer
+    bool defers;            // .. it takes no part for now, since earlier tasks go first
+    bool would_take;        // but for that, it takes parts
     struct slot_set usable;
     char why[TASK_WHY_SIZE];
     uint64_t alive_ms;                // time of the next check which workers are present
@@ -214,6 +221,7 @@ enum task_statement {
     TASK_STATEMENT_LEASE,     // leases.c
     // From level 27 on:
     TASK_STATEMENT_FURTHER_ATTEMPTS,  // claims.c
+    // From 32 on: enum task_queue_order
 };
 
 static inline void task_wake(struct task_job *m, uint64_t when_ms)
@@ -247,7 +255,8 @@ static inline uint32_t task_twin(const struct task_job *m, uint32_t part)
 // Can the task have such a result? Members of 1.1 follow tasks that aren't measured, and can't read a usage.
 static inline bool task_result_fits(const struct task_job *m, const struct task_part_result *r)
 {
-    return r->part < m->spec.parts && r->tried <= m->spec.retries && (m->spec.tail.measured || !r->usage.began_ms);
+    return r->part < m->spec.parts && r->tried <= m->spec.retries && (m->spec.tail.measured || !r->usage.began_ms) &&
+           r->carried.size <= m->spec.tail.carried;
 }
 
 // This peer's entry among the workers; NULL: it has never lent anything.
@@ -281,6 +290,7 @@ static inline void task_set_open(struct task_job *m, uint32_t part, bool open)
 }
 
 // ---- task_job.c ----
+bool task_is_too_large(const struct task_job *m);  // as in task_status
 bool task_may_be_taken(const struct task_job *m);  // no more results will come
 // Counts those results of a report that can count, in their order, and returns their number. A result can't count if
 // its part has one already, or if two peers must run the part and this worker ran the other copy.
@@ -295,6 +305,11 @@ bool task_is_stale(const struct task_job *m, const struct task_report *report, u
 bool task_fold_takes_parts(const struct task_job *m);
 
 // ---- heard.c ----
+// Offers and claims are repeated while nothing happens.
+static inline bool task_statement_is_routine(uint32_t what)
+{
+    return what == TASK_STATEMENT_OFFER || what == TASK_STATEMENT_ATTEMPTS || what == TASK_STATEMENT_FURTHER_ATTEMPTS;
+}
 void task_broadcast(struct task_job *m, enum task_statement what, struct slice body, struct outbox *out);
 // A part has ended on this peer.
 void task_result_own(struct task_job *m, const struct task_part_result *r, struct slice value, uint64_t now_ms);

@@ -32,7 +32,8 @@ struct task_work {
 };
 
 enum { TASK_WHY_SIZE = 128 };
-enum { TASK_CODE_LATE = 124 };  // status of a part that has reached its time limit, the same as that of `timeout`
+enum { TASK_CODE_LATE = 124 };     // status of a part that has reached its time limit, the same as that of `timeout`
+enum { TASK_CODE_NO_INPUT = 66 };  // EX_NOINPUT
 
 enum task_reply_kind {
     TASK_LENDS,   // `slots` parts at a time; if 0, `why` says what this peer lacks for the task, or is empty
@@ -58,7 +59,10 @@ struct task_reply {
     uint64_t size;
     struct core_hash object;
     struct slice value;  // of a reduced task's part that is done: an aggregate, whose shape and hash are the two above
+    struct slice carried;  // as in task_part_result
     char why[TASK_WHY_SIZE];
+    bool defers;              // LENDS: it is to take no further part for now, since earlier tasks go first
+    bool lacks_input;         // LOST: the part's inputs couldn't be fetched
     struct task_usage usage;  // ENDED; it is dropped unless the task is measured
     // ---- of a kernel ----
     struct slot_set usable;  // LENDS

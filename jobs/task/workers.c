@@ -112,6 +112,7 @@ bool task_worker_note(struct task_job *m, const struct core_id *id, uint32_t slo
     if (id_equal(id, &m->job->options->key->id)) m->self = (uint16_t)(w - m->workers);
     const bool alive = task_worker_is_here(m, id);
     m->unshared |= !known || w->slots != slots || w->alive != alive;
+    w->has_returned |= known && alive && !w->alive;
     w->slots = slots;
     w->alive = alive;
     if (alive != w->claims_count) m->expiry_ms = 0;  // they are reviewed
@@ -122,17 +123,31 @@ bool task_worker_note(struct task_job *m, const struct core_id *id, uint32_t slo
     return !known;
 }
 
+// Would the worker be a second voter on the host of a present one?
+static bool crowds_host(const struct task_job *m, const struct core_id *id, const struct core_id *members,
+                        uint32_t count)
+{
+    const struct job_options *o = m->job->options;
+    for (uint32_t k = 0; k < count && o->share_host; k++)
+        if (!chain_gone(m->job->chain, &members[k]) && o->share_host(o->context, id, &members[k])) return true;
+    return false;
+}
+
 const struct core_id *task_substitute(const struct task_job *m, const struct core_id *members, uint32_t count)
 {
-    const struct core_id *ephemeral = NULL;
+    const struct core_id *lasting = NULL, *ephemeral = NULL;
     for (uint32_t i = 0; i < m->worker_count; i++) {
         const struct task_worker *w = &m->workers[i];
         const struct run_enter *request = run_requests_of(&m->job->requests, &w->id);
         bool free = w->alive && !(request && request->leaving) && !chain_gone(m->job->chain, &w->id);
         for (uint32_t k = 0; k < count && free; k++) free = !id_equal(&members[k], &w->id);
-        if (free && !job_ephemeral(m->job, &w->id)) return &w->id;
-        if (free && !ephemeral) ephemeral = &w->id;
+        if (!free) continue;
+        const bool lasts = !job_ephemeral(m->job, &w->id);
+        if (lasts && !crowds_host(m, &w->id, members, count)) return &w->id;
+        if (lasts && !lasting) lasting = &w->id;
+        if (!ephemeral) ephemeral = &w->id;
     }
+    if (lasting) return lasting;
     for (uint32_t k = 0; k < count; k++) {
         const struct run_enter *request = run_requests_of(&m->job->requests, &members[k]);
         if (!job_ephemeral(m->job, &members[k]) && !(request && request->leaving)) return NULL;

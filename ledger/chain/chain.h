@@ -41,6 +41,8 @@ struct chain_callbacks {
     // ---- these may be NULL ----
     // Is this member present, but unwilling to propose? Its turns are skipped at once.
     bool (*passes)(void *job, const struct core_id *id);
+    // Does this peer expect no decision soon? Then it announces its head rarely.
+    bool (*is_quiet)(void *job);
     // Adds the job's fields to each message about the head: `round`, `attempt`, `commits`.
     void (*add_head_fields)(void *job, struct message_run_head *head);
     // Receives these fields from a member at this peer's height.

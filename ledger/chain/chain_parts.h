@@ -115,7 +115,7 @@ struct chain {
     struct chain_peer peers[LEDGER_MEMBERS_MAX], stranger;
     uint64_t halted_until_ms;  // the latest such time of all members
     uint64_t pull_until, pull_ms;
-    uint64_t next_head_ms;
+    uint64_t next_head_ms, head_sent_ms;
     uint32_t head_turn, former_turn;
     struct chain_liar liars[CHAIN_LIARS];  // their evidence is malloc'd
     uint32_t liar_count, liars_untold;     // the last ones were found by this peer and aren't broadcast yet

@@ -5,6 +5,8 @@
 #include "core/check.h"
 #include "ledger/chain/chain_parts.h"
 
+enum { QUIET_TIMES = 30 };  // intervals between two heads of a quiet job
+
 static struct message head_now(const struct chain *c)
 {
     struct message m = {.type = MESSAGE_RUN_HEAD};
@@ -228,5 +230,10 @@ void chain_heads_tick(struct chain *c, uint64_t now_ms, struct outbox *out)
     // After the end the head is announced more rarely, for members that missed the end.
     const uint64_t slower = c->ended ? 10 : 1;
     c->next_head_ms = now_ms + slower * c->options.head_ms;
+    if (!c->ended && c->options.job.is_quiet && c->options.job.is_quiet(c->options.job.job)) {
+        c->next_head_ms -= c->next_head_ms % c->options.head_ms;  // all quiet jobs wake the peer together
+        if (now_ms < c->head_sent_ms + (uint64_t)QUIET_TIMES * c->options.head_ms) return;
+    }
+    c->head_sent_ms = now_ms;
     chain_send_heads(c, out);
 }

@@ -53,7 +53,7 @@ static void second(void *own)
     tasks_second(own);
     tasks_sweep(own);
     lost_inputs_second(own);
-    task_after_second(own);
+    if (!task_after_second(own)) queues_close_spent(own);
     task_rows_second(own);
     tasks_cancel_failed(own);
 }
@@ -187,10 +187,11 @@ static void metrics(void *own, struct metrics *m)
         const struct job *job;
         metrics_family(m, families[k].name, "gauge", families[k].help);
         for (uint32_t i = 0; (job = peer_job_at(peer, i, &task_kind)); i++) {
-            struct task_status status;
+            struct task_ref ref;
             char id[RUN_LABEL_SIZE], name[64];
             if (job_ended(job)) continue;
-            task_status(job, &status);
+            task_ref_of_job(job, &ref);
+            const struct task_status status = ref.it.status;
             hex_encode(id, job->run.bytes, (RUN_LABEL_SIZE - 1) / 2);
             const uint32_t values[] = {status.spec->parts, status.counted, status.failed, status.running};
             metrics_with(m, families[k].name, values[k], {"task", id},

@@ -16,6 +16,7 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/task/output_pieces.h"
+#include "node/task/task_ref.h"
 #include "node/task/tasks.h"
 
 enum {
@@ -48,20 +49,26 @@ struct live_output {
     struct tasks *all;
     struct session *session;
     uint64_t wanted;
-    uint32_t parts;
-    bool has_ended;  // the task
+    uint32_t first, parts;  // its parts among those of the workers' task, which may be its queue
+    bool has_ended;         // the task
     struct live_worker workers[WORKERS_MAX];
     uint32_t worker_count;
 };
 
 // ---- the worker ----
 
+// Replicas have the same number.
+static uint32_t number_of(const struct task_part *p)
+{
+    return p->is_entry ? p->number : p->input_number;
+}
+
 static struct output_cursor find_cursor(struct slice cursors, const struct task_part *p)
 {
     struct reader r = reader_over(cursors.data, cursors.size);
     for (struct output_cursor c; output_cursor_read(&r, &c);)
-        if (c.part == p->input_number && c.began_ms == p->usage.began_ms) return c;
-    return (struct output_cursor){.part = p->input_number, .began_ms = p->usage.began_ms};
+        if (c.part == number_of(p) && c.began_ms == p->usage.began_ms) return c;
+    return (struct output_cursor){.part = number_of(p), .began_ms = p->usage.began_ms};
 }
 
 static const char *const stream_names[OUTPUT_STREAMS] = {"out", "err"};
@@ -95,16 +102,15 @@ static struct slice read_lines(const struct task_part *p, const char *name, uint
 }
 
 // `buffer` has TELL_BYTES, as the writer.
-static void write_pieces(const struct task *t, const struct message_output_ask *ask, struct writer *w, uint8_t *buffer)
+static void write_pieces(const struct task_part *const *running, uint32_t count, const struct message_output_ask *ask,
+                         struct writer *w, uint8_t *buffer)
 {
-    uint32_t left = 0;
-    for (const struct task_part *p = t->parts; p && left < RUNNING_MAX; p = p->next)
-        left += is_running(p, ask->cursors);
-    for (const struct task_part *p = t->parts; p && left; p = p->next) {
-        if (!is_running(p, ask->cursors)) continue;
-        const size_t room = ((w->capacity - w->size) / left-- - OUTPUT_PIECE_HEAD) / OUTPUT_STREAMS;
-        const bool is_wanted = ask->wanted == LIVE_ALL || ask->wanted == LIVE_PART + (uint64_t)p->input_number;
-        struct output_piece piece = {.from = find_cursor(ask->cursors, p), .ran_ms = t->all->rt->now_ms - p->began_ms};
+    for (uint32_t at = 0; at < count; at++) {
+        const struct task_part *p = running[at];
+        const size_t room = ((w->capacity - w->size) / (count - at) - OUTPUT_PIECE_HEAD) / OUTPUT_STREAMS;
+        const bool is_wanted = ask->wanted == LIVE_ALL || ask->wanted == LIVE_PART + (uint64_t)number_of(p);
+        struct output_piece piece = {.from = find_cursor(ask->cursors, p),
+                                     .ran_ms = p->task->all->rt->now_ms - p->began_ms};
         for (size_t i = 0; is_wanted && i < OUTPUT_STREAMS; i++)
             piece.text[i] = read_lines(p, stream_names[i], piece.from.at[i], buffer + i * room, room);
         output_piece_write(w, &piece);
@@ -115,13 +121,18 @@ static enum core_err take_answer(struct tasks *all, const struct core_id *from, 
 
 static void answer(struct tasks *all, const struct core_id *from, const struct message_output_ask *ask)
 {
-    const struct task *t = all->first;
-    while (t && (t->warm || !hash_equal(&t->run, &ask->task))) t = t->next;
-    if (t && !id_equal(&t->owner, from)) return;
+    const struct task_part *running[RUNNING_MAX];
+    uint32_t count = 0;
+    for (const struct task *t = all->first; t; t = t->next) {
+        if (t->warm || !hash_equal(&t->run, &ask->task)) continue;
+        if (!id_equal(&t->owner, from)) return;
+        for (const struct task_part *p = t->parts; p && count < RUNNING_MAX; p = p->next)
+            if (is_running(p, ask->cursors)) running[count++] = p;
+    }
     uint8_t *bytes = malloc(2 * (size_t)TELL_BYTES);
     if (!bytes) return;
     struct writer w = writer_over(bytes, TELL_BYTES);
-    if (t) write_pieces(t, ask, &w, bytes + TELL_BYTES);
+    write_pieces(running, count, ask, &w, bytes + TELL_BYTES);
     const struct message tell = {.type = MESSAGE_OUTPUT_TELL, .output_tell = {ask->number}, .bulk = {bytes, w.size}};
     if (id_equal(from, &all->self->key.id))
         (void)take_answer(all, from, &tell);
@@ -184,24 +195,27 @@ static void ask(struct live_output *live, struct live_worker *w, const struct co
     w->caught_up |= w->question != 0;
     w->question = ++all->live_questions;
     w->due_ms = all->rt->now_ms + ANSWER_MS;
+    const bool is_one = live->wanted >= LIVE_PART || (live->wanted && live->parts == 1);
+    const uint64_t wanted = is_one ? MAX(live->wanted, LIVE_PART) + live->first : live->wanted;
     const struct message m = {.type = MESSAGE_OUTPUT_ASK,
-                              .output_ask = {w->question, *task, live->wanted, {cursors, out.size}}};
+                              .output_ask = {w->question, *task, wanted, {cursors, out.size}}};
     if (id_equal(&w->id, &all->self->key.id))
         answer(all, &w->id, &m.output_ask);
     else
         send_queue_send(all->network, &w->id, &m);
 }
 
-bool live_output_poll(struct live_output *live, const struct job *job)
+bool live_output_poll(struct live_output *live, const struct task_ref *ref)
 {
+    const struct job *job = ref->job;
     const struct gossip *g = peer_gossip(live->all->protocol->peer);
     struct task_worker_status worker;
-    struct task_status status;
     struct gossip_member member;
     bool caught_up = true;
-    task_status(job, &status);
-    live->parts = task_spec_distinct(status.spec);
-    live->has_ended = job_ended(job);
+    if (ref->it.part == TASK_ENTRY_PENDING) return true;
+    live->first = ref->it.part;
+    live->parts = task_spec_distinct(&ref->it.spec);
+    live->has_ended = ref->it.has_ended;
     for (uint32_t i = 0; task_worker_at(job, i, &worker); i++) {
         const bool answers = worker.alive && gossip_member_find(g, &worker.id, &member) && member.level >= LEVEL_1_2;
         struct live_worker *w = find_worker(live, &worker.id);
@@ -226,9 +240,9 @@ static void send_text(const struct live_output *live, const struct live_worker *
     if (!digits) return;  // the client sees the gap, and waits for the result
     hex_encode(digits, text.data, text.size);
     session_send(live->session,
-                 json_pack("{s:{s:i, s:s, s:s, s:I, s:s}}", "output", "part", (int)piece->from.part, "peer",
-                           member_name(live->all->protocol->peer, &w->id, name), "stream", stream ? "err" : "out", "at",
-                           (json_int_t)piece->from.at[stream], "hex", digits));
+                 json_pack("{s:{s:i, s:s, s:s, s:I, s:s}}", "output", "part", (int)(piece->from.part - live->first),
+                           "peer", member_name(live->all->protocol->peer, &w->id, name), "stream",
+                           stream ? "err" : "out", "at", (json_int_t)piece->from.at[stream], "hex", digits));
     free(digits);
 }
 
@@ -251,17 +265,18 @@ static enum core_err take_pieces(struct live_output *live, struct live_worker *w
 {
     struct reader r = reader_over(pieces.data, pieces.size);
     struct live_run *runs = malloc(RUNNING_MAX * sizeof *runs);
-    uint32_t count = 0;
+    uint32_t count = 0, pieces_count = 0;
     size_t longest = 0;
     if (!runs) return CORE_ERR_OK;  // as a lost answer
-    for (struct output_piece piece; count < RUNNING_MAX && output_piece_read(&r, &piece);) {
-        if (piece.from.part < live->parts) runs[count++] = follow_run(live, w, &piece);
+    for (struct output_piece piece; count < RUNNING_MAX && output_piece_read(&r, &piece); pieces_count++) {
+        if (piece.from.part - live->first < live->parts) runs[count++] = follow_run(live, w, &piece);
         longest = MAX(longest, MAX(piece.text[0].size, piece.text[1].size));
     }
     free(w->runs);
     w->runs = runs;
     w->run_count = count;
-    const bool has_more = 2 * longest * count * OUTPUT_STREAMS > TELL_BYTES;  // a stream has filled half of its room
+    const bool has_more =
+        2 * longest * pieces_count * OUTPUT_STREAMS > TELL_BYTES;  // a stream has filled half of its room
     w->question = 0;
     w->caught_up |= !has_more;
     w->is_done = live->has_ended && !count;
@@ -287,11 +302,11 @@ json_t *live_output_running_json(const struct live_output *live)
     char name[64];
     for (const struct live_worker *w = live->workers; w < live->workers + live->worker_count; w++)
         for (uint32_t i = 0; i < w->run_count; i++)
-            json_array_append_new(list, json_pack("{s:i, s:s, s:s, s:o, s:I, s:f}", "part", (int)w->runs[i].cursor.part,
-                                                  "state", "running", "peer",
-                                                  member_name(live->all->protocol->peer, &w->id, name), "peer_id",
-                                                  json_id(&w->id), "start_ms", (json_int_t)w->runs[i].cursor.began_ms,
-                                                  "seconds", (double)w->runs[i].ran_ms / 1000));
+            json_array_append_new(
+                list, json_pack("{s:i, s:s, s:s, s:o, s:I, s:f}", "part", (int)(w->runs[i].cursor.part - live->first),
+                                "state", "running", "peer", member_name(live->all->protocol->peer, &w->id, name),
+                                "peer_id", json_id(&w->id), "start_ms", (json_int_t)w->runs[i].cursor.began_ms,
+                                "seconds", (double)w->runs[i].ran_ms / 1000));
     return list;
 }
 

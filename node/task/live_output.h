@@ -15,8 +15,8 @@
 
 #include "core/message.h"
 
-struct job;
 struct session;
+struct task_ref;
 struct tasks;
 
 // The parts whose output is wanted; LIVE_PART + p for the part p alone.
@@ -29,7 +29,7 @@ struct live_output *live_output_open(struct tasks *all, struct session *s, uint6
 void live_output_close(struct live_output *live);  // accepts NULL
 // Asks the workers that are due. True: each has given all that it has, or has had its time; of a cancelled task: all
 // its programs have ended, too.
-bool live_output_poll(struct live_output *live, const struct job *job);
+bool live_output_poll(struct live_output *live, const struct task_ref *ref);
 // The running parts, by the workers' last answers: [{part, state, peer, peer_id, start_ms, seconds}].
 json_t *live_output_running_json(const struct live_output *live);
 // OUTPUT_ASK or OUTPUT_TELL. MALFORMED.

@@ -29,7 +29,6 @@
 enum {
     ALONE_MS = 3000,       // how long another member may still find room for a result
     CANCELLED_MS = 10000,  // how long the output of a cancelled part stays for its task's maker
-    CODE_STALE = 66,       // EX_NOINPUT
     CODE_MEMORY = 137,
     CODE_DISK = 153,
     NAME_SIZE = sizeof "/task/" + INPUT_NAME_MAX,
@@ -99,8 +98,9 @@ static enum core_err run_program(struct task_part *p)
 static enum core_err run_if_fresh(struct task_part *p)
 {
     if (!part_reach_is_stale(p)) return run_program(p);
-    if (!p->task->reach || !atomic_load(&p->task->reach->stale_fails)) return CORE_ERR_VERIFY_FAILED;
-    p->end = (struct sandbox_end){.code = CODE_STALE};
+    // A queue's worker can't leave it for one job's file.
+    if (!p->is_entry && (!p->task->reach || !atomic_load(&p->task->reach->stale_fails))) return CORE_ERR_VERIFY_FAILED;
+    p->end = (struct sandbox_end){.code = TASK_CODE_NO_INPUT};
     part_say(p, "not run: no member has its input with the size and time that it had when the task began");
     return CORE_ERR_OK;
 }
@@ -125,6 +125,7 @@ static void part_run(struct worker_job *job, struct worker *w)
 void part_free(struct task_part *p)
 {
     free((void *)(uintptr_t)p->value.bytes.data);
+    free((void *)(uintptr_t)p->carried.data);
     kernel_batch_close(p->batch);
     free(p->program_copy);
     free(p);
@@ -173,6 +174,7 @@ void part_lose(struct task_part *p, const char *why)
     struct tasks *all = p->task->all;
     const struct core_hash run = p->task->run;
     snprintf(reply.why, sizeof reply.why, "%s", why);
+    reply.lacks_input = refusal_of(why) == REFUSAL_CANT_FETCH;
     event_emit(&all->rt->events, "task.lost", EV_HASH("task", &run), EV_U64("part", p->number), EV_TEXT("why", why));
     if (p->task->warm) warm_turn_lost(p, why);
     part_drop(p);
@@ -313,9 +315,12 @@ static void report_object(struct task_part *p)
                                      .timed_out = p->end.how == SANDBOX_LATE,
                                      .size = p->size,
                                      .usage = p->usage,
-                                     .object = p->object};
+                                     .object = p->object,
+                                     .carried = p->carried};
+    p->carried = (struct slice){0};
     part_drop(p);
     tasks_tell(all, &run, &reply);
+    free((void *)(uintptr_t)reply.carried.data);
 }
 
 void part_stored(struct task_part *p)
@@ -325,7 +330,7 @@ void part_stored(struct task_part *p)
         report_object(p);
         return;
     }
-    tasks_keep(all, &p->task->run, &p->object, p->size, "out", p->number);
+    tasks_keep(all, &p->id, &p->object, p->size, "out", p->is_entry ? 0 : p->number);
     p->stage = PART_KEEPING;
     p->kept_ms = all->rt->now_ms;
     const struct core_hash run = p->task->run;
@@ -517,6 +522,7 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
     *p = (struct task_part){
         .next = t->parts,
         .task = t,
+        .id = t->run,
         .number = work->part,
         .input_number = work->part % task_spec_distinct(spec),
         .program = {program, spec->program.size},
@@ -525,6 +531,7 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
         .links = spec->replicas < 2 || all_settle_links(t->all),
         .reuses = spec->replicas < 2,  // otherwise the process ids would differ between the replicas
         .may_lack_object = spec->tail.measured,
+        .may_carry = (uint32_t)spec->tail.carried,
         .first = spec->first,
         .digits = spec->digits,
         .placeholders =
@@ -542,10 +549,17 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
     return p;
 }
 
-void part_begin(struct task *t, const struct task_work *work, const struct task_spec *spec)
+void part_begin(struct task *t, const struct task_work *work, const struct task_spec *spec,
+                const struct core_hash *entry)
 {
     if (part_find(t, work)) return;  // requested again
     struct task_part *p = part_add(t, work, spec);
+    if (p && entry) {
+        p->id = *entry;
+        p->is_entry = true;
+        p->kind =
+            part_kind_of((struct slice){(const uint8_t *)"sh", sizeof "sh"});  // its queue was lent for plain programs
+    }
     if (!p)
         tasks_tell(
             t->all, &t->run,

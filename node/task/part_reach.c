@@ -151,7 +151,7 @@ static void look_done(struct worker_job *job)
 {
     struct look *l = (struct look *)job;
     struct task *t = l->all->first;
-    while (t && !hash_equal(&t->run, &l->run)) t = t->next;
+    while (t && !(hash_equal(&t->run, &l->run) && hash_is_zero(&t->list))) t = t->next;
     if (t && t->reach && !l->all->stopping) {
         t->reach->looking = false;
         t->reach->looked = !job->err;

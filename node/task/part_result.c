@@ -5,10 +5,11 @@
 //   left       names of files that can't be included, for the user; only if there are some
 //
 // In a reduced task, a part that has a value (part_value.h) has no object. Neither has one that succeeds without
-// output and files, unless members of 1.1 take part.
+// output and files, unless members of 1.1 take part, or one whose report carries these bytes (jobs/task/result.h).
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/param.h>
@@ -169,16 +170,38 @@ static enum core_err list_results(const struct task_part *p, struct pack *pack, 
     return pack_list(pack, p->folder, trouble);
 }
 
+static enum core_err carry_pack(struct task_part *p, const struct pack *pack, char *trouble)
+{
+    const int fd = memfd_create("result", MFD_CLOEXEC);
+    if (fd < 0) return core_error_from_errno(errno);
+    uint8_t *bytes = malloc(pack->size);
+    enum core_err err = bytes ? pack_write(pack, p->folder, fd, trouble) : CORE_ERR_NO_MEMORY;
+    if (!err) err = file_read_at(fd, bytes, pack->size, 0);
+    close(fd);
+    if (err)
+        free(bytes);
+    else
+        p->carried = (struct slice){bytes, pack->size};
+    return err;
+}
+
+static enum core_err store_pack(struct task_part *p, const struct pack *pack, char *trouble)
+{
+    int fd = -1;
+    enum core_err err = shared_store_new_file(p->task->all->store, &fd);
+    if (!err) err = pack_write(pack, p->folder, fd, trouble);
+    if (!err) err = shared_store_put_file(p->task->all->store, fd, NULL, &p->object);
+    p->size = pack->size;
+    if (fd >= 0) close(fd);
+    return err;
+}
+
 static enum core_err store_folder(struct task_part *p, char *trouble)
 {
     struct pack pack;
-    int fd = -1;
     enum core_err err = list_results(p, &pack, trouble);
-    if (!err) err = shared_store_new_file(p->task->all->store, &fd);
-    if (!err) err = pack_write(&pack, p->folder, fd, trouble);
-    if (!err) err = shared_store_put_file(p->task->all->store, fd, NULL, &p->object);
-    p->size = pack.size;
-    if (fd >= 0) close(fd);
+    const bool is_carried = !p->end.code && pack.size <= p->may_carry;
+    if (!err) err = is_carried ? carry_pack(p, &pack, trouble) : store_pack(p, &pack, trouble);
     pack_free(&pack);
     return err;
 }
@@ -262,6 +285,18 @@ static void keep_folder(struct task_part *p)
     p->keeps_folder = p->end.was_apart && is_empty(p, "tmp") && is_empty(p, "files") && !unlink(out) && !unlink(err);
 }
 
+// Removes the few files that a carried result has, so that the folder can be kept.
+static void clear_carried(const struct task_part *p)
+{
+    char path[TASKS_PATH + INPUT_NAME_MAX];
+    part_path(p, "left", path);
+    (void)unlink(path);
+    part_path(p, "files", path);
+    folder_empty(path);
+    part_path(p, "tmp", path);
+    (void)mkdir(path, 0755);  // keep_folder checks it
+}
+
 static bool has_left_nothing(const struct task_part *p)
 {
     return !p->end.code && is_empty(p, "out") && is_empty(p, "err") && is_empty(p, "files");
@@ -285,6 +320,7 @@ enum core_err part_store(struct task_part *p)
         folder_remove(tmp);
         err = store_result(p);
     }
+    if (p->carried.size && p->end.was_apart) clear_carried(p);
     if (!err) keep_folder(p);
     return err;
 }

@@ -91,12 +91,17 @@ uint32_t part_room_count(const struct tasks *all, const struct task_spec *spec, 
 
 // ---- what running parts hold ----
 
+static bool is_same(const struct task *t, const struct task *other)
+{
+    return other && hash_equal(&t->run, &other->run);
+}
+
 // The slots that no part holds, apart from those of `ignored`, which may be NULL.
 static struct slot_set free_slots(const struct tasks *all, const struct task *ignored)
 {
     struct slot_set free = slot_set_below(tasks_slots(all));
     for (const struct task *t = all->first; t; t = t->next)
-        for (const struct task_part *p = t->parts; p && t != ignored; p = p->next)
+        for (const struct task_part *p = t->parts; p && !is_same(t, ignored); p = p->next)
             if (p->has_slots) slot_set_remove(&free, &p->slots);
     return free;
 }
@@ -107,7 +112,7 @@ static uint64_t free_gpus(const struct tasks *all, const struct task *ignored)
     uint64_t free = 0;
     for (uint32_t i = 1; i < all->devices->count; i++) free |= UINT64_C(1) << (i - 1);
     for (const struct task *t = all->first; t; t = t->next)
-        for (const struct task_part *p = t->parts; p && t != ignored; p = p->next)
+        for (const struct task_part *p = t->parts; p && !is_same(t, ignored); p = p->next)
             if (p->has_slots) free &= ~p->gpus;
     return free;
 }

@@ -8,12 +8,12 @@
 
 enum outcome { OUTCOME_OPEN, OUTCOME_SUCCEEDED, OUTCOME_FAILED, OUTCOME_UNKNOWN };
 
-static bool replicas_differ(const struct job *job, const struct task_spec *spec)
+static bool replicas_differ(const struct task_ref *ref)
 {
     struct task_part_result one, other;
-    const uint32_t parts = spec->replicas > 1 ? task_spec_distinct(spec) : 0;
+    const uint32_t parts = ref->it.spec.replicas > 1 ? task_spec_distinct(&ref->it.spec) : 0;
     for (uint32_t p = 0; p < parts; p++)
-        if (task_part_result(job, p, &one) && task_part_result(job, p + parts, &other) &&
+        if (task_ref_result(ref, p, &one) && task_ref_result(ref, p + parts, &other) &&
             !hash_equal(&one.object, &other.object))
             return true;
     return false;
@@ -28,14 +28,12 @@ static bool is_remembered(const struct tasks *all, const struct core_hash *id)
 
 static enum outcome outcome_of(const struct tasks *all, const struct core_hash *id)
 {
-    const struct job *job = peer_job_find(all->protocol->peer, id, &task_kind);
-    struct task_status status;
-    if (is_remembered(all, id)) return OUTCOME_SUCCEEDED;
-    if (!job) return OUTCOME_UNKNOWN;
-    task_status(job, &status);
-    if (status.failed || status.too_large) return OUTCOME_FAILED;
-    if (status.complete) return replicas_differ(job, status.spec) ? OUTCOME_FAILED : OUTCOME_SUCCEEDED;
-    return job_ended(job) || job_given_up(job) ? OUTCOME_FAILED : OUTCOME_OPEN;
+    struct task_ref ref;
+    if (!task_ref_find(all->protocol->peer, id, &ref))
+        return is_remembered(all, id) ? OUTCOME_SUCCEEDED : OUTCOME_UNKNOWN;
+    if (ref.it.status.failed || ref.it.status.too_large) return OUTCOME_FAILED;
+    if (ref.it.status.complete) return replicas_differ(&ref) ? OUTCOME_FAILED : OUTCOME_SUCCEEDED;
+    return ref.it.has_ended || ref.it.is_given_up ? OUTCOME_FAILED : OUTCOME_OPEN;
 }
 
 static bool earlier_at(const struct task_spec *spec, size_t index, struct core_hash *id)
@@ -55,9 +53,9 @@ bool task_after_read(struct tasks *all, struct session *s, struct core_hash ids[
     }
     for (size_t i = 0; i < count; i++) {
         const char *text = json_string_value(json_array_get(list, i));
-        const struct job *job = task_with_id(all, s, text);
-        if (!job) return false;
-        ids[i] = job->run;
+        struct task_ref earlier;
+        if (!task_with_id(all, s, text, &earlier)) return false;
+        ids[i] = earlier.it.id;
         if (outcome_of(all, &ids[i]) != OUTCOME_FAILED) continue;
         session_fail(s, CORE_ERR_REFUSED, "'mycel task ls' lists the tasks",
                      "--after %.8s: that task has failed parts, or was cancelled", text);
@@ -67,44 +65,69 @@ bool task_after_read(struct tasks *all, struct session *s, struct core_hash ids[
     return true;
 }
 
-void task_after_second(struct tasks *all)
+// An entry needn't be remembered, since its queue stays while any task waits (queues_close_spent).
+static bool may_begin(struct tasks *all, const struct task_ref *ref)
 {
-    struct protocol *p = all->protocol;
-    const struct job *job;
-    for (uint32_t i = 0; (job = peer_job_at(p->peer, i, &task_kind)); i++) {
-        struct task_status status;
-        struct core_hash id;
-        task_status(job, &status);
-        if (status.state != RUN_PAUSED || !status.spec->tail.after.size || !task_made_here(all, job)) continue;
-        bool may_begin = true;
-        for (size_t k = 0; earlier_at(status.spec, k, &id); k++) {
-            const bool succeeded = outcome_of(all, &id) == OUTCOME_SUCCEEDED;
-            if (succeeded && !is_remembered(all, &id))
-                all->successes.ids[all->successes.count++ % TASK_AFTER_REMEMBERED] = id;
-            may_begin &= succeeded;
-        }
-        const struct core_hash run = job->run;
-        if (may_begin && !peer_run_command(p->peer, &run, RUN_RESUME, all->rt->now_ms, &p->out)) protocol_perform(p);
+    struct core_hash id;
+    bool may = true;
+    for (size_t i = 0; earlier_at(&ref->it.spec, i, &id); i++) {
+        const bool succeeded = outcome_of(all, &id) == OUTCOME_SUCCEEDED;
+        if (succeeded && peer_job_find(all->protocol->peer, &id, &task_kind) && !is_remembered(all, &id))
+            all->successes.ids[all->successes.count++ % TASK_AFTER_REMEMBERED] = id;
+        may &= succeeded;
+    }
+    return may;
+}
+
+static void review_entries(struct tasks *all, const struct job *job, uint32_t entries)
+{
+    char text[TASK_FAILURE_SIZE];
+    struct task_queue_status queue;
+    struct task_ref ref;
+    for (uint32_t i = 0; i < entries; i++) {
+        if (!task_entry_is_held(job, i) || !task_ref_of_entry(job, i, &ref) || ref.it.is_released || ref.it.is_given_up)
+            continue;
+        const bool begins = may_begin(all, &ref);
+        if (!task_queue_status(job, &queue) || queue.backlog >= TASK_QUEUE_BACKLOG) continue;
+        if (begins || task_after_failure(all, &ref, text))
+            task_ref_command(all, &ref, begins ? RUN_RESUME : RUN_CANCEL);
     }
 }
 
-const struct job *task_after_awaited(const struct tasks *all, const struct job *job)
+uint32_t task_after_second(struct tasks *all)
 {
-    struct task_status status;
-    struct core_hash id;
-    task_status(job, &status);
-    for (size_t i = 0; status.state == RUN_PAUSED && earlier_at(status.spec, i, &id); i++)
-        if (outcome_of(all, &id) == OUTCOME_OPEN) return peer_job_find(all->protocol->peer, &id, &task_kind);
-    return NULL;
+    const struct job *job;
+    struct task_queue_status queue;
+    struct task_ref ref;
+    uint32_t waiting = 0;
+    for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
+        if (job_ended(job) || !task_made_here(all, job)) continue;
+        if (task_queue_status(job, &queue)) {
+            waiting += queue.held + queue.backlog;
+            if (queue.held) review_entries(all, job, queue.entries);
+            continue;
+        }
+        task_ref_of_job(job, &ref);
+        if (ref.it.status.state != RUN_PAUSED || !ref.it.spec.tail.after.size) continue;
+        waiting++;
+        if (may_begin(all, &ref)) task_ref_command(all, &ref, RUN_RESUME);
+    }
+    return waiting;
 }
 
-const char *task_after_failure(const struct tasks *all, const struct job *job, char text[TASK_FAILURE_SIZE])
+bool task_after_awaited(const struct tasks *all, const struct task_ref *ref, struct core_hash *id)
 {
-    struct task_status status;
+    for (size_t i = 0; ref->it.status.state == RUN_PAUSED && earlier_at(&ref->it.spec, i, id); i++)
+        if (outcome_of(all, id) == OUTCOME_OPEN) return true;
+    return false;
+}
+
+const char *task_after_failure(const struct tasks *all, const struct task_ref *ref, char text[TASK_FAILURE_SIZE])
+{
+    const struct task_status status = ref->it.status;
     struct core_hash id;
     char digits[TASKS_DIGITS + 1];
-    task_status(job, &status);
-    if (status.state == RUN_RUNNING || status.counted || !task_made_here(all, job)) return NULL;
+    if (status.state == RUN_RUNNING || status.counted || !task_made_here(all, ref->job)) return NULL;
     for (size_t i = 0; earlier_at(status.spec, i, &id); i++) {
         const enum outcome outcome = outcome_of(all, &id);
         const bool is_lost = outcome == OUTCOME_UNKNOWN && status.state == RUN_PAUSED;

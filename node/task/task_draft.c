@@ -8,6 +8,7 @@
 #include "node/runtime.h"
 #include "node/store/keeper.h"
 #include "node/store/shared_files.h"
+#include "node/task/queues.h"
 #include "node/task/tasks.h"
 #include "store/holds.h"
 
@@ -85,26 +86,33 @@ void task_draft_join(struct tasks *all, const struct task_draft *d, const struct
 }
 
 // If the same task is started again, its time makes it a different one.
-enum core_err task_draft_start(struct tasks *all, struct task_draft *d, struct core_hash *run)
+enum core_err task_spec_start(struct tasks *all, struct task_spec *spec, struct core_hash *run)
 {
     struct protocol *protocol = all->protocol;
     uint8_t bytes[DESCRIPTION_ROOM];
     enum core_err err = CORE_ERR_EXISTS;
-    d->spec.member_count =
-        peer_deciders(all->protocol->peer, task_spec_level(&d->spec), d->spec.members, TASK_DECIDERS_MAX);
-    for (d->spec.created_ms = peer_job_time(protocol->peer, &task_kind, node_wall_ms()); err == CORE_ERR_EXISTS;
-         d->spec.created_ms++) {
+    spec->member_count = peer_deciders(protocol->peer, task_spec_level(spec), spec->members, TASK_DECIDERS_MAX);
+    for (spec->created_ms = peer_job_time(protocol->peer, &task_kind, node_wall_ms()); err == CORE_ERR_EXISTS;
+         spec->created_ms++) {
         struct writer w = writer_over(bytes, sizeof bytes);
-        task_spec_encode(&w, &d->spec, &all->self->key, run);
+        task_spec_encode(&w, spec, &all->self->key, run);
         if (w.overflowed) return CORE_ERR_TOO_LARGE;
         err = peer_run_start(protocol->peer, (struct slice){bytes, w.size}, all->rt->now_ms, &protocol->out);
     }
-    if (err) return err;
-    keep_inputs(all, d, run, false);
-    protocol_perform(protocol);
-    event_emit(&all->rt->events, "task.started", EV_HASH("task", run), EV_U64("parts", d->spec.parts),
-               EV_U64("deciders", d->spec.member_count));
-    return CORE_ERR_OK;
+    if (!err)
+        event_emit(&all->rt->events, "task.started", EV_HASH("task", run), EV_U64("parts", spec->parts),
+                   EV_U64("deciders", spec->member_count));
+    return err;
+}
+
+enum core_err task_draft_start(struct tasks *all, struct task_draft *d, struct core_hash *run)
+{
+    const bool is_queued = d->may_queue && queues_want(all, &d->spec);
+    const enum core_err err =
+        is_queued ? queues_add(all, &d->spec, d->is_awaited, run) : task_spec_start(all, &d->spec, run);
+    if (!err) keep_inputs(all, d, run, false);
+    protocol_perform(all->protocol);
+    return err;
 }
 
 void task_draft_forget(struct tasks *all, const struct task_draft *d)

@@ -11,6 +11,7 @@ struct task_draft {
     struct task_order order;
     struct task_inputs inputs;  // the caller frees them
     uint64_t list_size;
+    bool may_queue, is_awaited;              // as queues.h says
     struct core_hash after[TASK_AFTER_MAX];  // spec.tail.after points here
 };
 
@@ -22,7 +23,10 @@ CORE_MUST_USE enum core_err task_draft_add(struct tasks *all, struct task_draft 
 CORE_MUST_USE enum core_err task_draft_finish(struct tasks *all, struct task_draft *d);
 
 // ---- loop's thread ----
-// Errors of peer_run_start; TOO_LARGE.
+// Dates and signs a description, and chooses its voters; the caller performs the effects. Errors of peer_run_start;
+// TOO_LARGE.
+CORE_MUST_USE enum core_err task_spec_start(struct tasks *all, struct task_spec *spec, struct core_hash *run);
+// Starts the task, or adds it to a queue. The same errors, and those of queues_add.
 CORE_MUST_USE enum core_err task_draft_start(struct tasks *all, struct task_draft *d, struct core_hash *run);
 // Gives the objects to an equal task that exists already.
 void task_draft_join(struct tasks *all, const struct task_draft *d, const struct core_hash *run);

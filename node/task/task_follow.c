@@ -34,9 +34,9 @@ enum { TOLD = 1, TOLD_EARLY = 2 };  // states of a part
 struct following {
     struct following *next_caller;
     struct tasks *all;
-    struct core_hash run;
-    uint8_t *reported;  // indexed by part
-    uint32_t reported_count;
+    struct core_hash run;  // the id of the task, or of an entry
+    uint8_t *reported;     // indexed by part
+    uint32_t reported_count, parts;
     bool waits, is_caller;
     bool early;                 // results are also reported as soon as they are signed and have arrived here
     bool unattended;            // no person reads the reasons for waiting
@@ -63,6 +63,14 @@ static void add_usage(json_t *part, const struct task_usage *u)
                         u->memory_kib ? json_integer(1024 * (json_int_t)u->memory_kib) : json_null());
 }
 
+static void add_carried(json_t *part, struct slice carried)
+{
+    char digits[2 * TASK_CARRIED_MAX + 1];
+    hex_encode(digits, carried.data, carried.size);
+    json_object_set_new(part, "carried", json_string(digits));
+    json_object_set_new(part, "bytes", json_integer((json_int_t)carried.size));
+}
+
 static json_t *part_json(const struct tasks *all, enum task_builtin builtin, const struct task_part_result *r)
 {
     char name[64];
@@ -73,6 +81,7 @@ static json_t *part_json(const struct tasks *all, enum task_builtin builtin, con
         builtin ? (json_int_t)0 : (json_int_t)r->size, "peer", member_name(all->protocol->peer, &r->worker, name));
     json_object_set_new(part, "peer_id", json_id(&r->worker));
     if (hash_is_zero(&r->object)) json_object_set_new(part, "object", json_null());
+    if (r->carried.size) add_carried(part, r->carried);
     if (r->usage.began_ms) add_usage(part, &r->usage);
     if (!builtin) return part;
     const struct task_sum sum = task_sum_read(builtin, r);
@@ -91,10 +100,11 @@ static bool can_be_had(const struct tasks *all, const struct core_hash *object)
 }
 
 // Gets the results of a part: one, or two if it is run twice. False: one is missing.
-static bool results_of(const struct job *job, const struct task_spec *spec, uint32_t part, struct task_part_result r[2])
+static bool results_of(const struct task_ref *ref, uint32_t part, struct task_part_result r[2])
 {
-    return task_part_result(job, part, &r[0]) &&
-           (spec->replicas < 2 || task_part_result(job, part + task_spec_distinct(spec), &r[1]));
+    const struct task_spec *spec = &ref->it.spec;
+    return task_ref_result(ref, part, &r[0]) &&
+           (spec->replicas < 2 || task_ref_result(ref, part + task_spec_distinct(spec), &r[1]));
 }
 
 static bool are_same(const struct task_part_result r[2])
@@ -122,7 +132,7 @@ static void tell_signed(struct following *f, struct session *s, const struct job
     for (uint32_t i = 0; task_report_at(job, i, &report); i++) {
         struct task_results all = task_results_of(&report);
         while (task_results_next(&all, &r)) {
-            if (r.part >= status->spec->parts || f->reported[r.part]) continue;
+            if (r.part >= f->parts || f->reported[r.part]) continue;
             f->reported[r.part] = TOLD_EARLY;
             json_array_append_new(parts, part_json(f->all, builtin, &r));
         }
@@ -134,16 +144,17 @@ static void tell_signed(struct following *f, struct session *s, const struct job
 }
 
 // False: there are more results than could be reported.
-static bool tell_parts(struct following *f, struct session *s, const struct job *job, const struct task_status *status)
+static bool tell_parts(struct following *f, struct session *s, const struct task_ref *ref)
 {
+    const struct task_status *status = &ref->it.status;
     json_t *parts = NULL;
     uint32_t in_line = 0;
     bool all = true;
     const struct task_spec *spec = status->spec;
     const enum task_builtin builtin = task_builtin_telling(spec->program);
-    for (uint32_t p = 0; p < task_spec_distinct(spec) && f->reported_count < status->counted / spec->replicas; p++) {
+    for (uint32_t p = 0; p < f->parts / spec->replicas && f->reported_count < status->counted / spec->replicas; p++) {
         struct task_part_result r[2];
-        if (f->reported[p] & TOLD || !results_of(job, spec, p, r)) continue;
+        if (f->reported[p] & TOLD || !results_of(ref, p, r)) continue;
         if (!builtin && (f->waits || f->only_present) && !can_be_had(f->all, &r[0].object)) {
             all &= !f->waits;
             continue;
@@ -179,16 +190,16 @@ static json_t *odd_part_json(const struct following *f, const struct task_part_r
 
 // Of a reduced task, reports the parts that aren't in its total. Those of another shape are known only when the total
 // is written. False: there are more than could be reported.
-static bool tell_left_out(struct following *f, struct session *s, const struct job *job,
-                          const struct task_status *status)
+static bool tell_left_out(struct following *f, struct session *s, const struct task_ref *ref)
 {
+    const struct task_status *status = &ref->it.status;
     const struct task_spec *spec = status->spec;
     const uint64_t shape = f->total.text.shape;
     bool all = true;
     if (!f->total.text.text && status->failed == f->failed) return true;
     for (uint32_t p = 0; p < task_spec_distinct(spec); p++) {
         struct task_part_result r[2];
-        if (f->reported[p] || !results_of(job, spec, p, r)) continue;
+        if (f->reported[p] || !results_of(ref, p, r)) continue;
         const bool done = r[0].outcome == TASK_PART_DONE, agree = spec->replicas < 2 || are_same(r);
         if (done && agree && (!shape || r[0].size == shape)) continue;
         if (s->output_used > OUTPUT_HELD) return false;
@@ -206,12 +217,13 @@ static bool tell_left_out(struct following *f, struct session *s, const struct j
 }
 
 // False: there is more than could be reported.
-static bool tell_reduced(struct following *f, struct session *s, const struct job *job,
-                         const struct task_status *status)
+static bool tell_reduced(struct following *f, struct session *s, const struct task_ref *ref)
 {
+    const struct job *job = ref->job;
+    const struct task_status *status = &ref->it.status;
     if (f->total.told) return true;
     const bool written = status->complete && f->waits && total_report_write(&f->total, f->all, job);
-    if (!f->total.sent && !tell_left_out(f, s, job, status)) return false;
+    if (!f->total.sent && !tell_left_out(f, s, ref)) return false;
     if (written && !f->total.sent && task_spec_is_kernel(status->spec))
         session_send(s, json_pack("{s:o, s:o}", "devices", kernel_report_devices(f->all, job), "members",
                                   task_workers_json(f->all, job)));
@@ -326,7 +338,7 @@ static bool tell_wait(struct following *f, struct session *s, const struct job *
     if (strcmp(wait.cause, f->waited) == 0) return true;
     snprintf(f->waited, sizeof f->waited, "%s", wait.cause);
     const size_t used = strlen(wait.remedy);
-    hex_encode(id, job->run.bytes, CORE_HASH_SIZE);
+    hex_encode(id, f->run.bytes, CORE_HASH_SIZE);
     if (task_made_here(f->all, job))
         snprintf(wait.remedy + used, sizeof wait.remedy - used, ", or end it by 'mycel task cancel %.8s'", id);
     session_wait(s, wait.peer, wait.cause, wait.remedy);
@@ -342,14 +354,14 @@ static bool anybody_works(const struct job *job)
 }
 
 // Ends the session with the reason why the task can't succeed. False: there is none.
-static bool tell_failure(struct following *f, struct session *s, const struct job *job, bool too_large)
+static bool tell_failure(struct following *f, struct session *s, const struct task_ref *ref)
 {
     char text[TASK_FAILURE_SIZE];
-    const char *cause = task_failure(f->all, job, text);
+    const char *cause = task_failure(f->all, ref, text);
     if (!cause) return false;
-    if (too_large)
+    if (ref->it.status.too_large)
         session_fail(s, CORE_ERR_TOO_LARGE, "reduce fewer, or run the task without --reduce", "%s", cause);
-    else if (task_after_failure(f->all, job, text))
+    else if (task_after_failure(f->all, ref, text))
         session_fail(s, CORE_ERR_REFUSED, "mend that, and run both again", "the task can't begin: %s", cause);
     else
         session_fail(s, CORE_ERR_NOT_FOUND, "run it again; 'mycel store ls' lists the objects for --stored",
@@ -358,12 +370,12 @@ static bool tell_failure(struct following *f, struct session *s, const struct jo
 }
 
 // Reports the task that this one waits for. False: there is none.
-static bool tell_awaited(struct following *f, struct session *s, const struct job *job, uint64_t now_ms)
+static bool tell_awaited(struct following *f, struct session *s, const struct task_ref *ref, uint64_t now_ms)
 {
     char cause[WAIT_SIZE], id[TASKS_DIGITS + 1];
-    const struct job *earlier = task_after_awaited(f->all, job);
-    if (!earlier) return false;
-    hex_encode(id, earlier->run.bytes, TASKS_DIGITS / 2);
+    struct core_hash earlier;
+    if (!task_after_awaited(f->all, ref, &earlier)) return false;
+    hex_encode(id, earlier.bytes, TASKS_DIGITS / 2);
     snprintf(cause, sizeof cause, "task %s comes first", id);
     if (strcmp(cause, f->waited) != 0) session_wait(s, "", cause, "'mycel task ls' shows how far it is");
     snprintf(f->waited, sizeof f->waited, "%s", cause);
@@ -371,10 +383,11 @@ static bool tell_awaited(struct following *f, struct session *s, const struct jo
     return true;
 }
 
-static void tell_progress(struct session *s, const struct job *job)
+static void tell_progress(struct session *s, const struct task_ref *ref)
 {
+    const struct job *job = ref->job;
     uint32_t parts;
-    const struct task_status status = task_counts(job, &parts);
+    const struct task_status status = task_counts(ref, &parts);
     json_t *progress =
         json_pack("{s:i, s:i, s:i}", "parts", (int)parts, "counted", (int)status.counted, "failed", (int)status.failed);
     total_report_preview(job, progress);
@@ -385,25 +398,26 @@ static void tell_progress(struct session *s, const struct job *job)
 static void follow_tick(struct session *s, uint64_t now_ms)
 {
     struct following *f = s->state;
-    const struct job *job = peer_job_find(f->all->protocol->peer, &f->run, &task_kind);
-    struct task_status status;
-    if (!job) {
+    struct task_ref ref;
+    if (!task_ref_find(f->all->protocol->peer, &f->run, &ref)) {
         session_fail(s, CORE_ERR_NOT_FOUND, "'mycel task ls' lists them", "the task was removed");
         return;
     }
-    task_status(job, &status);
+    const struct job *job = ref.job;
+    const struct task_status status = ref.it.status;
     if (s->output_used > OUTPUT_HELD) return;
     const bool hears_last_words = f->last_words && f->live && now_ms < s->started_ms + LAST_WORDS_MS;
-    if (hears_last_words && job_ended(job) && !live_output_poll(f->live, job)) return;
+    if (hears_last_words && ref.it.has_ended && !live_output_poll(f->live, &ref)) return;
     const bool reduced = status.spec->reduce && !f->every;
-    if (f->early && !reduced) tell_signed(f, s, job, &status);
-    const bool all_told = reduced ? tell_reduced(f, s, job, &status) : tell_parts(f, s, job, &status);
-    if (f->waits && tell_failure(f, s, job, status.too_large)) return;
-    const bool may_run = f->live && !status.complete && !job_ended(job);
-    const bool live_told = !may_run || live_output_poll(f->live, job) || now_ms >= s->started_ms + LIVE_MS;
-    if ((job_ended(job) && !total_report_is_under_way(&f->total)) || (!f->waits && all_told && live_told)) {
+    if (f->early && !reduced && !ref.is_entry) tell_signed(f, s, job, &status);
+    const bool all_told = reduced ? tell_reduced(f, s, &ref) : tell_parts(f, s, &ref);
+    if (reduced) task_ref_of_job(job, &ref);  // it may have ended the task
+    if (f->waits && tell_failure(f, s, &ref)) return;
+    const bool may_run = f->live && !status.complete && !ref.it.has_ended;
+    const bool live_told = !may_run || live_output_poll(f->live, &ref) || now_ms >= s->started_ms + LIVE_MS;
+    if ((ref.it.has_ended && !total_report_is_under_way(&f->total)) || (!f->waits && all_told && live_told)) {
         if (may_run) session_send(s, json_pack("{s:o}", "running", live_output_running_json(f->live)));
-        session_end(s, 0, task_json(f->all, job));
+        session_end(s, 0, task_json(f->all, &ref));
         return;
     }
     if (f->waits && status.halted && all_told && !f->told_halt) {
@@ -417,8 +431,8 @@ static void follow_tick(struct session *s, uint64_t now_ms)
     if (now_ms < f->told_ms + TELL_MS) return;
     f->told_ms = now_ms;
     const bool may_wait = !all_told || (status.counted < status.spec->parts && !status.halted);
-    if (f->waits && may_wait && !tell_awaited(f, s, job, now_ms) && !tell_wait(f, s, job, all_told, now_ms)) return;
-    tell_progress(s, job);
+    if (f->waits && may_wait && !tell_awaited(f, s, &ref, now_ms) && !tell_wait(f, s, job, all_told, now_ms)) return;
+    tell_progress(s, &ref);
 }
 
 static void follow_closed(struct session *s)
@@ -445,11 +459,9 @@ static struct live_output *open_live(struct tasks *all, struct session *s, const
 
 static void begin_following(struct tasks *all, struct session *s, const struct core_hash *run, bool waits, bool calls)
 {
-    const struct job *job = peer_job_find(all->protocol->peer, run, &task_kind);
+    struct task_ref ref;
     struct following *f = calloc(1, sizeof *f);
-    struct task_status status = {0};
-    if (job) task_status(job, &status);
-    uint8_t *told = job ? calloc(status.spec->parts, 1) : NULL;
+    uint8_t *told = task_ref_find(all->protocol->peer, run, &ref) ? calloc(ref.it.spec.parts, 1) : NULL;
     if (!f || !told) {
         free(f);
         free(told);
@@ -459,22 +471,23 @@ static void begin_following(struct tasks *all, struct session *s, const struct c
     *f = (struct following){.all = all,
                             .run = *run,
                             .reported = told,
+                            .parts = ref.it.spec.parts,
                             .waits = waits,
                             .is_caller = calls,
                             .next_caller = all->callers,
-                            .members_ms = waits && task_spec_has_needs(status.spec) ? all->rt->now_ms + MEMBERS_MS : 0,
+                            .members_ms = waits && task_spec_has_needs(&ref.it.spec) ? all->rt->now_ms + MEMBERS_MS : 0,
                             .early = waits && session_flag(s, "early"),
                             .every = !waits && session_flag(s, "every"),
                             .only_present = session_flag(s, "present"),
                             .takes = session_flag(s, "take"),
                             .last_words = session_flag(s, "last_words"),
                             .unattended = session_flag(s, "unattended")};
-    f->live = open_live(all, s, job);
+    f->live = open_live(all, s, ref.job);
     all->followers++;
     if (calls) all->callers = f;
-    json_t *task = task_json(all, job);
-    json_object_set_new(task, "total", task_total_json(job));
-    total_report_preview(job, task);
+    json_t *task = task_json(all, &ref);
+    json_object_set_new(task, "total", task_total_json(ref.job));
+    total_report_preview(ref.job, task);
     session_send(s, json_pack("{s:o}", "task", task));
     s->state = f;
     s->hooks = (struct session_hooks){.tick = follow_tick, .closed = follow_closed};

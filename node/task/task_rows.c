@@ -66,12 +66,19 @@ static double seconds_left(const struct activity *a, uint32_t open)
 
 // ---- a row ----
 
-static enum work_item_state explain(const struct tasks *all, const struct job *job, const struct task_status *status,
-                                    const struct activity *a, struct task_wait *wait)
+static enum work_item_state explain(const struct tasks *all, const struct task_ref *ref,
+                                    const struct task_status *status, const struct activity *a, struct task_wait *wait)
 {
     char id[TASKS_DIGITS + 1];
-    const struct job *earlier = task_after_awaited(all, job);
-    hex_encode(id, (earlier ? earlier : job)->run.bytes, TASKS_DIGITS / 2);
+    const struct job *job = ref->job;
+    struct core_hash earlier;
+    const bool comes_later = task_after_awaited(all, ref, &earlier);
+    hex_encode(id, (comes_later ? earlier : job->run).bytes, TASKS_DIGITS / 2);
+    if (status->spec->tail.queue && status->complete) {
+        snprintf(wait->cause, sizeof wait->cause, "its jobs have ended");
+        snprintf(wait->remedy, sizeof wait->remedy, "'mycel task ls' lists them");
+        return WORK_READY;
+    }
     if (status->complete || status->halted) {
         snprintf(wait->cause, sizeof wait->cause, "%s",
                  status->complete ? "all parts have ended" : "too many parts have failed (--halt)");
@@ -83,7 +90,7 @@ static enum work_item_state explain(const struct tasks *all, const struct job *j
     if (job->stuck) {
         snprintf(wait->cause, sizeof wait->cause, "too few of the peers that decide its results can be reached");
         snprintf(wait->remedy, sizeof wait->remedy, "'mycel peers' shows the missing ones");
-    } else if (earlier) {
+    } else if (comes_later) {
         snprintf(wait->cause, sizeof wait->cause, "task %s comes first", id);
     } else if (status->state == RUN_PAUSED) {
         snprintf(wait->cause, sizeof wait->cause, "it comes after other tasks, and its owner's peer has to start it");
@@ -102,17 +109,25 @@ static void add_row(const struct tasks *all, const struct job *job, struct work_
     struct task_wait wait = {0};
     struct activity a = {0};
     struct task_status raw;
+    struct task_queue_status queue;
+    struct task_ref ref;
     uint32_t parts;
+    const bool is_queue = task_queue_status(job, &queue);
+    if (is_queue && !queue.unfetched) return;
+    task_ref_of_job(job, &ref);
     task_status(job, &raw);
     if (!raw.complete) task_spans(job, all->rt->now_ms, node_wall_ms(), note_span, &a);
     if (!a.host_count && !work_list_has_room(l)) {
         work_list_omit(l, 1);
         return;
     }
-    const enum work_item_state state = explain(all, job, &raw, &a, &wait);
-    const struct task_status status = task_counts(job, &parts);
-    const bool may_cancel = job_obeys(job, &all->self->key.id, RUN_CANCEL);
-    task_title(raw.spec, parts, title, sizeof title);
+    const enum work_item_state state = explain(all, &ref, &ref.it.status, &a, &wait);
+    const struct task_status status = task_counts(&ref, &parts);
+    const bool may_cancel = !is_queue && job_obeys(job, &all->self->key.id, RUN_CANCEL);
+    if (is_queue)
+        snprintf(title, sizeof title, "queue of single jobs: %.100s", (const char *)raw.spec->program.data);
+    else
+        task_title(raw.spec, parts, title, sizeof title);
     snprintf(cause, sizeof cause, "%s%s%s", wait.peer, wait.peer[0] ? " " : "", wait.cause);
     work_list_add(l, &(struct work_item){.kind = task_spec_is_kernel(raw.spec) ? WORK_OF_KERNEL : WORK_OF_TASK,
                                          .id = {job->run.bytes, CORE_HASH_SIZE},
@@ -123,7 +138,7 @@ static void add_row(const struct tasks *all, const struct job *job, struct work_
                                          .done = status.counted,
                                          .total = parts,
                                          .failed = status.failed,
-                                         .left_s = seconds_left(&a, raw.spec->parts - raw.counted),
+                                         .left_s = seconds_left(&a, ref.it.spec.parts - raw.counted),
                                          .cause = cause,
                                          .remedy = wait.remedy,
                                          .cancel_verb = may_cancel ? "task_cancel" : NULL,

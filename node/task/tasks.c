@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -13,6 +14,7 @@
 
 #include "core/check.h"
 #include "core/nice.h"
+#include "jobs/task/queue.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
 #include "node/home/disk_space.h"
@@ -91,7 +93,7 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
     const enum task_builtin builtin = task_builtin_of(spec->program);
     why[0] = 0;
     if (builtin ? !builtin_slots(all, builtin) : !t->offered && (!o->lend_percent || !kind->is_lent(o))) return 0;
-    if (warm_replaces(all, spec->program)) return 0;
+    if (warm_replaces(all, spec->program) || (spec->tail.queue && kind->begin)) return 0;
     if (!task_tail_allows_host(&spec->tail, &all->self->key.id)) {
         snprintf(why, TASK_WHY_SIZE, "isn't named by --host");
         return 0;
@@ -136,10 +138,13 @@ void task_say_lent(struct task *t)
 {
     struct tasks *all = t->all;
     const struct job *job = peer_job_find(all->protocol->peer, &t->run, &task_kind);
-    struct task_reply reply = {.what = TASK_LENDS};
+    struct task_reply reply = {.what = TASK_LENDS, .defers = t->is_deferred};
     struct task_status status;
-    if (!job || job_ended(job)) return;
+    t->asked &= job && !job_ended(job) && task_is_whole(t);
+    if (!job || job_ended(job) || !task_is_whole(t)) return;
     task_status(job, &status);
+    const bool has_no_work = status.complete && !status.spec->reduce && !status.spec->tail.queue;
+    if (has_no_work && !t->asked) return;
     reply.slots = task_slots_lent(t, status.spec, reply.why, &reply.usable);
     const uint32_t now = t->builtin || t->kernel ? reply.slots : part_room_now(t, status.spec);
     reply.ahead = reply.slots > now ? reply.slots - now : 0;
@@ -176,6 +181,11 @@ static void use_all_cpus(struct worker *w)
 bool task_is_own(const struct task *t)
 {
     return id_equal(&t->owner, &t->all->self->key.id);
+}
+
+bool task_is_whole(const struct task *t)
+{
+    return !t->warm && hash_is_zero(&t->list);
 }
 
 bool tasks_start_thread(struct tasks *all, struct worker *thread)
@@ -383,20 +393,34 @@ void task_begin(struct task *t, const struct task_spec *spec)
 
 // ---- requests by jobs ----
 
-struct task *tasks_find_or_add(struct tasks *all, const struct core_hash *run, const struct task_spec *spec)
+static struct task *find_or_add(struct tasks *all, const struct core_hash *run, const struct core_hash *list,
+                                const struct task_spec *spec)
 {
     for (struct task *t = all->first; t; t = t->next)
-        if (hash_equal(&t->run, run)) return t;
+        if (hash_equal(&t->run, run) && hash_equal(&t->list, list)) return t;
     struct task *t = calloc(1, sizeof *t);
     char id[2 * CORE_HASH_SIZE + 1], name[128];
     if (!t) return NULL;
     hex_encode(id, run->bytes, CORE_HASH_SIZE);
-    snprintf(name, sizeof name, "tasks/%.16s", id);
-    *t = (struct task){
-        .next = all->first, .all = all, .run = *run, .owner = spec->creator, .builtin = task_builtin_of(spec->program)};
+    // The folder of earlier entries with the same list may not be deleted yet.
+    if (hash_is_zero(list))
+        snprintf(name, sizeof name, "tasks/%.16s", id);
+    else
+        snprintf(name, sizeof name, "tasks/%.16s-%u", id, ++all->folders);
+    *t = (struct task){.next = all->first,
+                       .all = all,
+                       .run = *run,
+                       .list = *list,
+                       .owner = spec->creator,
+                       .builtin = task_builtin_of(spec->program)};
     home_file(&all->rt->home, name, t->folder);
     all->first = t;
     return t;
+}
+
+struct task *tasks_find_or_add(struct tasks *all, const struct core_hash *run, const struct task_spec *spec)
+{
+    return find_or_add(all, run, &(struct core_hash){{0}}, spec);
 }
 
 void tasks_work(struct tasks *all, uint32_t kind, struct slice payload)
@@ -420,6 +444,7 @@ void tasks_work(struct tasks *all, uint32_t kind, struct slice payload)
     struct task *t = lends ? tasks_find_or_add(all, &work->run, status.spec) : NULL;
     if (!t) return;
     if (kind == TASK_WORK_LEND) {
+        admission_begin(t, status.spec);
         t->asked = true;
         if (all->sandbox != SANDBOX_TRYING) task_say_lent(t);  // otherwise a tick does that
         return;
@@ -429,8 +454,17 @@ void tasks_work(struct tasks *all, uint32_t kind, struct slice payload)
                    &(struct task_reply){.what = TASK_ENDED, .part = work->part, .outcome = TASK_PART_DONE});
         return;
     }
-    part_begin(t, work, status.spec);
-    if (t->state == TASK_NEW) task_begin(t, status.spec);
+    struct task_entry entry;
+    const bool is_entry = task_entry_at(job, work->part, &entry);
+    const struct task_spec *spec = is_entry ? &entry.spec : status.spec;
+    if (is_entry) t = find_or_add(all, &work->run, &spec->inputs, status.spec);
+    if (!t) {
+        tasks_tell(all, &work->run,
+                   &(struct task_reply){.what = TASK_LOST, .part = work->part, .why = "has no memory"});
+        return;
+    }
+    part_begin(t, work, spec, is_entry ? &entry.id : NULL);
+    if (t->state == TASK_NEW) task_begin(t, spec);
 }
 
 // ---- timers ----
@@ -445,6 +479,7 @@ void tasks_tick(struct tasks *all)
 {
     if (!all->first || all->rt->now_ms < all->look_ms) return;
     all->look_ms = all->rt->now_ms + LOOK_MS;
+    admission_review(all);
     for (struct task *t = all->first; t; t = t->next) {
         if (t->asked && all->sandbox != SANDBOX_TRYING) task_say_lent(t);
         const bool has_ended = t->parts && !t->warm && is_over(all, &t->run);
@@ -464,7 +499,7 @@ uint64_t tasks_next_ms(const struct tasks *all)
 {
     for (const struct task *t = all->first; t; t = t->next)
         if ((t->parts && !t->warm) || t->asked) return all->look_ms;
-    return UINT64_MAX;
+    return all->first && all->has_deferred ? MAX(all->admission_ms, all->look_ms) : UINT64_MAX;
 }
 
 bool tasks_have_news(struct tasks *all)
@@ -475,6 +510,7 @@ bool tasks_have_news(struct tasks *all)
         struct task_status status;
         task_status(job, &status);
         results += status.counted + (uint64_t)status.waiting + status.complete;
+        if (status.spec->tail.queue) results += chain_height(job->chain);
     }
     const bool news = results != all->reported;
     all->reported = results;
@@ -486,7 +522,8 @@ static void end_tasks(struct tasks *all)
 {
     for (struct task **link = &all->first; *link;) {
         struct task *t = *link;
-        if (t->warm ? warm_workers_serve(t) : !is_over(all, &t->run)) {
+        const bool is_spare = !t->warm && !task_is_whole(t) && !t->parts;
+        if (t->warm ? warm_workers_serve(t) : !is_spare && !is_over(all, &t->run)) {
             task_say_lent(t);
             link = &t->next;
             continue;
@@ -504,36 +541,6 @@ static void end_tasks(struct tasks *all)
         *link = t->next;
         tasks_clear(all, t->folder);
         forget(t);
-    }
-}
-
-void tasks_keep(struct tasks *all, const struct core_hash *run, const struct core_hash *object, uint64_t size,
-                const char *what, uint32_t number)
-{
-    char id[TASKS_DIGITS + 1], name[64];
-    hex_encode(id, run->bytes, TASKS_DIGITS / 2);
-    snprintf(name, sizeof name, "%s.%s.%u", id, what, number);
-    keeper_add(all->keeper, object, size, INVENTORY_TASK, KEEP_COPIES, name);
-}
-
-// Releases objects that were kept for ended tasks.
-static void let_go(struct tasks *all)
-{
-    struct keeper *k = all->keeper;
-    struct core_hash root;
-    struct keep_claim c;
-    if (k->queued_bytes != k->durable_bytes) return;  // more may be about to be announced
-    for (uint32_t at = 0; keep_wanted_as(k->keep, INVENTORY_TASK, &at, &root, &c);) {
-        bool goes_on = false;
-        const struct job *job;
-        for (uint32_t i = 0; !goes_on && (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
-            char id[TASKS_DIGITS + 1];
-            hex_encode(id, job->run.bytes, TASKS_DIGITS / 2);
-            goes_on = !job_ended(job) && !job_given_up(job) && c.name.size > TASKS_DIGITS &&
-                      memcmp(c.name.data, id, TASKS_DIGITS) == 0;
-        }
-        if (!goes_on)
-            keeper_say(k, &(struct inventory_record){.kind = INVENTORY_LETS_GO, .root = root, .name = c.name});
     }
 }
 
@@ -585,5 +592,5 @@ void tasks_second(struct tasks *all)
     all->second_ms = all->rt->now_ms + LOOKED_AT_MS;
     end_tasks(all);
     if (parts_compete(all)) slot_scheduler_count(&all->turns, all->run_folders, &all->files);
-    let_go(all);
+    tasks_let_go(all);
 }

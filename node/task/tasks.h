@@ -35,6 +35,8 @@ struct task_part {
     struct worker_job *on_device;  // for builtin.c, while there is one
     struct task_part *next;
     struct task *task;
+    struct core_hash id;  // of its task, or of its entry in a queue
+    bool is_entry;
     uint32_t number, seconds, priority;
     struct sched_part_need need;
     bool has_slots;                    // while it runs (part_room.c), it holds ..
@@ -76,15 +78,18 @@ struct task_part {
     struct core_hash object;  // of its result; the part holds it (store/holds.h)
     uint64_t size;
     struct kernel_batch *batch;  // of a kernel, in place of `value`; else NULL
+    uint32_t may_carry;          // bytes: an output that fits becomes no object, ..
+    struct slice carried;        // .. but this
     struct part_value value;     // in a reduced task, which stores the output only if there is no value
 };
 
-// A task that this peer works for.
+// A task that this peer works for. Entries of a queue that bring files have one more for each list of files.
 struct task {
     struct task *next;
     struct tasks *all;
     struct core_hash run;
-    struct core_id owner;  // the member that created it
+    struct core_hash list;  // of such entries; zero: this is the whole task
+    struct core_id owner;   // the member that created it
     char folder[TASKS_PATH];
     enum { TASK_NEW, TASK_FETCHING, TASK_READY } state;
     struct task_inputs inputs;
@@ -99,6 +104,7 @@ struct task {
     struct offered_files *offered;  // that its workers see (offered_files.h), and may run for; else NULL
     int lease;                      // its timer (sandbox/lease.h), from its first running part on; 0: none
     bool asked;                     // the task has asked how much this peer lends
+    bool is_deferred;               // admission.c
     uint32_t slots, ahead;
     char why[TASK_WHY_SIZE];
 };
@@ -164,6 +170,10 @@ struct tasks {
     uint64_t used_ms, read_ms;  // processor time of its programs, and when that was read (task_rows.h)
     uint32_t followers;         // number of sessions that follow results
     uint64_t reported;          // number of results at the last report
+    bool has_deferred;          // admission.c ..
+    uint64_t admission_ms;      // .. and the time of its next review
+    uint64_t queued_ms;         // the date of this peer's last entry in a queue
+    uint64_t let_go_state;      // of the tasks and the store when their objects were last compared
 };
 
 // Deletes the data of tasks that were running when this peer stopped.
@@ -179,6 +189,7 @@ bool tasks_have_news(struct tasks *all);
 
 // NULL: no memory. A task's owner and kind never change, since its parts' threads read them.
 struct task *tasks_find_or_add(struct tasks *all, const struct core_hash *run, const struct task_spec *spec);
+bool task_is_whole(const struct task *t);  // it stands for a job, and is told what this peer lends
 // Fetches the files of a NEW task, and then lets its parts go on.
 void task_begin(struct task *t, const struct task_spec *spec);
 // Number of parts that this peer takes of a task. If it is 0, `why` has the reason, if the owner would want to know it.
@@ -208,6 +219,14 @@ void tasks_keep(struct tasks *all, const struct core_hash *run, const struct cor
 void tasks_tell(struct tasks *all, const struct core_hash *run, const struct task_reply *reply);
 // Why this peer begins no parts for others now, although its owner lends it; "": it does, or the owner doesn't.
 const char *tasks_why_not(const struct tasks *all);
+
+// ---- admission.c ----
+void admission_begin(struct task *t, const struct task_spec *spec);  // of a task that has just asked what is lent
+void admission_review(struct tasks *all);
+
+// ---- kept_objects.c ----
+// Releases the objects that were kept for ended tasks.
+void tasks_let_go(struct tasks *all);
 
 // ---- withdrawal.c ----
 // Does the owner still allow the task's program on this peer?
@@ -286,7 +305,9 @@ struct part_kind {
 const struct part_kind *part_kind_of(struct slice program);
 
 // ---- part.c ----
-void part_begin(struct task *t, const struct task_work *work, const struct task_spec *spec);
+// `entry`: its id in a queue, or NULL.
+void part_begin(struct task *t, const struct task_work *work, const struct task_spec *spec,
+                const struct core_hash *entry);
 // A part that is WAITING; NULL: no memory.
 struct task_part *part_add(struct task *t, const struct task_work *work, const struct task_spec *spec);
 // Its worker has answered, or has ended, and gives no more callbacks: the part's thread does the rest.

@@ -26,16 +26,23 @@ struct host {
 
 struct timeline {
     const struct peer *peer;
+    uint32_t first, parts;  // the task's parts among those of its job, which may be its queue
     int64_t from_ms, until_ms;
     uint32_t spans, bars, host_count;
     struct host *latest;
     struct host hosts[HOSTS_MAX];
 };
 
+static bool is_shown(const struct timeline *t, const struct task_span *span)
+{
+    return span->part >= t->first && span->part - t->first < t->parts;
+}
+
 static void measure(void *context, const struct task_span *span)
 {
     struct timeline *t = context;
     const int64_t end_ms = span->began_ms + (int64_t)span->took_ms;
+    if (!is_shown(t, span)) return;
     if (!t->spans || span->began_ms < t->from_ms) t->from_ms = span->began_ms;
     if (!t->spans || end_ms > t->until_ms) t->until_ms = end_ms;
     t->spans++;
@@ -67,14 +74,15 @@ static void place(void *context, const struct task_span *span)
 {
     static const char *const states[] = {"running", "done", "failed", "waiting"};
     struct timeline *t = context;
-    struct host *h = host_of(t, &span->worker);
+    struct host *h = is_shown(t, span) ? host_of(t, &span->worker) : NULL;
     const int64_t at_ms = span->began_ms - t->from_ms, took_ms = (int64_t)span->took_ms;
     if (!h) return;
     h->parts += span->state == TASK_SPAN_DONE || span->state == TASK_SPAN_FAILED;
     const bool has_bar = t->spans <= BARS_MAX || (span->state != TASK_SPAN_DONE && t->bars < BARS_MAX);
     t->bars += has_bar;
     if (has_bar)
-        add_bar(h, span->count == 1 ? json_integer(span->part) : json_null(), states[span->state], at_ms, took_ms);
+        add_bar(h, span->count == 1 ? json_integer(span->part - t->first) : json_null(), states[span->state], at_ms,
+                took_ms);
     for (int64_t c = at_ms / column_ms(t); !has_bar && c <= (at_ms + took_ms) / column_ms(t); c++)
         h->computed[c] = true;
 }
@@ -94,15 +102,14 @@ static json_t *hosts_json(struct timeline *t)
     return list;
 }
 
-static json_t *failures_json(const struct peer *peer, const struct job *job)
+static json_t *failures_json(const struct peer *peer, const struct task_ref *ref)
 {
     json_t *list = json_array();
-    struct task_status status;
+    const struct task_status status = ref->it.status;
     char name[64];
-    task_status(job, &status);
     for (uint32_t p = 0; status.failed && p < status.spec->parts && json_array_size(list) < FAILURES_MAX; p++) {
         struct task_part_result r;
-        if (!task_part_result(job, p, &r) || r.outcome != TASK_PART_FAILED) continue;
+        if (!task_ref_result(ref, p, &r) || r.outcome != TASK_PART_FAILED) continue;
         json_array_append_new(
             list, json_pack("{s:I, s:s, s:I, s:i}", "part", (json_int_t)(p % task_spec_distinct(status.spec)), "peer",
                             member_name(peer, &r.worker, name), "status", (json_int_t)r.code, "tries", 1 + r.tried));
@@ -138,8 +145,9 @@ static json_t *tree_json(const struct peer *peer, const struct job *job)
 
 void verb_task_timeline(struct tasks *all, struct session *s)
 {
-    const struct job *job = task_named(all, s);
-    if (!job) return;
+    struct task_ref ref;
+    if (!task_named(all, s, &ref)) return;
+    const struct job *job = ref.job;
     struct timeline *t = calloc(1, sizeof *t);
     if (!t) {
         session_fail(s, CORE_ERR_NO_MEMORY, "free some memory", "the time line can't be made");
@@ -147,10 +155,13 @@ void verb_task_timeline(struct tasks *all, struct session *s)
     }
     const uint64_t unix_ms = node_wall_ms();
     t->peer = all->protocol->peer;
+    t->first = ref.it.part;
+    t->parts = ref.it.spec.parts;
     task_spans(job, all->rt->now_ms, unix_ms, measure, t);
     task_spans(job, all->rt->now_ms, unix_ms, place, t);
-    json_t *answer = json_pack("{s:I, s:o, s:o, s:o}", "span_ms", (json_int_t)(t->until_ms - t->from_ms), "hosts",
-                               hosts_json(t), "failures", failures_json(t->peer, job), "tree", tree_json(t->peer, job));
+    json_t *answer =
+        json_pack("{s:I, s:o, s:o, s:o}", "span_ms", (json_int_t)(t->until_ms - t->from_ms), "hosts", hosts_json(t),
+                  "failures", failures_json(t->peer, &ref), "tree", tree_json(t->peer, job));
     total_report_preview(job, answer);
     free(t);
     session_end(s, 0, answer);

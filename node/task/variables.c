@@ -130,11 +130,12 @@ void variables_second(struct tasks *all)
 
 // ---- messages ----
 
-static struct task *task_of(const struct tasks *all, const struct core_hash *run)
+// A task of this run that asks for the values, or else that has them.
+static struct task *task_of(const struct tasks *all, const struct core_hash *run, bool asks)
 {
-    struct task *t = all->first;
-    while (t && !hash_equal(&t->run, run)) t = t->next;
-    return t && t->reach ? t : NULL;
+    for (struct task *t = all->first; t; t = t->next)
+        if (hash_equal(&t->run, run) && t->reach && (asks ? t->reach->asks : t->reach->values.size)) return t;
+    return NULL;
 }
 
 static bool works_for(const struct job *job, const struct core_id *member)
@@ -148,7 +149,7 @@ static bool works_for(const struct job *job, const struct core_id *member)
 static void answer(struct tasks *all, const struct core_id *to, const struct core_hash *run)
 {
     const struct job *job = peer_job_find(all->protocol->peer, run, &task_kind);
-    const struct task *t = task_of(all, run);
+    const struct task *t = task_of(all, run, false);
     struct task_status status;
     uint8_t box[VARIABLES_BYTES + SEALED_BOX_MORE];
     if (!job || job_ended(job) || !works_for(job, to)) return;
@@ -184,6 +185,6 @@ enum core_err variables_message(struct tasks *all, const struct core_id *from, c
         answer(all, from, &m->variables_ask.task);
         return CORE_ERR_OK;
     }
-    struct task *t = task_of(all, &m->variables_tell.task);
-    return t && t->reach->asks ? take(t, m->variables_tell.sealed) : CORE_ERR_OK;
+    struct task *t = task_of(all, &m->variables_tell.task, true);
+    return t ? take(t, m->variables_tell.sealed) : CORE_ERR_OK;
 }

@@ -19,42 +19,51 @@
 #include "node/task/film/render.h"
 
 enum { COMMAND_MS = 1000, CANCEL_MS = 10000, PROGRAM_LINE = 200, WORKERS_NAMED = 16, WAIT_SIZE = 400 };
+enum { LISTED_MOST = 15000 };  // so that the answer fits CONTROL_OUTPUT_LIMIT
 
-// Finds the last task whose id begins so; `list` gets all of them. NULL: there is none.
-static const struct job *task_begins(const struct peer *peer, const char *text, struct digits_list *list)
+// Finds the last task or entry whose id begins so; `list` gets all of them.
+static void task_begins(const struct peer *peer, const char *text, struct digits_list *list, struct core_hash *found)
 {
-    const struct job *job, *found = NULL;
+    const struct job *job;
     for (uint32_t i = 0; (job = peer_job_at(peer, i, &task_kind)); i++) {
-        if (!digits_begin(text, job->run.bytes, CORE_HASH_SIZE)) continue;
-        found = job;
-        digits_add(list, strlen(text), job->run.bytes, CORE_HASH_SIZE, NULL);
+        const struct core_hash *id = &job->run;
+        for (uint32_t entry = 0; id; id = task_entry_id(job, entry++)) {
+            if (!digits_begin(text, id->bytes, CORE_HASH_SIZE)) continue;
+            *found = *id;
+            digits_add(list, strlen(text), id->bytes, CORE_HASH_SIZE, NULL);
+        }
     }
-    return found;
 }
 
-const struct job *task_named(const struct tasks *all, struct session *s)
+bool task_named(const struct tasks *all, struct session *s, struct task_ref *ref)
 {
-    return task_with_id(all, s, session_text(s, "task"));
+    return task_with_id(all, s, session_text(s, "task"), ref);
 }
 
-const struct job *task_with_id(const struct tasks *all, struct session *s, const char *text)
+bool task_with_id(const struct tasks *all, struct session *s, const char *text, struct task_ref *ref)
 {
+    const struct peer *peer = all->protocol->peer;
     struct digits_list list = {0};
+    struct core_hash id;
     if (!text) text = "";
-    const struct job *found = task_begins(all->protocol->peer, text, &list);
-    if (list.count == 1) return found;
+    if (hex_decode(id.bytes, CORE_HASH_SIZE, text) && task_ref_find(peer, &id, ref)) return true;
+    task_begins(peer, text, &list, &id);
+    if (list.count == 1 && task_ref_find(peer, &id, ref)) return true;
     if (list.count)
         session_fail(s, CORE_ERR_USAGE, "give more of its id", "ambiguous prefix: %zu tasks begin with '%s': %s",
                      list.count, text, digits_listed(&list));
     else
         session_fail(s, CORE_ERR_NOT_FOUND, "'mycel task ls' lists them", "task '%s' not found", text);
-    return NULL;
+    return false;
 }
 
 // ---- description ----
 
-static const char *state_of(const struct task_status *status)
+static const char *state_of(const struct task_ref *ref)
 {
+    const struct task_status *status = &ref->it.status;
+    // An entry's end is decided a little later, together with others'.
+    if (ref->is_entry && status->state == RUN_RUNNING && status->taken) return run_state_name(RUN_DONE);
     if (status->state == RUN_RUNNING && status->complete) return "ready";
     if (status->state == RUN_RUNNING && status->halted) return "halted";
     return run_state_name(status->state);
@@ -86,6 +95,7 @@ static void program_line(const struct task_spec *spec, uint32_t parts, char out[
         used += (size_t)snprintf(out + used, PROGRAM_LINE - used, "%s%s", at ? " " : "", word);
         at += strlen(word) + 1;
     }
+    if (spec->tail.queue) snprintf(out, PROGRAM_LINE, "a queue of jobs: %s ..", (const char *)program.data);
     if (task_builtin_of(program)) *strchr(out, ':') = ' ';
     for (char *c = out; (c = strpbrk(c, "\n\r\t"));) *c = ' ';
     text_mend(out);
@@ -110,10 +120,9 @@ json_t *task_workers_json(const struct tasks *all, const struct job *job)
     return list;
 }
 
-struct task_status task_counts(const struct job *job, uint32_t *parts)
+struct task_status task_counts(const struct task_ref *ref, uint32_t *parts)
 {
-    struct task_status status;
-    task_status(job, &status);
+    struct task_status status = ref->it.status;
     *parts = task_spec_distinct(status.spec);
     status.counted = (uint32_t)((uint64_t)status.counted * *parts / status.spec->parts);
     status.failed = (uint32_t)(((uint64_t)status.failed * *parts + status.spec->parts - 1) / status.spec->parts);
@@ -122,17 +131,13 @@ struct task_status task_counts(const struct job *job, uint32_t *parts)
 
 bool task_made_here(const struct tasks *all, const struct job *job)
 {
-    struct task_status status;
-    task_status(job, &status);
-    return id_equal(&status.spec->creator, &all->self->key.id);
+    return id_equal(&job->origin.maker, &all->self->key.id);
 }
 
-const char *task_failure(const struct tasks *all, const struct job *job, char text[TASK_FAILURE_SIZE])
+const char *task_failure(const struct tasks *all, const struct task_ref *ref, char text[TASK_FAILURE_SIZE])
 {
-    struct task_status status;
-    task_status(job, &status);
-    if (task_after_failure(all, job, text)) return text;
-    if (!status.too_large) return lost_inputs_cause(all, &job->run);
+    if (task_after_failure(all, ref, text)) return text;
+    if (!ref->it.status.too_large) return lost_inputs_cause(all, &ref->it.id);
     snprintf(text, TASK_FAILURE_SIZE, "the total has more than %d keys or %d numbers, or its keys more than %d MB",
              AGGREGATE_KEYS_MAX, AGGREGATE_NUMBERS_MAX, AGGREGATE_KEY_BYTES >> 20);
     return text;
@@ -148,22 +153,24 @@ static json_t *after_json(struct slice ids)
     return list;
 }
 
-json_t *task_json(const struct tasks *all, const struct job *job)
+json_t *task_json(const struct tasks *all, const struct task_ref *ref)
 {
+    const struct job *job = ref->job;
     char name[64], order[PROGRAM_LINE], failure[TASK_FAILURE_SIZE];
     uint32_t parts;
-    const struct task_status status = task_counts(job, &parts);
+    const struct task_status status = task_counts(ref, &parts);
     const struct task_spec *spec = status.spec;
     program_line(spec, parts, order);
     json_t *task = json_pack("{s:o, s:s, s:o, s:s, s:I, s:i, s:i, s:i, s:i, s:i, s:s, s:b, s:o, s:o, s:o, s:s?}", "id",
-                             json_hash(&job->run), "state", state_of(&status), "program", program_json(spec->program),
+                             json_hash(&ref->it.id), "state", state_of(ref), "program", program_json(spec->program),
                              "order", order, "first", (json_int_t)spec->first, "digits", (int)spec->digits, "parts",
                              (int)parts, "counted", (int)status.counted, "failed", (int)status.failed, "running_here",
                              (int)status.running, "by", member_name(all->protocol->peer, &spec->creator, name), "own",
                              task_made_here(all, job), "created", json_time(spec->created_ms / 1000), "inputs",
                              hash_is_zero(&spec->inputs) ? json_null() : json_hash(&spec->inputs), "workers",
-                             task_workers_json(all, job), "failure", task_failure(all, job, failure));
-    json_object_set_new(task, "has_caller", json_boolean(task_has_caller(all, &job->run)));
+                             task_workers_json(all, job), "failure", task_failure(all, ref, failure));
+    json_object_set_new(task, "has_caller", json_boolean(task_has_caller(all, &ref->it.id)));
+    json_object_set_new(task, "queue", ref->is_entry ? json_hash(&job->run) : json_null());
     json_object_set_new(task, "after", after_json(spec->tail.after));
     json_object_set_new(task, "jobs", spec->tail.jobs ? json_integer((json_int_t)spec->tail.jobs) : json_null());
     json_object_set_new(task, "halt", spec->tail.halt ? json_integer((json_int_t)spec->tail.halt) : json_null());
@@ -191,29 +198,73 @@ json_t *task_total_json(const struct job *job)
     return task_sum_json(task_builtin_telling(status.spec->program), &total);
 }
 
-// Every `task run` asks for these, so they lack their long fields. NULL: it is no such task.
-static json_t *unfetched_json(const struct tasks *all, const struct job *job, const json_t *program)
+struct listing {
+    const struct tasks *all;
+    const json_t *program;
+    struct slice words;  // the same, each with a final zero
+    json_t *list;
+    uint32_t left_out;
+};
+
+// Every `task run` asks for these, so they lack their long fields.
+static bool list_unfetched(void *context, const struct task_ref *ref)
 {
-    json_t *task = task_made_here(all, job) && !job_ended(job) ? task_json(all, job) : NULL;
-    if (!json_equal(json_object_get(task, "program"), program)) {
-        json_decref(task);
-        return NULL;
+    const struct listing *l = context;
+    const struct slice program = ref->it.spec.program;
+    const bool is_same = program.size == l->words.size && memcmp(program.data, l->words.data, program.size) == 0;
+    json_t *task = is_same || task_builtin_of(program) ? task_json(l->all, ref) : NULL;
+    if (json_equal(json_object_get(task, "program"), l->program)) {
+        json_object_del(task, "program");
+        json_object_del(task, "workers");
+        json_array_append(l->list, task);
     }
-    json_object_del(task, "program");
-    json_object_del(task, "workers");
-    return task;
+    json_decref(task);
+    return true;
+}
+
+static void list_with_program(struct listing *l)
+{
+    uint8_t words[TASK_PROGRAM_MAX];
+    struct writer w = writer_over(words, sizeof words);
+    for (size_t i = 0; i < json_array_size(l->program); i++) {
+        const char *word = json_string_value(json_array_get(l->program, i));
+        if (word) write_bytes(&w, word, strlen(word) + 1);
+    }
+    l->words = (struct slice){words, w.size};
+    task_refs_with_program(l->all->protocol->peer, &l->all->self->key.id, l->words, list_unfetched, l);
+    l->words = (struct slice){0};
+}
+
+// A queue's entries stand for it. They share its workers, which would make up half of the list.
+static void list_entries(struct listing *l, const struct job *queue)
+{
+    struct task_ref ref;
+    for (uint32_t i = 0; task_ref_of_entry(queue, i, &ref); i++) {
+        if (ref.it.ended_ago >= task_kind.ended_kept) continue;
+        if (json_array_size(l->list) >= LISTED_MOST) {
+            l->left_out++;
+            continue;
+        }
+        json_t *task = task_json(l->all, &ref);
+        json_object_set_new(task, "workers", json_array());
+        json_array_append_new(l->list, task);
+    }
 }
 
 void verb_task_ls(struct tasks *all, struct session *s)
 {
-    json_t *list = json_array();
+    struct listing l = {.all = all, .program = json_object_get(s->request, "program"), .list = json_array()};
     const struct job *job;
-    for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
-        const json_t *program = json_object_get(s->request, "program");
-        json_t *task = program ? unfetched_json(all, job, program) : task_json(all, job);
-        if (task) json_array_append_new(list, task);
+    struct task_ref ref;
+    if (l.program) list_with_program(&l);
+    for (uint32_t i = 0; !l.program && (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
+        task_ref_of_job(job, &ref);
+        if (ref.it.spec.tail.queue)
+            list_entries(&l, job);
+        else
+            json_array_append_new(l.list, task_json(all, &ref));
     }
-    session_end(s, 0, json_pack("{s:o}", "tasks", list));
+    session_end(s, 0, json_pack("{s:o, s:i}", "tasks", l.list, "left_out", (int)l.left_out));
 }
 
 // ---- summaries ----
@@ -226,19 +277,26 @@ json_t *tasks_going_on_json(const struct tasks *all)
         struct task_worker_status w;
         char name[64], program[PROGRAM_LINE];
         uint32_t parts;
-        if (job_ended(job)) continue;
-        const struct task_status status = task_counts(job, &parts);
+        struct task_queue_status queue;
+        struct task_ref ref;
+        const bool is_queue = task_queue_status(job, &queue);
+        if (job_ended(job) || (is_queue && !queue.unfetched)) continue;
+        task_ref_of_job(job, &ref);
+        const struct task_status status = task_counts(&ref, &parts);
         json_t *workers = json_array();
         for (uint32_t k = 0; task_worker_at(job, k, &w) && json_array_size(workers) < WORKERS_NAMED; k++)
             if (w.alive && w.slots)
                 json_array_append_new(workers, json_string(member_name(all->protocol->peer, &w.id, name)));
         program_line(status.spec, parts, program);
-        json_array_append_new(
-            list, json_pack("{s:o, s:b, s:s, s:s, s:s, s:i, s:i, s:i, s:i, s:o}", "id", json_hash(&job->run), "own",
-                            task_made_here(all, job), "state", state_of(&status), "by",
-                            member_name(all->protocol->peer, &status.spec->creator, name), "program", program, "parts",
-                            (int)parts, "counted", (int)status.counted, "failed", (int)status.failed, "running_here",
-                            (int)status.running, "workers", workers));
+        json_array_append_new(list,
+                              json_pack("{s:o, s:b, s:s, s:s, s:s, s:i, s:i, s:i, s:i, s:o}", "id",
+                                        json_hash(&job->run), "own", task_made_here(all, job), "state", state_of(&ref),
+                                        "by", member_name(all->protocol->peer, &status.spec->creator, name), "program",
+                                        program, "parts", (int)parts, "counted", (int)status.counted, "failed",
+                                        (int)status.failed, "running_here", (int)status.running, "workers", workers));
+        if (is_queue)
+            json_object_set_new(json_array_get(list, json_array_size(list) - 1), "queued",
+                                json_integer(queue.unfetched));
     }
     return list;
 }
@@ -258,23 +316,25 @@ json_t *tasks_lending_json(const struct tasks *all)
 
 void verb_task_follow(struct tasks *all, struct session *s)
 {
-    const struct job *job = task_named(all, s);
-    if (!job) return;
-    const struct core_hash run = job->run;
+    struct task_ref ref;
+    if (!task_named(all, s, &ref)) return;
+    const struct core_hash id = ref.it.id;
     if (!session_flag(s, "call"))
-        task_follow(all, s, &run, session_flag(s, "wait"));
-    else if (task_has_caller(all, &run))
+        task_follow(all, s, &id, session_flag(s, "wait"));
+    else if (ref.it.spec.tail.queue)
+        session_fail(s, CORE_ERR_REFUSED, "give the id of one job, from 'mycel task ls'", "that is a queue of jobs");
+    else if (task_has_caller(all, &id))
         session_fail(s, CORE_ERR_REFUSED, "end that one, or read along by 'mycel task logs --follow'",
                      "another command is fetching the task's results");
     else
-        task_follow_as_caller(all, s, &run, true);
+        task_follow_as_caller(all, s, &id, true);
 }
 
 // ---- ending a task ----
 
 struct ending {
     struct tasks *all;
-    struct core_hash run;
+    struct core_hash id;
     uint64_t again_ms;
 };
 
@@ -282,34 +342,34 @@ struct ending {
 static void cancel_tick(struct session *s, uint64_t now_ms)
 {
     struct ending *e = s->state;
-    struct protocol *protocol = e->all->protocol;
-    const struct job *job = peer_job_find(protocol->peer, &e->run, &task_kind);
-    if (!job || job_ended(job) || now_ms >= s->started_ms + CANCEL_MS) {
+    struct task_ref ref;
+    const bool has_ended = !task_ref_find(e->all->protocol->peer, &e->id, &ref) || ref.it.has_ended;
+    if (has_ended || now_ms >= s->started_ms + CANCEL_MS) {
         session_end(s, 0,
-                    json_pack("{s:o, s:s}", "id", json_hash(&e->run), "state",
-                              !job || job_ended(job) ? "cancelled" : "cancelling"));
+                    json_pack("{s:o, s:s}", "id", json_hash(&e->id), "state", has_ended ? "cancelled" : "cancelling"));
         return;
     }
     if (now_ms < e->again_ms) return;
     e->again_ms = now_ms + COMMAND_MS;
-    if (!peer_run_command(protocol->peer, &e->run, RUN_CANCEL, now_ms, &protocol->out)) protocol_perform(protocol);
+    task_ref_command(e->all, &ref, RUN_CANCEL);
 }
 
 // Voters cancel a task with too large a total by themselves, but those of version 1.1 only on command.
 void tasks_cancel_failed(struct tasks *all)
 {
-    struct protocol *p = all->protocol;
     const struct job *job;
+    struct task_ref ref;
     char text[TASK_FAILURE_SIZE];
-    for (uint32_t i = 0; (job = peer_job_at(p->peer, i, &task_kind)); i++) {
-        if (job_ended(job) || !task_made_here(all, job) || !task_failure(all, job, text)) continue;
-        const struct core_hash run = job->run;
-        if (!peer_run_command(p->peer, &run, RUN_CANCEL, all->rt->now_ms, &p->out)) protocol_perform(p);
+    for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
+        if (job_ended(job) || !task_made_here(all, job)) continue;
+        task_ref_of_job(job, &ref);
+        if (task_failure(all, &ref, text)) task_ref_command(all, &ref, RUN_CANCEL);
     }
 }
 
 static void ending_closed(struct session *s)
 {
+    ((struct ending *)s->state)->all->followers--;
     free(s->state);
 }
 
@@ -331,14 +391,14 @@ static void refuse_stranger(const struct tasks *all, struct session *s, const st
 
 void verb_task_cancel(struct tasks *all, struct session *s)
 {
-    const struct job *job = task_named(all, s);
-    if (!job) return;
-    if (job_ended(job)) {
+    struct task_ref ref;
+    if (!task_named(all, s, &ref)) return;
+    if (ref.it.has_ended || (ref.is_entry && ref.it.status.taken)) {
         session_fail(s, CORE_ERR_REFUSED, "'mycel task ls' shows its state", "the task has ended");
         return;
     }
-    if (!job_obeys(job, &all->self->key.id, RUN_CANCEL)) {
-        refuse_stranger(all, s, job);
+    if (!job_obeys(ref.job, &all->self->key.id, RUN_CANCEL)) {
+        refuse_stranger(all, s, ref.job);
         return;
     }
     struct ending *e = calloc(1, sizeof *e);
@@ -346,7 +406,8 @@ void verb_task_cancel(struct tasks *all, struct session *s)
         session_fail(s, CORE_ERR_NO_MEMORY, "free some memory", "the task cannot be cancelled");
         return;
     }
-    *e = (struct ending){.all = all, .run = job->run};
+    *e = (struct ending){.all = all, .id = ref.it.id};
+    all->followers++;
     s->state = e;
     s->hooks = (struct session_hooks){.tick = cancel_tick, .closed = ending_closed};
     cancel_tick(s, all->rt->now_ms);
@@ -354,16 +415,14 @@ void verb_task_cancel(struct tasks *all, struct session *s)
 
 void verb_task_taken(struct tasks *all, struct session *s)
 {
-    const struct job *job = task_named(all, s);
-    struct task_status status;
-    if (!job) return;
-    const struct core_hash run = job->run;
-    task_status(job, &status);
-    if (!status.complete && !status.halted) {
+    struct task_ref ref;
+    if (!task_named(all, s, &ref)) return;
+    const struct core_hash id = ref.it.id;
+    if ((!ref.it.status.complete && !ref.it.status.halted) || ref.it.spec.tail.queue) {
         session_fail(s, CORE_ERR_REFUSED, "wait until all parts have one", "not every part has a result yet");
         return;
     }
-    json_t *total = task_total_json(job);
-    if (!job_ended(job)) tasks_tell(all, &run, &(struct task_reply){.what = TASK_TAKEN});
-    session_end(s, 0, json_pack("{s:o, s:o}", "id", json_hash(&run), "total", total));
+    json_t *total = task_total_json(ref.job);
+    if (!ref.it.has_ended) task_ref_take(all, &ref);
+    session_end(s, 0, json_pack("{s:o, s:o}", "id", json_hash(&id), "total", total));
 }

@@ -4,6 +4,7 @@
 
 #include "node/control/control_server.h"
 #include "node/protocol.h"
+#include "node/task/queues.h"
 #include "node/task/tasks.h"
 
 struct http;
@@ -18,20 +19,21 @@ void task_follow_as_caller(struct tasks *all, struct session *s, const struct co
 bool task_has_caller(const struct tasks *all, const struct core_hash *run);
 
 // ---- for task_follow.c ----
-json_t *task_json(const struct tasks *all, const struct job *job);
+json_t *task_json(const struct tasks *all, const struct task_ref *ref);
 // The reason why the task can't succeed, and is cancelled; NULL: there is none.
-const char *task_failure(const struct tasks *all, const struct job *job, char text[TASK_FAILURE_SIZE]);
+const char *task_failure(const struct tasks *all, const struct task_ref *ref, char text[TASK_FAILURE_SIZE]);
 json_t *task_workers_json(const struct tasks *all, const struct job *job);
 // Counts for the user: a part that is run twice counts once.
-struct task_status task_counts(const struct job *job, uint32_t *parts);
+struct task_status task_counts(const struct task_ref *ref, uint32_t *parts);
 bool task_made_here(const struct tasks *all, const struct job *job);
 // Result of a built-in part, or of all of them; null: an ordinary program.
 json_t *task_sum_json(enum task_builtin what, const struct task_sum *sum);
 json_t *task_total_json(const struct job *job);
 
-// The task that the request names. NULL: the session has failed.
-const struct job *task_named(const struct tasks *all, struct session *s);
-const struct job *task_with_id(const struct tasks *all, struct session *s, const char *text);  // or its first digits
+// Finds the task that the request names. False: the session has failed.
+bool task_named(const struct tasks *all, struct session *s, struct task_ref *ref);
+// The same for an id, or its first digits.
+bool task_with_id(const struct tasks *all, struct session *s, const char *text, struct task_ref *ref);
 
 // Active tasks for `status`: which peer runs what for whom.
 json_t *tasks_going_on_json(const struct tasks *all);
@@ -53,12 +55,13 @@ void verb_film_frame(struct http *http, struct session *s);
 // Reads `after` of a request into `ids`, and lets the description point there. False: the session has failed.
 bool task_after_read(struct tasks *all, struct session *s, struct core_hash ids[TASK_AFTER_MAX],
                      struct task_spec *spec);
-// Resumes the tasks that may begin. Call it each second.
-void task_after_second(struct tasks *all);
-// The first task that `job` waits for; NULL: none.
-const struct job *task_after_awaited(const struct tasks *all, const struct job *job);
+// Resumes the tasks that may begin, and cancels the entries that never can. Call it each second. Returns the number of
+// those that waited.
+uint32_t task_after_second(struct tasks *all);
+// Finds the first task that this one waits for. False: there is none.
+bool task_after_awaited(const struct tasks *all, const struct task_ref *ref, struct core_hash *id);
 // The reason why the task can never begin; NULL: there is none, or another peer made it.
-const char *task_after_failure(const struct tasks *all, const struct job *job, char text[TASK_FAILURE_SIZE]);
+const char *task_after_failure(const struct tasks *all, const struct task_ref *ref, char text[TASK_FAILURE_SIZE]);
 
 // The command as a user would type it, in one line.
 void task_title(const struct task_spec *spec, uint32_t parts, char *out, size_t size);

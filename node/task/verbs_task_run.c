@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "core/check.h"
@@ -39,7 +40,8 @@ struct reading {
 };
 
 struct waiting {
-    struct reading *job;  // NULL: it has ended
+    struct reading *job;        // NULL: it has ended
+    struct reading *postponed;  // its files are stored, but the mesh has no room for the task yet; NULL: none
     uint64_t told_ms;
 };
 
@@ -183,6 +185,18 @@ static bool gets_large_leases(const struct tasks *all, const struct task_spec *s
     return leases_many && spec->parts > TASK_LEASE_SMALL && all_have_level(all, LEVEL_1_3);
 }
 
+// An object costs several syncs and messages, which slow a task with many short parts. But every member holds what
+// reports carry in its memory.
+static uint64_t carried_bytes(const struct tasks *all, const struct task_draft *d)
+{
+    enum { PARTS_LEAST = 200, TASK_BYTES = 32 << 20, BYTES_LEAST = 100 };
+    const struct task_spec *spec = &d->spec;
+    const bool is_plain = !d->order.builtin && !task_spec_is_kernel(spec) && !spec->reduce && spec->replicas == 1;
+    if (!is_plain || spec->parts < PARTS_LEAST || !all_have_level(all, LEVEL_1_3)) return 0;
+    const uint64_t bytes = MIN(TASK_BYTES / spec->parts, TASK_CARRIED_MAX);
+    return bytes < BYTES_LEAST ? 0 : bytes;
+}
+
 static bool is_same_command(const struct task_spec *a, const struct task_spec *b)
 {
     const bool same_parts = a->parts == b->parts && a->replicas == b->replicas && a->first == b->first &&
@@ -195,16 +209,17 @@ static bool is_same_command(const struct task_spec *a, const struct task_spec *b
     struct task_tail tail = a->tail;
     tail.measured = b->tail.measured;  // it depends on the members, not on the command
     tail.large_leases = b->tail.large_leases;
+    tail.carried = b->tail.carried;
     return same_parts && same_limits && same_program && same_total && task_tail_equal(&tail, &b->tail);
 }
 
 // The request's entry for the task; NULL: it has none.
-static json_t *find_outdated(const struct session *s, const struct job *job)
+static json_t *find_outdated(const struct session *s, const struct core_hash *task)
 {
     char id[2 * CORE_HASH_SIZE + 1];
     json_t *entry;
     size_t i;
-    hex_encode(id, job->run.bytes, CORE_HASH_SIZE);
+    hex_encode(id, task->bytes, CORE_HASH_SIZE);
     json_array_foreach(json_object_get(s->request, "outdated"), i, entry)
     {
         if (json_is_string(entry) && strcmp(json_string_value(entry), id) == 0) return entry;
@@ -212,24 +227,27 @@ static json_t *find_outdated(const struct session *s, const struct job *job)
     return NULL;
 }
 
-// `passed_over` gets the ids of those that are the same, but outdated.
-static const struct job *same_task(const struct tasks *all, const struct session *s, const struct task_spec *spec,
-                                   json_t *passed_over)
+// A search for an unfetched task of the same command.
+struct repeat {
+    const struct reading *reading;
+    const struct session *session;
+    json_t *passed_over;  // the ids of those that are the same, but outdated
+    bool is_found;
+    struct core_hash id;
+};
+
+static bool pass_task(void *context, const struct task_ref *ref)
 {
-    const struct job *job;
-    for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
-        struct task_status status;
-        char failure[TASK_FAILURE_SIZE];
-        task_status(job, &status);
-        const bool is_ending = job_ended(job) || job_given_up(job) || status.taken || task_failure(all, job, failure);
-        if (is_ending || !task_made_here(all, job) || !is_same_command(status.spec, spec)) continue;
-        json_t *outdated = find_outdated(s, job);
-        if (outdated)
-            json_array_append(passed_over, outdated);
-        else if (!task_has_caller(all, &job->run))
-            return job;
-    }
-    return NULL;
+    struct repeat *r = context;
+    const struct tasks *all = r->reading->all;
+    char failure[TASK_FAILURE_SIZE];
+    if (!is_same_command(&ref->it.spec, &r->reading->draft.spec)) return true;
+    if (ref->it.is_given_up || ref->it.status.taken || task_failure(all, ref, failure)) return true;
+    json_t *outdated = find_outdated(r->session, &ref->it.id);
+    if (outdated) json_array_append(r->passed_over, outdated);
+    r->is_found = !outdated && !task_has_caller(all, &ref->it.id);
+    r->id = ref->it.id;
+    return !r->is_found;
 }
 
 static void read_failed(const struct tasks *all, struct session *s, enum core_err err)
@@ -252,55 +270,108 @@ static void read_failed(const struct tasks *all, struct session *s, enum core_er
                      "the task cannot be made: %s", core_error_text(err));
 }
 
-static void read_done(struct worker_job *job)
+static void close_reading(struct reading *r)
 {
-    struct reading *r = (struct reading *)job;
-    struct session *s = control_session_find(r->control, r->session);
-    struct waiting *waiting = s ? s->state : NULL;
-    struct core_hash run;
-    enum core_err err = s ? job->err : CORE_ERR_INTERRUPTED;  // the client is gone, so it isn't started
-    if (!err && r->reach.values_size)
-        err = variables_keep(r->all, (struct slice){r->reach.values, r->reach.values_size});
-    json_t *passed_over = json_array();
-    const struct job *same = err ? NULL : same_task(r->all, s, &r->draft.spec, passed_over);
-    if (waiting) waiting->job = NULL;
-    if (same) {
-        run = same->run;
-        task_draft_join(r->all, &r->draft, &run);
-    } else if (!err) {
-        r->draft.spec.tail.measured = is_measured(r->all, &r->draft);
-        r->draft.spec.tail.large_leases = gets_large_leases(r->all, &r->draft.spec);
-        err = task_draft_start(r->all, &r->draft, &run);
-    }
-    if (err) task_draft_forget(r->all, &r->draft);
-    if (err && s && err != CORE_ERR_INTERRUPTED) {
-        read_failed(r->all, s, err);
-    } else if (!err) {
-        s->hooks = (struct session_hooks){0};
-        s->state = NULL;
-        free(waiting);
-        session_send(s, json_pack("{s:b, s:O?, s:o, s:s}", "goes_on", same != NULL, "passed_over", passed_over, "older",
-                                  older_json(r->all, &r->draft.spec), "needs_version",
-                                  level_first_version(level_wanted(&r->draft.spec))));
-        task_follow_as_caller(r->all, s, &run, !session_flag(s, "detach"));
-    }
-    json_decref(passed_over);
     if (r->file >= 0) close(r->file);
     task_inputs_free(&r->draft.inputs);
     free(r);
 }
 
+// The table of jobs is full, but mostly of this peer's own tasks, which leave it as they finish.
+static bool waits_for_room(const struct tasks *all, enum core_err err)
+{
+    const struct protocol *p = all->protocol;
+    const struct job *job;
+    uint32_t unfinished = 0;
+    if (err != CORE_ERR_LIMIT || (p->refusal.limit != PEER_LIMIT_MAKER && p->refusal.limit != PEER_LIMIT_ALL))
+        return false;
+    for (uint32_t i = 0; (job = peer_job_at(p->peer, i, &task_kind)); i++)
+        unfinished += !job_ended(job) && !job_status(job).only_keeps && task_made_here(all, job);
+    return unfinished >= JOBS_MAX / 2;
+}
+
+static enum core_err start_task(struct reading *r, struct session *s, struct repeat *repeat)
+{
+    struct tasks *all = r->all;
+    struct task_draft *d = &r->draft;
+    const struct slice values = {r->reach.values, r->reach.values_size};
+    const enum core_err err = values.size ? variables_keep(all, values) : CORE_ERR_OK;
+    if (err) return err;
+    task_refs_with_program(all->protocol->peer, &all->self->key.id, d->spec.program, pass_task, repeat);
+    if (repeat->is_found) {
+        task_draft_join(all, d, &repeat->id);
+        return CORE_ERR_OK;
+    }
+    d->spec.tail.measured = is_measured(all, d);
+    d->spec.tail.large_leases = gets_large_leases(all, &d->spec);
+    d->spec.tail.carried = session_flag(s, "may_carry") ? carried_bytes(all, d) : 0;
+    d->may_queue = session_flag(s, "may_queue") && all_have_level(all, LEVEL_1_3);
+    d->is_awaited = !session_flag(s, "detach");
+    return task_draft_start(all, d, &repeat->id);
+}
+
+// Starts the task and follows it, or fails the session. Under overload the reading stays, for another try.
+static void submit(struct reading *r, struct session *s, enum core_err err)
+{
+    struct waiting *waiting = s->state;
+    struct repeat repeat = {.reading = r, .session = s, .passed_over = json_array()};
+    char cause[JOB_LIMITS_TEXT] = "the deciders of the job's queue are behind, or offline";
+    if (!err) err = start_task(r, s, &repeat);
+    const bool waits = err == CORE_ERR_WOULD_BLOCK || waits_for_room(r->all, err);
+    if (waits && !waiting->postponed) {
+        if (err == CORE_ERR_LIMIT) (void)job_limits_cause(r->all->protocol, cause);
+        session_wait(s, "", cause, "the task is submitted as soon as there is room; 'mycel status' says more");
+    }
+    waiting->job = NULL;
+    waiting->postponed = waits ? r : NULL;
+    if (err && !waits) {
+        task_draft_forget(r->all, &r->draft);
+        if (err != CORE_ERR_INTERRUPTED) read_failed(r->all, s, err);
+    } else if (!err) {
+        s->hooks = (struct session_hooks){0};
+        s->state = NULL;
+        free(waiting);
+        session_send(s, json_pack("{s:b, s:O?, s:o, s:s}", "goes_on", repeat.is_found, "passed_over",
+                                  repeat.passed_over, "older", older_json(r->all, &r->draft.spec), "needs_version",
+                                  level_first_version(level_wanted(&r->draft.spec))));
+        task_follow_as_caller(r->all, s, &repeat.id, !session_flag(s, "detach"));
+    }
+    json_decref(repeat.passed_over);
+    if (!waits) close_reading(r);
+}
+
+// Its client is gone.
+static void abandon(struct reading *r)
+{
+    task_draft_forget(r->all, &r->draft);
+    close_reading(r);
+}
+
+static void read_done(struct worker_job *job)
+{
+    struct reading *r = (struct reading *)job;
+    struct session *s = control_session_find(r->control, r->session);
+    if (s)
+        submit(r, s, job->err);
+    else
+        abandon(r);
+}
+
 static void read_tick(struct session *s, uint64_t now_ms)
 {
     struct waiting *w = s->state;
-    if (!w->job || now_ms < w->told_ms + TELL_MS) return;
+    if (now_ms < w->told_ms + TELL_MS) return;
     w->told_ms = now_ms;
-    session_send(s, json_pack("{s:I}", "stored", (json_int_t)atomic_load(&w->job->stored)));
+    if (w->job) session_send(s, json_pack("{s:I}", "stored", (json_int_t)atomic_load(&w->job->stored)));
+    if (w->postponed) submit(w->postponed, s, CORE_ERR_OK);
 }
 
 static void read_closed(struct session *s)
 {
-    free(s->state);
+    struct waiting *w = s->state;
+    // A peer that stops has closed its store already, which then has no holds.
+    if (w->postponed) (w->postponed->all->stopping ? close_reading : abandon)(w->postponed);
+    free(w);
 }
 
 // Checks the given numbers; NULL: they are valid.

@@ -2,6 +2,7 @@
 // and the parts that their task stops.
 #include <stdatomic.h>
 
+#include "jobs/task/queue.h"
 #include "node/borrowers.h"
 #include "node/compute/devices.h"
 #include "node/home/self.h"
@@ -119,10 +120,14 @@ static void stop(struct task_part *p)
 
 void tasks_stop_part(struct tasks *all, const struct task_work *work)
 {
-    const struct task *t = all->first;
-    while (t && !hash_equal(&t->run, &work->run)) t = t->next;
-    struct task_part *p = t ? part_find(t, work) : NULL;
-    if (p)
+    const struct job *job = peer_job_find(all->protocol->peer, &work->run, &task_kind);
+    struct task_part *p = NULL;
+    struct task_entry entry;
+    for (const struct task *t = all->first; t && !p; t = t->next)
+        if (hash_equal(&t->run, &work->run)) p = part_find(t, work);
+    if (p && p->stage == PART_RUNNING && task_entry_at(job, work->part, &entry) && entry.has_ended)
+        part_warn(p);
+    else if (p && p->stage != PART_CANCELLED)
         stop(p);
     else
         tasks_tell(all, &work->run, &(struct task_reply){.what = TASK_STOPPED, .part = work->part, .slot = work->slot});

@@ -34,7 +34,8 @@ struct host {
 struct part {
     uint64_t cost_ms, done_ms;  // done_ms: 0 until it has succeeded on a linked host
     uint64_t failed_on;         // bit set of hosts
-    uint64_t unreported_on;     // .. and those that have finished it while they were cut off
+    uint64_t unreported_on;     // .. those that have finished it while they were cut off ..
+    uint64_t failed_apart_on;   // .. and those that have failed it then, which others may or may not hear
     uint32_t running, failures;
     bool may_be_lost;  // a host went away before its result could arrive
 };
@@ -151,7 +152,10 @@ static uint32_t find_waiting(const struct task_hosts *all)
         if (is_sound(all, h) && has_spare_slot(all, &all->hosts[h])) spare |= UINT64_C(1) << h;
     for (uint32_t p = 0; p < all->o->parts && spare; p++) {
         const struct part *part = &all->parts[p];
-        if (!part->done_ms && !part->running && part->failures <= TASKS_RETRIES && spare & ~part->failed_on) return p;
+        const bool has_slot = spare & ~(part->failed_on | part->failed_apart_on);
+        if (part->done_ms || part->running || part->failures > TASKS_RETRIES || !has_slot) continue;
+        // What a host did while it was cut off may count after its return.
+        if (!(part->unreported_on | part->failed_apart_on) || !all->world.counts(all->world.context, p)) return p;
     }
     return UINT32_MAX;
 }
@@ -213,7 +217,8 @@ static void check_start(struct task_hosts *all, uint32_t host, uint32_t part)
     if ((all->o->effects || all->o->jobs) && p->running) fail(all, "runs on two hosts at a time", part);
     if (all->o->jobs && all->running >= all->o->jobs) fail(all, "is one more than --jobs allows", part);
     for (uint32_t h = 0; h < all->o->nodes && p->failed_on >> host & 1 && all->hosts[host].state == HOST_LINKED; h++)
-        if (is_sound(all, h) && !(p->failed_on >> h & 1)) fail(all, "is retried where it has failed", part);
+        if (is_sound(all, h) && !((p->failed_on | p->failed_apart_on) >> h & 1))
+            fail(all, "is retried where it has failed", part);
 }
 
 // ---- running ----
@@ -289,7 +294,7 @@ static void note_end(struct task_hosts *all, uint32_t host, const struct task_re
 {
     struct part *p = &all->parts[reply->part];
     if (all->hosts[host].state != HOST_LINKED) {
-        if (!reply->code) p->unreported_on |= UINT64_C(1) << host;
+        *(reply->code ? &p->failed_apart_on : &p->unreported_on) |= UINT64_C(1) << host;
         return;
     }
     if (reply->code) {
@@ -331,8 +336,12 @@ void task_hosts_set(struct task_hosts *all, uint32_t host, enum task_host_state 
     for (struct part *p = all->parts; p < all->parts + all->o->parts && state != HOST_LINKED; p++)
         p->may_be_lost |= p->done_ms && now_ms < p->done_ms + NEWS_MS;
     // With a lease, such a result may have come too late to count.
-    for (uint32_t p = 0; p < all->o->parts && state == HOST_LINKED && !all->o->effects && !all->o->jobs; p++)
-        if (all->parts[p].unreported_on >> host & 1 && !all->parts[p].done_ms) all->parts[p].done_ms = now_ms;
+    for (uint32_t p = 0; p < all->o->parts && state == HOST_LINKED && !all->o->effects && !all->o->jobs; p++) {
+        if (!(all->parts[p].unreported_on >> host & 1) || all->parts[p].done_ms) continue;
+        all->parts[p].done_ms = now_ms;
+        all->done++;
+        all->done_sum_ms += time_on(all, host, p);
+    }
     while (state == HOST_GONE && h->count) remove_attempt(all, h, h->attempts, now_ms);
     after_change(all, false, now_ms);
 }

@@ -25,7 +25,8 @@ static const struct {
     {"RUN", NULL, "runs"},           {"RUN[@ROUND]", NULL, "runs"}, {"PEER", NULL, "peers"},
     {"ID", "runs", "runs"},          {"ID", "trace", "runs"},       {"ID", "generate", "runs"},
     {"ID", "invite", "invitations"}, {"HASH", "store", "objects"},  {"ID", "task", "tasks"},
-    {"ID [PART]", "task", "tasks"},  {"PEER...", NULL, "peers"},    {"[PEER]", NULL, "peers"},
+    {"ID [PART]", "task", "tasks"},  {"ID..", "task", "tasks"},     {"PEER...", NULL, "peers"},
+    {"[PEER]", NULL, "peers"},
 };
 
 static void add(char out[COMPLETIONS_SIZE], const char *kind)

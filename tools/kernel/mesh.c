@@ -149,7 +149,7 @@ static void read_cause(const struct mesh_run *m, const json_t *result, char caus
     const char *tmp = getenv("TMPDIR");
     struct task_result r;
     char words[TASK_WORDS] = "";
-    if (!task_result_open(m->call, field_text(result, "object", ""), tmp && *tmp ? tmp : "/var/tmp", &r)) {
+    if (!task_result_open(m->call, result, tmp && *tmp ? tmp : "/var/tmp", &r)) {
         task_result_last_words(&r, words);
         task_result_drop(&r);
     }

@@ -295,6 +295,8 @@ static int run(struct order *o)
         fields, json_pack("{s:I, s:I, s:O}", "gpus", (json_int_t)args_number(&o->call->args, "gpus", 0), "priority",
                           (json_int_t)args_number(&o->call->args, "priority", 0), "hosts", o->hosts));
     json_object_update(fields, o->reach.fields);
+    json_object_set_new(fields, "may_queue", json_boolean(o->take.order));
+    json_object_set_new(fields, "may_carry", json_boolean(o->take.order));
     if (!args_has(&o->call->args, "timeout")) json_object_del(fields, "seconds");  // the peer knows the default
     client_catch_interrupts();
     if (args_has(&o->call->args, "attached")) input_watch_begin();

@@ -43,12 +43,12 @@ static void keep_piece(struct cancelling *c, json_int_t part, const char *stream
 static void keep_result(struct cancelling *c, const json_t *result)
 {
     const json_int_t part = (json_int_t)field_number(result, "part", 0);
-    const char *object = field_text(result, "object", NULL);
     struct task_text texts[2];
     struct task_result r;
-    if (!object || field_number(result, "bytes", 0) > RESULT_BYTES || task_record_result(&c->record, (uint64_t)part))
+    if (!task_result_has_bytes(result) || field_number(result, "bytes", 0) > RESULT_BYTES ||
+        task_record_result(&c->record, (uint64_t)part))
         return;
-    if (task_result_open(c->call, object, task_scratch_folder(), &r)) return;
+    if (task_result_open(c->call, result, task_scratch_folder(), &r)) return;
     task_result_texts(&r, texts);
     for (size_t i = 0; i < 2; i++) {
         const size_t size = (size_t)MIN(texts[i].size, RESULT_BYTES);

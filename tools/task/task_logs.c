@@ -44,7 +44,7 @@ static void print_result(struct logs *l, const json_t *result, bool is_in_mesh)
 {
     char number[TEXT_SIZE], shown[INPUT_NAME_MAX + 1];
     const uint64_t part = (uint64_t)field_number(result, "part", 0);
-    const char *name = task_names_get(l->view.names, part, number), *object = field_text(result, "object", NULL);
+    const char *name = task_names_get(l->view.names, part, number);
     const json_t *recorded = task_record_result(&l->view.record, part);
     struct task_text texts[2];
     struct task_result r;
@@ -57,7 +57,8 @@ static void print_result(struct logs *l, const json_t *result, bool is_in_mesh)
     } else if (recorded && (!is_in_mesh || !field_true(recorded, "cut"))) {
         task_record_texts(&l->view.record, recorded, texts);
         task_printer_result(&l->printer, part, name, texts);
-    } else if (object && !(l->status = task_result_open(l->call, object, task_scratch_folder(), &r))) {
+    } else if (task_result_has_bytes(result) &&
+               !(l->status = task_result_open(l->call, result, task_scratch_folder(), &r))) {
         task_result_texts(&r, texts);
         task_printer_result(&l->printer, part, name, texts);
         task_texts_close(texts);

@@ -29,6 +29,8 @@ int command_task_ls(struct call *call)
     table_print(&table, &call->out);
     if (i == 0)
         output_note(&call->out, "No tasks yet; 'mycel help task run' shows how to run a program over many files.");
+    if (field_number(answer, "left_out", 0) > 0)
+        output_note(&call->out, "%.0f more jobs are queued.", field_number(answer, "left_out", 0));
     json_decref(answer);
     return status;
 }

@@ -6,11 +6,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/file.h"
 #include "core/utf8.h"
+#include "jobs/task/tail.h"
 #include "sandbox/folder.h"
 #include "sandbox/pack.h"
 #include "tools/cli/client.h"
@@ -81,12 +83,32 @@ const char *task_scratch_folder(void)
     return folder && *folder ? folder : "/var/tmp";
 }
 
-int task_result_open(struct call *call, const char *object, const char *beside, struct task_result *r)
+bool task_result_has_bytes(const json_t *result)
 {
+    return field_text(result, "object", NULL) || field_text(result, "carried", NULL);
+}
+
+static int open_carried(const struct call *call, const char *digits, int *fd)
+{
+    uint8_t bytes[TASK_CARRIED_MAX];
+    const size_t size = strlen(digits) / 2;
+    enum core_err err = size <= sizeof bytes && hex_decode(bytes, size, digits) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+    *fd = err ? -1 : memfd_create("result", MFD_CLOEXEC);
+    if (!err) err = *fd < 0 ? core_error_from_errno(errno) : file_write_at(*fd, (struct slice){bytes, size}, 0);
+    if (!err) return 0;
+    if (*fd >= 0) close(*fd);
+    output_error(&call->out, core_error_name(err), "a result cannot be read: %s", core_error_text(err));
+    return core_error_exit(err);
+}
+
+int task_result_open(struct call *call, const json_t *result, const char *beside, struct task_result *r)
+{
+    const char *carried = field_text(result, "carried", NULL);
     int fd;
     r->folder[0] = 0;
-    if (!object[0]) return 0;
-    int status = task_object_fetch(call, object, &fd);
+    if (!task_result_has_bytes(result)) return 0;
+    int status =
+        carried ? open_carried(call, carried, &fd) : task_object_fetch(call, field_text(result, "object", ""), &fd);
     if (status) return status;
     status = task_result_unpack(call, fd, beside, r);
     close(fd);

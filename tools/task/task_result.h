@@ -27,11 +27,12 @@ const char *task_state_text(const json_t *task);  // for people: also failed and
 const char *task_scratch_folder(void);            // for results whose files nobody wants
 
 // A result, unpacked into a folder with out, err and files/, which task_result_drop removes. Without an object
-// ("") it is empty, and has no folder.
+// or carried bytes it is empty, and has no folder.
 struct task_result {
     char folder[TASK_PATH];
 };
-int task_result_open(struct call *call, const char *object, const char *beside, struct task_result *r);
+bool task_result_has_bytes(const json_t *result);
+int task_result_open(struct call *call, const json_t *result, const char *beside, struct task_result *r);
 int task_result_unpack(const struct call *call, int fd, const char *beside, struct task_result *r);  // an open one
 void task_result_drop(struct task_result *r);
 

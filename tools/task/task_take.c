@@ -193,9 +193,11 @@ static void take_result(struct taking *t, json_t *result)
         take_difference(t, &p);
     } else if (json_object_get(result, "found")) {
         take_found(t, &p);
-    } else if (t->lost || task_result_open(t->call, strcmp(object, t->empty) == 0 ? "" : object, t->take->to, &r)) {
+    } else if (t->lost ||
+               task_result_open(t->call, object[0] && strcmp(object, t->empty) == 0 ? NULL : result, t->take->to, &r)) {
         t->lost = true;
     } else {
+        json_object_del(result, "carried");
         take_output(t, &p, &r);
         task_result_drop(&r);
     }

@@ -14,8 +14,9 @@ bool map_tree_find(void *tasks, struct session *s, struct map_runs *found)
 {
     struct task_total total;
     if (!s || !session_text(s, "task")) return true;
-    const struct job *job = task_named(tasks, s);
-    if (!job) return false;
+    struct task_ref ref;
+    if (!task_named(tasks, s, &ref)) return false;
+    const struct job *job = ref.job;
     if (!task_total_of(job, &total)) {
         session_fail(s, CORE_ERR_REFUSED, "`mycel task show` lists its workers",
                      "that task has no aggregation tree: it runs without --reduce");

@@ -304,6 +304,38 @@ static void a_report_is_short(void **state)
     assert_true(reader_finished(&in));
 }
 
+// Reports are cut where the next result's bytes don't fit. A result has bytes or an object, never both.
+static void a_report_carries_small_results(void **state)
+{
+    static const uint8_t output[TASK_CARRIED_MAX] = "a line\n";
+    const struct core_hash run = hash_bytes("run", 3);
+    const struct core_key worker = key(3);
+    struct task_part_result results[8], r;
+    uint8_t bytes[TASK_REPORT_LIMIT];
+    struct writer w = writer_over(bytes, sizeof bytes);
+    for (uint32_t i = 0; i < 8; i++)
+        results[i] = (struct task_part_result){
+            .part = 2 * i, .outcome = TASK_PART_DONE, .carried = {output, i % 2 ? sizeof output : i}};
+    assert_int_equal(task_report_write(&w, results, 8, &run, &worker), 7);
+    struct reader in = reader_over(bytes, w.size);
+    const struct task_report report = task_report_read(&in);
+    assert_true(reader_finished(&in) && !report.holds);
+    struct task_results all = task_results_of(&report);
+    for (uint32_t i = 0; i < 7; i++) {
+        assert_true(task_results_next(&all, &r));
+        r = task_result_at(bytes, all.at, r.part);
+        assert_int_equal(r.part, 2 * i);
+        assert_int_equal(r.carried.size, results[i].carried.size);
+        if (i) assert_memory_equal(r.carried.data, output, r.carried.size);
+    }
+    results[1].object = run;
+    w = writer_over(bytes, sizeof bytes);
+    assert_int_equal(task_report_write(&w, results + 1, 1, &run, &worker), 1);
+    in = reader_over(bytes, w.size);
+    (void)task_report_read(&in);
+    assert_true(in.failed);
+}
+
 static void a_value_is_whole_or_none(void **state)
 {
     const struct core_hash run = hash_bytes("run", 3);
@@ -342,7 +374,7 @@ int main(void)
         cmocka_unit_test(numbers_keep_their_digits),       cmocka_unit_test(a_part_can_be_done_by_two),
         cmocka_unit_test(what_no_task_can_be_is_refused),  cmocka_unit_test(a_report_is_its_workers),
         cmocka_unit_test(a_result_has_its_usage),          cmocka_unit_test(a_report_is_short),
-        cmocka_unit_test(a_value_is_whole_or_none),
+        cmocka_unit_test(a_value_is_whole_or_none),        cmocka_unit_test(a_report_carries_small_results),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -203,6 +203,21 @@ static void large_hosts_use_all_slots(void **state)
     assert_int_equal(r.ran, o.parts);
 }
 
+// In the first two worlds a host returns, and its offer arrives before the others notice that. In the third, a retry
+// comes while the only host that hasn't failed the part pauses. In the others, a part ends on a host that is cut off.
+static void rare_worlds_keep_the_rules(void **state)
+{
+    static const struct tasks_options worlds[] = {
+        {.seed = 375, .nodes = 7, .parts = 50, .part_ms = SECONDS_MS, .unequal = 3, .cut = 2},
+        {.seed = 2130, .nodes = 3, .parts = 28, .part_ms = SECONDS_MS, .unequal = 4, .cut = 1},
+        {.seed = 2, .nodes = 3, .parts = 43, .part_ms = SECONDS_MS, .unequal = 8, .bad_parts = true},
+        {.seed = 59, .nodes = 5, .parts = 43, .part_ms = SECONDS_MS, .unequal = 7, .cut = 2, .effects = true},
+        {.seed = 2239, .nodes = 7, .parts = 2, .part_ms = SECONDS_MS, .unequal = 7, .cut = 2},
+        {.seed = 2266, .nodes = 4, .parts = 10, .part_ms = SECONDS_MS, .unequal = 1, .cut = 2, .bad_parts = true},
+    };
+    for (size_t i = 0; i < sizeof worlds / sizeof *worlds; i++) holds(&worlds[i]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -222,6 +237,7 @@ int main(void)
         cmocka_unit_test(a_part_with_side_effects_never_runs_twice_at_a_time),
         cmocka_unit_test(jobs_and_halt_hold_for_the_whole_mesh),
         cmocka_unit_test(large_hosts_use_all_slots),
+        cmocka_unit_test(rare_worlds_keep_the_rules),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);

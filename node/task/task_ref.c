@@ -1,0 +1,60 @@
+#include "node/task/task_ref.h"
+
+#include "jobs/peer.h"
+
+void task_ref_of_job(const struct job *job, struct task_ref *ref)
+{
+    struct task_queue_status queue;
+    *ref = (struct task_ref){.job = job,
+                             .it = {.id = job->run, .has_ended = job_ended(job), .is_given_up = job_given_up(job)}};
+    task_status(job, &ref->it.status);
+    ref->it.spec = *ref->it.status.spec;
+    ref->it.status.spec = &ref->it.spec;
+    if (!task_queue_status(job, &queue)) return;
+    ref->it.spec.parts = queue.entries ? queue.entries : 1;
+    if (queue.entries > ref->it.status.counted && queue.backlog) ref->it.status.complete = false;
+}
+
+bool task_ref_of_entry(const struct job *queue, uint32_t index, struct task_ref *ref)
+{
+    ref->job = queue;
+    ref->is_entry = true;
+    return task_entry_at(queue, index, &ref->it);
+}
+
+bool task_ref_find(const struct peer *peer, const struct core_hash *id, struct task_ref *ref)
+{
+    const struct job *job = peer_job_find(peer, id, &task_kind);
+    if (job) task_ref_of_job(job, ref);
+    if (job) return true;
+    for (uint32_t i = 0; (job = peer_job_at(peer, i, &task_kind)); i++)
+        if (task_ref_of_entry(job, task_entry_find(job, id), ref)) return true;
+    return false;
+}
+
+bool task_ref_result(const struct task_ref *ref, uint32_t part, struct task_part_result *result)
+{
+    if (part >= ref->it.spec.parts || !task_part_result(ref->job, ref->it.part + part, result)) return false;
+    result->part = part;
+    return true;
+}
+
+void task_refs_with_program(const struct peer *peer, const struct core_id *maker, struct slice program,
+                            bool (*each)(void *context, const struct task_ref *ref), void *context)
+{
+    const struct job *job;
+    struct task_queue_status queue;
+    struct task_ref ref;
+    for (uint32_t i = 0; (job = peer_job_at(peer, i, &task_kind)); i++) {
+        if (job_ended(job) || !id_equal(&job->origin.maker, maker)) continue;
+        if (!task_queue_status(job, &queue)) {
+            task_ref_of_job(job, &ref);
+            if (!each(context, &ref)) return;
+            continue;
+        }
+        const uint32_t last = task_entry_find_program(job, program, queue.entries);
+        if (last == UINT32_MAX) continue;
+        if (task_ref_of_entry(job, task_entry_find_program(job, program, last), &ref) && !each(context, &ref)) return;
+        if (task_ref_of_entry(job, last, &ref) && !each(context, &ref)) return;
+    }
+}

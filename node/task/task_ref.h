@@ -1,0 +1,27 @@
+// References to tasks as users see them: a task with a chain of its own, or an entry of a queue (jobs/task/queue.h).
+// A reference is valid until the protocol's next event, and points into itself, so don't copy one. Loop's thread.
+#ifndef NODE_TASK_TASK_REF_H
+#define NODE_TASK_TASK_REF_H
+
+#include "jobs/task/queue.h"
+
+struct peer;
+
+struct task_ref {
+    const struct job *job;  // for an entry, its queue
+    bool is_entry;
+    struct task_entry it;  // for a whole task, `part` is 0. A whole queue has as many parts as entries
+};
+
+void task_ref_of_job(const struct job *job, struct task_ref *ref);
+bool task_ref_of_entry(const struct job *queue, uint32_t index, struct task_ref *ref);  // false: there are fewer
+bool task_ref_find(const struct peer *peer, const struct core_hash *id, struct task_ref *ref);
+// As task_part_result, by the part's number in the referenced task.
+bool task_ref_result(const struct task_ref *ref, uint32_t part, struct task_part_result *result);
+
+// Calls `each` for the maker's unfetched tasks that may have this program, the oldest first, until it returns false. Of
+// a queue it takes the two latest such entries, so that thousands of equal commands cost no more than two.
+void task_refs_with_program(const struct peer *peer, const struct core_id *maker, struct slice program,
+                            bool (*each)(void *context, const struct task_ref *ref), void *context);
+
+#endif

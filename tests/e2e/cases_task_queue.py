@@ -1,0 +1,216 @@
+"""Many single jobs, which wait in queues; many small results; and Snakemake."""
+import concurrent.futures
+import filecmp
+import os
+import shutil
+import statistics
+import subprocess
+import sys
+import time
+
+from cases_task import lenders
+from cases_task_hosts import runs, shared_folder, submit
+from harness import GUARD, ROOT, Skipped, await_lending, case, equal, expect, until
+from reach_world import USER, give, on_disk
+
+COVERS = ("jobs/task", "node/task", "tools/task", "examples/snakemake")
+LONG_CASES = ("five_thousand_single_jobs", "snakemake_makes_the_same_files")
+
+SNAKEFILE = """
+N = range(int(config["jobs"]) // 2)
+rule all:
+    input: expand("sums/{n}.txt", n=N)
+rule numbers:
+    output: "numbers/{n}.txt"
+    shell: "seq {wildcards.n} > {output}"
+rule sum:
+    input: "numbers/{n}.txt"
+    output: "sums/{n}.txt"
+    resources: mem_mb=400, runtime=10
+    shell: "cksum < {input} > {output}"
+rule broken:
+    output: "broken.txt"
+    shell: "echo it went wrong >&2; false"
+"""
+
+
+def task_of(peer, task):
+    return peer.json("task", "show", task)["task"]
+
+
+def processor_seconds(peers):
+    fields = [open(f"/proc/{peer.pid()}/stat").read().rsplit(")", 1)[1].split() for peer in peers]
+    return sum(int(f[11]) + int(f[12]) for f in fields) / os.sysconf("SC_CLK_TCK")
+
+
+def restart(others, workers, *flags):
+    for peer in (*others, *workers):
+        peer.kill()
+    for peer in others:
+        peer.up("--cpus", "1")
+    for peer in workers:
+        peer.up("--cpus", "1", "--lend", "tasks", *flags)
+
+
+@case
+def queued_jobs_are_tasks(world):
+    """From the fifth on, similar jobs share a queue. Each is still sent files, awaited, cancelled and fetched by itself."""
+    first, rest = lenders(world, 3)
+    holders = [submit(first, "--", "sh", "-c", f"echo held; sleep 30{i}") for i in range(2)]
+    until(lambda: all(runs(first, task) for task in holders), "both slots are taken")
+    jobs = [submit(first, "--", "sh", "-c", f"echo job {i}") for i in range(8)]
+    world.file("letter", "dear all\n")
+    sent = submit(first, "--send", "letter", "--", "sh", "-c", "wc -w < letter > words")
+    broken = submit(first, "--", "sh", "-c", "echo sorry >&2; exit 3")
+    later = submit(first, "--after", sent, "--", "sh", "-c", "echo later")
+    never = submit(first, "--after", broken, "--", "sh", "-c", "echo never")
+    sleeper = submit(first, "--", "sh", "-c", "echo asleep; sleep 300")
+    queues = {task_of(first, task)["queue"] for task in (*jobs[2:], sent, broken, later, never, sleeper)}
+    expect(len(queues) == 1 and None not in queues, f"one queue: {queues}")
+    until(lambda: sleeper in [task["id"] for task in rest[0].json("task", "ls")["tasks"]], "another member lists them")
+    first.run("task", "cancel", jobs[7], *holders)
+    restart([first], rest)
+    for i, task in enumerate(jobs[:7]):
+        equal(first.run("task", "get", task).out, f"job {i}\n", "a job's output")
+    equal(task_of(first, jobs[7])["state"], "cancelled", "the cancelled job")
+    equal(first.run("task", "get", later).out, "later\n", "the job that came after another")
+    first.run("task", "get", sent)
+    equal(open(world.path("words")).read(), "2\n", "the file that a job made of a sent one")
+    until(lambda: "asleep" in first.run("task", "logs", sleeper).out, "a running job's output")
+    equal(first.run("task", "run", "-q", "--", "sh", "-c", "echo awaited").out, "awaited\n", "a job that its command waits for")
+    first.run("task", "cancel", sleeper)
+    equal(first.run("task", "logs", sleeper).out, "asleep\n", "the output of the job that was cancelled as it ran")
+    until(lambda: task_of(first, never)["state"] == "cancelled", "the job after a failed one is cancelled")
+    expect("sorry" in first.run("task", "get", broken, status=7).err, "the failed job's output")
+    equal(first.run("task", "run", "-q", "--after", jobs[3], "--", "echo", "last").out, "last\n", "after a fetched job")
+
+
+@case
+def queued_jobs_survive_their_submitter(world):
+    """A hundred jobs with a writable folder run once each while the peer that submitted them is down."""
+    work = shared_folder(world)
+    first, rest = lenders(world, 3, "--lend-folder", f"{work}:rw")
+    for peer in rest:
+        peer.run("lend", "pause")
+    jobs = [submit(first, "--workdir", f"{work}:rw", "--", "sh", "-c", f"echo {i} >> ran") for i in range(100)]
+    for peer in rest:
+        until(lambda: len(peer.json("task", "ls")["tasks"]) == len(jobs), "the others know all jobs")
+    first.kill()
+    for peer in rest:
+        peer.run("lend", "resume")
+    until(lambda: {task["state"] for task in rest[0].json("task", "ls")["tasks"]} == {"ready"}, "all have run")
+    equal(sorted(map(int, open(f"{work}/ran"))), list(range(len(jobs))), "each once")
+
+
+@case
+def small_results_need_no_objects(world):
+    """In a task with many parts they travel in the reports, and outlive their workers. A large one is an object."""
+    first, rest = lenders(world, 3)
+    task = submit(first, "--each", "1-200", "--shell", "--", "echo {}; if [ {} = 7 ]; then seq 1000; else echo {}; fi > {}.txt")
+    until(lambda: task_of(first, task)["state"] == "ready", "all parts have run")
+    equal([r["part"] for r in first.json("task", "show", task)["results"] if r["object"]], [6], "the parts with an object")
+    equal(first.run("task", "logs", task, "7").out, "7\n", "the large result")
+    for peer in rest:
+        peer.kill()
+    first.kill()
+    first.up()
+    equal(first.run("task", "logs", task, "9").out, "9\n", "a small one without its worker")
+    for peer in rest:
+        peer.up()
+    equal(sorted(map(int, first.run("task", "get", task, "-o", "out").out.split())), list(range(1, 201)), "the lines")
+    equal([open(world.path(f"out/{n}.txt")).read() for n in range(8, 201)], [f"{n}\n" for n in range(8, 201)], "the files")
+    equal(len(os.listdir(world.path("out"))), 200, "and no others")
+
+
+def submit_all(peers, count, *words):
+    """Each peer submits its share, one job after the other. Returns the seconds that each of the first peer's took."""
+    def submit_share(index):
+        seconds = []
+        for n in range(index, count, len(peers)):
+            began = time.monotonic()
+            submit(peers[index], *(word.replace("@", str(n)) for word in words))
+            seconds.append(time.monotonic() - began)
+        return seconds
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        return list(pool.map(submit_share, range(len(peers))))[0]
+
+
+@case
+def five_thousand_single_jobs(world):
+    """Three members submit them to five peers. Each counts once through kills, and they cost little beside one task."""
+    count = int(os.environ.get("MYCEL_TEST_JOBS", 5000))
+    work = shared_folder(world)
+    lent = ("--lend-folder", f"{work}:rw")
+    first, workers = lenders(world, 5, *lent)
+    peers, here, patience = [first, *workers], ("--workdir", f"{work}:rw"), 20 * GUARD
+
+    def have_run(folder, least=count):
+        until(lambda: len(os.listdir(f"{work}/{folder}")) >= least, f"{least} jobs have run", patience, every=0.5)
+
+    def cost_of(action):
+        before = processor_seconds(peers)
+        action()
+        return processor_seconds(peers) - before
+
+    for folder in ("parts", "jobs", "killed"):
+        first.run("task", "run", *here, "--", "mkdir", folder)
+    array = cost_of(lambda: first.run("task", "run", *here, "--each", f"1-{count}", "--", "touch", "parts/{}", guard=patience))
+    single = cost_of(lambda: (submit_all(peers[:3], count, *here, "--", "touch", "jobs/@"), have_run("jobs")))
+    for peer in workers:
+        peer.run("lend", "pause")
+    seconds = submit_all(peers[:3], count, *here, "--", "touch", "killed/@")
+    early, late = statistics.median(seconds[5:55]), statistics.median(seconds[-50:])
+    time.sleep(5)
+    idle = cost_of(lambda: time.sleep(20)) / 20 / len(peers)
+    print(f"one task {array:.1f} s, single jobs {single:.1f} s; a submission {early:.4f} s, then {late:.4f} s; waiting {idle:.2%}")
+    for peer in workers:
+        peer.run("lend", "resume")
+    have_run("killed", count // 4)
+    restart([], workers[-1:], *lent)
+    have_run("killed", count // 2)
+    restart([first], workers, *lent)
+    have_run("killed")
+    for peer in peers:
+        until(lambda: sum(task["counted"] == 1 and task["state"] == "ready" and not task["failed"]
+                          for task in peer.json("task", "ls")["tasks"]) == 2 * count, "each has one result", patience, every=2)
+    expect(single <= 3 * array, f"single jobs took {single:.1f} s of processor time, and one task {array:.1f} s")
+    expect(late <= 2 * early, f"a submission took {early:.4f} s at first, and {late:.4f} s at last")
+    expect(idle < 0.02, f"while all jobs waited, a peer used {idle:.1%} of a core")
+
+
+@case
+def snakemake_makes_the_same_files(world):
+    """A workflow gives the files of its local run by the profile that we ship, and a failed job fails it."""
+    count = int(os.environ.get("MYCEL_TEST_JOBS", 1000 if os.environ.get("MYCEL_FULL") else 100))  # each job starts Snakemake, for seconds
+    on_disk(world)
+    work = world.path("work")
+    venv, flows = f"{work}/venv", {name: f"{work}/{name}" for name in ("local", "mesh")}
+    if subprocess.run(["/usr/bin/python3", "-c", "import sys; sys.exit(sys.version_info < (3, 11))"], check=False).returncode:
+        raise Skipped("NO SNAKEMAKE HERE: it needs Python 3.11 under /usr")
+    subprocess.run(["/usr/bin/python3", "-m", "venv", "--without-pip", venv], check=True)
+    subprocess.run([sys.executable, "-m", "pip", "--python", f"{venv}/bin/python", "install", "-q", "snakemake<10", "snakemake-executor-plugin-cluster-generic<2"], check=True)
+    for folder in flows.values():
+        os.makedirs(folder)
+        world.file(f"{folder}/Snakefile", SNAKEFILE)
+    give(work)
+    first = world.founder()
+    workers = [world.member(f"p{k}", first, "--lend", "tasks", "--lend-folder", f"{work}:rw", "--lend-share", "100") for k in range(2, 6)]
+    await_lending(*workers)
+    env = {**world.env, "PATH": f"{venv}/bin:{world.path('bin')}:/usr/bin:/bin", "USER": "anna", "MYCEL_HOME": first.home,
+           "MYCEL_SNAKEMAKE_FLAGS": f"--folder {venv}"}
+
+    def snakemake(folder, *words):
+        account = {"user": USER, "group": USER, "extra_groups": ()} if os.geteuid() == 0 else {}
+        return subprocess.run([f"{venv}/bin/snakemake", *words, "--config", f"jobs={count}"], cwd=folder, env={**env, "PWD": folder},
+                              capture_output=True, text=True, timeout=40 * GUARD, **account)
+
+    profile = ("--profile", shutil.copytree(os.path.join(ROOT, "examples", "snakemake"), world.path("profile")))
+    for done in (snakemake(flows["local"], "--cores", "2"), snakemake(flows["mesh"], *profile)):
+        equal(done.returncode, 0, f"the workflow: {done.stderr[-2000:]}")
+    names = [f"{kind}/{n}.txt" for kind in ("numbers", "sums") for n in range(count // 2)]
+    equal(filecmp.cmpfiles(flows["local"], flows["mesh"], names, shallow=False)[0], names, "the equal files")
+    equal([task["id"] for task in first.json("task", "ls")["tasks"] if task["state"] != "done"], [], "jobs that weren't fetched")
+    failed = snakemake(flows["mesh"], "broken.txt", *profile)
+    equal(failed.returncode, 1, "a workflow with a failed job")
+    task = failed.stderr.split("external jobid '")[1].split("'")[0]
+    expect("it went wrong" in first.run("task", "logs", task).err, "the job's output, by the id that Snakemake names")
