@@ -240,7 +240,7 @@ setup_promtool() {
 # services here.
 setup_sshd() {
     local folder=$PWD/.cache/sshd
-    setup_optional openssh-client libwrap0 libpam-modules
+    setup_optional openssh-client libwrap0 libwtmpdb0 libpam-modules
     [ -x "$folder/root/usr/sbin/cron" ] && return 0
     say "Fetching sshd and cron (Debian's openssh-server and cron)"
     mkdir -p "$folder"
