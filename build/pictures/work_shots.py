@@ -36,7 +36,7 @@ def main() -> int:
         shown.open(json.loads(next_line(world.start("--home", peers[0].home, "open", "--no-browser", "--json").stdout))["link"])
         shown.wait("document.getElementById('rooms')?.hidden === false")
         shown.value("go('work')")
-        shown.wait("work.all[0]?.counted >= 40 && document.querySelector('#work-failures summary')")
+        shown.wait("work.all[0]?.done >= 40 && document.querySelector('#work-failures summary')")
         shown.click("#work-failures summary")
         shown.wait("work.logs.size")
         for name in ("work", "machines"):

@@ -25,7 +25,7 @@ char *work_text_progress(char out[WORK_TEXT_SIZE], const json_t *row, bool brief
     if (total > 0) append(out, "%s%.0f", brief ? "/" : " of ", total);
     if (brief) return out;
     append(out, " %s%s", field_text(row, "unit", "part"), (total > 0 ? total : done) == 1 ? "" : "s");
-    if (failed > 0) append(out, ", %.0f failed", failed);
+    if (failed > 0) append(out, " (%.0f failed)", failed);
     return out;
 }
 
