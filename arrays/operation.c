@@ -62,6 +62,7 @@ static bool read_uses(struct mycel_code *code)
         use->totals = read_u16(&r);
         r.failed |= __builtin_popcount(use->granule) != 1 || use->granule > 8;
     }
+    if (bytes.size) code->traits = read_u8(&r);
     return reader_finished(&r);
 }
 

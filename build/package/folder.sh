@@ -16,7 +16,7 @@ put() { install -D -m "$1" "$2" "$folder/$3"; }
 put 755 "$binary" bin/mycel
 put 755 "$(dirname "$binary")/../lib/mycel/mycel-bench" lib/mycel/mycel-bench
 "$here/library.sh" "$(dirname "$binary")/../lib" "$folder" lib/mycel/python
-install -D -m 644 -t "$folder/share/mycel/examples/kernels" "$root"/examples/kernels/*.hip
+install -D -m 644 -t "$folder/share/mycel/examples/kernels" "$root"/examples/kernels/*.{hip,cu}
 "$here/manual.sh" "$teller" "$folder"
 "$teller" conf --example >"$folder/mycel.conf.example"
 for unit in mycel.service mycel-tasks.service mycel.slice mycel-user.service; do put 644 "$here/$unit" "systemd/$unit"; done

@@ -222,7 +222,9 @@ static uint32_t lanes_of(const struct compilation *c, int row)
 {
     if (c->needs.shuffles || c->needs.lockstep) return 32;
     // Lanes that lie in two rows of a block would gather.
-    return c->request->rows && c->request->block_x % 32 == 16 ? 16 : cpu_targets[row].lanes;
+    if (c->request->rows && c->request->block_x % 32 == 16) return 16;
+    // Programs for AMD's GPUs often exchange values within a warp through shared memory, without any barrier.
+    return module_is(c->request->source) && c->request->usage.shared ? 32 : cpu_targets[row].lanes;
 }
 
 static enum core_err compile_image(struct compilation *c, int row)

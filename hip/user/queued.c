@@ -34,6 +34,9 @@ static void write_uses(struct writer *w, const struct kernel_signature *s, const
         write_u8(w, granule ? (uint8_t)granule : 1);
         write_u16(w, mergeable_totals(u, &s->parameters[i], i));
     }
+    write_u8(w, (u->fences || (u->follows_pointers && u->atomics) ? KERNEL_TRAIT_SERIAL : 0) |
+                    (u->follows_pointers ? KERNEL_TRAIT_FOLLOWS_POINTERS : 0) |
+                    (u->shows_order ? KERNEL_TRAIT_SHOWS_ORDER : 0) | (u->rounds_sums ? KERNEL_TRAIT_ROUNDS_SUMS : 0));
 }
 
 // Adds the images of `from` to `b`, as traced ones.
@@ -65,7 +68,7 @@ static enum core_err compile_traced_images(const struct kernel_request *r, struc
 enum core_err kernel_compile_for_queue(struct kernel_request *r)
 {
     _Static_assert(KERNEL_TARGETS + 4 <= KERNEL_IMAGES_MAX, "two traced images, the uses and `more` fit");
-    uint8_t uses[KERNEL_PARAMETERS_MAX * USE_BYTES];
+    uint8_t uses[KERNEL_PARAMETERS_MAX * USE_BYTES + 1];
     struct writer w = writer_over(uses, sizeof uses);
     enum core_err err = kernel_compile(r);
     if (err) return err;
@@ -74,11 +77,12 @@ enum core_err kernel_compile_for_queue(struct kernel_request *r)
     struct kernel_bundle *b = malloc(sizeof *b);
     r->bundle = (struct slice){0};
     err = traced && b ? kernel_bundle_read(b, plain) : CORE_ERR_NO_MEMORY;
-    if (!err) err = compile_traced_images(r, traced);
-    if (!err) err = add_traced(b, traced->bundle);
+    const bool traces = !kernel_request_defines(r, "MYCEL_UNTRACED");
+    if (!err && traces) err = compile_traced_images(r, traced);
+    if (!err && traces) err = add_traced(b, traced->bundle);
     if (!err) {
         write_uses(&w, &b->signature, &r->usage);
-        if (w.size) b->images[b->image_count++] = (struct kernel_image){KERNEL_USES_IMAGE, false, {uses, w.size}};
+        b->images[b->image_count++] = (struct kernel_image){KERNEL_USES_IMAGE, false, {uses, w.size}};
         b->source = (struct slice){uses, 0};  // no holder needs it
         err = kernel_bundle_write(b, &r->bundle);
     }

@@ -2,7 +2,8 @@
 // images, which other readers ignore:
 //
 //   traced-x86-64, traced-neon   the image for the race detector (race_detector.h)
-//   uses                         for each parameter: u8 enum kernel_use | u8 alignment | u8 granule | u16 totals
+//   uses                         for each parameter: u8 enum kernel_use | u8 alignment | u8 granule | u16 totals;
+//                                then u8 enum kernel_trait
 //
 // `totals` has a bit for each enum kernel_kind as which the parameter's values can be merged.
 #ifndef HIP_USER_QUEUED_H
@@ -19,7 +20,14 @@ enum kernel_use {
     KERNEL_USE_ADDS_REALS = 4,  // by atomicAdd, which needs exact sums
 };
 
-// As kernel_compile, with these images.
+enum kernel_trait {           // only of a whole program's kernel (usage.h)
+    KERNEL_TRAIT_SERIAL = 1,  // it has a fence, or may have atomics on any array
+    KERNEL_TRAIT_FOLLOWS_POINTERS = 2,
+    KERNEL_TRAIT_SHOWS_ORDER = 4,
+    KERNEL_TRAIT_ROUNDS_SUMS = 8,
+};
+
+// As kernel_compile, with these images; with the macro MYCEL_UNTRACED, without the traced ones.
 CORE_MUST_USE enum core_err kernel_compile_for_queue(struct kernel_request *r);
 
 #endif

@@ -27,6 +27,12 @@ def install_build(world: World) -> World:
     return installed
 
 
+def build_example(installed: World) -> None:
+    """The README's whole program."""
+    installed.run("cc", "-O2", "examples/kernels/plate.cu", "-o", "plate", guard=10 * GUARD).good()
+    expect("is the same" in run(installed, "./plate", "64", "3"), "the example's plate")
+
+
 def wheel_of_build(world: World) -> str:
     return world.path(run(world, f"{ROOT}/.venv/bin/python", f"{ROOT}/python/wheel_builder.py", str(Path(world.binary).resolve().parents[1]), ".").strip())
 
@@ -38,6 +44,7 @@ def an_installation_is_complete_and_can_be_removed(world: World) -> None:
     (prefix / "include").mkdir(parents=True)
     installed = install_build(world)
     expect("count = 168" in installed.run(*KERNEL, "--here", env={"PATH": "/nowhere"}).good().out, "the kernel's result")
+    build_example(installed)
     files = run(installed, "python3", "-c", "import cloudpickle, mycel; print(cloudpickle.__file__, mycel.__file__)").split()
     expect(all(file.startswith(str(prefix)) for file in files), files)
     source = world.file("one.c", "#include <mycel.h>\nint main(void) { return !mycel_explain(); }\n")
@@ -70,6 +77,8 @@ def a_missing_compiler_is_named(world: World) -> None:
         os.makedirs(folder, exist_ok=True)
         os.symlink(zig, f"{folder}/ziglang")
         equal(remedies(), [], f"remedies with a compiler in {folder}")
+        if "site-packages" in folder:
+            build_example(bare)
         os.remove(f"{folder}/ziglang")
 
     python = world.path("installed/bin/python")

@@ -141,6 +141,11 @@ int tools_main(int argc, char **argv, int (*lab)(struct call *call))
     call = (struct call){.lab = lab};
     reserve_standard_streams();
     if (argc <= 1) return first_page(&call);
+    if (argc > 2 && strcmp(argv[1], "cc") == 0 && strcmp(argv[2], "--help") != 0 && strcmp(argv[2], "-h") != 0) {
+        call.out = output_choose(false, false, false, "auto");  // its flags are those of a compiler
+        find_program(&call, argv[0]);
+        return sign_start() ? core_error_exit(CORE_ERR_FAILED) : cc_main(&call, (size_t)argc - 2, (void *)(argv + 2));
+    }
     enum core_err err = args_parse(&call.args, &command_table, argc, argv);
     call.given = call.args.set_count;
     if (!err) err = take_conf(&call);

@@ -357,7 +357,7 @@ static const struct command_group groups[] = {
     {"Inspect it", "status doctor peers ping top map hw logs trace"},
     {"Train language models", "train runs data model record"},
     {"Use language models", "chat generate serve"},
-    {"Compute and store", "task kernel render store"},
+    {"Compute and store", "task kernel cc render store"},
     {"Decide and account", "council credits"},
     {"Test and measure", "lab sim bench"},
     {"About mycel", "version completion help"},

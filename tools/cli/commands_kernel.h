@@ -36,6 +36,12 @@ static const struct flag kernel_check_flags[] = {
 
 // clang-format off
 #define KERNEL_COMMANDS \
+    {"cc", NULL, "[FLAG ...] FILE ...", 1, ARGS_WORDS_MAX, false, NULL, 0, "build a whole HIP or CUDA program", \
+     "mycel cc -O2 plate.cu -o plate\n" \
+     "It takes the flags of nvcc and hipcc, several files, and -c. The program runs on this machine, or with " \
+     "MYCEL_ON=mesh on the members that lend to tasks. Not offered: textures, managed memory, graphs, assembly, " \
+     "kernels that use another file's code, and libraries such as Thrust and cuBLAS.", \
+     command_cc}, \
     {"kernel", NULL, "", 0, 0, false, NULL, 0, "run your own HIP kernel on the mesh's GPUs and CPUs", \
      "A kernel without races has one result, to the bit, on all devices. Only this machine needs a compiler.", NULL}, \
     {"kernel", "run", "FILE [ARG=VALUE ...]", 1, ARGS_WORDS_MAX, false, FLAGS(kernel_run_flags), \

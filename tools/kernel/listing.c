@@ -14,7 +14,7 @@ _Static_assert((int)ARGS_SET_MAX <= (int)KERNEL_OPTIONS_MAX, "each flag has room
 enum { PROBED_SHARED = 1024 };  // bytes; any size tells whether a kernel compiles
 
 // The docs name examples by their paths in the repository. Without such a file, the path means the installed copy.
-static const char *find_source(const struct call *call, const char *path)
+const char *kernel_run_find_source(const struct call *call, const char *path)
 {
     static const char examples[] = "examples/kernels/";
     static char installed[PATH_MAX];
@@ -28,7 +28,7 @@ static const char *find_source(const struct call *call, const char *path)
 void kernel_run_name_source(const struct call *call, struct kernel_request *r)
 {
     const struct args *args = &call->args;
-    r->file = find_source(call, args->words[0]);
+    r->file = kernel_run_find_source(call, args->words[0]);
     r->name = args_text(args, "name", NULL);
     r->block_is_guessed = !args_has(args, "block");
     while (args_nth(args, "define", r->define_count)) r->define_count++;

@@ -65,6 +65,7 @@ double kernel_run_clock(void);  // seconds
 
 // ---- listing.c ----
 
+const char *kernel_run_find_source(const struct call *call, const char *path);   // or the installed example
 void kernel_run_name_source(const struct call *call, struct kernel_request *r);  // FILE, --name, -D and -I
 bool kernel_run_list(struct call *call);  // false: the call is a check, and nothing was printed
 

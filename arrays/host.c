@@ -1,0 +1,290 @@
+// The runtime's queue, errors and memory.
+#include "arrays/host.h"
+
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "arrays/queue.h"
+
+enum { ALIGNMENT = 256, SHAPES_MAX = 16, EXIT_FAULT = 1 };  // the former is what both vendors promise
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static struct host host;
+static bool has_failed, has_unasked_error;
+static pid_t owner;
+static _Thread_local int last_error;
+static _Thread_local struct mycel_host_shape shapes[SHAPES_MAX];
+static _Thread_local unsigned shape_count;
+
+// ---- errors ----
+
+int host_refuse(int error, const char *format, ...)
+{
+    char text[1024];
+    va_list list;
+    va_start(list, format);
+    vsnprintf(text, sizeof text, format, list);
+    va_end(list);
+    fflush(stdout);
+    fprintf(stderr, "mycel: %s\n", text);
+    has_failed |= error == MYCEL_HOST_FAULT;
+    return error;
+}
+
+int host_refuse_launch(int error)
+{
+    has_unasked_error = true;
+    return error;
+}
+
+int host_check(int mycel_error)
+{
+    return mycel_error ? host_refuse(MYCEL_HOST_FAULT, "%s%s", mycel_explain(), host.stray) : MYCEL_HOST_OK;
+}
+
+int mycel_host_fail(int error, const char *why)
+{
+    (void)host_lock();
+    return host_leave(why ? host_refuse(error, "%s", why) : error);
+}
+
+int mycel_host_last_error(int clears)
+{
+    (void)host_lock();
+    const int error = has_failed ? MYCEL_HOST_FAULT : last_error;
+    has_unasked_error &= !error;
+    if (clears) last_error = MYCEL_HOST_OK;
+    (void)host_leave(MYCEL_HOST_OK);
+    return error;
+}
+
+// A launch may still be running, and fail.
+static void end_process(int status, void *unused)
+{
+    (void)unused;
+    if (getpid() != owner) return;
+    (void)host_lock();
+    if (!has_failed && host.queue && !status) (void)host_check(mycel_queue_wait(host.queue));
+    const bool is_wrong = !status && (has_failed || has_unasked_error);
+    (void)host_leave(MYCEL_HOST_OK);
+    if (!is_wrong) return;
+    fflush(NULL);
+    _exit(EXIT_FAULT);
+}
+
+// ---- the queue ----
+
+struct host *host_lock(void)
+{
+    pthread_mutex_lock(&lock);
+    return &host;
+}
+
+int host_leave(int error)
+{
+    pthread_mutex_unlock(&lock);
+    if (error) last_error = error;
+    return error;
+}
+
+// The queue chooses by them.
+static bool names_devices(const char *text)
+{
+    return !*text || strcmp(text, "cpu") == 0 || strcmp(text, "gpu") == 0 || strcmp(text, "all") == 0;
+}
+
+static int open_queue(void)
+{
+    const char *on = getenv("MYCEL_ON");
+    const bool is_on_mesh = on && strncmp(on, "mesh", 4) == 0;
+    owner = getpid();
+    if (on_exit(end_process, NULL)) return host_refuse(MYCEL_HOST_FAULT, "out of memory");
+    if (on && *on && !names_devices(on + (is_on_mesh ? 4 + (on[4] == ',') : 0)))
+        return host_refuse(MYCEL_HOST_FAULT, "MYCEL_ON is '%.40s', but it takes mesh, cpu, gpu or all", on);
+    const int error = is_on_mesh ? host_check(mycel_open(&host.mesh, NULL)) : MYCEL_HOST_OK;
+    return error ? error : host_check(mycel_queue_open(host.mesh, &host.queue));
+}
+
+int host_enter(struct host **h)
+{
+    *h = host_lock();
+    return has_failed ? MYCEL_HOST_FAULT : host.queue ? MYCEL_HOST_OK : open_queue();
+}
+
+int mycel_host_wait(void)
+{
+    struct host *h;
+    int error = host_enter(&h);
+    if (!error) error = host_check(mycel_queue_wait(h->queue));
+    if (!error) h->stray[0] = 0;
+    return host_leave(error);
+}
+
+int mycel_host_time(double *ms)
+{
+    struct timespec now;
+    const int error = mycel_host_wait();
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    *ms = 1e3 * (double)now.tv_sec + 1e-6 * (double)now.tv_nsec;
+    return error;
+}
+
+// Half of this machine's memory, since the host's arrays are mostly as large.
+int mycel_host_device(const char **name, size_t *free_bytes, size_t *bytes)
+{
+    struct host *h;
+    const int error = host_enter(&h);
+    const uint64_t used = error ? 0 : h->queue->bytes;
+    *name = h->mesh ? "mycel (the mesh)" : "mycel (this machine)";
+    *bytes = (size_t)sysconf(_SC_PHYS_PAGES) * (size_t)getpagesize() / 2;
+    *free_bytes = *bytes > used ? *bytes - used : 0;
+    return host_leave(error);
+}
+
+void mycel_host_push(const struct mycel_host_shape *shape)
+{
+    shapes[shape_count++ % SHAPES_MAX] = *shape;
+}
+
+void mycel_host_pop(struct mycel_host_shape *shape)
+{
+    *shape = shapes[--shape_count % SHAPES_MAX];
+}
+
+// ---- memory ----
+
+int mycel_host_allocate(void **at, size_t bytes)
+{
+    struct host *h;
+    struct mycel_array *a = NULL;
+    int error = host_enter(&h);
+    if (!error && !at) error = host_refuse(MYCEL_HOST_VALUE, "Malloc needs a place for the pointer");
+    const int failure = error || !bytes ? MYCEL_OK : mycel_array_open(h->queue, bytes, ALIGNMENT, &a);
+    if (failure == MYCEL_LIMIT || failure == MYCEL_NO_MEMORY)
+        error = host_refuse(MYCEL_HOST_MEMORY, "%s", mycel_explain());
+    else if (failure)
+        error = host_check(failure);
+    if (at) *at = a ? (void *)(uintptr_t)mycel_array_address(a) : NULL;
+    return host_leave(error);
+}
+
+static bool is_variable(const struct host *h, const struct mycel_array *a)
+{
+    for (const struct host_unit *u = h->units; u; u = u->next)
+        for (uint32_t i = 0; i < u->array_count; i++)
+            if (u->arrays[i].array == a) return true;
+    return false;
+}
+
+int mycel_host_free(void *at)
+{
+    struct host *h;
+    size_t offset = 0;
+    int error = host_enter(&h);
+    struct mycel_array *a = error || !at ? NULL : mycel_array_at(h->queue, (uintptr_t)at, &offset);
+    if (!error && at && (!a || offset || is_variable(h, a)))
+        error = host_refuse(MYCEL_HOST_VALUE, "Free takes a pointer of Malloc, once, and %p is none", at);
+    if (!error) mycel_array_close(a);
+    return host_leave(error);
+}
+
+int mycel_host_reset(void)
+{
+    struct host *h;
+    int error = host_enter(&h);
+    if (!error) error = host_check(mycel_queue_wait(h->queue));
+    for (struct host_unit *u = h->units; u && !error; u = u->next)
+        for (uint32_t i = 0; i < u->array_count; i++) u->arrays[i].array = NULL;
+    while (!error && h->queue->arrays) mycel_array_close(h->queue->arrays);
+    return host_leave(error);
+}
+
+// One side of a copy.
+struct rows {
+    uint8_t *address;
+    size_t pitch;
+    struct mycel_array *array;  // NULL: they are the host's
+    size_t offset, span;        // the latter from the first byte to the last
+};
+
+static int find_rows(const struct host *h, struct rows *r, size_t width, size_t height, bool is_on_device)
+{
+    const bool wraps =
+        __builtin_mul_overflow(r->pitch, height - 1, &r->span) || __builtin_add_overflow(r->span, width, &r->span);
+    if (wraps || (height > 1 && r->pitch < width))
+        return host_refuse(MYCEL_HOST_VALUE, "rows of %zu bytes don't fit a pitch of %zu", width, r->pitch);
+    r->array = mycel_array_at(h->queue, (uintptr_t)r->address, &r->offset);
+    if (!r->array && (is_on_device || !r->address))
+        return host_refuse(MYCEL_HOST_VALUE, "a copy or Memset names %p, which isn't %s", (void *)r->address,
+                           is_on_device ? "in memory of Malloc" : "memory");
+    if (!r->array || r->span <= mycel_array_bytes(r->array) - r->offset) return MYCEL_HOST_OK;
+    return host_refuse(MYCEL_HOST_VALUE,
+                       "a copy or Memset of %zu bytes from offset %zu on leaves an array of %zu bytes", r->span,
+                       r->offset, mycel_array_bytes(r->array));
+}
+
+// One read, since each waits.
+static int read_rows(const struct rows *to, const struct rows *from, size_t width, size_t height)
+{
+    uint8_t *all = malloc(from->span);
+    if (!all) return host_refuse(MYCEL_HOST_MEMORY, "out of memory for a copy of %zu bytes", from->span);
+    const int error = host_check(mycel_array_read(from->array, from->offset, all, from->span));
+    for (size_t row = 0; row < height && !error; row++)
+        memcpy(to->address + row * to->pitch, all + row * from->pitch, width);
+    free(all);
+    return error;
+}
+
+static int copy_rows(const struct rows *to, const struct rows *from, size_t width, size_t height)
+{
+    if (to->pitch == width && from->pitch == width) width *= height, height = 1;
+    if (from->array && !to->array && height > 1) return read_rows(to, from, width, height);
+    int failure = MYCEL_OK;
+    for (size_t row = 0; row < height && !failure; row++) {
+        const size_t at = row * to->pitch, from_at = row * from->pitch;
+        if (to->array && from->array)
+            failure = mycel_array_copy(to->array, to->offset + at, from->array, from->offset + from_at, width);
+        else if (to->array)
+            failure = mycel_array_write(to->array, to->offset + at, from->address + from_at, width);
+        else if (from->array)
+            failure = mycel_array_read(from->array, from->offset + from_at, to->address + at, width);
+        else
+            memmove(to->address + at, from->address + from_at, width);
+    }
+    return host_check(failure);
+}
+
+// As with both vendors, the addresses decide the direction.
+int mycel_host_copy(void *to, size_t to_pitch, const void *from, size_t from_pitch, size_t width, size_t height,
+                    int direction)
+{
+    struct host *h;
+    struct rows target = {.address = to, .pitch = to_pitch},
+                source = {.address = (void *)(uintptr_t)from, .pitch = from_pitch};
+    int error = host_enter(&h);
+    if (error || !width || !height) return host_leave(error);
+    error = find_rows(h, &target, width, height, false);
+    if (!error) error = find_rows(h, &source, width, height, false);
+    const bool names_device = direction >= MYCEL_HOST_TO_DEVICE && direction <= MYCEL_HOST_ON_DEVICE;
+    if (!error && names_device && !target.array && !source.array)
+        error = find_rows(h, direction == MYCEL_HOST_TO_DEVICE ? &target : &source, width, height, true);
+    return host_leave(error ? error : copy_rows(&target, &source, width, height));
+}
+
+int mycel_host_fill(void *to, size_t pitch, int byte, size_t width, size_t height)
+{
+    struct host *h;
+    struct rows target = {.address = to, .pitch = pitch};
+    int error = host_enter(&h);
+    if (error || !width || !height) return host_leave(error);
+    error = find_rows(h, &target, width, height, true);
+    if (pitch == width) width *= height, height = 1;
+    for (size_t row = 0; row < height && !error; row++)
+        error = host_check(mycel_array_fill(target.array, target.offset + row * pitch, byte, width));
+    return host_leave(error);
+}

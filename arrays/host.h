@@ -1,0 +1,78 @@
+// State of a whole program's runtime (hip/user/host_calls.h): its one queue, and the units of its source files
+// (hip/user/unit.h). One lock guards all of it. A function here is called with the lock, and returns an enum
+// mycel_host_error.
+//
+//   1. After a failure of the queue or of compiling, every call returns MYCEL_HOST_FAULT.
+//   2. A process that has seen such a failure, or a refused launch that it never asked about, doesn't exit with 0.
+#ifndef ARRAYS_HOST_H
+#define ARRAYS_HOST_H
+
+#include "arrays/calls.h"
+#include "hip/user/host_calls.h"
+#include "hip/user/unit.h"
+
+struct host_array {
+    uint64_t size;
+    bool prints;
+    struct slice first;
+    struct mycel_array *array;  // NULL until it is used
+};
+
+struct host_variable {
+    const char *mangled;
+    const void *shadow;  // the host's name for it
+    uint32_t array;
+    uint64_t offset, size;
+};
+
+struct host_kernel {
+    const char *mangled, *name, *module;
+    const void *handle;  // the host's name for it
+    uint32_t shared;     // bytes of fixed shared memory
+    bool has_dynamic_memory, has_warned;
+    uint32_t argument_count, parameter_count;
+    struct slice argument_sizes;
+    struct host_parameter {
+        enum unit_source source;
+        uint32_t index, offset, size;
+    } parameters[KERNEL_PARAMETERS_MAX];
+    struct mycel_kernel *opened[2];  // with exact sums, and with rounded ones; each NULL until it is launched
+};
+
+struct host_unit {
+    struct host_unit *next;
+    const char *program, *compiler;
+    uint32_t array_count, variable_count, kernel_count;
+    struct host_array *arrays;
+    struct host_variable *variables;
+    struct host_kernel *kernels;
+};
+
+struct host {
+    struct mycel *mesh;  // NULL: kernels run on this machine
+    struct mycel_queue *queue;
+    struct host_unit *units;
+    char stray[2 * KERNEL_NAME_SIZE + 64];  // about the last argument that pointed to no array; or ""
+};
+
+// ---- host.c ----
+
+// Takes the lock, also if it fails, and opens the queue at the first call.
+int host_enter(struct host **h);
+struct host *host_lock(void);
+int host_leave(int error);  // releases the lock, and keeps an error as this thread's last
+// Prints the cause, and returns `error`.
+__attribute__((format(printf, 2, 3))) int host_refuse(int error, const char *format, ...);
+int host_refuse_launch(int error);  // after host_refuse: invariant 2 holds for it
+int host_check(int mycel_error);    // of a call of the queue: any failure is a fault
+
+// ---- host_units.c ----
+
+struct host_kernel *host_find_kernel(const struct host *h, const void *handle, struct host_unit **unit);
+int host_open_array(struct host *h, struct host_array *a);  // unless it is open
+
+// ---- host_print.c ----
+
+int host_print(struct mycel_array *buffer);  // waits, prints what a launch has written there, and empties it
+
+#endif

@@ -1,0 +1,280 @@
+// A program's launch as a call of the queue. Its kernel is compiled for each shape of blocks that it gets.
+//
+// A pointer that the kernel only adds to, or only takes minima or maxima with, is bound to a total. So all cores and
+// members take part, and sums of floats are exact. The total is then merged into the array. Other atomics on arrays
+// make the launch run on one core, with its blocks in order.
+#include "arrays/host.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "arrays/operation.h"
+#include "hip/user/queued.h"
+
+enum {
+    MERGED_MAX = 1 << 14,  // elements of a launch's totals: each core clears them, and an exact sum has 552 bytes
+    GRID_ROWS_MAX = 65535,
+    BLOCK_DEPTH_MAX = 64,
+};
+
+struct launch {
+    struct host *host;
+    struct host_unit *unit;
+    struct host_kernel *kernel;
+    struct mycel_shape shape;
+    struct mycel_call call;
+    struct mycel_array *packed, *printed;
+    struct mycel_value merged[KERNEL_PARAMETERS_MAX];  // the array behind each total
+};
+
+// ---- its shape ----
+
+static int take_shape(struct launch *l, const struct mycel_host_shape *s)
+{
+    const struct host_kernel *k = l->kernel;
+    const unsigned *b = s->block, *g = s->grid;
+    const uint64_t threads = (uint64_t)b[0] * b[1];
+    if (!threads || !b[2] || threads > KERNEL_BLOCK_MAX || b[2] > BLOCK_DEPTH_MAX || threads * b[2] > KERNEL_BLOCK_MAX)
+        return host_refuse(MYCEL_HOST_CONFIGURATION,
+                           "kernel %s wasn't launched: a block has 1 to 1024 threads, not %ux%ux%u", k->name, b[0],
+                           b[1], b[2]);
+    if (!g[0] || !g[1] || !g[2] || g[0] > INT32_MAX || g[1] > GRID_ROWS_MAX || g[2] > GRID_ROWS_MAX)
+        return host_refuse(
+            MYCEL_HOST_CONFIGURATION,
+            "kernel %s wasn't launched: a grid has 1 to 2^31 - 1 blocks along x, and to 65535 along y and z, "
+            "not %ux%ux%u",
+            k->name, g[0], g[1], g[2]);
+    if (s->shared > KERNEL_SHARED_MAX - k->shared)
+        return host_refuse(MYCEL_HOST_VALUE,
+                           "kernel %s wasn't launched: a block has at most 48 KiB of shared memory, not %u + %zu bytes",
+                           k->name, k->shared, s->shared);
+    const bool has_rows = g[1] > 1 || g[2] > 1 || b[1] > 1 || b[2] > 1;
+    l->shape =
+        (struct mycel_shape){has_rows ? 3 : 1, {b[0], b[1], b[2]}, k->has_dynamic_memory ? (uint32_t)s->shared : 0};
+    for (int axis = 0; axis < 3; axis++) l->call.over[axis] = (uint64_t)g[axis] * b[axis];
+    return MYCEL_HOST_OK;
+}
+
+// Races matter where a launch is cut between members. On one machine they do what they do on a GPU.
+static bool seeks_races(const struct launch *l)
+{
+    return l->host->mesh || getenv("MYCEL_RACES");
+}
+
+static int open_kernel(const struct launch *l, bool rounds_sums, struct mycel_kernel **k)
+{
+    const struct host_unit *u = l->unit;
+    int failure = mycel_kernel_open(l->host->mesh, l->kernel->module, NULL, k);
+    if (!failure)
+        failure = mycel_kernel_tools(*k, access(u->program, X_OK) ? NULL : u->program,
+                                     access(u->compiler, X_OK) ? NULL : u->compiler);
+    if (!failure && rounds_sums) failure = mycel_kernel_option(*k, "-DMYCEL_ROUNDED_SUMS");
+    if (!failure && !seeks_races(l)) failure = mycel_kernel_option(*k, "-DMYCEL_UNTRACED");
+    return failure;
+}
+
+static int find_code(struct launch *l, bool rounds_sums)
+{
+    struct mycel_kernel **k = &l->kernel->opened[rounds_sums];
+    mycel_code_close(l->call.code);
+    l->call.code = NULL;
+    int failure = *k ? MYCEL_OK : open_kernel(l, rounds_sums, k);
+    if (!failure) failure = mycel_kernel_code(l->host->queue, *k, &l->shape, &l->call.code);
+    if (!failure) return MYCEL_HOST_OK;
+    return host_refuse(MYCEL_HOST_FAULT, "kernel %s can't be compiled: %s", l->kernel->name, mycel_explain());
+}
+
+// ---- its values ----
+
+static int pack_arguments(struct launch *l, void **arguments)
+{
+    size_t size = 0;
+    int failure = MYCEL_OK;
+    for (int writes = 0; writes < 2 && !failure; writes++) {
+        struct reader sizes = reader_over(l->kernel->argument_sizes.data, l->kernel->argument_sizes.size);
+        if (writes) failure = mycel_array_open(l->host->queue, size, UNIT_PACKED_ALIGNMENT, &l->packed);
+        size = 0;
+        for (uint32_t i = 0; i < l->kernel->argument_count && !failure; i++) {
+            const size_t bytes = read_u32(&sizes);
+            if (writes) failure = mycel_array_write(l->packed, size, arguments[i], bytes);
+            size += (bytes + UNIT_PACKED_ALIGNMENT - 1) / UNIT_PACKED_ALIGNMENT * UNIT_PACKED_ALIGNMENT;
+        }
+    }
+    return host_check(failure);
+}
+
+// A pointer to anything but an array becomes null: a struct may have members that the kernel never uses.
+static struct mycel_value array_value(struct launch *l, uint32_t parameter, uint64_t address)
+{
+    size_t offset = 0;
+    struct mycel_array *a = address ? mycel_array_at(l->host->queue, address, &offset) : NULL;
+    if (address && !a)
+        snprintf(l->host->stray, sizeof l->host->stray, ". Kernel %s got %s, which isn't in memory of Malloc, as null",
+                 l->kernel->name, l->call.code->bundle.signature.parameters[parameter].name);
+    return (struct mycel_value){MYCEL_VALUE_ARRAY, offset, a};
+}
+
+static int take_values(struct launch *l, void **arguments)
+{
+    int error = MYCEL_HOST_OK;
+    l->call.count = l->kernel->parameter_count;
+    for (uint32_t i = 0; i < l->call.count && !error; i++) {
+        const struct host_parameter *p = &l->kernel->parameters[i];
+        struct mycel_value *v = &l->call.values[i];
+        uint64_t bits = 0;
+        if (p->source == UNIT_PACKED) {
+            error = pack_arguments(l, arguments);
+            *v = (struct mycel_value){MYCEL_VALUE_ARRAY, 0, l->packed};
+        } else if (p->source == UNIT_ARRAY) {
+            struct host_array *a = &l->unit->arrays[p->index];
+            error = host_open_array(l->host, a);
+            *v = (struct mycel_value){MYCEL_VALUE_ARRAY, 0, a->array};
+            if (a->prints) l->printed = a->array;
+        } else {
+            memcpy(&bits, (const uint8_t *)arguments[p->index] + p->offset, p->size);
+            *v = p->source == UNIT_POINTER ? array_value(l, i, bits)
+                                           : (struct mycel_value){MYCEL_VALUE_NUMBER, bits, NULL};
+        }
+    }
+    return error;
+}
+
+// ---- totals ----
+
+// The elements from a parameter's pointer to the end of its array; 0: it can't be a total.
+static uint64_t mergeable_count(const struct launch *l, uint32_t i)
+{
+    const struct mycel_value *v = &l->call.values[i];
+    const uint32_t size = kernel_types[l->call.code->bundle.signature.parameters[i].type].size;
+    if (v->kind != MYCEL_VALUE_ARRAY || !v->pointer || !size || !l->call.code->uses[i].totals) return 0;
+    for (uint32_t k = 0; k < l->call.count; k++)  // one total after the other is a possible order of the atomics
+        if (l->call.values[k].pointer == v->pointer && !l->call.code->uses[k].totals) return 0;
+    return (mycel_array_bytes(v->pointer) - v->number) / size;
+}
+
+// Returns a bit for each parameter that is to be a total. `is_exact`: all that get additions of floats are.
+static uint32_t choose_totals(const struct launch *l, bool *is_exact)
+{
+    uint32_t chosen = 0;
+    uint64_t all = 0;
+    *is_exact = true;
+    for (int reals = 1; reals >= 0; reals--) {
+        for (uint32_t i = 0; i < l->call.count; i++) {
+            if (!(l->call.code->uses[i].flags & (reals ? KERNEL_USE_ADDS_REALS : KERNEL_USE_ATOMICS))) continue;
+            const uint64_t count = mergeable_count(l, i);
+            const bool fits = count && all + count <= MERGED_MAX;
+            if (fits) chosen |= 1u << i, all += count;
+            *is_exact &= fits || !reals || !l->call.values[i].pointer;
+        }
+    }
+    return chosen;
+}
+
+static int bind_totals(struct launch *l, uint32_t chosen)
+{
+    uint64_t counts[KERNEL_PARAMETERS_MAX];
+    for (uint32_t i = 0; i < l->call.count; i++) counts[i] = chosen >> i & 1 ? mergeable_count(l, i) : 0;
+    for (uint32_t i = 0; i < l->call.count; i++) {
+        if (!counts[i]) continue;
+        const uint64_t kind = MYCEL_VALUE_SUM + (uint64_t)__builtin_ctz(l->call.code->uses[i].totals) - KERNEL_SUM;
+        void *results = malloc(counts[i] * sizeof(uint64_t));
+        if (!results) return host_refuse(MYCEL_HOST_FAULT, "out of memory");
+        l->merged[i] = l->call.values[i];
+        l->call.values[i] = (struct mycel_value){kind, counts[i], results};
+    }
+    return MYCEL_HOST_OK;
+}
+
+static void merge_element(uint8_t *element, uint64_t total, uint64_t kind, enum kernel_type type)
+{
+    const uint32_t size = kernel_types[type].size;
+    uint64_t old = 0;
+    double sum, wide;
+    float narrow;
+    memcpy(&old, element, size);
+    memcpy(&sum, &total, sizeof sum);
+    if (kind == MYCEL_VALUE_FSUM && sum == 0) return;
+    if (type == KERNEL_F32) {
+        memcpy(&narrow, element, size);
+        memcpy(element, &(float){(float)(narrow + sum)}, size);
+    } else if (type == KERNEL_F64) {
+        memcpy(&wide, element, size);
+        memcpy(element, &(double){wide + sum}, size);
+    } else {
+        // In the high bits, and with the sign turned over, all compare as unsigned numbers.
+        const uint64_t sign = (uint64_t)(type <= KERNEL_I64) << 63, unused = 64 - 8 * size;
+        const bool is_less = ((total << unused) ^ sign) < ((old << unused) ^ sign);
+        const uint64_t next = kind == MYCEL_VALUE_SUM                ? old + total
+                              : is_less == (kind == MYCEL_VALUE_MIN) ? total
+                                                                     : old;
+        memcpy(element, &next, size);
+    }
+}
+
+static int merge_total(const struct launch *l, uint32_t i)
+{
+    const struct mycel_value *total = &l->call.values[i], *to = &l->merged[i];
+    const enum kernel_type type = l->call.code->bundle.signature.parameters[i].type;
+    const size_t size = kernel_types[type].size, bytes = total->number * size;
+    uint8_t *elements = malloc(bytes);
+    if (!elements) return host_refuse(MYCEL_HOST_FAULT, "out of memory");
+    int failure = mycel_array_read(to->pointer, to->number, elements, bytes);
+    for (uint64_t k = 0; k < total->number && !failure; k++)
+        merge_element(elements + k * size, ((const uint64_t *)total->pointer)[k], total->kind, type);
+    if (!failure) failure = mycel_array_write(to->pointer, to->number, elements, bytes);
+    free(elements);
+    return host_check(failure);
+}
+
+// ---- all of it ----
+
+static void set_flags(struct launch *l)
+{
+    const uint8_t traits = l->call.code->traits;
+    if (traits & KERNEL_TRAIT_SERIAL || (l->printed && seeks_races(l))) l->call.flags |= MYCEL_CALL_SERIAL;
+    if (traits & KERNEL_TRAIT_FOLLOWS_POINTERS) l->call.flags |= MYCEL_CALL_STORED_POINTERS;
+    if (!seeks_races(l)) l->call.flags |= MYCEL_CALL_UNTRACED;
+    if (!(traits & (KERNEL_TRAIT_SHOWS_ORDER | KERNEL_TRAIT_ROUNDS_SUMS)) || l->kernel->has_warned) return;
+    l->kernel->has_warned = true;
+    (void)host_refuse(MYCEL_HOST_OK,
+                      "note: kernel %s shows the order of its threads, by %s, so its bits may differ between devices",
+                      l->kernel->name,
+                      traits & KERNEL_TRAIT_ROUNDS_SUMS ? "atomicAdd on floats that can't be summed exactly"
+                                                        : "an atomic's old value or a swap");
+}
+
+static int run(struct launch *l, void **arguments)
+{
+    bool is_exact = true;
+    int error = find_code(l, false);
+    if (!error) error = take_values(l, arguments);
+    uint32_t totals = error ? 0 : choose_totals(l, &is_exact);
+    if (!is_exact) {
+        error = find_code(l, true);
+        totals = error ? 0 : choose_totals(l, &is_exact);
+    }
+    if (!error) error = bind_totals(l, totals);
+    if (!error) set_flags(l);
+    if (!error) error = host_check(mycel_queue_call(l->host->queue, &l->call));
+    for (uint32_t i = 0; i < l->call.count; i++) {
+        if (!l->merged[i].pointer) continue;
+        if (!error) error = merge_total(l, i);
+        free(l->call.values[i].pointer);
+    }
+    mycel_array_close(l->packed);
+    mycel_code_close(l->call.code);
+    return error || !l->printed ? error : host_print(l->printed);
+}
+
+int mycel_host_launch(const void *handle, const struct mycel_host_shape *shape, void **arguments)
+{
+    struct launch l = {0};
+    int error = host_enter(&l.host);
+    if (error) return host_leave(error);
+    l.kernel = host_find_kernel(l.host, handle, &l.unit);
+    error = l.kernel ? take_shape(&l, shape)
+                     : host_refuse(MYCEL_HOST_FUNCTION, "a launch names no kernel that the device's pass has compiled");
+    return host_leave(error ? host_refuse_launch(error) : run(&l, arguments));
+}

@@ -1,0 +1,149 @@
+// The units that a program's constructors register, and their variables.
+#include "arrays/host.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { ALIGNMENT = 256 };
+
+static const char *read_text(struct reader *r)
+{
+    const struct slice text = read_slice(r, UINT32_MAX);
+    return text.size ? (const char *)text.data : "";
+}
+
+// Reads their number, and allocates them.
+static void *read_list(struct reader *r, uint32_t *count, size_t size)
+{
+    *count = read_u32(r);
+    void *all = calloc((size_t)*count + 1, size);
+    r->failed |= !all;
+    if (!all) *count = 0;
+    return all;
+}
+
+static void read_kernel(struct reader *r, struct host_kernel *k)
+{
+    k->mangled = read_text(r);
+    k->name = read_text(r);
+    k->module = read_text(r);
+    k->shared = read_u32(r);
+    k->has_dynamic_memory = read_u8(r);
+    k->argument_count = read_u32(r);
+    k->argument_sizes = (struct slice){r->data + r->at, 4 * (size_t)k->argument_count};
+    for (uint32_t i = 0; i < k->argument_count; i++) (void)read_u32(r);
+    k->parameter_count = read_u32(r);
+    for (struct host_parameter *p = k->parameters; p < k->parameters + k->parameter_count; p++) {
+        p->source = read_u8(r);
+        p->index = read_u32(r);
+        p->offset = read_u32(r);
+        p->size = read_u32(r);
+    }
+}
+
+// The unit is part of the program, so only its version is in doubt.
+static bool read_unit(const void *bytes, struct host_unit *u)
+{
+    struct reader r = reader_over(bytes, 8);
+    if (read_u32(&r) != UNIT_MAGIC) return false;
+    r = reader_over((const uint8_t *)bytes + 8, read_u32(&r));
+    u->program = read_text(&r);
+    u->compiler = read_text(&r);
+    u->arrays = read_list(&r, &u->array_count, sizeof *u->arrays);
+    for (uint32_t i = 0; i < u->array_count; i++) {
+        u->arrays[i].size = read_u64(&r);
+        u->arrays[i].prints = read_u8(&r);
+        u->arrays[i].first = read_slice(&r, UINT32_MAX);
+    }
+    u->variables = read_list(&r, &u->variable_count, sizeof *u->variables);
+    for (uint32_t i = 0; i < u->variable_count; i++) {
+        u->variables[i].mangled = read_text(&r);
+        u->variables[i].array = read_u32(&r);
+        u->variables[i].offset = read_u64(&r);
+        u->variables[i].size = read_u64(&r);
+    }
+    u->kernels = read_list(&r, &u->kernel_count, sizeof *u->kernels);
+    for (uint32_t i = 0; i < u->kernel_count; i++) read_kernel(&r, &u->kernels[i]);
+    return reader_finished(&r);
+}
+
+void *mycel_host_register(const void *unit)
+{
+    struct host *h = host_lock();
+    struct host_unit *u = calloc(1, sizeof *u);
+    if (u) u->next = h->units, h->units = u;
+    if (!u || !read_unit(unit, u))
+        (void)host_refuse(MYCEL_HOST_FAULT,
+                          "this libmycel can't read the program's kernels: build it again with 'mycel cc'");
+    (void)host_leave(MYCEL_HOST_OK);
+    return u;
+}
+
+void mycel_host_register_kernel(void *unit, const void *handle, const char *name)
+{
+    struct host_unit *u = unit;
+    (void)host_lock();
+    for (uint32_t i = 0; u && i < u->kernel_count; i++)
+        if (strcmp(u->kernels[i].mangled, name) == 0) u->kernels[i].handle = handle;
+    (void)host_leave(MYCEL_HOST_OK);
+}
+
+void mycel_host_register_variable(void *unit, const void *shadow, const char *name)
+{
+    struct host_unit *u = unit;
+    (void)host_lock();
+    for (uint32_t i = 0; u && i < u->variable_count; i++)
+        if (strcmp(u->variables[i].mangled, name) == 0) u->variables[i].shadow = shadow;
+    (void)host_leave(MYCEL_HOST_OK);
+}
+
+struct host_kernel *host_find_kernel(const struct host *h, const void *handle, struct host_unit **unit)
+{
+    for (*unit = h->units; *unit && handle; *unit = (*unit)->next)
+        for (uint32_t i = 0; i < (*unit)->kernel_count; i++)
+            if ((*unit)->kernels[i].handle == handle) return &(*unit)->kernels[i];
+    return NULL;
+}
+
+static const struct host_variable *find_variable(const struct host *h, const void *shadow, struct host_unit **unit)
+{
+    for (*unit = h->units; *unit && shadow; *unit = (*unit)->next)
+        for (uint32_t i = 0; i < (*unit)->variable_count; i++)
+            if ((*unit)->variables[i].shadow == shadow) return &(*unit)->variables[i];
+    return NULL;
+}
+
+int host_open_array(struct host *h, struct host_array *a)
+{
+    if (a->array) return MYCEL_HOST_OK;
+    int failure = mycel_array_open(h->queue, a->size ? a->size : 1, ALIGNMENT, &a->array);
+    if (!failure && a->first.size) failure = mycel_array_write(a->array, 0, a->first.data, a->first.size);
+    return host_check(failure);
+}
+
+int mycel_host_has_symbol(const void *shadow)
+{
+    struct host_unit *u;
+    const bool has = find_variable(host_lock(), shadow, &u);
+    (void)host_leave(MYCEL_HOST_OK);
+    return has;
+}
+
+int mycel_host_symbol(const void *shadow, size_t offset, size_t bytes, void **at, size_t *size)
+{
+    struct host *h;
+    struct host_unit *u;
+    int error = host_enter(&h);
+    if (error) return host_leave(error);
+    const struct host_variable *v = find_variable(h, shadow, &u);
+    if (!v)
+        return host_leave(host_refuse(MYCEL_HOST_SYMBOL, "a symbol must be a __device__ or __constant__ variable that "
+                                                         "isn't const, and no string with its name"));
+    if (offset > v->size || bytes > v->size - offset)
+        return host_leave(host_refuse(MYCEL_HOST_VALUE, "%zu bytes from offset %zu on leave the %llu bytes of %s",
+                                      bytes, offset, (unsigned long long)v->size, v->mangled));
+    error = host_open_array(h, &u->arrays[v->array]);
+    if (!error) *at = (void *)(uintptr_t)(mycel_array_address(u->arrays[v->array].array) + v->offset + offset);
+    *size = v->size;
+    return host_leave(error);
+}

@@ -1,0 +1,38 @@
+// Unit of a program: the device's half of one source file, which `mycel cc` embeds in the object file. It has a module
+// (module.h) for each kernel, which is compiled at its first launch, when the size of its blocks is known. Pure; any
+// thread.
+//
+//   unit       u32 UNIT_MAGIC | u32 bytes of the rest | text program | text compiler | u32 arrays | each array |
+//              u32 variables | each variable | u32 kernels | each kernel
+//   array      u64 bytes | u8 has what printf writes | slice its first bytes; the others are zero
+//   variable   text mangled name | u32 array | u64 offset | u64 bytes
+//   kernel     text mangled name | text name | text module | u32 bytes of fixed shared memory | u8 has more |
+//              u32 arguments | u32 bytes of each | u32 parameters | each parameter
+//   parameter  u8 enum unit_source | u32 the argument or array | u32 offset in the argument | u32 bytes
+//   text       a slice that ends with a NUL
+//
+// All __constant__ variables share one array; each __device__ variable has its own.
+#ifndef HIP_USER_UNIT_H
+#define HIP_USER_UNIT_H
+
+#include "hip/user/bundle.h"
+
+enum { UNIT_MAGIC = 0x3155594d, UNIT_PACKED_ALIGNMENT = 16 };
+
+enum unit_source {
+    UNIT_NUMBER,
+    UNIT_POINTER,
+    UNIT_ARRAY,   // of variables
+    UNIT_PACKED,  // if there are too many numbers: an array with all arguments, each at the next aligned offset
+};
+
+struct unit_origin {
+    const char *file;                // for messages
+    const char *program, *compiler;  // paths of the mycel and the Clang that compile its kernels
+};
+
+// `whole`: the module of Clang's device pass, with line tables. The caller frees `unit`. USAGE, with `why`; NO_MEMORY.
+CORE_MUST_USE enum core_err unit_write(struct slice whole, const struct unit_origin *origin, struct slice *unit,
+                                       char why[KERNEL_WHY_SIZE]);
+
+#endif

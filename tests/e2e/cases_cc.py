@@ -1,0 +1,53 @@
+"""`mycel cc`: whole CUDA and HIP programs, on this machine and on a mesh."""
+import os
+import subprocess
+
+import cc_sources
+from cases_task import lenders
+from harness import GUARD, ROOT, World, case, equal, expect
+
+COVERS = ("tools/kernel/cc.c", "tools/kernel/cc_flags.c", "arrays/host.c", "arrays/host_launch.c", "arrays/host_print.c", "arrays/host_units.c",
+          "hip/user/unit.c", "hip/user/module.c", "hip/user/device", "examples/kernels/plate.cu")
+
+
+def start(world: World, *words: str, status: int = 0, **env: str) -> subprocess.CompletedProcess[str]:
+    env = world.env | {"XDG_CACHE_HOME": os.path.join(ROOT, "zig-out", "tests", "kernel-cache")} | env
+    ran = subprocess.run(words, capture_output=True, text=True, timeout=10 * GUARD, check=False, cwd=world.folder, env=env)
+    equal(ran.returncode, status, f"exit status of {words} ({ran.stdout} {ran.stderr[-1500:]})")
+    return ran
+
+
+@case
+def a_whole_program_has_one_output(world: World) -> None:
+    """A Makefile builds files of four kinds. The program uses most of the runtime, here and on three members."""
+    os.mkdir(world.path("include"))
+    for name, text in (("include/check.h", cc_sources.CHECK), ("Makefile", cc_sources.MAKEFILE), ("main.cu", cc_sources.MAIN),
+                       ("other.cu", cc_sources.OTHER), ("host.cpp", cc_sources.HOST), ("plain.c", cc_sources.PLAIN)):
+        world.file(name, text)
+    start(world, "make", f"NVCC={world.binary} cc")
+    with open(world.path("main.d"), encoding="utf-8") as file:
+        equal(file.read().split(), ["main.o:", "main.cu", "include/check.h"], "the dependencies")
+    first, _ = lenders(world, 4)
+    for env in ({}, {"MYCEL_ON": "mesh", "MYCEL_HOME": first.home, "MYCEL_SPREAD": "3"}):
+        ran = start(world, "./program", **env)
+        equal(ran.stdout, cc_sources.PRINTED, f"the output with {env}")
+        equal(ran.stderr.count("shows the order of its threads"), 1, f"notes in: {ran.stderr}")
+
+
+@case
+def a_program_fails_aloud(world: World) -> None:
+    """Also if it checks no error. What isn't offered is named when the program is built."""
+    start(world, world.binary, "cc", world.file("faulty.cu", cc_sources.FAULTY))
+    equal(start(world, "./a.out", "1", "255").stderr, "", "messages of a launch within the bounds")
+    for words, causes in ((("1", "256"), ("kernel spill", "block", "past the end of 'second'")), (("1", "-1"), ("got first, which isn't in memory of Malloc",)),
+                          (("1025", "0"), ("spill wasn't launched", "1025x1x1"))):
+        said = start(world, "./a.out", *words, status=1).stderr
+        expect(all(cause in said for cause in causes), said)
+    expect("MYCEL_ON" in start(world, "./a.out", "1", "0", status=1, MYCEL_ON="moon").stderr, "a place that doesn't exist")
+    for source, cause in (("int main() { void *p; cudaMallocManaged(&p, 1); }", "cudaMallocManaged"),
+                          ("__device__ int far();\n__global__ void k(int *n) { *n = far(); }", "bad.cu:2: error: far isn't offered")):
+        expect(cause in start(world, world.binary, "cc", "-c", world.file("bad.cu", source), status=1).stderr, source)
+    expect(not os.path.exists(world.path("bad.o")), "an object of a file that doesn't compile")
+    for words, cause in ((("faulty.cu", "-lcublas"), "cublas isn't offered"), (("-ptx", "faulty.cu"), "-ptx isn't offered"), (("-O2",), "needs a file"),
+                         (("faulty.cu", "-o", "faulty.cu"), "also an input"), (("faulty.cu", "-I"), "needs a value")):
+        expect(cause in start(world, world.binary, "cc", *words, status=2).stderr, str(words))
