@@ -98,6 +98,13 @@ bool array_diff_is_valid(struct slice diff, size_t size)
     return true;
 }
 
+struct array_range array_diff_span(struct slice diff, size_t size)
+{
+    if (!diff.size) return (struct array_range){0};
+    const uint64_t end = ((uint64_t)line_at(diff.data + diff.size - RECORD).number + 1) * LINE;
+    return (struct array_range){(uint64_t)line_at(diff.data).number * LINE, end < size ? end : size};
+}
+
 void array_diff_apply(struct slice diff, uint8_t *bytes)
 {
     for (size_t at = 0; at < diff.size; at += RECORD) {

@@ -32,7 +32,8 @@ struct slice array_unless_zeros(const uint8_t *bytes, size_t size);  // empty if
 size_t array_diff_most(size_t size);
 size_t array_diff_find(uint8_t *diff, const uint8_t *now, const uint8_t *before, size_t size);  // returns its bytes
 bool array_diff_is_valid(struct slice diff, size_t size);
-// Both take valid ones.
+// These take valid ones.
+struct array_range array_diff_span(struct slice diff, size_t size);  // from its first line to its last
 void array_diff_apply(struct slice diff, uint8_t *bytes);
 bool array_diffs_clash(struct slice a, struct slice b, uint64_t *offset);  // they give a byte different values
 

@@ -79,6 +79,20 @@ static bool lend_rights(struct array_copies *c, const struct array_copy *a, stru
     return true;
 }
 
+// ---- a GPU's copies ----
+
+static bool outdate_gpu(struct array_copies *c, const struct array_copy *a, struct array_range r)
+{
+    return !c->devices || array_devices_note_write(c->devices, a->array, (struct kernel_range){r.begin, r.end}) ||
+           fail(c, no_memory);
+}
+
+static bool fetch_from_gpu(struct array_copies *c, const struct array_copy *a, struct array_range r)
+{
+    return array_devices_fetch(c->devices, a->array, (struct kernel_range){r.begin, r.end}) ||
+           fail(c, "its GPU has failed");
+}
+
 // ---- arrays and kernels ----
 
 static bool make_room(struct array_copies *c, void **table, uint32_t *room, size_t each, uint32_t number)
@@ -134,6 +148,7 @@ static void free_array(struct array_copies *c, struct array_copy *a)
         if (a->of[k].state != CHUNK_ABSENT) c->bytes -= r.end - r.begin;
         free(a->of[k].twin);
     }
+    if (c->devices && a->array) array_devices_forget(c->devices, a->array, NULL);
     array_release(a->array);
     free(a->of);
     *a = (struct array_copy){0};
@@ -146,10 +161,17 @@ static bool add_code(struct array_copies *c, const struct array_letter *l)
     return !array_code_new(l->bytes, &c->codes[l->number]) || fail(c, "it can't read the kernel");
 }
 
+static void free_code(struct array_copies *c, uint32_t number)
+{
+    if (c->devices) array_devices_forget(c->devices, NULL, c->codes[number]);
+    array_code_release(c->codes[number]);
+    c->codes[number] = NULL;
+}
+
 static void free_all(struct array_copies *c)
 {
     for (uint32_t number = 0; number < c->array_room; number++) free_array(c, &c->arrays[number]);
-    for (uint32_t number = 0; number < c->code_room; number++) array_code_release(c->codes[number]);
+    for (uint32_t number = 0; number < c->code_room; number++) free_code(c, number);
     free(c->arrays);
     free((void *)c->codes);
     c->arrays = NULL;
@@ -195,6 +217,7 @@ static bool change_state(struct array_copies *c, struct array_copy *a, const str
     const struct pages p = pages_of(a, first, count);
     if (l->state > CHUNK_OWN || count_absent(a, first, count)) return fail(c, invalid);
     set_state(c, a, first, count, (enum array_chunk_state)l->state);
+    if (l->state == CHUNK_ABSENT && !outdate_gpu(c, a, array_chunks_range(&a->chunks, first, count))) return false;
     return l->state == CHUNK_OWN || !madvise(p.begin, p.size, MADV_DONTNEED) || fail(c, no_memory);
 }
 
@@ -205,6 +228,8 @@ static bool apply_diff(struct array_copies *c, struct array_copy *a, const struc
     if (chunk->state < CHUNK_IDLE || !array_diff_is_valid(l->bytes, r.end - r.begin)) return fail(c, invalid);
     if (!protect(c, a, (uint32_t)l->at, 1, PROT_READ | PROT_WRITE)) return false;
     array_diff_apply(l->bytes, a->array->memory.bytes + r.begin);
+    const struct array_range changed = array_diff_span(l->bytes, r.end - r.begin);
+    if (!outdate_gpu(c, a, (struct array_range){r.begin + changed.begin, r.begin + changed.end})) return false;
     if (chunk->updates < UNUSED_UPDATES) chunk->updates += !chunk->updates || chunk->updated_run != c->runs;
     chunk->updated_run = c->runs;
     chunk->state = CHUNK_IDLE;
@@ -219,9 +244,10 @@ static bool send_bytes(struct array_copies *c, struct array_copy *a, const struc
     const uint32_t first = array_chunk_at(&a->chunks, r.begin), last = array_chunk_at(&a->chunks, r.end - 1);
     const uint8_t *bytes = a->array->memory.bytes + r.begin;
     uint8_t *joined = NULL;
-    for (uint32_t k = first, end; l->state && k <= last; k = end + 1) {
+    for (uint32_t k = first, end; k <= last; k = end + 1) {
         for (end = k; end <= last && a->of[end].state == CHUNK_OWN;) end++;
-        if (end > k) set_state(c, a, k, end - k, CHUNK_SHARED);
+        if (end > k && c->devices && !fetch_from_gpu(c, a, array_chunks_range(&a->chunks, k, end - k))) return false;
+        if (end > k && l->state) set_state(c, a, k, end - k, CHUNK_SHARED);
     }
     if (!lend_rights(c, a, r, PROT_READ, false)) return false;
     for (uint32_t k = first; k <= last && !joined; k++)
@@ -244,7 +270,7 @@ static bool write_range(struct array_copies *c, const struct array_copy *a, cons
     if (l->bytes.size != l->count) return fail(c, invalid);
     if (!lend_rights(c, a, r, PROT_READ | PROT_WRITE, false)) return false;
     memcpy(a->array->memory.bytes + r.begin, l->bytes.data, l->count);
-    return lend_rights(c, a, r, PROT_READ | PROT_WRITE, true);
+    return outdate_gpu(c, a, r) && lend_rights(c, a, r, PROT_READ | PROT_WRITE, true);
 }
 
 // ---- runs ----
@@ -294,6 +320,35 @@ enum array_trap_answer array_copies_trap(struct array_copies *c, uintptr_t addre
     if (chunk->state == CHUNK_SHARED || chunk->state == CHUNK_IDLE)
         set_state(c, a, k, 1, chunk->state == CHUNK_IDLE ? CHUNK_SHARED : CHUNK_TWINNED);
     return c->failure ? TRAP_STRAY : TRAP_REPEAT;
+}
+
+enum array_trap_answer array_copies_obtain(struct array_copies *c, const struct mycel_array *a, struct kernel_range *r)
+{
+    struct array_copy *copy = copy_of(c, a->number);
+    const uint32_t last = array_chunk_at(&copy->chunks, r->end - 1);
+    for (uint32_t k = array_chunk_at(&copy->chunks, r->begin); k <= last; k++) {
+        struct chunk_copy *chunk = &copy->of[k];
+        if (chunk->state != CHUNK_ABSENT && chunk->state != CHUNK_IDLE) continue;
+        r->begin = MAX(r->begin, array_chunks_range(&copy->chunks, k, 1).begin);
+        chunk->ahead = (uint16_t)MIN(last + 1 - k, MAX(AHEAD_BYTES >> copy->chunks.shift, 1));
+        const enum array_trap_answer answer = array_copies_trap(c, (uintptr_t)a->memory.bytes + r->begin);
+        if (answer != TRAP_REPEAT) return answer;
+    }
+    return TRAP_REPEAT;
+}
+
+bool array_copies_publish(struct array_copies *c, struct mycel_array *a, struct kernel_range r)
+{
+    const struct array_copy *copy = copy_of(c, a->number);
+    for (uint32_t k = array_chunk_at(&copy->chunks, r.begin); k <= array_chunk_at(&copy->chunks, r.end - 1); k++) {
+        const struct array_range all = array_chunks_range(&copy->chunks, k, 1);
+        const struct array_range written = {MAX(all.begin, r.begin), MIN(all.end, r.end)};
+        if (copy->of[k].state == CHUNK_OWN) continue;
+        const bool is_writable = copy->of[k].state == CHUNK_TWINNED ||
+                                 array_copies_trap(c, (uintptr_t)a->memory.bytes + written.begin) == TRAP_REPEAT;
+        if (!is_writable || !fetch_from_gpu(c, copy, written)) return false;
+    }
+    return true;
 }
 
 enum array_chunk_state array_copies_state(const struct array_copies *c, const struct mycel_array *a, uint64_t offset)
@@ -368,8 +423,7 @@ void array_copies_take(struct array_copies *c, const struct array_letter *l)
     if (is_echoed) {
         array_stream_put(&c->out, (struct array_letter){.type = l->type});
     } else if (l->type == LETTER_UNLOAD && code_named(c, l->number)) {
-        array_code_release(c->codes[l->number]);
-        c->codes[l->number] = NULL;
+        free_code(c, l->number);
     } else {
         (void)(l->type == LETTER_ARRAY  ? add_array
                : l->type == LETTER_CODE ? add_code

@@ -16,12 +16,14 @@
 //   2. Each write of a run is in the bytes that a later holder gets, or in a DIFF: an OWN chunk loses its right to be
 //      written before it is copied.
 //   3. No thread of a run sees a chunk before all its bytes are there.
+//   4. Between runs, only bytes of OWN chunks may be newer on a GPU than in this process's memory.
 //
 // One thread at a time.
 #ifndef ARRAYS_COPIES_H
 #define ARRAYS_COPIES_H
 
 #include "arrays/chunks.h"
+#include "arrays/devices.h"
 #include "arrays/letters.h"
 
 enum array_chunk_state { CHUNK_ABSENT, CHUNK_OWN, CHUNK_IDLE, CHUNK_SHARED, CHUNK_TWINNED };
@@ -42,8 +44,9 @@ struct array_copy {
     bool needs_look;  // at the run's end
 };
 
-// It starts zeroed.
+// It starts zeroed, but for `devices`.
 struct array_copies {
+    struct array_devices *devices;  // NULL: it has no GPU
     struct array_stream out;
     struct array_copy *arrays;  // by number, as the next one
     struct mycel_code **codes;
@@ -62,6 +65,10 @@ void array_copies_take(struct array_copies *c, const struct array_letter *letter
 
 enum array_trap_answer { TRAP_REPEAT, TRAP_WAIT, TRAP_STRAY };  // WAIT: ask again after the next letter
 enum array_trap_answer array_copies_trap(struct array_copies *c, uintptr_t address);
+// For a GPU, which can't trap. The first traps as a read of each chunk would, and advances `r` past those that are
+// there. The second fetches what the GPU has written in chunks that others have, too; false: a failure.
+enum array_trap_answer array_copies_obtain(struct array_copies *c, const struct mycel_array *a, struct kernel_range *r);
+bool array_copies_publish(struct array_copies *c, struct mycel_array *a, struct kernel_range r);
 enum array_chunk_state array_copies_state(const struct array_copies *c, const struct mycel_array *a, uint64_t offset);
 
 // `fault` NULL: it has run.

@@ -167,6 +167,11 @@ void array_cores_interrupt(struct array_cores *all)
     if (all->is_running) pthread_kill(all->caller, INTERRUPT);
 }
 
+bool array_cores_are_interrupted(const struct array_cores *all)
+{
+    return all->is_interrupted;
+}
+
 void array_cores_resume(struct array_cores *all)
 {
     if (all->is_interrupted) all->is_interrupted = false;

@@ -50,6 +50,7 @@ __attribute__((noreturn)) void array_cores_leave(void);  // from within `run`: t
 // Ends the running job, and all further ones until array_cores_resume. Any thread; safe in a signal's handler.
 void array_cores_interrupt(struct array_cores *all);
 void array_cores_resume(struct array_cores *all);
+bool array_cores_are_interrupted(const struct array_cores *all);
 
 // Starts a thread that can run kernels: it gets no asynchronous signals, and has the default rounding of floats.
 bool array_thread_start(pthread_t *thread, void (*function)(void *context), void *context);

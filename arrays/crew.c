@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "arrays/cores.h"
+#include "arrays/devices.h"
 #include "arrays/leader.h"
 #include "arrays/queue.h"
 #include "core/warm_frames.h"
@@ -129,6 +130,8 @@ static void pause_member(struct crew *c, struct member *m, const char *why)
 
 static void ask_member(struct crew *c, struct member *m)
 {
+    static const char *const wishes[] = {
+        [ARRAY_ON_CORES] = "", [ARRAY_ON_GPUS] = ",\"gpu\"", [ARRAY_ON_ALL] = ",\"all\""};
     char id[65], request[400];
     int ends[2];
     const int holder = leader_join(&c->leader, m->name);
@@ -136,8 +139,8 @@ static void ask_member(struct crew *c, struct member *m)
     hex_encode(id, m->id, sizeof m->id);
     snprintf(request, sizeof request,
              "{\"verb\":\"worker_open\",\"member\":\"%s\",\"connection\":\"%s\",\"program\":[\"" ARRAY_HOLDER_WORD
-             "\"],\"seconds\":2592000}",
-             id, c->connection);
+             "\"%s],\"seconds\":2592000}",
+             id, c->connection, wishes[array_devices_wished()]);
     const bool has_socket = !socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends);
     const char *why = !has_socket                                            ? strerror(errno)
                       : mycel_command(c->q->m, request, ends[1], NULL, NULL) ? mycel_explain()
@@ -318,9 +321,9 @@ static void describe_holder(FILE *to, const struct leader *l, uint32_t place)
         }
     }
     const uint32_t thousandths = (uint32_t)(1000 * spread_share(&l->spread.plan, place) + 0.5);
-    fprintf(to, "%s{\"member\":\"%s\",\"cores\":%u,\"share\":%u.%03u,\"bytes\":%llu}", place ? "," : "",
-            l->holders[holder].name, l->spread.holders[holder].cores, thousandths / 1000, thousandths % 1000,
-            (unsigned long long)bytes);
+    fprintf(to, "%s{\"member\":\"%s\",\"gpu\":%s,\"cores\":%u,\"share\":%u.%03u,\"bytes\":%llu}", place ? "," : "",
+            l->holders[holder].name, l->spread.holders[holder].has_gpu ? "true" : "false",
+            l->spread.holders[holder].cores, thousandths / 1000, thousandths % 1000, (unsigned long long)bytes);
 }
 
 static void describe_places(const struct crew *c)

@@ -308,6 +308,18 @@ static int run_launch(struct array_engine *e, struct array_job *job, struct arra
     return job->end == JOB_RAN && !e->stray ? MYCEL_OK : explain_end(e, job, out->why);
 }
 
+int array_engine_try(struct array_engine *e, const struct array_operation *op, uint32_t first, uint32_t count,
+                     struct array_outcome *out)
+{
+    struct array_job job = {.context = e, .first = first, .count = count};
+    e->op = op;
+    e->runs++;
+    e->stray = NULL;
+    op->code->runs++;
+    array_launch_describe(op, &e->launch);
+    return seek_races(e, &job) ? MYCEL_OK : explain_end(e, &job, out->why);
+}
+
 int array_engine_run(struct array_engine *e, const struct array_operation *op, uint32_t first, uint32_t count,
                      struct array_outcome *out)
 {

@@ -35,5 +35,8 @@ void array_engine_close(struct array_engine *e);
 // Runs `count` blocks from `first` on. FAULT, CANCELLED, NO_MEMORY or UNSUPPORTED, with `why`.
 CORE_MUST_USE int array_engine_run(struct array_engine *e, const struct array_operation *op, uint32_t first,
                                    uint32_t count, struct array_outcome *out);
+// Only seeks races in them, as before a launch that runs elsewhere. The same errors.
+CORE_MUST_USE int array_engine_try(struct array_engine *e, const struct array_operation *op, uint32_t first,
+                                   uint32_t count, struct array_outcome *out);
 
 #endif

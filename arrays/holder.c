@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -17,6 +18,8 @@ enum {
     NOTE_NS = 500000000,
     OWN_MEMORY = 24 << 20,
 };
+
+#define DRIVER_MEMORY (UINT64_C(2) << 30)
 
 struct holder {
     int calls, answers;
@@ -68,19 +71,44 @@ static void flush(struct holder *h)
 
 // ---- a run's threads ----
 
+// With the lock. False: no more letters will come for this run.
+static bool await_letter(struct holder *h)
+{
+    const uint64_t began_ns = array_clock_ns();
+    if (h->is_resetting || h->has_ended) return false;
+    flush(h);
+    pthread_cond_wait(&h->news, &h->lock);
+    h->waited_ns += array_clock_ns() - began_ns;
+    return true;
+}
+
 static bool trap(void *context, uintptr_t address)
 {
     struct holder *h = context;
     enum array_trap_answer answer;
     pthread_mutex_lock(&h->lock);
-    while ((answer = array_copies_trap(&h->copies, address)) == TRAP_WAIT && !h->is_resetting && !h->has_ended) {
-        const uint64_t began_ns = array_clock_ns();
-        flush(h);
-        pthread_cond_wait(&h->news, &h->lock);
-        h->waited_ns += array_clock_ns() - began_ns;
-    }
+    while ((answer = array_copies_trap(&h->copies, address)) == TRAP_WAIT && await_letter(h)) continue;
     pthread_mutex_unlock(&h->lock);
     return answer == TRAP_REPEAT;
+}
+
+static bool obtain(void *context, struct mycel_array *a, struct kernel_range r)
+{
+    struct holder *h = context;
+    enum array_trap_answer answer;
+    pthread_mutex_lock(&h->lock);
+    while ((answer = array_copies_obtain(&h->copies, a, &r)) == TRAP_WAIT && await_letter(h)) continue;
+    pthread_mutex_unlock(&h->lock);
+    return answer == TRAP_REPEAT;
+}
+
+static bool publish(void *context, struct mycel_array *a, struct kernel_range r)
+{
+    struct holder *h = context;
+    pthread_mutex_lock(&h->lock);
+    const bool is_done = array_copies_publish(&h->copies, a, r);
+    pthread_mutex_unlock(&h->lock);
+    return is_done;
 }
 
 static bool has_chunk(void *context, const struct mycel_array *a, uint64_t offset)
@@ -102,7 +130,8 @@ static bool run(struct holder *h)
     h->waited_ns = 0;
     pthread_mutex_unlock(&h->lock);
     if (is_shared) pthread_mutex_unlock(&h->reading);
-    const int err = array_engine_run(h->engine, c->run, c->first, c->count, &out);
+    const int err = c->devices ? array_devices_run(c->devices, c->run, c->first, c->count, &out)
+                               : array_engine_run(h->engine, c->run, c->first, c->count, &out);
     pthread_mutex_lock(&h->lock);
     const uint64_t waited_ns = h->waited_ns / array_cores_count(array_engine_cores(h->engine));
     if (err && err != MYCEL_FAULT && !h->is_resetting) {
@@ -178,7 +207,16 @@ static uint64_t memory_for_arrays(uint64_t memory, uint32_t cores)
     return memory > own ? (memory - own) / 10 * 9 : 0;  // the rest is for twins
 }
 
-int array_holder_main(uint64_t memory, const char *calls, const char *answers)
+// The driver takes memory, too.
+static uint64_t open_gpu(struct holder *h, const char *device, const char *pci, uint64_t memory)
+{
+    static char why[ARRAY_WHY_SIZE];
+    const struct array_devices_order order = {h->engine, false, device, pci, {obtain, publish, h}};
+    if (array_devices_open(order, &h->copies.devices, why)) end(h, why);
+    return memory - MIN(memory / 2, DRIVER_MEMORY);
+}
+
+int array_holder_main(uint64_t memory, const char *device, const char *pci, const char *calls, const char *answers)
 {
     static struct holder h = {
         .reading = PTHREAD_MUTEX_INITIALIZER, .lock = PTHREAD_MUTEX_INITIALIZER, .news = PTHREAD_COND_INITIALIZER};
@@ -188,9 +226,10 @@ int array_holder_main(uint64_t memory, const char *calls, const char *answers)
     h.answers = open(answers, O_WRONLY | O_CLOEXEC);
     h.engine = array_engine_open((struct array_engine_hooks){trap, has_chunk, &h});
     if (h.calls < 0 || h.answers < 0 || !h.engine) end(&h, "it can't open its pipes, or is out of memory");
+    if (h.engine && strcmp(device, "cpu") != 0) memory = open_gpu(&h, device, pci, memory);
     const uint32_t cores = h.engine ? array_cores_count(array_engine_cores(h.engine)) : 0;
-    h.hello = (struct array_letter){LETTER_HELLO, .number = cores, .at = memory_for_arrays(memory, cores),
-                                    .count = (uint64_t)getpagesize()};
+    h.hello = (struct array_letter){LETTER_HELLO, h.copies.devices != NULL, .number = cores,
+                                    .at = memory_for_arrays(memory, cores), .count = (uint64_t)getpagesize()};
     for (int i = 0; i < 2 && !h.has_ended; i++)
         if (!array_thread_start(&thread, serve, &h) || pthread_detach(thread)) end(&h, "it can't start a thread");
     while (!h.has_ended) pthread_cond_wait(&h.news, &h.lock);

@@ -11,7 +11,8 @@
 
 #include <stdint.h>
 
-// The process: runs until `calls` closes, and returns its exit status. `memory`: the bytes that it may use.
-int array_holder_main(uint64_t memory, const char *calls, const char *answers);
+// The process: runs until `calls` closes, and returns its exit status. `memory`: the bytes that it may use. `device`
+// and `pci` are those of launcher_main: with a GPU, launches run there (devices.h).
+int array_holder_main(uint64_t memory, const char *device, const char *pci, const char *calls, const char *answers);
 
 #endif

@@ -9,6 +9,7 @@
 #include "core/check.h"
 
 enum {
+    GPU_CORES = 64,  // that a GPU counts as, until launches have shown more
     PROBE_BYTES = 512 << 10,
     WINDOW_BYTES = 1 << 20,  // that a channel has on its way
     LOG_MOST = 32 << 20,     // bytes
@@ -58,7 +59,8 @@ static bool greet(struct leader *l, uint32_t holder, const struct array_letter *
         if (!letter->number || __builtin_popcountll(letter->count) != 1 || letter->count > 1 << 20) return false;
         h->page_shift = (uint32_t)__builtin_ctzll(letter->count);
         *facts = (struct spread_holder){.cores = letter->number, .memory = MIN(letter->at, UINT64_C(1) << 50)};
-        facts->speed = MIN(facts->cores, 4096);
+        facts->has_gpu = letter->state;
+        facts->speed = MIN(facts->cores, 4096) + (facts->has_gpu ? GPU_CORES : 0);
     } else if (h->state == HOLDER_PINGED) {
         facts->round_trip_ns = took_ns;
     } else {

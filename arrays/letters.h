@@ -31,6 +31,7 @@ enum array_letter_type {
     LETTER_PING,   // these three are answered by the same type, without bytes
     LETTER_MARK,   //
     LETTER_RESET,  // ends a run, and frees everything
+    // In a HELLO from a holder, `state` 1 says that it has a GPU.
     LETTER_HELLO,  // the answer has the holder's cores as `number`, its memory as `at`, its page size as `count`
     // ---- from a holder ----
     LETTER_DATA,    // `count` bytes

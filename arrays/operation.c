@@ -172,8 +172,7 @@ static enum kernel_kind kind_of(enum mycel_value_kind kind)
     return kind == MYCEL_VALUE_NUMBER ? KERNEL_NUMBER : KERNEL_INPUT;
 }
 
-// Bytes of a struct by value, or a __constant__; 0: the parameter is neither.
-static uint64_t copied_size(const struct kernel_parameter *p)
+uint64_t array_copied_size(const struct kernel_parameter *p)
 {
     if (p->pointer || (!p->symbol && p->type != KERNEL_OTHER)) return 0;
     const uint64_t size = (uint64_t)(p->size + kernel_types[p->type].size) * (p->symbol ? p->length : 1);
@@ -185,7 +184,7 @@ static enum core_err check_array(const struct kernel_parameter *p, struct array_
 {
     const struct mycel_array *a = v->pointer;
     const uint64_t size = a ? a->memory.size : 0;
-    if (v->number > size || copied_size(p) > size - v->number)
+    if (v->number > size || array_copied_size(p) > size - v->number)
         return kernel_refuse(why, "%s: offset %llu leaves too little of an array of %llu bytes", p->name,
                              (unsigned long long)v->number, (unsigned long long)size);
     if (a && use.alignment && (a->address + v->number) % use.alignment)
@@ -200,7 +199,7 @@ static enum core_err check_array(const struct kernel_parameter *p, struct array_
 static enum core_err check_value(const struct kernel_parameter *p, struct array_use use, const struct mycel_value *v,
                                  char *why)
 {
-    const uint64_t copied = copied_size(p);
+    const uint64_t copied = array_copied_size(p);
     if (v->kind == MYCEL_VALUE_ARRAY && (p->pointer || copied)) return check_array(p, use, v, why);
     if (v->kind == MYCEL_VALUE_NUMBER && !p->pointer && !copied) return CORE_ERR_OK;
     if (v->kind == MYCEL_VALUE_BYTES && copied) {
@@ -270,7 +269,7 @@ static void take_values(struct array_operation *op, const struct mycel_call *cal
         if (o->kind >= MYCEL_VALUE_SUM) o->data = v->pointer, op->has_totals = true;
         if (o->kind == MYCEL_VALUE_BYTES) {
             o->data = memcpy(room, v->pointer, v->number);
-            room += aligned_size(copied_size(p));
+            room += aligned_size(array_copied_size(p));
         }
         if (!o->array || !p->pointer) continue;
         op->written |= (uint32_t)(op->code->uses[i].flags & KERNEL_USE_WRITES) << i;
@@ -290,7 +289,7 @@ int array_launch_new(const struct mycel_call *call, struct array_operation **out
     }
     for (uint32_t i = 0; i < s->count; i++) {
         if (check_value(&s->parameters[i], call->code->uses[i], &call->values[i], why)) return MYCEL_USAGE;
-        if (call->values[i].kind == MYCEL_VALUE_BYTES) room += aligned_size(copied_size(&s->parameters[i]));
+        if (call->values[i].kind == MYCEL_VALUE_BYTES) room += aligned_size(array_copied_size(&s->parameters[i]));
     }
     struct array_operation *op = array_operation_new(ARRAY_LAUNCH, s->count, room);
     if (!op) return out_of_memory(why);

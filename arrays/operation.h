@@ -20,7 +20,8 @@ struct mycel_array {
     struct array_memory memory;  // on a mesh, the caller's has the last checkpoint
     uint64_t address;            // of the caller's bytes
     _Atomic uint32_t users;
-    uint32_t number;  // among those that holders know; 0: they don't
+    uint32_t number;              // among those that holders know; 0: they don't
+    struct array_record *record;  // of its copies on GPUs (places.h); NULL: there are none
     // ---- the caller's, under its queue's lock ----
     struct mycel_queue *queue;
     struct mycel_array *next, *previous;
@@ -46,8 +47,9 @@ struct mycel_code {
     // ---- the engine's, or the leader's ----
     struct kernel_cpu *loaded;  // by core
     uint32_t cores;
-    uint64_t runs, untraced_ns;  // the latter since the last search for races
-    double block_ns;             // 0: unknown
+    struct array_modules *modules;  // on GPUs (devices_parts.h)
+    uint64_t runs, untraced_ns;     // the latter since the last search for races
+    double block_ns;                // 0: unknown
 };
 
 enum array_operation_kind {
@@ -56,7 +58,7 @@ enum array_operation_kind {
     ARRAY_COPY,  // .. from operand 1
     ARRAY_WRITE,
     ARRAY_READ,
-    // Only on a mesh:
+    // Only on a mesh, but for the last one:
     ARRAY_RESERVE,  // ends when the holders have memory for `size` bytes of arrays
     ARRAY_ADMIT,    // the caller has opened operand 0
     ARRAY_FORGET,   // the caller has closed operand 0, or `code`
@@ -114,6 +116,8 @@ CORE_MUST_USE int array_transfer_new(enum array_operation_kind kind, struct arra
                                      struct array_operation **out, char why[KERNEL_WHY_SIZE]);
 void array_operation_free(struct array_operation *op);
 
+// Bytes of a struct by value, or a __constant__; 0: the parameter is neither.
+uint64_t array_copied_size(const struct kernel_parameter *p);
 // A launch as hip/user has it, in which arrays are inputs. Only the first `count` arguments are set.
 void array_launch_describe(const struct array_operation *op, struct kernel_launch *l);
 // "launch 7 of kernel heat", or "a copy".

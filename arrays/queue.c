@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "arrays/crew.h"
-#include "arrays/engine.h"
+#include "arrays/devices.h"
 #include "arrays/totals.h"
 #include "client/blake2b.h"
 #include "client/connection.h"
@@ -138,10 +138,13 @@ static void await_operations(struct mycel_queue *q)
 static int run_operation(struct mycel_queue *q, const struct array_operation *op, struct array_outcome *out)
 {
     struct kernel_launch l;
+    if (op->kind == ARRAY_FORGET && q->devices)
+        array_devices_forget(q->devices, op->count ? op->operands->array : NULL, op->code);
     if (op->kind == ARRAY_FORGET) return MYCEL_OK;
     array_cores_resume(array_engine_cores(q->engine));
     if (op->serial <= q->cancelled) array_cores_interrupt(array_engine_cores(q->engine));
-    const int err = array_engine_run(q->engine, op, 0, op->blocks, out);
+    const int err = q->devices ? array_devices_run(q->devices, op, 0, op->blocks, out)
+                               : array_engine_run(q->engine, op, 0, op->blocks, out);
     if (err || !op->has_totals) return err;
     array_launch_describe(op, &l);
     array_totals_deliver(op, &l, out->totals.data);
@@ -250,7 +253,9 @@ void mycel_queue_places(struct mycel_queue *q, char *json, size_t size)
     q->wants_places = q->m;
     if (q->m) (void)eventfd_write(q->wake, 1);
     while (q->wants_places && !q->is_closed) pthread_cond_wait(&q->progress, &q->lock);
-    if (q->engine)
+    if (q->devices)
+        array_devices_describe(q->devices, json, size);
+    else if (q->engine)
         snprintf(json, size, "{\"holders\":[{\"cores\":%u,\"share\":1,\"bytes\":%llu}]}",
                  array_cores_count(array_engine_cores(q->engine)), (unsigned long long)q->bytes);
     else
@@ -403,6 +408,7 @@ int mycel_array_hash(struct mycel_array *a, uint32_t float_bytes, uint8_t hash[3
 static void queue_release(struct mycel_queue *q)
 {
     if (--q->users) return;
+    array_devices_close(q->devices);
     array_engine_close(q->engine);
     mycel_close(q->m);
     free(q->places);
@@ -469,7 +475,7 @@ void mycel_array_close(struct mycel_array *a)
     if (a->next) a->next->previous = a->previous;
     q->bytes -= a->memory.size;
     // An earlier launch may reach it through a stored pointer.
-    const bool is_in_use = q->m || q->finished < q->submitted;
+    const bool is_in_use = q->m || q->devices || q->finished < q->submitted;
     pthread_mutex_unlock(&q->lock);
     if (is_in_use) (void)announce(q, ARRAY_FORGET, a, NULL);
     array_release(a);
@@ -514,7 +520,7 @@ void mycel_code_close(struct mycel_code *code)
 {
     if (!code || code->queue->generation != generation || --code->opens) return;
     struct mycel_queue *q = code->queue;
-    if (q->m) (void)announce(q, ARRAY_FORGET, NULL, code);
+    if (q->m || q->devices) (void)announce(q, ARRAY_FORGET, NULL, code);
     array_code_release(code);
     queue_release(q);
 }
@@ -540,6 +546,11 @@ static int start_queue(struct mycel_queue *q, const struct mycel *m)
     if (err) return err;
     if (!m && !(q->engine = array_engine_open((struct array_engine_hooks){0})))
         return explain(MYCEL_NO_MEMORY, "out of memory");
+    const enum array_devices_wish wish = m ? ARRAY_ON_CORES : array_devices_wished();
+    const struct array_devices_order order = {.engine = q->engine, .with_cores = wish == ARRAY_ON_ALL};
+    char why[ARRAY_WHY_SIZE];
+    const int lack = wish ? array_devices_open(order, &q->devices, why) : MYCEL_OK;
+    if (lack) return explain((enum mycel_error)lack, "%s", why);
     q->spins = !m && !sched_getaffinity(0, sizeof cores, &cores) && CPU_COUNT(&cores) > 1;
     q->capacity = m ? 0 : (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)getpagesize();
     if (array_thread_start(&q->thread, m ? crew_lead : run_here, q)) return MYCEL_OK;

@@ -25,6 +25,7 @@ struct queue_failure {
 struct mycel_queue {
     struct mycel *m;  // its own connection; NULL: it runs without a peer
     struct array_engine *engine;
+    struct array_devices *devices;  // NULL: only the cores
     pthread_t thread;
     int wake;             // an eventfd, for its thread
     uint32_t generation;  // of the process: a forked child has none of its threads

@@ -10,7 +10,7 @@
 enum { ARRAY_HOLDERS_MAX = 32, SPREAD_PERCENT = 8 };
 
 struct spread_holder {
-    bool is_ready;
+    bool is_ready, has_gpu;
     uint32_t cores;
     uint64_t memory;  // for arrays
     double round_trip_ns, bytes_per_ns;

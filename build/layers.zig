@@ -53,7 +53,7 @@ pub const runtime = [_]Module{
     .{ .name = "hip/user", .parts = &.{"device"}, .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "hip" }, .libs = &.{ "m", "pthread" } },
     .{ .name = "hip/launcher", .light = true, .sees = &.{ "core", "gossip/reduce", "hip", "hip/user" } },
     // Arrays that kernels change: the queues of libmycel, and their holders on a mesh.
-    .{ .name = "arrays", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "hip/user" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "arrays", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "hip", "hip/user", "hip/launcher" }, .libs = &.{ "m", "pthread" } },
     .{ .name = "jobs/group", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain", "jobs" }, .libs = &.{"sodium"} },
     .{
         .name = "node",

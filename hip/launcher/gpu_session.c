@@ -52,7 +52,6 @@ bool gpu_session_open(struct gpu_session *g, const char *device, const char *pci
     const bool amd = strncmp(device, "amd", strlen("amd")) == 0;
     int count = 0, number = 0;
     char address[16] = "";
-    void *context = NULL;
     why[0] = 0;
     if (driver_open(amd, &g->driver, why, LAUNCHER_WHY_SIZE))
         return !why[0] && refuse(why, "isn't found by its driver in the sandbox");
@@ -64,13 +63,19 @@ bool gpu_session_open(struct gpu_session *g, const char *device, const char *pci
         if (!GPU_CALL(g, device_set, number)) (void)g->driver.device_flags(DEVICE_SLEEPS);
     } else {
         (void)g->driver.context_flags(number, DEVICE_SLEEPS);
-        if (!g->error) g->error = hold_context(&g->driver, &context, number);
+        if (!g->error) g->error = hold_context(&g->driver, &g->context, number);
         if (g->error == UNAVAILABLE) return refuse(why, "is in exclusive mode, and another process has it");
-        GPU_CALL(g, context_set, context);
+        GPU_CALL(g, context_set, g->context);
     }
     g->vendor = amd ? KERNEL_AMD : KERNEL_NVIDIA;
+    g->number = number;
     g->short_launches = strstr(device, LAUNCHER_SHORT);
     return !GPU_CALL(g, stream_open, g->streams, STREAM_APART) || gpu_session_fail(g, "can't be opened", why);
+}
+
+bool gpu_session_select(struct gpu_session *g)
+{
+    return !(g->vendor == KERNEL_AMD ? GPU_CALL(g, device_set, g->number) : GPU_CALL(g, context_set, g->context));
 }
 
 void gpu_module_close(struct gpu_session *g, struct gpu_module *m)
@@ -141,6 +146,18 @@ void gpu_session_free(struct gpu_session *g, struct gpu_block block)
     g->spares[0] = block;
 }
 
+void gpu_session_close(struct gpu_session *g)
+{
+    if (g->vendor && gpu_session_select(g) && gpu_session_wait(g)) {
+        for (uint32_t k = 0; k < GPU_SPARES; k++) free_spare(g, &g->spares[k]);
+        gpu_stage_close(&g->stage, &g->driver);
+        for (uint32_t k = 0; k < GPU_STREAMS && g->streams[k]; k++) GPU_CALL(g, stream_close, g->streams[k]);
+    }
+    if (g->context) (void)g->driver.context_release(g->number);
+    driver_close(&g->driver);
+    *g = (struct gpu_session){0};
+}
+
 void gpu_session_upload(struct gpu_session *g, void *to, const void *from, uint64_t size)
 {
     if (!g->error) g->error = gpu_stage_upload(&g->stage, &g->driver, g->streams[0], to, from, size);
@@ -152,6 +169,13 @@ bool gpu_session_wait(struct gpu_session *g)
 }
 
 // ---- launches ----
+
+uint64_t launcher_now_us(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
+}
 
 void launcher_window_update(struct launcher_window *w, uint32_t blocks, uint64_t took_us)
 {

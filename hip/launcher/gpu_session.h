@@ -1,5 +1,5 @@
-// A process's session with one GPU: the driver, users' images, memory, and launches in time slices. It lives as long as
-// the process. One thread.
+// A process's session with one GPU: the driver, users' images, memory, and launches in time slices. libmycel has it,
+// too. One thread at a time, which has opened or selected it.
 #ifndef HIP_LAUNCHER_GPU_SESSION_H
 #define HIP_LAUNCHER_GPU_SESSION_H
 
@@ -20,6 +20,8 @@ struct gpu_session {
     enum kernel_vendor vendor;  // KERNEL_CPU: it isn't open
     int error;                  // the driver's first one; nothing is called after it
     bool short_launches;
+    int number;                           // of the device
+    void *context;                        // NVIDIA's
     void *streams[GPU_STREAMS];           // the first is open, and takes all copies
     struct gpu_stage stage;               // of the first stream
     struct gpu_block spares[GPU_SPARES];  // freed, and kept for the next allocation of their size
@@ -36,6 +38,8 @@ struct launcher_window {
 };
 void launcher_window_update(struct launcher_window *w, uint32_t blocks, uint64_t took_us);
 
+uint64_t launcher_now_us(void);  // of the monotonic clock
+
 // A bundle's image on the GPU. Starts zeroed.
 struct gpu_module {
     void *module, *function;
@@ -49,6 +53,8 @@ bool gpu_session_open(struct gpu_session *g, const char *device, const char *pci
 bool gpu_module_open(struct gpu_session *g, struct gpu_module *m, const struct kernel_bundle *b,
                      char why[LAUNCHER_WHY_SIZE]);
 bool gpu_session_fail(const struct gpu_session *g, const char *what, char why[LAUNCHER_WHY_SIZE]);  // "WHAT: ERROR"
+bool gpu_session_select(struct gpu_session *g);  // false: there is an error
+void gpu_session_close(struct gpu_session *g);
 void gpu_module_close(struct gpu_session *g, struct gpu_module *m);
 
 // The memory is zeroed, so a kernel never sees what another program left. Without `at`, the GPU is full; that sets no

@@ -35,13 +35,6 @@ bool launcher_fail(struct launcher *l, const char *format, ...)
     return false;
 }
 
-uint64_t launcher_now_us(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
-}
-
 uint32_t launcher_gpu_target(const char *name, const char *image)
 {
     const int row = kernel_target_find(image);

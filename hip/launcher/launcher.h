@@ -77,8 +77,6 @@ uint64_t launcher_gpu_memory(const struct launcher_plan *plan);
 
 // ---- launcher.c ----
 
-uint64_t launcher_now_us(void);  // of the monotonic clock
-
 // Puts zeros in front of each input's file in `folder`, so that it ends with a page. Mapped, it then ends at a guard.
 CORE_MUST_USE enum core_err launcher_inputs_pad(const struct kernel_launch *launch, const char *folder,
                                                 const _Atomic bool *cancelled);

@@ -15,7 +15,7 @@
 #include "hip/user/cpu_image.h"
 #include "tests/fake/run.h"
 
-enum { PATH_SIZE = 64, KERNELS_MAX = 64 };
+enum { PATH_SIZE = 64, KERNELS_MAX = 64, MAPPING_MOST = 48 << 20 };
 
 // The sandbox hides the repository, so the translator comes along. The condition makes the build depend on it.
 #if __has_include("tests/fake/ptx2c.py") && __has_include("tests/fake/ptx.h")
@@ -147,19 +147,25 @@ static bool open_ptx(const char *ptx, const char *name)
     return true;
 }
 
-// A bundle fills a mapped file, and has the code object.
-static const struct kernel_image *find_source(const Elf64_Ehdr *object, struct slice mapping)
+// The CPU's image of a bundle among these bytes that has the code object. A bundle's end isn't known, so its reader
+// complains of the bytes behind it; it has read all images by then, and "reach" as one of them.
+static const struct kernel_image *find_source(const Elf64_Ehdr *object, struct slice bytes)
 {
     static struct kernel_bundle bundle;
-    bool is_bundle = false, has_object = false;
-    if (memcmp(mapping.data, "MYCK", 4)) return NULL;
-    for (size_t zeros = 0; zeros < (size_t)getpagesize() && !is_bundle; zeros++)
-        is_bundle = !kernel_bundle_read(&bundle, (struct slice){mapping.data, mapping.size - zeros});
-    for (const struct kernel_image *image = bundle.images; is_bundle && image < bundle.images + bundle.image_count;
-         image++)
-        has_object |= !memcmp(image->code.data, object, image->code.size);
-    kernel->tabled = bundle.tabled;
-    return has_object ? kernel_bundle_image(&bundle, kernel_cpu_targets()) : NULL;
+    for (const uint8_t *at = bytes.data, *end = at + bytes.size; (at = memmem(at, (size_t)(end - at), "MYCK\1", 5));
+         at++) {
+        bool has_object = false;
+        (void)!kernel_bundle_read(&bundle, (struct slice){at, (size_t)(end - at)});
+        kernel->tabled = bundle.tabled;
+        for (uint32_t i = 0; i < bundle.image_count && i < KERNEL_IMAGES_MAX; i++) {
+            const struct slice code = bundle.images[i].code;
+            if (code.size > sizeof *object && !memcmp(code.data, object, sizeof *object))
+                has_object |= !memcmp(code.data, object, code.size);
+            if (code.size > 4 && !strcmp(bundle.images[i].target, "reach")) memcpy(&kernel->tabled, code.data, 4);
+        }
+        if (has_object) return kernel_bundle_image(&bundle, kernel_cpu_targets());
+    }
+    return NULL;
 }
 
 // A task's bundle is a file. Its sandbox may lack /proc.
@@ -172,17 +178,26 @@ static const struct kernel_image *find_in_file(const Elf64_Ehdr *object)
     return bytes == MAP_FAILED ? NULL : find_source(object, (struct slice){bytes, (size_t)st.st_size});
 }
 
+// A step's bundle is in shared memory, and a queue's on the heap. Other threads may unmap memory, so it is read as a
+// file.
 static bool open_source(const Elf64_Ehdr *object)
 {
     const struct kernel_image *image = find_in_file(object);
-    FILE *maps = fopen("/proc/self/maps", "re");  // a step's is in shared memory
-    for (char line[4096], *at; maps && !image && fgets(line, sizeof line, maps);) {
+    FILE *maps = fopen("/proc/self/maps", "re");
+    const int memory = open("/proc/self/mem", O_RDONLY | O_CLOEXEC);
+    uint8_t *copy = mmap(NULL, MAPPING_MOST, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    for (char line[4096], *at; maps && copy != MAP_FAILED && !image && fgets(line, sizeof line, maps);) {
         const uintptr_t begin = strtoul(line, &at, 16), end = strtoul(at + 1, &at, 16);
-        if (strstr(line, "/memfd:mycel"))
-            image = find_source(object, (struct slice){(const uint8_t *)begin, end - begin});
+        const bool is_heap = !strncmp(at, " rw-p", 5) && !strchr(at, '/');
+        const bool is_searched = (is_heap || strstr(line, "/memfd:mycel")) && end - begin <= MAPPING_MOST;
+        const ssize_t size = is_searched ? pread(memory, copy, end - begin, (off_t)begin) : 0;
+        if (size > 0) image = find_source(object, (struct slice){copy, (size_t)size});
     }
+    const bool opened = object->e_machine == EM_AMDGPU && image && !kernel_cpu_open(&kernel->cpu, image->code);
     if (maps) fclose(maps);
-    return object->e_machine == EM_AMDGPU && image && !kernel_cpu_open(&kernel->cpu, image->code);
+    if (memory >= 0) close(memory);
+    if (copy != MAP_FAILED) munmap(copy, MAPPING_MOST);
+    return opened;
 }
 
 void *user_kernel_open(const void *image, bool amd, const char *name)

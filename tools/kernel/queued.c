@@ -6,14 +6,16 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "arrays/devices.h"
 #include "arrays/holder.h"
 #include "core/file.h"
+#include "hip/launcher/launcher.h"
 #include "hip/user/cpu_image.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 #include "tools/kernel/run.h"
 
-enum { TARGETS_MS = 1000 };
+enum { TARGETS_MS = 1000, GPUS_MAX = 16 };
 
 // The plainest target of this kind of processor serves members that come later.
 static int find_targets(struct call *call, uint32_t *targets)
@@ -21,11 +23,17 @@ static int find_targets(struct call *call, uint32_t *targets)
     const uint32_t own = kernel_cpu_targets(), cpus = kernel_targets_of(KERNEL_CPU);
     json_t *answer;
     *targets = UINT32_C(1) << (31 - __builtin_clz(own));
-    if (args_has(&call->args, "here")) return 0;
+    const uint32_t wished = array_devices_wished() ? KERNEL_ALL_TARGETS : cpus;
+    if (args_has(&call->args, "here")) {
+        struct launcher_gpu gpus[GPUS_MAX];
+        for (uint32_t i = wished != cpus ? launcher_gpus_find(gpus, GPUS_MAX, NULL) : 0; i-- > 0;)
+            *targets |= gpus[i].targets;
+        return 0;
+    }
     const int status = client_ask(call, "map", json_pack("{s:b, s:i}", "targets", true, "patience_ms", TARGETS_MS),
                                   CLIENT_PATIENCE_MS, &answer);
-    *targets |= (own & -own) | ((uint32_t)field_number(answer, "targets", 0) & cpus);
-    if (field_number(answer, "silent", 0) > 0) *targets = cpus;
+    *targets |= (own & -own) | ((uint32_t)field_number(answer, "targets", 0) & wished);
+    if (field_number(answer, "silent", 0) > 0) *targets = wished;
     json_decref(answer);
     return status;
 }
@@ -54,5 +62,5 @@ int command_kernel_compile(struct call *call)
 int command_kernel_holder(struct call *call)
 {
     const char *const *words = call->args.words;
-    return array_holder_main(strtoull(words[1], NULL, 10), words[2], words[3]);
+    return array_holder_main(strtoull(words[4], NULL, 10), words[0], words[1], words[2], words[3]);
 }

@@ -26,7 +26,7 @@ enum core_err kernel_launcher_run(struct warm_channel *c, const struct program_o
                                      .cancelled = order->cancelled};
     char memory[24];
     snprintf(memory, sizeof memory, "%llu", (unsigned long long)c->limits.memory_bytes);
-    if ((command.is_holder = c->holds_arrays)) command.pci = memory;
+    if (c->holds_arrays) command.holder_memory = memory;
     const enum core_err err = kernel_command_make(&command);
     if (err) {
         snprintf(end->why, sizeof end->why, "can't get the launcher's files: %s", core_error_text(err));

@@ -202,8 +202,9 @@ json_t *warm_workers_json(const struct tasks *all);  // those that run here, for
 
 // ---- warm_holder.c ----
 // If the order is for a holder of arrays, makes it one for this peer's own program and all free processors.
-bool warm_holder_order(struct tasks *all, struct warm_order *order);
-void warm_holder_adopt(struct warm_channel *c);
+// `why`, of TASK_WHY_SIZE bytes, gets a text if it must be refused.
+bool warm_holder_order(struct tasks *all, struct warm_order *order, char *why);
+void warm_holder_adopt(struct warm_channel *c, const struct warm_order *order);
 void warm_holder_heard(struct warm_channel *c, struct slice frames);
 json_t *warm_holders_json(void *own, const struct core_id *only);  // as a driver's `arrays`
 

@@ -1,11 +1,13 @@
 // Holders of arrays (arrays/holder.h) as warm workers of a member's program. The lender starts its own mycel, as for a
-// launcher, with all processors that are free. Everything else is as for any worker (warm.h).
+// launcher, with all processors that are free. A second word of the order asks for a GPU: "gpu", or "all" if
+// the cores will do otherwise. Everything else is as for any worker (warm.h).
 #include <string.h>
 #include <sys/param.h>
 
 #include "node/control/names.h"
 #include "node/protocol.h"
 #include "node/task/kernel/kernel_launcher.h"
+#include "node/task/kernel/kernel_slots.h"
 
 // Slots that a waiting part would get at once (warm_turns.c).
 static uint32_t yielding_slots(const struct tasks *all)
@@ -19,19 +21,41 @@ static uint32_t yielding_slots(const struct tasks *all)
     return count;
 }
 
-bool warm_holder_order(struct tasks *all, struct warm_order *order)
+// The GPU with the fewest workers among those that kernels may use. 0: there is none, with `why`.
+static uint32_t choose_gpu(const struct tasks *all, char why[TASK_WHY_SIZE])
 {
-    static const uint8_t asked[] = ARRAY_HOLDER_WORD, program[] = "env\0" ARRAY_HOLDER_WORD;  // as a launcher begins
-    if (order->program.size != sizeof asked || memcmp(order->program.data, asked, sizeof asked) != 0) return false;
-    *order = (struct warm_order){.member = order->member, .connection = order->connection};
+    const struct slot_set usable = kernel_slots_for(all, &(struct kernel_wish){.on_gpus = true}, why);
+    uint32_t chosen = 0, fewest = UINT32_MAX;
+    for (uint32_t slot = 0; (slot = slot_set_next(&usable, slot)) < TASK_SLOTS_MAX; slot++) {
+        uint32_t workers = 0;
+        for (const struct warm_channel *c = all->warm.first; c; c = c->next)
+            workers += c->device == kernel_slot_device(all, slot);
+        if (workers <= fewest) chosen = kernel_slot_device(all, slot), fewest = workers;
+    }
+    return chosen;
+}
+
+#define IS_ORDER(o, words) ((o)->program.size == sizeof(words) && memcmp((o)->program.data, words, sizeof(words)) == 0)
+
+bool warm_holder_order(struct tasks *all, struct warm_order *order, char *why)
+{
+    static const uint8_t program[] = "env\0" ARRAY_HOLDER_WORD;  // as a launcher begins
+    const bool needs_gpu = IS_ORDER(order, ARRAY_HOLDER_WORD "\0gpu"),
+               takes_gpu = IS_ORDER(order, ARRAY_HOLDER_WORD "\0all");
+    if (!needs_gpu && !takes_gpu && !IS_ORDER(order, ARRAY_HOLDER_WORD)) return false;
+    const uint32_t device = needs_gpu || takes_gpu ? choose_gpu(all, why) : 0;
+    if (!needs_gpu || !tasks_slots(all)) why[0] = 0;
+    *order =
+        (struct warm_order){.member = order->member, .connection = order->connection, .gpu = device, .device = device};
     order->program = (struct slice){program, sizeof program};
     const uint32_t unused = part_room_now(&(struct task){.all = all}, &(struct task_spec){.program = order->program});
     order->cpus = MAX(MIN(unused + yielding_slots(all), tasks_slots(all)), 1);
     return true;
 }
 
-void warm_holder_adopt(struct warm_channel *c)
+void warm_holder_adopt(struct warm_channel *c, const struct warm_order *order)
 {
+    c->device = order->device;
     c->holds_arrays = true;
     c->run = kernel_launcher_run;
 }

@@ -197,9 +197,9 @@ enum core_err warm_lender_open(struct tasks *all, const struct core_id *from, co
                                .gpu = o->gpu};
     if (!is_valid(&order) || o->cpus > TASK_CPUS_MAX || !o->seconds || o->seconds > TASK_SECONDS_MAX)
         return CORE_ERR_MALFORMED;
-    char why[TASK_WHY_SIZE];
-    const bool holds_arrays = warm_holder_order(all, &order);
-    struct task *t = admit(all, &order, why);
+    char why[TASK_WHY_SIZE] = "";
+    const bool holds_arrays = warm_holder_order(all, &order, why);
+    struct task *t = why[0] ? NULL : admit(all, &order, why);
     struct warm_channel *c =
         t ? add_worker(t, o->number, o->idle_s < WARM_IDLE_S ? (uint32_t)o->idle_s : WARM_IDLE_S) : NULL;
     if (!c) {
@@ -210,7 +210,7 @@ enum core_err warm_lender_open(struct tasks *all, const struct core_id *from, co
     }
     c->seconds = (uint32_t)o->seconds;
     c->content = o->connection;
-    if (holds_arrays) warm_holder_adopt(c);
+    if (holds_arrays) warm_holder_adopt(c, &order);
     warm_channel_say(c, WARM_WAITS, part_room_count(all, &t->warm->spec, why));
     if (c->phase == CHANNEL_WAITING) warm_turn_ask(c);
     return CORE_ERR_OK;

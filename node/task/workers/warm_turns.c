@@ -31,7 +31,8 @@ static void begin_turn(struct task_part *p)
     if (c->phase != CHANNEL_WAITING) return;
     if (c->has_affinity) p->affinity = c->affinity, p->limits.cpus = SANDBOX_CPUS;
     // Without control groups the peer's memory that a worker maps counts as its own. A GPU's driver needs much, too.
-    if (c->is_local && (c->all->watched[0] || c->device)) p->limits.memory_bytes = part_room_memory(c->all);
+    if ((c->is_local && c->all->watched[0]) || (c->device && (c->is_local || c->holds_arrays)))
+        p->limits.memory_bytes = part_room_memory(c->all);
     if (c->task->offered) p->limits.memory_bytes = part_room_memory(c->all);  // it has a copy of the files
     if (!warm_worker_start(c)) return;
     event_emit(&c->all->rt->events, "task.worker_started", EV_ID("peer", &c->peer), EV_U64("slot", p->slot));

@@ -1,0 +1,280 @@
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "arrays/devices_parts.h"
+
+enum { BUS_ROUND_TRIP_NS = 20000, BUS_BYTES_PER_NS = 5 };  // guesses, by which a plan's first trial is timed
+
+_Static_assert((int)PLACE_HOME < (int)ARRAY_HOLDERS_MAX, "each place is a holder of the plan");
+
+// ---- opening ----
+
+enum array_devices_wish array_devices_wished(void)
+{
+    enum array_devices_wish wish = ARRAY_ON_CORES;
+    for (const char *word = getenv("MYCEL_ON"); word && *word; word += strspn(word, ",")) {
+        const size_t size = strcspn(word, ",");
+        if (size == 3 && memcmp(word, "gpu", 3) == 0) wish = ARRAY_ON_GPUS;
+        if (size == 3 && memcmp(word, "all", 3) == 0) wish = ARRAY_ON_ALL;
+        word += size;
+    }
+    return wish;
+}
+
+// A GPU is opened when a plan first takes it.
+static void find_gpus(struct array_places *p, bool amd)
+{
+    struct driver driver;
+    char why[LAUNCHER_WHY_SIZE];
+    int count = 0, device;
+    const enum core_err err = driver_open(amd, &driver, why, sizeof why);
+    if (err && why[0]) snprintf(p->why, sizeof p->why, "%s", why);
+    if (!err && driver.count(&count)) count = 0;
+    for (int i = 0; i < count && p->count < ARRAY_GPUS_MAX; i++) {
+        struct array_gpu *g = &p->gpus[p->count];
+        snprintf(g->name, sizeof g->name, "%s:%d", amd ? "amd" : "nvidia", i);
+        p->count += !driver.get(&device, i) && !driver.pci(g->pci, sizeof g->pci, device);
+    }
+    if (!err) driver_close(&driver);
+}
+
+void devices_replan(struct array_devices *d)
+{
+    struct spread_plan plan;
+    bool has_gpu = false;
+    for (uint32_t gpu = 0; gpu < d->places.count; gpu++)
+        has_gpu |= d->spread.holders[gpu].is_ready &= !(d->places.lost >> gpu & 1);
+    d->spread.holders[PLACE_HOME].is_ready = d->order.with_cores || !has_gpu;
+    if (spread_least(&d->spread, 0, &plan)) spread_adopt(&d->spread, &plan);
+}
+
+int array_devices_open(struct array_devices_order order, struct array_devices **out, char why[ARRAY_WHY_SIZE])
+{
+    struct array_devices *d = *out = calloc(1, sizeof *d);
+    const char *forced = getenv("MYCEL_SPREAD");
+    if (!d) return snprintf(why, ARRAY_WHY_SIZE, "out of memory"), MYCEL_NO_MEMORY;
+    struct array_places *p = &d->places;
+    d->order = order;
+    pthread_mutex_init(&d->lock, NULL);
+    snprintf(p->why, sizeof p->why, "'mycel hw' lists its devices");
+    if (order.device) {
+        struct array_gpu *g = &p->gpus[p->count++];
+        snprintf(g->name, sizeof g->name, "%s", order.device);
+        snprintf(g->pci, sizeof g->pci, "%s", order.pci);
+        g->is_lent = true;
+    }
+    for (int amd = 0; amd < 2 && !order.device; amd++) find_gpus(p, amd);
+    if (!p->count && !order.with_cores) {
+        snprintf(why, ARRAY_WHY_SIZE, "MYCEL_ON asks for GPUs, but this machine has no usable one; %.400s", p->why);
+        array_devices_close(d);
+        *out = NULL;
+        return MYCEL_NOT_FOUND;
+    }
+    // A GPU comes first, as the nearest. Memory decides nothing, since each has room for whole arrays or for none.
+    for (uint32_t place = 0; place <= PLACE_HOME; place++)
+        d->spread.holders[place] = (struct spread_holder){.is_ready = place < p->count,
+                                                          .memory = UINT64_C(1) << 50,
+                                                          .round_trip_ns = BUS_ROUND_TRIP_NS + place,
+                                                          .bytes_per_ns = BUS_BYTES_PER_NS,
+                                                          .speed = 1};
+    if (order.device && !array_places_select(p, 0)) {
+        snprintf(why, ARRAY_WHY_SIZE, "%s", p->why);
+        array_devices_close(d);
+        *out = NULL;
+        return MYCEL_NOT_FOUND;
+    }
+    d->spread.forced = forced ? (uint32_t)MIN(strtoul(forced, NULL, 10), ARRAY_HOLDERS_MAX) : 0;
+    devices_replan(d);
+    return MYCEL_OK;
+}
+
+static void close_modules(struct array_devices *d, struct array_modules **at)
+{
+    struct array_modules *m = *at;
+    *at = m->next;
+    for (uint32_t gpu = 0; gpu < d->places.count; gpu++) {
+        if (m->of[gpu].image.data) (void)array_places_select(&d->places, gpu);
+        gpu_module_close(&d->places.gpus[gpu].session, &m->of[gpu]);
+    }
+    m->code->modules = NULL;
+    array_code_release(m->code);
+    free(m);
+}
+
+void array_devices_forget(struct array_devices *d, struct mycel_array *a, struct mycel_code *code)
+{
+    struct array_modules **at = &d->modules;
+    pthread_mutex_lock(&d->lock);
+    if (a) array_places_forget(&d->places, a);
+    while (code && *at && (*at)->code != code) at = &(*at)->next;
+    if (code && *at) close_modules(d, at);
+    pthread_mutex_unlock(&d->lock);
+}
+
+void array_devices_close(struct array_devices *d)
+{
+    if (!d) return;
+    while (d->modules) close_modules(d, &d->modules);
+    array_places_close(&d->places);
+    pthread_mutex_destroy(&d->lock);
+    free(d->accesses);
+    free(d->totals.data);
+    free(d);
+}
+
+void array_devices_describe(struct array_devices *d, char *json, size_t size)
+{
+    FILE *to = size > 1 ? fmemopen(json, size - 1, "w") : NULL;
+    if (!to) return;
+    json[size - 1] = 0;
+    pthread_mutex_lock(&d->lock);
+    const struct spread_plan *plan = &d->spread.plan;
+    fputs("{\"holders\":[", to);
+    for (uint32_t i = 0; i < plan->count; i++) {
+        const uint32_t place = plan->holders[i], thousandths = (uint32_t)(1000 * spread_share(plan, i) + 0.5);
+        const uint32_t cores = place == PLACE_HOME ? array_cores_count(array_engine_cores(d->order.engine)) : 0;
+        fprintf(to, "%s{\"device\":\"%s\",\"cores\":%u,\"share\":%u.%03u,\"bytes\":%llu}", i ? "," : "",
+                place == PLACE_HOME ? "cpu" : d->places.gpus[place].name, cores, thousandths / 1000, thousandths % 1000,
+                (unsigned long long)array_places_bytes(&d->places, place));
+    }
+    fprintf(to, "],\"bus_bytes\":%llu}", (unsigned long long)d->places.moved);
+    pthread_mutex_unlock(&d->lock);
+    fclose(to);
+}
+
+// ---- without the lock ----
+
+int devices_run_on_cores(struct array_devices *d, const struct array_operation *op, uint32_t first, uint32_t count,
+                         struct array_outcome *out)
+{
+    pthread_mutex_unlock(&d->lock);
+    const int err = array_engine_run(d->order.engine, op, first, count, out);
+    pthread_mutex_lock(&d->lock);
+    return err;
+}
+
+static int call_hook(struct array_devices *d, bool (*hook)(void *, struct mycel_array *, struct kernel_range),
+                     struct mycel_array *a, struct kernel_range r)
+{
+    if (!hook || r.begin == r.end) return MYCEL_OK;
+    pthread_mutex_unlock(&d->lock);
+    const bool goes_on = hook(d->order.hooks.context, a, r);
+    pthread_mutex_lock(&d->lock);
+    if (!goes_on) snprintf(d->places.why, sizeof d->places.why, "its bytes can't be exchanged");
+    return goes_on ? MYCEL_OK : MYCEL_CANCELLED;
+}
+
+int devices_obtain(struct array_devices *d, struct mycel_array *a, struct kernel_range r)
+{
+    return call_hook(d, d->order.hooks.obtain, a, r);
+}
+
+int devices_publish(struct array_devices *d, struct mycel_array *a, struct kernel_range r)
+{
+    return call_hook(d, d->order.hooks.publish, a, r);
+}
+
+bool array_devices_fetch(struct array_devices *d, struct mycel_array *a, struct kernel_range r)
+{
+    pthread_mutex_lock(&d->lock);
+    const int err = array_places_bring(&d->places, PLACE_HOME, a, r);
+    pthread_mutex_unlock(&d->lock);
+    return !err;
+}
+
+bool array_devices_note_write(struct array_devices *d, struct mycel_array *a, struct kernel_range r)
+{
+    pthread_mutex_lock(&d->lock);
+    const int err = array_places_note_write(&d->places, PLACE_HOME, a, r);
+    pthread_mutex_unlock(&d->lock);
+    return !err;
+}
+
+// ---- transfers ----
+
+// The bytes of an operand for those of the transfer in `part`.
+static struct kernel_range range_of(const struct array_operation *op, uint32_t operand, struct kernel_range part)
+{
+    return (struct kernel_range){op->operands[operand].number + part.begin, op->operands[operand].number + part.end};
+}
+
+static int transfer_at_home(struct array_devices *d, const struct array_operation *op, struct kernel_range part,
+                            struct array_outcome *out)
+{
+    _Alignas(struct array_operation) uint8_t bytes[sizeof *op + 2 * sizeof *op->operands];
+    struct array_operation *piece = memcpy(bytes, op, sizeof *op + op->count * sizeof *op->operands);
+    const uint32_t source = op->count - 1;
+    const bool reads = op->kind == ARRAY_READ || op->kind == ARRAY_COPY;
+    piece->size = part.end - part.begin;
+    piece->data = op->data ? (uint8_t *)op->data + part.begin : NULL;
+    for (uint32_t i = 0; i < op->count; i++) piece->operands[i].number += part.begin;
+    int err = reads ? array_places_bring(&d->places, PLACE_HOME, op->operands[source].array, range_of(op, source, part))
+                    : MYCEL_OK;
+    if (!err && op->written)
+        err = array_places_note_write(&d->places, PLACE_HOME, op->operands->array, range_of(op, 0, part));
+    return err ? err : devices_run_on_cores(d, piece, 0, (uint32_t)((piece->size - 1) / ARRAY_PIECE + 1), out);
+}
+
+// A fill happens on a GPU that has the bytes, and a copy on one that has its source. False: it can't.
+static bool transfer_on_gpu(struct array_devices *d, const struct array_operation *op, struct kernel_range part,
+                            uint32_t gpu)
+{
+    struct gpu_session *session = &d->places.gpus[gpu].session;
+    const struct array_operand *o = op->operands;
+    const struct array_gpu_copy *to =
+        array_places_select(&d->places, gpu) ? array_places_allocate(&d->places, gpu, o->array) : NULL;
+    if (!to) return false;
+    uint8_t *at = to->bytes + o->number + part.begin;
+    if (op->kind == ARRAY_FILL)
+        GPU_CALL(session, set, at, op->byte, part.end - part.begin, session->streams[0]);
+    else
+        GPU_CALL(session, copy, at, o[1].array->record->copies[gpu].bytes + o[1].number + part.begin,
+                 part.end - part.begin, session->streams[0]);
+    return !session->error;
+}
+
+static int run_transfer(struct array_devices *d, const struct array_operation *op, struct kernel_range left,
+                        struct array_outcome *out)
+{
+    const uint32_t leading = op->count - 1;  // the operand whose places decide
+    struct mycel_array *to = op->operands->array;
+    if (op->kind == ARRAY_READ || op->kind == ARRAY_WRITE || op->flags & MYCEL_CALL_SERIAL)
+        return left.begin < left.end ? transfer_at_home(d, op, left, out) : MYCEL_OK;
+    int err = MYCEL_OK;
+    for (uint32_t i = 0; i < op->count && !err; i++)
+        err = devices_obtain(d, op->operands[i].array, range_of(op, i, left));
+    while (left.begin < left.end && !err) {
+        const struct mirror_segment s = array_places_first(op->operands[leading].array, range_of(op, leading, left));
+        const struct kernel_range part = {left.begin, s.end - op->operands[leading].number};
+        const uint32_t gpu = s.places ? (uint32_t)__builtin_ctz(s.places) : PLACE_HOME;
+        if (gpu == PLACE_HOME || !transfer_on_gpu(d, op, part, gpu))
+            err = transfer_at_home(d, op, part, out);
+        else if (!(err = array_places_note_write(&d->places, gpu, to, range_of(op, 0, part))))
+            err = devices_publish(d, to, range_of(op, 0, part));
+        left.begin = part.end;
+    }
+    return err;
+}
+
+int array_devices_run(struct array_devices *d, const struct array_operation *op, uint32_t first, uint32_t count,
+                      struct array_outcome *out)
+{
+    const uint64_t began_ns = array_clock_ns();
+    const struct kernel_range bytes = {(uint64_t)first * ARRAY_PIECE,
+                                       MIN(op->size, ((uint64_t)first + count) * ARRAY_PIECE)};
+    char name[2 * KERNEL_NAME_SIZE];
+    out->totals = (struct slice){0};
+    out->why[0] = 0;
+    pthread_mutex_lock(&d->lock);
+    const int err =
+        op->kind == ARRAY_LAUNCH ? devices_launch(d, op, first, count, out) : run_transfer(d, op, bytes, out);
+    if (err && !out->why[0]) {
+        array_operation_name(op, name);
+        snprintf(out->why, sizeof out->why, "%s failed: %.480s", name, d->places.why);
+    }
+    pthread_mutex_unlock(&d->lock);
+    out->took_ns = array_clock_ns() - began_ns;
+    return err;
+}

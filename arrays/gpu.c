@@ -1,0 +1,165 @@
+#include "arrays/gpu.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "hip/user/guards.h"
+
+enum { GAP = 1024, PATTERN = 0x5a, ALIGNMENT = 256, LENT_LAUNCH_S = 10 };
+
+bool array_gpu_select(struct array_gpu *g, char why[LAUNCHER_WHY_SIZE])
+{
+    char device[sizeof g->name + sizeof LAUNCHER_SHORT];  // one's own GPU may drive a screen
+    if (!g->session.vendor) {
+        snprintf(device, sizeof device, "%s%s", g->name, g->is_lent ? "" : LAUNCHER_SHORT);
+        return gpu_session_open(&g->session, device, g->pci, why);
+    }
+    return gpu_session_select(&g->session) || gpu_session_fail(&g->session, "has failed", why);
+}
+
+void array_gpu_close(struct array_gpu *g)
+{
+    if (g->session.vendor && gpu_session_select(&g->session)) gpu_session_free(&g->session, g->scratch);
+    gpu_session_close(&g->session);
+    free(g->staged);
+}
+
+// The copy is aligned as the array is.
+bool array_gpu_allocate(struct array_gpu *g, const struct mycel_array *a, struct array_gpu_copy *copy)
+{
+    copy->block = gpu_session_allocate(&g->session, a->memory.size + 2 * (uint64_t)GAP + ALIGNMENT);
+    if (!copy->block.at) return false;
+    copy->bytes = copy->block.at + GAP + a->address % ALIGNMENT;
+    for (uint64_t at = 0; at <= GAP + a->memory.size; at += GAP + a->memory.size)
+        GPU_CALL(&g->session, set, copy->bytes - GAP + at, PATTERN, GAP, g->session.streams[0]);
+    return true;
+}
+
+// ---- the scratch: gap, operand, gap, operand .. gap ----
+
+static uint64_t size_in_scratch(const struct array_operation *op, const struct kernel_launch *l, uint32_t operand)
+{
+    if (op->operands[operand].kind >= MYCEL_VALUE_SUM) return kernel_buffer_size(l, operand, 0);
+    const bool is_copied = op->operands[operand].kind == MYCEL_VALUE_BYTES;
+    return is_copied ? array_copied_size(&op->code->bundle.signature.parameters[operand]) : 0;
+}
+
+// Returns the size of all, or 0 if no operand lies there.
+static uint64_t lay_out(const struct array_operation *op, const struct kernel_launch *l, uint64_t *begins)
+{
+    uint64_t all = GAP;
+    for (uint32_t i = 0; i < op->count; i++) {
+        const uint64_t size = size_in_scratch(op, l, i);
+        begins[i] = size ? all : 0;
+        if (size) all += (size + GAP + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
+    }
+    return all > GAP ? all : 0;
+}
+
+bool array_gpu_reserve(struct array_gpu *g, const struct array_operation *op, const struct kernel_launch *l)
+{
+    uint64_t begins[KERNEL_PARAMETERS_MAX];
+    const uint64_t size = lay_out(op, l, begins);
+    if (size <= g->scratch.size) return true;
+    gpu_session_free(&g->session, g->scratch);
+    free(g->staged);
+    g->staged = malloc(size);
+    g->scratch = g->staged ? gpu_session_allocate(&g->session, size) : (struct gpu_block){0};
+    if (!g->scratch.at) g->scratch.size = 0;
+    return g->scratch.at;
+}
+
+// ---- a launch ----
+
+static struct kernel_call upload_operands(const struct array_gpu_share *s, const uint64_t *begins, uint64_t size)
+{
+    struct array_gpu *g = s->gpu;
+    uint64_t addresses[KERNEL_PARAMETERS_MAX] = {0};
+    if (size) memset(g->staged, PATTERN, size);
+    for (uint32_t i = 0; i < s->op->count; i++) {
+        const struct array_operand *o = &s->op->operands[i];
+        if (o->array) addresses[i] = (uintptr_t)s->copies[i]->bytes + o->number;
+        if (!begins[i]) continue;
+        addresses[i] = (uintptr_t)g->scratch.at + begins[i];
+        if (o->kind == MYCEL_VALUE_BYTES)
+            memcpy(g->staged + begins[i], o->data, size_in_scratch(s->op, s->launch, i));
+        else
+            kernel_buffer_reset(s->launch, i, 0, g->staged + begins[i]);
+    }
+    gpu_session_upload(&g->session, g->scratch.at, g->staged, size);
+    return kernel_call_of(s->launch, s->first, addresses);
+}
+
+static void fail_share(struct array_gpu_share *s, const char *cause)
+{
+    char name[2 * KERNEL_NAME_SIZE];
+    array_operation_name(s->op, name);
+    if (!s->err) snprintf(s->why, sizeof s->why, "%s failed on %s: %s", name, s->gpu->name, cause);
+    s->err = MYCEL_FAULT;
+}
+
+static bool check_gap(struct array_gpu_share *s, const uint8_t *gap, uint32_t operand, bool is_before)
+{
+    char cause[KERNEL_WHY_SIZE];
+    if (gap[0] == PATTERN && memcmp(gap, gap + 1, GAP - 1) == 0) return true;
+    snprintf(cause, sizeof cause, KERNEL_OUTSIDE ": %s '%s'", is_before ? "before" : "past the end of",
+             s->op->code->bundle.signature.parameters[operand].name);
+    fail_share(s, cause);
+    return false;
+}
+
+static void check_array_gaps(struct array_gpu_share *s, uint32_t operand)
+{
+    struct gpu_session *session = &s->gpu->session;
+    uint8_t gaps[2][GAP], *bytes = s->copies[operand]->bytes;
+    uint8_t *const places[2] = {bytes - GAP, bytes + s->op->operands[operand].array->memory.size};
+    for (int side = 0; side < 2; side++)
+        GPU_CALL(session, download, gaps[side], places[side], GAP, session->streams[0]);
+    for (int side = 0; side < 2 && gpu_session_wait(session); side++)
+        if (!check_gap(s, gaps[side], operand, !side))
+            GPU_CALL(session, set, places[side], PATTERN, GAP, session->streams[0]);
+}
+
+static void take_totals(struct array_gpu_share *s, const uint64_t *begins, uint64_t size)
+{
+    struct array_gpu *g = s->gpu;
+    GPU_CALL(&g->session, download, g->staged, g->scratch.at, size, g->session.streams[0]);
+    if (!gpu_session_wait(&g->session)) return;
+    for (uint32_t i = 0; i < s->op->count; i++) {
+        if (s->op->operands[i].kind < MYCEL_VALUE_SUM) continue;
+        s->totals[i] = g->staged + begins[i];
+        (void)check_gap(s, s->totals[i] + size_in_scratch(s->op, s->launch, i), i, false);
+        (void)check_gap(s, s->totals[i] - GAP, i, true);
+    }
+}
+
+void array_gpu_run(void *share)
+{
+    struct array_gpu_share *s = share;
+    struct gpu_session *session = &s->gpu->session;
+    uint64_t begins[KERNEL_PARAMETERS_MAX];
+    const uint64_t size = lay_out(s->op, s->launch, begins);
+    const uint32_t end = s->first + s->count;
+    char text[32];
+    (void)gpu_session_select(session);
+    struct kernel_call call = upload_operands(s, begins, size);
+    gpu_module_fill(session, s->module, &s->op->code->bundle.signature, call);
+    (void)gpu_session_wait(session);  // so that the window measures no copy
+    const uint64_t began_ns = array_clock_ns();
+    for (bool more = true; more && !array_cores_are_interrupted(s->cores);) {
+        if (s->gpu->is_lent) alarm(LENT_LAUNCH_S);
+        more = gpu_module_run_slice(session, s->module, &call, &end, 1);
+    }
+    if (s->gpu->is_lent) alarm(0);
+    s->took_ns = array_clock_ns() - began_ns;
+    for (uint32_t i = 0; i < s->op->count; i++)
+        if (s->unproven >> i & 1) check_array_gaps(s, i);
+    if (s->op->has_totals) take_totals(s, begins, size);
+    if (session->error) fail_share(s, driver_error(&session->driver, session->error, text));
+    if (s->err || call.first_block == end) return;
+    array_operation_name(s->op, s->why);
+    strncat(s->why, " was cancelled", sizeof s->why - strlen(s->why) - 1);
+    s->err = MYCEL_CANCELLED;
+}
