@@ -133,7 +133,7 @@ def _fingerprint(function: Any) -> object:
 
 def count_rows(shard: Any) -> int | None:
     shape = getattr(shard, "shape", None)
-    return int(shape[0]) if shape else len(shard) if isinstance(shard, list) else None
+    return int(shape[0]) if isinstance(shape, tuple) and shape else len(shard) if isinstance(shard, list) else None
 
 
 def _as_rows(value: Any, row: Any) -> bytes:

@@ -4,7 +4,6 @@ so they give the same bits. So does the caller (mycel/_merger.py), for an execut
 need this machine."""
 import functools
 import itertools
-import sys
 from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -13,6 +12,7 @@ from mycel._calls import Call, Future, pace_of, settle
 from mycel._errors import Unsupported, UsageError
 from mycel._executor import Executor
 from mycel._functions import Options, parse_op
+from mycel._holder import count_rows
 from mycel._merger import ERRORS, Merger
 from mycel._steps import Collection, HolderFunction
 from mycel._tasks import DependenceError, Task, TaskError, cleared, ending, lines, log
@@ -22,8 +22,8 @@ if TYPE_CHECKING:
     from mycel._mesh import Mesh
 
 INPUTS_MOST = 100_000
-UNEVEN = ('"mean" is the mean of the shards\' results, and these shards {}, so their rows don\'t weigh equally. mycel.stats.mean gives the pooled mean '
-          "of all rows")
+UNEVEN = '"mean" is the mean of the results, and {}, so the rows don\'t weigh equally. mycel.stats.mean gives the pooled mean of all rows'
+GROUPS_UNEVEN = "a table's label may stand for more rows in one result than in another"
 UNNAMED = ("the results' rows are merged by an index of unnamed integers. If these are row numbers, the total is wrong: make the group keys the index. "
            "If they are keys, name the index, by rename_axis()")
 
@@ -75,16 +75,26 @@ class Reduction(Task):
         return [(one["value"], one["part"] - 1) for one in best]
 
 
-def _shaped(flat: Callable[[], Any], inputs: Sequence[Any] | None, op: str, warn: Callable[[str], None]) -> Any:
-    """The flat total in the results' shape. A ranking gets the inputs instead of their places."""
+def _differing(lengths: Iterable[Any], what: str) -> str:
+    known = {rows for rows in lengths if isinstance(rows, int)}
+    return f"the {what} have from {min(known)} to {max(known)} rows" if len(known) > 1 else ""
+
+
+def _shaped(flat: Callable[[], Any], inputs: Sequence[Any] | None, op: str, warn: Callable[[str], None], uneven: str = "") -> Any:
+    """The flat total in the results' shape. A ranking gets the inputs instead of their places. `uneven` says how shards differ in length."""
+    def unevenness() -> str:
+        return uneven or _differing((count_rows(one) for one in inputs or () if hasattr(one, "shape")), "inputs")
+
     def ranking(best: list[tuple[Any, int]]) -> list[tuple[Any, Any]]:
         return best if inputs is None else [(value, inputs[place]) for value, place in best]
     try:
         total = flat()
         keys, leaves = ("".join(total), total.values()) if isinstance(total, dict) else ("", [total])
-        frame = getattr(sys.modules.get("pandas"), "DataFrame", None)
-        if any(type(leaf) is frame and _labels.has_unnamed_integers(leaf) for leaf in leaves):
+        tables = [leaf for leaf in leaves if hasattr(leaf, "iloc")]
+        if any(map(_labels.has_unnamed_integers, tables)):
             warn(UNNAMED)
+        if op == "mean" and (how := unevenness() or GROUPS_UNEVEN * bool(tables)):
+            warn(UNEVEN.format(how))
         if ":" in op:
             total = {key: ranking(best) for key, best in total.items()} if isinstance(total, dict) else ranking(total)
         total = _totals.restore(total)
@@ -131,11 +141,10 @@ def by_task(executor: Executor, function: Callable[..., Any], inputs: list[Any],
 def _unevenness(mesh: "Mesh", options: Options, shards: Collection) -> str:
     """How the shards differ in length; "": they don't. Holders of offers aren't asked, since they log and count each function."""
     if shards.offers:
-        return "may differ in length" * (len(shards.holders) > 1)
+        return "the holders may have different numbers of rows" * (len(shards.holders) > 1)
     if shards.shard_rows is None:
         shards.shard_rows = set(mesh._python_steps().each(options, HolderFunction("count_rows"), [shards]))
-    lengths = {rows for rows in shards.shard_rows if isinstance(rows, int)}
-    return f"have from {min(lengths)} to {max(lengths)} rows" if len(lengths) > 1 else ""
+    return _differing(shards.shard_rows, "shards")
 
 
 def _over_inputs(mesh: "Mesh", options: Options, function: Callable[..., Any], inputs: list[Any], op: str, args: tuple[Any, ...]) -> Any:
@@ -156,11 +165,8 @@ def _over_inputs(mesh: "Mesh", options: Options, function: Callable[..., Any], i
 def run(mesh: "Mesh", options: Options, function: Callable[..., Any], inputs: Collection | Iterable[Any], op: str, args: tuple[Any, ...]) -> Any:
     parse_op(op)
     if isinstance(inputs, Collection):
-        warn = _warner(mesh, function)
-        total = _shaped(mesh._python_steps().total(options, function, inputs, args, op), None, op, warn)
-        if op == "mean" and (how := _unevenness(mesh, options, inputs)):
-            warn(UNEVEN.format(how))
-        return total
+        flat = mesh._python_steps().total(options, function, inputs, args, op)
+        return _shaped(flat, None, op, _warner(mesh, function), _unevenness(mesh, options, inputs) if op == "mean" else "")
     listed = list(inputs)
     if not 0 < len(listed) <= INPUTS_MOST:
         raise UsageError(f"map_reduce takes 1 to {INPUTS_MOST} inputs, not {len(listed)}")

@@ -107,7 +107,7 @@ def _level_union(levels: list[tuple[Any, Any]]) -> tuple[Any, Any]:
         common = _common_categories([index.dtype for index in indexes])
         indexes = [index.set_categories(common.categories, common.ordered) for index in indexes]
     joined = indexes[0].append(indexes[1:])
-    codes = pandas.factorize(joined.array, use_na_sentinel=False)[0]
+    codes = pandas.factorize(joined.values, use_na_sentinel=False)[0]
     labels = joined.take(_representatives(codes))
     order = _sorted_places(labels)
     ranks = numpy.split(numpy.argsort(order)[codes], numpy.cumsum([len(index) for index in indexes[:-1]], dtype="i8"))

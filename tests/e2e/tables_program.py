@@ -115,6 +115,10 @@ def shards_of_a_table():
     warned("76 to 1024 rows", "mycel.stats.mean")
     mesh.map_reduce(lambda rows: rows.mean(), mesh.load(np.ones, [1, 2]), "mean")
     warned("1 to 2 rows")
+    mesh.map_reduce(lambda rows: rows.mean(), [np.ones(3), np.ones(4)], "mean")
+    warned("3 to 4 rows")
+    mesh.map_reduce(lambda part: part.groupby("shop").mean(), mesh.shard(table[:2048]), "mean")
+    warned("more rows in one result")
 
 
 def keys_and_infinities():
