@@ -52,6 +52,12 @@ def run_parts(world: World, peer: Peer, folder: str, count: int) -> None:
     succeeds(task)
 
 
+def all_jobs(world: World, peer: Peer) -> int:
+    """joblib's n_jobs=-1."""
+    return int(succeeds(start(world, peer, "-c", f"import sys; sys.path.insert(0, {os.path.join(ROOT, '.cache', 'joblib')!r})\n"
+                              "import mycel.joblib; print(mycel.joblib.MeshBackend(mesh).configure(-1))")))
+
+
 @case
 def a_large_host_runs_a_part_on_each_core(world: World) -> None:
     """More than a lease of 1.2 holds. With few open files it has fewer slots, and says so."""
@@ -61,6 +67,14 @@ def a_large_host_runs_a_part_on_each_core(world: World) -> None:
         resource.prlimit(large.pid(), resource.RLIMIT_NOFILE, (2624, 2624))
         said = " ".join(large.run("status", status=None).out.split())
         expect("100 parts" in said and "too few files" in said, said)
+
+
+@case
+def joblib_counts_a_host_that_hides_its_load(world: World) -> None:
+    """It tells its slots when it is asked for a worker."""
+    with large_host(world, 136) as (large, _):
+        small = world.member("small", large)
+        until(lambda: all_jobs(world, small) > 136, "its 136 slots count, beside the caller's own processors")
 
 
 @case
@@ -83,9 +97,7 @@ def python_uses_more_than_64_slots(world: World) -> None:
             with all_at_once(folder, 72):
                 program = start(world, small, os.path.join(ROOT, "tests/e2e/large_host_program.py"), how, folder, "72")
             equal(succeeds(program), "72\n", f"the sum of the {how}")
-        loop = start(world, small, "-c", f"import sys; sys.path.insert(0, {os.path.join(ROOT, '.cache', 'joblib')!r})\n"
-                     "import mycel.joblib; print(mycel.joblib.MeshBackend(mesh).configure(-1))")
-        expect(int(succeeds(loop)) >= 72, "joblib's n_jobs=-1 leaves processors idle")
+        expect(all_jobs(world, small) >= 72, "joblib's n_jobs=-1 leaves processors idle")
 
 
 @case
