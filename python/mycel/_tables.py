@@ -100,18 +100,29 @@ def _representatives(codes: Any) -> Any:
     return places
 
 
+def _ranked(labels: Any) -> tuple[Any, Any]:
+    """The different labels, sorted, and the position of each label among them."""
+    pandas, numpy = load_pandas(), load_numpy()
+    has_integers = isinstance(labels.dtype, numpy.dtype) and labels.dtype.kind == "i"
+    if has_integers and (span := int(labels.max()) - int(labels.min()) + 1) <= 2 * len(labels):  # dense ones need no hashing
+        offsets, is_used = labels.to_numpy("i8") - int(labels.min()), numpy.zeros(span, bool)
+        is_used[offsets] = True
+        return pandas.Index(numpy.flatnonzero(is_used) + int(labels.min()), labels.dtype), (is_used.cumsum() - 1)[offsets]
+    codes = pandas.factorize(labels.values, use_na_sentinel=False)[0]
+    different = labels.take(_representatives(codes))
+    order = _sorted_places(different)
+    return different.take(order), numpy.argsort(order)[codes]
+
+
 def _level_union(levels: list[tuple[Any, Any]]) -> tuple[Any, Any]:
     """The sorted labels of one level, and their numbers for all the axes' labels, one axis after the other."""
     pandas, numpy, indexes = load_pandas(), load_numpy(), [values for values, _ in levels]
     if all(isinstance(index, pandas.CategoricalIndex) for index in indexes):
         common = _common_categories([index.dtype for index in indexes])
         indexes = [index.set_categories(common.categories, common.ordered) for index in indexes]
-    joined = indexes[0].append(indexes[1:])
-    codes = pandas.factorize(joined.values, use_na_sentinel=False)[0]
-    labels = joined.take(_representatives(codes))
-    order = _sorted_places(labels)
-    ranks = numpy.split(numpy.argsort(order)[codes], numpy.cumsum([len(index) for index in indexes[:-1]], dtype="i8"))
-    return labels.take(order), numpy.concatenate([its if own is None else its[own] for its, (_, own) in zip(ranks, levels, strict=True)])
+    labels, ranks = _ranked(indexes[0].append(indexes[1:]))
+    ranks = numpy.split(ranks, numpy.cumsum([len(index) for index in indexes[:-1]], dtype="i8"))
+    return labels, numpy.concatenate([its if own is None else its[own] for its, (_, own) in zip(ranks, levels, strict=True)])
 
 
 def _union(axes: list[_Axis]) -> tuple[Any, list[Any]]:
@@ -133,7 +144,7 @@ def _union(axes: list[_Axis]) -> tuple[Any, list[Any]]:
         with contextlib.suppress(ValueError):  # the union has gaps
             index = type(index)(index, freq=first.frequency)
     own = dict(zip(distinct, numpy.split(positions, numpy.cumsum([axis.length for axis in distinct[:-1]], dtype="i8")), strict=True))
-    if any(len(pandas.unique(some)) < len(some) for some in own.values()):
+    if any((some[1:] <= some[:-1]).any() and len(pandas.unique(some)) < len(some) for some in own.values()):
         raise ValueError("a result has one label in several forms")
     return index, [own[axis] for axis in axes]
 
