@@ -305,9 +305,13 @@ static bool rewrite_or_fail(struct rewriting *r, struct slice module)
     c->bits = ir_format(c->m, "i%u", c->width);
     c->forms = ir_allocate(c->m, f->code_size, sizeof *c->forms);
     const int declared = ir_function(c->m, "declare ", "@mycel_lanes");
+    const int asked = ir_function(c->m, "declare ", "@mycel_has_loops");
+    bool has_loops = false;
+    for (uint32_t at = 0; at < f->block_count; at++) has_loops |= f->order[at]->loop != NULL;
     for (uint32_t line = 0; line < c->m->count; line++)
-        if ((line < f->first_line || line > f->last_line) && (int)line != declared)
+        if ((line < f->first_line || line > f->last_line) && (int)line != declared && (int)line != asked)
             fprintf(c->slots, "%s\n", c->m->lines[line]);
+    fprintf(c->slots, "define internal zeroext i1 @mycel_has_loops() {\nret i1 %d\n}\n", has_loops);
     fputs("define internal void @mycel_lanes(i32 %first, i32 %all) nounwind \"no-builtins\" "
           "\"min-legal-vector-width\"=\"512\" {\n",
           c->slots);

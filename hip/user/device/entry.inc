@@ -315,10 +315,42 @@ template <unsigned k = 0> MYCEL_INLINE void mycel_take(const mycel_call *call)
     }
 }
 
+#if MYCEL_ROWS && MYCEL_LANES > 1 && !defined(MYCEL_FIBERS)
+// Without barriers, neighbouring blocks may take turns row by row. Each array is then read in a few long runs, which
+// processors foresee, and not in a short one for each row of the block. A block with loops mostly reads data again,
+// as in a product of matrices, and so runs alone.
+extern "C" bool mycel_has_loops();  // the vectoriser defines it
+enum { MYCEL_ABREAST = 128, MYCEL_ROW_UNITS = MYCEL_BLOCK_X % MYCEL_LANES ? 1 : MYCEL_BLOCK_X / MYCEL_LANES };
+MYCEL_INLINE void mycel_run_abreast(unsigned count, char *stacks, bool reverse)
+{
+    for (unsigned k = 0, abreast; k < count; k += abreast) {
+        const unsigned block = mycel_this.first_block + (reverse ? count - 1 - k : k);
+        const unsigned row = block / mycel_blocks_x(), x = block % mycel_blocks_x();
+        abreast = count - k < mycel_blocks_x() - x ? count - k : mycel_blocks_x() - x;
+        abreast = reverse ? 1 : abreast < MYCEL_ABREAST ? abreast : MYCEL_ABREAST;
+        mycel_this_y = row % mycel_blocks_y(), mycel_this_z = row / mycel_blocks_y();
+#pragma clang loop unroll(disable)
+        for (unsigned first = 0; first < MYCEL_UNITS; first += MYCEL_ROW_UNITS) {
+#pragma clang loop unroll(disable)
+            for (unsigned next = 0; next < abreast; next++) {
+                *(volatile unsigned *)stacks = mycel_this_block = block + next;
+                mycel_this_x = x + next;
+#pragma clang loop unroll(disable)
+                for (unsigned unit = 0; unit < MYCEL_ROW_UNITS; unit++)
+                    mycel_unit(mycel_this_unit = reverse ? MYCEL_UNITS - 1 - first - unit : first + unit);
+            }
+        }
+    }
+}
+#endif
+
 extern "C" void mycel_kernel(const mycel_call *call, unsigned count, char *stacks, unsigned reverse)
 {
     mycel_take(call);
     MYCEL_FILL;
+#if MYCEL_ROWS && MYCEL_LANES > 1 && !defined(MYCEL_FIBERS)
+    if (!mycel_has_loops()) return mycel_run_abreast(count, stacks, reverse);
+#endif
     for (unsigned k = 0, x = 0, y = 0, z = 0; k < count; k++) {
         mycel_this_block = mycel_this.first_block + (reverse ? count - 1 - k : k);
         *(volatile unsigned *)stacks = mycel_this_block;  // for the report of a fault
