@@ -233,6 +233,7 @@ static void second(void *own)
     stepping_tell_members(all);
     for (uint32_t k = 0; k < FRAME_KINDS; k++)
         if (all->kinds[k] && all->kinds[k]->second) all->kinds[k]->second(all->states[k], all->parts->rt->now_ms);
+    work_second(all);
     review(all);
     stepping_settle(all);
 }

@@ -59,6 +59,7 @@ struct loan {
     uint32_t shards;     // .. and their number
     bool is_lent;        // at its beginning the owner lent to the caller's tasks
     uint64_t offers;     // bitmap of the slots of those that it has used
+    uint64_t busy_step;  // the last step that it has refused as STEPS_BUSY
     uint64_t worked_ms;  // when its latest work ended
 };
 
@@ -165,6 +166,10 @@ json_t *views_shards(void *own, const struct core_id *only);
 bool views_find_tree(void *own, struct session *s, struct map_runs *found);
 enum core_err views_tree(void *own, const struct map_runs *found, struct atlas_snapshot *s);
 
+// ---- busy.c ----
+bool loan_is_blocked(const struct loan *l);       // its workers all wait for slots, and its leader knows STEPS_BUSY
+uint64_t loan_patience_ms(const struct loan *l);  // for which a work waits then, before others may have it
+
 // ---- work.c ----
 // The head of a step's work, before its arguments.
 struct work_head {
@@ -181,6 +186,7 @@ void work_stop(struct stepping *all, const struct loan *l, uint64_t ticket);  //
 void work_turn(struct stepping *all);  // wakes the kinds, and ends the works that are done
 // The loan's shards that workers are computing; `queued` gets those that wait for one.
 uint32_t work_running(const struct stepping *all, const struct loan *l, uint32_t *queued);
+void work_second(struct stepping *all);  // gives back the works that get no slot
 uint64_t work_next_ms(const struct stepping *all);
 extern const struct step_kind place_step_kind, gather_step_kind;
 

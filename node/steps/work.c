@@ -24,7 +24,7 @@ struct work {
     struct step_work seen;  // first, so that a kind's pointer leads here
     struct work *next;
     struct loan *loan;
-    uint64_t ticket;
+    uint64_t ticket, blocked_ms;  // the latter: since when other work has had all slots; 0: it hasn't
     uint32_t kind;
     uint32_t outputs[STEP_OUTPUTS_MAX];
     uint32_t count, queued, open;  // shards: all, QUEUED, and not REPORTED
@@ -505,6 +505,18 @@ void work_turn(struct stepping *all)
             at = &w->next;
         else
             work_end(all, at);
+    }
+}
+
+void work_second(struct stepping *all)
+{
+    const uint64_t now_ms = all->parts->rt->now_ms;
+    for (struct work *w = all->works; w; w = w->next) {
+        const bool may_go = !w->offer && w->queued == w->open && w->loan->busy_step != w->seen.step;
+        w->blocked_ms = !may_go || !loan_is_blocked(w->loan) ? 0 : w->blocked_ms ? w->blocked_ms : now_ms;
+        if (!w->blocked_ms || now_ms < w->blocked_ms + loan_patience_ms(w->loan)) continue;
+        w->loan->busy_step = w->seen.step;
+        fail_rest(w, STEPS_REFUSED, STEPS_BUSY);
     }
 }
 

@@ -91,6 +91,7 @@ struct program {
         uint32_t step;  // of the measurement, as `steps`
         uint32_t samples;
         uint64_t refused_us;  // 0: it hasn't
+        bool is_busy;         // that was its reason
     } * paces;                // for each lender
 };
 
@@ -218,6 +219,8 @@ void steps_program_measured(struct program *p, const struct connection *c, uint3
 // May the lender run the recipe? `step` is NULL for another step's recipe.
 bool steps_may_run(struct steps *s, struct connection *c, const struct recipe *r, const struct step *step,
                    uint32_t lender);
+// Forgets that members have refused the recipe only because they were busy. False: none has. `step` as above.
+bool steps_recall_busy(struct steps *s, struct connection *c, const struct recipe *r, struct step *step);
 // Gives waiting shards a target; dealt ones may stay without. STEPS_REFUSED; STEPS_FULL, with the sizes in `done`.
 enum steps_outcome steps_place(struct steps *s, struct connection *c, struct step *step);
 void steps_target(struct step *step, uint32_t shard, uint32_t lender);

@@ -36,8 +36,10 @@ static uint32_t repeater(struct steps *s, struct connection *c, const struct rec
                          uint32_t preferred)
 {
     if (r->pinned || steps_may_run(s, c, r, NULL, preferred)) return preferred;
-    for (uint32_t k = 0; k < c->lender_count; k++)
-        if (steps_may_run(s, c, r, NULL, (shard + k) % c->lender_count)) return (shard + k) % c->lender_count;
+    do {
+        for (uint32_t k = 0; k < c->lender_count; k++)
+            if (steps_may_run(s, c, r, NULL, (shard + k) % c->lender_count)) return (shard + k) % c->lender_count;
+    } while (steps_recall_busy(s, c, r, NULL));
     return NOBODY;
 }
 

@@ -64,6 +64,20 @@ bool steps_may_run(struct steps *s, struct connection *c, const struct recipe *r
     return !refused_us || s->now_us >= refused_us + REFUSAL_US;
 }
 
+bool steps_recall_busy(struct steps *s, struct connection *c, const struct recipe *r, struct step *step)
+{
+    struct pace *paces = r->work.view.size ? steps_program(s, c, r->program)->paces : NULL;
+    bool any = false;
+    for (uint32_t i = 0; paces && i < c->lender_count; i++) {
+        if (!paces[i].is_busy) continue;
+        paces[i].refused_us = 0;
+        paces[i].is_busy = false;
+        if (step) step->lenders[i].refused = false;
+        any = true;
+    }
+    return any;
+}
+
 void steps_target(struct step *step, uint32_t shard, uint32_t lender)
 {
     struct step_shard *e = &step->shard[shard];

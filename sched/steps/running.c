@@ -238,7 +238,8 @@ static void end_step(struct steps *s, struct connection *c, struct step *step)
 static void place_and_order(struct steps *s, struct connection *c, struct step *step)
 {
     uint64_t until_us = step->placed ? 0 : steps_lenders_awaited(s, c, false);
-    const enum steps_outcome outcome = until_us ? STEPS_OK : steps_place(s, c, step);
+    enum steps_outcome outcome = until_us ? STEPS_OK : steps_place(s, c, step);
+    if (outcome != STEPS_OK && steps_recall_busy(s, c, step->recipe, step)) outcome = steps_place(s, c, step);
     if (outcome != STEPS_OK && !step->asked) steps_lenders_ask(s, c);
     step->asked |= outcome != STEPS_OK;
     if (outcome != STEPS_OK) until_us = steps_lenders_awaited(s, c, true);
@@ -351,6 +352,12 @@ static void take_success(struct steps *s, struct connection *c, struct step *ste
     take_times(s, c, step, o, a->times);
 }
 
+static void note_refusal(const struct steps *s, struct pace *pace, struct slice why)
+{
+    pace->refused_us = s->now_us + 1;
+    pace->is_busy = why.size == strlen(STEPS_BUSY) && memcmp(why.data, STEPS_BUSY, why.size) == 0;
+}
+
 // Applies a failure to one shard. Returns the outcome that ends the step, or STEPS_OK.
 static enum steps_outcome blame(struct steps *s, struct connection *c, struct step *step, const struct order *o,
                                 const struct letter_answer *a, uint32_t shard)
@@ -375,7 +382,7 @@ static enum steps_outcome blame(struct steps *s, struct connection *c, struct st
         if (missing && shard < missing->shards) steps_shard_unplace(c, missing, shard, e->worker);
         return STEPS_OK;
     case STEPS_REFUSED:
-        if (o->recipe) steps_program(s, c, o->recipe->program)->paces[e->worker].refused_us = s->now_us + 1;
+        if (o->recipe) note_refusal(s, &steps_program(s, c, o->recipe->program)->paces[e->worker], a->tail.view);
         if (!o->recipe || o->recipe == step->recipe) step->lenders[e->worker].refused = true;
         return STEPS_OK;
     case STEPS_FULL: step->lenders[e->target].full = true; return STEPS_OK;

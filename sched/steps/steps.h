@@ -162,6 +162,10 @@ bool steps_next_lender(const struct steps *s, uint64_t connection, uint32_t *at,
 
 // ---- effects ----
 
+// The detail of a REFUSED from a member whose slots all run other work. The leader takes others if they can run the
+// step. If not, it orders the step again, and the member waits for a slot.
+#define STEPS_BUSY "is busy with other work"
+
 enum steps_outcome {
     STEPS_OK,
     // A holder's driver reports these, and a step may end with them.

@@ -5,7 +5,7 @@ from cases_steps import run
 from cases_task import lenders
 from harness import Peer, World, case, equal, until
 
-COVERS = ("sched/steps", "node/steps/views.c", "sched/shares.c")
+COVERS = ("sched/steps", "node/steps/busy.c", "node/steps/views.c", "sched/shares.c")
 PROGRAM = "steps_mesh_program.py"
 
 
@@ -46,3 +46,10 @@ def large_values_pass_a_stalled_holder(world: World) -> None:
     """Arguments and values of 8 MB stream through another site's tree, also while one of its two members is stopped."""
     first, _ = lenders(world, 2)
     run(world, first, "large", *add_lenders(world, first, range(3, 5), "--site", "far"), program=PROGRAM)
+
+
+@case
+def a_busy_member_stalls_no_step(world: World) -> None:
+    """Its shards go to an idle member. If there is none, the step waits, and doesn't fail."""
+    first, rest = lenders(world, 3)
+    run(world, first, "busy", *rest, program=PROGRAM)

@@ -102,4 +102,19 @@ def views():
     assert "aggregation tree of the latest step" in command(own, "map", "--step")
 
 
+def busy():
+    """One member after the other gets a long part. The step must wait for the second one's end."""
+    items = mesh.shard(list(range(16)))
+    assert mesh.map_reduce(abs, items, "sum") == 120 and all(status(home)["shards"] for home in homes)
+    for home in homes:
+        name = os.path.basename(home)
+        task, end = command(own, "task", "run", "--detach", "--host", name, "--", "sh", "-c", f"sleep 3600 # {name}").strip(), time.monotonic() + GUARD
+        while not any(row["kind"] == "task" and row["busy_here"] for row in status(home)["work"]):
+            assert time.monotonic() < end, "the part doesn't start"
+            time.sleep(0.05)
+        if home == homes[-1]:
+            threading.Timer(5, command, (own, "task", "cancel", task)).start()
+        assert mesh.map_reduce(abs, items, "sum") == 120
+
+
 globals()[sys.argv[1]]()
