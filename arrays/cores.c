@@ -153,7 +153,7 @@ static void install_handlers(void)
         sigaction(signals[i], &action, &earlier_handlers[signals[i]]);
 }
 
-void array_cores_leave(void)
+_Noreturn void array_cores_leave(void)
 {
     struct core *c = pthread_getspecific(own_core);
     check(c && c->is_inside);

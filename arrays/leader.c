@@ -50,7 +50,7 @@ int leader_join(struct leader *l, const char *name)
 // A short PING measures the round trip, and then a long one the link's rate.
 static bool greet(struct leader *l, uint32_t holder, const struct array_letter *letter)
 {
-    static const uint8_t probe[PROBE_BYTES];
+    static uint8_t probe[PROBE_BYTES];  // zeros; as a constant they would be in the library's file
     struct leader_holder *h = &l->holders[holder];
     struct spread_holder *facts = &l->spread.holders[holder];
     const double took_ns = (double)(l->now_ns - h->pinged_ns) + 1;

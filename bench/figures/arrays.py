@@ -25,7 +25,7 @@ LOOPS = {"fdtd": (1024, 400), "lattice": (512, 200), "gradients": (512, 200), "s
 
 
 def build_twin(world: World, compiler: str, *flags: str) -> str:
-    program = world.path("twin" + "".join(flags))
+    program: str = world.path("twin" + "".join(flags))
     subprocess.run([compiler, "-O3", "-march=native", *flags, os.path.join(HERE, "arrays_twins.c"), "-o", program], check=True)
     return program
 

@@ -167,7 +167,7 @@ class Code:
 
     def __init__(self, queue: Queue, kernel: Pointer, axes: int, block: Any, shared: int) -> None:
         sizes = () if block is None else block if isinstance(block, tuple) else (block,)
-        if len(sizes) > 3 or not all(isinstance(size, numbers.Integral) and 0 < size <= 1024 for size in sizes) or not 0 <= shared < 1 << 32:
+        if len(sizes) > 3 or not all(isinstance(size, numbers.Integral) and 0 < int(size) <= 1024 for size in sizes) or not 0 <= shared < 1 << 32:
             raise UsageError(f"invalid block {block!r} or shared memory: a block has up to 1024 threads along up to three axes")
         opened = Pointer()
         queue.call("mycel_kernel_code", queue.handle, kernel, (U32 * 5)(axes, *(*sizes, 0, 0, 0)[:3], shared), ctypes.byref(opened))
