@@ -30,7 +30,7 @@ Json = dict[str, Any]
 
 SETTINGS = {peer: {"site": site, "lend": "tasks"} for peer, site in enumerate(("north", "north", "south", "south"), 1)}  # for mycel.conf
 VICTIM = 4
-HEAT_STEPS = 1000
+HEAT_STEPS = 200
 TEXTS = ("--data", ".cache/data/plays-train.txt", "--held-out", ".cache/data/plays-held-out.txt")
 MODEL = ("--model", "examples/plays/tiny.ini", "--inner-steps", "20", "--rate", "0.01")
 TRAINING = "30s"

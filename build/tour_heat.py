@@ -7,7 +7,7 @@ from ctypes import POINTER, byref, c_char_p, c_size_t, c_uint8, c_uint32, c_uint
 from pathlib import Path
 from typing import Any
 
-SIZE = 256
+SIZE = 128
 
 
 class Argument(ctypes.Structure):
@@ -66,4 +66,4 @@ class Plate:
             self.library.mycel_array_close(one)
         self.library.mycel_kernel_close(self.kernel)
         self.library.mycel_queue_close(self.queue)
-        return ["".join(" .:-=+*#%@"[int(9.99 * cells[y * SIZE + x])] for x in range(2, SIZE, 6)) for y in range(4, SIZE, 21)], found.raw.hex()
+        return ["".join(" .:-=+*#%@"[int(9.99 * cells[y * SIZE + x])] for x in range(1, SIZE, 3)) for y in range(2, SIZE, 10)], found.raw.hex()
