@@ -10,7 +10,7 @@ from ssh_hosts import Hosts, ssh_hosts
 
 COVERS = ("tools/cluster", "tools/login.c")
 MAIN_CASES = ("one_command_makes_a_cluster", "bad_hosts_found_no_cluster")
-LONG_CASES = ("a_failed_upgrade_spares_the_other_hosts",)
+LONG_CASES = ("a_failed_upgrade_spares_the_other_hosts", "new_settings_and_down_say_what_they_end")
 COUNT = 12 if os.environ.get("MYCEL_FULL") else 3
 PATIENT = ("--timeout", f"{GUARD}s")
 
@@ -118,6 +118,26 @@ def hosts_share_a_home_and_have_gpus(world: World) -> None:
         equal(rows(hosts.on_head(world.binary, "cluster", "down", "lab", "n1", "--json").good(), "state"), {"n1": ("down",)}, "down")
         equal(hosts.on_head("ssh", "n1", "crontab -l").good().out, "0 0 31 2 * true\n", "the user's own jobs")
         equal(list(rows(hosts.on_head(world.binary, "cluster", "down", "lab", "--json").good())), ["lab@n2"], "the hosts that are left")
+
+
+@case
+def new_settings_and_down_say_what_they_end(world: World) -> None:
+    """`up --set` names the setting that it drops and the part that it ends; `down --drain` waits for a part."""
+    with ssh_hosts(world, 1) as hosts:
+        hosts.boot("n1")
+        cluster = (world.binary, "cluster")
+        hosts.on_head(*cluster, "up", "lab", "n1", "--set", "cpus=2", *PATIENT).good()
+        task = hosts.ask("n1", "task run --detach --json -- sleep 20 #")["id"]
+
+        def runs() -> bool:
+            return bool(hosts.ask("n1", f"task show {task}").get("running"))
+
+        until(runs, "the part runs")
+        said = hosts.on_head(*cluster, "up", "lab", "--set", "cpus=1", *PATIENT).good().err
+        expect("drops the setting 'cpus = 2'" in said and "Ending 1 running part" in said, said)
+        until(runs, "the part runs again")
+        said = hosts.on_head(*cluster, "down", "lab", "n1", "--drain").good().err
+        expect("Waiting for 1 running part" in said and "1 task with unfetched results" in said, said)
 
 
 @case
