@@ -78,7 +78,7 @@ static json_t *item_json(const struct work_parts *p, const struct work_item *ite
                           item->owner && id_equal(item->owner, &p->self->key.id), "created",
                           item->created_s ? json_time(item->created_s) : json_null());
     json_object_update_new(o, json_pack("{s:s, s:o, s:o, s:o, s:o}", "unit", kinds[item->kind].unit, "done",
-                                        count_json(!item->partial, item->done), "total",
+                                        count_json(!item->partial && !item->uncounted, item->done), "total",
                                         count_json(item->total, item->total), "failed", count_json(true, item->failed),
                                         "left_s", runs && item->left_s > 0 ? json_number(item->left_s) : json_null()));
     json_object_set_new(o, "waiting",

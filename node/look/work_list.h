@@ -50,6 +50,7 @@ struct work_item {
     enum work_item_state state;
     uint64_t created_s;
     uint64_t done, total, failed;  // in the kind's unit: parts, steps, calls, operations or rounds
+    bool uncounted;                // this peer doesn't know `done`
     double left_s;
     const char *cause, *remedy;  // of any state but RUNNING, as a clause each
     // The verb that cancels it, and the field for its id; NULL: this peer can't cancel it.

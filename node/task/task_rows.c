@@ -188,12 +188,12 @@ static bool computes(const struct task_part *p)
 static void note_doing(struct device *d, const struct task_part *p)
 {
     const struct task *t = p->task;
-    const bool is_call = t->warm && p->worker && !p->worker->is_local;
+    const bool is_lent = t->warm && p->worker && !p->worker->is_local, is_call = is_lent && !p->worker->holds_arrays;
     d->programs.doing = work_kind_name(is_call    ? WORK_OF_CALLS
                                        : t->warm  ? WORK_OF_LOOP
                                        : p->batch ? WORK_OF_KERNEL
                                                   : WORK_OF_TASK);
-    d->programs.subject = is_call ? p->worker->content : t->warm ? (struct core_hash){{0}} : t->run;
+    d->programs.subject = is_lent ? p->worker->content : t->warm ? (struct core_hash){{0}} : t->run;
 }
 
 // The share of this peer's processors that its programs have used since the last reading; negative: it isn't due. Where

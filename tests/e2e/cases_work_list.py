@@ -7,6 +7,7 @@ import sys
 import time
 
 from cases_apps import environment
+from cases_arrays import prepare
 from cases_look import Terminal
 from cases_page import get
 from cases_python_sent import CLOUDPICKLE, need_cloudpickle
@@ -17,6 +18,11 @@ MAIN_CASES = ("all_work_in_one_list",)
 PROGRAMS = {"loop": "mesh.map_reduce(lambda n: os.system(f'sleep {n}'), mesh.shard([7001]), 'sum')",
             "calls": "list(mesh.map(lambda n: os.system(f'sleep {n}'), map(int, sys.argv[1:]), here=0))",
             "group": "team = mesh.group('flowers'); sys.stdin.read()"}
+ARRAY_LOOP = """import mycel
+count, numbers = mycel.kernel("__global__ void count(int *n) { n[blockIdx.x * blockDim.x + threadIdx.x]++; }"), mycel.connect().zeros(1024, "i4")
+while True:
+    count.launch(over=1024, n=numbers)
+"""
 
 
 def processes() -> dict[int, tuple[int, str, float]]:
@@ -109,6 +115,18 @@ def all_work_in_one_list(world: World) -> None:
 
     text = until(top_shows_all, lambda: workers[hosts["task"]].run("top", "--once").out)
     expect(max(map(len, (text + anna.run("status", status=None).out).replace(world.folder, "").splitlines())) <= 80, "wider than 80 columns")
+
+
+@case
+def a_loop_over_arrays_is_listed(world: World) -> None:
+    """The peers don't count its launches, so its row claims no number. The holder's device names the row."""
+    anna = world.founder("anna")
+    ben = world.member("ben", anna, "--lend", "tasks", "--rest", "never")
+    await_lending(ben)
+    world.processes.append(subprocess.Popen([sys.executable, world.file("count.py", ARRAY_LOOP)], env=prepare(world) | {"MYCEL_HOME": anna.home}))
+    row = until(lambda: rows(anna).get("loop"), "the loop's row")
+    equal((row["done"], [host["peer"] for host in row["hosts"]]), (None, ["ben"]), "progress and hosts")
+    equal(until(lambda: ben.json("status")["lanes"][0]["doing"], "ben's processor works"), "loop", "its work")
 
 
 @case

@@ -179,7 +179,8 @@ static void add_asked(const struct tasks *all, const struct warm_caller *caller,
                                                   : w.waiting || is_refused ? WORK_WAITING
                                                                             : WORK_IDLE,
                                          .created_s = caller->created_s,
-                                         .done = w.hold_arrays ? 0 : caller->done,
+                                         .done = caller->done,
+                                         .uncounted = w.hold_arrays,
                                          .total = left ? caller->done + left : 0,
                                          .left_s = caller->pace > 0 ? (double)left / caller->pace : 0,
                                          .cause = cause});
