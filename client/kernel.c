@@ -217,7 +217,7 @@ static void add_program(struct launching *l)
 {
     const char *named = getenv("MYCEL_PROGRAM");
     char path[PATH_SIZE] = "";
-    if (l->k->clang && !getenv("MYCEL_CLANG")) add_word(l, "env"), add_word(l, "%s", l->k->clang);
+    if (l->k->clang && !getenv("MYCEL_CLANG")) add_word(l, "/usr/bin/env"), add_word(l, "%s", l->k->clang);
     if (!named || !*named) named = l->k->program;
     add_word(l, "%s", named ? named : l->m && find_peers_program(l->m, path) ? path : "mycel");
     if (l->m) add_word(l, "--home");

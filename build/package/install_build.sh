@@ -10,10 +10,11 @@ trap 'rm -rf "$tree"' EXIT
 "$root/build/package/folder.sh" "$1" "$tree"
 cp "$root"/build/package/{install.sh,site_folder.py} "$tree/"
 
-# Kernels need Zig's Clang and linker, and none of its libraries.
+# Kernels need Zig's Clang and linker, and `mycel cc` Clang's own headers; neither needs Zig's libraries.
 zig=$("$root/.venv/bin/python" -c 'import ziglang; print(ziglang.__path__[0])')
-mkdir "$tree/lib/mycel/ziglang" "$tree/licences"
+mkdir -p "$tree/lib/mycel/ziglang/lib" "$tree/licences"
 cp "$zig/zig" "$tree/lib/mycel/ziglang/"
+cp -r "$zig/lib/include" "$tree/lib/mycel/ziglang/lib/"
 cp "$zig/LICENSE" "$tree/licences/zig"
 cp -r "$root"/.cache/cloudpickle/cloudpickle* "$tree/lib/mycel/python/"
 rm -rf "$tree/lib/mycel/python/cloudpickle/__pycache__"

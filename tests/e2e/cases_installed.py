@@ -28,8 +28,8 @@ def install_build(world: World) -> World:
 
 
 def build_example(installed: World) -> None:
-    """The README's whole program."""
-    installed.run("cc", "-O2", "examples/kernels/plate.cu", "-o", "plate", guard=10 * GUARD).good()
+    """The README's whole program. The system's linker links it."""
+    installed.run("cc", "-O2", "examples/kernels/plate.cu", "-o", "plate", env={"PATH": "/usr/bin:/bin"}, guard=10 * GUARD).good()
     expect("is the same" in run(installed, "./plate", "64", "3"), "the example's plate")
 
 
