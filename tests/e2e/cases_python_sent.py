@@ -153,6 +153,7 @@ def a_caller_without_a_store_packs_once(world: World) -> None:
     lend(world.member("ben", anna))
     anna.run("down")
     anna.up("--store", "none")
+    world.env["TMPDIR"] = world.folder  # packing links the files only within one file system, and a link looked like an edit
     write(world, {"site-packages/heavy/__init__.py": "import sys\nfrom heavy import _inner\nsys.modules['_inner'] = _inner\n_inner.__name__ = '_inner'\n",
                   "site-packages/heavy/_inner.py": "", "site-packages/heavy/data": "x" * 3_000_000})
     equal(run(world, anna, """
