@@ -96,7 +96,7 @@ def all_work_in_one_list(world: World) -> None:
     until(lambda: seen(anna) == wanted, lambda: f"anna lists {seen(anna)}, not {wanted}")
     listed = rows(anna)
     equal({kind: row["by"] for kind, row in listed.items()}, {**dict.fromkeys(listed, "anna"), "group": "w1"}, "owners")
-    expect(all(listed[kind]["title"].endswith(f"my_{kind}.py") for kind in ("loop", "calls")), f"programs: {listed}")
+    expect(listed["loop"]["title"].endswith("my_loop.py") and listed["calls"]["title"].endswith("my_calls.py 7002"), f"programs: {listed}")
     until(lambda: "has 'no-such-program'" in rows(anna)["task waiting"]["waiting"]["cause"], "the reason for the wait")
     until(lambda: rows(anna).get("kernel", {}).get("left_s"), "the kernel's time left")
     until(lambda: agrees_on_processor(workers[hosts["kernel"]]), "the load of the kernel's processor is the system's")
