@@ -312,7 +312,10 @@ static bool link_program(const struct build *b, const struct cc_words *inputs)
     cc_add_all(&c, inputs);
     const bool has_runtime = add_runtime(b, &c);
     cc_add_split(&c, b->libraries.count ? "-lm -lpthread" : "-lstdc++ -lm -lpthread", " ");
-    const bool linked = has_runtime && run(b, &c, NULL, NULL);
+    struct slice messages = {0};  // Zig's build of its library prints thousands of warnings
+    const bool linked = has_runtime && run(b, &c, NULL, &messages);
+    if (messages.data && (!linked || !b->libraries.count)) print_messages(b, (const char *)messages.data);
+    release(&messages);
     cc_free(&c);
     return linked;
 }
