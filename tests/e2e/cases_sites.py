@@ -1,7 +1,7 @@
 """Sites that members find without `--site`, and the bytes that cross between them."""
 from functools import partial
 
-from harness import World, case, equal, expect, until
+from harness import GUARD, World, case, equal, expect, until
 from homes import internet
 from two_sites import Team, TwoSites
 

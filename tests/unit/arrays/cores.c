@@ -22,7 +22,8 @@ static void on_own_thread(void (*function)(void *context))
     pthread_t thread;
     assert_int_equal(setenv("MYCEL_CORES", "4", 1), 0);
     cores = array_cores_open(NULL, NULL);
-    assert_true(cores && array_thread_start(&thread, function, NULL));
+    assert_non_null(cores);
+    assert_true(array_thread_start(&thread, function, NULL));
     pthread_join(thread, NULL);
     array_cores_close(cores);
 }

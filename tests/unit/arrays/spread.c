@@ -21,9 +21,9 @@ static void simulate(struct loop *l)
     struct spread *s = &l->s;
     struct spread_plan plan;
     double all_ns = 0;
-    s->holders[0] = (struct spread_holder){true, 1, 4 * BYTES, 5e4, 1, 1};
+    s->holders[0] = (struct spread_holder){true, false, 1, 4 * BYTES, 5e4, 1, 1};
     s->holders[1] =
-        (struct spread_holder){true, 1, 4 * BYTES, l->round_trip_ns, MIN(1, (1 << 20) / l->round_trip_ns), 1};
+        (struct spread_holder){true, false, 1, 4 * BYTES, l->round_trip_ns, MIN(1, (1 << 20) / l->round_trip_ns), 1};
     assert_true(spread_least(s, BYTES, &plan));
     spread_adopt(s, &plan);
     for (uint32_t run = 0; run < l->runs; run++) {
@@ -79,7 +79,7 @@ static void a_second_holder_never_costs_a_tenth(void **state)
 
 static void arrays_that_fit_no_holder_are_shared_by_memory(void **state)
 {
-    struct spread s = {.holders = {{true, 1, BYTES / 4, 1, 1, 1}, {true, 1, BYTES / 4 * 3, 2, 1, 1}}};
+    struct spread s = {.holders = {{true, false, 1, BYTES / 4, 1, 1, 1}, {true, false, 1, BYTES / 4 * 3, 2, 1, 1}}};
     struct spread_plan plan;
     assert_true(spread_least(&s, BYTES / 2, &plan) && plan.count == 1 && plan.holders[0] == 1);
     assert_true(spread_least(&s, BYTES, &plan) && plan.count == 2 && spread_share(&plan, 1) > 0.74);

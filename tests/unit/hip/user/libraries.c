@@ -50,8 +50,8 @@ static void libraries_keep_their_meanings(void **state)
         "__hadd(half(2048), half(1)) == 2048 && half(2048) + half(3) == 2052 && __hisinf(half(65520.f)) == 1",
         "half(65519.f) == 65504 && __float2half_rz(-1.0009f) == -1 && __float2half_ru(1.0001f) == 1 + 0x1p-10f",
         "__hfma(half(1 + 0x1p-10f), half(1 + 0x1p-10f), half(-1)) == 0x1p-9f && hsqrt(half(9)) == 3",
-        "__half22float2(__hfma2(half2(1, 2), half2(3, 4), half2(5, 6))).y == 14 && __shfl(half(t), 3) == 3 + t / 32 * "
-        "32",
+        "__half22float2(__hfma2(half2(1, 2), half2(3, 4), half2(5, 6))).y == 14",
+        "__shfl(half(t), 3) == 3 + t / 32 * 32",
         "__hfma(nv_bfloat16(1.125f), nv_bfloat16(1.03125f), nv_bfloat16(0x1p-100f)) == 1.1640625f",
         "cuCimagf(cuCmulf(make_cuComplex(1, 2), make_cuComplex(3, 4))) == 10 && cuCabs({3e300, 4e300}) == 5e300",
         "hipCreal(hipCdiv({-4, 8}, {0, 4})) == 2",
@@ -60,8 +60,8 @@ static void libraries_keep_their_meanings(void **state)
         "draw<curandStatePhilox4_32_10>(0, 3) == 1861652894 && draw<curandStatePhilox4_32_10>(1, 1) == 1826500642",
         "(curand_init(SEED, 1, 0, &s), curand_uniform(&s)) == 0.9050378799438477",
         "(curand_init(SEED, 1, 0, &s), curand_uniform_double(&s)) == 0.23090206936876884",
-        "(curand_init(SEED, 0, 0, &s), fabs(curand_normal(&s) - 0.326179266) + fabs(curand_normal(&s) - 0.513598025)) "
-        "< 1e-6",
+        ("(curand_init(SEED, 0, 0, &s), fabs(curand_normal(&s) - .326179266) + fabs(curand_normal(&s) - .513598025)) "
+         "< 1e-6"),
         "(curand_init(SEED, 0, 0, &s), fabs(curand_normal_double(&s) - 1.5900352606173558)) < 1e-14",
         "(v = cub::BlockReduce<int, 80>().Sum(t), t || v == 79 * 40)",
         "(__syncthreads(), v = cub::BlockReduce<int, 80>().Reduce(t, cub::Max(), 35), t || v == 34)",
