@@ -14,6 +14,7 @@
 #include "node/runtime.h"
 #include "node/home/self.h"
 #include "node/store/transfers.h"
+#include "llm/node/models/model_kernels.h"
 #include "llm/node/inference/generate.h"
 #include "node/parts.h"
 #include "llm/node/train/inner_steps.h"
@@ -89,6 +90,7 @@ static int setup(void **state)
     assert_int_equal(store_open(&f->store.store, path, NULL), CORE_ERR_OK);
     f->devices.topology = synthetic_machine("package:1 core:2 pu:1");
     assert_int_equal(inbox_open(&f->rt.inbox), CORE_ERR_OK);
+    f->devices.kernels = &model_kernels;
     assert_int_equal(devices_open(&f->devices, why), CORE_ERR_OK);
     make_run(f);
     return 0;
