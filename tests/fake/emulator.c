@@ -20,7 +20,8 @@ void emulator_switch(void **from, void *to);
 __asm__(".text\n.globl emulator_switch\n.hidden emulator_switch\nemulator_switch:\n"
         "push %rbp\npush %rbx\npush %r12\npush %r13\npush %r14\npush %r15\n"
         "mov %rsp, (%rdi)\nmov %rsi, %rsp\n"
-        "pop %r15\npop %r14\npop %r13\npop %r12\npop %rbx\npop %rbp\nret\n");
+        "pop %r15\npop %r14\npop %r13\npop %r12\npop %rbx\npop %rbp\n"
+        "pop %rcx\njmp *%rcx\n");  // a `ret` to another stack is always mispredicted
 enum { SAVED_WORDS = 6 };
 #elif defined(__aarch64__)
 __asm__(".text\n.globl emulator_switch\n.hidden emulator_switch\nemulator_switch:\n"
@@ -105,9 +106,10 @@ static void *stack_at(char *end)
 static void become(uint32_t thread)
 {
     emulated.thread = thread;
-    run.registers.tid[0] = thread % run.registers.ntid[0];
-    run.registers.tid[1] = thread / run.registers.ntid[0];
-    run.registers.laneid = thread % run.warp;
+    const uint32_t width = run.registers.ntid[0], row = thread < width ? 0 : thread / width;
+    run.registers.tid[0] = thread - row * width;
+    run.registers.tid[1] = row;
+    run.registers.laneid = thread & (run.warp - 1);
 }
 
 // Runs the threads of a warp until each is at a barrier or has ended; returns how many have ended.
