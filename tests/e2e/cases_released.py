@@ -1,8 +1,9 @@
 """What the released programs left and still do: their homes open, their peers are members, their runs end in the same bits."""
 import copy
+import os
 from collections.abc import Callable, Iterable
 
-from harness import Peer, Skipped, World, case, equal, hashes, tiny_run, trained_by_all, until, wait_for_round
+from harness import ROOT, Peer, Skipped, World, await_lending, case, equal, expect, hashes, tiny_run, trained_by_all, until, wait_for_round
 from kept_homes import RUNS, alone, expected, opened, run_of, start, story, train, unpacked
 from released import FIRST, LAST, RELEASES, Missing, released
 
@@ -14,7 +15,7 @@ def named(name: str, versions: Iterable[str]) -> list[str]:
 COVERS = ("ledger", "store", "hip", "llm/model", "jobs", "node", "tests/fixtures/homes")
 MAIN_CASES = (*named("released_homes_open", RELEASES), *named("released_runs_again", [LAST]))
 LONG_CASES = (*named("released_homes_half_upgraded", RELEASES), *named("released_peers_train_with_new", RELEASES),
-              "released_peer_beside_a_newer_run")  # they need a released program
+              "released_peer_beside_a_newer_run", "the_last_release_shares_tasks_and_kernels")  # they need a released program
 
 
 def case_for(versions: Iterable[str]) -> Callable[[Callable[[World, str], None]], None]:
@@ -121,3 +122,27 @@ def released_peer_beside_a_newer_run(world):
     until(lambda: first.closed(run).get("state") == "cancelled", "it is cancelled")
     run = trained_by_all(peers, lambda: tiny_run(world, second, 3), 3)
     equal(len({p.show(run, 3)["params_hash"] for p in peers}), 1, "parameters")
+
+
+@case
+def the_last_release_shares_tasks_and_kernels(world):
+    """Old and new peers run each other's parts, kernels and single jobs, and show each other's load. Nobody is banned."""
+    old = as_released(world, LAST)
+    peers = mesh_of([world, old, world], "mixed")
+    for peer in peers:
+        peer.run("lend", "tasks")
+    await_lending(*peers)
+    primes = os.path.join(ROOT, "examples", "kernels", "primes.hip")
+    for peer in peers[:2]:
+        lines = peer.run("task", "run", "--each", "1-300", "--", "sh", "-c", "sleep 0.02; echo {}").out.split()
+        equal(sorted(map(int, lines)), list(range(1, 301)), "the parts' lines")
+        jobs = [peer.run("task", "run", "--detach", "--", "echo", str(k)).out.strip() for k in range(12)]
+        equal([peer.run("task", "get", job).out for job in jobs], [f"{k}\n" for k in range(12)], "the single jobs' lines")
+        said = peer.run("kernel", "run", primes, "--over", "1e6", "count=sum:1").out
+        expect("78498" in said, f"primes below a million: {said}")
+    for peer in peers:
+        peer.run("top")
+        equal(list(peer.states().values()), ["alive"] * 3, "the members' states")
+        equal(peer.json("status")["refused_by"]["messages"], {}, "messages that it refused")
+    worked = {member["name"] for member in peers[0].json("credits")["members"] if member["parts"]["gave"]}
+    equal(worked, {"mixed1", "mixed2", "mixed3"}, "members that ran others' parts")
