@@ -135,6 +135,7 @@ for words, more in (("missing argument n", {}), ("unknown argument 'm'", {"n": 1
 raises(mycel.LimitReached, "MiB, but this machine has", lambda: mycel.zeros(1 << 50, "u1"))
 
 # Ctrl-C ends a kernel that never would, on all cores.
+signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell starts its background jobs with SIGINT ignored
 threading.Timer(0.2, os.kill, (os.getpid(), signal.SIGINT)).start()
 raises(KeyboardInterrupt, "", lambda: (mix.launch({"from": None}, over=1000, to=u, n=1000, fault=5), u.wait()))
 raises(mycel.KernelError, "was cancelled", lambda: u[0])
