@@ -126,8 +126,8 @@ def an_old_copy_of_who_decides_alone(world):
     shutil.rmtree(first.home)
     shutil.copytree(backup, first.home, symlinks=True)
     first.up("--cpus", "1")
-    wait = until(lambda: first.show(run)["waiting"], "it waits")
-    expect("this peer cannot sign" in wait["remedy"], str(wait))  # the cause changes once the other counts as dead
+    # A copy from the midst of a round waits for the other's contribution first.
+    until(lambda: "this peer cannot sign" in (first.show(run)["waiting"] or {}).get("remedy", ""), lambda: str(first.show(run)["waiting"]))
     began = first.round(run)
     expect(began < known, f"the copy is of round {began}, the other has seen {known}")
     time.sleep(12)  # so long it takes who is silent for living
