@@ -111,7 +111,8 @@ assert mesh.map_reduce(collections.Counter, ["abc", "cd"]) == {"a": 1, "b": 1, "
 assert mesh.map_reduce(len, ["a", "abc", "ab"], "top:2") == [(3, "abc"), (2, "ab")]
 total = mesh.map_reduce(calls.grid, [1e100, 1, -1e100])
 assert total.dtype == "float64" and total.tolist() == [[0, 3], [1, 4], [2, 5]], total
-for function, words in ((math.sqrt, "math domain error"), (calls.by_number, "must be texts or integers")):
+assert mesh.map_reduce(calls.by_number, [-1, 3, -1]) == {-0.5: 2, 1.5: 1}
+for function, words in ((math.sqrt, "math domain error"), (calls.by_set, "frozenset")):
     try:
         mesh.map_reduce(function, [-1])
         raise SystemExit("no error")
@@ -127,7 +128,8 @@ def python_reduces_numbers_arrays_and_dicts(world: World) -> None:
     if not os.path.isdir(folder):
         raise Skipped("NO numpy PACKAGE HERE: ./run-tests --only e2e fetches it from PyPI")
     first, _ = lenders(world, 2)
-    world.file("calls.py", "import numpy\ndef grid(x): return numpy.arange(6.0).reshape(2, 3).T * x\ndef by_number(x): return {x / 2: 1}\n")
+    world.file("calls.py", "import numpy\ndef grid(x): return numpy.arange(6.0).reshape(2, 3).T * x\ndef by_number(x): return {x / 2: 1}\n"
+               "def by_set(x): return {frozenset([x]): 1}\n")
     os.symlink(folder, world.path("site-packages"))  # only an installed package takes its libraries along
     env = environment(world, first)
     ran = subprocess.run([os.path.join(ROOT, ".venv", "bin", "python"), "-c", CALLS], capture_output=True, text=True, timeout=3 * GUARD, check=False,
