@@ -99,10 +99,13 @@ static bool has_ended(const struct array_cores *all)
     return all->end != JOB_RAN || all->is_interrupted;
 }
 
+// Without _FORTIFY_SOURCE's variant: ThreadSanitizer doesn't follow that, and takes the thread to stay in its handler.
+_Noreturn void plain_siglongjmp(sigjmp_buf target, int value) __asm__("siglongjmp");
+
 __attribute__((noreturn)) static void escape(struct core *c)
 {
     c->is_inside = false;
-    siglongjmp(c->escape, 1);
+    plain_siglongjmp(c->escape, 1);
 }
 
 static void pass_on(int number, siginfo_t *info, void *context)
