@@ -90,7 +90,10 @@ def measure_mesh(world: World, steps: int) -> None:
         print_row(name, f"{1000 * run['seconds'] / steps:.2f}", f"{run['exchanged_bytes'] / steps / 1e6:.2f}", run["checkpoints"],
                   f"{max(holder['bytes'] for holder in run['holders']) / (8 * 4096**2):.0%}")
     print(f"\ntwo peers are {one['seconds'] / two['seconds']:.2f} times as fast as one; all their traffic is {(sent_bytes(peers) - before) / steps / 1e6:.2f} MB a step")
-    if shutil.which("mpicc"):
+    has_mpi = shutil.which("mpicc") and not subprocess.run(["mpicc", "-E", "-include", "mpi.h", "-xc", os.devnull], capture_output=True, check=False).returncode
+    if not has_mpi:
+        print("MPI is left out: apt-get install libopenmpi-dev")
+    else:
         words = ("env", "OMPI_ALLOW_RUN_AS_ROOT=1", "OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1", "OMPI_MCA_btl=tcp,self", "mpirun", "-n", "2", build_twin(world, "mpicc", "-DWITH_MPI"))
         seconds = twin(words, "stencil", 4096, steps, 1)[0]
         print(f"two ranks of MPI take {1000 * seconds / steps:.2f} ms a step; mycel takes {two['seconds'] / seconds:.2f} times that")
