@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "arrays/cores.h"
 #include "arrays/queue.h"
 
 enum { ALIGNMENT = 256, SHAPES_MAX = 16, EXIT_FAULT = 1 };  // the former is what both vendors promise
@@ -127,10 +127,8 @@ int mycel_host_wait(void)
 
 int mycel_host_time(double *ms)
 {
-    struct timespec now;
     const int error = mycel_host_wait();
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    *ms = 1e3 * (double)now.tv_sec + 1e-6 * (double)now.tv_nsec;
+    *ms = 1e-6 * (double)array_clock_ns();
     return error;
 }
 
