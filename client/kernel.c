@@ -36,23 +36,14 @@ enum {
 };
 enum { GUARD_FD = 3 };  // where the command holds the guard's pipe
 
-enum { SHAPES_MAX = 16, NPY_SHAPE = 128 };  // bytes of a .npy file that have its type and shape
-
-struct shape {
-    struct shape *next;
-    char *key, *prepared;
-    size_t key_size, prepared_size;  // the latter 0: it needs a task
-    struct mycel_collection *code;
-    uint32_t users;  // its kernel, and launches
-};
+enum { NPY_SHAPE = 128 };  // bytes of a .npy file that have its type and shape
 
 struct mycel_kernel {
     struct mycel *m;  // NULL: it runs on this machine, without a peer
     char *source, *name;
     char *program, *clang;  // of mycel_kernel_tools; the latter as a word of the environment
     uint64_t identity;
-    pthread_mutex_t lock;
-    struct shape *shapes;        // the latest first
+    struct kernel_shape *shapes;
     char *options[OPTIONS_MAX];  // -D and -I
     size_t option_count;
 };
@@ -60,8 +51,8 @@ struct mycel_kernel {
 struct launching {
     const struct mycel_kernel *k;
     struct mycel *m;
-    struct shape *shape;  // to be prepared; NULL: the command runs the launch
-    bool only_compiles;   // its `prepared` is then a bundle
+    struct slice *prepared;  // gets malloc'd bytes; NULL: the command runs the launch
+    bool only_compiles;      // `prepared` is then a bundle
     char folder[PATH_SIZE];
     char *words[WORDS_MAX + 1];
     size_t count;
@@ -87,23 +78,12 @@ int mycel_kernel_open(struct mycel *m, const char *source, const char *name, str
 {
     if (!source || !out) return explain(MYCEL_USAGE, "mycel_kernel_open needs a source and a place for the kernel");
     struct mycel_kernel *k = *out = calloc(1, sizeof *k);
-    if (k)
-        *k = (struct mycel_kernel){
-            .m = m, .source = strdup(source), .name = name ? strdup(name) : NULL, .lock = PTHREAD_MUTEX_INITIALIZER};
+    if (k) *k = (struct mycel_kernel){.m = m, .source = strdup(source), .name = name ? strdup(name) : NULL};
     if (k) k->identity = new_identity();
     if (k && k->source && (!name || k->name)) return MYCEL_OK;
     mycel_kernel_close(k);
     *out = NULL;
     return explain(MYCEL_NO_MEMORY, "out of memory");
-}
-
-static void shape_release(struct shape *s)
-{
-    if (!s || __atomic_sub_fetch(&s->users, 1, __ATOMIC_ACQ_REL)) return;
-    mycel_collection_close(s->code);
-    free(s->key);
-    free(s->prepared);
-    free(s);
 }
 
 int mycel_kernel_option(struct mycel_kernel *k, const char *option)
@@ -115,9 +95,7 @@ int mycel_kernel_option(struct mycel_kernel *k, const char *option)
     if (!k->options[k->option_count]) return explain(MYCEL_NO_MEMORY, "out of memory");
     k->option_count++;
     k->identity = new_identity();
-    pthread_mutex_lock(&k->lock);  // launches that were prepared have other code
-    for (struct shape *s; (s = k->shapes); shape_release(s)) k->shapes = s->next;
-    pthread_mutex_unlock(&k->lock);
+    mycel_shapes_free(k->m, &k->shapes);  // launches that were prepared have other code
     return MYCEL_OK;
 }
 
@@ -132,7 +110,7 @@ int mycel_kernel_tools(struct mycel_kernel *k, const char *program, const char *
 
 void mycel_kernel_close(struct mycel_kernel *k)
 {
-    for (struct shape *s; k && (s = k->shapes); shape_release(s)) k->shapes = s->next;
+    if (k) mycel_shapes_free(k->m, &k->shapes);
     while (k && k->option_count) free(k->options[--k->option_count]);
     if (k) free(k->source);
     if (k) free(k->name);
@@ -264,7 +242,7 @@ static int make_command(struct launching *l, const struct mycel_launch *launch)
     snprintf(path, sizeof path, "%s/kernel.hip", l->folder);
     int err = write_file(path, l->k->source, strlen(l->k->source));
     add_program(l);
-    const char *verb = l->only_compiles ? "compile" : l->shape ? "prepare" : "run";
+    const char *verb = l->only_compiles ? "compile" : l->prepared ? "prepare" : "run";
     const char *const words[] = {"kernel", verb, path, "--json", "--quiet", "--attached", "-o", l->folder};
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) add_word(l, "%s", words[i]);
     if (!l->m) add_word(l, "--here");
@@ -377,17 +355,19 @@ static int take_numbers(const char *list, struct mycel_kernel_argument *a)
 
 static int take_prepared(const struct launching *l)
 {
-    struct shape *s = l->shape;
     char path[PATH_SIZE + 16];
     snprintf(path, sizeof path, "%s/prepared", l->folder);
     FILE *file = fopen(path, "re");
     const long size = file && !fseek(file, 0, SEEK_END) ? ftell(file) : -1;
-    s->prepared_size = size > 0 ? (size_t)size : 0;
-    const bool is_read = size >= 0 && (s->prepared = malloc(s->prepared_size + 1)) && !fseek(file, 0, SEEK_SET) &&
-                         fread(s->prepared, 1, s->prepared_size, file) == s->prepared_size;
+    uint8_t *data = size >= 0 ? malloc((size_t)size + 1) : NULL;
+    const bool is_read = data && !fseek(file, 0, SEEK_SET) && fread(data, 1, (size_t)size, file) == (size_t)size;
     if (file) fclose(file);
-    if (!is_read) return explain(MYCEL_UNSUPPORTED, "%s can't prepare a step; is it mycel 1.2 or later?", l->words[0]);
-    return size && !l->only_compiles ? mycel_kernel_share(l->m, s->prepared, s->prepared_size, &s->code) : MYCEL_OK;
+    if (is_read) {
+        *l->prepared = (struct slice){data, (size_t)size};
+        return MYCEL_OK;
+    }
+    free(data);
+    return explain(MYCEL_UNSUPPORTED, "%s can't prepare a step; is it mycel 1.2 or later?", l->words[0]);
 }
 
 static int take_results(const struct launching *l, struct mycel_launch *launch)
@@ -398,7 +378,7 @@ static int take_results(const struct launching *l, struct mycel_launch *launch)
     int err = MYCEL_OK;
     if (json_field_text(json, "error", name, sizeof name) && json_field_text(json, "message", text, sizeof text))
         return explain(error_of_name(name), "%s", text);
-    if (l->shape) return take_prepared(l);
+    if (l->prepared) return take_prepared(l);
     if (!results || !json_field_text(json, "hash", hex, sizeof hex) ||
         !hex_decode(launch->hash, sizeof launch->hash, hex))
         return explain(MYCEL_UNSUPPORTED, "%s ended without results; is it mycel 1.1 or later?", l->words[0]);
@@ -433,11 +413,10 @@ static int run_child(struct launching l, struct mycel_launch *launch)
 int kernel_compile_bundle(const struct mycel_kernel *k, struct mycel *m, struct mycel_launch like, void **bundle,
                           size_t *bytes)
 {
-    struct shape made = {0};
-    const int err = run_child((struct launching){.k = k, .m = m, .shape = &made, .only_compiles = true}, &like);
-    if (err) free(made.prepared);
-    *bundle = err ? NULL : made.prepared;
-    *bytes = made.prepared_size;
+    struct slice made = {0};
+    const int err = run_child((struct launching){.k = k, .m = m, .prepared = &made, .only_compiles = true}, &like);
+    *bundle = (void *)made.data;
+    *bytes = made.size;
     return err;
 }
 
@@ -467,72 +446,31 @@ static void write_key(FILE *to, const struct mycel_launch *launch)
     }
 }
 
-// Takes the shape with the same key out of the list, or else its last one if it is full.
-static struct shape *unlink_shape(struct mycel_kernel *k, const struct shape *like, bool *is_same)
-{
-    struct shape **at = &k->shapes;
-    for (uint32_t count = 1; *at; count++, at = &(*at)->next) {
-        *is_same = (*at)->key_size == like->key_size && memcmp((*at)->key, like->key, like->key_size) == 0;
-        if (*is_same || count == SHAPES_MAX) break;
-    }
-    struct shape *found = *at;
-    if (found) *at = found->next;
-    return found;
-}
-
-// Puts `s` first in the list, or unless it `replaces` that, the one with its key. Returns that one, for shape_release;
-// NULL: there is none.
-static struct shape *use_shape(struct mycel_kernel *k, struct shape *s, bool replaces)
-{
-    bool is_same = false;
-    pthread_mutex_lock(&k->lock);
-    struct shape *old = unlink_shape(k, s, &is_same), *first = replaces ? s : is_same ? old : NULL;
-    if (first) {
-        __atomic_add_fetch(&first->users, 1, __ATOMIC_RELAXED);
-        first->next = k->shapes;
-        k->shapes = first;
-    }
-    pthread_mutex_unlock(&k->lock);
-    if (first != old) shape_release(old);
-    return first;
-}
-
-static int run_shape(struct mycel_kernel *k, const struct shape *s, struct mycel_launch *launch, uint32_t *advice)
-{
-    struct mycel_kernel_step step = {.prepared = s->prepared,
-                                     .prepared_bytes = s->prepared_size,
-                                     .code = s->code,
-                                     .arguments = launch->arguments,
-                                     .argument_count = launch->argument_count,
-                                     .on = launch->on,
-                                     .timeout_s = launch->timeout_s,
-                                     .advice = KERNEL_STEP_GIVE_TASK};
-    const int err = s->prepared_size ? mycel_kernel_step(k->m, &step) : MYCEL_UNSUPPORTED;
-    memcpy(launch->hash, step.hash, sizeof launch->hash);
-    mycel_free(step.total);
-    *advice = step.advice;
-    return err;
-}
-
 // `is_bound`: it has rows, or an output that stays, so no task can run it.
 static int launch_as_step(struct mycel_kernel *k, struct mycel_launch *launch, bool is_bound, uint32_t *advice)
 {
-    struct shape *fresh = calloc(1, sizeof *fresh);
-    FILE *key = fresh ? open_memstream(&fresh->key, &fresh->key_size) : NULL;
-    if (fresh) fresh->users = 1;
+    struct slice prepared = {0};
+    struct mycel_kernel_step step = {.cache = &k->shapes,
+                                     .arguments = launch->arguments,
+                                     .argument_count = launch->argument_count,
+                                     .on = launch->on,
+                                     .timeout_s = launch->timeout_s};
+    FILE *key = open_memstream(&step.key, &step.key_bytes);
     if (key) write_key(key, launch);
-    int err = key && !fclose(key) ? MYCEL_OK : explain(MYCEL_NO_MEMORY, "out of memory");
-    struct shape *known = err ? NULL : use_shape(k, fresh, false);
-    *advice = err ? KERNEL_STEP_REPORT : KERNEL_STEP_PREPARE;
-    if (known) err = run_shape(k, known, launch, advice);
-    shape_release(known);
-    if (*advice == KERNEL_STEP_PREPARE) {
-        err = run_child((struct launching){.k = k, .m = k->m, .shape = fresh}, launch);
+    int err = key && !fclose(key) ? mycel_kernel_step(k->m, &step) : explain(MYCEL_NO_MEMORY, "out of memory");
+    if (step.advice == KERNEL_STEP_PREPARE) {
+        err = run_child((struct launching){.k = k, .m = k->m, .prepared = &prepared}, launch);
         // The peer or its program may be of release 1.1. A mistake of the caller shows again.
-        *advice = is_bound || err == MYCEL_CANCELLED ? KERNEL_STEP_REPORT : KERNEL_STEP_GIVE_TASK;
-        if (!err) err = run_shape(k, use_shape(k, fresh, true), launch, advice);
+        step.advice = is_bound || err == MYCEL_CANCELLED ? KERNEL_STEP_REPORT : KERNEL_STEP_GIVE_TASK;
+        step.prepared = prepared.data;
+        step.prepared_bytes = prepared.size;
+        if (!err) err = mycel_kernel_step(k->m, &step);
     }
-    shape_release(fresh);
+    memcpy(launch->hash, step.hash, sizeof launch->hash);
+    *advice = step.advice;
+    mycel_free(step.total);
+    free((void *)prepared.data);
+    free(step.key);
     return err;
 }
 

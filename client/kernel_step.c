@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "client/blake2b.h"
+#include "client/connection.h"
 #include "client/explain.h"
 #include "client/kernel_arrays.h"
 #include "core/bytes.h"
@@ -17,6 +18,15 @@ enum {
     SHARD_THREADS = 1 << 22,
     ARRAY_SHARDS = 32,  // at least, and one for each MiB of the arrays, as a task has parts
     HOUR_S = 3600,
+    SHAPES_MAX = 16,
+};
+
+struct kernel_shape {
+    struct kernel_shape *next;
+    struct mycel_collection *code;
+    uint32_t users;  // its cache, and launches
+    size_t key_bytes, prepared_bytes;
+    uint8_t bytes[];  // the prepared launch, and the key
 };
 
 struct parameter {
@@ -117,11 +127,58 @@ static int refuse_prepared(void)
     return explain(MYCEL_UNSUPPORTED, "the program mycel and this library are of different releases");
 }
 
-int mycel_kernel_share(struct mycel *m, const void *prepared, size_t bytes, struct mycel_collection **code)
+static void release_shape(struct kernel_shape *s)
 {
-    struct launch l;
-    if (read_head(&l, prepared, bytes).failed) return refuse_prepared();
-    return share(m, (struct padded){l.bundle.data, 0, l.bundle.size, l.bundle.size}, true, code);
+    if (!s || __atomic_sub_fetch(&s->users, 1, __ATOMIC_ACQ_REL)) return;
+    mycel_collection_close(s->code);
+    free(s);
+}
+
+void mycel_shapes_free(struct mycel *m, struct kernel_shape **cache)
+{
+    for (struct kernel_shape *s; (s = *cache); m ? release_shape(s) : free(s)) *cache = s->next;
+}
+
+// Puts `fresh` first in the cache, or without one the shape that has the key. Returns that one, for release_shape.
+static struct kernel_shape *use_shape(struct mycel *m, const struct mycel_kernel_step *k, struct kernel_shape *fresh)
+{
+    struct kernel_shape **at = k->cache, *old;
+    bool is_same = false;
+    pthread_mutex_lock(&m->lock);
+    for (uint32_t count = 1; (old = *at); count++, at = &old->next) {
+        is_same = old->key_bytes == k->key_bytes && !memcmp(old->bytes + old->prepared_bytes, k->key, k->key_bytes);
+        if (is_same || count == SHAPES_MAX) break;
+    }
+    struct kernel_shape *first = fresh ? fresh : is_same ? old : NULL;
+    if (first && old) *at = old->next;
+    if (first) __atomic_add_fetch(&first->users, 1, __ATOMIC_RELAXED), first->next = *k->cache, *k->cache = first;
+    pthread_mutex_unlock(&m->lock);
+    if (fresh) release_shape(old);
+    return first;
+}
+
+static int add_shape(struct launch *l, struct kernel_shape **out)
+{
+    const struct mycel_kernel_step *k = l->k;
+    const size_t bytes = k->prepared_bytes;
+    if (bytes && read_head(l, k->prepared, bytes).failed) return refuse_prepared();
+    struct kernel_shape *s = malloc(sizeof *s + bytes + k->key_bytes);
+    if (!s) return explain(MYCEL_NO_MEMORY, "out of memory");
+    *s = (struct kernel_shape){.users = 1, .key_bytes = k->key_bytes, .prepared_bytes = bytes};
+    memcpy(mempcpy(s->bytes, k->prepared, bytes), k->key, k->key_bytes);
+    const struct padded code = {l->bundle.data, 0, l->bundle.size, l->bundle.size};
+    const int err = bytes ? share(l->m, code, true, &s->code) : MYCEL_OK;
+    *out = err ? (free(s), NULL) : use_shape(l->m, k, s);
+    return err;
+}
+
+uint64_t mycel_shape_threads(struct mycel *m, const struct mycel_kernel_step *k)
+{
+    struct kernel_shape *s = m ? use_shape(m, k, NULL) : NULL;
+    struct launch l = {.over = !!s};
+    if (s && s->prepared_bytes) (void)read_head(&l, s->bytes, s->prepared_bytes);
+    release_shape(s);
+    return l.over;
 }
 
 static bool is_text(struct slice bytes, const char *text)
@@ -129,10 +186,10 @@ static bool is_text(struct slice bytes, const char *text)
     return text && strlen(text) == bytes.size && memcmp(bytes.data, text, bytes.size) == 0;
 }
 
-static bool read_prepared(struct launch *l)
+static bool read_prepared(struct launch *l, const struct kernel_shape *s)
 {
     struct mycel_kernel_step *k = l->k;
-    struct reader r = read_head(l, k->prepared, k->prepared_bytes);
+    struct reader r = read_head(l, s->bytes, s->prepared_bytes);
     for (struct parameter *p = l->of; !r.failed && p < l->of + l->count; p++) {
         *p = (struct parameter){.name = read_slice(&r, r.size)};
         p->role = (enum kernel_role)read_u8(&r);
@@ -282,7 +339,7 @@ static int run_step(struct launch *l)
     int err = write_arguments(l, &w);
     // Refusals and speeds are those of one shape.
     struct blake2b shape = blake2b_begin();
-    blake2b_add(&shape, &l->k->code, sizeof(void *));
+    blake2b_add(&shape, l->inputs, sizeof(void *));
     if (!err) blake2b_add(&shape, w.data, 1);
     blake2b_add(&shape, l->bound.data, l->bound.size);
     blake2b_end(&shape, program);
@@ -409,12 +466,11 @@ static int take_results(const struct launch *l)
     return err;
 }
 
-int mycel_kernel_step(struct mycel *m, struct mycel_kernel_step *k)
+static int run_shape(struct mycel *m, struct mycel_kernel_step *k, const struct kernel_shape *s)
 {
-    struct launch l = {.m = m, .k = k, .inputs = {k->code}};
-    k->advice = k->signed_totals = 0;
-    k->total = NULL;
-    if (k->on > MYCEL_ON_GPUS || k->argument_count > PARAMETERS_MAX || !read_prepared(&l)) return refuse_prepared();
+    struct launch l = {.m = m, .k = k, .inputs = {s->code}};
+    if (!s->prepared_bytes) return advise(&l, KERNEL_STEP_GIVE_TASK, explain(MYCEL_UNSUPPORTED, "it needs a task"));
+    if (k->on > MYCEL_ON_GPUS || k->argument_count > PARAMETERS_MAX || !read_prepared(&l, s)) return refuse_prepared();
     l.step = (struct mycel_step){.kind = FRAME_KIND_KERNEL,
                                  .inputs = l.inputs,
                                  .input_count = 1,
@@ -437,5 +493,17 @@ int mycel_kernel_step(struct mycel *m, struct mycel_kernel_step *k)
     if (err) free(l.step.data);
     k->total = err ? NULL : l.step.data;
     k->total_bytes = err ? 0 : l.step.bytes;
+    return err;
+}
+
+int mycel_kernel_step(struct mycel *m, struct mycel_kernel_step *k)
+{
+    struct launch l = {.m = m, .k = k};
+    struct kernel_shape *s = k->prepared ? NULL : use_shape(m, k, NULL);
+    k->advice = k->signed_totals = 0;
+    k->total = NULL;
+    int err = k->prepared ? add_shape(&l, &s) : MYCEL_OK;
+    if (!err) err = s ? run_shape(m, k, s) : advise(&l, KERNEL_STEP_PREPARE, explain(MYCEL_USAGE, "it isn't prepared"));
+    release_shape(s);
     return err;
 }

@@ -34,15 +34,17 @@ enum { KERNEL_STEP_INLINE, KERNEL_STEP_WHOLE, KERNEL_STEP_ROWS, KERNEL_STEP_PADD
 enum kernel_step_advice {
     KERNEL_STEP_REPORT,
     KERNEL_STEP_REPORT_FAULT,  // of the kernel
-    KERNEL_STEP_PREPARE,       // again, and with a new `code`
+    KERNEL_STEP_PREPARE,       // for the first time, or again
     KERNEL_STEP_GIVE_TASK,     // never for a launch with collections
     KERNEL_STEP_REPORT_RACE,
 };
 
 struct mycel_kernel_step {
-    const void *prepared;
+    struct kernel_shape **cache;  // of one kernel: the 16 shapes that were used last; at first it points to NULL
+    char *key;                    // differs for each shape
+    size_t key_bytes;
+    const void *prepared;  // is copied into the cache; NULL: the step takes it from there, or advises PREPARE
     size_t prepared_bytes;
-    struct mycel_collection *code;  // of mycel_kernel_share
     struct mycel_kernel_argument *arguments;
     uint32_t argument_count;
     uint32_t on, timeout_s;  // as a mycel_launch's
@@ -59,9 +61,9 @@ struct mycel_kernel_step {
     size_t total_bytes;
 };
 
-// Makes a collection of a prepared launch's bundle, which is copied.
-int mycel_kernel_share(struct mycel *m, const void *prepared, size_t bytes, struct mycel_collection **code);
 int mycel_kernel_step(struct mycel *m, struct mycel_kernel_step *step);
+uint64_t mycel_shape_threads(struct mycel *m, const struct mycel_kernel_step *step);  // 0: it must be prepared
+void mycel_shapes_free(struct mycel *m, struct kernel_shape **cache);  // `m` NULL: the connection has been closed
 
 bool kernel_argument_is_collection(const struct mycel_kernel_argument *a);
 bool kernel_argument_is_kept(const struct mycel_kernel_argument *a);

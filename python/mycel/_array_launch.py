@@ -21,6 +21,7 @@ NUMBER, BYTES, SUM = 0, 2, 3  # enum mycel_value_kind
 TOTALS = "Sum", "Min", "Max", "FSum", "Hits"  # from SUM on
 FORMATS = {"i1": "b7x", "u1": "B7x", "i2": "h6x", "u2": "H6x", "i4": "i4x", "u4": "I4x", "i8": "q", "u8": "Q", "f4": "f4x", "f8": "d", "b1": "B7x"}
 MISSING = object()
+CODES_MOST = 16
 
 declare("mycel_kernel_open", INT, Pointer, ctypes.c_char_p, ctypes.c_char_p, ctypes.POINTER(Pointer))
 declare("mycel_kernel_option", INT, Pointer, ctypes.c_char_p)
@@ -214,7 +215,7 @@ class Launcher:
         if not 0 < key[1] <= 3:
             raise UsageError("a grid has one to three axes")
         code = Code(key[0], self._kernel, *key[1:])
-        self._codes = {**dict(list(self._codes.items())[1 - _kernels.SHAPES_MOST:]), key: code}
+        self._codes = {**dict(list(self._codes.items())[1 - CODES_MOST:]), key: code}
         return code
 
     def launch(self, first: DeviceArray, asked: dict[str, Any], over: Any, block: Any) -> dict[str, Any]:

@@ -4,13 +4,14 @@ import importlib
 import json
 import math
 import pathlib
-from collections.abc import Sequence
+import sys
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from mycel._errors import Error, TimedOut, UsageError
 from mycel._library import INT, SIZE, U32, U64, Pointer, declare, library
-from mycel._steps import MISSING, NOTE, NOTER, WHOLE, Collection, Holders, listening, numpy
+from mycel._steps import MISSING, NOTE, NOTER, Collection, Holders, listening, numpy
 
 if TYPE_CHECKING:
     from mycel._mesh import Mesh
@@ -24,14 +25,15 @@ class CArgument(ctypes.Structure):
 
 
 class CKernelStep(ctypes.Structure):
-    _fields_ = [("prepared", ctypes.c_char_p), ("prepared_bytes", SIZE), ("code", Pointer), ("arguments", ctypes.POINTER(CArgument)),
-                ("argument_count", U32), ("on", U32), ("timeout_s", U32), ("is_raw", U32), ("source", ctypes.c_char_p), ("note", NOTER),
-                ("context", Pointer), ("advice", U32), ("signed_totals", U32),
+    _fields_ = [("cache", Pointer), ("key", ctypes.c_char_p), ("key_bytes", SIZE), ("prepared", ctypes.c_char_p), ("prepared_bytes", SIZE),
+                ("arguments", ctypes.POINTER(CArgument)), ("argument_count", U32), ("on", U32), ("timeout_s", U32), ("is_raw", U32),
+                ("source", ctypes.c_char_p), ("note", NOTER), ("context", Pointer), ("advice", U32), ("signed_totals", U32),
                 ("hash", ctypes.c_uint8 * 32), ("total", Pointer), ("total_bytes", SIZE)]
 
 
 declare("mycel_collection_sample", INT, Pointer, INT, ctypes.POINTER(U32))
-declare("mycel_kernel_share", INT, Pointer, ctypes.c_char_p, SIZE, ctypes.POINTER(Pointer))
+declare("mycel_shape_threads", U64, Pointer, ctypes.POINTER(CKernelStep))
+declare("mycel_shapes_free", None, Pointer, Pointer)
 declare("mycel_kernel_step", INT, Pointer, ctypes.POINTER(CKernelStep))
 
 
@@ -53,16 +55,16 @@ class Argument:
     is_signed: bool = False
 
 
-class Shape:
-    """The answer of `mycel kernel prepare`, for all launches that differ only in their numbers and their inputs' bytes."""
+class Shapes:
+    """Owns the library's cache of one kernel's prepared launches."""
 
-    def __init__(self, mesh: "Mesh", prepared: bytes, source: bytes) -> None:
-        self.source = source  # for the logs of offers
-        self.prepared, self.over = prepared, int.from_bytes(prepared[:8], "little")
-        handle = Pointer()
-        if prepared:
-            mesh._call("mycel_kernel_share", prepared, len(prepared), ctypes.byref(handle))
-        self.code = Collection(mesh, handle, WHOLE, 1)
+    def __init__(self, mesh: "Mesh") -> None:
+        self.mesh, self.first = mesh, Pointer()
+
+    def __del__(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
+        if not is_finalizing():
+            with self.mesh._closing:
+                library.mycel_shapes_free(self.mesh._handle, ctypes.byref(self.first))
 
 
 def write_sample(name: str, collection: Collection, path: pathlib.Path) -> str:
@@ -87,14 +89,11 @@ def _for_c(one: Argument) -> CArgument:
     return CArgument(one.name.encode(), text, one.data.ctypes.data, one.data.nbytes)
 
 
-def run(mesh: "Mesh", shape: Shape, arguments: Sequence[Argument], on: str | None, timeout: int | None, fault: type[Error],
+def run(mesh: "Mesh", step: CKernelStep, arguments: Sequence[Argument], on: str | None, timeout: int | None, fault: type[Error],
         offers: Holders | None) -> dict[str, Any]:
     """Fills the arguments' results, and returns `hash` and `devices`. A kernel that has crashed raises `fault`."""
-    if not shape.prepared:
-        raise NeedsTask
     given = (CArgument * len(arguments))(*map(_for_c, arguments))
-    step = CKernelStep(shape.prepared, len(shape.prepared), shape.code.handle(), given, len(arguments), DEVICES.get(on or "", 0), math.ceil(timeout or 0))
-    step.source, step.note = shape.source if offers else None, NOTE
+    step.arguments, step.argument_count, step.on, step.timeout_s, step.note = given, len(arguments), DEVICES.get(on or "", 0), math.ceil(timeout or 0), NOTE
     skipped: dict[bytes, str] = {}
 
     def note(member: bytes, what: int, data: bytes) -> None:

@@ -1,6 +1,7 @@
 """Your own HIP kernel on the mesh's GPUs and CPUs (docs/kernels.md). This machine compiles, by the program mycel. A launch on the mesh is a step
 (mycel/_kernel_steps.py), for which only the first of its shape needs that program. Any other launch is `mycel kernel run`."""
 import contextlib
+import ctypes
 import importlib.util
 import json
 import logging
@@ -19,8 +20,8 @@ from mycel import _array_launch, _kernel_steps, _program, _scratch
 from mycel._advice import install_command
 from mycel._arrays import DeviceArray
 from mycel._errors import Error, KernelError, NoPeer, Refused, TimedOut, Unsupported, UsageError
-from mycel._kernel_steps import Argument, Shape
-from mycel._library import Pointer
+from mycel._kernel_steps import Argument, CKernelStep
+from mycel._library import Pointer, library
 from mycel._offers import SOURCE_MOST
 from mycel._steps import Collection, Holders, OwnRows, output
 
@@ -28,7 +29,6 @@ if TYPE_CHECKING:
     from mycel._mesh import Mesh
 
 ERRORS: dict[str, type[Error]] = {"USAGE": UsageError, "NO_DAEMON": NoPeer, "REFUSED": Refused, "TIMED_OUT": TimedOut, "UNSUPPORTED": Unsupported}
-SHAPES_MOST = 16
 log = logging.getLogger("mycel")
 
 
@@ -283,7 +283,7 @@ def _keep(mesh: "Mesh", array: Any) -> Collection:
     return shared
 
 
-def _run_step(mesh: "Mesh", shape: Shape, given: dict[str, Any], arguments: list[Argument], flags: dict[str, Any]) -> "KernelResults":
+def _run_step(mesh: "Mesh", step: CKernelStep, over: int, given: dict[str, Any], arguments: list[Argument], flags: dict[str, Any]) -> "KernelResults":
     np = _numpy()
     rows, offers = {}, _offers_of(given)
     for one in arguments:
@@ -294,10 +294,10 @@ def _run_step(mesh: "Mesh", shape: Shape, given: dict[str, Any], arguments: list
             kind = np.dtype(asked.dtype)
             count = asked.count * math.prod(kind.shape)
             rows[one.name] = kind.base.newbyteorder("<"), (count,) * (count > 1)
-            one.data = np.zeros(1, np.uintp) if asked.keep else np.empty((*(_threads(flags) or [shape.over]), *rows[one.name][1]), rows[one.name][0])
+            one.data = np.zeros(1, np.uintp) if asked.keep else np.empty((*(_threads(flags) or [over]), *rows[one.name][1]), rows[one.name][0])
         elif isinstance(asked, Array):
             one.data = np.empty(asked.shape, np.dtype(asked.dtype).newbyteorder("<"))
-    answer = _kernel_steps.run(mesh, shape, arguments, flags["on"], flags["timeout"], KernelError, offers)
+    answer = _kernel_steps.run(mesh, step, arguments, flags["on"], flags["timeout"], KernelError, offers)
     results: dict[str, Any] = {}
     for one in arguments:
         asked = given[one.name]
@@ -352,7 +352,7 @@ class Kernel:
     def __init__(self, mesh: "Mesh | None", source: str, name: str | None, defines: Mapping[str, object] | None = None,
                  include: Iterable[str | os.PathLike[str]] = ()) -> None:
         self.mesh, self.source, self.name = mesh, source, name
-        self._shapes: dict[Any, Shape] = {}
+        self._shapes: _kernel_steps.Shapes | None = None
         self._launcher: _array_launch.Launcher | None = None
         folders = [include] if isinstance(include, str | os.PathLike) else include
         self.options = [*(f"--define={macro}={int(value) if isinstance(value, bool) else value}" for macro, value in (defines or {}).items()),
@@ -424,19 +424,22 @@ class Kernel:
     def _step(self, mesh: "Mesh", given: dict[str, Any], flags: dict[str, Any], is_bound: bool) -> KernelResults:
         """`is_bound`: it has rows or an output that stays, so no task can run it."""
         arguments = [_argument(name, value) for name, value in given.items() if not isinstance(value, Shared)]
-        key = self.source, self.name, *self.options, *flags.items(), *[(one.name, one.shape) for one in arguments], *[one for one in given.values() if isinstance(one, Shared)]
-        if shape := self._shapes.get(key):
+        key = repr((hash(self.source), self.name, self.options, flags, [(one.name, one.shape) for one in arguments],
+                    [one for one in given.values() if isinstance(one, Shared)])).encode()
+        shapes = self._shapes = self._shapes or _kernel_steps.Shapes(mesh)
+        step = CKernelStep(ctypes.addressof(shapes.first), key, len(key), source=self._logged() if _offers_of(given) else None)
+        if over := library.mycel_shape_threads(mesh._handle, step):
             with contextlib.suppress(_kernel_steps.Outdated):
-                return _run_step(mesh, shape, given, arguments, flags)
+                return _run_step(mesh, step, over, given, arguments, flags)
         try:
             with self._command("prepare", given, flags) as (_, folder):
-                shape = Shape(mesh, (folder / "prepared").read_bytes(), self._logged())
+                step.prepared = prepared = (folder / "prepared").read_bytes()
         except Unsupported:  # the peer is of release 1.1
             if is_bound:
                 raise
             raise _kernel_steps.NeedsTask from None
-        self._shapes = {**dict(list(self._shapes.items())[1 - SHAPES_MOST:]), key: shape}
-        return _run_step(mesh, shape, given, arguments, flags)
+        step.prepared_bytes = len(prepared)
+        return _run_step(mesh, step, int.from_bytes(prepared[:8], "little"), given, arguments, flags)
 
     def __repr__(self) -> str:
         return f"<kernel {self.name}>" if self.name else "<kernel>"

@@ -280,7 +280,10 @@ int kernel_run_on_shards(struct call *call, struct kernel_run *run)
     if (run->request.scalar[0] && strcmp(on, "gpu") != 0)
         output_note(&call->out, "not vectorised: %s", run->request.scalar);
     if (args_has(&call->args, "attached")) input_watch_begin();
-    struct mycel_kernel_step step = {.prepared = prepared.data,
+    struct kernel_shape *shape = NULL;
+    struct mycel_kernel_step step = {.cache = &shape,
+                                     .key = (char[]){0},
+                                     .prepared = prepared.data,
                                      .prepared_bytes = prepared.size,
                                      .arguments = arguments,
                                      .on = !strcmp(on, "cpu")   ? MYCEL_ON_CPUS
@@ -289,12 +292,12 @@ int kernel_run_on_shards(struct call *call, struct kernel_run *run)
                                      .timeout_s = (uint32_t)args_seconds(&call->args, "timeout", 0),
                                      .is_raw = true};
     int err = mycel_open(&m, call->home);
-    if (!err) err = mycel_kernel_share(m, prepared.data, prepared.size, &step.code);
     if (!err) err = give_arguments(m, call, run, &step);
     if (!err) err = mycel_kernel_step(m, &step);
     status = err ? report(call, err, &step) : take_total(call, run, &step);
     mycel_free(step.total);
     mycel_close(m);
+    mycel_shapes_free(NULL, &shape);
     free(prepared.data);
     return status;
 }
