@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "client/refusal.h"
 #include "arrays/cores.h"
 #include "arrays/devices.h"
 #include "arrays/leader.h"
@@ -33,7 +34,6 @@ enum {
 #define LISTED_NS     (2000 * MS)
 #define PAUSE_MOST_NS (60000 * MS)
 #define HOPE_NS       (30000 * MS)  // for a member to come back, or to end the trial of its sandbox
-#define TRYING        "is trying its sandbox"
 
 struct member {
     uint8_t id[32];
@@ -269,7 +269,7 @@ static bool has_hope(const struct crew *c, struct prospects p)
 {
     bool may_come = c->has_had_holder && !p.ready && !c->trouble[0];
     for (const struct member *m = c->members; m < c->members + c->member_count; m++)
-        may_come |= !strcmp(m->why, TRYING);
+        may_come |= refusal_of(m->why) == REFUSAL_STARTING;
     const bool has_room = p.ready + p.coming + p.busy < ARRAY_HOLDERS_MAX;
     if (p.coming || (p.has_unasked && has_room) || (p.busy && !p.ready)) return true;
     return (may_come || p.busy) && c->now_ns < c->starved_ns + HOPE_NS;

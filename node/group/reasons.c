@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "gossip/gossip.h"
+#include "client/refusal.h"
 #include "gossip/level.h"
 #include "node/control/app.h"
 #include "node/control/names.h"
@@ -84,7 +85,8 @@ void reasons_fail(const struct groups *all, const struct group *g, struct app *a
                  names[0] ? names : "one peer");
         break;
     case GROUP_USAGE:
-        app_fail(app, call, MYCEL_USAGE, "no program gave a vector: at least one must, and all in a private sum");
+        app_fail(app, call, MYCEL_USAGE, "%s: at least one must, and all in a private sum",
+                 refusal_words(REFUSAL_NO_VECTOR));
         break;
     case GROUP_REFUSED:
         app_fail(app, call, MYCEL_REFUSED, "an older group has this name; open it again to join that one");

@@ -15,7 +15,7 @@
 #include "node/protocol.h"
 #include "node/steps/loops.h"
 #include "node/steps/stepping.h"
-#include "node/task/refusal.h"
+#include "client/refusal.h"
 
 enum {
     SESSION_BYTES = 256 << 10,  // that wait in the program's session, above which answers wait here
@@ -485,7 +485,7 @@ static void send_total(struct caller *c, const struct open_step *s, struct slice
     const bool converts = kind && kind->total && aggregate.size;
     const enum core_err err = converts ? kind->total(s->arguments, aggregate, &f.data) : CORE_ERR_OK;
     if (err == CORE_ERR_TOO_LARGE)
-        fail(c, s->call, MYCEL_LIMIT, "the total has more than 1,048,576 keys or 2,097,152 numbers");
+        fail(c, s->call, MYCEL_LIMIT, "%s 1,048,576 keys or 2,097,152 numbers", refusal_words(REFUSAL_TOTAL_TOO_LARGE));
     else if (err)
         fail(c, s->call, MYCEL_NO_MEMORY, "the peer can't make the total: %s", core_error_text(err));
     else

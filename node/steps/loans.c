@@ -20,7 +20,7 @@
 #include "node/runtime.h"
 #include "node/steps/stepping.h"
 #include "node/task/tasks.h"
-#include "node/task/refusal.h"
+#include "client/refusal.h"
 
 enum {
     PAGE = 4096,
@@ -86,7 +86,7 @@ const char *loans_hindrance(const struct stepping *all, const struct core_id *me
     if (others && o->when_idle && !tasks->idle.idle) return "is in use";
     if (tasks->sandbox == SANDBOX_NONE) return "has no working sandbox (mycel doctor)";
     if (o->store == NODE_STORE_NONE) return "keeps nothing in its store";
-    return tasks_slots(tasks) ? NULL : "is trying its sandbox";
+    return tasks_slots(tasks) ? NULL : refusal_words(REFUSAL_STARTING);
 }
 
 // Why this peer holds nothing for the member, after this peer's name; NULL: it does.

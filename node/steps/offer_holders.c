@@ -11,7 +11,7 @@
 #include "node/control/names.h"
 #include "node/protocol.h"
 #include "node/steps/stepping.h"
-#include "node/task/refusal.h"
+#include "client/refusal.h"
 
 enum { ID_DIGITS_LEAST = 8 };
 

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "node/task/refusal.h"
+#include "client/refusal.h"
 
 bool offer_name_take(struct slice text, char name[OFFER_NAME_SIZE])
 {

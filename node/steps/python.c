@@ -19,6 +19,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "client/refusal.h"
 #include "client/frame.h"
 #include "node/runtime.h"
 #include "node/task/tasks.h"
@@ -156,8 +157,8 @@ static void ended(struct warm_channel *c)
     const bool crashed = c->end == WARM_EXITED || c->end == WARM_EXCEEDED, started = c->answers > 0;
     const char *last_line = c->text;
     for (const char *at = c->text; at[0] && at[1]; at++) last_line = *at == '\n' ? at + 1 : last_line;
-    snprintf(why, sizeof why, "%s%.*s", crashed ? "can't start your Python: " : "", (int)strcspn(last_line, "\n"),
-             last_line);
+    snprintf(why, sizeof why, "%s%.*s", crashed ? refusal_words(REFUSAL_BROKEN_PYTHON) : "",
+             (int)strcspn(last_line, "\n"), last_line);
     if (crashed && h->shift) report_fault(h, c->end == WARM_EXITED ? c->value : UINT32_MAX, c->text);
     hand_reset(h);
     crew->count = 0;  // the owner may lend something else

@@ -12,7 +12,7 @@
 #include "node/store/shared_store.h"
 #include "node/store/transfers.h"
 #include "node/task/verbs_task.h"
-#include "node/task/refusal.h"
+#include "client/refusal.h"
 
 enum {
     // A worker gives its reason for 5 s after a failed fetch, so one that stays for longer has failed twice.

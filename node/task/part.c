@@ -24,7 +24,7 @@
 #include "node/task/reach.h"
 #include "node/task/program.h"
 #include "node/task/tasks.h"
-#include "node/task/refusal.h"
+#include "client/refusal.h"
 
 enum {
     ALONE_MS = 3000,       // how long another member may still find room for a result

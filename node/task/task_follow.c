@@ -12,7 +12,7 @@
 #include "node/task/live_output.h"
 #include "node/task/total/total_report.h"
 #include "node/task/verbs_task.h"
-#include "node/task/refusal.h"
+#include "client/refusal.h"
 
 enum {
     TELL_MS = 500,

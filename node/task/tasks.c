@@ -28,7 +28,7 @@
 #include "node/borrowers.h"
 #include "sandbox/folder.h"
 #include "node/store/shared_store.h"
-#include "node/task/refusal.h"
+#include "client/refusal.h"
 
 enum {
     LOOK_MS = 50,  // interval while results wait to be kept

@@ -22,7 +22,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from mycel import _collections, _holder, _interpreter, _offers, _reach, _steps, _tasks, _totals
+from mycel import _collections, _holder, _interpreter, _offers, _reach, _refusals, _steps, _tasks, _totals
 from mycel._calls import CALL_SECONDS, LARGE, SECONDS_MOST, Call, Future, Needs, Shared
 from mycel._channel import BOOT
 from mycel._environment import Environment, Environments
@@ -47,7 +47,6 @@ SOURCES_KEPT = 16
 BATCHES = 256  # of plain inputs, or 16 for each member ..
 RUNS = 1024  # .. up to the number of their runs
 CARRIED_MOST = 4 << 20  # bytes of all values that a total carries
-TOO_LARGE = "the total has more than"  # the peer's words, in node/steps/callers.c
 GENERATORS = re.compile(r"numpy\.random\S* \w*(ctor|Generator|RandomState)|random Random|torch(\._C)? Generator")  # a mark's module and name
 SAME_NUMBERS = ("the function holds a random generator, and each shard gets a copy of it, so all draw the same numbers. Make one for each call, as in "
                 "numpy.random.default_rng([seed, mycel.shard_number()])")
@@ -291,23 +290,23 @@ class Functions:
         elif what == _steps.OUTPUT:
             with contextlib.suppress(OSError, ValueError):  # nobody reads it any more
                 _tasks.show(data.decode(errors="replace"), _steps.name_of(self._mesh, member))
-        elif data == _interpreter.LACKING.encode():
+        elif _refusals.has(data.decode(errors="replace"), _refusals.LACKS_PYTHON):
             self._mesh.python_is_lacked = True
 
     def _lacks_python(self, skipped: dict[bytes, str]) -> bool:
         """True: a holder was left out only because it hasn't got this Python yet."""
-        lacks = not self._python and _interpreter.LACKING in skipped.values()
+        lacks = not self._python and any(_refusals.has(why, _refusals.LACKS_PYTHON) for why in skipped.values())
         self._mesh.python_is_lacked |= lacks
         return lacks
 
     def _minds_refusal(self, order: Order, error: Refused, began: float) -> bool:
         """False: the step should wait for a member. Only plain inputs do, as those of `map`."""
-        if _interpreter.LACKING in str(error):
+        if _refusals.has(error, _refusals.LACKS_PYTHON):
             self._mesh.python_is_lacked = True
             return bool(self._python)
         needs = order.options.needs
         needs_too_much = (needs.are_special() or needs.world.has_reach()) and time.monotonic() > began + HOPELESS_SECONDS
-        return bool(order.call or order.private or needs_too_much or "can't start your Python" in str(error))
+        return bool(order.call or order.private or needs_too_much or _refusals.has(error, _refusals.BROKEN_PYTHON))
 
     def _run(self, order: Order, mode: int, op: str = "", each: Listener | None = None) -> tuple[bytes, list[Collection]]:
         began, told, restarted, rounds = time.monotonic(), "", False, itertools.count(1)
@@ -330,7 +329,7 @@ class Functions:
                     raise _totals.Unfit from None
                 self._clear(order, _failure(fault, "shard" if order.call else "input"), next(rounds))
             except LimitReached as error:
-                if TOO_LARGE in str(error):
+                if _refusals.has(error, _refusals.TOTAL_TOO_LARGE):
                     raise _totals.Unfit from None
                 if or_task:  # a task's inputs needn't fit into the members' memory together
                     raise Unsupported(str(error)) from None

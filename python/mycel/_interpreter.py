@@ -21,7 +21,6 @@ if TYPE_CHECKING:
 
 VERSION = f"{sys.version_info.major}.{sys.version_info.minor}{'t' if 't' in sys.abiflags else ''}"
 NAME = f"python{VERSION}"
-LACKING = f"has no '{NAME}'"  # a member's words, in node/task/tasks.c
 NO_START = 126
 NOT_STARTED = f"your {NAME} doesn't start on this machine"
 START = f"""#!/bin/sh

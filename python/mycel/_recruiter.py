@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
-from mycel import _interpreter, _reach, _tasks
+from mycel import _interpreter, _reach, _refusals, _tasks
 from mycel._calls import CALL_SECONDS, Job, Needs
 from mycel._channel import BOOT, EXCEEDED, EXITED, Worker
 from mycel._environment import Environment, Environments
@@ -169,7 +169,7 @@ class Recruiter(Environments):
     @staticmethod
     def refused(lender: Lender, state: int, text: str, now: float) -> None:
         """A worker has ended before it was up."""
-        if text == _interpreter.LACKING and not lender.own_python:
+        if _refusals.has(text, _refusals.LACKS_PYTHON) and not lender.own_python:
             lender.own_python = True
             return
         lender.broken = state in (EXITED, EXCEEDED)

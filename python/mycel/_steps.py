@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
+from mycel import _refusals
 from mycel._advice import install_command
 from mycel._errors import Error, Refused, UsageError
 from mycel._library import INT, SIZE, U32, U64, Pointer, call, declare, library
@@ -32,7 +33,6 @@ ROWS, ITEMS, WHOLE = range(1, 4)
 PLACE, PYTHON, KERNEL = range(3)
 OR_TASK, EACH = 1, 2
 OUTPUT, WARNING, KIND_NOTE, MISSING = range(1, 5)
-STARTING = "is trying its sandbox"  # a member's words, in node/steps/loans.c
 STARTING_SECONDS = 30.0
 Writer = Callable[[int, int, int], None]  # writes so many rows or items, from the first on, to a file
 Listener = Callable[[bytes, int, bytes], None]  # gets a member's key, a note's kind or a value's shard, and the bytes
@@ -328,7 +328,7 @@ def _patiently(step: Callable[[], None]) -> None:
             step()
             return
         except Refused as error:
-            if STARTING not in str(error) or time.monotonic() > due:
+            if not _refusals.has(error, _refusals.STARTING) or time.monotonic() > due:
                 raise
         except Error as error:
             if cause := _raised.pop(0, None):

@@ -17,7 +17,7 @@ import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Protocol
 
-from mycel import _bar, _cuda, _interpreter, _packages, _reach, _scratch, _values, _watch
+from mycel import _bar, _cuda, _interpreter, _packages, _reach, _refusals, _scratch, _values, _watch
 from mycel._calls import Call, Future, settle
 from mycel._errors import Error, Refused
 from mycel._program import program
@@ -162,7 +162,7 @@ class Task:
         pause = 0.1
         while not self.python and not self.over.wait(pause := min(1.5 * pause, 5)):
             workers = _workers(self.mesh, self.id)
-            if any(one["why"] == _interpreter.LACKING for one in workers):
+            if any(_refusals.has(one["why"], _refusals.LACKS_PYTHON) for one in workers):
                 self.mesh.python_is_lacked = True
                 if not any(one["parts"] for one in workers):
                     self.again = True

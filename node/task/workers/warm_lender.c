@@ -15,7 +15,7 @@
 #include "node/task/tasks.h"
 #include "node/task/workers/warm_reach.h"
 #include "node/task/workers/warm_worker.h"
-#include "node/task/refusal.h"
+#include "client/refusal.h"
 
 enum { MEMBER_WORKERS_LEAST = 128, MEMBER_ORDERS_MAX = 32 };
 
@@ -154,7 +154,7 @@ uint32_t warm_worker_count(struct tasks *all, const struct warm_order *order, ch
     else if (!all->stopping && task_slots_lent(&(struct task){.all = all, .offered = order->offered}, &spec, why, NULL))
         return part_room_count(all, &spec, why);
     else if (!why[0])
-        snprintf(why, TASK_WHY_SIZE, "%s", is_trying ? "is trying its sandbox" : refusal_words(REFUSAL_LENDS_NOTHING));
+        snprintf(why, TASK_WHY_SIZE, "%s", refusal_words(is_trying ? REFUSAL_STARTING : REFUSAL_LENDS_NOTHING));
     return 0;
 }
 

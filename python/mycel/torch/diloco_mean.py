@@ -20,6 +20,7 @@ import torch
 from torch import Tensor
 
 import mycel
+from mycel import _refusals
 from mycel.group import Group
 
 from .diloco_state import PIECE, State, pieces
@@ -59,7 +60,7 @@ def _summed(group: Group, state: State, change: Tensor | None, remainder: Tensor
     except mycel.NotFinite:  # from a program of release 1.0, which ends by it
         return Mean()
     except mycel.UsageError as error:
-        if "no program gave" not in str(error):
+        if not _refusals.has(error, _refusals.NO_VECTOR):
             raise
         return Mean()
     if change is None or not result.in_time:

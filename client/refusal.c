@@ -1,9 +1,11 @@
-#include "node/task/refusal.h"
+#include "client/refusal.h"
 
 #include <stdbool.h>
 #include <string.h>
 
 #include "core/check.h"
+
+_Static_assert(REFUSAL_STARTING == 6 && REFUSAL_LACKS_PYTHON == 10 && REFUSALS == 14, "as python/mycel/_refusals.py");
 
 static const char *const words[REFUSALS] = {
     [REFUSAL_LENDS_NOTHING] = "lends nothing to tasks",
@@ -11,9 +13,14 @@ static const char *const words[REFUSALS] = {
     [REFUSAL_OFFER_CHANGED] = "has changed its files since it offered them",
     [REFUSAL_OFFER_CLOSED] = "can't open its files since its restart, and must offer them again",
     [REFUSAL_NO_FILES] = "has too few open files",
+    [REFUSAL_STARTING] = "is trying its sandbox",
     [REFUSAL_SILENT] = "doesn't answer",
     [REFUSAL_CANT_FETCH] = "can't fetch",
     [REFUSAL_TOO_OLD] = "has no 'mycel:",
+    [REFUSAL_LACKS_PYTHON] = "has no 'python3.",
+    [REFUSAL_BROKEN_PYTHON] = "can't start your Python: ",
+    [REFUSAL_TOTAL_TOO_LARGE] = "the total has more than",
+    [REFUSAL_NO_VECTOR] = "no program gave a vector",
 };
 
 const char *refusal_words(enum task_refusal refusal)
@@ -30,4 +37,9 @@ enum task_refusal refusal_of(const char *why)
         if (strncmp(why, words[refusal], size) == 0 && (may_have_details || !why[size])) return refusal;
     }
     return REFUSAL_OTHER;
+}
+
+int mycel_has_refusal(const char *message, enum task_refusal refusal)
+{
+    return refusal > REFUSAL_OTHER && refusal < REFUSALS && strstr(message, words[refusal]);
 }

@@ -1,5 +1,5 @@
 // Refusals in the words that the program of release 1.2 sends.
-#include "node/task/refusal.h"
+#include "client/refusal.h"
 
 #include "unit_test.h"
 
@@ -18,6 +18,11 @@ static void the_words_of_1_2_have_numbers(void **state)
         {"can't fetch what part 3 needs: not found", REFUSAL_CANT_FETCH},
         {"has no 'mycel:kernel'", REFUSAL_TOO_OLD},
         {"has no 'gzip'", REFUSAL_OTHER},
+        {"is trying its sandbox", REFUSAL_STARTING},
+        {"has no 'python3.11'", REFUSAL_LACKS_PYTHON},
+        {"can't start your Python: no module named math", REFUSAL_BROKEN_PYTHON},
+        {"the total has more than 1,048,576 keys or 2,097,152 numbers", REFUSAL_TOTAL_TOO_LARGE},
+        {"no program gave a vector: at least one must, and all in a private sum", REFUSAL_NO_VECTOR},
         {"", REFUSAL_OTHER},
     };
     for (size_t i = 0; i < sizeof sent / sizeof *sent; i++) assert_int_equal(refusal_of(sent[i].why), sent[i].refusal);

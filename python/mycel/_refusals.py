@@ -1,0 +1,14 @@
+"""Refusals that this package acts on, by the numbers of client/refusal.h. The library has the one table of their words."""
+import ctypes
+
+from mycel._library import INT, declare, library
+
+STARTING = 6
+LACKS_PYTHON, BROKEN_PYTHON, TOTAL_TOO_LARGE, NO_VECTOR = range(10, 14)
+
+declare("mycel_has_refusal", INT, ctypes.c_char_p, INT)
+
+
+def has(reason: object, refusal: int) -> bool:
+    """`reason` is an error, or a member's words."""
+    return bool(library.mycel_has_refusal(str(reason).encode(errors="replace"), refusal))
