@@ -14,9 +14,10 @@ enum {
     CLOSE_US = 3200,  // a floor that needs no further round trips
     LAN_US = 10000,   // a LAN that is slower than a bad WLAN is a tunnel
     GAP_TIMES = 4,
-    WINDOW = 16,  // round trips
-    KNOWN = 8,    // round trips before a floor counts
-    PINGS = 12,   // to get so many
+    WINDOW = 16,     // round trips
+    KNOWN = 8,       // round trips before a floor counts
+    PINGS = 12,      // to get so many
+    CONFIRMED = 32,  // late round trips in a row, before a gap can found a site
     PING_MS = 200,
     ANSWER_MS = 1000,  // for a dial, or a first ping
     TICK_MS = 1000,
@@ -154,6 +155,7 @@ void site_measured(struct site_finder *f, const struct core_id *id, uint32_t rtt
         s->floor_us[0] = UINT32_MAX;
         s->lan = is_on_lan(f, id);
     }
+    s->late = counted_us(s, rtt_us) > CLOSE_US ? s->late + 1 : 0;
     if (rtt_us < s->floor_us[0]) s->floor_us[0] = rtt_us;
     if (now_ms >= s->last_ms + RECENT_MS) memset(s->latest_us, 0xff, sizeof s->latest_us);
     s->latest_us[s->count % SITE_LATEST] = rtt_us;
@@ -211,6 +213,11 @@ static bool has_hiding_router(const struct site_finder *f)
     return false;
 }
 
+static bool is_behind_gap(const struct site_finder *f, const struct site_sample *s)
+{
+    return is_known(s) && distance_us(s) > f->edge_us;
+}
+
 // A class has a quarter to spare beyond the edge.
 static void find_gap(struct site_finder *f, uint64_t now_ms)
 {
@@ -223,6 +230,9 @@ static void find_gap(struct site_finder *f, uint64_t now_ms)
         for (class = CLASS_TIGHT; radius_us(class) / 5 * 4 < edge;) class ++;
         break;
     }
+    f->is_confirmed = false;
+    for (const struct site_sample *s = f->samples; s < f->samples + f->count; s++)
+        f->is_confirmed |= is_behind_gap(f, s) && s->late >= CONFIRMED;
     if (class != f->class) f->class_ms = now_ms;
     f->class = class;
 }
@@ -291,6 +301,7 @@ static bool is_mate(const struct site_finder *f, const struct site_sample *s, ui
 {
     const uint32_t wider = f->class > CLASS_TIGHT ? f->class - CLASS_TIGHT : 0;
     if (f->site || !f->class || now_ms < f->class_ms + (uint64_t)wider * WIDER_MS) return false;
+    if (f->class != CLASS_LAN && !f->is_confirmed) return false;
     if (s->foreign || s->same_host || distance_us(s) > (f->class == CLASS_LAN ? 0 : f->edge_us)) return false;
     return !s->site || bearers_of(f, s->site, now_ms).far;
 }
@@ -401,6 +412,8 @@ static bool ping(struct site_finder *f, struct site_sample *s, uint64_t now_ms, 
 {
     const struct link *link = link_table_find(f->links, &s->id);
     if (latest_us(s) <= CLOSE_US || s->count >= s->goal || (!link && !s->dialed)) s->pings = 0;
+    const bool confirms = !f->site && !f->is_confirmed && is_behind_gap(f, s) && now_ms < s->last_ms + RECENT_MS;
+    if (confirms && link && !s->pings) s->pings = 1;
     if (!s->pings) {
         if (s->dialed && link && !link->neighbor) outbox_hangup(out, &s->id);
         s->dialed = false;

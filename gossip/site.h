@@ -6,7 +6,8 @@
 // this host have distance 0, as have those on this LAN with a floor of up to 10 ms.
 //
 // Gap. Sorted by distance, members on other hosts have a gap where the next one is 4 times as far, and 4 ms farther.
-// The first gap counts, if it begins below 25.6 ms.
+// The first gap counts, if it begins below 25.6 ms. A few late answers make a gap, too, so a peer founds a site on it
+// only after 32 round trips in a row to one member behind it have each taken more than 3.2 ms.
 //
 // Label. "found:" and 8 hex digits. The first is the site's class, which says who may join: 1, members on a bearer's
 // LAN; 2 to 5, members within 4, 8, 16 or 32 ms of a bearer. The others are random. A bearer is far at twice that
@@ -29,8 +30,8 @@
 //   4. A move between fitting labels goes to the larger site, so merging ends.
 //   5. A mesh without a gap or a hiding router has no labels. In one room nobody is dialled for a measurement.
 //
-// Gossip's pings measure the neighbours. The finder adds up to 12 pings for a member that seems far. It also visits
-// members that aren't linked: one bearer of each label that it could move to, and, while it has no label, members
+// Gossip's pings measure the neighbours. The finder adds up to 12 pings for a member that seems far, and up to 32
+// to confirm a gap. It also visits members that aren't linked: one bearer of each label that it could move to, and, while it has no label, members
 // without one. That is SITE_VISITS dials at first, then one in five minutes at most. Pure; one owner, one thread.
 #ifndef GOSSIP_SITE_H
 #define GOSSIP_SITE_H
@@ -47,6 +48,7 @@ struct site_sample {
     uint32_t latest_us[SITE_LATEST];  // the last round trips, without a pause or the start of a visit
     uint32_t count, goal;             // round trips so far, and how many the finder wants
     uint32_t pings;                   // that it may still send for them
+    uint32_t late;                    // round trips since the last close one
     uint64_t first_ms, last_ms, ping_ms;
     bool lan;
     bool dialed;  // by the finder, which hangs up afterwards
@@ -66,6 +68,7 @@ struct site_finder {
     struct site_sample samples[SITE_SAMPLES];
     uint32_t count;
     uint32_t edge_us;    // distance of the last member before the gap; UINT32_MAX: there is no gap
+    bool is_confirmed;   // a member behind the gap has had enough late round trips
     uint32_t class;      // of the site that this peer would found, 0 for none, ..
     uint64_t class_ms;   // .. and since when
     uint64_t doubt_ms;   // end of DOUBTING; 0: another state

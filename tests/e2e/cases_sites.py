@@ -1,7 +1,7 @@
 """Sites that members find without `--site`, and the bytes that cross between them."""
 from functools import partial
 
-from harness import GUARD, World, case, equal, expect, until
+from harness import World, case, equal, expect, until
 from homes import internet
 from two_sites import Team, TwoSites
 
@@ -34,11 +34,9 @@ def a_running_group_takes_up_found_sites(world: World) -> None:
     lab = TwoSites(world, 3, "20ms", apart=False)
     team = Team(world, lab.peers)
     team.do("gather", SIZE)
-    # On a busy machine, late answers can give the room a label. Its bearers then doubt it for up to 6 minutes before they give it
-    # up (gossip/site.h); tests/unit/gossip/site.c holds the whole change under 9.
-    expect(not lab.are_found(), "two sites in one room")
+    equal(set(lab.labels(lab.peers[0])), {""}, "sites in one room")
     lab.move_apart()
-    lab.wait_until_found(guard=9 * 60 + GUARD)
+    lab.wait_until_found()
     until(lambda: lab.crossing(lambda: team.do("gather", SIZE))[0] < 1.9 * 3 * SIZE, "a gather crosses once", guard=30)
 
 

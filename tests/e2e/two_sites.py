@@ -77,8 +77,8 @@ class TwoSites:
         labels = self.labels(self.peers[0])
         return all(labels) and labels[0] != labels[-1] and labels == [labels[0]] * self.each + [labels[-1]] * self.each
 
-    def wait_until_found(self, guard: float = 2 * GUARD) -> None:
-        until(self.are_found, lambda: f"the peers find their two sites: {self.labels(self.peers[0])}", guard=guard, every=0.25)
+    def wait_until_found(self) -> None:
+        until(self.are_found, lambda: f"the peers find their two sites: {self.labels(self.peers[0])}", guard=2 * GUARD, every=0.25)
 
     def count(self) -> None:
         """Counts IP packets as the router hands them to a host, since delayed ones pass it twice."""

@@ -199,22 +199,20 @@ static void a_room_that_is_divided_becomes_two_sites(void **state)
     }
 }
 
-// Late answers may give the room a label, which its bearers give up only after doubting it.
-static void a_busy_room_that_is_divided_takes_longer(void **state)
+// Late answers look like a gap for a while. A label of the whole room would be doubted for minutes after the division.
+static void a_busy_room_has_no_label_until_it_is_divided(void **state)
 {
-    uint32_t mislabelled = 0;
     for (uint64_t seed = 1; seed <= 8; seed++) {
         open_places(6, 2, seed);
         between_ms = 0;
         noise_ms = 60;
         start_all(6);
-        world_run(&world, 5000);
-        mislabelled += changes > 0;
+        world_run(&world, MINUTE_MS);
+        assert_int_equal(changes, 0);
         between_ms = 20;
-        sorts_within(9 * MINUTE_MS);
+        sorts_within(3 * MINUTE_MS);
         world_close(&world);
     }
-    assert_true(mislabelled > 0);
 }
 
 // Peer 8 is in the town of place 0, and sees a gap behind it. Place 0 sees one before peer 8.
@@ -312,7 +310,7 @@ int main(void)
         cmocka_unit_test(joins_and_departures_change_no_label),
         cmocka_unit_test(a_member_that_moves_changes_its_label_alone),
         cmocka_unit_test(a_room_that_is_divided_becomes_two_sites),
-        cmocka_unit_test(a_busy_room_that_is_divided_takes_longer),
+        cmocka_unit_test(a_busy_room_has_no_label_until_it_is_divided),
         cmocka_unit_test(members_that_see_different_gaps_come_to_rest),
         cmocka_unit_test(owners_labels_and_older_members_stay_as_they_are),
         cmocka_unit_test(one_lan_behind_one_router_is_a_site),
