@@ -38,6 +38,9 @@ struct part {
     uint64_t failed_apart_on;   // .. and those that have failed it then, which others may or may not hear
     uint32_t running, failures;
     bool may_be_lost;  // a host went away before its result could arrive
+    // Its end on a host that was cut off may or may not count. So it may wait for ever, but not wait and then run.
+    uint64_t waits_ms;  // as `wrong_ms`
+    bool has_waited;
 };
 
 struct task_hosts {
@@ -143,20 +146,32 @@ static bool has_spare_slot(const struct task_hosts *all, const struct host *h)
     return h->running < h->slots;
 }
 
-// A part that waits beside an idle slot or a copy, on a host where it hasn't failed; UINT32_MAX: none.
-static uint32_t find_waiting(const struct task_hosts *all)
+// Bit set of the hosts with an idle slot or a copy.
+static uint64_t spare_hosts(const struct task_hosts *all)
 {
     uint64_t spare = 0;
-    if (all->o->jobs && all->running >= all->o->jobs) return UINT32_MAX;
+    // With --halt parts are meant to wait, and a host that fails bad parts in a row may pause.
+    if (all->o->halt || all->o->bad_parts || (all->o->jobs && all->running >= all->o->jobs)) return 0;
     for (uint32_t h = 0; h < all->o->nodes; h++)
         if (is_sound(all, h) && has_spare_slot(all, &all->hosts[h])) spare |= UINT64_C(1) << h;
-    for (uint32_t p = 0; p < all->o->parts && spare; p++) {
-        const struct part *part = &all->parts[p];
-        const bool has_slot = spare & ~(part->failed_on | part->failed_apart_on);
-        if (part->done_ms || part->running || part->failures > TASKS_RETRIES || !has_slot) continue;
-        // What a host did while it was cut off may count after its return.
-        if (!(part->unreported_on | part->failed_apart_on) || !all->world.counts(all->world.context, p)) return p;
-    }
+    return spare;
+}
+
+static bool is_waiting(const struct part *p, uint64_t spare)
+{
+    return !p->done_ms && !p->running && p->failures <= TASKS_RETRIES && spare & ~(p->failed_on | p->failed_apart_on);
+}
+
+static bool has_ended_apart(const struct part *p)
+{
+    return p->unreported_on | p->failed_apart_on;
+}
+
+// A part that must still run, and waits beside a spare host where it hasn't failed; UINT32_MAX: none.
+static uint32_t find_waiting(const struct task_hosts *all, uint64_t spare)
+{
+    for (uint32_t p = 0; p < all->o->parts && spare; p++)
+        if (is_waiting(&all->parts[p], spare) && !has_ended_apart(&all->parts[p])) return p;
     return UINT32_MAX;
 }
 
@@ -182,7 +197,9 @@ static void check_rivals(struct task_hosts *all, uint32_t part, uint64_t now_ms)
 static void before_change(struct task_hosts *all, uint64_t now_ms)
 {
     if (all->wrong_ms && has_lasted(all, all->wrong_ms, now_ms))
-        fail(all, "waits beside an idle slot or a copy", find_waiting(all));
+        fail(all, "waits beside an idle slot or a copy", find_waiting(all, spare_hosts(all)));
+    for (struct part *p = all->parts; p < all->parts + all->o->parts && all->o->cut; p++)
+        p->has_waited |= p->waits_ms && has_lasted(all, p->waits_ms, now_ms);
     for (const struct host *h = all->hosts; h < all->hosts + all->o->nodes; h++)
         for (const struct attempt *a = h->attempts; a < h->attempts + h->count && h->state == HOST_LINKED; a++) {
             const struct part *part = &all->parts[a->part];
@@ -194,13 +211,17 @@ static void before_change(struct task_hosts *all, uint64_t now_ms)
 }
 
 // `has_begun`: a slot has found a part, so the next one gets its time anew.
+static void time_wait(uint64_t *since_ms, bool waits, bool has_begun, uint64_t now_ms)
+{
+    *since_ms = !waits ? 0 : !*since_ms || has_begun ? now_ms : *since_ms;
+}
+
 static void after_change(struct task_hosts *all, bool has_begun, uint64_t now_ms)
 {
-    // With --halt parts are meant to wait, and a host that fails bad parts in a row may pause.
-    if (all->o->halt || all->o->bad_parts || find_waiting(all) == UINT32_MAX)
-        all->wrong_ms = 0;
-    else if (!all->wrong_ms || has_begun)
-        all->wrong_ms = now_ms;
+    const uint64_t spare = spare_hosts(all);
+    time_wait(&all->wrong_ms, find_waiting(all, spare) != UINT32_MAX, has_begun, now_ms);
+    for (struct part *p = all->parts; p < all->parts + all->o->parts && all->o->cut; p++)
+        time_wait(&p->waits_ms, has_ended_apart(p) && is_waiting(p, spare), has_begun, now_ms);
 }
 
 static bool is_late(const struct task_hosts *all, uint32_t part, uint64_t now_ms)
@@ -214,6 +235,8 @@ static bool is_late(const struct task_hosts *all, uint32_t part, uint64_t now_ms
 static void check_start(struct task_hosts *all, uint32_t host, uint32_t part)
 {
     const struct part *p = &all->parts[part];
+    if (p->has_waited && all->hosts[host].state == HOST_LINKED)
+        fail(all, "has waited beside an idle slot or a copy", part);
     if ((all->o->effects || all->o->jobs) && p->running) fail(all, "runs on two hosts at a time", part);
     if (all->o->jobs && all->running >= all->o->jobs) fail(all, "is one more than --jobs allows", part);
     for (uint32_t h = 0; h < all->o->nodes && p->failed_on >> host & 1 && all->hosts[host].state == HOST_LINKED; h++)

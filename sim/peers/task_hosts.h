@@ -12,7 +12,6 @@ struct task_hosts_world {
     // Both call back later, never at once.
     void (*reply)(void *context, uint32_t host, const struct task_reply *reply);
     void (*timer)(void *context, uint32_t host, uint64_t serial, uint64_t in_ms);  // for task_hosts_timer
-    bool (*counts)(void *context, uint32_t part);                                  // a decision has counted its result
     void *context;
 };
 

@@ -250,12 +250,6 @@ static void host_waits(void *context, uint32_t host, uint64_t serial, uint64_t i
     sim_push(&w->sim, (struct sim_event){.kind = EVENT_TIMER, .node = host, .number = serial}, 1000 * in_ms);
 }
 
-static bool part_counts(void *context, uint32_t part)
-{
-    const struct crowd *w = context;
-    return task_part_result(w->peers[w->o->nodes - 1].job, part, &(struct task_part_result){0});
-}
-
 // ---- events ----
 
 // Gossip tells all that a host has gone, or is back.
@@ -367,7 +361,7 @@ static void make_unequal(struct crowd *w, struct task_spec *spec)
     spec->tail =
         (struct task_tail){.reach.network = w->o->effects, .jobs = w->o->jobs, .halt = w->o->halt, .measured = 1};
     spec->tail.large_leases = w->o->large && w->o->effects;
-    w->hosts = task_hosts_open(w->o, w->report, (struct task_hosts_world){host_replies, host_waits, part_counts, w});
+    w->hosts = task_hosts_open(w->o, w->report, (struct task_hosts_world){host_replies, host_waits, w});
 }
 
 static void plan_change(struct crowd *w, uint32_t host, enum task_host_state state, uint64_t at_ms)
