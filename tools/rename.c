@@ -6,6 +6,7 @@
 #include "node/home/rename.h"
 #include "node/home/setup.h"
 #include "node/machine.h"
+#include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 #include "tools/cluster/file.h"
 
@@ -34,6 +35,20 @@ static void take_token(const char *word, char out[TOKEN_SIZE])
     memset((char *)(uintptr_t)word, 0, strlen(word));
 }
 
+static enum core_err hand_over(const char *home, struct slice certificate, struct node_failure *why)
+{
+    char hex[2 * CERTIFICATE_MAX + 1];
+    hex_encode(hex, certificate.data, certificate.size);
+    json_t *answer = client_ask_once(home, "rename", json_pack("{s:s}", "certificate", hex), CLIENT_PATIENCE_MS);
+    const bool is_taken = answer && !json_object_get(answer, "error");
+    if (!is_taken)
+        node_failure_set(why, "stop it with `mycel down`, and repeat this command",
+                         "the running peer didn't take the name: %s",
+                         field_text(answer, "message", "it doesn't answer"));
+    json_decref(answer);
+    return is_taken ? CORE_ERR_OK : CORE_ERR_IN_USE;
+}
+
 int command_rename(struct call *call)
 {
     static struct cluster_file file;
@@ -44,7 +59,8 @@ int command_rename(struct call *call)
     if (word) take_token(word, token);
     const int status = path ? cluster_file_load(call, path, &file) : 0;
     if (status) return status;
-    const struct rename_options options = {call->home, args->words[0], word ? token : NULL, path ? &file : NULL};
+    const struct rename_options options = {call->home, args->words[0], word ? token : NULL, path ? &file : NULL,
+                                           hand_over};
     enum core_err err = machine_as_owner(call->home, false);
     if (!err) err = home_rename(&options, before, &why);
     identity_forget(&file.key, sizeof file.key);
@@ -53,8 +69,8 @@ int command_rename(struct call *call)
     if (call->out.json)
         output_json(json_pack("{s:s, s:s, s:b}", "name", options.name, "before", before, "changed", changed));
     else if (changed)
-        output_note(&call->out, "%s is now called %s. The other members learn that when you start it.", before,
-                    options.name);
+        output_note(&call->out, "%s is now called %s.%s", before, options.name,
+                    home_holder(call->home) ? "" : " The other members learn that when you start it.");
     else
         output_note(&call->out, "The peer has that name already.");
     return 0;

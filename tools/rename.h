@@ -1,4 +1,4 @@
-// rename: a stopped peer gets another name (node/home/rename.h).
+// rename: a peer gets another name (node/home/rename.h).
 #ifndef TOOLS_RENAME_H
 #define TOOLS_RENAME_H
 

@@ -40,6 +40,7 @@ static const struct {
     {"map", map},
     {"invite", verb_invite},
     {"read_hint", verb_read_hint},
+    {"rename", verb_rename},
     {"store_put", thing_put},
     {"store_get", thing_get},
     {"store_ls", thing_ls},

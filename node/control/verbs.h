@@ -25,6 +25,7 @@ void verb_status(const struct work_parts *p, struct session *s);
 void verb_peers(const struct work_parts *p, struct session *s);
 void verb_invite(const struct work_parts *p, struct session *s);
 void verb_read_hint(const struct work_parts *p, struct session *s);  // `join` has written HOME/hint
+void verb_rename(const struct work_parts *p, struct session *s);
 void verb_lend(const struct work_parts *p, struct session *s);
 void verb_mine(const struct work_parts *p, struct session *s);
 void verb_peers_forget(const struct work_parts *p, struct session *s);

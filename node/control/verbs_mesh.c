@@ -1,4 +1,4 @@
-// The verbs invite, read_hint, leave and down.
+// The verbs invite, read_hint, rename, leave and down.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +11,7 @@
 #include "node/control/verbs.h"
 #include "node/net/discovery.h"
 #include "node/inviters.h"
+#include "node/own_certificate.h"
 #include "node/own_machines.h"
 #include "node/parts.h"
 #include "node/net/network.h"
@@ -263,6 +264,28 @@ void verb_down(const struct work_parts *p, struct session *s)
     session_end(s, 0, json_pack("{s:b}", "stopped", 1));
     if (p->rt->state < NODE_GOING) p->rt->state = NODE_GOING;
     event_emit(&p->rt->events, "node.stopping", EV_TEXT("home", p->rt->home.path));
+}
+
+void verb_rename(const struct work_parts *p, struct session *s)
+{
+    struct self *self = p->self;
+    uint8_t bytes[CERTIFICATE_MAX];
+    struct certificate made;
+    const char *hex = session_text(s, "certificate");
+    const struct slice given = {bytes, hex ? strlen(hex) / 2 : 0};
+    if (!given.size || given.size > sizeof bytes || !hex_decode(bytes, given.size, hex) ||
+        certificate_verify(given, &self->charter, &self->revoked, node_wall_s(), &made) ||
+        !id_equal(&made.key, &self->key.id) || made.roles != self->own.roles) {
+        session_fail(s, CORE_ERR_VERIFY_FAILED, "use `mycel rename`",
+                     "the certificate isn't valid for this peer's key and role");
+    } else if (!own_certificate_take(p, given)) {
+        session_fail(s, CORE_ERR_IO, "free some space, or check its permissions", "cannot write to the home");
+    } else {
+        snprintf(self->settings.name, sizeof self->settings.name, "%s", made.name);
+        const enum core_err err = settings_write(&p->rt->home, &self->settings);
+        if (err) runtime_disk_failed(p->rt, err, "its settings");  // the certificate decides
+        session_end(s, 0, NULL);
+    }
 }
 
 void verb_read_hint(const struct work_parts *p, struct session *s)

@@ -87,8 +87,8 @@ static enum core_err check_certificate(struct renaming *r, struct slice bytes, s
     return made.roles == r->own.roles ? CORE_ERR_OK : refuse_role(r, why);
 }
 
-// With the home's lock.
-static enum core_err rename_locked(struct renaming *r, struct node_failure *why)
+// With the home's lock, unless the peer runs.
+static enum core_err replace_name(struct renaming *r, bool runs, struct node_failure *why)
 {
     char path[HOME_PATH_SIZE + 256];
     struct settings settings;
@@ -100,6 +100,7 @@ static enum core_err rename_locked(struct renaming *r, struct node_failure *why)
     const struct slice certificate = {r->made.certificate, r->made.certificate_size};
     if (!err) err = check_certificate(r, certificate, why);
     if (err) return err;
+    if (runs) return r->options->hand_over(r->options->home, certificate, why);
     snprintf(settings.name, sizeof settings.name, "%s", r->options->name);
     err = settings_write(&r->home, &settings);  // the certificate decides, so it comes last
     if (!err) err = home_write(&r->home, "certificate", certificate);
@@ -117,12 +118,9 @@ static enum core_err rename_member(struct renaming *r, char before[CHARTER_NAME_
     memcpy(before, r->own.name, CHARTER_NAME_MAX + 1);
     if (strcmp(before, o->name) == 0) return CORE_ERR_OK;
     if (home_lock_elsewhere(o->home, why)) return CORE_ERR_IN_USE;
-    enum core_err err = member.runs ? CORE_ERR_IN_USE : home_open(&r->home, o->home);
-    if (err == CORE_ERR_IN_USE)
-        node_failure_set(why, "stop it with `mycel down`, and repeat this command", "the peer is running");
-    else if (err)
-        node_fail(why, err, "cannot open the home", "check the folder's owner");
-    return err ? err : rename_locked(r, why);
+    const enum core_err err = home_open(&r->home, o->home);
+    if (err && err != CORE_ERR_IN_USE) return node_fail(why, err, "cannot open the home", "check the folder's owner");
+    return replace_name(r, err == CORE_ERR_IN_USE, why);
 }
 
 enum core_err home_rename(const struct rename_options *o, char before[CHARTER_NAME_MAX + 1], struct node_failure *why)

@@ -1,4 +1,4 @@
-// Renaming of a stopped peer. A name is part of the peer's certificate, so somebody who may admit members signs a new
+// Renaming of a peer. A name is part of the peer's certificate, so somebody who may admit members signs a new
 // one for the same key and roles. Permissions hang on the key, and stay. One thread.
 #ifndef NODE_HOME_RENAME_H
 #define NODE_HOME_RENAME_H
@@ -11,6 +11,8 @@ struct rename_options {
     const char *home, *name;
     const char *token;                // an invitation; NULL: none
     const struct cluster_file *file;  // NULL: none
+    // Gives the new certificate to the peer, if that runs: only it may write to its home.
+    enum core_err (*hand_over)(const char *home, struct slice certificate, struct node_failure *why);
 };
 
 // `before` gets the earlier name. After an error the home is unchanged.

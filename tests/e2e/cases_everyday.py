@@ -18,15 +18,14 @@ def a_renamed_peer_keeps_its_permissions(world: World) -> None:
     anna.run("lend", "tasks", "--lend-to", "ben", "--rest", "never")
     await_lending(anna)
     ben.run("task", "run", "--", "true")
-    expect("mycel down" in ben.run("rename", "attic", status=None).err.replace(f" --home {ben.home}", ""), "a running peer is renamed")
-    for peer in (ben, cleo):
-        peer.run("down")
+    cleo.run("down")
     expect("--token" in ben.run("rename", "attic", status=2).err, "the remedy")
     expect("invalid peer name" in ben.run("rename", "at tic", status=2).err, "a name with a space")
     expect("--role sponsor" in cleo.run("rename", "cellar", "--token", anna.json("invite")["token"], status=4).err, "a sponsor's role")
     expect("keeps its name cleo" in cleo.run("join", anna.json("invite")["token"], "--name", "cellar", "--detach").err, "join with another name")
+    process = ben.pid()
     ben.run("rename", "attic", "--token", "-", stdin=anna.json("invite")["token"])
-    ben.up("--cpus", "1")
+    equal((ben.pid(), ben.json("status")["name"]), (process, "attic"), "the running peer")
     other = world.peer("other")
     other.run("join", anna.json("invite")["token"], "--name", "ben", "--listen", f"127.0.0.1:{free_port()}", "--detach")
     until(lambda: cleo.states() == dict.fromkeys(("anna", "attic", "ben", "cleo"), "alive"), lambda: f"cleo sees {cleo.states()}")
@@ -38,6 +37,9 @@ def a_renamed_peer_keeps_its_permissions(world: World) -> None:
     anna.run("rename", "hall")
     anna.up()
     until(lambda: ben.states().get("hall") == "alive", "the founder's new name arrives")
+    ben.run("down")
+    ben.up("--cpus", "1")
+    equal(ben.json("status")["name"], "attic", "its name after a restart")
 
 
 @case

@@ -131,7 +131,7 @@ def a_loop_over_arrays_is_listed(world: World) -> None:
 
 @case
 def top_opens_logs_and_cancels(world: World) -> None:
-    """`l` follows a task's output, and `c` cancels it, but only after a yes."""
+    """`l` follows a task's output, and `c` cancels it, but only after a yes. For a group, `c` says what ends it."""
     anna = world.founder("anna")
     anna.run("lend", "tasks")
     await_lending(anna)
@@ -150,6 +150,10 @@ def top_opens_logs_and_cancels(world: World) -> None:
     top.press("cy")
     until(lambda: anna.json("task", "ls")["tasks"][0]["state"] == "cancelled", "the task is cancelled")
     top.shows("no work at present")
+    start(world, anna, "group")
+    top.shows("flowers")
+    top.press("c")
+    top.shows("stop its program on anna")
     top.press("q")
     until(top.ended, "q ends it")
 

@@ -124,7 +124,8 @@ static const struct command commands[] = {
      "addresses changed, finds them by a new token or by --sponsor, also while its peer runs.",
      command_join},
     {"rename", NULL, "NAME", 1, 1, false, FLAGS(rename_flags), "give this peer another name",
-     "Stop the peer first. It keeps its key, and so its role, its data and what others have permitted it. Names are "
+     "The peer may be running. It keeps its key, and so its role, its data and what others have permitted it. Names "
+     "are "
      "certified: a founder does that itself, a cluster's member needs --cluster, and any other member needs --token "
      "with a new invitation.",
      command_rename},
