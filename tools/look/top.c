@@ -375,19 +375,6 @@ static void show_details(struct screen *s, bool shown)
     s->scroll = shown ? 0 : s->tab_scroll;
 }
 
-// The peer only carries calls and groups, and knows another member's loop only as its worker.
-static void say_how_to_stop(const json_t *row, char out[TOP_EVENT_SIZE])
-{
-    char owner[ATLAS_LABEL_MAX + 1];
-    const char *kind = field_text(row, "kind", "");
-    const bool is_program = !strcmp(kind, "calls") || !strcmp(kind, "loop") || !strcmp(kind, "group");
-    atlas_label(owner, field_text(row, "by", "its owner"), 16);
-    if (is_program)
-        snprintf(out, TOP_EVENT_SIZE, "top can't cancel this: stop its program on %.20s (Ctrl-C or kill)", owner);
-    else
-        snprintf(out, TOP_EVENT_SIZE, "you may not cancel this: ask the owner of %.20s", owner);
-}
-
 // The keys that act on a piece of work. False: it is none of them.
 static bool take_work_key(struct screen *s, int key)
 {
@@ -409,7 +396,7 @@ static bool take_work_key(struct screen *s, int key)
         top_log_open(&s->log, s->program, t->home, field_text(row, "id", ""));
         s->follows = true;
     } else if (!s->asked && key == 'c' && row && !s->can_cancel) {
-        say_how_to_stop(row, t->outcome);
+        top_how_to_stop(row, t->outcome);
     }
     json_t *asked = !s->asked && key == 'c' && s->can_cancel ? json_deep_copy(row) : NULL;
     pthread_mutex_unlock(&t->mutex);

@@ -138,6 +138,19 @@ const json_t *top_work_row(const struct top_data *d, const char *id)
     return top_find(json_object_get(d->last.status, "work"), "id", id);
 }
 
+// The peer only carries calls and groups, and knows another member's loop only as its worker.
+void top_how_to_stop(const json_t *row, char out[TOP_EVENT_SIZE])
+{
+    char owner[ATLAS_LABEL_MAX + 1];
+    const char *kind = field_text(row, "kind", "");
+    const bool is_program = !strcmp(kind, "calls") || !strcmp(kind, "loop") || !strcmp(kind, "group");
+    atlas_label(owner, field_text(row, "by", "its owner"), 16);
+    if (is_program)
+        snprintf(out, TOP_EVENT_SIZE, "top can't cancel this: stop its program on %.20s (Ctrl-C or kill)", owner);
+    else
+        snprintf(out, TOP_EVENT_SIZE, "you may not cancel this: ask the owner of %.20s", owner);
+}
+
 void top_work(const struct top_data *d, const struct top_display *display, struct top_lines *out)
 {
     const json_t *work = json_object_get(d->last.status, "work"), *runs = json_object_get(d->last.runs, "runs"), *run;
