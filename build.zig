@@ -288,6 +288,19 @@ pub fn build(b: *std.Build) void {
     fmt.setCwd(b.path("."));
     fmt.has_side_effects = true;
     b.step("fmt", "Check the formatting").dependOn(&fmt.step);
+
+    if (b.option(bool, "queued", "Each step claims 1 TiB, so that --maxrss counts jobs (zig.sh)") orelse false)
+        for (b.top_level_steps.values()) |top| queue(&top.step);
+}
+
+/// At the limit of -j, the thread that hands out steps runs one itself, and the others idle until it is done. Steps that
+/// wait for memory are in a real queue instead.
+fn queue(step: *std.Build.Step) void {
+    if (step.max_rss != 0) return;
+    if (step.id == .compile or step.id == .run) step.max_rss = 1 << 40;
+    for (step.dependencies.items) |below| queue(below);
+    const compile = step.cast(std.Build.Step.Compile) orelse return;
+    for (compile.root_module.link_objects.items) |object| if (object == .other_step) queue(&object.other_step.step);
 }
 
 /// Tests of kernels and sums, and the golden trajectory, as an aarch64 machine runs them; `full`: all tests of models.

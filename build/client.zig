@@ -28,10 +28,15 @@ fn libraries(c: *build.Context, strip: bool) Libraries {
     flags.append(b.allocator, "-Dcore_check_failed=libmycel_core_check_failed") catch @panic("OOM");
     // The first number is the soname's. Functions are added, none is removed.
     const numbers = std.SemanticVersion.parse(version.text(b)) catch @panic("MYCEL_VERSION isn't MAJOR.MINOR.PATCH");
-    const shared = b.addLibrary(.{ .name = "mycel", .linkage = .dynamic, .version = numbers, .root_module = rootOf(c, flags.items, strip) });
+    const static = b.addLibrary(.{ .name = "mycel", .linkage = .static, .root_module = rootOf(c, flags.items, strip) });
+    // Zig would compile each source again for a shared library, so that one is linked from the static one.
+    const linked = c.moduleFor(moduleNamed("arrays"), c.target);
+    linked.strip = strip;
+    linked.linkLibrary(static);
+    const shared = b.addLibrary(.{ .name = "mycel", .linkage = .dynamic, .version = numbers, .root_module = linked });
+    for ([_][]const u8{ "client", "arrays" }) |name| for (sources.filesOf(b, moduleNamed(name))) |file| keepExported(b, file, shared);
     shared.setVersionScript(b.path("client/libmycel.map"));
     if (!c.whole and c.target.result.cpu.arch == .x86_64) shared.bundle_compiler_rt = false; // as for the program
-    const static = b.addLibrary(.{ .name = "mycel", .linkage = .static, .root_module = rootOf(c, flags.items, strip) });
     return .{ .shared = shared, .static = static };
 }
 
@@ -71,18 +76,31 @@ fn rootOf(c: *build.Context, flags: []const []const u8, strip: bool) *std.Build.
     return root;
 }
 
-/// A -D for each function that the header declares: the word before the first bracket of a line that begins a declaration.
+/// The function that a line begins to declare or define: the word before its first bracket.
+fn functionOf(whole: []const u8) ?[]const u8 {
+    var line = whole;
+    if (line.len == 0 or !(std.ascii.isAlphabetic(line[0]) or line[0] == '_')) return null;
+    if (std.mem.startsWith(u8, line, "__attribute__((")) line = line[(std.mem.indexOf(u8, line, ")))") orelse return null) + 3 ..];
+    const bracket = std.mem.indexOfScalar(u8, line, '(') orelse return null;
+    var begin = bracket;
+    while (begin > 0 and (std.ascii.isAlphanumeric(line[begin - 1]) or line[begin - 1] == '_')) begin -= 1;
+    return if (begin == bracket or begin == 0) null else line[begin..bracket]; // else a macro's call
+}
+
+/// Makes the linker take the source's exported functions from the static library.
+fn keepExported(b: *std.Build, file: []const u8, shared: *std.Build.Step.Compile) void {
+    var lines = std.mem.splitScalar(u8, sources.textOf(b, file), '\n');
+    while (lines.next()) |line| {
+        const name = functionOf(line) orelse continue;
+        if (std.mem.startsWith(u8, name, "mycel_")) shared.forceUndefinedSymbol(name);
+    }
+}
+
+/// A -D for each function that the header declares.
 fn prefix(b: *std.Build, file: []const u8, flags: *std.ArrayList([]const u8)) void {
     var lines = std.mem.splitScalar(u8, sources.textOf(b, file), '\n');
-    while (lines.next()) |whole| {
-        var line = whole;
-        if (line.len == 0 or !(std.ascii.isAlphabetic(line[0]) or line[0] == '_')) continue;
-        if (std.mem.startsWith(u8, line, "__attribute__((")) line = line[(std.mem.indexOf(u8, line, ")))") orelse continue) + 3 ..];
-        const bracket = std.mem.indexOfScalar(u8, line, '(') orelse continue;
-        var begin = bracket;
-        while (begin > 0 and (std.ascii.isAlphanumeric(line[begin - 1]) or line[begin - 1] == '_')) begin -= 1;
-        const name = line[begin..bracket];
-        if (name.len == 0 or begin == 0) continue; // a macro's call
+    while (lines.next()) |line| {
+        const name = functionOf(line) orelse continue;
         if (std.mem.startsWith(u8, name, "mycel_")) continue; // exported for the Python package
         flags.append(b.allocator, b.fmt("-D{s}=libmycel_{s}", .{ name, name })) catch @panic("OOM");
     }

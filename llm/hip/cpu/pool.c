@@ -10,7 +10,12 @@
 #include <unistd.h>
 
 // Rounds of `pause` before a waiter sleeps: some 20 us, more than the gap between two launches of a training step.
+// ThreadSanitizer makes each round many times as slow.
+#if __has_feature(thread_sanitizer)
+enum { SPIN_ROUNDS = 20 };
+#else
 enum { SPIN_ROUNDS = 1000 };
+#endif
 
 struct pool {
     uint32_t threads;
