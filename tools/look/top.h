@@ -136,7 +136,7 @@ void top_meters(const json_t *load, const struct top_display *display, struct to
 
 // top_work.c
 const json_t *top_work_row(const struct top_data *d, const char *id);  // in the list of work; NULL: none
-void top_how_to_stop(const json_t *row, char out[TOP_EVENT_SIZE]);  // for a row that `top` cannot cancel
+void top_how_to_stop(const json_t *row, char out[TOP_EVENT_SIZE]);     // for a row that `top` cannot cancel
 void top_work(const struct top_data *d, const struct top_display *display, struct top_lines *out);
 void top_work_details(const struct top_data *d, const struct top_display *display, struct top_lines *out);
 
