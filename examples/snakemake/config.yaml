@@ -9,5 +9,4 @@ default-resources: [mem_mb=0]
 shared-fs-usage: [persistence, input-output, software-deployment, sources, storage-local-copies]
 jobs: 1000
 seconds-between-status-checks: 2
-max-status-checks-per-second: 100
 latency-wait: 60
