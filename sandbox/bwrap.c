@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "sandbox/gpu_nodes.h"
+#include "sandbox/held_gpus.h"
 #include "sandbox/runner.h"
 
 enum { PATH_ROOM = 4096 };
@@ -164,11 +165,15 @@ static void add_shown(struct bwrap *b, const struct sandbox_reach *reach, unsign
 }
 
 // The GPUs' device files, the files that their drivers read about the cards, and ROCm, which is outside /usr.
-static void add_gpus(struct bwrap *b, const struct sandbox_affinity *affinity)
+// False: other parts hold all cards.
+static bool add_gpus(struct bwrap *b, const struct sandbox_order *o)
 {
     char names[GPU_NODES_MAX][GPU_NODE_SIZE], folders[GPU_FOLDERS_MAX][GPU_FOLDER_SIZE];
+    char held[HELD_GPUS_SIZE];
     size_t count = gpu_nodes_find("/dev", names);
-    if (affinity && affinity->gpu[0]) count = gpu_nodes_of_card("", affinity->gpu, names, count);
+    held_gpus_get(o->held, held);
+    if (o->affinity && o->affinity->gpu[0]) count = gpu_nodes_of_card("", o->affinity->gpu, names, count);
+    if (held[0] && !(count = gpu_nodes_without_card("", held, names, count))) return false;
     for (size_t i = 0; i < count; i++) {
         char path[GPU_NODE_SIZE + 8];
         snprintf(path, sizeof path, "/dev/%s", names[i]);
@@ -177,6 +182,7 @@ static void add_gpus(struct bwrap *b, const struct sandbox_affinity *affinity)
     add_all(b, (const char *const[]){"--ro-bind", "/sys", "/sys", "--setenv", "CUDA_CACHE_PATH", "/tmp", NULL});
     for (size_t i = gpu_folders(folders); i-- > 0;)
         add_all(b, (const char *const[]){"--ro-bind-try", folders[i], folders[i], NULL});
+    return true;
 }
 
 // hwloc reads the processors and memory nodes here, and MPI doesn't start without them.
@@ -219,10 +225,7 @@ void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *prog
     add_etc(b, o->reach && o->reach->network);
     if (!(without & BWRAP_WITHOUT_PROC)) add_all(b, (const char *const[]){"--proc", "/proc", NULL});
     add_all(b, (const char *const[]){"--dev", "/dev", NULL});
-    if (o->gpus)
-        add_gpus(b, o->affinity);
-    else
-        add_topology(b);
+    if (!o->gpus || !add_gpus(b, o)) add_topology(b);
     if (without & BWRAP_WITHOUT_INIT) {
         add(b, "--as-pid-1");
         add_bind(b, "--ro-bind", folder, BWRAP_RUNNER, RUNNER_PATH);

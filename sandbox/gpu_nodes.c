@@ -70,9 +70,15 @@ static bool is_drawn_by(const char *root, const char *node, const char *pci)
     return same;
 }
 
-// Marks the nodes that the card needs. False: none of them is the card's own.
+static bool is_shared(const char *name)
+{
+    const bool is_numbered = strncmp(name, "nvidia", 6) == 0 && isdigit((unsigned char)name[6]);
+    return !is_numbered && strncmp(name, "dri/", 4) != 0 && !is_capability(name);
+}
+
+// Marks the nodes that only this card has. False: the system names none.
 static bool mark_card(const char *root, char *address, char names[GPU_NODES_MAX][GPU_NODE_SIZE], size_t count,
-                      bool kept[GPU_NODES_MAX])
+                      bool marked[GPU_NODES_MAX])
 {
     char own[32];
     bool found = false;
@@ -80,28 +86,48 @@ static bool mark_card(const char *root, char *address, char names[GPU_NODES_MAX]
     const int minor = nvidia_minor(root, address);
     snprintf(own, sizeof own, "nvidia%d", minor);
     for (size_t i = 0; i < count; i++) {
-        if (is_capability(names[i]) && mig_card(names[i]) != minor) continue;
-        const bool drawn = strncmp(names[i], "dri/", 4) == 0,
-                   numbered = strncmp(names[i], "nvidia", 6) == 0 && isdigit((unsigned char)names[i][6]);
-        const bool is_own = drawn ? is_drawn_by(root, names[i], address) : numbered && strcmp(names[i], own) == 0;
-        kept[i] |= is_own || (!drawn && !numbered);
+        const bool is_drawn = strncmp(names[i], "dri/", 4) == 0;
+        const bool is_own = is_drawn ? is_drawn_by(root, names[i], address) : strcmp(names[i], own) == 0;
+        marked[i] |= is_own || (is_capability(names[i]) && mig_card(names[i]) == minor);
         found |= is_own;
     }
     return found;
 }
 
-size_t gpu_nodes_of_card(const char *root, const char *pci, char names[GPU_NODES_MAX][GPU_NODE_SIZE], size_t count)
+static bool mark_cards(const char *root, const char *pci, char names[GPU_NODES_MAX][GPU_NODE_SIZE], size_t count,
+                       bool marked[GPU_NODES_MAX])
 {
-    bool kept[GPU_NODES_MAX] = {0};
-    size_t used = 0;
     for (size_t size; *pci; pci += size + (pci[size] == ',')) {
         char address[16];
         size = strcspn(pci, ",");
         snprintf(address, sizeof address, "%.*s", (int)size, pci);
-        if (!mark_card(root, address, names, count, kept)) return count;
+        if (!mark_card(root, address, names, count, marked)) return false;
     }
+    return true;
+}
+
+size_t gpu_nodes_of_card(const char *root, const char *pci, char names[GPU_NODES_MAX][GPU_NODE_SIZE], size_t count)
+{
+    bool marked[GPU_NODES_MAX] = {0};
+    size_t used = 0;
+    if (!mark_cards(root, pci, names, count, marked)) return count;
     for (size_t i = 0; i < count; i++)
-        if (kept[i]) memmove(names[used++], names[i], GPU_NODE_SIZE);
+        if (marked[i] || is_shared(names[i])) memmove(names[used++], names[i], GPU_NODE_SIZE);
+    return used;
+}
+
+size_t gpu_nodes_without_card(const char *root, const char *pci, char names[GPU_NODES_MAX][GPU_NODE_SIZE], size_t count)
+{
+    bool marked[GPU_NODES_MAX] = {0};
+    char name[GPU_NODE_SIZE];
+    size_t used = 0;
+    if (!mark_cards(root, pci, names, count, marked)) return 0;
+    for (size_t i = 0; i < count; i++) {
+        if (marked[i]) continue;
+        memcpy(name, names[i], GPU_NODE_SIZE);
+        memmove(names[i], names[used], GPU_NODE_SIZE);
+        memcpy(names[used++], name, GPU_NODE_SIZE);
+    }
     return used;
 }
 

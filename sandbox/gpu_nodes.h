@@ -14,6 +14,10 @@ size_t gpu_nodes_find(const char *dev, char names[GPU_NODES_MAX][GPU_NODE_SIZE])
 // system doesn't say which are a card's. `root` is "" for this machine, or a folder with sys/ and proc/.
 // Returns their number.
 size_t gpu_nodes_of_card(const char *root, const char *pci, char names[GPU_NODES_MAX][GPU_NODE_SIZE], size_t count);
+// Moves the files of these cards to the end, and returns the number of the others; 0 if the system doesn't say which
+// are a card's.
+size_t gpu_nodes_without_card(const char *root, const char *pci, char names[GPU_NODES_MAX][GPU_NODE_SIZE],
+                              size_t count);
 // Finds the groups whose members may open them, except for root's.
 size_t gpu_nodes_groups(const char *dev, gid_t groups[GPU_GROUPS_MAX]);
 // The folders outside /usr from which drivers load libraries and settings; a machine may lack any. Returns their

@@ -8,6 +8,7 @@
 //   the order, one packet            ->   closed if it is malformed, above the limits, or names a folder elsewhere
 //   .. with its lease's timer, if any     RUNS: sandbox_run, with the holder's own control groups
 //   a byte to freeze or thaw it      ->   as sandbox_order.asker
+//   the held GPUs, when they change  ->   likewise
 //   closes early: the part is over   ->   the program is ended
 //   the end, one packet              <-   ENDED: all users can access the program's output; the connection is closed
 //
@@ -20,6 +21,7 @@
 #ifndef SANDBOX_HOLDER_H
 #define SANDBOX_HOLDER_H
 
+#include "sandbox/held_gpus.h"
 #include "sandbox/sandbox.h"
 
 enum {
@@ -56,6 +58,7 @@ struct holder_order {
     struct sandbox_order order;
     struct sandbox_affinity affinity;
     struct sandbox_reach reach;
+    struct held_gpus held;
     struct sandbox_place places[HOLDER_PLACES_MAX];
     const char *names[HOLDER_WORDS_MAX], *words[HOLDER_WORDS_MAX + 1];
     char text[HOLDER_ORDER_MAX];

@@ -100,9 +100,20 @@ static bool pass_on(int asker, int holder)
     return n == 1 || (n < 0 && errno == EAGAIN);
 }
 
+// `told`: the last such packet.
+static void tell_held(int holder, struct held_gpus *held, char told[1 + HELD_GPUS_SIZE])
+{
+    char packet[1 + HELD_GPUS_SIZE] = {SANDBOX_HELD};
+    held_gpus_get(held, packet + 1);
+    if (strcmp(packet, told) != 0 && send(holder, packet, strlen(packet), MSG_NOSIGNAL) > 0)
+        memcpy(told, packet, sizeof packet);
+}
+
 enum core_err holder_run(const char *socket_path, const struct sandbox_order *order, struct sandbox_end *end)
 {
+    char held[1 + HELD_GPUS_SIZE] = {SANDBOX_HELD};
     *end = (struct sandbox_end){0};
+    held_gpus_get(order->held, held + 1);
     uint8_t *packet = malloc(HOLDER_ORDER_MAX);
     const size_t size = packet ? holder_order_write(order, packet) : 0;
     enum core_err err = !packet ? CORE_ERR_NO_MEMORY : !size ? CORE_ERR_TOO_LARGE : open_part(order);
@@ -115,6 +126,7 @@ enum core_err holder_run(const char *socket_path, const struct sandbox_order *or
     free(packet);
     struct pollfd p[] = {{.fd = fd, .events = POLLIN}, {.fd = order->asker > 0 ? order->asker : -1, .events = POLLIN}};
     for (bool has_warned = false; !err;) {
+        tell_held(fd, order->held, held);
         if (!has_warned && order->warned && atomic_load(order->warned))
             has_warned = send(fd, &(char){SANDBOX_WARN}, 1, MSG_NOSIGNAL) == 1;
         if ((order->cancelled && atomic_load(order->cancelled)) || (p[1].revents && !pass_on(order->asker, fd))) {

@@ -7,6 +7,7 @@
 #include "core/bytes.h"
 #include "core/hash.h"
 #include "sandbox/groups.h"
+#include "sandbox/held_gpus.h"
 #include "sandbox/usage.h"
 
 struct sandbox_end;
@@ -34,6 +35,8 @@ struct launch {
     bool gets_mounts;               // the machine's later ones appear in it
     bool is_outdated;               // they have changed before the program ran
     char refusal[LAUNCH_WHY_SIZE];  // why the program wasn't let run, or run on
+    char held[HELD_GPUS_SIZE];      // the held GPUs at the last look
+    bool has_lost_gpus;             // that list has changed since the start
     // ---- of a reused sandbox ----
     bool has_runner;
     int runner;          // that socket from then on; else -1
@@ -49,6 +52,9 @@ void launch_watch(const struct sandbox_order *order, struct launch *l, struct sa
 // Ends what still runs. True: the kernel had killed it for want of memory.
 bool launch_close(struct launch *l);
 int launch_make_file(const char *folder, const char *name);  // for a program's output; -1 and errno
+bool launch_open_report(int ends[2]);                        // the pipe for bubblewrap's report; false and errno
+// Finds the number behind `key` in the report so far. False: it isn't there yet.
+bool launch_read_report(struct launch *t, const char *key, uint32_t *number);
 uint64_t launch_now_ms(void);
 
 #endif

@@ -45,17 +45,41 @@ struct core_hash mounts_fingerprint(const struct sandbox_reach *reach, bool gpus
 }
 
 // A child does it, since a process with threads can't enter a user namespace.
-bool mounts_make_private(pid_t process)
+static bool change_inside(pid_t process, bool (*change)(const char *const *names), const char *const *names)
 {
     char path[64];
     snprintf(path, sizeof path, "/proc/%ld/ns/mnt", (long)process);
     const pid_t pid = fork();
     if (pid == 0) {
         const int mounts = open(path, O_RDONLY), owner = ioctl(mounts, NS_GET_USERNS);
-        if (setns(owner, CLONE_NEWUSER) || setns(mounts, CLONE_NEWNS)) _exit(1);
-        _exit(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) ? 1 : 0);
+        _exit(setns(owner, CLONE_NEWUSER) || setns(mounts, CLONE_NEWNS) || !change(names));
     }
     int status = -1;
     while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR) continue;
     return status == 0;
+}
+
+static bool make_private(const char *const *names)
+{
+    (void)names;
+    return mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0;
+}
+
+bool mounts_make_private(pid_t process)
+{
+    return change_inside(process, make_private, NULL);
+}
+
+// A remount may add flags, but not drop inherited ones. It fails for a file that the sandbox never had.
+static bool disable_devices(const char *const *names)
+{
+    if (chdir("/dev")) return false;
+    for (; *names; names++)
+        (void)mount(NULL, *names, NULL, MS_REMOUNT | MS_BIND | MS_NODEV | MS_NOSUID | MS_NOEXEC | MS_RDONLY, NULL);
+    return true;
+}
+
+void mounts_disable_devices(pid_t process, const char *const *names)
+{
+    (void)change_inside(process, disable_devices, names);
 }

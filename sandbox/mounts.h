@@ -23,5 +23,7 @@
 struct core_hash mounts_fingerprint(const struct sandbox_reach *reach, bool gpus, bool (*shows)(const char *, bool));
 // No later mount of the machine reaches the sandbox of this process. False: the system refuses.
 bool mounts_make_private(pid_t process);
+// These files below /dev can't be opened there any more, unless the system refuses. `names` ends with NULL.
+void mounts_disable_devices(pid_t process, const char *const *names);
 
 #endif

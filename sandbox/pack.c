@@ -348,8 +348,10 @@ bool pack_next_file(struct pack_walk *walk, struct slice *path, struct slice *by
         const uint8_t kind = read_u8(&walk->head);
         const uint64_t size = read_u64(&walk->head);
         *path = read_slice(&walk->head, PATH_MOST);
+        walk->others += kind != KIND_FILE;
         if (kind == KIND_FOLDER) continue;
-        if (size > walk->files.size - walk->files.at) return false;
+        walk->files.failed = size > walk->files.size - walk->files.at;
+        if (walk->files.failed) return false;
         *bytes = (struct slice){walk->files.data + walk->files.at, (size_t)size};
         walk->files.at += bytes->size;
         return true;

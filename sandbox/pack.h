@@ -52,10 +52,12 @@ bool pack_only(int fd, char name[PACK_NAME_SIZE], uint64_t *at);
 // Disk space that its files and folders take once unpacked, in whole blocks of `block` bytes; each takes one at least,
 // since it needs an inode. 0: it can't be read, which pack_unfold reports.
 uint64_t pack_disk_bytes(int fd, uint32_t block);
-// Iterates over the files of an untrusted stream in memory. False: there are no more, or the rest is invalid.
+// Iterates over the files of an untrusted stream in memory.
+// False: there are no more, or the rest is invalid; then `files` has failed.
 struct pack_walk {
     struct reader head, files;
     uint32_t left;
+    uint32_t others;  // folders that it has passed, and programs among its files
 };
 struct pack_walk pack_walk_over(struct slice stream);
 bool pack_next_file(struct pack_walk *walk, struct slice *path, struct slice *bytes);

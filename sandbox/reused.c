@@ -51,8 +51,11 @@ static struct core_hash key_of(const struct sandbox_order *o)
 {
     const uint64_t numbers[] = {o->limits.memory_bytes, o->limits.processes, o->limits.cpus,    o->gpus, o->own,
                                 o->dedicated,           o->sent_count,       (uint64_t)o->lease};
+    char held[HELD_GPUS_SIZE];
     struct hash_state state;
+    held_gpus_get(o->held, held);
     hash_begin(&state);
+    hash_add(&state, held, strlen(held) + 1);
     hash_add(&state, numbers, sizeof numbers);
     hash_add(&state, o->folder, (size_t)(strrchr(o->folder, '/') + 1 - o->folder));
     if (o->affinity) hash_add(&state, o->affinity, sizeof *o->affinity);
@@ -260,7 +263,7 @@ static enum core_err run_next(struct reused_sandbox *s, const struct sandbox_ord
     } else if (end->how == SANDBOX_ENDED) {
         end->code = 128 + SIGKILL;  // nothing else ends the runner
     }
-    *is_clean = told.is_clean;
+    *is_clean = told.is_clean && !s->launch.has_lost_gpus;
     for (int i = 0; i < PLACES; i++) {
         if (!is_unchanged(s, i)) *is_clean = false;
         if (!err) err = move(s, o, i, false);

@@ -199,21 +199,6 @@ static enum sandbox_how judge(const struct sandbox_order *o, struct launch *t, u
     return disk_bytes > o->limits.disk_bytes ? SANDBOX_DISK : SANDBOX_ENDED;
 }
 
-static bool read_report_number(struct launch *t, const char *key, uint32_t *number)
-{
-    for (ssize_t n; t->used + 1 < sizeof t->text;) {
-        n = read(t->fd, t->text + t->used, sizeof t->text - 1 - t->used);
-        if (n < 0 && errno == EINTR) continue;
-        if (n <= 0) break;
-        t->used += (size_t)n;
-    }
-    t->text[t->used] = 0;
-    const char *found = strstr(t->text, key);
-    if (!found || !(found = strchr(found, ':'))) return false;
-    *number = (uint32_t)strtoul(found + 1, NULL, 10);
-    return true;
-}
-
 // All processes of a namespace end before its first one does, and bubblewrap ends after that: then no process writes
 // any more.
 static void stop(struct launch *t)
@@ -223,7 +208,7 @@ static void stop(struct launch *t)
     if (unconfined_is_on()) usage_signal_below(t->pid, false, SIGKILL);
     // A watchdog then ends by itself, after the processes that were just being born.
     if (unconfined_is_on() && t->has_watchdog && t->pid_fd >= 0) (void)poll(&p, 1, STOP_MS);
-    if (t->pid_fd < 0 || !read_report_number(t, "\"child-pid\"", &first) || kill((pid_t)first, SIGKILL) ||
+    if (t->pid_fd < 0 || !launch_read_report(t, "\"child-pid\"", &first) || kill((pid_t)first, SIGKILL) ||
         poll(&p, 1, STOP_MS) != 1)
         kill(t->pid, SIGKILL);
     while (waitpid(t->pid, &t->status, 0) < 0 && errno == EINTR) continue;
@@ -234,7 +219,7 @@ static bool gives_way(struct launch *t, int nice)
 {
     uint32_t first;
     return !session_is_shared("/proc") ||
-           (read_report_number(t, "\"child-pid\"", &first) && session_gives_way("/proc", first, nice));
+           (launch_read_report(t, "\"child-pid\"", &first) && session_gives_way("/proc", first, nice));
 }
 
 // The program waits for a message of this process. By then bubblewrap ends if this process does. The namespace's first
@@ -243,7 +228,7 @@ static bool gives_way(struct launch *t, int nice)
 static void let_it_run(const struct sandbox_order *o, struct launch *t)
 {
     uint32_t first = 0;
-    if (read_report_number(t, "\"child-pid\"", &first) && !usage_sleeps((pid_t)first)) return;
+    if (launch_read_report(t, "\"child-pid\"", &first) && !usage_sleeps((pid_t)first)) return;
     char asked;
     const bool waits = recv(t->asks, &asked, 1, MSG_DONTWAIT) == 1;
     if (waits && geteuid() != 0) {
@@ -267,10 +252,13 @@ struct freezer {
 };
 
 // Takes the asker's next byte. False: it has left.
-static bool hear(int asker, struct freezer *f)
+static bool hear(const struct sandbox_order *o, struct freezer *f)
 {
-    char byte = 0;
-    if (recv(asker, &byte, 1, MSG_DONTWAIT) < 0 && (errno == EAGAIN || errno == EINTR)) return true;
+    char byte = 0, packet[1 + HELD_GPUS_SIZE] = "";
+    if (recv(o->asker, &byte, 1, MSG_PEEK | MSG_DONTWAIT) < 0 && (errno == EAGAIN || errno == EINTR)) return true;
+    (void)recv(o->asker, packet, byte == SANDBOX_HELD ? HELD_GPUS_SIZE : 1, MSG_DONTWAIT);
+    if (byte == SANDBOX_HELD && o->held) held_gpus_set(o->held, packet + 1);
+    if (byte == SANDBOX_HELD) return true;
     f->wanted = byte == SANDBOX_FREEZE;
     f->warned |= byte == SANDBOX_WARN;
     return f->wanted || f->warned || byte == SANDBOX_THAW;
@@ -281,7 +269,7 @@ static bool hear(int asker, struct freezer *f)
 static bool freeze(struct launch *t, struct freezer *f)
 {
     uint32_t first;
-    if (t->asks >= 0 || !read_report_number(t, "\"child-pid\"", &first)) return true;
+    if (t->asks >= 0 || !launch_read_report(t, "\"child-pid\"", &first)) return true;
     // Without a sandbox the first process is the program.
     const uint64_t ticks = usage_signal_below((pid_t)first, unconfined_is_on(), f->wanted ? SIGSTOP : SIGCONT);
     f->looks = f->frozen ? f->looks + 1 : 0;
@@ -298,12 +286,23 @@ static void warn(const struct sandbox_order *o, struct launch *t, uint64_t *peak
     struct pollfd asker = {.fd = o->asker > 0 ? o->asker : -1, .events = POLLIN};
     const uint64_t since_ms = launch_now_ms();
     uint32_t first;
-    if (!read_report_number(t, "\"child-pid\"", &first)) return;
+    if (!launch_read_report(t, "\"child-pid\"", &first)) return;
     if (grace.limits.seconds > GRACE_S) grace.limits.seconds = GRACE_S;
     if (!unconfined_is_on()) kill((pid_t)first, SIGSTOP);
     (void)usage_signal_below((pid_t)first, unconfined_is_on(), SIGTERM);
     for (int wait_ms = SOON_MS; poll(&asker, 1, wait_ms) <= 0; wait_ms = LOOK_MS)
         if (!usage_lives((pid_t)first, unconfined_is_on()) || judge(&grace, t, since_ms, peak_bytes)) return;
+}
+
+static void close_held_gpus(const struct sandbox_order *o, struct launch *t)
+{
+    char held[HELD_GPUS_SIZE];
+    uint32_t first;
+    held_gpus_get(o->held, held);
+    if (strcmp(held, t->held) == 0 || unconfined_is_on() || !launch_read_report(t, "\"child-pid\"", &first)) return;
+    held_gpus_close(held, (pid_t)first);
+    memcpy(t->held, held, sizeof held);
+    t->has_lost_gpus = true;
 }
 
 // A runner that has closed its socket is ending, which the sandbox's own end will show.
@@ -339,7 +338,8 @@ void launch_watch(const struct sandbox_order *o, struct launch *t, struct sandbo
         t->has_ended = waitpid(t->pid, &t->status, WNOHANG) == t->pid;
         if (t->has_ended) break;
         const bool due = launch_now_ms() >= look_ms;
-        if (p[2].revents && !hear(o->asker, &f))
+        if (t->asks < 0) close_held_gpus(o, t);  // its mounts are complete by then
+        if (p[2].revents && !hear(o, &f))
             how = SANDBOX_CANCELLED;
         else if ((f.wanted != f.frozen || (due && f.frozen)) && !freeze(t, &f))
             how = SANDBOX_LATE;
@@ -426,7 +426,7 @@ static enum core_err start(const struct sandbox_order *o, char *const *words, co
     for (size_t i = 0; o->reach && i < o->reach->folder_count; i++) c.writes_outside |= o->reach->folders[i].writable;
     if (o->gpus) c.group_count = gpu_nodes_groups("/dev", c.groups);
     const bool lacks_file = c.null < 0 || c.out < 0 || c.err < 0 || (c.lease >= 0 && c.watchdog < 0);
-    if (lacks_file || pipe2(ends, O_CLOEXEC | O_NONBLOCK) || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, asks))
+    if (lacks_file || !launch_open_report(ends) || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, asks))
         err = core_error_from_errno(errno);
     c.tells = ends[1];
     c.asks = asks[1];
@@ -493,6 +493,7 @@ static enum core_err open_launch(const struct sandbox_order *o, const char *bwra
     const char *slash = o->sent ? strrchr(o->sent, '/') : NULL;
     if (slash) snprintf(sent, sizeof sent, "/tmp%s", slash);  // it is beside the folder
     if (!root) t->mounts = mounts_fingerprint(o->reach, o->gpus, sandbox_shows);
+    held_gpus_get(o->held, t->held);
     struct bwrap *c = calloc(1, sizeof *c);
     if (!c) return CORE_ERR_NO_MEMORY;
     bwrap_fill(c, o, bwrap, without | (t->has_runner ? BWRAP_WITHOUT_INIT : 0), root ? inside : o->folder,
@@ -516,7 +517,7 @@ static enum core_err run(const struct sandbox_order *o, const char *bwrap, unsig
         if (!t.is_outdated || starts == STARTS_MOST) break;
         (void)launch_close(&t);
     }
-    const bool ran = !err && read_report_number(&t, "\"exit-code\"", &end->code);
+    const bool ran = !err && launch_read_report(&t, "\"exit-code\"", &end->code);
     const int status = t.status;
     if (t.refusal[0]) err = CORE_ERR_FAILED;
     const bool starved = launch_close(&t);

@@ -55,6 +55,7 @@ struct sandbox_order {
     struct sandbox_limits limits;
     const struct sandbox_affinity *affinity;  // NULL: the first `limits.cpus` processors, and all GPUs
     bool gpus;                                // the program may use this machine's GPUs
+    struct held_gpus *held;                   // .. but not these (held_gpus.h); may be NULL
     bool offer;                               // it has SANDBOX_OFFER, an empty folder in memory
     bool own;                           // the program is this peer's owner's, and gets more processor time than others'
     bool dedicated;                     // the machine is there for such programs: they have normal priority
@@ -66,8 +67,8 @@ struct sandbox_order {
 };
 
 // All processes of a frozen program are stopped. One that computes all the same, woken by a timer, ends as LATE.
-// SANDBOX_WARN acts as sandbox_order.warned.
-enum { SANDBOX_FREEZE = 'F', SANDBOX_THAW = 'T', SANDBOX_WARN = 'W' };
+// SANDBOX_WARN acts as sandbox_order.warned. SANDBOX_HELD begins a packet whose rest replaces the list of `held`.
+enum { SANDBOX_FREEZE = 'F', SANDBOX_THAW = 'T', SANDBOX_WARN = 'W', SANDBOX_HELD = 'H' };
 
 enum sandbox_how {
     SANDBOX_ENDED,   // it ended by itself: `code`

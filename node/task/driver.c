@@ -107,7 +107,8 @@ static const struct driver_verb verbs[] = {
 
 static void open_tasks(void *own, struct work_parts *p)
 {
-    *(struct tasks *)own = (struct tasks){.rt = p->rt,
+    *(struct tasks *)own = (struct tasks){.held_gpus.mutex = PTHREAD_MUTEX_INITIALIZER,
+                                          .rt = p->rt,
                                           .self = p->self,
                                           .borrowers = p->borrowers,
                                           .protocol = p->protocol,

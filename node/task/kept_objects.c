@@ -11,13 +11,33 @@
 #include "node/store/keeper.h"
 #include "node/task/tasks.h"
 
+enum { NAME_SIZE = 64 };
+
+static struct slice write_name(const struct core_hash *run, const char *what, uint32_t number, char name[NAME_SIZE])
+{
+    char id[TASKS_DIGITS + 1];
+    hex_encode(id, run->bytes, TASKS_DIGITS / 2);
+    return (struct slice){(const uint8_t *)name, (size_t)snprintf(name, NAME_SIZE, "%s.%s.%u", id, what, number)};
+}
+
 void tasks_keep(struct tasks *all, const struct core_hash *run, const struct core_hash *object, uint64_t size,
                 const char *what, uint32_t number)
 {
-    char id[TASKS_DIGITS + 1], name[64];
-    hex_encode(id, run->bytes, TASKS_DIGITS / 2);
-    snprintf(name, sizeof name, "%s.%s.%u", id, what, number);
+    char name[NAME_SIZE];
+    (void)write_name(run, what, number, name);
     keeper_add(all->keeper, object, size, INVENTORY_TASK, KEEP_COPIES, name);
+}
+
+bool tasks_keeps(const struct tasks *all, const struct core_hash *run, const struct core_hash *object, const char *what,
+                 uint32_t number)
+{
+    char text[NAME_SIZE];
+    const struct slice name = write_name(run, what, number, text);
+    struct core_hash root;
+    struct keep_claim claim;
+    for (uint32_t at = 0; keep_named(all->keeper->keep, name, &all->self->key.id, &at, &root, &claim);)
+        if (hash_equal(&root, object)) return true;
+    return false;
 }
 
 static bool goes_on(const struct job *job)

@@ -226,19 +226,27 @@ static struct sched_cpus choose_cpus(struct task_part *p, struct sched_cpus take
     return chosen;
 }
 
-// The list stays empty if a GPU has no address.
-static void list_gpus(struct task_part *p)
+// A GPU without an address is "?", whose device files aren't known.
+static void list_gpus(const struct devices *devices, uint64_t gpus, char *list, size_t size)
 {
-    char *list = p->affinity.gpu;
-    for (uint64_t rest = p->gpus; rest; rest &= rest - 1) {
-        const char *pci = p->task->all->devices->device[1 + __builtin_ctzll(rest)].facts.pci;
+    list[0] = 0;
+    for (uint64_t rest = gpus; rest; rest &= rest - 1) {
+        const char *pci = devices->device[1 + __builtin_ctzll(rest)].facts.pci;
         const size_t used = strlen(list);
-        if (!pci[0]) {
-            list[0] = 0;
-            return;
-        }
-        snprintf(list + used, sizeof p->affinity.gpu - used, "%s%s", used ? "," : "", pci);
+        snprintf(list + used, size - used, "%s%s", used ? "," : "", pci[0] ? pci : "?");
     }
+}
+
+// Kernels take turns with parts on their GPU, but close it to no program.
+static void note_held_gpus(struct tasks *all)
+{
+    char list[HELD_GPUS_SIZE];
+    uint64_t held = 0;
+    for (const struct task *t = all->first; t; t = t->next)
+        for (const struct task_part *p = t->parts; p; p = p->next)
+            if (p->has_slots && !p->device) held |= p->gpus;
+    list_gpus(all->devices, held, list, sizeof list);
+    held_gpus_set(&all->held_gpus, list);
 }
 
 // Parts that need no processors of their own share those that the peer lends.
@@ -256,9 +264,8 @@ static void choose_affinity(struct task_part *p, const struct sched_part_room *r
     else if (!sched_cpus_count(&own))
         taken = other_peers_cpus(all->devices, count);
     const struct sched_cpus chosen = choose_cpus(p, taken, count);
-    // A part that takes the whole peer shares its GPUs with no other.
-    p->affinity = (struct sandbox_affinity){.needs_no_gpu = !p->need.gpus && !p->kind->whole};
-    list_gpus(p);
+    p->affinity = (struct sandbox_affinity){0};
+    list_gpus(all->devices, p->gpus, p->affinity.gpu, sizeof p->affinity.gpu);
     for (uint32_t cpu = 0; cpu < SANDBOX_CPUS; cpu++)
         if (sched_cpus_has(&chosen, cpu)) p->affinity.cpus[cpu / 64] |= UINT64_C(1) << cpu % 64;
     p->limits.cpus = sched_cpus_count(&chosen);
@@ -294,11 +301,13 @@ void part_room_take(struct task_part *p)
     p->slots = slots;
     p->slot = slot_set_next(&slots, 0);
     p->has_slots = true;
+    if (p->gpus) note_held_gpus(all);
 }
 
 void part_room_free(struct task_part *p)
 {
     p->has_slots = false;
+    if (p->gpus) note_held_gpus(p->task->all);
 }
 
 // ---- idle sandboxes ----

@@ -8,8 +8,10 @@
 #include "node/control/names.h"
 #include "node/runtime.h"
 #include "node/store/keeper.h"
+#include "node/task/carried_objects.h"
 #include "node/task/kernel/kernel_report.h"
 #include "node/task/live_output.h"
+#include "node/task/task_rows.h"
 #include "node/task/total/total_report.h"
 #include "node/task/verbs_task.h"
 #include "client/refusal.h"
@@ -47,6 +49,9 @@ struct following {
     bool last_words;            // .. also after the task was cancelled
     bool only_present;          // results whose members are away are left out
     bool told_halt;
+    bool needs_objects;   // the client may fetch carried results from the store
+    bool awaits_objects;  // some results weren't reported for that reason
+    struct carried_objects objects;
     // ---- of a reduced task ----
     bool every;  // the parts in its total are reported, too
     struct total_report total;
@@ -66,7 +71,9 @@ static void add_usage(json_t *part, const struct task_usage *u)
 static void add_carried(json_t *part, struct slice carried)
 {
     char digits[2 * TASK_CARRIED_MAX + 1];
+    const struct core_hash root = carried_object_root(carried);
     hex_encode(digits, carried.data, carried.size);
+    json_object_set_new(part, "object", json_hash(&root));
     json_object_set_new(part, "carried", json_string(digits));
     json_object_set_new(part, "bytes", json_integer((json_int_t)carried.size));
 }
@@ -152,11 +159,17 @@ static bool tell_parts(struct following *f, struct session *s, const struct task
     bool all = true;
     const struct task_spec *spec = status->spec;
     const enum task_builtin builtin = task_builtin_telling(spec->program);
+    const bool needs_objects = f->needs_objects && !ref->it.has_ended && !ref->it.is_given_up;
+    f->awaits_objects = false;
     for (uint32_t p = 0; p < f->parts / spec->replicas && f->reported_count < status->counted / spec->replicas; p++) {
         struct task_part_result r[2];
         if (f->reported[p] & TOLD || !results_of(ref, p, r)) continue;
         if (!builtin && (f->waits || f->only_present) && !can_be_had(f->all, &r[0].object)) {
             all &= !f->waits;
+            continue;
+        }
+        if (r[0].carried.size && needs_objects && !carried_objects_request(&f->objects, f->all, &f->run, &r[0])) {
+            f->awaits_objects = true;
             continue;
         }
         if (!parts) parts = json_array();
@@ -412,15 +425,22 @@ static void follow_tick(struct session *s, uint64_t now_ms)
     if (f->early && !reduced && !ref.is_entry) tell_signed(f, s, job, &status);
     const bool all_told = reduced ? tell_reduced(f, s, &ref) : tell_parts(f, s, &ref);
     if (reduced) task_ref_of_job(job, &ref);  // it may have ended the task
+    carried_objects_submit(&f->objects);
+    if (f->objects.err) {
+        session_fail(s, f->objects.err, "free some space, then run 'mycel task get'", "a result can't be stored: %s",
+                     core_error_text(f->objects.err));
+        return;
+    }
+    const bool is_current = all_told && !f->awaits_objects;
     if (f->waits && tell_failure(f, s, &ref)) return;
     const bool may_run = f->live && !status.complete && !ref.it.has_ended;
     const bool live_told = !may_run || live_output_poll(f->live, &ref) || now_ms >= s->started_ms + LIVE_MS;
-    if ((ref.it.has_ended && !total_report_is_under_way(&f->total)) || (!f->waits && all_told && live_told)) {
+    if ((ref.it.has_ended && !total_report_is_under_way(&f->total)) || (!f->waits && is_current && live_told)) {
         if (may_run) session_send(s, json_pack("{s:o}", "running", live_output_running_json(f->live)));
         session_end(s, 0, task_json(f->all, &ref));
         return;
     }
-    if (f->waits && status.halted && all_told && !f->told_halt) {
+    if (f->waits && status.halted && is_current && !f->told_halt) {
         session_send(s, json_pack("{s:b}", "halted", true));
         f->told_halt = true;
     }
@@ -444,6 +464,7 @@ static void follow_closed(struct session *s)
     f->all->followers--;
     total_report_close(&f->total);
     live_output_close(f->live);
+    carried_objects_close(&f->objects);
     free(f->reported);
     free(f);
 }
@@ -479,6 +500,7 @@ static void begin_following(struct tasks *all, struct session *s, const struct c
                             .early = waits && session_flag(s, "early"),
                             .every = !waits && session_flag(s, "every"),
                             .only_present = session_flag(s, "present"),
+                            .needs_objects = !session_flag(s, "reads_carried"),
                             .takes = session_flag(s, "take"),
                             .last_words = session_flag(s, "last_words"),
                             .unattended = session_flag(s, "unattended")};
@@ -488,6 +510,10 @@ static void begin_following(struct tasks *all, struct session *s, const struct c
     json_t *task = task_json(all, &ref);
     json_object_set_new(task, "total", task_total_json(ref.job));
     total_report_preview(ref.job, task);
+    if (!waits) {
+        const struct task_activity activity = task_activity_of(all, ref.job);
+        task_add_waiting(all, &ref, &activity, task);
+    }
     session_send(s, json_pack("{s:o}", "task", task));
     s->state = f;
     s->hooks = (struct session_hooks){.tick = follow_tick, .closed = follow_closed};

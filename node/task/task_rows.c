@@ -67,7 +67,7 @@ static double seconds_left(const struct activity *a, uint32_t open)
 // ---- a row ----
 
 static enum work_item_state explain(const struct tasks *all, const struct task_ref *ref,
-                                    const struct task_status *status, const struct activity *a, struct task_wait *wait)
+                                    const struct task_status *status, bool runs, struct task_wait *wait)
 {
     char id[TASKS_DIGITS + 1];
     const struct job *job = ref->job;
@@ -86,7 +86,7 @@ static enum work_item_state explain(const struct tasks *all, const struct task_r
             snprintf(wait->remedy, sizeof wait->remedy, "'mycel task get %s' fetches the results", id);
         return WORK_READY;
     }
-    if (a->host_count && !job->stuck) return WORK_RUNNING;
+    if (runs && !job->stuck) return WORK_RUNNING;
     if (job->stuck) {
         snprintf(wait->cause, sizeof wait->cause, "too few of the peers that decide its results can be reached");
         snprintf(wait->remedy, sizeof wait->remedy, "'mycel peers' shows the missing ones");
@@ -121,7 +121,7 @@ static void add_row(const struct tasks *all, const struct job *job, struct work_
         work_list_omit(l, 1);
         return;
     }
-    const enum work_item_state state = explain(all, &ref, &ref.it.status, &a, &wait);
+    const enum work_item_state state = explain(all, &ref, &ref.it.status, a.host_count, &wait);
     const struct task_status status = task_counts(&ref, &parts);
     const bool may_cancel = !is_queue && job_obeys(job, &all->self->key.id, RUN_CANCEL);
     if (is_queue)
@@ -151,6 +151,34 @@ void task_rows_list(const struct tasks *all, struct work_list *l)
     const struct job *job;
     for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++)
         if (!job_ended(job)) add_row(all, job, l);
+}
+
+// ---- tasks that wait ----
+
+static void note_running(void *context, const struct task_span *span)
+{
+    struct task_activity *a = context;
+    if (span->state == TASK_SPAN_WAITING) return;
+    a->any |= -(span->began_ms + (int64_t)span->took_ms) < WORK_RECENT_MS;
+    for (uint32_t p = span->part; p < TASK_QUEUE_PARTS && p - span->part < span->count; p++) a->entries[p] = true;
+}
+
+struct task_activity task_activity_of(const struct tasks *all, const struct job *job)
+{
+    struct task_activity a = {0};
+    if (!job_ended(job)) task_spans(job, all->rt->now_ms, node_wall_ms(), note_running, &a);
+    return a;
+}
+
+void task_add_waiting(const struct tasks *all, const struct task_ref *ref, const struct task_activity *activity,
+                      json_t *task)
+{
+    struct task_wait wait = {0};
+    const bool runs =
+        !ref->is_entry ? activity->any : ref->it.part < TASK_QUEUE_PARTS && activity->entries[ref->it.part];
+    const bool waits = !ref->it.has_ended && explain(all, ref, &ref->it.status, runs, &wait) == WORK_WAITING;
+    json_t *cause = waits ? json_sprintf("%s%s%s", wait.peer, wait.peer[0] ? " " : "", wait.cause) : NULL;
+    json_object_set_new(task, "waiting", cause ? cause : json_null());
 }
 
 // A claimed part may get no slot for long, and shouldn't look like work meanwhile. Telling may change the lists of

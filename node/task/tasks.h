@@ -23,6 +23,7 @@
 #include "node/task/total/part_value.h"
 #include "node/task/slot_scheduler.h"
 #include "node/task/workers/warm.h"
+#include "sandbox/held_gpus.h"
 #include "sandbox/idle.h"
 #include "sandbox/reused.h"
 #include "sched/parts.h"
@@ -147,6 +148,7 @@ struct tasks {
     bool has_offers;                 // workers run for those, whatever the owner lends
     char watched[SANDBOX_WHY_SIZE];  // why control groups can't hold programs here; empty: they can
     _Atomic bool gpus;               // programs may use GPUs; read by their threads
+    struct held_gpus held_gpus;      // those that parts have for themselves
     struct lent_reach lent;          // read by them under a mutex (part_reach.c)
     _Atomic bool dedicated;          // as part_reach_is_dedicated, for them
     bool no_variables;               // HOME/variables is empty
@@ -216,6 +218,8 @@ uint64_t tasks_disk_left(const struct tasks *all);
 // The mesh's store should keep the object until the task has ended. `what`: "in" or "out".
 void tasks_keep(struct tasks *all, const struct core_hash *run, const struct core_hash *object, uint64_t size,
                 const char *what, uint32_t number);
+bool tasks_keeps(const struct tasks *all, const struct core_hash *run, const struct core_hash *object, const char *what,
+                 uint32_t number);  // has that taken effect?
 void tasks_tell(struct tasks *all, const struct core_hash *run, const struct task_reply *reply);
 // Why this peer begins no parts for others now, although its owner lends it; "": it does, or the owner doesn't.
 const char *tasks_why_not(const struct tasks *all);

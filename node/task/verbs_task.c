@@ -17,6 +17,7 @@
 #include "node/task/kernel/kernel_report.h"
 #include "node/task/lost_inputs.h"
 #include "node/task/film/render.h"
+#include "node/task/task_rows.h"
 
 enum { COMMAND_MS = 1000, CANCEL_MS = 10000, PROGRAM_LINE = 200, WORKERS_NAMED = 16, WAIT_SIZE = 400 };
 enum { LISTED_MOST = 15000 };  // so that the answer fits CONTROL_OUTPUT_LIMIT
@@ -239,6 +240,7 @@ static void list_with_program(struct listing *l)
 static void list_entries(struct listing *l, const struct job *queue)
 {
     struct task_ref ref;
+    const struct task_activity activity = task_activity_of(l->all, queue);
     for (uint32_t i = 0; task_ref_of_entry(queue, i, &ref); i++) {
         if (ref.it.ended_ago >= task_kind.ended_kept) continue;
         if (json_array_size(l->list) >= LISTED_MOST) {
@@ -247,8 +249,17 @@ static void list_entries(struct listing *l, const struct job *queue)
         }
         json_t *task = task_json(l->all, &ref);
         json_object_set_new(task, "workers", json_array());
+        task_add_waiting(l->all, &ref, &activity, task);
         json_array_append_new(l->list, task);
     }
+}
+
+static void list_task(struct listing *l, const struct task_ref *ref)
+{
+    const struct task_activity activity = task_activity_of(l->all, ref->job);
+    json_t *task = task_json(l->all, ref);
+    task_add_waiting(l->all, ref, &activity, task);
+    json_array_append_new(l->list, task);
 }
 
 void verb_task_ls(struct tasks *all, struct session *s)
@@ -262,7 +273,7 @@ void verb_task_ls(struct tasks *all, struct session *s)
         if (ref.it.spec.tail.queue)
             list_entries(&l, job);
         else
-            json_array_append_new(l.list, task_json(all, &ref));
+            list_task(&l, &ref);
     }
     session_end(s, 0, json_pack("{s:o, s:i}", "tasks", l.list, "left_out", (int)l.left_out));
 }

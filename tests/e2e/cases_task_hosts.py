@@ -1,5 +1,6 @@
 """Jobs on a cluster's hosts: ordinary programs, GPUs, priorities, chosen hosts, and cancelling."""
 import os
+import shlex
 import shutil
 
 from cases_devices import fake
@@ -18,6 +19,14 @@ table = b"x" * (60 << 20)
 with multiprocessing.get_context("fork").Pool(12) as pool:
     pool.map(time.sleep, [1, 1])
 print(os.environ["OMP_NUM_THREADS"], os.path.exists("/sys/devices/system/cpu/online"))
+"""
+# Copies of /dev/null stand for two cards, in a mount namespace.
+TWO_CARDS = """set -e; mount -t tmpfs none /sys/class; new=/sys/class/dev; mkdir $new; mount -t tmpfs -o mode=755 none $new
+cd /dev; cp -a null zero full random urandom tty fd $new; cd "$OLDPWD"; mkdir -m 1777 $new/dri $new/shm
+for n in 1 2; do
+    mknod -m 666 $new/dri/renderD$n c 1 3; mkdir -p /sys/class/0000:0$n:00.0 /sys/class/drm/renderD$n
+    ln -s /sys/class/0000:0$n:00.0 /sys/class/drm/renderD$n/device
+done; mount --move $new /dev; exec "$@"
 """
 
 
@@ -85,6 +94,38 @@ def parts_share_a_hosts_gpus(world):
     peer.run("task", "get", waiting)
     greedy = submit(peer, "--gpus", "5", "--", "true")
     until(lambda: "lends 4 GPUs, and a part needs 5" in str(peer.json("task", "show", greedy)["task"]["workers"]), "it says what it lacks")
+
+
+@case
+def only_held_gpus_are_closed(world):
+    """A part without --gpu opens every card that no part holds, as in 1.2. It loses one that is taken while it runs."""
+    if os.geteuid():
+        raise Skipped("only root can make device files")
+    on_disk(world, inside=("unshare", "-m", "sh", "-c", shlex.quote(TWO_CARDS), "sh"))
+    driver = {name: shutil.copy(value, world.path("bin")) if os.path.isfile(value) else value for name, value in fake().items()}
+    peer = alone(world, "--lend-gpu", "--cpus", "8", "--lend-share", "100",
+                 env={**driver, "MYCEL_FAKE_DEVICES": "2", "MYCEL_FAKE_BUSES": "01,02",
+                      "HWLOC_SYNTHETIC": "package:2 [numa(memory=8GB)] core:4 pu:1"})
+    until(lambda: peer.log().count("device.found") >= 2, "it has its cards")
+    probe = "cd /dev/dri; for card in *; do cat $card 2> /dev/null && printf '%s ' $card; done; echo"
+
+    def opened():
+        return peer.run("task", "run", "-q", "--shell", "--", probe).out.split()
+
+    def last_opened(task):
+        return "".join(peer.run("task", "logs", task).out.splitlines()[-1:]).split()
+
+    both = ["renderD1", "renderD2"]
+    equal(opened(), both, "without a holder")
+    early = submit(peer, "--shell", "--", f"while sleep 0.1; do {probe}; done")
+    until(lambda: last_opened(early) == both, "the early part runs")
+    holder = submit(peer, "--gpu", "--cpus", "1", "--shell", "--", f"{probe}; sleep 300")
+    until(lambda: last_opened(holder), "the holder runs")
+    (free,) = set(both) - set(last_opened(holder))
+    equal(opened(), [free], "beside the holder")
+    until(lambda: last_opened(early) == [free], "the early part loses the held card")
+    peer.run("task", "cancel", holder)
+    until(lambda: opened() == both, "the card is free again")
 
 
 @case

@@ -2,6 +2,7 @@
 import concurrent.futures
 import filecmp
 import os
+import re
 import shutil
 import statistics
 import subprocess
@@ -68,6 +69,10 @@ def queued_jobs_are_tasks(world):
     queues = {task_of(first, task)["queue"] for task in (*jobs[2:], sent, broken, later, never, sleeper)}
     expect(len(queues) == 1 and None not in queues, f"one queue: {queues}")
     until(lambda: sleeper in [task["id"] for task in rest[0].json("task", "ls")["tasks"]], "another member lists them")
+    until(lambda: [line.split()[1] for line in first.run("task", "ls").out.splitlines()[1:]].count("running") == 2, "the others wait")
+    expect("wait: its workers are busy" in " ".join(first.run("task", "ls").err.split()), "the list says why")
+    for task in (jobs[0], jobs[6]):
+        expect(task_of(first, task)["state"] == "running" and "busy" in task_of(first, task)["waiting"], "JSON keeps the state of 1.2")
     first.run("task", "cancel", jobs[7], *holders)
     restart([first], rest)
     for i, task in enumerate(jobs[:7]):
@@ -77,6 +82,7 @@ def queued_jobs_are_tasks(world):
     first.run("task", "get", sent)
     equal(open(world.path("words")).read(), "2\n", "the file that a job made of a sent one")
     until(lambda: "asleep" in first.run("task", "logs", sleeper).out, "a running job's output")
+    until(lambda: task_of(first, sleeper)["waiting"] is None, "a queue's running job doesn't wait")
     equal(first.run("task", "run", "-q", "--", "sh", "-c", "echo awaited").out, "awaited\n", "a job that its command waits for")
     first.run("task", "cancel", sleeper)
     equal(first.run("task", "logs", sleeper).out, "asleep\n", "the output of the job that was cancelled as it ran")
@@ -104,11 +110,13 @@ def queued_jobs_survive_their_submitter(world):
 
 @case
 def small_results_need_no_objects(world):
-    """In a task with many parts they travel in the reports, and outlive their workers. A large one is an object."""
+    """In a task with many parts they travel in the reports, and outlive their workers. A large one is an object, and so is any that JSON names."""
     first, rest = lenders(world, 3)
-    task = submit(first, "--each", "1-200", "--shell", "--", "echo {}; if [ {} = 7 ]; then seq 1000; else echo {}; fi > {}.txt")
-    until(lambda: task_of(first, task)["state"] == "ready", "all parts have run")
-    equal([r["part"] for r in first.json("task", "show", task)["results"] if r["object"]], [6], "the parts with an object")
+    task = submit(first, "--each", "1-200", "--shell", "--", "echo {}; if [ {} = 7 ]; then seq 1000; else echo {}; fi > {}.txt; "
+                  "case {} in 3) chmod +x 3.txt;; 4) mkdir empty;; 5) echo five >&2;; esac")
+    until(lambda: first.json("task", "ls")["tasks"][0]["state"] == "ready", "all parts have run")
+    kept = first.run("store", "ls", "--all", "--json").out
+    equal(set(re.findall(rf"{task[:8]}\.out\.(\d+)", kept)), {"6"}, "the parts with an object")
     equal(first.run("task", "logs", task, "7").out, "7\n", "the large result")
     for peer in rest:
         peer.kill()
@@ -117,7 +125,20 @@ def small_results_need_no_objects(world):
     equal(first.run("task", "logs", task, "9").out, "9\n", "a small one without its worker")
     for peer in rest:
         peer.up()
-    equal(sorted(map(int, first.run("task", "get", task, "-o", "out").out.split())), list(range(1, 201)), "the lines")
+    results = first.json("task", "show", task)["results"]
+    equal(len({result["object"] for result in results} - {None}), 200, "the objects that JSON names")
+    for peer, n in ((first, 200), (rest[0], 123)):
+        peer.run("store", "get", next(r["object"] for r in results if r["name"] == str(n)), "-o", f"object{n}")
+        equal(open(world.path(f"object{n}/files/{n}.txt")).read(), f"{n}\n", "a small result from the store")
+    os.mkdir(world.path("out"))
+    world.file("out/10.txt", "10\n")
+    mine = world.file("out/11.txt", "mine\n")
+    expect("11.txt" in first.run("task", "get", task, "-o", "out", status=None).err and open(mine).read() == "mine\n", "no file is replaced")
+    os.remove(mine)
+    done = first.run("task", "get", task, "-o", "out")
+    equal(sorted(map(int, done.out.split())), list(range(1, 201)), "the lines")
+    expect("five" in done.err and os.access(world.path("out/3.txt"), os.X_OK), "stderr, and a program")
+    os.rmdir(world.path("out/empty"))
     equal([open(world.path(f"out/{n}.txt")).read() for n in range(8, 201)], [f"{n}\n" for n in range(8, 201)], "the files")
     equal(len(os.listdir(world.path("out"))), 200, "and no others")
 

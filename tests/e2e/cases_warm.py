@@ -130,7 +130,7 @@ def older_members_get_parts(world: World) -> None:
     stuck = start(world, first, "-c", "import time\nlist(mesh.map(time.sleep, [1000], chunk=1))")
     until(lambda: glob.glob(world.path("mycel-task-*/call/stored")) and "running" in first.run("task", "ls").out, "the task and its folder")
     stuck.kill()
-    until(lambda: "running" not in first.run("task", "ls").out, "the end of a task whose program was killed")
+    until(lambda: "running" not in [task["state"] for task in first.json("task", "ls")["tasks"]], "the end of a task whose program was killed")
     until(lambda: not glob.glob(world.path("mycel-task-*")), "its files are removed")
 
 

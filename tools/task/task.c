@@ -297,6 +297,7 @@ static int run(struct order *o)
     json_object_update(fields, o->reach.fields);
     json_object_set_new(fields, "may_queue", json_boolean(o->take.order));
     json_object_set_new(fields, "may_carry", json_boolean(o->take.order));
+    json_object_set_new(fields, "reads_carried", json_boolean(!o->call->out.json));
     if (!args_has(&o->call->args, "timeout")) json_object_del(fields, "seconds");  // the peer knows the default
     client_catch_interrupts();
     if (args_has(&o->call->args, "attached")) input_watch_begin();

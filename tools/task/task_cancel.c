@@ -68,8 +68,9 @@ static void listen_to(struct cancelling *c, const char *id, bool last_words)
     struct client client;
     int final;
     if (client_open(&client, c->call)) return;
-    json_t *fields =
-        json_pack("{s:s, s:b, s:b, s:b}", "task", id, "live", true, "last_words", last_words, "present", true);
+    json_t *fields = task_view_request(id);
+    json_object_update_new(fields,
+                           json_pack("{s:b, s:b, s:b}", "live", true, "last_words", last_words, "present", true));
     for (bool last = client_send(&client, "task_follow", fields); !last;) {
         json_t *answer, *output;
         last |= client_next(&client, CLIENT_PATIENCE_MS, &answer, &last, &final) || !answer;
@@ -87,8 +88,7 @@ static void listen_to(struct cancelling *c, const char *id, bool last_words)
 // The task, if the peer knows it, and this command can add to its record. `task_cancel` reports errors.
 static void find_task(struct cancelling *c, const char *id)
 {
-    json_t *answer =
-        client_ask_quietly(c->call->home, "task_follow", json_pack("{s:s}", "task", id), CLIENT_PATIENCE_MS);
+    json_t *answer = client_ask_quietly(c->call->home, "task_follow", task_view_request(id), CLIENT_PATIENCE_MS);
     c->task = json_incref(json_object_get(answer, "task"));
     if (c->task) (void)task_record_open(c->call, field_text(c->task, "id", "?"), &c->record);
     json_decref(answer);

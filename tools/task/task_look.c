@@ -3,6 +3,35 @@
 #include "tools/cli/verbs.h"
 #include "tools/task/task_result.h"
 
+enum { CAUSES_SHOWN = 5 };
+
+// Thousands of jobs may wait for the same reason, so it is printed once.
+static void say_causes(const struct call *call, json_t *tasks)
+{
+    json_t *by_cause = json_object(), *task, *group;
+    const char *cause;
+    size_t i, shown = 0;
+    json_array_foreach(tasks, i, task)
+    {
+        if (!(cause = field_text(task, "waiting", NULL))) continue;
+        if (!json_object_get(by_cause, cause)) json_object_set_new(by_cause, cause, json_array());
+        json_array_append(json_object_get(by_cause, cause), task);
+    }
+    json_object_foreach(by_cause, cause, group)
+    {
+        const char *id = field_text(json_array_get(group, 0), "id", "");
+        if (shown++ == CAUSES_SHOWN) {
+            output_note(&call->out, "'mycel task show ID' says why the others wait.");
+            break;
+        }
+        if (json_array_size(group) == 1)
+            output_note(&call->out, "%.8s waits: %s.", id, cause);
+        else
+            output_note(&call->out, "%.8s and %zu more wait: %s.", id, json_array_size(group) - 1, cause);
+    }
+    json_decref(by_cause);
+}
+
 int command_task_ls(struct call *call)
 {
     json_t *answer, *task;
@@ -27,6 +56,8 @@ int command_task_ls(struct call *call)
         table_add(&table, TINT_NONE, "%s", field_text(task, "order", ""));
     }
     table_print(&table, &call->out);
+    fflush(stdout);
+    say_causes(call, json_object_get(answer, "tasks"));
     if (i == 0)
         output_note(&call->out, "No tasks yet; 'mycel help task run' shows how to run a program over many files.");
     if (field_number(answer, "left_out", 0) > 0)

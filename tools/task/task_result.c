@@ -73,7 +73,8 @@ const char *task_state_text(const json_t *task)
     const char *state = field_text(task, "state", "");
     const double halt = field_number(task, "halt", 0);
     const bool has_halted = halt > 0 && field_number(task, "failed", 0) >= halt && strcmp(state, "cancelled") == 0;
-    const bool waits = strcmp(state, "paused") == 0 && json_array_size(json_object_get(task, "after"));
+    const bool waits = (strcmp(state, "running") == 0 && field_text(task, "waiting", NULL)) ||
+                       (strcmp(state, "paused") == 0 && json_array_size(json_object_get(task, "after")));
     return field_text(task, "failure", NULL) ? "failed" : has_halted ? "halted" : waits ? "waiting" : state;
 }
 
@@ -88,17 +89,14 @@ bool task_result_has_bytes(const json_t *result)
     return field_text(result, "object", NULL) || field_text(result, "carried", NULL);
 }
 
-static int open_carried(const struct call *call, const char *digits, int *fd)
+static enum core_err decode_carried(const char *digits, struct task_result *r, int *fd)
 {
-    uint8_t bytes[TASK_CARRIED_MAX];
     const size_t size = strlen(digits) / 2;
-    enum core_err err = size <= sizeof bytes && hex_decode(bytes, size, digits) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
-    *fd = err ? -1 : memfd_create("result", MFD_CLOEXEC);
-    if (!err) err = *fd < 0 ? core_error_from_errno(errno) : file_write_at(*fd, (struct slice){bytes, size}, 0);
-    if (!err) return 0;
-    if (*fd >= 0) close(*fd);
-    output_error(&call->out, core_error_name(err), "a result cannot be read: %s", core_error_text(err));
-    return core_error_exit(err);
+    if (size > sizeof r->bytes || !hex_decode(r->bytes, size, digits)) return CORE_ERR_MALFORMED;
+    if ((*fd = memfd_create("result", MFD_CLOEXEC)) < 0) return core_error_from_errno(errno);
+    const enum core_err err = file_write_at(*fd, (struct slice){r->bytes, size}, 0);
+    if (err) close(*fd);
+    return err;
 }
 
 int task_result_open(struct call *call, const json_t *result, const char *beside, struct task_result *r)
@@ -106,29 +104,78 @@ int task_result_open(struct call *call, const json_t *result, const char *beside
     const char *carried = field_text(result, "carried", NULL);
     int fd;
     r->folder[0] = 0;
+    r->size = 0;
     if (!task_result_has_bytes(result)) return 0;
-    int status =
-        carried ? open_carried(call, carried, &fd) : task_object_fetch(call, field_text(result, "object", ""), &fd);
+    const enum core_err err = carried ? decode_carried(carried, r, &fd) : CORE_ERR_OK;
+    if (err) output_error(&call->out, core_error_name(err), "a result cannot be read: %s", core_error_text(err));
+    int status = carried ? core_error_exit(err) : task_object_fetch(call, field_text(result, "object", ""), &fd);
     if (status) return status;
     status = task_result_unpack(call, fd, beside, r);
     close(fd);
     return status;
 }
 
-int task_result_unpack(const struct call *call, int fd, const char *beside, struct task_result *r)
+static struct pack_walk walk_packed(const struct task_result *r)
+{
+    return pack_walk_over((struct slice){r->bytes, r->size});
+}
+
+static bool is_named(struct slice path, const char *name)
+{
+    return path.size == strlen(name) && memcmp(path.data, name, path.size) == 0;
+}
+
+// Gets NAME of the path "files/NAME". False: the path has another form.
+static bool read_file_name(struct slice path, char name[PACK_NAME_SIZE])
+{
+    const size_t lead = strlen("files/"), size = path.size - lead;
+    if (path.size <= lead || size >= PACK_NAME_SIZE || memcmp(path.data, "files/", lead) != 0) return false;
+    memcpy(name, path.data + lead, size);
+    name[size] = 0;
+    return strcspn(name, "/") == size && pack_path_stays_inside(name);
+}
+
+bool task_result_open_packed(const json_t *result, struct task_result *r)
+{
+    const char *carried = field_text(result, "carried", NULL);
+    char name[PACK_NAME_SIZE];
+    struct slice path, bytes;
+    if (!carried || decode_carried(carried, r, &r->fd)) return false;
+    r->folder[0] = 0;
+    r->size = strlen(carried) / 2;
+    struct pack_walk walk = walk_packed(r);
+    bool is_plain = pack_is(r->fd);
+    while (is_plain && pack_next_file(&walk, &path, &bytes))
+        is_plain = is_named(path, "out") || is_named(path, "err") || read_file_name(path, name);
+    // The one folder is files/.
+    if (is_plain && !walk.files.failed && walk.others == 1) return true;
+    close(r->fd);
+    return false;
+}
+
+// `r->folder` stays empty if it can't be made.
+static enum core_err unpack(int fd, const char *beside, struct task_result *r)
 {
     char trouble[256], inner[TASK_PATH + 8];
+    r->size = 0;
     if (snprintf(r->folder, sizeof r->folder, "%s/.mycel-task-XXXXXX", beside) >= (int)sizeof r->folder ||
         !mkdtemp(r->folder)) {
-        output_error(&call->out, "IO", "cannot make a folder in '%s': %s", beside, strerror(errno));
         r->folder[0] = 0;
-        return core_error_exit(CORE_ERR_IO);
+        return CORE_ERR_IO;
     }
     snprintf(inner, sizeof inner, "%s/part", r->folder);
-    enum core_err err = pack_is(fd) ? pack_unfold(fd, inner, trouble) : CORE_ERR_MALFORMED;
+    return pack_is(fd) ? pack_unfold(fd, inner, trouble) : CORE_ERR_MALFORMED;
+}
+
+int task_result_unpack(const struct call *call, int fd, const char *beside, struct task_result *r)
+{
+    const enum core_err err = unpack(fd, beside, r);
     if (!err) return 0;
-    output_error(&call->out, core_error_name(err), "a result cannot be written to '%s': %s", beside,
-                 core_error_text(err));
+    if (r->folder[0])
+        output_error(&call->out, core_error_name(err), "a result cannot be written to '%s': %s", beside,
+                     core_error_text(err));
+    else
+        output_error(&call->out, "IO", "cannot make a folder in '%s': %s", beside, strerror(errno));
     task_result_drop(r);
     return core_error_exit(err);
 }
@@ -136,7 +183,9 @@ int task_result_unpack(const struct call *call, int fd, const char *beside, stru
 void task_result_drop(struct task_result *r)
 {
     if (r->folder[0]) folder_remove(r->folder);
+    if (r->size) close(r->fd);
     r->folder[0] = 0;
+    r->size = 0;
 }
 
 // A hash as `b2sum -l 256` has it, so that this checks it.
@@ -212,6 +261,12 @@ void task_result_texts(const struct task_result *r, struct task_text texts[2])
         if (texts[i].fd >= 0 && fstat(texts[i].fd, &st) == 0 && S_ISREG(st.st_mode))
             texts[i].size = (uint64_t)st.st_size;
     }
+    struct slice name, bytes;
+    for (struct pack_walk walk = walk_packed(r); pack_next_file(&walk, &name, &bytes);) {
+        struct task_text *text = is_named(name, "out") ? &texts[0] : is_named(name, "err") ? &texts[1] : NULL;
+        if (text && text->fd < 0 && bytes.size)
+            *text = (struct task_text){dup(r->fd), (uint64_t)(bytes.data - r->bytes), bytes.size};
+    }
 }
 
 void task_texts_close(const struct task_text texts[2])
@@ -234,6 +289,13 @@ size_t task_result_files(const struct task_result *r, json_t *names, size_t most
             json_array_append_new(names, json_string(e->fts_path + strlen(top) + 1));
     }
     if (walk) fts_close(walk);
+    char name[PACK_NAME_SIZE];
+    struct slice path, bytes;
+    for (struct pack_walk packed = walk_packed(r); count < most && pack_next_file(&packed, &path, &bytes);) {
+        if (!read_file_name(path, name)) continue;
+        json_array_append_new(names, json_string(name));
+        count++;
+    }
     return count;
 }
 
@@ -279,7 +341,24 @@ static enum core_err place(const char *from, const char *to)
     return CORE_ERR_OK;
 }
 
-bool task_result_place(const struct task_result *r, const char *to, char *taken, enum core_err *err)
+// A file gets its name once it is whole. False: the name is taken, or the file system has no nameless files.
+static bool place_packed(const struct task_result *r, const char *to)
+{
+    char name[PACK_NAME_SIZE], from[32], target[TASK_PATH];
+    struct slice path, bytes;
+    bool is_placed = true;
+    for (struct pack_walk walk = walk_packed(r); is_placed && pack_next_file(&walk, &path, &bytes);) {
+        if (!read_file_name(path, name)) continue;
+        const int fd = open(to, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0666);
+        snprintf(from, sizeof from, "/proc/self/fd/%d", fd);
+        is_placed = fd >= 0 && snprintf(target, sizeof target, "%s/%s", to, name) < (int)sizeof target &&
+                    !file_write(fd, bytes) && !linkat(AT_FDCWD, from, AT_FDCWD, target, AT_SYMLINK_FOLLOW);
+        if (fd >= 0) close(fd);
+    }
+    return is_placed;
+}
+
+static bool place_unpacked(const struct task_result *r, const char *to, char *taken, enum core_err *err)
 {
     char top[TASK_PATH + 16], *const paths[] = {top, NULL};
     snprintf(top, sizeof top, "%s/part/files", r->folder);
@@ -294,4 +373,15 @@ bool task_result_place(const struct task_result *r, const char *to, char *taken,
     }
     if (walk) fts_close(walk);
     return !*err;
+}
+
+bool task_result_place(const struct task_result *r, const char *to, char *taken, enum core_err *err)
+{
+    struct task_result unpacked;
+    if (!r->size || place_packed(r, to)) return place_unpacked(r, to, taken, err);
+    snprintf(taken, TASK_PATH, "%s", to);
+    *err = unpack(r->fd, to, &unpacked);
+    const bool is_placed = !*err && place_unpacked(&unpacked, to, taken, err);
+    task_result_drop(&unpacked);
+    return is_placed;
 }

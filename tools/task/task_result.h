@@ -4,6 +4,7 @@
 
 #include <jansson.h>
 
+#include "jobs/task/tail.h"
 #include "node/task/inputs.h"
 #include "tools/cli/client.h"
 #include "tools/task/task_printer.h"
@@ -30,9 +31,16 @@ const char *task_scratch_folder(void);            // for results whose files nob
 // or carried bytes it is empty, and has no folder.
 struct task_result {
     char folder[TASK_PATH];
+    // ---- of a result that stays packed ----
+    size_t size;  // 0: it doesn't
+    uint8_t bytes[TASK_CARRIED_MAX];
+    int fd;  // has the same bytes
 };
 bool task_result_has_bytes(const json_t *result);
 int task_result_open(struct call *call, const json_t *result, const char *beside, struct task_result *r);
+// Opens a carried result without unpacking it, which would cost more than a short part. Only its texts and files can
+// then be read and placed. False: it isn't carried, or has more than output and plain files; use task_result_open.
+bool task_result_open_packed(const json_t *result, struct task_result *r);
 int task_result_unpack(const struct call *call, int fd, const char *beside, struct task_result *r);  // an open one
 void task_result_drop(struct task_result *r);
 

@@ -152,7 +152,7 @@ static int fetch_rest(const struct task_take *take, struct task_view *view, cons
 
 static bool peer_may_have(const struct call *call, const char *id)
 {
-    json_t *answer = client_ask_once(call->home, "task_follow", json_pack("{s:s}", "task", id), CLIENT_PATIENCE_MS);
+    json_t *answer = client_ask_once(call->home, "task_follow", task_view_request(id), CLIENT_PATIENCE_MS);
     const bool is_removed = strcmp(field_text(answer, "error", ""), "NOT_FOUND") == 0;
     json_decref(answer);
     return !is_removed;

@@ -124,6 +124,8 @@ static void print_task(const json_t *task)
            field_text(task, "created", ""), field_text(task, "order", ""));
     json_array_foreach(json_object_get(task, "after"), i, item) printf("after     %.8s\n", json_string_value(item));
     if (field_text(task, "failure", NULL)) printf("failure   %s\n", field_text(task, "failure", ""));
+    if (!task_is_over(task) && field_text(task, "waiting", NULL))
+        printf("waits     %s\n", field_text(task, "waiting", ""));
     if (!task_is_over(task) && json_array_size(json_object_get(task, "workers"))) printf("peers\n");
     json_array_foreach(task_is_over(task) ? NULL : json_object_get(task, "workers"), i, item)
     {

@@ -175,9 +175,16 @@ static void take_output(struct taking *t, const struct taken *p, const struct ta
     task_texts_close(texts);
 }
 
+static bool open_result(const struct taking *t, const json_t *result, struct task_result *r)
+{
+    const char *object = field_text(result, "object", "");
+    if (!t->take->watch && task_result_open_packed(result, r)) return true;
+    return !task_result_open(t->call, object[0] && strcmp(object, t->empty) == 0 ? NULL : result, t->take->to, r);
+}
+
 static void take_result(struct taking *t, json_t *result)
 {
-    const char *state = field_text(result, "state", ""), *object = field_text(result, "object", "");
+    const char *state = field_text(result, "state", "");
     struct taken p = {.result = result,
                       .part = (uint64_t)field_number(result, "part", 0),
                       .failed = strcmp(state, "failed") == 0,
@@ -193,8 +200,7 @@ static void take_result(struct taking *t, json_t *result)
         take_difference(t, &p);
     } else if (json_object_get(result, "found")) {
         take_found(t, &p);
-    } else if (t->lost ||
-               task_result_open(t->call, object[0] && strcmp(object, t->empty) == 0 ? NULL : result, t->take->to, &r)) {
+    } else if (t->lost || !open_result(t, result, &r)) {
         t->lost = true;
     } else {
         json_object_del(result, "carried");
@@ -461,9 +467,10 @@ int task_take_existing(struct task_take *take, const struct task_view *view)
     take->by_id = true;
     take->order = json_pack("{s:O}", "names", view->names);
     client_catch_interrupts();
-    status = client_send(&c, "task_follow",
-                         json_pack("{s:O, s:b, s:b}", "task", json_object_get(view->task, "id"), "call", true, "live",
-                                   args_has(&take->call->args, "live")));
+    status =
+        client_send(&c, "task_follow",
+                    json_pack("{s:O, s:b, s:b, s:b}", "task", json_object_get(view->task, "id"), "call", true,
+                              "reads_carried", !take->call->out.json, "live", args_has(&take->call->args, "live")));
     if (!status) status = task_take_all(take, &c);
     client_close(&c);
     json_decref(take->order);

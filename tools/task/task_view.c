@@ -4,6 +4,11 @@
 
 #include "tools/task/task_names.h"
 
+json_t *task_view_request(const char *id)
+{
+    return json_pack("{s:s, s:b}", "task", id, "reads_carried", true);
+}
+
 // Reads the first answer only.
 static int ask_peer(struct call *call, const char *id, json_t **task)
 {
@@ -12,7 +17,7 @@ static int ask_peer(struct call *call, const char *id, json_t **task)
     bool last;
     int final, status = client_open(&c, call);
     if (status) return status;
-    status = client_send(&c, "task_follow", json_pack("{s:s}", "task", id));
+    status = client_send(&c, "task_follow", task_view_request(id));
     if (!status) status = client_next(&c, CLIENT_PATIENCE_MS, &answer, &last, &final);
     client_close(&c);
     *task = json_incref(json_object_get(answer, "task"));
@@ -22,7 +27,7 @@ static int ask_peer(struct call *call, const char *id, json_t **task)
 
 static bool peer_has(const struct call *call, const char *id)
 {
-    json_t *answer = client_ask_once(call->home, "task_follow", json_pack("{s:s}", "task", id), CLIENT_PATIENCE_MS);
+    json_t *answer = client_ask_once(call->home, "task_follow", task_view_request(id), CLIENT_PATIENCE_MS);
     const bool is_ambiguous = strcmp(field_text(answer, "error", ""), "USAGE") == 0;
     const bool has = json_object_get(answer, "task") || is_ambiguous;
     json_decref(answer);
@@ -65,6 +70,7 @@ int task_view_follow(struct call *call, const struct task_view *v, json_t *field
         return status;
     }
     json_object_set(fields, "task", json_object_get(v->task, "id"));
+    json_object_set_new(fields, "reads_carried", json_boolean(!call->out.json));
     status = client_send(&c, "task_follow", fields);
     for (bool last = false; !status && !last;) {
         json_t *answer;

@@ -15,6 +15,7 @@ struct task_view {
 // Returns the exit status, after printing an error. Close the view also then.
 int task_view_open(struct call *call, const char *id, struct task_view *v);
 void task_view_close(struct task_view *v);
+json_t *task_view_request(const char *id);  // the fields of a `task_follow` whose results get into no JSON output
 // Sends `task_follow` with these further `fields`, which it takes. `take` gets each answer, and returns false to stop.
 int task_view_follow(struct call *call, const struct task_view *v, json_t *fields,
                      bool (*take)(void *context, json_t *answer), void *context);

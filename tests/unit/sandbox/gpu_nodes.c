@@ -81,6 +81,11 @@ static void a_card_has_files_of_its_own(void **state)
     fclose(f);
     for (size_t i = 0; i < 6; i++) snprintf(names[i], GPU_NODE_SIZE, "%s", all[i]);
     assert_int_equal(gpu_nodes_of_card(top, "0000:3b:00.0,0000:5e:00.0", names, 6), 5);  // and nvidia0
+    for (size_t i = 0; i < 6; i++) snprintf(names[i], GPU_NODE_SIZE, "%s", all[i]);
+    assert_int_equal(gpu_nodes_without_card(top, "0000:3b:00.0,?", names, 6), 0);  // unknown: none is left
+    assert_int_equal(gpu_nodes_without_card(top, "0000:3b:00.0", names, 6), 4);
+    static const char *const others[] = {"dri/renderD128", "kfd", "nvidia0", "nvidiactl"};
+    for (size_t i = 0; i < 4; i++) assert_string_equal(names[i], others[i]);
     folder_remove(top);
 }
 

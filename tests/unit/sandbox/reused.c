@@ -4,10 +4,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "sandbox/folder.h"
+#include "sandbox/launch.h"
+#include "sandbox/runner.h"
 #include "unit_test.h"
 
 enum { PATH_ROOM = 512, SAID = 400, TRIES = 5 };
@@ -132,6 +136,29 @@ static void each_program_has_its_limits(void **state)
     assert_like_new();
 }
 
+// Bubblewrap's child waits for a word of its parent, which first reports to the peer.
+static void a_peer_that_dies_at_the_start_leaves_no_process(void **state)
+{
+    char folder[PATH_ROOM];
+    reused_close(&sandbox);
+    snprintf(folder, sizeof folder, "%s/%u", top, ++parts);
+    assert_int_equal(mkdir(folder, 0755) | mkdir(path_of(parts, "files"), 0755) | mkdir(path_of(parts, "tmp"), 0755),
+                     0);
+    assert_int_equal(prctl(PR_SET_CHILD_SUBREAPER, 1), 0);
+    if (fork() == 0) {
+        const struct sandbox_order order = {
+            .folder = folder, .words = (const char *const[]){RUNNER_PATH, NULL}, .limits = usual};
+        struct launch launch;
+        struct sandbox_end end;
+        _exit(launch_runner(&order, (struct slice){runner_image, runner_image_size}, &launch, &end));
+    }
+    alarm(usual.seconds);  // ends this program if a process stays
+    uint32_t ended = 0;
+    while (wait(NULL) > 0) ended++;
+    alarm(0);
+    assert_true(ended >= 2);
+}
+
 int main(void)
 {
     char why[SANDBOX_WHY_SIZE], path[PATH_ROOM];
@@ -151,6 +178,7 @@ int main(void)
         cmocka_unit_test(what_stays_in_the_kernel_ends_the_sandbox),
         cmocka_unit_test(no_program_reaches_the_runner),
         cmocka_unit_test(each_program_has_its_limits),
+        cmocka_unit_test(a_peer_that_dies_at_the_start_leaves_no_process),
     };
     const int failed = cmocka_run_group_tests(tests, NULL, NULL);
     reused_close(&sandbox);

@@ -61,7 +61,7 @@ static void results_are_placed_on_any_file_system(void **state)
 {
     for (knows = ALL_KNOWN; knows <= REPLACES_NOTHING; knows++) {
         char top[] = "/tmp/mycel-result-XXXXXX", to[64], files[64], inner[80], taken[TASK_PATH];
-        struct task_result r = {""};
+        struct task_result r = {0};
         enum core_err err;
         assert_non_null(mkdtemp(top));
         snprintf(to, sizeof to, "%s/to", top);
@@ -91,7 +91,7 @@ static void results_are_placed_on_any_file_system(void **state)
 static void the_end_of_long_lines_is_told(void **state)
 {
     char top[] = "/tmp/mycel-result-XXXXXX", part[64], text[4096], words[TASK_WORDS];
-    struct task_result r = {""};
+    struct task_result r = {0};
     assert_non_null(mkdtemp(top));
     snprintf(r.folder, sizeof r.folder, "%s", top);
     snprintf(part, sizeof part, "%s/part", top);
@@ -108,9 +108,42 @@ static void the_end_of_long_lines_is_told(void **state)
     folder_remove(top);
 }
 
+// The result has the folder files/, and a file of one byte at `path`. `cut` bytes are missing at its end.
+static bool stays_packed(const char *path, size_t cut)
+{
+    uint8_t bytes[256];
+    char digits[2 * sizeof bytes + 1];
+    struct task_result r;
+    struct writer w = writer_over(bytes, sizeof bytes);
+    write_bytes(&w, "mycel folder v1\n", 16);
+    write_u32(&w, 2);
+    for (uint8_t is_file = 0; is_file < 2; is_file++) {
+        const char *name = is_file ? path : "files";
+        write_u8(&w, is_file ? 0 : 2);
+        write_u64(&w, is_file);
+        write_slice(&w, (struct slice){(const uint8_t *)name, strlen(name)});
+    }
+    write_u8(&w, 'x');
+    hex_encode(digits, bytes, w.size - cut);
+    json_t *result = json_pack("{s:s}", "carried", digits);
+    const bool stays = task_result_open_packed(result, &r);
+    if (stays) task_result_drop(&r);
+    json_decref(result);
+    return stays;
+}
+
+static void only_plain_results_stay_packed(void **state)
+{
+    static const char *const others[] = {"files/../x", "files/..", "files/", "files//x", "files/a/b", "/x", "left"};
+    assert_true(stays_packed("files/x", 0) && stays_packed("out", 0));
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++) assert_false(stays_packed(others[i], 0));
+    for (size_t cut = 1; cut < 40; cut++) assert_false(stays_packed("files/x", cut));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(results_are_placed_on_any_file_system),
+                                       cmocka_unit_test(only_plain_results_stay_packed),
                                        cmocka_unit_test(the_end_of_long_lines_is_told)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
