@@ -131,7 +131,8 @@ static void roll_back(struct leader *l, bool dismisses)
 // Gives back the operations from the first one that the caller hasn't got, or all.
 static void fail_from(struct leader *l, bool fails_log, int err, const char *why)
 {
-    if (fails_log || l->in_flight || l->is_checkpointing || l->directory.has_failed) roll_back(l, true);
+    const bool is_busy = l->in_flight || l->is_checkpointing || l->is_redealing;
+    if (fails_log || is_busy || l->directory.has_failed) roll_back(l, true);
     struct array_operation **at = &l->oldest;
     while (!fails_log && *at != l->pending) at = &(*at)->next;
     struct array_operation *failed = *at;
@@ -259,6 +260,7 @@ static void adopt(struct leader *l, const struct spread_plan *plan)
     l->changes += l->spread.plan.count > 0;
     spread_adopt(&l->spread, plan);
     l->is_redealing = true;
+    l->began_ns = l->now_ns;
     l->awaits_more = false;
     l->run_ns = 0;
 }
@@ -299,6 +301,7 @@ static bool redeal(struct leader *l)
     struct directory *d = &l->directory;
     for (uint32_t number = 0; l->is_redealing && number < d->room; number++)
         if (d->entries[number].of && !directory_deal(d, &d->entries[number], &l->spread.plan)) return false;
+    if (l->is_redealing) l->spread.spent_ns += (double)(l->now_ns - l->began_ns);
     l->is_redealing = false;
     return true;
 }

@@ -5,6 +5,7 @@
 
 enum { WINDOW_RUNS = 6, FAILURES_MOST = 30 };
 #define WINDOW_NS   1e8
+#define PAUSE_NS    3e8  // for which another program may hold up a holder, without ending a plan
 #define MEETING_NS  1e5  // that a run of several holders costs beside round trips
 #define RECRUIT_NS  3e8  // of a loop, before others are asked
 #define PATIENCE_NS 2e9
@@ -93,8 +94,7 @@ void spread_adopt(struct spread *s, const struct spread_plan *plan)
 {
     s->plan = *plan;
     s->window = (struct spread_window){0};
-    s->windows = 0;
-    s->is_beaten = false;
+    s->behind_ns = 0;
 }
 
 // ---- reviews ----
@@ -121,11 +121,19 @@ static double computing_ns(const struct spread *s, const struct spread_plan *pla
     return ns;
 }
 
-// The speeds keep their sum. Returns the window's work: its time at a speed of 1.
-static double measure_speeds(struct spread *s)
+// The window's time at a speed of 1.
+static double work_ns(const struct spread *s)
+{
+    double ns = 0;
+    for (uint32_t h = 0; h < ARRAY_HOLDERS_MAX; h++) ns += s->window.took_ns[h] * s->holders[h].speed;
+    return ns;
+}
+
+// The speeds keep their sum.
+static void measure_speeds(struct spread *s)
 {
     const struct spread_plan *plan = &s->plan;
-    double speeds = 0, rates = 0, work = 0;
+    double speeds = 0, rates = 0;
     bool have_all_run = true;
     for (uint32_t i = 0; i < plan->count; i++) {
         have_all_run &= s->window.took_ns[plan->holders[i]] > 0;
@@ -136,12 +144,10 @@ static double measure_speeds(struct spread *s)
         double *speed = &s->holders[plan->holders[i]].speed;
         const double took_ns = s->window.took_ns[plan->holders[i]] + 1;
         if (have_all_run) *speed = (*speed + speeds * spread_share(plan, i) / took_ns / rates) / 2;
-        work += took_ns * *speed;
     }
-    return work;
 }
 
-// A checkpoint, the chunks that move, half as much again for the way back, and a run that may show it to be wrong.
+// A checkpoint, and the chunks that move.
 static double change_ns(const struct spread *s, const struct spread_plan *to, struct spread_load load)
 {
     double fetching = 0, moving = 0;
@@ -153,7 +159,14 @@ static double change_ns(const struct spread *s, const struct spread_plan *to, st
         const double kept = stays ? MIN(to->ends[i], s->plan.ends[i]) - MAX(begin, i ? s->plan.ends[i - 1] : 0) : 0;
         moving += (to->ends[i] - begin - MAX(kept, 0)) * (double)load.bytes / s->holders[to->holders[i]].bytes_per_ns;
     }
-    return 1.5 * (fetching + moving) + 8 * farthest_ns(s, to) + s->run_ns;
+    return fetching + moving + 4 * farthest_ns(s, to);
+}
+
+// The time that a plan of several may lose against one holder. It grows with each failure, so that a long loop on busy
+// machines settles.
+static double stake_ns(const struct spread *s)
+{
+    return PAUSE_NS * (double)(UINT32_C(1) << s->failures);
 }
 
 static double allowance_ns(const struct spread *s, uint64_t waiting)
@@ -162,12 +175,13 @@ static double allowance_ns(const struct spread *s, uint64_t waiting)
 }
 
 // Among each holder alone, and the first two, three ..
-static bool find_better(const struct spread *s, struct spread_load load, double work, struct spread_plan *best)
+static bool find_better(const struct spread *s, struct spread_load load, struct spread_plan *best)
 {
     const struct spread_plan all = all_ready(s);
+    const double work = work_ns(s);
     // What the window took beyond this model: exchanges of data, and the like.
     const double rest_ns = MAX(s->window.wall_ns - computing_ns(s, &s->plan, work) - waiting_ns(s, &s->plan), 0);
-    double best_ns = WORTHWHILE * (s->is_beaten ? MIN(s->window.alone_ns, s->window.wall_ns) : s->window.wall_ns);
+    double best_ns = WORTHWHILE * s->window.wall_ns;
     bool is_found = false;
     for (uint32_t k = 0; k + 1 < 2 * all.count; k++) {
         struct spread_plan plan = all;
@@ -175,8 +189,9 @@ static bool find_better(const struct spread *s, struct spread_load load, double 
         if (plan.count == 1) plan.holders[0] = all.holders[k];
         if (!share_out(s, &plan, load.bytes)) continue;
         const double ns = computing_ns(s, &plan, work) + waiting_ns(s, &plan) + rest_ns;
-        const double cost_ns = change_ns(s, &plan, load) * (double)(UINT32_C(1) << s->failures);
-        if (ns >= best_ns || cost_ns > allowance_ns(s, load.waiting)) continue;
+        // If it fails: the way there and back, the stake, and the run that exceeds that.
+        const double risk_ns = 2 * change_ns(s, &plan, load) + stake_ns(s) + 2 * s->run_ns;
+        if (ns >= best_ns || risk_ns > allowance_ns(s, load.waiting)) continue;
         *best = plan;
         best_ns = ns;
         is_found = true;
@@ -190,40 +205,38 @@ void spread_give_up(struct spread *s, double lost_ns)
     s->failures = MIN(s->failures + 1, FAILURES_MOST);
 }
 
-// One more run like these, and the way back, would cost more than is left.
-static bool is_unaffordable(const struct spread *s, struct spread_load load)
+// By how much the window took longer than on the holder `alone`; 0 if the arrays need several.
+static double lost_ns(const struct spread *s, struct spread_load load, struct spread_plan *alone)
 {
     const struct spread_window *w = &s->window;
-    return s->plan.count > 1 && w->wall_ns > w->alone_ns &&
-           (w->wall_ns - w->alone_ns) * (w->runs + 1) / w->runs + change_ns(s, &s->plan, load) >
-               allowance_ns(s, load.waiting);
+    if (s->plan.count == 1 || !spread_least(s, load.bytes, alone) || alone->count > 1) return 0;
+    return w->wall_ns - MIN(w->alone_ns, work_ns(s) / s->holders[alone->holders[0]].speed) - waiting_ns(s, alone);
 }
 
-// True: one holder would have been faster, twice in a row or by much. In a plan's first window chunks still move.
-static bool is_beaten(struct spread *s, struct spread_load load, double work, struct spread_plan *alone)
+// Shares that are changed for a pause would have to be changed back, so several holders are watched for longer.
+static bool is_window_long(const struct spread *s, struct spread_load load)
 {
     const struct spread_window *w = &s->window;
-    if (s->plan.count == 1 || !spread_least(s, load.bytes, alone) || alone->count > 1) return false;
-    const double alone_ns = MIN(w->alone_ns, work / s->holders[alone->holders[0]].speed) + waiting_ns(s, alone);
-    const bool must_end = s->is_beaten || is_unaffordable(s, load);
-    s->spent_ns += w->wall_ns - alone_ns;
-    s->is_beaten = w->wall_ns > alone_ns && s->windows;
-    return w->wall_ns > alone_ns && must_end;
+    const double least_ns = s->plan.count > 1 ? 4 * (PAUSE_NS + change_ns(s, &s->plan, load)) : WINDOW_NS;
+    return w->wall_ns >= least_ns && (w->runs >= WINDOW_RUNS || w->wall_ns >= PATIENCE_NS);
 }
 
 bool spread_review(struct spread *s, struct spread_load load, struct spread_plan *plan)
 {
     const struct spread_window *w = &s->window;
     if (s->forced) return s->plan.count < s->forced && spread_least(s, load.bytes, plan) && plan->count > s->plan.count;
-    const bool is_long = w->wall_ns >= WINDOW_NS && (w->runs >= WINDOW_RUNS || w->wall_ns >= PATIENCE_NS);
-    if (!w->runs || (!is_long && !is_unaffordable(s, load))) return false;
-    const double work = measure_speeds(s);
-    bool changes = is_beaten(s, load, work, plan);
-    if (s->plan.count == 1 || s->windows) s->run_ns = w->wall_ns / w->runs;
-    if (changes) spread_give_up(s, 0);
-    if (!changes && (s->plan.count == 1 || s->windows)) changes = find_better(s, load, work, plan);
+    const double lost = w->runs ? lost_ns(s, load, plan) : 0;
+    const bool is_beaten = lost > 0 && s->behind_ns + lost > stake_ns(s);
+    if (!is_beaten && !is_window_long(s, load)) return false;
+    measure_speeds(s);
+    s->spent_ns += lost;
+    s->behind_ns = MAX(s->behind_ns + lost, 0);
+    // It rises slowly, since the allowance multiplies it by all waiting operations.
+    const double mean_ns = w->wall_ns / w->runs;
+    s->run_ns = s->run_ns > 0 ? MIN(mean_ns, (7 * s->run_ns + mean_ns) / 8) : mean_ns;
+    if (is_beaten) spread_give_up(s, 0);
+    const bool changes = is_beaten || find_better(s, load, plan);
     s->window = (struct spread_window){0};
-    s->windows++;
     return changes;
 }
 

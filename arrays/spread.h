@@ -37,11 +37,10 @@ struct spread {
     struct spread_holder holders[ARRAY_HOLDERS_MAX];
     struct spread_plan plan;
     struct spread_window window;
-    uint32_t windows;   // since the plan began
     uint32_t failures;  // of trials; each doubles the wait for the next
-    bool is_beaten;     // the plan of several was slower than one holder
+    double behind_ns;   // by which the plan of several has fallen behind one holder
     double busy_ns, spent_ns;
-    double run_ns;  // the mean of the last window
+    double run_ns;  // the recent mean
 };
 
 struct spread_load {

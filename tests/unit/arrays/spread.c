@@ -11,10 +11,21 @@ struct loop {
     double run_ns, round_trip_ns;
     double second_speed, exchange_ns;  // which no holder announces
     uint32_t runs;
+    uint32_t seed;  // of pauses in the holders; 0: there are none
     // ---- found ----
     double ratio;  // of its time to that on the first holder alone
+    uint32_t changes;
     struct spread s;
 };
+
+// Other programs make a holder four times as slow, for 50 to 250 ms in every three seconds.
+static double slowdown(const struct loop *l, uint32_t holder, double now_ns)
+{
+    const uint64_t period = (uint64_t)(now_ns / 3e9);
+    const uint64_t drawn = (l->seed * 1000 + period * 2 + holder) * UINT64_C(0x9e3779b97f4a7c15) >> 32;
+    const double since_ns = now_ns - 3e9 * (double)period - (double)(drawn % 2750) * 1e6;
+    return l->seed && since_ns > 0 && since_ns < (double)(50 + drawn / 2750 % 200) * 1e6 ? 4 : 1;
+}
 
 static void simulate(struct loop *l)
 {
@@ -30,7 +41,8 @@ static void simulate(struct loop *l)
         double wall_ns = 0;
         for (uint32_t place = 0; place < s->plan.count; place++) {
             const uint32_t holder = s->plan.holders[place];
-            const double took_ns = l->run_ns * spread_share(&s->plan, place) / (holder ? l->second_speed : 1);
+            const double took_ns = l->run_ns * spread_share(&s->plan, place) / (holder ? l->second_speed : 1) *
+                                   slowdown(l, holder, all_ns);
             s->window.took_ns[holder] += took_ns;
             wall_ns = MAX(wall_ns, took_ns);
         }
@@ -45,6 +57,7 @@ static void simulate(struct loop *l)
         s->spent_ns += change_ns;
         all_ns += change_ns;
         spread_adopt(s, &plan);
+        l->changes++;
     }
     l->ratio = all_ns / (l->run_ns * l->runs);
 }
@@ -55,6 +68,15 @@ static void a_long_stencil_spreads(void **state)
     simulate(&l);
     assert_int_equal(l.s.plan.count, 2);
     assert_true(l.ratio < 1 / 1.7);
+}
+
+static void short_pauses_change_no_plan(void **state)
+{
+    for (uint32_t seed = 1; seed <= 50; seed++) {
+        struct loop l = {.run_ns = 8e6, .round_trip_ns = 2e5, .second_speed = 1, .runs = 4000, .seed = seed};
+        simulate(&l);
+        if (l.changes != 1) fail_msg("seed %u: %u changes, and %.2f times as long", seed, l.changes, l.ratio);
+    }
 }
 
 static void shares_follow_measured_speeds(void **state)
@@ -90,6 +112,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_long_stencil_spreads),
+        cmocka_unit_test(short_pauses_change_no_plan),
         cmocka_unit_test(shares_follow_measured_speeds),
         cmocka_unit_test(a_second_holder_never_costs_a_tenth),
         cmocka_unit_test(arrays_that_fit_no_holder_are_shared_by_memory),
