@@ -207,6 +207,7 @@ static bool place_chunks(struct array_copies *c, struct array_copy *a, const str
                    mremap(to, p.size, p.size, MREMAP_MAYMOVE | MREMAP_FIXED, p.begin) == MAP_FAILED))
         return munmap(to, p.size), fail(c, no_memory);
     set_state(c, a, first, count, (enum array_chunk_state)l->state);
+    if (!c->run && l->bytes.size) array_memory_join_pages(p.begin, p.size);
     if (c->run) a->of[first + count].ahead = (uint16_t)MIN(2 * count, MAX(AHEAD_BYTES >> a->chunks.shift, 1));
     return true;
 }

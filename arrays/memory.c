@@ -39,6 +39,13 @@ bool array_memory_map(struct array_memory *m, uint64_t size, uint64_t padded, ui
     return true;
 }
 
+void array_memory_join_pages(uint8_t *begin, uint64_t size)
+{
+    enum { COLLAPSE = 25 };  // MADV_COLLAPSE, of Linux 6.1
+    const uintptr_t first = (uintptr_t)begin / HUGE_PAGE, end = ((uintptr_t)begin + size) / HUGE_PAGE;
+    if (end > first) (void)madvise((void *)(first * HUGE_PAGE), (end - first) * HUGE_PAGE, COLLAPSE);
+}
+
 void array_memory_unmap(struct array_memory *m)
 {
     if (m->bytes) munmap(m->pages - GUARD_SIZE, (size_t)(m->end - m->pages) + 2 * (size_t)GUARD_SIZE);

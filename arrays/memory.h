@@ -16,6 +16,9 @@ struct array_memory {
 // Maps zeros. `padded`: the size with the margin behind it. `address`: the wish for `bytes`; 0: a free place.
 // `is_open` false: all accesses fault, and the margins have no pattern yet. False: no memory.
 bool array_memory_map(struct array_memory *m, uint64_t size, uint64_t padded, uint64_t address, bool is_open);
+// Memory that is opened and filled piece by piece gets small pages. This joins them in each huge page that ends within
+// the piece, if all of it has the same rights. It changes only the speed.
+void array_memory_join_pages(uint8_t *begin, uint64_t size);
 void array_memory_unmap(struct array_memory *m);
 // Moves the pages of `next`, which has the same sizes, into the place of those of `m`, and unmaps the rest of it.
 void array_memory_replace(struct array_memory *m, struct array_memory *next);
