@@ -66,8 +66,11 @@ def measure_host(world: World, times: int) -> None:
 
 def start_two(world: World, *limits: str) -> list[Peer]:
     """Only the first one lends."""
+    for core in CORES:  # peers of different hosts claim their cores here (sched/claims.h)
+        os.makedirs(f"{world.env['MYCEL_SYSTEM']}/sys/devices/system/cpu/cpu{core}", exist_ok=True)
     peers: list[Peer] = world.lab_on_hosts(2, 2, *limits, home="lab" + "".join(limits))
     until(lambda: all(len(peer.states()) == 2 for peer in peers), "both know each other")
+    until(lambda: os.sched_getaffinity(peers[0].pid()).isdisjoint(os.sched_getaffinity(peers[1].pid())), "each has its own core")
     peers[0].run("lend", "tasks")
     until(lambda: "task.lends" in peers[0].log(), "the first peer lends itself")
     return peers
