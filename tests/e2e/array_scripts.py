@@ -219,6 +219,26 @@ raises(mycel.UsageError, "one queue or connection", lambda: mix.launch({"from": 
 os.kill(os.getpid(), signal.SIGKILL)
 """
 
+# Seven members lend.
+MANY = COMMON + """
+import resource
+plate = np.random.default_rng(1).random((512, 500), "f4")
+wanted = hashlib.blake2b(heated(plate, 200).tobytes(), digest_size=32).hexdigest()
+for holders in (0, 1, 3, 7):
+    os.environ["MYCEL_SPREAD"] = str(holders)
+    on = mycel.connect() if holders else mycel
+    a, _ = heat_steps(on.array(plate), on.array(plate), 200)
+    assert a.hash() == wanted and (not holders or len(a.places()["holders"]) == holders), (holders, a.places())
+    if holders < 2:
+        small, peaks = on.zeros((3, 3), "f4"), []
+        for _ in range(5):  # a launch takes over 200 bytes while it is queued or logged
+            heat_steps(small, small.copy(), 20000)[0].wait()
+            peaks.append(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss)
+        assert peaks[-1] - peaks[0] < 80000 * 200 / 1024, peaks
+    if holders:
+        on.close()
+"""
+
 # Its arguments are the devices that must take part. A slow machine may cut a step into several launches, so the usual step counts.
 GPUS = COMMON + """
 devices, plate = sys.argv[1:], np.random.default_rng(1).random((96, 200), "f4")

@@ -57,6 +57,13 @@ def arrays_outlive_a_holder(world: World) -> None:
     expect("no member holds arrays" in (said := run(world, env, world.path("main"), "mesh", status=1)), said)
 
 
+@case
+def arrays_have_one_hash_on_any_number_of_peers(world: World) -> None:
+    """200 steps equal NumPy's without a peer, and on 1, 3 and 7. The caller's memory is flat over 100,000 launches."""
+    first, _ = lenders(world, 8)
+    run(world, prepare(world) | {"MYCEL_HOME": first.home}, PYTHON, world.file("many.py", array_scripts.MANY))
+
+
 def emulated(devices: int, *vendors: str) -> dict[str, str]:
     fake()
     return {"MYCEL_FAKE_DEVICES": str(devices), **{f"MYCEL_{vendor}_LIBRARY": FAKE for vendor in vendors}}
