@@ -84,7 +84,12 @@ def watch_loop(world, shown, anna):
     for width in (1280, 390):
         shown.look(width, 800)
         equal(shown.value("document.documentElement.scrollWidth"), width, "the page's width")
+    shown.look(1280, 800)
+    expect(shown.value("(name => (name.firstChild.append(', p3, p4, p5, p6'), name.scrollWidth <= name.clientWidth))"
+                       "(document.querySelector('.hosts summary > span'))"), "the host's name covers its load")
     accessible(shown, "machines")
+    said = shown.value("headline({ work: [{ kind: 'calls', state: 'running' }, { kind: 'task', state: 'waiting' }], served: [] }, [{ self: true }], [])")
+    equal(said, "One program runs and one task waits.", "the headline")
     room(shown, "work")
     cancel(shown)
     equal(program.communicate(timeout=GUARD)[0].strip(), "cancelled", "what the program got")

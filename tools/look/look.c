@@ -368,7 +368,7 @@ int command_status(struct call *call)
     print_lending(json_object_get(s, "lending"));
     printf("%-8s %s of %s", "memory", text_bytes(used, field_number(s, "memory_used_bytes", 0)),
            text_bytes(budget, field_number(s, "memory_bytes", 0)));
-    printf("; up to %s for models that answer\n", text_bytes(budget, field_number(s, "answer_memory_bytes", 0)));
+    printf("; served models may take up to %s\n", text_bytes(budget, field_number(s, "answer_memory_bytes", 0)));
     const json_t *process = json_object_get(s, "process");
     if (process)
         printf("%-8s %.0f, %s resident, %.1f s of processor time\n", "process", field_number(s, "pid", 0),

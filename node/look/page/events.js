@@ -47,12 +47,14 @@ const SENTENCES = {
   "task.counted": "All {parts} parts of task {task} have a result; {failed} failed",
   "task.lost": "Part {part} of task {task} failed here: {why}",
   "task.started": "Task {task} began, with {parts} parts",
+  "task.worker_ended": "A worker process for {peer} has ended ({how})",
+  "task.worker_started": "A worker process for {peer} has started",
 };
 
 // The sentence as nodes: texts that may come from strangers stand isolated in it. `value` shortens ids and numbers.
 function sentence(e, value) {
   const plain = SENTENCES[e.event];
-  if (plain) return plain.split(/\{(\w+)\}/).map((part, i) => (i % 2 ? named(value(e[part])) : part));
+  if (plain) return plain.split(/\{(\w+)\}/).map((part, i) => (i % 2 ? named(value(e[part])) : e.parts === 1 ? part.replace(/^ parts$/, " part") : part));
   const fields = Object.entries(e).filter(([k]) => k !== "time" && k !== "event");
   return [e.event.replace(/[._]/g, " "), ...fields.flatMap(([k, v], i) => [`${i ? ", " : ": "}${k.replace(/_/g, " ")} `, named(value(v))])];
 }

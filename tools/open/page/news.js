@@ -13,7 +13,7 @@ function newsOfRun(r, self, nameOf) {
 const NEWS_OF_WORK = 6;
 
 function newsOfWork(w) {
-  const thing = { loop: "loop of steps", calls: "Python program" }[w.kind] || w.kind, done = progressText(w), runs = w.state === "running";
+  const thing = { calls: "Python program" }[w.kind] || w.kind, done = progressText(w), runs = w.state === "running";
   const text = runs ? `runs on ${many(w.host_count, "machine", "machines")}${done && `: ${done} done`}.` : `${w.state === "ready" ? "has ended" : "waits"}: ${w.waiting?.cause}.`;
   return { icon: "work", room: "work", about: w.own ? `Your ${thing}` : `A ${thing} of ${w.by}`, text, done: w.done, all: runs && w.total };
 }
@@ -36,11 +36,14 @@ function news(status, runs, credits, nameOf) {
 // The first sentence of the screen.
 function headline(status, peers, runs) {
   const here = peers.filter((p) => !p.self && p.state === "alive").map((p) => p.name), away = peers.filter((p) => !p.self && ["dead", "suspect"].includes(p.state)).length;
-  const inState = (state) => (status.work || []).filter((w) => w.kind !== "run" && w.state === state).length;
-  const tasks = inState("running"), waiting = inState("waiting"), learning = runs.filter((r) => r.state === "running"), answering = status.served.filter((s) => s.state === "ready");
+  const inState = (state, verb) => {
+    const all = (status.work || []).filter((w) => w.kind !== "run" && w.state === state), noun = all.every((w) => w.kind === "task") ? "task" : "program";
+    return all.length > 0 && many(all.length, `${noun} ${verb}s`, `${noun}s ${verb}`);
+  };
+  const learning = runs.filter((r) => r.state === "running"), answering = status.served.filter((s) => s.state === "ready");
   const these = (all, one, more) => all.length > 0 && (all.length === 1 && all[0].name ? `${all[0].name} ${one}` : `${many(all.length, `model ${one}`, `models ${more}`)}`);
   const alone = peers.length === 1, who = alone ? "" : here.length === 0 ? "Nobody else is here" : here.length <= 3 ? `${inWords(here)} ${here.length === 1 ? "is" : "are"} here with you` : `${here.length} friends' machines are here with yours`;
-  const what = [tasks > 0 && many(tasks, "task runs", "tasks run"), waiting > 0 && many(waiting, "task waits", "tasks wait"), these(learning, "is learning", "are learning"), these(answering, "answers questions", "answer questions")].filter(Boolean);
+  const what = [inState("running", "run"), inState("waiting", "wait"), these(learning, "is learning", "are learning"), these(answering, "answers questions", "answer questions")].filter(Boolean);
   const text = what.length ? inWords(what) : away && !here.length ? "" : alone ? "This machine is ready" : "All is quiet";
-  return `${[who && `${who}${away ? `, ${many(away, "machine is", "machines are")} away` : ""}`, text.replace(/^one (?=model|task)/, "One ")].filter(Boolean).join(". ")}.`;
+  return `${[who && `${who}${away ? `, ${many(away, "machine is", "machines are")} away` : ""}`, text.replace(/^one (?=model|task|program)/, "One ")].filter(Boolean).join(". ")}.`;
 }

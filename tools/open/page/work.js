@@ -1,7 +1,7 @@
 // The screen Work: the list of work (`work` of the peer's status) and what has ended lately, and of the chosen one its time line,
 // failures, total and tree. Commands, names and logs are strangers' texts, and stay texts.
 const LISTED = 30, LOAD_PEER_MS = 30, LOAD_LEAST_MS = 2000;
-const KINDS = { task: "Task", kernel: "Kernel", loop: "Loop of steps", calls: "Python's calls", group: "Group", run: "Training run" };
+const KINDS = { task: "Task", kernel: "Kernel", loop: "Loop", calls: "Python's calls", group: "Group", run: "Training run" };
 const work = { all: [], chosen: sessionStorage.getItem("work") || "", logs: new Map(), loadAt: 0 };
 const isActive = (w) => !["done", "cancelled"].includes(w.state);
 const titleOf = (w) => w.title || KINDS[w.kind] || w.kind;
@@ -11,7 +11,7 @@ const roughly = (s) => (s < 120 ? `${Math.ceil(s)} s` : s < 7200 ? `${Math.round
 
 function progressText(w) {
   if (w.done === null) return "";
-  return w.total ? `${w.done} of ${many(w.total, w.unit, `${w.unit}s`)}` : many(w.done, w.unit, `${w.unit}s`);
+  return w.total ? `${w.done} of ${w.total} ${w.unit}${w.total === 1 ? "" : "s"}` : many(w.done, w.unit, `${w.unit}s`);
 }
 
 function workText(w) {
