@@ -2,6 +2,7 @@
 import os
 import shlex
 import shutil
+import subprocess
 
 from cases_devices import fake
 from cases_task import lenders
@@ -9,7 +10,7 @@ from harness import ROOT, Skipped, await_lending, case, equal, expect, until
 from reach_world import give, on_disk
 
 COVERS = ("node/task", "sandbox", "tools/task", "sched")
-LONG_CASES = ("mpirun_runs_in_a_part",)
+LONG_CASES = ("mpirun_runs_in_a_part", "sanitized_programs_run_in_a_part", "jobs_outlive_the_login_node")
 
 POOL = """
 import mmap, multiprocessing, os, time
@@ -75,6 +76,43 @@ def mpirun_runs_in_a_part(world):
         raise Skipped("NO OPEN MPI HERE")
     done = alone(world, "--cpus", "1").run("task", "run", "-q", "--", "mpirun.openmpi", "--oversubscribe", "-n", "2", "echo", "rank")
     equal(done.out, "rank\nrank\n", "both ranks")
+
+
+@case
+def sanitized_programs_run_in_a_part(world):
+    """AddressSanitizer starts within the part's memory, passes a correct run, and finds a stray write."""
+    source = world.file("stray.c", "#include <stdlib.h>\nint main(int n, char **w) { char *p = malloc(2); p[n] = 1; free(p); }")
+    if not shutil.which("gcc"):
+        raise Skipped("NO GCC HERE")
+    subprocess.run(["gcc", "-fsanitize=address", "-o", world.path("stray"), source], check=True)
+    peer = alone(world, "--cpus", "1", "--memory", "512M")
+    run = ("task", "run", "-q", "--retries", "0", "--send", "stray", "--", "./stray")
+    equal(peer.run(*run).err, "", "the output of a correct run")
+    expect("heap-buffer-overflow" in peer.run(*run, "beyond", status=7).err, "the sanitizer's report")
+
+
+@case
+def jobs_outlive_the_login_node(world):
+    """Three people's peers share one of three hosts. Their leased jobs go on when all three are killed at once."""
+    work = shared_folder(world)
+    peers = world.lab_on_hosts(7, 3)
+    login, nodes = peers[::3], [peer for k, peer in enumerate(peers) if k % 3]
+    equal(len({os.readlink(f"/proc/{peer.pid()}/ns/net") for peer in login}), 1, "hosts of the submitters")
+    for peer in nodes:
+        peer.run("lend", "tasks", "--lend-folder", f"{work}:rw")
+    await_lending(*nodes)
+    script = "touch began; until test -e open; do sleep 0.1; done; echo {} >> ran"
+    for k, peer in enumerate(login):
+        for n in range(6 * k, 6 * k + 6):
+            submit(peer, "--workdir", f"{work}:rw", "--", "sh", "-c", script.format(n))
+    for peer in nodes:
+        until(lambda: len(peer.json("task", "ls")["tasks"]) == 18, "the nodes know all jobs")
+    until(lambda: os.path.exists(f"{work}/began"), "some run")
+    for peer in login:
+        peer.kill()
+    world.file("work/open", "")
+    until(lambda: {task["state"] for task in nodes[0].json("task", "ls")["tasks"]} == {"ready"}, "all have a result")
+    equal(sorted(map(int, open(f"{work}/ran"))), list(range(18)), "each ran once")
 
 
 @case
