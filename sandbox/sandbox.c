@@ -329,11 +329,12 @@ void launch_watch(const struct sandbox_order *o, struct launch *t, struct sandbo
                              {.fd = t->runner, .events = POLLIN}};
         const uint64_t now = launch_now_ms();
         const int left = now < look_ms ? (int)(look_ms - now) : 0;
-        const bool soon = !t->yields || t->asks >= 0;
+        // A sandbox that starts slowly isn't polled: many such threads would starve the peer's loop on a busy machine.
+        const bool soon = t->asks >= 0 ? t->asked : !t->yields;
         if (poll(p, 4, soon && left > SOON_MS ? SOON_MS : left) < 0 && errno != EINTR) break;
         t->asked = t->asked || p[1].revents;
+        if (t->asked || t->asks < 0) t->yields = t->yields || gives_way(t, nice_of(o));
         if (t->asked && t->asks >= 0) let_it_run(o, t);
-        t->yields = t->yields || gives_way(t, nice_of(o));
         if (p[3].revents && runner_speaks(t)) break;
         t->has_ended = waitpid(t->pid, &t->status, WNOHANG) == t->pid;
         if (t->has_ended) break;

@@ -1,6 +1,7 @@
 #include "node/task/task_rows.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "jobs/task/spans.h"
 #include "node/clock.h"
@@ -224,17 +225,57 @@ static void note_doing(struct device *d, const struct task_part *p)
     d->programs.subject = is_lent ? p->worker->content : t->warm ? (struct core_hash){{0}} : t->run;
 }
 
-// The share of this peer's processors that its programs have used since the last reading; negative: it isn't due. Where
-// that can't be read, as for a holder's programs, each slot in use counts as a busy processor.
-static double processors_share(struct tasks *all, uint32_t running)
+static void note_share(struct device *d, double share)
 {
-    const uint64_t now_ms = all->rt->now_ms, passed_ms = now_ms - all->read_ms, before_ms = all->used_ms;
+    d->programs.busy = (d->programs.busy + (share < 1 ? share : 1)) / 2;
+}
+
+// A thread reads the programs' processor time: Linux lets the reader wait for a process that is in execve, which takes
+// seconds for a niced one on a busy machine.
+struct usage_job {
+    struct worker_job job;
+    struct tasks *all;
+    uint32_t running;
+    bool is_known;
+    uint64_t used_ms, at_ms;
+};
+
+static void usage_run(struct worker_job *job, struct worker *w)
+{
+    (void)w;
+    struct usage_job *j = (struct usage_job *)job;
+    j->is_known = !holder_socket() && usage_children_ms(&j->used_ms);
+    j->at_ms = node_clock_ms();
+}
+
+// Where the time can't be read, as for a holder's programs, each slot in use counts as a busy processor.
+static void usage_done(struct worker_job *job)
+{
+    struct usage_job *j = (struct usage_job *)job;
+    struct tasks *all = j->all;
+    struct device *cpu = &all->devices->device[DEVICE_CPU];
     const double cpus = all->devices->placement.cpus ? all->devices->placement.cpus : 1;
-    const bool is_first = !all->read_ms;
-    if (!is_first && passed_ms < running / PARTS_A_SECOND * UINT64_C(1000) + 500) return -1;
-    if (holder_socket() || !usage_children_ms(&all->used_ms)) return running / cpus;
-    all->read_ms = now_ms;
-    return is_first || all->used_ms < before_ms ? -1 : (double)(all->used_ms - before_ms) / (double)passed_ms / cpus;
+    if (!j->is_known)
+        note_share(cpu, j->running / cpus);
+    else if (all->read_ms && j->at_ms > all->read_ms && j->used_ms >= all->used_ms)
+        note_share(cpu, (double)(j->used_ms - all->used_ms) / (double)(j->at_ms - all->read_ms) / cpus);
+    all->used_ms = j->used_ms;
+    all->read_ms = j->is_known ? j->at_ms : 0;
+    all->is_reading = false;
+    free(j);
+}
+
+static void read_usage(struct tasks *all, uint32_t running)
+{
+    const bool is_due =
+        !all->read_ms || node_clock_ms() >= all->read_ms + running / PARTS_A_SECOND * UINT64_C(1000) + 500;
+    struct usage_job *j = is_due && !all->is_reading && all->files.started ? malloc(sizeof *j) : NULL;
+    if (!j) return;
+    *j = (struct usage_job){.job = {.name = "usage", .priority = JOB_NORMAL, .run = usage_run, .done = usage_done},
+                            .all = all,
+                            .running = running};
+    all->is_reading = true;
+    worker_submit(&all->files, &j->job);
 }
 
 void task_rows_second(struct tasks *all)
@@ -254,8 +295,7 @@ void task_rows_second(struct tasks *all)
         }
     }
     if (!has_parts) all->read_ms = 0;
-    for (struct device *d = cpu; d < cpu + all->devices->count; d++) {
-        const double share = d != cpu ? d->programs.doing != NULL : has_parts ? processors_share(all, running) : 0;
-        if (share >= 0) d->programs.busy = (d->programs.busy + (share < 1 ? share : 1)) / 2;
-    }
+    if (has_parts) read_usage(all, running);
+    for (struct device *d = cpu + has_parts; d < cpu + all->devices->count; d++)
+        note_share(d, d->programs.doing != NULL);
 }

@@ -170,6 +170,7 @@ struct tasks {
     uint64_t drains_ms;           // until then no part begins
     uint64_t look_ms, second_ms, sweep_ms;
     uint64_t used_ms, read_ms;  // processor time of its programs, and when that was read (task_rows.h)
+    bool is_reading;            // a thread reads it
     uint32_t followers;         // number of sessions that follow results
     uint64_t reported;          // number of results at the last report
     bool has_deferred;          // admission.c ..
