@@ -15,7 +15,7 @@ from harness import GUARD, ROOT, Skipped, await_lending, case, equal, expect, un
 from reach_world import USER, give, on_disk
 
 COVERS = ("jobs/task", "node/task", "tools/task", "examples/snakemake")
-LONG_CASES = ("five_thousand_single_jobs", "snakemake_makes_the_same_files")
+LONG_CASES = ("five_thousand_single_jobs", "hundreds_of_separate_tasks_recover", "snakemake_makes_the_same_files")
 
 SNAKEFILE = """
 N = range(int(config["jobs"]) // 2)
@@ -197,6 +197,21 @@ def five_thousand_single_jobs(world):
     expect(single <= 3 * array, f"single jobs took {single:.1f} s of processor time, and one task {array:.1f} s")
     expect(late <= 2 * early, f"a submission took {early:.4f} s at first, and {late:.4f} s at last")
     expect(idle < 0.02, f"while all jobs waited, a peer used {idle:.1%} of a core")
+
+
+@case
+def hundreds_of_separate_tasks_recover(world):
+    """Jobs that aren't alike have a consensus each, as all had in 1.2, where 464 stopped the mesh. They run after a restart."""
+    work = shared_folder(world)
+    lent = ("--lend-folder", f"{work}:rw")
+    first, workers = lenders(world, 5, *lent)
+    for n in range(464):
+        submit(first, "--timeout", f"{1000 + n}s", "--workdir", f"{work}:rw", "--", "sh", "-c", f"until test -e open; do sleep 1; done; touch {n}")
+    equal({task["queue"] for task in first.json("task", "ls")["tasks"]}, {None}, "their queues")
+    restart([first], workers, *lent)
+    world.file("work/open", "")
+    until(lambda: {task["state"] for task in first.json("task", "ls")["tasks"]} == {"ready"}, "all have a result", 5 * GUARD, every=2)
+    equal(len(os.listdir(work)), 465, "their files, and the gate")
 
 
 @case
