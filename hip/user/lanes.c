@@ -299,6 +299,9 @@ static bool rewrite_or_fail(struct rewriting *r, struct slice module)
     ir_open(c->m, module);
     flow_read(&c->flow, c->m, "@mycel_one_thread");
     for (uint32_t k = 0; k < f->code_size; k++) require_known(c->m, &f->code[k]);
+    // As a sext, an index keeps its stride if it is negative in idle lanes, and x86 gathers twice as many at once.
+    for (struct flow_instruction *i = f->code; i < f->code + f->code_size; i++)
+        if (flow_is(i, "zext") && ir_among("nneg", i->flags) && ir_among(i->operands[0].type, "i32")) i->op = "sext";
     uniformity_find(&c->flow, c->width);
     for (uint32_t k = 0; k < f->code_size; k++) f->code[k].leaves_block |= flow_is(&f->code[k], "alloca");
     if (!barriers_hold(&c->flow)) ir_fail(c->m, "whether all threads reach each __syncthreads() together");
@@ -326,6 +329,7 @@ static bool rewrite_or_fail(struct rewriting *r, struct slice module)
 enum core_err kernel_lanes_rewrite(struct slice module, uint32_t width, struct slice *text, char why[KERNEL_WHY_SIZE])
 {
     struct rewriting r = {.code = {.m = &r.m, .width = width, .declarations = ""}};
+    r.code.has_masks = memmem(module.data, module.size, "+avx512bw", strlen("+avx512bw"));
     r.code.body = open_memstream(&r.body, &r.body_size);
     r.code.slots = open_memstream(&r.text, &r.text_size);
     const bool done = rewrite_or_fail(&r, module);

@@ -34,20 +34,22 @@ static const char *offset_in(struct lanes_code *c, const struct flow_operand *ad
     return lanes_emit(c, "sub %s %s, %s", to, at, start);
 }
 
-// Scalars show that all lanes are inside, if their addresses have a stride; NULL: they can't.
+// If the addresses have a stride, the first and the last lane that isn't idle show that all are inside; NULL: they can't.
 static const char *all_inside(struct lanes_code *c, const struct flow_operand *address, const struct object *o,
                               uint64_t bytes)
 {
     const struct flow_shape shape = uniformity_of(address, c->block);
     const int64_t stride = shape.stride - uniformity_of(&o->start, c->block).stride;
-    if (shape.varying || stride < -(int64_t)o->size || stride > (int64_t)o->size) return NULL;
-    const uint64_t apart = (uint64_t)llabs(stride) * (c->width - 1);
-    if (apart + bytes > o->size) return NULL;
-    const char *low =
-        lanes_emit(c, "sub i64 %s, %" PRIu64, offset_in(c, address, o, LANES_FIRST), stride < 0 ? apart : 0);
-    const char *inside = lanes_emit(c, "icmp ule i64 %s, %" PRIu64, low, o->size - apart - bytes);
-    return lanes_emit(c, "freeze i1 %s",
-                      lanes_emit(c, "and i1 %s, %s", inside, lanes_operand(c, address, LANES_HOLDS)));
+    if (shape.varying || bytes > o->size) return NULL;
+    const char *first = offset_in(c, address, o, LANES_FIRST), *inside = lanes_operand(c, address, LANES_HOLDS);
+    for (int last = 0; last < 2; last++) {
+        const char *lane = lanes_emit(c, "zext %s %s to i64", c->bits, lanes_count_idle(c, c->lanes, last));
+        if (last) lane = lanes_emit(c, "sub i64 %u, %s", c->width - 1, lane);
+        const char *at = lanes_emit(c, "add i64 %s, %s", first, lanes_emit(c, "mul i64 %s, %" PRId64, lane, stride));
+        inside =
+            lanes_emit(c, "and i1 %s, %s", inside, lanes_emit(c, "icmp ule i64 %s, %" PRIu64, at, o->size - bytes));
+    }
+    return lanes_emit(c, "freeze i1 %s", inside);
 }
 
 static void check_access(struct lanes_code *c, const struct flow_operand *address, const struct flow_operand *length)

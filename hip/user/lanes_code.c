@@ -277,10 +277,40 @@ static void repeat_for_all(struct lanes_code *c, const struct flow_instruction *
     fprintf(c->body, "br i1 %s, label %%all%u, label %%done%u\nsome%u:\n", more, done, done, done);
 }
 
+const char *lanes_count_idle(struct lanes_code *c, const char *lanes, bool from_last)
+{
+    return call_intrinsic(c, c->bits, ir_format(c->m, "@llvm.ct%cz.%s", from_last ? 'l' : 't', c->bits),
+                          ir_format(c->m, "%s %s, i1 true", c->bits, lanes));
+}
+
+struct lane_loop {
+    uint32_t label;
+    const char *slot, *left, *lane;
+};
+
+// A loop over the lanes that aren't idle.
+static struct lane_loop begin_lanes(struct lanes_code *c, uint32_t label)
+{
+    struct lane_loop l = {.label = label, .slot = lanes_slot(c, NULL, c->bits)};
+    lanes_store(c, l.slot, c->bits, c->lanes);
+    fprintf(c->body, "br label %%each%u\neach%u:\n", label, label);
+    l.left = lanes_load(c, l.slot, c->bits);
+    l.lane = lanes_count_idle(c, l.left, false);
+    return l;
+}
+
+static void end_lanes(struct lanes_code *c, struct lane_loop l)
+{
+    const char *left = lanes_emit(c, "and %s %s, %s", c->bits, l.left, lanes_emit(c, "add %s %s, -1", c->bits, l.left));
+    lanes_store(c, l.slot, c->bits, left);
+    const char *more = lanes_emit(c, "icmp ne %s %s, 0", c->bits, left);
+    fprintf(c->body, "br i1 %s, label %%each%u, label %%done%u\ndone%u:\n", more, l.label, l.label, l.label);
+}
+
 // For an instruction without a value.
 static void repeat_for_each(struct lanes_code *c, const struct flow_instruction *i)
 {
-    const char *spilled[OPERANDS_MAX] = {0}, *rest = lanes_slot(c, NULL, c->bits);
+    const char *spilled[OPERANDS_MAX] = {0};
     const uint32_t label = c->names++;
     struct operands one = {0};
     if (i->count > OPERANDS_MAX) ir_fail(c->m, "more than %d operands", OPERANDS_MAX);
@@ -299,84 +329,162 @@ static void repeat_for_each(struct lanes_code *c, const struct flow_instruction 
     for (uint32_t lane = 0; unrolled && lane < c->width; lane++)
         repeat_for_lane(c, i, one, spilled, ir_format(c->m, "%u", lane));
     if (unrolled) return;
-    lanes_store(c, rest, c->bits, c->lanes);
-    fprintf(c->body, "br label %%each%u\neach%u:\n", label, label);
-    const char *left = lanes_load(c, rest, c->bits);
-    const char *lane = call_intrinsic(c, c->bits, ir_format(c->m, "@llvm.cttz.%s", c->bits),
-                                      ir_format(c->m, "%s %s, i1 true", c->bits, left));
-    repeat_for_lane(c, i, one, spilled, lane);
-    left = lanes_emit(c, "and %s %s, %s", c->bits, left, lanes_emit(c, "add %s %s, -1", c->bits, left));
-    lanes_store(c, rest, c->bits, left);
-    const char *more = lanes_emit(c, "icmp ne %s %s, 0", c->bits, left);
-    fprintf(c->body, "br i1 %s, label %%each%u, label %%done%u\ndone%u:\n", more, label, label, label);
+    const struct lane_loop loop = begin_lanes(c, label);
+    repeat_for_lane(c, i, one, spilled, loop.lane);
+    end_lanes(c, loop);
 }
 
 // ---- memory ----
 
-// `whole`: the lanes' elements lie side by side.
-static const char *access_lanes(struct lanes_code *c, const struct flow_instruction *i, const char *type, bool whole)
+// A load or a store, and one way to write it, which returns a load's value.
+struct access {
+    const struct flow_instruction *i;
+    const struct flow_operand *address;
+    const char *type;
+    int64_t stride;
+    bool loads;
+};
+typedef const char *access_way(struct lanes_code *c, const struct access *a);
+
+static const char *access_either(struct lanes_code *c, const struct access *a, const char *condition,
+                                 access_way *likely, access_way *other)
 {
-    const bool loads = flow_is(i, "load");
-    const char *wide = lanes_wide(c, type), *pointer = whole ? "ptr" : lanes_wide(c, "ptr");
-    const char *address = lanes_operand(c, &i->operands[!loads], whole ? LANES_FIRST : LANES_VECTOR);
+    if (strcmp(condition, "true") == 0) return likely(c, a);
+    const char *wide = lanes_wide(c, a->type), *slot = a->loads ? lanes_slot(c, NULL, wide) : NULL;
+    const uint32_t label = c->names++;
+    fprintf(c->body, "br i1 %s, label %%way%u.1, label %%way%u.0" LANES_LIKELY "\n", condition, label, label);
+    for (int way = 0; way < 2; way++) {
+        fprintf(c->body, "way%u.%d:\n", label, way);
+        const char *value = (way ? likely : other)(c, a);
+        if (slot) lanes_store(c, slot, wide, value);
+        fprintf(c->body, "br label %%done%u\n", label);
+    }
+    fprintf(c->body, "done%u:\n", label);
+    return slot ? lanes_load(c, slot, wide) : NULL;
+}
+
+static const char *all_lanes(struct lanes_code *c)
+{
+    return strcmp(c->lanes, "-1") == 0 ? "true" : lanes_emit(c, "icmp eq %s %s, -1", c->bits, c->lanes);
+}
+
+// `whole`: the lanes' elements lie side by side, and `address` is the first one's.
+static const char *access_masked(struct lanes_code *c, const struct access *a, bool whole, const char *address,
+                                 const char *mask)
+{
+    const char *wide = lanes_wide(c, a->type), *pointer = whole ? "ptr" : lanes_wide(c, "ptr");
     const char *name = ir_format(c->m, "@llvm.masked.%s.%s.%s",
-                                 whole   ? i->op
-                                 : loads ? "gather"
-                                         : "scatter",
-                                 vector_suffix(c, type), whole ? "p0" : vector_suffix(c, "ptr"));
-    const char *where = ir_format(c->m, "%s %s, i32 1, <%u x i1> %s", pointer, address, c->width, c->mask);
-    if (loads) return call_intrinsic(c, wide, name, ir_format(c->m, "%s, %s zeroinitializer", where, wide));
-    const char *value = lanes_operand(c, &i->operands[0], LANES_VECTOR);
+                                 whole      ? a->i->op
+                                 : a->loads ? "gather"
+                                            : "scatter",
+                                 vector_suffix(c, a->type), whole ? "p0" : vector_suffix(c, "ptr"));
+    const char *where = ir_format(c->m, "%s %s, i32 1, <%u x i1> %s", pointer, address, c->width, mask);
+    if (a->loads) return call_intrinsic(c, wide, name, ir_format(c->m, "%s, %s zeroinitializer", where, wide));
+    const char *value = lanes_operand(c, a->i->operands, LANES_VECTOR);
     return call_intrinsic(c, "void", name, ir_format(c->m, "%s %s, %s", wide, value, where));
 }
 
-// Loads for all lanes, whose elements lie `stride` bytes apart, as those of rows do. One by one, that takes a quarter
-// of a gather's time on AMD's Zen 3.
-static const char *load_apart(struct lanes_code *c, const struct flow_instruction *i, int64_t stride)
+static const char *whole_for_all(struct lanes_code *c, const struct access *a)
 {
-    const char *wide = lanes_wide(c, i->type), *first = lanes_operand(c, &i->operands[0], LANES_FIRST), *all = "poison";
+    return access_masked(c, a, true, lanes_operand(c, a->address, LANES_FIRST), lanes_splat(c, "i1", "true"));
+}
+
+static const char *whole_for_some(struct lanes_code *c, const struct access *a)
+{
+    return access_masked(c, a, true, lanes_operand(c, a->address, LANES_FIRST), c->mask);
+}
+
+// Without AVX-512, only loads of 32 or 64 bits have a quick masked instruction.
+static const char *access_whole(struct lanes_code *c, const struct access *a)
+{
+    if (c->has_masks || (a->loads && a->stride >= 4)) return whole_for_some(c, a);
+    return access_either(c, a, all_lanes(c), whole_for_all, whole_for_some);
+}
+
+static const char *anywhere_for_all(struct lanes_code *c, const struct access *a)
+{
+    return access_masked(c, a, false, lanes_operand(c, a->address, LANES_VECTOR), lanes_splat(c, "i1", "true"));
+}
+
+// Clang would write a branch for each lane of a scatter.
+static const char *anywhere_for_some(struct lanes_code *c, const struct access *a)
+{
+    if (!a->loads && !c->has_masks) return repeat_for_each(c, a->i), NULL;
+    return access_masked(c, a, false, lanes_operand(c, a->address, LANES_VECTOR), c->mask);
+}
+
+static const char *access_anywhere(struct lanes_code *c, const struct access *a)
+{
+    if (c->has_masks || (a->loads && ir_size(c->m, a->type) >= 4)) return anywhere_for_some(c, a);
+    return access_either(c, a, all_lanes(c), anywhere_for_all, anywhere_for_some);
+}
+
+// Elements that lie a stride apart, as those of rows do. One by one, that takes less than a gather on AMD's Zen 3.
+static const char *apart_for_all(struct lanes_code *c, const struct access *a)
+{
+    const char *wide = lanes_wide(c, a->type), *first = lanes_operand(c, a->address, LANES_FIRST);
+    const char *all = a->loads ? "poison" : lanes_operand(c, a->i->operands, LANES_VECTOR);
     for (uint32_t lane = 0; lane < c->width; lane++) {
-        const char *at =
-            lanes_emit(c, "getelementptr i8, ptr %s, i64 %" PRId64, first, (int64_t)((uint64_t)stride * lane));
-        const char *one = lanes_emit(c, "load %s, ptr %s, align 1", i->type, at);
-        all = lanes_emit(c, "insertelement %s %s, %s %s, i32 %u", wide, all, i->type, one, lane);
+        const char *at = lanes_emit(c, "getelementptr i8, ptr %s, i64 %" PRId64, first, a->stride * lane);
+        if (a->loads)
+            all = lanes_emit(c, "insertelement %s %s, %s %s, i32 %u", wide, all, a->type, lanes_load(c, at, a->type),
+                             lane);
+        else
+            lanes_store(c, at, a->type, lanes_emit(c, "extractelement %s %s, i32 %u", wide, all, lane));
     }
+    if (!a->loads) return NULL;
     // Processors don't foresee such reads. So each one asks for a row of the next lanes.
-    const uint64_t ahead = (uint64_t)stride * (c->width + c->rows_loaded++ % c->width);
-    const char *next = lanes_emit(c, "getelementptr i8, ptr %s, i64 %" PRId64, first, (int64_t)ahead);
+    const int64_t ahead = a->stride * (c->width + c->rows_loaded++ % c->width);
+    const char *next = lanes_emit(c, "getelementptr i8, ptr %s, i64 %" PRId64, first, ahead);
     (void)call_intrinsic(c, "void", "@llvm.prefetch.p0", ir_format(c->m, "ptr %s, i32 0, i32 3, i32 1", next));
     return all;
+}
+
+// The addresses come from the first lane's, so no vector of them is computed.
+static const char *apart_for_some(struct lanes_code *c, const struct access *a)
+{
+    const char *first = lanes_operand(c, a->address, LANES_FIRST), *offsets = lanes_wide(c, "i64");
+    if (a->loads || c->has_masks) {
+        const char *apart = lanes_emit(c, "mul %s %s, %s", offsets, lane_numbers(c, "i64"),
+                                       lanes_splat(c, "i64", ir_format(c->m, "%" PRId64, a->stride)));
+        return access_masked(c, a, false, lanes_emit(c, "getelementptr i8, ptr %s, %s %s", first, offsets, apart),
+                             c->mask);
+    }
+    const struct flow_operand *value = a->i->operands;
+    const char *spilled = is_uniform_here(c, value) ? NULL : spill(c, value, a->i);
+    const struct lane_loop loop = begin_lanes(c, c->names++);
+    const char *offset =
+        lanes_emit(c, "mul i64 %s, %" PRId64, lanes_emit(c, "zext %s %s to i64", c->bits, loop.lane), a->stride);
+    const char *one = spilled ? unspill(c, value, spilled, loop.lane) : lanes_operand(c, value, LANES_FIRST);
+    lanes_store(c, lanes_emit(c, "getelementptr i8, ptr %s, i64 %s", first, offset), a->type, one);
+    end_lanes(c, loop);
+    return NULL;
+}
+
+static const char *access_apart(struct lanes_code *c, const struct access *a)
+{
+    if (c->has_masks && !a->loads) return apart_for_some(c, a);
+    return access_either(c, a, all_lanes(c), apart_for_all, apart_for_some);
 }
 
 static const char *access_memory(struct lanes_code *c, const struct flow_instruction *i)
 {
     const bool loads = flow_is(i, "load");
-    const char *type = loads ? i->type : i->operands[0].type, *wide = lanes_wide(c, type);
-    const struct flow_shape address = uniformity_of(&i->operands[!loads], c->block);
-    if (!ir_among(type, "i8 i16 i32 i64 i128 float double ptr")) ir_fail(c->m, "memory of the type %s", type);
-    const bool whole = address.stride == (int64_t)ir_size(c->m, type);
-    const bool exact = address.exact || (whole && uniformity_is_int_index(&i->operands[!loads]));
+    const struct flow_shape shape = uniformity_of(&i->operands[!loads], c->block);
+    const struct access a = {i, &i->operands[!loads], loads ? i->type : i->operands[0].type, shape.stride, loads};
+    if (!ir_among(a.type, "i8 i16 i32 i64 i128 float double ptr")) ir_fail(c->m, "memory of the type %s", a.type);
+    if (shape.varying || !shape.stride) return access_anywhere(c, &a);
+    const bool whole = shape.stride == (int64_t)ir_size(c->m, a.type);
+    const bool exact = shape.exact || (whole && uniformity_is_int_index(a.address));
+    const char *holds = exact ? "true" : lanes_operand(c, a.address, LANES_HOLDS);
     if (whole && !exact && c->retreat) {
-        const char *holds = lanes_operand(c, &i->operands[!loads], LANES_HOLDS);
         fprintf(c->body, "br i1 %s, label %%holds%u, label %s" LANES_LIKELY "\nholds%u:\n", holds, c->names, c->retreat,
                 c->names);
         c->names++;
+        holds = "true";
     }
-    const bool apart = loads && !whole && !address.varying && address.stride && ir_among(type, "i32 i64 float double");
-    if (!apart && (!whole || exact || c->retreat)) return access_lanes(c, i, type, whole);
-    const char *slot = loads ? lanes_slot(c, NULL, wide) : NULL,
-               *holds = lanes_operand(c, &i->operands[!loads], LANES_HOLDS);
-    if (apart) holds = lanes_emit(c, "and i1 %s, %s", holds, lanes_emit(c, "icmp eq %s %s, -1", c->bits, c->lanes));
-    const uint32_t label = c->names++;
-    fprintf(c->body, "br i1 %s, label %%way%u.1, label %%way%u.0" LANES_LIKELY "\n", holds, label, label);
-    for (int way = 0; way < 2; way++) {
-        fprintf(c->body, "way%u.%d:\n", label, way);
-        const char *value = apart && way ? load_apart(c, i, address.stride) : access_lanes(c, i, type, way);
-        if (loads) lanes_store(c, slot, wide, value);
-        fprintf(c->body, "br label %%done%u\n", label);
-    }
-    fprintf(c->body, "done%u:\n", label);
-    return loads ? lanes_load(c, slot, wide) : NULL;
+    if (!loads) c->retreat = NULL;  // a lane may change what the next one has loaded
+    return access_either(c, &a, holds, whole ? access_whole : access_apart, anywhere_for_some);
 }
 
 static void change_atomically(struct lanes_code *c, const struct flow_instruction *i)

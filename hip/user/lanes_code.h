@@ -22,6 +22,7 @@ struct lanes_code {
     struct ir *m;
     struct flow flow;
     uint32_t width;
+    bool has_masks;  // the target masks every load and store, and scatters: AVX-512
     FILE *body, *slots;
     const char *declarations;
     uint32_t rows_loaded;               // number of loads whose lanes lie apart
@@ -42,6 +43,9 @@ const char *lanes_load(struct lanes_code *c, const char *slot, const char *type)
 // Changes a slot's vector in the lanes of `mask`.
 void lanes_blend(struct lanes_code *c, const char *slot, const char *type, const char *value, const char *mask);
 const char *lanes_splat(struct lanes_code *c, const char *type, const char *value);
+
+// The number of idle lanes in front of the first one of `lanes`, or behind the last one.
+const char *lanes_count_idle(struct lanes_code *c, const char *lanes, bool from_last);
 
 bool lanes_has(const struct flow_instruction *i, enum lanes_form form);
 const char *lanes_type(struct lanes_code *c, const struct flow_instruction *i, enum lanes_form form);

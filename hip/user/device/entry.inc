@@ -143,6 +143,7 @@ extern "C" void mycel_one_thread() { MYCEL_RUN; }
 extern "C" void mycel_lanes(unsigned first_thread, unsigned lanes);  // the vectoriser makes it of the former
 MYCEL_INLINE void mycel_unit(unsigned unit)
 {
+    __builtin_assume(unit <= (MYCEL_THREADS - 1) / MYCEL_LANES);  // proves most checks of bounds (lanes_bounds.h)
     const bool whole = MYCEL_THREADS % MYCEL_LANES == 0 || unit < MYCEL_THREADS / MYCEL_LANES;
     mycel_lanes(unit * MYCEL_LANES, whole ? ~0u : (1u << MYCEL_THREADS % MYCEL_LANES) - 1);
 }
