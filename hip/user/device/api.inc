@@ -204,6 +204,8 @@ MYCEL_CALL(DeviceCanAccessPeer)(int *can, int device, int other)
 {
     return *can = 0, (MYCEL_STATUS)mycel_require_device(device | other);
 }
+MYCEL_CALL(DeviceEnablePeerAccess)(int other, unsigned flags) { return (MYCEL_STATUS)mycel_require_device(1); }
+MYCEL_CALL(DeviceDisablePeerAccess)(int other) { return (MYCEL_STATUS)mycel_require_device(1); }
 MYCEL_CALL(MemGetInfo)(size_t *free_bytes, size_t *bytes)
 {
     const char *name;

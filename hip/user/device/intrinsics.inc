@@ -94,6 +94,35 @@ template <class Byte, class T> MYCEL_INLINE T mycel_dot_bytes(T a, T b, T sum)
 MYCEL_SPARE int __dp4a(int a, int b, int sum) { return mycel_dot_bytes<signed char>(a, b, sum); }
 MYCEL_SPARE unsigned __dp4a(unsigned a, unsigned b, unsigned sum) { return mycel_dot_bytes<unsigned char>(a, b, sum); }
 
+// ---- four bytes or two shorts in a word. A comparison gives all ones, and its __vset form 1 ----
+
+#if defined(MYCEL_WHOLE)
+#define MYCEL_PACKED_AS(name, Part, value)                                  \
+    MYCEL_SPARE unsigned name(unsigned x, unsigned y = 0)                   \
+    {                                                                       \
+        constexpr int bits = 8 * sizeof(Part), ones = (1 << bits) - 1;      \
+        constexpr int most = (Part)-1 < 0 ? ones / 2 : ones, least = most - ones; \
+        unsigned all = 0;                                                   \
+        for (int at = 0; at < 32; at += bits) {                             \
+            const int a = (Part)(x >> at), b = (Part)(y >> at);             \
+            all |= (unsigned)((value) & ones) << at;                        \
+        }                                                                   \
+        return all;                                                         \
+    }
+#define MYCEL_PACKED(name, sign, value) \
+    MYCEL_PACKED_AS(__v##name##4, sign char, value) MYCEL_PACKED_AS(__v##name##2, sign short, value)
+#define MYCEL_PACKED_BOTH(name, value) MYCEL_PACKED(name##s, signed, value) MYCEL_PACKED(name##u, unsigned, value)
+#define MYCEL_PACKED_TEST(name, test)  MYCEL_PACKED_BOTH(cmp##name, -(test)) MYCEL_PACKED_BOTH(set##name, test)
+MYCEL_PACKED(add, signed, a + b) MYCEL_PACKED(sub, signed, a - b)
+MYCEL_PACKED(abs, signed, abs(a)) MYCEL_PACKED(neg, signed, -a)
+MYCEL_PACKED(addss, signed, min(max(a + b, least), most)) MYCEL_PACKED(addus, unsigned, min(a + b, most))
+MYCEL_PACKED(subss, signed, min(max(a - b, least), most)) MYCEL_PACKED(subus, unsigned, max(a - b, least))
+MYCEL_PACKED(cmpeq, signed, -(a == b)) MYCEL_PACKED(cmpne, signed, -(a != b))
+MYCEL_PACKED(seteq, signed, a == b) MYCEL_PACKED(setne, signed, a != b)
+MYCEL_PACKED_BOTH(max, max(a, b)) MYCEL_PACKED_BOTH(min, min(a, b)) MYCEL_PACKED_BOTH(absdiff, abs(a - b))
+MYCEL_PACKED_TEST(lt, a < b) MYCEL_PACKED_TEST(le, a <= b) MYCEL_PACKED_TEST(gt, a > b) MYCEL_PACKED_TEST(ge, a >= b)
+#endif
+
 // ---- floats that are rounded to the nearest, and conversions ----
 
 #define MYCEL_NEAREST(letter, T)                                     \

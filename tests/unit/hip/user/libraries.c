@@ -43,7 +43,7 @@ static void small_floats_round_to_the_nearest(void **state)
 }
 
 // Each line holds by the vendors' manuals. The random numbers are those of libcurand 10.3's generators on the host,
-// whose n-th number begins sequence n.
+// whose n-th number begins sequence n, and those of rocRAND 3.2's headers on the host.
 static void libraries_keep_their_meanings(void **state)
 {
     static const char *const truths[] = {
@@ -63,6 +63,14 @@ static void libraries_keep_their_meanings(void **state)
         ("(curand_init(SEED, 0, 0, &s), fabs(curand_normal(&s) - .326179266) + fabs(curand_normal(&s) - .513598025)) "
          "< 1e-6"),
         "(curand_init(SEED, 0, 0, &s), fabs(curand_normal_double(&s) - 1.5900352606173558)) < 1e-14",
+        "draw<hiprandState>(0, 0) == 561890602 && draw<hiprandState>(4095, 0) == 3525038773",
+        "draw<hiprandState>(5, 1000003) == 3255002620 && draw<hiprandState>(0x123456789, 0xfedcba9876) == 2531745492",
+        "draw<Philox>(0, 0) == 1163829020 && draw<Philox>(0x123456789, 0xfedcba9876) == 1218813869",
+        "(hiprand_init(SEED, 1, 1, &h), hiprand_uniform(&h)) == 0.35743528604507446",
+        "(hiprand_init(SEED, 1, 1, &h), hiprand_uniform_double(&h)) == 0.32522743102803053",
+        "(hiprand_init(SEED, 5, 1000003, &p), hiprand_uniform_double(&p)) == 0.24007651034747857",
+        "__vmaxs4(0x807f01ff, 0) == 0x7f0100 && __vaddus2(0xfff00001, 0x200002) == 0xffff0003",
+        "__vsubss4(0x807f0500, 0x01ff0601) == 0x807fffff && __vcmpltu4(0x01ff0202, 0x02000202) == 0xff000000",
         "(v = cub::BlockReduce<int, 80>().Sum(t), t || v == 79 * 40)",
         "(__syncthreads(), v = cub::BlockReduce<int, 80>().Reduce(t, cub::Max(), 35), t || v == 34)",
         "(Scan().ExclusiveSum(t, v, all), v == t * (t - 1) / 2 && all == 79 * 40)",
@@ -75,9 +83,11 @@ static void libraries_keep_their_meanings(void **state)
     FILE *to = fmemopen(source, sizeof source, "w");
     fputs("#include <cuda_fp16.h>\n#include <cuComplex.h>\n#include <curand_kernel.h>\n#include <cub/cub.cuh>\n"
           "#define SEED 0x123456789abc\nusing Scan = cub::BlockScan<int, 80>;\n"
-          "template <class S> __device__ unsigned draw(int n, int at) { S s; return curand_init(SEED, n, at, &s), "
+          "using Philox = hiprandStatePhilox4_32_10;\n"
+          "template <class S> __device__ unsigned draw(long n, long at) { S s; return curand_init(SEED, n, at, &s), "
           "curand(&s); }\n"
           "__global__ void k(long *out) { const int t = threadIdx.x; int v, all, two[] = {1, 2}; curandState s;\n"
+          "hiprandState h; Philox p;\n"
           "cub::WarpScan<int, 8>::TempStorage none; auto prefix = [](int sum) { return 1000 + sum; };\n",
           to);
     for (size_t i = 0; i < sizeof truths / sizeof *truths; i++)
