@@ -71,8 +71,4 @@ int host_check(int mycel_error);    // of a call of the queue: any failure is a 
 struct host_kernel *host_find_kernel(const struct host *h, const void *handle, struct host_unit **unit);
 int host_open_array(struct host *h, struct host_array *a);  // unless it is open
 
-// ---- host_print.c ----
-
-int host_print(struct mycel_array *buffer);  // waits, prints what a launch has written there, and empties it
-
 #endif

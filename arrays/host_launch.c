@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "arrays/operation.h"
+#include "hip/user/printed.h"
 #include "hip/user/queued.h"
 
 enum {
@@ -230,6 +231,23 @@ static int merge_total(const struct launch *l, uint32_t i)
 
 // ---- all of it ----
 
+// Waits, prints what a launch has written to the buffer, and empties it.
+static int print_output(struct mycel_array *buffer)
+{
+    uint64_t asked = 0;
+    int error = host_check(mycel_array_read(buffer, 0, &asked, sizeof asked));
+    if (error || !asked) return error;
+    const size_t size = asked < KERNEL_PRINTED_WORDS ? asked : KERNEL_PRINTED_WORDS - 1;
+    uint64_t *words = malloc(size * sizeof *words);
+    if (words) error = host_check(mycel_array_read(buffer, sizeof asked, words, size * sizeof *words));
+    if (!error && (!words || kernel_printed_write(stdout, words, size)))
+        error = host_refuse(MYCEL_HOST_FAULT, "out of memory");
+    if (!error) error = host_check(mycel_array_fill(buffer, 0, 0, (size + 1) * sizeof *words));
+    if (!error && size < asked) (void)host_refuse(MYCEL_HOST_OK, KERNEL_PRINTED_LOST);
+    free(words);
+    return error;
+}
+
 static void set_flags(struct launch *l)
 {
     const uint8_t traits = l->call.code->traits;
@@ -265,7 +283,7 @@ static int run(struct launch *l, void **arguments)
     }
     mycel_array_close(l->packed);
     mycel_code_close(l->call.code);
-    return error || !l->printed ? error : host_print(l->printed);
+    return error || !l->printed ? error : print_output(l->printed);
 }
 
 int mycel_host_launch(const void *handle, const struct mycel_host_shape *shape, void **arguments)

@@ -5,6 +5,7 @@
 
 #include "core/defaults.h"
 #include "hip/user/formats.h"
+#include "hip/user/printed.h"
 #include "hip/user/records.h"
 #include "gossip/reduce/npy.h"
 
@@ -261,6 +262,8 @@ enum core_err kernel_launch_bind_grid(struct kernel_launch *l, const struct kern
     *l = (struct kernel_launch){.over = g->over, .block_x = s->block_x, .block_y = s->block_y, .block_z = s->block_z};
     memcpy(l->axes, g->axes, sizeof l->axes);
     memset(files, 0, KERNEL_PARAMETERS_MAX * sizeof *files);
+    _Static_assert(KERNEL_PRINTED_WORDS == 1048576, "the next line names it");
+    if (kernel_printed_parameter(s) >= 0) values[kernel_printed_parameter(s)] = "array:1048576";
     for (size_t k = 0; k < count; k++) {
         const size_t size = strcspn(words[k], "=");
         uint32_t i = 0;

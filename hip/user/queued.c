@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "hip/user/module.h"
+#include "hip/user/printed.h"
 #include "hip/user/records.h"
 
 enum { USE_BYTES = 5 };
@@ -77,6 +79,9 @@ enum core_err kernel_compile_for_queue(struct kernel_request *r)
     struct kernel_bundle *b = malloc(sizeof *b);
     r->bundle = (struct slice){0};
     err = traced && b ? kernel_bundle_read(b, plain) : CORE_ERR_NO_MEMORY;
+    const bool prints = !err && !module_is(r->source) && kernel_printed_parameter(&b->signature) >= 0;
+    if (prints)
+        err = kernel_refuse(traced->log, "printf isn't offered in a launch over arrays: try 'mycel kernel run'");
     const bool traces = !kernel_request_defines(r, "MYCEL_UNTRACED");
     if (!err && traces) err = compile_traced_images(r, traced);
     if (!err && traces) err = add_traced(b, traced->bundle);

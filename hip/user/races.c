@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "hip/user/ir.h"
+#include "hip/user/printed.h"
 #include "hip/user/race_detector.h"
 
 // ---- the image ----
@@ -68,7 +69,7 @@ bool kernel_races_open(const struct kernel_guards *g, const struct kernel_signat
     detector = (struct kernel_race_detector){.count = g->launch->count, .report = end_at_race};
     for (uint32_t i = 0; i < g->launch->count; i++) {
         const struct kernel_argument *a = &g->launch->arguments[i];
-        if (kernel_is_array(a))
+        if (kernel_is_array(a) && (int)i != kernel_printed_parameter(s))
             detector.regions[i] = (struct kernel_race_region){.bytes = g->buffers[i],
                                                               .length = kernel_array_length(g->launch, i),
                                                               .granule = kernel_array_granule(a)};

@@ -7,6 +7,7 @@
 
 #include "core/check.h"
 #include "hip/user/records.h"
+#include "hip/user/printed.h"
 #include "gossip/reduce/aggregate.h"
 
 enum { FSUM_FLAGS = 3, NPY_START = 10, NPY_HEAD_UNIT = 128 };
@@ -186,6 +187,12 @@ void kernel_results_free(struct kernel_results *r)
     *r = (struct kernel_results){0};
 }
 
+// The order of printf's records differs between devices.
+static bool is_result(const struct kernel_argument *a)
+{
+    return a->kind > KERNEL_INPUT && strcmp(a->name, KERNEL_PRINTED_NAME) != 0;
+}
+
 struct slice kernel_result_head(const struct kernel_argument *a, uint64_t hits, uint64_t size,
                                 uint8_t head[KERNEL_RESULT_HEAD])
 {
@@ -208,7 +215,7 @@ struct core_hash kernel_results_hash(const struct kernel_results *r, const struc
         const struct slice data =
             kernel_is_saved(a) ? result->out : (struct slice){(uint8_t *)result->values, 8 * (size_t)result->count};
         uint8_t bytes[KERNEL_RESULT_HEAD];
-        if (a->kind <= KERNEL_INPUT) continue;
+        if (!is_result(a)) continue;
         const struct slice head = kernel_result_head(a, result->hits, data.size, bytes);
         hash_add(&state, head.data, head.size);
         if (data.size) hash_add(&state, data.data, data.size);
@@ -259,7 +266,7 @@ void kernel_results_text(FILE *to, const struct kernel_results *r, const struct 
     for (uint32_t i = 0; i < l->count; i++) {
         const struct kernel_argument *a = &l->arguments[i];
         const struct kernel_result *result = &r->of[i];
-        if (a->kind <= KERNEL_INPUT || (kernel_is_saved(a) && !result->out.data)) continue;
+        if (!is_result(a) || (kernel_is_saved(a) && !result->out.data)) continue;
         fprintf(to, "%s%s = ", lead, a->name);
         lead = between;
         if (kernel_is_saved(a)) {
@@ -286,7 +293,7 @@ void kernel_results_json(FILE *to, const struct kernel_results *r, const struct 
     fputc('{', to);
     for (uint32_t i = 0; i < l->count; i++) {
         const struct kernel_argument *a = &l->arguments[i];
-        if (a->kind <= KERNEL_INPUT) continue;
+        if (!is_result(a)) continue;
         fprintf(to, "%s\"%s\":", lead, a->name);
         lead = ",";
         if (kernel_is_saved(a)) {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "hip/user/layouts.h"
+#include "hip/user/printed.h"
 #include "hip/user/signature.h"
 
 enum { WORD = 8, VARIABLE_ALIGNMENT = 16, CONSTANTS = 0, FIRST_BYTES_MAX = 1 << 30 };
@@ -199,7 +200,7 @@ static void write_array(struct unit *u, uint32_t array)
         if (v->array != array) continue;
         size = v->offset + v->size;
         if (!is_zero(v->value)) given = size;
-        prints |= strcmp(plain_name(v->global), "mycel_printed") == 0;
+        prints |= strcmp(plain_name(v->global), KERNEL_PRINTED_NAME) == 0;
     }
     if (given > FIRST_BYTES_MAX) ir_fail(&u->m, "%s: error: a variable's first value has over 1 GiB", u->origin->file);
     uint8_t *first = ir_allocate(&u->m, given, 1);

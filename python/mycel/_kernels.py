@@ -343,6 +343,7 @@ def _run(words: list[str], folder: str, guard: int) -> dict[str, Any]:
         raise ERRORS.get(answer.get("error", ""), KernelError)(answer.get("message", "mycel ended without results"))
     for warning in answer.get("warnings", ()):
         log.warning("%s", warning)
+    print(answer.get("printed", ""), end="")
     return answer
 
 

@@ -1,13 +1,15 @@
 """`mycel cc`: whole CUDA and HIP programs, on this machine and on a mesh."""
+import json
 import os
+import shutil
 import subprocess
 
 import cc_sources
 from cases_task import lenders
-from harness import GUARD, ROOT, World, case, equal, expect
+from harness import GUARD, ROOT, Skipped, World, case, equal, expect
 
-COVERS = ("tools/kernel/cc.c", "tools/kernel/cc_flags.c", "arrays/host.c", "arrays/host_launch.c", "arrays/host_print.c", "arrays/host_units.c",
-          "hip/user/unit.c", "hip/user/module.c", "hip/user/device", "examples/kernels/plate.cu")
+COVERS = ("tools/kernel/cc.c", "tools/kernel/cc_flags.c", "arrays/host.c", "arrays/host_launch.c", "hip/user/printed.c", "arrays/host_units.c",
+          "hip/user/unit.c", "hip/user/lanes_bounds.c", "hip/user/module.c", "hip/user/device", "examples/kernels/plate.cu")
 
 
 def start(world: World, *words: str, status: int = 0, **env: str) -> subprocess.CompletedProcess[str]:
@@ -51,3 +53,39 @@ def a_program_fails_aloud(world: World) -> None:
     for words, cause in ((("faulty.cu", "-lcublas"), "cublas isn't offered"), (("-ptx", "faulty.cu"), "-ptx isn't offered"), (("-O2",), "needs a file"),
                          (("faulty.cu", "-o", "faulty.cu"), "also an input"), (("faulty.cu", "-I"), "needs a value")):
         expect(cause in start(world, world.binary, "cc", *words, status=2).stderr, str(words))
+
+
+@case
+def kernel_run_prints_as_programs_do(world: World) -> None:
+    """In the order of blocks and threads, here and on a mesh. The output is no result."""
+    source = ("__global__ void k(int *sum) { const int i = mycel_index(); atomicAdd(sum, i);\n"
+              '#ifndef SILENT\nif (i % 100 == 7) printf("%s %03d %.2f\\n", "thread", i, i / 4.f);\n#endif\n}')
+    words = ("kernel", "run", world.file("k.hip", source), "--over", "512", "--block", "64", "sum=sum:1")
+    lines = "".join(f"thread {i:03} {i / 4:.2f}\n" for i in range(7, 512, 100))
+    expect(start(world, world.binary, *words, "--here").stdout.startswith(f"{lines}sum = {511 * 256}\n"), "the output in front of the results")
+    silent = json.loads(start(world, world.binary, *words, "--here", "--json", "-DSILENT").stdout)
+    first, _ = lenders(world, 2)
+    done = json.loads(start(world, world.binary, *words, "--on", "cpu", "--json", MYCEL_HOME=first.home).stdout.splitlines()[-1])
+    equal((done["printed"], done["results"], done["hash"]), (lines, {"sum": [511 * 256]}, silent["hash"]), "the answer of the mesh")
+    equal([name for name in os.listdir(world.folder) if name.endswith(".npy")], [], "saved arrays")
+
+
+@case
+def an_old_clang_is_named(world: World) -> None:
+    if not shutil.which("clang"):
+        raise Skipped("NO clang HERE: ./run-tests installs it")
+    is_old = int(start(world, "clang", "-dumpversion").stdout.split(".")[0]) < 15
+    said = start(world, world.binary, "cc", "-c", world.file("k.cu", "__global__ void k() {}"), status=int(is_old), MYCEL_CLANG="clang").stderr
+    equal("needs Clang 15 or later" in said and "ziglang" in said, is_old, said)
+
+
+@case
+def only_threads_that_store_must_keep_the_bounds(world: World) -> None:
+    """A diagonal of shared memory, as in a wavefront: the addresses of idle threads lie outside, at either end."""
+    source = ("__global__ void k(int from, int to, int *sum) { __shared__ int s[8][8]; const int t = threadIdx.x, row = 11 - t;\n"
+              "s[t / 8][t % 8] = 0; __syncthreads(); if (blockIdx.x && row >= from && row < to) s[row][3] = t;\n"
+              "__syncthreads(); atomicAdd(sum, s[t / 8][t % 8]); }")
+    words = (world.binary, "kernel", "run", world.file("k.hip", source), "--here", "--grid", "2", "--block", "64", "sum=sum:1", "--json")
+    equal(json.loads(start(world, *words, "from=0", "to=8").stdout)["results"]["sum"], [sum(range(4, 12))], "the sum")
+    for ends in (("from=-1", "to=8"), ("from=0", "to=9")):
+        expect("outside" in start(world, *words, *ends, status=1).stdout, str(ends))

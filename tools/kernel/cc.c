@@ -20,7 +20,7 @@
 #include "tools/cli/verbs.h"
 #include "tools/kernel/run.h"
 
-enum { OUTPUT_MAX = 1 << 30, EXIT_FAILED = 1 };
+enum { OUTPUT_MAX = 1 << 30, EXIT_FAILED = 1, CLANG_OLDEST = 15 };
 
 struct build {
     struct call *call;
@@ -29,6 +29,7 @@ struct build {
     struct toolchain tools;
     struct cc_words libraries;  // flags for Zig's own C and C++ libraries, if the system has none
     uint32_t objects;
+    bool has_old_clang;  // it takes no whole file with kernels
 };
 
 struct source {
@@ -116,9 +117,13 @@ static void take_zigs_flags(struct cc_words *to, const char *printed)
 // The system's C++ library comes first, since the user's other libraries are linked with it.
 static bool choose_libraries(struct build *b)
 {
-    struct slice messages = {0};
-    struct cc_words c = clang_command(b, "-x c++ -E -include cstdlib -include features.h /dev/null");
-    const bool has_system = run(b, &c, NULL, &messages);
+    static const char version[] = "#define __clang_major__ ";
+    struct slice macros = {0}, messages = {0};
+    struct cc_words c = clang_command(b, "-x c++ -E -dM -include cstdlib -include features.h /dev/null");
+    const bool has_system = run(b, &c, &macros, &messages);
+    const char *major = macros.data ? strstr((const char *)macros.data, version) : NULL;
+    b->has_old_clang = major && strtoul(major + strlen(version), NULL, 10) < CLANG_OLDEST;
+    release(&macros);
     release(&messages);
     if (has_system) return true;
     cc_add(&c, "%s", b->tools.clang);
@@ -267,6 +272,13 @@ static bool compile(const struct build *b, struct source s)
     snprintf(text, sizeof text, "%s %s", real, b->flags.only_compiles ? s.object : strrchr(s.object, '/'));
     hex_encode(s.identity, hash_bytes(text, strlen(text)).bytes, CORE_HASH_SIZE);
     find_dialect(b, &s);
+    if (s.language >= CC_CUDA && b->has_old_clang) {
+        output_error(&b->call->out, "UNSUPPORTED",
+                     "mycel cc needs Clang %d or later, and %s is older: run " TOOLCHAIN_INSTALL
+                     ", or install a newer clang and lld. If MYCEL_CLANG is set, it must name the new one",
+                     CLANG_OLDEST, b->tools.clang);
+        return false;
+    }
     if ((s.language < CC_CUDA || compile_device(b, &s, unit)) && compile_host(b, &s, unit))
         return write_dependencies(b, &s);
     output_error(&b->call->out, "USAGE", "%s doesn't compile; 'mycel help cc' says what isn't offered", s.path);

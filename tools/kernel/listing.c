@@ -62,7 +62,7 @@ static void write_command(FILE *to, const struct kernel_request *r, const struct
     for (uint32_t i = 0; i < s->count; i++) {
         char word[KERNEL_WHY_SIZE];
         kernel_argument_proposal(s, &r->usage, i, word, sizeof word);
-        if (!s->parameters[i].has_default) fprintf(to, " %s", word);
+        if (!s->parameters[i].has_default && (int)i != kernel_printed_parameter(s)) fprintf(to, " %s", word);
     }
 }
 

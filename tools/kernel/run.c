@@ -311,11 +311,12 @@ static bool is_earlier_out(const char *path)
 }
 
 // Before the run, so that none is lost for want of a place.
-static int choose_out_files(const struct call *call, const struct kernel_launch *l, struct out_files *files)
+static int choose_out_files(const struct call *call, const struct kernel_run *run, struct out_files *files)
 {
+    const struct kernel_launch *l = &run->launch;
     const char *folder = args_text(&call->args, "output", NULL);
     for (uint32_t i = 0; i < l->count; i++) {
-        if (!kernel_is_saved(&l->arguments[i])) continue;
+        if (!kernel_is_saved(&l->arguments[i]) || (int)i == kernel_printed_parameter(&run->bundle.signature)) continue;
         const int size = snprintf(files->paths[i], HOME_PATH_SIZE, "%s%s%s.npy", folder ? folder : "",
                                   folder ? "/" : "", l->arguments[i].name);
         if (size >= HOME_PATH_SIZE) errno = ENAMETOOLONG;
@@ -344,6 +345,27 @@ static int save_out(const struct call *call, const struct kernel_run *run, uint3
     if (fd >= 0 && close(fd) && !err) err = CORE_ERR_IO;
     if (err) output_error(&call->out, core_error_name(err), "can't write '%s': %s", result->file, strerror(errno));
     return core_error_exit(err);
+}
+
+// What the kernel has printed; for --json it becomes a field.
+static int print_output(const struct call *call, struct kernel_run *run, const struct kernel_results *results)
+{
+    const int argument = kernel_printed_parameter(&run->bundle.signature);
+    if (argument < 0) return 0;
+    const uint64_t *words = (const void *)results->of[argument].out.data;
+    const size_t count = words[0] < KERNEL_PRINTED_WORDS ? words[0] : KERNEL_PRINTED_WORDS - 1;
+    char *text = NULL;
+    size_t size;
+    FILE *to = open_memstream(&text, &size);
+    const bool failed = !to || kernel_printed_write(to, words + 1, count);
+    if ((to && fclose(to)) || failed) return free(text), fail_run(call, CORE_ERR_NO_MEMORY, NULL);
+    if (count < words[0]) kernel_run_warn(call, run, KERNEL_PRINTED_LOST);
+    if (!call->out.json) printf("%s%s", text, size && text[size - 1] != '\n' ? "\n" : "");
+    text_mend(text);
+    if (!run->more) run->more = json_object();
+    json_object_set_new(run->more, "printed", json_string(text));
+    free(text);
+    return 0;
 }
 
 static void print_devices(const struct call *call, const struct kernel_run *run)
@@ -422,18 +444,19 @@ int command_kernel_run(struct call *call)
     if (args_has(&call->args, "here") && args_has(&call->args, "replicas"))
         return fail_run(call, CORE_ERR_USAGE, "--replicas is for the mesh; --here runs once, on this machine");
     int status = kernel_run_open(call, &run, 0);
-    if (!status) status = choose_out_files(call, &run.launch, &files);
+    if (!status) status = choose_out_files(call, &run, &files);
     const double start = kernel_run_clock();
     if (!status) status = run_anywhere(call, &run);
     const double seconds = kernel_run_clock() - start;
     if (call->out.progress && !call->out.quiet) fputs("\r\033[K", stderr);
     if (!status) status = kernel_run_results(call, &run, &results);
     for (uint32_t i = 0; i < run.launch.count && !status; i++) {
-        if (!kernel_is_saved(&run.launch.arguments[i])) continue;
+        if (!files.paths[i][0]) continue;
         results.of[i].file = files.paths[i];
         status = save_out(call, &run, i, &results.of[i]);
         text_mend(files.paths[i]);
     }
+    if (!status) status = print_output(call, &run, &results);
     if (!status) print_results(call, &run, &results, seconds);
     kernel_results_free(&results);
     kernel_run_close(&run);

@@ -5,6 +5,7 @@
 
 #include "hip/launcher/launcher.h"
 #include "hip/user/compile.h"
+#include "hip/user/printed.h"
 #include "hip/user/results.h"
 #include "tools/cli/call.h"
 

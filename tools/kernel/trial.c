@@ -319,6 +319,8 @@ int kernel_run_try_older(struct call *call, struct kernel_run *run)
 
 static void find_conflict(const struct call *call, struct kernel_run *run)
 {
+    if (kernel_printed_parameter(&run->bundle.signature) >= 0)
+        snprintf(run->undivided, sizeof run->undivided, "it calls printf");
     for (uint32_t i = 0; i < run->launch.count && !run->undivided[0]; i++) {
         const struct kernel_argument *a = &run->launch.arguments[i];
         const char *change = kernel_usage_conflict(&run->request.usage, &run->launch, i);

@@ -111,7 +111,6 @@ MYCEL_INLINE void mycel_hit(mycel_hits *hits, uint64_t value) { mycel_link_hit(h
 
 // ---- printf: link.inc copies the format and the values to a variable, which the host prints ----
 
-#ifdef MYCEL_PROGRAM
 static __device__ uint64_t mycel_printed[MYCEL_PRINTED_BYTES / 8];
 
 template <class T> MYCEL_INLINE uint64_t mycel_printed_bits(T value)
@@ -130,6 +129,3 @@ template <class... A> MYCEL_INLINE int printf(const char *format, A... all)
     mycel_link_print(mycel_printed, format, values, count, strings);
     return count;
 }
-#else
-template <class... A> __device__ int printf(const char *format, A...);  // a kernel that reaches it is refused
-#endif

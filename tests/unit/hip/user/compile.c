@@ -20,7 +20,7 @@ static void what_isnt_offered_names_its_line(void **state)
         {"", "f[atomicAdd(n, 1)] = 1;", "old value"},
         {"", "atomicCAS(n, 0, 1);", "order of threads"},
         {"", "__threadfence();", "never wait"},
-        {"", "printf(\"a\");", "no output"},
+        {"#include <missing.h>", "printf(\"a\");", "compiles whole"},
         {"", "*f = unknown;", "*f = unknown;"},
         {"", "*f = __builtin_sinf(*f);", "calls no library"},
         {"extern \"C\" int system(const char *);", "system(\"ls\");", "system isn't offered"},
