@@ -34,7 +34,7 @@ static const char *offset_in(struct lanes_code *c, const struct flow_operand *ad
     return lanes_emit(c, "sub %s %s, %s", to, at, start);
 }
 
-// If the addresses have a stride, the first and the last lane that isn't idle show that all are inside; NULL: they can't.
+// With a stride, the first and the last lane that isn't idle show that all are inside; NULL: they can't.
 static const char *all_inside(struct lanes_code *c, const struct flow_operand *address, const struct object *o,
                               uint64_t bytes)
 {

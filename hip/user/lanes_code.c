@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "hip/user/guards.h"
+#include "hip/user/lanes_memory.h"
 
 enum { OPERANDS_MAX = 16 };
 
@@ -61,7 +62,7 @@ const char *lanes_splat(struct lanes_code *c, const char *type, const char *valu
     return lanes_emit(c, "shufflevector %s %s, %s poison, <%u x i32> zeroinitializer", wide, one, wide, c->width);
 }
 
-static const char *lane_numbers(struct lanes_code *c, const char *type)
+const char *lanes_numbers(struct lanes_code *c, const char *type)
 {
     const char *text = "";
     for (uint32_t lane = 0; lane < c->width; lane++)
@@ -69,14 +70,12 @@ static const char *lane_numbers(struct lanes_code *c, const char *type)
     return ir_format(c->m, "%s>", text);
 }
 
-// A type as intrinsics have it in their names.
-static const char *vector_suffix(struct lanes_code *c, const char *type)
+const char *lanes_suffix(struct lanes_code *c, const char *type)
 {
     return ir_format(c->m, "v%u%s", c->width, *type == 'f' ? "f32" : *type == 'd' ? "f64" : *type == 'p' ? "p0" : type);
 }
 
-// Calls an intrinsic, and declares it the first time. `arguments`: "TYPE VALUE, ..".
-static const char *call_intrinsic(struct lanes_code *c, const char *type, const char *name, const char *arguments)
+const char *lanes_call(struct lanes_code *c, const char *type, const char *name, const char *arguments)
 {
     if (!strstr(c->declarations, ir_format(c->m, "%s(", name)) && ir_function(c->m, "declare ", name) < 0) {
         const char *types = "";
@@ -92,7 +91,7 @@ static const char *call_intrinsic(struct lanes_code *c, const char *type, const 
 
 void lanes_trap(struct lanes_code *c)
 {
-    (void)call_intrinsic(c, "void", "@llvm.trap", "");
+    (void)lanes_call(c, "void", "@llvm.trap", "");
     fputs("unreachable\n", c->body);
 }
 
@@ -279,8 +278,8 @@ static void repeat_for_all(struct lanes_code *c, const struct flow_instruction *
 
 const char *lanes_count_idle(struct lanes_code *c, const char *lanes, bool from_last)
 {
-    return call_intrinsic(c, c->bits, ir_format(c->m, "@llvm.ct%cz.%s", from_last ? 'l' : 't', c->bits),
-                          ir_format(c->m, "%s %s, i1 true", c->bits, lanes));
+    return lanes_call(c, c->bits, ir_format(c->m, "@llvm.ct%cz.%s", from_last ? 'l' : 't', c->bits),
+                      ir_format(c->m, "%s %s, i1 true", c->bits, lanes));
 }
 
 struct lane_loop {
@@ -307,8 +306,7 @@ static void end_lanes(struct lanes_code *c, struct lane_loop l)
     fprintf(c->body, "br i1 %s, label %%each%u, label %%done%u\ndone%u:\n", more, l.label, l.label, l.label);
 }
 
-// For an instruction without a value.
-static void repeat_for_each(struct lanes_code *c, const struct flow_instruction *i)
+void lanes_repeat(struct lanes_code *c, const struct flow_instruction *i)
 {
     const char *spilled[OPERANDS_MAX] = {0};
     const uint32_t label = c->names++;
@@ -336,162 +334,23 @@ static void repeat_for_each(struct lanes_code *c, const struct flow_instruction 
 
 // ---- memory ----
 
-// A load or a store, and one way to write it, which returns a load's value.
-struct access {
-    const struct flow_instruction *i;
-    const struct flow_operand *address;
-    const char *type;
-    int64_t stride;
-    bool loads;
-};
-typedef const char *access_way(struct lanes_code *c, const struct access *a);
-
-static const char *access_either(struct lanes_code *c, const struct access *a, const char *condition,
-                                 access_way *likely, access_way *other)
+void lanes_store_apart(struct lanes_code *c, const struct flow_instruction *i, const char *first, int64_t stride)
 {
-    if (strcmp(condition, "true") == 0) return likely(c, a);
-    const char *wide = lanes_wide(c, a->type), *slot = a->loads ? lanes_slot(c, NULL, wide) : NULL;
-    const uint32_t label = c->names++;
-    fprintf(c->body, "br i1 %s, label %%way%u.1, label %%way%u.0" LANES_LIKELY "\n", condition, label, label);
-    for (int way = 0; way < 2; way++) {
-        fprintf(c->body, "way%u.%d:\n", label, way);
-        const char *value = (way ? likely : other)(c, a);
-        if (slot) lanes_store(c, slot, wide, value);
-        fprintf(c->body, "br label %%done%u\n", label);
-    }
-    fprintf(c->body, "done%u:\n", label);
-    return slot ? lanes_load(c, slot, wide) : NULL;
-}
-
-static const char *all_lanes(struct lanes_code *c)
-{
-    return strcmp(c->lanes, "-1") == 0 ? "true" : lanes_emit(c, "icmp eq %s %s, -1", c->bits, c->lanes);
-}
-
-// `whole`: the lanes' elements lie side by side, and `address` is the first one's.
-static const char *access_masked(struct lanes_code *c, const struct access *a, bool whole, const char *address,
-                                 const char *mask)
-{
-    const char *wide = lanes_wide(c, a->type), *pointer = whole ? "ptr" : lanes_wide(c, "ptr");
-    const char *name = ir_format(c->m, "@llvm.masked.%s.%s.%s",
-                                 whole      ? a->i->op
-                                 : a->loads ? "gather"
-                                            : "scatter",
-                                 vector_suffix(c, a->type), whole ? "p0" : vector_suffix(c, "ptr"));
-    const char *where = ir_format(c->m, "%s %s, i32 1, <%u x i1> %s", pointer, address, c->width, mask);
-    if (a->loads) return call_intrinsic(c, wide, name, ir_format(c->m, "%s, %s zeroinitializer", where, wide));
-    const char *value = lanes_operand(c, a->i->operands, LANES_VECTOR);
-    return call_intrinsic(c, "void", name, ir_format(c->m, "%s %s, %s", wide, value, where));
-}
-
-static const char *whole_for_all(struct lanes_code *c, const struct access *a)
-{
-    return access_masked(c, a, true, lanes_operand(c, a->address, LANES_FIRST), lanes_splat(c, "i1", "true"));
-}
-
-static const char *whole_for_some(struct lanes_code *c, const struct access *a)
-{
-    return access_masked(c, a, true, lanes_operand(c, a->address, LANES_FIRST), c->mask);
-}
-
-// Without AVX-512, only loads of 32 or 64 bits have a quick masked instruction.
-static const char *access_whole(struct lanes_code *c, const struct access *a)
-{
-    if (c->has_masks || (a->loads && a->stride >= 4)) return whole_for_some(c, a);
-    return access_either(c, a, all_lanes(c), whole_for_all, whole_for_some);
-}
-
-static const char *anywhere_for_all(struct lanes_code *c, const struct access *a)
-{
-    return access_masked(c, a, false, lanes_operand(c, a->address, LANES_VECTOR), lanes_splat(c, "i1", "true"));
-}
-
-// Clang would write a branch for each lane of a scatter.
-static const char *anywhere_for_some(struct lanes_code *c, const struct access *a)
-{
-    if (!a->loads && !c->has_masks) return repeat_for_each(c, a->i), NULL;
-    return access_masked(c, a, false, lanes_operand(c, a->address, LANES_VECTOR), c->mask);
-}
-
-static const char *access_anywhere(struct lanes_code *c, const struct access *a)
-{
-    if (c->has_masks || (a->loads && ir_size(c->m, a->type) >= 4)) return anywhere_for_some(c, a);
-    return access_either(c, a, all_lanes(c), anywhere_for_all, anywhere_for_some);
-}
-
-// Elements that lie a stride apart, as those of rows do. One by one, that takes less than a gather on AMD's Zen 3.
-static const char *apart_for_all(struct lanes_code *c, const struct access *a)
-{
-    const char *wide = lanes_wide(c, a->type), *first = lanes_operand(c, a->address, LANES_FIRST);
-    const char *all = a->loads ? "poison" : lanes_operand(c, a->i->operands, LANES_VECTOR);
-    for (uint32_t lane = 0; lane < c->width; lane++) {
-        const char *at = lanes_emit(c, "getelementptr i8, ptr %s, i64 %" PRId64, first, a->stride * lane);
-        if (a->loads)
-            all = lanes_emit(c, "insertelement %s %s, %s %s, i32 %u", wide, all, a->type, lanes_load(c, at, a->type),
-                             lane);
-        else
-            lanes_store(c, at, a->type, lanes_emit(c, "extractelement %s %s, i32 %u", wide, all, lane));
-    }
-    if (!a->loads) return NULL;
-    // Processors don't foresee such reads. So each one asks for a row of the next lanes.
-    const int64_t ahead = a->stride * (c->width + c->rows_loaded++ % c->width);
-    const char *next = lanes_emit(c, "getelementptr i8, ptr %s, i64 %" PRId64, first, ahead);
-    (void)call_intrinsic(c, "void", "@llvm.prefetch.p0", ir_format(c->m, "ptr %s, i32 0, i32 3, i32 1", next));
-    return all;
-}
-
-// The addresses come from the first lane's, so no vector of them is computed.
-static const char *apart_for_some(struct lanes_code *c, const struct access *a)
-{
-    const char *first = lanes_operand(c, a->address, LANES_FIRST), *offsets = lanes_wide(c, "i64");
-    if (a->loads || c->has_masks) {
-        const char *apart = lanes_emit(c, "mul %s %s, %s", offsets, lane_numbers(c, "i64"),
-                                       lanes_splat(c, "i64", ir_format(c->m, "%" PRId64, a->stride)));
-        return access_masked(c, a, false, lanes_emit(c, "getelementptr i8, ptr %s, %s %s", first, offsets, apart),
-                             c->mask);
-    }
-    const struct flow_operand *value = a->i->operands;
-    const char *spilled = is_uniform_here(c, value) ? NULL : spill(c, value, a->i);
+    const struct flow_operand *value = i->operands;
+    const char *spilled = is_uniform_here(c, value) ? NULL : spill(c, value, i);
     const struct lane_loop loop = begin_lanes(c, c->names++);
     const char *offset =
-        lanes_emit(c, "mul i64 %s, %" PRId64, lanes_emit(c, "zext %s %s to i64", c->bits, loop.lane), a->stride);
+        lanes_emit(c, "mul i64 %s, %" PRId64, lanes_emit(c, "zext %s %s to i64", c->bits, loop.lane), stride);
     const char *one = spilled ? unspill(c, value, spilled, loop.lane) : lanes_operand(c, value, LANES_FIRST);
-    lanes_store(c, lanes_emit(c, "getelementptr i8, ptr %s, i64 %s", first, offset), a->type, one);
+    lanes_store(c, lanes_emit(c, "getelementptr i8, ptr %s, i64 %s", first, offset), value->type, one);
     end_lanes(c, loop);
-    return NULL;
-}
-
-static const char *access_apart(struct lanes_code *c, const struct access *a)
-{
-    if (c->has_masks && !a->loads) return apart_for_some(c, a);
-    return access_either(c, a, all_lanes(c), apart_for_all, apart_for_some);
-}
-
-static const char *access_memory(struct lanes_code *c, const struct flow_instruction *i)
-{
-    const bool loads = flow_is(i, "load");
-    const struct flow_shape shape = uniformity_of(&i->operands[!loads], c->block);
-    const struct access a = {i, &i->operands[!loads], loads ? i->type : i->operands[0].type, shape.stride, loads};
-    if (!ir_among(a.type, "i8 i16 i32 i64 i128 float double ptr")) ir_fail(c->m, "memory of the type %s", a.type);
-    if (shape.varying || !shape.stride) return access_anywhere(c, &a);
-    const bool whole = shape.stride == (int64_t)ir_size(c->m, a.type);
-    const bool exact = shape.exact || (whole && uniformity_is_int_index(a.address));
-    const char *holds = exact ? "true" : lanes_operand(c, a.address, LANES_HOLDS);
-    if (whole && !exact && c->retreat) {
-        fprintf(c->body, "br i1 %s, label %%holds%u, label %s" LANES_LIKELY "\nholds%u:\n", holds, c->names, c->retreat,
-                c->names);
-        c->names++;
-        holds = "true";
-    }
-    if (!loads) c->retreat = NULL;  // a lane may change what the next one has loaded
-    return access_either(c, &a, holds, whole ? access_whole : access_apart, anywhere_for_some);
 }
 
 static void change_atomically(struct lanes_code *c, const struct flow_instruction *i)
 {
     const char *op = i->detail, *type = i->operands[1].type, *wide = lanes_wide(c, type);
     if (!is_uniform_here(c, &i->operands[0]) || !ir_among(op, "add and or xor min max umin umax")) {
-        repeat_for_each(c, i);
+        lanes_repeat(c, i);
         return;
     }
     const int64_t most = strcmp(type, "i32") == 0 ? INT32_MAX : INT64_MAX;
@@ -501,9 +360,8 @@ static void change_atomically(struct lanes_code *c, const struct flow_instructio
                                                      : 0;
     const char *value = lanes_operand(c, &i->operands[1], LANES_VECTOR);
     value = choose(c, c->mask, wide, value, lanes_splat(c, type, ir_format(c->m, "%" PRId64, neutral)));
-    const char *name =
-        ir_format(c->m, "@llvm.vector.reduce.%s%s.%s", *op == 'm' ? "s" : "", op, vector_suffix(c, type));
-    value = call_intrinsic(c, type, name, ir_format(c->m, "%s %s", wide, value));
+    const char *name = ir_format(c->m, "@llvm.vector.reduce.%s%s.%s", *op == 'm' ? "s" : "", op, lanes_suffix(c, type));
+    value = lanes_call(c, type, name, ir_format(c->m, "%s %s", wide, value));
     change_memory(c, op, type, lanes_operand(c, &i->operands[0], LANES_FIRST), value);
 }
 
@@ -566,7 +424,7 @@ static const char *call_for_all(struct lanes_code *c, const struct flow_instruct
                          (int)strcspn(at + 1, "."), at + 1);
     }
     const struct operands all = operands_of(c, i, LANES_VECTOR);
-    return call_intrinsic(c, lanes_wide(c, i->type), name, listed(c, &all, i->count));
+    return lanes_call(c, lanes_wide(c, i->type), name, listed(c, &all, i->count));
 }
 
 // Faults if a lane divides by zero, as x86's own instruction does.
@@ -607,11 +465,11 @@ static const char *compute_vector(struct lanes_code *c, const struct flow_instru
     const char *wide = lanes_wide(c, i->type);
     int64_t constant;
     if (uniformity_is_aligned(i->shape, c->width))
-        return lanes_emit(c, "or %s %s, %s", wide, lanes_splat(c, i->type, first), lane_numbers(c, i->type));
+        return lanes_emit(c, "or %s %s, %s", wide, lanes_splat(c, i->type, first), lanes_numbers(c, i->type));
     if (flow_is(i, "alloca"))
         return lanes_emit(c, "getelementptr %s, ptr %s, <%u x i32> %s", i->detail, first, c->width,
-                          lane_numbers(c, "i32"));
-    if (flow_is(i, "load")) return access_memory(c, i);
+                          lanes_numbers(c, "i32"));
+    if (flow_is(i, "load")) return lanes_access(c, i);
     if (flow_is(i, "call")) return call_for_all(c, i);
     if (flow_is(i, "udiv sdiv urem srem") && !flow_constant(&i->operands[1], &constant)) return divide(c, i);
     const struct operands all = operands_of(c, i, LANES_VECTOR);
@@ -663,9 +521,9 @@ static void compute_effect(struct lanes_code *c, const struct flow_instruction *
     else if (uniform && (flow_is(i, "store") || ir_starts(i->detail, "@llvm.")))
         (void)repeat_for_first(c, i);
     else if (flow_is(i, "store"))
-        (void)access_memory(c, i);
+        (void)lanes_access(c, i);
     else
-        repeat_for_each(c, i);
+        lanes_repeat(c, i);
 }
 
 void lanes_compute(struct lanes_code *c, const struct flow_instruction *i)

@@ -44,6 +44,10 @@ const char *lanes_load(struct lanes_code *c, const char *slot, const char *type)
 void lanes_blend(struct lanes_code *c, const char *slot, const char *type, const char *value, const char *mask);
 const char *lanes_splat(struct lanes_code *c, const char *type, const char *value);
 
+const char *lanes_numbers(struct lanes_code *c, const char *type);  // the vector of 0, 1, 2 and so on
+const char *lanes_suffix(struct lanes_code *c, const char *type);   // its vector, as intrinsics name it
+// Calls an intrinsic, and declares it the first time. `arguments`: "TYPE VALUE, ..".
+const char *lanes_call(struct lanes_code *c, const char *type, const char *name, const char *arguments);
 // The number of idle lanes in front of the first one of `lanes`, or behind the last one.
 const char *lanes_count_idle(struct lanes_code *c, const char *lanes, bool from_last);
 
@@ -54,6 +58,10 @@ const char *lanes_slot_of(struct lanes_code *c, const struct flow_instruction *i
 const char *lanes_operand(struct lanes_code *c, const struct flow_operand *o, enum lanes_form form);
 // Writes an instruction that is neither a phi nor a branch, and sets its forms but LANES_KEPT.
 void lanes_compute(struct lanes_code *c, const struct flow_instruction *i);
+// Writes an instruction without a value for each lane that isn't idle.
+void lanes_repeat(struct lanes_code *c, const struct flow_instruction *i);
+// The same for a store whose addresses lie a stride apart, from `first` on.
+void lanes_store_apart(struct lanes_code *c, const struct flow_instruction *i, const char *first, int64_t stride);
 void lanes_trap(struct lanes_code *c);  // ends the block
 
 #endif

@@ -1,5 +1,5 @@
-// Output of a kernel's printf: the records of device/operations.inc, formatted and ordered by block and thread. A kernel
-// may have overwritten them, so each is checked. Any thread.
+// Output of a kernel's printf: the records of device/operations.inc, formatted and ordered by block and thread.
+// A kernel may have overwritten them, so each is checked. Any thread.
 #ifndef HIP_USER_PRINTED_H
 #define HIP_USER_PRINTED_H
 
