@@ -8,6 +8,7 @@ A fence begins with the language and words that no reader sees:
     ```sh anna gpu           with an emulated GPU
     ```sh sandbox            the document is skipped from here on where the system allows no sandbox
     ```sh here               run on this machine itself, outside of the three hosts
+    ```sh ssh                run on a machine that reaches the hosts n1, n2 and n3 by ssh (cases_lab.py)
     ```sh not-run: why       not run; said aloud
     ```text output           all that the block before prints on stdout; `...` stands for any text, and spaces may differ
 
@@ -50,8 +51,8 @@ class Block:
         self.why_not = info.split("not-run:", 1)[1].strip() if "not-run:" in info else None
         known = [w for w in words[1:] if w in MACHINES]
         self.machine = known[0] if known else "anna"
-        self.gpu, self.here, self.sandbox = (word in words[1:] for word in ("gpu", "here", "sandbox"))
-        self.strange = [] if self.why_not else [w for w in words[1:] if w not in MACHINES + ("gpu", "here", "sandbox")]
+        self.gpu, self.here, self.sandbox, self.ssh = (word in words[1:] for word in ("gpu", "here", "sandbox", "ssh"))
+        self.strange = [] if self.why_not else [w for w in words[1:] if w not in MACHINES + ("gpu", "here", "sandbox", "ssh")]
 
     def commands(self):
         """Its lines, with those joined that a backslash continues."""
@@ -188,7 +189,7 @@ def document(path):
         for block in found:
             expect(block.language, f"{path}:{block.line}: a block of no language; ```sh is run, others say what they are")
             expect(not block.strange, f"{path}:{block.line}: what is {block.strange}?")
-        shell = [b for b in found if b.language == "sh"]
+        shell = [b for b in found if b.language == "sh" and not b.ssh]
         for block in shell:
             if block.why_not is not None:
                 expect(block.why_not, f"{path}:{block.line}: not run, and without a reason")

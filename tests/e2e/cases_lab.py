@@ -5,6 +5,8 @@ import os
 import shutil
 import subprocess
 
+from cases_docs import blocks, compare
+from fresh_system import need_sandbox
 from harness import GUARD, World, case, equal, expect, until
 from ssh_hosts import USER, Hosts, must, ssh_hosts
 
@@ -50,12 +52,31 @@ def on_system(hosts: Hosts, name: str, *words: str) -> None:
     must("nsenter", f"--mount=/proc/{sshd}/ns/mnt", *words)
 
 
+def log_in_with_bash(world: World) -> None:
+    """With Debian's .bashrc, which ends early for a command of ssh."""
+    world.file("etc/passwd", open(world.path("etc/passwd")).read().replace("/home/lab:/bin/sh", "/home/lab:/bin/bash"))
+    os.chown(world.file("n1/home/lab/.bashrc", "case $- in *i*) ;; *) return ;; esac\n"), USER, USER)
+
+
+@case
+def the_cluster_page_begins_truly(world: World) -> None:
+    """Its first example prints what the page shows."""
+    page = "docs/howto/private-cluster.md"
+    block = blocks(page)[0]
+    expect(block.ssh and block.output, f"{page} begins with an example over ssh and its output")
+    need_sandbox()
+    with ssh_hosts(world, 3) as hosts:
+        log_in_with_bash(world)
+        for name in hosts.names:
+            hosts.boot(name)
+        compare(page, block, hosts.on_head("sh", "-euc", f'mycel() {{ "$0" "$@"; }}\n{block.text}', world.binary).good().out)
+
+
 @case
 def hosts_run_mycel_and_tell_what_they_lack(world: World) -> None:
     """The program and the package are there without a path; a missing sandbox and a closed bulk port are named."""
     with ssh_hosts(world, 3) as hosts:
-        world.file("etc/passwd", open(world.path("etc/passwd")).read().replace("/home/lab:/bin/sh", "/home/lab:/bin/bash"))
-        os.chown(world.file("n1/home/lab/.bashrc", "case $- in *i*) ;; *) return ;; esac\n"), USER, USER)
+        log_in_with_bash(world)
         must(*hosts.inside("n2"), "nft", "table inet wall { chain in { type filter hook input priority 0; tcp dport 6174 drop; }; }")
         boot = hosts.boot
 
