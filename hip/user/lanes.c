@@ -17,6 +17,9 @@
 #include "hip/user/barriers.h"
 #include "hip/user/lanes_bounds.h"
 
+// Of a thread, for which branches replace masks. With some hundred, Clang took ten times as long.
+enum { ACCESSES_MAX = 100 };
+
 static const char *block_slot(struct lanes_code *c, const struct flow_block *b, const char *what)
 {
     return ir_format(c->m, "%%b%u.%s", b->place, what);
@@ -299,6 +302,9 @@ static bool rewrite_or_fail(struct rewriting *r, struct slice module)
     ir_open(c->m, module);
     flow_read(&c->flow, c->m, "@mycel_one_thread");
     for (uint32_t k = 0; k < f->code_size; k++) require_known(c->m, &f->code[k]);
+    uint32_t accesses = 0;
+    for (uint32_t k = 0; k < f->code_size; k++) accesses += flow_is(&f->code[k], "load store");
+    c->uses_masks = accesses > ACCESSES_MAX || memmem(module.data, module.size, "+avx512bw", strlen("+avx512bw"));
     // As a sext, an index keeps its stride if it is negative in idle lanes, and x86 gathers twice as many at once.
     for (struct flow_instruction *i = f->code; i < f->code + f->code_size; i++)
         if (flow_is(i, "zext") && ir_among("nneg", i->flags) && ir_among(i->operands[0].type, "i32")) i->op = "sext";
@@ -329,7 +335,6 @@ static bool rewrite_or_fail(struct rewriting *r, struct slice module)
 enum core_err kernel_lanes_rewrite(struct slice module, uint32_t width, struct slice *text, char why[KERNEL_WHY_SIZE])
 {
     struct rewriting r = {.code = {.m = &r.m, .width = width, .declarations = ""}};
-    r.code.has_masks = memmem(module.data, module.size, "+avx512bw", strlen("+avx512bw"));
     r.code.body = open_memstream(&r.body, &r.body_size);
     r.code.slots = open_memstream(&r.text, &r.text_size);
     const bool done = rewrite_or_fail(&r, module);

@@ -22,7 +22,7 @@ struct lanes_code {
     struct ir *m;
     struct flow flow;
     uint32_t width;
-    bool has_masks;  // the target masks every load and store, and scatters: AVX-512
+    bool uses_masks;  // accesses are masked instructions: with AVX-512, and in long kernels
     FILE *body, *slots;
     const char *declarations;
     uint32_t rows_loaded;               // number of loads whose lanes lie apart

@@ -64,7 +64,7 @@ static const char *whole_for_some(struct lanes_code *c, const struct access *a)
 // Without AVX-512, only loads of 32 or 64 bits have a quick masked instruction.
 static const char *access_whole(struct lanes_code *c, const struct access *a)
 {
-    if (c->has_masks || (a->loads && a->stride >= 4)) return whole_for_some(c, a);
+    if (c->uses_masks || (a->loads && a->stride >= 4)) return whole_for_some(c, a);
     return access_either(c, a, all_lanes(c), whole_for_all, whole_for_some);
 }
 
@@ -76,13 +76,13 @@ static const char *anywhere_for_all(struct lanes_code *c, const struct access *a
 // Clang would write a branch for each lane of a scatter.
 static const char *anywhere_for_some(struct lanes_code *c, const struct access *a)
 {
-    if (!a->loads && !c->has_masks) return lanes_repeat(c, a->i), NULL;
+    if (!a->loads && !c->uses_masks) return lanes_repeat(c, a->i), NULL;
     return access_masked(c, a, false, lanes_operand(c, a->address, LANES_VECTOR), c->mask);
 }
 
 static const char *access_anywhere(struct lanes_code *c, const struct access *a)
 {
-    if (c->has_masks || (a->loads && ir_size(c->m, a->type) >= 4)) return anywhere_for_some(c, a);
+    if (c->uses_masks || (a->loads && ir_size(c->m, a->type) >= 4)) return anywhere_for_some(c, a);
     return access_either(c, a, all_lanes(c), anywhere_for_all, anywhere_for_some);
 }
 
@@ -111,7 +111,7 @@ static const char *apart_for_all(struct lanes_code *c, const struct access *a)
 static const char *apart_for_some(struct lanes_code *c, const struct access *a)
 {
     const char *first = lanes_operand(c, a->address, LANES_FIRST), *offsets = lanes_wide(c, "i64");
-    if (a->loads || c->has_masks) {
+    if (a->loads || c->uses_masks) {
         const char *apart = lanes_emit(c, "mul %s %s, %s", offsets, lanes_numbers(c, "i64"),
                                        lanes_splat(c, "i64", ir_format(c->m, "%" PRId64, a->stride)));
         return access_masked(c, a, false, lanes_emit(c, "getelementptr i8, ptr %s, %s %s", first, offsets, apart),
@@ -123,7 +123,7 @@ static const char *apart_for_some(struct lanes_code *c, const struct access *a)
 
 static const char *access_apart(struct lanes_code *c, const struct access *a)
 {
-    if (c->has_masks && !a->loads) return apart_for_some(c, a);
+    if (c->uses_masks && !a->loads) return apart_for_some(c, a);
     return access_either(c, a, all_lanes(c), apart_for_all, apart_for_some);
 }
 
