@@ -11,6 +11,8 @@
 enum {
     GPU_CORES = 64,  // that a GPU counts as, until launches have shown more
     PROBE_BYTES = 512 << 10,
+    PROBES_MOST = 4,
+    QUICK_PROBE_NS = 20000000,
     WINDOW_BYTES = 1 << 20,  // that a channel has on its way
     LOG_MOST = 32 << 20,     // bytes
     CHECKPOINT_RATIO = 25,   // of the time between checkpoints to the time of one
@@ -47,7 +49,8 @@ int leader_join(struct leader *l, const char *name)
     return -1;
 }
 
-// A short PING measures the round trip, and then a long one the link's rate.
+// A short PING measures the round trip, and then long ones the link's rate. The first of these warms up buffers and
+// windows, so they are repeated while that is quick.
 static bool greet(struct leader *l, uint32_t holder, const struct array_letter *letter)
 {
     static uint8_t probe[PROBE_BYTES];  // zeros; as a constant they would be in the library's file
@@ -65,10 +68,11 @@ static bool greet(struct leader *l, uint32_t holder, const struct array_letter *
         facts->round_trip_ns = took_ns;
     } else {
         facts->round_trip_ns = MIN(facts->round_trip_ns, took_ns);
-        facts->bytes_per_ns =
-            MIN(PROBE_BYTES / MAX(took_ns - facts->round_trip_ns, took_ns / 4), WINDOW_BYTES / facts->round_trip_ns);
+        const double rate = PROBE_BYTES / MAX(took_ns - facts->round_trip_ns, took_ns / 4);
+        facts->bytes_per_ns = MAX(facts->bytes_per_ns, MIN(rate, WINDOW_BYTES / facts->round_trip_ns));
     }
-    set_state(l, holder, (int)h->state + 1);
+    const bool probes_again = h->state == HOLDER_MEASURED && ++h->probes < PROBES_MOST && took_ns < QUICK_PROBE_NS;
+    set_state(l, holder, (int)h->state + !probes_again);
     h->pinged_ns = l->now_ns;
     tell(l, holder,
          (struct array_letter){h->state == HOLDER_READY ? LETTER_MARK : LETTER_PING,

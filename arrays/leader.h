@@ -28,7 +28,7 @@ struct leader_holder {
         HOLDER_DISMISSED,  // close its channel, and call leader_lose
     } state;
     char name[64];
-    uint32_t page_shift;
+    uint32_t page_shift, probes;
     uint64_t pinged_ns;  // or reset
     bool is_garbled;
 };
