@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -130,6 +131,8 @@ static bool run(struct holder *h)
     h->waited_ns = 0;
     pthread_mutex_unlock(&h->lock);
     if (is_shared) pthread_mutex_unlock(&h->reading);
+    // The peer may still have to pass this run on to others, and Linux would let it wait for a whole time slice.
+    if (is_shared) (void)sched_yield();
     const int err = c->devices ? array_devices_run(c->devices, c->run, c->first, c->count, &out)
                                : array_engine_run(h->engine, c->run, c->first, c->count, &out);
     pthread_mutex_lock(&h->lock);
