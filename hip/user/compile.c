@@ -7,7 +7,7 @@
 //   convergence if threads wait for each other on a GPU: as for the vectoriser, to LLVM's text (barriers.h)
 //   NVIDIA      source and entry to PTX
 //   AMD, plain  source and entry to an object; link. For AMD perhaps by way of LLVM's text (gpu_code.h)
-//   vectorised  source and entry to LLVM's text; rewrite (lanes.h); to an object; link. If any of it fails: plain
+//   vectorised  source and entry to LLVM's text; rewrite (lanes.h); to an object; link. If that is refused: plain
 //
 // If threads wait for each other, source and entry first become unoptimised LLVM text, which gets marks (marks.h).
 #include "hip/user/compile.h"
@@ -234,14 +234,17 @@ static enum core_err compile_image(struct compilation *c, int row)
     struct slice code = {0};
     char scalar[KERNEL_WHY_SIZE] = "";
     bool vectorised = vendor == KERNEL_CPU && cpu_targets[row].lanes && !c->request->plain;
-    if (vectorised && compile_cpu(c, row, lanes_of(c, row), &code)) {
+    enum core_err err = vectorised ? compile_cpu(c, row, lanes_of(c, row), &code) : CORE_ERR_OK;
+    // The cache would keep the plain build for good, so a trouble of this machine mustn't choose it.
+    if (err == CORE_ERR_IO || err == CORE_ERR_NO_MEMORY) return release(&code), err;
+    if (err) {
         snprintf(scalar, sizeof scalar, "%.*s", (int)strcspn(image->log, "\n"), image->log);
         vectorised = false;
     }
-    enum core_err err = vectorised             ? CORE_ERR_OK
-                        : vendor == KERNEL_CPU ? compile_cpu(c, row, 0, &code)
-                        : vendor == KERNEL_AMD ? compile_amd(c, row, &code)
-                                               : compile_nvidia(c, row, &code);
+    err = vectorised             ? CORE_ERR_OK
+          : vendor == KERNEL_CPU ? compile_cpu(c, row, 0, &code)
+          : vendor == KERNEL_AMD ? compile_amd(c, row, &code)
+                                 : compile_nvidia(c, row, &code);
     if (!err && code.size > KERNEL_IMAGE_MAX) {
         snprintf(image->log, KERNEL_LOG_SIZE, "%s: error: more than 16 MiB of code and constants", c->request->file);
         err = CORE_ERR_USAGE;

@@ -5,6 +5,7 @@
 #include <ftw.h>
 #include <glob.h>
 #include <libgen.h>
+#include <signal.h>
 #include <spawn.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -36,19 +37,25 @@ enum core_err toolchain_read(int fd, size_t most, struct slice *bytes)
     return err;
 }
 
-bool toolchain_spawn(char *const *words, const int files[3])
+// Returns a status of waitpid.
+static int spawn(char *const *words, const int files[3])
 {
     posix_spawn_file_actions_t actions;
     pid_t pid;
-    int status = 1;
-    if (posix_spawn_file_actions_init(&actions)) return false;
+    int status = W_EXITCODE(1, 0);
+    if (posix_spawn_file_actions_init(&actions)) return status;
     int error = 0;
     for (int i = 0; i < 3 && !error; i++) error = posix_spawn_file_actions_adddup2(&actions, files[i], i);
     if (!error) error = posix_spawn(&pid, words[0], &actions, NULL, words, environ);
     posix_spawn_file_actions_destroy(&actions);
     if (error) dprintf(files[2], "can't start %s: %s\n", words[0], strerror(error));
     while (!error && waitpid(pid, &status, 0) < 0 && errno == EINTR) continue;
-    return status == 0;
+    return status;
+}
+
+bool toolchain_spawn(char *const *words, const int files[3])
+{
+    return !spawn(words, files);
 }
 
 // ---- finding ----
@@ -321,10 +328,14 @@ enum core_err toolchain_run(const struct toolchain *t, enum toolchain_program pr
                         : files[1] < 0 || files[2] < 0 ? CORE_ERR_IO
                                                        : file_write_at(files[0], input, 0);
     struct slice messages = {0};
-    if (!err && !toolchain_spawn(c.words, files)) err = CORE_ERR_USAGE;
+    const int status = err ? 0 : spawn(c.words, files), ended_by = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
+    const bool was_killed = ended_by == SIGKILL || ended_by == SIGTERM || ended_by == SIGINT || ended_by == SIGXCPU;
+    if (status) err = was_killed ? CORE_ERR_IO : CORE_ERR_USAGE;
     const int made = err ? -1 : open(paths[1], O_RDONLY | O_CLOEXEC);  // the linker replaces the file
     if (!err) err = toolchain_read(made, OUTPUT_MAX, output);
-    if (err == CORE_ERR_USAGE && !toolchain_read(files[2], OUTPUT_MAX, &messages))
+    if (was_killed)
+        snprintf(log, KERNEL_LOG_SIZE, "the compiler was killed by signal %d, perhaps for lack of memory", ended_by);
+    else if (err == CORE_ERR_USAGE && !toolchain_read(files[2], OUTPUT_MAX, &messages))
         keep_messages(t, (const char *)messages.data, log);
     else if (err)
         snprintf(log, KERNEL_LOG_SIZE, "can't use the compiler's files in %s: %s", t->folder, core_error_text(err));

@@ -101,6 +101,20 @@ def debians_clang_gives_the_same_bits(world: World) -> None:
 
 
 @case
+def a_killed_compiler_leaves_no_slow_build(world: World) -> None:
+    """It is killed while it compiles the vectorised code. That is an error, and not a reason to cache the plain build."""
+    zig = next(Path(ROOT).glob(".venv/lib/*/site-packages/ziglang/zig"))
+    script = f'#!/bin/sh\ncase "$*" in *"-x ir"*-fno-slp-vectorize*) [ ! -e {world.path("kills")} ] || kill -9 $$ ;; esac\nexec {zig} "$@"\n'
+    os.chmod(wrapper := world.file("zig", script), 0o755)
+    words, env = (EXAMPLES / "primes.hip", "--over", "1000", "count=sum:1"), {"MYCEL_CLANG": wrapper, "XDG_CACHE_HOME": world.path("cache")}
+    world.file("kills", "")
+    killed = here(world, *words, env=env)
+    expect(killed.status and "the compiler was killed by signal 9" in killed.err, f"status {killed.status}: {killed.err}")
+    os.remove(world.path("kills"))
+    expect("count = 168" in here(world, *words, env=env).good().out, "the primes below 1,000")
+
+
+@case
 def kernels_give_the_published_results(world: World) -> None:
     """On each instruction set; and NVIDIA's assembler takes the examples' PTX."""
     expect_sums(on_each_instruction_set(world, "ep.hip", "--over", "65536", *EP)["sums"], (-3247.834652034740, -6958.407078382297))
