@@ -72,6 +72,7 @@ def kernel_run_prints_as_programs_do(world: World) -> None:
 
 @case
 def an_old_clang_is_named(world: World) -> None:
+    """Before version 15, `mycel cc` says why it fails, and how to get a newer one."""
     if not shutil.which("clang"):
         raise Skipped("NO clang HERE: ./run-tests installs it")
     is_old = int(start(world, "clang", "-dumpversion").stdout.split(".")[0]) < 15
