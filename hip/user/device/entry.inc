@@ -164,8 +164,9 @@ MYCEL_INLINE void mycel_switch(unsigned from, unsigned to)
     mycel_this_unit = to;
 #ifdef MYCEL_X86
     void **save = &mycel_saved[from], **load = &mycel_saved[to];
-    asm volatile("lea 1f(%%rip), %%rax; push %%rbp; push %%rbx; push %%rax; mov %%rsp, (%0); mov (%1), %%rsp;"
-                 "pop %%rax; jmp *%%rax; 1: pop %%rbx; pop %%rbp"
+    // It skips the red zone: -mno-red-zone doesn't reach functions that we write in LLVM's text, such as mycel_lanes.
+    asm volatile("sub $128, %%rsp; lea 1f(%%rip), %%rax; push %%rbp; push %%rbx; push %%rax; mov %%rsp, (%0);"
+                 "mov (%1), %%rsp; pop %%rax; jmp *%%rax; 1: pop %%rbx; pop %%rbp; add $128, %%rsp"
                  : "+D"(save), "+S"(load)
                  :
                  : "memory", "cc", "rax", "rcx", "rdx", "r8", "r9", "r10", "r11", "r12", "r13", "r14", "r15", "xmm0",
