@@ -220,22 +220,27 @@ def _result(asked: Any, got: Any) -> Any:
     return np.array(got, np.uint64 if max(got) >= 2**63 else np.int64)
 
 
+def _type_key(dtype: Any) -> Any:
+    """Equal types of numbers may print differently, as float32 and '<f4' do."""
+    return dtype if dtype is None or dtype.names else dtype.str
+
+
 def _argument(name: str, value: Any) -> Argument:
     """For a step. A result gets its memory later."""
     if text := _text(value):
         return Argument(name, text, text if isinstance(value, _Totals | Out | Array) else None)
     if isinstance(value, InOut):
         array = _array(name, value.array).copy()
-        return Argument(name, "inout", ("inout", array.dtype, array.shape), array)
+        return Argument(name, "inout", ("inout", _type_key(array.dtype), array.shape), array)
     if isinstance(value, OwnRows):
         return Argument(name, "rows", None)
     if isinstance(value, Collection):
-        return Argument(name, "collection", (value.whole, value.dtype, value.shape), value)
+        return Argument(name, "collection", (value.whole, _type_key(value.dtype), value.shape), value)
     if _is_raw(value):
         data = _numpy().frombuffer(bytes(value), "u1")
         return Argument(name, None, (data.size, data[:6].tobytes() == b"\x93NUMPY" and data[:128].tobytes()), data)
     array = _array(name, value)
-    return Argument(name, None, (array.dtype, array.shape), array)
+    return Argument(name, None, (_type_key(array.dtype), array.shape), array)
 
 
 def _threads(flags: dict[str, Any]) -> tuple[int, ...]:
