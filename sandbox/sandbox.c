@@ -209,8 +209,12 @@ static void stop(struct launch *t)
     // A watchdog then ends by itself, after the processes that were just being born.
     if (unconfined_is_on() && t->has_watchdog && t->pid_fd >= 0) (void)poll(&p, 1, STOP_MS);
     if (t->pid_fd < 0 || !launch_read_report(t, "\"child-pid\"", &first) || kill((pid_t)first, SIGKILL) ||
-        poll(&p, 1, STOP_MS) != 1)
+        poll(&p, 1, STOP_MS) != 1) {
+        // A first process that bubblewrap hasn't reported yet would wait for it forever.
+        kill(t->pid, SIGSTOP);
+        (void)usage_signal_below(t->pid, false, SIGKILL);
         kill(t->pid, SIGKILL);
+    }
     while (waitpid(t->pid, &t->status, 0) < 0 && errno == EINTR) continue;
     t->has_ended = true;
 }

@@ -256,13 +256,14 @@ static void what_it_leaves_can_be_removed(void **state)
 }
 
 // The peer forks bubblewrap, which forks the namespace's first process, which forks the program.
-enum { FORKS = 3 };
+enum { FORKS = 3, PATIENCE_S = 240 };  // killed processes still need a processor to end
 
-// Runs a program whose namespace's first process is held once it has forked the program: it isn't tied to bubblewrap
-// yet, and would outlive a peer that died now. Returns the number of forks until the time limit.
-static int forks_while_held(uint32_t seconds)
+// Runs a program, and holds the process that makes fork number `held`. Returns the forks until the time limit.
+// The namespace's first process must end then.
+static int forks_while_held(int held, uint32_t seconds)
 {
     int begin[2], forks = 0, status;
+    unsigned long first = 0;
     assert_int_equal(pipe(begin), 0);
     const pid_t peer = fork();
     assert_true(peer >= 0);
@@ -285,20 +286,38 @@ static int forks_while_held(uint32_t seconds)
         if (!WIFSTOPPED(status)) continue;
         const int event = status >> 16;
         forks += event == PTRACE_EVENT_FORK;
-        if (event == PTRACE_EVENT_FORK && forks == FORKS) continue;
+        if (event == PTRACE_EVENT_FORK && forks == FORKS - 1) (void)ptrace(PTRACE_GETEVENTMSG, pid, NULL, &first);
+        if (event == PTRACE_EVENT_FORK && forks == held) continue;
         (void)ptrace(PTRACE_CONT, pid, NULL, (long)(event ? 0 : WSTOPSIG(status)));  // unless it was killed meanwhile
+    }
+    for (const time_t until = time(NULL) + PATIENCE_S; first && waitpid((pid_t)first, NULL, __WALL | WNOHANG) >= 0;) {
+        assert_true(time(NULL) < until);
+        (void)waitpid(-1, NULL, __WALL | WNOHANG);  // it ends only after its traced children
+        usleep(1000);
     }
     close(begin[0]);
     close(begin[1]);
     return forks;
 }
 
-static void it_waits_until_it_would_end_with_the_peer(void **state)
+static void hold_fork(int held)
 {
     int forks = 0;
-    for (uint32_t seconds = 1; forks < FORKS; seconds *= 2)
-        forks = forks_while_held(seconds);  // a busy machine needs more
-    assert_int_equal(forks, FORKS);         // the program itself would fork, too
+    for (uint32_t seconds = 1; forks < held; seconds *= 2)
+        forks = forks_while_held(held, seconds);  // a busy machine needs more
+    assert_int_equal(forks, held);                // the program itself would fork, too
+}
+
+// The first process has forked the program, but isn't tied to bubblewrap yet: it would outlive a peer that died now.
+static void it_waits_until_it_would_end_with_the_peer(void **state)
+{
+    hold_fork(FORKS);
+}
+
+// Bubblewrap has forked the first process, but hasn't reported it.
+static void one_that_is_stopped_while_it_starts_leaves_nothing(void **state)
+{
+    hold_fork(FORKS - 1);
 }
 
 // Counts the processes with this word in their command line; `last` gets the last one.
@@ -325,7 +344,7 @@ static int count_with(const char *word, pid_t *last)
 // program.
 static void nothing_outlives_the_peer(void **state)
 {
-    enum { TIMES = 30, STEP_US = 700, PATIENCE_S = 240 };  // killed processes still need a processor to end
+    enum { TIMES = 30, STEP_US = 700 };
     assert_int_equal(prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0), 0);
     for (int i = 0; i < TIMES; i++) {
         char script[64], word[32];
@@ -376,6 +395,7 @@ int main(void)
         cmocka_unit_test(usual_programs_run),
         cmocka_unit_test(what_it_leaves_can_be_removed),
         cmocka_unit_test(it_waits_until_it_would_end_with_the_peer),
+        cmocka_unit_test(one_that_is_stopped_while_it_starts_leaves_nothing),
         cmocka_unit_test(nothing_outlives_the_peer),
     };
     const int failed = cmocka_run_group_tests(tests, NULL, NULL);
