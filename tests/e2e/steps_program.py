@@ -346,12 +346,16 @@ def many():
         if step == 200:
             pids = [os.getpid(), *(pid for home in (os.environ["MYCEL_HOME"], *homes) for pid in family(pid_of(home)))]
             before = costs(pids)
+        if step == (200 + count) // 2:
+            between = costs(pids)
         assert mesh.map_reduce(column_sums, X, args=(step,))[0] == 2048 * step
         if step % 10 == 0:
             mesh.load(len, X).close()
     assert set(pids[1:]) == {pid for home in (os.environ["MYCEL_HOME"], *homes) for pid in family(pid_of(home))}, "steps started processes"
-    for early, late in zip(before, costs(pids), strict=True):
-        assert all(late - early < (600_000, 8, 200_000)), (early, late)
+    for early, middle, late in zip(before, between, costs(pids), strict=True):
+        # A peer's heap grows by 8 MiB once, usually before the first step. A leak shows in both halves.
+        leaked = 2 * min(middle[0] - early[0], late[0] - middle[0])
+        assert leaked < 600_000 and all((late - early)[1:] < (8, 200_000)), (early, middle, late)
 
 
 def older():
