@@ -42,11 +42,12 @@ void task_spans(const struct job *job, uint64_t now_ms, uint64_t unix_ms, span_f
     counted_spans(m, now_ms, unix_ms, each, context);
     for (uint32_t i = 0; i < m->worker_count && !job_ended(job); i++) {
         const struct task_worker *w = &m->workers[i];
-        for (const struct task_claim *c = w->claims; w->alive && i != m->self && c < w->claims + w->claim_count; c++)
+        for (const struct task_claim *c = w->claims; c && w->alive && i != m->self && c < w->claims + w->claim_count;
+             c++)
             if (c->source == TASK_CLAIM_TOLD && c->since_ms <= now_ms)
                 running_span(m, &w->id, (struct task_range){c->first, c->count}, !c->waits, now_ms - c->since_ms, each,
                              context);
-        for (const struct task_attempt *a = m->attempts; i == m->self && a < m->attempts + m->attempt_count; a++)
+        for (const struct task_attempt *a = m->attempts; a && i == m->self && a < m->attempts + m->attempt_count; a++)
             if (a->claimed && !a->ran && a->since_ms <= now_ms)
                 running_span(m, &w->id, (struct task_range){a->part, a->count}, a->began && !a->waits,
                              now_ms - a->since_ms, each, context);
