@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "sandbox/folder.h"
+#include "sandbox/launch.h"
 #include "sandbox/sandbox.h"
 #include "sandbox/usage.h"
 
@@ -279,6 +280,8 @@ static int forks_while_held(int held, uint32_t seconds)
         waitpid(peer, NULL, 0);
         skip();
     }
+    const uint64_t limit_ms = launch_now_ms() + 1000 * (uint64_t)seconds;
+    bool is_late = false;  // the fork may then have come while the sandbox was being stopped
     assert_int_equal(write(begin[1], "", 1), 1);
     for (pid_t pid = 0; pid != peer || WIFSTOPPED(status);) {
         pid = waitpid(-1, &status, __WALL);
@@ -287,9 +290,11 @@ static int forks_while_held(int held, uint32_t seconds)
         const int event = status >> 16;
         forks += event == PTRACE_EVENT_FORK;
         if (event == PTRACE_EVENT_FORK && forks == FORKS - 1) (void)ptrace(PTRACE_GETEVENTMSG, pid, NULL, &first);
+        is_late |= event == PTRACE_EVENT_FORK && forks == FORKS - 1 && launch_now_ms() >= limit_ms;
         if (event == PTRACE_EVENT_FORK && forks == held) continue;
         (void)ptrace(PTRACE_CONT, pid, NULL, (long)(event ? 0 : WSTOPSIG(status)));  // unless it was killed meanwhile
     }
+    if (is_late && first && !waitpid((pid_t)first, NULL, __WALL | WNOHANG)) kill((pid_t)first, SIGKILL);
     for (const time_t until = time(NULL) + PATIENCE_S; first && waitpid((pid_t)first, NULL, __WALL | WNOHANG) >= 0;) {
         assert_true(time(NULL) < until);
         (void)waitpid(-1, NULL, __WALL | WNOHANG);  // it ends only after its traced children
@@ -297,7 +302,7 @@ static int forks_while_held(int held, uint32_t seconds)
     }
     close(begin[0]);
     close(begin[1]);
-    return forks;
+    return is_late ? 0 : forks;
 }
 
 static void hold_fork(int held)
