@@ -37,7 +37,8 @@ def build(version: str) -> None:
         subprocess.run(["tar", "-xf", archive, "-C", tree], check=True)
         if subprocess.run(["pkg-config", "--exists", "msgpack-c"]).returncode == 0:  # releases up to 1.2 know only its former name
             subprocess.run(["sed", "-i", 's/"msgpackc"/"msgpack-c"/', "build/layers.zig"], cwd=tree, check=True)
-        done = subprocess.run([os.path.join(ROOT, "zig.sh"), "build"], cwd=tree, capture_output=True, text=True)
+        # An older build.zig lacks the options that zig.sh adds.
+        done = subprocess.run([os.path.join(ROOT, ".venv", "bin", "python"), "-m", "ziglang", "build", "-j4"], cwd=tree, capture_output=True, text=True)
         if done.returncode:
             raise RuntimeError(f"version {version} does not build:\n{done.stderr[-3000:]}")
         shutil.move(os.path.join(tree, "zig-out", "bin", "mycel"), place_of(version))
