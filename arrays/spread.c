@@ -225,7 +225,8 @@ bool spread_review(struct spread *s, struct spread_load load, struct spread_plan
 {
     const struct spread_window *w = &s->window;
     if (s->forced) return s->plan.count < s->forced && spread_least(s, load.bytes, plan) && plan->count > s->plan.count;
-    const double lost = w->runs ? lost_ns(s, load, plan) : 0;
+    if (!w->runs) return false;
+    const double lost = lost_ns(s, load, plan);
     const bool is_beaten = lost > 0 && s->behind_ns + lost > stake_ns(s);
     if (!is_beaten && !is_window_long(s, load)) return false;
     measure_speeds(s);

@@ -79,6 +79,18 @@ static void short_pauses_change_no_plan(void **state)
     }
 }
 
+// The leader reviews a plan while a launch is in flight, too.
+static void a_window_lasts_until_a_run_has_ended(void **state)
+{
+    struct spread s = {.holders = {{true, false, 1, BYTES, 1, 1, 1}}};
+    struct spread_plan plan;
+    assert_true(spread_least(&s, BYTES, &plan));
+    spread_adopt(&s, &plan);
+    s.window.wall_ns = 5e9;
+    assert_false(spread_review(&s, (struct spread_load){BYTES, BYTES, 10}, &plan));
+    assert_true(s.window.wall_ns == 5e9 && s.run_ns == 0);
+}
+
 static void shares_follow_measured_speeds(void **state)
 {
     struct loop l = {.run_ns = 8e6, .round_trip_ns = 2e5, .second_speed = 3, .runs = 5000};
@@ -113,6 +125,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_long_stencil_spreads),
         cmocka_unit_test(short_pauses_change_no_plan),
+        cmocka_unit_test(a_window_lasts_until_a_run_has_ended),
         cmocka_unit_test(shares_follow_measured_speeds),
         cmocka_unit_test(a_second_holder_never_costs_a_tenth),
         cmocka_unit_test(arrays_that_fit_no_holder_are_shared_by_memory),
