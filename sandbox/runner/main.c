@@ -19,7 +19,7 @@
 
 #include "sandbox/runner.h"
 
-enum { SHELL_WORDS = 4, COULD_NOT = 126 };
+enum { SHELL_WORDS = 4, COULD_NOT = 126, TEXT_BYTES = 16384 };
 
 // All that a program can change or leave behind, other than files and processes.
 struct state {
@@ -38,11 +38,39 @@ static long number_after(const char *text, const char *word)
     return number;
 }
 
+// The text is valid until the next call. It is empty if the file can't be read.
+static const char *read_text(const char *path)
+{
+    static char text[TEXT_BYTES];
+    size_t size = 0;
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    for (ssize_t n; fd >= 0 && (n = read(fd, text + size, sizeof text - 1 - size)) > 0;) size += (size_t)n;
+    if (fd >= 0) close(fd);
+    text[size] = 0;
+    return text;
+}
+
+// The third column counts each protocol's sockets. The total in "sockstat" won't do: it counts closed ones until the
+// kernel has freed them, such as the one with which bubblewrap has just set up the loopback device.
+static long count_sockets(void)
+{
+    const char *line = strchr(read_text("/proc/net/protocols"), '\n');
+    long count = line ? 0 : -1;
+    for (; line && line[1]; line = strchr(line, '\n')) {
+        line++;
+        for (int column = 0; column < 2; column++) {
+            line += strcspn(line, " ");
+            line += strspn(line, " ");
+        }
+        count += number_after(line, "");
+    }
+    return count;
+}
+
 static void read_state(struct state *s)
 {
     struct shm_info memory = {0};
     struct seminfo semaphores = {0};
-    char text[512] = "";
     memset(s, 0, sizeof *s);
     for (int i = 0; i < RLIM_NLIMITS; i++) (void)getrlimit(i, &s->limits[i]);
     s->nice = getpriority(PRIO_PROCESS, 0);
@@ -52,12 +80,9 @@ static void read_state(struct state *s)
     (void)semctl(0, 0, SEM_INFO, &semaphores);
     s->segments = memory.used_ids;
     s->semaphores = semaphores.semusz;
-    // A closed connection keeps its port for a minute.
-    const int fd = open("/proc/net/sockstat", O_RDONLY | O_CLOEXEC);
-    if (fd >= 0 && read(fd, text, sizeof text - 1) < 0) text[0] = 0;
-    if (fd >= 0) close(fd);
-    s->sockets = number_after(text, "sockets: used ");
-    s->closing = number_after(text, "TCP: inuse ") + number_after(text, " tw ");
+    s->sockets = count_sockets();
+    s->closing =
+        number_after(read_text("/proc/net/sockstat"), " tw ");  // such a connection keeps its port for a minute
 }
 
 // False: the peer has closed the socket.

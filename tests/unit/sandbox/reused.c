@@ -96,6 +96,23 @@ static void the_next_program_finds_no_files_or_processes(void **state)
     assert_true(was_reused);
 }
 
+// The kernel frees a closed netlink socket some milliseconds later, or on a busy machine much later.
+static void a_closed_socket_does_not_end_the_sandbox(void **state)
+{
+    static const char closes[] =
+        "exec python3 -Sc 'import os, _socket as s; s.socket(s.AF_NETLINK, s.SOCK_RAW); os._exit(0)'";
+    bool was_reused = false;
+    for (int i = 0; i < TRIES && !was_reused; i++) {
+        reused_close(&sandbox);
+        was_reused = true;
+        for (int k = 0; k < TRIES; k++) {
+            assert_int_equal(run(k % 2 ? closes : "sleep 0.05", usual).code, 0);
+            was_reused &= sandbox != NULL;
+        }
+    }
+    assert_true(was_reused);
+}
+
 static void what_stays_in_the_kernel_ends_the_sandbox(void **state)
 {
     static const char connects[] = "python3 -c 'import socket as s; l = s.create_server((\"127.0.0.1\", 7000));"
@@ -175,6 +192,7 @@ int main(void)
     write_file(path, "sent\n");
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_next_program_finds_no_files_or_processes),
+        cmocka_unit_test(a_closed_socket_does_not_end_the_sandbox),
         cmocka_unit_test(what_stays_in_the_kernel_ends_the_sandbox),
         cmocka_unit_test(no_program_reaches_the_runner),
         cmocka_unit_test(each_program_has_its_limits),
