@@ -322,7 +322,7 @@ template <unsigned k = 0> MYCEL_INLINE void mycel_take(const mycel_call *call)
 // processors foresee, and not in a short one for each row of the block. A block with loops mostly reads data again,
 // as in a product of matrices, and so runs alone.
 extern "C" bool mycel_has_loops();  // the vectoriser defines it
-enum { MYCEL_ABREAST = 128, MYCEL_ROW_UNITS = MYCEL_BLOCK_X % MYCEL_LANES ? 1 : MYCEL_BLOCK_X / MYCEL_LANES };
+enum { MYCEL_ABREAST = 1024, MYCEL_ROW_UNITS = MYCEL_BLOCK_X % MYCEL_LANES ? 1 : MYCEL_BLOCK_X / MYCEL_LANES };
 MYCEL_INLINE void mycel_run_abreast(unsigned count, char *stacks, bool reverse)
 {
     for (unsigned k = 0, abreast; k < count; k += abreast) {
