@@ -105,14 +105,30 @@ struct array_range array_diff_span(struct slice diff, size_t size)
     return (struct array_range){(uint64_t)line_at(diff.data).number * LINE, end < size ? end : size};
 }
 
+// A byte of ones for each bit that is set.
+static uint64_t bytes_of_bits(uint8_t bits)
+{
+    const uint64_t spread = bits * UINT64_C(0x0101010101010101) & UINT64_C(0x8040201008040201);
+    return ((spread + UINT64_C(0x7f7f7f7f7f7f7f7f)) >> 7 & UINT64_C(0x0101010101010101)) * 0xff;
+}
+
 void array_diff_apply(struct slice diff, uint8_t *bytes)
 {
     for (size_t at = 0; at < diff.size; at += RECORD) {
         const struct line l = line_at(diff.data + at);
         uint8_t *to = bytes + (size_t)l.number * LINE;
-        if (l.mask == UINT64_MAX) memcpy(to, l.bytes, LINE);
-        for (uint64_t rest = l.mask == UINT64_MAX ? 0 : l.mask; rest; rest &= rest - 1)
-            to[__builtin_ctzll(rest)] = l.bytes[__builtin_ctzll(rest)];
+        uint64_t rest = l.mask;
+        size_t k = 0;
+        // A word ends within the chunk if its last byte or a later one has changed.
+        for (; rest >= 0x80; rest >>= 8, k += 8) {
+            const uint64_t changed = bytes_of_bits((uint8_t)rest);
+            uint64_t old, given;
+            memcpy(&old, to + k, 8);
+            memcpy(&given, l.bytes + k, 8);
+            memcpy(to + k, &(uint64_t){(old & ~changed) | (given & changed)}, 8);
+        }
+        for (; rest; rest >>= 1, k++)
+            if (rest & 1) to[k] = l.bytes[k];
     }
 }
 

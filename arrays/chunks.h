@@ -11,7 +11,7 @@
 enum {
     ARRAY_CHUNK_SHIFT_LEAST = 14,
     ARRAY_CHUNK_SHIFT_MOST = 27,
-    ARRAY_CHUNKS_MAX = 2048,  // a process has at most 65,530 mappings
+    ARRAY_CHUNKS_MAX = 4096,  // a process has at most 65,530 mappings
 };
 
 struct array_chunks {

@@ -279,12 +279,12 @@ static bool write_range(struct array_copies *c, const struct array_copy *a, cons
 static bool begin_run(struct array_copies *c, const struct array_letter *l)
 {
     struct array_operation *op = array_run_read(l->bytes, (struct array_names){array_named, code_named, c});
-    if (!op || !l->count || l->at > op->blocks || l->count > op->blocks - l->at)
+    if (!op || l->state > RUN_BORDERS_FIRST || !l->count || l->at > op->blocks || l->count > op->blocks - l->at)
         return array_operation_free(op), fail(c, invalid);
     c->run = op;
     c->first = (uint32_t)l->at;
     c->count = (uint32_t)l->count;
-    c->is_shared = l->state;
+    c->company = (enum array_company)l->state;
     c->runs++;
     for (uint32_t number = 0; number < c->array_room && op->flags & MYCEL_CALL_STORED_POINTERS; number++) {
         const struct mycel_array *a = c->arrays[number].array;
@@ -300,7 +300,7 @@ enum array_trap_answer array_copies_trap(struct array_copies *c, uintptr_t addre
     while (a < c->arrays + c->array_room &&
            (!a->array || address < (uintptr_t)a->array->memory.pages || address >= (uintptr_t)a->array->memory.end))
         a++;
-    if (a == c->arrays + c->array_room || !c->is_shared || c->failure) return TRAP_STRAY;
+    if (a == c->arrays + c->array_room || !c->company || c->has_sent_borders || c->failure) return TRAP_STRAY;
     const uint32_t k =
         a->chunks.count - 1 - (uint32_t)(((uintptr_t)a->array->memory.end - 1 - address) >> a->chunks.shift);
     const struct array_range r = array_chunks_range(&a->chunks, k, 1);
@@ -381,18 +381,41 @@ static void report_chunks(struct array_copies *c, struct array_copy *a)
     free(diff);
 }
 
+static void report_arrays(struct array_copies *c)
+{
+    for (uint32_t number = 0; number < c->array_room; number++)
+        if (c->arrays[number].needs_look) report_chunks(c, &c->arrays[number]);
+}
+
+bool array_copies_allow(const struct array_copies *c, const struct mycel_array *a, struct kernel_range r, bool writes)
+{
+    const struct array_copy *copy = copy_of(c, a->number);
+    if (r.begin == r.end) return true;
+    for (uint32_t k = array_chunk_at(&copy->chunks, r.begin); k <= array_chunk_at(&copy->chunks, r.end - 1); k++)
+        if (writes ? copy->of[k].state != CHUNK_OWN : rights_of(copy->of[k].state) == PROT_NONE) return false;
+    return true;
+}
+
+void array_copies_send_borders(struct array_copies *c)
+{
+    check(c->company == RUN_BORDERS_FIRST && !c->has_sent_borders);
+    report_arrays(c);
+    if (!c->failure) array_stream_put(&c->out, (struct array_letter){.type = LETTER_BORDERS});
+    c->has_sent_borders = true;
+}
+
 void array_copies_end_run(struct array_copies *c, uint64_t took_ns, struct slice totals, const char *fault)
 {
     check(c->run);
-    for (uint32_t number = 0; c->is_shared && !fault && number < c->array_room; number++)
-        if (c->arrays[number].needs_look) report_chunks(c, &c->arrays[number]);
+    if (c->company && !fault) report_arrays(c);
     if (fault) totals = (struct slice){(const uint8_t *)fault, strlen(fault)};
     if (!c->failure)
         array_stream_put(&c->out,
                          (struct array_letter){fault ? LETTER_FAULT : LETTER_DONE, .at = took_ns, .bytes = totals});
     array_operation_free(c->run);
     c->run = NULL;
-    c->is_shared = false;
+    c->company = RUN_ALONE;
+    c->has_sent_borders = false;
 }
 
 // ---- all letters ----
@@ -418,6 +441,7 @@ static bool take_about_array(struct array_copies *c, const struct array_letter *
 void array_copies_take(struct array_copies *c, const struct array_letter *l)
 {
     const bool is_echoed = l->type == LETTER_PING || l->type == LETTER_MARK || l->type == LETTER_RESET;
+    check(!c->has_sent_borders);
     if (c->run && l->type != LETTER_CHUNKS && l->type != LETTER_READ) (void)fail(c, invalid);
     if (c->failure) return;
     if (l->type == LETTER_RESET) free_all(c);

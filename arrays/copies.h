@@ -16,7 +16,8 @@
 //   2. Each write of a run is in the bytes that a later holder gets, or in a DIFF: an OWN chunk loses its right to be
 //      written before it is copied.
 //   3. No thread of a run sees a chunk before all its bytes are there.
-//   4. Between runs, only bytes of OWN chunks may be newer on a GPU than in this process's memory.
+//   4. After BORDERS no chunk changes its state until the run ends: letters wait, and no trap is expected.
+//   5. Between runs, only bytes of OWN chunks may be newer on a GPU than in this process's memory.
 //
 // One thread at a time.
 #ifndef ARRAYS_COPIES_H
@@ -56,11 +57,12 @@ struct array_copies {
     // ---- of a RUN, until array_copies_end_run ----
     struct array_operation *run;
     uint32_t first, count;
-    bool is_shared;
+    enum array_company company;
+    bool has_sent_borders;
     const char *failure;  // the first; the holder must end
 };
 
-// Takes any letter for a holder. A RESET mustn't come during a run.
+// Takes any letter for a holder. A RESET mustn't come during a run, and nothing between its BORDERS and its end.
 void array_copies_take(struct array_copies *c, const struct array_letter *letter);
 
 enum array_trap_answer { TRAP_REPEAT, TRAP_WAIT, TRAP_STRAY };  // WAIT: ask again after the next letter
@@ -71,6 +73,10 @@ enum array_trap_answer array_copies_obtain(struct array_copies *c, const struct 
 bool array_copies_publish(struct array_copies *c, struct mycel_array *a, struct kernel_range r);
 enum array_chunk_state array_copies_state(const struct array_copies *c, const struct mycel_array *a, uint64_t offset);
 
+// Can a kernel read or write these bytes without a trap, also after BORDERS?
+bool array_copies_allow(const struct array_copies *c, const struct mycel_array *a, struct kernel_range r, bool writes);
+// Call it only if all accesses of the remaining blocks are allowed so, and while no block runs.
+void array_copies_send_borders(struct array_copies *c);
 // `fault` NULL: it has run.
 void array_copies_end_run(struct array_copies *c, uint64_t took_ns, struct slice totals, const char *fault);
 void array_copies_free(struct array_copies *c);

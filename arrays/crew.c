@@ -189,22 +189,33 @@ static void take_notice(struct crew *c, uint32_t holder, const struct array_lett
     close_channel(c, holder, notice->state == NOTICE_IDLE ? NULL : why);
 }
 
-static void receive(struct crew *c, uint32_t holder)
+// True: there were some.
+static bool take_letters(struct crew *c, uint32_t holder)
 {
     struct channel *channel = &c->channels[holder];
     struct array_letter letter;
-    uint8_t *room = array_stream_room(&channel->in, READ_SIZE);
-    const ssize_t n = room ? recv(channel->socket, room, READ_SIZE, MSG_DONTWAIT) : 0;
-    if (n < 0 && (errno == EAGAIN || errno == EINTR)) return;
-    if (n > 0) channel->in.frames.size += (size_t)n;
-    while (channel->socket >= 0 && array_stream_next(&channel->in, &letter)) {
+    bool has_taken = false;
+    while (channel->socket >= 0 && leader_listens(&c->leader, holder) && array_stream_next(&channel->in, &letter)) {
         if (letter.type == LETTER_NOTICE)
             take_notice(c, holder, &letter);
         else
             leader_take(&c->leader, holder, &letter, c->now_ns);
+        has_taken = true;
     }
-    if (channel->socket >= 0 && (n <= 0 || channel->in.has_failed))
-        close_channel(c, holder, channel->in.has_failed ? "sent an invalid letter" : "can't be reached");
+    if (channel->socket < 0 || !channel->in.has_failed) return has_taken;
+    close_channel(c, holder, "sent an invalid letter");
+    return true;
+}
+
+static void receive(struct crew *c, uint32_t holder)
+{
+    struct channel *channel = &c->channels[holder];
+    uint8_t *room = array_stream_room(&channel->in, READ_SIZE);
+    const ssize_t n = room ? recv(channel->socket, room, READ_SIZE, MSG_DONTWAIT) : 0;
+    if (n < 0 && (errno == EAGAIN || errno == EINTR)) return;
+    if (n > 0) channel->in.frames.size += (size_t)n;
+    (void)take_letters(c, holder);
+    if (channel->socket >= 0 && n <= 0) close_channel(c, holder, "can't be reached");
 }
 
 // True: it took some, so the leader may have more.
@@ -335,9 +346,11 @@ static void describe_places(const struct crew *c)
     if (to) {
         fputs("{\"holders\":[", to);
         for (uint32_t place = 0; place < l->spread.plan.count; place++) describe_holder(to, l, place);
-        fprintf(to, "],\"exchanged_bytes\":%llu,\"checkpoints\":%llu,\"rollbacks\":%llu,\"changes\":%llu}",
-                (unsigned long long)l->directory.exchanged, (unsigned long long)l->checkpoints,
-                (unsigned long long)l->rollbacks, (unsigned long long)l->changes);
+        fprintf(
+            to,
+            "],\"exchanged_bytes\":%llu,\"checkpoints\":%llu,\"rollbacks\":%llu,\"changes\":%llu,\"overlaps\":%llu}",
+            (unsigned long long)l->directory.exchanged, (unsigned long long)l->checkpoints,
+            (unsigned long long)l->rollbacks, (unsigned long long)l->changes, (unsigned long long)l->overlaps);
         fclose(to);
     }
     queue_tell_places(c->q, text);
@@ -368,6 +381,7 @@ static uint64_t advance(struct crew *c)
         const uint64_t due_ns = leader_advance(&c->leader, c->now_ns);
         for (uint32_t holder = 0; holder < ARRAY_HOLDERS_MAX; holder++)
             if (c->channels[holder].socket >= 0) goes_on |= transmit(c, holder);
+        for (uint32_t holder = 0; holder < ARRAY_HOLDERS_MAX; holder++) goes_on |= take_letters(c, holder);
         const uint64_t recruit_ns = goes_on ? 0 : recruit(c);
         if (recruit_ns) return MIN(due_ns, recruit_ns);
     }
@@ -381,7 +395,8 @@ static void await_events(struct crew *c, uint64_t due_ns)
     for (uint32_t holder = 0; holder < ARRAY_HOLDERS_MAX; holder++) {
         const bool has_more = array_stream_pending(&c->leader.directory.out[holder]).size;
         if (c->channels[holder].socket < 0) continue;
-        waits[count] = (struct pollfd){c->channels[holder].socket, (short)(POLLIN | (has_more ? POLLOUT : 0)), 0};
+        const int events = (leader_listens(&c->leader, holder) ? POLLIN : 0) | (has_more ? POLLOUT : 0);
+        waits[count] = (struct pollfd){c->channels[holder].socket, (short)events, 0};
         holders[count++] = holder;
     }
     // While operations wait for holders, new ones are no news.

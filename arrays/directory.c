@@ -285,6 +285,7 @@ static void fetch(struct directory *d, struct directory_entry *e, uint32_t holde
          count < most && c->holders & bit(source) && !((c->holders | c->coming) & bit(holder)); c++, count++)
         c->coming |= bit(holder);
     if (!count) return;
+    d->has_fetched = true;
     const struct array_range r = array_chunks_range(&e->chunks, first, count);
     ask(d, source, (struct array_letter){LETTER_READ, 1, l->number, .at = r.begin, .count = r.end - r.begin},
         (struct directory_read){.number = l->number, .first = first, .count = count, .holder = holder});

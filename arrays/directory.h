@@ -49,6 +49,7 @@ struct directory {
     struct directory_note *notes;  // of this run
     uint64_t bytes, dirty_bytes;   // of open arrays
     uint64_t exchanged;            // bytes from one holder to another
+    bool has_fetched;              // the leader resets it
     bool has_failed;               // no memory
 };
 

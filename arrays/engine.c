@@ -278,6 +278,32 @@ static bool seek_races(struct array_engine *e, struct array_job *job)
     return passed;
 }
 
+// False: the job has ended early.
+static bool run_range(struct array_engine *e, struct array_job *job, uint32_t first, uint32_t count)
+{
+    const double block_ns = e->op->code->block_ns;
+    job->first = first;
+    job->count = count;
+    job->expected_ns = block_ns > 0 ? (uint64_t)(block_ns * count) + 1 : 0;
+    array_cores_run(e->cores, job);
+    return job->end == JOB_RAN;
+}
+
+// Each job begins with new totals, so a launch that has some is one job.
+static void run_borders_first(struct array_engine *e, struct array_job *job)
+{
+    static const uint64_t nowhere[KERNEL_PARAMETERS_MAX];
+    const uint32_t first = job->first, count = job->count;
+    uint32_t border = 0;
+    if (e->hooks.find_borders && !e->op->has_totals) {
+        const struct kernel_call call = kernel_call_of(&e->launch, first, nowhere);
+        border = e->hooks.find_borders(e->hooks.context, &call, count);
+    }
+    if (border && !(run_range(e, job, first, border) && run_range(e, job, first + count - border, border))) return;
+    if (border) e->hooks.borders_ran(e->hooks.context);
+    (void)run_range(e, job, first + border, count - 2 * border);
+}
+
 static int run_launch(struct array_engine *e, struct array_job *job, struct array_outcome *out)
 {
     struct mycel_code *code = e->op->code;
@@ -292,13 +318,13 @@ static int run_launch(struct array_engine *e, struct array_job *job, struct arra
     code->runs++;
     job->begin = begin_blocks;
     job->run = run_blocks;
-    job->expected_ns = code->block_ns > 0 ? (uint64_t)(code->block_ns * job->count) + 1 : 0;
     if (!seek_races(e, job)) return explain_end(e, job, out->why);
+    const uint32_t count = job->count;
     const uint64_t began_ns = array_clock_ns();
-    array_cores_run(e->cores, job);
+    run_borders_first(e, job);
     out->took_ns = array_clock_ns() - began_ns;
     code->untraced_ns += out->took_ns;
-    code->block_ns = (double)out->took_ns * job->width / job->count;
+    code->block_ns = (double)out->took_ns * job->width / count;
     if (job->end != JOB_RAN) array_code_unload(code);
     if (job->end == JOB_RAN && e->op->written) {
         *job = (struct array_job){.run = check_margins, .context = e, .count = 1};

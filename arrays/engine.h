@@ -15,10 +15,13 @@ enum { ARRAY_TRACE_ALL = 1 << 16 };
 
 struct array_engine;
 
-// For arrays that this process has only in part; both are NULL otherwise.
+// For arrays that this process has only in part; all are NULL otherwise.
 struct array_engine_hooks {
     array_trap *trap;
     bool (*has)(void *context, const struct mycel_array *a, uint64_t offset);
+    // The number of blocks at each end of a launch's range that run before those between them; may be 0.
+    uint32_t (*find_borders)(void *context, const struct kernel_call *call, uint32_t count);
+    void (*borders_ran)(void *context);
     void *context;
 };
 

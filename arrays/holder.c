@@ -12,12 +12,14 @@
 
 #include "arrays/copies.h"
 #include "arrays/engine.h"
+#include "hip/user/reach.h"
 
 enum {
     READ_SIZE = 256 << 10,
     HELD_NS = 1000000,  // for which the answers to short runs wait for each other
     NOTE_NS = 500000000,
     OWN_MEMORY = 24 << 20,
+    BORDER_PART = 16,  // of a holder's blocks, at each end
 };
 
 #define DRIVER_MEMORY (UINT64_C(2) << 30)
@@ -26,13 +28,15 @@ struct holder {
     int calls, answers;
     struct array_engine *engine;
     struct array_letter hello;
-    pthread_mutex_t reading;  // of `in`; taken first
+    struct kernel_reach inner;  // of the running launch's blocks between its borders
+    pthread_mutex_t reading;    // of `in`; taken first
     struct array_stream in;
     pthread_mutex_t lock;  // of all that follows
     pthread_cond_t news;
     struct array_copies copies;
     uint64_t flushed_ns, noted_ns, noted_bytes, waited_ns;
     bool is_resetting, has_ended;
+    bool has_letter;  // that waits for the end of a run
     const char *failure;
 };
 
@@ -122,12 +126,71 @@ static bool has_chunk(void *context, const struct mycel_array *a, uint64_t offse
     return state != CHUNK_ABSENT && state != CHUNK_IDLE;
 }
 
+static bool allows_ranges(const struct holder *h, const struct array_operand *o, const struct kernel_ranges *r,
+                          bool writes)
+{
+    for (const struct kernel_interval *i = r->of; i < r->of + r->count; i++)
+        if (!array_copies_allow(&h->copies, o->array, kernel_range_within(*i, o->number, o->array->memory.size),
+                                writes))
+            return false;
+    return true;
+}
+
+// With the lock. Is it proven that the blocks between the borders concern no other holder?
+static bool is_inner_private(const struct holder *h)
+{
+    const struct array_operation *op = h->copies.run;
+    for (uint32_t i = 0; i < op->count; i++) {
+        const struct array_operand *o = &op->operands[i];
+        const struct kernel_parameter *p = &op->code->bundle.signature.parameters[i];
+        const struct kernel_ranges copied = {1, {{0, (int64_t)array_copied_size(p) - 1}}};
+        if (o->array && !allows_ranges(h, o, p->pointer ? &h->inner.read[i] : &copied, false)) return false;
+        if (o->array && op->written >> i & 1 && !allows_ranges(h, o, &h->inner.written[i], true)) return false;
+    }
+    return true;
+}
+
+// With a GPU, the engine gets only a part of the holder's blocks.
+static bool may_send_borders(const struct holder *h)
+{
+    return h->copies.company == RUN_BORDERS_FIRST && !h->copies.devices;
+}
+
+// The last run's DONE waits for these borders if they are short.
+static uint32_t find_borders(void *context, const struct kernel_call *call, uint32_t count)
+{
+    struct holder *h = context;
+    if (!may_send_borders(h)) return 0;
+    const struct mycel_code *code = h->copies.run->code;
+    const uint32_t border = count / BORDER_PART;
+    const bool fills_cores = border >= 4 * array_cores_count(array_engine_cores(h->engine));
+    const bool is_short = code->block_ns > 0 && 2 * border * code->block_ns < HELD_NS;
+    struct kernel_call inner = *call;
+    inner.first_block += border;
+    if (fills_cores) kernel_reach_find(&h->inner, &code->bundle, &inner, count - 2 * border);
+    pthread_mutex_lock(&h->lock);
+    const bool divides = fills_cores && is_inner_private(h);
+    if (!divides || !is_short) flush(h);
+    pthread_mutex_unlock(&h->lock);
+    return divides ? border : 0;
+}
+
+// Another holder may have asked for an inner chunk meanwhile.
+static void borders_ran(void *context)
+{
+    struct holder *h = context;
+    pthread_mutex_lock(&h->lock);
+    if (is_inner_private(h)) array_copies_send_borders(&h->copies);
+    flush(h);
+    pthread_mutex_unlock(&h->lock);
+}
+
 // With both locks, of which it gives up `reading` if other holders take part. False: it has.
 static bool run(struct holder *h)
 {
     struct array_copies *c = &h->copies;
     struct array_outcome out;
-    const bool is_shared = c->is_shared;
+    const bool is_shared = c->company != RUN_ALONE;
     h->waited_ns = 0;
     pthread_mutex_unlock(&h->lock);
     if (is_shared) pthread_mutex_unlock(&h->reading);
@@ -141,9 +204,10 @@ static bool run(struct holder *h)
         fprintf(stderr, "%s\n", out.why);
         end(h, "");
     }
+    if (h->is_resetting || c->has_sent_borders) pthread_cond_broadcast(&h->news);
     array_copies_end_run(c, out.took_ns - MIN(waited_ns, out.took_ns), out.totals, err ? out.why : NULL);
-    if (is_shared || err || out.totals.size || array_clock_ns() > h->flushed_ns + HELD_NS) flush(h);
-    if (h->is_resetting) pthread_cond_broadcast(&h->news);
+    const bool is_due = is_shared || out.totals.size || array_clock_ns() > h->flushed_ns + HELD_NS;
+    if (err || (is_due && !h->has_letter)) flush(h);
     return !is_shared;
 }
 
@@ -164,7 +228,7 @@ static bool next_letter(struct holder *h, struct array_letter *letter)
 {
     while (!h->has_ended && !array_stream_next(&h->in, letter)) {
         uint8_t *room = array_stream_room(&h->in, READ_SIZE);
-        flush(h);
+        if (!may_send_borders(h) || h->copies.has_sent_borders) flush(h);
         if (!room) end(h, "it got an invalid letter, or is out of memory");
         if (h->has_ended) break;
         pthread_mutex_unlock(&h->lock);
@@ -187,6 +251,7 @@ static void serve(void *context)
         pthread_mutex_lock(&h->lock);
         while (reads && (goes_on = next_letter(h, &letter))) {
             if (letter.type == LETTER_RESET) stop_run(h);
+            while ((h->has_letter = h->copies.has_sent_borders)) pthread_cond_wait(&h->news, &h->lock);
             if (letter.type == LETTER_MARK) note_arrays(h);
             if (letter.type == LETTER_HELLO)
                 array_stream_put(&h->copies.out, h->hello);
@@ -227,7 +292,7 @@ int array_holder_main(uint64_t memory, const char *device, const char *pci, cons
     pthread_mutex_lock(&h.lock);
     h.calls = open(calls, O_RDONLY | O_CLOEXEC);
     h.answers = open(answers, O_WRONLY | O_CLOEXEC);
-    h.engine = array_engine_open((struct array_engine_hooks){trap, has_chunk, &h});
+    h.engine = array_engine_open((struct array_engine_hooks){trap, has_chunk, find_borders, borders_ran, &h});
     if (h.calls < 0 || h.answers < 0 || !h.engine) end(&h, "it can't open its pipes, or is out of memory");
     if (h.engine && strcmp(device, "cpu") != 0) memory = open_gpu(&h, device, pci, memory);
     const uint32_t cores = h.engine ? array_cores_count(array_engine_cores(h.engine)) : 0;

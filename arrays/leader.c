@@ -15,7 +15,7 @@ enum {
     QUICK_PROBE_NS = 20000000,
     WINDOW_BYTES = 1 << 20,  // that a channel has on its way
     LOG_MOST = 32 << 20,     // bytes
-    CHECKPOINT_RATIO = 25,   // of the time between checkpoints to the time of one
+    CHECKPOINT_RATIO = 50,   // of the time between checkpoints to the time of one
     IDLE_CHECKPOINT_RATIO = 5,
     SETBACKS_MOST = 4,
 };
@@ -218,6 +218,8 @@ static bool take_from_ready(struct leader *l, uint32_t holder, const struct arra
     if (letter->type != LETTER_DATA && !runs) return false;
     if (letter->type == LETTER_DONE) return leader_take_done(l, holder, letter);
     if (letter->type == LETTER_FAULT) return report_fault(l, holder, letter->bytes), true;
+    if (letter->type != LETTER_DATA && !(l->running->unmet >> holder & 1)) return false;
+    if (letter->type == LETTER_BORDERS) return l->running->unmet &= ~(UINT32_C(1) << holder), !l->running->has_totals;
     if (!directory_take(&l->directory, holder, letter, &race)) return false;
     if (race.array) report_race(l, &race);
     return true;
@@ -233,10 +235,16 @@ static void count_time(struct leader *l, uint64_t now_ns)
     l->counted_ns = now_ns;
 }
 
+bool leader_listens(const struct leader *l, uint32_t holder)
+{
+    if (l->spread.plan.count < 2 || l->in_flight < 2) return true;
+    return !((spread_mask(&l->spread.plan) & ~l->running->awaited) >> holder & 1);
+}
+
 void leader_take(struct leader *l, uint32_t holder, const struct array_letter *letter, uint64_t now_ns)
 {
     struct leader_holder *h = &l->holders[holder];
-    check(h->state != HOLDER_FREE);
+    check(h->state != HOLDER_FREE && leader_listens(l, holder));
     count_time(l, now_ns);
     if (h->state == HOLDER_RESETTING && letter->type == LETTER_RESET) {
         set_state(l, holder, HOLDER_READY);
@@ -412,8 +420,9 @@ static uint64_t take_step(struct leader *l)
         l->is_starved = false;
         return l->in_flight ? watch_run(l) : rest(l);
     }
-    const bool is_between_runs = l->spread.plan.count == 1 || (l->spread.plan.count && !l->in_flight);
-    if (!l->is_changing && is_between_runs) l->is_changing = spread_review(&l->spread, load_of(l), &l->coming);
+    const bool is_between_runs = l->spread.plan.count == 1 || !l->in_flight || l->has_just_finished;
+    if (!l->is_changing && l->spread.plan.count && is_between_runs)
+        l->is_changing = spread_review(&l->spread, load_of(l), &l->coming);
     const bool needs_checkpoint = l->is_changing || is_checkpoint_due(l);
     if (!needs_checkpoint && !redeal(l)) return UINT64_MAX;
     const bool needs_mark = l->now_ns > l->marked_ns + MARK_NS;
@@ -433,6 +442,7 @@ uint64_t leader_advance(struct leader *l, uint64_t now_ns)
     uint64_t due_ns = 0;
     count_time(l, now_ns);
     while (!due_ns) due_ns = take_step(l);
+    l->has_just_finished = false;
     return due_ns;
 }
 

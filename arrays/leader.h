@@ -9,7 +9,9 @@
 //
 // Invariants
 //   1. The checkpoint and the log give the state in front of `running`.
-//   2. With one holder, many operations may be in flight. With several, and for a READ, there is one.
+//   2. With one holder, many operations may be in flight, but a READ is alone. Several meet after each one. If they
+//      have sent BORDERS, the meeting and the next launch are on their way while they still compute. So two are in
+//      flight at most, and the letters about the second wait until the first has ended.
 //   3. Nothing is in flight during a checkpoint or a change of the plan, and a plan changes only at a checkpoint.
 //   4. The caller gets each result once. When the log runs again, its totals and elements must come out the same.
 #ifndef ARRAYS_LEADER_H
@@ -56,10 +58,12 @@ struct leader {
     uint64_t waiting, log_weight;
     uint32_t in_flight;
     struct writer run, totals;
-    uint8_t *read;        // the bytes of a READ that runs again
-    uint64_t counted_ns;  // up to which the time of what is in flight was counted
-    uint64_t began_ns;    // of the running operation, or the checkpoint
-    double run_ns;        // mean time of a run on one holder
+    uint8_t *read;           // the bytes of a READ that runs again
+    uint64_t counted_ns;     // up to which the time of what is in flight was counted
+    uint64_t began_ns;       // of the running operation, or the checkpoint
+    uint64_t earlier_ns;     // .. and of the operation before it
+    bool has_just_finished;  // an operation, since leader_advance
+    double run_ns;           // mean time of a run on one holder
     // ---- checkpoints and plans ----
     bool is_checkpointing, is_changing, is_redealing;
     bool awaits_more;  // a forced plan waits for its holders, until leader_settle
@@ -70,12 +74,13 @@ struct leader {
     // ---- for the crew ----
     bool is_starved;  // the holders that are ready have less memory than ..
     uint64_t needed;
-    uint64_t checkpoints, rollbacks, changes;
+    uint64_t checkpoints, rollbacks, changes, overlaps;
 };
 
 // Each of these only notes its event. Call leader_advance after them.
 void leader_add(struct leader *l, struct array_operation *ops);
-int leader_join(struct leader *l, const char *name);  // returns its number; -1: there are too many
+int leader_join(struct leader *l, const char *name);           // returns its number; -1: there are too many
+bool leader_listens(const struct leader *l, uint32_t holder);  // false: its letters must wait
 void leader_take(struct leader *l, uint32_t holder, const struct array_letter *letter, uint64_t now_ns);
 void leader_lose(struct leader *l, uint32_t holder, const char *why);
 void leader_settle(struct leader *l);  // no more members will join soon

@@ -62,7 +62,11 @@ static void send_run(struct leader *l, struct array_operation *op, struct leader
     const struct spread_plan *plan = &l->spread.plan;
     const bool is_whole = op->flags & (MYCEL_CALL_SERIAL | MYCEL_CALL_ONE_HOST) || op->blocks < plan->count;
     const uint32_t unit = unit_of(op, plan->count), units = op->blocks / unit;
-    op->awaited = 0;
+    // After its BORDERS a holder hands out no chunks, so it may send them only once the loop's exchange has settled.
+    const bool is_divisible = op->code && !op->has_totals && !is_whole && !(op->flags & MYCEL_CALL_STORED_POINTERS);
+    const bool has_settled = is_divisible && !l->directory.has_fetched;
+    const enum array_company company = plan->count == 1 ? RUN_ALONE : has_settled ? RUN_BORDERS_FIRST : RUN_SHARED;
+    l->directory.has_fetched = false;
     for (uint32_t place = 0, first = 0, end; first < op->blocks; place++, first = end) {
         const uint32_t holder = plan->holders[place], bit = UINT32_C(1) << holder;
         struct array_stream *out = &l->directory.out[holder];
@@ -72,9 +76,9 @@ static void send_run(struct leader *l, struct array_operation *op, struct leader
             array_stream_put(out,
                              (struct array_letter){LETTER_CODE, .number = op->code->number, .bytes = op->code->bytes});
         if (code) code->known |= bit;
-        array_stream_put(
-            out, (struct array_letter){LETTER_RUN, plan->count > 1, 0, first, end - first, {l->run.data, l->run.size}});
-        op->awaited |= bit;
+        array_stream_put(out, (struct array_letter){
+                                  LETTER_RUN, (uint8_t)company, 0, first, end - first, {l->run.data, l->run.size}});
+        op->unmet = op->awaited |= bit;
     }
 }
 
@@ -95,16 +99,18 @@ static bool use_arrays(struct leader *l, const struct array_operation *op)
     return true;
 }
 
-static bool has_room_in_flight(const struct leader *l)
+// Long launches may follow short ones, and a plan can't change until all that are in flight have ended.
+static bool has_room_in_flight(const struct leader *l, const struct array_operation *op)
 {
+    const double run_ns = MAX(l->run_ns, leader_alone_ns(op));
     const double round_trip_ns = l->spread.holders[l->spread.plan.holders[0]].round_trip_ns;
     if (l->in_flight < 2) return true;
-    return l->in_flight < IN_FLIGHT_MAX && l->run_ns > 0 && l->in_flight * l->run_ns < AHEAD_NS + 2 * round_trip_ns;
+    return l->in_flight < IN_FLIGHT_MAX && l->run_ns > 0 && l->in_flight * run_ns < AHEAD_NS + 2 * round_trip_ns;
 }
 
 static enum leader_step begin_run(struct leader *l, struct array_operation *op)
 {
-    if (!leader_has_plan(l) || !has_room_in_flight(l) || !use_arrays(l, op)) return STEP_WAITS;
+    if (!leader_has_plan(l) || !has_room_in_flight(l, op) || !use_arrays(l, op)) return STEP_WAITS;
     struct leader_code *code = op->code ? entry_of_code(l, op->code) : NULL;
     l->directory.has_failed |= (op->code && !code) || !array_run_write(&l->run, op);
     if (l->directory.has_failed) return STEP_WAITS;
@@ -172,15 +178,23 @@ static enum leader_step begin_operation(struct leader *l, struct array_operation
     }
 }
 
+// May `op` be sent while others are in flight?
+static bool may_follow(const struct leader *l, const struct array_operation *op)
+{
+    if (l->spread.plan.count < 2) return l->running->kind != ARRAY_READ;
+    const bool have_met = !l->running->unmet && !l->directory.reading;
+    return have_met && l->in_flight == 1 && op->kind == ARRAY_LAUNCH;
+}
+
 enum leader_step leader_send_next(struct leader *l)
 {
     struct array_operation *op = l->next;
-    const bool is_alone = l->spread.plan.count > 1 || (l->in_flight && l->running->kind == ARRAY_READ);
-    if (l->in_flight && is_alone) return STEP_WAITS;
-    op->awaited = 0;
+    if (l->in_flight && !may_follow(l, op)) return STEP_WAITS;
+    op->unmet = op->awaited = 0;
     const enum leader_step step = begin_operation(l, op);
     if (step != STEP_SENT) return step;
-    if (!l->in_flight++) l->began_ns = l->counted_ns = l->now_ns;
+    l->overlaps += l->in_flight && l->spread.plan.count > 1;
+    if (!l->in_flight++) l->earlier_ns = l->began_ns = l->counted_ns = l->now_ns;
     l->next = op->next;
     l->waiting--;
     return STEP_SENT;
@@ -214,9 +228,10 @@ bool leader_take_done(struct leader *l, uint32_t holder, const struct array_lett
     struct array_operation *op = l->running;
     struct spread_window *w = &l->spread.window;
     // A holder can't have computed for longer than the run was under way.
-    const double took_ns = (double)MIN(letter->at, l->now_ns - l->began_ns + AHEAD_NS);
+    const double took_ns = (double)MIN(letter->at, l->now_ns - l->earlier_ns + AHEAD_NS);
     if (!add_totals(l, op, letter->bytes)) return false;
     op->awaited &= ~(UINT32_C(1) << holder);
+    op->unmet &= op->awaited;
     w->took_ns[holder] += took_ns;
     if (l->spread.plan.count == 1) {
         l->run_ns = l->run_ns > 0 ? (7 * l->run_ns + took_ns + 1) / 8 : took_ns + 1;
@@ -281,16 +296,17 @@ void leader_deliver_next(struct leader *l)
 
 void leader_finish_operations(struct leader *l)
 {
-    while (l->in_flight && !l->running->awaited && !l->directory.reading && !l->directory.has_failed) {
+    while (l->in_flight && !l->running->unmet && !l->directory.reading && !l->directory.has_failed) {
         struct array_operation *op = l->running;
         const struct directory_entry *e = op->count ? directory_entry(&l->directory, op->operands->array) : NULL;
         directory_meet(&l->directory);
-        if (!deliver(l, op)) return;
+        if (op->awaited || !deliver(l, op)) return;
         // The log keeps a closed array's checkpoint.
         l->log_weight += op->weight + (op->kind == ARRAY_FORGET && e && e->has_bytes ? e->array->memory.size : 0);
         l->running = op->next;
         l->in_flight--;
-        if (l->spread.plan.count > 1) l->began_ns = l->now_ns;
+        l->has_just_finished = true;
+        if (l->spread.plan.count > 1) l->earlier_ns = l->began_ns, l->began_ns = l->now_ns;
         if (op == l->pending) leader_deliver_next(l);
     }
 }

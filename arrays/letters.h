@@ -21,7 +21,7 @@ enum array_letter_type {
     LETTER_FREE,
     LETTER_CODE,  // `number` is a kernel's, as in the next one; bytes: its bundle
     LETTER_UNLOAD,
-    LETTER_RUN,     // blocks; bytes: a run. `state` 1: others hold chunks, too
+    LETTER_RUN,     // blocks; bytes: a run. `state` is an enum array_company
     LETTER_CHUNKS,  // with their bytes, and their state: OWN between runs, IDLE during one
     LETTER_STATE,   // chunks become OWN or ABSENT
     LETTER_WRITE,   // `count` bytes at the offset `at`
@@ -34,14 +34,17 @@ enum array_letter_type {
     // In a HELLO from a holder, `state` 1 says that it has a GPU.
     LETTER_HELLO,  // the answer has the holder's cores as `number`, its memory as `at`, its page size as `count`
     // ---- from a holder ----
-    LETTER_DATA,    // `count` bytes
-    LETTER_WANT,    // chunks, of which it needs the first
-    LETTER_UNUSED,  // chunk `at`, which it would do without
-    LETTER_DONE,    // `at` nanoseconds; bytes: its totals
-    LETTER_FAULT,   // bytes: the text
+    LETTER_DATA,     // `count` bytes
+    LETTER_WANT,     // chunks, of which it needs the first
+    LETTER_UNUSED,   // chunk `at`, which it would do without
+    LETTER_BORDERS,  // the rest of the run concerns no other holder: no WANT, DIFF or UNUSED will follow
+    LETTER_DONE,     // `at` nanoseconds; bytes: its totals
+    LETTER_FAULT,    // bytes: the text
     // ---- from the caller's peer: `state` is an enum warm_state; bytes: its text ----
     LETTER_NOTICE,
 };
+
+enum array_company { RUN_ALONE, RUN_SHARED, RUN_BORDERS_FIRST };  // the last is shared, and may send BORDERS
 
 struct array_letter {
     enum array_letter_type type;

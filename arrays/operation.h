@@ -90,6 +90,7 @@ struct array_operation {
     uint64_t digest;   // of what the caller has got
     void *copy;        // of the caller's `data`; freed with it
     uint32_t awaited;  // mask of holders
+    uint32_t unmet;    // those of them that haven't sent BORDERS
     bool is_saved;     // it has written or read the checkpoint, so it needn't run again
     // ----
     uint32_t count;

@@ -1,17 +1,18 @@
 """Loops of kernels over arrays that stay, beside gcc -O3 -march=native, OpenMP and MPI.
 
   host    without a peer: the stencil at 2048² on all cores beside OpenMP, the cost of a launch from Python, and six loops on one core beside gcc
-  mesh    the stencil at 4096² on one peer and on two, each in a network namespace and bound to a core, beside two ranks of MPI. Needs root
+  mesh    the stencil at 4096² on one peer and on two, each in a network namespace and bound to a core, beside one and two ranks of MPI. Needs root
   second  the six loops on one such peer, and with a second one, near and 60 ms away. Needs root
 
-Times are the least of --times runs on one host. Those of a mesh are whole loops, with their checkpoints and the move to the second peer.
+Times are the least of --times runs on one host. Those of a mesh are whole loops, with their checkpoints and the move to the second peer;
+`mesh` has --times rounds.
 Each loop's result is compared with that of its twin in C. It needs gcc, NumPy (./run-tests --only e2e fetches it), and for MPI mpicc."""
 import argparse
 import json
 import os
 import shutil
 import subprocess
-from statistics import geometric_mean
+from statistics import geometric_mean, median
 from typing import Any
 
 from harness import ROOT, Peer, World, equal, expect, until
@@ -81,25 +82,36 @@ def lend_second(peers: list[Peer]) -> None:
     until(lambda: "task.lends" in peers[1].log(), "the second peer lends itself")
 
 
-def measure_mesh(world: World, steps: int) -> None:
-    peers = start_two(world)
-    one = ours(world, "stencil", 4096, steps, peer=peers[0])
-    lend_second(peers)
-    before = sent_bytes(peers)
-    two = ours(world, "stencil", 4096, steps, peer=peers[0])
-    equal(two["hash"], one["hash"], "the hash on two peers")
-    print_head("stencil at 4096²", "ms a step", "between holders, MB a step", "checkpoints", "largest part of the arrays")
-    for name, run in (("one peer", one), ("two peers", two)):
-        print_row(name, f"{1000 * run['seconds'] / steps:.2f}", f"{run['exchanged_bytes'] / steps / 1e6:.2f}", run["checkpoints"],
-                  f"{max(holder['bytes'] for holder in run['holders']) / (8 * 4096**2):.0%}")
-    print(f"\ntwo peers are {one['seconds'] / two['seconds']:.2f} times as fast as one; all their traffic is {(sent_bytes(peers) - before) / steps / 1e6:.2f} MB a step")
+def mpi_words(world: World) -> tuple[str, ...]:
+    """Up to the number of ranks; empty without MPI."""
     has_mpi = shutil.which("mpicc") and not subprocess.run(["mpicc", "-E", "-include", "mpi.h", "-xc", os.devnull], capture_output=True, check=False).returncode
     if not has_mpi:
         print("MPI is left out: apt-get install libopenmpi-dev")
-    else:
-        words = ("env", "OMPI_ALLOW_RUN_AS_ROOT=1", "OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1", "OMPI_MCA_btl=tcp,self", "mpirun", "-n", "2", build_twin(world, "mpicc", "-DWITH_MPI"))
-        seconds = twin(words, "stencil", 4096, steps, 1)[0]
-        print(f"two ranks of MPI take {1000 * seconds / steps:.2f} ms a step; mycel takes {two['seconds'] / seconds:.2f} times that")
+        return ()
+    return "env", "OMPI_ALLOW_RUN_AS_ROOT=1", "OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1", "OMPI_MCA_btl=tcp,self", "mpirun", "-n"
+
+
+def measure_mesh(world: World, steps: int, times: int) -> None:
+    """The four take turns, since a machine's memory is faster in some minutes than in others."""
+    peers, mpi = start_two(world), mpi_words(world)
+    program = build_twin(world, "mpicc", "-DWITH_MPI") if mpi else ""
+    lend_second(peers)
+    rounds = []
+    print_head("stencil at 4096², ms a step", "one peer", "two peers", "speed-up", *(["one rank of MPI", "two ranks", "speed-up", "two peers / two ranks"] if mpi else []))
+    for number in range(times):
+        one = ours(world, "stencil", 4096, steps, peer=peers[0], before=("env", "MYCEL_SPREAD=1"))
+        before = sent_bytes(peers)
+        two = ours(world, "stencil", 4096, steps, peer=peers[0])
+        traffic = sent_bytes(peers) - before
+        equal(two["hash"], one["hash"], "the hash on two peers")
+        ranks = [twin((*mpi, count, program), "stencil", 4096, steps, 1)[0] for count in "12" if mpi]
+        row = [1000 * one["seconds"] / steps, 1000 * two["seconds"] / steps, one["seconds"] / two["seconds"]]
+        row += [1000 * ranks[0] / steps, 1000 * ranks[1] / steps, ranks[0] / ranks[1], two["seconds"] / ranks[1]] if mpi else []
+        rounds.append(row)
+        print_row(f"round {number + 1}", *(f"{figure:.2f}" for figure in row))
+    print_row("median", *(f"{median(column):.2f}" for column in zip(*rounds, strict=True)))
+    print(f"\nIn the last round, holders exchanged {two['exchanged_bytes'] / steps / 1e6:.2f} MB a step, of {traffic / steps / 1e6:.2f} MB in all. There were "
+          f"{two['checkpoints']} checkpoints, and one peer held {max(holder['bytes'] for holder in two['holders']) / (8 * 4096**2):.0%} of the arrays.")
 
 
 def measure_second(world: World) -> None:
@@ -122,4 +134,4 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     args = parser.parse_args(words)
     with open_world("arrays", args.binary) as world:
         print_machine(f", {load()}")
-        {"host": lambda: measure_host(world, args.times), "mesh": lambda: measure_mesh(world, args.steps), "second": lambda: measure_second(world)}[args.part]()
+        {"host": lambda: measure_host(world, args.times), "mesh": lambda: measure_mesh(world, args.steps, args.times), "second": lambda: measure_second(world)}[args.part]()

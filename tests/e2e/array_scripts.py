@@ -239,6 +239,45 @@ for holders in (0, 1, 3, 7):
         on.close()
 """
 
+# Two holders. The kernel reads the row that lies `far` rows up, and traps at one cell.
+BORDERS = COMMON + """
+drift = mycel.kernel('''__global__ void drift(const float *now, float *next, int width, int far, int trap)
+{
+    const int x = blockIdx.x * blockDim.x + threadIdx.x, y = blockIdx.y * blockDim.y + threadIdx.y, i = y * width + x;
+    if (i == trap) __builtin_trap();
+    if (y >= far) next[i] = (now[i] + now[i - far * width]) / 2;
+}''')
+mesh, plates = mycel.connect(), [np.random.default_rng(k).random((2048, 1024), "f4") for k in range(2)]
+arrays = [mesh.array(plate) for plate in plates]
+
+def drift_steps(steps, far):
+    for _ in range(steps):
+        plates[1][far:] = (plates[0][far:] + plates[0][:-far]) / 2
+        plates.reverse()
+    for _ in range(steps):
+        drift.launch(over=(1024, 2048), now=arrays[0], next=arrays[1], width=1024, far=far, trap=-1)
+        arrays.reverse()
+
+# At a distance of 500 the second holder wants rows that the first one has taken for its own.
+for far in (1, 500, 3):
+    before = arrays[0].places()["overlaps"]
+    drift_steps(60, far)
+    assert np.array_equal(np.asarray(arrays[0]), plates[0]), far
+    assert far == 500 or arrays[0].places()["overlaps"] > before, (far, arrays[0].places())
+
+# The fault comes after the borders, when the next launch may be on its way.
+spare = mesh.zeros((2048, 1024), "f4")
+for trap in (500 * 1024, 1500 * 1024):
+    def fail():
+        spare[...] = 0
+        for k in range(12):
+            drift.launch(over=(1024, 2048), now=arrays[0], next=spare, width=1024, far=1, trap=trap if k == 9 else -1)
+        spare.wait()
+    raises(mycel.KernelError, f"of kernel drift failed in block {trap // 1024 // 16 * 64}:", fail)
+    raises(mycel.KernelError, "invalid", lambda: np.asarray(spare))
+    assert np.array_equal(np.asarray(arrays[0]), plates[0])
+"""
+
 # Its arguments are the devices that must take part. A slow machine may cut a step into several launches, so the usual step counts.
 GPUS = COMMON + """
 devices, plate = sys.argv[1:], np.random.default_rng(1).random((96, 200), "f4")

@@ -64,6 +64,13 @@ def arrays_have_one_hash_on_any_number_of_peers(world: World) -> None:
     run(world, prepare(world) | {"MYCEL_HOME": first.home}, PYTHON, world.file("many.py", array_scripts.MANY))
 
 
+@case
+def holders_compute_while_borders_travel(world: World) -> None:
+    """The loop equals NumPy's while its accesses change, and a fault between the borders is reported as any other."""
+    first, _ = lenders(world, 3)
+    run(world, prepare(world) | {"MYCEL_HOME": first.home, "MYCEL_SPREAD": "2"}, PYTHON, world.file("borders.py", array_scripts.BORDERS))
+
+
 def emulated(devices: int, *vendors: str) -> dict[str, str]:
     fake()
     return {"MYCEL_FAKE_DEVICES": str(devices), **{f"MYCEL_{vendor}_LIBRARY": FAKE for vendor in vendors}}

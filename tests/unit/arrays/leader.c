@@ -217,9 +217,27 @@ static void step_transfer(struct holder *h, struct thread *t)
     t->next += size;
 }
 
+// As soon as all that is left of a launch is allowed, which is earlier than a proof would say.
+static void try_borders(struct holder *h)
+{
+    const struct array_operand *o = h->copies.run->operands;
+    for (const struct thread *t = h->threads; t < h->threads + THREADS; t++) {
+        for (uint64_t i = t->next; i < t->end; i++) {
+            for (int writes = 0; writes < 2; writes++) {
+                const uint64_t at = (i * o[STRIDE].number + o[writes ? WRITE_AT : READ_AT].number) % SIZE;
+                if (!array_copies_allow(&h->copies, o[writes ? TO : FROM].array, (struct kernel_range){at, at + 1},
+                                        writes))
+                    return;
+            }
+        }
+    }
+    array_copies_send_borders(&h->copies);
+}
+
 static void step_run(struct holder *h)
 {
     const struct array_operation *op = h->copies.run;
+    if (h->copies.company == RUN_BORDERS_FIRST && !h->copies.has_sent_borders && below(4)) try_borders(h);
     struct thread *t = &h->threads[below(THREADS)];
     for (uint64_t steps = 1 + below(40); steps && t->next < t->end; steps--)
         (op->kind == ARRAY_LAUNCH ? step_launch : step_transfer)(h, t);
@@ -230,7 +248,7 @@ static void step_run(struct holder *h)
 static void take_letter(struct holder *h)
 {
     struct array_letter l;
-    if ((h->copies.run && !h->copies.is_shared) || !array_stream_next(&h->in, &l)) return;
+    if ((h->copies.run && !h->copies.company) || h->copies.has_sent_borders || !array_stream_next(&h->in, &l)) return;
     if (l.type == LETTER_RESET && h->copies.run) array_copies_end_run(&h->copies, 0, (struct slice){0}, "stopped");
     if (l.type == LETTER_HELLO)
         array_stream_put(&h->copies.out,
@@ -284,7 +302,8 @@ static void tick(uint32_t most)
         for (uint64_t count = below(6); count; count--) take_letter(h);
         if (h->copies.run && !h->copies.failure) step_run(h);
         if (below(2)) move_bytes(&h->copies.out, &h->at_leader, w.garbles);
-        while (below(8) && array_stream_next(&h->at_leader, &l)) leader_take(&w.leader, number, &l, w.now_ns);
+        while (below(8) && leader_listens(&w.leader, number) && array_stream_next(&h->at_leader, &l))
+            leader_take(&w.leader, number, &l, w.now_ns);
         const bool is_broken = h->at_leader.has_failed || h->copies.failure;
         if (w.leader.holders[number].is_garbled) assert_true(w.garbles);
         if (is_broken || w.leader.holders[number].state == HOLDER_DISMISSED || (w.loss_odds && !below(w.loss_odds)))
@@ -363,7 +382,7 @@ static uint64_t seeds(uint64_t usual)
 
 static void random_programs_equal_a_serial_run(void **state)
 {
-    uint64_t rollbacks = 0, checkpoints = 0, changes = 0, exchanged = 0, given_up = 0;
+    uint64_t rollbacks = 0, checkpoints = 0, changes = 0, exchanged = 0, overlaps = 0, given_up = 0;
     for (uint64_t seed = 0; seed < seeds(60); seed++) {
         const uint32_t most = (uint32_t[]){1, 2, 3, HOLDERS, 3}[seed % 5];
         world_open(seed, seed % 5 == 4 ? 0 : most);
@@ -375,11 +394,12 @@ static void random_programs_equal_a_serial_run(void **state)
         given_up += w.failure[0] != 0;
         rollbacks += w.leader.rollbacks;
         checkpoints += w.leader.checkpoints;
+        overlaps += w.leader.overlaps;
         changes += w.leader.changes;
         exchanged += w.leader.directory.exchanged;
         world_close();
     }
-    assert_true(rollbacks && checkpoints && changes && exchanged && given_up < seeds(60) / 20);
+    assert_true(rollbacks && checkpoints && changes && exchanged && overlaps && given_up < seeds(60) / 20);
 }
 
 // The first loop makes all share everything. A stencil then leaves each holder its half and a border.
