@@ -10,6 +10,7 @@
 #include "client/explain.h"
 #include "client/kernel_arrays.h"
 #include "core/bytes.h"
+#include "gossip/reduce/patch.h"
 
 enum {
     PARAMETERS_MAX = 32,
@@ -36,6 +37,7 @@ struct parameter {
     uint64_t size, bytes;
     struct mycel_kernel_argument *given;  // NULL: a number with a default
     struct mycel_collection *own;         // a large input, or an `out`; closed afterwards
+    struct mycel_kept *kept;
 };
 
 struct launch {
@@ -205,7 +207,9 @@ static bool read_prepared(struct launch *l, const struct kernel_shape *s)
         if (r.failed || !p->given) continue;
         l->has_arrays |= p->role >= KERNEL_ROLE_ARRAY;
         l->array_bytes += p->role >= KERNEL_ROLE_ARRAY ? p->bytes : 0;
-        const bool is_collection = kernel_argument_is_collection(p->given);
+        p->kept = k->kept ? k->kept[p->given - k->arguments] : NULL;
+        r.failed |= k->kept && (p->kept ? p->kept->bytes != p->bytes : p->role >= KERNEL_ROLE_ARRAY);
+        const bool is_collection = !p->kept && kernel_argument_is_collection(p->given);  // a task can take a kept one
         uint64_t row_bytes;
         l->keeps |= kernel_argument_is_kept(p->given);
         l->has_rows |= is_collection && collection_form(p->given->data, &row_bytes) == FRAME_FORM_ROWS;
@@ -238,7 +242,9 @@ static int write_collection(struct launch *l, struct writer *w, const struct par
     struct mycel_collection *c = l->inputs[l->step.input_count++] = p->given->data;
     uint64_t row_bytes;
     const uint32_t form = collection_form(c, &row_bytes);
-    write_u8(w, form == FRAME_FORM_WHOLE ? KERNEL_STEP_WHOLE : KERNEL_STEP_ROWS);
+    const bool is_patched = p->kept && p->kept->patch_bytes;
+    write_u8(w, is_patched ? KERNEL_STEP_PATCHED : form == FRAME_FORM_WHOLE ? KERNEL_STEP_WHOLE : KERNEL_STEP_ROWS);
+    if (is_patched) write_slice(w, (struct slice){p->kept->patch, p->kept->patch_bytes});
     if (form != FRAME_FORM_WHOLE) write_u64(w, form == FRAME_FORM_ITEMS ? p->bytes : row_bytes);
     if (form != FRAME_FORM_ROWS || mycel_collection_rows(c) == l->over) return MYCEL_OK;
     return explain(MYCEL_USAGE, "%s has %llu rows, so launch as many threads, not %llu", p->given->name,
@@ -300,6 +306,7 @@ static int write_arguments(struct launch *l, struct writer *w)
     size_t room = 48 + l->bound.size + source.size;
     for (const struct parameter *p = l->of; p < l->of + l->count; p++) {
         const bool is_inline = (p->role == KERNEL_ROLE_INPUT || p->role == KERNEL_ROLE_INOUT) && p->size <= INLINE_MOST;
+        if (p->kept) room += p->kept->patch_bytes;
         room +=
             16 + p->data.size + (is_inline ? p->size : 0) + (p->given && p->given->value ? strlen(p->given->value) : 0);
     }
@@ -417,7 +424,7 @@ static int take_arrays(struct launch *l)
 {
     for (uint32_t i = 0; i < l->count; i++) {
         const struct parameter *p = &l->of[i];
-        const bool is_given = p->role == KERNEL_ROLE_INOUT && p->bytes;
+        const bool is_given = p->role == KERNEL_ROLE_INOUT && p->bytes && !p->kept;  // only its changes are merged
         const uint8_t *given = is_given ? (const uint8_t *)p->given->data + p->given->bytes - p->bytes : NULL;
         if (p->role >= KERNEL_ROLE_ARRAY) kernel_arrays_add(&l->arrays, i, p->given->name, p->data, given, p->bytes);
     }
@@ -439,13 +446,32 @@ static int take_result(const struct launch *l, const struct parameter *p, struct
     blake2b_add(hash, r->data + begin, r->at - begin);
     if (p->role == KERNEL_ROLE_OUT) return take_out(l, p, hash);
     if (p->role >= KERNEL_ROLE_ARRAY) {
-        blake2b_add(hash, l->arrays.of[p - l->of].bytes, p->bytes);
+        if (p->kept) p->kept->total_at = r->at;
+        if (!p->kept) blake2b_add(hash, l->arrays.of[p - l->of].bytes, p->bytes);
         return MYCEL_OK;
     }
     if (a->data && a->bytes < size) return too_small(a);
     if (a->data && size) memcpy(a->data, r->data + r->at - size, size);
     l->k->signed_totals |= (uint32_t)p->is_signed << (a - l->k->arguments);
     return MYCEL_OK;
+}
+
+void mycel_patch_apply(const void *patch, size_t bytes, void *to)
+{
+    patch_apply((struct slice){patch, bytes}, to);
+}
+
+static void keep_changes(struct mycel_kept *k, const struct tiled_array *changed)
+{
+    struct writer w = writer_over(k->patch, k->patch_room);
+    w.size = k->patch_bytes;
+    patch_write(&w, changed);
+    k->is_whole = w.overflowed;
+    if (k->is_whole) {
+        mycel_patch_apply(k->patch, k->patch_bytes, memcpy(k->whole, k->base, k->bytes));
+        patch_copy_changed(k->whole, changed);
+    }
+    k->patch_bytes = k->is_whole ? 0 : w.size;
 }
 
 static int take_results(const struct launch *l)
@@ -461,7 +487,9 @@ static int take_results(const struct launch *l)
     }
     blake2b_end(&hash, l->k->hash);
     for (const struct parameter *p = l->of; p < l->of + l->count && !err; p++)
-        if (p->role >= KERNEL_ROLE_ARRAY && p->given->data)
+        if (p->kept)
+            keep_changes(p->kept, &l->arrays.of[p - l->of]);
+        else if (p->role >= KERNEL_ROLE_ARRAY && p->given->data)
             memcpy(p->given->data, l->arrays.of[p - l->of].bytes, p->bytes);
     return err;
 }

@@ -28,7 +28,7 @@ enum kernel_role {
 enum kernel_step_fault { KERNEL_STEP_CRASHED = 1, KERNEL_STEP_LATE, KERNEL_STEP_FOREIGN, KERNEL_STEP_UNBOUND };
 // As in hip/launcher/step.h.
 enum { KERNEL_STEP_ON_CPUS = 1, KERNEL_STEP_ON_GPUS = 2, KERNEL_STEP_RAW_TOTAL = 4, KERNEL_STEP_OWN_ROWS = 8 };
-enum { KERNEL_STEP_INLINE, KERNEL_STEP_WHOLE, KERNEL_STEP_ROWS, KERNEL_STEP_PADDED = 64 << 10 };
+enum { KERNEL_STEP_INLINE, KERNEL_STEP_WHOLE, KERNEL_STEP_ROWS, KERNEL_STEP_PATCHED, KERNEL_STEP_PADDED = 64 << 10 };
 
 // After an error: what the caller should do about it.
 enum kernel_step_advice {
@@ -39,6 +39,18 @@ enum kernel_step_advice {
     KERNEL_STEP_REPORT_RACE,
 };
 
+// An ARRAY or INOUT that is kept: `base` with `patch` (gossip/reduce/patch.h) before the launch, and after it unless
+// `is_whole`. The argument of an INOUT is a collection with the bytes of `base`. Members of 1.2 refuse any patch.
+struct mycel_kept {
+    const void *base;
+    void *whole;   // gets the result if its patch lacks the room
+    size_t bytes;  // of both
+    void *patch;
+    size_t patch_bytes, patch_room;
+    size_t total_at;  // answer: the launch's hash has the array's bytes at this place of `total`
+    bool is_whole;    // answer
+};
+
 struct mycel_kernel_step {
     struct kernel_shape **cache;  // of one kernel: the 16 shapes that were used last; at first it points to NULL
     char *key;                    // differs for each shape
@@ -47,8 +59,9 @@ struct mycel_kernel_step {
     size_t prepared_bytes;
     struct mycel_kernel_argument *arguments;
     uint32_t argument_count;
-    uint32_t on, timeout_s;  // as a mycel_launch's
-    uint32_t is_raw;         // totals stay an aggregate, and there is no hash
+    uint32_t on, timeout_s;          // as a mycel_launch's
+    uint32_t is_raw;                 // totals stay an aggregate, and there is no hash
+    struct mycel_kept *const *kept;  // by argument, for all arrays of the launch, which then has no `hash`; or NULL
     // ---- over offers, where the launch is prepared for one row, and collections of items have each holder's rows ----
     const char *source;  // for the owners' logs; NULL: it isn't over offers
     void (*note)(void *context, const uint8_t member[32], uint32_t what, const void *data, size_t bytes);
@@ -64,6 +77,7 @@ struct mycel_kernel_step {
 int mycel_kernel_step(struct mycel *m, struct mycel_kernel_step *step);
 uint64_t mycel_shape_threads(struct mycel *m, const struct mycel_kernel_step *step);  // 0: it must be prepared
 void mycel_shapes_free(struct mycel *m, struct kernel_shape **cache);  // `m` NULL: the connection has been closed
+void mycel_patch_apply(const void *patch, size_t bytes, void *to);     // one that a launch has made
 
 bool kernel_argument_is_collection(const struct mycel_kernel_argument *a);
 bool kernel_argument_is_kept(const struct mycel_kernel_argument *a);

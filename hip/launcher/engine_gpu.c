@@ -77,14 +77,14 @@ static struct region lay_out(const struct kernel_launch *l, bool (*has)(const st
     return r;
 }
 
-// Points `inputs` to the copies of WHOLE inputs. A __constant__ may be much longer than its bytes, and the scan needs
-// whole words: those go to `work`, as INLINE ones do.
+// Points `inputs` to the copies of WHOLE inputs. A __constant__ may be much longer than its bytes, the scan needs
+// whole words, and a patch holds for one call only: those go to `work`, as INLINE ones do.
 static bool use_wholes(struct launcher *l)
 {
     for (uint32_t i = 0; i < l->step.launch.count; i++) {
         const struct kernel_argument *a = &l->step.launch.arguments[i];
         struct launcher_memory *m = l->wholes[i];
-        if (!m || m->size + GPU_SLACK < a->value + 8) continue;
+        if (!m || m->size + GPU_SLACK < a->value + 8 || l->step.inputs[i].patch.size) continue;
         const uint64_t zeros = m->size > a->value ? m->size - a->value : 0;
         if (!gpu_copy_use(l, m, zeros)) return false;
         if (a->kind == KERNEL_INPUT || (uintptr_t)(m->on_gpu + zeros) % 8 == 0) engine.inputs[i] = m->on_gpu + zeros;

@@ -3,7 +3,8 @@
 //
 //   arguments  u8 flags | slice launch (hip/user/launch.h) | u32 shards | u32 blocks of a shard, 0 for an even cut |
 //              u32 seconds | for each number: slice text with its zero byte, empty for the launch's own |
-//              for each input and inout: u8 source | INLINE: slice bytes; ROWS: u64 bytes of a row
+//              for each input and inout: u8 source | INLINE: slice bytes; ROWS: u64 bytes of a row;
+//              PATCHED: slice patch (gossip/reduce/patch.h), for an inout that is otherwise WHOLE
 //              | with OWN_ROWS: slice source | u64 rows
 //   inputs     the bundle, and then each input that isn't INLINE.  outputs: each `out`, and with arrays
 //              their changes (hip/user/changes.h) | u8 0
@@ -27,7 +28,7 @@
 #include "hip/launcher/launcher.h"
 
 enum launcher_step_flag { LAUNCHER_ON_CPUS = 1, LAUNCHER_ON_GPUS = 2, LAUNCHER_RAW_TOTAL = 4, LAUNCHER_OWN_ROWS = 8 };
-enum launcher_source { LAUNCHER_INLINE, LAUNCHER_WHOLE, LAUNCHER_ROWS };
+enum launcher_source { LAUNCHER_INLINE, LAUNCHER_WHOLE, LAUNCHER_ROWS, LAUNCHER_PATCHED };
 
 enum {
     LAUNCHER_STEP_SHARDS = 256,  // of a call
@@ -48,9 +49,10 @@ struct launcher_step {
     uint32_t input_count, output_count;
     struct slice source;  // with OWN_ROWS, for the owner's log
     struct launcher_input {
-        enum launcher_source source;
-        uint32_t index;      // among the step's inputs
-        struct slice bytes;  // INLINE: within the arguments; zeros follow up to the argument's size
+        enum launcher_source source;  // PATCHED is read as WHOLE with a `patch`
+        struct slice patch;           // within the arguments; not checked yet
+        uint32_t index;               // among the step's inputs
+        struct slice bytes;           // INLINE: within the arguments; zeros follow up to the argument's size
         uint64_t row_bytes;
     } inputs[KERNEL_PARAMETERS_MAX];  // by argument
 };

@@ -12,6 +12,7 @@
 
 #include "core/check.h"
 #include "core/file.h"
+#include "gossip/reduce/patch.h"
 #include "hip/launcher/gpu_copies.h"
 #include "hip/user/results.h"
 
@@ -172,6 +173,23 @@ static bool has_own_buffer(const struct launcher *c, uint32_t argument)
     return kernel_is_total(a) || (is_unsplit_input && !is_read_in_place(c, argument));
 }
 
+// The mapping is private, so only the patched pages are copied; close_buffers drops them.
+static bool apply_patch(struct launcher *c, uint32_t argument, struct slice array)
+{
+    const struct slice patch = c->step.inputs[argument].patch;
+    const char *name = c->step.launch.arguments[argument].name;
+    uint64_t begin, end;
+    if (!patch_find_span(patch, array.size, &begin, &end))
+        return launcher_fail(c, "got an invalid patch of '%s'", name);
+    uint8_t *bytes = (uint8_t *)(uintptr_t)array.data,
+            *pages = bytes + begin - (uintptr_t)(bytes + begin) % (uintptr_t)getpagesize();
+    const size_t size = (size_t)(bytes + end - pages);
+    if (mprotect(pages, size, PROT_READ | PROT_WRITE))
+        return launcher_fail(c, "lends too little memory for '%s'", name);
+    patch_apply(patch, bytes);
+    return !mprotect(pages, size, PROT_READ) || launcher_fail(c, "lends too little memory for '%s'", name);
+}
+
 static bool open_buffers(struct launcher *c)
 {
     const struct kernel_launch *l = &c->step.launch;
@@ -179,6 +197,7 @@ static bool open_buffers(struct launcher *c)
         const struct launcher_memory *m = c->wholes[i];
         const uint64_t size = kernel_buffer_size(l, i, 0), zeros = m && m->size > size ? m->size - size : 0;
         const struct slice bytes = m ? (struct slice){m->data + zeros, m->size - zeros} : c->step.inputs[i].bytes;
+        if (c->step.inputs[i].patch.size && !apply_patch(c, i, bytes)) return false;
         c->buffers[i] = has_own_buffer(c, i) ? kernel_memory_map(size, false) : (void *)(uintptr_t)bytes.data;
         if (!has_own_buffer(c, i)) continue;
         if (!c->buffers[i]) return launcher_fail(c, "lends too little memory for '%s'", l->arguments[i].name);
@@ -191,8 +210,11 @@ static bool open_buffers(struct launcher *c)
 
 static void close_buffers(const struct launcher *c)
 {
-    for (uint32_t i = 0; i < c->step.launch.count; i++)
+    for (uint32_t i = 0; i < c->step.launch.count; i++) {
+        const struct launcher_memory *m = c->wholes[i];
         if (has_own_buffer(c, i)) kernel_memory_unmap(c->buffers[i], kernel_buffer_size(&c->step.launch, i, 0));
+        if (c->step.inputs[i].patch.size) check(!madvise((void *)(uintptr_t)m->data, m->size, MADV_DONTNEED));
+    }
 }
 
 static bool save_out(struct launcher *c, const struct launcher_part *shard, uint32_t argument, void *elements)

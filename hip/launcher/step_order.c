@@ -1,6 +1,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "gossip/reduce/patch.h"
 #include "hip/launcher/step.h"
 
 enum { NUMBER_TEXT_MAX = 512, ALIGNMENT_MAX = 16, ROWS_SIZE = 8 };
@@ -63,7 +64,11 @@ static void read_input(struct reader *r, struct launcher_step *s, uint32_t argum
 {
     struct launcher_input *input = &s->inputs[argument];
     const uint64_t size = s->launch.arguments[argument].value, over = s->launch.over;
-    const uint8_t source = read_u8(r);
+    uint8_t source = read_u8(r);
+    if (source == LAUNCHER_PATCHED && s->launch.arguments[argument].kind == KERNEL_INOUT) {
+        input->patch = read_slice(r, PATCH_MOST);
+        source = LAUNCHER_WHOLE;
+    }
     r->failed |= source > (kernel_is_array(&s->launch.arguments[argument]) ? LAUNCHER_WHOLE : LAUNCHER_ROWS);
     if (r->failed) return;
     input->source = (enum launcher_source)source;

@@ -19,7 +19,7 @@ enum {
 _Static_assert((int)KERNEL_STEP_ON_CPUS == LAUNCHER_ON_CPUS && (int)KERNEL_STEP_ON_GPUS == LAUNCHER_ON_GPUS &&
                    (int)KERNEL_STEP_RAW_TOTAL == LAUNCHER_RAW_TOTAL && (int)KERNEL_STEP_WHOLE == LAUNCHER_WHOLE &&
                    (int)KERNEL_STEP_ROWS == LAUNCHER_ROWS && (int)KERNEL_STEP_PADDED == LAUNCHER_PADDED &&
-                   (int)KERNEL_STEP_OWN_ROWS == LAUNCHER_OWN_ROWS,
+                   (int)KERNEL_STEP_OWN_ROWS == LAUNCHER_OWN_ROWS && (int)KERNEL_STEP_PATCHED == LAUNCHER_PATCHED,
                "libmycel writes the arguments that launchers read");
 
 struct kernel_steps {

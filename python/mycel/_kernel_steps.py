@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from mycel._errors import Error, TimedOut, UsageError
+from mycel._kept import Change
 from mycel._library import INT, SIZE, U32, U64, Pointer, declare, library
 from mycel._steps import MISSING, NOTE, NOTER, Collection, Holders, listening, numpy
 
@@ -27,7 +28,7 @@ class CArgument(ctypes.Structure):
 class CKernelStep(ctypes.Structure):
     _fields_ = [("cache", Pointer), ("key", ctypes.c_char_p), ("key_bytes", SIZE), ("prepared", ctypes.c_char_p), ("prepared_bytes", SIZE),
                 ("arguments", ctypes.POINTER(CArgument)), ("argument_count", U32), ("on", U32), ("timeout_s", U32), ("is_raw", U32),
-                ("source", ctypes.c_char_p), ("note", NOTER), ("context", Pointer), ("advice", U32), ("signed_totals", U32),
+                ("kept", Pointer), ("source", ctypes.c_char_p), ("note", NOTER), ("context", Pointer), ("advice", U32), ("signed_totals", U32),
                 ("hash", ctypes.c_uint8 * 32), ("total", Pointer), ("total_bytes", SIZE)]
 
 
@@ -51,6 +52,7 @@ class Argument:
     text: str | None  # as `value` of struct mycel_kernel_argument
     shape: Any  # all of it that `mycel kernel prepare` looks at
     data: Any = None  # an array or a collection
+    change: Change | None = None  # of an array that is kept
     hits: int = 0  # answers, as the next one
     is_signed: bool = False
 
@@ -91,9 +93,11 @@ def _for_c(one: Argument) -> CArgument:
 
 def run(mesh: "Mesh", step: CKernelStep, arguments: Sequence[Argument], on: str | None, timeout: int | None, fault: type[Error],
         offers: Holders | None) -> dict[str, Any]:
-    """Fills the arguments' results, and returns `hash` and `devices`. A kernel that has crashed raises `fault`."""
+    """Fills the arguments' results, and returns `hash`, `devices` and `total`. A kernel that has crashed raises `fault`."""
     given = (CArgument * len(arguments))(*map(_for_c, arguments))
     step.arguments, step.argument_count, step.on, step.timeout_s, step.note = given, len(arguments), DEVICES.get(on or "", 0), math.ceil(timeout or 0), NOTE
+    kept = (Pointer * len(arguments))(*[ctypes.addressof(one.change.c) if one.change else None for one in arguments])
+    step.kept = ctypes.addressof(kept) if any(kept) else None
     skipped: dict[bytes, str] = {}
 
     def note(member: bytes, what: int, data: bytes) -> None:
@@ -103,6 +107,7 @@ def run(mesh: "Mesh", step: CKernelStep, arguments: Sequence[Argument], on: str 
         with listening(note) as step.context:
             mesh._call("mycel_kernel_step", ctypes.byref(step))
         devices = ctypes.string_at(step.total + 4, U32.from_address(step.total).value)
+        total = ctypes.string_at(step.total, step.total_bytes) if step.kept else None
     except Error as error:
         if step.advice == GIVE_TASK:
             raise NeedsTask from None
@@ -117,4 +122,4 @@ def run(mesh: "Mesh", step: CKernelStep, arguments: Sequence[Argument], on: str 
         offers.note_step(skipped)
     for index, one in enumerate(arguments):
         one.hits, one.is_signed = given[index].hits, bool(step.signed_totals >> index & 1)
-    return {"hash": bytes(step.hash).hex(), "devices": json.loads(devices)}
+    return {"hash": bytes(step.hash).hex(), "devices": json.loads(devices), "total": total}

@@ -2,6 +2,7 @@
 (mycel/_kernel_steps.py), for which only the first of its shape needs that program. Any other launch is `mycel kernel run`."""
 import contextlib
 import ctypes
+import functools
 import importlib.util
 import json
 import logging
@@ -13,10 +14,10 @@ import subprocess
 import tempfile
 import warnings
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from mycel import _array_launch, _kernel_steps, _program, _scratch
+from mycel import _array_launch, _kept, _kernel_steps, _program, _scratch
 from mycel._advice import install_command
 from mycel._arrays import DeviceArray
 from mycel._errors import Error, KernelError, NoPeer, Refused, TimedOut, Unsupported, UsageError
@@ -118,6 +119,19 @@ class KernelResults:
         return f"<results {', '.join(self._results)}, hash {self.hash[:8]}>"
 
 
+class KeptResults(KernelResults):
+    """Those of a launch whose arrays are all kept. Its `hash` reads all their elements, so it is computed on demand."""
+
+    def __init__(self, results: dict[str, Any], answer: dict[str, Any], arrays: list[tuple[int, _kept.Elements]]) -> None:
+        super().__init__(results, answer)
+        del self.hash
+        self._hashed = answer["total"], arrays
+
+    @functools.cached_property
+    def hash(self) -> str:  # type: ignore[override]
+        return _kept.launch_hash(*self._hashed)
+
+
 class QueuedResults(KernelResults):
     """The totals of a launch over arrays that stay. These have their own `hash()` and `places()`."""
 
@@ -181,6 +195,10 @@ def _array(name: str, value: Any) -> Any:
     return array.astype(array.dtype.newbyteorder("<"), copy=False)
 
 
+def _elements_of(value: InOut) -> Any:
+    return value.array.written if isinstance(value.array, Collection) else value.array
+
+
 def _word(name: str, value: Any, folder: pathlib.Path) -> str:
     """The argument as the command line takes it."""
     np = _numpy()
@@ -189,7 +207,7 @@ def _word(name: str, value: Any, folder: pathlib.Path) -> str:
     if text := _text(1 if isinstance(value, OwnRows) else value):
         return f"{name}={text}"
     if isinstance(value, InOut):
-        return _word(name, np.asanyarray(value.array), folder).replace("=@", "=inout:@", 1)
+        return _word(name, np.asanyarray(_elements_of(value)), folder).replace("=@", "=inout:@", 1)
     if isinstance(value, Shared):
         return f"--shared={value.size}"
     path = folder / f"input-{name}"
@@ -206,7 +224,7 @@ def _word(name: str, value: Any, folder: pathlib.Path) -> str:
 def _result(asked: Any, got: Any) -> Any:
     np = _numpy()
     if isinstance(asked, InOut):
-        given = np.asarray(asked.array)
+        given = np.asarray(_elements_of(asked))
         return np.load(got["file"]).reshape(-1).view(given.dtype.newbyteorder("<")).reshape(given.shape)
     if isinstance(asked, Out | Array):
         array, kind = np.load(got["file"]), np.dtype(asked.dtype)
@@ -229,8 +247,11 @@ def _argument(name: str, value: Any) -> Argument:
     """For a step. A result gets its memory later."""
     if text := _text(value):
         return Argument(name, text, text if isinstance(value, _Totals | Out | Array) else None)
+    if isinstance(value, InOut) and value.keep:
+        kept = value.array
+        return Argument(name, "collection", ("inout", _type_key(kept.dtype), kept.shape), kept.base)
     if isinstance(value, InOut):
-        array = _array(name, value.array).copy()
+        array = _array(name, _elements_of(value)).copy()
         return Argument(name, "inout", ("inout", _type_key(array.dtype), array.shape), array)
     if isinstance(value, OwnRows):
         return Argument(name, "rows", None)
@@ -253,13 +274,23 @@ def _threads(flags: dict[str, Any]) -> tuple[int, ...]:
     return (z, y, x) if z > 1 else (y, x)
 
 
-def _given(name: str, value: Any, has_rows: bool) -> Any:
-    """Without a shared array in an `InOut`. An `Out` in a grid with rows stays as a shared array, after the launch."""
-    if isinstance(value, InOut) and isinstance(value.array, Collection):
-        if value.array.written is None:
+def _is_fetched(value: Any, has_rows: bool) -> bool:
+    """Does the caller get all of this result anyway? An `Out` in a grid with rows is kept only after the launch."""
+    return isinstance(value, Array | InOut | Out) and (not value.keep or has_rows and isinstance(value, Out))
+
+
+def _given(mesh: "Mesh | None", asked: dict[str, Any], has_rows: bool, may_patch: bool) -> dict[str, Any]:
+    """`Array` and `InOut` still have `keep` only if the launch returns their patches (mycel/_kept.py)."""
+    given, kept = dict(asked), {}
+    patches = may_patch and not any(_is_fetched(one, has_rows) for one in asked.values())
+    for name, one in asked.items():
+        if isinstance(one, InOut) and isinstance(one.array, Collection) and one.array.written is None:
             raise UsageError(f"{name}: InOut takes an array, or a result of Array or InOut with keep=True")
-        return InOut(value.array.written)
-    return Out(value.dtype, value.count) if isinstance(value, Out) and has_rows else value
+        if isinstance(one, InOut) and mesh and patches:
+            kept[name] = one.array if isinstance(one.array, Collection) else _kept.keep(mesh, _kept.Elements(_array(name, one.array).copy()))
+        elif (isinstance(one, Array | InOut) and not patches) or (isinstance(one, Out) and has_rows):
+            given[name] = replace(one, keep=False)
+    return given | {name: InOut(one, keep=True) for name, one in _kept.with_bases(mesh, kept).items()} if mesh else given
 
 
 def _offers_of(given: dict[str, Any]) -> Holders | None:
@@ -282,12 +313,6 @@ def _check_offers(asked: dict[str, Any], over: Any) -> None:
         raise UsageError("each holder of offers has its own number of rows: launch over=X.rows, and give the same to a parameter that counts them")
 
 
-def _keep(mesh: "Mesh", array: Any) -> Collection:
-    shared = mesh.share(array)
-    shared.written = array
-    return shared
-
-
 def _run_step(mesh: "Mesh", step: CKernelStep, over: int, given: dict[str, Any], arguments: list[Argument], flags: dict[str, Any]) -> "KernelResults":
     np = _numpy()
     rows, offers = {}, _offers_of(given)
@@ -301,7 +326,10 @@ def _run_step(mesh: "Mesh", step: CKernelStep, over: int, given: dict[str, Any],
             rows[one.name] = kind.base.newbyteorder("<"), (count,) * (count > 1)
             one.data = np.zeros(1, np.uintp) if asked.keep else np.empty((*(_threads(flags) or [over]), *rows[one.name][1]), rows[one.name][0])
         elif isinstance(asked, Array):
-            one.data = np.empty(asked.shape, np.dtype(asked.dtype).newbyteorder("<"))
+            one.data = np.zeros(asked.shape, np.dtype(asked.dtype).newbyteorder("<"))
+            one.change = _kept.Change(_kept.Elements(one.data), None) if asked.keep else None
+        elif isinstance(asked, InOut) and asked.keep:
+            one.change = _kept.Change(asked.array.written, asked.array.base)
     answer = _kernel_steps.run(mesh, step, arguments, flags["on"], flags["timeout"], KernelError, offers)
     results: dict[str, Any] = {}
     for one in arguments:
@@ -309,14 +337,15 @@ def _run_step(mesh: "Mesh", step: CKernelStep, over: int, given: dict[str, Any],
         if isinstance(asked, Out):
             results[one.name] = output(mesh, Pointer(int(one.data[0])), *rows[one.name], offers) if asked.keep else one.data
         elif isinstance(asked, Array | InOut):
-            results[one.name] = one.data
+            results[one.name] = one.change.result(mesh) if one.change else one.data
         elif isinstance(asked, Hits):
             results[one.name] = Found(one.hits, one.data[:one.hits])
         elif isinstance(asked, FSum):
             results[one.name] = one.data.view(np.float64)
         elif isinstance(asked, _Totals):
             results[one.name] = one.data.view(np.int64) if one.is_signed or one.data.max() < 2**63 else one.data
-    return KernelResults(results, answer)
+    arrays = [(one.change.c.total_at, results[one.name].written) for one in arguments if one.change]
+    return KeptResults(results, answer, arrays) if arrays else KernelResults(results, answer)
 
 
 def compiler() -> str | None:
@@ -394,10 +423,10 @@ class Kernel:
         kept = [name for name, one in asked.items() if (isinstance(one, Array | InOut) or has_rows and isinstance(one, Out)) and one.keep]
         if kept and not self.mesh:
             raise UsageError("arrays that stay need a mesh")
-        results = self._launch({name: _given(name, value, has_rows) for name, value in asked.items()}, flags)
+        results = self._launch(_given(self.mesh, asked, has_rows, bool(kept) and replicas == 1), flags)
         for name in kept:
-            assert self.mesh
-            results._results[name] = results.__dict__[name] = _keep(self.mesh, results[name])
+            if self.mesh and not isinstance(results[name], Collection):
+                results._results[name] = results.__dict__[name] = _kept.keep(self.mesh, _kept.Elements(results[name]))
         return results
 
     def _launch(self, given: dict[str, Any], flags: dict[str, Any]) -> KernelResults:

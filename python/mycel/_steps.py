@@ -187,11 +187,12 @@ class Collection:
         self.slices: list[Any] = []  # of a DataFrame or Series: its items, which its writer keeps anyway
         self.shard_rows: set[int | None] | None = None  # the lengths that its shards have, once they are known
         self.code: tuple[set[Any], list[bytes]] = set(), []  # the marks and pickles in which to look for its packages
-        self.written: Any = None  # of a shared array that a kernel has written: its elements
+        self.written: Any = None  # of a shared array that a kernel has written: its elements (mycel/_kept.py) ..
+        self.base: Collection | None = None  # .. and their base on the members
         self.given: Any = None  # of any shared array: the caller's
         self.offers: Holders | None = None  # of `Mesh.data`, and of what is loaded from it
         self.is_files = False  # .. and it is the former
-        self.is_placed = False  # a lender has it
+        self.is_placed = False  # a lender has it, or will
         self._handle, self._count = handle, count
 
     @property
@@ -236,7 +237,7 @@ class Collection:
     def gather(self) -> Any:
         """Fetches it: an array, a table, or a list of the items. These arrive as results of `Mesh.map` do."""
         if self.written is not None:
-            return self.written.copy()
+            return numpy().asarray(self.written)
         if self.whole:
             raise UsageError("a shared value isn't gathered: you have it")
         if self.is_files:
@@ -258,6 +259,7 @@ class Collection:
         """Frees the members' memory."""
         with self.mesh._closing:
             handle, self._handle, self.written, self.given, self.slices = self._handle, Pointer(), None, None, []
+            self.base = None
             if handle and self.mesh._handle:
                 library.mycel_collection_close(handle)
 

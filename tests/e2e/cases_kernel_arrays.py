@@ -14,9 +14,9 @@ from cases_devices import FAKE, fake
 from cases_kernel_here import here, npy
 from cases_kernel_mesh import gpu_lender
 from cases_task import lenders
-from harness import GUARD, ROOT, Skipped, World, c_compiler, case, equal, expect, until
+from harness import GUARD, ROOT, Peer, Skipped, World, c_compiler, case, equal, expect, until
 
-COVERS = ("hip/user", "hip/launcher", "tools/kernel", "node/task/kernel", "docs/kernels.md")
+COVERS = ("hip/user", "hip/launcher", "tools/kernel", "node/task/kernel", "docs/kernels.md", "python/mycel/_kept.py")
 MAIN_CASES = ("arrays_have_one_result_on_all_devices",)
 
 # A cell's two fields are written by different blocks, and `turned` is the picture's transpose.
@@ -265,9 +265,17 @@ np.save("to", to)
 """
 
 
+def run_kept_program(world: World, peer: Peer, *words: str) -> None:
+    env = {**environment(world, peer), "MYCEL_PROGRAM": world.binary}
+    env["PYTHONPATH"] += ":" + os.path.join(ROOT, ".cache", "numpy")
+    ran = subprocess.run([os.path.join(ROOT, ".venv", "bin", "python"), os.path.join(ROOT, "tests", "e2e", "kept_program.py"), *words], capture_output=True,
+                         text=True, timeout=10 * GUARD, check=False, cwd=world.folder, env=env)
+    equal(ran.returncode, 0, f"exit status ({ran.stderr[-2500:]})")
+
+
 @case
 def a_stencil_runs_on_arrays_that_stay(world: World) -> None:
-    """Two kernels of a file take turns as steps, on a CPU and on both emulated GPUs. Rows that stay may fill an array."""
+    """Two kernels of a file take turns as steps, on a CPU and on both emulated GPUs. Rows that stay may fill an array, and kept arrays get patches."""
     first, _ = lenders(world, 2)
     for name, vendor in (("red", "HIP"), ("green", "CUDA")):
         gpu_lender(world, first, name, vendor, "--lend-gpu")
@@ -276,6 +284,7 @@ def a_stencil_runs_on_arrays_that_stay(world: World) -> None:
     env["PYTHONPATH"] += ":" + os.path.join(ROOT, ".cache", "numpy")
     ran = subprocess.run([os.path.join(ROOT, ".venv", "bin", "python"), "-c", LOOP], capture_output=True, text=True, timeout=10 * GUARD, check=False, cwd=world.folder, env=env)
     equal(ran.returncode, 0, f"exit status ({ran.stderr[-2500:]})")
+    run_kept_program(world, first, "patched", "cpu", "gpu")
     first.run("kernel", "run", "plate.hip", "--name", "place", "--on", "cpu", "--over", "5000", "to=rows:@to.npy", "order=array:5000", guard=10 * GUARD)
     to, order = (struct.unpack("<5000i", loaded(world, name)[2]) for name in ("to.npy", "order.npy"))
     equal([order[place] for place in to], list(range(5000)), "the inverse")

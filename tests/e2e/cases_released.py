@@ -3,6 +3,7 @@ import copy
 import os
 from collections.abc import Callable, Iterable
 
+from cases_kernel_arrays import run_kept_program
 from harness import ROOT, Peer, Skipped, World, await_lending, case, equal, expect, hashes, tiny_run, trained_by_all, until, wait_for_round
 from kept_homes import RUNS, alone, expected, opened, run_of, start, story, train, unpacked
 from released import FIRST, LAST, RELEASES, Missing, released
@@ -140,6 +141,7 @@ def the_last_release_shares_tasks_and_kernels(world):
         equal([peer.run("task", "get", job).out for job in jobs], [f"{k}\n" for k in range(12)], "the single jobs' lines")
         said = peer.run("kernel", "run", primes, "--over", "1e6", "count=sum:1").out
         expect("78498" in said, f"primes below a million: {said}")
+    run_kept_program(world, peers[0], "cpu")
     for peer in peers:
         peer.run("top")
         equal(list(peer.states().values()), ["alive"] * 3, "the members' states")
