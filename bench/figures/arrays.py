@@ -5,7 +5,7 @@
   second  the six loops on one such peer, and with a second one, near and 60 ms away. Needs root
 
 Times are the least of --times runs on one host. Those of a mesh are whole loops, with their checkpoints and the move to the second peer;
-`mesh` has --times rounds.
+`mesh` has --times rounds. Rivals take turns, since a shared machine's memory is faster in some minutes than in others.
 Each loop's result is compared with that of its twin in C. It needs gcc, NumPy (./run-tests --only e2e fetches it), and for MPI mpicc."""
 import argparse
 import json
@@ -31,24 +31,24 @@ def build_twin(world: World, compiler: str, *flags: str) -> str:
     return program
 
 
-def twin(words: tuple[str, ...], name: str, size: int, steps: int, times: int) -> tuple[float, float]:
-    """The least seconds, and the sum."""
-    said = [subprocess.run([*words, name, str(size), str(steps)], capture_output=True, text=True, check=True).stdout.split() for _ in range(times)]
-    return min((float(seconds), float(total)) for seconds, total in said)
+def twin(words: tuple[str, ...], name: str, size: int, steps: int) -> tuple[float, float]:
+    """The seconds, and the sum."""
+    seconds, total = subprocess.run([*words, name, str(size), str(steps)], capture_output=True, text=True, check=True).stdout.split()
+    return float(seconds), float(total)
 
 
-def ours(world: World, name: str, size: int, steps: int, times: int = 1, peer: Peer | None = None, before: tuple[str, ...] = ()) -> Any:
+def ours(world: World, name: str, size: int, steps: int, peer: Peer | None = None, before: tuple[str, ...] = ()) -> Any:
     library = os.path.join(os.path.dirname(os.path.dirname(world.binary)), "lib", "libmycel.so.1")
     env = {**world.env, "PYTHONPATH": f"{ROOT}/python:{ROOT}/.cache/numpy", "MYCEL_LIBRARY": library, "MYCEL_PROGRAM": world.binary, "OPENBLAS_NUM_THREADS": "1",
            "PYTHONDONTWRITEBYTECODE": "1", **({"MYCEL_HOME": peer.home} if peer else {})}
     words = [*before, os.path.join(ROOT, ".venv", "bin", "python"), os.path.join(HERE, "arrays_loops.py"), "mesh" if peer else "here", name, str(size), str(steps)]
-    runs = [json.loads(subprocess.run(words, env=env, stdout=subprocess.PIPE, check=True).stdout) for _ in range(times)]
-    return min(runs, key=lambda run: run["seconds"])
+    return json.loads(subprocess.run(words, env=env, stdout=subprocess.PIPE, check=True).stdout)
 
 
 def compare(world: World, name: str, size: int, steps: int, times: int, program: tuple[str, ...]) -> float:
     """`program`: the twin's words, of which all but the last apply to both."""
-    (seconds, total), run = twin(program, name, size, steps, times), ours(world, name, size, steps, times, before=program[:-1])
+    turns = [(twin(program, name, size, steps), ours(world, name, size, steps, before=program[:-1])) for _ in range(times)]
+    (seconds, total), run = min(theirs for theirs, _ in turns), min((run for _, run in turns), key=lambda run: run["seconds"])
     expect(abs(run["sum"] / total - 1) < 1e-3, f"{name} gives {run['sum']}, and its twin {total}")
     print_row(name, size, f"{1000 * run['seconds'] / steps:.3g}", f"{1000 * seconds / steps:.3g}", f"{run['seconds'] / seconds:.2f}")
     return float(run["seconds"] / seconds)
@@ -62,7 +62,7 @@ def measure_host(world: World, times: int) -> None:
     program = (*ONE_CORE, build_twin(world, "gcc"))
     print(f"\ngeometric mean: {geometric_mean([compare(world, name, *sizes, times, program) for name, sizes in LOOPS.items()]):.2f}\n")
     for name, what in (("empty", "an empty launch"), ("total", "a launch with a total")):
-        print(f"{what} from Python: {10 * ours(world, name, 1, 100_000, times)['seconds']:.1f} µs")
+        print(f"{what} from Python: {10 * min(ours(world, name, 1, 100_000)['seconds'] for _ in range(times)):.1f} µs")
 
 
 def start_two(world: World, *limits: str) -> list[Peer]:
@@ -92,7 +92,6 @@ def mpi_words(world: World) -> tuple[str, ...]:
 
 
 def measure_mesh(world: World, steps: int, times: int) -> None:
-    """The four take turns, since a machine's memory is faster in some minutes than in others."""
     peers, mpi = start_two(world), mpi_words(world)
     program = build_twin(world, "mpicc", "-DWITH_MPI") if mpi else ""
     lend_second(peers)
@@ -104,7 +103,7 @@ def measure_mesh(world: World, steps: int, times: int) -> None:
         two = ours(world, "stencil", 4096, steps, peer=peers[0])
         traffic = sent_bytes(peers) - before
         equal(two["hash"], one["hash"], "the hash on two peers")
-        ranks = [twin((*mpi, count, program), "stencil", 4096, steps, 1)[0] for count in "12" if mpi]
+        ranks = [twin((*mpi, count, program), "stencil", 4096, steps)[0] for count in "12" if mpi]
         row = [1000 * one["seconds"] / steps, 1000 * two["seconds"] / steps, one["seconds"] / two["seconds"]]
         row += [1000 * ranks[0] / steps, 1000 * ranks[1] / steps, ranks[0] / ranks[1], two["seconds"] / ranks[1]] if mpi else []
         rounds.append(row)
