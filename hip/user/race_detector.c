@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #include "hip/user/cpu_image.h"
 
@@ -88,14 +89,16 @@ static uint64_t histories_size(const struct kernel_race_region *r)
 
 bool kernel_race_detector_open(struct kernel_race_detector *d)
 {
+    // Few pages of the histories are used. As private memory all would count towards a sandbox's limit of data, and
+    // Linux would grant them beyond it, but refuse every later allocation.
+    struct rlimit limit;
+    const bool is_data_limited = !getrlimit(RLIMIT_DATA, &limit) && limit.rlim_cur != RLIM_INFINITY;
     d->turn = 1;
     detector = d;
     kernel_cpu_tracer = note_access;
     for (struct kernel_race_region *r = d->regions; r < d->regions + d->count; r++) {
         if (!r->granule) continue;
-        // Few of its pages are used. Shared memory doesn't count towards a sandbox's limit of data before that.
-        r->histories = kernel_memory_map(histories_size(r), false);
-        if (!r->histories) r->histories = kernel_memory_map(histories_size(r), true);
+        r->histories = kernel_memory_map(histories_size(r), is_data_limited);
         if (!r->histories) return false;
     }
     return true;
