@@ -5,7 +5,7 @@
   second  the six loops on one such peer, and with a second one, near and 60 ms away. Needs root
 
 Times are the least of --times runs on one host. Those of a mesh are whole loops, with their checkpoints and the move to the second peer;
-`mesh` has --times rounds. Rivals take turns, since a shared machine's memory is faster in some minutes than in others.
+they are medians of --times rounds. Rivals take turns, since a shared machine's memory is faster in some minutes than in others.
 Each loop's result is compared with that of its twin in C. It needs gcc, NumPy (./run-tests --only e2e fetches it), and for MPI mpicc."""
 import argparse
 import json
@@ -22,6 +22,7 @@ from figures.common import load, open_world, print_head, print_machine, print_ro
 HERE = os.path.dirname(os.path.abspath(__file__))
 CORES = sorted(os.sched_getaffinity(0))
 ONE_CORE = ("taskset", "-c", str(CORES[0]))
+ONE_HOLDER = ("env", "MYCEL_SPREAD=1")
 LOOPS = {"fdtd": (1024, 400), "lattice": (512, 200), "gradients": (512, 200), "search": (1 << 20, 10), "lu": (1024, 4), "wavefront": (2048, 30)}
 
 
@@ -98,7 +99,7 @@ def measure_mesh(world: World, steps: int, times: int) -> None:
     rounds = []
     print_head("stencil at 4096², ms a step", "one peer", "two peers", "speed-up", *(["one rank of MPI", "two ranks", "speed-up", "two peers / two ranks"] if mpi else []))
     for number in range(times):
-        one = ours(world, "stencil", 4096, steps, peer=peers[0], before=("env", "MYCEL_SPREAD=1"))
+        one = ours(world, "stencil", 4096, steps, peer=peers[0], before=ONE_HOLDER)
         before = sent_bytes(peers)
         two = ours(world, "stencil", 4096, steps, peer=peers[0])
         traffic = sent_bytes(peers) - before
@@ -113,16 +114,16 @@ def measure_mesh(world: World, steps: int, times: int) -> None:
           f"{two['checkpoints']} checkpoints, and one peer held {max(holder['bytes'] for holder in two['holders']) / (8 * 4096**2):.0%} of the arrays.")
 
 
-def measure_second(world: World) -> None:
+def measure_second(world: World, times: int) -> None:
     print_head("loop", "second peer", "alone, s", "with it, s", "ratio", "holders")
     for where, limits in (("near", ()), ("60 ms away", ("--delay", "30ms"))):
         peers = start_two(world, *limits)
-        alone = {name: ours(world, name, size, 8 * steps, peer=peers[0]) for name, (size, steps) in LOOPS.items()}
         lend_second(peers)
         for name, (size, steps) in LOOPS.items():
-            run, seconds = ours(world, name, size, 8 * steps, peer=peers[0]), alone[name]["seconds"]
-            equal(run["hash"], alone[name]["hash"], f"the hash of {name}")
-            print_row(name, where, f"{seconds:.2f}", f"{run['seconds']:.2f}", f"{run['seconds'] / seconds:.2f}", len(run["holders"]))
+            turns = [[ours(world, name, size, 8 * steps, peers[0], before) for before in (ONE_HOLDER, ())] for _ in range(times)]
+            alone, beside = (median(run["seconds"] for run in runs) for runs in zip(*turns, strict=True))
+            equal(len({run["hash"] for turn in turns for run in turn}), 1, f"the number of hashes of {name}")
+            print_row(name, where, f"{alone:.2f}", f"{beside:.2f}", f"{beside / alone:.2f}", max(len(turn[1]["holders"]) for turn in turns))
         world.run("--home", world.labs_on_hosts[-1], "lab", "down").good()
 
 
@@ -133,4 +134,4 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     args = parser.parse_args(words)
     with open_world("arrays", args.binary) as world:
         print_machine(f", {load()}")
-        {"host": lambda: measure_host(world, args.times), "mesh": lambda: measure_mesh(world, args.steps, args.times), "second": lambda: measure_second(world)}[args.part]()
+        {"host": lambda: measure_host(world, args.times), "mesh": lambda: measure_mesh(world, args.steps, args.times), "second": lambda: measure_second(world, args.times)}[args.part]()
