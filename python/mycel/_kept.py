@@ -23,13 +23,18 @@ class CKept(ctypes.Structure):
                 ("total_at", SIZE), ("is_whole", ctypes.c_bool)]
 
 
+def copy_of(array: Any) -> Any:
+    """Of an array in C order, with the padding of its records: a launch's hash covers that, and NumPy's `copy` leaves it unset."""
+    return array.reshape(-1).view("u1").copy().view(array.dtype).reshape(array.shape)
+
+
 @dataclass(frozen=True, eq=False)
 class Elements:
     base: Any  # nobody else has this array, and nobody changes it
     patch: bytes = b""
 
     def __array__(self, dtype: Any = None, copy: bool | None = None) -> Any:
-        array = self.base.copy()
+        array = copy_of(self.base)
         library.mycel_patch_apply(self.patch, len(self.patch), array.ctypes.data)
         return array
 

@@ -251,7 +251,7 @@ def _argument(name: str, value: Any) -> Argument:
         kept = value.array
         return Argument(name, "collection", ("inout", _type_key(kept.dtype), kept.shape), kept.base)
     if isinstance(value, InOut):
-        array = _array(name, _elements_of(value)).copy()
+        array = _kept.copy_of(_array(name, _elements_of(value)))
         return Argument(name, "inout", ("inout", _type_key(array.dtype), array.shape), array)
     if isinstance(value, OwnRows):
         return Argument(name, "rows", None)
@@ -287,7 +287,7 @@ def _given(mesh: "Mesh | None", asked: dict[str, Any], has_rows: bool, may_patch
         if isinstance(one, InOut) and isinstance(one.array, Collection) and one.array.written is None:
             raise UsageError(f"{name}: InOut takes an array, or a result of Array or InOut with keep=True")
         if isinstance(one, InOut) and mesh and patches:
-            kept[name] = one.array if isinstance(one.array, Collection) else _kept.keep(mesh, _kept.Elements(_array(name, one.array).copy()))
+            kept[name] = one.array if isinstance(one.array, Collection) else _kept.keep(mesh, _kept.Elements(_kept.copy_of(_array(name, one.array))))
         elif (isinstance(one, Array | InOut) and not patches) or (isinstance(one, Out) and has_rows):
             given[name] = replace(one, keep=False)
     return given | {name: InOut(one, keep=True) for name, one in _kept.with_bases(mesh, kept).items()} if mesh else given

@@ -14,6 +14,8 @@ __global__ void change(long *a, short *b, long first, long step, int clash, long
     if (clash && mycel_index() % (mycel_over - 1) == 0) a[0] = -1 - mycel_index();
 }
 __global__ void pair(long *a, long *b) { a[7] += b[8], b[9] += a[8]; }
+struct Cell { short mark; double heat; };
+__global__ void warm(Cell *cells) { cells[1].heat += 1; }
 __global__ void add(const long *a, long *sum) { if (mycel_index() < mycel_over) atomicAdd(sum, a[mycel_index()]); }"""
 SIZE, THREADS = 300_001, 2000
 mesh = mycel.connect()
@@ -56,3 +58,14 @@ for on in (word for word in sys.argv[1:] if word != "patched"):
     r = change.launch(a=mycel.InOut(a, keep=True), b=b, **numbers | {"over": SIZE // 2, "first": 1, "step": 2})
     wanted_a[1::2], wanted_b[1::2] = 3 * wanted_a[1::2] + 1, wanted_b[1::2] + 1
     assert np.array_equal(r.a.gather(), wanted_a) and np.array_equal(r.b.gather(), wanted_b) and r.a.base is None, on
+
+# The hash covers the padding of records, which NumPy doesn't copy. Freed memory is full of other bytes.
+cell, warm, hashes = np.dtype("i2,f8", align=True), mesh.kernel(SOURCE, "warm"), set()
+for filling, keeps in enumerate((False, True, False, True)):
+    cells = np.zeros(50, cell)
+    for keep in (True, keeps):
+        [np.full(50 * cell.itemsize, filling + 1, "u1") for _ in range(20)]
+        r = warm.launch(over=1, block=1, cells=mycel.InOut(cells, keep=keep))
+        cells = r.cells
+    hashes.add(r.hash)
+assert len(hashes) == 1, hashes
