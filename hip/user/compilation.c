@@ -41,9 +41,11 @@ struct core_hash compilation_key(const struct compilation *c, const char *what)
     const struct kernel_request *r = c->request;
     struct hash_state state;
     char head[256];
+    // Only a GPU's image of a module depends on the size of dynamic memory, and has it in `what`.
+    const uint32_t shared = c->module.data || module_is(r->source) ? 0 : r->shared;
     const int size =
         snprintf(head, sizeof head, "%s %.64s %u %u %u %u %u %d %u %d %d", what, c->source.name, r->block_x, r->block_y,
-                 r->block_index_y, r->block_index_z, block_depth(r), r->rows, r->shared,
+                 r->block_index_y, r->block_index_z, block_depth(r), r->rows, shared,
                  kernel_request_defines(r, "MYCEL_ROUNDED_SUMS"), kernel_request_defines(r, "MYCEL_FLOAT_MATH"));
     hash_begin(&state);
     hash_add(&state, c->tools.identity.bytes, CORE_HASH_SIZE);
@@ -82,6 +84,7 @@ enum core_err compilation_write_text(struct compilation *c)
             c->module.data ? 0 : r->shared);
     fprintf(to, "#define MYCEL_TABLED %uu\n", c->bundle.tabled);
     if (kernel_request_defines(r, "MYCEL_FLOAT_MATH")) fputs("#define MYCEL_FLOAT_MATH\n", to);
+    if (c->module.data) fputs("#define MYCEL_MODULE\n", to);
     if (takes_boxes(c)) fputs("#define MYCEL_BOXES\n", to);
     if (!r->usage.rounds_sums) fputs("#define MYCEL_EXACT_SUMS\n", to);
     if (module_is(r->source) && c->needs.shuffles && c->needs.barriers) fputs("#define MYCEL_WARPS_ABREAST\n", to);

@@ -21,6 +21,7 @@
 
 #include "hip/user/cache.h"
 #include "hip/user/compilation.h"
+#include "hip/user/dynamic_memory.h"
 #include "hip/user/gpu_code.h"
 #include "hip/user/lanes.h"
 #include "hip/user/marks.h"
@@ -75,6 +76,7 @@ struct recipe {
     const char *output;
     bool marks;
     bool splits_pairs;
+    bool bounds_dynamic_memory;
 };
 
 // x86 passes two floats of a struct as a vector, which the vectoriser doesn't know. Before the optimiser has run, they
@@ -88,7 +90,7 @@ static void split_pairs(struct slice module)
 static enum core_err compile_text(struct compilation *c, int row, struct recipe r, struct slice *code)
 {
     char flags[FLAGS_SIZE];
-    const bool is_rewritten = r.marks || r.splits_pairs;
+    const bool is_rewritten = r.marks || r.splits_pairs || r.bounds_dynamic_memory;
     snprintf(flags, sizeof flags, "%s %s %s %s -fdiscard-value-names %s%s", r.source, r.both, language_flags,
              compilation_linking(c, kernel_targets[row].vendor), r.marks ? "-DMYCEL_MARKS " : "",
              is_rewritten ? "-Xclang -disable-llvm-passes -S -emit-llvm" : r.output);
@@ -101,6 +103,7 @@ static enum core_err compile_text(struct compilation *c, int row, struct recipe 
         err = kernel_marks_add(unmarked, c->needs.lockstep, code);
         release(&unmarked);
     }
+    if (!err && r.bounds_dynamic_memory) err = rewrite(dynamic_memory_bound, code);
     snprintf(flags, sizeof flags, "-x ir %s %s %s %s", r.module, r.both, language_flags, r.output);
     return err ? err : pass(c, row, TOOLCHAIN_CLANG, flags, code);
 }
@@ -130,7 +133,7 @@ static enum core_err compile_nvidia(struct compilation *c, int row, struct slice
     snprintf(both, sizeof both, "-O3 -nogpulib --cuda-path=/nonexistent -Xclang -target-feature -Xclang +ptx63 %s",
              inline_all);
     const bool widens = widens_halves(c);
-    const struct recipe r = {source, module, both, widens ? "-S -emit-llvm" : "-S", waits(&c->needs), false};
+    const struct recipe r = {source, module, both, widens ? "-S -emit-llvm" : "-S", waits(&c->needs), false, false};
     enum core_err err = compile_for_gpu(c, row, r, code);
     if (!err && widens) {
         char flags[FLAGS_SIZE];
@@ -160,7 +163,8 @@ static enum core_err compile_amd(struct compilation *c, int row, struct slice *c
              is_generic ? 6 : 5, inline_all);
     const bool merges = c->needs.barriers && c->convergence.wave_most < (ir_starts(target, "gfx9") ? 64u : 32u);
     const bool widens = widens_halves(c), is_corrected = merges || c->needs.divides || widens;
-    const struct recipe r = {source, module, both, is_corrected ? "-S -emit-llvm" : object, waits(&c->needs), false};
+    const struct recipe r = {source,           module, both, is_corrected ? "-S -emit-llvm" : object,
+                             waits(&c->needs), false,  false};
     enum core_err err = compile_for_gpu(c, row, r, code);
     if (!err && widens) err = rewrite(kernel_gpu_resolve_halves, code);
     if (!err && is_corrected) {
@@ -182,7 +186,8 @@ static enum core_err compile_traced(struct compilation *c, int row, const char *
     snprintf(flags, sizeof flags, "%s -O1 -fno-vectorize -fno-slp-vectorize", target);
     const bool marks = c->needs.lockstep || c->needs.shuffles;
     const char *source = traces_threads(c->request) ? "-x c++ -DMYCEL_TRACES_THREADS" : "-x c++";
-    enum core_err err = compile_text(c, row, (struct recipe){source, "-w", flags, "-S -emit-llvm", marks, false}, code);
+    enum core_err err =
+        compile_text(c, row, (struct recipe){source, "-w", flags, "-S -emit-llvm", marks, false, false}, code);
     if (!err) err = rewrite(kernel_races_instrument, code);
     // The functions' attributes no longer tell what they access, so the optimiser stays away.
     snprintf(flags, sizeof flags, "-x ir %s -O1 -w -ffp-contract=off -Xclang -disable-llvm-passes -c", target);
@@ -198,8 +203,8 @@ static enum core_err compile_thread(struct compilation *c, int row, const char *
     snprintf(flags, sizeof flags,
              "%s %s -fno-vectorize -fno-slp-vectorize -mllvm -unroll-runtime=false -mllvm -unroll-allow-partial=false",
              target, inline_all);
-    return compile_text(c, row, (struct recipe){source, "-w", flags, "-S -emit-llvm", waits(&c->needs), c->needs.pairs},
-                        code);
+    return compile_text(
+        c, row, (struct recipe){source, "-w", flags, "-S -emit-llvm", waits(&c->needs), c->needs.pairs, false}, code);
 }
 
 // Without a proof, GPUs take the ways that always hold. The module is that of the first row, a CPU's.
@@ -241,7 +246,8 @@ static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes,
         snprintf(flags, sizeof flags, "%s -fsanitize=local-bounds", target);
         const bool marks = c->needs.lockstep || c->needs.shuffles || c->needs.polls;
         const char *source = c->needs.polls ? "-x c++ -DMYCEL_POLLS" : "-x c++";
-        err = compile_text(c, row, (struct recipe){source, "-w", flags, "-c", marks, false}, code);
+        const bool bounds = module_has_dynamic_memory(c->module);
+        err = compile_text(c, row, (struct recipe){source, "-w", flags, "-c", marks, false, bounds}, code);
     }
     return err ? err : pass(c, row, TOOLCHAIN_LINKER, "-shared -Bsymbolic -s -z norelro -e mycel_kernel", code);
 }
@@ -249,8 +255,8 @@ static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes,
 static struct core_hash key_of_image(const struct compilation *c, int row)
 {
     char what[KERNEL_NAME_SIZE];
-    snprintf(what, sizeof what, "%s%s%s", kernel_targets[row].name, c->request->plain ? " plain" : "",
-             c->request->traced ? " traced" : "");
+    snprintf(what, sizeof what, "%s%s%s %u", kernel_targets[row].name, c->request->plain ? " plain" : "",
+             c->request->traced ? " traced" : "", kernel_targets[row].vendor == KERNEL_CPU ? 0 : c->request->shared);
     return compilation_key(c, what);
 }
 
@@ -370,6 +376,8 @@ static enum core_err write_bundle(struct compilation *c)
         if (bytes.size == head) continue;
         struct kernel_image *image = &c->bundle.images[c->bundle.image_count++];
         *image = (struct kernel_image){.vectorised = bytes.data[0], .code = {bytes.data + head, bytes.size - head}};
+        if (kernel_targets[row].vendor == KERNEL_CPU)
+            dynamic_memory_set_size(image->code, c->request->shared ? c->request->shared : 1);
         image->takes_boxes = kernel_targets[row].vendor != KERNEL_CPU && takes_boxes(c);
         snprintf(image->target, sizeof image->target, "%s", kernel_targets[row].name);
         if (*scalar) snprintf(c->request->scalar, KERNEL_WHY_SIZE, "%s", scalar);
@@ -377,9 +385,72 @@ static enum core_err write_bundle(struct compilation *c)
     return kernel_bundle_write(&c->bundle, &c->request->bundle);
 }
 
+static void release_images(struct compilation *c)
+{
+    release(&c->text);
+    for (int row = 0; row < KERNEL_TARGETS; row++) release(&c->images[row].bytes);
+}
+
+// ---- traced images ----
+
+// A compilation beside the request's own. It borrows that one's source, module and folder.
+struct traced_compilation {
+    struct kernel_request request;
+    struct compilation compilation;
+    enum core_err err;
+};
+
+static void *compile_traced_bundle(void *context)
+{
+    struct traced_compilation *t = context;
+    t->err = find_images(&t->compilation);
+    if (!t->err) t->err = write_bundle(&t->compilation);
+    release_images(&t->compilation);
+    return NULL;
+}
+
+// Each kind of processor is traced by its plainest target.
+static uint32_t traced_targets(uint32_t targets)
+{
+    const uint32_t neon = 1u << kernel_target_find("neon"), x86 = kernel_targets_of(KERNEL_CPU) & ~neon;
+    return (targets & neon) | (targets & x86 ? 1u << kernel_target_find("x86-64") : 0);
+}
+
+static enum core_err find_images_and_traced_bundle(struct compilation *c)
+{
+    struct kernel_request *r = c->request;
+    struct traced_compilation *t = malloc(sizeof *t);
+    pthread_t thread;
+    if (!t) return CORE_ERR_NO_MEMORY;
+    *t = (struct traced_compilation){.request = *r, .compilation = *c};
+    t->request.plain = t->request.traced = true;
+    t->request.targets = traced_targets(r->targets);
+    t->compilation.request = &t->request;
+    t->compilation.text = (struct slice){0};
+    t->compilation.placed = 0;
+    snprintf(t->compilation.tools.job_prefix, sizeof t->compilation.tools.job_prefix, "traced-");
+    const bool has_thread = !pthread_create(&thread, NULL, compile_traced_bundle, t);
+    enum core_err err = find_images(c);
+    if (has_thread)
+        pthread_join(thread, NULL);
+    else
+        compile_traced_bundle(t);
+    // If the signature was cached, it has had to make a folder of its own.
+    if (strcmp(t->compilation.tools.folder, c->tools.folder) != 0) toolchain_close(&t->compilation.tools);
+    r->traced_bundle = t->request.bundle;
+    if (!err && t->err) {
+        err = t->err;
+        memcpy(r->log, t->request.log, sizeof r->log);
+    }
+    free(t);
+    return err;
+}
+
+// ---- the request ----
+
 enum core_err kernel_compile(struct kernel_request *r)
 {
-    r->bundle = (struct slice){0};
+    r->bundle = r->traced_bundle = (struct slice){0};
     r->needs_cores = false;
     r->log[0] = r->scalar[0] = r->lacking[0] = 0;
     if (!r->block_x || !r->block_y || (uint64_t)r->block_x * r->block_y * block_depth(r) > KERNEL_BLOCK_MAX)
@@ -407,16 +478,16 @@ enum core_err kernel_compile(struct kernel_request *r)
         err = CORE_ERR_USAGE;
     }
     if (!err) drop_lacking_targets(c);
-    if (!err) err = find_images(c);
+    if (!err) err = r->traced_too && !r->usage.may_wait ? find_images_and_traced_bundle(c) : find_images(c);
     if (!err) err = write_bundle(c);
+    if (err) release(&r->traced_bundle);
     if (err && !r->log[0]) snprintf(r->log, sizeof r->log, "%s", core_error_text(err));
     if (!c) return err;
     if (c->tools.folder[0]) kernel_cache_trim();
     toolchain_close(&c->tools);
-    release(&c->text);
     release(&c->module);
     release(&c->source.bytes);
-    for (int row = 0; row < KERNEL_TARGETS; row++) release(&c->images[row].bytes);
+    release_images(c);
     free(c);
     return err;
 }

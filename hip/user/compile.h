@@ -24,6 +24,7 @@ struct kernel_request {
     uint32_t targets;                      // a mask of kernel_targets; 0 gives the signature alone
     bool plain;                            // CPU code runs thread by thread: the reference
     bool traced;                           // .. and reports its accesses (races.h), unless Clang is older than 15
+    bool traced_too;                       // such images are made side by side with the others, unless threads may wait
     uint8_t block_index_y, block_index_z;  // blockIdx.y and .z of all blocks; 0 but for a trial
     bool cut;                              // only the cutter is tried, also if the file compiles whole
     // ---- found ----
@@ -32,6 +33,7 @@ struct kernel_request {
     bool has_setters;  // its host code copies to variables
     struct kernel_usage usage;
     struct slice bundle;            // the caller frees it
+    struct slice traced_bundle;     // the same, for `traced_too`; or empty
     char log[KERNEL_LOG_SIZE];      // of an error: the compiler's words, or ours
     char scalar[KERNEL_WHY_SIZE];   // why some CPU code isn't vectorised, or ""
     char lacking[KERNEL_WHY_SIZE];  // why some were taken out of `targets`, or ""

@@ -75,6 +75,23 @@ static bool read_row(struct slice code, uint64_t table, uint64_t index, void *ro
     return true;
 }
 
+struct slice kernel_cpu_section(struct slice code, const char *name)
+{
+    const size_t size = strlen(name) + 1;
+    Elf64_Ehdr head;
+    Elf64_Shdr names, section;
+    if (!read_row(code, 0, 0, &head, sizeof head) ||
+        !read_row(code, head.e_shoff, head.e_shstrndx, &names, sizeof names))
+        return (struct slice){0};
+    for (uint32_t s = 0; s < head.e_shnum && read_row(code, head.e_shoff, s, &section, sizeof section); s++) {
+        const uint64_t at = names.sh_offset + section.sh_name;
+        const bool has_name = at <= code.size && size <= code.size - at && memcmp(code.data + at, name, size) == 0;
+        const bool is_inside = section.sh_offset <= code.size && section.sh_size <= code.size - section.sh_offset;
+        if (has_name && is_inside) return (struct slice){code.data + section.sh_offset, section.sh_size};
+    }
+    return (struct slice){0};
+}
+
 // Symbol `index` of the section `symbols`: an import's address, or 0.
 static uint64_t import_of(struct slice code, const Elf64_Ehdr *head, uint32_t symbols, uint64_t index)
 {

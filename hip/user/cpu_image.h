@@ -23,6 +23,8 @@ extern _Thread_local void (*kernel_cpu_adder)(void *element, double x, uint32_t 
 // The targets that this CPU runs, as a mask; MYCEL_ISA sets a limit.
 uint32_t kernel_cpu_targets(void);
 
+struct slice kernel_cpu_section(struct slice code, const char *name);  // its bytes in the image; empty: there is none
+
 // MALFORMED, NO_MEMORY, REFUSED: the system allows no executable memory.
 CORE_MUST_USE enum core_err kernel_cpu_open(struct kernel_cpu *k, struct slice code);
 // The same with stacks of KERNEL_CPU_STACKS bytes, which all images of a thread may share.

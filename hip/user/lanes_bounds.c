@@ -4,11 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "hip/user/dynamic_memory.h"
 #include "hip/user/module.h"
 
 struct object {
     struct flow_operand start;
-    uint64_t size;  // 0: the address has no known object
+    uint64_t size;    // 0: the address has no known object
+    bool is_dynamic;  // `size` is only its largest one (dynamic_memory.h)
 };
 
 static struct object object_of(struct lanes_code *c, const struct flow_operand *address)
@@ -16,12 +18,19 @@ static struct object object_of(struct lanes_code *c, const struct flow_operand *
     while (address->made && flow_is(address->made, "getelementptr")) address = address->made->operands;
     if (address->made) {
         const bool is_own = flow_is(address->made, "alloca");
-        return (struct object){*address, is_own ? ir_size(c->m, address->made->detail) : 0};
+        return (struct object){*address, is_own ? ir_size(c->m, address->made->detail) : 0, false};
     }
     const char *at = ir_next_name(address->text, '@'), *name = at ? ir_name(c->m, at) : NULL, *value;
     const char *definition = name && !module_is_launch_state(c->m, name) ? ir_definition(c->m, name) : NULL;
     if (!definition) return (struct object){0};
-    return (struct object){{.type = "ptr", .text = name}, ir_size(c->m, module_global_type(c->m, definition, &value))};
+    return (struct object){{.type = "ptr", .text = name},
+                           ir_size(c->m, module_global_type(c->m, definition, &value)),
+                           strcmp(name, DYNAMIC_MEMORY) == 0 && ir_definition(c->m, DYNAMIC_MEMORY_BYTES)};
+}
+
+static const char *size_of(struct lanes_code *c, const struct object *o)  // as an i64
+{
+    return o->is_dynamic ? lanes_load(c, DYNAMIC_MEMORY_BYTES, "i64") : ir_format(c->m, "%" PRIu64, o->size);
 }
 
 static const char *offset_in(struct lanes_code *c, const struct flow_operand *address, const struct object *o,
@@ -42,12 +51,13 @@ static const char *all_inside(struct lanes_code *c, const struct flow_operand *a
     const int64_t stride = shape.stride - uniformity_of(&o->start, c->block).stride;
     if (shape.varying || bytes > o->size) return NULL;
     const char *first = offset_in(c, address, o, LANES_FIRST), *inside = lanes_operand(c, address, LANES_HOLDS);
+    const char *end = lanes_call(c, "i64", "@llvm.usub.sat.i64",
+                                 ir_format(c->m, "i64 %s, i64 %" PRId64, size_of(c, o), (int64_t)bytes - 1));
     for (int last = 0; last < 2; last++) {
         const char *lane = lanes_emit(c, "zext %s %s to i64", c->bits, lanes_count_idle(c, c->lanes, last));
         if (last) lane = lanes_emit(c, "sub i64 %u, %s", c->width - 1, lane);
         const char *at = lanes_emit(c, "add i64 %s, %s", first, lanes_emit(c, "mul i64 %s, %" PRId64, lane, stride));
-        inside =
-            lanes_emit(c, "and i1 %s, %s", inside, lanes_emit(c, "icmp ule i64 %s, %" PRIu64, at, o->size - bytes));
+        inside = lanes_emit(c, "and i1 %s, %s", inside, lanes_emit(c, "icmp ult i64 %s, %s", at, end));
     }
     return lanes_emit(c, "freeze i1 %s", inside);
 }
@@ -63,7 +73,7 @@ static void check_access(struct lanes_code *c, const struct flow_operand *addres
     if (inside)
         fprintf(c->body, "br i1 %s, label %%done%u, label %%each%u" LANES_LIKELY "\neach%u:\n", inside, label, label,
                 label);
-    const char *size = lanes_splat(c, "i64", ir_format(c->m, "%" PRIu64, o.size));
+    const char *size = lanes_splat(c, "i64", size_of(c, &o));
     const char *lengths = lanes_operand(c, length, LANES_VECTOR),
                *last = lanes_emit(c, "sub %s %s, %s", wide, size, lengths);
     const char *beyond = lanes_emit(c, "icmp ugt %s %s, %s", wide, offset_in(c, address, &o, LANES_VECTOR), last);

@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char dynamic_memory[] = "@mycel.dynamic";
+#include "hip/user/dynamic_memory.h"
+
+static const char dynamic_memory[] = DYNAMIC_MEMORY;
 static const char linkages[] = "internal private linkonce linkonce_odr weak weak_odr available_externally external "
                                "hidden protected dso_local amdgpu_kernel";
 static const char loose_rounding[] = "contract reassoc fast arcp afn nnan ninf nsz";
@@ -157,8 +159,7 @@ static const char *rename_global(struct extraction *x, const char *name)
     return v && v->place == MODULE_SYMBOL ? ir_format(m, "@mycel_symbol_%u", v->parameter) : name;
 }
 
-// Bytes up to the bracket of a constant expression at the beginning of `text`; 0: there is none.
-static size_t expression_head(const char *text)
+size_t module_expression_head(const char *text)
 {
     if (!ir_starts(text, "getelementptr ") && !ir_starts(text, "bitcast ") && !ir_starts(text, "ptrtoint ")) return 0;
     const size_t size = strspn(text, "abcdefghijklmnopqrstuvwxyz ");
@@ -172,7 +173,7 @@ static const char *rename_globals(struct extraction *x, const char *text)
     const char *done = "", *at = text;
     if (!ir_next_name(text, '@')) return text;
     while (*at) {
-        const size_t head = x->lifts ? expression_head(at) : 0;
+        const size_t head = x->lifts ? module_expression_head(at) : 0;
         const char *instead;
         size_t size;
         if (head) {
@@ -466,10 +467,15 @@ const char *module_indirect_call(const char *module)
     return NULL;
 }
 
+bool module_has_dynamic_memory(struct slice module)
+{
+    return module.data && ir_find((const char *)module.data, dynamic_memory);
+}
+
 struct placing {
     enum kernel_vendor vendor;
-    uint32_t shared;
-    bool is_traced;
+    uint32_t shared;  // bytes of the array of dynamic memory
+    bool has_any_size, is_traced;
 };
 
 // NVIDIA's constant memory has only 64 KiB.
@@ -554,10 +560,13 @@ static void place(struct ir *m, FILE *to, const void *context)
     place_global(
         m, to, p,
         ir_format(m, "%s = addrspace(3) global [%u x i8] undef, align 16", dynamic_memory, p->shared ? p->shared : 1));
+    if (p->has_any_size && !p->is_traced) dynamic_memory_define_size(to);
 }
 
 enum core_err module_place(struct slice module, enum kernel_vendor vendor, uint32_t shared, bool is_traced,
                            struct slice *text)
 {
-    return ir_rewrite(module, place, &(struct placing){vendor, shared, is_traced}, text);
+    const bool has_any_size = vendor == KERNEL_CPU && module_has_dynamic_memory(module);
+    const struct placing p = {vendor, has_any_size ? KERNEL_SHARED_MAX : shared, has_any_size, is_traced};
+    return ir_rewrite(module, place, &p, text);
 }

@@ -81,13 +81,16 @@ const char *module_global_head(struct ir *m, const char *definition);  // the wo
 const char *module_global_type(struct ir *m, const char *definition, const char **value);
 // Whether a global is one of the variables in which device/runtime.inc keeps the launch and the current block.
 bool module_is_launch_state(struct ir *m, const char *name);
+// Bytes up to the bracket of a constant expression at the beginning of `text`; 0: there is none.
+size_t module_expression_head(const char *text);
 void module_write(struct ir *m, const struct module_kernel *k, FILE *to);
 
 bool module_is(struct slice source);
 const char *module_indirect_call(const char *module);  // the rest of that comment; NULL: it has none
+bool module_has_dynamic_memory(struct slice module);   // it ends with a NUL, or is empty
 // Gives valid text for this vendor, which the caller frees. The user's functions and variables get neutral names there.
-// `shared`: bytes of `extern __shared__`. `is_traced`: shared memory is only declared, without its size, so that the
-// optimiser adds no read of it. NO_MEMORY.
+// `shared`: bytes of `extern __shared__`, for a GPU; a CPU's text serves all sizes (dynamic_memory.h). `is_traced`:
+// shared memory is only declared, without its size, so that the optimiser adds no read of it. NO_MEMORY.
 CORE_MUST_USE enum core_err module_place(struct slice module, enum kernel_vendor vendor, uint32_t shared,
                                          bool is_traced, struct slice *text);
 

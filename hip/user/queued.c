@@ -79,34 +79,21 @@ static enum core_err add_traced(struct kernel_bundle *b, struct slice from)
     return err;
 }
 
-// Each kind of processor is traced by its plainest target.
-static enum core_err compile_traced_images(const struct kernel_request *r, struct kernel_request *traced)
-{
-    const uint32_t neon = 1u << kernel_target_find("neon"), x86 = kernel_targets_of(KERNEL_CPU) & ~neon;
-    *traced = *r;
-    traced->plain = traced->traced = true;
-    traced->targets = (r->targets & neon) | (r->targets & x86 ? 1u << kernel_target_find("x86-64") : 0);
-    return kernel_compile(traced);
-}
-
 enum core_err kernel_compile_for_queue(struct kernel_request *r)
 {
     _Static_assert(KERNEL_TARGETS + 4 <= KERNEL_IMAGES_MAX, "two traced images, the uses and `more` fit");
     uint8_t uses[KERNEL_PARAMETERS_MAX * USE_BYTES + 2];
     struct writer w = writer_over(uses, sizeof uses);
+    r->traced_too = !kernel_request_defines(r, "MYCEL_UNTRACED");
     enum core_err err = kernel_compile(r);
     if (err) return err;
-    const struct slice plain = r->bundle;
-    struct kernel_request *traced = calloc(1, sizeof *traced);
+    struct slice plain = r->bundle;
     struct kernel_bundle *b = malloc(sizeof *b);
     r->bundle = (struct slice){0};
-    err = traced && b ? kernel_bundle_read(b, plain) : CORE_ERR_NO_MEMORY;
+    err = b ? kernel_bundle_read(b, plain) : CORE_ERR_NO_MEMORY;
     const bool prints = !err && !module_is(r->source) && kernel_printed_parameter(&b->signature) >= 0;
-    if (prints)
-        err = kernel_refuse(traced->log, "printf isn't offered in a launch over arrays: try 'mycel kernel run'");
-    const bool traces = !kernel_request_defines(r, "MYCEL_UNTRACED") && !r->usage.may_wait;
-    if (!err && traces) err = compile_traced_images(r, traced);
-    if (!err && traces) err = add_traced(b, traced->bundle);
+    if (prints) err = kernel_refuse(r->log, "printf isn't offered in a launch over arrays: try 'mycel kernel run'");
+    if (!err && r->traced_bundle.data) err = add_traced(b, r->traced_bundle);
     if (!err) {
         r->usage.follows_pointers |= r->needs_cores;  // no GPU takes such a launch
         write_uses(&w, &b->signature, r);
@@ -114,10 +101,9 @@ enum core_err kernel_compile_for_queue(struct kernel_request *r)
         b->source = (struct slice){uses, 0};  // no holder needs it
         err = kernel_bundle_write(b, &r->bundle);
     }
-    if (err) snprintf(r->log, sizeof r->log, "%s", traced && traced->log[0] ? traced->log : core_error_text(err));
-    if (traced) free((void *)(uintptr_t)traced->bundle.data);
-    free((void *)(uintptr_t)plain.data);
-    free(traced);
+    if (err && !prints) snprintf(r->log, sizeof r->log, "%s", core_error_text(err));
+    release(&r->traced_bundle);
+    release(&plain);
     free(b);
     return err;
 }

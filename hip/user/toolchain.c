@@ -286,7 +286,7 @@ static void add_flags(struct command *c, const struct toolchain *t, const char *
     for (int size; *flags; flags += size + strspn(flags + size, " ")) {
         size = (int)strcspn(flags, " ");
         if (*flags == '@')
-            add_word(c, "%s/%.*s.out", t->folder, size - 1, flags + 1);
+            add_word(c, "%s/%s%.*s.out", t->folder, t->job_prefix, size - 1, flags + 1);
         else if (size)
             add_word(c, "%.*s", size, flags);
     }
@@ -314,10 +314,11 @@ static void add_folders(struct command *c, const struct toolchain *t, enum toolc
 enum core_err toolchain_run(const struct toolchain *t, enum toolchain_program program, const char *job,
                             const char *flags, struct slice input, struct slice *output, char log[KERNEL_LOG_SIZE])
 {
-    char paths[3][PATH_MAX];
+    char paths[3][PATH_MAX], name[KERNEL_NAME_SIZE];
+    snprintf(name, sizeof name, "%s%s", t->job_prefix, job);
     const bool links = program == TOOLCHAIN_LINKER;
-    const int files[3] = {open_in_folder(t, job, ".in", paths[0]), open_in_folder(t, job, ".out", paths[1]),
-                          open_in_folder(t, job, ".log", paths[2])};
+    const int files[3] = {open_in_folder(t, name, ".in", paths[0]), open_in_folder(t, name, ".out", paths[1]),
+                          open_in_folder(t, name, ".log", paths[2])};
     struct command c = {0};
     add_word(&c, "%s", links ? t->linker : t->clang);
     if (t->is_zig) add_word(&c, links ? "ld.lld" : "clang");

@@ -33,6 +33,7 @@ struct toolchain {
     char sources[PATH_MAX];      // the source's folder, where headers are looked for first ..
     char working[PATH_MAX];      // .. and this process's
     char folder[PATH_MAX - 64];  // "" until toolchain_prepare
+    char job_prefix[8];          // keeps the files of a copy's jobs apart from the original's; or ""
 };
 
 enum toolchain_program {     // with the folders of headers.h that it sees

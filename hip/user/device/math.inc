@@ -1,6 +1,7 @@
 // Math functions of users' kernels, from IEEE 754's basic operations alone, so that all devices give the same bits.
 // They have few branches, for warps.
 #pragma once
+#ifndef MYCEL_MODULE  // a module has the functions that it calls, and parsing these takes as long as all the rest
 
 // As in C++, a function of floats is computed in floats, and any other in doubles.
 #define MYCEL_ONE(name, single)                                     \
@@ -206,3 +207,4 @@ MYCEL_ONE(tan, mycel_float_math ? mycel_tanf(x) : (float)mycel_tan(x))
 MYCEL_ONE(tanh, mycel_float_math ? mycel_tanhf(x) : (float)mycel_tanh(x))
 MYCEL_TWO(atan2, mycel_float_math ? mycel_atan2f(x, y) : (float)mycel_atan2(x, y))
 MYCEL_TWO(pow, mycel_float_math ? mycel_powf(x, y) : (float)mycel_pow(x, y))
+#endif
