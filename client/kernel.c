@@ -19,6 +19,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/compile_note.h"
 #include "client/connection.h"
 #include "client/explain.h"
 #include "client/json_field.h"
@@ -311,8 +312,25 @@ static char **make_environment(const struct launching *l)
     return all;
 }
 
+// The calling thread may block signals, but Ctrl-C must end the child.
+static int spawn_unblocked(pid_t *pid, char *const *words, const posix_spawn_file_actions_t *actions, char **variables)
+{
+    posix_spawnattr_t attributes;
+    sigset_t none;
+    sigemptyset(&none);
+    int error = posix_spawnattr_init(&attributes);
+    if (error) return error;
+    error = posix_spawnattr_setsigmask(&attributes, &none);
+    if (!error) error = posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+    if (!error) error = posix_spawnp(pid, words[0], actions, &attributes, words, variables);
+    posix_spawnattr_destroy(&attributes);
+    return error;
+}
+
 static int run_command(struct launching *l)
 {
+    // Only a command that also runs the launch knows when its compiling ends, so that one writes the note itself.
+    const bool shares_terminal = !l->prepared && isatty(STDERR_FILENO);
     int ends[2];
     pid_t pid = 0;
     posix_spawn_file_actions_t actions;
@@ -322,9 +340,10 @@ static int run_command(struct launching *l)
     int error = variables ? posix_spawn_file_actions_init(&actions) : ENOMEM;
     if (!error) {
         for (int fd = 0; fd < 2 && !error; fd++) error = posix_spawn_file_actions_adddup2(&actions, ends[1], fd);
-        if (!error) error = posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
+        if (!error && !shares_terminal)
+            error = posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
         if (!error && l->guard) error = posix_spawn_file_actions_adddup2(&actions, l->guard_pipe, GUARD_FD);
-        if (!error) error = posix_spawnp(&pid, l->words[0], &actions, NULL, l->words, variables);
+        if (!error) error = spawn_unblocked(&pid, l->words, &actions, variables);
         posix_spawn_file_actions_destroy(&actions);
     }
     free((void *)variables);
@@ -432,7 +451,10 @@ static int run_child(struct launching l, struct mycel_launch *launch)
     if (!mkdtemp(l.folder)) return explain(MYCEL_IO, "cannot make the folder '%s': %s", l.folder, strerror(errno));
     begin_guard(&l);
     int err = make_command(&l, launch);
+    struct compile_note note = {0};
+    if (l.prepared) compile_note_begin(&note, l.k->name, NULL);
     if (!err) err = run_command(&l);
+    compile_note_end(&note);
     if (!err) err = take_results(&l, launch);
     remove_folder(&l);
     while (l.count) free(l.words[--l.count]);

@@ -363,7 +363,8 @@ def _environment() -> dict[str, str]:
 def _run(words: list[str], folder: str, guard: int) -> dict[str, Any]:
     """The command's last answer. When its standard input closes, as after Ctrl-C, it cancels its task."""
     answer: dict[str, Any] = {"error": "", "message": "mycel ended without results"}
-    with subprocess.Popen(words, cwd=folder, env=_environment(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
+    errors = None if os.isatty(2) else subprocess.DEVNULL  # a terminal learns that compiling takes long
+    with subprocess.Popen(words, cwd=folder, env=_environment(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors,
                           text=True, start_new_session=True, pass_fds=[guard]) as process:
         assert process.stdout
         try:

@@ -5,6 +5,7 @@ import lzma
 import os
 import platform
 import pty
+import re
 import select
 import subprocess
 
@@ -17,6 +18,7 @@ from harness import GUARD, ROOT, Skipped, World, case, equal, expect
 
 COVERS = ("arrays/choice.c", "client/gpu_note.c", "hip/launcher/gpu_list.c", "tools/kernel/gpu_note.c", "tools/kernel/queued.c", "tools/hw_programs.c",
           "tools/hw_loop.c", "tools/hw_program.inc", "tools/hw_test.c")
+COMPILING = re.compile(rb"mycel: compiling .*\n")
 CACHE = {"XDG_CACHE_HOME": os.path.join(ROOT, "zig-out", "tests", "kernel-cache")}
 NOTE = "although there is a GPU (amd:0). MYCEL_ON=gpu"
 
@@ -59,20 +61,20 @@ def run(world: World, env: dict[str, str], *words: str, status: int = 0) -> tupl
 
 
 def on_terminal(world: World, env: dict[str, str], *words: str, awaits: bool = False) -> str:
-    """Returns the error output. `awaits`: the program doesn't end before there is a line."""
+    """Returns the error output, without the notes of a slow machine. `awaits`: the program doesn't end before there is a line."""
     ours, theirs = pty.openpty()
     said = b""
     with subprocess.Popen(words or ["./a.out"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=theirs, cwd=world.folder,
                           env=world.env | CACHE | env) as program:
         os.close(theirs)
-        while awaits and b"\n" not in said and select.select([ours], [], [], GUARD)[0]:
+        while awaits and b"\n" not in COMPILING.sub(b"", said) and select.select([ours], [], [], GUARD)[0]:
             said += os.read(ours, 4096)
         equal((program.communicate(b"", timeout=10 * GUARD)[0], program.returncode), (b"42\n", 0), f"the end with {env}")
     with contextlib.suppress(OSError):  # no process has the terminal any more
         while more := os.read(ours, 4096):
             said += more
     os.close(ours)
-    return said.decode()
+    return COMPILING.sub(b"", said).decode()
 
 
 def set_default(world: World, word: str) -> None:

@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "client/compile_note.h"
 #include "core/check.h"
 #include "core/file.h"
 #include "core/text.h"
@@ -66,7 +67,12 @@ int kernel_run_compile(struct call *call, struct kernel_run *run, uint32_t targe
     struct kernel_request *r = &run->request;
     free((void *)(uintptr_t)r->bundle.data);
     r->targets = targets;
+    // The command of a library is quiet, and has a terminal only for this note. Its file is a temporary one.
+    const bool is_attached = args_has(&call->args, "attached");
+    struct compile_note note = {0};
+    if (!call->out.quiet || is_attached) compile_note_begin(&note, r->name, is_attached ? NULL : r->file);
     enum core_err err = run->is_queued ? kernel_compile_for_queue(r) : kernel_compile(r);
+    compile_note_end(&note);
     if (!err) err = kernel_bundle_read(&run->bundle, r->bundle);
     if (!err && r->lacking[0]) output_note(&call->out, "%s", r->lacking);
     if (!err) return 0;
