@@ -104,6 +104,7 @@ static void await_last_launches(void)
     until.tv_sec += EXIT_PATIENCE_S;
     if (depth || pthread_mutex_timedlock(&lock, &until)) return;
     depth++;
+    if (!has_failed) (void)host_run_held_launches(&host);
     if (host_finish_backlog(EXIT_PATIENCE_S) && !has_failed && host.queue)
         (void)host_check(mycel_queue_wait(host.queue));
     (void)host_leave(MYCEL_HOST_OK);
@@ -164,11 +165,18 @@ static int open_queue(void)
     return error;
 }
 
-static int prepare_call(struct host *h)
+static int prepare_launch(struct host *h)
 {
     run_deferred(h);
     if (has_failed) return MYCEL_HOST_FAULT;
     return h->queue ? MYCEL_HOST_OK : open_queue();
+}
+
+static int prepare_call(struct host *h)
+{
+    const int error = has_failed ? MYCEL_HOST_FAULT : host_run_held_launches(h);
+    const int later_error = prepare_launch(h);
+    return error ? error : later_error;
 }
 
 int host_enter_closed(struct host **h)
@@ -176,6 +184,12 @@ int host_enter_closed(struct host **h)
     *h = host_lock();
     if (depth > 1) return host_refuse(MYCEL_HOST_VALUE, "a signal's handler can't use the device during another call");
     return MYCEL_HOST_OK;
+}
+
+int host_enter_launch(struct host **h)
+{
+    const int error = host_enter_closed(h);
+    return error ? error : prepare_launch(*h);
 }
 
 int host_enter_early(struct host **h)
@@ -261,10 +275,10 @@ static int reset_device(struct host *h)
     return MYCEL_HOST_OK;
 }
 
-// Tasks of the backlog may still use the memory.
+// Tasks of the backlog and held launches may still use the memory.
 static void run_deferred(struct host *h)
 {
-    if ((!freed && !is_reset_deferred) || !host_is_backlog_empty()) return;
+    if ((!freed && !is_reset_deferred) || !host_is_backlog_empty() || host_has_held_launches()) return;
     for (struct freed *one = atomic_exchange(&freed, NULL), *next; one; one = next) {
         next = one->next;
         (void)host_free(h, one->at, one->kinds);

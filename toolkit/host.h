@@ -68,10 +68,11 @@ struct host {
 
 // ---- host.c ----
 
-// Takes the lock, also if it fails, waits for the backlog, and opens the queue at the first call.
+// Takes the lock, also if it fails, waits for the backlog, runs held launches, and opens the queue at the first call.
 int host_enter(struct host **h);
 int host_enter_early(struct host **h);   // without waiting for the backlog
-int host_enter_closed(struct host **h);  // without opening the queue either, and also after a failure
+int host_enter_launch(struct host **h);  // nor running held launches
+int host_enter_closed(struct host **h);  // nor opening the queue, and also after a failure
 struct host *host_lock(void);
 int host_leave(int error);  // releases the lock, and keeps an error as this thread's last
 // Prints the cause, and returns `error`.
@@ -82,6 +83,28 @@ bool host_has_failed(void);
 int host_wait(struct host *h);  // synchronises with the queue
 // Releases the lock while it waits. `until` may be NULL. False: that time has come.
 bool host_sleep(pthread_cond_t *condition, const struct timespec *until);
+
+// ---- host_launch.c ----
+
+// A launch with copies of its arguments, in one block of malloc.
+struct host_saved_launch {
+    const void *handle;
+    struct mycel_host_shape shape;
+    void *arguments[];  // their bytes follow
+};
+
+bool host_has_references(const struct host_kernel *k);  // to textures
+// Sets k->opened[rounds_sums]. It returns an error of mycel.h.
+int host_open_kernel(const struct host *h, const struct host_unit *u, struct host_kernel *k, bool rounds_sums);
+int host_run_launch(struct host *h, struct host_saved_launch *saved);  // whose kernel and shape are valid
+
+// ---- host_held.c ----
+
+// False: the launch must run now, behind the held ones. `compiled`: what `shape` means for the kernel's code.
+bool host_hold_launch(struct host *h, const struct host_unit *u, struct host_kernel *k,
+                      const struct mycel_host_shape *shape, const struct mycel_shape *compiled, void **arguments);
+bool host_has_held_launches(void);
+int host_run_held_launches(struct host *h);
 
 // ---- host_shared.c ----
 
@@ -109,8 +132,10 @@ void host_await_backlog(void);
 bool host_finish_backlog(time_t patience_s);  // at the exit. False: a host function takes longer, or a thread waits
 // The function runs without the lock, and frees `context`. That is NULL if there was no memory for it.
 int host_postpone(void (*function)(void *context), void *context);
-int host_postpone_launch(const struct host_kernel *k, const void *handle, const struct mycel_host_shape *shape,
-                         void **arguments);
+// NULL: no memory. The kernel has no texture references.
+struct host_saved_launch *host_save_launch(const struct host_kernel *k, const struct mycel_host_shape *shape,
+                                           void **arguments);
+int host_postpone_launch(const struct host_kernel *k, const struct mycel_host_shape *shape, void **arguments);
 
 // ---- host_units.c ----
 

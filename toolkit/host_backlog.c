@@ -156,34 +156,33 @@ int mycel_host_enqueue_callback(void (*callback)(void *stream, int error, void *
 
 enum { ARGUMENT_ALIGNMENT = 16 };
 
-struct later_launch {
-    const void *handle;
-    struct mycel_host_shape shape;
-    void *arguments[];  // their bytes follow
-};
-
 static void launch_later(void *context)
 {
-    struct later_launch *l = context;
+    struct host_saved_launch *l = context;
     (void)mycel_host_launch(l->handle, &l->shape, l->arguments);
     free(l);
 }
 
-int host_postpone_launch(const struct host_kernel *k, const void *handle, const struct mycel_host_shape *shape,
-                         void **arguments)
+struct host_saved_launch *host_save_launch(const struct host_kernel *k, const struct mycel_host_shape *shape,
+                                           void **arguments)
 {
     struct reader sizes = reader_over(k->argument_sizes.data, k->argument_sizes.size), again = sizes;
-    size_t at = sizeof(struct later_launch) + k->argument_count * sizeof(void *), size = at;
+    size_t at = sizeof(struct host_saved_launch) + k->argument_count * sizeof(void *), size = at;
     for (uint32_t i = 0; i < k->argument_count; i++) size += read_u32(&sizes) + (size_t)ARGUMENT_ALIGNMENT;
-    struct later_launch *l = malloc(size);
-    if (l) *l = (struct later_launch){handle, *shape};
+    struct host_saved_launch *l = malloc(size);
+    if (l) *l = (struct host_saved_launch){k->handle, *shape};
     for (uint32_t i = 0; l && i < k->argument_count; i++) {
         const size_t bytes = read_u32(&again);
         at += -at % ARGUMENT_ALIGNMENT;
         l->arguments[i] = memcpy((uint8_t *)l + at, arguments[i], bytes);
         at += bytes;
     }
-    return host_postpone(launch_later, l);
+    return l;
+}
+
+int host_postpone_launch(const struct host_kernel *k, const struct mycel_host_shape *shape, void **arguments)
+{
+    return host_postpone(launch_later, host_save_launch(k, shape, arguments));
 }
 
 // ---- events ----

@@ -77,10 +77,10 @@ static bool seeks_races(const struct launch *l)
     return l->host->mesh || getenv("MYCEL_RACES");
 }
 
-static int open_kernel(const struct launch *l, bool rounds_sums, struct mycel_kernel **k)
+int host_open_kernel(const struct host *h, const struct host_unit *u, struct host_kernel *kernel, bool rounds_sums)
 {
-    const struct host_unit *u = l->unit;
-    int failure = mycel_kernel_open(l->host->mesh, l->kernel->module, NULL, k);
+    struct mycel_kernel **k = &kernel->opened[rounds_sums];
+    int failure = mycel_kernel_open(h->mesh, kernel->module, kernel->name, k);
     if (!failure)
         failure = mycel_kernel_tools(*k, access(u->program, X_OK) ? NULL : u->program,
                                      access(u->compiler, X_OK) ? NULL : u->compiler);
@@ -95,7 +95,7 @@ static int find_code(struct launch *l, bool rounds_sums)
     struct mycel_kernel **k = &l->kernel->opened[rounds_sums];
     mycel_code_close(l->call.code);
     l->call.code = NULL;
-    int failure = *k ? MYCEL_OK : open_kernel(l, rounds_sums, k);
+    int failure = *k ? MYCEL_OK : host_open_kernel(l->host, l->unit, l->kernel, rounds_sums);
     if (!failure) failure = mycel_kernel_code(l->host->queue, *k, &l->shape, &l->call.code);
     if (!failure) return MYCEL_HOST_OK;
     return host_refuse(MYCEL_HOST_FAULT, "kernel %s can't be compiled: %s", l->kernel->name, mycel_explain());
@@ -113,7 +113,7 @@ static struct slice find_argument(const struct launch *l, void **arguments, uint
     return (struct slice){v->shadow, v->size};
 }
 
-static bool has_references(const struct host_kernel *k)
+bool host_has_references(const struct host_kernel *k)
 {
     struct reader sizes = reader_over(k->argument_sizes.data, k->argument_sizes.size);
     for (uint32_t i = 0; i < k->argument_count; i++)
@@ -385,16 +385,26 @@ static int run(struct launch *l, void **arguments)
     return error ? error : host_report_assertion(l->host);
 }
 
+int host_run_launch(struct host *h, struct host_saved_launch *saved)
+{
+    struct launch l = {.host = h};
+    l.kernel = host_find_kernel(h, saved->handle, &l.unit);
+    const int error = take_shape(&l, &saved->shape);
+    return error ? error : run(&l, saved->arguments);
+}
+
 int mycel_host_launch(const void *handle, const struct mycel_host_shape *shape, void **arguments)
 {
     struct launch l = {0};
-    int error = host_enter_early(&l.host);
+    int error = host_enter_launch(&l.host);
     if (error) return host_leave(error);
     l.kernel = host_find_kernel(l.host, handle, &l.unit);
     error = l.kernel ? take_shape(&l, shape)
                      : host_refuse(MYCEL_HOST_FUNCTION, "a launch names no kernel that the device's pass has compiled");
-    if (!error && host_has_backlog() && has_references(l.kernel))
-        host_await_backlog();  // the program may bind them anew
-    if (!error && host_has_backlog()) return host_leave(host_postpone_launch(l.kernel, handle, shape, arguments));
-    return host_leave(error ? host_refuse_launch(error) : run(&l, arguments));
+    if (error) return host_leave(host_refuse_launch(error));
+    if (host_has_backlog() && host_has_references(l.kernel)) host_await_backlog();  // the program may bind them anew
+    if (host_has_backlog()) return host_leave(host_postpone_launch(l.kernel, shape, arguments));
+    if (host_hold_launch(l.host, l.unit, l.kernel, shape, &l.shape, arguments)) return host_leave(MYCEL_HOST_OK);
+    error = host_run_held_launches(l.host);
+    return host_leave(error ? error : run(&l, arguments));
 }

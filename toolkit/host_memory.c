@@ -28,7 +28,7 @@ struct host_slab {
 
 static void *tree;  // of all blocks, by address
 static struct host_block *blocks, *roomy_slabs[MYCEL_HOST_MANAGED + 1][SLOT_SHIFT_MOST + 1];
-static size_t block_count;
+static size_t block_count, shared_count;
 
 // ---- blocks ----
 
@@ -65,12 +65,18 @@ struct host_allocation host_find_allocation(uint64_t address)
     return (struct host_allocation){b, b->bytes + begin, slot->size, slot->flags};
 }
 
+bool host_has_shared_memory(void)
+{
+    return shared_count;
+}
+
 static void close_block(struct host_block *b)
 {
     (void)tdelete(b, &tree, compare_blocks);
     *(b->previous ? &b->previous->next : &blocks) = b->next;
     if (b->next) b->next->previous = b->previous;
     block_count--;
+    shared_count -= b->kind != MYCEL_HOST_ON_THE_DEVICE;
     if (b->kind == MYCEL_HOST_ON_THE_DEVICE)
         mycel_array_close(b->array);
     else
@@ -94,6 +100,7 @@ static int add_block(struct host_block like, struct host_block **out)
     if ((b->next = blocks)) blocks->previous = b;
     blocks = b;
     block_count++;
+    shared_count += b->kind != MYCEL_HOST_ON_THE_DEVICE;
     const int error = b->kind == MYCEL_HOST_ON_THE_DEVICE ? MYCEL_HOST_OK : host_share(b);
     if (error) close_block(b);
     *out = error ? NULL : b;

@@ -42,6 +42,7 @@ struct host_allocation {
 
 struct host_block *host_find_block(uint64_t address);  // that contains the address, or else ends at it; or NULL
 struct host_allocation host_find_allocation(uint64_t address);  // in the same way
+bool host_has_shared_memory(void);
 int host_allocate(struct host *h, enum mycel_host_memory kind, size_t bytes, unsigned flags, void **at);
 // `kinds` has a bit for each enum mycel_host_memory that the caller may free.
 int host_free(struct host *h, void *at, unsigned kinds);

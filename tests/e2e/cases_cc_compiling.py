@@ -1,0 +1,138 @@
+"""First launches of whole programs: what is compiled, what side by side, and what a terminal is told meanwhile."""
+import os
+import pty
+import select
+import subprocess
+from pathlib import Path
+
+from cases_array_gpus import emulated
+from cases_cc import start
+from harness import GUARD, ROOT, World, case, equal, expect, until
+
+COVERS = ("toolkit/host_held.c", "client/compile_note.c", "hip/user/dynamic_memory.c", "hip/user/compile.c")
+
+# It logs each step. While the file "closed" exists, a kernel's first step waits, and its two images wait for each other.
+COMPILER = r"""#!/bin/sh
+cd "$(dirname "$0")"
+echo "$PPID $*" >> steps
+case "$*" in
+*MYCEL_USAGE*) while [ -e closed ]; do sleep 0.02; done ;;
+*MYCEL_LANES*) while [ -e paired ] && ! grep -q "^$PPID .*MYCEL_TRACES" steps; do sleep 0.02; done ;;
+*MYCEL_TRACES*) while [ -e paired ] && ! grep -q "^$PPID .*MYCEL_LANES" steps; do sleep 0.02; done ;;
+esac
+exec ZIG "$@"
+"""
+
+TWO_KERNELS = r"""#include <stdio.h>
+__global__ void add(unsigned *n, unsigned by) { n[threadIdx.x] += by; }
+__global__ void triple(unsigned *n) { n[threadIdx.x] *= 3; }
+__global__ void talk() { printf("kernel\n"); }
+__global__ void wave(volatile int *flag) { *flag = 1; }
+int main(int count, char **)
+{
+    unsigned *n, last, expected = 0;
+    cudaMalloc(&n, 32 * sizeof last), cudaMemset(n, 0, 32 * sizeof last);
+    for (unsigned k = 1; k <= 50; k++) add<<<1, 32>>>(n, k), triple<<<1, 32>>>(n), expected = 3 * (expected + k);
+    cudaMemcpy(&last, n + 31, sizeof last, cudaMemcpyDeviceToHost);
+    puts(last == expected ? "in order" : "wrong");
+    if (count == 1) return 0;
+    talk<<<1, 1>>>();
+    puts("host");
+    volatile int *flag;
+    cudaMallocHost((void **)&flag, sizeof *flag), *flag = 0;
+    wave<<<1, 1>>>(flag);
+    while (!*flag) continue;
+}
+"""
+
+SIZES = r"""#include <stdio.h>
+#include <stdlib.h>
+__global__ void turn(int *to, int last, int constant)
+{
+    extern __shared__ int tile[];
+    int *upper = tile + 32;
+    tile[threadIdx.x] = 0;
+    __syncthreads();
+    upper[last - 32 - (int)threadIdx.x] = threadIdx.x;
+    __syncthreads();
+    to[threadIdx.x] = tile[last - 31 + threadIdx.x] + (constant ? tile[100] : 0);
+}
+int main(int, char **words)
+{
+    int *to, first = -1;
+    cudaMalloc(&to, 32 * sizeof first);
+    turn<<<1, 32, atoi(words[1])>>>(to, atoi(words[2]), atoi(words[3]));
+    cudaMemcpy(&first, to, sizeof first, cudaMemcpyDeviceToHost);
+    printf("%d\n", first);
+}
+"""
+
+
+def watched_compiler(world: World) -> dict[str, str]:
+    zig = next(Path(ROOT).glob(".venv/lib/*/site-packages/ziglang/zig"))
+    os.chmod(wrapper := world.file("zig", COMPILER.replace("ZIG", str(zig))), 0o755)
+    world.file("steps", "")
+    return {"MYCEL_CLANG": wrapper, "XDG_CACHE_HOME": world.path("cache")}
+
+
+def steps(world: World) -> str:
+    return Path(world.path("steps")).read_text(encoding="utf-8")
+
+
+def run_until_named(world: World, words: list[str], env: dict[str, str], notes: list[str], compilers: int) -> str:
+    """On a terminal. The compilers go on only once so many have begun, and the notes are there. Returns the output."""
+    world.file("closed", "")
+    before = steps(world).count("MYCEL_USAGE")
+    ours, theirs = pty.openpty()
+    said = ""
+    with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=theirs, cwd=world.folder, env=world.env | env, text=True) as program:
+        try:
+            until(lambda: steps(world).count("MYCEL_USAGE") == before + compilers, f"{compilers} compilers run at once")
+            while not all(f"mycel: compiling {note};" in said for note in notes):
+                expect(bool(select.select([ours], [], [], GUARD)[0]), f"the terminal has only: {said}")
+                said += os.read(ours, 4096).decode()
+        finally:
+            os.remove(world.path("closed"))
+        printed = program.communicate(timeout=10 * GUARD)[0]
+    os.close(ours)
+    os.close(theirs)
+    equal(program.returncode, 0, f"the exit status of {words}")
+    return printed
+
+
+@case
+def kernels_are_compiled_side_by_side(world: World) -> None:
+    """For one instruction set, and aloud. Launches keep their order, and the host sees a kernel's effects when it did before."""
+    start(world, world.binary, "cc", world.file("two.cu", TWO_KERNELS))
+    env = watched_compiler(world)
+    notes = ["kernel add", "kernel triple"][:len(os.sched_getaffinity(0))]
+    world.file("paired", "")
+    equal(run_until_named(world, ["./a.out"], env, notes, len(notes)), "in order\n", "the output")
+    equal(steps(world).count("ld.lld"), 4, "the images of two kernels, each with its traced one")
+    os.remove(world.path("paired"))
+    ran = start(world, "./a.out", "more", **env)
+    equal((ran.stdout, ran.stderr), ("in order\nkernel\nhost\n", ""), "the output, without a terminal")
+    world.file("one.hip", "__global__ void one(int *n) { atomicAdd(n, 1); }\n")
+    words = [world.binary, "kernel", "run", "one.hip", "--here", "--over", "256", "n=sum:1"]
+    expect("n = 256" in run_until_named(world, words, env, ["the kernel of one.hip"], 1), "the result of 'kernel run'")
+
+
+@case
+def one_image_serves_all_sizes_of_dynamic_memory(world: World) -> None:
+    """Its bounds are the launch's, to the byte, in the vectorised and the plain build. A GPU gets an image for each size."""
+    start(world, world.binary, "cc", world.file("sizes.cu", SIZES))
+    env = watched_compiler(world)
+    for isa in ("avx512", "portable"):
+        equal(start(world, "./a.out", "256", "63", "0", MYCEL_ISA=isa, **env).stdout, "31\n", f"the first size, with {isa}")
+        compiled = steps(world)
+        for size, last in ((400, 99), (49152, 12287), (403, 99)):
+            equal(start(world, "./a.out", str(size), str(last), "0", MYCEL_ISA=isa, **env).stdout, "31\n", f"{size} bytes, with {isa}")
+        for size, last in ((400, 100), (403, 100), (256, 99), (49152, 12288), (0, 63), (400, 30)):
+            said = start(world, "./a.out", str(size), str(last), "0", status=1, MYCEL_ISA=isa, **env).stderr
+            expect("kernel turn" in said, f"index {last} of {size} bytes, with {isa}: {said}")
+        equal(steps(world), compiled, "the compiler's steps after the first size")
+    start(world, "./a.out", "404", "99", "1", MYCEL_ISA="portable", **env)
+    start(world, "./a.out", "400", "99", "1", status=1, MYCEL_ISA="portable", **env)
+    for size, last in ((256, 63), (4096, 1023)):
+        ran = start(world, "./a.out", str(size), str(last), "0", **emulated(1, "CUDA"), MYCEL_ON="gpu", **env)
+        equal((ran.stdout, ran.stderr), ("31\n", ""), f"{size} bytes on a GPU")
