@@ -40,8 +40,8 @@ struct mycel_value {
 };
 
 enum mycel_call_flag {
-    // Blocks run in ascending order on one core, or in any order on one GPU (devices.h), and no races are sought.
-    // Integer atomics on an array imply it.
+    // The launch isn't divided among holders or GPUs, and a race between its blocks is no error. Atomics on an array
+    // imply it. Its blocks run in any order on a GPU (devices.h), and otherwise as engine_atomics.c says.
     MYCEL_CALL_SERIAL = 1,
     // The kernel follows addresses (mycel_array_address) that lie in structs or arrays, so it may use any array.
     MYCEL_CALL_STORED_POINTERS = 2,

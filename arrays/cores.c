@@ -1,89 +1,63 @@
 #include "arrays/cores.h"
 
 #include <errno.h>
-#include <fenv.h>
-#include <linux/futex.h>
-#include <sched.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/param.h>
-#include <sys/syscall.h>
-#include <time.h>
-#include <unistd.h>
 
+#include "arrays/placement.h"
 #include "arrays/signals.h"
 #include "core/check.h"
+#include "core/pool.h"
 
 enum {
     CORE_NS = 4000,    // of work that pays for one more core
+    WAKE_NS = 50000,   // of work that pays for waking one
     ALONE_NS = 20000,  // after which a job that was expected to be short gets help
     SPIN_NS = 100000,  // before a thread sleeps
     PIECES = 32,       // of a core's share
-    THREAD_STACK = 8 << 20,
-    SIGNAL_STACK = 128 << 10,
-    GATE_OPEN = 1 << 30,  // beside the number of helpers within
-    INTERRUPT = SIGFPE,   // it has the handler anyway, and debuggers pass it on
+    PIECES_ALONE = 4,
+    INTERRUPT = SIGFPE,  // it has the handler anyway, and debuggers pass it on
+    INTERRUPT_MS = 20,   // between the signals for helpers that stay in a job that has ended
 };
 
 struct core {
-    _Alignas(128) _Atomic uint64_t next;  // block of its share
-    uint64_t end;
-    struct array_cores *all;
-    pthread_t thread;
+    _Alignas(128) _Atomic uint64_t share;  // its first block that nobody has taken | their end << 32
+    // ---- its own thread's, apart from the line that the caller writes for each job ----
+    _Alignas(128) struct array_cores *all;
     uint64_t begun;      // number of the last job for which `begin` was called
+    uint64_t blocks;     // that it has run
     uintptr_t forgiven;  // the last address in this piece
     volatile sig_atomic_t is_inside;
     sigjmp_buf escape;
+    pthread_t thread;
+    _Atomic bool takes_signals;  // so `thread` is set
 };
 
 struct array_cores {
     array_trap *trap;
     void *context;
-    uint32_t count, started;
+    uint32_t count;
     struct core *of;
-    // ---- the job; fixed while the gate is open or a helper is within ----
+    struct pool *pool;
+    // ---- the job; fixed while it is offered ----
     struct array_job *job;
     uint64_t jobs;
     uint32_t width, piece;
-    _Alignas(128) _Atomic uint32_t epoch;  // counts openings of the gate
-    _Atomic uint32_t gate, sleepers;
-    _Atomic bool is_awaited, is_closing;
     _Alignas(128) _Atomic int end;  // enum array_job_end
-    _Atomic bool is_interrupted, is_running;
+    _Atomic bool is_interrupted;
+    // ---- the caller's ----
+    _Alignas(128) _Atomic bool is_running;
     _Atomic pthread_t caller;
+    uint64_t busy_ns;    // of core 0 in this job
+    uint64_t wanted_ns;  // when the last job ended that was long enough to be shared
+    struct array_placement placement;
 };
 
 static pthread_once_t key_once = PTHREAD_ONCE_INIT;
 static pthread_key_t own_core;  // a handler may read it, but not a library's thread-local variable
-
-uint64_t array_clock_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
-}
-
-void array_pause(void)
-{
-#if defined(__x86_64__)
-    __builtin_ia32_pause();
-#else
-    __asm__ volatile("yield");
-#endif
-}
-
-static void futex_wait(_Atomic uint32_t *word, uint32_t value, const struct timespec *limit)
-{
-    (void)syscall(SYS_futex, word, FUTEX_WAIT_PRIVATE, value, limit, NULL, 0);
-}
-
-static void futex_wake(_Atomic uint32_t *word)
-{
-    (void)syscall(SYS_futex, word, FUTEX_WAKE_PRIVATE, INT32_MAX, NULL, NULL, 0);
-}
 
 // ---- faults ----
 
@@ -184,60 +158,38 @@ void array_cores_resume(struct array_cores *all)
     if (all->is_interrupted) all->is_interrupted = false;
 }
 
-// ---- threads ----
-
-struct start {
-    void (*function)(void *context);
-    void *context;
-    char signal_stack[SIGNAL_STACK];
-};
-
-static void *run_thread(void *context)
-{
-    struct start *s = context;
-    stack_t before = {.ss_flags = SS_DISABLE};
-    fesetenv(FE_DFL_ENV);
-    (void)sigaltstack(&(stack_t){.ss_sp = s->signal_stack, .ss_size = sizeof s->signal_stack}, &before);
-    s->function(s->context);
-    (void)sigaltstack(&before, NULL);
-    free(s);
-    return NULL;
-}
-
-bool array_thread_start(pthread_t *thread, void (*function)(void *context), void *context)
-{
-    struct start *s = malloc(sizeof *s);
-    pthread_attr_t attributes;
-    sigset_t blocked, before;
-    if (!s || pthread_attr_init(&attributes)) {
-        free(s);
-        return false;
-    }
-    s->function = function;
-    s->context = context;
-    array_signals_fill_others(&blocked);
-    pthread_sigmask(SIG_SETMASK, &blocked, &before);
-    const bool runs =
-        !pthread_attr_setstacksize(&attributes, THREAD_STACK) && !pthread_create(thread, &attributes, run_thread, s);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    pthread_attr_destroy(&attributes);
-    if (!runs) free(s);
-    return runs;
-}
-
 // ---- work ----
 
-static void run_piece(struct core *c, uint64_t first, uint64_t count)
+static void run_piece(struct core *c, uint32_t first, uint32_t count)
 {
     struct array_cores *all = c->all;
     const struct array_job *job = all->job;
     const uint32_t index = (uint32_t)(c - all->of);
     if (c->begun != all->jobs && job->begin && !job->begin(job->context, index)) (void)end_job(all, JOB_NO_MEMORY);
     c->begun = all->jobs;
+    c->blocks += count;
     c->forgiven = 0;
     c->is_inside = true;
-    if (!has_ended(all)) job->run(job->context, index, (uint32_t)first, (uint32_t)count);
+    if (!has_ended(all)) job->run(job->context, index, first, count);
     c->is_inside = false;
+}
+
+static uint32_t blocks_in(uint64_t share)
+{
+    return (uint32_t)(share >> 32) - (uint32_t)share;
+}
+
+// False: nothing is left of that core's share.
+static bool take_piece(struct core *c, struct core *owner)
+{
+    for (uint64_t share = owner->share; blocks_in(share) && !has_ended(c->all);) {
+        const uint32_t count = MIN(c->all->piece, blocks_in(share));
+        const uint64_t rest = c == owner ? share + count : share - ((uint64_t)count << 32);
+        if (!atomic_compare_exchange_weak(&owner->share, &share, rest)) continue;
+        run_piece(c, (uint32_t)(c == owner ? share : rest >> 32), count);
+        return true;
+    }
+    return false;
 }
 
 // `until_ns` 0: until no block is left.
@@ -246,11 +198,8 @@ static void take_pieces(struct core *c, uint64_t until_ns)
     struct array_cores *all = c->all;
     for (uint32_t k = 0; k < all->width; k++) {
         struct core *owner = &all->of[((uint32_t)(c - all->of) + k) % all->width];
-        while (owner->next < owner->end && !has_ended(all)) {
-            const uint64_t first = atomic_fetch_add(&owner->next, all->piece);
-            if (first < owner->end) run_piece(c, first, MIN(all->piece, owner->end - first));
-            if (until_ns && owner->next < owner->end && array_clock_ns() > until_ns) return;
-        }
+        while (take_piece(c, owner))
+            if (until_ns && blocks_in(owner->share) && array_clock_ns() > until_ns) return;
     }
 }
 
@@ -259,95 +208,103 @@ static void work(struct core *c, uint64_t until_ns)
     if (!sigsetjmp(c->escape, 0)) take_pieces(c, until_ns);
 }
 
-static uint32_t await_epoch(struct array_cores *all, uint32_t seen)
+static void help(void *cores, uint32_t core)
 {
-    const uint64_t until_ns = array_clock_ns() + SPIN_NS;
-    while (all->epoch == seen && array_clock_ns() < until_ns) array_pause();
-    while (all->epoch == seen) {
-        all->sleepers++;
-        futex_wait(&all->epoch, seen, NULL);
-        all->sleepers--;
-    }
-    return all->epoch;
+    work(&((struct array_cores *)cores)->of[core], 0);
 }
 
-static void help(void *context)
+static void begin_helper(void *cores, uint32_t core)
 {
-    struct core *c = context;
-    struct array_cores *all = c->all;
+    struct array_cores *all = cores;
+    struct core *c = &all->of[core];
+    array_placement_bind(&all->placement, core);
     pthread_setspecific(own_core, c);
-    for (uint32_t seen = all->epoch; !all->is_closing; seen = await_epoch(all, seen)) {
-        uint32_t gate = all->gate;
-        while (gate & GATE_OPEN && !atomic_compare_exchange_weak(&all->gate, &gate, gate + 1)) continue;
-        if (!(gate & GATE_OPEN)) continue;
-        if (c - all->of < all->width) work(c, 0);
-        if (!--all->gate && all->is_awaited) futex_wake(&all->gate);
-    }
+    c->thread = pthread_self();
+    c->takes_signals = true;
 }
 
-static void await_helpers(struct array_cores *all)
-{
-    const uint64_t until_ns = array_clock_ns() + SPIN_NS;
-    all->gate &= ~(uint32_t)GATE_OPEN;
-    while (all->gate && array_clock_ns() < until_ns) array_pause();
-    if (!all->gate) return;
-    all->is_awaited = true;
-    for (uint32_t within; (within = all->gate);) {
-        for (uint32_t i = 1; i < all->started && has_ended(all); i++) pthread_kill(all->of[i].thread, INTERRUPT);
-        futex_wait(&all->gate, within, &(struct timespec){.tv_nsec = 20000000});
-    }
-    all->is_awaited = false;
-}
+// ---- jobs ----
 
 static void share_out(struct array_cores *all, uint64_t first, uint64_t count, uint32_t width, uint64_t pieces)
 {
     all->job->width = all->width = width;
     all->piece = (uint32_t)((count + width * pieces - 1) / (width * pieces));
     for (uint32_t i = 0; i < width; i++) {
-        atomic_store_explicit(&all->of[i].next, first + count * i / width, memory_order_relaxed);
-        all->of[i].end = first + count * (i + 1) / width;
+        const uint64_t begin = first + count * i / width, end = first + count * (i + 1) / width;
+        atomic_store_explicit(&all->of[i].share, begin | end << 32, memory_order_relaxed);
     }
 }
 
-static void run_together(struct array_cores *all, uint64_t first, uint64_t count, uint64_t expected_ns)
+// The cores that so many blocks of the job pay for. Measured times vary, and another width would move all shares.
+static uint32_t width_for(const struct array_cores *all, uint32_t count, uint64_t expected_ns)
 {
-    const uint64_t paying = expected_ns ? expected_ns / CORE_NS : all->count, wanted = MIN(count, paying);
-    while (all->started < MIN(wanted, all->count) &&
-           array_thread_start(&all->of[all->started].thread, help, &all->of[all->started]))
-        all->started++;
-    const uint32_t width = (uint32_t)MIN(wanted, all->started);
-    share_out(all, first, count, width, expected_ns ? MIN(PIECES, paying / width) : PIECES);
-    all->gate = GATE_OPEN;
-    all->epoch++;
-    if (all->sleepers) futex_wake(&all->epoch);
+    const struct array_job *job = all->job;
+    const uint32_t most = job->is_serial ? 1 : MIN(MIN(all->count, count), job->widest ? job->widest : UINT32_MAX);
+    if (!expected_ns) return most;
+    const uint64_t last_ns = (uint64_t)job->last_width * CORE_NS;
+    const bool is_about_right = expected_ns >= last_ns * 3 / 4 && expected_ns < last_ns * 2;
+    const uint64_t paying = is_about_right && expected_ns / CORE_NS < most ? job->last_width : expected_ns / CORE_NS;
+    return (uint32_t)MIN(most, MAX(paying, 1));
+}
+
+static void run_together(struct array_cores *all, uint32_t first, uint32_t count, uint32_t width, uint64_t expected_ns)
+{
+    const uint32_t started = pool_grow(all->pool, width);
+    width = MIN(width, started);
+    share_out(all, first, count, width, expected_ns ? MAX(1, MIN(PIECES, expected_ns / CORE_NS / width)) : PIECES);
+    pool_offer(all->pool, width, help, all);
+    const uint64_t began_ns = array_clock_ns();
     work(all->of, 0);
-    await_helpers(all);
+    all->wanted_ns = array_clock_ns();
+    all->busy_ns += all->wanted_ns - began_ns;
+    do {
+        for (uint32_t i = 1; i < width && has_ended(all); i++)
+            if (all->of[i].takes_signals) pthread_kill(all->of[i].thread, INTERRUPT);
+    } while (!pool_await(all->pool, INTERRUPT_MS));
+}
+
+static void run_job(struct array_cores *all, const struct array_job *job)
+{
+    const uint32_t width = width_for(all, job->count, job->expected_ns);
+    const uint64_t began_ns = array_clock_ns();
+    const bool is_brief = job->expected_ns && job->expected_ns < WAKE_NS;
+    const bool is_in_loop = began_ns - all->wanted_ns < SPIN_NS;
+    if (width > 1 && (!is_brief || is_in_loop)) {
+        run_together(all, job->first, job->count, width, job->expected_ns);
+        return;
+    }
+    const bool may_get_help = width_for(all, job->count, 0) > 1;
+    share_out(all, job->first, job->count, 1, may_get_help ? PIECES_ALONE : 1);
+    work(all->of, may_get_help ? began_ns + MAX(ALONE_NS, 2 * job->expected_ns) : 0);
+    all->busy_ns = array_clock_ns() - began_ns;
+    if (width > 1) all->wanted_ns = began_ns + all->busy_ns;
+    const uint64_t rest = all->of->share;
+    if (blocks_in(rest) && !has_ended(all))
+        run_together(all, (uint32_t)rest, blocks_in(rest), width_for(all, blocks_in(rest), 0), 0);
 }
 
 void array_cores_run(struct array_cores *all, struct array_job *job)
 {
-    const bool is_alone = job->is_serial || all->count == 1 || job->count == 1;
-    const bool is_short = job->expected_ns && job->expected_ns < 2 * (uint64_t)CORE_NS;
-    check(!all->gate);
+    check(!all->is_running && job->count <= UINT32_MAX - job->first);
     pthread_setspecific(own_core, all->of);
     all->job = job;
     all->jobs++;
-    all->end = JOB_RAN;
-    all->caller = pthread_self();
+    all->busy_ns = all->of->blocks = 0;
+    if (all->end != JOB_RAN) all->end = JOB_RAN;  // a store would take the line from all helpers' caches
+    atomic_store_explicit(&all->caller, pthread_self(), memory_order_relaxed);
     all->is_running = true;
-    if (is_alone || is_short) {
-        share_out(all, job->first, job->count, 1, is_alone ? 1 : 8);
-        work(all->of, is_alone ? 0 : array_clock_ns() + ALONE_NS);
-        const uint64_t next = all->of->next, end = all->of->end;
-        if (next < end && !has_ended(all)) run_together(all, next, end - next, 0);
-    } else if (job->count) {
-        run_together(all, job->first, job->count, job->expected_ns);
-    }
-    all->is_running = false;
+    if (job->count) run_job(all, job);
+    atomic_store_explicit(&all->is_running, false, memory_order_release);
+    job->block_ns = all->of->blocks ? (double)all->busy_ns / (double)all->of->blocks : 0;
     job->end = all->end == JOB_RAN && all->is_interrupted ? JOB_INTERRUPTED : (enum array_job_end)all->end;
 }
 
-// ---- the pool ----
+void array_cores_release_thread(void)
+{
+    pthread_setspecific(own_core, NULL);
+}
+
+// ---- opening and closing ----
 
 struct array_cores *array_cores_open(array_trap *trap, void *context)
 {
@@ -358,14 +315,21 @@ struct array_cores *array_cores_open(array_trap *trap, void *context)
     const uint32_t count = (uint32_t)MIN(wanted ? wanted : usable, ARRAY_CORES_MAX);
     struct array_cores *all = aligned_alloc(_Alignof(struct array_cores), sizeof *all);
     struct core *of = aligned_alloc(_Alignof(struct core), count * sizeof *of);
-    if (!all || !of) {
+    const struct pool_options options = {.threads = count,
+                                         .spin_ns = count <= usable ? SPIN_NS : 0,
+                                         .is_lazy = true,
+                                         .begin = begin_helper,
+                                         .context = all,
+                                         .start = array_thread_start};
+    struct pool *pool;
+    if (!all || !of || pool_open(options, &pool)) {
         free(all);
         free(of);
         return NULL;
     }
     pthread_once(&key_once, create_key);
     array_cores_claim_signals();
-    *all = (struct array_cores){.trap = trap, .context = context, .count = count, .started = 1, .of = of};
+    *all = (struct array_cores){.trap = trap, .context = context, .count = count, .of = of, .pool = pool};
     for (uint32_t i = 0; i < count; i++) of[i] = (struct core){.all = all};
     return all;
 }
@@ -375,13 +339,23 @@ uint32_t array_cores_count(const struct array_cores *all)
     return all->count;
 }
 
+void array_cores_place(struct array_cores *all)
+{
+    cpu_set_t usable;
+    check(!all->jobs);
+    if (!sched_getaffinity(0, sizeof usable, &usable))
+        array_placement_plan(&all->placement, all->count, &usable, sched_getcpu());
+}
+
+const struct array_placement *array_cores_placement(const struct array_cores *all)
+{
+    return &all->placement;
+}
+
 void array_cores_close(struct array_cores *all)
 {
     if (!all) return;
-    all->is_closing = true;
-    all->epoch++;
-    futex_wake(&all->epoch);
-    while (--all->started) pthread_join(all->of[all->started].thread, NULL);
+    pool_close(all->pool);
     free(all->of);
     free(all);
 }

@@ -7,51 +7,21 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "arrays/running_sums.h"
+#include "arrays/engine_parts.h"
+#include "arrays/placement.h"
 #include "arrays/totals.h"
-#include "arrays/trial.h"
-#include "arrays/waiting_blocks.h"
 #include "hip/user/guards.h"
 #include "hip/user/printed.h"
 #include "hip/user/queued.h"
 
 enum { BYTES_PER_NS = 8, NEAR_BYTES = 1 << 30, ELEMENT_WIDEST = 16 };
 
-// A core's totals: each ends at a guard, and the rest of its first page is a margin.
-struct engine_core {
-    _Alignas(128) struct kernel_call call;
-    uint8_t *stacks;
-    uint64_t run;        // the last one in which it took part
-    uint32_t assertion;  // the number of one that has failed
-    struct {
-        uint8_t *memory, *buffer;
-        uint64_t room;
-    } totals[KERNEL_PARAMETERS_MAX];
-    struct running_sums sums;
-};
-
-struct array_engine {
-    struct array_cores *cores;
-    struct array_engine_hooks hooks;
-    struct engine_core *of;
-    struct writer totals;
-    // ---- of the running operation ----
-    uint64_t runs;
-    const struct array_operation *op;
-    struct array_blocks blocks;  // jobs count them from 0 on
-    struct kernel_launch launch;
-    const uint8_t *stray;  // a byte of a margin that has changed
-    uint32_t marked[2];    // a bit for each operand whose margin in front, or behind, has a pattern only for this run
-    struct stray_reads reads;
-    struct waiting_blocks waiting;
-    struct array_trial trial;
-};
-
 struct array_engine *array_engine_open(struct array_engine_hooks hooks)
 {
     struct array_engine *e = calloc(1, sizeof *e);
     if (!e) return NULL;
     e->hooks = hooks;
+    e->copies.budget = hooks.spare_bytes;
     e->cores = array_cores_open(hooks.trap, hooks.context);
     const size_t size = e->cores ? array_cores_count(e->cores) * sizeof *e->of : 0;
     e->of = size ? aligned_alloc(_Alignof(struct engine_core), size) : NULL;
@@ -79,6 +49,7 @@ void array_engine_close(struct array_engine *e)
         for (uint32_t i = 0; i < KERNEL_PARAMETERS_MAX; i++)
             kernel_memory_unmap(e->of[k].totals[i].memory, e->of[k].totals[i].room);
     }
+    private_copies_close(&e->copies);
     array_cores_close(e->cores);
     free(e->totals.data);
     free(e->of);
@@ -145,9 +116,9 @@ static void add_to_element(void *element, double x, uint32_t size, uint32_t bloc
     if (!running_sums_add(own_sums, element, x, size, block)) array_cores_lack_memory();
 }
 
-// On the core's own thread.
-static bool prepare_call(struct array_engine *e, struct engine_core *c)
+bool engine_prepare_call(struct array_engine *e, uint32_t core)
 {
+    struct engine_core *c = &e->of[core];
     uint64_t addresses[KERNEL_PARAMETERS_MAX];
     if (!c->stacks && !(c->stacks = kernel_memory_map(KERNEL_CPU_STACKS, false))) return false;
     for (uint32_t i = 0; i < e->op->count; i++) {
@@ -158,20 +129,24 @@ static bool prepare_call(struct array_engine *e, struct engine_core *c)
                                               : o->data);
         if (is_total && !addresses[i]) return false;
     }
-    c->call = array_launch_call(e->op, &e->launch, 0, addresses, &c->assertion);
+    private_copies_begin(&e->copies, core, addresses);
+    c->call = array_launch_call(e->op, &e->launch, 0, addresses, &c->status);
     c->run = e->runs;
-    running_sums_clear(own_sums = &c->sums);
-    kernel_cpu_adder = add_to_element;
+    running_sums_clear(&c->sums);
     return true;
 }
 
+// A launch may be several jobs, through which a core keeps its totals and sums.
 static bool begin_blocks(void *context, uint32_t core)
 {
     struct array_engine *e = context;
     struct kernel_cpu *image = &e->op->code->loaded[core];
     struct engine_core *c = &e->of[core];
-    if (!prepare_call(e, c) || (!image->entry && kernel_cpu_open_on(image, e->op->code->image, c->stacks)))
-        return false;
+    if (c->run != e->runs && !engine_prepare_call(e, core)) return false;
+    if (!image->entry && kernel_cpu_open_on(image, e->op->code->image, c->stacks)) return false;
+    own_sums = &c->sums;
+    kernel_cpu_adder = add_to_element;
+    c->status.locks_atomics = e->is_shared && !e->copies.count;
     c->sums.image = (uintptr_t)image->memory;
     c->sums.image_size = image->size;
     return true;
@@ -335,7 +310,7 @@ static void blame_address(const struct array_engine *e, uintptr_t at, char *caus
 
 static bool has_asserted(const struct array_engine *e, const struct array_job *job)
 {
-    return job->end == JOB_FAULTED && job->address == KERNEL_ADDRESS_ASSERTION && e->of[job->core].assertion;
+    return job->end == JOB_FAULTED && job->address == KERNEL_ADDRESS_ASSERTION && e->of[job->core].status.assertion;
 }
 
 static int explain_end(const struct array_engine *e, const struct array_job *job, char *why)
@@ -368,7 +343,7 @@ static int explain_end(const struct array_engine *e, const struct array_job *job
     }
     if (job->end != JOB_RAN) snprintf(block, sizeof block, " in block %u", kernel_cpu_block(e->of[job->core].stacks));
     if (has_asserted(e, job))
-        snprintf(cause, sizeof cause, KERNEL_ASSERTED "%u", e->of[job->core].assertion);
+        snprintf(cause, sizeof cause, KERNEL_ASSERTED "%u", e->of[job->core].status.assertion);
     else if (!known)
         blame_address(e, at, cause, sizeof cause);
     snprintf(why, ARRAY_WHY_SIZE, "%s failed%s: %s", name, block, known ? known : cause);
@@ -377,17 +352,23 @@ static int explain_end(const struct array_engine *e, const struct array_job *job
 
 // ---- launches ----
 
+void engine_prepare_trial(struct array_engine *e, uint32_t core, uint64_t budget_ns)
+{
+    const struct engine_core *c = &e->of[core];
+    e->trial = (struct array_trial){
+        .op = e->op, .call = c->call, .stacks = c->stacks, .blocks = e->blocks, .budget_ns = budget_ns};
+    e->trial.is_frugal = e->hooks.trap != NULL;  // a holder's arrays may fill what its member lends
+    e->trial.reads = &e->reads;
+}
+
 // False: the job says why the launch must fail.
 static bool seek_races(struct array_engine *e, struct array_job *job)
 {
     const uint64_t budget_ns = array_trial_budget(e->op);
     e->reads = (struct stray_reads){.op = e->op, .hooks = &e->hooks};
     if (!budget_ns) return true;
-    if (!prepare_call(e, e->of)) return job->end = JOB_NO_MEMORY, false;
-    e->trial = (struct array_trial){
-        .op = e->op, .call = e->of->call, .stacks = e->of->stacks, .blocks = e->blocks, .budget_ns = budget_ns};
-    e->trial.is_frugal = e->hooks.trap != NULL;  // a holder's arrays may fill what its member lends
-    e->trial.reads = &e->reads;
+    if (!engine_prepare_call(e, 0)) return job->end = JOB_NO_MEMORY, false;
+    engine_prepare_trial(e, 0, budget_ns);
     struct array_job ended;
     const bool passed = array_trial_run(&e->trial, e->cores, &ended);
     e->op->code->untraced_ns = 0;
@@ -439,13 +420,32 @@ static int run_launch(struct array_engine *e, struct array_job *job, struct arra
     mark_margins(e);
     const uint32_t count = job->count;
     const uint64_t began_ns = array_clock_ns();
-    job->expected_ns = code->block_ns > 0 ? (uint64_t)(code->block_ns * count) + 1 : 0;
-    array_cores_run(e->cores, job);
-    running_sums_clear(&e->of->sums);  // only this core adds to arrays, and so may have a large table
+    if (job->is_serial) {
+        engine_run_atomics(e, job);
+    } else {
+        job->expected_ns = code->block_ns > 0 ? (uint64_t)(code->block_ns * count) + 1 : 0;
+        job->last_width = code->width;
+        array_cores_run(e->cores, job);
+    }
     out->took_ns = array_clock_ns() - began_ns;
     code->untraced_ns += out->took_ns;
-    code->block_ns = (double)out->took_ns * job->width / count;
+    code->block_ns = MAX(job->block_ns, (double)out->took_ns / count);
+    code->width = job->width;
     return finish_launch(e, job, out);
+}
+
+// Pages of an array that a launch writes first lie where its cores touch them. Others get their nodes here, before a
+// transfer that may cover only a part, or because the program has touched them.
+static void place_arrays(const struct array_engine *e)
+{
+    const struct array_placement *placement = array_cores_placement(e->cores);
+    for (uint32_t i = 0; placement->count && i < e->op->count; i++) {
+        struct mycel_array *a = e->op->operands[i].array;
+        if (!a || a->is_placed || !a->memory.is_mapped) continue;
+        a->is_placed = true;
+        if (e->op->kind != ARRAY_LAUNCH || a->is_borrowed)
+            array_placement_spread(placement, a->memory.pages, (uint64_t)(a->memory.end - a->memory.pages));
+    }
 }
 
 int array_engine_try(struct array_engine *e, const struct array_operation *op, uint32_t first, uint32_t count,
@@ -478,6 +478,7 @@ int array_engine_run_blocks(struct array_engine *e, const struct array_operation
     out->totals = (struct slice){0};
     out->took_ns = 0;
     out->why[0] = 0;
+    place_arrays(e);
     if (op->kind == ARRAY_LAUNCH) return run_launch(e, &job, out);
     const uint64_t began_ns = array_clock_ns();
     job.run = run_transfer;

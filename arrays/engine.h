@@ -1,5 +1,5 @@
 // Engine that runs operations on this machine's cores, in place: for a queue without a peer, and for a holder. Each
-// core has its own copy of a kernel's image, and its own totals. One thread of array_thread_start at a time.
+// core has its own copy of a kernel's image, and its own totals. One thread of threads.h at a time.
 //
 // Before the 1st, 2nd, 4th, 8th .. launch of a kernel, some of its blocks run traced, and are undone: for 10 ms at
 // first, and then for 1 ms or 4 % of the kernel's time since the last search. MYCEL_RACES=all traces all blocks of
@@ -31,6 +31,7 @@ struct array_engine_hooks {
     // Gets "SUBJECT: DETAILS" about a program's launch that goes on. A failed assert of a kernel that prints is such a
     // text, since a fault would take the output with it.
     void (*warn)(void *context, const char *text);
+    uint64_t spare_bytes;  // for private copies of arrays (private_copies.h); 0: by the machine's free memory
 };
 
 struct array_outcome {

@@ -14,6 +14,7 @@
 #include "arrays/holding.h"
 
 enum { READ_SIZE = 256 << 10, NOTE_NS = 500000000, OWN_MEMORY = 24 << 20, MS = 1000000 };
+enum { SPARE_PART = 32 };  // of the lent memory, for copies of arrays with atomics; the arrays leave a tenth
 
 #define DRIVER_MEMORY (UINT64_C(2) << 30)
 
@@ -280,7 +281,8 @@ int array_holder_main(uint64_t memory, const char *device, const char *pci, cons
     h.calls = open(calls, O_RDONLY | O_CLOEXEC);
     h.answers = open(answers, O_WRONLY | O_CLOEXEC);
     h.wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    h.engine = array_engine_open((struct array_engine_hooks){trap, may_have_written, &h, find_near, warn});
+    h.engine = array_engine_open(
+        (struct array_engine_hooks){trap, may_have_written, &h, find_near, warn, memory / SPARE_PART + 1});
     if (h.calls < 0 || h.wake < 0 || !h.engine || fcntl(h.answers, F_SETFL, O_NONBLOCK))
         end(&h, "it can't open its pipes, or is out of memory");
     else

@@ -54,7 +54,8 @@ static bool read_uses(struct mycel_code *code)
     struct reader r = reader_over(bytes.data, bytes.size);
     for (uint32_t i = 0; i < code->bundle.signature.count; i++) {
         struct array_use *use = &code->uses[i];
-        *use = (struct array_use){code->bundle.signature.parameters[i].constant ? 0 : KERNEL_USE_WRITES, 0, 1, 0xffff};
+        *use =
+            (struct array_use){code->bundle.signature.parameters[i].constant ? 0 : KERNEL_USE_WRITES, 0, 1, 0, 0xffff};
         if (!bytes.size) continue;
         use->flags = read_u8(&r);
         use->alignment = read_u8(&r);
@@ -67,6 +68,18 @@ static bool read_uses(struct mycel_code *code)
     return reader_finished(&r);
 }
 
+static bool read_merges(struct mycel_code *code)
+{
+    const struct slice bytes = image_named(&code->bundle, KERNEL_MERGES_IMAGE);
+    if (bytes.size && bytes.size != code->bundle.signature.count) return false;
+    for (uint32_t i = 0; i < bytes.size; i++) {
+        const uint32_t operation = bytes.data[i] & ~KERNEL_REDUCE_WIDE;
+        if (bytes.data[i] && (!operation || operation > KERNEL_REDUCE_REALS)) return false;
+        code->uses[i].merge = bytes.data[i];
+    }
+    return true;
+}
+
 enum core_err array_code_new(struct slice bundle, struct mycel_code **out)
 {
     struct mycel_code *code = *out = calloc(1, sizeof *code + bundle.size);
@@ -75,7 +88,7 @@ enum core_err array_code_new(struct slice bundle, struct mycel_code **out)
     code->bytes = (struct slice){(uint8_t *)(code + 1), bundle.size};
     if (bundle.size) memcpy(code + 1, bundle.data, bundle.size);
     enum core_err err = kernel_bundle_read(&code->bundle, code->bytes);
-    if (!err && !read_uses(code)) err = CORE_ERR_MALFORMED;
+    if (!err && !(read_uses(code) && read_merges(code))) err = CORE_ERR_MALFORMED;
     if (err) {
         free(code);
         *out = NULL;
@@ -248,7 +261,8 @@ struct kernel_call array_launch_call(const struct array_operation *op, const str
     struct kernel_call call = kernel_call_of(l, first, addresses);
     for (uint32_t i = 0; i < op->count; i++)
         call.values[i] += (uint64_t)op->operands[i].front * kernel_types[l->arguments[i].type].size;
-    if (op->code->traits & KERNEL_TRAIT_ASSERTS) call.values[KERNEL_VALUE_TABLE] = (uintptr_t)table;
+    if (op->code->traits & (KERNEL_TRAIT_ASSERTS | KERNEL_TRAIT_LOCKS))
+        call.values[KERNEL_VALUE_TABLE] = (uintptr_t)table;
     return call;
 }
 

@@ -20,6 +20,7 @@ struct mycel_array {
     struct array_memory memory;  // on a mesh, the caller's is only an address
     uint64_t address;            // of the caller's bytes
     bool is_borrowed;            // its memory is another's, who unmaps it
+    bool is_placed;              // the engine's: its pages have their memory nodes
     _Atomic uint32_t users;
     uint32_t number;              // among those that holders know; 0: they don't
     struct array_record *record;  // of its copies on GPUs (places.h); NULL: there are none
@@ -37,7 +38,18 @@ struct mycel_array {
 
 struct array_use {
     uint8_t flags, alignment, granule;  // as in hip/user/queued.h
+    uint8_t merge;
     uint16_t totals;
+};
+
+// The engine's experience with a kernel's atomics on arrays (engine_atomics.c).
+struct array_pace {
+    double block_ns;           // on one core
+    uint64_t shared_launches;  // that were about to take several
+    uint32_t trusted;          // launches that needn't be timed on one core
+    uint32_t pause;            // launches that stay on one
+    uint32_t next_pause;
+    bool has_race;  // between its blocks, so all its launches do
 };
 
 struct mycel_code {
@@ -58,6 +70,8 @@ struct mycel_code {
     bool has_warned_of_cores, has_warned_of_order;
     uint64_t runs, untraced_ns;  // the latter since the last search for races
     double block_ns;             // 0: unknown
+    uint32_t width;              // the cores of its last launch
+    struct array_pace pace;
 };
 
 enum array_operation_kind {

@@ -16,6 +16,7 @@
 #include "client/connection.h"
 #include "client/explain.h"
 #include "core/check.h"
+#include "core/pool.h"
 
 enum {
     DEPTH = 4096,            // serials; a caller that gets so far ahead waits for ..
@@ -38,6 +39,7 @@ struct array_operation *queue_take(struct mycel_queue *q)
     pthread_mutex_lock(&q->lock);
     struct array_operation *ops = q->first;
     q->first = q->last = NULL;
+    q->taken = q->submitted;
     pthread_mutex_unlock(&q->lock);
     return ops;
 }
@@ -48,8 +50,8 @@ void queue_finish(struct mycel_queue *q, uint64_t serial)
     if (serial < q->awaited) return;
     pthread_mutex_lock(&q->lock);
     q->awaited = UINT64_MAX;
-    pthread_cond_broadcast(&q->progress);
     pthread_mutex_unlock(&q->lock);
+    pthread_cond_broadcast(&q->progress);  // a caller that takes this core finds the lock free
 }
 
 void queue_append(struct mycel_queue *q, struct array_operation *op)
@@ -102,10 +104,14 @@ int queue_check(const struct mycel_queue *q)
 // `needs_end` false: it is enough that the operation is in flight.
 static int await(struct mycel_queue *q, uint64_t serial, uint32_t patience_ms, bool needs_end)
 {
+    if (q->takes_help && serial < q->submitted)
+        queue_decline_help(q);
+    else if (q->takes_help && queue_help(q) && !q->failure_count)
+        return MYCEL_OK;
     const uint64_t began_ns = array_clock_ns(), until_ns = began_ns + patience_ms * UINT64_C(1000000);
     const struct timespec until = {(time_t)(until_ns / 1000000000), (long)(until_ns % 1000000000)};
-    const uint64_t spins_until_ns = q->spins && !q->devices ? began_ns + CALLER_SPIN_NS : 0;
-    while (q->finished < serial && array_clock_ns() < spins_until_ns) array_pause();
+    const uint64_t spins_until_ns = q->spins && !q->devices && !q->is_crowded ? began_ns + CALLER_SPIN_NS : 0;
+    while (q->finished < serial && array_clock_ns() < spins_until_ns) pool_pause();
     if (q->finished >= serial && !q->failure_count) return MYCEL_OK;
     pthread_mutex_lock(&q->lock);
     for (int late = 0; !late && q->finished < serial && (needs_end || q->issued < serial);) {
@@ -150,6 +156,7 @@ int mycel_queue_wait(struct mycel_queue *q)
     const bool is_idle = q->finished >= serial;
     if (q->is_unreported) err = queue_report(q, q->failure_count - 1);
     pthread_mutex_unlock(&q->lock);
+    if (is_idle && q->takes_help) (void)queue_help(q);  // it counts as a wait
     return err || is_idle ? err : await(q, serial, q->patience_ms, true);
 }
 
@@ -229,6 +236,7 @@ static int submit(struct mycel_queue *q, struct array_operation *op, bool waits,
     const uint64_t awaited = op->awaited = waits ? serial : is_full ? serial - DEPTH + DEPTH_FREED : 0;
     const bool is_repeated = op->flags & ARRAY_CORES_ONLY;  // after a GPU has declined it
     if (!err && op->kind == ARRAY_LAUNCH) op->launch = op->code->queued += !is_repeated;
+    if (!err && op->kind == ARRAY_LAUNCH && q->takes_help && !q->first_launch_ns) q->first_launch_ns = array_clock_ns();
     if (!err) note_changes(op), queue_append(q, op);
     if (!err) q->submitted = serial;
     pthread_mutex_unlock(&q->lock);
@@ -365,6 +373,7 @@ void queue_release(struct mycel_queue *q)
     if (q->wake >= 0) close(q->wake);
     pthread_cond_destroy(&q->progress);
     pthread_mutex_destroy(&q->lock);
+    pthread_mutex_destroy(&q->turn);
     free(q);
 }
 
@@ -456,6 +465,7 @@ static int start_queue(struct mycel_queue *q, const struct mycel *m)
     char why[ARRAY_WHY_SIZE];
     const int lack = m ? MYCEL_OK : array_choice_open(&q->choice, q->engine, &q->devices, why);
     if (lack) return explain((enum mycel_error)lack, "%s", why);
+    if (!m && !q->devices) array_cores_place(array_engine_cores(q->engine));
     q->spins = !m && !sched_getaffinity(0, sizeof cores, &cores) && CPU_COUNT(&cores) > 1;
     q->capacity = m ? 0 : (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)getpagesize();
     if (array_thread_start(&q->thread, m ? crew_lead : queue_run_here, m ? (void *)q->crew : q)) return MYCEL_OK;
@@ -473,6 +483,7 @@ int mycel_queue_open(struct mycel *m, struct mycel_queue **out)
                               .generation = generation,
                               .users = 1,
                               .awaited = UINT64_MAX,
+                              .turn = PTHREAD_MUTEX_INITIALIZER,
                               .lock = PTHREAD_ADAPTIVE_MUTEX_INITIALIZER_NP};
     pthread_condattr_init(&monotonic);
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);

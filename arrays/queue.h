@@ -1,11 +1,16 @@
 // Queue of operations on arrays (client/mycel.h). Callers' threads check and submit operations. The queue's own thread
 // takes them in order, and runs them on this machine (queue_here.c) or leads them on a mesh (crew.h).
 //
+// A whole program's main thread *helps*: when it waits for operations that the queue's thread hasn't taken, it runs
+// them itself. While it keeps waiting soon after its launches, the queue's thread leaves them to it for a millisecond.
+// Such a loop then wakes no thread. Other callers don't help, since they may cancel a kernel or need control back.
+//
 // Invariants
 //   1. Serials ascend. All operations up to `finished` have run or were dropped, and none of these still uses a
 //      caller's memory.
 //   2. A failure never drops an ADMIT or FORGET. No operation is submitted until a call has returned the error.
 //   3. No operation is submitted that would read an invalid array.
+//   4. Without a peer, a thread takes and runs operations only while it has the `turn`.
 #ifndef ARRAYS_QUEUE_H
 #define ARRAYS_QUEUE_H
 
@@ -39,6 +44,7 @@ struct mycel_queue {
     int wake;             // an eventfd, for its thread
     uint32_t generation;  // of the process: a forked child has none of its threads
     bool forgives;        // reads near its arrays give zero (memory.h); set it before the first one is opened
+    bool takes_help;      // its callers never cancel it, and call one at a time; set it before the first operation
     bool spins;           // before a thread sleeps
     _Atomic uint32_t users, patience_ms;
     _Atomic uint64_t capacity;  // bytes of arrays that surely fit
@@ -46,7 +52,12 @@ struct mycel_queue {
     _Alignas(128) _Atomic uint64_t submitted;
     _Atomic uint64_t cancelled;  // the last serial that is
     _Atomic bool sleeps;
+    _Atomic uint32_t prompt_waits;  // in a row: waits of a helping thread soon after its launches
+    uint64_t first_launch_ns;       // since its last wait; 0: there is none
     _Alignas(128) _Atomic uint64_t finished;
+    _Atomic uint64_t taken;   // the last serial that is
+    _Atomic bool is_crowded;  // the last launch had all cores, so a caller that spins would keep one from the next
+    pthread_mutex_t turn;
     _Atomic uint64_t awaited;  // the least serial for which a caller sleeps
     _Atomic uint32_t failure_count, untaken_warnings;
     _Alignas(128) pthread_mutex_t lock;  // of all that follows
@@ -77,6 +88,10 @@ void queue_warn(void *queue, const char *text);
 // False: operations after `taken` wait. Otherwise `wake` can be read as soon as some do, until queue_sleep_end.
 bool queue_sleep_begin(struct mycel_queue *q, uint64_t taken);
 void queue_sleep_end(struct mycel_queue *q);
+
+// Before a caller waits for all that is submitted: it may run that itself. False: it hasn't run anything.
+bool queue_help(struct mycel_queue *q);
+void queue_decline_help(struct mycel_queue *q);  // before any other wait
 
 // ---- with the lock ----
 void queue_append(struct mycel_queue *q, struct array_operation *op);

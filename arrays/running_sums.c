@@ -228,24 +228,73 @@ static struct sums_table *table_of(struct running_sums *s, uintptr_t address, ui
     return &s->of_block;
 }
 
+static double value_of(const void *element, uint32_t size)
+{
+    return size == sizeof(float) ? *(const float *)element : *(const double *)element;
+}
+
+static void store_total(void *element, double total, uint32_t size)
+{
+    if (size == sizeof(float))
+        *(float *)element = (float)total;
+    else
+        *(double *)element = total;
+}
+
+static uint64_t key_of(const void *element, uint32_t size)
+{
+    return ((uintptr_t)element & ~(uintptr_t)3) | (size == sizeof(double) ? KEY_IS_DOUBLE : 0);
+}
+
+// Invariant 1.
+static bool is_total_of(const struct sums_entry *e, double value, uint32_t size)
+{
+    return rounded_to(e->high, size) == value && (value != 0 || e->high != 0);
+}
+
 bool running_sums_add(struct running_sums *s, void *element, double x, uint32_t size, uint32_t block)
 {
-    const double old = size == sizeof(float) ? *(const float *)element : *(const double *)element;
-    const uint64_t key = ((uintptr_t)element & ~(uintptr_t)3) | (size == sizeof(double) ? KEY_IS_DOUBLE : 0);
+    const double old = value_of(element, size);
+    const uint64_t key = key_of(element, size);
     struct sums_table *t = table_of(s, (uintptr_t)element, block);
     const bool is_full = !t->slots || t->slots->used > t->slots->mask / 4 * 3;
     if (is_full && !grow_slots(t)) return false;
     struct sums_entry *slot = find_slot(t->slots, key);
     const bool is_known = is_taken_slot(t->slots, slot);
-    const bool goes_on = is_known && rounded_to(slot->high, size) == old && (old != 0 || slot->high != 0);
+    const bool goes_on = is_known && is_total_of(slot, old, size);
     struct sums_entry e = goes_on ? *slot : (struct sums_entry){t->slots->stamp << STAMP_SHIFT | key, old, {0}};
     if (!add_to_entry(t, &e, x)) return false;
     const bool has_loss = e.key & KEY_IS_EXPANSION || e.low != 0 || rounded_to(e.high, size) != e.high;
     if (is_known || has_loss) *slot = e;
     t->slots->used += !is_known && has_loss;
-    if (size == sizeof(float))
-        *(float *)element = (float)e.high;
-    else
-        *(double *)element = e.high;
+    store_total(element, e.high, size);
+    return true;
+}
+
+// ---- merging ----
+
+static bool add_part(struct sums_table *scratch, struct sums_entry *sum, const struct running_part *p, uint32_t size)
+{
+    const struct sums_table *t = &p->sums->of_arrays;
+    const double value = value_of(p->element, size);
+    const struct sums_entry *e = t->slots && t->slots->used ? find_slot(t->slots, key_of(p->element, size)) : NULL;
+    if (!e || !is_taken_slot(t->slots, e) || !is_total_of(e, value, size)) return add_to_entry(scratch, sum, value);
+    if (!(e->key & KEY_IS_EXPANSION) || !isfinite(e->high))
+        return add_to_entry(scratch, sum, e->high) &&
+               (!isfinite(e->high) || e->low == 0 || add_to_entry(scratch, sum, e->low));
+    const union sums_term *terms = &t->terms->of[e->expansion];
+    for (uint32_t k = 1; k <= terms->head.count; k++)
+        if (!add_to_entry(scratch, sum, terms[k].value)) return false;
+    return true;
+}
+
+bool running_sums_merge(struct running_sums *own, const struct running_part *parts, uint32_t count, uint32_t size)
+{
+    struct sums_table *scratch = &own->of_block;  // no block runs any more, and other cores don't read it
+    struct sums_entry sum = {.high = -0.0};
+    empty_table(scratch);
+    for (uint32_t k = 0; k < count; k++)
+        if (!add_part(scratch, &sum, &parts[k], size)) return false;
+    store_total(parts->element, sum.high, size);
     return true;
 }

@@ -88,3 +88,12 @@ void array_signals_fill_others(sigset_t *set)
     sigfillset(set);
     for (uint32_t i = 0; i < SIGNALS; i++) sigdelset(set, signals[i]);
 }
+
+bool array_signals_are_blocked(void)
+{
+    sigset_t blocked;
+    if (pthread_sigmask(SIG_BLOCK, NULL, &blocked)) return true;
+    for (uint32_t i = 0; i < SIGNALS; i++)
+        if (sigismember(&blocked, signals[i])) return true;
+    return false;
+}

@@ -15,5 +15,6 @@ typedef bool array_signal_handler(int number, const siginfo_t *info);
 // 17th different handler stays in its place. Any thread, and safe in a signal's handler.
 void array_signals_claim(array_signal_handler *handler);
 void array_signals_fill_others(sigset_t *set);  // with all signals but those of faults
+bool array_signals_are_blocked(void);           // one of those, in the calling thread
 
 #endif

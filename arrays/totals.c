@@ -39,15 +39,28 @@ static uint64_t integer_at(const struct kernel_argument *a, const uint8_t *buffe
     return a->type == KERNEL_I32 ? (uint64_t)(int32_t)narrow : narrow;
 }
 
+// Neither buffer need be aligned. Each use is a loop that the compiler vectorises.
+#define MERGE_AS(type)                             \
+    for (size_t k = 0; k < count; k++) {           \
+        type x, y;                                 \
+        memcpy(&x, to + k * sizeof x, sizeof x);   \
+        memcpy(&y, from + k * sizeof y, sizeof y); \
+        if (kind == KERNEL_SUM)                    \
+            x = (type)((uint64_t)x + (uint64_t)y); \
+        else if ((y < x) == (kind == KERNEL_MIN))  \
+            x = y;                                 \
+        memcpy(to + k * sizeof x, &x, sizeof x);   \
+    }
+
 static void merge_integers(const struct kernel_argument *a, uint8_t *to, const uint8_t *from)
 {
-    const size_t size = kernel_element_size(a);
-    for (size_t k = 0; k < a->value; k++) {
-        const uint64_t x = integer_at(a, to, k), y = integer_at(a, from, k);
-        const bool is_less = a->type <= KERNEL_I64 ? (int64_t)y < (int64_t)x : y < x;
-        const uint64_t merged = a->kind == KERNEL_SUM ? x + y : is_less == (a->kind == KERNEL_MIN) ? y : x;
-        memcpy(to + k * size, &merged, size);
-    }
+    const enum kernel_kind kind = a->kind;
+    const size_t count = a->value;
+    const bool is_wide = kernel_element_size(a) == sizeof(uint64_t), is_signed = a->type <= KERNEL_I64;
+    if (is_wide && is_signed) MERGE_AS(int64_t)
+    if (is_wide && !is_signed) MERGE_AS(uint64_t)
+    if (!is_wide && is_signed) MERGE_AS(int32_t)
+    if (!is_wide && !is_signed) MERGE_AS(uint32_t)
 }
 
 static void merge_fsum(uint64_t *to, const uint8_t *from)

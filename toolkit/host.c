@@ -161,8 +161,10 @@ static int open_queue(void)
         return host_refuse(MYCEL_HOST_FAULT, "MYCEL_ON is '%.40s', but it takes mesh, cpu, gpu or all", on);
     int error = is_on_mesh ? host_check(mycel_open(&host.mesh, NULL)) : MYCEL_HOST_OK;
     if (!error) error = host_check(mycel_queue_open(host.mesh, &host.queue));
-    if (!error) host.queue->forgives = true;
-    return error;
+    if (error) return error;
+    host.queue->forgives = true;
+    host.queue->takes_help = !host.mesh && !host.queue->devices;
+    return MYCEL_HOST_OK;
 }
 
 static int prepare_launch(struct host *h)

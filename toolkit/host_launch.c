@@ -2,8 +2,8 @@
 //
 // A pointer that the kernel only adds to, or only takes minima or maxima with, is bound to a total. So all cores and
 // members take part, and sums of floats are exact. The total is then merged into the array. Other atomics on arrays
-// make the launch run on one GPU, or on one core with its blocks in order; their floats have running sums
-// (arrays/running_sums.h).
+// make the launch run on one GPU, or on the cores of one machine (arrays/engine_atomics.c); their floats have running
+// sums (arrays/running_sums.h).
 #include "toolkit/host.h"
 
 #include <stdio.h>
@@ -356,7 +356,8 @@ static void set_flags(struct launch *l)
     if (!(traits & (KERNEL_TRAIT_SHOWS_ORDER | KERNEL_TRAIT_ROUNDS_SUMS)) || l->kernel->has_warned) return;
     l->kernel->has_warned = true;
     (void)host_refuse(MYCEL_HOST_OK,
-                      "note: kernel %s shows the order of its threads, by %s, so its bits may differ between devices",
+                      "note: kernel %s shows the order of its threads, by %s, so its bits may differ between devices "
+                      "and runs",
                       l->kernel->name,
                       traits & KERNEL_TRAIT_ROUNDS_SUMS ? "atomicAdd on floats that can't be summed exactly"
                                                         : "an atomic's old value or a swap");

@@ -7,7 +7,7 @@ import sys
 sys.path[0] = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))  # where this folder is the package `figures`
 
 BINARY = os.path.join(os.path.dirname(sys.path[0]), "zig-out", "bin", "mycel")
-NAMES = ("arrays", "audits", "banking", "builds", "busy-group", "calls", "calm", "commands", "diloco", "documents", "draft-model", "fine-tuning", "first-launch",
+NAMES = ("arrays", "audits", "banking", "builds", "busy-group", "calls", "calm", "commands", "cores", "diloco", "documents", "draft-model", "fine-tuning", "first-launch",
          "first-token", "gloo", "interference", "kernel", "large-model", "lesson", "long-prompt", "long-run", "manual", "nvcc", "offers", "own-machines", "page",
          "reduction", "render", "serve", "sites", "spread", "steps", "store", "tables", "top", "tpch", "whole-model", "written-answers")
 

@@ -60,7 +60,20 @@ static void write_uses(struct writer *w, const struct kernel_signature *s, const
                        (u->stores_pointers ? KERNEL_TRAIT_STORES_POINTERS : 0) |
                        (u->shows_order ? KERNEL_TRAIT_SHOWS_ORDER : 0) | sums;
     write_u8(w, (uint8_t)traits);
-    if (has_runtime_1_4(r)) write_u8(w, (uint8_t)((traits | traits_for_gpus(r)) >> 8));
+    const int locks = kernel_usage_locks(u) ? KERNEL_TRAIT_LOCKS : 0;
+    if (has_runtime_1_4(r)) write_u8(w, (uint8_t)((traits | locks | traits_for_gpus(r)) >> 8));
+}
+
+static void add_merges(struct kernel_bundle *b, const struct kernel_usage *u, uint8_t merges[KERNEL_PARAMETERS_MAX])
+{
+    bool has_any = false;
+    for (uint32_t i = 0; i < b->signature.count; i++) {
+        merges[i] = kernel_usage_merge(u, i);
+        has_any |= merges[i] != KERNEL_REDUCE_NONE;
+    }
+    if (!has_any) return;
+    b->images[b->image_count++] =
+        (struct kernel_image){.target = KERNEL_MERGES_IMAGE, .code = {merges, b->signature.count}};
 }
 
 // Adds the images of `from` to `b`, as traced ones.
@@ -81,8 +94,8 @@ static enum core_err add_traced(struct kernel_bundle *b, struct slice from)
 
 enum core_err kernel_compile_for_queue(struct kernel_request *r)
 {
-    _Static_assert(KERNEL_TARGETS + 4 <= KERNEL_IMAGES_MAX, "two traced images, the uses and `more` fit");
-    uint8_t uses[KERNEL_PARAMETERS_MAX * USE_BYTES + 2];
+    _Static_assert(KERNEL_TARGETS + 5 <= KERNEL_IMAGES_MAX, "two traced images, uses, merges and `more` fit");
+    uint8_t uses[KERNEL_PARAMETERS_MAX * USE_BYTES + 2], merges[KERNEL_PARAMETERS_MAX];
     struct writer w = writer_over(uses, sizeof uses);
     r->traced_too = !kernel_request_defines(r, "MYCEL_UNTRACED");
     enum core_err err = kernel_compile(r);
@@ -98,6 +111,7 @@ enum core_err kernel_compile_for_queue(struct kernel_request *r)
         r->usage.follows_pointers |= r->needs_cores;  // no GPU takes such a launch
         write_uses(&w, &b->signature, r);
         b->images[b->image_count++] = (struct kernel_image){.target = KERNEL_USES_IMAGE, .code = {uses, w.size}};
+        add_merges(b, &r->usage, merges);
         b->source = (struct slice){uses, 0};  // no holder needs it
         err = kernel_bundle_write(b, &r->bundle);
     }

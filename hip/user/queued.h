@@ -4,6 +4,7 @@
 //   traced-x86-64, traced-neon   the image for the race detector (race_detector.h)
 //   uses                         for each parameter: u8 enum kernel_use | u8 alignment | u8 granule | u16 totals;
 //                                then enum kernel_trait: u16 for a program with the runtime of 1.4, and otherwise u8
+//   merges                       for each parameter: u8 enum kernel_reduction (usage.h). It is left out if all are NONE
 //
 // `totals` has a bit for each enum kernel_kind as which the parameter's values can be merged.
 #ifndef HIP_USER_QUEUED_H
@@ -12,6 +13,7 @@
 #include "hip/user/compile.h"
 
 #define KERNEL_USES_IMAGE   "uses"
+#define KERNEL_MERGES_IMAGE "merges"
 #define KERNEL_TRACED_IMAGE "traced-"
 
 enum kernel_use {
@@ -38,6 +40,7 @@ enum kernel_trait {           // only of a whole program's kernel (usage.h)
     KERNEL_TRAIT_SUMS_ANYWHERE = 2048,    // .. also to running sums
     KERNEL_TRAIT_SUMS_SHARED = 4096,      // it may have running sums in shared memory
     KERNEL_TRAIT_SUMS_DOUBLES = 8192,
+    KERNEL_TRAIT_LOCKS = 16384,  // kernel_usage_locks; it needs KERNEL_VALUE_TABLE
 };
 
 // As kernel_compile, with these images; with the macro MYCEL_UNTRACED, without the traced ones.

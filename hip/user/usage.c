@@ -322,8 +322,8 @@ static void analyse(struct analysis *a)
     a->usage->block_z =
         ir_function(m, "declare ", "@mycel_block_z") >= 0 && ir_function(m, "declare ", "@mycel_blocks_z") < 0;
     a->usage->shuffles = ir_function(m, "declare ", "@mycel_shuffle") >= 0;
-    a->usage->shows_order =
-        ir_function(m, "declare ", "@mycel_old_value") >= 0 || ir_function(m, "declare ", "@mycel_shows_order") >= 0;
+    a->usage->uses_old_values = ir_function(m, "declare ", "@mycel_old_value") >= 0;
+    a->usage->shows_order = a->usage->uses_old_values || ir_function(m, "declare ", "@mycel_shows_order") >= 0;
     a->usage->fences = ir_function(m, "declare ", "@mycel_fence") >= 0;
     a->usage->asserts = ir_function(m, "declare ", "@mycel_asserts") >= 0;
     a->usage->reads_clock = ir_function(m, "declare ", "@mycel_clock") >= 0;
@@ -396,6 +396,43 @@ bool kernel_usage_commutes(const struct kernel_usage *u, uint32_t parameter)
     const bool mixes_bits = changes & BIT_CHANGES && __builtin_popcount(u->bit_operations) > 1;
     return has_one_kind && !(u->read >> parameter & 1) &&
            (u->summed >> parameter & 1 ? u->has_running_sums : !mixes_bits);
+}
+
+static uint8_t merge_of_reals(const struct kernel_usage *u)
+{
+    const uint32_t reals = u->atomics >> KERNEL_CHANGE_FLOAT;  // floats are 1, and doubles 2
+    // The parameter's changes don't tell floats from doubles and from operations on bits (whole_settle_atomics).
+    if (u->bit_operations || reals == 3) return KERNEL_REDUCE_NONE;
+    return reals == 1 ? KERNEL_REDUCE_REALS : KERNEL_REDUCE_REALS | KERNEL_REDUCE_WIDE;
+}
+
+// device/runtime.inc names the operation by its first letter. A swap passes for an atomicXor (device/link.inc).
+static uint8_t merge_of_bits(const struct kernel_usage *u)
+{
+    if (u->bit_operations == 1u << 'a' % 32) return KERNEL_REDUCE_AND;
+    if (u->bit_operations == 1u << 'o' % 32) return KERNEL_REDUCE_OR;
+    return u->bit_operations == 1u << 'x' % 32 && !u->shows_order ? KERNEL_REDUCE_XOR : KERNEL_REDUCE_NONE;
+}
+
+uint8_t kernel_usage_merge(const struct kernel_usage *u, uint32_t parameter)
+{
+    // A copy has another address, which mustn't get into any result.
+    if (!kernel_usage_commutes(u, parameter) || u->stores_pointers) return KERNEL_REDUCE_NONE;
+    if (u->summed >> parameter & 1) return merge_of_reals(u);
+    const int change = __builtin_ctz(u->changes[parameter]);
+    if (change >= KERNEL_CHANGE_EXACT) return KERNEL_REDUCE_NONE;
+    const bool is_wide = change < KERNEL_CHANGE_NARROW;
+    const int kind = is_wide ? change : change - KERNEL_CHANGE_NARROW + KERNEL_CHANGE_ADD;
+    const uint8_t merge = kind == KERNEL_CHANGE_BITS ? merge_of_bits(u) : (uint8_t)kind;
+    return merge && is_wide ? merge | KERNEL_REDUCE_WIDE : merge;
+}
+
+bool kernel_usage_locks(const struct kernel_usage *u)
+{
+    uint32_t changes = u->far_changes;
+    for (uint32_t i = 0; i < KERNEL_PARAMETERS_MAX; i++) changes |= u->changes[i];
+    const bool changes_integers = changes & ((1u << KERNEL_CHANGE_EXACT) - (1u << KERNEL_CHANGE_ADD));
+    return u->uses_old_values && changes_integers && !u->may_wait && !u->rounds_sums;
 }
 
 bool kernel_usage_is_own(const struct kernel_usage *u, const struct kernel_launch *l, uint32_t argument)

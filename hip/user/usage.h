@@ -21,6 +21,21 @@ enum kernel_change {  // the atomics have the numbers of device/runtime.inc
     KERNEL_CHANGES,
 };
 
+// The operation that merges a private copy of an array into the array. Bundles have these numbers (queued.h).
+enum kernel_reduction {
+    KERNEL_REDUCE_NONE,
+    KERNEL_REDUCE_ADD,  // these five have the order of enum kernel_change
+    KERNEL_REDUCE_SIGNED_MIN,
+    KERNEL_REDUCE_UNSIGNED_MIN,
+    KERNEL_REDUCE_SIGNED_MAX,
+    KERNEL_REDUCE_UNSIGNED_MAX,
+    KERNEL_REDUCE_AND,
+    KERNEL_REDUCE_OR,
+    KERNEL_REDUCE_XOR,
+    KERNEL_REDUCE_REALS,      // adds running sums
+    KERNEL_REDUCE_WIDE = 16,  // is added to those for elements of 64 bits, and not of 32
+};
+
 // Block b's accesses lie within the bytes from b * stride + low to b * stride + high.
 struct kernel_block_span {
     int64_t stride, low, high;
@@ -46,6 +61,7 @@ struct kernel_usage {
     bool rounds_sums;       // by whole_settle_atomics: it adds floats to elements, and not to totals ..
     bool has_running_sums;  // .. and these stay exact (arrays/running_sums.h)
     bool shows_order;       // it uses an atomic's old value, or swaps
+    bool uses_old_values;
     bool fences, asserts, reads_clock;
     bool may_wait;          // for other threads (waiting.h); the driver sets it
     bool keeps_calls;       // through a pointer, or of a function that the optimiser couldn't inline
@@ -62,6 +78,11 @@ CORE_MUST_USE enum core_err kernel_usage_read(struct kernel_usage *u, struct sli
 const char *kernel_usage_conflict(const struct kernel_usage *u, const struct kernel_launch *l, uint32_t argument);
 // Whether only atomics of one kind change the parameter, and nothing reads it: their order then leaves no trace.
 bool kernel_usage_commutes(const struct kernel_usage *u, uint32_t parameter);
+// The enum kernel_reduction by which cores may change copies of the parameter's array in its place; or NONE.
+uint8_t kernel_usage_merge(const struct kernel_usage *u, uint32_t parameter);
+// Whether its images for CPUs can lock their atomics, so that several cores may share them (device/link.inc). Only a
+// program's kernel that uses old values has them, since its bits aren't fixed anyway.
+bool kernel_usage_locks(const struct kernel_usage *u);
 // Whether each block is proven to access only its own elements of an `out`, or of an array what no other block does.
 bool kernel_usage_is_own(const struct kernel_usage *u, const struct kernel_launch *l, uint32_t argument);
 // "sum", "min", "max" or "fsum" if the parameter is changed by such atomics; else NULL.

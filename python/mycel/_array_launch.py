@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from mycel._mesh import Mesh
 
 NUMBER, BYTES, SUM = 0, 2, 3  # enum mycel_value_kind
-TOTALS = "Sum", "Min", "Max", "FSum", "Hits"  # from SUM on
+TOTALS = {name: SUM + k for k, name in enumerate(("Sum", "Min", "Max", "FSum", "Hits"))}
 FORMATS = {kind: f"{code}{8 - int(kind[1])}x" for kind, code in _conversions.FORMATS.items()}  # each fills a word of 8 bytes
 MISSING = object()
 CODES_MOST = 16
@@ -90,6 +90,8 @@ class Parameter:
             raise self.refuse(f"the array's type is {dtype}, but the kernel takes {self.described['c']}: {advice}")
 
     def number(self, value: Any) -> Any:
+        if self.type == "f8" and isinstance(value, float):  # NumPy's doubles, such as an earlier launch's totals
+            return value
         number = _conversions.fit_number(self.type, value)
         if number is None:
             raise self.refuse(f"expected a number that fits {self.described['c']}, not {value!r:.80}")
@@ -151,12 +153,13 @@ class Parameter:
         if self.is_number:
             return NUMBER, self.number(value), 0
         if isinstance(value, _kernels._Totals):
-            kind = SUM + next(TOTALS.index(one.__name__) for one in type(value).__mro__ if one.__name__ in TOTALS)
-            if not isinstance(value.count, numbers.Integral) or not 0 < value.count <= 1 << 20:
+            kind = TOTALS.get(type(value).__name__) or next(TOTALS[one.__name__] for one in type(value).__mro__ if one.__name__ in TOTALS)
+            count = value.count
+            if not (type(count) is int or isinstance(count, numbers.Integral)) or not 0 < count <= 1 << 20:
                 raise self.refuse(f"a total has 1 to {1 << 20} numbers")
-            results = numpy().empty(value.count + 1, "u8")
+            results = numpy().empty(count + 1, "u8")
             bound.totals.append((self, value, results))
-            return kind, value.count, results.ctypes.data
+            return kind, count, ctypes.addressof(ctypes.c_char.from_buffer(results))  # `results.ctypes` takes longer
         if value is None:
             return ARRAY, 0, 0
         if origin_of(value) and self.is_pointer:
@@ -197,19 +200,22 @@ class Code:
         described = json.loads(ctypes.string_at(text))
         library.mycel_free(text)
         self.name, self.block = described["name"], described["block"]
+        self.block_threads: int = math.prod(self.block)
         self.parameters = [Parameter(one) for one in described["parameters"]]
         self.names = frozenset(one.name for one in self.parameters)
         self.pack = struct.Struct("<4Q2I" + "".join(f"Q{one.format}Q" for one in self.parameters)).pack
 
     def threads(self, over: Any) -> list[int]:
         """Along x, y and z."""
+        if type(over) is _kernels.Grid and len(over) == 1 and type(over[0]) is int and 0 < over[0] < 1 << 32:
+            return [over[0] * self.block_threads, 1, 1]
         sizes = over if isinstance(over, tuple) else (over,)
         try:
             threads = [int(size) if isinstance(size, float) and size.is_integer() else operator.index(size) for size in sizes]
         except TypeError:
             threads = []
         if isinstance(over, _kernels.Grid):
-            threads = list(map(operator.mul, [*threads, 1], self.block)) if len(threads) > 1 else [size * math.prod(self.block) for size in threads]
+            threads = list(map(operator.mul, [*threads, 1], self.block)) if len(threads) > 1 else [size * self.block_threads for size in threads]
         if not threads or not all(0 < size < 1 << 64 for size in threads):
             raise UsageError(f"invalid grid {over!r}: expected the number of threads, such as 10**9 or (1920, 1080)")
         return [*threads, 1, 1][:3]
@@ -259,7 +265,8 @@ class Launcher:
         code, asked = self._code(first, asked, over, block)
         if not code.names.issuperset(asked):
             raise UsageError(f"unknown argument '{min(set(asked) - code.names)}' of kernel {code.name}; it has: {', '.join(one.name for one in code.parameters)}")
-        values, bound = list[Any](), None
+        values: list[Any] = []
+        bound = None
         for one in code.parameters:
             value = asked.get(one.name, one.default)
             if type(value) is one.plain_type:

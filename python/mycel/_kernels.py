@@ -143,6 +143,9 @@ class QueuedResults(KernelResults):
         return f"<results {', '.join(self._results)}>" if self._results else "<queued launch>"
 
 
+_NO_TOTALS = QueuedResults({})
+
+
 def _numpy() -> Any:
     try:
         return importlib.import_module("numpy")
@@ -419,7 +422,8 @@ class Kernel:
             if replicas != 1 or timeout or on not in (None, "cpu"):
                 raise UsageError("a launch over arrays that stay runs where they are, without `on`, `replicas` or `timeout`")
             self._launcher = self._launcher or _array_launch.Launcher(self)
-            return QueuedResults(self._launcher.launch(first, asked, over, block))
+            totals = self._launcher.launch(first, asked, over, block)
+            return QueuedResults(totals) if totals else _NO_TOTALS
         _check_offers(asked, over)
         if isinstance(over, OwnRows):
             over = 1  # the holders put in their own

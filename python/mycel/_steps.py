@@ -7,6 +7,7 @@ import contextlib
 import copy
 import ctypes
 import dataclasses
+import functools
 import importlib
 import itertools
 import math
@@ -295,6 +296,7 @@ def shard_number() -> int:
     return number
 
 
+@functools.cache
 def numpy() -> Any:
     try:
         return importlib.import_module("numpy")

@@ -126,6 +126,22 @@ check_faults(mycel, [(3, "in block 1: the kernel accessed memory outside its buf
 check_faults(mycel, [(1, "in block 1: the kernel accessed memory outside its buffers: past the end of 'to'"), (2, "before 'to'"), (4, "divided an integer by zero")])
 raises(mycel.KernelError, "through the null pointer 'to'", lambda: (mix.launch({"from": u}, over=9, to=None, n=9), u.wait()))
 random_program(mycel, 1, 100)
+
+# Cores share a long launch with atomics, unless its blocks race in another array: one core gives these an order.
+tally = mycel.kernel('''__global__ void tally(unsigned *bins, unsigned *last, unsigned places)
+{
+    unsigned key = mycel_index();
+    for (int round = 0; round < 200; round++) key = key * 3 ^ key >> 7;
+    atomicAdd(&bins[mycel_index() % 1000], 1);
+    last[mycel_index() % places] = mycel_index();
+    if (key == 1 && places == 1) *last = 0;
+}''')
+for places in (256, 1 << 19):
+    tally = mycel.kernel(tally.source)
+    bins, last = mycel.zeros(1000, "u4"), mycel.zeros(places, "u4")
+    for _ in range(2):
+        tally.launch(over=1 << 19, bins=bins, last=last, places=places)
+    assert np.array_equal(bins, 2 * np.bincount(np.arange(1 << 19) % 1000)) and np.array_equal(last, np.arange(1 << 19)[-places:])
 check_totals(mycel)
 
 for words, more in (("missing argument n", {}), ("unknown argument 'm'", {"n": 1, "m": 1}), ("fits int64_t", {"n": 0.5}), ("fits int", {"n": 1, "fault": 2**31}),

@@ -1,11 +1,13 @@
 """`mycel cc`: what only the kernels of whole programs may do, on cores, on emulated GPUs and on a mesh."""
+import os
+
 from cases_array_gpus import emulated
 from cases_cc import start
 from cases_task import lenders
-from harness import World, case, equal, expect
+from harness import ROOT, World, case, equal, expect
 
 COVERS = ("hip/user/thread_races.c", "arrays/trial_program.c", "arrays/stray_reads.c", "arrays/queue_warnings.c", "toolkit/host_warnings.c",
-          "hip/user/waiting.c", "arrays/waiting_blocks.c")
+          "hip/user/waiting.c", "arrays/waiting_blocks.c", "arrays/engine_atomics.c", "arrays/private_copies.c")
 
 COMMON = r"""#include <assert.h>
 #include <stdio.h>
@@ -291,3 +293,12 @@ def textbook_reductions_are_right(world: World) -> None:
     start(world, world.binary, "cc", world.file("textbook.cu", TEXTBOOK))
     for env in ({}, {"MYCEL_ISA": "portable"}, emulated(1, "CUDA") | {"MYCEL_ON": "gpu"}):
         equal(start(world, "./a.out", **env).stdout, f"64 64 {sum(range(8))} 11111111 11110000 {16 + 20 + 24 + 28} -1\n", f"the output with {env}")
+
+
+@case
+def cores_share_a_launch_with_atomics(world: World) -> None:
+    """Integers and floats equal plain loops, also in a holder. Old values keep their order there, and swaps everywhere."""
+    start(world, world.binary, "cc", "-O2", os.path.join(ROOT, "tests", "e2e", "cc", "atomics.cu"))
+    equal(start(world, "./a.out", MYCEL_CORES="3").stdout, "", "the arrays that differ")
+    first, _ = lenders(world, 2)
+    equal(start(world, "./a.out", "in order", MYCEL_ON="mesh", MYCEL_HOME=first.home).stdout, "", "the arrays that differ on a mesh")

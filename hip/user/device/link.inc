@@ -74,7 +74,36 @@ MYCEL_LINK void mycel_link_assert(unsigned number)
     __builtin_trap();
 }
 
-// ---- atomics. On a CPU, a launch with one on an array runs on one core ----
+// ---- atomics. On a CPU they are plain changes, of an array or of a core's copy of it (arrays/engine_atomics.c) ----
+
+// With MYCEL_LOCKS, the engine may ask for locked instructions instead.
+#if defined(MYCEL_LOCKS) && !defined(MYCEL_GPU) && !defined(MYCEL_USAGE) && !defined(MYCEL_TRACES_THREADS)
+#define MYCEL_IS_LOCKING __builtin_expect(((const mycel_core_status *)mycel_this.values[31])->locks_atomics, 0)
+#ifdef MYCEL_LANES  // the vectoriser would make plain changes of them, and declines a function that it doesn't know
+extern "C" uint64_t mycel_locked(volatile void *at, int operation, uint64_t value, uint64_t expected);
+template <class T, class Signed> MYCEL_INLINE T mycel_change_locked(T *at, int operation, T value, T expected)
+{
+    return mycel_locked(at, operation, value, expected);
+}
+#else
+template <class T, class Signed> MYCEL_INLINE T mycel_change_locked(T *at, int operation, T value, T expected)
+{
+    switch (operation) {
+    case MYCEL_ATOMIC_ADD: return __atomic_fetch_add(at, value, __ATOMIC_SEQ_CST);
+    case MYCEL_ATOMIC_MIN: return __atomic_fetch_min((Signed *)at, (Signed)value, __ATOMIC_SEQ_CST);
+    case MYCEL_ATOMIC_UNSIGNED_MIN: return __atomic_fetch_min(at, value, __ATOMIC_SEQ_CST);
+    case MYCEL_ATOMIC_MAX: return __atomic_fetch_max((Signed *)at, (Signed)value, __ATOMIC_SEQ_CST);
+    case MYCEL_ATOMIC_UNSIGNED_MAX: return __atomic_fetch_max(at, value, __ATOMIC_SEQ_CST);
+    case MYCEL_ATOMIC_AND: return __atomic_fetch_and(at, value, __ATOMIC_SEQ_CST);
+    case MYCEL_ATOMIC_OR: return __atomic_fetch_or(at, value, __ATOMIC_SEQ_CST);
+    case MYCEL_ATOMIC_XOR: return __atomic_fetch_xor(at, value, __ATOMIC_SEQ_CST);
+    case MYCEL_ATOMIC_SWAP: return __atomic_exchange_n(at, value, __ATOMIC_SEQ_CST);
+    default: __atomic_compare_exchange_n(at, &expected, value, false, __ATOMIC_SEQ_CST, __ATOMIC_SEQ_CST);
+    }
+    return expected;
+}
+#endif
+#endif
 
 #ifdef MYCEL_USAGE
 extern "C" {
@@ -93,6 +122,9 @@ void mycel_shows_order(), mycel_fence();
 
 template <class T, class Signed> MYCEL_INLINE T mycel_change_by(MYCEL_ATOMIC T *at, int operation, T value, T expected)
 {
+#ifdef MYCEL_IS_LOCKING
+    if (MYCEL_IS_LOCKING) return mycel_change_locked<T, Signed>(at, operation, value, expected);
+#endif
 #ifdef MYCEL_USAGE
     switch (operation) {
     case MYCEL_ATOMIC_ADD: atomicAdd(at, value); break;
@@ -159,6 +191,8 @@ MYCEL_LINK void mycel_link_fence()
     __nvvm_membar_gl();
 #elif defined(MYCEL_AMD)
     __builtin_amdgcn_fence(__ATOMIC_SEQ_CST, "agent");
+#elif defined(MYCEL_IS_LOCKING) && !defined(MYCEL_LANES)
+    if (MYCEL_IS_LOCKING) __atomic_thread_fence(__ATOMIC_SEQ_CST);
 #endif
 }
 

@@ -34,6 +34,12 @@ struct mycel_block_turn {
     unsigned is_impatient;    // threads of this launch have waited, so a few idle polls end a turn
 };
 
+// The place that KERNEL_VALUE_TABLE names on a CPU. Each core has one.
+struct mycel_core_status {
+    unsigned assertion;      // the number of one that has failed
+    unsigned locks_atomics;  // other cores run blocks of this launch now, on the same arrays
+};
+
 // What a launch prints, in words of 64 bits. A text ends with a NUL, and is padded to whole words.
 //
 //   buffer  the words that records have asked for, also those that didn't fit | records

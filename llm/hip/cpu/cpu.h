@@ -3,7 +3,7 @@
 #ifndef LLM_HIP_CPU_CPU_H
 #define LLM_HIP_CPU_CPU_H
 
-#include "llm/hip/cpu/pool.h"
+#include "core/pool.h"
 #include "llm/hip/device.h"
 
 #define CPU_SCRATCH ((size_t)8 << 20)  // floats of each thread, and again as many shared by all; touched only as needed

@@ -9,6 +9,8 @@
 #include "llm/hip/cpu/answer.h"
 #include "llm/hip/cpu/cpu.h"
 
+enum { SPIN_NS = 25000 };  // more than the gap between two launches of a training step
+
 struct cpu_device {
     struct hip_device device;
     enum hip_isa isa;
@@ -65,7 +67,9 @@ static enum core_err open_workers(struct cpu_device *d, const struct hip_options
     d->scratch = reserve((d->threads + (size_t)1) * CPU_SCRATCH);
     if (!d->workers || !d->scratch) return CORE_ERR_NO_MEMORY;
     if (d->threads > 1) {
-        enum core_err err = pool_open(d->threads, options->bind, options->bind_context, &d->pool);
+        const struct pool_options pool = {
+            .threads = d->threads, .spin_ns = SPIN_NS, .begin = options->bind, .context = options->bind_context};
+        enum core_err err = pool_open(pool, &d->pool);
         if (err) return err;
     }
     float *shared = d->scratch + d->threads * CPU_SCRATCH;

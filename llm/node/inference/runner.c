@@ -8,12 +8,12 @@
 #include <unistd.h>
 
 #include "core/check.h"
-#include "llm/hip/cpu/pool.h"
+#include "core/pool.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
 #include "llm/node/inference/memory.h"
 
-enum { ASIDE_NICE = 10 };
+enum { ASIDE_NICE = 10, APART_SPIN_NS = 20000 };
 
 // ---- the thread ----
 
@@ -64,7 +64,9 @@ static enum core_err load(struct runner *r, char *why)
     r->throttle =
         (struct throttle){.all = &r->options.devices->throttles, .binding = &r->binding, .cancelled = &r->closing};
     if (r->options.rank == RUN_LAST)
-        err = pool_open(2, begin_apart, r, &r->last);
+        err =
+            pool_open((struct pool_options){.threads = 2, .spin_ns = APART_SPIN_NS, .begin = begin_apart, .context = r},
+                      &r->last);
     else
         take_rank(r, 0);
     if (!err) err = loaded_open(&r->model, &r->options.source, why);

@@ -1,0 +1,51 @@
+// State of an engine (engine.h), for its two files.
+#ifndef ARRAYS_ENGINE_PARTS_H
+#define ARRAYS_ENGINE_PARTS_H
+
+#include "arrays/private_copies.h"
+#include "arrays/trial.h"
+#include "arrays/waiting_blocks.h"
+#include "hip/user/device/operations.inc"
+
+// A core's totals: each ends at a guard, and the rest of its first page is a margin.
+struct engine_core {
+    _Alignas(128) struct kernel_call call;
+    uint8_t *stacks;
+    uint64_t run;  // the last one in which it took part
+    struct mycel_core_status status;
+    struct {
+        uint8_t *memory, *buffer;
+        uint64_t room;
+    } totals[KERNEL_PARAMETERS_MAX];
+    struct running_sums sums;
+};
+
+struct array_engine {
+    struct array_cores *cores;
+    struct array_engine_hooks hooks;
+    struct engine_core *of;
+    struct writer totals;
+    // ---- of the running operation ----
+    uint64_t runs;
+    const struct array_operation *op;
+    struct array_blocks blocks;  // jobs count them from 0 on
+    struct kernel_launch launch;
+    const uint8_t *stray;  // a byte of a margin that has changed
+    uint32_t marked[2];    // a bit for each operand whose margin in front, or behind, has a pattern only for this run
+    struct stray_reads reads;
+    struct waiting_blocks waiting;
+    struct array_trial trial;
+    struct private_copies copies;
+    bool is_shared;  // several cores run the present job's atomics
+};
+
+// ---- engine.c ----
+// Gives the core its arguments, empty totals and neutral copies. False: no memory.
+bool engine_prepare_call(struct array_engine *e, uint32_t core);
+void engine_prepare_trial(struct array_engine *e, uint32_t core, uint64_t budget_ns);  // with that call
+
+// ---- engine_atomics.c ----
+// As array_cores_run, for a launch that has MYCEL_CALL_SERIAL.
+void engine_run_atomics(struct array_engine *e, struct array_job *job);
+
+#endif
