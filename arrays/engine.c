@@ -10,6 +10,7 @@
 #include "arrays/engine_parts.h"
 #include "arrays/placement.h"
 #include "arrays/totals.h"
+#include "hip/user/device/operations.inc"
 #include "hip/user/guards.h"
 #include "hip/user/printed.h"
 #include "hip/user/queued.h"
@@ -130,7 +131,7 @@ bool engine_prepare_call(struct array_engine *e, uint32_t core)
         if (is_total && !addresses[i]) return false;
     }
     private_copies_begin(&e->copies, core, addresses);
-    c->call = array_launch_call(e->op, &e->launch, 0, addresses, &c->status);
+    c->call = array_launch_call(e->op, &e->launch, 0, addresses, &c->assertion);
     c->run = e->runs;
     running_sums_clear(&c->sums);
     return true;
@@ -146,7 +147,7 @@ static bool begin_blocks(void *context, uint32_t core)
     if (!image->entry && kernel_cpu_open_on(image, e->op->code->image, c->stacks)) return false;
     own_sums = &c->sums;
     kernel_cpu_adder = add_to_element;
-    c->status.locks_atomics = e->is_shared && !e->copies.count;
+    ((struct mycel_block_turn *)(void *)c->stacks)->locks_atomics = e->is_shared && !e->copies.count;
     c->sums.image = (uintptr_t)image->memory;
     c->sums.image_size = image->size;
     return true;
@@ -310,7 +311,7 @@ static void blame_address(const struct array_engine *e, uintptr_t at, char *caus
 
 static bool has_asserted(const struct array_engine *e, const struct array_job *job)
 {
-    return job->end == JOB_FAULTED && job->address == KERNEL_ADDRESS_ASSERTION && e->of[job->core].status.assertion;
+    return job->end == JOB_FAULTED && job->address == KERNEL_ADDRESS_ASSERTION && e->of[job->core].assertion;
 }
 
 static int explain_end(const struct array_engine *e, const struct array_job *job, char *why)
@@ -343,7 +344,7 @@ static int explain_end(const struct array_engine *e, const struct array_job *job
     }
     if (job->end != JOB_RAN) snprintf(block, sizeof block, " in block %u", kernel_cpu_block(e->of[job->core].stacks));
     if (has_asserted(e, job))
-        snprintf(cause, sizeof cause, KERNEL_ASSERTED "%u", e->of[job->core].status.assertion);
+        snprintf(cause, sizeof cause, KERNEL_ASSERTED "%u", e->of[job->core].assertion);
     else if (!known)
         blame_address(e, at, cause, sizeof cause);
     snprintf(why, ARRAY_WHY_SIZE, "%s failed%s: %s", name, block, known ? known : cause);

@@ -5,14 +5,13 @@
 #include "arrays/private_copies.h"
 #include "arrays/trial.h"
 #include "arrays/waiting_blocks.h"
-#include "hip/user/device/operations.inc"
 
 // A core's totals: each ends at a guard, and the rest of its first page is a margin.
 struct engine_core {
     _Alignas(128) struct kernel_call call;
     uint8_t *stacks;
-    uint64_t run;  // the last one in which it took part
-    struct mycel_core_status status;
+    uint64_t run;        // the last one in which it took part
+    uint32_t assertion;  // the number of one that has failed
     struct {
         uint8_t *memory, *buffer;
         uint64_t room;

@@ -261,8 +261,7 @@ struct kernel_call array_launch_call(const struct array_operation *op, const str
     struct kernel_call call = kernel_call_of(l, first, addresses);
     for (uint32_t i = 0; i < op->count; i++)
         call.values[i] += (uint64_t)op->operands[i].front * kernel_types[l->arguments[i].type].size;
-    if (op->code->traits & (KERNEL_TRAIT_ASSERTS | KERNEL_TRAIT_LOCKS))
-        call.values[KERNEL_VALUE_TABLE] = (uintptr_t)table;
+    if (op->code->traits & KERNEL_TRAIT_ASSERTS) call.values[KERNEL_VALUE_TABLE] = (uintptr_t)table;
     return call;
 }
 

@@ -40,7 +40,7 @@ enum kernel_trait {           // only of a whole program's kernel (usage.h)
     KERNEL_TRAIT_SUMS_ANYWHERE = 2048,    // .. also to running sums
     KERNEL_TRAIT_SUMS_SHARED = 4096,      // it may have running sums in shared memory
     KERNEL_TRAIT_SUMS_DOUBLES = 8192,
-    KERNEL_TRAIT_LOCKS = 16384,  // kernel_usage_locks; it needs KERNEL_VALUE_TABLE
+    KERNEL_TRAIT_LOCKS = 16384,  // kernel_usage_locks
 };
 
 // As kernel_compile, with these images; with the macro MYCEL_UNTRACED, without the traced ones.

@@ -453,6 +453,9 @@ extern "C" void mycel_kernel(const mycel_call *call, unsigned count, char *stack
     if (mycel_this_turn->is_waiting)
         return mycel_this_turn->is_waiting = false, mycel_switch(MYCEL_UNITS, mycel_poller);
 #endif
+#ifdef MYCEL_IS_LOCKING  // link.inc
+    mycel_is_locking = ((const mycel_block_turn *)stacks)->locks_atomics;
+#endif
     mycel_take(call);
     MYCEL_FILL;
 #if MYCEL_ROWS && MYCEL_LANES > 1 && !defined(MYCEL_FIBERS)

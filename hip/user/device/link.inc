@@ -78,7 +78,8 @@ MYCEL_LINK void mycel_link_assert(unsigned number)
 
 // With MYCEL_LOCKS, the engine may ask for locked instructions instead.
 #if defined(MYCEL_LOCKS) && !defined(MYCEL_GPU) && !defined(MYCEL_USAGE) && !defined(MYCEL_TRACES_THREADS)
-#define MYCEL_IS_LOCKING __builtin_expect(((const mycel_core_status *)mycel_this.values[31])->locks_atomics, 0)
+static bool mycel_is_locking;  // entry.inc sets it for each call
+#define MYCEL_IS_LOCKING __builtin_expect(mycel_is_locking, 0)
 #ifdef MYCEL_LANES  // the vectoriser would make plain changes of them, and declines a function that it doesn't know
 extern "C" uint64_t mycel_locked(volatile void *at, int operation, uint64_t value, uint64_t expected);
 template <class T, class Signed> MYCEL_INLINE T mycel_change_locked(T *at, int operation, T value, T expected)

@@ -26,18 +26,13 @@ enum {
     MYCEL_TRACE_SHARED,       // these bytes are shared memory
 };
 
-// The beginning of a CPU image's stacks. Only an image whose threads may wait in loops uses more than `block`.
+// The beginning of a CPU image's stacks. Only an image whose threads may wait in loops uses the turns.
 struct mycel_block_turn {
     unsigned block;
     unsigned is_waiting;      // the call has returned within this block, and the next one goes on there
     unsigned has_progressed;  // a thread has ended, has changed what others may poll, or waits for the clock
     unsigned is_impatient;    // threads of this launch have waited, so a few idle polls end a turn
-};
-
-// The place that KERNEL_VALUE_TABLE names on a CPU. Each core has one.
-struct mycel_core_status {
-    unsigned assertion;      // the number of one that has failed
-    unsigned locks_atomics;  // other cores run blocks of this launch now, on the same arrays
+    unsigned locks_atomics;   // only for an image with MYCEL_LOCKS: other cores change the same arrays now
 };
 
 // What a launch prints, in words of 64 bits. A text ends with a NUL, and is padded to whole words.

@@ -201,7 +201,7 @@ static void blocks_keep_their_order_where_it_may_show(void **state)
 
 static void take_tickets(const struct kernel_call *call, uint32_t count, void *stacks, uint32_t reverse)
 {
-    const struct mycel_core_status *status = (const void *)(uintptr_t)call->values[KERNEL_VALUE_TABLE];
+    const struct mycel_block_turn *status = stacks;
     uint32_t *words = (uint32_t *)(uintptr_t)call->values[0];
     for (uint32_t block = call->first_block; block < call->first_block + count; block++) {
         pace_block(block,

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "arrays/engine.h"
+#include "arrays/engine_parts.h"
 #include "arrays/queue.h"
 #include "core/check.h"
 #include "hip/user/queued.h"
@@ -41,7 +41,11 @@ static struct mycel_code *native_kernel(struct mycel_queue *q, native_entry *ent
     code->cores = array_cores_count(array_engine_cores(q->engine));
     code->loaded = calloc(code->cores, sizeof *code->loaded);
     check(code->loaded);
-    for (uint32_t core = 0; core < code->cores; core++) code->loaded[core].entry = entry;
+    for (uint32_t core = 0; core < code->cores; core++) {
+        uint8_t **stacks = &q->engine->of[core].stacks;
+        if (!*stacks) *stacks = kernel_memory_map(KERNEL_CPU_STACKS, false);
+        code->loaded[core] = (struct kernel_cpu){.stacks = *stacks, .entry = entry};
+    }
     return code;
 }
 
