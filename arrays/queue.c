@@ -101,6 +101,11 @@ int queue_check(const struct mycel_queue *q)
     return q->is_closed ? explain(MYCEL_USAGE, "the arrays' queue or connection is closed") : MYCEL_OK;
 }
 
+bool queue_shares_one_core(const struct mycel_queue *q)
+{
+    return !q->spins && !q->m && !q->devices;
+}
+
 // `needs_end` false: it is enough that the operation is in flight.
 static int await(struct mycel_queue *q, uint64_t serial, uint32_t patience_ms, bool needs_end)
 {
@@ -112,6 +117,8 @@ static int await(struct mycel_queue *q, uint64_t serial, uint32_t patience_ms, b
     const struct timespec until = {(time_t)(until_ns / 1000000000), (long)(until_ns % 1000000000)};
     const uint64_t spins_until_ns = q->spins && !q->devices && !q->is_crowded ? began_ns + CALLER_SPIN_NS : 0;
     while (q->finished < serial && array_clock_ns() < spins_until_ns) pool_pause();
+    // On one core, a short launch has ended when this returns, and nobody has to be woken.
+    if (q->finished < serial && queue_shares_one_core(q)) sched_yield();
     if (q->finished >= serial && !q->failure_count) return MYCEL_OK;
     pthread_mutex_lock(&q->lock);
     for (int late = 0; !late && q->finished < serial && (needs_end || q->issued < serial);) {

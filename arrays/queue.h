@@ -88,6 +88,7 @@ void queue_warn(void *queue, const char *text);
 // False: operations after `taken` wait. Otherwise `wake` can be read as soon as some do, until queue_sleep_end.
 bool queue_sleep_begin(struct mycel_queue *q, uint64_t taken);
 void queue_sleep_end(struct mycel_queue *q);
+bool queue_shares_one_core(const struct mycel_queue *q);  // its callers and its kernels do
 
 // Before a caller waits for all that is submitted: it may run that itself. False: it hasn't run anything.
 bool queue_help(struct mycel_queue *q);

@@ -157,7 +157,7 @@ void queue_run_here(void *queue)
     struct mycel_queue *q = queue;
     struct flight f = {0};
     array_placement_bind(array_cores_placement(array_engine_cores(q->engine)), 0);
-    if (!q->spins && !q->devices) yield_to_callers();
+    if (queue_shares_one_core(q)) yield_to_callers();
     while (!q->is_closed) {
         await_work(q, &f);
         defer_to_caller(q);

@@ -41,7 +41,7 @@ static const struct {
     {"--target=x86_64-linux-gnu -mno-red-zone -mavx512f -mavx512bw -mavx512dq -mavx512vl -mavx512cd -mfma "
      "-mtune=icelake-server -mprefer-vector-width=512",
      32},
-    {"--target=aarch64-linux-gnu", 16},
+    {"--target=aarch64-linux-gnu -mno-outline-atomics", 16},  // an image can't call libgcc
 };
 
 // ---- images ----

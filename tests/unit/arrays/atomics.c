@@ -101,6 +101,17 @@ static void change_array(const struct kernel_call *call, uint32_t count, void *s
     }
 }
 
+static int open_queue(void **state)
+{
+    return setenv("MYCEL_CORES", "3", 1) || mycel_queue_open(NULL, &queue);
+}
+
+static int close_queue(void **state)
+{
+    mycel_queue_close(queue);
+    return 0;
+}
+
 static struct mycel_array *array_of(const void *bytes)
 {
     struct mycel_array *a;
@@ -185,6 +196,8 @@ static void a_stray_atomic_in_a_copy_names_the_array(void **state)
         mycel_array_close(a);
         launch.stray = 0;
         compare_with_a_loop(false, 0);  // nothing of the failed launch is left in the copies
+        // ThreadSanitizer leaves the signal blocked in a thread that has jumped out of its handler.
+        assert_false(close_queue(NULL) || open_queue(NULL));
     }
 }
 
@@ -227,17 +240,6 @@ static void old_values_are_shared_unless_a_launch_may_run_again(void **state)
         }
         mycel_array_close(a);
     }
-}
-
-static int open_queue(void **state)
-{
-    return setenv("MYCEL_CORES", "3", 1) || mycel_queue_open(NULL, &queue);
-}
-
-static int close_queue(void **state)
-{
-    mycel_queue_close(queue);
-    return 0;
 }
 
 int main(void)
