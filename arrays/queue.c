@@ -115,7 +115,8 @@ static int await(struct mycel_queue *q, uint64_t serial, uint32_t patience_ms, b
         return MYCEL_OK;
     const uint64_t began_ns = array_clock_ns(), until_ns = began_ns + patience_ms * UINT64_C(1000000);
     const struct timespec until = {(time_t)(until_ns / 1000000000), (long)(until_ns % 1000000000)};
-    const uint64_t spins_until_ns = q->spins && !q->devices && !q->is_crowded ? began_ns + CALLER_SPIN_NS : 0;
+    const bool has_free_cpu = q->spins && !q->devices && !q->is_crowded && sched_getcpu() != q->thread_cpu;
+    const uint64_t spins_until_ns = has_free_cpu ? began_ns + CALLER_SPIN_NS : 0;
     while (q->finished < serial && array_clock_ns() < spins_until_ns) pool_pause();
     // On one core, a short launch has ended when this returns, and nobody has to be woken.
     if (q->finished < serial && queue_shares_one_core(q)) sched_yield();
@@ -245,6 +246,7 @@ static int submit(struct mycel_queue *q, struct array_operation *op, bool waits,
     if (!err && op->kind == ARRAY_LAUNCH) op->launch = op->code->queued += !is_repeated;
     if (!err && op->kind == ARRAY_LAUNCH && q->takes_help && !q->first_launch_ns) q->first_launch_ns = array_clock_ns();
     if (!err) note_changes(op), queue_append(q, op);
+    atomic_store_explicit(&q->caller_cpu, sched_getcpu(), memory_order_relaxed);
     if (!err) q->submitted = serial;
     pthread_mutex_unlock(&q->lock);
     if (err) {

@@ -52,11 +52,13 @@ struct mycel_queue {
     _Alignas(128) _Atomic uint64_t submitted;
     _Atomic uint64_t cancelled;  // the last serial that is
     _Atomic bool sleeps;
+    _Atomic int caller_cpu;         // at the last submission. Neither side spins on the CPU that the other one needs
     _Atomic uint32_t prompt_waits;  // in a row: waits of a helping thread soon after its launches
     uint64_t first_launch_ns;       // since its last wait; 0: there is none
     _Alignas(128) _Atomic uint64_t finished;
     _Atomic uint64_t taken;   // the last serial that is
     _Atomic bool is_crowded;  // the last launch had all cores, so a caller that spins would keep one from the next
+    _Atomic int thread_cpu;
     pthread_mutex_t turn;
     _Atomic uint64_t awaited;  // the least serial for which a caller sleeps
     _Atomic uint32_t failure_count, untaken_warnings;

@@ -35,7 +35,9 @@ static bool defers(const struct mycel_queue *q)
 static void await_work(struct mycel_queue *q, const struct flight *f)
 {
     const uint64_t taken = q->taken;
-    const uint64_t until_ns = q->spins && !defers(q) ? array_clock_ns() + THREAD_SPIN_NS : 0;
+    const int cpu = sched_getcpu();
+    atomic_store_explicit(&q->thread_cpu, cpu, memory_order_relaxed);
+    const uint64_t until_ns = q->spins && !defers(q) && cpu != q->caller_cpu ? array_clock_ns() + THREAD_SPIN_NS : 0;
     eventfd_t count;
     while (q->submitted == taken && !is_awaited(q, f) && array_clock_ns() < until_ns) pool_pause();
     if (!queue_sleep_begin(q, taken)) return;

@@ -2,6 +2,7 @@
 
 #include <limits.h>
 #include <linux/futex.h>
+#include <sched.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
@@ -33,7 +34,8 @@ struct pool {
     _Atomic bool is_closing;
     _Alignas(128) _Atomic uint32_t call;
     _Atomic uint32_t sleeping_groups;
-    pool_job *job;  // these three are fixed while the gate is open or counts a helper
+    _Atomic int caller_cpu;  // at its last call
+    pool_job *job;           // these three are fixed while the gate is open or counts a helper
     void *context;
     uint32_t width;
     _Alignas(128) _Atomic uint32_t gate;
@@ -89,11 +91,12 @@ static uint32_t group_of(uint32_t thread)
 
 // ---- helpers ----
 
-// Returns the next call that asks for this thread. Narrower ones don't keep it spinning.
+// Returns the next call that asks for this thread. Narrower ones don't keep it spinning. On a busy machine it may have
+// got the caller's CPU, where it would spin in the caller's time.
 static uint32_t await_call(struct pool *p, uint32_t thread, uint32_t seen)
 {
     struct spin s = {0};
-    for (bool spins = true;; spins = spins && spin(p, &s)) {
+    for (bool spins = sched_getcpu() != p->caller_cpu;; spins = spins && spin(p, &s)) {
         const uint32_t call = p->call;
         if (call != seen && thread < (call & CALL_WIDTH)) return call;
         if (spins) continue;
@@ -159,6 +162,7 @@ static void begin_job(struct pool *p, uint32_t width, pool_job *job, void *conte
     p->job = job;
     p->context = context;
     p->width = width;
+    atomic_store_explicit(&p->caller_cpu, sched_getcpu(), memory_order_relaxed);
     atomic_store_explicit(&p->gate, gate, memory_order_release);
     call_helpers(p, width, gate == GATE_OPEN ? 0 : CALL_IS_FOR_ALL);
 }
