@@ -48,6 +48,7 @@ PHRASES = {
 UNSEEN = {
     "word .scope", "word .service",  # they only recognised the names of systemd's control groups
     "word lives",  # a word inside an error message
+    "word some",  # a label in the vectoriser's text
     "word --clearenv",  # an option that only bubblewrap was given
     # function words and endings of the search by words
     *(f"word {word}" for word in (

@@ -87,7 +87,7 @@ enum core_err compilation_write_text(struct compilation *c)
     if (c->module.data) fputs("#define MYCEL_MODULE\n", to);
     if (takes_boxes(c)) fputs("#define MYCEL_BOXES\n", to);
     if (!r->usage.rounds_sums) fputs("#define MYCEL_EXACT_SUMS\n", to);
-    if (module_is(r->source) && c->needs.shuffles && c->needs.barriers) fputs("#define MYCEL_WARPS_ABREAST\n", to);
+    if (has_warps_abreast(c)) fputs("#define MYCEL_WARPS_ABREAST\n", to);
     if (r->usage.has_running_sums) fputs("#define MYCEL_RUNNING_SUMS\n", to);
     if (has_runtime_1_4(r) && kernel_usage_locks(&r->usage)) fputs("#define MYCEL_LOCKS\n", to);
     if (c->needs.symbols[0]) fprintf(to, "#define MYCEL_SYMBOLS %s\n", c->needs.symbols);

@@ -51,6 +51,11 @@ static inline uint32_t block_depth(const struct kernel_request *r)
     return r->block_z ? r->block_z : 1;
 }
 
+static inline uint32_t threads_of(const struct kernel_request *r)  // of a block
+{
+    return r->block_x * r->block_y * block_depth(r);
+}
+
 // A program that was linked with release 1.3 has an engine that knows no turns, threads' reports or running sums.
 static inline bool has_runtime_1_4(const struct kernel_request *r)
 {
@@ -77,6 +82,11 @@ static inline bool takes_boxes(const struct compilation *c)
 static inline bool waits(const struct kernel_needs *needs)
 {
     return needs->barriers || needs->shuffles || needs->lockstep || needs->polls;
+}
+
+static inline bool has_warps_abreast(const struct compilation *c)  // device/entry.inc
+{
+    return module_is(c->request->source) && c->needs.shuffles && c->needs.barriers;
 }
 
 struct core_hash compilation_key(const struct compilation *c, const char *what);  // for the cache

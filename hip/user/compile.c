@@ -31,6 +31,10 @@
 static const char gpu_flags[] = "--cuda-device-only -nogpuinc -fuse-cuid=none";
 static const char cpu_flags[] = "-O3 -fPIC -fvisibility=hidden -fno-stack-protector -fno-asynchronous-unwind-tables";
 
+// In front of the vectoriser and behind it, a loop is unrolled wholly or not at all.
+static const char keep_loops[] =
+    "-fno-vectorize -fno-slp-vectorize -mllvm -unroll-runtime=false -mllvm -unroll-allow-partial=false";
+
 // By the rows of kernel_targets.
 static const struct {
     const char *flags;
@@ -200,9 +204,7 @@ static enum core_err compile_thread(struct compilation *c, int row, const char *
 {
     char source[64], flags[FLAGS_SIZE];
     snprintf(source, sizeof source, "-x c++ -DMYCEL_LANES=%u -fconvergent-functions", lanes);
-    snprintf(flags, sizeof flags,
-             "%s %s -fno-vectorize -fno-slp-vectorize -mllvm -unroll-runtime=false -mllvm -unroll-allow-partial=false",
-             target, inline_all);
+    snprintf(flags, sizeof flags, "%s %s %s", target, inline_all, keep_loops);
     return compile_text(
         c, row, (struct recipe){source, "-w", flags, "-S -emit-llvm", waits(&c->needs), c->needs.pairs, false}, code);
 }
@@ -236,9 +238,10 @@ static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes,
         err = compile_thread(c, row, target, lanes, code);
         struct slice thread = *code;
         *code = (struct slice){0};
-        if (!err) err = kernel_lanes_rewrite(thread, lanes, code, c->images[row].log);
+        const struct kernel_lanes how = {lanes, threads_of(c->request), has_warps_abreast(c)};
+        if (!err) err = kernel_lanes_rewrite(thread, how, code, c->images[row].log);
         release(&thread);
-        snprintf(flags, sizeof flags, "-x ir %s -w -ffp-contract=off -fno-vectorize -fno-slp-vectorize -c", target);
+        snprintf(flags, sizeof flags, "-x ir %s -w -ffp-contract=off %s -c", target, keep_loops);
         if (!err) err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
     } else if (c->request->traced && c->needs.clang >= 15) {
         err = compile_traced(c, row, target, code);
@@ -263,10 +266,11 @@ static struct core_hash key_of_image(const struct compilation *c, int row)
 static uint32_t lanes_of(const struct compilation *c, int row)
 {
     if (c->needs.shuffles || c->needs.lockstep) return 32;
+    if (threads_of(c->request) <= 16) return threads_of(c->request) <= 8 ? 8 : 16;
     // Lanes that lie in two rows of a block would gather.
     if (c->request->rows && c->request->block_x % 32 == 16) return 16;
     // Programs for AMD's GPUs often exchange values within a warp through shared memory, without any barrier.
-    return module_is(c->request->source) && c->request->usage.shared ? 32 : cpu_targets[row].lanes;
+    return c->request->usage.shared ? 32 : cpu_targets[row].lanes;
 }
 
 static enum core_err compile_image(struct compilation *c, int row)

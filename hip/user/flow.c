@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "hip/user/module.h"
+
 // What %17 or %.lcssa names.
 struct name {
     const char *text;
@@ -33,9 +35,43 @@ bool flow_is_ballot(const struct flow_instruction *i)
     return flow_calls(i, "@mycel_shuffle") && strcmp(i->operands[1].text, "32") == 0;
 }
 
+const char *flow_global(struct ir *m, const struct flow_operand *address)
+{
+    const char *at = address->made ? NULL : ir_next_name(address->text, '@');
+    return at ? ir_name(m, at) : NULL;
+}
+
+bool flow_reads_launch(struct ir *m, const struct flow_instruction *i)
+{
+    const char *name = flow_is(i, "load") ? flow_global(m, i->operands) : NULL;
+    return name && module_is_launch_state(m, name);
+}
+
+bool flow_is_cheap(struct ir *m, const struct flow_instruction *i)
+{
+    int64_t divisor;
+    if (flow_is(i, "udiv urem")) return flow_constant(&i->operands[1], &divisor);
+    return flow_is(i, "add sub mul shl lshr ashr and or xor zext sext trunc getelementptr inttoptr icmp select") ||
+           flow_calls(i, "@mycel_thread") || flow_reads_launch(m, i);
+}
+
+// a && b is `select a, b, false`, and a || b is `select a, true, b`.
+const struct flow_operand *flow_second_of_joint(const struct flow_instruction *i, bool wanted)
+{
+    if (flow_is(i, wanted ? "and" : "or")) return &i->operands[1];
+    const bool is_joint = flow_is(i, "select") && strcmp(i->operands[1 + wanted].text, wanted ? "false" : "true") == 0;
+    return is_joint ? &i->operands[2 - wanted] : NULL;
+}
+
 bool flow_in_loop(const struct flow_block *b, const struct flow_block *head)
 {
     return b->place >= head->place && b->place <= head->last;
+}
+
+const struct flow_operand *flow_base(const struct flow_operand *address)
+{
+    while (address->made && flow_is(address->made, "getelementptr")) address = address->made->operands;
+    return address;
 }
 
 bool flow_constant(const struct flow_operand *o, int64_t *value)
@@ -101,6 +137,18 @@ static bool has_no_effect(const struct ir_instruction *i)
            ir_among(i->detail, "@llvm.assume") || (ir_among(i->detail, "asm") && !i->count && !*i->name);
 }
 
+// Ends a block behind its barrier. Returns the new block for the rest.
+static struct flow_block *split_block(const struct reading *r, struct flow_block *b, struct flow_block *rest)
+{
+    const struct ir_instruction branch = {.op = "br", .name = "", .type = "void", .flags = "", .detail = ""};
+    add_instruction(r, b, &branch);
+    b->has_barrier = true;
+    b->after = ir_allocate(r->m, 1, sizeof(struct flow_block *));
+    b->after[b->after_count++] = rest;
+    *rest = (struct flow_block){.code = r->f->code + r->f->code_size, .before_count = 1};
+    return rest;
+}
+
 // Returns the entry.
 static struct flow_block *read_blocks(struct reading *r)
 {
@@ -119,10 +167,13 @@ static struct flow_block *read_blocks(struct reading *r)
             (b = block_named(r, lines[k].name))->code = f->code + f->code_size;
         else if (*lines[k].op && !has_no_effect(&lines[k]))
             add_instruction(r, b, &lines[k]);
+        if (ir_among(lines[k].detail, "@mycel_barrier")) b = split_block(r, b, &blocks[f->block_count++]);
     }
     for (struct flow_instruction *i = f->code; i < f->code + f->code_size; i++) {
-        for (struct flow_operand *o = i->operands; o < i->operands + i->count; o++)
+        for (struct flow_operand *o = i->operands; o < i->operands + i->count; o++) {
             if (*o->text == '%' && !(o->made = named(r, o->text)->value)) ir_fail(r->m, "the name %.40s", o->text);
+            while (o->source && o->source->has_barrier) o->source = o->source->after[0];
+        }
     }
     for (b = blocks; b < blocks + f->block_count; b++) {
         b->before = ir_allocate(r->m, b->before_count, sizeof(struct flow_block *));
@@ -206,7 +257,7 @@ void flow_read(struct flow *f, struct ir *m, const char *name)
     struct reading r = {.f = f, .m = m, .name_count = f->last_line - f->first_line + 1};
     if (r.name_count > LINES_MAX) ir_fail(m, "more than %d instructions", LINES_MAX);
     r.names = ir_allocate(m, 2 * (size_t)r.name_count, sizeof *r.names);
-    f->code = ir_allocate(m, r.name_count, sizeof *f->code);
+    f->code = ir_allocate(m, 2 * (size_t)r.name_count, sizeof *f->code);  // each barrier gets a branch
     struct flow_block *entry = read_blocks(&r);
     uint32_t left = f->block_count, placed = 0;
     f->order = ir_allocate(m, left, sizeof(struct flow_block *));

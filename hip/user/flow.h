@@ -1,6 +1,6 @@
 // Control flow graph of one function of an LLVM module: its instructions, and its blocks in an order in which each
-// stands behind all that lead to it, back edges aside, and each loop is in one piece. Memory and failures are the
-// module's (ir.h).
+// stands behind all that lead to it, back edges aside, and each loop is in one piece. A barrier ends its block. Memory
+// and failures are the module's (ir.h).
 #ifndef HIP_USER_FLOW_H
 #define HIP_USER_FLOW_H
 
@@ -26,6 +26,9 @@ struct flow_instruction {
     struct flow_operand *operands;
     uint32_t count;
     struct flow_block *block;
+    // ---- lanes_arrays.h ----
+    uint32_t interleaved;    // of an alloca: bytes of an element, if the lanes' elements lie side by side; else 0
+    const char *own_detail;  // of such an alloca and of its getelementptrs: the type in one thread's array
     // ---- uniformity.h ----
     struct flow_shape shape;
     bool leaves_block;             // another block uses it
@@ -45,8 +48,10 @@ struct flow_block {
     struct flow_block *outer;      // of a head: that of the loop around its own
     uint32_t last;                 // of a head: the place of its loop's last block
     uint32_t mark;                 // for searches
+    bool has_barrier;              // as its last instruction before the branch
     // ---- uniformity.h ----
     struct flow_block *same;  // a dominator whose lanes all arrive here if any does, or NULL
+    bool follows;             // .. and some do whenever that one has run
     bool one_way;             // all lanes arrive by the same edge
     bool together;            // of a head: all lanes leave the loop at once
 };
@@ -64,7 +69,14 @@ void flow_read(struct flow *f, struct ir *m, const char *name);
 bool flow_is(const struct flow_instruction *i, const char *ops);  // one of these, separated by spaces
 bool flow_calls(const struct flow_instruction *i, const char *function);
 bool flow_is_ballot(const struct flow_instruction *i);  // MYCEL_BALLOT of device/runtime.inc
+// Whether it loads an argument, or the block's place. These stay as they are while a block runs.
+bool flow_reads_launch(struct ir *m, const struct flow_instruction *i);
+bool flow_is_cheap(struct ir *m, const struct flow_instruction *i);  // and gives the same wherever it is computed
+const char *flow_global(struct ir *m, const struct flow_operand *address);  // the variable in a constant; or NULL
+// If an i1 is `wanted` just when its first operand and another one both are: the other one. Else NULL.
+const struct flow_operand *flow_second_of_joint(const struct flow_instruction *i, bool wanted);
 bool flow_in_loop(const struct flow_block *b, const struct flow_block *head);
+const struct flow_operand *flow_base(const struct flow_operand *address);  // what its getelementptrs start from
 bool flow_constant(const struct flow_operand *o, int64_t *value);  // false: it is no integer constant of 64 bits
 
 #endif

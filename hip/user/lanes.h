@@ -5,9 +5,15 @@
 
 #include "hip/user/bundle.h"
 
-// Replaces mycel_one_thread by mycel_lanes (device/entry.inc). `width`: 8, 16 or 32 threads. The caller frees the text.
+struct kernel_lanes {
+    uint32_t width;    // 8, 16 or 32 threads
+    uint32_t threads;  // of a block
+    bool abreast;      // MYCEL_WARPS_ABREAST is defined
+};
+
+// Replaces mycel_one_thread by mycel_lanes (device/entry.inc). The caller frees the text.
 // UNSUPPORTED: the function has something that the rewriting doesn't know, named in `why`.
-CORE_MUST_USE enum core_err kernel_lanes_rewrite(struct slice module, uint32_t width, struct slice *text,
+CORE_MUST_USE enum core_err kernel_lanes_rewrite(struct slice module, struct kernel_lanes how, struct slice *text,
                                                  char why[KERNEL_WHY_SIZE]);
 
 #endif

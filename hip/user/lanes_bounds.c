@@ -5,98 +5,137 @@
 #include <string.h>
 
 #include "hip/user/dynamic_memory.h"
+#include "hip/user/lanes_arrays.h"
+#include "hip/user/lanes_trends.h"
 #include "hip/user/module.h"
 
-struct object {
-    struct flow_operand start;
-    uint64_t size;    // 0: the address has no known object
-    bool is_dynamic;  // `size` is only its largest one (dynamic_memory.h)
-};
-
-static struct object object_of(struct lanes_code *c, const struct flow_operand *address)
+static const char *size_text(struct lanes_code *c, const char *type)
 {
-    while (address->made && flow_is(address->made, "getelementptr")) address = address->made->operands;
-    if (address->made) {
-        const bool is_own = flow_is(address->made, "alloca");
-        return (struct object){*address, is_own ? ir_size(c->m, address->made->detail) : 0, false};
-    }
-    const char *at = ir_next_name(address->text, '@'), *name = at ? ir_name(c->m, at) : NULL, *value;
+    const uint64_t size = ir_size(c->m, type);
+    return size ? ir_format(c->m, "%" PRIu64, size) : NULL;
+}
+
+struct lanes_object lanes_object_of(struct lanes_code *c, const struct flow_operand *address)
+{
+    const struct flow_operand *base = flow_base(address);
+    const struct flow_instruction *array = base->made;
+    if (array && !flow_is(array, "alloca")) return (struct lanes_object){0};
+    if (array && lanes_interleaving(c, base))
+        return (struct lanes_object){*base, size_text(c, array->detail), c->width};
+    if (array)
+        return (struct lanes_object){*base, size_text(c, array->interleaved ? array->own_detail : array->detail), 1};
+    const char *name = flow_global(c->m, base), *value;
     const char *definition = name && !module_is_launch_state(c->m, name) ? ir_definition(c->m, name) : NULL;
-    if (!definition) return (struct object){0};
-    return (struct object){{.type = "ptr", .text = name},
-                           ir_size(c->m, module_global_type(c->m, definition, &value)),
-                           strcmp(name, DYNAMIC_MEMORY) == 0 && ir_definition(c->m, DYNAMIC_MEMORY_BYTES)};
+    if (!definition) return (struct lanes_object){0};
+    return (struct lanes_object){
+        {.type = "ptr", .text = name}, size_text(c, module_global_type(c->m, definition, &value)), 1};
 }
 
-static const char *size_of(struct lanes_code *c, const struct object *o)  // as an i64
+uint32_t lanes_spans_of(struct lanes_code *c, const struct flow_instruction *i, struct lanes_span spans[2])
 {
-    return o->is_dynamic ? lanes_load(c, DYNAMIC_MEMORY_BYTES, "i64") : ir_format(c->m, "%" PRIu64, o->size);
-}
-
-static const char *offset_in(struct lanes_code *c, const struct flow_operand *address, const struct object *o,
-                             enum lanes_form form)
-{
-    const char *from = form == LANES_FIRST ? "ptr" : lanes_wide(c, "ptr");
-    const char *to = form == LANES_FIRST ? "i64" : lanes_wide(c, "i64");
-    const char *at = lanes_emit(c, "ptrtoint %s %s to %s", from, lanes_operand(c, address, form), to);
-    const char *start = lanes_emit(c, "ptrtoint %s %s to %s", from, lanes_operand(c, &o->start, form), to);
-    return lanes_emit(c, "sub %s %s, %s", to, at, start);
-}
-
-// With a stride, the first and the last lane that isn't idle show that all are inside; NULL: they can't.
-static const char *all_inside(struct lanes_code *c, const struct flow_operand *address, const struct object *o,
-                              uint64_t bytes)
-{
-    const struct flow_shape shape = uniformity_of(address, c->block);
-    const int64_t stride = shape.stride - uniformity_of(&o->start, c->block).stride;
-    if (shape.varying || bytes > o->size) return NULL;
-    const char *first = offset_in(c, address, o, LANES_FIRST), *inside = lanes_operand(c, address, LANES_HOLDS);
-    const char *end = lanes_call(c, "i64", "@llvm.usub.sat.i64",
-                                 ir_format(c->m, "i64 %s, i64 %" PRId64, size_of(c, o), (int64_t)bytes - 1));
-    for (int last = 0; last < 2; last++) {
-        const char *lane = lanes_emit(c, "zext %s %s to i64", c->bits, lanes_count_idle(c, c->lanes, last));
-        if (last) lane = lanes_emit(c, "sub i64 %u, %s", c->width - 1, lane);
-        const char *at = lanes_emit(c, "add i64 %s, %s", first, lanes_emit(c, "mul i64 %s, %" PRId64, lane, stride));
-        inside = lanes_emit(c, "and i1 %s, %s", inside, lanes_emit(c, "icmp ult i64 %s, %s", at, end));
+    uint32_t count = 0;
+    if (flow_is(i, "load store atomicrmw")) {
+        const char *type = flow_is(i, "load") ? i->type : i->operands[flow_is(i, "atomicrmw")].type;
+        const struct flow_operand length = {.type = "i64", .text = size_text(c, type)};
+        spans[count++] = (struct lanes_span){&i->operands[flow_is(i, "store")], length, !flow_is(i, "load")};
     }
-    return lanes_emit(c, "freeze i1 %s", inside);
+    const bool copies = flow_is(i, "call") && ir_starts(i->detail, "@llvm.mem") && ir_among(i->operands[2].type, "i64");
+    for (uint32_t k = 0; copies && k < 2; k++)
+        if (ir_among(i->operands[k].type, "ptr"))
+            spans[count++] = (struct lanes_span){&i->operands[k], i->operands[2], k == 0};
+    return count;
 }
 
-static void check_access(struct lanes_code *c, const struct flow_operand *address, const struct flow_operand *length)
+bool lanes_may_be_outside(const struct lanes_span *s, const struct lanes_object *o)
 {
-    const struct object o = object_of(c, address);
+    const bool is_constant = !s->length.made && (!s->address->made || s->address->made == o->start.made);
+    return o->size && !is_constant;
+}
+
+// The size of dynamic shared memory is known only when it runs.
+static const char *size_of(struct lanes_code *c, const struct lanes_object *o)
+{
+    const bool is_dynamic = strcmp(o->start.text, DYNAMIC_MEMORY) == 0 && ir_definition(c->m, DYNAMIC_MEMORY_BYTES);
+    return is_dynamic ? lanes_load(c, DYNAMIC_MEMORY_BYTES, "i64") : o->size;
+}
+
+// For a scalar or for vectors, of which `type` is i64 or its vector.
+static const char *fits(struct lanes_code *c, const char *type, const char *offset, const char *length,
+                        const char *size)
+{
+    const char *truth = *type == '<' ? lanes_wide(c, "i1") : "i1";
+    const char *last = lanes_emit(c, "sub %s %s, %s", type, size, length);
+    const char *begins_inside = lanes_emit(c, "icmp ule %s %s, %s", type, offset, last);
+    const char *is_short = lanes_emit(c, "icmp ule %s %s, %s", type, length, size);
+    return lanes_emit(c, "freeze %s %s", truth, lanes_emit(c, "and %s %s, %s", truth, begins_inside, is_short));
+}
+
+const char *lanes_is_inside(struct lanes_code *c, const struct lanes_object *o, const char *start, const char *address,
+                            const char *length)
+{
+    address = lanes_emit(c, "ptrtoint ptr %s to i64", address);
+    const char *offset = lanes_emit(c, "sub i64 %s, %s", address, lanes_emit(c, "ptrtoint ptr %s to i64", start));
+    const bool is_positive = *length >= '1' && *length <= '9';
+    length = lanes_emit(c, "mul i64 %s, %u", length, o->scale);
+    if (!is_positive) return fits(c, "i64", offset, length, size_of(c, o));
+    const char *both = ir_format(c->m, "i64 %s, i64 %s", size_of(c, o), lanes_emit(c, "sub i64 %s, 1", length));
+    const char *end = lanes_call(c, "i64", "@llvm.usub.sat.i64", both);
+    return lanes_emit(c, "freeze i1 %s", lanes_emit(c, "icmp ult i64 %s, %s", offset, end));
+}
+
+// With a stride, the first and the last lane that isn't idle show that all are inside.
+static const char *are_ends_inside(struct lanes_code *c, const struct lanes_span *s, const struct lanes_object *o,
+                                   const struct lanes_run *run)
+{
+    const int64_t stride = run->stride - uniformity_of(&o->start, c->block).stride;
+    const char *start = lanes_operand(c, &o->start, LANES_FIRST), *inside = run->holds;
+    for (int last = 0; last < (stride ? 2 : 1); last++) {
+        const char *at = stride ? lanes_step(c, "ptr", run->first, stride, lanes_outermost(c, last)) : run->first;
+        inside = lanes_emit(c, "and i1 %s, %s", inside, lanes_is_inside(c, o, start, at, s->length.text));
+    }
+    return inside;
+}
+
+static const char *is_each_inside(struct lanes_code *c, const struct lanes_span *s, const struct lanes_object *o)
+{
+    const char *wide = lanes_wide(c, "i64"), *pointers = lanes_wide(c, "ptr");
+    const char *at = lanes_emit(c, "ptrtoint %s %s to %s", pointers, lanes_operand(c, s->address, LANES_VECTOR), wide);
+    const char *start =
+        lanes_emit(c, "ptrtoint %s %s to %s", pointers, lanes_operand(c, &o->start, LANES_VECTOR), wide);
+    const char *lengths = lanes_operand(c, &s->length, LANES_VECTOR);
+    lengths = lanes_emit(c, "mul %s %s, %s", wide, lengths, lanes_splat(c, "i64", ir_format(c->m, "%u", o->scale)));
+    const char *offsets = lanes_emit(c, "sub %s %s, %s", wide, at, start);
+    const char *inside = fits(c, wide, offsets, lengths, lanes_splat(c, "i64", size_of(c, o)));
+    inside = lanes_emit(c, "bitcast <%u x i1> %s to %s", c->width, inside, c->bits);
+    return lanes_emit(c, "icmp eq %s %s, %s", c->bits, lanes_emit(c, "and %s %s, %s", c->bits, inside, c->lanes),
+                      c->lanes);
+}
+
+static void check_span(struct lanes_code *c, const struct lanes_span *s)
+{
+    const struct lanes_object o = lanes_object_of(c, s->address);
     int64_t bytes;
-    const bool is_fixed = flow_constant(length, &bytes);
-    if (!o.size || (is_fixed && (!address->made || address->made == o.start.made))) return;
-    const char *wide = lanes_wide(c, "i64"), *inside = is_fixed ? all_inside(c, address, &o, (uint64_t)bytes) : NULL;
+    if (!lanes_may_be_outside(s, &o)) return;
+    const bool is_fixed = flow_constant(&s->length, &bytes);
+    const struct lanes_run run = is_fixed ? lanes_run_of(c, s->address, (uint64_t)bytes) : (struct lanes_run){0};
+    if (!run.holds) {
+        lanes_require(c, is_each_inside(c, s, &o), 0);
+        return;
+    }
+    const char *inside = are_ends_inside(c, s, &o, &run);
+    if (strcmp(run.holds, "true") == 0) {
+        lanes_require(c, inside, 0);
+        return;
+    }
     const uint32_t label = c->names++;
-    if (inside)
-        fprintf(c->body, "br i1 %s, label %%done%u, label %%each%u" LANES_LIKELY "\neach%u:\n", inside, label, label,
-                label);
-    const char *size = lanes_splat(c, "i64", size_of(c, &o));
-    const char *lengths = lanes_operand(c, length, LANES_VECTOR),
-               *last = lanes_emit(c, "sub %s %s, %s", wide, size, lengths);
-    const char *beyond = lanes_emit(c, "icmp ugt %s %s, %s", wide, offset_in(c, address, &o, LANES_VECTOR), last);
-    beyond = lanes_emit(c, "or <%u x i1> %s, %s", c->width, beyond,
-                        lanes_emit(c, "icmp ugt %s %s, %s", wide, lengths, size));
-    beyond = lanes_emit(c, "bitcast <%u x i1> %s to %s", c->width,
-                        lanes_emit(c, "freeze <%u x i1> %s", c->width, beyond), c->bits);
-    const char *none =
-        lanes_emit(c, "icmp eq %s %s, 0", c->bits, lanes_emit(c, "and %s %s, %s", c->bits, beyond, c->lanes));
-    fprintf(c->body, "br i1 %s, label %%done%u, label %%beyond%u" LANES_LIKELY "\nbeyond%u:\n", none, label, label,
+    fprintf(c->body, "br i1 %s, label %%done%u, label %%each%u" LANES_LIKELY "\neach%u:\n", inside, label, label,
             label);
-    lanes_trap(c);
-    fprintf(c->body, "done%u:\n", label);
+    lanes_require(c, is_each_inside(c, s, &o), 0);
+    fprintf(c->body, "br label %%done%u\ndone%u:\n", label, label);
 }
 
 void lanes_check_bounds(struct lanes_code *c, const struct flow_instruction *i)
 {
-    if (flow_is(i, "load store atomicrmw")) {
-        const char *type = flow_is(i, "load") ? i->type : i->operands[flow_is(i, "atomicrmw")].type;
-        const struct flow_operand length = {.type = "i64", .text = ir_format(c->m, "%" PRIu64, ir_size(c->m, type))};
-        check_access(c, &i->operands[flow_is(i, "store")], &length);
-    }
-    const bool copies = flow_is(i, "call") && ir_starts(i->detail, "@llvm.mem") && ir_among(i->operands[2].type, "i64");
-    for (uint32_t k = 0; copies && k < 2; k++)
-        if (ir_among(i->operands[k].type, "ptr")) check_access(c, &i->operands[k], &i->operands[2]);
+    struct lanes_span spans[2];
+    for (uint32_t k = 0, count = lanes_spans_of(c, i, spans); k < count; k++) check_span(c, &spans[k]);
 }

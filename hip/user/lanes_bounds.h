@@ -5,7 +5,26 @@
 
 #include "hip/user/lanes_code.h"
 
-// Writes the checks in front of any instruction. Each alloca must have `leaves_block`.
-void lanes_check_bounds(struct lanes_code *c, const struct flow_instruction *i);
+// An array of the image, in which an address lies.
+struct lanes_object {
+    struct flow_operand start;
+    const char *size;  // an i64, at most; NULL: the address has no known object
+    uint32_t scale;    // the lanes of an interleaved array, by which a length grows in it; else 1
+};
+
+// The bytes that an instruction reads or writes through one of its operands.
+struct lanes_span {
+    const struct flow_operand *address;
+    struct flow_operand length;
+    bool writes;
+};
+
+struct lanes_object lanes_object_of(struct lanes_code *c, const struct flow_operand *address);
+uint32_t lanes_spans_of(struct lanes_code *c, const struct flow_instruction *i, struct lanes_span spans[2]);
+bool lanes_may_be_outside(const struct lanes_span *s, const struct lanes_object *o);  // so that it needs a check
+// An i1 for one address. `start`: the object's, for the same lane.
+const char *lanes_is_inside(struct lanes_code *c, const struct lanes_object *o, const char *start, const char *address,
+                            const char *length);
+void lanes_check_bounds(struct lanes_code *c, const struct flow_instruction *i);  // in front of any instruction
 
 #endif

@@ -1,67 +1,33 @@
-// Text of the vectorised function while it is written (lanes.c), and the instructions that compute its values. Each
-// value of the thread's function has up to four forms. They pass between blocks in stack slots, which Clang turns into
-// registers again.
+// The instructions that compute the forms of a value (lanes_text.h), and their effects.
 #ifndef HIP_USER_LANES_CODE_H
 #define HIP_USER_LANES_CODE_H
 
-#include <stdio.h>
+#include "hip/user/lanes_text.h"
 
-#include "hip/user/uniformity.h"
+enum { LANES_OPERANDS_MAX = 16 };
 
-enum lanes_form {
-    LANES_FIRST,   // lane 0's, unless it is varying
-    LANES_HOLDS,   // an i1: its stride holds; only where that isn't exact
-    LANES_VECTOR,  // unless it is uniform
-    LANES_KEPT,    // each lane's last, for uses behind a loop that lanes leave at different times
-    LANES_FORMS,
+// The part of mycel_add that lanes do one by one. It stays a call until here, and is then inlined into their loop.
+#define LANES_ADD_WORDS "@_ZL15mycel_add_words"
+
+struct lanes_operands {
+    const char *types[LANES_OPERANDS_MAX], *values[LANES_OPERANDS_MAX];
 };
 
-#define LANES_LIKELY ", !prof !{!\"branch_weights\", i32 2000, i32 1}"  // of a branch: its first label
-
-struct lanes_code {
-    struct ir *m;
-    struct flow flow;
-    uint32_t width;
-    bool uses_masks;  // accesses are masked instructions: with AVX-512, and in long kernels
-    FILE *body, *slots;
-    const char *declarations;
-    uint32_t rows_loaded;               // number of loads whose lanes lie apart
-    uint32_t names;                     // used so far
-    const char *(*forms)[LANES_FORMS];  // by instruction, within its block
-    const struct flow_block *block;     // that is being written
-    const char *bits;                   // the type with a bit for each lane
-    const char *lanes, *mask;           // the block's, as that type and as a vector of i1
-    const char *retreat;  // label of the block's general copy, until its copy for all lanes has had an effect; or NULL
-};
-
-// Writes an instruction and returns the name of its value.
-__attribute__((format(printf, 2, 3))) const char *lanes_emit(struct lanes_code *c, const char *format, ...);
-const char *lanes_wide(struct lanes_code *c, const char *type);
-const char *lanes_slot(struct lanes_code *c, const char *name, const char *type);  // makes one
-void lanes_store(struct lanes_code *c, const char *slot, const char *type, const char *value);
-const char *lanes_load(struct lanes_code *c, const char *slot, const char *type);
-// Changes a slot's vector in the lanes of `mask`.
-void lanes_blend(struct lanes_code *c, const char *slot, const char *type, const char *value, const char *mask);
-const char *lanes_splat(struct lanes_code *c, const char *type, const char *value);
-
-const char *lanes_numbers(struct lanes_code *c, const char *type);  // the vector of 0, 1, 2 and so on
-const char *lanes_suffix(struct lanes_code *c, const char *type);   // its vector, as intrinsics name it
-// Calls an intrinsic, and declares it the first time. `arguments`: "TYPE VALUE, ..".
-const char *lanes_call(struct lanes_code *c, const char *type, const char *name, const char *arguments);
-// The number of idle lanes in front of the first one of `lanes`, or behind the last one.
-const char *lanes_count_idle(struct lanes_code *c, const char *lanes, bool from_last);
-
-bool lanes_has(const struct flow_instruction *i, enum lanes_form form);
-const char *lanes_type(struct lanes_code *c, const struct flow_instruction *i, enum lanes_form form);
-const char *lanes_slot_of(struct lanes_code *c, const struct flow_instruction *i, enum lanes_form form);
-// An operand as the current block sees it.
+// After uniformity_find: finds the values that are derived, and gives all others the variables that they need.
+void lanes_prepare_values(struct lanes_code *c);
+// An operand as the current block sees it. Any value has a vector, and that its stride holds.
 const char *lanes_operand(struct lanes_code *c, const struct flow_operand *o, enum lanes_form form);
 // Writes an instruction that is neither a phi nor a branch, and sets its forms but LANES_KEPT.
 void lanes_compute(struct lanes_code *c, const struct flow_instruction *i);
+// Writes the instruction itself with other operands. `type`: that of its value.
+const char *lanes_repeat_with(struct lanes_code *c, const struct flow_instruction *i, const char *type,
+                              const struct lanes_operands *o);
 // Writes an instruction without a value for each lane that isn't idle.
 void lanes_repeat(struct lanes_code *c, const struct flow_instruction *i);
 // The same for a store whose addresses lie a stride apart, from `first` on.
 void lanes_store_apart(struct lanes_code *c, const struct flow_instruction *i, const char *first, int64_t stride);
-void lanes_trap(struct lanes_code *c);  // ends the block
+// The one varying number that an operand is made of (uniformity_made_of), which may be the operand itself.
+const struct flow_operand *lanes_root_of(const struct lanes_code *c, const struct flow_operand *o);
+const char *lanes_made_from(struct lanes_code *c, const struct flow_operand *o, const char *root);  // for one lane
 
 #endif

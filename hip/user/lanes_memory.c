@@ -1,13 +1,18 @@
 #include "hip/user/lanes_memory.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
+
+#include "hip/user/lanes_bounds.h"
+#include "hip/user/lanes_trends.h"
 
 // A load or a store, and one way to write it, which returns a load's value.
 struct access {
     const struct flow_instruction *i;
     const struct flow_operand *address;
     const char *type;
+    const char *first;  // with `stride`: the lanes' run (lanes_trends.h)
     int64_t stride;
     bool loads;
 };
@@ -17,7 +22,7 @@ static const char *access_either(struct lanes_code *c, const struct access *a, c
                                  access_way *likely, access_way *other)
 {
     if (strcmp(condition, "true") == 0) return likely(c, a);
-    const char *wide = lanes_wide(c, a->type), *slot = a->loads ? lanes_slot(c, NULL, wide) : NULL;
+    const char *wide = lanes_wide(c, a->type), *slot = a->loads ? lanes_slot(c, wide) : NULL;
     const uint32_t label = c->names++;
     fprintf(c->body, "br i1 %s, label %%way%u.1, label %%way%u.0" LANES_LIKELY "\n", condition, label, label);
     for (int way = 0; way < 2; way++) {
@@ -53,19 +58,45 @@ static const char *access_masked(struct lanes_code *c, const struct access *a, b
 
 static const char *whole_for_all(struct lanes_code *c, const struct access *a)
 {
-    return access_masked(c, a, true, lanes_operand(c, a->address, LANES_FIRST), lanes_splat(c, "i1", "true"));
+    return access_masked(c, a, true, a->first, lanes_splat(c, "i1", "true"));
 }
 
 static const char *whole_for_some(struct lanes_code *c, const struct access *a)
 {
-    return access_masked(c, a, true, lanes_operand(c, a->address, LANES_FIRST), c->mask);
+    return access_masked(c, a, true, a->first, c->mask);
+}
+
+// No other core sees the image's own arrays, so idle lanes may read their elements, and write them back.
+static const char *whole_in_object(struct lanes_code *c, const struct access *a)
+{
+    const char *wide = lanes_wide(c, a->type), *old = lanes_load(c, a->first, wide);
+    if (a->loads) return old;
+    lanes_store(c, a->first, wide, lanes_choose(c, c->mask, wide, lanes_operand(c, a->i->operands, LANES_VECTOR), old));
+    return NULL;
+}
+
+// For a masked store of narrow elements, Clang would write a branch for each lane.
+static const char *whole_one_by_one(struct lanes_code *c, const struct access *a)
+{
+    if (a->loads || a->stride >= 4) return whole_for_some(c, a);
+    lanes_store_apart(c, a->i, a->first, a->stride);
+    return NULL;
 }
 
 // Without AVX-512, only loads of 32 or 64 bits have a quick masked instruction.
 static const char *access_whole(struct lanes_code *c, const struct access *a)
 {
-    if (c->uses_masks || (a->loads && a->stride >= 4)) return whole_for_some(c, a);
-    return access_either(c, a, all_lanes(c), whole_for_all, whole_for_some);
+    struct lanes_object o = lanes_object_of(c, a->address);
+    const bool is_quick = c->has_masks || (a->loads && a->stride >= 4);
+    if (strcmp(c->lanes, "-1") == 0) return whole_for_all(c, a);
+    // Elements of an interleaved array that lie side by side have one index, and that has been checked.
+    if (o.scale > 1) return whole_in_object(c, a);
+    if (is_quick) return whole_for_some(c, a);
+    if (!o.size || o.start.made)
+        return c->is_long ? whole_one_by_one(c, a) : access_either(c, a, all_lanes(c), whole_for_all, whole_one_by_one);
+    const char *length = ir_format(c->m, "%" PRId64, a->stride * c->width);
+    return access_either(c, a, lanes_is_inside(c, &o, o.start.text, a->first, length), whole_in_object,
+                         whole_one_by_one);
 }
 
 static const char *anywhere_for_all(struct lanes_code *c, const struct access *a)
@@ -76,20 +107,20 @@ static const char *anywhere_for_all(struct lanes_code *c, const struct access *a
 // Clang would write a branch for each lane of a scatter.
 static const char *anywhere_for_some(struct lanes_code *c, const struct access *a)
 {
-    if (!a->loads && !c->uses_masks) return lanes_repeat(c, a->i), NULL;
+    if (!a->loads && !c->has_masks) return lanes_repeat(c, a->i), NULL;
     return access_masked(c, a, false, lanes_operand(c, a->address, LANES_VECTOR), c->mask);
 }
 
 static const char *access_anywhere(struct lanes_code *c, const struct access *a)
 {
-    if (c->uses_masks || (a->loads && ir_size(c->m, a->type) >= 4)) return anywhere_for_some(c, a);
+    if (c->has_masks || c->is_long || (a->loads && ir_size(c->m, a->type) >= 4)) return anywhere_for_some(c, a);
     return access_either(c, a, all_lanes(c), anywhere_for_all, anywhere_for_some);
 }
 
 // Elements that lie a stride apart, as those of rows do. One by one, that takes less than a gather on AMD's Zen 3.
 static const char *apart_for_all(struct lanes_code *c, const struct access *a)
 {
-    const char *wide = lanes_wide(c, a->type), *first = lanes_operand(c, a->address, LANES_FIRST);
+    const char *wide = lanes_wide(c, a->type), *first = a->first;
     const char *all = a->loads ? "poison" : lanes_operand(c, a->i->operands, LANES_VECTOR);
     for (uint32_t lane = 0; lane < c->width; lane++) {
         const char *at = lanes_emit(c, "getelementptr i8, ptr %s, i64 %" PRId64, first, a->stride * lane);
@@ -110,12 +141,11 @@ static const char *apart_for_all(struct lanes_code *c, const struct access *a)
 // The addresses come from the first lane's, so no vector of them is computed.
 static const char *apart_for_some(struct lanes_code *c, const struct access *a)
 {
-    const char *first = lanes_operand(c, a->address, LANES_FIRST), *offsets = lanes_wide(c, "i64");
-    if (a->loads || c->uses_masks) {
-        const char *apart = lanes_emit(c, "mul %s %s, %s", offsets, lanes_numbers(c, "i64"),
-                                       lanes_splat(c, "i64", ir_format(c->m, "%" PRId64, a->stride)));
-        return access_masked(c, a, false, lanes_emit(c, "getelementptr i8, ptr %s, %s %s", first, offsets, apart),
-                             c->mask);
+    const char *first = a->first, *type = llabs(a->stride) < INT32_MAX / c->width ? "i32" : "i64";
+    if (a->loads || c->has_masks) {
+        const char *apart = lanes_numbers(c, type, a->stride);
+        return access_masked(
+            c, a, false, lanes_emit(c, "getelementptr i8, ptr %s, %s %s", first, lanes_wide(c, type), apart), c->mask);
     }
     lanes_store_apart(c, a->i, first, a->stride);
     return NULL;
@@ -123,26 +153,36 @@ static const char *apart_for_some(struct lanes_code *c, const struct access *a)
 
 static const char *access_apart(struct lanes_code *c, const struct access *a)
 {
-    if (c->uses_masks && !a->loads) return apart_for_some(c, a);
+    if ((c->has_masks && !a->loads) || c->is_long) return apart_for_some(c, a);
     return access_either(c, a, all_lanes(c), apart_for_all, apart_for_some);
+}
+
+static const char *load_once(struct lanes_code *c, const struct access *a)
+{
+    return lanes_splat(c, a->type, lanes_load(c, a->first, a->type));
 }
 
 const char *lanes_access(struct lanes_code *c, const struct flow_instruction *i)
 {
     const bool loads = flow_is(i, "load");
-    const struct flow_shape shape = uniformity_of(&i->operands[!loads], c->block);
-    const struct access a = {i, &i->operands[!loads], loads ? i->type : i->operands[0].type, shape.stride, loads};
+    struct access a = {i, &i->operands[!loads], loads ? i->type : i->operands[0].type, .loads = loads};
     if (!ir_among(a.type, "i8 i16 i32 i64 i128 float double ptr")) ir_fail(c->m, "memory of the type %s", a.type);
-    if (shape.varying || !shape.stride) return access_anywhere(c, &a);
-    const bool whole = shape.stride == (int64_t)ir_size(c->m, a.type);
-    const bool exact = shape.exact || (whole && uniformity_is_int_index(a.address));
-    const char *holds = exact ? "true" : lanes_operand(c, a.address, LANES_HOLDS);
-    if (whole && !exact && c->retreat) {
-        fprintf(c->body, "br i1 %s, label %%holds%u, label %s" LANES_LIKELY "\nholds%u:\n", holds, c->names, c->retreat,
-                c->names);
+    const uint64_t bytes = ir_size(c->m, a.type);
+    const struct flow_shape shape = uniformity_of(a.address, c->block);
+    struct lanes_run run = lanes_run_of(c, a.address, bytes);
+    if (!run.holds || (!run.stride && !loads)) return access_anywhere(c, &a);
+    a.first = run.first;
+    a.stride = run.stride;
+    const bool whole = run.stride == (int64_t)bytes;
+    if (shape.varying) return access_either(c, &a, run.holds, whole ? access_whole : load_once, access_anywhere);
+    if (uniformity_is_int_index(a.address)) run.holds = "true";
+    if (!whole && c->is_long && strcmp(run.holds, "true") != 0) return anywhere_for_some(c, &a);
+    if (whole && c->retreat && strcmp(run.holds, "true") != 0) {
+        fprintf(c->body, "br i1 %s, label %%holds%u, label %s" LANES_LIKELY "\nholds%u:\n", run.holds, c->names,
+                c->retreat, c->names);
         c->names++;
-        holds = "true";
+        run.holds = "true";
     }
     if (!loads) c->retreat = NULL;  // a lane may change what the next one has loaded
-    return access_either(c, &a, holds, whole ? access_whole : access_apart, anywhere_for_some);
+    return access_either(c, &a, run.holds, whole ? access_whole : access_apart, anywhere_for_some);
 }

@@ -58,7 +58,7 @@ const struct flow_operand *uniformity_made_of(const struct flow_operand *o, cons
     if (!i || i->block != b || !flow_is(i, "getelementptr zext sext")) return NULL;
     for (const struct flow_operand *from = i->operands; from < i->operands + i->count; from++) {
         if (uniformity_is_uniform(uniformity_of(from, b))) continue;
-        if (found || strcmp(from->type, "i1") == 0) return NULL;
+        if (found || !ir_among(from->type, "i8 i16 i32 i64 ptr")) return NULL;
         found = from;
     }
     return found;
@@ -74,11 +74,17 @@ static bool begins_buffer(const struct flow_operand *pointer)
 
 bool uniformity_is_int_index(const struct flow_operand *address)
 {
+    enum { NEAR = 1 << 20 };  // far less than what a wrap takes away
     const struct flow_instruction *i = address->made;
-    if (!i || !flow_is(i, "getelementptr") || i->count != 2 || !begins_buffer(i->operands)) return false;
+    int64_t offset;
+    if (!i || !flow_is(i, "getelementptr") || i->count != 2) return false;
+    const bool is_field =
+        flow_constant(&i->operands[1], &offset) && strcmp(i->detail, "i8") == 0 && llabs(offset) < NEAR;
+    if (is_field && i->operands->made && flow_is(i->operands->made, "getelementptr")) i = i->operands->made;
+    if (i->count != 2 || !begins_buffer(i->operands)) return false;
     const struct flow_instruction *index = i->operands[1].made;
     if (!index || !flow_is(index, "sext") || strcmp(index->operands[0].type, "i32") != 0) return false;
-    return index->shape.stride > 0 && uniformity_of(index->operands, index->block).exact;
+    return index->shape.stride > 0 && index->shape.stride < NEAR && uniformity_of(index->operands, index->block).exact;
 }
 
 // ---- blocks ----
@@ -132,6 +138,7 @@ static void examine_arrival(struct flow *f, struct flow_block *b)
         (void)region_is_uniform(f, top, b, &joins);
     }
     b->same = uniform || (joins && top->loop == level) ? top : NULL;
+    b->follows = joins && top->loop == level && b->loop != b;
 }
 
 static bool leaves_together(const struct flow *f, const struct flow_block *head)
@@ -153,14 +160,46 @@ static uint32_t bits_of(const char *type)
     return *type == 'i' ? (uint32_t)strtoul(type + 1, NULL, 10) : 64;
 }
 
-static struct flow_shape shape_of_phi(const struct flow_instruction *i)
+// Whether an integer type has room for each lane's number and a sign.
+static bool counts_lanes(const char *type, uint32_t width)
+{
+    return bits_of(type) >= 8 && bits_of(type) > (uint32_t)__builtin_ctz(width);
+}
+
+// Whether two operands are one computation that Clang has written twice.
+static bool are_equal(struct ir *m, const struct flow_operand *a, const struct flow_operand *b, uint32_t depth)
+{
+    const struct flow_instruction *x = a->made, *y = b->made;
+    if (strcmp(a->type, b->type) != 0 || !x != !y) return false;
+    if (x == y) return x || strcmp(a->text, b->text) == 0;
+    bool is_equal = depth && flow_is_cheap(m, x) && strcmp(x->op, y->op) == 0 && strcmp(x->detail, y->detail) == 0 &&
+                    x->count == y->count;
+    for (uint32_t k = 0; k < x->count && is_equal; k++)
+        is_equal = are_equal(m, &x->operands[k], &y->operands[k], depth - 1);
+    return is_equal;
+}
+
+// To spare one way a computation, Clang copies it into the other way, and joins both with a phi.
+static bool joins_equals(struct ir *m, const struct flow_instruction *phi)
+{
+    enum { DEPTH_MAX = 5 };
+    bool is_equal = phi->block->loop != phi->block;
+    for (uint32_t k = 0; k < phi->count && is_equal; k++) {
+        const struct flow_operand *o = &phi->operands[k];
+        is_equal = !uniformity_scatters(o->source, phi->block) && are_equal(m, phi->operands, o, DEPTH_MAX);
+    }
+    return is_equal;
+}
+
+static struct flow_shape shape_of_phi(struct ir *m, const struct flow_instruction *i)
 {
     struct flow_shape all = {0};
+    if (!i->block->one_way && !joins_equals(m, i)) return varying_shape;
     for (uint32_t k = 0; k < i->count; k++) {
         const struct flow_shape s = uniformity_of(&i->operands[k], i->block);
         if (!s.known) continue;  // it comes round the loop
-        if (s.varying || !i->block->one_way || (all.known && all.stride != s.stride)) return varying_shape;
-        all = shape_with(s.stride, !s.stride, 0);
+        if (s.varying || (all.known && all.stride != s.stride)) return varying_shape;
+        all = shape_with(s.stride, s.exact && (all.exact || !all.known), 0);
     }
     return all;
 }
@@ -192,7 +231,7 @@ static struct flow_shape shape_of_aligned(const struct flow_instruction *i, int6
     if (compares || (flow_is(i, "lshr ashr") && c >= log) || (flow_is(i, "udiv and") && !low))
         return shape_with(0, true, flow_is(i, "and") ? log : 0);
     if ((flow_is(i, "and") && low == width - 1) || (flow_is(i, "urem") && !low) ||
-        (flow_is(i, "zext sext trunc") && bits_of(i->type) >= 8))
+        (flow_is(i, "zext sext trunc") && counts_lanes(i->type, width)))
         return shape_with(1, true, log);
     return (struct flow_shape){0};
 }
@@ -208,7 +247,7 @@ static struct flow_shape shape_of_strided(const struct flow_instruction *i, stru
         return __builtin_mul_overflow(a.stride, flow_is(i, "mul") ? c : INT64_C(1) << c, &stride)
                    ? varying_shape
                    : shape_with(stride, a.exact, 0);
-    if (flow_is(i, "freeze") || (flow_is(i, "trunc") && bits_of(i->type) >= 8)) return a;
+    if (flow_is(i, "freeze") || (flow_is(i, "trunc") && counts_lanes(i->type, width))) return a;
     if (!uniformity_may_wrap(i) || bits > 64 || bits_of(i->type) > 64 || span >> (bits - 1)) return varying_shape;
     if (flow_is(i, "and") && (c <= 0 || ((uint64_t)c & ((uint64_t)c + 1)) || span > (uint64_t)c)) return varying_shape;
     if (!flow_is(i, "lshr ashr")) return shape_with(a.stride, false, 0);
@@ -225,11 +264,14 @@ static uint32_t zeros_of_uniform(const struct flow_instruction *i, struct flow_s
 
 static struct flow_shape shape_of(struct ir *m, const struct flow_instruction *i, uint32_t width)
 {
-    if (flow_is(i, "phi")) return shape_of_phi(i);
-    if (flow_is(i, "alloca")) return shape_with((int64_t)ir_size(m, i->detail), true, 0);
+    if (flow_is(i, "phi")) return shape_of_phi(m, i);
+    if (flow_is(i, "alloca"))
+        return shape_with(i->interleaved ? i->interleaved : (int64_t)ir_size(m, i->detail), true, 0);
     if (flow_calls(i, "@mycel_thread")) return shape_with(1, true, (uint32_t)__builtin_ctz(width));
-    if (flow_calls(i, "@mycel_shuffle"))
-        return flow_is_ballot(i) && width <= 32 ? shape_with(0, true, 0) : varying_shape;
+    if (flow_calls(i, "@mycel_shuffle")) {
+        const bool has_one_source = uniformity_is_uniform(uniformity_of(&i->operands[1], i->block));  // also a ballot
+        return has_one_source && width <= 32 ? shape_with(0, true, 0) : varying_shape;
+    }
     struct flow_shape two[2] = {0};
     bool uniform = true;
     int64_t c = 0;
@@ -246,6 +288,10 @@ static struct flow_shape shape_of(struct ir *m, const struct flow_instruction *i
                           a.zeros < b.zeros ? a.zeros : b.zeros);
     if (uniform) return shape_with(0, true, zeros_of_uniform(i, a, b, simple ? c : 0));
     if (flow_is(i, "getelementptr")) return shape_of_address(m, i);
+    if (flow_is(i, "select")) {
+        const struct flow_shape other = uniformity_of(&i->operands[2], i->block);
+        return !a.stride && b.stride == other.stride ? shape_with(b.stride, b.exact && other.exact, 0) : varying_shape;
+    }
     if (!simple) return varying_shape;
     const struct flow_shape aligned =
         uniformity_is_aligned(a, width) ? shape_of_aligned(i, c, width) : (struct flow_shape){0};
@@ -261,8 +307,9 @@ static bool examine_all(struct flow *f, uint32_t width)
         if (at) examine_arrival(f, b);
         for (struct flow_instruction *i = b->code; i < b->code + b->size; i++) {
             struct flow_shape s = i->shape.varying ? varying_shape : shape_of(f->m, i, width);
-            if (i->shape.known && (s.stride != i->shape.stride || s.exact != i->shape.exact)) s = varying_shape;
-            changed |= s.known != i->shape.known || s.varying != i->shape.varying;
+            if (i->shape.known && s.stride != i->shape.stride) s = varying_shape;
+            if (i->shape.known && !i->shape.exact) s.exact = false;
+            changed |= s.known != i->shape.known || s.varying != i->shape.varying || s.exact != i->shape.exact;
             i->shape = s;
         }
     }

@@ -372,8 +372,15 @@ static void mycel_fiber()
     mycel_switch(unit, --mycel_alive ? next : MYCEL_UNITS);
 }
 
+#if MYCEL_LANES > 1
+extern "C" bool mycel_runs_block();  // the vectoriser defines it: mycel_lanes runs all units (lanes_stretches.h)
+#endif
+
 MYCEL_INLINE void mycel_run_block(char *stacks, bool reverse)
 {
+#if MYCEL_LANES > 1
+    if (mycel_runs_block()) return mycel_lanes(0, 0);
+#endif
     for (unsigned unit = 0; unit < MYCEL_UNITS; unit++) {
         const unsigned after = (unit + 1) % MYCEL_UNITS, before = (unit + MYCEL_UNITS - 1) % MYCEL_UNITS;
         // 64 KiB for each thread. The tops differ in their low bits, or they would share a few lines of the cache.

@@ -53,7 +53,10 @@ static const char *form_of(struct author *a, char kind, int depth)
                       "[&](float4 w) { return w * g; }($V)", "quads[$I % 256] * 0x1p-100f");
     case 'C':
         return ONE_OF(a, "$I % $N < 2", "$I & 4", "$F < $F", "$D >= $D", "(int)$I < (int)$I", "t < $N", "t / 16 & 1",
-                      "$U & 1", "threadIdx.y == 1", "($I & 1) && $L % 3", "(int)i - 40 > 31", "t < 32");
+                      "$U & 1", "threadIdx.y == 1", "($I & 1) && $L % 3", "(int)i - 40 > 31", "t < 32", "t == $U",
+                      "$U - t < $N", "t - $U > $N", "(int)($U - t) <= 0", "i + 0x7ffffff0 + $U >= n << 28",
+                      "(int)(0x80000010 - t) < (int)$U", "t >= $U && t < 3 * $U", "t < $U || t > 20 + $U",
+                      "threadIdx.x == 0", "t % 8 == 7");
     case 'I':
         if (!depth) return ONE_OF(a, "x", "y", "z", "i", "t", "threadIdx.x", "hipThreadIdx_z", "$U");
         return ONE_OF(
@@ -64,7 +67,9 @@ static const char *form_of(struct author *a, char kind, int depth)
             "(unsigned)(char)$I", "in[1023 - i]", "in[(int)i + (int)n]", "table[$I % 4]", "__ldg(&in[$I % 1024])",
             "__byte_perm($I, $I, $I)", "(uint)__mul24($I, $I)", "__funnelshift_l($I, $I, $I)",
             "(uint)__float2int_rn($F)", "(((const uint4 *)in)[$I % 256] + $I).z", "(uint)((const uchar4 *)in)[i].y",
-            "std::max<uint>($I, $I)", "cells[i].count", "(unsigned)((short *)in)[i + $U]");
+            "std::max<uint>($I, $I)", "cells[i].count", "(unsigned)((short *)in)[i + $U]", "in[i ? i - 1 : 0]",
+            "in[min(i + $U, 200u)]", "in[i / n]", "in[i / n * n + i % n]", "in[$U & 1 ? i : i + 9]", "in[i * n % 1024]",
+            "row[$U % 12]", "row[$I % 12]", "pairs[$U % 3].x", "(unsigned)wide[$U % 2][n % 3]");
     case 'L':
         if (!depth) return ONE_OF(a, "l", "mycel_index()", "(uint64_t)$I");
         return ONE_OF(a, "($L * 6364136223846793005 + $I)", "($L / ($I % 100 + 1))", "(uint64_t)(int64_t)$D",
@@ -119,6 +124,7 @@ static const char *statement_of(struct author *a, struct place p)
                       "for (unsigned $K = 0; $K < n % 4 + 1; $K++) { x += in[i + $K]; $B}",
                       "for (unsigned $K = $I % 5; $K--;) { z += $K; $B}",
                       "for (unsigned $K = t; $K < 100; $K += 37) { y += in[$K]; $B}",
+                      "for (unsigned $K = x % 9, end = $K + y % 3; $K < end; $K++) { x += in[in[$K + i] % 1024]; $B}",
                       "{ unsigned $K = 0; do {$B} while (++$K < 4 && ($C)); x += $K; }",
                       "switch ($I % 5) { case 0: {$S} break; case 1: {$S} case 3: y++; break; default: {$S} }",
                       "switch ($U % 4) { case 0: {$S} break; case 2: x ^= 5; break; case 3: {$S} }");
@@ -126,10 +132,18 @@ static const char *statement_of(struct author *a, struct place p)
     if (choice == 10 && p.depth && !a->shuffles && !a->barriers)
         return ONE_OF(a, "if ($C) goto end;", "if ($C) return;");
     if (choice > 10 && choice < 14 && p.converged && a->barriers)
-        return ONE_OF(a, "common[t] = $I; __syncthreads(); y += common[$I % THREADS]; __syncthreads();",
-                      "dynamic[t] = $V; block.sync(); v += dynamic[$I % THREADS]; cg::sync(block);",
-                      "common[t] = 0; block.sync(); atomicAdd(&common[$I % THREADS], $U); block.sync(); "
-                      "x += common[t]; block.sync();");
+        return ONE_OF(
+            a, "common[t] = $I; __syncthreads(); y += common[$I % THREADS]; __syncthreads();",
+            "dynamic[t] = $V; block.sync(); v += dynamic[$I % THREADS]; cg::sync(block);",
+            "common[t] = 0; block.sync(); atomicAdd(&common[$I % THREADS], $U); block.sync(); "
+            "x += common[t]; block.sync();",
+            "common[t] = $I; block.sync(); for (unsigned $K = 64; $K; $K /= 2) { if (t < $K && t + $K < THREADS) "
+            "common[t] += common[t + $K]; block.sync(); } x += common[0]; block.sync();",
+            "for (unsigned $K = 0; $K < 5; $K++) grid[$K][t + 1] = $I; if (t < 5) grid[t][0] = t; block.sync(); "
+            "for (int $K = 0; $K < n % 4 + 20; $K++) { const int r = $K - (int)t; if (r >= 0 && r < 4) "
+            "grid[r + 1][t + 1] = grid[r][t] * 3 + (grid[r][t + 1] ^ grid[r + 1][t]); block.sync(); } "
+            "y += grid[$U % 5][t + 1]; block.sync();",
+            "if (t == $U % THREADS) { common[0] = $I; x++; } block.sync(); z ^= common[0]; block.sync();");
     if (choice == 16 && p.converged && a->barriers && a->shuffles) return "z += __syncthreads_count($C);";
     // Those of a warp that get here together take part. Which they are may differ behind a loop's exit. The shuffle
     // goes one way, since threads that ask each other from different branches are refused.
@@ -149,6 +163,9 @@ static const char *statement_of(struct author *a, struct place p)
                   "anywhere[(i * 7 + 3) % (4 * THREADS) * 2 + ($I & 1)] = $I;", "cells[i].count += $I;",
                   "cells[i] = {(short)$I, $I};", "atomicAdd(&bins[$I % 3], $I);", "atomicMax(most, (int)$I);",
                   "atomicAdd(&floats[$I % 2], $F);", "if ($C) atomicAdd(&bins[((const uint8_t *)in)[i]], in[i]);",
+                  "row[$U % 12] ^= $I;", "row[$I % 12] += $I;", "pairs[$U % 3] = pairs[$I % 3];",
+                  "pairs[$I % 3] = ((const uint2 *)in)[i];", "wide[$U % 2][$I % 3] += $L;",
+                  "for (unsigned $K = 0; $K < $U % 12; $K++) row[$K] = 0;", "x = (int)$I / (int)($I % 3 * 2 - 3);",
                   "if ((int)i >= (int)$U && t <= 5 * n) out[i] += in[(int)i + 1];");
 }
 
@@ -164,10 +181,10 @@ static void write_statements(struct author *a, struct place p)
 // Sets the request's source and block. The caller frees the former.
 static void write_kernel(uint64_t seed, struct kernel_request *r)
 {
-    static const uint32_t blocks[][3] = {{64, 1, 1}, {16, 4, 1}, {32, 3, 1}, {96, 1, 1},
-                                         {8, 4, 2},  {40, 1, 1}, {9, 5, 1},  {3, 2, 5}};
+    static const uint32_t blocks[][3] = {{64, 1, 1}, {16, 4, 1}, {32, 3, 1}, {96, 1, 1}, {8, 4, 2}, {128, 1, 1},
+                                         {40, 1, 1}, {9, 5, 1},  {3, 2, 5},  {16, 1, 1}, {6, 1, 1}};
     struct author a = {.rng = rng_from(seed, 61), .barriers = seed & 1, .shuffles = seed & 2, .budget = 30};
-    const uint32_t *block = blocks[pick(&a, a.shuffles ? 5 : 8)], threads = block[0] * block[1] * block[2];
+    const uint32_t *block = blocks[pick(&a, a.shuffles ? 6 : 11)], threads = block[0] * block[1] * block[2];
     char *text;
     size_t size;
     a.to = open_memstream(&text, &size);
@@ -179,7 +196,7 @@ static void write_kernel(uint64_t seed, struct kernel_request *r)
           "template <class T> __global__ void k(const T *in, unsigned n, T *out, double *reals, uint64_t *sums,\n"
           "    int64_t *least, mycel_fsum *real, mycel_hits *found, const float4 *quads, float4 *vectors, Tilt tilt,\n"
           "    unsigned *anywhere, Cell *cells, unsigned *bins, int *most, float *floats)\n{\n"
-          "    __shared__ unsigned common[THREADS], lanes[THREADS];\n"
+          "    __shared__ unsigned common[THREADS], lanes[THREADS], grid[5][THREADS + 1];\n"
           "    extern __shared__ float4 dynamic[];\n"
           "    const auto block = cg::this_thread_block();\n"
           "    const auto tile = cg::tiled_partition<8>(block);\n"
@@ -187,7 +204,9 @@ static void write_kernel(uint64_t seed, struct kernel_request *r)
           "    const unsigned i = (blockIdx.y * gridDim.x + blockIdx.x) * THREADS + t;\n"
           "    float4 v = make_float4(t, 1, 2, i);\n"
           "    unsigned x = in[i], y = i * 40503, z = n, w = x, own[4] = {};\n"
-          "    uint64_t l = 0x9e3779b97f4a7c15 * i;\n"
+          "    uint64_t l = 0x9e3779b97f4a7c15 * i, wide[2][3] = {{1, 2, 3}, {4, 5, 6}};\n"
+          "    unsigned row[12] = {};\n"
+          "    uint2 pairs[3] = {{x, 1}, {y, 2}, {3, 4}};\n"
           "    float f = (int)x * 1e-9f, g = 1;\n"
           "    double d = (int)y * 1e-3;\n"
           "    while (z < 40 && in[z] % 7 != t % 7) z++;  // uniform within the loop, but not behind it\n",
@@ -195,6 +214,7 @@ static void write_kernel(uint64_t seed, struct kernel_request *r)
     if (a.barriers || a.shuffles) write_form(&a, (struct place){.converged = true}, nested_loops(&a), 0);
     write_statements(&a, (struct place){.converged = true});
     fputs("\nend:\n    out[i] += x + 3 * y + 5 * z + own[i % 4] + l % 1000003;\n"
+          "    if (n == 11) out[i] ^= row[i % 12] + pairs[i % 3].y + wide[i % 2][i % 3];\n"
           "    reals[3 * i] = f, reals[3 * i + 1] = g, reals[3 * i + 2] = d;\n"
           "    vectors[i] += v;\n}\n",
           a.to);

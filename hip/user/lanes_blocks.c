@@ -1,0 +1,330 @@
+// Each block of the thread's function has a variable with a bit for each lane that waits for it. The blocks run in
+// their order (flow.h), each if some lane waits, and a loop repeats while lanes wait at its head. So lanes that part
+// at a branch meet again where their ways join.
+//
+//   1. Idle lanes compute garbage, but touch no memory and never trap.
+//   2. A block never runs without a lane, so what is uniform is computed once, as a scalar.
+//   3. A block that has the lanes of another (uniformity.h) takes them from there, and its own variable only says
+//      whether it runs. So code without divergence has a constant mask, and keeps its branches and loops.
+//   4. A variable whose value is dead gets poison, or it would be carried round every loop in a register.
+//   5. A block outside of loops that accesses memory has a second copy for when all lanes are there, as they mostly are
+//      behind `if (i < n)`. Masked accesses are slow without AVX-512.
+//   6. A region's scalar copy (lanes_scalar.h) leaves the same variables behind as its vector code.
+#include "hip/user/lanes_blocks.h"
+
+#include <string.h>
+
+#include "hip/user/lanes_bounds.h"
+#include "hip/user/lanes_conditions.h"
+#include "hip/user/lanes_scalar.h"
+#include "hip/user/lanes_stretches.h"
+
+static struct lanes_block *state_of(const struct lanes_code *c, const struct flow_block *b)
+{
+    return &c->blocks[b->place];
+}
+
+void lanes_prepare_blocks(struct lanes_code *c)
+{
+    for (uint32_t at = 0; at < c->flow.block_count; at++) {
+        const struct flow_block *b = c->flow.order[at];
+        c->blocks[at].lanes = lanes_variable(c, c->bits);
+        c->blocks[at].waiting = lanes_variable(c, c->bits);
+        c->blocks[at].waiting->is_mask = true;
+        if (b->follows && !state_of(c, b->same)->follower) state_of(c, b->same)->follower = b;
+    }
+}
+
+// Before the blocks from `first` to the place `last` run or are skipped. They are one block, or have whole loops.
+static void forget_values(struct lanes_code *c, const struct flow_block *first, uint32_t last)
+{
+    for (uint32_t at = first->place; at <= last; at++) {
+        const struct flow_block *b = c->flow.order[at];
+        lanes_forget(c, state_of(c, b)->lanes);
+        for (const struct flow_instruction *i = b->code; i < b->code + b->size; i++) {
+            const struct lanes_value *v = lanes_value_of(c, i);
+            for (enum lanes_form form = 0; form < LANES_KEPT; form++) lanes_forget(c, v->saved[form]);
+            if (i->kept_from && i->kept_from->place >= first->place && i->kept_from->last <= last)
+                lanes_forget(c, v->saved[LANES_KEPT]);
+        }
+    }
+}
+
+static void clear_arrivals(struct lanes_code *c, const struct flow_block *b)
+{
+    lanes_set(c, state_of(c, b)->waiting, "0");
+    for (const struct flow_instruction *i = b->code; flow_is(i, "phi"); i++)
+        for (enum lanes_form form = 0; form < LANES_KEPT; form++) lanes_forget(c, lanes_value_of(c, i)->arriving[form]);
+}
+
+static const char *waiting_at(struct lanes_code *c, const struct flow_block *b)
+{
+    return b->place ? lanes_get(c, state_of(c, b)->waiting) : c->all;
+}
+
+// Takes the waiting lanes and their values out of the block's variables. Returns the former.
+static const char *take_arrivals(struct lanes_code *c, const struct flow_block *b)
+{
+    const char *waiting = waiting_at(c, b);
+    for (const struct flow_instruction *i = b->code; flow_is(i, "phi"); i++) {
+        struct lanes_value *v = lanes_value_of(c, i);
+        for (enum lanes_form form = 0; form < LANES_KEPT; form++)
+            if (v->arriving[form]) v->forms[form] = lanes_get(c, v->arriving[form]);
+    }
+    clear_arrivals(c, b);
+    return waiting;
+}
+
+static const char *lanes_in(struct lanes_code *c, const struct flow_block *b)
+{
+    const struct flow_block *owner = uniformity_lanes_of(b);
+    return owner->place ? lanes_get(c, state_of(c, owner)->lanes) : c->all;
+}
+
+static void save_value(struct lanes_code *c, struct flow_instruction *i)
+{
+    const struct lanes_value *v = lanes_value_of(c, i);
+    for (enum lanes_form form = 0; form < LANES_KEPT; form++)
+        if (v->saved[form]) lanes_set(c, v->saved[form], v->forms[form]);
+    if (!v->saved[LANES_KEPT]) return;
+    const char *value = lanes_operand(c, &(struct flow_operand){.type = i->type, .made = i}, LANES_VECTOR);
+    lanes_blend(c, v->saved[LANES_KEPT], value, c->mask);
+}
+
+// ---- branches ----
+
+// `taken`: an i1 for all lanes, or NULL; then `going` has their bits.
+static void follow_edge(struct lanes_code *c, const struct flow_block *to, const char *taken, const char *going)
+{
+    const bool goes_round = to->place <= c->block->place && to->together;
+    const char *bits = c->bits, *mark = going;
+    if (taken) {
+        mark = going = lanes_emit(c, "select i1 %s, %s %s, %s 0", taken, bits, c->lanes, bits);
+        if (goes_round || uniformity_lanes_of(to) != to) mark = lanes_emit(c, "sext i1 %s to %s", taken, bits);
+    }
+    if (!lanes_is_follower(c, to)) lanes_add_bits(c, state_of(c, to)->waiting, mark);
+    for (const struct flow_instruction *phi = to->code; flow_is(phi, "phi"); phi++) {
+        const struct flow_operand *o = phi->operands;
+        while (o->source != c->block) o++;
+        for (enum lanes_form form = 0; form < LANES_KEPT; form++) {
+            struct lanes_variable *next = lanes_value_of(c, phi)->arriving[form];
+            if (!next) continue;
+            const char *value = lanes_operand(c, o, form);
+            if (to->one_way || !phi->shape.varying)
+                lanes_set(c, next, value);
+            else
+                lanes_blend(c, next, value, lanes_mask_of(c, going));
+        }
+    }
+}
+
+static bool has_copy_for_all(const struct flow_block *b)
+{
+    bool accesses = false;
+    for (const struct flow_instruction *i = b->code; i < b->code + b->size; i++) {
+        if (flow_is(i, "alloca")) return false;
+        if (flow_is(i, "load store atomicrmw"))
+            accesses |= !uniformity_is_uniform(uniformity_of(&i->operands[flow_is(i, "store")], b));
+    }
+    return accesses && !b->loop && uniformity_lanes_of(b)->place;
+}
+
+// The bits of the lanes whose value is that of case k. In front of a block with a copy for all lanes, one comparison
+// mostly shows that all go there, and Clang moves the rest to the other way.
+static const char *lanes_of_case(struct lanes_code *c, const struct flow_operand *o, uint32_t k)
+{
+    const struct flow_block *b = c->block;
+    if (!flow_is(&b->code[b->size - 1], "br")) {
+        const char *value = lanes_operand(c, o, LANES_VECTOR), *wanted = lanes_splat(c, o->type, b->cases[k]);
+        return lanes_bits_of(c, lanes_emit(c, "icmp eq %s %s, %s", lanes_wide(c, o->type), value, wanted));
+    }
+    const bool is_wanted = b->after[1]->place < b->after[0]->place;
+    const char *all = !b->loop && has_copy_for_all(b->after[is_wanted]) ? lanes_all_agree(c, o, is_wanted) : NULL;
+    if (!all) return lanes_where(c, o);
+    const char *slot = lanes_slot(c, c->bits);
+    const uint32_t label = c->names++;
+    lanes_store(c, slot, c->bits, is_wanted ? "-1" : "0");
+    fprintf(c->body, "br i1 %s, label %%done%u, label %%mixed%u" LANES_LIKELY "\nmixed%u:\n", all, label, label, label);
+    lanes_store(c, slot, c->bits, lanes_where(c, o));
+    fprintf(c->body, "br label %%done%u\ndone%u:\n", label, label);
+    return lanes_load(c, slot, c->bits);
+}
+
+static void write_branch(struct lanes_code *c, const struct flow_instruction *branch)
+{
+    const struct flow_block *b = c->block;
+    const struct flow_operand *o = branch->operands;
+    const bool uniform = !branch->count || uniformity_is_uniform(uniformity_of(o, b));
+    const char *rest = uniform ? "true" : c->lanes;
+    for (uint32_t k = 1; k < b->after_count; k++) {
+        const char *going;
+        if (uniform) {
+            going = lanes_emit(c, "icmp eq %s %s, %s", o->type, lanes_operand(c, o, LANES_FIRST), b->cases[k]);
+        } else {
+            going = lanes_emit(c, "and %s %s, %s", c->bits, lanes_of_case(c, o, k), c->lanes);
+        }
+        rest = lanes_emit(c, "xor %s %s, %s", uniform ? "i1" : c->bits, rest, going);
+        follow_edge(c, b->after[k], uniform ? going : NULL, going);
+    }
+    if (b->after_count) follow_edge(c, b->after[0], uniform ? rest : NULL, rest);
+    if (state_of(c, b)->follower) lanes_set(c, state_of(c, state_of(c, b)->follower)->waiting, "-1");
+}
+
+// ---- blocks, loops and regions ----
+
+static const char *has_any(struct lanes_code *c, const char *lanes)
+{
+    return lanes_emit(c, "icmp ne %s %s, 0", c->bits, lanes);
+}
+
+// Begins code that runs if the i1 holds. Returns its label: "run" and that number begin it, and "end" follows.
+static uint32_t begin_if(struct lanes_code *c, const char *condition)
+{
+    const uint32_t label = c->names++;
+    fprintf(c->body, "br i1 %s, label %%run%u, label %%end%u\nrun%u:\n", condition, label, label, label);
+    return label;
+}
+
+// `again`: an i1 by which the code is repeated, or NULL.
+static void end_if(struct lanes_code *c, uint32_t label, const char *again)
+{
+    if (again)
+        fprintf(c->body, "br i1 %s, label %%run%u, label %%end%u\nend%u:\n", again, label, label, label);
+    else
+        fprintf(c->body, "br label %%end%u\nend%u:\n", label, label);
+}
+
+static void write_code(struct lanes_code *c, const struct flow_block *b, const char *lanes)
+{
+    state_of(c, b)->stretch = c->stretch;
+    c->block = b;
+    c->lanes = lanes;
+    c->mask = lanes_mask_of(c, lanes);
+    for (struct flow_instruction *i = b->code; i < b->code + b->size - 1; i++) {
+        lanes_check_bounds(c, i);
+        if (!flow_is(i, "phi")) lanes_compute(c, i);
+        save_value(c, i);
+    }
+    write_branch(c, &b->code[b->size - 1]);
+}
+
+static void write_copies(struct lanes_code *c, const struct flow_block *b)
+{
+    const char *lanes = lanes_in(c, b);
+    if (!has_copy_for_all(b)) {
+        write_code(c, b, lanes);
+        return;
+    }
+    const char *all = lanes_emit(c, "icmp eq %s %s, -1", c->bits, lanes);
+    const uint32_t label = c->names++;
+    fprintf(c->body, "br i1 %s, label %%all%u, label %%some%u" LANES_LIKELY "\nall%u:\n", all, label, label, label);
+    c->retreat = ir_format(c->m, "%%some%u", label);
+    write_code(c, b, "-1");
+    c->retreat = NULL;
+    fprintf(c->body, "br label %%end%u\nsome%u:\n", label, label);
+    write_code(c, b, lanes);
+    end_if(c, label, NULL);
+}
+
+static void write_range(struct lanes_code *c, uint32_t first, uint32_t last);
+
+// `waiting`: at a loop's head or any other block, for the first time.
+static void own_lanes(struct lanes_code *c, const struct flow_block *b, const char *waiting)
+{
+    if (b->place && uniformity_lanes_of(b) == b) lanes_set(c, state_of(c, b)->lanes, waiting);
+}
+
+static void write_block(struct lanes_code *c, const struct flow_block *b)
+{
+    const char *waiting = take_arrivals(c, b);
+    if (b->loop != b || !b->together) own_lanes(c, b, waiting);
+    const uint32_t label = begin_if(c, has_any(c, waiting));
+    write_copies(c, b);
+    end_if(c, label, NULL);
+}
+
+static void write_loop(struct lanes_code *c, const struct flow_block *head)
+{
+    const char *waiting = waiting_at(c, head);
+    own_lanes(c, head, waiting);
+    const uint32_t label = begin_if(c, has_any(c, waiting));
+    waiting = take_arrivals(c, head);
+    if (!head->together) own_lanes(c, head, waiting);
+    write_copies(c, head);
+    write_range(c, head->place + 1, head->last);
+    end_if(c, label, has_any(c, waiting_at(c, head)));
+    clear_arrivals(c, head);
+}
+
+// A loop with a barrier. Units that have left it skip its blocks.
+static void write_stretches_of_loop(struct lanes_code *c, const struct flow_block *head)
+{
+    struct lanes_block *state = state_of(c, head);
+    lanes_enter_stretch(c);
+    own_lanes(c, head, waiting_at(c, head));
+    const uint32_t label = begin_if(c, lanes_has_any_unit(c, state->waiting));
+    lanes_enter_stretch(c);
+    forget_values(c, head, head->place);
+    write_block(c, head);
+    if (state->ends_stretch) lanes_leave_stretch(c);
+    write_range(c, head->place + 1, head->last);
+    end_if(c, label, lanes_has_any_unit(c, state->waiting));
+}
+
+// Writes a block, or the loop of which it is the head. Returns its last place.
+static uint32_t write_vectors(struct lanes_code *c, const struct flow_block *b)
+{
+    const uint32_t last = b->loop == b ? b->last : b->place;
+    forget_values(c, b, last);
+    (b->loop == b ? write_loop : write_block)(c, b);
+    return last;
+}
+
+static void write_region(struct lanes_code *c, const struct flow_block *head)
+{
+    const struct lanes_block *state = state_of(c, head);
+    const char *waiting = waiting_at(c, head);
+    forget_values(c, head, state->region_last);
+    own_lanes(c, head, waiting);
+    const uint32_t label = begin_if(c, has_any(c, waiting));
+    c->block = head;
+    c->lanes = lanes_in(c, head);
+    if (!state->is_scalar_only) {
+        const char *count = lanes_call(c, c->bits, ir_format(c->m, "@llvm.ctpop.%s", c->bits),
+                                       ir_format(c->m, "%s %s", c->bits, c->lanes));
+        const char *are_few = lanes_emit(c, "icmp ule %s %s, %u", c->bits, count, state->scalar_most);
+        fprintf(c->body, "br i1 %s, label %%few%u, label %%many%u\nfew%u:\n", are_few, label, label, label);
+    }
+    lanes_write_scalar(c);
+    if (!state->is_scalar_only) {
+        fprintf(c->body, "br label %%end%u\nmany%u:\n", label, label);
+        write_range(c, write_vectors(c, head) + 1, state->region_last);
+    }
+    end_if(c, label, NULL);
+    clear_arrivals(c, head);
+}
+
+static void write_range(struct lanes_code *c, uint32_t first, uint32_t last)
+{
+    for (uint32_t at = first; at <= last; at++) {
+        const struct flow_block *b = c->flow.order[at];
+        const struct lanes_block *state = &c->blocks[at];
+        if (state->spans_stretches) {
+            write_stretches_of_loop(c, b);
+            at = b->last;
+            continue;
+        }
+        if (state->begins_stretch) lanes_leave_stretch(c);
+        lanes_enter_stretch(c);
+        if (state->scalar_most) write_region(c, b);
+        at = state->scalar_most ? state->region_last : write_vectors(c, b);
+        if (state->ends_stretch) lanes_leave_stretch(c);
+    }
+}
+
+void lanes_write_blocks(struct lanes_code *c)
+{
+    c->stretch = 0;
+    write_range(c, 0, c->flow.block_count - 1);
+    lanes_leave_stretch(c);
+}

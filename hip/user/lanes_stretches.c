@@ -1,0 +1,198 @@
+#include "hip/user/lanes_stretches.h"
+
+#include <string.h>
+
+#include "hip/user/barriers.h"
+#include "hip/user/lanes_bounds.h"
+
+bool lanes_may_be_shared(struct lanes_code *c, const struct flow_operand *address)
+{
+    const struct flow_instruction *base = flow_base(address)->made;
+    if (!base) return lanes_object_of(c, address).size;
+    return c->has_shared && !flow_is(base, "alloca inttoptr");
+}
+
+bool lanes_shows_order(const struct flow_instruction *i)
+{
+    return flow_is(i, "atomicrmw") && ir_among(i->detail, "fadd xchg");
+}
+
+// ---- analysis ----
+
+// The graph with all threads of a block as its lanes. Its instructions and places are those of `c->flow`.
+// A race may show units different values at one address, so no load is uniform if it decides what is common.
+static struct flow whole_block(struct lanes_code *c, bool loads_vary)
+{
+    struct flow f;
+    uint32_t width = c->width;
+    while (width < c->threads) width *= 2;
+    flow_read(&f, c->m, "@mycel_one_thread");
+    for (struct flow_instruction *i = f.code; i < f.code + f.code_size && loads_vary; i++)
+        if (flow_is(i, "load") && !flow_reads_launch(c->m, i))
+            i->shape = (struct flow_shape){.known = true, .varying = true};
+    uniformity_find(&f, width);
+    return f;
+}
+
+static bool has_all_threads(const struct lanes_code *c, const struct flow *whole, uint32_t place)
+{
+    return !uniformity_lanes_of(whole->order[place])->place && !uniformity_lanes_of(c->flow.order[place])->place;
+}
+
+// Whether all units take the same edges into the block.
+static bool has_common_edges(const struct lanes_code *c, const struct flow *whole, const struct flow_block *b)
+{
+    bool is_common = true;
+    for (uint32_t k = 0; k < b->before_count; k++) {
+        const uint32_t from = b->before[k]->place;
+        is_common &= has_all_threads(c, whole, from) && uniformity_branches_alike(whole->order[from]) &&
+                     uniformity_branches_alike(b->before[k]);
+    }
+    return is_common;
+}
+
+static void find_common(struct lanes_code *c)
+{
+    const struct flow whole = whole_block(c, true);
+    for (uint32_t at = 0; at < whole.block_count; at++) {
+        const struct flow_block *b = c->flow.order[at];
+        if (!has_all_threads(c, &whole, at)) continue;
+        const bool arrives_alike = has_common_edges(c, &whole, b);
+        c->blocks[at].waiting->is_common =
+            lanes_is_follower(c, b) ? has_all_threads(c, &whole, b->same->place) : arrives_alike;
+        for (const struct flow_instruction *i = b->code; i < b->code + b->size; i++) {
+            const struct lanes_value *v = lanes_value_of(c, i);
+            if (!uniformity_is_uniform(whole.code[i - c->flow.code].shape) || !uniformity_is_uniform(i->shape))
+                continue;
+            if (v->saved[LANES_FIRST]) v->saved[LANES_FIRST]->is_common = true;
+            if (v->arriving[LANES_FIRST]) v->arriving[LANES_FIRST]->is_common = arrives_alike;
+        }
+    }
+}
+
+static bool shuffles(const struct flow_block *b)
+{
+    for (const struct flow_instruction *i = b->code; i < b->code + b->size; i++)
+        if (flow_calls(i, "@mycel_shuffle") && !flow_is_ballot(i)) return true;
+    return false;
+}
+
+static bool writes_shared(struct lanes_code *c, const struct flow_block *b)
+{
+    struct lanes_span spans[2];
+    for (const struct flow_instruction *i = b->code; i < b->code + b->size; i++)
+        if (lanes_spans_of(c, i, spans) && spans->writes && lanes_may_be_shared(c, spans->address)) return true;
+    return false;
+}
+
+// Warps that leave a barrier together also pass their shuffles together. So a block with shuffles, or its loop, is a
+// stretch by itself. False: it writes shared memory, which other warps may still have to read in front of theirs.
+static bool set_shuffles_apart(struct lanes_code *c)
+{
+    bool is_behind_barrier = false;
+    for (uint32_t at = 0; at < c->flow.block_count; at++) {
+        const struct flow_block *b = c->flow.order[at];
+        struct lanes_block *state = &c->blocks[at];
+        const uint32_t last = b->loop == b && !state->spans_stretches ? b->last : at;
+        bool has_shuffles = false, writes = false;
+        is_behind_barrier |= state->spans_stretches;
+        for (uint32_t inner = at; inner <= last && is_behind_barrier; inner++) {
+            has_shuffles |= shuffles(c->flow.order[inner]);
+            writes |= writes_shared(c, c->flow.order[inner]);
+        }
+        if (has_shuffles && writes) return false;
+        state->begins_stretch |= has_shuffles;
+        state->ends_stretch |= has_shuffles;
+        is_behind_barrier |= b->has_barrier;
+        at = last;
+    }
+    return true;
+}
+
+bool lanes_find_stretches(struct lanes_code *c, bool abreast)
+{
+    const struct flow *f = &c->flow;
+    bool has_barrier = false;
+    for (uint32_t at = 0; at < f->block_count; at++) has_barrier |= f->order[at]->has_barrier;
+    if (!has_barrier || lanes_units(c) == 1) return true;
+    for (uint32_t k = 0; k < f->code_size; k++)
+        if (lanes_shows_order(&f->code[k])) return false;
+    struct flow whole = whole_block(c, false);
+    if (!barriers_hold(&whole)) return false;
+    for (uint32_t at = 0; at < f->block_count; at++) {
+        if (!f->order[at]->has_barrier) continue;
+        c->blocks[at].ends_stretch = true;
+        for (const struct flow_block *head = f->order[at]->loop; head; head = head->outer)
+            c->blocks[head->place].spans_stretches = true;
+    }
+    if (abreast && !set_shuffles_apart(c)) return false;
+    find_common(c);
+    for (uint32_t k = 0; k < f->code_size; k++)
+        if (c->values[k].memory) c->values[k].memory->crosses = true;  // its address may be kept anywhere
+    return true;
+}
+
+void lanes_forget_stretches(struct lanes_code *c)
+{
+    c->runs_block = false;
+    for (struct lanes_block *b = c->blocks; b < c->blocks + c->flow.block_count; b++)
+        b->begins_stretch = b->ends_stretch = b->spans_stretches = false;
+    for (struct lanes_variable *v = c->variables; v < c->variables + c->variable_count; v++)
+        *v = (struct lanes_variable){.name = v->name, .type = v->type, .is_mask = v->is_mask};
+}
+
+// ---- text ----
+
+static bool is_restored(const struct lanes_code *c, const struct lanes_variable *v)
+{
+    return v->is_common && v->crosses && v->first_set <= c->stretch && c->stretch <= v->last_set;
+}
+
+void lanes_enter_stretch(struct lanes_code *c)
+{
+    if (c->unit) return;
+    const uint32_t k = ++c->stretch, rest = c->threads % c->width;
+    c->unit = ir_format(c->m, "%%unit%u", k);
+    if (!c->runs_block) {
+        c->first = "%first";
+        c->all = lanes_emit(c, "%s i32 %%all to %s", c->width == 32 ? "bitcast" : "trunc", c->bits);
+        return;
+    }
+    for (const struct lanes_variable *v = c->variables; v < c->variables + c->variable_count; v++)
+        if (is_restored(c, v)) fprintf(c->body, "%s.at%u = load %s, ptr %s\n", v->name, k, v->type, v->name);
+    fprintf(c->body, "br label %%before%u\nbefore%u:\nbr label %%stretch%u\nstretch%u:\n", k, k, k, k);
+    fprintf(c->body, "%s = phi i32 [0, %%before%u], [%s.next, %%again%u]\n", c->unit, k, c->unit, k);
+    for (const struct lanes_variable *v = c->variables; v < c->variables + c->variable_count; v++)
+        if (is_restored(c, v)) fprintf(c->body, "store %s %s.at%u, ptr %s\n", v->type, v->name, k, v->name);
+    const char *is_unit = lanes_emit(c, "icmp ult i32 %s, %u", c->unit, lanes_units(c));
+    (void)lanes_call(c, "void", "@llvm.assume", ir_format(c->m, "i1 %s", is_unit));  // proves most checks of bounds
+    c->first = lanes_emit(c, "mul nuw nsw i32 %s, %u", c->unit, c->width);
+    c->all = rest ? ir_format(c->m, "%u", (1u << rest) - 1) : "-1";
+    if (!rest || c->threads < c->width) return;
+    const char *is_whole = lanes_emit(c, "icmp ult i32 %s, %u", c->unit, c->threads / c->width);
+    c->all = lanes_emit(c, "select i1 %s, %s -1, %s %s", is_whole, c->bits, c->bits, c->all);
+}
+
+void lanes_leave_stretch(struct lanes_code *c)
+{
+    const uint32_t k = c->stretch;
+    if (c->unit && c->runs_block) {
+        fprintf(c->body, "br label %%again%u\nagain%u:\n%s.next = add nuw nsw i32 %s, 1\n", k, k, c->unit, c->unit);
+        const char *more = lanes_emit(c, "icmp ult i32 %s.next, %u", c->unit, lanes_units(c));
+        fprintf(c->body, "br i1 %s, label %%stretch%u, label %%behind%u\nbehind%u:\n", more, k, k, k);
+    }
+    c->unit = NULL;
+}
+
+const char *lanes_has_any_unit(struct lanes_code *c, struct lanes_variable *mask)
+{
+    lanes_enter_stretch(c);
+    const char *all = lanes_slot(c, c->bits), *lanes = lanes_get(c, mask);
+    fprintf(c->slots, "store %s 0, ptr %s\n", c->bits, all);
+    if (!mask->is_common) lanes = lanes_emit(c, "or %s %s, %s", c->bits, lanes, lanes_load(c, all, c->bits));
+    lanes_store(c, all, c->bits, lanes);
+    lanes_leave_stretch(c);
+    lanes = lanes_load(c, all, c->bits);
+    lanes_store(c, all, c->bits, "0");
+    return lanes_emit(c, "icmp ne %s %s, 0", c->bits, lanes);
+}

@@ -1,0 +1,31 @@
+// Stretches: the code between a block's barriers as loops over its units, as in PoCL and Polygeist. The thread block
+// then runs like one vector of all its threads, a unit at a time. A barrier only ends a loop and begins the next one,
+// and a loop of the kernel that has a barrier goes round its stretches while any unit has lanes in it.
+//
+// Invariants
+//   1. All units have run a stretch before any begins the next one.
+//   2. A variable that is accessed in two stretches exists for each unit, or is common (lanes_text.h).
+//   3. Each unit finds a common variable as it was when the stretch began, and leaves it as all others do.
+//
+// Where that order can't be proven right, the function runs one unit, and units are fibers (device/entry.inc).
+#ifndef HIP_USER_LANES_STRETCHES_H
+#define HIP_USER_LANES_STRETCHES_H
+
+#include "hip/user/lanes_code.h"
+
+// After lanes_prepare_values. Returns whether the function may run a whole block; then it has marked the stretches'
+// ends and the common variables. `abreast`: MYCEL_WARPS_ABREAST of device/entry.inc.
+bool lanes_find_stretches(struct lanes_code *c, bool abreast);
+void lanes_forget_stretches(struct lanes_code *c);  // the function runs one unit after all
+
+void lanes_enter_stretch(struct lanes_code *c);  // unless one is open
+void lanes_leave_stretch(struct lanes_code *c);  // if one is open
+// Leaves the stretch. Returns an i1: some unit has lanes in this mask.
+const char *lanes_has_any_unit(struct lanes_code *c, struct lanes_variable *mask);
+
+// Whether the address may lie in shared memory.
+bool lanes_may_be_shared(struct lanes_code *c, const struct flow_operand *address);
+// Whether the order of this instruction's lanes and units shows in its result: an atomic that rounds or swaps.
+bool lanes_shows_order(const struct flow_instruction *i);
+
+#endif

@@ -1,0 +1,231 @@
+#include "hip/user/lanes_text.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/check.h"
+
+struct lanes_value *lanes_value_of(const struct lanes_code *c, const struct flow_instruction *i)
+{
+    return &c->values[i - c->flow.code];
+}
+
+bool lanes_is_follower(const struct lanes_code *c, const struct flow_block *b)
+{
+    return b->follows && c->blocks[b->same->place].follower == b;
+}
+
+uint32_t lanes_units(const struct lanes_code *c)
+{
+    return (c->threads + c->width - 1) / c->width;
+}
+
+// ---- instructions ----
+
+const char *lanes_emit(struct lanes_code *c, const char *format, ...)
+{
+    va_list list;
+    fprintf(c->body, "%%t%u = ", c->names);
+    va_start(list, format);
+    vfprintf(c->body, format, list);
+    va_end(list);
+    fputc('\n', c->body);
+    return ir_format(c->m, "%%t%u", c->names++);
+}
+
+const char *lanes_wide(struct lanes_code *c, const char *type)
+{
+    return ir_format(c->m, "<%u x %s>", c->width, type);
+}
+
+const char *lanes_padded(const char *type)
+{
+    static const char *const types[] = {"i8", "i16", "i32", "i64", "i128"};
+    const unsigned long bits = *type == 'i' ? strtoul(type + 1, NULL, 10) : 0;
+    for (size_t k = 0; bits && k < sizeof types / sizeof *types; k++)
+        if (bits <= 8ul << k) return types[k];
+    return type;
+}
+
+const char *lanes_slot(struct lanes_code *c, const char *type)
+{
+    const char *name = ir_format(c->m, "%%s%u", c->names++);
+    fprintf(c->slots, "%s = alloca %s%s\n", name, type, strchr("<[", *type) ? ", align 64" : "");
+    return name;
+}
+
+void lanes_store(struct lanes_code *c, const char *address, const char *type, const char *value)
+{
+    fprintf(c->body, "store %s %s, ptr %s, align 1\n", type, value, address);
+}
+
+const char *lanes_load(struct lanes_code *c, const char *address, const char *type)
+{
+    return lanes_emit(c, "load %s, ptr %s, align 1", type, address);
+}
+
+const char *lanes_choose(struct lanes_code *c, const char *mask, const char *type, const char *yes, const char *no)
+{
+    return lanes_emit(c, "select <%u x i1> %s, %s %s, %s %s", c->width, mask, type, yes, type, no);
+}
+
+const char *lanes_bits_of(struct lanes_code *c, const char *truths)
+{
+    truths = lanes_emit(c, "freeze <%u x i1> %s", c->width, truths);
+    return lanes_emit(c, "bitcast <%u x i1> %s to %s", c->width, truths, c->bits);
+}
+
+// Without mask registers, Clang would build the vector bit by bit, and pack it into bytes between blocks. But it keeps
+// a comparison next to its uses, and a lane's sign is what masked instructions read.
+const char *lanes_mask_of(struct lanes_code *c, const char *bits)
+{
+    if (c->has_masks || strcmp(bits, "-1") == 0)
+        return lanes_emit(c, "bitcast %s %s to <%u x i1>", c->bits, bits, c->width);
+    const char *wide = lanes_wide(c, "i32");
+    if (c->width < 32) bits = lanes_emit(c, "zext %s %s to i32", c->bits, bits);
+    const char *shifts = lanes_emit(c, "add %s %s, %s", wide, lanes_splat(c, "i32", "31"), lanes_numbers(c, "i32", -1));
+    const char *signs = lanes_emit(c, "shl %s %s, %s", wide, lanes_splat(c, "i32", bits), shifts);
+    return lanes_emit(c, "icmp slt %s %s, zeroinitializer", wide, signs);
+}
+
+const char *lanes_splat(struct lanes_code *c, const char *type, const char *value)
+{
+    const char *wide = lanes_wide(c, type),
+               *one = lanes_emit(c, "insertelement %s poison, %s %s, i32 0", wide, type, value);
+    return lanes_emit(c, "shufflevector %s %s, %s poison, <%u x i32> zeroinitializer", wide, one, wide, c->width);
+}
+
+const char *lanes_numbers(struct lanes_code *c, const char *type, int64_t stride)
+{
+    const char *text = "";
+    for (uint32_t lane = 0; lane < c->width; lane++)
+        text = ir_format(c->m, "%s%s%s %" PRId64, text, lane ? ", " : "<", type, stride * lane);
+    return ir_format(c->m, "%s>", text);
+}
+
+const char *lanes_step(struct lanes_code *c, const char *type, const char *value, int64_t stride, const char *lane)
+{
+    if (!stride) return value;
+    const char *offset = lanes_emit(c, "mul i64 %s, %" PRId64, lane, stride);
+    if (strcmp(type, "ptr") == 0) return lanes_emit(c, "getelementptr i8, ptr %s, i64 %s", value, offset);
+    if (strcmp(type, "i64") != 0)
+        offset =
+            lanes_emit(c, "%s i64 %s to %s", ir_size(c->m, lanes_padded(type)) > 8 ? "sext" : "trunc", offset, type);
+    return lanes_emit(c, "add %s %s, %s", type, value, offset);
+}
+
+const char *lanes_suffix(struct lanes_code *c, const char *type)
+{
+    return ir_format(c->m, "v%u%s", c->width, *type == 'f' ? "f32" : *type == 'd' ? "f64" : *type == 'p' ? "p0" : type);
+}
+
+const char *lanes_call(struct lanes_code *c, const char *type, const char *name, const char *arguments)
+{
+    if (!ir_find(c->declarations, name) && ir_function(c->m, "declare ", name) < 0) {
+        const char *types = "";
+        char **items;
+        for (uint32_t k = 0, count = ir_split(c->m, arguments, &items); k < count; k++)
+            types = ir_format(c->m, "%s%s%.*s", types, k ? ", " : "", (int)ir_span(items[k], " "), items[k]);
+        c->declarations = ir_format(c->m, "%sdeclare %s %s(%s)\n", c->declarations, type, name, types);
+    }
+    if (strcmp(type, "void") != 0) return lanes_emit(c, "call %s %s(%s)", type, name, arguments);
+    fprintf(c->body, "call void %s(%s)\n", name, arguments);
+    return NULL;
+}
+
+// In 64 bits, a lane's number is ready for addresses, and no instruction waits for the rest of its register.
+static const char *count_zeros(struct lanes_code *c, const char *bits, bool leading)
+{
+    return lanes_call(c, "i64", leading ? "@llvm.ctlz.i64" : "@llvm.cttz.i64",
+                      ir_format(c->m, "i64 %s, i1 true", bits));
+}
+
+const char *lanes_outermost(struct lanes_code *c, bool last)
+{
+    const char *idle = count_zeros(c, lanes_emit(c, "zext %s %s to i64", c->bits, c->lanes), last);
+    return last ? lanes_emit(c, "xor i64 %s, 63", idle) : idle;
+}
+
+void lanes_require(struct lanes_code *c, const char *condition, int cause)
+{
+    const uint32_t label = c->names++;
+    fprintf(c->body, "br i1 %s, label %%done%u, label %%trap%u" LANES_LIKELY "\ntrap%u:\n", condition, label, label,
+            label);
+    if (cause) fprintf(c->body, "store volatile i8 0, ptr inttoptr (i64 %d to ptr)\n", cause);
+    (void)lanes_call(c, "void", "@llvm.trap", "");
+    fprintf(c->body, "unreachable\ndone%u:\n", label);
+}
+
+struct lanes_loop lanes_begin_loop(struct lanes_code *c, uint32_t label, bool counts)
+{
+    struct lanes_loop l = {.label = label, .slot = lanes_slot(c, "i64")};
+    const char *all = lanes_emit(c, "zext %s %s to i64", c->bits, c->lanes);
+    if (counts) l.last = lanes_outermost(c, true);
+    lanes_store(c, l.slot, "i64", counts ? count_zeros(c, all, false) : all);
+    fprintf(c->body, "br label %%each%u\neach%u:\n", label, label);
+    l.state = lanes_load(c, l.slot, "i64");
+    l.lane = counts ? l.state : count_zeros(c, l.state, false);
+    return l;
+}
+
+void lanes_end_loop(struct lanes_code *c, struct lanes_loop l)
+{
+    const char *next = lanes_emit(c, "add i64 %s, %d", l.state, l.last ? 1 : -1);
+    if (!l.last) next = lanes_emit(c, "and i64 %s, %s", l.state, next);
+    lanes_store(c, l.slot, "i64", next);
+    const char *more = lanes_emit(c, "icmp ne i64 %s, %s", l.last ? l.state : next, l.last ? l.last : "0");
+    fprintf(c->body, "br i1 %s, label %%each%u, label %%done%u\ndone%u:\n", more, l.label, l.label, l.label);
+}
+
+// ---- variables ----
+
+struct lanes_variable *lanes_variable(struct lanes_code *c, const char *type)
+{
+    struct lanes_variable *v = &c->variables[c->variable_count];
+    *v = (struct lanes_variable){.name = ir_format(c->m, "%%v%u", c->variable_count++), .type = type};
+    return v;
+}
+
+bool lanes_is_per_unit(const struct lanes_variable *v)
+{
+    return v->crosses && !v->is_common;
+}
+
+const char *lanes_address(struct lanes_code *c, struct lanes_variable *v)
+{
+    check(c->unit);
+    if (!v->stretch) v->stretch = c->stretch;
+    v->crosses |= v->stretch != c->stretch;
+    return lanes_is_per_unit(v) ? lanes_emit(c, "getelementptr %s, ptr %s, i32 %s", v->type, v->name, c->unit)
+                                : v->name;
+}
+
+const char *lanes_get(struct lanes_code *c, struct lanes_variable *v)
+{
+    return lanes_load(c, lanes_address(c, v), v->type);
+}
+
+void lanes_set(struct lanes_code *c, struct lanes_variable *v, const char *value)
+{
+    lanes_store(c, lanes_address(c, v), v->type, value);
+    if (!v->first_set) v->first_set = c->stretch;
+    if (v->last_set < c->stretch) v->last_set = c->stretch;
+}
+
+void lanes_blend(struct lanes_code *c, struct lanes_variable *v, const char *value, const char *mask)
+{
+    lanes_set(c, v, lanes_choose(c, mask, v->type, value, lanes_get(c, v)));
+}
+
+void lanes_add_bits(struct lanes_code *c, struct lanes_variable *v, const char *bits)
+{
+    lanes_set(c, v, lanes_emit(c, "or %s %s, %s", c->bits, lanes_get(c, v), bits));
+}
+
+// A unit that has left a loop with a barrier skips its blocks while others go on, and needs its values afterwards.
+void lanes_forget(struct lanes_code *c, struct lanes_variable *v)
+{
+    if (v && !lanes_is_per_unit(v)) lanes_set(c, v, "poison");
+}

@@ -1,0 +1,142 @@
+// Text of the vectorised function while it is written (lanes.c). Each value of the thread's function has up to four
+// forms. They pass between blocks in variables, which are stack slots that Clang turns into registers again.
+#ifndef HIP_USER_LANES_TEXT_H
+#define HIP_USER_LANES_TEXT_H
+
+#include <stdio.h>
+
+#include "hip/user/uniformity.h"
+
+enum lanes_form {
+    LANES_FIRST,   // lane 0's, unless it is varying
+    LANES_HOLDS,   // an i1: its stride holds; only where that isn't exact
+    LANES_VECTOR,  // only where it doesn't follow from the first lane's, or from the operands
+    LANES_KEPT,    // each lane's last, for uses behind a loop that lanes leave at different times
+    LANES_FORMS,
+};
+
+// The likely relation of a value's lanes (lanes_trends.h). A combination has the later one of its parts.
+enum lanes_trend { LANES_SAME, LANES_CONSECUTIVE, LANES_UNKNOWN, LANES_APART };
+
+#define LANES_LIKELY ", !prof !{!\"branch_weights\", i32 2000, i32 1}"  // of a branch: its first label
+
+// A variable that crosses from one stretch to another (lanes_stretches.h) exists for each unit, unless it is common.
+// The function is written twice, and the first time finds out which ones cross.
+struct lanes_variable {
+    const char *name, *type;
+    bool is_common;  // all units of a block give it the same values
+    bool is_mask;    // it begins as 0
+    bool crosses;
+    uint32_t stretch;              // of its first access; 0: it has had none
+    uint32_t first_set, last_set;  // stretches
+    // ---- while a scalar copy is written (lanes_scalar.c) ----
+    const char *array;  // that has its lanes; or NULL
+    bool is_changed;
+};
+
+// The state of an instruction.
+struct lanes_value {
+    const char *forms[LANES_FORMS];                // within its block
+    struct lanes_variable *saved[LANES_FORMS];     // for other blocks; NULL: none needs this form
+    struct lanes_variable *arriving[LANES_FORMS];  // of a phi: where edges leave its next value
+    struct lanes_variable *memory;                 // of an alloca: the arrays of all lanes
+    const char *own_array;                         // .. and one that a scalar copy uses instead; or NULL
+    // Instructions that compute it again from the thread's number and from saved values, which is cheaper than to keep
+    // a vector, or a copy for each unit. 0: it isn't derived in that way.
+    uint32_t derivation;
+    enum lanes_trend trend;
+};
+
+// The state of a block.
+struct lanes_block {
+    struct lanes_variable *waiting;     // a bit for each lane that waits for it
+    struct lanes_variable *lanes;       // the lanes that are in it, for the blocks that have the same ones
+    const struct flow_block *follower;  // that runs whenever this one has; or NULL
+    // ---- lanes_stretches.h; of a loop's head, the first two concern the whole loop ----
+    bool begins_stretch, ends_stretch;
+    bool spans_stretches;  // of a loop's head
+    uint32_t stretch;      // in which it was written
+    // ---- lanes_regions.h ----
+    uint32_t scalar_most;  // lanes up to which the region that begins here runs its scalar copy; 0: it has none
+    uint32_t region_last;  // its last place
+    bool is_scalar_only;   // it has no vector code
+    bool has_no_gaps;      // its lanes are neighbours
+    bool is_in_region;     // the block has a scalar copy
+};
+
+struct lanes_code {
+    struct ir *m;
+    struct flow flow;
+    uint32_t width, threads;  // of a unit, and of a block
+    uint32_t register_bytes;  // of the target's vectors
+    bool has_masks;           // the target has a masked instruction for any access, as AVX-512 does
+    bool is_long;             // an access gets no second way for when all lanes are there, to spare Clang's time
+    bool has_shared;          // the function uses variables of the image, such as shared memory
+    bool runs_block;          // the function runs all units of a block, and not one
+    FILE *body, *slots;
+    const char *declarations;
+    uint32_t rows_loaded;        // number of loads whose lanes lie apart
+    uint32_t names;              // used so far
+    struct lanes_value *values;  // by instruction
+    struct lanes_block *blocks;  // by place
+    struct lanes_variable *variables;
+    uint32_t variable_count;
+    const char *bits;  // the type with a bit for each lane
+    // ---- of the stretch that is being written ----
+    uint32_t stretch;         // its number, from 1 on
+    const char *unit;         // NULL: none is open
+    const char *first, *all;  // the unit's first thread, and its lanes
+    // ---- of the block that is being written ----
+    const struct flow_block *block;
+    const char *lanes, *mask;  // as `bits`, and as a vector of i1
+    const char *retreat;  // label of the block's general copy, until its copy for all lanes has had an effect; or NULL
+};
+
+struct lanes_value *lanes_value_of(const struct lanes_code *c, const struct flow_instruction *i);
+// Whether the block is told to run by the one that it follows, and not by its edges.
+bool lanes_is_follower(const struct lanes_code *c, const struct flow_block *b);
+uint32_t lanes_units(const struct lanes_code *c);  // of a block
+
+// Writes an instruction and returns the name of its value.
+__attribute__((format(printf, 2, 3))) const char *lanes_emit(struct lanes_code *c, const char *format, ...);
+const char *lanes_wide(struct lanes_code *c, const char *type);
+// The type of whole bytes that has room for one such as i1 or i33, whose vectors are packed in memory.
+const char *lanes_padded(const char *type);
+const char *lanes_slot(struct lanes_code *c, const char *type);  // makes one, for use within a stretch
+void lanes_store(struct lanes_code *c, const char *address, const char *type, const char *value);
+const char *lanes_load(struct lanes_code *c, const char *address, const char *type);
+const char *lanes_choose(struct lanes_code *c, const char *mask, const char *type, const char *yes, const char *no);
+const char *lanes_bits_of(struct lanes_code *c, const char *truths);  // a vector of i1 as `bits`; idle lanes' are any
+const char *lanes_mask_of(struct lanes_code *c, const char *bits);    // the reverse
+const char *lanes_splat(struct lanes_code *c, const char *type, const char *value);
+// The vector of 0, `stride`, twice that and so on.
+const char *lanes_numbers(struct lanes_code *c, const char *type, int64_t stride);
+// Adds `stride` times a lane's number, an i64, to an integer or an address.
+const char *lanes_step(struct lanes_code *c, const char *type, const char *value, int64_t stride, const char *lane);
+const char *lanes_suffix(struct lanes_code *c, const char *type);  // its vector, as intrinsics name it
+// Calls an intrinsic, and declares it the first time. `arguments`: "TYPE VALUE, ..".
+const char *lanes_call(struct lanes_code *c, const char *type, const char *name, const char *arguments);
+const char *lanes_outermost(struct lanes_code *c, bool last);  // the number of the first or last lane that isn't idle
+// Traps unless the i1 holds. `cause`: an address of guards.h, or 0.
+void lanes_require(struct lanes_code *c, const char *condition, int cause);
+
+// A loop over the lanes of `c->lanes`.
+struct lanes_loop {
+    uint32_t label;
+    const char *slot, *state;  // the lanes that are left; with `last`, the lane's number
+    const char *lane, *last;
+};
+// `counts`: no idle lane lies between the first and the last, so the loop counts, and Clang adds strides to addresses.
+struct lanes_loop lanes_begin_loop(struct lanes_code *c, uint32_t label, bool counts);
+void lanes_end_loop(struct lanes_code *c, struct lanes_loop l);  // goes on at the label "done" and its number
+
+struct lanes_variable *lanes_variable(struct lanes_code *c, const char *type);  // makes one
+bool lanes_is_per_unit(const struct lanes_variable *v);
+const char *lanes_address(struct lanes_code *c, struct lanes_variable *v);
+const char *lanes_get(struct lanes_code *c, struct lanes_variable *v);
+void lanes_set(struct lanes_code *c, struct lanes_variable *v, const char *value);
+void lanes_blend(struct lanes_code *c, struct lanes_variable *v, const char *value, const char *mask);
+void lanes_add_bits(struct lanes_code *c, struct lanes_variable *v, const char *bits);
+void lanes_forget(struct lanes_code *c, struct lanes_variable *v);  // its value is dead; `v` may be NULL
+
+#endif

@@ -1,0 +1,157 @@
+// The vectoriser's stretches, scalar copies and interleaved arrays keep results, a warp's step and the checks of bounds.
+// random.c compares many more kernels with the plain build.
+#include "unit/hip/user/harness.h"
+
+#include <signal.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { THREADS_MOST = 256, PAGE = 65536 };
+
+static struct built b;
+static int out[THREADS_MOST];
+
+static void build_body(const char *body, uint32_t threads)
+{
+    static char source[2048];
+    snprintf(source, sizeof source, "__global__ void k(int *out, int n) { const int t = threadIdx.x; %s }", body);
+    build(&b, source, threads, 1, kernel_cpu_targets() & ~(1u << kernel_target_find("x86-64")), false);
+    assert_string_equal(b.request.scalar, "");
+}
+
+// One block. Only the first page of the stacks is there, so a fiber would fault.
+static void run_block(uint32_t image, int n)
+{
+    const struct kernel_call call = {.blocks = 1, .values = {(uintptr_t)out, (uint32_t)n}};
+    uint8_t *stacks = mmap(NULL, KERNEL_CPU_STACKS, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    struct kernel_cpu cpu;
+    assert_int_equal(mprotect(stacks, PAGE, PROT_READ | PROT_WRITE), 0);
+    assert_int_equal(kernel_cpu_open_on(&cpu, b.bundle.images[image].code, stacks), CORE_ERR_OK);
+    memset(out, 0, sizeof out);
+    kernel_cpu_run(&cpu, &call, 1, false);
+    kernel_cpu_close(&cpu);
+    munmap(stacks, KERNEL_CPU_STACKS);
+}
+
+static void require_results(const char *body, uint32_t threads, int n, const int *expected)
+{
+    build_body(body, threads);
+    for (uint32_t image = 0; image < b.bundle.image_count; image++) {
+        run_block(image, n);
+        assert_memory_equal(out, expected, threads * sizeof *out);
+    }
+    built_free(&b);
+}
+
+// In each round the values move by one thread, and the last 32 threads return. The block's last unit isn't whole.
+static void units_leave_a_loop_with_barriers_one_by_one(void **state)
+{
+    enum { THREADS = 200, ROUNDS = 5 };
+    int now[THREADS], before[THREADS], expected[THREADS];
+    for (int t = 0; t < THREADS; t++) expected[t] = now[t] = t * t;
+    for (int round = 0, alive = THREADS; round < ROUNDS; round++, alive = 192 - 32 * round) {
+        memcpy(before, now, sizeof now);
+        for (int t = 0; t < alive; t++) expected[t] = now[t] = before[t ? t - 1 : 0] + round;
+    }
+    require_results("__shared__ int s[200]; int own[8], x = t * t;\n"
+                    "for (int round = 0; round < n; round++) { if (round && t >= 192 - 32 * round) return;\n"
+                    "    s[t] = x; own[round] = round; __syncthreads();\n"
+                    "    out[t] = x = s[t ? t - 1 : 0] + own[round]; __syncthreads(); }",
+                    THREADS, ROUNDS, expected);
+}
+
+static void a_wavefront_gives_the_edit_distance(void **state)
+{
+    enum { SIDE = 32 };
+    int table[SIDE + 1][SIDE + 1], expected[SIDE];
+    for (int y = 0; y <= SIDE; y++) {
+        for (int x = 0; x <= SIDE; x++) {
+            const int across = x && y ? table[y - 1][x - 1] + (x * x % 5 != y % 5) : x + y;
+            const int gap = x && y ? 1 + (table[y][x - 1] < table[y - 1][x] ? table[y][x - 1] : table[y - 1][x]) : across;
+            table[y][x] = across < gap ? across : gap;
+        }
+    }
+    memcpy(expected, &table[SIDE][1], sizeof expected);
+    require_results("__shared__ int s[33][33]; const int x = t + 1;\n"
+                    "s[0][0] = 0, s[0][x] = s[x][0] = x; __syncthreads();\n"
+                    "for (int step = 0; step < n; step++) { const int y = step - t + 1;\n"
+                    "    if (y >= 1 && y <= 32)\n"
+                    "        s[y][x] = min(s[y - 1][x - 1] + (x * x % 5 != y % 5), 1 + min(s[y][x - 1], s[y - 1][x]));\n"
+                    "    __syncthreads(); }\n"
+                    "out[t] = s[32][x];",
+                    SIDE, 2 * SIDE - 1, expected);
+}
+
+// The accesses lie apart, so a scalar loop would be cheaper. In it, each thread would see its neighbour's new value.
+static void a_warp_keeps_step_without_a_barrier(void **state)
+{
+    int expected[32];
+    for (int t = 0; t < 32; t++) expected[t] = t >= 3 ? 4 * t - 6 : t;
+    require_results("__shared__ int s[32][5]; s[t][0] = t; __syncthreads();\n"
+                    "if (t >= n) s[t][0] += s[t - 1][0] + s[t - 2][0] + s[t - 3][0];\n"
+                    "__syncthreads(); out[t] = s[t][0];",
+                    32, 3, expected);
+}
+
+// The bytes count up from lane to lane, but their addresses don't.
+static void an_index_that_wraps_is_not_consecutive(void **state)
+{
+    int expected[32];
+    for (int t = 0; t < 32; t++) expected[t] = 3 * ((250 + t) % 256);
+    require_results("__shared__ int s[512]; __shared__ unsigned char index[32];\n"
+                    "for (int k = t; k < 512; k += 32) s[k] = 3 * k;\n"
+                    "index[t] = n + t; __syncthreads(); out[t] = s[index[t]];",
+                    32, 250, expected);
+}
+
+static bool traps(uint32_t image, int n)
+{
+    int status;
+    const pid_t child = fork();
+    if (!child) {
+        signal(SIGILL, SIG_DFL);
+        signal(SIGTRAP, SIG_DFL);
+        run_block(image, n);
+        _exit(0);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    if (status) assert_true(WIFSIGNALED(status) && (WTERMSIG(status) == SIGILL || WTERMSIG(status) == SIGTRAP));
+    return status;
+}
+
+static void each_way_checks_its_bounds(void **state)
+{
+#define SHARED(size) "__shared__ int s[" #size "]; for (int k = t; k < " #size "; k += 32) s[k] = k; __syncthreads();\n"
+#define APART        "if (t >= 2 && t < 30) out[t] = s[7 * t + n] * s[7 * t + n - 9] * s[7 * t + n + 4] * s[7 * t + n + 1];"
+#define OWN          "int own[40]; for (int k = 0; k < 40 + n / 99; k++) own[k] = k * t;\n"
+    static const struct {
+        const char *body;
+        int inside[2], outside[2];  // the least and the greatest n that stay inside, and those next to them
+    } cases[] = {
+        {SHARED(256) APART, {-5, 48}, {-6, 49}},                                             // in front of a scalar loop
+        {SHARED(64) "if (t == 5) out[0] = s[s[n + 8] + n];", {-4, 27}, {-5, 28}},           // within one
+        {SHARED(64) "out[t] = s[min(t, 99 + n) + n];", {0, 32}, {-1, 33}},                  // found to be consecutive
+        {SHARED(64) "if (t % 3) s[t + n] = 1; __syncthreads(); out[t] = s[t];", {-1, 32}, {-2, 33}},  // with idle lanes
+        {OWN "out[t] = own[n];", {0, 39}, {-1, 40}},                                         // interleaved
+        {OWN "out[t] = own[t + n];", {0, 8}, {-1, 9}},
+        {OWN "__builtin_memset(own + n, 0, 16); out[t] = own[t];", {0, 36}, {-1, 37}},
+    };
+    for (size_t k = 0; k < sizeof cases / sizeof *cases; k++) {
+        build_body(cases[k].body, 32);
+        for (uint32_t image = 0; image < b.bundle.image_count; image++)
+            for (int end = 0; end < 2; end++)
+                if (traps(image, cases[k].inside[end]) || !traps(image, cases[k].outside[end]))
+                    fail_msg("%s, end %d: %s", b.bundle.images[image].target, end, cases[k].body);
+        built_free(&b);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(units_leave_a_loop_with_barriers_one_by_one), cmocka_unit_test(a_wavefront_gives_the_edit_distance),
+        cmocka_unit_test(a_warp_keeps_step_without_a_barrier), cmocka_unit_test(an_index_that_wraps_is_not_consecutive),
+        cmocka_unit_test(each_way_checks_its_bounds)};
+    return cmocka_run_group_tests(tests, use_own_zig, NULL);
+}
