@@ -68,19 +68,21 @@ static void a_wavefront_gives_the_edit_distance(void **state)
     for (int y = 0; y <= SIDE; y++) {
         for (int x = 0; x <= SIDE; x++) {
             const int across = x && y ? table[y - 1][x - 1] + (x * x % 5 != y % 5) : x + y;
-            const int gap = x && y ? 1 + (table[y][x - 1] < table[y - 1][x] ? table[y][x - 1] : table[y - 1][x]) : across;
+            const int gap =
+                x && y ? 1 + (table[y][x - 1] < table[y - 1][x] ? table[y][x - 1] : table[y - 1][x]) : across;
             table[y][x] = across < gap ? across : gap;
         }
     }
     memcpy(expected, &table[SIDE][1], sizeof expected);
-    require_results("__shared__ int s[33][33]; const int x = t + 1;\n"
-                    "s[0][0] = 0, s[0][x] = s[x][0] = x; __syncthreads();\n"
-                    "for (int step = 0; step < n; step++) { const int y = step - t + 1;\n"
-                    "    if (y >= 1 && y <= 32)\n"
-                    "        s[y][x] = min(s[y - 1][x - 1] + (x * x % 5 != y % 5), 1 + min(s[y][x - 1], s[y - 1][x]));\n"
-                    "    __syncthreads(); }\n"
-                    "out[t] = s[32][x];",
-                    SIDE, 2 * SIDE - 1, expected);
+    require_results(
+        "__shared__ int s[33][33]; const int x = t + 1;\n"
+        "s[0][0] = 0, s[0][x] = s[x][0] = x; __syncthreads();\n"
+        "for (int step = 0; step < n; step++) { const int y = step - t + 1;\n"
+        "    if (y >= 1 && y <= 32)\n"
+        "        s[y][x] = min(s[y - 1][x - 1] + (x * x % 5 != y % 5), 1 + min(s[y][x - 1], s[y - 1][x]));\n"
+        "    __syncthreads(); }\n"
+        "out[t] = s[32][x];",
+        SIDE, 2 * SIDE - 1, expected);
 }
 
 // The accesses lie apart, so a scalar loop would be cheaper. In it, each thread would see its neighbour's new value.
@@ -129,11 +131,11 @@ static void each_way_checks_its_bounds(void **state)
         const char *body;
         int inside[2], outside[2];  // the least and the greatest n that stay inside, and those next to them
     } cases[] = {
-        {SHARED(256) APART, {-5, 48}, {-6, 49}},                                             // in front of a scalar loop
-        {SHARED(64) "if (t == 5) out[0] = s[s[n + 8] + n];", {-4, 27}, {-5, 28}},           // within one
-        {SHARED(64) "out[t] = s[min(t, 99 + n) + n];", {0, 32}, {-1, 33}},                  // found to be consecutive
+        {SHARED(256) APART, {-5, 48}, {-6, 49}},                                   // in front of a scalar loop
+        {SHARED(64) "if (t == 5) out[0] = s[s[n + 8] + n];", {-4, 27}, {-5, 28}},  // within one
+        {SHARED(64) "out[t] = s[min(t, 99 + n) + n];", {0, 32}, {-1, 33}},         // found to be consecutive
         {SHARED(64) "if (t % 3) s[t + n] = 1; __syncthreads(); out[t] = s[t];", {-1, 32}, {-2, 33}},  // with idle lanes
-        {OWN "out[t] = own[n];", {0, 39}, {-1, 40}},                                         // interleaved
+        {OWN "out[t] = own[n];", {0, 39}, {-1, 40}},                                                  // interleaved
         {OWN "out[t] = own[t + n];", {0, 8}, {-1, 9}},
         {OWN "__builtin_memset(own + n, 0, 16); out[t] = own[t];", {0, 36}, {-1, 37}},
     };
@@ -150,8 +152,8 @@ static void each_way_checks_its_bounds(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(units_leave_a_loop_with_barriers_one_by_one), cmocka_unit_test(a_wavefront_gives_the_edit_distance),
-        cmocka_unit_test(a_warp_keeps_step_without_a_barrier), cmocka_unit_test(an_index_that_wraps_is_not_consecutive),
-        cmocka_unit_test(each_way_checks_its_bounds)};
+        cmocka_unit_test(units_leave_a_loop_with_barriers_one_by_one),
+        cmocka_unit_test(a_wavefront_gives_the_edit_distance), cmocka_unit_test(a_warp_keeps_step_without_a_barrier),
+        cmocka_unit_test(an_index_that_wraps_is_not_consecutive), cmocka_unit_test(each_way_checks_its_bounds)};
     return cmocka_run_group_tests(tests, use_own_zig, NULL);
 }
