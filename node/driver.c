@@ -43,6 +43,22 @@ bool drivers_end(const struct drivers *d, const struct core_hash *run)
     return false;
 }
 
+void drivers_going(const struct drivers *d)
+{
+    DRIVERS_EACH(d, going, row->going(own));
+}
+
+bool drivers_find_inner(const struct drivers *d, const char *digits, struct core_hash *id)
+{
+    DRIVERS_EACH(d, find_inner, if (row->find_inner(own, digits, id)) return true);
+    return false;
+}
+
+void drivers_cancel_inner(const struct drivers *d, const struct core_hash *id)
+{
+    DRIVERS_EACH(d, cancel_inner, row->cancel_inner(own, id));
+}
+
 enum core_err drivers_propose(const struct drivers *d, const struct driver_proposal *p, struct core_hash *id)
 {
     DRIVERS_EACH(d, propose, return row->propose(own, p, id));

@@ -92,6 +92,9 @@ struct driver {
     void (*work)(void *own, uint32_t what, struct slice payload);  // EFFECT_WORK
     // Votes of all members: `ends` tells whether they ended a run of any kind; `propose` puts a run to the vote.
     bool (*ends)(const void *own, const struct core_hash *run);
+    // Jobs within a run, which users see as runs: finds an unfinished one by the first digits of its id; cancels one.
+    bool (*find_inner)(const void *own, const char *digits, struct core_hash *id);
+    void (*cancel_inner)(void *own, const struct core_hash *id);
     enum core_err (*propose)(void *own, const struct driver_proposal *p, struct core_hash *id);
 
     // ---- events ----
@@ -106,6 +109,7 @@ struct driver {
     void (*tick)(void *own);                                               // each turn of the loop
     uint64_t (*next_ms)(const void *own);                                  // latest time of the next tick
     void (*second)(void *own);
+    void (*going)(void *own);            // the peer is about to stop in order, and can still send; called until it does
     int (*descriptor)(const void *own);  // that the loop waits for, too; -1: none
     void (*ready)(void *own);            // it can be read
     bool (*news)(void *own);             // true: there is news for waiting clients
@@ -164,6 +168,8 @@ void drivers_close(struct drivers *d);
 void drivers_free(struct drivers *d);  // after everything that may hold a session's state
 bool drivers_accept(const struct drivers *d, const struct job_kind *kind, const void *spec);
 bool drivers_end(const struct drivers *d, const struct core_hash *run);
+bool drivers_find_inner(const struct drivers *d, const char *digits, struct core_hash *id);
+void drivers_cancel_inner(const struct drivers *d, const struct core_hash *id);
 // UNSUPPORTED: no driver has `propose`.
 CORE_MUST_USE enum core_err drivers_propose(const struct drivers *d, const struct driver_proposal *p,
                                             struct core_hash *id);
@@ -172,6 +178,7 @@ void drivers_work(const struct drivers *d, uint32_t what, struct slice payload);
 uint32_t drivers_reader(const struct drivers *d, enum message_type type);
 bool drivers_verb(const struct drivers *d, struct session *s, const char *verb);  // false: no verb has that name
 uint64_t drivers_next_ms(const struct drivers *d);
+void drivers_going(const struct drivers *d);
 bool drivers_news(const struct drivers *d);
 
 #endif

@@ -269,6 +269,7 @@ enum core_err node_loop(struct node *n, int signals)
         // At once where that is cheap: a worker keeps the processors that it begins with.
         if (n->members.changed && gossip_member_count(peer_gossip(n->protocol.peer)) <= FEW_MEMBERS) share_machine(n);
         each_second(n);
+        if (n->rt.state == NODE_GOING) drivers_going(&n->drivers);
         vote_handover_tick(&n->vote_handover);
         node_tell_missed(n);
         node_perform(n);

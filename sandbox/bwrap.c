@@ -221,6 +221,7 @@ void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *prog
     add_all(b, (const char *const[]){"--setenv", "PATH", path_variable, "--setenv", "HOME", "/task", "--setenv", "LANG",
                                      "C.UTF-8", "--setenv", "XDG_CACHE_HOME", "/tmp", NULL});
     add_all(b, (const char *const[]){"--setenv", "USER", ETC_USER, "--setenv", "LOGNAME", ETC_USER, NULL});
+    if (o->worker) add_all(b, (const char *const[]){"--setenv", SANDBOX_WORKER, o->worker, NULL});
     // AddressSanitizer's search for leaks needs ptrace, which the filter denies; it would fail every correct program.
     add_all(b, (const char *const[]){"--setenv", "ASAN_OPTIONS", "detect_leaks=0", NULL});
     add_system(b);

@@ -23,6 +23,8 @@ enum {
 };
 
 #define SANDBOX_OFFER "/offer"
+// The variable with the name of the peer that runs a part.
+#define SANDBOX_WORKER "MYCEL_WORKER"
 
 struct sandbox_limits {
     uint64_t memory_bytes, disk_bytes;  // for all processes together
@@ -52,6 +54,7 @@ struct sandbox_order {
     const struct sandbox_place *places;
     size_t place_count;
     const char *const *words;  // program and arguments; ends with NULL
+    const char *worker;        // the value of SANDBOX_WORKER; NULL: none. Only a sandbox made by this process sets it
     struct sandbox_limits limits;
     const struct sandbox_affinity *affinity;  // NULL: the first `limits.cpus` processors, and all GPUs
     bool gpus;                                // the program may use this machine's GPUs

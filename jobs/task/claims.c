@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "gossip/level.h"
+#include "jobs/task/queue_parts.h"
 #include "jobs/task/schedule.h"
 
 enum {
@@ -178,6 +179,11 @@ void task_attempts_word(struct task_job *m, const struct core_id *author, struct
     if (is_new || asks) task_offer_soon(m, now_ms);
     struct task_worker *w = task_worker_find(m, author);
     if (!w || (unix_ms < w->claims_ms && w->claims_ms - unix_ms < REORDERED_MS)) return;
+    if (asks && !is_further) {  // it has restarted, and forgotten all that it said before
+        if (!w->is_excused) task_crashes_note(m, w);
+        if (w->fits_ms < unix_ms) task_fits_forget(m, w);
+    }
+    w->is_excused &= !asks && !w->slots;
     w->claims_ms = unix_ms;
     w->rate = rate;
     if (r.at < r.size && !is_further) w->part_ms = 0;
@@ -397,7 +403,7 @@ static bool copy_if_late(struct task_job *m, const struct task_claim *c, uint64_
 
 bool task_find_straggler(struct task_job *m, uint64_t part_ms, uint32_t most, uint64_t now_ms, struct task_attempt *a)
 {
-    if (m->leases || m->queue) return false;  // a queue's jobs say nothing about each other's times
+    if (m->leases) return false;
     for (uint32_t i = 0; i < m->worker_count; i++) {
         const struct task_worker *w = &m->workers[(m->self + i) % m->worker_count];
         for (const struct task_claim *c = w->claims; c && w->claims_count && c < w->claims + w->claim_count; c++)

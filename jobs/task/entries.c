@@ -5,7 +5,7 @@
 #include "jobs/task/queue_parts.h"
 
 enum {
-    ENTRY_HEAD = 8 + 8 + 1 + CORE_HASH_SIZE + 1,
+    PARTS_1_3 = 4096,
     GROWS_MS = 24 * 3600 * 1000,  // results stay until a week after the queue's last one, so it mustn't grow for ever
 };
 
@@ -22,8 +22,20 @@ static bool is_plain_program(struct slice program)
 bool task_queue_admits(const struct task_spec *job)
 {
     const bool is_single = job->parts == 1 && job->replicas < 2 && !job->tail.queue;
-    const bool fits = ENTRY_HEAD + job->tail.after.size + job->program.size <= STATEMENT_BODY;
-    return is_single && fits && is_plain_program(job->program) && !job->reduce && !job->tail.jobs && !job->tail.halt;
+    const bool has_rules = job->reduce || job->tail.jobs || job->tail.halt || job->tail.carried;
+    return is_single && !has_rules && is_plain_program(job->program);
+}
+
+// Its limits are the largest that an entry may have.
+struct task_spec task_queue_spec(void)
+{
+    static const char word[] = "queue";
+    return (struct task_spec){.parts = TASK_QUEUE_PARTS,
+                              .replicas = 1,
+                              .program = {(const uint8_t *)word, sizeof word},
+                              .seconds = TASK_SECONDS_MAX,
+                              .retries = TASK_RETRIES_MAX,
+                              .tail = {.measured = 1, .large_leases = 1, .queue = 1, .mixed = 1}};
 }
 
 // A worker checks that it has a task's program. A job's own script, sent or in a shared folder, needs only a shell.
@@ -36,9 +48,9 @@ static struct slice needed_program(const struct task_spec *job)
     return (struct slice){(const uint8_t *)needed, strlen(needed) + 1};
 }
 
-struct task_spec task_queue_spec(const struct task_spec *job)
+struct task_spec task_queue_spec_1_3(const struct task_spec *job)
 {
-    struct task_spec queue = {.parts = TASK_QUEUE_PARTS,
+    struct task_spec queue = {.parts = PARTS_1_3,
                               .replicas = 1,
                               .program = needed_program(job),
                               .seconds = job->seconds,
@@ -54,9 +66,9 @@ struct task_spec task_queue_spec(const struct task_spec *job)
     return queue;
 }
 
-bool task_queue_is_shared(const struct task_spec *a, const struct task_spec *b)
+bool task_queue_is_shared_1_3(const struct task_spec *a, const struct task_spec *b)
 {
-    const struct task_spec x = task_queue_spec(a), y = task_queue_spec(b);
+    const struct task_spec x = task_queue_spec_1_3(a), y = task_queue_spec_1_3(b);
     const bool same_limits = x.seconds == y.seconds && x.retries == y.retries && x.priority == y.priority;
     const bool same_needs = x.cpus == y.cpus && x.memory_bytes == y.memory_bytes && x.gpu == y.gpu;
     return same_limits && same_needs && strcmp((const char *)x.program.data, (const char *)y.program.data) == 0 &&
@@ -65,9 +77,8 @@ bool task_queue_is_shared(const struct task_spec *a, const struct task_spec *b)
 
 // ---- bytes ----
 
-void task_entry_write(struct writer *w, const struct task_spec *job)
+static void write_entry_1_3(struct writer *w, const struct task_spec *job)
 {
-    write_u64(w, job->created_ms);
     write_u64(w, job->first);
     write_u8(w, (uint8_t)job->digits);
     write_hash(w, &job->inputs);
@@ -76,7 +87,22 @@ void task_entry_write(struct writer *w, const struct task_spec *job)
     write_bytes(w, job->program.data, job->program.size);
 }
 
-bool task_entry_read(struct slice body, struct task_spec *spec)
+void task_entry_write(struct writer *w, const struct task_spec *queue, const struct task_spec *job,
+                      const struct task_entry_extras *extras)
+{
+    write_u64(w, job->created_ms);
+    if (!queue->tail.mixed) {
+        write_entry_1_3(w, job);
+        return;
+    }
+    write_u64(w, extras->repeat_key);
+    write_u16(w, (uint16_t)extras->sealed_values.size);
+    if (extras->sealed_values.size) write_bytes(w, extras->sealed_values.data, extras->sealed_values.size);
+    task_spec_write_fields(w, job);
+}
+
+// `spec` has the queue's description before.
+static bool read_entry_1_3(struct slice body, struct task_spec *spec)
 {
     struct reader r = reader_over(body.data, body.size);
     spec->parts = 1;
@@ -90,6 +116,49 @@ bool task_entry_read(struct slice body, struct task_spec *spec)
     spec->tail.after = (struct slice){body.data + r.at, after_size};
     spec->program = (struct slice){body.data + r.at + after_size, r.size - r.at - after_size};
     return spec->first <= INT64_MAX && spec->digits <= TASK_DIGITS_MAX && is_plain_program(spec->program);
+}
+
+bool task_entry_read(const struct task_spec *queue, struct slice body, struct task_spec *spec,
+                     struct task_entry_extras *extras)
+{
+    *extras = (struct task_entry_extras){0};
+    if (!queue->tail.mixed) {
+        *spec = *queue;
+        return read_entry_1_3(body, spec);
+    }
+    struct reader r = reader_over(body.data, body.size);
+    const uint64_t created_ms = read_u64(&r);
+    extras->repeat_key = read_u64(&r);
+    const size_t sealed_size = read_u16(&r);
+    if (r.failed || sealed_size > r.size - r.at) return false;
+    extras->sealed_values = (struct slice){body.data + r.at, sealed_size};
+    const struct slice fields = {body.data + r.at + sealed_size, r.size - r.at - sealed_size};
+    if (!task_spec_read_fields(fields, spec)) return false;
+    spec->creator = queue->creator;
+    spec->created_ms = created_ms;
+    spec->tail.measured = queue->tail.measured;
+    return task_queue_admits(spec) && (sealed_size > 0) == (spec->tail.reach.variables.size > 0);
+}
+
+bool task_cancel_set_add(struct task_cancel_set *set, uint32_t part, const struct core_hash *id)
+{
+    if (part == TASK_ENTRY_PENDING) {
+        if (set->key_count == sizeof set->keys / sizeof *set->keys) return false;
+        memcpy(set->keys[set->key_count++], id->bytes, sizeof *set->keys);
+        return true;
+    }
+    check(part < TASK_QUEUE_PARTS);
+    set->bits[part / 8] |= (uint8_t)(1 << part % 8);
+    if (part / 8 >= set->bits_size) set->bits_size = part / 8 + 1;
+    return true;
+}
+
+void task_cancel_set_write(struct writer *w, const struct task_cancel_set *set)
+{
+    _Static_assert(sizeof *set <= STATEMENT_BODY, "a set is one statement");
+    write_u8(w, set->key_count);
+    write_bytes(w, set->keys, set->key_count * sizeof *set->keys);
+    write_bytes(w, set->bits, set->bits_size);
 }
 
 static uint64_t key_of(const struct core_hash *hash)
@@ -142,10 +211,10 @@ bool task_entry_is_unfetched(const struct job *job, uint32_t index)
     return !job_ended(job) && (index >= q->count || q->rows[index].state <= ENTRY_OPEN);
 }
 
-bool task_entry_is_held(const struct job *job, uint32_t index)
+bool task_entry_may_be_held(const struct job *job, uint32_t index)
 {
     const struct task_queue *q = queue_of(job);
-    return index < q->count && q->rows[index].state == ENTRY_HELD;
+    return index >= q->count || q->rows[index].state == ENTRY_HELD;
 }
 
 uint32_t task_entry_find(const struct job *job, const struct core_hash *id)
@@ -161,17 +230,21 @@ uint32_t task_entry_find(const struct job *job, const struct core_hash *id)
     return UINT32_MAX;
 }
 
-uint32_t task_entry_find_program(const struct job *job, struct slice program, uint32_t end)
+uint32_t task_entry_find_repeat(const struct job *job, struct slice program, uint64_t repeat_key, uint32_t end)
 {
-    const struct task_queue *q = queue_of(job);
-    const uint64_t key = task_program_key(program);
+    const struct task_job *m = job->own;
+    const struct task_queue *q = m->queue;
+    const bool by_key = repeat_key && m->spec.tail.mixed;
+    const uint64_t key = by_key ? repeat_key : task_program_key(program);
     for (uint32_t i = q->pending_count, at = q->count + q->pending_adds; i-- > 0;) {
-        const struct statement *order = &q->pending[i].statement;
-        if (order->what != TASK_ORDER_ADD || --at >= end || order->body.size < program.size) continue;
-        if (memcmp(order->body.data + order->body.size - program.size, program.data, program.size) == 0) return at;
+        const struct task_pending_order *o = &q->pending[i];
+        if (o->statement.what != TASK_ORDER_ADD || --at >= end) continue;
+        if (key == (by_key ? o->repeat_key : o->program_key)) return at;
     }
-    for (uint32_t at = end < q->count ? end : q->count; at-- > 0;)
-        if (q->rows[at].program_key == key && q->rows[at].state <= ENTRY_OPEN) return at;
+    for (uint32_t at = end < q->count ? end : q->count; at-- > 0;) {
+        const struct task_entry_row *row = &q->rows[at];
+        if (key == (by_key ? row->repeat_key : row->program_key) && row->state <= ENTRY_OPEN) return at;
+    }
     return UINT32_MAX;
 }
 
@@ -185,26 +258,28 @@ bool task_queue_status(const struct job *job, struct task_queue_status *status)
     const uint32_t entries = q->count + q->pending_adds;
     const bool is_young = job->options->unix_ms + job->now_ms < m->spec.created_ms + GROWS_MS;
     const bool goes_on = m->state == RUN_RUNNING && !m->taken && !job_given_up(job);
+    const bool can_decide = chain_alive(job->chain) >= chain_quorum(job->chain);
     *status = (struct task_queue_status){.entries = entries,
                                          .held = q->held,
                                          .unfetched = entries - q->ended,
                                          .backlog = q->backlog,
+                                         .fits_heard = q->fits_heard,
+                                         .voters = m->member_count,
                                          .is_growing = q->is_new && is_young && goes_on && entries < m->spec.parts,
+                                         .can_decide = can_decide,
                                          .changed_ms = q->changed_ms};
     return true;
-}
-
-static bool is_ordered(const struct task_entry_row *row, enum task_queue_order order)
-{
-    return row->ordered >> (order - TASK_ORDER_ADD) & 1;
 }
 
 // A row for an entry whose ADD isn't decided yet.
 static struct task_entry_row pending_row(const struct task_queue *q, const struct task_pending_order *add)
 {
     struct task_entry_row row = {.id = add->entry, .body = add->statement.body, .state = ENTRY_OPEN};
-    for (const struct task_pending_order *o = q->pending; o < q->pending + q->pending_count; o++)
-        if (hash_equal(&o->entry, &row.id)) row.ordered |= (uint8_t)(1 << (o->statement.what - TASK_ORDER_ADD));
+    for (const struct task_pending_order *o = q->pending; o < q->pending + q->pending_count; o++) {
+        const bool is_many = o->statement.what == TASK_ORDER_CANCEL_MANY;
+        if (is_many ? task_cancel_names_pending(o->statement.body, &row.id) : hash_equal(&o->entry, &row.id))
+            row.ordered |= (uint8_t)(1 << ((is_many ? TASK_ORDER_CANCEL : o->statement.what) - TASK_ORDER_ADD));
+    }
     return row;
 }
 
@@ -225,8 +300,8 @@ bool task_entry_at(const struct job *job, uint32_t index, struct task_entry *e)
     if (!q || index >= q->count + q->pending_adds) return false;
     const bool is_decided = index < q->count, has_result = is_decided && task_part_result(job, index, &result);
     const struct task_entry_row row = is_decided ? q->rows[index] : pending_row(q, pending_at(q, index));
-    *e = (struct task_entry){.id = row.id, .part = is_decided ? index : TASK_ENTRY_PENDING, .spec = m->spec};
-    const bool is_sound = task_entry_read(row.body, &e->spec);
+    *e = (struct task_entry){.id = row.id, .part = is_decided ? index : TASK_ENTRY_PENDING};
+    const bool is_sound = task_entry_read(&m->spec, row.body, &e->spec, &e->extras);
     check(is_sound);
     const bool is_held = is_decided ? row.state == ENTRY_HELD : e->spec.tail.after.size > 0;
     e->status = (struct task_status){.spec = &e->spec,
@@ -235,11 +310,12 @@ bool task_entry_at(const struct job *job, uint32_t index, struct task_entry *e)
                                      .failed = has_result && result.outcome == TASK_PART_FAILED,
                                      .running = is_decided ? m->parts[index].attempts : 0,
                                      .complete = has_result,
-                                     .lease_ms = task_lease_until_ms(m),
-                                     .taken = row.state == ENTRY_TAKEN || is_ordered(&row, TASK_ORDER_TAKE)};
+                                     .lease_ms = row.is_leased ? task_lease_until_ms(m) : UINT64_MAX,
+                                     .taken = row.state == ENTRY_TAKEN || task_entry_is_ordered(&row, TASK_ORDER_TAKE)};
     e->has_ended = row.state > ENTRY_OPEN || job_ended(job);
-    e->is_given_up = !e->has_ended && (is_ordered(&row, TASK_ORDER_CANCEL) || job_given_up(job));
-    e->is_released = is_ordered(&row, TASK_ORDER_RELEASE);
+    e->is_given_up = !e->has_ended && (task_entry_is_ordered(&row, TASK_ORDER_CANCEL) || job_given_up(job));
+    e->is_released = task_entry_is_ordered(&row, TASK_ORDER_RELEASE);
+    e->has_crashed = row.crash_count == TASK_CRASHES_MOST;
     e->ended_ago = row.state > ENTRY_OPEN ? q->ended - row.ended_as : job_ended(job) ? q->count - index : 0;
     return true;
 }

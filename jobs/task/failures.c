@@ -6,10 +6,12 @@
 //   trusted --STRIKES failures, while most others have none--> suspect: one part at a time, after a pause that doubles
 //   suspect --others have finished STRIKES of these parts----> left out: one part an hour, in case it was repaired
 //
-// A success makes it trusted again. Neither state holds while no other worker could do the work.
+// A success makes it trusted again. Neither state holds while no other worker could do the work. A queue has no such
+// states, since its jobs' failures say nothing about each other.
 #include <string.h>
 
 #include "jobs/task/builtin.h"
+#include "jobs/task/queue_parts.h"
 #include "jobs/task/schedule.h"
 
 enum {
@@ -20,10 +22,17 @@ enum {
     REPEATED_MOST = 64,
 };
 
+bool task_result_fits(const struct task_job *m, const struct task_part_result *r)
+{
+    return r->part < m->spec.parts && r->tried <= task_part_retries(m, r->part) &&
+           (m->spec.tail.measured || !r->usage.began_ms) && r->carried.size <= m->spec.tail.carried;
+}
+
 bool task_is_tried_again(const struct task_job *m, const struct task_part_result *r)
 {
-    const bool timed_out = r->code == TASK_CODE_LATE && r->usage.took_ms >= (uint64_t)m->spec.seconds * 1000;
-    return r->outcome == TASK_PART_FAILED && r->tried < m->spec.retries && !timed_out;
+    const bool timed_out =
+        r->code == TASK_CODE_LATE && r->usage.took_ms >= task_part_seconds(m, r->part) * UINT64_C(1000);
+    return r->outcome == TASK_PART_FAILED && r->tried < task_part_retries(m, r->part) && !timed_out;
 }
 
 // ---- retries ----
@@ -44,6 +53,7 @@ bool task_may_retry(const struct task_job *m, uint32_t part)
     for (uint32_t i = 0; own != TASK_NEVER_FAILED && i < m->worker_count; i++) {
         const struct task_worker *w = &m->workers[i];
         const bool will_take = task_worker_is_usable(w) || (w->alive && w->pauses);  // a pause lasts seconds
+        if (task_worker_refuses(w, part)) continue;
         if (will_take && i != excluded && task_retry_rank(m, part, i) < own) return false;
     }
     return true;
@@ -115,6 +125,7 @@ void task_own_outcome(struct task_job *m, const struct task_part_result *r, uint
         return;
     }
     m->has_failed = true;
+    if (m->queue) return;
     if (task_builtin_of(m->spec.program)) return;  // only its file can make a built-in part fail
     s->count++;
     s->last_ms = now_ms;

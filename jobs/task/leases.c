@@ -1,5 +1,6 @@
 // Leases: mutual exclusion for a task's parts (schedule.h), where a second attempt would do harm or --jobs limits their
 // number. A worker chooses its parts as in any task, but starts one only when a decision has leased it to that worker.
+// In a mixed queue only the entries with side effects need a lease.
 //
 //   request   id worker | u32 version | u64 stamp | u32 ms | u8 count, with large leases (tail.h) u16 | u32 parts
 //
@@ -150,7 +151,7 @@ enum task_lessee task_lessee_of(const struct task_job *m, uint32_t part)
 
 bool task_lease_covers(const struct task_job *m, const struct task_part_result *r)
 {
-    return !m->leases || (lessee_id(m, r->part) && id_equal(lessee_id(m, r->part), &r->worker));
+    return !task_part_is_leased(m, r->part) || (lessee_id(m, r->part) && id_equal(lessee_id(m, r->part), &r->worker));
 }
 
 void task_lease_release(struct task_job *m, uint32_t part)
@@ -167,7 +168,8 @@ void task_lease_release(struct task_job *m, uint32_t part)
 
 static bool is_free(const struct task_job *m, uint32_t part)
 {
-    return !m->leases->lessees[part] && !m->parts[part].report && !task_part_is_barred(m, part);
+    const bool is_wanted = task_part_is_leased(m, part) && !m->parts[part].report && !task_part_is_barred(m, part);
+    return is_wanted && !m->leases->lessees[part];
 }
 
 static bool may_grant(const struct task_job *m)
@@ -351,6 +353,15 @@ void task_leases_plan(struct task_job *m, struct writer *w, uint64_t now_ms)
 
 // ---- workers ----
 
+const uint32_t *task_leased_parts(const struct task_job *m, const struct core_id *worker, uint32_t *count,
+                                  uint32_t *version)
+{
+    const struct lease *l = lease_of(m, worker);
+    *count = l->count;
+    *version = l->version;
+    return l->parts;
+}
+
 uint64_t task_lease_until_ms(const struct task_job *m)
 {
     return m->leases ? m->leases->until_ms : UINT64_MAX;
@@ -358,7 +369,7 @@ uint64_t task_lease_until_ms(const struct task_job *m)
 
 bool task_lease_allows_start(const struct task_job *m, uint32_t part, uint64_t now_ms)
 {
-    if (!m->leases) return true;
+    if (!task_part_is_leased(m, part)) return true;
     return task_lessee_of(m, part) == TASK_LESSEE_SELF && now_ms + LEASE_LEAST_MS / 3 < m->leases->until_ms;
 }
 
@@ -378,6 +389,7 @@ static void make_request(const struct task_job *m, const struct lease *l, uint64
     uint64_t ms = LEASE_LEAST_MS;
     q->count = 0;
     for (const struct task_attempt *a = m->attempts; a < m->attempts + m->attempt_count; a++) {
+        if (!task_part_is_leased(m, a->part)) continue;
         if (a->began && (now_ms - a->since_ms) / AGE_SHARE > ms) ms = (now_ms - a->since_ms) / AGE_SHARE;
         q->parts[q->count++] = a->part;
     }

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "jobs/task/builtin.h"
+#include "jobs/task/queue_parts.h"
 #include "jobs/task/schedule.h"
 
 enum {
@@ -51,9 +52,10 @@ static uint16_t owner_of(const struct task_job *m, uint32_t part)
     uint32_t best = TASK_NOBODY, best_rank = UINT32_MAX;
     uint64_t highest = 0;
     for (uint32_t i = 0; i < m->worker_count; i++) {
-        if (!task_worker_is_usable(&m->workers[i]) || i == excluded) continue;
+        if (!task_worker_is_usable(&m->workers[i]) || i == excluded || task_worker_refuses(&m->workers[i], part))
+            continue;
         const uint32_t rank = m->parts[part].tried ? task_retry_rank(m, part, i) : TASK_NEVER_FAILED;
-        const uint64_t s = score(&m->workers[i], task_block_of(m, part));
+        const uint64_t s = score(&m->workers[i], m->queue ? part : task_block_of(m, part));
         if (rank > best_rank || (rank == best_rank && s < highest)) continue;
         highest = s;
         best_rank = rank;
@@ -91,6 +93,7 @@ void task_part_waits(struct task_job *m, uint32_t part)
 {
     const uint16_t owner = m->parts[part].owner;
     m->seek_ms = 0;
+    if (m->queue) m->queue->rows[part].waits_ms = m->job->now_ms;
     if (owner == TASK_NOBODY) return;
     m->workers[owner].gained_ms = m->job->now_ms;
     if (owner == m->self && part < m->own_from) m->own_from = part;
@@ -139,15 +142,18 @@ static void share_out(struct task_job *m, uint64_t now_ms)
 {
     m->own_from = m->first_open;
     for (uint32_t i = 0; i < m->worker_count; i++) m->workers[i].gained_ms = now_ms;
-    if (!m->run_by) share_blocks(m);
+    const bool has_blocks = !m->run_by && !m->queue;
+    if (has_blocks) share_blocks(m);
     for (uint32_t p = task_next_open(m, m->first_open); p < m->spec.parts; p = task_next_open(m, p + 1)) {
         struct task_part_state *part = &m->parts[p];
+        const uint16_t before = part->owner;
         if (part->helper != TASK_NOBODY && task_worker_is_usable(&m->workers[part->helper]))
             part->owner = part->helper;
-        else if (m->run_by || part->tried)
+        else if (!has_blocks || part->tried)
             part->owner = owner_of(m, p);
         else
             part->owner = m->blocks[task_block_of(m, p)].owner;
+        if (m->queue && part->owner != before) task_part_waits(m, p);
     }
 }
 
@@ -201,19 +207,20 @@ uint32_t task_turn_of(const struct task_job *m, uint32_t part)
     uint32_t before = 0, turn = 0;
     for (uint32_t i = 0; i < m->worker_count; i++) {
         const struct task_worker *w = &m->workers[i];
+        if (task_worker_refuses(w, part)) continue;
         before += task_worker_is_usable(w) && i != m->parts[part].owner && score(w, part) > own;
     }
     for (; before > TURNS_ALONE; before /= 2) turn++;
     return before + turn;
 }
 
-static uint64_t turn_ms(const struct task_job *m)
+uint64_t task_turn_ms(const struct task_job *m)
 {
     return TURN_MS + m->worker_count / TURN_CROWD;
 }
 
 // The worker's recent results fade to none in twice the time that news takes.
-static uint32_t recent_results(const struct task_job *m, const struct task_worker *w, uint64_t now_ms)
+uint32_t task_recent_results(const struct task_job *m, const struct task_worker *w, uint64_t now_ms)
 {
     const uint64_t fades_ms = 2 * task_news_ms(m), past_ms = now_ms - w->results_ms;
     return past_ms < fades_ms ? (uint32_t)((w->results * (fades_ms - past_ms) + fades_ms / 2) / fades_ms) : 0;
@@ -221,7 +228,7 @@ static uint32_t recent_results(const struct task_job *m, const struct task_worke
 
 void task_worker_reported(struct task_job *m, struct task_worker *w, uint32_t results, uint64_t now_ms)
 {
-    w->results = recent_results(m, w, now_ms) + results;
+    w->results = task_recent_results(m, w, now_ms) + results;
     w->results_ms = now_ms;
 }
 
@@ -229,7 +236,8 @@ void task_worker_reported(struct task_job *m, struct task_worker *w, uint32_t re
 // its slots when it gains parts.
 static uint32_t spare_parts(const struct task_job *m, const struct task_worker *w, uint64_t now_ms)
 {
-    const uint32_t unheard = recent_results(m, w, now_ms) + (now_ms < w->gained_ms + task_news_ms(m) ? w->slots : 0);
+    const uint32_t unheard =
+        task_recent_results(m, w, now_ms) + (now_ms < w->gained_ms + task_news_ms(m) ? w->slots : 0);
     return w->waiting > unheard ? w->waiting - unheard : 0;
 }
 
@@ -262,6 +270,17 @@ static bool waits_for(const struct task_job *m, uint32_t part, const struct task
     return m->parts[part].owner == w - m->workers && task_is_waiting(m, part);
 }
 
+void task_steal(struct task_job *m, uint32_t first, uint32_t count, uint64_t now_ms, struct outbox *out)
+{
+    uint8_t body[8];
+    struct writer w = writer_over(body, sizeof body);
+    write_u32(&w, first);
+    write_u32(&w, count);
+    task_broadcast(m, TASK_STATEMENT_HELPS, (struct slice){body, w.size}, out);
+    m->helped_ms = now_ms;
+    help(m, first, count, task_self(m), TASK_NOBODY);
+}
+
 // Makes some of another worker's last parts this peer's own, and returns the first; UINT32_MAX: none now. Their
 // position depends on this peer's id, so that two helpers don't take the same parts. They are neighbours, and few
 // enough to leave some for other helpers.
@@ -284,16 +303,10 @@ static uint32_t steal(struct task_job *m, uint32_t end, uint64_t now_ms, bool *w
     at--;
     // The last parts aren't enough for all helpers: they take them one after the other.
     if (!m->idle_ms) m->idle_ms = now_ms;
-    if (!share && now_ms < m->idle_ms + turn_ms(m) * task_turn_of(m, at)) return UINT32_MAX;
+    if (!share && now_ms < m->idle_ms + task_turn_ms(m) * task_turn_of(m, at)) return UINT32_MAX;
     for (; count < share && at > m->first_open && waits_for(m, at - 1, whom); at--) count++;
 
-    uint8_t body[8];
-    struct writer w = writer_over(body, sizeof body);
-    write_u32(&w, at);
-    write_u32(&w, count);
-    task_broadcast(m, TASK_STATEMENT_HELPS, (struct slice){body, w.size}, out);
-    m->helped_ms = now_ms;
-    help(m, at, count, self, TASK_NOBODY);
+    task_steal(m, at, count, now_ms, out);
     return at;
 }
 
@@ -341,7 +354,7 @@ bool task_choose_part(struct task_job *m, bool has_slot, uint64_t now_ms, struct
         if (part == UINT32_MAX) {
             if (!waits) m->idle_ms = 0;
             if (!waits && task_find_straggler(m, 0, 1, now_ms, a)) return true;
-            m->seek_ms = now_ms + turn_ms(m);
+            m->seek_ms = now_ms + task_turn_ms(m);
             if (waits) task_wake(m, m->seek_ms);
             return false;
         }

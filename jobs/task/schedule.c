@@ -61,8 +61,9 @@ void task_offer_word(struct task_job *m, const struct core_id *author, struct sl
     }
     text_mend(why);
     if (task_worker_note(m, author, MIN(slots, TASK_SLOTS_MAX), why)) task_offer_soon(m, now_ms);
-    note_pause(m, task_worker_find(m, author),
-               1 + strlen(why) + OFFER_TAIL < body.size && body.data[body.size - 1] == 1);
+    struct task_worker *w = task_worker_find(m, author);
+    if (w && !slots) w->is_excused = true;
+    note_pause(m, w, 1 + strlen(why) + OFFER_TAIL < body.size && body.data[body.size - 1] == 1);
 }
 
 static void look_around(struct task_job *m, uint64_t now_ms)
@@ -77,6 +78,10 @@ static void look_around(struct task_job *m, uint64_t now_ms)
         if (alive && (!w->alive || w->has_returned)) {  // it has missed the news during its absence
             task_offer_soon(m, now_ms);
             task_results_repeat(m, now_ms + TASK_LAG_MS);
+        }
+        if (w->alive && !alive && !w->is_excused) {
+            task_crashes_note(m, w);
+            w->is_excused = true;
         }
         m->unshared |= alive != w->alive;
         w->alive = alive;
@@ -126,7 +131,8 @@ static bool send_offer(struct task_job *m, uint32_t slots, const char *why, uint
 
 bool task_may_run(const struct task_job *m, uint32_t part)
 {
-    if (!task_open(m, part) || m->parts[part].ran || (m->queue && m->queue->rows[part].is_paused)) return false;
+    if (!task_open(m, part) || m->parts[part].ran) return false;
+    if (m->queue && (!m->queue->rows[part].slots || task_part_is_given_up(m, part))) return false;
     if (m->run_by) {
         const uint32_t twin = task_twin(m, part);
         if (m->parts[twin].attempts || m->parts[twin].ran || m->run_by[twin] == m->self) return false;
@@ -182,7 +188,7 @@ static void set_copy(struct task_job *m, struct task_attempt *a, bool copy)
     for (uint32_t p = a->part; p < a->part + a->count; p++) m->claimed[p].copies += copy ? 1 : UINT16_MAX;
 }
 
-static void add_attempt(struct task_job *m, struct task_attempt chosen, bool has_slot, uint64_t now_ms)
+void task_attempt_add(struct task_job *m, struct task_attempt chosen, bool has_slot, uint64_t now_ms)
 {
     struct task_attempt *a = &m->attempts[m->attempt_count++];
     check(m->attempt_count <= m->attempt_room && chosen.count && !(chosen.copy && (m->leases || !has_slot)));
@@ -213,26 +219,39 @@ static void remove_attempt(struct task_job *m, struct task_attempt *a)
     memmove(a, a + 1, (size_t)(m->attempts + m->attempt_count - a) * sizeof *a);
 }
 
-// Sends the driver the requests that it hasn't had yet.
+static void send_request(struct task_job *m, struct task_attempt *a, struct outbox *out)
+{
+    const struct task_work work = {.run = m->job->run,
+                                   .part = a->part,
+                                   .count = a->count,
+                                   .tried = a->tried,
+                                   .is_last_resort = task_is_last_resort(m, a->part),
+                                   .slot = a->slot};
+    outbox_work(out, a->stopped ? TASK_WORK_STOP : TASK_WORK_PART, &work, sizeof work);
+    a->asked = a->started = true;
+}
+
+// Sends the driver the requests that it hasn't had yet. In a queue, those that stop a running entry come last, so that
+// no cancelled one gets its slot.
 static void request_work(struct task_job *m, uint64_t now_ms, struct outbox *out)
 {
     uint32_t sent = 0;
-    for (struct task_attempt *a = m->attempts; a < m->attempts + m->attempt_count; a++) {
-        if (a->asked || (!a->started && !task_lease_allows_start(m, a->part, now_ms))) continue;
+    for (uint32_t i = 0; i < (m->queue ? 2 : 1) * m->attempt_count; i++) {
+        struct task_attempt *a = &m->attempts[i % m->attempt_count];
+        const bool frees_slot = m->queue && a->stopped && a->began;
+        if (a->asked || (frees_slot && i < m->attempt_count)) continue;
+        if (!a->started && !task_lease_allows_start(m, a->part, now_ms)) continue;
         if (sent++ == REQUESTS_MOST) {
             task_wake(m, now_ms + 1);
             return;
         }
-        const struct task_work work = {
-            .run = m->job->run, .part = a->part, .count = a->count, .tried = a->tried, .slot = a->slot};
-        outbox_work(out, a->stopped ? TASK_WORK_STOP : TASK_WORK_PART, &work, sizeof work);
-        a->asked = a->started = true;
+        send_request(m, a, out);
     }
 }
 
 // ---- stopping ----
 
-static void stop_attempt(struct task_job *m, struct task_attempt *a)
+void task_attempt_stop(struct task_job *m, struct task_attempt *a)
 {
     a->stopped = true;
     a->asked = a->claimed = false;
@@ -255,10 +274,10 @@ static bool has_lost_lease(const struct task_job *m, const struct task_attempt *
 // Invariant 3.
 static bool is_superfluous(const struct task_job *m, const struct task_attempt *a)
 {
-    if (task_next_open(m, a->part) >= a->part + a->count) return true;
+    if (task_next_open(m, a->part) >= a->part + a->count || task_part_is_given_up(m, a->part)) return true;
     const bool contested = m->claimed[a->part].attempts;
     if (!a->claimed && (contested || m->parts[a->part].owner != m->self)) return true;
-    if (m->leases) return has_lost_lease(m, a);
+    if (task_part_is_leased(m, a->part)) return has_lost_lease(m, a);
     return contested && a->count == 1 && task_claims_before(m, a) > a->copy;
 }
 
@@ -277,7 +296,7 @@ static void give_up_copy(struct task_job *m, uint64_t now_ms)
     }
     if (!m->copy_yields_ms) m->copy_yields_ms = now_ms + COPY_YIELDS * task_news_ms(m);
     if (now_ms >= m->copy_yields_ms) {
-        stop_attempt(m, copy);
+        task_attempt_stop(m, copy);
         m->copy_yields_ms = now_ms + task_news_ms(m);
     }
     task_wake(m, m->copy_yields_ms);
@@ -290,7 +309,7 @@ static void stop_attempts(struct task_job *m, bool begins, uint64_t now_ms)
         struct task_attempt *a = &m->attempts[i];
         if (a->stopped || a->ran || !is_worth_stopping(m, a, now_ms)) continue;
         const bool runs = a->started && a->began;
-        if ((!begins && !runs) || is_superfluous(m, a)) stop_attempt(m, a);
+        if ((!begins && !runs) || is_superfluous(m, a)) task_attempt_stop(m, a);
     }
     give_up_copy(m, now_ms);
 }
@@ -300,11 +319,11 @@ void task_schedule_fence(struct task_job *m, uint64_t now_ms, struct outbox *out
     if (!m->leases) return;
     const uint64_t until_ms = task_lease_until_ms(m);
     for (struct task_attempt *a = m->attempts; a < m->attempts + m->attempt_count; a++) {
-        if (!a->started || a->ran || a->stopped) continue;
+        if (!a->started || a->ran || a->stopped || !task_part_is_leased(m, a->part)) continue;
         if (now_ms < until_ms && task_lessee_of(m, a->part) == TASK_LESSEE_SELF)
             task_wake(m, until_ms);
         else
-            stop_attempt(m, a);
+            task_attempt_stop(m, a);
     }
     request_work(m, now_ms, out);
 }
@@ -340,7 +359,7 @@ static void take_parts(struct task_job *m, uint32_t slots, uint32_t free, uint64
         struct task_attempt a = {0};
         task_owners_update(m, now_ms);
         if (m->batches ? !task_choose_batch(m, now_ms, &a) : !task_choose_part(m, free, now_ms, &a, out)) return;
-        add_attempt(m, a, free, now_ms);
+        task_attempt_add(m, a, free, now_ms);
         free -= free > 0;
     }
 }
@@ -377,10 +396,17 @@ void task_schedule(struct task_job *m, uint64_t now_ms, struct outbox *out)
     m->would_take = begins && works && m->self != TASK_NOBODY;
     const bool takes = m->would_take && !m->defers && now_ms >= m->begin_ms && m->own_undecided < TASK_OWN_MOST &&
                        task_fold_takes_parts(m);
-    (void)fill_slots(m, now_ms);
-    stop_attempts(m, begins, now_ms);
-    const uint32_t free = fill_slots(m, now_ms);
-    if (takes) take_parts(m, trusted, free, now_ms, out);
+    if (m->queue) {
+        task_fits_advance(m, offered, now_ms, out);
+        task_queue_fill_slots(m, false, now_ms, out);
+        stop_attempts(m, begins, now_ms);
+        task_queue_fill_slots(m, takes, now_ms, out);
+    } else {
+        (void)fill_slots(m, now_ms);
+        stop_attempts(m, begins, now_ms);
+        const uint32_t free = fill_slots(m, now_ms);
+        if (takes) take_parts(m, trusted, free, now_ms, out);
+    }
 
     task_claims_say(m, offered, now_ms, out);
     task_lease_request(m, now_ms, out);
@@ -415,7 +441,7 @@ static void take_results(struct task_job *m, const struct task_reply *reply, uin
                                  .took_us = reply->took_us < UINT32_MAX ? (uint32_t)reply->took_us : UINT32_MAX};
     if (m->spec.tail.measured) r.usage = reply->usage;
     // Members of 1.1 accept a failure only as the last try.
-    if (reply->timed_out && task_is_tried_again(m, &r)) r.tried = (uint8_t)m->spec.retries;
+    if (reply->timed_out && task_is_tried_again(m, &r)) r.tried = (uint8_t)task_part_retries(m, r.part);
     task_own_outcome(m, &r, now_ms);
     for (uint32_t i = 0; i < count; i++, r.part++) task_result_own(m, &r, reply->value, now_ms);
 }
@@ -437,10 +463,10 @@ static void attempt_replied(struct task_job *m, struct task_attempt *a, const st
     }
     remove_attempt(m, a);
     if (m->batches) task_batch_ended(m, &was, reply->what == TASK_RAN ? reply->count : 0, reply->took_us);
-    // One job's inputs mustn't stop the others of its queue.
-    if (reply->what == TASK_LOST && reply->lacks_input && m->queue) {
+    // The loss of one job mustn't stop the others of its queue.
+    if (reply->what == TASK_LOST && m->queue) {
         const struct task_reply failure = {.part = was.part, .outcome = TASK_PART_FAILED, .code = TASK_CODE_NO_INPUT};
-        if (!task_entry_pause(m, was.part, now_ms)) take_results(m, &failure, 1, was.tried, now_ms);
+        if (!task_fit_lost(m, reply, now_ms)) take_results(m, &failure, 1, was.tried, now_ms);
     } else if (reply->what == TASK_LOST) {
         m->lost_ms = now_ms + LOST_MS;
         snprintf(m->why, sizeof m->why, "%.*s", TASK_WHY_SIZE - 2, reply->why);
@@ -461,12 +487,15 @@ void task_work_replied(struct task_job *m, const struct task_reply *reply, uint6
 {
     if (reply->what == TASK_LENDS) {
         if (!m->begin_ms) m->begin_ms = now_ms + (begins_at_once(m) ? 0 : START_MS);
+        if (m->queue) task_fits_lent(m, reply);
         m->slots = reply->slots < TASK_SLOTS_MAX ? reply->slots : TASK_SLOTS_MAX;
         if (!task_attempts_reserve(m, m->slots)) m->slots = MIN(m->slots, m->attempt_room);
         m->ahead = reply->ahead < m->slots ? reply->ahead : m->slots;
         m->usable = reply->usable;
         m->defers = reply->defers;
         snprintf(m->why, sizeof m->why, "%.*s", TASK_WHY_SIZE - 2, reply->why);
+    } else if (reply->what == TASK_CHECKED) {
+        task_fits_checked(m, reply, now_ms);
     } else if (reply->what == TASK_TAKEN) {
         if (!task_may_be_taken(m) || (m->queue && m->queue->pending_adds)) return;
         if (!id_equal(&m->spec.creator, &m->job->options->key->id)) return;
@@ -484,5 +513,6 @@ void task_work_replied(struct task_job *m, const struct task_reply *reply, uint6
 void task_work_again(struct task_job *m)
 {
     m->asked = false;
+    if (m->queue) task_fits_ask_again(m);
     for (uint32_t i = 0; i < m->attempt_count; i++) m->attempts[i].asked = false;
 }

@@ -5,6 +5,7 @@
 //   claims.c     the attempts of the other workers, and stragglers among them
 //   owners.c     the waiting part that a program's slot takes: its own ones first, then others'
 //   pace.c       the same for a kernel's slot: a batch of neighbours, sized by the slot's rate
+//   queue_slots.c  the same for a queue: entries in their order, each with its own needs (fits.c)
 //   failures.c   the worker for a retry, workers that are left out, and --halt
 //   leases.c     mutual exclusion, for parts with side effects and for --jobs
 //
@@ -50,6 +51,8 @@ static inline bool task_worker_is_usable(const struct task_worker *w)
 bool task_may_run(const struct task_job *m, uint32_t part);
 bool task_is_waiting(const struct task_job *m, uint32_t part);  // .. and nobody does
 void task_offer_soon(struct task_job *m, uint64_t now_ms);      // another worker may not know this peer's state
+void task_attempt_add(struct task_job *m, struct task_attempt chosen, bool has_slot, uint64_t now_ms);
+void task_attempt_stop(struct task_job *m, struct task_attempt *a);  // it may leave the list at once
 
 // ---- claims.c ----
 void task_claims_say(struct task_job *m, bool repeats, uint64_t now_ms, struct outbox *out);
@@ -72,6 +75,11 @@ void task_part_waits(struct task_job *m, uint32_t part);  // its last claim or a
 uint32_t task_twins_worker(const struct task_job *m, uint32_t part);
 // The position of this peer among those that could take the part.
 uint32_t task_turn_of(const struct task_job *m, uint32_t part);
+uint64_t task_turn_ms(const struct task_job *m);  // the delay between two such positions
+// The number of results that the worker has reported lately. It may have begun as many parts unheard.
+uint32_t task_recent_results(const struct task_job *m, const struct task_worker *w, uint64_t now_ms);
+// Makes another worker's parts this peer's own, and announces that.
+void task_steal(struct task_job *m, uint32_t first, uint32_t count, uint64_t now_ms, struct outbox *out);
 // Sets the attempt's parts. Without `has_slot` it is one ahead. False: there is none now.
 bool task_choose_part(struct task_job *m, bool has_slot, uint64_t now_ms, struct task_attempt *a, struct outbox *out);
 
@@ -97,6 +105,9 @@ bool task_halts(const struct task_job *m);  // so many parts have failed that no
 // ---- leases.c ----
 enum task_lessee { TASK_LESSEE_NONE, TASK_LESSEE_SELF, TASK_LESSEE_PRESENT, TASK_LESSEE_ABSENT };
 enum task_lessee task_lessee_of(const struct task_job *m, uint32_t part);
+// The decided lease of a worker, in a task that has leases.
+const uint32_t *task_leased_parts(const struct task_job *m, const struct core_id *worker, uint32_t *count,
+                                  uint32_t *version);
 bool task_lease_allows_start(const struct task_job *m, uint32_t part, uint64_t now_ms);
 bool task_lease_has_room(const struct task_job *m);  // for one more attempt of this peer
 bool task_others_want_leases(const struct task_job *m);

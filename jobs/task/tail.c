@@ -29,6 +29,7 @@ static const struct row rows[] = {
     {56, NUMBER, AT(large_leases), 1},
     {57, NUMBER, AT(queue), 1},
     {58, NUMBER, AT(carried), TASK_CARRIED_MAX},
+    {59, NUMBER, AT(mixed), 1},
 };
 enum { ROWS = sizeof rows / sizeof *rows };
 
@@ -65,7 +66,7 @@ bool task_tail_is_sound(const struct task_tail *tail)
     for (const struct row *row = rows; row < rows + ROWS; row++)
         if (amount_of(tail, row) > row->most) return false;
     const bool has_whole_ids = tail->after.size % CORE_HASH_SIZE == 0 && tail->hosts.size % TASK_HOST_SIZE == 0;
-    return has_whole_ids && tail->gpus != 1 && task_reach_is_sound(&tail->reach);
+    return has_whole_ids && tail->gpus != 1 && tail->mixed <= tail->queue && task_reach_is_sound(&tail->reach);
 }
 
 bool task_tail_allows_host(const struct task_tail *tail, const struct core_id *member)

@@ -1,12 +1,12 @@
 // Tail of a task's description: the fields that came after 1.1. A field that is zero or empty is never written, so a
 // task without a tail keeps the bytes and the id that 1.1 gave it, and equal tails have equal bytes. A task with a tail
-// needs LEVEL_1_2, from field 53 on LEVEL_1_3. To add a field, give it a member here and a row in tail.c. Pure; any
-// thread.
+// needs LEVEL_1_2, from field 53 on LEVEL_1_3, and from 59 on LEVEL_1_4. To add a field, give it a member here and a
+// row in tail.c. Pure; any thread.
 //
 //   32 folders   33 u64 1: the network   34 names of variables   35 their hash   36 working folder     (reach.h)
 //   48 u64 placeholders   49 u64 jobs   50 u64 halt   51 ids of earlier tasks   52 u64 1: measured
 //   53 u64 1: shell rules of 1.3   54 u64 GPUs   55 hosts   56 u64 1: large leases   57 u64 1: a queue
-//   58 u64 carried bytes
+//   58 u64 carried bytes   59 u64 1: a mixed queue
 #ifndef JOBS_TASK_TAIL_H
 #define JOBS_TASK_TAIL_H
 
@@ -41,6 +41,7 @@ struct task_tail {
     uint64_t large_leases;  // 1: a worker may lease more than TASK_LEASE_SMALL parts (leases.c)
     uint64_t queue;         // 1: its parts are single jobs that its maker adds (queue.h)
     uint64_t carried;       // a result of at most so many bytes may stand in its report, and has no object (result.h)
+    uint64_t mixed;         // 1: each job of the queue has a whole description of its own
 };
 
 bool task_tail_is_empty(const struct task_tail *tail);

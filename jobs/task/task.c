@@ -60,6 +60,7 @@ static bool is_new_kernel(const struct task_spec *spec)
 uint32_t task_spec_level(const struct task_spec *spec)
 {
     const struct task_tail *tail = &spec->tail;
+    if (tail->mixed) return LEVEL_1_4;
     if (tail->shell_1_3 || tail->gpus || tail->hosts.size || tail->large_leases || tail->queue || tail->carried)
         return LEVEL_1_3;
     if (is_new_kernel(spec)) return LEVEL_1_2;
@@ -102,12 +103,8 @@ static struct slice take_program(struct slice words, struct task_spec *spec)
     return (struct slice){end + 1, words.size - (size_t)(end + 1 - words.data)};
 }
 
-void task_spec_encode(struct writer *w, const struct task_spec *spec, const struct core_key *creator,
-                      struct core_hash *run)
+void task_spec_write_fields(struct writer *w, const struct task_spec *spec)
 {
-    const struct description d = {
-        .level = task_spec_level(spec), .kind = TASK_KIND, .creator = creator->id, .created_ms = spec->created_ms};
-    description_begin(w, &d);
     description_put_number(w, FIELD_PARTS, spec->parts);
     put_program(w, spec);
     description_put_number(w, FIELD_FIRST, spec->first);
@@ -115,7 +112,8 @@ void task_spec_encode(struct writer *w, const struct task_spec *spec, const stru
         description_put(w, FIELD_INPUTS, (struct slice){spec->inputs.bytes, CORE_HASH_SIZE});
     description_put_number(w, FIELD_SECONDS, spec->seconds);
     description_put_number(w, FIELD_RETRIES, spec->retries);
-    description_put(w, FIELD_MEMBERS, (struct slice){spec->members[0].bytes, spec->member_count * CORE_ID_SIZE});
+    if (spec->member_count)
+        description_put(w, FIELD_MEMBERS, (struct slice){spec->members[0].bytes, spec->member_count * CORE_ID_SIZE});
     if (spec->cpus) description_put_number(w, FIELD_CPUS, spec->cpus);
     if (spec->memory_bytes) description_put_number(w, FIELD_MEMORY, spec->memory_bytes);
     if (spec->gpu) description_put_number(w, FIELD_GPU, 1);
@@ -125,6 +123,15 @@ void task_spec_encode(struct writer *w, const struct task_spec *spec, const stru
     if (spec->short_from) description_put_number(w, FIELD_SHORT, spec->short_from);
     if (spec->targets) description_put_number(w, FIELD_TARGETS, spec->targets);
     if (spec->priority) description_put_number(w, FIELD_PRIORITY, spec->priority);
+}
+
+void task_spec_encode(struct writer *w, const struct task_spec *spec, const struct core_key *creator,
+                      struct core_hash *run)
+{
+    const struct description d = {
+        .level = task_spec_level(spec), .kind = TASK_KIND, .creator = creator->id, .created_ms = spec->created_ms};
+    description_begin(w, &d);
+    task_spec_write_fields(w, spec);
     description_end(w, creator, run);
 }
 
@@ -148,6 +155,7 @@ static bool queue_sound(const struct task_spec *spec)
     const char *program = (const char *)spec->program.data;
     const bool is_one_word = strlen(program) + 1 == spec->program.size && strncmp(program, "mycel:", 6) != 0;
     const bool has_order = spec->tail.jobs || spec->tail.halt || spec->tail.after.size || spec->short_from;
+    if (spec->tail.mixed && spec->parts > TASK_QUEUE_PARTS) return false;
     return is_one_word && !has_order && spec->replicas == 1 && !spec->reduce && hash_is_zero(&spec->inputs);
 }
 
@@ -207,26 +215,39 @@ static bool take_field(struct task_spec *spec, struct description *d, uint16_t t
     return true;
 }
 
+static enum core_err take_fields(struct description *d, struct task_spec *spec)
+{
+    uint16_t tag;
+    struct slice value;
+    while (description_field(d, &tag, &value))
+        if ((tag < DESCRIPTION_SHOWN || (tag >= FIELD_SHORT && tag <= FIELD_PRIORITY)) &&
+            !take_field(spec, d, tag, value))
+            return CORE_ERR_UNKNOWN_VERSION;
+    const bool sound = !d->fields.failed && spec->parts > 0 && spec->parts <= TASK_PARTS_MAX &&
+                       program_sound(spec->program) && spec->parts % spec->replicas == 0 && spec->first <= INT64_MAX &&
+                       spec->seconds > 0 && spec->seconds <= TASK_SECONDS_MAX && spec->retries <= TASK_RETRIES_MAX &&
+                       spec->cpus <= TASK_CPUS_MAX && spec->short_from < spec->parts &&
+                       aggregate_is_ranking(spec->reduce) == (spec->best > 0) &&
+                       (!spec->reduce || d->level >= LEVEL_1_1);
+    return sound && tail_sound(spec, d->level) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+}
+
+bool task_spec_read_fields(struct slice bytes, struct task_spec *spec)
+{
+    struct description d = {.level = LEVEL_1_4, .fields = reader_over(bytes.data, bytes.size)};
+    *spec = (struct task_spec){0};
+    return take_fields(&d, spec) == CORE_ERR_OK;
+}
+
 enum core_err task_spec_decode(struct slice bytes, struct task_spec *spec, struct core_hash *run)
 {
     struct description d;
-    uint16_t tag;
-    struct slice value;
     *spec = (struct task_spec){0};
     enum core_err err = description_read(bytes, &d, run);
     if (err) return err;
     if (d.kind != TASK_KIND) return CORE_ERR_UNKNOWN_VERSION;
     spec->creator = d.creator;
     spec->created_ms = d.created_ms;
-    while (description_field(&d, &tag, &value))
-        if ((tag < DESCRIPTION_SHOWN || (tag >= FIELD_SHORT && tag <= FIELD_PRIORITY)) &&
-            !take_field(spec, &d, tag, value))
-            return CORE_ERR_UNKNOWN_VERSION;
-    const bool sound = !d.fields.failed && spec->parts > 0 && spec->parts <= TASK_PARTS_MAX &&
-                       program_sound(spec->program) && spec->parts % spec->replicas == 0 && spec->first <= INT64_MAX &&
-                       spec->seconds > 0 && spec->seconds <= TASK_SECONDS_MAX && spec->retries <= TASK_RETRIES_MAX &&
-                       spec->cpus <= TASK_CPUS_MAX && spec->short_from < spec->parts && members_sound(spec) &&
-                       aggregate_is_ranking(spec->reduce) == (spec->best > 0) &&
-                       (!spec->reduce || d.level >= LEVEL_1_1);
-    return sound && tail_sound(spec, d.level) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+    err = take_fields(&d, spec);
+    return err || members_sound(spec) ? err : CORE_ERR_MALFORMED;
 }

@@ -26,7 +26,8 @@ enum {
     TASK_LEVEL = 4,
     TASK_DECIDERS_MAX = 7,
     TASK_PARTS_MAX = 100000,
-    TASK_PROGRAM_MAX = 8192,  // bytes of all words together
+    TASK_QUEUE_PARTS = 16384,  // of a mixed queue (queue.h)
+    TASK_PROGRAM_MAX = 8192,   // bytes of all words together
     TASK_DIGITS_MAX = 19,
     TASK_RETRIES_MAX = 100,
     TASK_SECONDS_MAX = 30 * 24 * 3600,
@@ -79,5 +80,8 @@ void task_spec_encode(struct writer *w, const struct task_spec *spec, const stru
                       struct core_hash *run);
 // For untrusted bytes. Errors as description_read, and MALFORMED, UNKNOWN_VERSION.
 CORE_MUST_USE enum core_err task_spec_decode(struct slice bytes, struct task_spec *spec, struct core_hash *run);
+// The fields alone, without creator and date, as a queue's entry has them. The reader is for untrusted bytes.
+void task_spec_write_fields(struct writer *w, const struct task_spec *spec);
+bool task_spec_read_fields(struct slice bytes, struct task_spec *spec);
 
 #endif

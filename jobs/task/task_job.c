@@ -308,6 +308,9 @@ static void note_counted(struct task_job *m, const struct task_report *report, u
         task_lease_release(m, r.part);
         if (!r.usage.began_ms) m->part_counted_ms[r.part] = now_ms;
         task_others_outcome(m, &r);
+        if (m->queue && m->job->started)
+            event_emit(&m->job->options->events, "task.counted", EV_HASH("task", &m->queue->rows[r.part].id),
+                       EV_U64("parts", 1), EV_U64("failed", r.outcome == TASK_PART_FAILED));
         if (r.outcome == TASK_PART_DONE && r.usage.began_ms) task_times_add(&m->all_times, r.usage.took_ms);
     }
 }
@@ -394,7 +397,7 @@ static enum core_err open_job(struct job *job, uint64_t now_ms)
     memcpy(m->members, m->spec.members, sizeof m->members);
     if (task_spec_is_kernel(&m->spec) && task_batches_open(m)) return CORE_ERR_NO_MEMORY;
     if (m->spec.tail.queue && task_queue_open(m)) return CORE_ERR_NO_MEMORY;
-    const bool needs_leases = task_spec_has_side_effects(&m->spec) || m->spec.tail.jobs;
+    const bool needs_leases = task_spec_has_side_effects(&m->spec) || m->spec.tail.jobs || m->spec.tail.mixed;
     if (needs_leases && !m->batches && task_leases_open(m)) return CORE_ERR_NO_MEMORY;
     return m->spec.reduce ? task_reduction_open(m, now_ms) : CORE_ERR_OK;
 }
@@ -539,6 +542,8 @@ static void statement_heard(void *own, const struct statement *statement, uint64
         task_attempts_word(m, &statement->author, statement->body, true, now_ms);
     else if (statement->what == TASK_STATEMENT_LEASE)
         task_lease_word(m, &statement->author, statement->body);
+    else if (statement->what == TASK_STATEMENT_FITS)
+        task_fits_word(m, &statement->author, statement->body);
     else if (m->reduction)
         task_steps_heard(m, statement, now_ms);
     advance(own, now_ms, out);

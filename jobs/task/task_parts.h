@@ -83,6 +83,11 @@ struct task_worker {
     uint64_t claims_ms;                  // Unix time in its latest statement of them; 0: it has made none
     struct task_lease_request *request;  // malloc'd; NULL: none
     char *why;                           // malloc'd reason why it can't work; NULL: it can
+    // ---- in a queue ----
+    char **refusals;  // by part: the reason why it can't run that entry, or NULL; all malloc'd. NULL: it has named none
+    uint64_t fits_ms;        // Unix time in its latest statement of them
+    uint64_t pushed_height;  // of the last decision that this peer has sent it, or left to another voter
+    bool is_excused;         // its present claims are no news to crashes.c: they were counted, or it stops in order
 };
 
 // A block of neighbouring parts. Its owner is the worker with the highest score, for all parts that haven't failed.
@@ -221,6 +226,8 @@ enum task_statement {
     TASK_STATEMENT_LEASE,     // leases.c
     // From level 27 on:
     TASK_STATEMENT_FURTHER_ATTEMPTS,  // claims.c
+    // In a mixed queue:
+    TASK_STATEMENT_FITS,  // fits.c
     // From 32 on: enum task_queue_order
 };
 
@@ -252,11 +259,9 @@ static inline uint32_t task_twin(const struct task_job *m, uint32_t part)
     return part < half ? part + half : part - half;
 }
 
-// Can the task have such a result? Members of 1.1 follow tasks that aren't measured, and can't read a usage.
-static inline bool task_result_fits(const struct task_job *m, const struct task_part_result *r)
+static inline bool task_worker_refuses(const struct task_worker *w, uint32_t part)
 {
-    return r->part < m->spec.parts && r->tried <= m->spec.retries && (m->spec.tail.measured || !r->usage.began_ms) &&
-           r->carried.size <= m->spec.tail.carried;
+    return w->refusals && w->refusals[part];
 }
 
 // This peer's entry among the workers; NULL: it has never lent anything.
@@ -305,10 +310,11 @@ bool task_is_stale(const struct task_job *m, const struct task_report *report, u
 bool task_fold_takes_parts(const struct task_job *m);
 
 // ---- heard.c ----
-// Offers and claims are repeated while nothing happens.
+// Offers, claims and fits are repeated while nothing happens.
 static inline bool task_statement_is_routine(uint32_t what)
 {
-    return what == TASK_STATEMENT_OFFER || what == TASK_STATEMENT_ATTEMPTS || what == TASK_STATEMENT_FURTHER_ATTEMPTS;
+    const bool is_claim = what == TASK_STATEMENT_ATTEMPTS || what == TASK_STATEMENT_FURTHER_ATTEMPTS;
+    return is_claim || what == TASK_STATEMENT_OFFER || what == TASK_STATEMENT_FITS;
 }
 void task_broadcast(struct task_job *m, enum task_statement what, struct slice body, struct outbox *out);
 // A part has ended on this peer.
@@ -353,6 +359,8 @@ void task_reassign(struct task_job *m, uint32_t part, uint8_t tried);
 CORE_MUST_USE enum core_err task_batches_open(struct task_job *m);  // NO_MEMORY
 
 // ---- failures.c ----
+// Can the task have such a result? Members of 1.1 follow tasks that aren't measured, and can't read a usage.
+bool task_result_fits(const struct task_job *m, const struct task_part_result *r);
 bool task_is_tried_again(const struct task_job *m, const struct task_part_result *r);
 // For a failure that is tried again, of an open part.
 bool task_failure_is_news(const struct task_job *m, const struct task_part_result *r);

@@ -21,12 +21,16 @@ enum task_work_kind {
     // kill what was requested for `part`, or for a kernel's `slot`; answered by TASK_STOPPED once nothing of it runs,
     // unless it ends as usual
     TASK_WORK_STOP,
+    // Of a mixed queue: can this peer run the entries among `count` from `part` on for which task_entry_is_checked
+    // holds? Answered by one TASK_CHECKED
+    TASK_WORK_CHECK,
 };
 
 struct task_work {
     struct core_hash run;  // first
     uint32_t part, count;
     uint8_t tried;
+    bool is_last_resort;  // of an entry: every worker has lost it or refuses it, so a stale input makes it fail
     uint32_t slot;
     struct core_hash total, decided;
 };
@@ -45,7 +49,15 @@ enum task_reply_kind {
     TASK_LOADED,  // `value` has its bytes, or is empty
     TASK_BEGAN,   // the program has got a slot
     TASK_STOPPED,
-    TASK_WAITS,  // the part, or the batch on `slot`, has long had no slot; TASK_BEGAN follows once it has one
+    TASK_WAITS,    // the part, or the batch on `slot`, has long had no slot; TASK_BEGAN follows once it has one
+    TASK_CHECKED,  // `count` `fits`
+};
+
+// The answer to whether this peer can run an entry of a queue.
+struct task_fit {
+    uint32_t part;
+    uint32_t slots;           // that it takes here; 0: it can't run here, ..
+    char why[TASK_WHY_SIZE];  // .. for this reason
 };
 
 struct task_reply {
@@ -64,6 +76,11 @@ struct task_reply {
     bool defers;              // LENDS: it is to take no further part for now, since earlier tasks go first
     bool lacks_input;         // LOST: the part's inputs couldn't be fetched
     struct task_usage usage;  // ENDED; it is dropped unless the task is measured
+    // ---- of a queue ----
+    uint32_t gpus;           // LENDS: those that no part of another task holds
+    uint64_t busy_until_ms;  // LENDS: the time by which other tasks' running parts reach their limits
+    uint32_t version;        // LENDS: it changes whenever earlier fits may no longer hold
+    const struct task_fit *fits;
     // ---- of a kernel ----
     struct slot_set usable;  // LENDS
     uint32_t slot;           // RAN, LOST

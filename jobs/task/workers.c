@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "core/hash.h"
-#include "jobs/task/task_parts.h"
+#include "jobs/task/queue_parts.h"
 
 enum { WORKERS_LEAST = 16 };
 
@@ -45,6 +45,7 @@ static bool index_worker(struct task_job *m, uint32_t place)
 static void close_worker(struct task_job *m, struct task_worker *w)
 {
     task_claims_free(m, w);
+    task_fits_forget(m, w);
     free(w->request);
     free(w->why);
 }

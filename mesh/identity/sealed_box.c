@@ -22,3 +22,9 @@ enum core_err sealed_box_open(const struct core_key *key, struct slice sealed, v
     identity_forget(&own, sizeof own);
     return failed ? CORE_ERR_VERIFY_FAILED : CORE_ERR_OK;
 }
+
+void sealed_box_mask(const struct core_hash *key, const struct core_hash *nonce, uint8_t *bytes, size_t size)
+{
+    _Static_assert(sizeof key->bytes == crypto_stream_xchacha20_KEYBYTES, "a hash is a key");
+    (void)crypto_stream_xchacha20_xor(bytes, bytes, size, nonce->bytes, key->bytes);
+}

@@ -5,6 +5,7 @@
 
 #include "core/bytes.h"
 #include "core/error.h"
+#include "core/hash.h"
 #include "core/sign.h"
 
 enum { SEALED_BOX_MORE = 48 };  // bytes that a box adds to its content
@@ -13,5 +14,8 @@ enum { SEALED_BOX_MORE = 48 };  // bytes that a box adds to its content
 CORE_MUST_USE enum core_err sealed_box_make(const struct core_id *to, const void *bytes, size_t size, uint8_t *out);
 // `out` has room for sealed.size - SEALED_BOX_MORE. VERIFY_FAILED: it isn't for this key, or was changed.
 CORE_MUST_USE enum core_err sealed_box_open(const struct core_key *key, struct slice sealed, void *out);
+// Encrypts or decrypts in place, for all who have the key (XChaCha20). `nonce` must differ whenever the plain bytes do.
+// Nothing is authenticated, so compare the result with a hash.
+void sealed_box_mask(const struct core_hash *key, const struct core_hash *nonce, uint8_t *bytes, size_t size);
 
 #endif

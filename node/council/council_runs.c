@@ -2,6 +2,7 @@
 // settings determine its id, and replays and audits read them there, so they never change. Instead the run ends, and
 // another one continues from its last state.
 #include "node/council/council.h"
+#include "node/driver.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/home/self.h"
@@ -31,6 +32,7 @@ static bool goes_on(const struct peer *peer, const struct core_hash *run)
 
 void council_run_end(const struct council_part *c, const struct core_hash *run)
 {
+    drivers_cancel_inner(c->parts->drivers, run);
     if (!goes_on(c->protocol->peer, run)) return;
     if (peer_run_command(c->protocol->peer, run, RUN_CANCEL, c->rt->now_ms, &c->protocol->out)) return;
     protocol_perform(c->protocol);

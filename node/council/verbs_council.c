@@ -12,6 +12,7 @@
 #include "node/control/names.h"
 #include "node/control/verbs_store.h"
 #include "node/council/council.h"
+#include "node/driver.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/home/self.h"
@@ -209,6 +210,7 @@ static bool read_end(struct council_part *c, struct session *s, struct council_p
         p->object = task->run;
         return true;
     }
+    if (names_task && drivers_find_inner(c->parts->drivers, text, &p->object)) return true;
     if (!voted) session_fail(s, CORE_ERR_NOT_FOUND, "'mycel task ls' lists them", "no such task is in progress");
     if (!voted || !voted->find(c->runs, s, text, &p->object)) return false;
     const struct job *run = peer_job_find(c->protocol->peer, &p->object, voted->kind);

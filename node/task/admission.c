@@ -37,10 +37,10 @@ static int by_line_and_turn(const void *one, const void *other)
 }
 
 // A task with --jobs may wait for its own parts, and would keep others from idle slots. Kernels and built-in programs
-// hold no leases.
+// hold no leases. A mixed queue has a window of its own.
 static bool is_exempt(const struct task *t, const struct task_spec *spec)
 {
-    return t->builtin || task_spec_is_kernel(spec) || spec->tail.jobs;
+    return t->builtin || task_spec_is_kernel(spec) || spec->tail.jobs || spec->tail.mixed;
 }
 
 static uint32_t count_tasks(const struct tasks *all)

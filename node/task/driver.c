@@ -24,7 +24,7 @@
 #include "node/protocol.h"
 #include "node/home/self.h"
 
-enum { RUN_LABEL_SIZE = 13 };
+enum { RUN_LABEL_SIZE = 13, ENTRY_SERIES_MOST = 512 };
 
 // ---- verbs ----
 
@@ -34,6 +34,12 @@ static void follow(void *own, struct session *s) { verb_task_follow(own, s); }
 static void timeline(void *own, struct session *s) { verb_task_timeline(own, s); }
 static void ls(void *own, struct session *s) { verb_task_ls(own, s); }
 static void cancel(void *own, struct session *s) { verb_task_cancel(own, s); }
+static void cancel_many(void *own, struct session *s) { verb_task_cancel_many(own, s); }
+static bool find_inner(const void *own, const char *text, struct core_hash *id)
+{
+    return task_find_entry(own, text, id);
+}
+static void cancel_inner(void *own, const struct core_hash *id) { task_cancel_entry(own, id); }
 static void taken(void *own, struct session *s) { verb_task_taken(own, s); }
 static void drain(void *own, struct session *s) { session_end(s, 0, json_pack("{s:i}", "parts", tasks_drain(own))); }
 static void worker_open(void *own, struct session *s) { verb_worker_open(own, s); }
@@ -59,7 +65,8 @@ static void second(void *own)
     tasks_second(own);
     tasks_sweep(own);
     lost_inputs_second(own);
-    if (!task_after_second(own)) queues_close_spent(own);
+    task_after_review(own);
+    queues_close_spent(own);
     task_rows_second(own);
     tasks_cancel_failed(own);
 }
@@ -67,6 +74,12 @@ static bool news(void *own) { return tasks_have_news(own); }
 static void lending(void *own) { tasks_lent_anew(own); }
 static uint32_t targets(const void *own) { return kernel_slots_targets(own); }
 // clang-format on
+
+static void going(void *own)
+{
+    for (struct task *t = ((struct tasks *)own)->first; t; t = t->next)
+        if (t->is_mixed && t->slots) task_say_lent(t);
+}
 
 static void tick(void *own)
 {
@@ -98,17 +111,10 @@ static const enum message_type messages[] = {MESSAGE_WORKER_OPEN,   MESSAGE_WORK
                                              MESSAGE_VARIABLES_ASK, MESSAGE_VARIABLES_TELL, 0};
 
 static const struct driver_verb verbs[] = {
-    {"task_run", run},
-    {"task_follow", follow},
-    {"task_ls", ls},
-    {"task_timeline", timeline},
-    {"task_cancel", cancel},
-    {"task_taken", taken},
-    {"task_drain", drain},
-    {"worker_open", worker_open},
-    {"calls_left", calls_left},
-    {"film_frame", film_frame},
-    {0},
+    {"task_run", run},           {"task_follow", follow},    {"task_ls", ls},
+    {"task_timeline", timeline}, {"task_cancel", cancel},    {"task_cancel_many", cancel_many},
+    {"task_taken", taken},       {"task_drain", drain},      {"worker_open", worker_open},
+    {"calls_left", calls_left},  {"film_frame", film_frame}, {0},
 };
 
 static void open_tasks(void *own, struct work_parts *p)
@@ -182,7 +188,19 @@ static void lends(void *own, struct writer *w)
     write_slice(w, (struct slice){(const uint8_t *)name, strlen(name)});
 }
 
-// What each peer runs for whom; the number of series is limited by that of active tasks.
+static void add_series(const struct tasks *all, struct metrics *m, const char *family, int which,
+                       const struct task_ref *ref)
+{
+    const struct task_status status = ref->it.status;
+    const uint32_t values[] = {status.spec->parts, status.counted, status.failed, status.running};
+    char id[RUN_LABEL_SIZE], name[64];
+    hex_encode(id, ref->it.id.bytes, (RUN_LABEL_SIZE - 1) / 2);
+    metrics_with(m, family, values[which], {"task", id},
+                 {"by", member_name(all->protocol->peer, &status.spec->creator, name)},
+                 {"program", (const char *)status.spec->program.data});
+}
+
+// What each peer runs for whom. A long queue has one series, and a short one a series for each job.
 static void metrics(void *own, struct metrics *m)
 {
     static const struct {
@@ -197,15 +215,14 @@ static void metrics(void *own, struct metrics *m)
         metrics_family(m, families[k].name, "gauge", families[k].help);
         for (uint32_t i = 0; (job = peer_job_at(peer, i, &task_kind)); i++) {
             struct task_ref ref;
-            char id[RUN_LABEL_SIZE], name[64];
+            struct task_queue_status queue;
             if (job_ended(job)) continue;
+            const bool has_entries = task_queue_status(job, &queue) && queue.unfetched <= ENTRY_SERIES_MOST;
             task_ref_of_job(job, &ref);
-            const struct task_status status = ref.it.status;
-            hex_encode(id, job->run.bytes, (RUN_LABEL_SIZE - 1) / 2);
-            const uint32_t values[] = {status.spec->parts, status.counted, status.failed, status.running};
-            metrics_with(m, families[k].name, values[k], {"task", id},
-                         {"by", member_name(peer, &status.spec->creator, name)},
-                         {"program", (const char *)status.spec->program.data});
+            if (!has_entries) add_series(own, m, families[k].name, k, &ref);
+            for (uint32_t at = 0; has_entries && at < queue.entries; at++)
+                if (task_entry_is_unfetched(job, at) && task_ref_of_entry(job, at, &ref) && !ref.it.status.taken)
+                    add_series(own, m, families[k].name, k, &ref);
         }
     }
 }
@@ -222,6 +239,8 @@ const struct driver map_driver = {
     .stop = stop,
     .close = shut,
     .work = work,
+    .find_inner = find_inner,
+    .cancel_inner = cancel_inner,
     .message = message,
     .gone = gone,
     .descriptor = descriptor,
@@ -229,6 +248,7 @@ const struct driver map_driver = {
     .tick = tick,
     .next_ms = next_ms,
     .second = second,
+    .going = going,
     .news = news,
     .lending = lending,
     .status = status,

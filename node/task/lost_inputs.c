@@ -68,14 +68,13 @@ static bool has_absent_holder(const struct tasks *all, const struct core_hash *o
     return false;
 }
 
-static bool is_needed(const struct input_search *s, const struct job *job, uint32_t at)
+static bool is_needed(const struct input_search *s, const struct task_ref *ref, uint32_t at)
 {
-    struct task_status status;
     struct task_part_result result;
     if (at < s->inputs.sent_count) return true;
-    task_status(job, &status);
-    for (uint32_t part = at - s->inputs.sent_count; part < status.spec->parts; part += task_spec_distinct(status.spec))
-        if (!task_part_result(job, part, &result)) return true;
+    for (uint32_t part = at - s->inputs.sent_count; part < ref->it.spec.parts;
+         part += task_spec_distinct(&ref->it.spec))
+        if (!task_ref_result(ref, part, &result)) return true;
     return false;
 }
 
@@ -111,10 +110,11 @@ static void input_fetched(void *context, enum core_err err)
 
 static void fetch_next(struct input_search *s)
 {
-    const struct job *job = peer_job_find(s->all->protocol->peer, &s->run, &task_kind);
+    struct task_ref ref;
+    const bool is_known = task_ref_find(s->all->protocol->peer, &s->run, &ref);
     struct core_id holders[FETCH_PEERS_MAX];
-    while (job && input_at(s, s->at) && (input_at(s, s->at)->stored || !is_needed(s, job, s->at))) s->at++;
-    if (!job || (!s->lacks_list && !input_at(s, s->at))) {
+    while (is_known && input_at(s, s->at) && (input_at(s, s->at)->stored || !is_needed(s, &ref, s->at))) s->at++;
+    if (!is_known || (!s->lacks_list && !input_at(s, s->at))) {
         end_search(s);
         return;
     }
@@ -159,11 +159,14 @@ static void listing_done(struct worker_job *job)
 
 // ---- each second ----
 
-static bool is_complained_of(const struct job *job)
+// `entry`: its index in the queue, or TASK_ENTRY_PENDING for a whole task.
+static bool is_complained_of(const struct job *job, uint32_t entry)
 {
     struct task_worker_status w;
-    for (uint32_t i = 0; task_worker_at(job, i, &w); i++)
-        if (w.alive && refusal_of(w.why) == REFUSAL_CANT_FETCH) return true;
+    for (uint32_t i = 0; task_worker_at(job, i, &w); i++) {
+        const char *why = entry == TASK_ENTRY_PENDING ? w.why : task_entry_refusal(job, entry, i);
+        if (w.alive && why && refusal_of(why) == REFUSAL_CANT_FETCH) return true;
+    }
     return false;
 }
 
@@ -174,14 +177,13 @@ static struct input_search *find_search(const struct tasks *all, const struct co
     return s;
 }
 
-static void take_complaint(struct tasks *all, const struct job *job)
+static void take_complaint(struct tasks *all, const struct task_ref *ref)
 {
-    struct task_status status;
-    struct input_search *s = find_search(all, &job->run);
-    task_status(job, &status);
+    const struct core_hash *list = &ref->it.spec.inputs;
+    struct input_search *s = find_search(all, &ref->it.id);
     if (!s) {
-        if (hash_is_zero(&status.spec->inputs) || !(s = calloc(1, sizeof *s))) return;
-        *s = (struct input_search){.next = all->searches, .all = all, .run = job->run, .list = status.spec->inputs};
+        if (hash_is_zero(list) || !(s = calloc(1, sizeof *s))) return;
+        *s = (struct input_search){.next = all->searches, .all = all, .run = ref->it.id, .list = *list};
         all->searches = s;
     }
     if (s->stage != SEARCH_QUIET) return;
@@ -192,15 +194,28 @@ static void take_complaint(struct tasks *all, const struct job *job)
     worker_submit(&all->rt->clients, &s->job);
 }
 
+static void take_complaints(struct tasks *all, const struct job *job)
+{
+    struct task_ref ref;
+    for (uint32_t i = 0; task_queue_has_refusals(job) && task_entry_id(job, i); i++) {
+        if (!task_entry_is_unfetched(job, i) || !is_complained_of(job, i)) continue;
+        if (task_ref_of_entry(job, i, &ref) && !ref.it.status.complete) take_complaint(all, &ref);
+    }
+    if (!is_complained_of(job, TASK_ENTRY_PENDING)) return;
+    task_ref_of_job(job, &ref);
+    take_complaint(all, &ref);
+}
+
 void lost_inputs_second(struct tasks *all)
 {
     const struct protocol *p = all->protocol;
     const struct job *job;
+    struct task_ref ref;
     for (uint32_t i = 0; (job = peer_job_at(p->peer, i, &task_kind)); i++)
-        if (!job_ended(job) && task_made_here(all, job) && is_complained_of(job)) take_complaint(all, job);
+        if (!job_ended(job) && task_made_here(all, job)) take_complaints(all, job);
     for (struct input_search **link = &all->searches, *s; (s = *link);) {
-        job = peer_job_find(p->peer, &s->run, &task_kind);
-        if (!job && (s->stage == SEARCH_QUIET || s->stage == SEARCH_LOST)) {
+        if (s->stage == SEARCH_LOST) task_cancel_entry(all, &s->run);
+        if ((s->stage == SEARCH_QUIET || s->stage == SEARCH_LOST) && !task_ref_find(p->peer, &s->run, &ref)) {
             *link = s->next;
             free(s);
             continue;

@@ -13,8 +13,10 @@
 #include "core/check.h"
 #include "gossip/gossip.h"
 #include "gossip/level.h"
+#include "jobs/task/queue.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
+#include "node/control/names.h"
 #include "node/home/self.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
@@ -60,9 +62,14 @@ void part_explain_end(struct task_part *p)
     part_say(p, ends[p->end.how].text);
 }
 
+const struct part_reach *part_reach_of(const struct task_part *p)
+{
+    return p->reach ? p->reach : p->task->reach;
+}
+
 static const char *part_name(const struct task_part *p, char out[NAME_SIZE])
 {
-    const bool works_elsewhere = p->task->reach && p->task->reach->needs.reach.workdir.size;
+    const bool works_elsewhere = part_reach_of(p) && part_reach_of(p)->needs.reach.workdir.size;
     const bool is_copied = p->input.name && !p->input.in_place;
     const int lead = snprintf(out, NAME_SIZE, "%s", works_elsewhere && is_copied ? "/task/" : "");
     task_part_name(&p->task->inputs, p->first, p->digits, p->input_number, out + lead);
@@ -84,7 +91,9 @@ static enum core_err run_program(struct task_part *p)
                                         .threads = p->need.cpus,
                                         .cancelled = &p->job.cancelled,
                                         .warned = &p->warned,
-                                        .lease = p->task->lease,
+                                        .reach = p->reach,
+                                        .worker = p->worker_name[0] ? p->worker_name : NULL,
+                                        .lease = p->is_leased ? p->task->lease : 0,
                                         .reused = p->reuses ? &p->task->all->threads[p->slot]->sandbox : NULL};
     part_table_row(&p->task->inputs.table, p->input_number, part_name(p, name), &row);
     const bool named = placeholders_replace(p->program, p->placeholders, &row, command);
@@ -98,8 +107,8 @@ static enum core_err run_program(struct task_part *p)
 static enum core_err run_if_fresh(struct task_part *p)
 {
     if (!part_reach_is_stale(p)) return run_program(p);
-    // A queue's worker can't leave it for one job's file.
-    if (!p->is_entry && (!p->task->reach || !atomic_load(&p->task->reach->stale_fails))) return CORE_ERR_VERIFY_FAILED;
+    const bool fails = p->is_entry ? p->is_last_resort : p->task->reach && atomic_load(&p->task->reach->stale_fails);
+    if (!fails) return CORE_ERR_VERIFY_FAILED;
     p->end = (struct sandbox_end){.code = TASK_CODE_NO_INPUT};
     part_say(p, "not run: no member has its input with the size and time that it had when the task began");
     return CORE_ERR_OK;
@@ -127,6 +136,7 @@ void part_free(struct task_part *p)
     free((void *)(uintptr_t)p->value.bytes.data);
     free((void *)(uintptr_t)p->carried.data);
     kernel_batch_close(p->batch);
+    part_reach_free(p->reach);
     free(p->program_copy);
     free(p);
 }
@@ -181,73 +191,12 @@ void part_lose(struct task_part *p, const char *why)
     tasks_tell(all, &run, &reply);
 }
 
-enum { QUEUED_MAX = 16 * TASK_SLOTS_MAX };
-
-// Finds the parts that wait for a thread; returns their number.
-static uint32_t find_queued(const struct tasks *all, bool with_gpus, struct task_part **found,
-                            struct slot_scheduler_part *parts)
-{
-    uint32_t count = 0;
-    for (const struct task *t = all->first; t; t = t->next) {
-        for (struct task_part *p = t->parts; p && count < QUEUED_MAX; p = p->next) {
-            if (p->stage != PART_QUEUED || p->stopped || (p->need.gpus && !with_gpus)) continue;
-            found[count] = p;
-            parts[count++] = (struct slot_scheduler_part){t->owner, p->queued_ms, task_is_own(t), p->priority};
-        }
-    }
-    return count;
-}
-
-bool parts_compete(const struct tasks *all)
-{
-    static struct task_part *found[QUEUED_MAX];  // the loop's, and too large for its stack
-    static struct slot_scheduler_part parts[QUEUED_MAX];
-    const uint32_t count = find_queued(all, true, found, parts);
-    for (uint32_t i = 1; i < count; i++)
-        if (!id_equal(&parts[i].owner, &parts[0].owner)) return true;
-    return false;
-}
-
-static uint32_t places(const struct tasks *all)
-{
-    return tasks_slots(all) ? tasks_slots(all) : 1;
-}
-
-static struct task_part *choose_next(const struct tasks *all, bool with_gpus)
-{
-    static struct task_part *found[QUEUED_MAX];  // the loop's, and too large for its stack
-    static struct slot_scheduler_part parts[QUEUED_MAX];
-    const uint32_t count = find_queued(all, with_gpus, found, parts);
-    return count ? found[slot_scheduler_next(&all->turns, parts, count, all->rt->now_ms)] : NULL;
-}
-
-struct task_part *parts_next(const struct tasks *all)
-{
-    return choose_next(all, true);
-}
-
-bool part_keeps_turn(struct task_part *p, const struct task_part *rival)
-{
-    struct tasks *all = p->task->all;
-    const uint64_t now_ms = all->rt->now_ms;
-    const struct slot_scheduler_part both[] = {
-        {rival->task->owner, rival->queued_ms, task_is_own(rival->task), rival->priority},
-        {p->task->owner, now_ms, task_is_own(p->task), p->priority}};
-    struct slot_scheduler turns = all->turns;
-    slot_scheduler_end(&turns, both[1].own, places(all), now_ms - p->began_ms, now_ms);
-    if (slot_scheduler_next(&turns, both, 2, now_ms) == 0) return false;
-    slot_scheduler_begin(&turns, both[1].own);
-    all->turns = turns;
-    p->began_ms = now_ms;
-    return true;
-}
-
 static void part_done(struct worker_job *job);
 
-static void run(struct task_part *p)
+void part_start(struct task_part *p)
 {
     struct tasks *all = p->task->all;
-    if (!task_arm_lease(p->task)) {
+    if (p->is_leased && !task_arm_lease(p->task)) {
         part_lose(p, "can't make a timer for its lease");
         return;
     }
@@ -277,31 +226,6 @@ void part_finish(struct task_part *p)
 {
     if (p->worker) p->worker->user = NULL;
     worker_submit(&p->task->all->threads[p->slot]->worker, &p->job);
-}
-
-void part_leave_slot(struct task_part *p)
-{
-    struct tasks *all = p->task->all;
-    part_room_free(p);
-    slot_scheduler_hold(&all->turns, &p->task->owner, -(int32_t)slot_set_count(&p->slots), all->rt->now_ms);
-    slot_scheduler_end(&all->turns, task_is_own(p->task), places(all), all->rt->now_ms - p->began_ms, all->rt->now_ms);
-}
-
-// The next part may need more room than there is: then no other part overtakes it, so that it doesn't wait forever.
-// While it waits for GPUs, parts that need none do, since they can't prolong that wait.
-void parts_start(struct tasks *all)
-{
-    while (!all->stopping) {
-        struct task_part *next = parts_next(all);
-        char why[TASK_WHY_SIZE];
-        if (next && part_room_waits_for_gpus(next) && !part_room_lacks(next, why)) next = choose_next(all, false);
-        if (next && part_room_lacks(next, why)) {
-            part_lose(next, why);  // the owner lends less than when it came
-            continue;
-        }
-        if (!next || !part_room_fits(next)) return;
-        run(next);
-    }
 }
 
 static void report_object(struct task_part *p)
@@ -383,7 +307,7 @@ static void part_done(struct worker_job *job)
         return;
     }
     // Its watchdog may have been faster than this loop.
-    if (cancelled && p->task->lease && !atomic_load(&job->cancelled)) p->stopped = true;
+    if (cancelled && p->is_leased && p->task->lease && !atomic_load(&job->cancelled)) p->stopped = true;
     if (cut_short && p->stopped && !all->stopping) {
         part_stopped(p);
         return;
@@ -400,7 +324,7 @@ static void part_done(struct worker_job *job)
         part_drop(p);  // the peer is stopping, or the task has ended
         return;
     }
-    if (job->err == CORE_ERR_VERIFY_FAILED && p->input.in_place && p->task->reach) {
+    if (job->err == CORE_ERR_VERIFY_FAILED && p->input.in_place && part_reach_of(p)) {
         part_reach_leave(p);
         return;
     }
@@ -419,7 +343,6 @@ static void part_done(struct worker_job *job)
 
 static void start(struct task_part *p)
 {
-    struct tasks *all = p->task->all;
     if (p->stopped) {
         part_stopped(p);
         return;
@@ -432,10 +355,7 @@ static void start(struct task_part *p)
         builtin_start(p);
         return;
     }
-    p->queued_ms = all->rt->now_ms;
-    p->stage = PART_QUEUED;
-    slot_scheduler_wait(&all->turns, task_is_own(p->task), places(all), p->queued_ms);
-    parts_start(all);
+    part_queue(p);
 }
 
 static void input_here(void *context, enum core_err err)
@@ -512,7 +432,7 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
     struct task_part *p = calloc(1, sizeof *p);
     uint8_t *program = malloc(spec->program.size);
     struct kernel_batch *batch = t->kernel ? kernel_batch_open(t, work) : NULL;
-    if (!p || !program || (t->kernel && !batch) || !part_reach_open(t, spec)) {
+    if (!p || !program || (t->kernel && !batch) || (!t->is_mixed && !part_reach_open(t, spec))) {
         kernel_batch_close(batch);
         free(p);
         free(program);
@@ -523,6 +443,7 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
         .next = t->parts,
         .task = t,
         .id = t->run,
+        .is_leased = true,
         .number = work->part,
         .input_number = work->part % task_spec_distinct(spec),
         .program = {program, spec->program.size},
@@ -543,6 +464,7 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
         .batch = batch,
         .value = {.op = spec->reduce, .best = spec->best, .part = work->part % task_spec_distinct(spec)},
         .seconds = spec->seconds};
+    if (spec->replicas < 2) (void)member_name(t->all->protocol->peer, &t->all->self->key.id, p->worker_name);
     p->has_folder = t->spare_count > 0;
     p->folder_number = p->has_folder ? t->spare_folders[--t->spare_count] : ++t->all->folders;
     snprintf(p->folder, sizeof p->folder, "%s/part-%u", t->folder, p->folder_number);
@@ -550,21 +472,32 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
     return p;
 }
 
+// False: its variables can't be read, or there is no memory.
+static bool make_entry(struct task_part *p, const struct task_work *work, const struct task_entry *entry)
+{
+    static const char plain[] = "sh";  // a queue is lent slots for plain programs
+    p->id = entry->id;
+    p->is_entry = true;
+    p->is_leased = entry->status.lease_ms != UINT64_MAX;
+    p->is_last_resort = work->is_last_resort;
+    p->created_ms = entry->spec.created_ms;
+    p->kind = part_kind_of((struct slice){(const uint8_t *)plain, sizeof plain});
+    if (!p->task->is_mixed || task_reach_is_empty(&entry->spec.tail.reach)) return true;
+    p->reach = part_reach_make(&entry->spec);
+    return p->reach && variables_unseal(p->task, entry, p->reach);
+}
+
 void part_begin(struct task *t, const struct task_work *work, const struct task_spec *spec,
-                const struct core_hash *entry)
+                const struct task_entry *entry)
 {
     if (part_find(t, work)) return;  // requested again
     struct task_part *p = part_add(t, work, spec);
-    if (p && entry) {
-        p->id = *entry;
-        p->is_entry = true;
-        p->kind =
-            part_kind_of((struct slice){(const uint8_t *)"sh", sizeof "sh"});  // its queue was lent for plain programs
-    }
     if (!p)
         tasks_tell(
             t->all, &t->run,
             &(struct task_reply){.what = TASK_LOST, .part = work->part, .slot = work->slot, .why = "has no memory"});
+    else if (entry && !make_entry(p, work, entry))
+        part_lose(p, "can't read its variables");
     else if (t->state == TASK_READY)
         part_go_on(p);
 }

@@ -15,6 +15,7 @@
 #include "node/runtime.h"
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
+#include "sandbox/holder.h"
 #include "sandbox/network.h"
 #include "sandbox/shown.h"
 #include "sandbox/unconfined.h"
@@ -95,27 +96,43 @@ bool part_reach_has_program(const struct tasks *all, const struct task_spec *spe
     return is_in_lent_folder(all, spec);
 }
 
+bool part_reach_is_granted(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE])
+{
+    struct sandbox_reach granted = {0};
+    return unconfined_is_on() || grant(&all->lent, &spec->tail.reach, &granted, why);
+}
+
 // ---- a look at the disk ----
 
-struct look {
-    struct worker_job job;
-    struct tasks *all;
-    struct core_hash run;
-    struct owned_reach needs;
-    struct lent_reach lent;
-    char program[REACH_PATH_SIZE];  // "": not in a lent folder
-    char lacks[TASK_WHY_SIZE];
-};
+// "": the program isn't to be looked for in a lent folder.
+static const char *sought_program(const struct tasks *all, const struct task_spec *spec)
+{
+    const char *program = (const char *)spec->program.data;
+    return !is_in_lent_folder(all, spec) || sandbox_has_program(program) || strchr(program, '{') ? "" : program;
+}
+
+bool reach_look_is_needed(const struct tasks *all, const struct task_spec *spec)
+{
+    return spec->tail.reach.folders.size || spec->tail.reach.network || sought_program(all, spec)[0];
+}
+
+void reach_look_prepare(struct reach_look *l, const struct tasks *all, const struct task_spec *spec)
+{
+    owned_reach_copy(&l->needs, &spec->tail.reach);
+    snprintf(l->program, sizeof l->program, "%s", sought_program(all, spec));
+    l->lacks[0] = 0;
+}
 
 // A link may lead out of the lent folders. `shown` NULL: the sandbox is off.
-static void look_at_path(struct look *l, const struct shown *shown, const char *path, bool is_folder)
+static void look_at_path(struct reach_look *l, const struct shown *shown, size_t lent_count, const char *path,
+                         bool is_folder)
 {
     char real[PATH_MAX];
     struct stat st;
     if (l->lacks[0]) return;
     const bool exists = realpath(path, real) && stat(real, &st) == 0 && S_ISDIR(st.st_mode) == is_folder;
     bool is_shown = exists && (!shown || sandbox_shows(real, false));
-    for (size_t i = 0; exists && !is_shown && i < l->lent.count; i++)
+    for (size_t i = 0; exists && !is_shown && i < lent_count; i++)
         is_shown = shown->folders[i].verdict == SHOWN_FITS && path_is_within(real, shown->folders[i].real);
     if (!exists)
         snprintf(l->lacks, sizeof l->lacks, is_folder ? "has no folder %.100s" : "has no '%.80s'", path);
@@ -123,28 +140,60 @@ static void look_at_path(struct look *l, const struct shown *shown, const char *
         snprintf(l->lacks, sizeof l->lacks, "doesn't lend the folder to which %.80s leads", path);
 }
 
+static bool is_granted_alike(const struct sandbox_reach *a, const struct sandbox_reach *b)
+{
+    for (size_t i = 0; i < a->folder_count; i++)
+        if (a->folders[i].needed != b->folders[i].needed || a->folders[i].writable != b->folders[i].writable)
+            return false;
+    return a->network == b->network;
+}
+
+// A plan reads all mounts, so neighbours in the list share one where they can.
+void reach_looks_run(const struct tasks *all, const struct lent_reach *lent, struct reach_look *first)
+{
+    struct sandbox_reach listed, reach, planned;
+    struct shown *shown = NULL;
+    struct task_folder f;
+    char *hidden = NULL;
+    const bool is_confined = !unconfined_is_on();
+    const bool is_listed = is_confined && !lent_reach_show(lent, all->rt->home.path, &listed, &hidden);
+    for (struct reach_look *l = first; l; l = l->next) {
+        const struct task_reach *needs = &l->needs.reach;
+        if (is_listed) {
+            reach = listed;
+            if (!grant(lent, needs, &reach, l->lacks)) continue;
+            if (!shown || !is_granted_alike(&reach, &planned)) {
+                shown_free(shown);
+                planned = reach;
+                shown = shown_plan(&planned);
+            }
+        }
+        if (is_confined && !shown) snprintf(l->lacks, sizeof l->lacks, "can't read its mounts, or its home");
+        if (shown && !shown_lacks(shown, &planned, l->lacks, sizeof l->lacks) && needs->network && network_lacks())
+            snprintf(l->lacks, sizeof l->lacks, "has %s, which a part's network needs", network_lacks());
+        for (size_t at = 0; task_reach_next_folder(needs, &at, &f);) look_at_path(l, shown, lent->count, f.path, true);
+        if (needs->workdir.size) look_at_path(l, shown, lent->count, (const char *)needs->workdir.data, true);
+        if (l->program[0]) look_at_path(l, shown, lent->count, l->program, false);
+        text_mend(l->lacks);
+    }
+    shown_free(shown);
+    free(hidden);
+}
+
+// A look for a whole task.
+struct look {
+    struct worker_job job;
+    struct tasks *all;
+    struct core_hash run;
+    struct lent_reach lent;
+    struct reach_look it;
+};
+
 static void look_run(struct worker_job *job, struct worker *w)
 {
     (void)w;
     struct look *l = (struct look *)job;
-    const struct task_reach *needs = &l->needs.reach;
-    struct sandbox_reach reach;
-    struct shown *shown = NULL;
-    struct task_folder f;
-    char *hidden = NULL;
-    if (!unconfined_is_on()) {
-        const bool listed = !lent_reach_show(&l->lent, l->all->rt->home.path, &reach, &hidden);
-        if (listed && grant(&l->lent, needs, &reach, l->lacks)) shown = shown_plan(&reach);
-        if (!shown && !l->lacks[0]) snprintf(l->lacks, sizeof l->lacks, "can't read its mounts, or its home");
-    }
-    if (shown && !shown_lacks(shown, &reach, l->lacks, sizeof l->lacks) && needs->network && network_lacks())
-        snprintf(l->lacks, sizeof l->lacks, "has %s, which a part's network needs", network_lacks());
-    for (size_t at = 0; task_reach_next_folder(needs, &at, &f);) look_at_path(l, shown, f.path, true);
-    if (needs->workdir.size) look_at_path(l, shown, (const char *)needs->workdir.data, true);
-    if (l->program[0]) look_at_path(l, shown, l->program, false);
-    text_mend(l->lacks);
-    shown_free(shown);
-    free(hidden);
+    reach_looks_run(l->all, &l->lent, &l->it);
 }
 
 static void look_done(struct worker_job *job)
@@ -155,13 +204,13 @@ static void look_done(struct worker_job *job)
     if (t && t->reach && !l->all->stopping) {
         t->reach->looking = false;
         t->reach->looked = !job->err;
-        memcpy(t->reach->lacks, l->lacks, sizeof l->lacks);
+        memcpy(t->reach->lacks, l->it.lacks, sizeof l->it.lacks);
         task_say_lent(t);
     }
     free(l);
 }
 
-static void look(struct task *t, const char *program)
+static void look(struct task *t, const struct task_spec *spec)
 {
     struct tasks *all = t->all;
     struct look *l = calloc(1, sizeof *l);
@@ -170,8 +219,7 @@ static void look(struct task *t, const char *program)
     l->all = all;
     l->run = t->run;
     l->lent = all->lent;
-    owned_reach_copy(&l->needs, &t->reach->needs.reach);
-    snprintf(l->program, sizeof l->program, "%s", program);
+    reach_look_prepare(&l->it, all, spec);
     t->reach->looking = true;
     t->reach->look_ms = all->rt->now_ms + LOOK_MS;
     worker_submit(&all->files, &l->job);
@@ -184,7 +232,7 @@ bool part_reach_is_stale(const struct task_part *p)
     char path[REACH_PATH_SIZE + INPUT_NAME_MAX + 1];
     struct stat st;
     if (!p->input.in_place) return false;
-    const struct task_reach *needs = p->task->reach ? &p->task->reach->needs.reach : &(struct task_reach){0};
+    const struct task_reach *needs = part_reach_of(p) ? &part_reach_of(p)->needs.reach : &(struct task_reach){0};
     const char *workdir = needs->workdir.size ? (const char *)needs->workdir.data : "/task";
     if (!path_make_clean(workdir, p->input.name, path, sizeof path) || !task_reach_covers(needs, path)) return true;
     // NFS answers stat from its cache, but asks the server at an open.
@@ -199,14 +247,17 @@ bool part_reach_is_stale(const struct task_part *p)
 void part_reach_leave(struct task_part *p)
 {
     struct task *t = p->task;
-    struct part_reach *r = t->reach;
     const size_t size = strlen(p->input.name), most = 70;
-    snprintf(r->stale, sizeof r->stale, "lacks %s%s with the size and time that the task names",
-             size > most ? ".." : "", p->input.name + (size > most ? size - most : 0));
-    text_mend(r->stale);
-    r->stale_part = p->number;
-    r->worked_ms = t->all->rt->now_ms;
-    part_lose(p, r->stale);
+    char why[TASK_WHY_SIZE];
+    snprintf(why, sizeof why, "lacks %s%s with the size and time that the task names", size > most ? ".." : "",
+             p->input.name + (size > most ? size - most : 0));
+    text_mend(why);
+    if (!p->is_entry) {  // a queue's worker refuses that entry alone
+        memcpy(t->reach->stale, why, sizeof why);
+        t->reach->stale_part = p->number;
+        t->reach->worked_ms = t->all->rt->now_ms;
+    }
+    part_lose(p, why);
     task_say_lent(t);
 }
 
@@ -225,11 +276,22 @@ static void review_stale(struct task *t, const struct job *job)
 
 // ---- a task ----
 
+struct part_reach *part_reach_make(const struct task_spec *spec)
+{
+    struct part_reach *r = calloc(1, sizeof *r);
+    if (r) owned_reach_copy(&r->needs, &spec->tail.reach);
+    return r;
+}
+
+void part_reach_free(struct part_reach *r)
+{
+    if (r) free((void *)(uintptr_t)r->values.data);
+    free(r);
+}
+
 static bool make_state(struct task *t, const struct task_spec *spec)
 {
-    if (t->reach) return true;
-    t->reach = calloc(1, sizeof *t->reach);
-    if (t->reach) owned_reach_copy(&t->reach->needs, &spec->tail.reach);
+    if (!t->reach) t->reach = part_reach_make(spec);
     return t->reach;
 }
 
@@ -238,26 +300,16 @@ bool part_reach_open(struct task *t, const struct task_spec *spec)
     return task_reach_is_empty(&spec->tail.reach) || make_state(t, spec);
 }
 
-void part_reach_close(struct task *t)
-{
-    if (t->reach) free((void *)(uintptr_t)t->reach->values.data);
-    free(t->reach);
-}
-
 bool part_reach_is_lent(struct task *t, const struct task_spec *spec, char why[TASK_WHY_SIZE])
 {
-    const struct task_reach *needs = &spec->tail.reach;
-    const char *program = (const char *)spec->program.data;
-    struct sandbox_reach granted = {0};
-    if (!unconfined_is_on() && !grant(&t->all->lent, needs, &granted, why)) return false;
-    if (sandbox_has_program(program) || !is_in_lent_folder(t->all, spec) || strchr(program, '{')) program = "";
+    if (!part_reach_is_granted(t->all, spec, why)) return false;
     const struct job *job = peer_job_find(t->all->protocol->peer, &t->run, &task_kind);
     // A warm worker has no job. If a folder is missing, its sandbox says so.
-    if (!job || (!needs->folders.size && !needs->network && !program[0])) return true;
+    if (!job || !reach_look_is_needed(t->all, spec)) return true;
     if (!make_state(t, spec)) return false;
     struct part_reach *r = t->reach;
     const bool is_due = !r->look_ms || ((r->lacks[0] || !r->looked) && t->all->rt->now_ms >= r->look_ms);
-    if (is_due && !r->looking) look(t, program);
+    if (is_due && !r->looking) look(t, spec);
     if (r->stale[0]) review_stale(t, job);
     snprintf(why, TASK_WHY_SIZE, "%s", r->lacks[0] ? r->lacks : r->stale);
     return r->looked && !why[0];
@@ -304,18 +356,22 @@ static enum core_err write_start(const struct part_reach *r, const char *folder)
 static enum core_err prefix_words(struct program_reach *r, const struct task_reach *needs, struct sandbox_order *order)
 {
     static const char script[] = "[ -z \"$1\" ] || export OMP_NUM_THREADS=\"$1\"\n"
+                                 "[ -z \"$4\" ] || export " SANDBOX_WORKER "=\"$4\"\n"
                                  "[ -z \"$2\" ] || cd \"$2\" || exit\n"
                                  "[ -z \"$3\" ] || eval \"$(cat \"$3\" && rm \"$3\" || echo ' && false')\" || exit\n"
-                                 "shift 3 && exec \"$@\"";
+                                 "shift 4 && exec \"$@\"";
+    // A shell for the worker's name alone would slow short parts, so a sandbox sets it where it can.
+    const char *worker = order->worker && (unconfined_is_on() || holder_socket()) ? order->worker : "";
     const char *const start[] = {"/bin/sh",
                                  "-c",
                                  script,
                                  "mycel",
                                  r->threads,
                                  needs->workdir.size ? (const char *)needs->workdir.data : "",
-                                 needs->variables.size ? "/tmp/.mycel-start" : ""};
+                                 needs->variables.size ? "/tmp/.mycel-start" : "",
+                                 worker};
     const size_t first = sizeof start / sizeof *start;
-    if (!r->threads[0] && !needs->workdir.size && !needs->variables.size) return CORE_ERR_OK;
+    if (!r->threads[0] && !worker[0] && !needs->workdir.size && !needs->variables.size) return CORE_ERR_OK;
     size_t count = 0;
     while (order->words[count]) count++;
     r->words = calloc(first + count + 1, sizeof *r->words);
@@ -345,26 +401,27 @@ static void hold_folders(struct program_reach *r, const struct task_reach *needs
     }
 }
 
-enum core_err program_reach_open(struct program_reach *r, const struct task *t, struct sandbox_order *order)
+enum core_err program_reach_open(struct program_reach *r, const struct tasks *all, const struct part_reach *own,
+                                 struct sandbox_order *order)
 {
-    const struct task_reach *needs = t->reach ? &t->reach->needs.reach : &(struct task_reach){0};
+    const struct task_reach *needs = own ? &own->needs.reach : &(struct task_reach){0};
     char why[TASK_WHY_SIZE];
     enum core_err err = CORE_ERR_OK;
     pthread_mutex_lock(&lent_mutex);
-    r->lent = t->all->lent;
+    r->lent = all->lent;
     pthread_mutex_unlock(&lent_mutex);
-    order->dedicated = atomic_load(&t->all->dedicated);
+    order->dedicated = atomic_load(&all->dedicated);
     // A lent folder would cover the files that a film brings along at their original paths.
     if (order->place_count) r->lent.count = 0;
     if (!r->lent.count && task_reach_is_empty(needs)) return prefix_words(r, needs, order);
     if (unconfined_is_on())
         list_needed(needs, &r->reach);
-    else if (!(err = lent_reach_show(&r->lent, t->all->rt->home.path, &r->reach, &r->hidden)) &&
+    else if (!(err = lent_reach_show(&r->lent, all->rt->home.path, &r->reach, &r->hidden)) &&
              !grant(&r->lent, needs, &r->reach, why))
         err = CORE_ERR_FAILED;  // the owner has just taken it back
     if (!err) hold_folders(r, needs);
     if (!err && (r->reach.folder_count || r->reach.network)) order->reach = &r->reach;
-    if (!err && needs->variables.size) err = write_start(t->reach, order->folder);
+    if (!err && needs->variables.size) err = write_start(own, order->folder);
     return err ? err : prefix_words(r, needs, order);
 }
 

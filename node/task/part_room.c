@@ -80,13 +80,20 @@ uint32_t part_room_count(const struct tasks *all, const struct task_spec *spec, 
 {
     const struct sched_part_need need = need_of(spec);
     const struct sched_part_room room = room_of(all);
-    char text[SCHED_WHY_SIZE];
-    if (!tasks_slots(all)) return 0;
-    const uint32_t each = sched_part_slots(&need, &room, text);
-    snprintf(why, TASK_WHY_SIZE, "%.*s", TASK_WHY_SIZE - 1, text);
+    const uint32_t each = tasks_slots(all) ? part_room_slots(all, spec, why) : 0;
     if (!each) return 0;
     const uint32_t count = room.slots / each;
     return need.gpus ? MIN(room.gpus / need.gpus, count) : count;
+}
+
+uint32_t part_room_slots(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE])
+{
+    const struct sched_part_need need = need_of(spec);
+    const struct sched_part_room room = room_of(all);
+    char text[SCHED_WHY_SIZE];
+    const uint32_t slots = sched_part_slots(&need, &room, text);
+    snprintf(why, TASK_WHY_SIZE, "%.*s", TASK_WHY_SIZE - 1, text);
+    return slots;
 }
 
 // ---- what running parts hold ----
@@ -129,6 +136,55 @@ uint32_t part_room_now(const struct task *t, const struct task_spec *spec)
     const uint32_t most = whole ? 1 : part_room_count(t->all, spec, why);
     const uint32_t by_gpus = need.gpus ? (uint32_t)__builtin_popcountll(free_gpus(t->all, t)) / need.gpus : most;
     return MIN(count, MIN(most, by_gpus));
+}
+
+uint32_t part_room_gpus_now(const struct task *t)
+{
+    return room_of(t->all).gpus ? (uint32_t)__builtin_popcountll(free_gpus(t->all, t)) : 0;
+}
+
+static uint64_t limit_ms(const struct task_part *p)
+{
+    return p->began_ms + p->seconds * UINT64_C(1000);
+}
+
+uint64_t part_room_busy_until_ms(const struct task *own)
+{
+    uint64_t until_ms = 0;
+    for (const struct task *t = own->all->first; t; t = t->next)
+        for (const struct task_part *p = t->parts; p && !is_same(t, own); p = p->next)
+            if (p->has_slots) until_ms = MAX(until_ms, limit_ms(p));
+    return until_ms;
+}
+
+// The earliest limit of a running part after `from_ms`; 0: there is none. Adds the slots that it frees to `slots`.
+static uint64_t next_limit_ms(const struct tasks *all, uint64_t from_ms, uint32_t *slots)
+{
+    uint64_t next_ms = 0;
+    uint32_t freed = 0;
+    for (const struct task *t = all->first; t; t = t->next) {
+        for (const struct task_part *p = t->parts; p; p = p->next) {
+            if (!p->has_slots || limit_ms(p) <= from_ms || (next_ms && limit_ms(p) > next_ms)) continue;
+            if (limit_ms(p) != next_ms) freed = 0;
+            next_ms = limit_ms(p);
+            freed += slot_set_count(&p->slots);
+        }
+    }
+    *slots += freed;
+    return next_ms;
+}
+
+uint64_t part_room_shadow_ms(const struct task_part *p)
+{
+    const struct tasks *all = p->task->all;
+    char why[SCHED_WHY_SIZE];
+    const struct slot_set free = free_slots(all, NULL);
+    const uint32_t wanted = slots_for(all, p, why);
+    uint32_t slots = slot_set_count(&free);
+    uint64_t shadow_ms = 0;
+    if (!slots) return 0;  // no part could use the time
+    while (slots < wanted && (shadow_ms = next_limit_ms(all, shadow_ms, &slots))) continue;
+    return shadow_ms;
 }
 
 // NULL: its place is unknown.

@@ -29,6 +29,7 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
                                   .places = places.list,
                                   .place_count = places.count,
                                   .words = o->words,
+                                  .worker = o->worker,
                                   .limits = o->limits,
                                   .affinity = o->affinity,
                                   .own = task_is_own(o->task),
@@ -40,7 +41,7 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
                                   .lease = o->lease};
     if (order.gpus && !(o->affinity && o->affinity->gpu[0])) order.held = &o->task->all->held_gpus;
     if (o->task->offered) return offered_files_run(o->task->offered, &order, end);  // it reaches nothing that is lent
-    if (!err) err = program_reach_open(&reach, o->task, &order);
+    if (!err) err = program_reach_open(&reach, o->task->all, o->reach ? o->reach : o->task->reach, &order);
     if (!err) err = o->reused ? reused_run(o->reused, &order, end) : sandbox_run(&order, end);
     program_reach_close(&reach);
     render_places_free(&places);

@@ -1,16 +1,24 @@
 #include "node/task/queues.h"
 
+#include <string.h>
 #include <sys/param.h>
 
 #include "core/check.h"
+#include "gossip/level.h"
 #include "node/clock.h"
 #include "node/home/self.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
+#include "node/task/reach.h"
 #include "node/task/task_draft.h"
 #include "node/task/tasks.h"
 
-enum { SPENT_MS = 60000 };  // a queue without unfetched entries waits so long for further ones
+enum {
+    SPENT_MS = 60000,  // a queue without unfetched entries waits so long for further ones
+    STREAM_MS = 1000,  // a longer pause ends a stream of submissions
+    // A queue of 1.3 serves only jobs that are alike, so one is made once so many of them are unfetched.
+    SIBLINGS_1_3 = 4,
+};
 
 static const struct task_spec *own_spec(const struct tasks *all, const struct job *job)
 {
@@ -20,61 +28,143 @@ static const struct task_spec *own_spec(const struct tasks *all, const struct jo
     return status.spec;
 }
 
-// The queue that can take the job; NULL: none. `siblings` counts tasks and entries that would share one with it.
-static const struct job *find_queue(const struct tasks *all, const struct task_spec *wanted, uint32_t *siblings)
+// ---- needs that a worker has accepted ----
+
+static uint64_t needs_key(const struct task_spec *job)
 {
+    const uint64_t numbers[] = {job->cpus, task_spec_gpus(job), job->tail.reach.network, job->tail.hosts.size};
+    const char *program = (const char *)job->program.data;
+    struct task_folder folder;
+    struct hash_state state;
+    uint64_t key;
+    hash_begin(&state);
+    hash_add(&state, numbers, sizeof numbers);
+    if (job->tail.hosts.size) hash_add(&state, job->tail.hosts.data, job->tail.hosts.size);
+    // A job's own script has a new name each time.
+    const char *slash = strrchr(program, '/');
+    const bool is_script = slash && (program[0] != '/' || task_reach_covers(&job->tail.reach, program));
+    if (!is_script) hash_add(&state, program, strlen(program) + 1);
+    for (size_t at = 0; task_reach_next_folder(&job->tail.reach, &at, &folder);) {
+        hash_add(&state, &folder.writable, sizeof folder.writable);
+        hash_add(&state, folder.path, (size_t)(strrchr(folder.path, '/') - folder.path));
+    }
+    memcpy(&key, hash_end(&state).bytes, sizeof key);
+    return key;
+}
+
+bool queues_know_fit(const struct tasks *all, const struct task_spec *job)
+{
+    const struct known_fits *fits = &all->fits;
+    const uint64_t key = needs_key(job);
+    for (uint32_t i = 0; i < MIN(fits->count, QUEUES_FITS); i++)
+        if (fits->list[i].key == key && job->memory_bytes <= fits->list[i].memory_bytes) return true;
+    return false;
+}
+
+void queues_note_fit(struct tasks *all, const struct task_spec *job)
+{
+    all->fits.list[all->fits.count++ % QUEUES_FITS] = (struct known_fit){needs_key(job), job->memory_bytes};
+    all->fits.used_ms = all->rt->now_ms;
+}
+
+static bool has_worker(const struct job *queue)
+{
+    struct task_worker_status w;
+    for (uint32_t i = 0; task_worker_at(queue, i, &w); i++)
+        if (w.alive && w.slots) return true;
+    return false;
+}
+
+// ---- submitting ----
+
+// A queue keeps the number of its voters, so it is left once a new one would outlive more failures.
+static bool is_fit_for_more(const struct tasks *all, const struct task_queue_status *queue)
+{
+    struct core_id ids[TASK_DECIDERS_MAX];
+    return queue->can_decide && queue->voters >= peer_deciders(all->protocol->peer, LEVEL_1_4, ids, TASK_DECIDERS_MAX);
+}
+
+// The queue that can take the job; NULL: none. `siblings` counts tasks and entries that would share a queue of 1.3.
+static const struct job *find_queue(const struct tasks *all, const struct task_draft *d, uint32_t *siblings)
+{
+    const bool is_mixed = d->queue_level == LEVEL_1_4;
     const struct job *job;
     struct task_queue_status queue;
     *siblings = 0;
     for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
         const struct task_spec *spec = own_spec(all, job);
-        const bool is_queue = spec && task_queue_status(job, &queue);
-        if (!spec || !(is_queue || task_queue_admits(spec)) || !task_queue_is_shared(spec, wanted)) continue;
-        if (is_queue && queue.is_growing) return job;
+        if (!spec || spec->tail.mixed != is_mixed) continue;
+        const bool is_queue = task_queue_status(job, &queue);
+        if (!is_mixed && !((is_queue || task_queue_admits(spec)) && task_queue_is_shared_1_3(spec, &d->spec))) continue;
+        if (is_queue && queue.is_growing && (!is_mixed || is_fit_for_more(all, &queue))) return job;
         *siblings += is_queue ? queue.unfetched : 1;
     }
     return NULL;
 }
 
-bool queues_want(const struct tasks *all, const struct task_spec *job)
+static struct task_spec queue_spec_for(const struct task_draft *d)
 {
-    uint32_t siblings;
-    if (!task_queue_admits(job) || part_kind_of(job->program)->begin) return false;
-    return find_queue(all, job, &siblings) || siblings >= QUEUES_FROM_TASKS;
+    return d->queue_level == LEVEL_1_4 ? task_queue_spec() : task_queue_spec_1_3(&d->spec);
 }
 
-enum core_err queues_add(struct tasks *all, struct task_spec *job, bool is_awaited, struct core_hash *id)
+bool queues_want(const struct tasks *all, const struct task_draft *d)
+{
+    uint8_t body[STATEMENT_BODY];
+    struct writer w = writer_over(body, sizeof body);
+    uint32_t siblings;
+    if (!d->queue_level || !task_queue_admits(&d->spec) || part_kind_of(d->spec.program)->begin) return false;
+    const struct task_spec queue = queue_spec_for(d);
+    task_entry_write(&w, &queue, &d->spec, &(struct task_entry_extras){.sealed_values = d->values});
+    if (w.overflowed) return false;
+    return queue.tail.mixed || find_queue(all, d, &siblings) || siblings >= SIBLINGS_1_3;
+}
+
+enum core_err queues_add(struct tasks *all, struct task_draft *d, struct core_hash *id)
 {
     struct protocol *p = all->protocol;
     struct task_queue_status queue;
-    uint8_t body[STATEMENT_BODY];
+    uint8_t body[STATEMENT_BODY], sealed[STATEMENT_BODY];
     uint32_t siblings;
-    const struct job *found = find_queue(all, job, &siblings);
-    struct task_spec spec = task_queue_spec(job);
+    const struct job *found = find_queue(all, d, &siblings);
+    struct task_spec spec = queue_spec_for(d);
     struct core_hash run = found ? found->run : (struct core_hash){{0}};
     if (found && task_queue_status(found, &queue) && queue.backlog >= TASK_QUEUE_BACKLOG) {
         runtime_refused(all->rt, TASK_QUEUE_BACKLOG, "submitted jobs that wait for their queue's deciders",
                         "`task run` waits until they have caught up; start the members that are offline");
         return CORE_ERR_WOULD_BLOCK;
     }
+    if (all->rt->now_ms >= all->fits.used_ms + STREAM_MS) all->fits.count = 0;
+    all->fits.used_ms = all->rt->now_ms;
+    const bool can_begin = !d->spec.tail.after.size && (!found || has_worker(found));
+    const bool is_awaited = d->is_awaited || (spec.tail.mixed && can_begin && !queues_know_fit(all, &d->spec));
     enum core_err err = found ? CORE_ERR_OK : task_spec_start(all, &spec, &run);
     if (err) return err;
     // Its time tells a job from an equal one.
-    job->created_ms = all->queued_ms = MAX(node_wall_ms(), all->queued_ms + 1);
+    d->spec.created_ms = all->queued_ms = MAX(node_wall_ms(), all->queued_ms + 1);
+    struct task_entry_extras extras = {.repeat_key = d->repeat_key};
+    if (spec.tail.mixed && d->values.size) {
+        extras.sealed_values = (struct slice){memcpy(sealed, d->values.data, d->values.size), d->values.size};
+        variables_seal(all, &run, &d->spec.tail.reach, sealed, d->values.size);
+    }
     struct writer w = writer_over(body, sizeof body);
-    task_entry_write(&w, job);
+    task_entry_write(&w, &spec, &d->spec, &extras);
     check(!w.overflowed);
     return peer_say(p->peer, &run, is_awaited, TASK_ORDER_ADD, (struct slice){body, w.size}, all->rt->now_ms, &p->out,
                     id);
 }
 
-// Without room or disk space the order is lost; its callers repeat it.
-static void give_order(struct tasks *all, const struct task_ref *ref, enum task_queue_order order)
+// ---- orders ----
+
+void queues_order(struct tasks *all, const struct core_hash *queue, enum task_queue_order order, struct slice body)
 {
     struct protocol *p = all->protocol;
     struct core_hash said;
-    const struct slice entry = {ref->it.id.bytes, CORE_HASH_SIZE};
-    if (!peer_say(p->peer, &ref->job->run, 0, order, entry, all->rt->now_ms, &p->out, &said)) protocol_perform(p);
+    if (!peer_say(p->peer, queue, 0, order, body, all->rt->now_ms, &p->out, &said)) protocol_perform(p);
+}
+
+static void give_order(struct tasks *all, const struct task_ref *ref, enum task_queue_order order)
+{
+    queues_order(all, &ref->job->run, order, (struct slice){ref->it.id.bytes, CORE_HASH_SIZE});
 }
 
 void task_ref_command(struct tasks *all, const struct task_ref *ref, enum run_command_kind kind)

@@ -5,21 +5,24 @@
 
 #include "node/task/task_ref.h"
 
+struct task_draft;
 struct tasks;
 
-// A job goes into a queue once its maker has so many unfetched tasks that would share it. Until then a task of its own
-// begins sooner.
-enum { QUEUES_FROM_TASKS = 4 };
-
-// Is it worth a queue? All members must be able to read one.
-bool queues_want(const struct tasks *all, const struct task_spec *job);
-// Adds the job to a queue, which it starts if necessary. `is_awaited`: a caller waits for it. WOULD_BLOCK: the deciders
-// are behind, so try again later; errors of peer_run_start and peer_say.
-CORE_MUST_USE enum core_err queues_add(struct tasks *all, struct task_spec *job, bool is_awaited, struct core_hash *id);
+// Does the job go into a queue? Every single job does that fits a statement, if all members can read a mixed queue.
+bool queues_want(const struct tasks *all, const struct task_draft *d);
+// Adds the job to a queue, which it starts if necessary. WOULD_BLOCK: the deciders are behind, so try again later;
+// errors of peer_run_start and peer_say.
+CORE_MUST_USE enum core_err queues_add(struct tasks *all, struct task_draft *d, struct core_hash *id);
+// In a stream of submissions, only the first job with certain needs waits for the workers' answer. True: a recent job
+// needed as much, in the same or neighbouring folders, and got no warning.
+bool queues_know_fit(const struct tasks *all, const struct task_spec *job);
+void queues_note_fit(struct tasks *all, const struct task_spec *job);
+// Gives an order to a queue. Without room or disk space it is lost, so repeat it.
+void queues_order(struct tasks *all, const struct core_hash *queue, enum task_queue_order order, struct slice body);
 // Gives a command to a task, or the equal order to an entry. References are invalid afterwards.
 void task_ref_command(struct tasks *all, const struct task_ref *ref, enum run_command_kind kind);
 void task_ref_take(struct tasks *all, const struct task_ref *ref);  // the same for: its maker has all results
-// Ends the queues whose entries have all ended a while ago. Call it each second, unless a task waits for another.
+// Ends the queues whose entries have all ended a while ago. Call it each second.
 void queues_close_spent(struct tasks *all);
 
 #endif

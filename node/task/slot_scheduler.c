@@ -64,8 +64,10 @@ static bool goes_before(const struct slot_scheduler *t, const struct slot_schedu
                         const struct slot_scheduler_part *b, uint64_t now_ms)
 {
     if (a->own != b->own) return a->own == (t->others || now_ms < t->owner_ms);
-    if (id_equal(&a->owner, &b->owner))
-        return a->priority != b->priority ? a->priority > b->priority : a->since_ms < b->since_ms;
+    if (id_equal(&a->owner, &b->owner)) {
+        if (a->priority != b->priority) return a->priority > b->priority;
+        return a->created_ms && b->created_ms ? a->created_ms < b->created_ms : a->since_ms < b->since_ms;
+    }
     const struct turn_order x = order_of(t, &a->owner, now_ms), y = order_of(t, &b->owner, now_ms);
     if (x.used_ms < y.used_ms || x.used_ms > y.used_ms) return x.used_ms < y.used_ms;
     return x.standing > y.standing || (x.standing >= y.standing && a->since_ms < b->since_ms);

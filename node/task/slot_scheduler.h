@@ -44,6 +44,7 @@ struct slot_scheduler_part {
     uint64_t since_ms;     // since when it waits for a slot
     bool own;              // this peer's owner created the task
     uint32_t priority;
+    uint64_t created_ms;  // of a queue's entry, which goes before later entries; else 0
 };
 
 // Which of `count` parts, at least one, gets the slot? Pure, like the functions below.

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "gossip/level.h"
 #include "node/clock.h"
 #include "node/home/self.h"
 #include "node/protocol.h"
@@ -9,6 +10,7 @@
 #include "node/store/keeper.h"
 #include "node/store/shared_files.h"
 #include "node/task/queues.h"
+#include "node/task/reach.h"
 #include "node/task/tasks.h"
 #include "store/holds.h"
 
@@ -107,9 +109,10 @@ enum core_err task_spec_start(struct tasks *all, struct task_spec *spec, struct 
 
 enum core_err task_draft_start(struct tasks *all, struct task_draft *d, struct core_hash *run)
 {
-    const bool is_queued = d->may_queue && queues_want(all, &d->spec);
-    const enum core_err err =
-        is_queued ? queues_add(all, &d->spec, d->is_awaited, run) : task_spec_start(all, &d->spec, run);
+    const bool is_queued = queues_want(all, d);
+    const bool carries_values = is_queued && d->queue_level == LEVEL_1_4;
+    enum core_err err = d->values.size && !carries_values ? variables_keep(all, d->values) : CORE_ERR_OK;
+    if (!err) err = is_queued ? queues_add(all, d, run) : task_spec_start(all, &d->spec, run);
     if (!err) keep_inputs(all, d, run, false);
     protocol_perform(all->protocol);
     return err;

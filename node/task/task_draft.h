@@ -11,7 +11,10 @@ struct task_draft {
     struct task_order order;
     struct task_inputs inputs;  // the caller frees them
     uint64_t list_size;
-    bool may_queue, is_awaited;              // as queues.h says
+    struct slice values;   // of its variables (reach_order.h); the caller owns them
+    uint32_t queue_level;  // LEVEL_1_4 or LEVEL_1_3, if it may go into a queue and all members can read that; else 0
+    uint64_t repeat_key;   // as in task_entry_extras
+    bool is_awaited;       // a caller waits for it
     struct core_hash after[TASK_AFTER_MAX];  // spec.tail.after points here
 };
 

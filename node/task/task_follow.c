@@ -5,12 +5,14 @@
 
 #include "core/json_values.h"
 #include "core/text.h"
+#include "node/clock.h"
 #include "node/control/names.h"
 #include "node/runtime.h"
 #include "node/store/keeper.h"
 #include "node/task/carried_objects.h"
 #include "node/task/kernel/kernel_report.h"
 #include "node/task/live_output.h"
+#include "node/task/reach.h"
 #include "node/task/task_rows.h"
 #include "node/task/total/total_report.h"
 #include "node/task/verbs_task.h"
@@ -26,6 +28,7 @@ enum {
     UNATTENDED_MS = 60000,
     LIVE_MS = 8000,        // for the output so far, which a program may write faster than it is sent
     LAST_WORDS_MS = 5000,  // for the output of a cancelled task's programs, which may take longer to end
+    FIT_MS = 2000,         // until a worker has said whether it can run a submitted job
     MEMBERS_MS = 1000,     // until all have said what they lend
 };
 
@@ -48,6 +51,8 @@ struct following {
     struct live_output *live;   // NULL: running parts aren't reported
     bool last_words;            // .. also after the task was cancelled
     bool only_present;          // results whose members are away are left out
+    bool warns;                 // the client wants a `warning` if no member can run the task
+    uint64_t fit_ms;            // until then a detached submission waits to hear whether one can; 0: it doesn't
     bool told_halt;
     bool needs_objects;   // the client may fetch carried results from the store
     bool awaits_objects;  // some results weren't reported for that reason
@@ -239,20 +244,20 @@ static bool tell_reduced(struct following *f, struct session *s, const struct ta
     if (!f->total.sent && !tell_left_out(f, s, ref)) return false;
     if (written && !f->total.sent && task_spec_is_kernel(status->spec))
         session_send(s, json_pack("{s:o, s:o}", "devices", kernel_report_devices(f->all, job), "members",
-                                  task_workers_json(f->all, job)));
+                                  task_workers_json(f->all, ref)));
     if (written && !f->total.text.too_large) total_report_send(&f->total, s);
     if (f->total.told && f->takes) tasks_tell(f->all, &f->run, &(struct task_reply){.what = TASK_TAKEN});
     return true;
 }
 
 // The members that lend themselves, but lack the program: "p2, p3"; "": there are none.
-static const char *who_lacks(const struct tasks *all, const struct job *job, char names[LACKING_SIZE])
+static const char *who_lacks(const struct tasks *all, const struct task_ref *ref, char names[LACKING_SIZE])
 {
     struct task_worker_status w;
     char name[64];
     size_t used = 0;
     names[0] = 0;
-    for (uint32_t i = 0; task_worker_at(job, i, &w); i++) {
+    for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++) {
         if (!w.alive || strncmp(w.why, lacks_program, strlen(lacks_program)) != 0) continue;
         if (used + sizeof name + 8 < LACKING_SIZE)
             used += (size_t)snprintf(names + used, LACKING_SIZE - used, "%s%s", used ? ", " : "",
@@ -264,12 +269,13 @@ static const char *who_lacks(const struct tasks *all, const struct job *job, cha
 }
 
 // The members that lend too little for the task's needs, with what they lack: "p2 lends no GPU; p3 lends ..".
-static void who_lends_too_little(const struct tasks *all, const struct job *job, const char *lead, char out[WAIT_SIZE])
+static void who_lends_too_little(const struct tasks *all, const struct task_ref *ref, const char *lead,
+                                 char out[WAIT_SIZE])
 {
     struct task_worker_status w;
     char name[64];
     size_t used = (size_t)snprintf(out, WAIT_SIZE, "%s", lead);
-    for (uint32_t i = 0, named = 0; task_worker_at(job, i, &w) && used < WAIT_SIZE; i++)
+    for (uint32_t i = 0, named = 0; task_ref_worker_at(ref, i, &w) && used < WAIT_SIZE; i++)
         if (w.alive && !w.slots && w.why[0])
             used += (size_t)snprintf(out + used, WAIT_SIZE - used, "%s%s %s", named++ ? "; " : ": ",
                                      member_name(all->protocol->peer, &w.id, name), w.why);
@@ -278,34 +284,34 @@ static void who_lends_too_little(const struct tasks *all, const struct job *job,
 
 // An older mycel takes words before the program, which are instructions for mycel (jobs/task/task.h), for the program
 // itself.
-static bool are_older(const struct job *job)
+static bool are_older(const struct task_ref *ref)
 {
     struct task_worker_status w;
-    for (uint32_t i = 0; task_worker_at(job, i, &w); i++)
+    for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++)
         if (w.alive && refusal_of(w.why) == REFUSAL_TOO_OLD) return true;
     return false;
 }
 
 // No member lends itself, or those that do lack something.
-bool task_lacks_workers(const struct tasks *all, const struct job *job, struct task_wait *wait)
+bool task_lacks_workers(const struct tasks *all, const struct task_ref *ref, struct task_wait *wait)
 {
     struct task_worker_status w, one = {0};
-    struct task_status status;
+    const struct task_status status = ref->it.status;
     char name[64], names[LACKING_SIZE], *cause = wait->cause, *remedy = wait->remedy;
     uint32_t workers = 0;
     _Static_assert(sizeof wait->cause == WAIT_SIZE && sizeof wait->remedy == WAIT_SIZE, "both are written whole");
-    task_status(job, &status);
-    for (uint32_t i = 0; task_worker_at(job, i, &w); i++) {
+    for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++) {
         workers += w.alive && w.slots;
-        if (w.alive && w.why[0]) one = w;
+        if (w.alive && w.why[0] && !(one.why && strcmp(one.why, VARIABLES_AWAITED) == 0)) one = w;
     }
     if (workers >= status.spec->replicas) return false;
-    const bool wants = !workers && one.why && one.why[0] && task_spec_has_needs(status.spec);
+    const bool awaits_values = one.why && strcmp(one.why, VARIABLES_AWAITED) == 0;
+    const bool wants = !workers && one.why && one.why[0] && task_spec_has_needs(status.spec) && !awaits_values;
     const bool kernel = !workers && one.why && one.why[0] && task_spec_is_kernel(status.spec);
-    const char *lacking = workers ? "" : who_lacks(all, job, names);
+    const char *lacking = workers ? "" : who_lacks(all, ref, names);
     *wait = (struct task_wait){.remedy = "let some peers accept tasks with 'mycel lend tasks'",
                                .lasts = lacking[0] || wants || kernel};
-    if (lacking[0] && are_older(job)) {
+    if (lacking[0] && are_older(ref)) {
         snprintf(cause, WAIT_SIZE, "the lending peers run a mycel that doesn't support this task: %s", lacking);
         snprintf(remedy, WAIT_SIZE, "upgrade it there");
     } else if (lacking[0]) {
@@ -314,14 +320,15 @@ bool task_lacks_workers(const struct tasks *all, const struct job *job, struct t
         text_mend(cause);
         snprintf(remedy, WAIT_SIZE, "install it there, under /usr");
     } else if (kernel) {
-        who_lends_too_little(all, job, "no peer can run the kernel", cause);
+        who_lends_too_little(all, ref, "no peer can run the kernel", cause);
         snprintf(remedy, WAIT_SIZE,
                  "lend more by 'mycel lend tasks', a GPU with --lend-gpu; or use your own GPU with --here --on gpu");
-    } else if (wants && !task_reach_is_empty(&status.spec->tail.reach)) {
-        who_lends_too_little(all, job, "no peer has what a part needs", cause);
+    } else if (wants && (status.spec->tail.reach.folders.size || status.spec->tail.reach.network) &&
+               !strstr(one.why, "a part needs")) {
+        who_lends_too_little(all, ref, "no peer has what a part needs", cause);
         snprintf(remedy, WAIT_SIZE, "lend it by 'mycel lend tasks --lend-folder DIR[:rw] --lend-network'");
     } else if (wants) {
-        who_lends_too_little(all, job, "no peer lends enough for a part", cause);
+        who_lends_too_little(all, ref, "no peer lends enough for a part", cause);
         snprintf(remedy, WAIT_SIZE, "ask for less, or lend more by 'mycel lend tasks %s'",
                  status.spec->gpu ? "--lend-gpu" : "--lend-share PERCENT");
     } else if (one.why && one.why[0]) {
@@ -336,13 +343,40 @@ bool task_lacks_workers(const struct tasks *all, const struct job *job, struct t
     return true;
 }
 
+static void warn(const struct following *f, struct session *s, const struct task_wait *wait)
+{
+    json_t *cause = json_sprintf("%s%s%s", wait->peer, wait->peer[0] ? " " : "", wait->cause);
+    if (f->warns) session_send(s, json_pack("{s:{s:O?, s:s}}", "warning", "cause", cause, "remedy", wait->remedy));
+    json_decref(cause);
+}
+
+// A detached submission ends once a worker has accepted its job, or all have refused it. False: it waits for that.
+static bool tell_fit(struct following *f, struct session *s, const struct task_ref *ref, uint64_t now_ms)
+{
+    struct task_status queue;
+    struct task_wait wait;
+    task_status(ref->job, &queue);
+    const bool has_all_offers = node_wall_ms() >= queue.spec->created_ms + MEMBERS_MS || now_ms >= f->fit_ms;
+    const bool is_accepted = task_entry_is_accepted(ref->job, ref->it.part) || ref->it.status.complete;
+    const bool is_refused = !is_accepted && has_all_offers && task_lacks_workers(f->all, ref, &wait) &&
+                            strcmp(wait.cause, VARIABLES_AWAITED) != 0;
+    if (!is_accepted && !is_refused && now_ms < f->fit_ms) return false;
+    if (is_refused)
+        warn(f, s, &wait);
+    else
+        queues_note_fit(f->all, &ref->it.spec);
+    f->fit_ms = 0;
+    return true;
+}
+
 // Reports why nothing goes on: workers are lacking, or the members with the results are gone. If the lack lasts and no
 // person reads that, it becomes an error after a while: false.
-static bool tell_wait(struct following *f, struct session *s, const struct job *job, bool all_told, uint64_t now_ms)
+static bool tell_wait(struct following *f, struct session *s, const struct task_ref *ref, bool all_told,
+                      uint64_t now_ms)
 {
     struct task_wait wait = {.cause = "the peers with the results are offline", .remedy = "wait until they are back"};
     char id[2 * CORE_HASH_SIZE + 1];
-    if ((all_told && !task_lacks_workers(f->all, job, &wait)) || !f->work_ms) f->work_ms = now_ms;
+    if ((all_told && !task_lacks_workers(f->all, ref, &wait)) || !f->work_ms) f->work_ms = now_ms;
     if (now_ms < f->work_ms + PATIENCE_MS) return true;
     if (wait.lasts && f->unattended && now_ms >= f->work_ms + UNATTENDED_MS) {
         session_fail(s, CORE_ERR_REFUSED, wait.remedy, "%s", wait.cause);
@@ -352,16 +386,17 @@ static bool tell_wait(struct following *f, struct session *s, const struct job *
     snprintf(f->waited, sizeof f->waited, "%s", wait.cause);
     const size_t used = strlen(wait.remedy);
     hex_encode(id, f->run.bytes, CORE_HASH_SIZE);
-    if (task_made_here(f->all, job))
+    if (task_made_here(f->all, ref->job))
         snprintf(wait.remedy + used, sizeof wait.remedy - used, ", or end it by 'mycel task cancel %.8s'", id);
     session_wait(s, wait.peer, wait.cause, wait.remedy);
+    if (all_told) warn(f, s, &wait);
     return true;
 }
 
-static bool anybody_works(const struct job *job)
+static bool anybody_works(const struct task_ref *ref)
 {
     struct task_worker_status w;
-    for (uint32_t i = 0; task_worker_at(job, i, &w); i++)
+    for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++)
         if (w.alive && w.slots) return true;
     return false;  // then tell_wait names who can't
 }
@@ -374,6 +409,9 @@ static bool tell_failure(struct following *f, struct session *s, const struct ta
     if (!cause) return false;
     if (ref->it.status.too_large)
         session_fail(s, CORE_ERR_TOO_LARGE, "reduce fewer, or run the task without --reduce", "%s", cause);
+    else if (ref->it.has_crashed)
+        session_fail(s, CORE_ERR_PARTLY, "see whether it takes those machines down, as by its memory or a GPU's driver",
+                     "the task was stopped: %s", cause);
     else if (task_after_failure(f->all, ref, text))
         session_fail(s, CORE_ERR_REFUSED, "mend that, and run both again", "the task can't begin: %s", cause);
     else
@@ -433,6 +471,7 @@ static void follow_tick(struct session *s, uint64_t now_ms)
     }
     const bool is_current = all_told && !f->awaits_objects;
     if (f->waits && tell_failure(f, s, &ref)) return;
+    if (f->fit_ms && !ref.it.has_ended && !tell_fit(f, s, &ref, now_ms)) return;
     const bool may_run = f->live && !status.complete && !ref.it.has_ended;
     const bool live_told = !may_run || live_output_poll(f->live, &ref) || now_ms >= s->started_ms + LIVE_MS;
     if ((ref.it.has_ended && !total_report_is_under_way(&f->total)) || (!f->waits && is_current && live_told)) {
@@ -444,14 +483,14 @@ static void follow_tick(struct session *s, uint64_t now_ms)
         session_send(s, json_pack("{s:b}", "halted", true));
         f->told_halt = true;
     }
-    if (f->members_ms && now_ms >= f->members_ms && anybody_works(job)) {
-        session_send(s, json_pack("{s:o}", "members", task_workers_json(f->all, job)));
+    if (f->members_ms && now_ms >= f->members_ms && anybody_works(&ref)) {
+        session_send(s, json_pack("{s:o}", "members", task_workers_json(f->all, &ref)));
         f->members_ms = 0;
     }
     if (now_ms < f->told_ms + TELL_MS) return;
     f->told_ms = now_ms;
     const bool may_wait = !all_told || (status.counted < status.spec->parts && !status.halted);
-    if (f->waits && may_wait && !tell_awaited(f, s, &ref, now_ms) && !tell_wait(f, s, job, all_told, now_ms)) return;
+    if (f->waits && may_wait && !tell_awaited(f, s, &ref, now_ms) && !tell_wait(f, s, &ref, all_told, now_ms)) return;
     tell_progress(s, &ref);
 }
 
@@ -478,8 +517,18 @@ static struct live_output *open_live(struct tasks *all, struct session *s, const
     return live_output_open(all, s, !has_output ? LIVE_NONE : has_part ? one : LIVE_ALL);
 }
 
-static void begin_following(struct tasks *all, struct session *s, const struct core_hash *run, bool waits, bool calls)
+// Does a detached submission wait to hear whether a worker can run its job?
+static bool awaits_fit(const struct tasks *all, const struct task_ref *ref)
 {
+    struct task_status queue;
+    task_status(ref->job, &queue);
+    return queue.spec->tail.mixed && !ref->it.spec.tail.after.size && !queues_know_fit(all, &ref->it.spec);
+}
+
+static void begin_following(struct tasks *all, struct session *s, const struct core_hash *run, bool waits,
+                            bool has_given)
+{
+    const bool calls = has_given && waits;
     struct task_ref ref;
     struct following *f = calloc(1, sizeof *f);
     uint8_t *told = task_ref_find(all->protocol->peer, run, &ref) ? calloc(ref.it.spec.parts, 1) : NULL;
@@ -498,12 +547,15 @@ static void begin_following(struct tasks *all, struct session *s, const struct c
                             .next_caller = all->callers,
                             .members_ms = waits && task_spec_has_needs(&ref.it.spec) ? all->rt->now_ms + MEMBERS_MS : 0,
                             .early = waits && session_flag(s, "early"),
+                            .warns = session_flag(s, "warns"),
                             .every = !waits && session_flag(s, "every"),
                             .only_present = session_flag(s, "present"),
                             .needs_objects = !session_flag(s, "reads_carried"),
                             .takes = session_flag(s, "take"),
                             .last_words = session_flag(s, "last_words"),
                             .unattended = session_flag(s, "unattended")};
+    const bool is_new = ref.it.part == TASK_ENTRY_PENDING;
+    if (has_given && !waits && is_new && awaits_fit(all, &ref)) f->fit_ms = all->rt->now_ms + FIT_MS;
     f->live = open_live(all, s, ref.job);
     all->followers++;
     if (calls) all->callers = f;
@@ -511,7 +563,8 @@ static void begin_following(struct tasks *all, struct session *s, const struct c
     json_object_set_new(task, "total", task_total_json(ref.job));
     total_report_preview(ref.job, task);
     if (!waits) {
-        const struct task_activity activity = task_activity_of(all, ref.job);
+        // A pending entry runs nowhere, and a look at all the others would slow each submission.
+        const struct task_activity activity = is_new ? (struct task_activity){0} : task_activity_of(all, ref.job);
         task_add_waiting(all, &ref, &activity, task);
     }
     session_send(s, json_pack("{s:o}", "task", task));
@@ -527,7 +580,7 @@ void task_follow(struct tasks *all, struct session *s, const struct core_hash *r
 
 void task_follow_as_caller(struct tasks *all, struct session *s, const struct core_hash *run, bool waits)
 {
-    begin_following(all, s, run, waits, waits);
+    begin_following(all, s, run, waits, true);
 }
 
 bool task_has_caller(const struct tasks *all, const struct core_hash *run)

@@ -39,8 +39,18 @@ bool task_ref_result(const struct task_ref *ref, uint32_t part, struct task_part
     return true;
 }
 
+bool task_ref_worker_at(const struct task_ref *ref, uint32_t index, struct task_worker_status *worker)
+{
+    if (!task_worker_at(ref->job, index, worker)) return false;
+    const char *refusal = ref->is_entry && worker->slots ? task_entry_refusal(ref->job, ref->it.part, index) : NULL;
+    if (!refusal) return true;
+    worker->slots = 0;
+    worker->why = refusal;
+    return true;
+}
+
 void task_refs_with_program(const struct peer *peer, const struct core_id *maker, struct slice program,
-                            bool (*each)(void *context, const struct task_ref *ref), void *context)
+                            uint64_t repeat_key, bool (*each)(void *context, const struct task_ref *ref), void *context)
 {
     const struct job *job;
     struct task_queue_status queue;
@@ -52,9 +62,11 @@ void task_refs_with_program(const struct peer *peer, const struct core_id *maker
             if (!each(context, &ref)) return;
             continue;
         }
-        const uint32_t last = task_entry_find_program(job, program, queue.entries);
+        const uint32_t last = task_entry_find_repeat(job, program, repeat_key, queue.entries);
         if (last == UINT32_MAX) continue;
-        if (task_ref_of_entry(job, task_entry_find_program(job, program, last), &ref) && !each(context, &ref)) return;
+        if (task_ref_of_entry(job, task_entry_find_repeat(job, program, repeat_key, last), &ref) &&
+            !each(context, &ref))
+            return;
         if (task_ref_of_entry(job, last, &ref) && !each(context, &ref)) return;
     }
 }

@@ -19,9 +19,14 @@ bool task_ref_find(const struct peer *peer, const struct core_hash *id, struct t
 // As task_part_result, by the part's number in the referenced task.
 bool task_ref_result(const struct task_ref *ref, uint32_t part, struct task_part_result *result);
 
+// As task_worker_at. A worker that refuses an entry has no slots for it.
+bool task_ref_worker_at(const struct task_ref *ref, uint32_t index, struct task_worker_status *worker);
+
 // Calls `each` for the maker's unfetched tasks that may have this program, the oldest first, until it returns false. Of
-// a queue it takes the two latest such entries, so that thousands of equal commands cost no more than two.
+// a queue it takes the two latest entries that task_entry_find_repeat finds, so that thousands of equal commands cost
+// no more than two.
 void task_refs_with_program(const struct peer *peer, const struct core_id *maker, struct slice program,
-                            bool (*each)(void *context, const struct task_ref *ref), void *context);
+                            uint64_t repeat_key, bool (*each)(void *context, const struct task_ref *ref),
+                            void *context);
 
 #endif

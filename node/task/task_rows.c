@@ -74,7 +74,7 @@ static enum work_item_state explain(const struct tasks *all, const struct task_r
     const struct job *job = ref->job;
     struct core_hash earlier;
     const bool comes_later = task_after_awaited(all, ref, &earlier);
-    hex_encode(id, (comes_later ? earlier : job->run).bytes, TASKS_DIGITS / 2);
+    hex_encode(id, (comes_later ? earlier : ref->it.id).bytes, TASKS_DIGITS / 2);
     if (status->spec->tail.queue && status->complete) {
         snprintf(wait->cause, sizeof wait->cause, "its jobs have ended");
         snprintf(wait->remedy, sizeof wait->remedy, "'mycel task ls' lists them");
@@ -95,7 +95,7 @@ static enum work_item_state explain(const struct tasks *all, const struct task_r
         snprintf(wait->cause, sizeof wait->cause, "task %s comes first", id);
     } else if (status->state == RUN_PAUSED) {
         snprintf(wait->cause, sizeof wait->cause, "it comes after other tasks, and its owner's peer has to start it");
-    } else if (!task_lacks_workers(all, job, wait)) {
+    } else if (!task_lacks_workers(all, ref, wait)) {
         const bool awaits_total = status->counted == status->spec->parts;
         snprintf(wait->cause, sizeof wait->cause, "%s",
                  awaits_total ? "its total is being added up"
@@ -104,54 +104,90 @@ static enum work_item_state explain(const struct tasks *all, const struct task_r
     return WORK_WAITING;
 }
 
-static void add_row(const struct tasks *all, const struct job *job, struct work_list *l)
+static void add_row(const struct tasks *all, const struct task_ref *ref, const struct activity *a, struct work_list *l)
 {
     char title[WORK_TITLE_SIZE], cause[sizeof(struct task_wait)];
+    const struct task_spec *spec = &ref->it.spec;
     struct task_wait wait = {0};
-    struct activity a = {0};
-    struct task_status raw;
-    struct task_queue_status queue;
-    struct task_ref ref;
     uint32_t parts;
-    const bool is_queue = task_queue_status(job, &queue);
-    if (is_queue && !queue.unfetched) return;
-    task_ref_of_job(job, &ref);
-    task_status(job, &raw);
-    if (!raw.complete) task_spans(job, all->rt->now_ms, node_wall_ms(), note_span, &a);
-    if (!a.host_count && !work_list_has_room(l)) {
-        work_list_omit(l, 1);
-        return;
-    }
-    const enum work_item_state state = explain(all, &ref, &ref.it.status, a.host_count, &wait);
-    const struct task_status status = task_counts(&ref, &parts);
-    const bool may_cancel = !is_queue && job_obeys(job, &all->self->key.id, RUN_CANCEL);
-    if (is_queue)
-        snprintf(title, sizeof title, "queue of single jobs: %.100s", (const char *)raw.spec->program.data);
-    else
-        task_title(raw.spec, parts, title, sizeof title);
+    const enum work_item_state state = explain(all, ref, &ref->it.status, a->host_count, &wait);
+    const struct task_status status = task_counts(ref, &parts);
+    const bool may_cancel = job_obeys(ref->job, &all->self->key.id, RUN_CANCEL);
+    task_title(spec, parts, title, sizeof title);
     snprintf(cause, sizeof cause, "%s%s%s", wait.peer, wait.peer[0] ? " " : "", wait.cause);
-    work_list_add(l, &(struct work_item){.kind = task_spec_is_kernel(raw.spec) ? WORK_OF_KERNEL : WORK_OF_TASK,
-                                         .id = {job->run.bytes, CORE_HASH_SIZE},
-                                         .owner = &raw.spec->creator,
+    work_list_add(l, &(struct work_item){.kind = task_spec_is_kernel(spec) ? WORK_OF_KERNEL : WORK_OF_TASK,
+                                         .id = {ref->it.id.bytes, CORE_HASH_SIZE},
+                                         .owner = &spec->creator,
                                          .title = title,
                                          .state = state,
-                                         .created_s = raw.spec->created_ms / 1000,
+                                         .created_s = spec->created_ms / 1000,
                                          .done = status.counted,
                                          .total = parts,
                                          .failed = status.failed,
-                                         .left_s = seconds_left(&a, ref.it.spec.parts - raw.counted),
+                                         .left_s = seconds_left(a, spec->parts - ref->it.status.counted),
                                          .cause = cause,
                                          .remedy = wait.remedy,
                                          .cancel_verb = may_cancel ? "task_cancel" : NULL,
                                          .cancel_field = "task"});
-    for (uint32_t i = 0; i < a.host_count; i++) work_list_host(l, &a.hosts[i].id, a.hosts[i].busy);
+    for (uint32_t i = 0; i < a->host_count; i++) work_list_host(l, &a->hosts[i].id, a->hosts[i].busy);
+}
+
+static void add_task(const struct tasks *all, const struct task_ref *ref, struct work_list *l)
+{
+    struct activity a = {0};
+    if (!ref->it.status.complete) task_spans(ref->job, all->rt->now_ms, node_wall_ms(), note_span, &a);
+    if (a.host_count || work_list_has_room(l))
+        add_row(all, ref, &a, l);
+    else
+        work_list_omit(l, 1);
+}
+
+struct queue_rows {
+    const struct tasks *all;
+    const struct job *queue;
+    struct work_list *list;
+    bool has_row[TASK_QUEUE_PARTS];
+};
+
+static void add_running_entry(void *context, const struct task_span *span)
+{
+    struct queue_rows *rows = context;
+    struct task_ref ref;
+    if (span->state != TASK_SPAN_RUNNING || span->part >= TASK_QUEUE_PARTS || rows->has_row[span->part]) return;
+    if (!task_ref_of_entry(rows->queue, span->part, &ref) || ref.it.has_ended) return;
+    struct activity a = {0};
+    note_span(&a, span);
+    add_row(rows->all, &ref, &a, rows->list);
+    rows->has_row[span->part] = true;
+}
+
+static void add_entries(const struct tasks *all, const struct job *queue, struct work_list *l)
+{
+    static const struct activity none;
+    struct queue_rows rows = {.all = all, .queue = queue, .list = l};
+    struct task_ref ref;
+    task_spans(queue, all->rt->now_ms, node_wall_ms(), add_running_entry, &rows);
+    for (uint32_t i = 0; i < TASK_QUEUE_PARTS && task_entry_id(queue, i); i++) {
+        if (rows.has_row[i] || !task_entry_is_unfetched(queue, i)) continue;
+        if (!work_list_has_room(l))
+            work_list_omit(l, 1);
+        else if (task_ref_of_entry(queue, i, &ref) && !ref.it.status.taken)
+            add_row(all, &ref, &none, l);
+    }
 }
 
 void task_rows_list(const struct tasks *all, struct work_list *l)
 {
     const struct job *job;
-    for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++)
-        if (!job_ended(job)) add_row(all, job, l);
+    struct task_ref ref;
+    for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
+        if (job_ended(job)) continue;
+        task_ref_of_job(job, &ref);
+        if (ref.it.spec.tail.queue)
+            add_entries(all, job, l);
+        else
+            add_task(all, &ref, l);
+    }
 }
 
 // ---- tasks that wait ----
@@ -171,12 +207,16 @@ struct task_activity task_activity_of(const struct tasks *all, const struct job 
     return a;
 }
 
+bool task_is_active(const struct task_ref *ref, const struct task_activity *activity)
+{
+    return !ref->is_entry ? activity->any : ref->it.part < TASK_QUEUE_PARTS && activity->entries[ref->it.part];
+}
+
 void task_add_waiting(const struct tasks *all, const struct task_ref *ref, const struct task_activity *activity,
                       json_t *task)
 {
     struct task_wait wait = {0};
-    const bool runs =
-        !ref->is_entry ? activity->any : ref->it.part < TASK_QUEUE_PARTS && activity->entries[ref->it.part];
+    const bool runs = task_is_active(ref, activity);
     const bool waits = !ref->it.has_ended && explain(all, ref, &ref->it.status, runs, &wait) == WORK_WAITING;
     json_t *cause = waits ? json_sprintf("%s%s%s", wait.peer, wait.peer[0] ? " " : "", wait.cause) : NULL;
     json_object_set_new(task, "waiting", cause ? cause : json_null());
@@ -223,7 +263,7 @@ static void note_doing(struct device *d, const struct task_part *p)
                                        : t->warm  ? WORK_OF_LOOP
                                        : p->batch ? WORK_OF_KERNEL
                                                   : WORK_OF_TASK);
-    d->programs.subject = is_lent ? p->worker->content : t->warm ? (struct core_hash){{0}} : t->run;
+    d->programs.subject = is_lent ? p->worker->content : t->warm ? (struct core_hash){{0}} : p->id;
 }
 
 static void note_share(struct device *d, double share)

@@ -18,6 +18,7 @@ struct task_activity {
     bool entries[TASK_QUEUE_PARTS];  // indexed by part
 };
 struct task_activity task_activity_of(const struct tasks *all, const struct job *job);
+bool task_is_active(const struct task_ref *ref, const struct task_activity *activity);
 // Adds the field `waiting` to a task's description: the reason why none of its parts runs, or null.
 void task_add_waiting(const struct tasks *all, const struct task_ref *ref, const struct task_activity *activity,
                       json_t *task);

@@ -17,7 +17,6 @@
 #include "jobs/task/queue.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
-#include "node/home/disk_space.h"
 #include "node/store/keeper.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
@@ -25,7 +24,6 @@
 #include "node/task/kernel/kernel_slots.h"
 #include "node/task/offered_files.h"
 #include "node/task/reach.h"
-#include "node/borrowers.h"
 #include "sandbox/folder.h"
 #include "node/store/shared_store.h"
 #include "client/refusal.h"
@@ -33,131 +31,7 @@
 enum {
     LOOK_MS = 50,  // interval while results wait to be kept
     LOOKED_AT_MS = 2000,
-    SPARE_BYTES = 1 << 30,
-    SPARE_PART = 10,
-    PART_LEAST = 8 << 20,  // disk space for a part and its result
 };
-
-static const char disk_full[] = "its disk is nearly full";
-
-// ---- lent slots ----
-
-uint32_t tasks_share(const struct tasks *all)
-{
-    const uint32_t lent = all->self->options->lend_percent;
-    return lent || !all->has_offers ? lent : 100;
-}
-
-uint64_t tasks_disk_left(const struct tasks *all)
-{
-    struct disk_space d;
-    if (!disk_space_measure(all->store->path, &d)) return 0;
-    const uint64_t spare = d.size / SPARE_PART < SPARE_BYTES ? d.size / SPARE_PART : SPARE_BYTES;
-    return d.left > spare ? d.left - spare : 0;
-}
-
-// A program without disk space fails, and that would count as the program's fault.
-static bool is_full(const struct tasks *all)
-{
-    const uint32_t slots = tasks_slots(all);
-    return slots && tasks_disk_left(all) / slots < PART_LEAST;
-}
-
-void tasks_tell(struct tasks *all, const struct core_hash *run, const struct task_reply *reply)
-{
-    peer_work_done(all->protocol->peer, run, reply, all->rt->now_ms, &all->protocol->out);
-    protocol_perform(all->protocol);
-}
-
-const char *tasks_why_not(const struct tasks *all)
-{
-    const struct node_options *o = all->self->options;
-    if (!o->lend_percent && o->no_models) return "";
-    if (o->lend_percent && all->sandbox == SANDBOX_NONE) return all->why;
-    if (o->lend_percent && is_full(all)) return disk_full;
-    return all->devices->rests[0] ? all->devices->rests : o->when_idle ? all->idle.why : "";
-}
-
-// With --when idle, the owner's own tasks don't wait.
-static bool is_in_use(const struct tasks *all, const struct task_spec *spec)
-{
-    return all->self->options->when_idle && !all->idle.idle && !id_equal(&spec->creator, &all->self->key.id);
-}
-
-uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[TASK_WHY_SIZE], struct slot_set *usable)
-{
-    const struct tasks *all = t->all;
-    const char *program = (const char *)spec->program.data;
-    const struct part_kind *kind = part_kind_of(spec->program);
-    const struct node_options *o = all->self->options;
-    const enum task_builtin builtin = task_builtin_of(spec->program);
-    why[0] = 0;
-    if (builtin ? !builtin_slots(all, builtin) : !t->offered && (!o->lend_percent || !kind->is_lent(o))) return 0;
-    if (warm_replaces(all, spec->program) || (spec->tail.queue && kind->begin)) return 0;
-    if (!task_tail_allows_host(&spec->tail, &all->self->key.id)) {
-        snprintf(why, TASK_WHY_SIZE, "isn't named by --host");
-        return 0;
-    }
-    if (all->rt->now_ms < all->drains_ms) {
-        snprintf(why, TASK_WHY_SIZE, "is being drained");
-        return 0;
-    }
-    if (!builtin && !t->offered && !borrowers_serves(all->borrowers, &spec->creator)) {
-        snprintf(why, TASK_WHY_SIZE, "%s", refusal_words(REFUSAL_LENDS_TO_OTHERS));
-        return 0;
-    }
-    if (all->devices->rests[0] && !id_equal(&spec->creator, &all->self->key.id)) {
-        snprintf(why, TASK_WHY_SIZE, "rests: %.80s", all->devices->rests);
-        return 0;
-    }
-    if (is_in_use(all, spec)) {
-        snprintf(why, TASK_WHY_SIZE, "is in use");
-        return 0;
-    }
-    if (builtin) return builtin_slots(all, builtin);
-    if (all->sandbox == SANDBOX_NONE)
-        snprintf(why, TASK_WHY_SIZE, "has %s (mycel doctor)", all->lacks_files ? all->why : "no working sandbox");
-    else if (all->self->options->store == NODE_STORE_NONE)
-        snprintf(why, TASK_WHY_SIZE, "keeps nothing in its store");
-    else if (is_full(all))
-        snprintf(why, TASK_WHY_SIZE, "%s", disk_full);
-    else if (strcmp(program, TASK_KERNEL_WORD) == 0)
-        return kernel_slots(t, spec, usable, why);
-    else if (!part_reach_is_lent(t, spec, why))
-        return 0;
-    else if (!sandbox_has_program(program) && !part_reach_has_program(all, spec))
-        snprintf(why, TASK_WHY_SIZE, "has no '%.80s'", program);
-    else if (kind->lacks)
-        kind->lacks(all, spec->program, why);
-    if (kind->whole) return why[0] ? 0 : 1;
-    const uint32_t parts = why[0] ? 0 : part_room_count(all, spec, why);
-    return 2 * parts < TASK_SLOTS_MAX ? 2 * parts : TASK_SLOTS_MAX;
-}
-
-void task_say_lent(struct task *t)
-{
-    struct tasks *all = t->all;
-    const struct job *job = peer_job_find(all->protocol->peer, &t->run, &task_kind);
-    struct task_reply reply = {.what = TASK_LENDS, .defers = t->is_deferred};
-    struct task_status status;
-    t->asked &= job && !job_ended(job) && task_is_whole(t);
-    if (!job || job_ended(job) || !task_is_whole(t)) return;
-    task_status(job, &status);
-    const bool has_no_work = status.complete && !status.spec->reduce && !status.spec->tail.queue;
-    if (has_no_work && !t->asked) return;
-    reply.slots = task_slots_lent(t, status.spec, reply.why, &reply.usable);
-    const uint32_t now = t->builtin || t->kernel ? reply.slots : part_room_now(t, status.spec);
-    reply.ahead = reply.slots > now ? reply.slots - now : 0;
-    const bool same_usable = !t->kernel || memcmp(&reply.usable, &t->kernel->usable, sizeof reply.usable) == 0;
-    const bool same = reply.slots == t->slots && reply.ahead == t->ahead && same_usable;
-    if (t->kernel) t->kernel->usable = reply.usable;
-    if (!t->asked && same && strcmp(reply.why, t->why) == 0) return;
-    t->asked = false;
-    t->slots = reply.slots;
-    t->ahead = reply.ahead;
-    memcpy(t->why, reply.why, sizeof t->why);
-    tasks_tell(all, &t->run, &reply);
-}
 
 // ---- threads ----
 
@@ -254,7 +128,7 @@ static void forget(struct task *t)
     }
     task_inputs_free(&t->inputs);
     if (t->model) t->all->model_parts->free(t->model);
-    part_reach_close(t);
+    part_reach_free(t->reach);
     if (t->lease) close(t->lease);
     free(t->kernel);
     free(t->warm);
@@ -273,6 +147,7 @@ void tasks_close(struct tasks *all)
         if (all->threads[i]) reused_close(&all->threads[i]->sandbox);
         free(all->threads[i]);
     }
+    free(all->successes.ids);
     warm_close(all);
     slot_scheduler_close(&all->turns);
 }
@@ -412,6 +287,7 @@ static struct task *find_or_add(struct tasks *all, const struct core_hash *run, 
                        .run = *run,
                        .list = *list,
                        .owner = spec->creator,
+                       .is_mixed = spec->tail.mixed,
                        .builtin = task_builtin_of(spec->program)};
     home_file(&all->rt->home, name, t->folder);
     all->first = t;
@@ -436,6 +312,10 @@ void tasks_work(struct tasks *all, uint32_t kind, struct slice payload)
     }
     if (kind == TASK_WORK_STOP) {
         tasks_stop_part(all, work);
+        return;
+    }
+    if (kind == TASK_WORK_CHECK) {
+        entry_checks_begin(all, job, work);
         return;
     }
     task_status(job, &status);
@@ -463,7 +343,7 @@ void tasks_work(struct tasks *all, uint32_t kind, struct slice payload)
                    &(struct task_reply){.what = TASK_LOST, .part = work->part, .why = "has no memory"});
         return;
     }
-    part_begin(t, work, spec, is_entry ? &entry.id : NULL);
+    part_begin(t, work, spec, is_entry ? &entry : NULL);
     if (t->state == TASK_NEW) task_begin(t, spec);
 }
 
@@ -508,9 +388,10 @@ bool tasks_have_news(struct tasks *all)
     const struct job *job;
     for (uint32_t i = 0; all->followers && (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
         struct task_status status;
+        struct task_queue_status queue;
         task_status(job, &status);
         results += status.counted + (uint64_t)status.waiting + status.complete;
-        if (status.spec->tail.queue) results += chain_height(job->chain);
+        if (task_queue_status(job, &queue)) results += chain_height(job->chain) + queue.fits_heard;
     }
     const bool news = results != all->reported;
     all->reported = results;

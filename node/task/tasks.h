@@ -38,6 +38,11 @@ struct task_part {
     struct task *task;
     struct core_hash id;  // of its task, or of its entry in a queue
     bool is_entry;
+    bool is_leased;            // it ends with its task's lease, if that has one
+    bool is_last_resort;       // as in task_work
+    uint64_t created_ms;       // of an entry; else 0
+    struct part_reach *reach;  // of an entry in a mixed queue; NULL: its task's
+    char worker_name[64];      // this peer's, for SANDBOX_WORKER; "": its replica must have the same variables
     uint32_t number, seconds, priority;
     struct sched_part_need need;
     bool has_slots;                    // while it runs (part_room.c), it holds ..
@@ -107,16 +112,31 @@ struct task {
     int lease;                      // its timer (sandbox/lease.h), from its first running part on; 0: none
     bool asked;                     // the task has asked how much this peer lends
     bool is_deferred;               // admission.c
-    uint32_t slots, ahead;
+    bool is_mixed;                  // it is a mixed queue
+    uint32_t slots, ahead;          // as it was told last, ..
+    uint32_t gpus, version;         // .. and these only to a mixed queue
+    uint64_t busy_until_ms;
     char why[TASK_WHY_SIZE];
 };
 
-enum { TASK_AFTER_REMEMBERED = 256 };
-
-// Awaited tasks that have succeeded. A peer removes ended tasks, perhaps before the other awaited ones have ended.
+// Succeeded tasks that waiting ones name (task_after.c). A peer removes ended tasks, perhaps before the other awaited
+// ones have ended.
 struct task_successes {
-    struct core_hash ids[TASK_AFTER_REMEMBERED];
+    struct core_hash *ids;  // malloc'd, ascending
+    uint32_t count;
+    bool is_read;       // from the home
+    uint64_t reviewed;  // the state of all tasks at the last review
+};
+
+enum { QUEUES_FITS = 16 };
+
+// Needs of recent jobs that a worker has accepted (queues.c).
+struct known_fits {
+    struct known_fit {
+        uint64_t key, memory_bytes;
+    } list[QUEUES_FITS];
     uint32_t count;  // of all that were added; a new one replaces the oldest
+    uint64_t used_ms;
 };
 
 struct slot_thread {
@@ -164,6 +184,8 @@ struct tasks {
     struct live_output *live_outputs;  // live_output.h
     uint64_t live_questions;
     struct task_successes successes;
+    struct known_fits fits;
+    uint32_t lent_version;  // as in task_reply
     struct warm warm;
     uint64_t shard_bytes;         // of the lent memory, which node/steps holds
     struct slot_scheduler turns;  // decides which part gets the next thread
@@ -200,6 +222,9 @@ void task_begin(struct task *t, const struct task_spec *spec);
 // `usable`: for a kernel.
 uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[TASK_WHY_SIZE],
                          struct slot_set *usable);
+// Each is false if this peer can't run the task's parts for that reason, which `why` then has.
+bool task_names_this_host(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE]);
+bool task_program_is_here(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE]);
 // Did this peer's owner create the task? Then it goes before others'.
 bool task_is_own(const struct task *t);
 // Starts the thread with this number if necessary.
@@ -229,6 +254,9 @@ const char *tasks_why_not(const struct tasks *all);
 // ---- admission.c ----
 void admission_begin(struct task *t, const struct task_spec *spec);  // of a task that has just asked what is lent
 void admission_review(struct tasks *all);
+
+// ---- entry_checks.c ----
+void entry_checks_begin(struct tasks *all, const struct job *queue, const struct task_work *work);  // TASK_WORK_CHECK
 
 // ---- kept_objects.c ----
 // Releases the objects that were kept for ended tasks.
@@ -279,6 +307,13 @@ const char *tasks_slots_limit(const struct tasks *all);
 uint32_t part_room_count(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE]);
 // Number of the task's parts that can run beside those of other tasks now.
 uint32_t part_room_now(const struct task *t, const struct task_spec *spec);
+uint32_t part_room_gpus_now(const struct task *t);  // that no part of another task holds
+// The time by which the running parts of other tasks have reached their limits; 0: there are none.
+uint64_t part_room_busy_until_ms(const struct task *t);
+// The time by which the running parts' limits have freed enough slots for this one.
+uint64_t part_room_shadow_ms(const struct task_part *p);
+// Number of slots that a plain part takes here. 0: `why` has the reason.
+uint32_t part_room_slots(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE]);
 // Does the peer lend too little for the part, whatever runs? `why` has the reason.
 bool part_room_lacks(const struct task_part *p, char why[TASK_WHY_SIZE]);
 bool part_room_waits_for_gpus(const struct task_part *p);  // other parts hold them
@@ -311,21 +346,17 @@ struct part_kind {
 const struct part_kind *part_kind_of(struct slice program);
 
 // ---- part.c ----
-// `entry`: its id in a queue, or NULL.
+struct task_entry;
+// `entry`: the part in a queue, or NULL.
 void part_begin(struct task *t, const struct task_work *work, const struct task_spec *spec,
-                const struct core_hash *entry);
+                const struct task_entry *entry);
+const struct part_reach *part_reach_of(const struct task_part *p);  // NULL: it has none; any thread
 // A part that is WAITING; NULL: no memory.
 struct task_part *part_add(struct task *t, const struct task_work *work, const struct task_spec *spec);
 // Its worker has answered, or has ended, and gives no more callbacks: the part's thread does the rest.
 void part_finish(struct task_part *p);
-void part_leave_slot(struct task_part *p);
-struct task_part *parts_next(const struct tasks *all);  // the one that gets the next slot; NULL: none waits
-// Counts a running part as ended and begun again. True: it would get its slot before the waiting `rival`.
-bool part_keeps_turn(struct task_part *p, const struct task_part *rival);
+void part_start(struct task_part *p);  // it gets its slots, which must be free
 void part_go_on(struct task_part *p);  // call it when the task's files are ready
-void parts_start(struct tasks *all);   // starts waiting parts while there are free threads
-// Do parts of several members' tasks wait for a thread?
-bool parts_compete(const struct tasks *all);
 // Each of these may end the part, and free it.
 bool part_tick(struct task_part *p);  // true: it has ended
 void part_cancel(struct task_part *p);
@@ -341,6 +372,16 @@ bool part_is_kept(const struct task_part *p, const struct core_hash *object);
 void part_lose(struct task_part *p, const char *why);
 void part_drop(struct task_part *p);  // without a report
 void part_free(struct task_part *p);  // only its memory
+
+// ---- part_turns.c ----
+void part_queue(struct task_part *p);  // it waits for its slots
+void part_leave_slot(struct task_part *p);
+struct task_part *parts_next(const struct tasks *all);  // the one that gets the next slot; NULL: none waits
+// Counts a running part as ended and begun again. True: it would get its slot before the waiting `rival`.
+bool part_keeps_turn(struct task_part *p, const struct task_part *rival);
+void parts_start(struct tasks *all);  // starts waiting parts while there are free threads
+// Do parts of several members' tasks wait for a thread?
+bool parts_compete(const struct tasks *all);
 
 // ---- part_result.c ----
 // path in its folder

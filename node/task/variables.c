@@ -6,6 +6,10 @@
 //   checks the hash                   <-         VARIABLES_TELL, sealed for the asker's key
 //
 // The maker keeps them in HOME/variables/HASH, and workers in memory, until the task has ended.
+//
+// The entries of a mixed queue carry their values, encrypted, so that they run while their maker is away. Each worker
+// gets the queue's key by the same messages, as soon as it has made its offer. The key is the maker's signature of the
+// queue's id: the maker needs no file for it, and a worker can check what another one gives it.
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +17,9 @@
 #include <unistd.h>
 
 #include "gossip/gossip.h"
+#include "jobs/task/queue.h"
 #include "mesh/identity/sealed_box.h"
+#include "node/borrowers.h"
 #include "node/home/self.h"
 #include "node/net/send_queue.h"
 #include "node/protocol.h"
@@ -21,9 +27,10 @@
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
 
-enum { ASKS_MAX = 20, TURNS = 4, NAME_SIZE = 16 + 2 * CORE_HASH_SIZE };
+enum { ASKS_MAX = 20, LATE_ASK_S = 11, TURNS = 4, NAME_SIZE = 16 + 2 * CORE_HASH_SIZE };
 
 static const char folder_name[] = "variables";
+static const char key_domain[] = "mycel queue key v1";
 
 // ---- the maker's files ----
 
@@ -82,6 +89,58 @@ static void sweep(struct tasks *all)
     if (dir) closedir(dir);
 }
 
+// ---- a queue's key ----
+
+static struct core_sig make_key(const struct tasks *all, const struct core_hash *queue)
+{
+    return sign_make(&all->self->key, key_domain, queue->bytes, sizeof queue->bytes);
+}
+
+// A malloc'd copy for the maker. Empty: this peer is another, or has no memory.
+static struct slice own_key(const struct tasks *all, const struct core_id *maker, const struct core_hash *queue)
+{
+    struct core_sig *key = id_equal(maker, &all->self->key.id) ? malloc(sizeof *key) : NULL;
+    if (!key) return (struct slice){0};
+    *key = make_key(all, queue);
+    return (struct slice){key->bytes, sizeof *key};
+}
+
+static bool is_key(const struct task *t, struct slice bytes)
+{
+    struct core_sig key;
+    if (bytes.size != sizeof key) return false;
+    memcpy(&key, bytes.data, sizeof key);
+    return sign_valid(&t->owner, key_domain, t->run.bytes, sizeof t->run.bytes, &key);
+}
+
+static void mask(const uint8_t key[CORE_SIG_SIZE], const struct task_reach *reach, uint8_t *values, size_t size)
+{
+    const struct core_hash secret = hash_bytes(key, CORE_SIG_SIZE);
+    struct core_hash nonce;
+    memcpy(nonce.bytes, reach->values_hash.data, sizeof nonce.bytes);
+    sealed_box_mask(&secret, &nonce, values, size);
+}
+
+void variables_seal(const struct tasks *all, const struct core_hash *queue, const struct task_reach *reach,
+                    uint8_t *values, size_t size)
+{
+    mask(make_key(all, queue).bytes, reach, values, size);
+}
+
+static struct task *task_of(const struct tasks *all, const struct core_hash *run, bool asks);
+
+bool variables_unseal(const struct task *t, const struct task_entry *entry, struct part_reach *r)
+{
+    const struct slice sealed = entry->extras.sealed_values;
+    if (!sealed.size) return true;
+    const struct task *queue = task_of(t->all, &t->run, false);
+    uint8_t *values = queue ? malloc(sealed.size) : NULL;
+    if (!values) return false;
+    r->values = (struct slice){memcpy(values, sealed.data, sealed.size), sealed.size};
+    mask(queue->reach->values.data, &r->needs.reach, values, sealed.size);
+    return variables_match(r->values, &r->needs.reach);
+}
+
 // ---- asking ----
 
 static bool is_alive(const struct tasks *all, const struct core_id *id)
@@ -99,7 +158,7 @@ static void ask(struct task *t)
     if (is_alive(t->all, &t->owner)) send_queue_send(t->all->network, &t->owner, &m);
     if (!t->reach->asks++ || !job) return;
     for (uint32_t i = t->reach->asks % TURNS; task_worker_at(job, i, &w); i += TURNS)
-        if (w.slots && is_alive(t->all, &w.id) && !id_equal(&w.id, &t->owner))
+        if ((w.slots || t->is_mixed) && is_alive(t->all, &w.id) && !id_equal(&w.id, &t->owner))
             send_queue_send(t->all->network, &w.id, &m);
 }
 
@@ -114,17 +173,30 @@ bool variables_are_here(struct task *t)
     return false;
 }
 
+// A peer that would never work for the queue's maker doesn't ask.
+bool variables_have_key(struct task *queue)
+{
+    const struct task_spec spec = task_queue_spec();
+    if (!queue->reach && !(queue->reach = part_reach_make(&spec))) return false;
+    struct part_reach *r = queue->reach;
+    if (!r->values.size) r->values = own_key(queue->all, &queue->owner, &queue->run);
+    if (!r->values.size && borrowers_serves(queue->all->borrowers, &queue->owner)) ask(queue);
+    return r->values.size;
+}
+
 void variables_second(struct tasks *all)
 {
     if (!all->no_variables) sweep(all);
     for (struct task *t = all->first; t; t = t->next) {
         if (!t->reach || !t->reach->asks) continue;
-        if (t->reach->asks < ASKS_MAX) {
+        if (t->reach->asks < ASKS_MAX || (t->is_mixed && t->reach->asks % LATE_ASK_S == 0)) {
             ask(t);
-            continue;
+        } else if (t->is_mixed) {
+            t->reach->asks++;
+        } else {
+            t->reach->asks = 0;
+            task_prepared(t, "get the values of --env from the task's maker", CORE_ERR_TIMED_OUT);
         }
-        t->reach->asks = 0;
-        task_prepared(t, "get the values of --env from the task's maker", CORE_ERR_TIMED_OUT);
     }
 }
 
@@ -138,11 +210,12 @@ static struct task *task_of(const struct tasks *all, const struct core_hash *run
     return NULL;
 }
 
-static bool works_for(const struct job *job, const struct core_id *member)
+// A queue's worker that rests may take its entries later, when the maker is away.
+static bool works_for(const struct job *job, bool is_mixed, const struct core_id *member)
 {
     struct task_worker_status w;
     for (uint32_t i = 0; task_worker_at(job, i, &w); i++)
-        if (id_equal(&w.id, member)) return w.slots > 0;
+        if (id_equal(&w.id, member)) return w.slots > 0 || is_mixed;
     return false;
 }
 
@@ -152,9 +225,12 @@ static void answer(struct tasks *all, const struct core_id *to, const struct cor
     const struct task *t = task_of(all, run, false);
     struct task_status status;
     uint8_t box[VARIABLES_BYTES + SEALED_BOX_MORE];
-    if (!job || job_ended(job) || !works_for(job, to)) return;
+    if (!job || job_ended(job)) return;
     task_status(job, &status);
-    const struct slice kept = read_kept(all, &status.spec->creator, &status.spec->tail.reach);
+    const struct task_spec *spec = status.spec;
+    if (!works_for(job, spec->tail.mixed, to)) return;
+    const struct slice kept =
+        spec->tail.mixed ? own_key(all, &spec->creator, run) : read_kept(all, &spec->creator, &spec->tail.reach);
     const struct slice values = kept.size || !t ? kept : t->reach->values;
     const struct message m = {.type = MESSAGE_VARIABLES_TELL,
                               .variables_tell = {*run, {box, values.size + SEALED_BOX_MORE}}};
@@ -168,14 +244,20 @@ static enum core_err take(struct task *t, struct slice box)
     const size_t size = box.size - SEALED_BOX_MORE;
     uint8_t *bytes = malloc(size);
     if (!bytes) return CORE_ERR_OK;  // it asks again
+    const struct slice got = {bytes, size};
     if (sealed_box_open(&t->all->self->key, box, bytes) ||
-        !variables_match((struct slice){bytes, size}, &t->reach->needs.reach)) {
+        !(t->is_mixed ? is_key(t, got) : variables_match(got, &t->reach->needs.reach))) {
         free(bytes);
         return CORE_ERR_MALFORMED;
     }
-    t->reach->values = (struct slice){bytes, size};
+    t->reach->values = got;
     t->reach->asks = 0;
-    task_prepared(t, "", CORE_ERR_OK);
+    if (t->is_mixed) {
+        t->all->lent_version++;
+        task_say_lent(t);
+    } else {
+        task_prepared(t, "", CORE_ERR_OK);
+    }
     return CORE_ERR_OK;
 }
 

@@ -1,4 +1,4 @@
-// The verbs task ls, show and cancel, and the description of a task.
+// The verbs task ls, show and taken, and the description of a task.
 #include "node/task/verbs_task.h"
 
 #include <stdio.h>
@@ -19,8 +19,9 @@
 #include "node/task/film/render.h"
 #include "node/task/task_rows.h"
 
-enum { COMMAND_MS = 1000, CANCEL_MS = 10000, PROGRAM_LINE = 200, WORKERS_NAMED = 16, WAIT_SIZE = 400 };
-enum { LISTED_MOST = 15000 };  // so that the answer fits CONTROL_OUTPUT_LIMIT
+enum { PROGRAM_LINE = 200, WORKERS_NAMED = 16 };
+// So that an answer fits a client's line. A job of `task ls` is as long as so many of its workers.
+enum { LISTED_MOST = 15000, WORKERS_A_JOB = 8, STATUS_JOBS_MOST = 10000 };
 
 // Finds the last task or entry whose id begins so; `list` gets all of them.
 static void task_begins(const struct peer *peer, const char *text, struct digits_list *list, struct core_hash *found)
@@ -41,15 +42,40 @@ bool task_named(const struct tasks *all, struct session *s, struct task_ref *ref
     return task_with_id(all, s, session_text(s, "task"), ref);
 }
 
-bool task_with_id(const struct tasks *all, struct session *s, const char *text, struct task_ref *ref)
+bool task_with_digits(const struct tasks *all, const char *text, struct digits_list *list, struct task_ref *ref)
 {
     const struct peer *peer = all->protocol->peer;
-    struct digits_list list = {0};
     struct core_hash id;
-    if (!text) text = "";
     if (hex_decode(id.bytes, CORE_HASH_SIZE, text) && task_ref_find(peer, &id, ref)) return true;
-    task_begins(peer, text, &list, &id);
-    if (list.count == 1 && task_ref_find(peer, &id, ref)) return true;
+    task_begins(peer, text, list, &id);
+    return list->count == 1 && task_ref_find(peer, &id, ref);
+}
+
+uint32_t task_time_limit(const struct tasks *all, const struct session *s)
+{
+    return session_count(s, "seconds", charter_is_cluster(&all->self->charter) ? TASK_SECONDS_MAX : 3600);
+}
+
+uint64_t task_repeat_key(const struct tasks *all, const struct session *s)
+{
+    const uint32_t seconds = task_time_limit(all, s);
+    const char *text = json_string_value(json_object_get(s->request, "repeat_key"));
+    struct hash_state state;
+    uint64_t key;
+    if (!text) return 0;
+    hash_begin(&state);
+    hash_add(&state, all->self->key.secret, sizeof all->self->key.secret);
+    hash_add(&state, &seconds, sizeof seconds);
+    hash_add(&state, text, strlen(text));
+    memcpy(&key, hash_end(&state).bytes, sizeof key);
+    return key | 1;
+}
+
+bool task_with_id(const struct tasks *all, struct session *s, const char *text, struct task_ref *ref)
+{
+    struct digits_list list = {0};
+    if (!text) text = "";
+    if (task_with_digits(all, text, &list, ref)) return true;
     if (list.count)
         session_fail(s, CORE_ERR_USAGE, "give more of its id", "ambiguous prefix: %zu tasks begin with '%s': %s",
                      list.count, text, digits_listed(&list));
@@ -96,7 +122,7 @@ static void program_line(const struct task_spec *spec, uint32_t parts, char out[
         used += (size_t)snprintf(out + used, PROGRAM_LINE - used, "%s%s", at ? " " : "", word);
         at += strlen(word) + 1;
     }
-    if (spec->tail.queue) snprintf(out, PROGRAM_LINE, "a queue of jobs: %s ..", (const char *)program.data);
+    if (spec->tail.queue) snprintf(out, PROGRAM_LINE, "a queue of jobs");
     if (task_builtin_of(program)) *strchr(out, ':') = ' ';
     for (char *c = out; (c = strpbrk(c, "\n\r\t"));) *c = ' ';
     text_mend(out);
@@ -109,12 +135,12 @@ void task_title(const struct task_spec *spec, uint32_t parts, char *out, size_t 
     snprintf(out, size, "%s", line);
 }
 
-json_t *task_workers_json(const struct tasks *all, const struct job *job)
+json_t *task_workers_json(const struct tasks *all, const struct task_ref *ref)
 {
     json_t *list = json_array();
     struct task_worker_status w;
     char name[64];
-    for (uint32_t i = 0; task_worker_at(job, i, &w); i++)
+    for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++)
         json_array_append_new(list,
                               json_pack("{s:s, s:i, s:b, s:s}", "peer", member_name(all->protocol->peer, &w.id, name),
                                         "parts", (int)w.slots, "alive", w.alive, "why", w.why));
@@ -138,6 +164,11 @@ bool task_made_here(const struct tasks *all, const struct job *job)
 const char *task_failure(const struct tasks *all, const struct task_ref *ref, char text[TASK_FAILURE_SIZE])
 {
     if (task_after_failure(all, ref, text)) return text;
+    if (ref->it.has_crashed) {
+        snprintf(text, TASK_FAILURE_SIZE, "its worker has crashed or vanished %d times while it ran",
+                 TASK_CRASHES_MOST);
+        return text;
+    }
     if (!ref->it.status.too_large) return lost_inputs_cause(all, &ref->it.id);
     snprintf(text, TASK_FAILURE_SIZE, "the total has more than %d keys or %d numbers, or its keys more than %d MB",
              AGGREGATE_KEYS_MAX, AGGREGATE_NUMBERS_MAX, AGGREGATE_KEY_BYTES >> 20);
@@ -169,7 +200,7 @@ json_t *task_json(const struct tasks *all, const struct task_ref *ref)
                              (int)status.running, "by", member_name(all->protocol->peer, &spec->creator, name), "own",
                              task_made_here(all, job), "created", json_time(spec->created_ms / 1000), "inputs",
                              hash_is_zero(&spec->inputs) ? json_null() : json_hash(&spec->inputs), "workers",
-                             task_workers_json(all, job), "failure", task_failure(all, ref, failure));
+                             task_workers_json(all, ref), "failure", task_failure(all, ref, failure));
     json_object_set_new(task, "has_caller", json_boolean(task_has_caller(all, &ref->it.id)));
     json_object_set_new(task, "queue", ref->is_entry ? json_hash(&job->run) : json_null());
     json_object_set_new(task, "after", after_json(spec->tail.after));
@@ -205,6 +236,8 @@ struct listing {
     struct slice words;  // the same, each with a final zero
     json_t *list;
     uint32_t left_out;
+    uint64_t repeat_key;
+    size_t workers_room;  // for those of entries
 };
 
 // Every `task run` asks for these, so they lack their long fields.
@@ -232,11 +265,11 @@ static void list_with_program(struct listing *l)
         if (word) write_bytes(&w, word, strlen(word) + 1);
     }
     l->words = (struct slice){words, w.size};
-    task_refs_with_program(l->all->protocol->peer, &l->all->self->key.id, l->words, list_unfetched, l);
+    task_refs_with_program(l->all->protocol->peer, &l->all->self->key.id, l->words, l->repeat_key, list_unfetched, l);
     l->words = (struct slice){0};
 }
 
-// A queue's entries stand for it. They share its workers, which would make up half of the list.
+// A queue's entries stand for it.
 static void list_entries(struct listing *l, const struct job *queue)
 {
     struct task_ref ref;
@@ -248,7 +281,9 @@ static void list_entries(struct listing *l, const struct job *queue)
             continue;
         }
         json_t *task = task_json(l->all, &ref);
-        json_object_set_new(task, "workers", json_array());
+        json_t *workers = json_object_get(task, "workers");
+        if (json_array_size(workers) > l->workers_room) json_array_clear(workers);
+        l->workers_room -= json_array_size(workers);
         task_add_waiting(l->all, &ref, &activity, task);
         json_array_append_new(l->list, task);
     }
@@ -267,7 +302,13 @@ void verb_task_ls(struct tasks *all, struct session *s)
     struct listing l = {.all = all, .program = json_object_get(s->request, "program"), .list = json_array()};
     const struct job *job;
     struct task_ref ref;
+    struct task_queue_status queue;
+    size_t jobs = 0;
+    l.repeat_key = task_repeat_key(all, s);
     if (l.program) list_with_program(&l);
+    for (uint32_t i = 0; !l.program && (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++)
+        jobs += task_queue_status(job, &queue) && !job_ended(job) ? queue.unfetched : 1;
+    l.workers_room = jobs < LISTED_MOST ? (LISTED_MOST - jobs) * WORKERS_A_JOB : 0;
     for (uint32_t i = 0; !l.program && (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
         task_ref_of_job(job, &ref);
         if (ref.it.spec.tail.queue)
@@ -280,34 +321,58 @@ void verb_task_ls(struct tasks *all, struct session *s)
 
 // ---- summaries ----
 
+static json_t *summary_json(const struct tasks *all, const struct task_ref *ref)
+{
+    struct task_worker_status w;
+    char name[64], program[PROGRAM_LINE];
+    uint32_t parts;
+    const struct task_status status = task_counts(ref, &parts);
+    json_t *workers = json_array();
+    for (uint32_t k = 0; task_ref_worker_at(ref, k, &w) && json_array_size(workers) < WORKERS_NAMED; k++)
+        if (w.alive && w.slots)
+            json_array_append_new(workers, json_string(member_name(all->protocol->peer, &w.id, name)));
+    program_line(status.spec, parts, program);
+    return json_pack("{s:o, s:b, s:s, s:s, s:s, s:i, s:i, s:i, s:i, s:o}", "id", json_hash(&ref->it.id), "own",
+                     task_made_here(all, ref->job), "state", state_of(ref), "by",
+                     member_name(all->protocol->peer, &status.spec->creator, name), "program", program, "parts",
+                     (int)parts, "counted", (int)status.counted, "failed", (int)status.failed, "running_here",
+                     (int)status.running, "workers", workers);
+}
+
+static void add_queued(json_t *list, json_t *summary, uint32_t jobs)
+{
+    json_object_set_new(summary, "queued", json_integer(jobs));
+    json_array_append_new(list, summary);
+}
+
+// The queue itself stands for the entries that the list has no room for.
+static void add_entry_summaries(const struct tasks *all, const struct job *queue, json_t *list)
+{
+    struct task_ref ref;
+    uint32_t left_out = 0;
+    for (uint32_t i = 0; task_entry_id(queue, i); i++) {
+        if (!task_entry_is_unfetched(queue, i)) continue;
+        if (json_array_size(list) >= STATUS_JOBS_MOST)
+            left_out++;
+        else if (task_ref_of_entry(queue, i, &ref) && !ref.it.status.taken)
+            add_queued(list, summary_json(all, &ref), 1);
+    }
+    task_ref_of_job(queue, &ref);
+    if (left_out) add_queued(list, summary_json(all, &ref), left_out);
+}
+
 json_t *tasks_going_on_json(const struct tasks *all)
 {
     json_t *list = json_array();
     const struct job *job;
+    struct task_ref ref;
     for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
-        struct task_worker_status w;
-        char name[64], program[PROGRAM_LINE];
-        uint32_t parts;
-        struct task_queue_status queue;
-        struct task_ref ref;
-        const bool is_queue = task_queue_status(job, &queue);
-        if (job_ended(job) || (is_queue && !queue.unfetched)) continue;
+        if (job_ended(job)) continue;
         task_ref_of_job(job, &ref);
-        const struct task_status status = task_counts(&ref, &parts);
-        json_t *workers = json_array();
-        for (uint32_t k = 0; task_worker_at(job, k, &w) && json_array_size(workers) < WORKERS_NAMED; k++)
-            if (w.alive && w.slots)
-                json_array_append_new(workers, json_string(member_name(all->protocol->peer, &w.id, name)));
-        program_line(status.spec, parts, program);
-        json_array_append_new(list,
-                              json_pack("{s:o, s:b, s:s, s:s, s:s, s:i, s:i, s:i, s:i, s:o}", "id",
-                                        json_hash(&job->run), "own", task_made_here(all, job), "state", state_of(&ref),
-                                        "by", member_name(all->protocol->peer, &status.spec->creator, name), "program",
-                                        program, "parts", (int)parts, "counted", (int)status.counted, "failed",
-                                        (int)status.failed, "running_here", (int)status.running, "workers", workers));
-        if (is_queue)
-            json_object_set_new(json_array_get(list, json_array_size(list) - 1), "queued",
-                                json_integer(queue.unfetched));
+        if (ref.it.spec.tail.queue)
+            add_entry_summaries(all, job, list);
+        else
+            json_array_append_new(list, summary_json(all, &ref));
     }
     return list;
 }
@@ -341,89 +406,6 @@ void verb_task_follow(struct tasks *all, struct session *s)
         task_follow_as_caller(all, s, &id, true);
 }
 
-// ---- ending a task ----
-
-struct ending {
-    struct tasks *all;
-    struct core_hash id;
-    uint64_t again_ms;
-};
-
-// A command is void after a few decisions, and a task may make many in a second: so it is repeated.
-static void cancel_tick(struct session *s, uint64_t now_ms)
-{
-    struct ending *e = s->state;
-    struct task_ref ref;
-    const bool has_ended = !task_ref_find(e->all->protocol->peer, &e->id, &ref) || ref.it.has_ended;
-    if (has_ended || now_ms >= s->started_ms + CANCEL_MS) {
-        session_end(s, 0,
-                    json_pack("{s:o, s:s}", "id", json_hash(&e->id), "state", has_ended ? "cancelled" : "cancelling"));
-        return;
-    }
-    if (now_ms < e->again_ms) return;
-    e->again_ms = now_ms + COMMAND_MS;
-    task_ref_command(e->all, &ref, RUN_CANCEL);
-}
-
-// Voters cancel a task with too large a total by themselves, but those of version 1.1 only on command.
-void tasks_cancel_failed(struct tasks *all)
-{
-    const struct job *job;
-    struct task_ref ref;
-    char text[TASK_FAILURE_SIZE];
-    for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
-        if (job_ended(job) || !task_made_here(all, job)) continue;
-        task_ref_of_job(job, &ref);
-        if (task_failure(all, &ref, text)) task_ref_command(all, &ref, RUN_CANCEL);
-    }
-}
-
-static void ending_closed(struct session *s)
-{
-    ((struct ending *)s->state)->all->followers--;
-    free(s->state);
-}
-
-static void refuse_stranger(const struct tasks *all, struct session *s, const struct job *job)
-{
-    struct task_status status;
-    char name[64], remedy[WAIT_SIZE], id[2 * CORE_HASH_SIZE + 1];
-    task_status(job, &status);
-    member_name(all->protocol->peer, &status.spec->creator, name);
-    hex_encode(id, job->run.bytes, CORE_HASH_SIZE);
-    snprintf(
-        remedy, sizeof remedy,
-        "ask them, or ask all members by 'mycel council propose end %.8s'; 'mycel up --lend-to' chooses the members "
-        "that this peer works for",
-        id);
-    session_fail(s, CORE_ERR_REFUSED, remedy,
-                 "permission denied: the task is %s's; only %s and the mesh's founders can cancel it", name, name);
-}
-
-void verb_task_cancel(struct tasks *all, struct session *s)
-{
-    struct task_ref ref;
-    if (!task_named(all, s, &ref)) return;
-    if (ref.it.has_ended || (ref.is_entry && ref.it.status.taken)) {
-        session_fail(s, CORE_ERR_REFUSED, "'mycel task ls' shows its state", "the task has ended");
-        return;
-    }
-    if (!job_obeys(ref.job, &all->self->key.id, RUN_CANCEL)) {
-        refuse_stranger(all, s, ref.job);
-        return;
-    }
-    struct ending *e = calloc(1, sizeof *e);
-    if (!e) {
-        session_fail(s, CORE_ERR_NO_MEMORY, "free some memory", "the task cannot be cancelled");
-        return;
-    }
-    *e = (struct ending){.all = all, .id = ref.it.id};
-    all->followers++;
-    s->state = e;
-    s->hooks = (struct session_hooks){.tick = cancel_tick, .closed = ending_closed};
-    cancel_tick(s, all->rt->now_ms);
-}
-
 void verb_task_taken(struct tasks *all, struct session *s)
 {
     struct task_ref ref;
@@ -434,6 +416,8 @@ void verb_task_taken(struct tasks *all, struct session *s)
         return;
     }
     json_t *total = task_total_json(ref.job);
-    if (!ref.it.has_ended) task_ref_take(all, &ref);
+    // Many tasks may end within a second, and push this one out of the table. A queue stays for longer.
+    if (!ref.is_entry) task_after_review(all);
+    if (task_ref_find(all->protocol->peer, &id, &ref) && !ref.it.has_ended) task_ref_take(all, &ref);
     session_end(s, 0, json_pack("{s:o, s:o}", "id", json_hash(&id), "total", total));
 }

@@ -22,7 +22,7 @@ bool task_has_caller(const struct tasks *all, const struct core_hash *run);
 json_t *task_json(const struct tasks *all, const struct task_ref *ref);
 // The reason why the task can't succeed, and is cancelled; NULL: there is none.
 const char *task_failure(const struct tasks *all, const struct task_ref *ref, char text[TASK_FAILURE_SIZE]);
-json_t *task_workers_json(const struct tasks *all, const struct job *job);
+json_t *task_workers_json(const struct tasks *all, const struct task_ref *ref);
 // Counts for the user: a part that is run twice counts once.
 struct task_status task_counts(const struct task_ref *ref, uint32_t *parts);
 bool task_made_here(const struct tasks *all, const struct job *job);
@@ -35,29 +35,44 @@ bool task_named(const struct tasks *all, struct session *s, struct task_ref *ref
 // The same for an id, or its first digits.
 bool task_with_id(const struct tasks *all, struct session *s, const char *text, struct task_ref *ref);
 
+// The same without a session. `list` receives all ids that begin so.
+struct digits_list;
+bool task_with_digits(const struct tasks *all, const char *text, struct digits_list *list, struct task_ref *ref);
+uint32_t task_time_limit(const struct tasks *all, const struct session *s);  // the request's, or the default
+// The request's `repeat_key` as in task_entry_extras, salted, since it follows from the values of variables; 0: none.
+uint64_t task_repeat_key(const struct tasks *all, const struct session *s);
+
 // Active tasks for `status`: which peer runs what for whom.
 json_t *tasks_going_on_json(const struct tasks *all);
 
 // What this peer's owner lends to others' programs, and why no part can begin now; null: nothing is lent.
 json_t *tasks_lending_json(const struct tasks *all);
 
-// Cancels this peer's tasks that have a task_failure. Call it each second.
-void tasks_cancel_failed(struct tasks *all);
-
 void verb_task_run(struct tasks *all, struct session *s);
 void verb_task_follow(struct tasks *all, struct session *s);
 void verb_task_ls(struct tasks *all, struct session *s);
-void verb_task_cancel(struct tasks *all, struct session *s);
 void verb_task_taken(struct tasks *all, struct session *s);
 void verb_film_frame(struct http *http, struct session *s);
+
+// ---- task_cancel.c ----
+void verb_task_cancel(struct tasks *all, struct session *s);
+void verb_task_cancel_many(struct tasks *all, struct session *s);
+// Cancels this peer's tasks that have a task_failure. Call it each second.
+void tasks_cancel_failed(struct tasks *all);
+// As find_inner and cancel_inner of a driver, for entries.
+bool task_find_entry(const struct tasks *all, const char *digits, struct core_hash *id);
+void task_cancel_entry(struct tasks *all, const struct core_hash *id);
 
 // ---- task_after.c ----
 // Reads `after` of a request into `ids`, and lets the description point there. False: the session has failed.
 bool task_after_read(struct tasks *all, struct session *s, struct core_hash ids[TASK_AFTER_MAX],
                      struct task_spec *spec);
-// Resumes the tasks that may begin, and cancels the entries that never can. Call it each second. Returns the number of
-// those that waited.
-uint32_t task_after_second(struct tasks *all);
+// Before the task starts: stores which of its earlier tasks have succeeded. NO_MEMORY; errors of home_write.
+CORE_MUST_USE enum core_err task_after_remember(struct tasks *all, const struct session *s,
+                                                const struct task_spec *spec);
+// Resumes the tasks that may begin, and cancels the entries that never can. Call it each second, and before a task
+// ends.
+void task_after_review(struct tasks *all);
 // Finds the first task that this one waits for. False: there is none.
 bool task_after_awaited(const struct tasks *all, const struct task_ref *ref, struct core_hash *id);
 // The reason why the task can never begin; NULL: there is none, or another peer made it.
@@ -73,6 +88,6 @@ struct task_wait {
 };
 
 // True if too few members can work on the task; `wait` then says why.
-bool task_lacks_workers(const struct tasks *all, const struct job *job, struct task_wait *wait);
+bool task_lacks_workers(const struct tasks *all, const struct task_ref *ref, struct task_wait *wait);
 
 #endif

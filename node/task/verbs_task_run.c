@@ -232,7 +232,7 @@ struct repeat {
     const struct reading *reading;
     const struct session *session;
     json_t *passed_over;  // the ids of those that are the same, but outdated
-    bool is_found;
+    bool is_found, is_entry;
     struct core_hash id;
 };
 
@@ -247,6 +247,7 @@ static bool pass_task(void *context, const struct task_ref *ref)
     if (outdated) json_array_append(r->passed_over, outdated);
     r->is_found = !outdated && !task_has_caller(all, &ref->it.id);
     r->id = ref->it.id;
+    r->is_entry = ref->is_entry;
     return !r->is_found;
 }
 
@@ -294,18 +295,22 @@ static enum core_err start_task(struct reading *r, struct session *s, struct rep
 {
     struct tasks *all = r->all;
     struct task_draft *d = &r->draft;
-    const struct slice values = {r->reach.values, r->reach.values_size};
-    const enum core_err err = values.size ? variables_keep(all, values) : CORE_ERR_OK;
-    if (err) return err;
-    task_refs_with_program(all->protocol->peer, &all->self->key.id, d->spec.program, pass_task, repeat);
+    d->values = (struct slice){r->reach.values, r->reach.values_size};
+    d->repeat_key = task_repeat_key(all, s);
+    task_refs_with_program(all->protocol->peer, &all->self->key.id, d->spec.program, d->repeat_key, pass_task, repeat);
     if (repeat->is_found) {
-        task_draft_join(all, d, &repeat->id);
-        return CORE_ERR_OK;
+        // The home may have lost the values of a task that asks for them.
+        const enum core_err err = d->values.size && !repeat->is_entry ? variables_keep(all, d->values) : CORE_ERR_OK;
+        if (!err) task_draft_join(all, d, &repeat->id);
+        return err;
     }
+    const enum core_err err = task_after_remember(all, s, &d->spec);
+    if (err) return err;
     d->spec.tail.measured = is_measured(all, d);
     d->spec.tail.large_leases = gets_large_leases(all, &d->spec);
     d->spec.tail.carried = session_flag(s, "may_carry") ? carried_bytes(all, d) : 0;
-    d->may_queue = session_flag(s, "may_queue") && all_have_level(all, LEVEL_1_3);
+    if (session_flag(s, "may_queue") && all_have_level(all, LEVEL_1_3))
+        d->queue_level = all_have_level(all, LEVEL_1_4) ? LEVEL_1_4 : LEVEL_1_3;
     d->is_awaited = !session_flag(s, "detach");
     return task_draft_start(all, d, &repeat->id);
 }
@@ -392,13 +397,13 @@ static const char *what_is_wrong(const struct task_spec *spec)
 }
 
 // Returns what is wrong; NULL: nothing.
-static const char *read_spec(struct session *s, struct task_spec *spec)
+static const char *read_spec(const struct tasks *all, struct session *s, struct task_spec *spec)
 {
     spec->replicas = session_count(s, "replicas", 1);
     spec->parts = session_count(s, "parts", 0);
     spec->first = (uint64_t)session_number(s, "first", 0);
     spec->digits = session_count(s, "digits", 0);
-    spec->seconds = session_count(s, "seconds", 3600);
+    spec->seconds = task_time_limit(all, s);
     spec->retries = session_count(s, "retries", 2);
     spec->cpus = session_count(s, "cpus", 0);
     const double memory = session_number(s, "memory", 0);
@@ -427,8 +432,6 @@ static const char *read_reach(struct reading *r, struct session *s)
     const char *wrong = reach_order_read(&r->reach, s->request, &r->all->self->key);
     if (wrong) return wrong;
     spec->tail.reach = r->reach.owned.reach;
-    if (!json_object_get(s->request, "seconds") && charter_is_cluster(&r->all->self->charter))
-        spec->seconds = TASK_SECONDS_MAX;
     const bool would_repeat_effects = spec->replicas > 1 && task_spec_has_side_effects(spec);
     return would_repeat_effects ? "--replicas 2 would repeat what a part does to a writable folder or the network"
                                 : NULL;
@@ -467,7 +470,7 @@ void verb_task_run(struct tasks *all, struct session *s)
                           .control = s->server,
                           .session = s->serial,
                           .file = -1};
-    const char *wrong = read_spec(s, &r->draft.spec);
+    const char *wrong = read_spec(all, s, &r->draft.spec);
     if (!wrong) wrong = read_reach(r, s);
     if (wrong || all->self->options->store == NODE_STORE_NONE) {
         free(r);

@@ -64,6 +64,7 @@ void tasks_lent_anew(struct tasks *all)
     // Each sandbox may have a GPU or a lent folder open.
     const bool ends_all = (atomic_exchange(&all->gpus, gpus) && !gpus) || reach_withdrawn;
     all->drains_ms = 0;
+    all->lent_version++;
     if (!all->files.started) tasks_open(all);
     if (!all->files.started) return;  // nothing is lent, and nothing was
     trial_anew(all);
@@ -125,7 +126,8 @@ void tasks_stop_part(struct tasks *all, const struct task_work *work)
     struct task_entry entry;
     for (const struct task *t = all->first; t && !p; t = t->next)
         if (hash_equal(&t->run, &work->run)) p = part_find(t, work);
-    if (p && p->stage == PART_RUNNING && task_entry_at(job, work->part, &entry) && entry.has_ended)
+    const bool is_cancelled = task_entry_at(job, work->part, &entry) && (entry.has_ended || entry.is_given_up);
+    if (p && p->stage == PART_RUNNING && is_cancelled)
         part_warn(p);
     else if (p && p->stage != PART_CANCELLED)
         stop(p);
@@ -162,7 +164,8 @@ static void follow_lease(struct task *t)
     if (!t->parts) return;
     if (t->lease) (void)task_arm_lease(t);
     if (t->all->rt->now_ms < lease_end_ms(t)) return;
-    for (struct task_part *p = t->parts; p; p = p->next) stop(p);
+    for (struct task_part *p = t->parts; p; p = p->next)
+        if (p->is_leased) stop(p);
 }
 
 void part_stopped(struct task_part *p)

@@ -6,7 +6,7 @@ import shutil
 import subprocess
 
 import reach_network
-from harness import GUARD, Skipped, case, equal, expect, free_port, next_line, until
+from harness import GUARD, Skipped, case, equal, expect, free_port, next_line, single_job_case, until
 from reach_world import give, on_disk, own_tun, ready
 
 COVERS = ("sandbox", "node/task", "node/lent_reach.c", "tools/task/task_reach.c", "tools/cluster")
@@ -182,7 +182,7 @@ def a_changed_input_fails_its_part(world):
     expect("status 66" in err and "no member has its input" in err, f"the cause: {err}")
 
 
-@case
+@single_job_case
 def variables_stay_secret(world):
     """Values reach the part whole, and no command line, log or other member; the maker keeps them over a restart."""
     on_disk(world)
@@ -209,6 +209,10 @@ def variables_stay_secret(world):
     until(lambda: any(holds(path, secret) for path in glob.glob("/proc/[0-9]*/environ")), "the part runs")
     equal([path for path in glob.glob("/proc/[0-9]*/cmdline") if holds(path, secret)], [], "command lines with the value")
     files = [os.path.join(folder, name) for peer in (first, idle, lender) for folder, _, names in os.walk(peer.home) for name in names]
+    equal([os.path.dirname(path) for path in files if os.path.isfile(path) and holds(path, secret)], [], "files with a queued job's value")
+    first.run("task", "cancel", task)
+    task = first.run("task", "run", "--each", "1-2", "--detach", *words, env={"TOKEN": secret}).out.strip()
+    files = [os.path.join(folder, name) for peer in (first, idle) for folder, _, names in os.walk(peer.home) for name in names]
     equal([os.path.dirname(path) for path in files if os.path.isfile(path) and holds(path, secret)], [f"{first.home}/variables"], "files with the value")
     first.run("task", "cancel", task)
     until(lambda: not os.listdir(f"{first.home}/variables"), "the maker forgets the values")

@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 import urllib.request
 
-from harness import GUARD, Skipped, await_lending, case, equal, expect, next_line, sentences, tiny_run, until, wait_for_round
+from harness import GUARD, Skipped, await_lending, case, equal, expect, next_line, sentences, single_job_case, tiny_run, until, wait_for_round
 
 COVERS = ("jobs/task", "node/task", "sandbox")
 LONG_CASES = ("task_needs_a_lender",)  # 5 s pass before a wait is told
@@ -248,7 +248,7 @@ def is_seen(peer, task):
     expect(f'mycel_task_parts{{task="{task[:12]}",by="p1",program="no-such-program"}} 1\n' in metrics, metrics)
 
 
-@case
+@single_job_case
 def task_says_what_fails(world):
     """A part that fails everywhere, results that would overwrite files, programs that nobody has, files that aren't there."""
     first, rest = lenders(world, 2, "--http", "0")

@@ -10,7 +10,7 @@ import subprocess
 import time
 
 from cases_task import came, lenders
-from harness import GUARD, case, equal, expect, next_line, until
+from harness import GUARD, case, equal, expect, next_line, single_job_case, until
 from reach_world import give, on_disk, ready
 
 COVERS = ("tools/task", "node/task")
@@ -182,7 +182,7 @@ def running_parts_are_followed(world):
     expect(result["seconds"] >= 1.5 and 64e6 <= result["memory_bytes"] < 200e6, f"its time and memory: {result}")
 
 
-@case
+@single_job_case
 def a_task_waits_for_another(world):
     """--after: a detached task begins once the earlier one has succeeded, also across a restart; after a failure never."""
     first, (second,) = lenders(world, 2)

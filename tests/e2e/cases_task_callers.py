@@ -10,7 +10,7 @@ import sys
 from cases_apps import environment
 from cases_kernel_mesh import mix
 from cases_task import lenders, objects
-from harness import GUARD, ROOT, Peer, World, before_libc, c_compiler, case, equal, expect, next_line, until
+from harness import GUARD, ROOT, Peer, World, before_libc, c_compiler, case, equal, expect, next_line, single_job_case, until
 
 COVERS = ("node/task", "node/store", "store", "tools/task", "tools/kernel", "client/kernel.c", "python/mycel/_scratch.py", "python/mycel/_pool.py")
 LONG_CASES = ("a_folder_may_take_minutes_to_pack",)
@@ -101,7 +101,7 @@ def an_input_outlives_the_copy_of_an_earlier_task(world: World) -> None:
                 break
 
 
-@case
+@single_job_case
 def an_input_that_nobody_has_fails_its_task(world: World) -> None:
     """Both disks lose a file that their inventories still name. One task has a caller, the other none."""
     first, (second,) = lenders(world, 2)

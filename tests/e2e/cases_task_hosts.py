@@ -6,7 +6,7 @@ import subprocess
 
 from cases_devices import fake
 from cases_task import lenders
-from harness import ROOT, Skipped, await_lending, case, equal, expect, until
+from harness import ROOT, Skipped, await_lending, case, equal, expect, single_job_case, until
 from reach_world import give, on_disk
 
 COVERS = ("node/task", "sandbox", "tools/task", "sched")
@@ -55,7 +55,7 @@ def shared_folder(world):
     return world.path("work")
 
 
-@case
+@single_job_case
 def ordinary_programs_run(world):
     """Many open files, terabytes of reserved addresses, and forked workers whose shared memory counts once."""
     peer = alone(world, "--cpus", "1", "--memory", "512M", "--lend-share", "100")
@@ -122,7 +122,7 @@ def jobs_outlive_the_login_node(world):
     equal(sorted(map(int, open(f"{work}/ran"))), list(range(18)), "each ran once")
 
 
-@case
+@single_job_case
 def parts_share_a_hosts_gpus(world):
     """Of four cards, two parts get a pair each. A third waits, and keeps no part without a GPU off the processors."""
     server = os.path.join(ROOT, "tests", "fixtures", "topology", "server-2x64-8gpu.xml")
@@ -173,7 +173,7 @@ def only_held_gpus_are_closed(world):
     until(lambda: opened() == both, "the card is free again")
 
 
-@case
+@single_job_case
 def priority_and_hosts_place_a_job(world):
     """Jobs that wait for the one slot of a chosen host get it by their priority."""
     work = shared_folder(world)
@@ -183,7 +183,8 @@ def priority_and_hosts_place_a_job(world):
     until(lambda: os.path.exists(f"{work}/began"), "the gate holds p3's slot")
     jobs = [submit(first, *here, "--priority", str(n), "--", f"echo {n} >> order") for n in (0, 7, 3)]
     third = world.peer("p3")
-    until(lambda: sum(name.startswith("part-") for _, folders, _ in os.walk(f"{third.home}/tasks") for name in folders) == 4, "all wait there")
+    first.run("task", "run", "--host", "p2", "--", "true")  # the deciders add jobs in their order
+    until(lambda: third.json("task", "show", jobs[1], status=None).get("task", {}).get("running_here"), "the most urgent one waits there")
     world.file("work/open", "")
     for task in (gate, *jobs):
         first.run("task", "get", task)
@@ -192,7 +193,7 @@ def priority_and_hosts_place_a_job(world):
     expect("p9" in first.run("task", "run", "--host", "p[2,9]", "--", "true", status=1).err, "an unknown host is named")
 
 
-@case
+@single_job_case
 def cancel_warns_and_keeps_the_output(world):
     """The output of finished and running parts stays, with what they print after SIGTERM."""
     first, _ = lenders(world, 3)

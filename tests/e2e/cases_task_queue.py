@@ -4,14 +4,15 @@ import filecmp
 import os
 import re
 import shutil
+import signal
 import statistics
 import subprocess
 import sys
 import time
 
 from cases_task import lenders
-from cases_task_hosts import runs, shared_folder, submit
-from harness import GUARD, ROOT, Skipped, await_lending, case, equal, expect, until
+from cases_task_hosts import alone, runs, shared_folder, submit
+from harness import GUARD, ROOT, Skipped, await_lending, case, equal, expect, free_port, single_job_case, until
 from reach_world import USER, give, on_disk
 
 COVERS = ("jobs/task", "node/task", "tools/task", "examples/snakemake")
@@ -29,6 +30,11 @@ rule sum:
     output: "sums/{n}.txt"
     resources: mem_mb=400, runtime=10
     shell: "cksum < {input} > {output}"
+rule sleeper:
+    output: "slept/{n}.txt"
+    shell: "touch asleep; sleep 600"
+rule sleepers:
+    input: expand("slept/{n}.txt", n=N)
 rule broken:
     output: "broken.txt"
     shell: "echo it went wrong >&2; false"
@@ -53,9 +59,13 @@ def restart(others, workers, *flags):
         peer.up("--cpus", "1", "--lend", "tasks", *flags)
 
 
-@case
+def states(peer):
+    return {task["id"]: task["state"] for task in peer.json("task", "ls")["tasks"]}
+
+
+@single_job_case
 def queued_jobs_are_tasks(world):
-    """From the fifth on, similar jobs share a queue. Each is still sent files, awaited, cancelled and fetched by itself."""
+    """All single jobs share a queue. Each is still sent files, awaited, cancelled and fetched by itself."""
     first, rest = lenders(world, 3)
     holders = [submit(first, "--", "sh", "-c", f"echo held; sleep 30{i}") for i in range(2)]
     until(lambda: all(runs(first, task) for task in holders), "both slots are taken")
@@ -66,10 +76,12 @@ def queued_jobs_are_tasks(world):
     later = submit(first, "--after", sent, "--", "sh", "-c", "echo later")
     never = submit(first, "--after", broken, "--", "sh", "-c", "echo never")
     sleeper = submit(first, "--", "sh", "-c", "echo asleep; sleep 300")
-    queues = {task_of(first, task)["queue"] for task in (*jobs[2:], sent, broken, later, never, sleeper)}
+    queues = {task_of(first, task)["queue"] for task in (*holders, *jobs, sent, broken, later, never, sleeper)}
     expect(len(queues) == 1 and None not in queues, f"one queue: {queues}")
     until(lambda: sleeper in [task["id"] for task in rest[0].json("task", "ls")["tasks"]], "another member lists them")
     until(lambda: [line.split()[1] for line in first.run("task", "ls").out.splitlines()[1:]].count("running") == 2, "the others wait")
+    for listed in (first.json("task", "ls")["tasks"], first.json("status")["tasks"]):
+        equal({task["id"]: len(task["workers"]) for task in listed if task["id"] in jobs}, dict.fromkeys(jobs, 2), "the jobs' workers in a list")
     expect("wait: its workers are busy" in " ".join(first.run("task", "ls").err.split()), "the list says why")
     for task in (jobs[0], jobs[6]):
         expect(task_of(first, task)["state"] == "running" and "busy" in task_of(first, task)["waiting"], "JSON keeps the state of 1.2")
@@ -93,19 +105,186 @@ def queued_jobs_are_tasks(world):
 
 @case
 def queued_jobs_survive_their_submitter(world):
-    """A hundred jobs with a writable folder run once each while the peer that submitted them is down."""
+    """A hundred jobs, each with its own folder, variable and file, run once each while the peer that submitted them is down."""
     work = shared_folder(world)
     first, rest = lenders(world, 3, "--lend-folder", f"{work}:rw")
     for peer in rest:
         peer.run("lend", "pause")
-    jobs = [submit(first, "--workdir", f"{work}:rw", "--", "sh", "-c", f"echo {i} >> ran") for i in range(100)]
+    jobs = []
+    for i in range(100):
+        os.mkdir(f"{work}/{i}")
+        os.chmod(f"{work}/{i}", 0o777)
+        sent = ("--send", world.file("sent", f"{i}")) if i % 25 == 0 else ()
+        jobs.append(submit(first, "--workdir", f"{work}/{i}:rw", "--env", f"MINE={i}", *sent, "--", "sh", "-c", "echo $MINE >> ran"))
+    equal(len({task["queue"] for task in first.json("task", "ls")["tasks"]} - {None}), 1, "their queues")
+    until(lambda: [o["copies"] > 1 for o in first.json("store", "ls", "--all")["objects"]] == [True] * 8, "the files have copies")
     for peer in rest:
         until(lambda: len(peer.json("task", "ls")["tasks"]) == len(jobs), "the others know all jobs")
     first.kill()
     for peer in rest:
         peer.run("lend", "resume")
     until(lambda: {task["state"] for task in rest[0].json("task", "ls")["tasks"]} == {"ready"}, "all have run")
-    equal(sorted(map(int, open(f"{work}/ran"))), list(range(len(jobs))), "each once")
+    equal([open(f"{work}/{i}/ran").read() for i in range(len(jobs))], [f"{i}\n" for i in range(len(jobs))], "each once, in its folder")
+
+
+@single_job_case
+def a_job_waits_for_a_member_that_fits(world):
+    """It gets a warning, also with -q, and holds up no other job. Its part can name its worker, unless it has a replica."""
+    work = shared_folder(world)
+    cluster, seed = world.path("lab.cluster"), f"127.0.0.1:{free_port()}"
+    world.peer("admin").run("cluster", "new", "lab", "--seeds", seed)
+
+    def start(name, *flags, at=None):
+        world.peer(name).up("--cluster", cluster, "--name", name, "--listen", at or "127.0.0.1:0", "--no-lan", "--cpus", "1", *flags)
+        return world.peer(name)
+
+    await_lending(start("n1", at=seed))
+    ada = start("ada", "--lend", "none")
+    ada.run("status", "--wait", "2", status=None)
+    named = ("--", "printenv", "MYCEL_WORKER")
+    equal(ada.run("task", "run", "-q", *named).out, "n1\n", "the worker's name")
+    for flags, cause in ((("--memory", "9T", *named), "a part needs 9216"), (("--", "no-such-program"), "has 'no-such-program'"),
+                         (("--folder", work, *named), f"n1 doesn't lend {work}")):
+        done = ada.run("task", "run", "-q", "--detach", *flags)
+        job = done.out.strip()
+        expect(f"task {job[:8]} waits" in done.err and cause in " ".join(done.err.split()), f"the warning for {flags}: {done.err}")
+        expect(cause in task_of(ada, job)["waiting"], f"why it waits: {task_of(ada, job)}")
+    equal(ada.run("task", "run", "-q", "--detach", "--", "true").err, "", "warnings for a job that fits")
+    await_lending(start("n2", "--lend-folder", work))
+    equal(ada.run("task", "get", "-q", job).out, "n2\n", "the worker of the job that needs the folder")
+    equal(ada.run("task", "run", "-q", "--replicas", "2", "--shell", "--", "echo ${MYCEL_WORKER-none}").out, "none\n", "the name in replicas")
+
+
+@case
+def a_repeated_loop_follows_its_jobs(world):
+    """Their command is the same, and they differ in their text, folder, variable, limit, or the bytes of a sent file."""
+    on_disk(world, as_user=False)
+    first = world.founder()
+
+    def loop():
+        jobs = []
+        for n in range(4):
+            os.makedirs(world.path(f"d{n}"), exist_ok=True)
+            world.file("sent", str(n))
+            for flags in (("--list", f"s{n}"), ("--workdir", f"d{n}"), ("--env", f"N={n}"), ("--timeout", f"{9 + n}s"), ("--send", "sent")):
+                jobs.append(submit(first, *flags, *(() if "--list" in flags else ("--each", "1-1")), "--", "echo", "{}"))
+        return jobs
+
+    jobs = loop()
+    equal((len(set(jobs)), loop()), (20, jobs), "the jobs of the second loop")
+
+
+@case
+def many_jobs_are_cancelled_at_once(world):
+    """By more ids than other commands take words, or by --all. None starts, and the running one's output stays."""
+    work = shared_folder(world)
+    first, (second,) = lenders(world, 2, "--lend-folder", f"{work}:rw")
+    finished, others = submit(first, "--", "echo", "kept"), submit(second, "--cpus", "99", "--", "true")
+    until(lambda: states(first)[finished] == "ready", "a job has run")
+
+    def submit_many(count):
+        fields = {"parts": 1, "folders": [f"{work}:rw"], "workdir": work, "may_queue": True, "detach": True}
+        jobs = [submit(first, "--workdir", f"{work}:rw", "--", "sh", "-c", f"echo first; touch {count}; sleep 300")]
+        until(lambda: runs(first, jobs[0]) and task_of(first, jobs[0])["waiting"] is None and os.path.exists(f"{work}/{count}"), "the first runs")
+        return jobs + [first.ask("task_run", program=["touch", f"{count}-{n}"], **fields)["id"] for n in range(count)]
+
+    jobs = submit_many(300)
+    equal(first.run("task", "cancel", *jobs, "--json").out.count('"cancelled"'), len(jobs), "cancelled jobs")
+    equal(first.run("task", "logs", jobs[0]).out, "first\n", "the running job's output")
+    submit_many(50)
+    submit(first, "--each", "1-2", "--cpus", "99", "--", "echo", "{}")
+    first.run("task", "cancel", "--all")
+    equal({task for task, state in states(first).items() if state != "cancelled"}, {finished, others}, "the tasks that are left")
+    equal(sorted(first.run("task", "run", "-q", "--folder", work, "--", "ls", work).out.split()), ["300", "50"], "the jobs that have started")
+    equal(first.run("task", "get", "-q", finished).out, "kept\n", "the finished job")
+    first.run("task", "cancel", status=2)
+
+
+@case
+def after_outlasts_the_meshs_memory(world):
+    """The earlier tasks are fetched and forgotten, one before the later job is submitted and one after, and the peer restarts."""
+    first, (second,) = lenders(world, 2)
+
+    def forget(*tasks):
+        def is_forgotten():
+            first.run("task", "run", "-q", "--each", "1-2", "--", "true", "{}")
+            return not set(tasks) & set(states(first))
+        until(is_forgotten, "the mesh forgets them")
+
+    old, new, failed = (submit(first, "--each", "1-2", "--retries", "0", "--", *words, "{}") for words in (("echo", "a"), ("echo", "b"), ("false",)))
+    first.run("task", "get", old)
+    first.run("task", "get", failed, status=7)
+    forget(old, failed)
+    expect("has failed parts" in " ".join(first.run("task", "run", "--after", failed, "--", "true", status=4).err.split()), "after a failed one")
+    gate = submit(first, "--cpus", "99", "--", "true")
+    never = submit(first, "--after", old[:8], "--after", new, "--after", gate, "--", "true")
+    second.run("lend", "pause")
+    slow = submit(first, "--host", "p2", "--", "echo", "slow")
+    last = submit(first, "--after", old[:8], "--after", new, "--after", slow, "--", "echo", "last")
+    first.run("task", "get", new)
+    first.run("lend", "tasks")
+    forget(new)
+    restart([first], [])
+    first.run("task", "cancel", gate)
+    until(lambda: states(first)[never] == "cancelled", "a review has cancelled the job after the gate")
+    equal(states(first)[last], "paused", "the job that still waits")
+    second.run("lend", "resume")
+    equal(first.run("task", "get", "-q", last).out, "last\n", "its output")
+    until(lambda: not os.path.exists(f"{first.home}/after"), "nothing is remembered any more")
+
+
+@single_job_case
+def short_jobs_pass_a_wide_one(world):
+    """Of two slots one is busy. A job that needs both waits, and only a job whose limit ends in time gets the other."""
+    work = shared_folder(world)
+    peer = alone(world, "--cpus", "2", "--lend-share", "100", "--lend-folder", f"{work}:rw", env={"HWLOC_SYNTHETIC": "core:2 pu:1"})
+    here = ("--workdir", f"{work}:rw", "--shell")
+    gate = submit(peer, *here, "--timeout", "30m", "--", "touch began; until test -e open; do sleep 0.05; done")
+    until(lambda: os.path.exists(f"{work}/began"), "the gate runs")
+    jobs = [submit(peer, *here, "--cpus", "2", "--", "echo wide >> order")]
+    jobs += [submit(peer, *here, "--", f"echo long >> order # {n}") for n in range(5)]
+    peer.run("task", "run", *here, "--timeout", "1m", "--", "echo short >> order")
+    world.file("work/open", "")
+    for job in (gate, *jobs):
+        peer.run("task", "get", job)
+    equal(open(f"{work}/order").read().split(), ["short", "wide"] + ["long"] * 5, "the order")
+
+
+@case
+def a_job_that_kills_its_workers_stops(world):
+    """Its worker's peer is killed whenever it runs. A peer that is stopped in order doesn't count."""
+    first, (worker,) = lenders(world, 2)
+    job = submit(first, "--", "sleep", "300")
+
+    def has_begun_or_ended():
+        task = task_of(first, job)
+        return task["state"] == "cancelled" or (task["waiting"] is None and runs(first, job))
+
+    kills = 0
+    until(has_begun_or_ended, "it runs")
+    worker.run("down")
+    worker.up("--cpus", "1", "--lend", "tasks")
+    while until(has_begun_or_ended, "it runs again") and task_of(first, job)["state"] != "cancelled":
+        expect(kills < 8, "it goes on for ever")
+        restart([], [worker])
+        kills += 1
+    expect(kills >= 4, f"it was stopped after {kills} kills")
+    expect("crashed or vanished 4 times" in first.run("task", "show", job).out, "the reason")
+    equal(first.run("task", "run", "-q", "--", "echo", "next").out, "next\n", "the next job")
+
+
+@case
+def jobs_queue_beside_a_member_of_1_3(world):
+    """Alike jobs get a queue that it can read, from the fifth on. That queue goes on once the member is upgraded."""
+    first = world.founder()
+    older = world.member("p2", first, env={"MYCEL_FAULT": "level27"})
+    until(lambda: list(first.states().values()) == ["alive"] * 2, "both see each other")
+    jobs = [submit(first, "--", "echo", str(n)) for n in range(10)]
+    queues = [task_of(first, job)["queue"] for job in jobs]
+    equal(queues, [None] * 4 + [queues[-1] or "a queue"] * 6, "their queues")
+    first.run("task", "cancel", *jobs[2:6])
+    restart([first], [older])
+    equal([first.run("task", "get", job).out for job in (*jobs[:2], *jobs[6:])], [f"{n}\n" for n in (0, 1, 6, 7, 8, 9)], "their outputs")
 
 
 @case
@@ -201,12 +380,12 @@ def five_thousand_single_jobs(world):
 
 @case
 def hundreds_of_separate_tasks_recover(world):
-    """Jobs that aren't alike have a consensus each, as all had in 1.2, where 464 stopped the mesh. They run after a restart."""
+    """Jobs with --halt have a consensus each, as all had in 1.2, where 464 stopped the mesh. They run after a restart."""
     work = shared_folder(world)
     lent = ("--lend-folder", f"{work}:rw")
     first, workers = lenders(world, 5, *lent)
     for n in range(464):
-        submit(first, "--timeout", f"{1000 + n}s", "--workdir", f"{work}:rw", "--", "sh", "-c", f"until test -e open; do sleep 1; done; touch {n}")
+        submit(first, "--halt", "1", "--workdir", f"{work}:rw", "--", "sh", "-c", f"until test -e open; do sleep 1; done; touch {n}")
     equal({task["queue"] for task in first.json("task", "ls")["tasks"]}, {None}, "their queues")
     restart([first], workers, *lent)
     world.file("work/open", "")
@@ -235,8 +414,9 @@ def snakemake_makes_the_same_files(world):
     env = {**world.env, "PATH": f"{venv}/bin:{world.path('bin')}:/usr/bin:/bin", "USER": "anna", "MYCEL_HOME": first.home,
            "MYCEL_SNAKEMAKE_FLAGS": f"--folder {venv}"}
 
+    account = {"user": USER, "group": USER, "extra_groups": ()} if os.geteuid() == 0 else {}
+
     def snakemake(folder, *words):
-        account = {"user": USER, "group": USER, "extra_groups": ()} if os.geteuid() == 0 else {}
         return subprocess.run([f"{venv}/bin/snakemake", *words, "--config", f"jobs={count}"], cwd=folder, env={**env, "PWD": folder},
                               capture_output=True, text=True, timeout=40 * GUARD, **account)
 
@@ -250,3 +430,8 @@ def snakemake_makes_the_same_files(world):
     equal(failed.returncode, 1, "a workflow with a failed job")
     task = failed.stderr.split("external jobid '")[1].split("'")[0]
     expect("it went wrong" in first.run("task", "logs", task).err, "the job's output, by the id that Snakemake names")
+    with subprocess.Popen([f"{venv}/bin/snakemake", "sleepers", *profile, "--config", f"jobs={count}"], cwd=flows["mesh"], start_new_session=True,
+                          env={**env, "PWD": flows["mesh"]}, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, **account) as interrupted:
+        until(lambda: list(states(first).values()).count("running") >= count // 3, "most jobs are submitted", 10 * GUARD, every=0.5)
+        os.killpg(interrupted.pid, signal.SIGINT)  # as a terminal does
+    equal([task for task, state in states(first).items() if state not in ("done", "cancelled")], [], "jobs that Ctrl-C has left")

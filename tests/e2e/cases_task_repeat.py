@@ -3,7 +3,7 @@ import os
 
 from cases_task import came
 from cases_task_batch import state_of
-from harness import Peer, World, case, equal, expect, until
+from harness import Peer, World, case, equal, expect, single_job_case, until
 from reach_world import on_disk, ready
 
 COVERS = ("tools/task", "node/task")
@@ -30,7 +30,7 @@ def finish(peer: Peer, *words: str) -> str:
     return task
 
 
-@case
+@single_job_case
 def an_edited_job_runs_again(world: World) -> None:
     """The job's own output changes nothing, and a task that was passed over isn't followed later."""
     first = with_shared_folder(world, job="echo old | tee $1", log="")
@@ -50,7 +50,7 @@ def an_edited_job_runs_again(world: World) -> None:
     equal(first.run("task", "get", old).out, "old\n", "the first task's output")
 
 
-@case
+@single_job_case
 def a_command_names_files_in_many_ways(world: World) -> None:
     """Nobody lends, so all tasks stay. An edit keeps the file's size and time."""
     on_disk(world, as_user=False)
@@ -78,7 +78,7 @@ def a_command_names_files_in_many_ways(world: World) -> None:
         expect(submit(peer, *command) != task, f"{command} follows its task after an edit")
 
 
-@case
+@single_job_case
 def a_running_job_is_not_started_twice(world: World) -> None:
     """Its command names its output, and so does a task that waits for it. An edited script is a new task all the same."""
     first = with_shared_folder(world, job="echo begun | tee $1 $2; sleep 300", existing="")
@@ -95,7 +95,7 @@ def a_running_job_is_not_started_twice(world: World) -> None:
     expect(submit(first, *command) != task, "the edited job follows the running one")
 
 
-@case
+@single_job_case
 def a_job_that_changes_its_inputs_is_not_started_twice(world: World) -> None:
     """Their times are in the task's description, so the peer takes the same command for another."""
     first = with_shared_folder(world, data="")

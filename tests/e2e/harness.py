@@ -46,6 +46,19 @@ def case(function):
     return function
 
 
+def single_job_case(function):
+    """Registers a case twice: as it is, and as NAME_behind_others, where a peer submits 100 other jobs before its first."""
+    def behind_others(world):
+        world.others_ahead = 100
+        function(world)
+
+    behind_others.__name__, behind_others.__module__ = f"{function.__name__}_behind_others", function.__module__
+    behind_others.__doc__ = f"The same as {function.__name__}, in a queue with 100 other jobs."
+    case(function)
+    case(behind_others)
+    return function
+
+
 def expect(condition, text):
     if not condition:
         raise Failed(text)
@@ -159,6 +172,8 @@ class Peer:
         # With a seed all peers train in every round; otherwise chance says who checks another's work instead.
         if words[:1] == ("train",) and not {"--seed", "--audits"} & set(words):
             words = (*words, "--seed", "1")
+        if words[:2] == ("task", "run"):
+            self.submit_others()
         result = self.world.run("--home", self.home, *words, guard=guard, stdin=stdin, env=env)
         if status is not None and result.status not in (status if isinstance(status, tuple) else (status,)):
             raise Failed(f"mycel {' '.join(words)[:60]}: exit {result.status}, not {status}\n{result.err.strip()}")
@@ -169,7 +184,18 @@ class Peer:
     def json(self, *words, status=0, **rest):
         if words == ("status",) and status == 0:
             status = (0, 1)  # a case that reads its numbers doesn't ask whether others seem lost just now
-        return self.run(*words, "--json", status=status, **rest).json
+        answer = self.run(*words, "--json", status=status, **rest).json
+        if self.world.others and words in (("task", "ls"), ("status",)):
+            answer["tasks"] = [task for task in answer["tasks"] if task["id"] not in self.world.others]
+        return answer
+
+    def submit_others(self):
+        """For single_job_case. Half of them fail, and half wait for a machine that doesn't exist. Lists in JSON hide them."""
+        count, self.world.others_ahead = self.world.others_ahead, 0
+        for n in range(count):
+            job = self.ask("task_run", program=["false", str(n)], parts=1, retries=0, cpus=4096 * (n % 2), may_queue=True, detach=True)
+            expect(job and job["queue"], f"another job's queue: {job}")
+            self.world.others.add(job["id"])
 
     def pid(self):
         """The process that holds the lock; 0 for none."""
@@ -293,6 +319,7 @@ class World:
         self.labs_on_hosts = []
         self.locks = []  # files, closed when its processes have ended
         self.kept_ports = []
+        self.others_ahead, self.others = 0, set()  # single_job_case: jobs to be submitted, and their ids
         self.needs_sandbox = True  # False in a case that holds although its peers get none (run.py)
 
     def run(self, *words, guard=GUARD, stdin="", env=None):

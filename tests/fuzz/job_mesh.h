@@ -144,6 +144,11 @@ static void mesh_deliver(struct letter l, struct reader *lies)
         if (lies) statement.what = (uint16_t)input_number(lies, statement.what);
         if (lies) statement.place = input_number(lies, statement.place);
         if (lies) spoilt = (statement.body = mesh_spoilt(lies, statement.body, STATEMENT_BODY)).data;
+        // A queue keeps a statement's bytes, so they must tell the same lie.
+        uint8_t bytes[STATEMENT_LIMIT];
+        struct writer w = writer_over(bytes, sizeof bytes);
+        if (lies) statement_encode(&w, &statement, &mesh_member(&statement.author)->key);
+        if (lies) statement.bytes = (struct slice){bytes, w.size};
         job_statement_heard(l.to->job, &statement, mesh.now_ms, &mesh.out);
     } else {
         if (lies) spoilt = mesh_lie(lies, m);

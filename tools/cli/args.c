@@ -504,6 +504,10 @@ enum core_err args_parse(struct args *args, const struct command_table *table, i
             if (err) return err;
             continue;
         }
+        // A list of ids may be longer than `words`. It goes on in `rest`, as far as its words are neighbours.
+        const bool is_long_list = args->word_count == ARGS_WORDS_MAX && strcmp(args->command->words, "ID..") == 0;
+        if (is_long_list && !args->rest_count) args->rest = argv + i;
+        if (is_long_list && args->rest + args->rest_count == argv + i && ++args->rest_count) continue;
         if (args->word_count == args->command->max_words || args->word_count == ARGS_WORDS_MAX) {
             char text[48];
             const struct flag *before = args->set_count ? args->set[args->set_count - 1].flag : NULL;

@@ -67,6 +67,9 @@ static const struct flag task_logs_flags[] = {
     {"ends", 0, FLAG_SWITCH, NULL, "print the last 8 KiB of ended parts' output as JSON", false},
 };
 
+static const struct flag task_cancel_flags[] = {
+    {"all", 0, FLAG_SWITCH, NULL, "all your tasks that run or wait", false},
+};
 static const struct flag task_hold_flags[] = {
     {"socket", 0, FLAG_FILE, "SOCKET", "socket for the peer's requests", false},
     {"folder", 0, FLAG_FILE, "DIR", "the peer's folder for tasks: HOME/tasks", false},
@@ -99,7 +102,8 @@ static const struct flag task_hold_flags[] = {
      command_task_show}, \
     {"task", "logs", "ID [PART]", 1, 2, false, FLAGS(task_logs_flags), "show the programs' stdout and stderr", \
      "PART is a part's name, or its number as '#7'. Fetched output is kept for 30 days.", command_task_logs}, \
-    {"task", "cancel", "ID..", 1, ARGS_WORDS_MAX, false, NULL, 0, "cancel tasks, and keep their output", \
+    {"task", "cancel", "ID..", 0, ARGS_WORDS_MAX, false, FLAGS(task_cancel_flags), \
+     "cancel tasks, and keep their output", \
      "Running parts get SIGTERM, and SIGKILL after 30 s. 'mycel task logs ID' prints their output; results are " \
      "deleted.\n" \
      "For the member that started it, and for founders. A majority can do it by 'mycel council propose end ID'.", \

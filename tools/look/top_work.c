@@ -161,7 +161,7 @@ void top_work(const struct top_data *d, const struct top_display *display, struc
         add_list(work, display, out);
     else
         top_lines_add(out, DIM "%s",
-                      work ? "no work at present; 'mycel task run -- hostname' starts some"
+                      work ? "no work at present; 'mycel task run -- printenv MYCEL_WORKER' starts some"
                            : "the running peer is an older mycel, and lists no work; restart it");
     if (omitted > 0) top_lines_add(out, DIM "and %.0f more that aren't running: 'mycel task ls'" PLAIN, omitted);
     if (json_array_size(shards)) top_lines_add(out, "%s", "");

@@ -22,6 +22,7 @@
 #include "tools/cli/verbs.h"
 #include "tools/cluster/host_list.h"
 #include "tools/task/input_watch.h"
+#include "tools/task/task_after.h"
 #include "tools/task/task_names.h"
 #include "tools/task/task_offers.h"
 #include "tools/task/task_reach.h"
@@ -51,6 +52,8 @@ struct order {
     char key[TASK_KEY_SIZE];  // of the command
     struct task_take take;
     json_t *hosts;
+    json_t *after, *succeeded;                // task_after.h
+    char repeat_key[2 * CORE_HASH_SIZE + 1];  // of a single job; else ""
 };
 
 // ---- what goes along ----
@@ -270,17 +273,81 @@ static json_t *request(const struct order *o)
         unattended, "reduce", t->reduces ? args_text(args, "reduce", "") : NULL);
 }
 
-static json_t *batch_fields(const struct order *o)
+// The fields that say what runs. NULL: a word isn't UTF-8.
+static json_t *job_fields(const struct order *o)
 {
     const struct args *args = &o->call->args;
-    json_t *after = json_array(), *outdated = json_array();
+    json_t *fields = request(o);
+    json_object_update_new(fields, json_pack("{s:i, s:I, s:I, s:O, s:I, s:I, s:O}", "placeholders",
+                                             (int)task_command_rules(&o->command, &o->parts), "jobs",
+                                             (json_int_t)args_number(args, "jobs", 0), "halt",
+                                             (json_int_t)args_number(args, "halt", 0), "after", o->after, "gpus",
+                                             (json_int_t)args_number(args, "gpus", 0), "priority",
+                                             (json_int_t)args_number(args, "priority", 0), "hosts", o->hosts));
+    json_object_update(fields, o->reach.fields);
+    return fields;
+}
+
+// Reading a large file twice would slow the command, so its size stands for it.
+static void add_content(struct hash_state *state, const char *path)
+{
+    enum { READ_MOST = 1 << 20 };
+    struct stat st;
+    const int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) return;
+    const size_t size = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) ? (size_t)st.st_size : 0;
+    uint8_t *bytes = size && size <= READ_MOST ? malloc(size) : NULL;
+    hash_add(state, &size, sizeof size);
+    if (bytes && !file_read_at(fd, bytes, size, 0)) hash_add(state, bytes, size);
+    free(bytes);
+    close(fd);
+}
+
+// The peer finds a job's earlier runs among thousands by this key. It leaves out the state of the files that a job may
+// change itself, since task_repeat.h judges those.
+static void make_repeat_key(struct order *o, json_t *names)
+{
+    enum { ID_DIGITS = 8 };
+    struct hash_state state;
+    json_t *fields = o->parts.count == 1 ? job_fields(o) : NULL;
+    if (!fields) return;
+    json_object_del(fields, "detach");
+    json_object_del(fields, "unattended");
+    json_object_del(fields, "after");
+    json_object_del(fields, "seconds");  // the peer adds the limit, since it knows the default
+    json_object_set(fields, "names", names);
+    char *text = json_dumps(fields, JSON_COMPACT | JSON_SORT_KEYS);
+    check(text);
+    hash_begin(&state);
+    hash_add(&state, text, strlen(text));
+    for (size_t i = 0; i < json_array_size(o->after); i++) {
+        const char *id = json_string_value(json_array_get(o->after, i));
+        hash_add(&state, id, strnlen(id, ID_DIGITS));
+    }
+    for (size_t i = 0; i < o->sent_count; i++) {
+        hash_add(&state, o->sent[i], strlen(o->sent[i]) + 1);
+        if (i < o->stored_from)
+            add_content(&state, args_nth(&o->call->args, "send", i));
+        else
+            hash_add(&state, o->stored[i].hash, sizeof o->stored[i].hash);
+    }
+    if (o->parts.paths && !(o->reach.in_place && o->reach.in_place[0])) add_content(&state, o->parts.paths[0]);
+    hex_encode(o->repeat_key, hash_end(&state).bytes, CORE_HASH_SIZE);
+    free(text);
+    json_decref(fields);
+}
+
+static json_t *caller_fields(const struct order *o)
+{
+    const bool keeps_record = o->take.order;
+    json_t *outdated = json_array();
     const json_t *path;
     const char *id;
     json_object_foreach(o->take.repeat.outdated, id, path) json_array_append_new(outdated, json_string(id));
-    for (size_t i = 0; (id = args_nth(args, "after", i)); i++) json_array_append_new(after, json_string(id));
-    return json_pack("{s:i, s:I, s:I, s:o, s:o, s:b}", "placeholders", (int)task_command_rules(&o->command, &o->parts),
-                     "jobs", (json_int_t)args_number(args, "jobs", 0), "halt", (json_int_t)args_number(args, "halt", 0),
-                     "after", after, "outdated", outdated, "live", args_has(args, "live"));
+    return json_pack("{s:o, s:O, s:s*, s:b, s:b, s:b, s:b, s:b}", "outdated", outdated, "succeeded", o->succeeded,
+                     "repeat_key", o->repeat_key[0] ? o->repeat_key : NULL, "live", args_has(&o->call->args, "live"),
+                     "may_queue", keeps_record, "may_carry", keeps_record, "warns", keeps_record, "reads_carried",
+                     !o->call->out.json);
 }
 
 static int run(struct order *o)
@@ -288,16 +355,9 @@ static int run(struct order *o)
     struct client c;
     int ends[2] = {-1, -1};
     const bool reads = !o->parts.numbered || o->sent_count;
-    json_t *fields = request(o);
+    json_t *fields = job_fields(o);
     if (!fields) return task_refuse(o->call, "the program's arguments must be valid UTF-8");
-    json_object_update_new(fields, batch_fields(o));
-    json_object_update_new(
-        fields, json_pack("{s:I, s:I, s:O}", "gpus", (json_int_t)args_number(&o->call->args, "gpus", 0), "priority",
-                          (json_int_t)args_number(&o->call->args, "priority", 0), "hosts", o->hosts));
-    json_object_update(fields, o->reach.fields);
-    json_object_set_new(fields, "may_queue", json_boolean(o->take.order));
-    json_object_set_new(fields, "may_carry", json_boolean(o->take.order));
-    json_object_set_new(fields, "reads_carried", json_boolean(!o->call->out.json));
+    json_object_update_new(fields, caller_fields(o));
     if (!args_has(&o->call->args, "timeout")) json_object_del(fields, "seconds");  // the peer knows the default
     client_catch_interrupts();
     if (args_has(&o->call->args, "attached")) input_watch_begin();
@@ -367,9 +427,11 @@ static int send_and_take(struct order *o)
     if (!status) hint_at_files(o);
     if (!status) status = task_rows_read(o->call, &o->parts, &o->rows);
     if (!status) status = pack_folders(o);
-    if (!status && (o->take.order || args_has(&o->call->args, "anew")))
-        status = task_repeat_find(o->call, &o->command, o->named.versions, &o->take.repeat);
+    if (!status) status = task_after_find(o->call, &o->after, &o->succeeded);
     json_t *names = task_names_of_parts(&o->parts);
+    if (!status) make_repeat_key(o, names);
+    if (!status && (o->take.order || args_has(&o->call->args, "anew")))
+        status = task_repeat_find(o->call, &o->command, o->repeat_key, o->named.versions, &o->take.repeat);
     json_object_set(o->take.order, "names", names);
     o->take.names = names;
     o->take.parts = o->parts.count;
@@ -433,6 +495,8 @@ int task_run(struct call *call, const struct task_watch *watch)
     if (!status) status = args_has(&call->args, "dry-run") ? print_commands(&o) : run_missing_parts(&o);
     if (!has_warned) (void)warn_of_unread_input(call);  // the pipe's writer may have been slower than this command
     json_decref(o.hosts);
+    json_decref(o.after);
+    json_decref(o.succeeded);
     close_packed(&o);
     task_rows_free(&o.rows);
     task_reach_free(&o.reach);

@@ -63,10 +63,14 @@ static int judge_task(const struct call *call, const json_t *task, json_t *versi
     return status;
 }
 
-int task_repeat_find(struct call *call, const struct task_command *command, json_t *versions, struct task_repeat *r)
+int task_repeat_find(struct call *call, const struct task_command *command, const char *key, json_t *versions,
+                     struct task_repeat *r)
 {
-    json_t *answer, *task, *fields = json_pack("{s:o?}", "program", task_command_json(command));
+    json_t *answer, *task,
+        *fields = json_pack("{s:o?, s:s*}", "program", task_command_json(command), "repeat_key", key[0] ? key : NULL);
     size_t i;
+    if (args_has(&call->args, "timeout"))
+        json_object_set_new(fields, "seconds", json_integer((json_int_t)args_seconds(&call->args, "timeout", 0)));
     int status = client_ask(call, "task_ls", fields, CLIENT_PATIENCE_MS, &answer);
     *r = (struct task_repeat){json_object(), json_object()};
     json_array_foreach(json_object_get(answer, "tasks"), i, task)

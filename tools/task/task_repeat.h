@@ -23,8 +23,10 @@ struct task_repeat {
     json_t *doubtful;  // the same for tasks that are followed with a warning
 };
 
-// `versions`: of the command's named files. Returns the exit status, after printing an error.
-int task_repeat_find(struct call *call, const struct task_command *command, json_t *versions, struct task_repeat *r);
+// `key`: as `repeat_key` of task_run, or "". `versions`: of the command's named files. Returns the exit status, after
+// printing an error.
+int task_repeat_find(struct call *call, const struct task_command *command, const char *key, json_t *versions,
+                     struct task_repeat *r);
 void task_repeat_free(struct task_repeat *r);
 // Takes the peer's list of equal tasks that it hasn't followed.
 void task_repeat_pass_over(const struct call *call, const struct task_repeat *r, const json_t *ids);

@@ -262,6 +262,16 @@ static void say_members(const struct taking *t, json_t *members)
     }
 }
 
+// Without -q, a command that follows the task prints the same as its reason for waiting.
+static void say_warning(const struct taking *t, const json_t *warning)
+{
+    struct output out = *t->out;
+    out.quiet = false;
+    if (warning && (t->out->quiet || t->take->detach))
+        output_note(&out, "Warning: task %.8s waits, since %s; %s.", t->id, field_text(warning, "cause", ""),
+                    field_text(warning, "remedy", ""));
+}
+
 static void take_task(struct taking *t, json_t *task)
 {
     const struct task_take *take = t->take;
@@ -299,6 +309,7 @@ static void take_answer(struct taking *t, json_t *answer)
     say_older(t, answer);
     say_members(t, json_object_get(answer, "members"));
     if (task && !t->id[0]) take_task(t, task);
+    say_warning(t, json_object_get(answer, "warning"));
     if (t->take->detach) return;
     if (output && t->out->json)
         output_json(json_pack("{s:O}", "output", output));
@@ -467,10 +478,10 @@ int task_take_existing(struct task_take *take, const struct task_view *view)
     take->by_id = true;
     take->order = json_pack("{s:O}", "names", view->names);
     client_catch_interrupts();
-    status =
-        client_send(&c, "task_follow",
-                    json_pack("{s:O, s:b, s:b, s:b}", "task", json_object_get(view->task, "id"), "call", true,
-                              "reads_carried", !take->call->out.json, "live", args_has(&take->call->args, "live")));
+    status = client_send(&c, "task_follow",
+                         json_pack("{s:O, s:b, s:b, s:b, s:b}", "task", json_object_get(view->task, "id"), "call", true,
+                                   "warns", true, "reads_carried", !take->call->out.json, "live",
+                                   args_has(&take->call->args, "live")));
     if (!status) status = task_take_all(take, &c);
     client_close(&c);
     json_decref(take->order);

@@ -14,7 +14,7 @@ static struct core_id member(uint8_t number)
 
 static struct slot_scheduler_part part(uint8_t owner, uint64_t since_ms)
 {
-    return (struct slot_scheduler_part){member(owner), since_ms, owner == OWNER, 0};
+    return (struct slot_scheduler_part){member(owner), since_ms, owner == OWNER, 0, 0};
 }
 
 // 1 gave all operations, which 2 took; 3 gave a quarter of the parts, 2 the others, and 1 took them all.

@@ -1,0 +1,280 @@
+// The verbs that cancel tasks. All named entries of a mixed queue are cancelled by one order, and so by one decision;
+// other tasks get their commands at once, side by side. Loop's thread.
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/check.h"
+#include "core/json_values.h"
+#include "node/control/digits.h"
+#include "node/control/names.h"
+#include "node/home/self.h"
+#include "node/runtime.h"
+#include "node/task/task_rows.h"
+#include "node/task/verbs_task.h"
+
+enum {
+    COMMAND_MS = 1000,
+    ORDERS_MS = 100,    // until further orders, if a queue had no room for all
+    CANCEL_MS = 10000,  // without progress for so long, the deciders count as offline
+    REMEDY_SIZE = 400,
+};
+
+enum verdict { CANCELS, HAS_RESULTS, IS_REFUSED };
+
+struct target {
+    struct core_hash id;
+    enum verdict verdict;
+    bool ran;  // a part of it was running
+};
+
+struct ending {
+    struct tasks *all;
+    bool is_single;
+    uint64_t again_ms, progress_ms;
+    uint32_t count, room;
+    uint32_t open;  // the targets from this index on have ended
+    struct target targets[];
+};
+
+// ---- commands ----
+
+static bool goes_on(const struct ending *e, const struct target *t, struct task_ref *ref)
+{
+    return t->verdict == CANCELS && task_ref_find(e->all->protocol->peer, &t->id, ref) && !ref->it.has_ended;
+}
+
+static bool is_mixed(const struct job *job)
+{
+    struct task_status status;
+    task_status(job, &status);
+    return status.spec->tail.mixed;
+}
+
+// False: the order had no room for all.
+static bool cancel_entries(const struct ending *e, const struct job *queue)
+{
+    struct task_cancel_set set = {0};
+    struct task_entry entry;
+    uint8_t body[STATEMENT_BODY];
+    bool has_all = true;
+    for (const struct target *t = e->targets; t < e->targets + e->open; t++) {
+        if (t->verdict != CANCELS || !task_entry_at(queue, task_entry_find(queue, &t->id), &entry)) continue;
+        if (!entry.has_ended && !entry.is_given_up) has_all &= task_cancel_set_add(&set, entry.part, &t->id);
+    }
+    struct writer w = writer_over(body, sizeof body);
+    task_cancel_set_write(&w, &set);
+    if (set.key_count || set.bits_size)
+        queues_order(e->all, &queue->run, TASK_ORDER_CANCEL_MANY, (struct slice){body, w.size});
+    return has_all;
+}
+
+// A command is void after a few decisions, and a task may make many in a second: so it is repeated. Later tasks go
+// first, so that they don't get the slots of earlier ones. False: some orders found no room.
+static bool give_commands(const struct ending *e)
+{
+    const struct job *job;
+    struct task_queue_status queue;
+    struct task_ref ref;
+    bool has_all = true;
+    for (uint32_t i = 0; (job = peer_job_at(e->all->protocol->peer, i, &task_kind)); i++)
+        if (!job_ended(job) && is_mixed(job)) has_all &= cancel_entries(e, job);
+    for (uint32_t i = e->open; i-- > 0;) {
+        if (!goes_on(e, &e->targets[i], &ref)) continue;
+        if (ref.is_entry && (ref.it.is_given_up || is_mixed(ref.job))) continue;
+        if (ref.is_entry && task_queue_status(ref.job, &queue) && queue.backlog >= 2 * TASK_QUEUE_BACKLOG)
+            has_all = false;
+        else
+            task_ref_command(e->all, &ref, RUN_CANCEL);
+    }
+    return has_all;
+}
+
+// ---- the session ----
+
+static json_t *target_json(const struct ending *e, const struct target *t)
+{
+    struct task_ref ref;
+    if (t->verdict == IS_REFUSED) return json_pack("{s:s}", "state", "refused");
+    const char *state = goes_on(e, t, &ref) ? "cancelling" : "cancelled";
+    json_t *answer =
+        json_pack("{s:o, s:s}", "id", json_hash(&t->id), "state", t->verdict == HAS_RESULTS ? "has_results" : state);
+    if (!e->is_single) json_object_set_new(answer, "ran", json_boolean(t->ran));
+    return answer;
+}
+
+static json_t *answer_json(const struct ending *e)
+{
+    if (e->is_single) return target_json(e, e->targets);
+    json_t *list = json_array();
+    for (uint32_t i = 0; i < e->count; i++) json_array_append_new(list, target_json(e, &e->targets[i]));
+    return json_pack("{s:o}", "tasks", list);
+}
+
+static void cancel_tick(struct session *s, uint64_t now_ms)
+{
+    struct ending *e = s->state;
+    struct task_ref ref;
+    for (; e->open && !goes_on(e, &e->targets[e->open - 1], &ref); e->open--) e->progress_ms = now_ms;
+    if (!e->open || now_ms >= e->progress_ms + CANCEL_MS)
+        session_end(s, 0, answer_json(e));
+    else if (now_ms >= e->again_ms)
+        e->again_ms = now_ms + (give_commands(e) ? COMMAND_MS : ORDERS_MS);
+}
+
+static void ending_closed(struct session *s)
+{
+    ((struct ending *)s->state)->all->followers--;
+    free(s->state);
+}
+
+// NULL: the session has failed.
+static struct ending *open_ending(struct tasks *all, struct session *s, size_t room)
+{
+    struct ending *e = calloc(1, sizeof *e + room * sizeof *e->targets);
+    if (!e) session_fail(s, CORE_ERR_NO_MEMORY, "free some memory", "the task cannot be cancelled");
+    if (e) *e = (struct ending){.all = all, .progress_ms = all->rt->now_ms, .room = (uint32_t)room};
+    return e;
+}
+
+static void begin_ending(struct ending *e, struct session *s)
+{
+    e->open = e->count;
+    e->all->followers++;
+    s->state = e;
+    s->hooks = (struct session_hooks){.tick = cancel_tick, .closed = ending_closed};
+    cancel_tick(s, e->all->rt->now_ms);
+}
+
+static bool has_ended(const struct task_ref *ref)
+{
+    return ref->it.has_ended || (ref->is_entry && ref->it.status.taken);
+}
+
+// ---- one task ----
+
+static void refuse_stranger(const struct tasks *all, struct session *s, const struct task_ref *ref)
+{
+    char name[64], remedy[REMEDY_SIZE], id[2 * CORE_HASH_SIZE + 1];
+    member_name(all->protocol->peer, &ref->it.spec.creator, name);
+    hex_encode(id, ref->it.id.bytes, CORE_HASH_SIZE);
+    snprintf(
+        remedy, sizeof remedy,
+        "ask them, or ask all members by 'mycel council propose end %.8s'; 'mycel up --lend-to' chooses the members "
+        "that this peer works for",
+        id);
+    session_fail(s, CORE_ERR_REFUSED, remedy,
+                 "permission denied: the task is %s's; only %s and the mesh's founders can cancel it", name, name);
+}
+
+void verb_task_cancel(struct tasks *all, struct session *s)
+{
+    struct task_ref ref;
+    if (!task_named(all, s, &ref)) return;
+    if (has_ended(&ref)) {
+        session_fail(s, CORE_ERR_REFUSED, "'mycel task ls' shows its state", "the task has ended");
+        return;
+    }
+    if (!job_obeys(ref.job, &all->self->key.id, RUN_CANCEL)) {
+        refuse_stranger(all, s, &ref);
+        return;
+    }
+    struct ending *e = open_ending(all, s, 1);
+    if (!e) return;
+    e->is_single = true;
+    e->targets[e->count++].id = ref.it.id;
+    begin_ending(e, s);
+}
+
+// ---- many tasks ----
+
+struct selection {
+    struct ending *ending;
+    bool spares_results;
+    const struct job *job;  // that `activity` is of
+    struct task_activity activity;
+};
+
+static void add_target(struct selection *sel, const struct task_ref *ref)
+{
+    struct ending *e = sel->ending;
+    struct target *t = &e->targets[e->count++];
+    check(e->count <= e->room);
+    if (!ref || has_ended(ref) || !job_obeys(ref->job, &e->all->self->key.id, RUN_CANCEL)) {
+        t->verdict = IS_REFUSED;
+        return;
+    }
+    if (sel->job != ref->job) sel->activity = task_activity_of(e->all, ref->job);
+    sel->job = ref->job;
+    *t = (struct target){.id = ref->it.id,
+                         .verdict = sel->spares_results && ref->it.status.counted ? HAS_RESULTS : CANCELS,
+                         .ran = task_is_active(ref, &sel->activity) && !ref->it.status.complete};
+}
+
+// Counts this peer's tasks with a part to run, and adds them unless `sel` is NULL.
+static size_t add_own(const struct tasks *all, struct selection *sel)
+{
+    const struct job *job;
+    struct task_ref ref;
+    size_t count = 0;
+    for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
+        if (job_ended(job) || !task_made_here(all, job)) continue;
+        task_ref_of_job(job, &ref);
+        const bool is_queue = ref.it.spec.tail.queue;
+        for (uint32_t k = 0; is_queue ? task_ref_of_entry(job, k, &ref) : k == 0; k++) {
+            if (has_ended(&ref) || ref.it.status.complete || ref.it.status.halted) continue;
+            if (sel) add_target(sel, &ref);
+            count++;
+        }
+    }
+    return count;
+}
+
+void verb_task_cancel_many(struct tasks *all, struct session *s)
+{
+    const json_t *names = json_object_get(s->request, "tasks");
+    const bool takes_own = session_flag(s, "all");
+    struct task_ref ref;
+    struct selection sel = {.ending = open_ending(all, s, takes_own ? add_own(all, NULL) : json_array_size(names)),
+                            .spares_results = session_flag(s, "spare_results")};
+    if (!sel.ending) return;
+    if (takes_own) (void)add_own(all, &sel);
+    for (size_t i = 0; !takes_own && i < json_array_size(names); i++) {
+        const char *text = json_string_value(json_array_get(names, i));
+        struct digits_list list = {0};
+        add_target(&sel, text && task_with_digits(all, text, &list, &ref) ? &ref : NULL);
+    }
+    begin_ending(sel.ending, s);
+}
+
+// ---- without a command ----
+
+// Voters cancel a task with too large a total by themselves, but those of version 1.1 only on command.
+void tasks_cancel_failed(struct tasks *all)
+{
+    const struct job *job;
+    struct task_ref ref;
+    char text[TASK_FAILURE_SIZE];
+    for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
+        if (job_ended(job) || !task_made_here(all, job)) continue;
+        task_ref_of_job(job, &ref);
+        if (task_failure(all, &ref, text)) task_ref_command(all, &ref, RUN_CANCEL);
+    }
+}
+
+// Members of 1.3 don't obey the council for one entry of their queues.
+bool task_find_entry(const struct tasks *all, const char *digits, struct core_hash *id)
+{
+    struct digits_list list = {0};
+    struct task_ref ref;
+    if (!task_with_digits(all, digits, &list, &ref) || !ref.is_entry || has_ended(&ref)) return false;
+    *id = ref.it.id;
+    return is_mixed(ref.job);
+}
+
+void task_cancel_entry(struct tasks *all, const struct core_hash *id)
+{
+    struct task_ref ref;
+    if (task_ref_find(all->protocol->peer, id, &ref) && ref.is_entry && !has_ended(&ref) && !ref.it.is_given_up)
+        task_ref_command(all, &ref, RUN_CANCEL);
+}
