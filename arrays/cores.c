@@ -210,7 +210,8 @@ static void work(struct core *c, uint64_t until_ns)
 
 static void help(void *cores, uint32_t core)
 {
-    work(&((struct array_cores *)cores)->of[core], 0);
+    const struct array_cores *all = cores;
+    work(&all->of[core], all->job->help_until_ns);
 }
 
 static void begin_helper(void *cores, uint32_t core)

@@ -26,10 +26,11 @@ struct array_job {
     bool (*forgive)(void *context, uintptr_t address);
     void *context;
     uint32_t first, count;
-    bool is_serial;        // one call of `run`, on core 0
-    uint64_t expected_ns;  // of one core; 0: unknown
-    uint32_t widest;       // the most cores that it may get; 0: all
-    uint32_t last_width;   // of the last job over these data, or 0. It gets the same if that is about right
+    bool is_serial;          // one call of `run`, on core 0
+    uint64_t expected_ns;    // of one core; 0: unknown
+    uint32_t widest;         // the most cores that it may get; 0: all
+    uint32_t last_width;     // of the last job over these data, or 0. It gets the same if that is about right
+    uint64_t help_until_ns;  // unless 0, helpers leave the rest to core 0 once array_clock_ns has passed it
     // ---- answers ----
     enum array_job_end { JOB_RAN, JOB_FAULTED, JOB_LEFT, JOB_INTERRUPTED, JOB_NO_MEMORY } end;
     uint32_t width;   // cores that it was shared among

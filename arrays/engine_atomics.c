@@ -6,7 +6,7 @@
 //   are any others                                never take part
 //
 // Which is faster depends on the data. So core 0 times the first blocks, and a launch is shared if that time exceeds
-// the cost of the copies. Locked instructions are tried on a few more blocks, since their cost depends on how often
+// the cost of the copies. Locked instructions are tried on more and more blocks, since their cost depends on how often
 // cores meet. A kernel whose launch has gained skips these steps for a while, and one whose launches have lost stays
 // on one core for more and more of them.
 #include <sys/param.h>
@@ -22,6 +22,7 @@ enum {
     TRY_PART = 32,          // of the blocks that try locked instructions, while these take ..
     TRY_LEAST_NS = 200000,  // .. from so long on one core ..
     TRY_MOST_NS = 5000000,  // .. to so long
+    TRY_GROWTH = 4,
     TRUSTED_LAUNCHES = 15,
     PAUSE_MOST = 63,  // launches
 };
@@ -54,6 +55,8 @@ static uint64_t run_part(struct run *r, uint32_t blocks, uint32_t width)
     r->job->widest = r->job->last_width = width;
     r->job->expected_ns = width > 1 ? alone_ns(r, blocks) + 1 : 0;
     r->e->is_shared = width > 1;
+    // Cores that fight for the same words may be thirty times as slow as one.
+    r->job->help_until_ns = width > 1 && !r->e->copies.count ? began_ns + r->job->expected_ns : 0;
     array_cores_run(r->e->cores, r->job);
     r->job->count = count;
     r->done += blocks;
@@ -186,22 +189,27 @@ static void share_by_copies(struct run *r, uint32_t width, bool was_measured)
 
 // ---- locked instructions ----
 
-static bool gains_on(struct run *r, uint32_t blocks, uint32_t width)
+static bool gains_on(struct run *r, double blocks, uint32_t width)
 {
     const uint32_t before = r->done;
-    const uint64_t took_ns = run_part(r, blocks, width);
-    return took_ns < alone_ns(r, r->done - before);
+    const uint64_t took_ns = run_part(r, (uint32_t)MIN(blocks, UINT32_MAX), width);
+    const uint64_t expected_ns = alone_ns(r, r->done - before);
+    return took_ns < expected_ns - expected_ns / 8;
 }
 
+// Each part that gains is followed by a larger one. A short last part would lose by its start alone.
 static void share_by_locks(struct run *r, uint32_t width)
 {
     const uint64_t try_ns = MIN(MAX(alone_ns(r, r->job->count - r->done) / TRY_PART, TRY_LEAST_NS), TRY_MOST_NS);
-    const double blocks = MAX((double)try_ns / r->pace->block_ns, width);
+    double blocks = MAX((double)try_ns / r->pace->block_ns, width);
     // The first try also starts the threads, and loads their images.
     const bool is_first = !r->pace->shared_launches++;
-    bool has_gained = gains_on(r, (uint32_t)MIN(blocks, UINT32_MAX), width);
-    if (!has_gained && is_first && goes_on(r)) has_gained = gains_on(r, (uint32_t)MIN(blocks, UINT32_MAX), width);
-    if (has_gained && goes_on(r)) has_gained = gains_on(r, UINT32_MAX, width);
+    bool has_gained = gains_on(r, blocks, width);
+    if (!has_gained && is_first && goes_on(r)) has_gained = gains_on(r, blocks, width);
+    while (has_gained && goes_on(r)) {
+        blocks *= TRY_GROWTH;
+        has_gained = gains_on(r, 1.5 * blocks < r->job->count - r->done ? blocks : UINT32_MAX, width);
+    }
     note_outcome(r->pace, has_gained, true);
 }
 

@@ -42,6 +42,7 @@ static void run_many_jobs(void *context)
     for (uint32_t k = 0; k < 600; k++) {
         struct array_job job = {.run = count_blocks, .first = k % 7, .count = 1 + k * 37 % (BLOCKS - 7)};
         job.expected_ns = (uint64_t[]){0, 1, 9000, 1000000}[k % 4];
+        job.help_until_ns = k % 5 == 0;  // long ago
         memset(counts, 0, sizeof counts);
         array_cores_run(cores, &job);
         wrong += job.end != JOB_RAN;
