@@ -227,8 +227,11 @@ static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes,
 {
     char target[FLAGS_SIZE / 2], flags[FLAGS_SIZE];
     // An image has no library that would divide numbers of 128 bits.
-    snprintf(target, sizeof target, "%s %s%s", cpu_targets[row].flags, cpu_flags,
-             c->needs.clang >= 16 ? " -mllvm -expand-div-rem-bits=64 -mllvm -expand-fp-convert-bits=64" : "");
+    const char *divisions = " -mllvm -expand-div-rem-bits=64 -mllvm -expand-fp-convert-bits=64";
+    // LLVM's CodeGenPrepare takes quadratic time, unless it counts the function as huge.
+    const char *huge_functions = " -mllvm -cgpp-huge-func=500";
+    snprintf(target, sizeof target, "%s %s%s%s", cpu_targets[row].flags, cpu_flags,
+             c->needs.clang >= 16 ? divisions : "", c->needs.clang >= 17 ? huge_functions : "");
     enum core_err err = CORE_ERR_OK;
     if (lanes && c->needs.clang < 15) {  // its pointers have types
         snprintf(c->images[row].log, KERNEL_LOG_SIZE, "the vectoriser needs Clang 15 or later: run " TOOLCHAIN_INSTALL);
