@@ -222,6 +222,14 @@ static void find_convergence(struct compilation *c)
     release(&thread);
 }
 
+// Lanes that lie in two rows of a block would gather. Returns the width that avoids it for rows of 8, 24 and so on; or 0.
+static uint32_t narrow_lanes_of(const struct compilation *c)
+{
+    const struct kernel_request *r = c->request;
+    const bool needs_warps = c->needs.shuffles || c->needs.lockstep;
+    return !needs_warps && r->block_x % 16 == 8 && threads_of(r) > r->block_x ? 8 : 0;
+}
+
 // `lanes` 0: the plain build.
 static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes, struct slice *code)
 {
@@ -241,7 +249,7 @@ static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes,
         err = compile_thread(c, row, target, lanes, code);
         struct slice thread = *code;
         *code = (struct slice){0};
-        const struct kernel_lanes how = {lanes, threads_of(c->request), has_warps_abreast(c)};
+        const struct kernel_lanes how = {lanes, narrow_lanes_of(c), threads_of(c->request), has_warps_abreast(c)};
         if (!err) err = kernel_lanes_rewrite(thread, how, code, c->images[row].log);
         release(&thread);
         snprintf(flags, sizeof flags, "-x ir %s -w -ffp-contract=off %s -c", target, keep_loops);
@@ -270,7 +278,7 @@ static uint32_t lanes_of(const struct compilation *c, int row)
 {
     if (c->needs.shuffles || c->needs.lockstep) return 32;
     if (threads_of(c->request) <= 16) return threads_of(c->request) <= 8 ? 8 : 16;
-    // Lanes that lie in two rows of a block would gather.
+    if (narrow_lanes_of(c) && !c->request->usage.shared) return narrow_lanes_of(c);
     if (c->request->rows && c->request->block_x % 32 == 16) return 16;
     // Programs for AMD's GPUs often exchange values within a warp through shared memory, without any barrier.
     return c->request->usage.shared ? 32 : cpu_targets[row].lanes;

@@ -135,7 +135,7 @@ static void find_crossings(struct lanes_code *c)
     lanes_write_blocks(c);
     for (const struct lanes_variable *v = c->variables; v < c->variables + c->variable_count; v++)
         if (lanes_is_per_unit(v)) bytes += lanes_units(c) * size_of(c, v->type);
-    if (bytes > FRAME_MAX) lanes_forget_stretches(c);
+    (bytes > FRAME_MAX ? lanes_forget_stretches : lanes_share_variables)(c);
     rewind(c->body);
     rewind(c->slots);
 }
@@ -184,7 +184,8 @@ struct rewriting {
     size_t body_size, text_size;
 };
 
-static bool rewrite_or_fail(struct rewriting *r, struct slice module, bool abreast)
+// `is_narrow`: the width isn't the entry's, and a warp's threads don't keep step.
+static bool rewrite_or_fail(struct rewriting *r, struct slice module, bool abreast, bool is_narrow)
 {
     struct lanes_code *c = &r->code;
     if (setjmp(r->m.failure)) return false;
@@ -192,8 +193,10 @@ static bool rewrite_or_fail(struct rewriting *r, struct slice module, bool abrea
     ir_open(c->m, module);
     ir_index(c->m);
     read_thread(c);
+    if (is_narrow && !lanes_exchange_only_at_barriers(c)) ir_fail(c->m, "whether a warp's threads exchange values");
     analyse(c, abreast);
     if (c->runs_block && lanes_units(c) > 1) find_crossings(c);
+    if (is_narrow && !c->runs_block) ir_fail(c->m, "how to run fibers of this width");
     write_head(c);
     lanes_write_blocks(c);
     declare_variables(c);
@@ -203,13 +206,14 @@ static bool rewrite_or_fail(struct rewriting *r, struct slice module, bool abrea
     return true;
 }
 
-enum core_err kernel_lanes_rewrite(struct slice module, struct kernel_lanes how, struct slice *text,
-                                   char why[KERNEL_WHY_SIZE])
+static enum core_err rewrite(struct slice module, struct kernel_lanes how, bool is_narrow, struct slice *text,
+                             char why[KERNEL_WHY_SIZE])
 {
-    struct rewriting r = {.code = {.m = &r.m, .width = how.width, .threads = how.threads, .declarations = ""}};
+    struct rewriting r = {
+        .code = {.m = &r.m, .width = is_narrow ? how.narrow : how.width, .threads = how.threads, .declarations = ""}};
     r.code.body = open_memstream(&r.body, &r.body_size);
     r.code.slots = open_memstream(&r.text, &r.text_size);
-    const bool done = rewrite_or_fail(&r, module, how.abreast);
+    const bool done = rewrite_or_fail(&r, module, how.abreast, is_narrow);
     if (r.code.body) fclose(r.code.body);
     if (r.code.slots) fclose(r.code.slots);
     free(r.body);
@@ -221,4 +225,12 @@ enum core_err kernel_lanes_rewrite(struct slice module, struct kernel_lanes how,
     free(r.text);
     snprintf(why, KERNEL_WHY_SIZE, "the vectoriser doesn't know %.280s", r.m.why);
     return CORE_ERR_UNSUPPORTED;
+}
+
+enum core_err kernel_lanes_rewrite(struct slice module, struct kernel_lanes how, struct slice *text,
+                                   char why[KERNEL_WHY_SIZE])
+{
+    char why_not_narrow[KERNEL_WHY_SIZE];
+    if (how.narrow && !rewrite(module, how, true, text, why_not_narrow)) return CORE_ERR_OK;
+    return rewrite(module, how, false, text, why);
 }

@@ -6,7 +6,8 @@
 #include "hip/user/bundle.h"
 
 struct kernel_lanes {
-    uint32_t width;    // 8, 16 or 32 threads
+    uint32_t width;   // 8, 16 or 32 threads
+    uint32_t narrow;  // a width that suits the block's rows better, if the kernel is proven not to need the other; or 0
     uint32_t threads;  // of a block
     bool abreast;      // MYCEL_WARPS_ABREAST is defined
 };

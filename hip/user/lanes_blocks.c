@@ -88,7 +88,7 @@ static void save_value(struct lanes_code *c, struct flow_instruction *i)
         if (v->saved[form]) lanes_set(c, v->saved[form], v->forms[form]);
     if (!v->saved[LANES_KEPT]) return;
     const char *value = lanes_operand(c, &(struct flow_operand){.type = i->type, .made = i}, LANES_VECTOR);
-    lanes_blend(c, v->saved[LANES_KEPT], value, c->mask);
+    lanes_blend(c, v->saved[LANES_KEPT], value, c->lanes);
 }
 
 // ---- branches ----
@@ -113,7 +113,7 @@ static void follow_edge(struct lanes_code *c, const struct flow_block *to, const
             if (to->one_way || !phi->shape.varying)
                 lanes_set(c, next, value);
             else
-                lanes_blend(c, next, value, lanes_mask_of(c, going));
+                lanes_blend(c, next, value, going);
         }
     }
 }
@@ -199,7 +199,8 @@ static void write_code(struct lanes_code *c, const struct flow_block *b, const c
     state_of(c, b)->stretch = c->stretch;
     c->block = b;
     c->lanes = lanes;
-    c->mask = lanes_mask_of(c, lanes);
+    c->masks[0] = lanes_mask_of(c, lanes, "i32");
+    c->masks[1] = lanes_mask_of(c, lanes, "i64");
     for (struct flow_instruction *i = b->code; i < b->code + b->size - 1; i++) {
         lanes_check_bounds(c, i);
         if (!flow_is(i, "phi")) lanes_compute(c, i);
@@ -247,6 +248,7 @@ static void write_loop(struct lanes_code *c, const struct flow_block *head)
 {
     const char *waiting = waiting_at(c, head);
     own_lanes(c, head, waiting);
+    lanes_enter_loop(c, head);
     const uint32_t label = begin_if(c, has_any(c, waiting));
     waiting = take_arrivals(c, head);
     if (!head->together) own_lanes(c, head, waiting);
@@ -254,6 +256,7 @@ static void write_loop(struct lanes_code *c, const struct flow_block *head)
     write_range(c, head->place + 1, head->last);
     end_if(c, label, has_any(c, waiting_at(c, head)));
     clear_arrivals(c, head);
+    lanes_leave_loop(c, head);
 }
 
 // A loop with a barrier. Units that have left it skip its blocks.

@@ -316,7 +316,8 @@ static void change_atomically(struct lanes_code *c, const struct flow_instructio
                             : ir_among(op, "max")    ? -most - 1
                                                      : 0;
     const char *value = lanes_operand(c, &i->operands[1], LANES_VECTOR);
-    value = lanes_choose(c, c->mask, wide, value, lanes_splat(c, type, ir_format(c->m, "%" PRId64, neutral)));
+    value =
+        lanes_choose(c, lanes_mask(c, type), wide, value, lanes_splat(c, type, ir_format(c->m, "%" PRId64, neutral)));
     const char *name = ir_format(c->m, "@llvm.vector.reduce.%s%s.%s", *op == 'm' ? "s" : "", op, lanes_suffix(c, type));
     value = lanes_call(c, type, name, ir_format(c->m, "%s %s", wide, value));
     change_memory(c, op, type, lanes_operand(c, &i->operands[0], LANES_FIRST), value);
@@ -330,7 +331,7 @@ static const char *offer(struct lanes_code *c, const struct flow_operand *o)
     const char *wide = lanes_wide(c, o->type);
     const char *values = lanes_emit(c, "freeze %s %s", wide, lanes_operand(c, o, LANES_VECTOR));
     if (!c->runs_block) fputs("call void @mycel_lanes_shuffle()\n", c->body);
-    return lanes_choose(c, c->mask, wide, values, "zeroinitializer");
+    return lanes_choose(c, lanes_mask(c, o->type), wide, values, "zeroinitializer");
 }
 
 // A number of 64 bits is shuffled in two halves. Returns the number if `half` is one, and sets its shift.
@@ -435,8 +436,8 @@ static const char *divide(struct lanes_code *c, const struct flow_instruction *i
     struct lanes_operands all = operands_of(c, i, LANES_VECTOR);
     require_divisors(c, wide, all.values[1]);
     if (strcmp(i->type, "i32") != 0) {
-        all.values[1] =
-            lanes_choose(c, c->mask, wide, all.values[1], lanes_splat(c, i->type, "1"));  // idle lanes would trap
+        all.values[1] = lanes_choose(c, lanes_mask(c, i->type), wide, all.values[1],
+                                     lanes_splat(c, i->type, "1"));  // idle lanes would trap
         return lanes_repeat_with(c, i, wide, &all);
     }
     const char *a = lanes_emit(c, "%citofp %s %s to %s", *i->op, wide, all.values[0], doubles);

@@ -63,7 +63,7 @@ static const char *whole_for_all(struct lanes_code *c, const struct access *a)
 
 static const char *whole_for_some(struct lanes_code *c, const struct access *a)
 {
-    return access_masked(c, a, true, a->first, c->mask);
+    return access_masked(c, a, true, a->first, lanes_mask(c, a->type));
 }
 
 // No other core sees the image's own arrays, so idle lanes may read their elements, and write them back.
@@ -71,7 +71,8 @@ static const char *whole_in_object(struct lanes_code *c, const struct access *a)
 {
     const char *wide = lanes_wide(c, a->type), *old = lanes_load(c, a->first, wide);
     if (a->loads) return old;
-    lanes_store(c, a->first, wide, lanes_choose(c, c->mask, wide, lanes_operand(c, a->i->operands, LANES_VECTOR), old));
+    lanes_store(c, a->first, wide,
+                lanes_choose(c, lanes_mask(c, a->type), wide, lanes_operand(c, a->i->operands, LANES_VECTOR), old));
     return NULL;
 }
 
@@ -108,13 +109,19 @@ static const char *anywhere_for_all(struct lanes_code *c, const struct access *a
 static const char *anywhere_for_some(struct lanes_code *c, const struct access *a)
 {
     if (!a->loads && !c->has_masks) return lanes_repeat(c, a->i), NULL;
-    return access_masked(c, a, false, lanes_operand(c, a->address, LANES_VECTOR), c->mask);
+    return access_masked(c, a, false, lanes_operand(c, a->address, LANES_VECTOR), lanes_mask(c, a->type));
 }
 
 static const char *access_anywhere(struct lanes_code *c, const struct access *a)
 {
     if (c->has_masks || c->is_long || (a->loads && ir_size(c->m, a->type) >= 4)) return anywhere_for_some(c, a);
     return access_either(c, a, all_lanes(c), anywhere_for_all, anywhere_for_some);
+}
+
+static void prefetch(struct lanes_code *c, const char *address, int64_t offset)
+{
+    address = lanes_emit(c, "getelementptr i8, ptr %s, i64 %" PRId64, address, offset);
+    (void)lanes_call(c, "void", "@llvm.prefetch.p0", ir_format(c->m, "ptr %s, i32 0, i32 3, i32 1", address));
 }
 
 // Elements that lie a stride apart, as those of rows do. One by one, that takes less than a gather on AMD's Zen 3.
@@ -131,10 +138,9 @@ static const char *apart_for_all(struct lanes_code *c, const struct access *a)
             lanes_store(c, at, a->type, lanes_emit(c, "extractelement %s %s, i32 %u", wide, all, lane));
     }
     if (!a->loads) return NULL;
+    if (lanes_object_of(c, a->address).size) return all;
     // Processors don't foresee such reads. So each one asks for a row of the next lanes.
-    const int64_t ahead = a->stride * (c->width + c->rows_loaded++ % c->width);
-    const char *next = lanes_emit(c, "getelementptr i8, ptr %s, i64 %" PRId64, first, ahead);
-    (void)lanes_call(c, "void", "@llvm.prefetch.p0", ir_format(c->m, "ptr %s, i32 0, i32 3, i32 1", next));
+    prefetch(c, first, a->stride * (c->width + c->rows_loaded++ % c->width));
     return all;
 }
 
@@ -144,8 +150,9 @@ static const char *apart_for_some(struct lanes_code *c, const struct access *a)
     const char *first = a->first, *type = llabs(a->stride) < INT32_MAX / c->width ? "i32" : "i64";
     if (a->loads || c->has_masks) {
         const char *apart = lanes_numbers(c, type, a->stride);
-        return access_masked(
-            c, a, false, lanes_emit(c, "getelementptr i8, ptr %s, %s %s", first, lanes_wide(c, type), apart), c->mask);
+        return access_masked(c, a, false,
+                             lanes_emit(c, "getelementptr i8, ptr %s, %s %s", first, lanes_wide(c, type), apart),
+                             lanes_mask(c, a->type));
     }
     lanes_store_apart(c, a->i, first, a->stride);
     return NULL;
@@ -153,8 +160,55 @@ static const char *apart_for_some(struct lanes_code *c, const struct access *a)
 
 static const char *access_apart(struct lanes_code *c, const struct access *a)
 {
-    if ((c->has_masks && !a->loads) || c->is_long) return apart_for_some(c, a);
+    if ((c->has_masks && !a->loads) || (c->is_long && strcmp(c->lanes, "-1") != 0)) return apart_for_some(c, a);
     return access_either(c, a, all_lanes(c), apart_for_all, apart_for_some);
+}
+
+// Whether a number or an address changes in a loop at all, or by more than a processor foresees, as that of a loop over
+// the grid or down a column does.
+static enum motion {
+    STILL,
+    NEAR,
+    FAR
+} motion_of(const struct flow_operand *o, const struct flow_block *head, uint32_t depth)
+{
+    enum { NEAR_MOST = 128 };
+    const struct flow_instruction *i = o->made;
+    enum motion all = STILL;
+    int64_t number;
+    if (!i || !flow_in_loop(i->block, head) || !depth) return STILL;
+    if (flow_is(i, "phi")) {
+        for (const struct flow_operand *from = i->operands; from < i->operands + i->count; from++) {
+            const struct flow_instruction *step = from->made;
+            if (!step || !flow_in_loop(step->block, head) || !flow_is(step, "add getelementptr")) continue;
+            const bool is_near = flow_constant(&step->operands[step->count - 1], &number) && llabs(number) <= NEAR_MOST;
+            all = is_near ? NEAR : FAR;
+        }
+        return all;
+    }
+    for (uint32_t k = 0; k < i->count && !flow_is(i, "load call"); k++) {
+        const enum motion part = motion_of(&i->operands[k], head, depth - 1);
+        if (part > all) all = part;
+    }
+    if (all != NEAR || !flow_is(i, "mul shl")) return all;
+    const bool is_small =
+        flow_constant(&i->operands[1], &number) && llabs(number) <= (flow_is(i, "mul") ? NEAR_MOST : 7);
+    return is_small ? NEAR : FAR;
+}
+
+// Asks for the memory of a later iteration, which lies as far ahead as the last one lies behind, a few times over.
+static void prefetch_ahead(struct lanes_code *c, const struct access *a)
+{
+    enum { ITERATIONS = 4, LINE = 64, DEPTH_MAX = 8 };
+    const struct flow_block *head = c->block->loop;
+    if (!head || c->is_long || lanes_object_of(c, a->address).size || motion_of(a->address, head, DEPTH_MAX) != FAR)
+        return;
+    const char *slot = lanes_slot(c, "i64"), *now = lanes_emit(c, "ptrtoint ptr %s to i64", a->first);
+    fprintf(c->slots, "store i64 0, ptr %s\n", slot);
+    const char *step = lanes_emit(c, "sub i64 %s, %s", now, lanes_load(c, slot, "i64"));
+    const char *ahead = lanes_emit(c, "getelementptr [%d x i8], ptr %s, i64 %s", ITERATIONS, a->first, step);
+    lanes_store(c, slot, "i64", now);
+    for (int64_t offset = 0; offset < a->stride * c->width; offset += LINE) prefetch(c, ahead, offset);
 }
 
 static const char *load_once(struct lanes_code *c, const struct access *a)
@@ -175,6 +229,7 @@ const char *lanes_access(struct lanes_code *c, const struct flow_instruction *i)
     a.stride = run.stride;
     const bool whole = run.stride == (int64_t)bytes;
     if (shape.varying) return access_either(c, &a, run.holds, whole ? access_whole : load_once, access_anywhere);
+    if (whole && loads) prefetch_ahead(c, &a);
     if (uniformity_is_int_index(a.address)) run.holds = "true";
     if (!whole && c->is_long && strcmp(run.holds, "true") != 0) return anywhere_for_some(c, &a);
     if (whole && c->retreat && strcmp(run.holds, "true") != 0) {

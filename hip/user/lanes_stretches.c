@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "core/check.h"
 #include "hip/user/barriers.h"
 #include "hip/user/lanes_bounds.h"
 
@@ -109,6 +110,49 @@ static bool set_shuffles_apart(struct lanes_code *c)
     return true;
 }
 
+// The arrays in shared memory that have been read and written since the last barrier. Several may have the same bit.
+struct traffic {
+    uint64_t read, written;
+};
+
+static struct traffic traffic_of(struct lanes_code *c, const struct flow_block *b)
+{
+    struct traffic t = {0};
+    for (const struct flow_instruction *i = b->code; i < b->code + b->size; i++) {
+        struct lanes_span spans[2];
+        for (uint32_t k = lanes_spans_of(c, i, spans); k-- > 0;) {
+            if (!lanes_may_be_shared(c, spans[k].address)) continue;
+            const struct lanes_object o = lanes_object_of(c, spans[k].address);
+            const uint64_t arrays = o.size ? UINT64_C(1) << ir_line_of(c->m, o.start.text) % 64 : UINT64_MAX;
+            *(spans[k].writes ? &t.written : &t.read) |= arrays;
+        }
+    }
+    return t;
+}
+
+bool lanes_exchange_only_at_barriers(struct lanes_code *c)
+{
+    const struct flow *f = &c->flow;
+    struct traffic *until = ir_allocate(c->m, f->block_count, sizeof *until);  // the end of each block
+    struct traffic at_returns = {0};
+    for (uint32_t at = 0; at < f->block_count; at++) until[at] = traffic_of(c, f->order[at]);
+    for (bool has_grown = true; has_grown;) {
+        has_grown = false;
+        for (uint32_t at = 0; at < f->block_count; at++) {
+            const struct flow_block *b = f->order[at];
+            for (uint32_t k = 0; k < b->after_count && !b->has_barrier; k++) {
+                struct traffic *next = &until[b->after[k]->place];
+                has_grown |= (until[at].read & ~next->read) || (until[at].written & ~next->written);
+                *next = (struct traffic){next->read | until[at].read, next->written | until[at].written};
+            }
+            if (!b->after_count)
+                at_returns = (struct traffic){at_returns.read | until[at].read, at_returns.written | until[at].written};
+            if (until[at].read & until[at].written) return false;
+        }
+    }
+    return !(at_returns.read & at_returns.written);
+}
+
 bool lanes_find_stretches(struct lanes_code *c, bool abreast)
 {
     const struct flow *f = &c->flow;
@@ -130,6 +174,44 @@ bool lanes_find_stretches(struct lanes_code *c, bool abreast)
     for (uint32_t k = 0; k < f->code_size; k++)
         if (c->values[k].memory) c->values[k].memory->crosses = true;  // its address may be kept anywhere
     return true;
+}
+
+// Whether all uses of a loop's phi are over before its next value is computed, in the order that the code is written.
+static bool is_dead_at(const struct lanes_code *c, const struct flow_instruction *phi,
+                       const struct flow_instruction *next)
+{
+    const struct flow_block *first = next->block;  // or the head of the outermost inner loop that has it
+    for (const struct flow_block *head = first->loop; head != phi->block; head = head->outer) first = head;
+    const bool runs_once = first->loop == phi->block;
+    for (const struct flow_instruction *i = c->flow.code; i < c->flow.code + c->flow.code_size; i++) {
+        for (const struct flow_operand *o = i->operands; o < i->operands + i->count; o++) {
+            const bool is_earlier = (o->source ? o->source : i->block)->place < first->place ||
+                                    (runs_once && !o->source && i->block == first && i <= next);
+            if (o->made == phi && !is_earlier) return false;
+        }
+    }
+    return true;
+}
+
+void lanes_share_variables(struct lanes_code *c)
+{
+    for (const struct flow_instruction *phi = c->flow.code; phi < c->flow.code + c->flow.code_size; phi++) {
+        const struct flow_block *head = phi->block;
+        if (!flow_is(phi, "phi") || !c->blocks[head->place].spans_stretches || !head->one_way || !phi->shape.varying)
+            continue;
+        const struct flow_operand *o = phi->operands;
+        while (!flow_in_loop(o->source, head)) o++;
+        const struct flow_instruction *next = o->made;
+        if (!next || !flow_in_loop(next->block, head) || next->block == head || !next->shape.varying) continue;
+        struct lanes_value *now = lanes_value_of(c, phi), *then = lanes_value_of(c, next);
+        const bool is_free =
+            then->saved[LANES_VECTOR] && !then->is_shared && !now->is_shared && !next->kept_from && !phi->kept_from;
+        if (!is_free || !is_dead_at(c, phi, next)) continue;
+        now->arriving[LANES_VECTOR]->loop = then->saved[LANES_VECTOR]->loop;
+        then->is_shared = now->is_shared = true;
+        then->saved[LANES_VECTOR] = now->saved[LANES_VECTOR] = now->arriving[LANES_VECTOR];
+        check(lanes_is_per_unit(now->arriving[LANES_VECTOR]));
+    }
 }
 
 void lanes_forget_stretches(struct lanes_code *c)
@@ -182,6 +264,29 @@ void lanes_leave_stretch(struct lanes_code *c)
         fprintf(c->body, "br i1 %s, label %%stretch%u, label %%behind%u\nbehind%u:\n", more, k, k, k);
     }
     c->unit = NULL;
+}
+
+void lanes_enter_loop(struct lanes_code *c, const struct flow_block *head)
+{
+    if (c->loop) return;
+    for (struct lanes_variable *v = c->variables; v < c->variables + c->variable_count; v++) {
+        if (v->loop != head || !lanes_is_per_unit(v)) continue;
+        const char *slot = lanes_slot(c, v->type);
+        lanes_store(c, slot, v->type, lanes_get(c, v));
+        v->local = slot;
+    }
+    c->loop = head;
+}
+
+void lanes_leave_loop(struct lanes_code *c, const struct flow_block *head)
+{
+    if (c->loop != head) return;
+    c->loop = NULL;
+    for (struct lanes_variable *v = c->variables; v < c->variables + c->variable_count; v++) {
+        const char *slot = v->local;
+        v->local = NULL;
+        if (slot) lanes_set(c, v, lanes_load(c, slot, v->type));
+    }
 }
 
 const char *lanes_has_any_unit(struct lanes_code *c, struct lanes_variable *mask)

@@ -16,10 +16,18 @@
 // After lanes_prepare_values. Returns whether the function may run a whole block; then it has marked the stretches'
 // ends and the common variables. `abreast`: MYCEL_WARPS_ABREAST of device/entry.inc.
 bool lanes_find_stretches(struct lanes_code *c, bool abreast);
+// Once the crossings are known: a sum that goes round a loop with barriers gets one variable, and isn't copied.
+void lanes_share_variables(struct lanes_code *c);
 void lanes_forget_stretches(struct lanes_code *c);  // the function runs one unit after all
+
+// Whether a barrier lies between each write of an array in shared memory and each read of it.
+bool lanes_exchange_only_at_barriers(struct lanes_code *c);
 
 void lanes_enter_stretch(struct lanes_code *c);  // unless one is open
 void lanes_leave_stretch(struct lanes_code *c);  // if one is open
+// Around a loop without a barrier. It works on copies of the unit's variables, which Clang keeps in registers.
+void lanes_enter_loop(struct lanes_code *c, const struct flow_block *head);
+void lanes_leave_loop(struct lanes_code *c, const struct flow_block *head);
 // Leaves the stretch. Returns an i1: some unit has lanes in this mask.
 const char *lanes_has_any_unit(struct lanes_code *c, struct lanes_variable *mask);
 

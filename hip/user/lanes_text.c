@@ -79,15 +79,22 @@ const char *lanes_bits_of(struct lanes_code *c, const char *truths)
 
 // Without mask registers, Clang would build the vector bit by bit, and pack it into bytes between blocks. But it keeps
 // a comparison next to its uses, and a lane's sign is what masked instructions read.
-const char *lanes_mask_of(struct lanes_code *c, const char *bits)
+const char *lanes_mask_of(struct lanes_code *c, const char *bits, const char *type)
 {
     if (c->has_masks || strcmp(bits, "-1") == 0)
         return lanes_emit(c, "bitcast %s %s to <%u x i1>", c->bits, bits, c->width);
-    const char *wide = lanes_wide(c, "i32");
-    if (c->width < 32) bits = lanes_emit(c, "zext %s %s to i32", c->bits, bits);
-    const char *shifts = lanes_emit(c, "add %s %s, %s", wide, lanes_splat(c, "i32", "31"), lanes_numbers(c, "i32", -1));
-    const char *signs = lanes_emit(c, "shl %s %s, %s", wide, lanes_splat(c, "i32", bits), shifts);
+    const bool is_long = ir_among(type, "i64 double ptr");
+    const char *lane = is_long ? "i64" : "i32", *wide = lanes_wide(c, lane);
+    if (strcmp(lane, c->bits) != 0) bits = lanes_emit(c, "zext %s %s to %s", c->bits, bits, lane);
+    const char *top = lanes_splat(c, lane, is_long ? "63" : "31");
+    const char *shifts = lanes_emit(c, "add %s %s, %s", wide, top, lanes_numbers(c, lane, -1));
+    const char *signs = lanes_emit(c, "shl %s %s, %s", wide, lanes_splat(c, lane, bits), shifts);
     return lanes_emit(c, "icmp slt %s %s, zeroinitializer", wide, signs);
+}
+
+const char *lanes_mask(struct lanes_code *c, const char *type)
+{
+    return c->masks[ir_among(type, "i64 double ptr")];
 }
 
 const char *lanes_splat(struct lanes_code *c, const char *type, const char *value)
@@ -196,6 +203,7 @@ bool lanes_is_per_unit(const struct lanes_variable *v)
 const char *lanes_address(struct lanes_code *c, struct lanes_variable *v)
 {
     check(c->unit);
+    if (v->local) return v->local;
     if (!v->stretch) v->stretch = c->stretch;
     v->crosses |= v->stretch != c->stretch;
     return lanes_is_per_unit(v) ? lanes_emit(c, "getelementptr %s, ptr %s, i32 %s", v->type, v->name, c->unit)
@@ -210,12 +218,15 @@ const char *lanes_get(struct lanes_code *c, struct lanes_variable *v)
 void lanes_set(struct lanes_code *c, struct lanes_variable *v, const char *value)
 {
     lanes_store(c, lanes_address(c, v), v->type, value);
+    if (c->loop) v->loop = c->loop;
     if (!v->first_set) v->first_set = c->stretch;
     if (v->last_set < c->stretch) v->last_set = c->stretch;
 }
 
-void lanes_blend(struct lanes_code *c, struct lanes_variable *v, const char *value, const char *mask)
+void lanes_blend(struct lanes_code *c, struct lanes_variable *v, const char *value, const char *bits)
 {
+    const char *type = ir_inner(c->m, v->type, 0);
+    const char *mask = bits == c->lanes ? lanes_mask(c, type) : lanes_mask_of(c, bits, type);
     lanes_set(c, v, lanes_choose(c, mask, v->type, value, lanes_get(c, v)));
 }
 

@@ -27,8 +27,10 @@ struct lanes_variable {
     bool is_common;  // all units of a block give it the same values
     bool is_mask;    // it begins as 0
     bool crosses;
-    uint32_t stretch;              // of its first access; 0: it has had none
-    uint32_t first_set, last_set;  // stretches
+    uint32_t stretch;               // of its first access; 0: it has had none
+    uint32_t first_set, last_set;   // stretches
+    const struct flow_block *loop;  // the last one without a barrier in which it is set; or NULL
+    const char *local;              // a slot that stands for it while that loop is written; or NULL
     // ---- while a scalar copy is written (lanes_scalar.c) ----
     const char *array;  // that has its lanes; or NULL
     bool is_changed;
@@ -45,6 +47,7 @@ struct lanes_value {
     // a vector, or a copy for each unit. 0: it isn't derived in that way.
     uint32_t derivation;
     enum lanes_trend trend;
+    bool is_shared;  // its vector is saved in the variable of another value (lanes_stretches.h)
 };
 
 // The state of a block.
@@ -83,12 +86,13 @@ struct lanes_code {
     uint32_t variable_count;
     const char *bits;  // the type with a bit for each lane
     // ---- of the stretch that is being written ----
-    uint32_t stretch;         // its number, from 1 on
-    const char *unit;         // NULL: none is open
-    const char *first, *all;  // the unit's first thread, and its lanes
+    uint32_t stretch;               // its number, from 1 on
+    const char *unit;               // NULL: none is open
+    const char *first, *all;        // the unit's first thread, and its lanes
+    const struct flow_block *loop;  // the outermost one within the stretch that is being written; or NULL
     // ---- of the block that is being written ----
     const struct flow_block *block;
-    const char *lanes, *mask;  // as `bits`, and as a vector of i1
+    const char *lanes, *masks[2];  // as `bits`, and as vectors of i1 for narrow values and for those of 64 bits
     const char *retreat;  // label of the block's general copy, until its copy for all lanes has had an effect; or NULL
 };
 
@@ -107,7 +111,9 @@ void lanes_store(struct lanes_code *c, const char *address, const char *type, co
 const char *lanes_load(struct lanes_code *c, const char *address, const char *type);
 const char *lanes_choose(struct lanes_code *c, const char *mask, const char *type, const char *yes, const char *no);
 const char *lanes_bits_of(struct lanes_code *c, const char *truths);  // a vector of i1 as `bits`; idle lanes' are any
-const char *lanes_mask_of(struct lanes_code *c, const char *bits);    // the reverse
+// The reverse, for choosing among values of a scalar type. The other gives that of `c->lanes`.
+const char *lanes_mask_of(struct lanes_code *c, const char *bits, const char *type);
+const char *lanes_mask(struct lanes_code *c, const char *type);
 const char *lanes_splat(struct lanes_code *c, const char *type, const char *value);
 // The vector of 0, `stride`, twice that and so on.
 const char *lanes_numbers(struct lanes_code *c, const char *type, int64_t stride);
@@ -135,7 +141,8 @@ bool lanes_is_per_unit(const struct lanes_variable *v);
 const char *lanes_address(struct lanes_code *c, struct lanes_variable *v);
 const char *lanes_get(struct lanes_code *c, struct lanes_variable *v);
 void lanes_set(struct lanes_code *c, struct lanes_variable *v, const char *value);
-void lanes_blend(struct lanes_code *c, struct lanes_variable *v, const char *value, const char *mask);
+void lanes_blend(struct lanes_code *c, struct lanes_variable *v, const char *value,
+                 const char *bits);  // in these lanes
 void lanes_add_bits(struct lanes_code *c, struct lanes_variable *v, const char *bits);
 void lanes_forget(struct lanes_code *c, struct lanes_variable *v);  // its value is dead; `v` may be NULL
 

@@ -12,11 +12,14 @@ enum { THREADS_MOST = 256, PAGE = 65536 };
 static struct built b;
 static int out[THREADS_MOST];
 
+static uint32_t rows = 1;  // of the block
+
 static void build_body(const char *body, uint32_t threads)
 {
     static char source[2048];
-    snprintf(source, sizeof source, "__global__ void k(int *out, int n) { const int t = threadIdx.x; %s }", body);
-    build(&b, source, threads, 1, kernel_cpu_targets() & ~(1u << kernel_target_find("x86-64")), false);
+    snprintf(source, sizeof source,
+             "__global__ void k(int *out, int n) { const int t = threadIdx.y * blockDim.x + threadIdx.x; %s }", body);
+    build(&b, source, threads / rows, rows, kernel_cpu_targets() & ~(1u << kernel_target_find("x86-64")), false);
     assert_string_equal(b.request.scalar, "");
 }
 
@@ -86,14 +89,17 @@ static void a_wavefront_gives_the_edit_distance(void **state)
 }
 
 // The accesses lie apart, so a scalar loop would be cheaper. In it, each thread would see its neighbour's new value.
+// So would a row of 8 threads that ran by itself.
 static void a_warp_keeps_step_without_a_barrier(void **state)
 {
     int expected[32];
     for (int t = 0; t < 32; t++) expected[t] = t >= 3 ? 4 * t - 6 : t;
-    require_results("__shared__ int s[32][5]; s[t][0] = t; __syncthreads();\n"
-                    "if (t >= n) s[t][0] += s[t - 1][0] + s[t - 2][0] + s[t - 3][0];\n"
-                    "__syncthreads(); out[t] = s[t][0];",
-                    32, 3, expected);
+    for (rows = 4; rows; rows /= 4)
+        require_results("__shared__ int s[32][5]; s[t][0] = t; __syncthreads();\n"
+                        "if (t >= n) s[t][0] += s[t - 1][0] + s[t - 2][0] + s[t - 3][0];\n"
+                        "__syncthreads(); out[t] = s[t][0];",
+                        32, 3, expected);
+    rows = 1;
 }
 
 // The bytes count up from lane to lane, but their addresses don't.

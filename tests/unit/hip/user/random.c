@@ -182,9 +182,9 @@ static void write_statements(struct author *a, struct place p)
 static void write_kernel(uint64_t seed, struct kernel_request *r)
 {
     static const uint32_t blocks[][3] = {{64, 1, 1}, {16, 4, 1}, {32, 3, 1}, {96, 1, 1}, {8, 4, 2}, {128, 1, 1},
-                                         {40, 1, 1}, {9, 5, 1},  {3, 2, 5},  {16, 1, 1}, {6, 1, 1}};
+                                         {40, 1, 1}, {9, 5, 1},  {3, 2, 5},  {16, 1, 1}, {6, 1, 1}, {24, 3, 1}};
     struct author a = {.rng = rng_from(seed, 61), .barriers = seed & 1, .shuffles = seed & 2, .budget = 30};
-    const uint32_t *block = blocks[pick(&a, a.shuffles ? 6 : 11)], threads = block[0] * block[1] * block[2];
+    const uint32_t *block = blocks[pick(&a, a.shuffles ? 6 : 12)], threads = block[0] * block[1] * block[2];
     char *text;
     size_t size;
     a.to = open_memstream(&text, &size);
