@@ -222,7 +222,7 @@ static void find_convergence(struct compilation *c)
     release(&thread);
 }
 
-// Lanes that lie in two rows of a block would gather. Returns the width that avoids it for rows of 8, 24 and so on; or 0.
+// Lanes that lie in two rows of a block would gather. Returns the width for rows of 8, 24 and so on; or 0.
 static uint32_t narrow_lanes_of(const struct compilation *c)
 {
     const struct kernel_request *r = c->request;

@@ -171,7 +171,7 @@ static void declare_variables(struct lanes_code *c)
         if (!v->stretch) continue;
         const char *type = declared_type(c, v);
         fprintf(c->slots, "%s = alloca %s%s\n", v->name, type, strchr("<[", *type) ? ", align 64" : "");
-        if (!v->is_mask) continue;
+        if (!v->is_mask && !v->has_truths) continue;
         const char *all = lanes_is_per_unit(v) ? ir_format(c->m, "<%u x %s>", lanes_units(c), c->bits) : type;
         fprintf(c->slots, "store %s zeroinitializer, ptr %s, align 1\n", all, v->name);
     }

@@ -70,6 +70,9 @@ static const char *take_arrivals(struct lanes_code *c, const struct flow_block *
         struct lanes_value *v = lanes_value_of(c, i);
         for (enum lanes_form form = 0; form < LANES_KEPT; form++)
             if (v->arriving[form]) v->forms[form] = lanes_get(c, v->arriving[form]);
+        if (!v->arriving[LANES_VECTOR] || !v->arriving[LANES_VECTOR]->has_truths) continue;
+        v->bits = v->forms[LANES_VECTOR];
+        v->forms[LANES_VECTOR] = lanes_mask_of(c, v->bits, "i32");
     }
     clear_arrivals(c, b);
     return waiting;
@@ -81,14 +84,21 @@ static const char *lanes_in(struct lanes_code *c, const struct flow_block *b)
     return owner->place ? lanes_get(c, state_of(c, owner)->lanes) : c->all;
 }
 
+// A form of an operand as this variable holds it.
+static const char *form_for(struct lanes_code *c, const struct lanes_variable *v, const struct flow_operand *o,
+                            enum lanes_form form)
+{
+    return v->has_truths ? lanes_where(c, o) : lanes_operand(c, o, form);
+}
+
 static void save_value(struct lanes_code *c, struct flow_instruction *i)
 {
-    const struct lanes_value *v = lanes_value_of(c, i);
+    struct lanes_variable *const *saved = lanes_value_of(c, i)->saved;
+    const struct flow_operand o = {.type = i->type, .made = i};
     for (enum lanes_form form = 0; form < LANES_KEPT; form++)
-        if (v->saved[form]) lanes_set(c, v->saved[form], v->forms[form]);
-    if (!v->saved[LANES_KEPT]) return;
-    const char *value = lanes_operand(c, &(struct flow_operand){.type = i->type, .made = i}, LANES_VECTOR);
-    lanes_blend(c, v->saved[LANES_KEPT], value, c->lanes);
+        if (saved[form]) lanes_set(c, saved[form], form_for(c, saved[form], &o, form));
+    if (saved[LANES_KEPT])
+        lanes_blend(c, saved[LANES_KEPT], form_for(c, saved[LANES_KEPT], &o, LANES_VECTOR), c->lanes);
 }
 
 // ---- branches ----
@@ -109,7 +119,7 @@ static void follow_edge(struct lanes_code *c, const struct flow_block *to, const
         for (enum lanes_form form = 0; form < LANES_KEPT; form++) {
             struct lanes_variable *next = lanes_value_of(c, phi)->arriving[form];
             if (!next) continue;
-            const char *value = lanes_operand(c, o, form);
+            const char *value = form_for(c, next, o, form);
             if (to->one_way || !phi->shape.varying)
                 lanes_set(c, next, value);
             else

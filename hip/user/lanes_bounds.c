@@ -122,12 +122,22 @@ static void check_span(struct lanes_code *c, const struct lanes_span *s)
         lanes_require(c, is_each_inside(c, s, &o), 0);
         return;
     }
+    const uint32_t label = c->names++;
+    // Mostly even the idle lanes are inside, and Clang can often prove that.
+    if (run.stride && !o.start.made && strcmp(c->lanes, "-1") != 0) {
+        const int64_t reach = run.stride * (c->width - 1);
+        const char *low = lanes_emit(c, "getelementptr i8, ptr %s, i64 %" PRId64, run.first, reach < 0 ? reach : 0);
+        const char *length = ir_format(c->m, "%" PRId64, (int64_t)llabs(reach) + bytes);
+        const char *all = lanes_emit(c, "and i1 %s, %s", run.holds, lanes_is_inside(c, &o, o.start.text, low, length));
+        fprintf(c->body, "br i1 %s, label %%done%u, label %%ends%u" LANES_LIKELY "\nends%u:\n", all, label, label,
+                label);
+    }
     const char *inside = are_ends_inside(c, s, &o, &run);
     if (strcmp(run.holds, "true") == 0) {
         lanes_require(c, inside, 0);
+        fprintf(c->body, "br label %%done%u\ndone%u:\n", label, label);
         return;
     }
-    const uint32_t label = c->names++;
     fprintf(c->body, "br i1 %s, label %%done%u, label %%each%u" LANES_LIKELY "\neach%u:\n", inside, label, label,
             label);
     lanes_require(c, is_each_inside(c, s, &o), 0);

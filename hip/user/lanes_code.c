@@ -20,14 +20,15 @@ static bool has_form(const struct lanes_code *c, const struct flow_instruction *
     switch (form) {
     case LANES_FIRST: return !i->shape.varying;
     case LANES_HOLDS: return !i->shape.varying && !i->shape.exact;
-    case LANES_VECTOR: return i->shape.varying || (!i->shape.exact && !lanes_value_of(c, i)->derivation);
+    case LANES_VECTOR: return !i->shape.exact && !lanes_value_of(c, i)->derivation;
     default: return i->kept_from != NULL;
     }
 }
 
 static uint32_t derivation_of(const struct lanes_code *c, const struct flow_instruction *i)
 {
-    if (i->shape.varying || !(flow_is_cheap(c->m, i) || flow_is(i, "alloca"))) return 0;
+    // A varying address is kept as the number that it is made of, which is narrower.
+    if (i->shape.varying ? !uniformity_made_of(i) : !(flow_is_cheap(c->m, i) || flow_is(i, "alloca"))) return 0;
     uint32_t size = 1;
     for (const struct flow_operand *o = i->operands; o < i->operands + i->count; o++) {
         // A uniform part is computed only once for all forms, and must not keep an address from being derived.
@@ -43,9 +44,12 @@ static void make_variables(struct lanes_code *c, const struct flow_instruction *
     for (enum lanes_form form = 0; form < LANES_FORMS; form++) {
         if (!has_form(c, i, form)) continue;
         const char *type = form == LANES_FIRST ? i->type : lanes_wide(c, i->type);
+        const bool has_truths = form >= LANES_VECTOR && strcmp(i->type, "i1") == 0;
         if (form == LANES_HOLDS) type = "i1";
-        if (form == LANES_KEPT || i->leaves_block) v->saved[form] = lanes_variable(c, type);
-        if (form != LANES_KEPT && flow_is(i, "phi")) v->arriving[form] = lanes_variable(c, type);
+        if (has_truths) type = c->bits;
+        if (form == LANES_KEPT || i->leaves_block) (v->saved[form] = lanes_variable(c, type))->has_truths = has_truths;
+        if (form != LANES_KEPT && flow_is(i, "phi"))
+            (v->arriving[form] = lanes_variable(c, type))->has_truths = has_truths;
     }
     if (!flow_is(i, "alloca")) return;
     if (i->count || i->shape.varying) ir_fail(c->m, "an array of this size");
@@ -104,7 +108,17 @@ const char *lanes_operand(struct lanes_code *c, const struct flow_operand *o, en
     if (form != LANES_KEPT && is_derived_here(c, i))
         return form == LANES_FIRST ? compute_first(c, i) : stride_holds(c, i, compute_first(c, i));
     struct lanes_value *v = lanes_value_of(c, i);
-    return i->block == c->block ? v->forms[form] : lanes_get(c, v->saved[form]);
+    if (i->block == c->block) return v->forms[form];
+    const char *saved = lanes_get(c, v->saved[form]);
+    return v->saved[form]->has_truths ? lanes_mask_of(c, saved, "i32") : saved;
+}
+
+const struct flow_operand *lanes_made_of(const struct lanes_code *c, const struct flow_operand *o)
+{
+    const struct flow_instruction *i = o->made;
+    if (!i || (i->block != c->block && (!lanes_value_of(c, i)->derivation || uniformity_scatters(i->block, c->block))))
+        return NULL;
+    return uniformity_made_of(i);
 }
 
 static bool is_uniform_here(const struct lanes_code *c, const struct flow_operand *o)
@@ -194,13 +208,13 @@ static const char *repeat_for_vectors(struct lanes_code *c, const struct flow_in
 
 const struct flow_operand *lanes_root_of(const struct lanes_code *c, const struct flow_operand *o)
 {
-    while (uniformity_made_of(o, c->block)) o = uniformity_made_of(o, c->block);
+    while (lanes_made_of(c, o)) o = lanes_made_of(c, o);
     return o;
 }
 
 const char *lanes_made_from(struct lanes_code *c, const struct flow_operand *o, const char *root)
 {
-    const struct flow_operand *from = uniformity_made_of(o, c->block);
+    const struct flow_operand *from = lanes_made_of(c, o);
     if (!from) return root;
     struct lanes_operands one = {0};
     for (uint32_t k = 0; k < o->made->count; k++) {

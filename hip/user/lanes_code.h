@@ -26,7 +26,9 @@ const char *lanes_repeat_with(struct lanes_code *c, const struct flow_instructio
 void lanes_repeat(struct lanes_code *c, const struct flow_instruction *i);
 // The same for a store whose addresses lie a stride apart, from `first` on.
 void lanes_store_apart(struct lanes_code *c, const struct flow_instruction *i, const char *first, int64_t stride);
-// The one varying number that an operand is made of (uniformity_made_of), which may be the operand itself.
+// As uniformity_made_of, if the current block can compute the operand from that.
+const struct flow_operand *lanes_made_of(const struct lanes_code *c, const struct flow_operand *o);
+// The end of that chain, which may be the operand itself.
 const struct flow_operand *lanes_root_of(const struct lanes_code *c, const struct flow_operand *o);
 const char *lanes_made_from(struct lanes_code *c, const struct flow_operand *o, const char *root);  // for one lane
 

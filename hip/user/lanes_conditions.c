@@ -13,13 +13,21 @@ struct comparison {
     bool may_wrap;  // between the first lane and the last
 };
 
-static bool read_comparison(struct lanes_code *c, const struct flow_instruction *i, struct comparison *r)
+// The operand that counts, if the instruction compares such a one with a uniform one; else -1.
+static int counting_side(const struct lanes_code *c, const struct flow_instruction *i)
 {
-    if (!flow_is(i, "icmp") || !ir_among(i->operands[0].type, "i32 i64")) return false;
+    if (!flow_is(i, "icmp") || !ir_among(i->operands[0].type, "i32 i64")) return -1;
     const int side = uniformity_is_uniform(uniformity_of(i->operands, c->block));
     const struct flow_shape s = uniformity_of(&i->operands[side], c->block);
-    if (!s.exact || (s.stride != 1 && s.stride != -1)) return false;
-    if (!uniformity_is_uniform(uniformity_of(&i->operands[!side], c->block))) return false;
+    const bool counts = s.exact && (s.stride == 1 || s.stride == -1);
+    return counts && uniformity_is_uniform(uniformity_of(&i->operands[!side], c->block)) ? side : -1;
+}
+
+static bool read_comparison(struct lanes_code *c, const struct flow_instruction *i, struct comparison *r)
+{
+    const int side = counting_side(c, i);
+    if (side < 0) return false;
+    const struct flow_shape s = uniformity_of(&i->operands[side], c->block);
     *r = (struct comparison){.type = i->operands[0].type,
                              .counter = lanes_operand(c, &i->operands[side], LANES_FIRST),
                              .bound = lanes_operand(c, &i->operands[!side], LANES_FIRST),
@@ -85,28 +93,44 @@ static const char *frozen(struct lanes_code *c, const char *type, const char *va
     return lanes_emit(c, "freeze %s %s", type, value);
 }
 
-// NULL: it takes a vector.
-static const char *where_without_vectors(struct lanes_code *c, const struct flow_operand *o, uint32_t depth)
+// The other operand of `!`, `&&` or `||`; NULL: the instruction is none of them.
+static const struct flow_operand *second_of_logic(const struct flow_instruction *i)
+{
+    if (flow_is(i, "xor")) return &i->operands[1];
+    return flow_second_of_joint(i, true) ? flow_second_of_joint(i, true) : flow_second_of_joint(i, false);
+}
+
+// Whether all parts of a condition are vectors anyway. These are joined first, and become bits once.
+static bool is_of_vectors(const struct lanes_code *c, const struct flow_operand *o, uint32_t depth)
 {
     const struct flow_instruction *i = at_hand(c, o);
+    if (!i || flow_is(i, "phi") || uniformity_is_uniform(i->shape) || counting_side(c, i) >= 0) return false;
+    if (!depth || !second_of_logic(i)) return true;
+    return is_of_vectors(c, i->operands, depth - 1) && is_of_vectors(c, second_of_logic(i), depth - 1);
+}
+
+static const char *where_within(struct lanes_code *c, const struct flow_operand *o, uint32_t depth)
+{
+    const struct flow_instruction *i = o->made;
     struct comparison r;
-    if (uniformity_is_uniform(uniformity_of(o, c->block)))
+    if (!i || (!i->shape.varying && !uniformity_scatters(i->block, c->block)))
         return lanes_emit(c, "sext i1 %s to %s", frozen(c, "i1", lanes_operand(c, o, LANES_FIRST)), c->bits);
-    if (!i || !depth) return NULL;
+    const struct lanes_value *v = lanes_value_of(c, i);
+    if (i->block != c->block)
+        return lanes_get(c, v->saved[uniformity_scatters(i->block, c->block) ? LANES_KEPT : LANES_VECTOR]);
+    if (flow_is(i, "phi")) return v->bits;
+    if (is_of_vectors(c, o, depth)) return lanes_bits_of(c, v->forms[LANES_VECTOR]);
     if (read_comparison(c, i, &r))
         return frozen(c, c->bits, lanes_emit(c, "xor %s %s, %d", c->bits, where_compares(c, &r), -r.is_negated));
-    const bool is_both = flow_second_of_joint(i, true);
-    const struct flow_operand *second = flow_second_of_joint(i, is_both);
-    const char *a = second ? where_without_vectors(c, i->operands, depth - 1) : NULL;
-    const char *b = a ? where_without_vectors(c, second, depth - 1) : NULL;
-    return b ? lanes_emit(c, "%s %s %s, %s", is_both ? "and" : "or", c->bits, a, b) : NULL;
+    const char *op = flow_second_of_joint(i, true) ? "and" : "or";
+    const char *a = where_within(c, i->operands, depth - 1), *b = where_within(c, second_of_logic(i), depth - 1);
+    return lanes_emit(c, "%s %s %s, %s", flow_is(i, "xor") ? "xor" : op, c->bits, a, b);
 }
 
 const char *lanes_where(struct lanes_code *c, const struct flow_operand *o)
 {
-    enum { DEPTH_MAX = 3 };  // beyond that, vectors are cheaper
-    const char *bits = where_without_vectors(c, o, DEPTH_MAX);
-    return bits ? bits : lanes_bits_of(c, lanes_operand(c, o, LANES_VECTOR));
+    enum { DEPTH_MAX = 8 };
+    return where_within(c, o, DEPTH_MAX);
 }
 
 // Unless the counter wraps, one lane decides for all: the greatest if it must be below the bound, else the least.

@@ -54,12 +54,26 @@ static const char *element_of(struct lanes_code *c, struct lanes_variable *v, co
 
 static const char *read_lane(const struct copy *s, struct lanes_variable *v, const char *type, const char *lane)
 {
+    if (v->has_truths) {
+        const char *bits = lanes_emit(s->c, "zext %s %s to i64", v->type, lanes_get(s->c, v));
+        return lanes_emit(s->c, "trunc i64 %s to i1", lanes_emit(s->c, "lshr i64 %s, %s", bits, lane));
+    }
     const char *value = lanes_load(s->c, element_of(s->c, v, type, lane), lanes_padded(type));
     return convert(s->c, "trunc", lanes_padded(type), value, type);
 }
 
+static const char *own_bit(const struct copy *s)
+{
+    return lanes_emit(s->c, "trunc i64 %s to %s", lanes_emit(s->c, "shl i64 1, %s", s->lane), s->c->bits);
+}
+
 static void write_lane(const struct copy *s, struct lanes_variable *v, const char *type, const char *value)
 {
+    if (v->has_truths) {
+        value = lanes_emit(s->c, "sext i1 %s to %s", lanes_emit(s->c, "freeze i1 %s", value), v->type);
+        lanes_blend(s->c, v, value, own_bit(s));
+        return;
+    }
     value = convert(s->c, "zext", type, value, lanes_padded(type));
     lanes_store(s->c, element_of(s->c, v, type, s->lane), lanes_padded(type), value);
     v->is_changed = true;
@@ -284,9 +298,8 @@ static void write_edge(const struct copy *s, const struct flow_block *from, cons
         fprintf(c->body, "br label %%r%u.%u\n", s->label, to->place);
         return;
     }
-    const char *bit = lanes_emit(c, "trunc i64 %s to %s", lanes_emit(c, "shl i64 1, %s", s->lane), c->bits);
     if (!lanes_is_follower(c, to))
-        lanes_add_bits(c, c->blocks[to->place].waiting, uniformity_lanes_of(to) == to ? bit : "-1");
+        lanes_add_bits(c, c->blocks[to->place].waiting, uniformity_lanes_of(to) == to ? own_bit(s) : "-1");
     fprintf(c->body, "br label %%r%u.next\n", s->label);
 }
 

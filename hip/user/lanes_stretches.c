@@ -187,7 +187,7 @@ static bool is_dead_at(const struct lanes_code *c, const struct flow_instruction
         for (const struct flow_operand *o = i->operands; o < i->operands + i->count; o++) {
             const bool is_earlier = (o->source ? o->source : i->block)->place < first->place ||
                                     (runs_once && !o->source && i->block == first && i <= next);
-            if (o->made == phi && !is_earlier) return false;
+            if (o->made == phi && (!is_earlier || lanes_value_of(c, i)->derivation)) return false;
         }
     }
     return true;
@@ -204,8 +204,8 @@ void lanes_share_variables(struct lanes_code *c)
         const struct flow_instruction *next = o->made;
         if (!next || !flow_in_loop(next->block, head) || next->block == head || !next->shape.varying) continue;
         struct lanes_value *now = lanes_value_of(c, phi), *then = lanes_value_of(c, next);
-        const bool is_free =
-            then->saved[LANES_VECTOR] && !then->is_shared && !now->is_shared && !next->kept_from && !phi->kept_from;
+        const bool is_free = then->saved[LANES_VECTOR] && !then->is_shared && !now->is_shared &&
+                             !then->saved[LANES_VECTOR]->has_truths && !next->kept_from && !phi->kept_from;
         if (!is_free || !is_dead_at(c, phi, next)) continue;
         now->arriving[LANES_VECTOR]->loop = then->saved[LANES_VECTOR]->loop;
         then->is_shared = now->is_shared = true;
@@ -220,7 +220,8 @@ void lanes_forget_stretches(struct lanes_code *c)
     for (struct lanes_block *b = c->blocks; b < c->blocks + c->flow.block_count; b++)
         b->begins_stretch = b->ends_stretch = b->spans_stretches = false;
     for (struct lanes_variable *v = c->variables; v < c->variables + c->variable_count; v++)
-        *v = (struct lanes_variable){.name = v->name, .type = v->type, .is_mask = v->is_mask};
+        *v = (struct lanes_variable){
+            .name = v->name, .type = v->type, .has_truths = v->has_truths, .is_mask = v->is_mask};
 }
 
 // ---- text ----

@@ -225,6 +225,12 @@ void lanes_set(struct lanes_code *c, struct lanes_variable *v, const char *value
 
 void lanes_blend(struct lanes_code *c, struct lanes_variable *v, const char *value, const char *bits)
 {
+    if (v->has_truths) {
+        const char *old = lanes_get(c, v), *changes = lanes_emit(c, "xor %s %s, %s", c->bits, old, value);
+        changes = lanes_emit(c, "and %s %s, %s", c->bits, changes, bits);
+        lanes_set(c, v, lanes_emit(c, "xor %s %s, %s", c->bits, old, changes));
+        return;
+    }
     const char *type = ir_inner(c->m, v->type, 0);
     const char *mask = bits == c->lanes ? lanes_mask(c, type) : lanes_mask_of(c, bits, type);
     lanes_set(c, v, lanes_choose(c, mask, v->type, value, lanes_get(c, v)));
@@ -238,5 +244,6 @@ void lanes_add_bits(struct lanes_code *c, struct lanes_variable *v, const char *
 // A unit that has left a loop with a barrier skips its blocks while others go on, and needs its values afterwards.
 void lanes_forget(struct lanes_code *c, struct lanes_variable *v)
 {
-    if (v && !lanes_is_per_unit(v)) lanes_set(c, v, "poison");
+    if (v && !lanes_is_per_unit(v))
+        lanes_set(c, v, v->has_truths ? "0" : "poison");  // one bit of poison would spoil all
 }

@@ -24,8 +24,9 @@ enum lanes_trend { LANES_SAME, LANES_CONSECUTIVE, LANES_UNKNOWN, LANES_APART };
 // The function is written twice, and the first time finds out which ones cross.
 struct lanes_variable {
     const char *name, *type;
-    bool is_common;  // all units of a block give it the same values
-    bool is_mask;    // it begins as 0
+    bool is_common;   // all units of a block give it the same values
+    bool has_truths;  // its lanes are truth values, as `bits`; a vector of i1 in memory is slow
+    bool is_mask;     // it begins as 0
     bool crosses;
     uint32_t stretch;               // of its first access; 0: it has had none
     uint32_t first_set, last_set;   // stretches
@@ -38,6 +39,7 @@ struct lanes_variable {
 
 // The state of an instruction.
 struct lanes_value {
+    const char *bits;                              // of a phi of truth values, within its block
     const char *forms[LANES_FORMS];                // within its block
     struct lanes_variable *saved[LANES_FORMS];     // for other blocks; NULL: none needs this form
     struct lanes_variable *arriving[LANES_FORMS];  // of a phi: where edges leave its next value

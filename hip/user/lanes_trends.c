@@ -60,7 +60,7 @@ void lanes_find_trends(struct lanes_code *c)
 // Bytes by which an address grows with the index that it is made of; 0: it is made of another address.
 static uint64_t scale_of(struct lanes_code *c, const struct flow_operand *address)
 {
-    const struct flow_operand *from = uniformity_made_of(address, c->block);
+    const struct flow_operand *from = lanes_made_of(c, address);
     const struct flow_instruction *i = address->made;
     if (!from) return 0;
     if (from == i->operands) return scale_of(c, from);
@@ -99,10 +99,11 @@ static struct lanes_run test_stride(struct lanes_code *c, const struct flow_oper
     }
     const char *expected =
         lanes_emit(c, "add %s %s, %s", wide, lanes_splat(c, type, number), lanes_numbers(c, type, step));
-    const char *others = lanes_emit(c, "icmp ne %s %s, %s", wide, all, expected);
-    others = lanes_emit(c, "bitcast <%u x i1> %s to %s", c->width, others, c->bits);
-    others = lanes_emit(c, "and %s %s, %s", c->bits, others, c->lanes);
-    struct lanes_run run = {lanes_emit(c, "icmp eq %s %s, 0", c->bits, others),
+    const char *others = lanes_emit(c, "xor %s %s, %s", wide, all, expected);
+    others = lanes_choose(c, lanes_mask(c, type), wide, others, "zeroinitializer");
+    others = lanes_call(c, type, ir_format(c->m, "@llvm.vector.reduce.or.%s", lanes_suffix(c, type)),
+                        ir_format(c->m, "%s %s", wide, others));
+    struct lanes_run run = {lanes_emit(c, "icmp eq %s %s, 0", type, others),
                             lanes_step(c, "ptr", lanes_made_from(c, address, one), -stride, lane), stride};
     if (is_address || !stride) return run;
     const char *last = ir_format(c->m, "%u", c->width - 1);

@@ -51,13 +51,12 @@ const struct flow_block *uniformity_lanes_of(const struct flow_block *b)
     return b;
 }
 
-const struct flow_operand *uniformity_made_of(const struct flow_operand *o, const struct flow_block *b)
+const struct flow_operand *uniformity_made_of(const struct flow_instruction *i)
 {
-    const struct flow_instruction *i = o->made;
     const struct flow_operand *found = NULL;
-    if (!i || i->block != b || !flow_is(i, "getelementptr zext sext")) return NULL;
+    if (!flow_is(i, "getelementptr zext sext")) return NULL;
     for (const struct flow_operand *from = i->operands; from < i->operands + i->count; from++) {
-        if (uniformity_is_uniform(uniformity_of(from, b))) continue;
+        if (uniformity_is_uniform(uniformity_of(from, i->block))) continue;
         if (found || !ir_among(from->type, "i8 i16 i32 i64 ptr")) return NULL;
         found = from;
     }

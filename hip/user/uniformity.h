@@ -21,8 +21,8 @@ bool uniformity_may_wrap(const struct flow_instruction *i);
 // that has wrapped would access memory in front of the buffer. So for a load or store that isn't stray, the stride
 // holds without a check.
 bool uniformity_is_int_index(const struct flow_operand *address);
-// Of an address or a widened number computed in block `b`: its only operand that differs between lanes, or NULL.
-const struct flow_operand *uniformity_made_of(const struct flow_operand *o, const struct flow_block *b);
+// Of an address or a widened number: its only operand that differs between lanes, or NULL.
+const struct flow_operand *uniformity_made_of(const struct flow_instruction *i);
 // The block that has the same lanes as this one whenever this one runs; perhaps itself.
 const struct flow_block *uniformity_lanes_of(const struct flow_block *b);
 

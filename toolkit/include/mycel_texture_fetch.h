@@ -118,8 +118,14 @@ template <int count> __device__ words read_texel(const mycel_image &image, const
     words w = {};
     const bool gives_floats = image.kind == MYCEL_CHANNEL_FLOAT || s.gives_unit_values;
     const bool is_inside = (unsigned)x < image.width && (unsigned)y < image.height;
-    const char *texel = (const char *)image.texels + (size_t)(unsigned)y * image.pitch +
-                        (size_t)(unsigned)x * (image.channels * image.bytes);
+    const char *row = (const char *)image.texels + (size_t)(unsigned)y * image.pitch;
+    // The usual format has a size that the compiler knows, so it sees that neighbouring threads read neighbouring words.
+    if (image.bytes == 4 && image.channels == count && is_inside) {
+#pragma unroll
+        for (int k = 0; k < count; k++) w.of[k] = ((const unsigned *)row)[(size_t)(unsigned)x * count + k];
+        return w;
+    }
+    const char *texel = row + (size_t)(unsigned)x * (image.channels * image.bytes);
 #pragma unroll
     for (int k = 0; k < count; k++)
         w.of[k] = is_inside      ? read_channel(image, texel, k, s.gives_unit_values)

@@ -1,5 +1,5 @@
-// The vectoriser's stretches, scalar copies and interleaved arrays keep results, a warp's step and the checks of bounds.
-// random.c compares many more kernels with the plain build.
+// The vectoriser's stretches, scalar copies and interleaved arrays keep results, a warp's step and the checks of
+// bounds. random.c compares many more kernels with the plain build.
 #include "unit/hip/user/harness.h"
 
 #include <signal.h>
@@ -131,7 +131,7 @@ static bool traps(uint32_t image, int n)
 static void each_way_checks_its_bounds(void **state)
 {
 #define SHARED(size) "__shared__ int s[" #size "]; for (int k = t; k < " #size "; k += 32) s[k] = k; __syncthreads();\n"
-#define APART        "if (t >= 2 && t < 30) out[t] = s[7 * t + n] * s[7 * t + n - 9] * s[7 * t + n + 4] * s[7 * t + n + 1];"
+#define APART        "const int *p = s + 7 * t + n; if (t >= 2 && t < 30) out[t] = p[0] * p[-9] * p[4] * p[1];"
 #define OWN          "int own[40]; for (int k = 0; k < 40 + n / 99; k++) own[k] = k * t;\n"
     static const struct {
         const char *body;

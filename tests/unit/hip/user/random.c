@@ -56,7 +56,7 @@ static const char *form_of(struct author *a, char kind, int depth)
                       "$U & 1", "threadIdx.y == 1", "($I & 1) && $L % 3", "(int)i - 40 > 31", "t < 32", "t == $U",
                       "$U - t < $N", "t - $U > $N", "(int)($U - t) <= 0", "i + 0x7ffffff0 + $U >= n << 28",
                       "(int)(0x80000010 - t) < (int)$U", "t >= $U && t < 3 * $U", "t < $U || t > 20 + $U",
-                      "threadIdx.x == 0", "t % 8 == 7");
+                      "threadIdx.x == 0", "t % 8 == 7", "flag", "!flag", "flag != ($C)");
     case 'I':
         if (!depth) return ONE_OF(a, "x", "y", "z", "i", "t", "threadIdx.x", "hipThreadIdx_z", "$U");
         return ONE_OF(
@@ -163,7 +163,7 @@ static const char *statement_of(struct author *a, struct place p)
                   "anywhere[(i * 7 + 3) % (4 * THREADS) * 2 + ($I & 1)] = $I;", "cells[i].count += $I;",
                   "cells[i] = {(short)$I, $I};", "atomicAdd(&bins[$I % 3], $I);", "atomicMax(most, (int)$I);",
                   "atomicAdd(&floats[$I % 2], $F);", "if ($C) atomicAdd(&bins[((const uint8_t *)in)[i]], in[i]);",
-                  "row[$U % 12] ^= $I;", "row[$I % 12] += $I;", "pairs[$U % 3] = pairs[$I % 3];",
+                  "flag = $C;", "row[$U % 12] ^= $I;", "row[$I % 12] += $I;", "pairs[$U % 3] = pairs[$I % 3];",
                   "pairs[$I % 3] = ((const uint2 *)in)[i];", "wide[$U % 2][$I % 3] += $L;",
                   "for (unsigned $K = 0; $K < $U % 12; $K++) row[$K] = 0;", "x = (int)$I / (int)($I % 3 * 2 - 3);",
                   "if ((int)i >= (int)$U && t <= 5 * n) out[i] += in[(int)i + 1];");
@@ -206,6 +206,7 @@ static void write_kernel(uint64_t seed, struct kernel_request *r)
           "    unsigned x = in[i], y = i * 40503, z = n, w = x, own[4] = {};\n"
           "    uint64_t l = 0x9e3779b97f4a7c15 * i, wide[2][3] = {{1, 2, 3}, {4, 5, 6}};\n"
           "    unsigned row[12] = {};\n"
+          "    bool flag = x & 1;\n"
           "    uint2 pairs[3] = {{x, 1}, {y, 2}, {3, 4}};\n"
           "    float f = (int)x * 1e-9f, g = 1;\n"
           "    double d = (int)y * 1e-3;\n"
@@ -214,7 +215,7 @@ static void write_kernel(uint64_t seed, struct kernel_request *r)
     if (a.barriers || a.shuffles) write_form(&a, (struct place){.converged = true}, nested_loops(&a), 0);
     write_statements(&a, (struct place){.converged = true});
     fputs("\nend:\n    out[i] += x + 3 * y + 5 * z + own[i % 4] + l % 1000003;\n"
-          "    if (n == 11) out[i] ^= row[i % 12] + pairs[i % 3].y + wide[i % 2][i % 3];\n"
+          "    if (n == 11) out[i] ^= flag + row[i % 12] + pairs[i % 3].y + wide[i % 2][i % 3];\n"
           "    reals[3 * i] = f, reals[3 * i + 1] = g, reals[3 * i + 2] = d;\n"
           "    vectors[i] += v;\n}\n",
           a.to);
