@@ -43,13 +43,19 @@ static const char *widen(struct lanes_code *c, const char *type)
     return ir_format(c->m, "{ %s }", fields);
 }
 
-// A number of which an integer is a multiple.
+// A number of which an integer is a multiple, as far as powers of 2 go.
 static uint64_t factor_of(const struct flow_operand *o)
 {
-    int64_t value;
-    if (flow_constant(o, &value)) return (uint64_t)value;
-    const bool is_shifted = o->made && flow_is(o->made, "shl") && flow_constant(&o->made->operands[1], &value);
-    return is_shifted && value >= 0 && value < 64 ? UINT64_C(1) << value : 1;
+    const struct flow_instruction *i = o->made;
+    int64_t number;
+    if (flow_constant(o, &number)) return (uint64_t)number;
+    if (i && flow_is(i, "zext sext")) return factor_of(i->operands);
+    if (!i || !flow_is(i, "shl ashr lshr mul and") || !flow_constant(&i->operands[1], &number)) return 1;
+    if (flow_is(i, "mul and")) return (uint64_t)number;
+    if (flow_is(i, "shl")) return UINT64_C(1) << (number & 63);
+    // Clang widens an int and scales it by two shifts.
+    const uint64_t before = factor_of(i->operands), factor = (before & -before) >> (number & 63);
+    return factor ? factor : 1;
 }
 
 static void note_offsets(struct lanes_code *c, struct uses *u, const struct flow_instruction *i)

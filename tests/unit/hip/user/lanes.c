@@ -59,8 +59,8 @@ static void units_leave_a_loop_with_barriers_one_by_one(void **state)
     }
     require_results("__shared__ int s[200]; int own[8], x = t * t;\n"
                     "for (int round = 0; round < n; round++) { if (round && t >= 192 - 32 * round) return;\n"
-                    "    s[t] = x; own[round] = round; __syncthreads();\n"
-                    "    out[t] = x = s[t ? t - 1 : 0] + own[round]; __syncthreads(); }",
+                    "    s[t] = x; own[round] = t + round; __syncthreads();\n"
+                    "    out[t] = x = s[t ? t - 1 : 0] + own[round + n / 99] - t; __syncthreads(); }",
                     THREADS, ROUNDS, expected);
 }
 
