@@ -128,18 +128,22 @@ static void follow_edge(struct lanes_code *c, const struct flow_block *to, const
     }
 }
 
-static bool has_copy_for_all(const struct flow_block *b)
+static bool accesses_vectors(const struct flow_block *b)
 {
     bool accesses = false;
     for (const struct flow_instruction *i = b->code; i < b->code + b->size; i++) {
-        if (flow_is(i, "alloca")) return false;
         if (flow_is(i, "load store atomicrmw"))
             accesses |= !uniformity_is_uniform(uniformity_of(&i->operands[flow_is(i, "store")], b));
     }
-    return accesses && !b->loop && uniformity_lanes_of(b)->place;
+    return accesses;
 }
 
-// The bits of the lanes whose value is that of case k. In front of a block with a copy for all lanes, one comparison
+static bool has_copy_for_all(const struct flow_block *b)
+{
+    return accesses_vectors(b) && !b->loop && uniformity_lanes_of(b)->place;
+}
+
+// The bits of the lanes whose value is that of case k. In front of a block that accesses vectors, one comparison
 // mostly shows that all go there, and Clang moves the rest to the other way.
 static const char *lanes_of_case(struct lanes_code *c, const struct flow_operand *o, uint32_t k)
 {
@@ -149,7 +153,9 @@ static const char *lanes_of_case(struct lanes_code *c, const struct flow_operand
         return lanes_bits_of(c, lanes_emit(c, "icmp eq %s %s, %s", lanes_wide(c, o->type), value, wanted));
     }
     const bool is_wanted = b->after[1]->place < b->after[0]->place;
-    const char *all = !b->loop && has_copy_for_all(b->after[is_wanted]) ? lanes_all_agree(c, o, is_wanted) : NULL;
+    const struct flow_block *next = b->after[is_wanted];
+    const bool wants_all = accesses_vectors(next) && !state_of(c, next)->is_scalar_only;
+    const char *all = wants_all ? lanes_all_agree(c, o, is_wanted) : NULL;
     if (!all) return lanes_where(c, o);
     const char *slot = lanes_slot(c, c->bits);
     const uint32_t label = c->names++;
