@@ -28,7 +28,8 @@ enum {
     LOSSES_1_3 = 20,  // after so many failed fetches an entry of 1.3 fails, since its maker hears nothing of them
     SILENT = 255,
     RUN_HEAD = 3,
-    SAY_GAP_MS = 20,  // between the statements of a long list
+    NEWS_GAP_MS = 20,  // between the statements of a long list
+    REPEATS_GAP_MS = 250,
     REORDERED_MS = 30000,
 };
 
@@ -92,11 +93,11 @@ bool task_is_last_resort(const struct task_job *m, uint32_t part)
 
 // ---- this peer's own fits ----
 
-static void say_soon(struct task_queue *q, uint32_t first, uint32_t end)
+static void widen(struct task_fit_range *r, uint32_t part)
 {
-    const bool has_some = q->say_from < q->say_end;
-    q->say_from = has_some ? MIN(q->say_from, first) : first;
-    q->say_end = has_some ? MAX(q->say_end, end) : end;
+    const bool has_some = r->from < r->end;
+    r->from = has_some ? MIN(r->from, part) : part;
+    r->end = has_some ? MAX(r->end, part + 1) : part + 1;
 }
 
 static void set_own_fit(struct task_job *m, uint32_t part, uint32_t slots, const char *why, uint64_t now_ms)
@@ -107,7 +108,7 @@ static void set_own_fit(struct task_job *m, uint32_t part, uint32_t slots, const
     const char *reason = why[0] ? why : "can't run it";
     row->slots = (uint16_t)MIN(slots, TASK_SLOTS_MAX);
     const bool is_news = task_self(m) && note_fit(m, task_self(m), part, slots ? NULL : reason);
-    if (is_news || is_first) say_soon(q, part, part + 1);
+    if (is_news || is_first) widen(&q->news, part);
     if (is_news) task_offer_soon(m, now_ms);  // which repeats the news
     if (slots) return;
     if (!q->recheck_ms) q->recheck_ms = now_ms + (m->spec.tail.mixed ? RECHECK_MS : RECHECK_1_3_MS);
@@ -213,25 +214,34 @@ static bool is_same_word(const char *a, const char *b)
     return a && b ? strcmp(a, b) == 0 : a == b;
 }
 
-static void say_fits(struct task_job *m, uint64_t now_ms, struct outbox *out)
+// Says the first statement of the range.
+static void say_range(struct task_job *m, struct task_fit_range *r, uint64_t now_ms, struct outbox *out)
 {
-    struct task_queue *q = m->queue;
     uint8_t body[STATEMENT_BODY];
     struct writer w = writer_over(body, sizeof body);
     write_u64(&w, m->job->options->unix_ms + now_ms);
-    write_u32(&w, q->say_from);
-    while (q->say_from < q->say_end && w.capacity - w.size >= RUN_HEAD + TASK_WHY_SIZE) {
-        const char *word = own_word(m, q->say_from);
+    write_u32(&w, r->from);
+    while (r->from < r->end && w.capacity - w.size >= RUN_HEAD + TASK_WHY_SIZE) {
+        const char *word = own_word(m, r->from);
         uint32_t count = 1;
-        while (q->say_from + count < q->say_end && is_same_word(word, own_word(m, q->say_from + count))) count++;
+        while (r->from + count < r->end && is_same_word(word, own_word(m, r->from + count))) count++;
         write_u16(&w, (uint16_t)count);
         write_u8(&w, word ? (uint8_t)strlen(word) : SILENT);
         if (word) write_bytes(&w, word, strlen(word));
-        q->say_from += count;
+        r->from += count;
     }
     check(!w.overflowed);
     task_broadcast(m, TASK_STATEMENT_FITS, (struct slice){body, w.size}, out);
-    if (q->say_from < q->say_end) q->say_ms = now_ms + SAY_GAP_MS;
+}
+
+static void say_if_due(struct task_job *m, struct task_fit_range *r, uint64_t gap_ms, uint64_t now_ms,
+                       struct outbox *out)
+{
+    if (r->from < r->end && now_ms >= r->due_ms) {
+        say_range(m, r, now_ms, out);
+        if (r->from < r->end) r->due_ms = now_ms + gap_ms;
+    }
+    if (r->from < r->end) task_wake(m, r->due_ms);
 }
 
 void task_fits_advance(struct task_job *m, bool repeats, uint64_t now_ms, struct outbox *out)
@@ -240,9 +250,12 @@ void task_fits_advance(struct task_job *m, bool repeats, uint64_t now_ms, struct
     recheck_refused(m, now_ms);
     if (!m->spec.tail.mixed || !task_self(m)) return;
     request_checks(m, out);
-    if (repeats && task_self(m)->refusals && q->line_count) say_soon(q, m->first_open, q->count);
-    if (q->say_from < q->say_end && now_ms >= q->say_ms) say_fits(m, now_ms, out);
-    if (q->say_from < q->say_end) task_wake(m, q->say_ms);
+    if (repeats && task_self(m)->refusals && q->line_count) {
+        if (q->repeats.from == q->repeats.end) q->repeats.from = m->first_open;
+        q->repeats.end = q->count;
+    }
+    say_if_due(m, &q->news, NEWS_GAP_MS, now_ms, out);
+    say_if_due(m, &q->repeats, REPEATS_GAP_MS, now_ms, out);
 }
 
 void task_fits_word(struct task_job *m, const struct core_id *author, struct slice body)

@@ -58,12 +58,14 @@ struct task_queue {
     uint32_t *line, line_count;
     bool has_unsaid_crashes;
     // ---- fits.c ----
-    uint32_t check_from;         // no entry below it is CHECK_DUE
-    uint32_t fits_heard;         // as in task_queue_status
-    bool is_checking;            // the driver owes a TASK_CHECKED
-    uint64_t recheck_ms;         // when the entries that this peer refuses are checked again; 0: it refuses none
-    uint32_t say_from, say_end;  // parts whose fits are to be broadcast
-    uint64_t say_ms;             // .. not before then
+    uint32_t check_from;  // no entry below it is CHECK_DUE
+    uint32_t fits_heard;  // as in task_queue_status
+    bool is_checking;     // the driver owes a TASK_CHECKED
+    uint64_t recheck_ms;  // when the entries that this peer refuses are checked again; 0: it refuses none
+    struct task_fit_range {
+        uint32_t from, end;  // parts whose fits are to be broadcast, ..
+        uint64_t due_ms;     // .. not before then
+    } news, repeats;         // apart, so that a long repetition delays no news
     // ---- the driver's last TASK_LENDS ----
     uint32_t gpus, version;
     uint64_t busy_until_ms;

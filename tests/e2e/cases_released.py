@@ -19,7 +19,7 @@ COVERS = ("ledger", "store", "hip", "llm/model", "jobs", "node", "tests/fixtures
 WITH_KEPT_ARRAYS = list(RELEASES)[list(RELEASES).index("1.2"):]
 MAIN_CASES = (*named("released_homes_open", RELEASES), *named("released_runs_again", [LAST]))
 LONG_CASES = (*named("released_homes_half_upgraded", RELEASES), *named("released_peers_train_with_new", RELEASES),
-              "released_peer_beside_a_newer_run", "released_callers_of_arrays_get_one_holder",
+              "released_peer_beside_a_newer_run", "released_callers_of_arrays_get_one_holder", "released_queues_go_on",
               *named("released_peers_share_tasks_and_kernels", WITH_KEPT_ARRAYS))  # they need a released program
 
 
@@ -169,3 +169,20 @@ def released_callers_of_arrays_get_one_holder(world: World) -> None:
     peers[0].run("lend", "tasks")
     said = cases_arrays.run(world, new | {"MYCEL_HOME": peers[1].home, "MYCEL_HOLDERS": "mixed1"}, world.path("main"), "mesh", status=1)
     expect("mixed1 must be upgraded to mycel 1.4" in said, said)
+
+
+@case
+def released_queues_go_on(world: World) -> None:
+    """Jobs wait in a queue of 1.3 when both its peers are upgraded. They run, or are cancelled, beside a job of the new queue."""
+    old = as_released(world, "1.3")
+    peers = mesh_of([old, old], "queued")
+    jobs = [peers[0].run("task", "run", "--detach", "--env", "A=job", "--shell", "--", f"echo $A {k}").out.strip() for k in range(12)]
+    expect(peers[0].json("task", "show", jobs[-1])["task"]["queue"], "the last job is in no queue")
+    for peer in peers:
+        peer.kill()
+    first, second = world.peer("queued1"), world.peer("queued2")
+    first.up("--cpus", "1")
+    first.run("task", "cancel", *jobs[8:])
+    second.up("--cpus", "1", "--lend", "tasks")
+    equal([first.run("task", "get", job).out for job in jobs[:8]], [f"job {k}\n" for k in range(8)], "the jobs' lines")
+    equal(first.run("task", "run", "--", "printenv", "MYCEL_WORKER").out, "queued2\n", "a new job")

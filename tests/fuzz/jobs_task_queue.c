@@ -1,7 +1,7 @@
 // A job queue among members that lie (job_mesh.h): entries in both forms, all orders, and workers' fits, as statements
-// and within decided values. The first byte chooses the queue.
+// and within decided values. The first byte chooses the queue, or that only an entry is read, which is far faster.
 #include "fuzz/job_mesh.h"
-#include "jobs/task/queue.h"
+#include "jobs/task/queue_parts.h"
 
 enum { JOBS = 4 };
 
@@ -108,6 +108,22 @@ static bool driver_look(struct member *m)
     return settled == JOBS;
 }
 
+// An entry that can be read is written as bytes that mean the same.
+static void read_entry(struct reader *in)
+{
+    uint8_t bytes[STATEMENT_BODY];
+    struct task_spec spec, again;
+    struct task_entry_extras extras;
+    const struct slice spoilt = mesh_spoilt(in, entry_bytes(JOBS - 1, bytes), STATEMENT_BODY);
+    struct writer w = writer_over(bytes, sizeof bytes);
+    if (task_entry_read(&queue, spoilt, &spec, &extras)) task_entry_write(&w, &queue, &spec, &extras);
+    if (w.size && !w.overflowed) {
+        check(task_entry_read(&queue, (struct slice){bytes, w.size}, &again, &extras));
+        check(again.seconds == spec.seconds && again.cpus == spec.cpus && task_tail_equal(&again.tail, &spec.tail));
+    }
+    free((void *)(uintptr_t)spoilt.data);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char folders[] = "r/data\0w/out", names[] = "A\0B", workdir[] = "/data/x", program[] = "sh\0job";
@@ -130,6 +146,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                             .values_hash = {hash.bytes, CORE_HASH_SIZE},
                                             .workdir = {(const uint8_t *)workdir, sizeof workdir}}};
     queue = form & 1 ? task_queue_spec_1_3(&job) : task_queue_spec();
+    if (form & 16) {
+        read_entry(&in);
+        return 0;
+    }
     queue.parts = 2 * JOBS;
     queue.members[queue.member_count++] = mesh.members[form >> 3 & 1].key.id;
     task_spec_encode(&w, &queue, &mesh.members[0].key, &run);
