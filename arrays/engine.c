@@ -117,7 +117,7 @@ static void add_to_element(void *element, double x, uint32_t size, uint32_t bloc
     if (!running_sums_add(own_sums, element, x, size, block)) array_cores_lack_memory();
 }
 
-bool engine_prepare_call(struct array_engine *e, uint32_t core)
+static bool prepare_call(struct array_engine *e, uint32_t core)
 {
     struct engine_core *c = &e->of[core];
     uint64_t addresses[KERNEL_PARAMETERS_MAX];
@@ -143,7 +143,7 @@ static bool begin_blocks(void *context, uint32_t core)
     struct array_engine *e = context;
     struct kernel_cpu *image = &e->op->code->loaded[core];
     struct engine_core *c = &e->of[core];
-    if (c->run != e->runs && !engine_prepare_call(e, core)) return false;
+    if (c->run != e->runs && !prepare_call(e, core)) return false;
     if (!image->entry && kernel_cpu_open_on(image, e->op->code->image, c->stacks)) return false;
     own_sums = &c->sums;
     kernel_cpu_adder = add_to_element;
@@ -353,23 +353,17 @@ static int explain_end(const struct array_engine *e, const struct array_job *job
 
 // ---- launches ----
 
-void engine_prepare_trial(struct array_engine *e, uint32_t core, uint64_t budget_ns)
-{
-    const struct engine_core *c = &e->of[core];
-    e->trial = (struct array_trial){
-        .op = e->op, .call = c->call, .stacks = c->stacks, .blocks = e->blocks, .budget_ns = budget_ns};
-    e->trial.is_frugal = e->hooks.trap != NULL;  // a holder's arrays may fill what its member lends
-    e->trial.reads = &e->reads;
-}
-
 // False: the job says why the launch must fail.
 static bool seek_races(struct array_engine *e, struct array_job *job)
 {
     const uint64_t budget_ns = array_trial_budget(e->op);
     e->reads = (struct stray_reads){.op = e->op, .hooks = &e->hooks};
     if (!budget_ns) return true;
-    if (!engine_prepare_call(e, 0)) return job->end = JOB_NO_MEMORY, false;
-    engine_prepare_trial(e, 0, budget_ns);
+    if (!prepare_call(e, 0)) return job->end = JOB_NO_MEMORY, false;
+    e->trial = (struct array_trial){
+        .op = e->op, .call = e->of->call, .stacks = e->of->stacks, .blocks = e->blocks, .budget_ns = budget_ns};
+    e->trial.is_frugal = e->hooks.trap != NULL;  // a holder's arrays may fill what its member lends
+    e->trial.reads = &e->reads;
     struct array_job ended;
     const bool passed = array_trial_run(&e->trial, e->cores, &ended);
     e->op->code->untraced_ns = 0;

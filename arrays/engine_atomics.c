@@ -112,31 +112,6 @@ static void note_outcome(struct array_pace *pace, bool has_gained, bool was_meas
 
 // ---- private copies ----
 
-// On one core, blocks that race in other arrays have an order, and so fixed bits. A kernel keeps it once a race is
-// found. Core 1 lends its copies and totals to the search.
-static bool has_race(struct run *r)
-{
-    struct array_engine *e = r->e;
-    uint32_t others = e->op->written;
-    for (uint32_t k = 0; k < e->copies.count; k++) others &= ~e->copies.arrays[k].operands;
-    if (!others || e->op->flags & MYCEL_CALL_BLOCKS_MAY_RACE) return false;
-    const uint64_t budget_ns = array_trial_budget_of_turn(e->op, ++r->pace->shared_launches);
-    if (!budget_ns) return false;
-    if (!engine_prepare_call(e, 1)) return true;
-    engine_prepare_trial(e, 1, budget_ns);
-    e->trial.blocks = (struct array_blocks){.first = e->blocks.first + r->done, .count = r->job->count - r->done};
-    e->trial.only_advises = true;
-    struct array_job ended;
-    if (!array_trial_run(&e->trial, e->cores, &ended)) {
-        ended.count = r->job->count;
-        *r->job = ended;
-    }
-    e->of[1].run = 0;
-    e->op->code->untraced_ns = 0;
-    r->pace->has_race = e->trial.is_suspect;
-    return r->pace->has_race;
-}
-
 struct merging {
     struct array_engine *e;
     struct copy_merge merge;
@@ -178,7 +153,7 @@ static void merge_copies(struct run *r, uint32_t width)
 static void share_by_copies(struct run *r, uint32_t width, bool was_measured)
 {
     width = private_copies_map(&r->e->copies, width);
-    if (width == 1 || has_race(r) || !goes_on(r)) return;
+    if (width == 1) return;
     const uint64_t expected_ns = alone_ns(r, r->job->count - r->done), began_ns = array_clock_ns();
     const uint64_t blocks_ns = run_part(r, UINT32_MAX, width);
     if (r->job->end == JOB_FAULTED)
@@ -203,7 +178,8 @@ static void share_by_locks(struct run *r, uint32_t width)
     const uint64_t try_ns = MIN(MAX(alone_ns(r, r->job->count - r->done) / TRY_PART, TRY_LEAST_NS), TRY_MOST_NS);
     double blocks = MAX((double)try_ns / r->pace->block_ns, width);
     // The first try also starts the threads, and loads their images.
-    const bool is_first = !r->pace->shared_launches++;
+    const bool is_first = !r->pace->has_locked;
+    r->pace->has_locked = true;
     bool has_gained = gains_on(r, blocks, width);
     if (!has_gained && is_first && goes_on(r)) has_gained = gains_on(r, blocks, width);
     while (has_gained && goes_on(r)) {
@@ -224,7 +200,7 @@ static bool may_lock(const struct array_operation *op)
 static bool may_copy(struct array_engine *e)
 {
     const bool needs_order = e->op->code->traits & (KERNEL_TRAIT_SERIAL | KERNEL_TRAIT_ROUNDS_SUMS) ||
-                             e->op->flags & MYCEL_CALL_STORED_POINTERS || e->op->code->pace.has_race;
+                             e->op->flags & MYCEL_CALL_STORED_POINTERS;
     return !needs_order && private_copies_find(&e->copies, e->op);
 }
 

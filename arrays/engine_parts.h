@@ -38,12 +38,6 @@ struct array_engine {
     bool is_shared;  // several cores run the present job's atomics
 };
 
-// ---- engine.c ----
-// Gives the core its arguments, empty totals and neutral copies. False: no memory.
-bool engine_prepare_call(struct array_engine *e, uint32_t core);
-void engine_prepare_trial(struct array_engine *e, uint32_t core, uint64_t budget_ns);  // with that call
-
-// ---- engine_atomics.c ----
 // As array_cores_run, for a launch that has MYCEL_CALL_SERIAL.
 void engine_run_atomics(struct array_engine *e, struct array_job *job);
 

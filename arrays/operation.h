@@ -44,12 +44,11 @@ struct array_use {
 
 // The engine's experience with a kernel's atomics on arrays (engine_atomics.c).
 struct array_pace {
-    double block_ns;           // on one core
-    uint64_t shared_launches;  // that were about to take several
-    uint32_t trusted;          // launches that needn't be timed on one core
-    uint32_t pause;            // launches that stay on one
+    double block_ns;   // on one core
+    uint32_t trusted;  // launches that needn't be timed on one core
+    uint32_t pause;    // launches that stay on one
     uint32_t next_pause;
-    bool has_race;  // between its blocks, so all its launches do
+    bool has_locked;  // a launch has tried locked instructions
 };
 
 struct mycel_code {

@@ -58,11 +58,24 @@ static bool can_be_copied(const struct array_operand *o, uint8_t merge)
     return merge && m->is_mapped && m->size && (uintptr_t)(m->bytes + o->number) % element_size(merge) == 0;
 }
 
+// The compiler has proven that blocks don't meet in what they store, but only for each parameter by itself.
+static bool stores_to_alias(const struct array_operation *op)
+{
+    for (uint32_t i = 0; i < op->count; i++) {
+        const bool stores =
+            op->operands[i].array && op->written >> i & 1 && !(op->code->uses[i].flags & KERNEL_USE_ATOMICS);
+        for (uint32_t k = 0; k < op->count && stores; k++)
+            if (k != i && op->operands[k].array == op->operands[i].array) return true;
+    }
+    return false;
+}
+
 bool private_copies_find(struct private_copies *p, const struct array_operation *op)
 {
     const struct array_use *uses = op->code->uses;
     uint32_t count = 0, found = 0;
     p->count = 0;
+    if (stores_to_alias(op)) return false;
     for (uint32_t i = 0; i < op->count; i++) {
         const struct mycel_array *a = op->operands[i].array;
         if (!a || !(uses[i].flags & KERNEL_USE_ATOMICS) || found >> i & 1) continue;

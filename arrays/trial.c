@@ -16,26 +16,18 @@ static bool seeks_between_blocks(const struct array_operation *op)
              (MYCEL_CALL_SERIAL | MYCEL_CALL_ONE_HOST | MYCEL_CALL_STORED_POINTERS | MYCEL_CALL_BLOCKS_MAY_RACE));
 }
 
-static bool can_be_traced(const struct array_operation *op)
-{
-    return op->code->traced.size && !(op->flags & MYCEL_CALL_UNTRACED);
-}
-
-uint64_t array_trial_budget_of_turn(const struct array_operation *op, uint64_t turn)
-{
-    bool has_array = op->flags & MYCEL_CALL_PROGRAM && turn == 1;
-    if (!can_be_traced(op)) return 0;
-    if (op->flags & ARRAY_TRACE_ALL) return UNLIMITED_NS;
-    if (turn & (turn - 1)) return 0;
-    for (uint32_t i = 0; i < op->count; i++) has_array |= op->operands[i].array != NULL;
-    if (!has_array) return 0;
-    return turn == 1 ? FIRST_NS : MIN(MOST_NS, MAX(LEAST_NS, op->code->untraced_ns * PERCENT / 100));
-}
-
 uint64_t array_trial_budget(const struct array_operation *op)
 {
-    if (seeks_between_blocks(op)) return array_trial_budget_of_turn(op, op->code->runs);
-    return can_be_traced(op) && op->flags & MYCEL_CALL_PROGRAM && op->code->runs == 1 ? FIRST_NS : 0;
+    const struct mycel_code *code = op->code;
+    const bool is_first_of_program = op->flags & MYCEL_CALL_PROGRAM && code->runs == 1;
+    bool has_array = is_first_of_program;
+    if (!code->traced.size || op->flags & MYCEL_CALL_UNTRACED) return 0;
+    if (!seeks_between_blocks(op)) return is_first_of_program ? FIRST_NS : 0;
+    if (op->flags & ARRAY_TRACE_ALL) return UNLIMITED_NS;
+    if (code->runs & (code->runs - 1)) return 0;
+    for (uint32_t i = 0; i < op->count; i++) has_array |= op->operands[i].array != NULL;
+    if (!has_array) return 0;
+    return code->runs == 1 ? FIRST_NS : MIN(MOST_NS, MAX(LEAST_NS, code->untraced_ns * PERCENT / 100));
 }
 
 // Two rows of neighbouring blocks take turns: one from `start` on, and one `jump` blocks further. The rest follows.
@@ -140,7 +132,7 @@ static bool forgive_read(void *context, uintptr_t address)
 static bool open_detectors(struct array_trial *t)
 {
     t->detector.forgives = t->op->flags & MYCEL_CALL_PROGRAM;
-    if ((t->only_advises || seeks_between_blocks(t->op)) && !kernel_race_detector_open(&t->detector)) return false;
+    if (seeks_between_blocks(t->op) && !kernel_race_detector_open(&t->detector)) return false;
     return !t->detector.forgives || trial_program_open(t, end_if_late);
 }
 
@@ -158,10 +150,9 @@ bool array_trial_run(struct array_trial *t, struct array_cores *cores, struct ar
         t->until_thread_ns = thread_clock_ns() + t->budget_ns;
         array_cores_run(cores, job);
     }
-    const bool leaves_fault = (t->program || t->only_advises) && job->end == JOB_FAULTED;
-    t->is_suspect = job->end == JOB_FAULTED || t->race[0] || t->stray;
+    const bool leaves_fault = t->program && job->end == JOB_FAULTED;
     if (leaves_fault) t->reads->address = 0;  // it may have been a write
-    if (job->end == JOB_RAN || leaves_fault || (job->end == JOB_LEFT && (t->only_advises || !t->is_suspect))) {
+    if (job->end == JOB_RAN || leaves_fault || (job->end == JOB_LEFT && !t->race[0] && !t->stray)) {
         job->run = undo_blocks;
         array_cores_run(cores, job);
     }

@@ -18,9 +18,7 @@ struct array_trial {
     uint64_t budget_ns;          // of the processor's time
     bool is_frugal;              // it ends when it has taken a few MiB of memory
     struct stray_reads *reads;   // gets those that it finds
-    bool only_advises;           // it seeks races between blocks in any launch, but what it finds fails nothing
     // ---- found ----
-    bool is_suspect;  // there was a race, or a fault that may hide one
     char warning[KERNEL_WHY_SIZE];
     // ---- found, if its job ends as LEFT ----
     char race[KERNEL_WHY_SIZE];
@@ -46,8 +44,6 @@ void trial_program_close(struct array_trial *t);
 // ---- trial.c ----
 // The time that the kernel's present run may spend on a trial; 0: it has none.
 uint64_t array_trial_budget(const struct array_operation *op);
-// The same for a launch that is the `turn`th, from 1 on, in which races between blocks matter.
-uint64_t array_trial_budget_of_turn(const struct array_operation *op, uint64_t turn);
 // False: the launch must fail, as `job` says.
 bool array_trial_run(struct array_trial *t, struct array_cores *cores, struct array_job *job);
 

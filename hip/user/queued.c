@@ -64,9 +64,11 @@ static void write_uses(struct writer *w, const struct kernel_signature *s, const
     if (has_runtime_1_4(r)) write_u8(w, (uint8_t)((traits | locks | traits_for_gpus(r)) >> 8));
 }
 
+// One core gives blocks whose stores meet an order, and so fixed bits. Such a kernel gets no copies.
 static void add_merges(struct kernel_bundle *b, const struct kernel_usage *u, uint8_t merges[KERNEL_PARAMETERS_MAX])
 {
     bool has_any = false;
+    if (!kernel_usage_stores_apart(u, b->signature.rows)) return;
     for (uint32_t i = 0; i < b->signature.count; i++) {
         merges[i] = kernel_usage_merge(u, i);
         has_any |= merges[i] != KERNEL_REDUCE_NONE;

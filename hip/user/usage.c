@@ -435,12 +435,26 @@ bool kernel_usage_locks(const struct kernel_usage *u)
     return u->uses_old_values && changes_integers && !u->may_wait && !u->rounds_sums;
 }
 
+static bool is_within_stride(const struct kernel_block_span *s)
+{
+    return s->low >= 0 && s->high - s->low <= s->stride;
+}
+
+bool kernel_usage_stores_apart(const struct kernel_usage *u, bool has_rows)
+{
+    for (uint32_t i = 0; i < KERNEL_PARAMETERS_MAX; i++) {
+        const bool is_proven = !has_rows && !(u->unbounded >> i & 1) && is_within_stride(&u->spans[i]);
+        if (u->changes[i] >> KERNEL_CHANGE_STORE & 1 && !is_proven) return false;
+    }
+    return true;
+}
+
 bool kernel_usage_is_own(const struct kernel_usage *u, const struct kernel_launch *l, uint32_t argument)
 {
     const struct kernel_block_span *s = &u->spans[argument];
     if (l->axes[0] || u->unbounded >> argument & 1) return false;
     if (s->high == s->low) return true;
-    if (l->arguments[argument].kind != KERNEL_OUT) return s->low >= 0 && s->high - s->low <= s->stride;
+    if (l->arguments[argument].kind != KERNEL_OUT) return is_within_stride(s);
     return (uint64_t)s->stride == kernel_buffer_size(l, argument, 1) && s->low >= 0 && s->high <= s->stride;
 }
 

@@ -83,6 +83,8 @@ uint8_t kernel_usage_merge(const struct kernel_usage *u, uint32_t parameter);
 // Whether its images for CPUs can lock their atomics, so that several cores may share them (device/link.inc). Only a
 // program's kernel that uses old values has them, since its bits aren't fixed anyway.
 bool kernel_usage_locks(const struct kernel_usage *u);
+// Whether it is proven that no block accesses what another one stores through the same parameter.
+bool kernel_usage_stores_apart(const struct kernel_usage *u, bool has_rows);
 // Whether each block is proven to access only its own elements of an `out`, or of an array what no other block does.
 bool kernel_usage_is_own(const struct kernel_usage *u, const struct kernel_launch *l, uint32_t argument);
 // "sum", "min", "max" or "fsum" if the parameter is changed by such atomics; else NULL.

@@ -127,7 +127,7 @@ check_faults(mycel, [(1, "in block 1: the kernel accessed memory outside its buf
 raises(mycel.KernelError, "through the null pointer 'to'", lambda: (mix.launch({"from": u}, over=9, to=None, n=9), u.wait()))
 random_program(mycel, 1, 100)
 
-# Cores share a long launch with atomics, unless its blocks race in another array: one core gives these an order.
+# Cores share a long launch with atomics, unless its blocks may meet in another array: one core gives these an order.
 tally = mycel.kernel('''__global__ void tally(unsigned *bins, unsigned *last, unsigned places)
 {
     unsigned key = mycel_index();

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "arrays/private_copies.h"
 #include "hip/user/device/operations.inc"
 #include "native_kernel.h"
 
@@ -212,6 +213,27 @@ static void blocks_keep_their_order_where_it_may_show(void **state)
     compare_with_a_loop(false, KERNEL_TRAIT_SERIAL);
 }
 
+static void an_array_that_is_stored_under_two_names_gets_no_copies(void **state)
+{
+    static const uint8_t zeros[BYTES];
+    struct mycel_array *bins = array_of(zeros), *marks = array_of(zeros), *keys = array_of(zeros);
+    struct mycel_code code = {.uses = {{.flags = ATOMIC, .merge = KERNEL_REDUCE_ADD}, {.flags = KERNEL_USE_WRITES}}};
+    struct array_operation *op = calloc(1, sizeof *op + 3 * sizeof *op->operands);
+    struct private_copies copies = {0};
+    op->code = &code;
+    op->count = op->written = 3;
+    op->operands[0].array = bins;
+    op->operands[1].array = marks;
+    for (int is_alias = 0; is_alias < 2; is_alias++) {
+        op->operands[2].array = is_alias ? marks : keys;
+        assert_int_equal(private_copies_find(&copies, op), !is_alias);
+    }
+    free(op);
+    mycel_array_close(bins);
+    mycel_array_close(marks);
+    mycel_array_close(keys);
+}
+
 static void take_tickets(const struct kernel_call *call, uint32_t count, void *stacks, uint32_t reverse)
 {
     const struct mycel_block_turn *status = stacks;
@@ -249,6 +271,7 @@ int main(void)
         cmocka_unit_test(sums_of_floats_stay_exact_across_cores),
         cmocka_unit_test(a_stray_atomic_in_a_copy_names_the_array),
         cmocka_unit_test(blocks_keep_their_order_where_it_may_show),
+        cmocka_unit_test(an_array_that_is_stored_under_two_names_gets_no_copies),
         cmocka_unit_test(old_values_are_shared_unless_a_launch_may_run_again),
     };
     return cmocka_run_group_tests(tests, open_queue, close_queue);

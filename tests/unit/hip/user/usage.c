@@ -39,6 +39,30 @@ static void each_parameter_has_its_own_changes(void **state)
     built_free(&b);
 }
 
+// Only then may cores share a launch with atomics, and keep its bits.
+static void stores_of_blocks_are_proven_apart(void **state)
+{
+    static const struct {
+        const char *body;
+        bool are_apart;
+    } cases[] = {{"", true},
+                 {"marks[i] += keys[i + 9];", true},
+                 {"if (!marks[keys[i]]) marks[keys[i]] = 1;", false},
+                 {"marks[i] = marks[i + 1];", false},
+                 {"marks[0] = i;", false}};
+    for (size_t k = 0; k < sizeof cases / sizeof *cases; k++) {
+        char source[256];
+        snprintf(source, sizeof source,
+                 "__global__ void k(const int *keys, int *bins, int *marks) { const long i = mycel_index();\n"
+                 "    %s atomicAdd(&bins[keys[i]], 1); }",
+                 cases[k].body);
+        build(&b, source, 64, 1, 0, false);
+        assert_int_equal(kernel_usage_stores_apart(&b.request.usage, false), cases[k].are_apart);
+        assert_int_equal(kernel_usage_stores_apart(&b.request.usage, true), !k);
+        built_free(&b);
+    }
+}
+
 static void signed_indices_are_found(void **state)
 {
     static const struct {
@@ -172,6 +196,7 @@ int main(void)
         cmocka_unit_test(signed_indices_are_found),
         cmocka_unit_test(an_out_keeps_its_slices_only_if_that_is_proven),
         cmocka_unit_test(a_floats_default_keeps_its_bits_as_a_double),
+        cmocka_unit_test(stores_of_blocks_are_proven_apart),
         cmocka_unit_test(only_a_mistaken_format_is_refused),
         cmocka_unit_test(wide_text_is_no_array_of_numbers),
     };
