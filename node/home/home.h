@@ -39,6 +39,8 @@
 //   HOME/runs/forgotten   jobs removed from this peer (node/runs/removed_runs.h); counted: credits from them
 //                         (node/runs/credits.h)
 //   HOME/tasks/           other members' running programs (node/task/tasks.h); emptied at the start
+//   HOME/variables/       values of --env of this peer's tasks (node/task/variables.c)
+//   HOME/after            succeeded tasks that waiting ones come after (node/task/task_after.c)
 //   HOME/checkpoints/     of members' loops over arrays (node/task/workers/warm_keeper.h)
 //   HOME/task-logs/       output and results that commands have fetched (tools/task/task_record.h)
 //   HOME/store/           chunks and objects by hash; shelves/ has the members' inventories (node/store/inventories.h),
