@@ -7,12 +7,13 @@
 
 #define SECTION ".mycel.dynamic"
 
-// Nothing reads the constant before the checks are added, so it is marked as used.
+// Nothing reads the constant before the checks are added, so it is marked as used. So is the array, or Clang would
+// split one that has only constant indices into variables.
 void dynamic_memory_define_size(FILE *to)
 {
     fputs(DYNAMIC_MEMORY_BYTES " = internal externally_initialized constant i64 0, section \"" SECTION "\", align 8\n"
-                               "@llvm.compiler.used = appending global [1 x ptr] [ptr " DYNAMIC_MEMORY_BYTES
-                               "], section \"llvm.metadata\"\n",
+                               "@llvm.compiler.used = appending global [2 x ptr] [ptr " DYNAMIC_MEMORY
+                               ", ptr " DYNAMIC_MEMORY_BYTES "], section \"llvm.metadata\"\n",
           to);
 }
 

@@ -15,20 +15,71 @@ static const char *size_text(struct lanes_code *c, const char *type)
     return size ? ir_format(c->m, "%" PRIu64, size) : NULL;
 }
 
+// The search for the variable that a pointer lies in, through the phis and selects that choose it.
+struct search {
+    const struct flow_instruction *seen[32];
+    uint32_t count;
+    const char *name;
+};
+
+static bool has_one_variable(struct lanes_code *c, struct search *s, const struct flow_operand *address)
+{
+    const struct flow_operand *base = flow_base(address);
+    const struct flow_instruction *i = base->made;
+    if (!i) {
+        const char *name = flow_global(c->m, base);
+        if (!s->name) s->name = name;
+        return name && strcmp(name, s->name) == 0;
+    }
+    for (uint32_t k = 0; k < s->count; k++)
+        if (s->seen[k] == i) return true;
+    if (!flow_is(i, "phi select") || s->count == sizeof s->seen / sizeof(void *)) return false;
+    s->seen[s->count++] = i;
+    bool has_one = true;
+    for (uint32_t k = flow_is(i, "select"); k < i->count && has_one; k++)
+        has_one = has_one_variable(c, s, &i->operands[k]);
+    return has_one;
+}
+
 struct lanes_object lanes_object_of(struct lanes_code *c, const struct flow_operand *address)
 {
     const struct flow_operand *base = flow_base(address);
-    const struct flow_instruction *array = base->made;
-    if (array && !flow_is(array, "alloca")) return (struct lanes_object){0};
-    if (array && lanes_interleaving(c, base))
-        return (struct lanes_object){*base, size_text(c, array->detail), c->width};
-    if (array)
-        return (struct lanes_object){*base, size_text(c, array->interleaved ? array->own_detail : array->detail), 1};
-    const char *name = flow_global(c->m, base), *value;
-    const char *definition = name && !module_is_launch_state(c->m, name) ? ir_definition(c->m, name) : NULL;
+    const struct flow_instruction *array = base->made && flow_is(base->made, "alloca") ? base->made : NULL;
+    struct search s = {0};
+    if (array) {
+        const bool is_interleaved = lanes_interleaving(c, base);
+        const char *type = array->interleaved && !is_interleaved ? array->own_detail : array->detail;
+        return (struct lanes_object){
+            .start = *base, .size = size_text(c, type), .scale = is_interleaved ? c->width : 1};
+    }
+    if (!has_one_variable(c, &s, base) || module_is_launch_state(c->m, s.name)) return (struct lanes_object){0};
+    const char *definition = ir_definition(c->m, s.name), *value;
     if (!definition) return (struct lanes_object){0};
-    return (struct lanes_object){
-        {.type = "ptr", .text = name}, size_text(c, module_global_type(c->m, definition, &value)), 1};
+    const char *size = size_text(c, module_global_type(c->m, definition, &value));
+    return (struct lanes_object){.start = {.type = "ptr", .text = s.name}, .size = size, .scale = 1};
+}
+
+static bool is_dynamic(const struct lanes_code *c, const struct lanes_object *o)
+{
+    return strcmp(o->start.text, DYNAMIC_MEMORY) == 0 && ir_definition(c->m, DYNAMIC_MEMORY_BYTES);
+}
+
+static bool is_argument(struct lanes_code *c, const struct flow_instruction *base)
+{
+    return flow_is(base, "inttoptr") && base->operands->made && flow_reads_launch(c->m, base->operands->made);
+}
+
+struct lanes_object lanes_bounds_of(struct lanes_code *c, const struct lanes_span *s)
+{
+    const struct lanes_object known = lanes_object_of(c, s->address);
+    const struct flow_instruction *base = flow_base(s->address)->made;
+    // Clang sees an array of the largest size, and so may have moved this read out of a branch that guards it.
+    const bool may_be_speculative = known.size && is_dynamic(c, &known) && !s->address->made && !s->writes;
+    if (may_be_speculative) return (struct lanes_object){0};
+    if (known.size || !base || is_argument(c, base) || !ir_definition(c->m, DYNAMIC_MEMORY_BYTES)) return known;
+    struct lanes_object dynamic = lanes_object_of(c, &(struct flow_operand){.type = "ptr", .text = DYNAMIC_MEMORY});
+    dynamic.may_be_another = true;
+    return dynamic;
 }
 
 uint32_t lanes_spans_of(struct lanes_code *c, const struct flow_instruction *i, struct lanes_span spans[2])
@@ -46,17 +97,10 @@ uint32_t lanes_spans_of(struct lanes_code *c, const struct flow_instruction *i, 
     return count;
 }
 
-bool lanes_may_be_outside(const struct lanes_span *s, const struct lanes_object *o)
-{
-    const bool is_constant = !s->length.made && (!s->address->made || s->address->made == o->start.made);
-    return o->size && !is_constant;
-}
-
 // The size of dynamic shared memory is known only when it runs.
 static const char *size_of(struct lanes_code *c, const struct lanes_object *o)
 {
-    const bool is_dynamic = strcmp(o->start.text, DYNAMIC_MEMORY) == 0 && ir_definition(c->m, DYNAMIC_MEMORY_BYTES);
-    return is_dynamic ? lanes_load(c, DYNAMIC_MEMORY_BYTES, "i64") : o->size;
+    return is_dynamic(c, o) ? lanes_load(c, DYNAMIC_MEMORY_BYTES, "i64") : o->size;
 }
 
 // For a scalar or for vectors, of which `type` is i64 or its vector.
@@ -70,6 +114,17 @@ static const char *fits(struct lanes_code *c, const char *type, const char *offs
     return lanes_emit(c, "freeze %s %s", truth, lanes_emit(c, "and %s %s, %s", truth, begins_inside, is_short));
 }
 
+// Adds the case that an offset lies in no part of the array, and so in other memory.
+static const char *or_elsewhere(struct lanes_code *c, const struct lanes_object *o, const char *type,
+                                const char *offset, const char *inside)
+{
+    if (!o->may_be_another) return inside;
+    const char *truth = *type == '<' ? lanes_wide(c, "i1") : "i1";
+    const char *size = *type == '<' ? lanes_splat(c, "i64", o->size) : o->size;
+    const char *beyond = lanes_emit(c, "icmp uge %s %s, %s", type, offset, size);
+    return lanes_emit(c, "or %s %s, %s", truth, inside, lanes_emit(c, "freeze %s %s", truth, beyond));
+}
+
 const char *lanes_is_inside(struct lanes_code *c, const struct lanes_object *o, const char *start, const char *address,
                             const char *length)
 {
@@ -77,10 +132,11 @@ const char *lanes_is_inside(struct lanes_code *c, const struct lanes_object *o, 
     const char *offset = lanes_emit(c, "sub i64 %s, %s", address, lanes_emit(c, "ptrtoint ptr %s to i64", start));
     const bool is_positive = *length >= '1' && *length <= '9';
     length = lanes_emit(c, "mul i64 %s, %u", length, o->scale);
-    if (!is_positive) return fits(c, "i64", offset, length, size_of(c, o));
+    if (!is_positive) return or_elsewhere(c, o, "i64", offset, fits(c, "i64", offset, length, size_of(c, o)));
     const char *both = ir_format(c->m, "i64 %s, i64 %s", size_of(c, o), lanes_emit(c, "sub i64 %s, 1", length));
     const char *end = lanes_call(c, "i64", "@llvm.usub.sat.i64", both);
-    return lanes_emit(c, "freeze i1 %s", lanes_emit(c, "icmp ult i64 %s, %s", offset, end));
+    const char *inside = lanes_emit(c, "freeze i1 %s", lanes_emit(c, "icmp ult i64 %s, %s", offset, end));
+    return or_elsewhere(c, o, "i64", offset, inside);
 }
 
 // With a stride, the first and the last lane that isn't idle show that all are inside.
@@ -106,16 +162,16 @@ static const char *is_each_inside(struct lanes_code *c, const struct lanes_span 
     lengths = lanes_emit(c, "mul %s %s, %s", wide, lengths, lanes_splat(c, "i64", ir_format(c->m, "%u", o->scale)));
     const char *offsets = lanes_emit(c, "sub %s %s, %s", wide, at, start);
     const char *inside = fits(c, wide, offsets, lengths, lanes_splat(c, "i64", size_of(c, o)));
-    inside = lanes_emit(c, "bitcast <%u x i1> %s to %s", c->width, inside, c->bits);
+    inside = lanes_bits_of(c, or_elsewhere(c, o, wide, offsets, inside));
     return lanes_emit(c, "icmp eq %s %s, %s", c->bits, lanes_emit(c, "and %s %s, %s", c->bits, inside, c->lanes),
                       c->lanes);
 }
 
 static void check_span(struct lanes_code *c, const struct lanes_span *s)
 {
-    const struct lanes_object o = lanes_object_of(c, s->address);
+    const struct lanes_object o = lanes_bounds_of(c, s);
     int64_t bytes;
-    if (!lanes_may_be_outside(s, &o)) return;
+    if (!o.size) return;
     const bool is_fixed = flow_constant(&s->length, &bytes);
     const struct lanes_run run = is_fixed ? lanes_run_of(c, s->address, (uint64_t)bytes) : (struct lanes_run){0};
     if (!run.holds) {
@@ -124,7 +180,7 @@ static void check_span(struct lanes_code *c, const struct lanes_span *s)
     }
     const uint32_t label = c->names++;
     // Mostly even the idle lanes are inside, and Clang can often prove that.
-    if (run.stride && !o.start.made && strcmp(c->lanes, "-1") != 0) {
+    if (run.stride && !o.start.made && !o.may_be_another && strcmp(c->lanes, "-1") != 0) {
         const int64_t reach = run.stride * (c->width - 1);
         const char *low = lanes_emit(c, "getelementptr i8, ptr %s, i64 %" PRId64, run.first, reach < 0 ? reach : 0);
         const char *length = ir_format(c->m, "%" PRId64, (int64_t)llabs(reach) + bytes);

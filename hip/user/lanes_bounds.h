@@ -8,8 +8,9 @@
 // An array of the image, in which an address lies.
 struct lanes_object {
     struct flow_operand start;
-    const char *size;  // an i64, at most; NULL: the address has no known object
-    uint32_t scale;    // the lanes of an interleaved array, by which a length grows in it; else 1
+    const char *size;     // an i64, at most; NULL: the address has no known object
+    uint32_t scale;       // the lanes of an interleaved array, by which a length grows in it; else 1
+    bool may_be_another;  // the address may lie anywhere else, too, but not in the unused rest of this array
 };
 
 // The bytes that an instruction reads or writes through one of its operands.
@@ -20,8 +21,10 @@ struct lanes_span {
 };
 
 struct lanes_object lanes_object_of(struct lanes_code *c, const struct flow_operand *address);
+// The array that an access is checked against. For a pointer of unknown origin that is dynamic shared memory, whose
+// array is larger than a launch's part of it.
+struct lanes_object lanes_bounds_of(struct lanes_code *c, const struct lanes_span *s);
 uint32_t lanes_spans_of(struct lanes_code *c, const struct flow_instruction *i, struct lanes_span spans[2]);
-bool lanes_may_be_outside(const struct lanes_span *s, const struct lanes_object *o);  // so that it needs a check
 // An i1 for one address. `start`: the object's, for the same lane.
 const char *lanes_is_inside(struct lanes_code *c, const struct lanes_object *o, const char *start, const char *address,
                             const char *length);

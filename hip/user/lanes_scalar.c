@@ -186,7 +186,7 @@ static void find_uses(const struct copy *s)
 static bool is_checked_in_front(const struct copy *s, const struct flow_instruction *i, const struct lanes_span *span)
 {
     const struct lanes_object o = lanes_object_of(s->c, span->address);
-    return i->block == s->head && lanes_may_be_outside(span, &o) && !o.start.made &&
+    return i->block == s->head && o.size && !o.start.made && span->address->made &&
            lanes_is_foreseeable(s->c, s->head, span);
 }
 
@@ -239,8 +239,8 @@ static void check_bounds(const struct copy *s, const struct flow_instruction *i)
     struct lanes_span spans[2];
     for (uint32_t k = lanes_spans_of(c, i, spans); k-- > 0;) {
         const struct lanes_span *span = &spans[k];
-        const struct lanes_object o = lanes_object_of(c, span->address);
-        if (!lanes_may_be_outside(span, &o) || is_checked_in_front(s, i, span)) continue;
+        const struct lanes_object o = lanes_bounds_of(c, span);
+        if (!o.size || is_checked_in_front(s, i, span)) continue;
         const char *start = value_in(s, &o.start, s->lane), *address = value_in(s, span->address, s->lane);
         lanes_require(c, lanes_is_inside(c, &o, start, address, value_in(s, &span->length, s->lane)), 0);
     }

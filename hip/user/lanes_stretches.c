@@ -10,7 +10,8 @@ bool lanes_may_be_shared(struct lanes_code *c, const struct flow_operand *addres
 {
     const struct flow_instruction *base = flow_base(address)->made;
     if (!base) return lanes_object_of(c, address).size;
-    return c->has_shared && !flow_is(base, "alloca inttoptr");
+    const bool is_argument = flow_is(base, "inttoptr") && base->operands->made && flow_is(base->operands->made, "load");
+    return c->has_shared && !flow_is(base, "alloca") && !is_argument;
 }
 
 bool lanes_shows_order(const struct flow_instruction *i)

@@ -7,7 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { THREADS_MOST = 256, PAGE = 65536 };
+enum { THREADS_MOST = 256, PAGE = 65536, DYNAMIC_BYTES = 256 };
 
 static struct built b;
 static int out[THREADS_MOST];
@@ -19,7 +19,14 @@ static void build_body(const char *body, uint32_t threads)
     static char source[2048];
     snprintf(source, sizeof source,
              "__global__ void k(int *out, int n) { const int t = threadIdx.y * blockDim.x + threadIdx.x; %s }", body);
-    build(&b, source, threads / rows, rows, kernel_cpu_targets() & ~(1u << kernel_target_find("x86-64")), false);
+    b.request = (struct kernel_request){.source = {(const uint8_t *)source, strlen(source)},
+                                        .file = "k.hip",
+                                        .block_x = threads / rows,
+                                        .block_y = rows,
+                                        .shared = DYNAMIC_BYTES,
+                                        .targets = kernel_cpu_targets() & ~(1u << kernel_target_find("x86-64"))};
+    if (kernel_compile(&b.request)) fail_msg("%s\n%s", source, b.request.log);
+    assert_int_equal(kernel_bundle_read(&b.bundle, b.request.bundle), CORE_ERR_OK);
     assert_string_equal(b.request.scalar, "");
 }
 
@@ -132,6 +139,7 @@ static void each_way_checks_its_bounds(void **state)
 {
 #define SHARED(size) "__shared__ int s[" #size "]; for (int k = t; k < " #size "; k += 32) s[k] = k; __syncthreads();\n"
 #define APART        "const int *p = s + 7 * t + n; if (t >= 2 && t < 30) out[t] = p[0] * p[-9] * p[4] * p[1];"
+#define DYNAMIC      "extern __shared__ int d[]; d[t] = d[t + 32] = t; __syncthreads();\n"
 #define OWN          "int own[40]; for (int k = 0; k < 40 + n / 99; k++) own[k] = k * t;\n"
     static const struct {
         const char *body;
@@ -144,6 +152,14 @@ static void each_way_checks_its_bounds(void **state)
         {OWN "out[t] = own[n];", {0, 39}, {-1, 40}},                                                  // interleaved
         {OWN "out[t] = own[t + n];", {0, 8}, {-1, 9}},
         {OWN "__builtin_memset(own + n, 0, 16); out[t] = own[t];", {0, 36}, {-1, 37}},
+        {DYNAMIC "if (n < 1 || n > 9) d[64] = t; else out[0] = d[63];", {1, 9}, {0, 10}},  // at a constant index
+        {"extern __shared__ int d[]; if (n < 1 || n > 9) d[99] += t; __syncthreads(); out[t] = n ? 0 : d[99];",
+         {1, 9},
+         {0, 10}},
+        {DYNAMIC "int *p = d; for (int k = 0; k < n * n; k++) p += 8, *p += 1, __syncthreads(); out[t] = p[t];",
+         {-2, 2},
+         {-3, 3}},
+        {SHARED(64) DYNAMIC "out[t] = (n & 1 ? s + 9 : d + n * n)[t];", {-5, 4}, {-6, 6}},  // chosen at run time
     };
     for (size_t k = 0; k < sizeof cases / sizeof *cases; k++) {
         build_body(cases[k].body, 32);
