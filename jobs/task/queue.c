@@ -268,9 +268,8 @@ void task_order_word(struct task_job *m, const struct statement *statement, uint
     write_hash(&w, &m->job->run);
     write_bytes(&w, statement->bytes.data, statement->bytes.size);
     check(!w.overflowed);
-    // The others are given again if a restart loses them.
-    const bool cancels = statement->what == TASK_ORDER_CANCEL || statement->what == TASK_ORDER_CANCEL_MANY;
-    if (statement->what == TASK_ORDER_ADD || cancels)
+    // These two are given again if a restart loses them.
+    if (statement->what != TASK_ORDER_RELEASE && statement->what != TASK_ORDER_CRASH)
         outbox_persist(out, RUN_PERSIST_ORDER, (struct slice){record, w.size});
     outbox_cast(out, TOPIC_STATEMENT, statement->bytes);
 }

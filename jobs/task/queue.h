@@ -9,7 +9,7 @@
 //                        |       `-----------------`--CANCEL, CANCEL_MANY, or the last CRASH--> CANCELLED
 //                        `--> OPEN, unless it comes after other tasks
 //
-//   messages   1. a member signs an order, as a statement. It stores an ADD or a cancel, and then broadcasts it
+//   messages   1. a member signs an order, as a statement. It stores an ADD, TAKE or cancel, and then broadcasts it
 //              2. every peer keeps the order until a decision has applied it, and repeats it if that takes long
 //              3. the voters put orders into a value, where they apply after its reports and leases
 //              4. workers check the open entries (fits.c), and take them in their order (queue_slots.c)

@@ -172,7 +172,10 @@ void verb_task_cancel(struct tasks *all, struct session *s)
     struct task_ref ref;
     if (!task_named(all, s, &ref)) return;
     if (has_ended(&ref)) {
-        session_fail(s, CORE_ERR_REFUSED, "'mycel task ls' shows its state", "the task has ended");
+        char id[2 * CORE_HASH_SIZE + 1], remedy[64];
+        hex_encode(id, ref.it.id.bytes, CORE_HASH_SIZE);
+        snprintf(remedy, sizeof remedy, "'mycel task show %.8s' shows its state", id);  // a command may name many
+        session_fail(s, CORE_ERR_REFUSED, remedy, "the task has ended");
         return;
     }
     if (!job_obeys(ref.job, &all->self->key.id, RUN_CANCEL)) {

@@ -240,6 +240,45 @@ struct listing {
     size_t workers_room;  // for those of entries
 };
 
+// A listed task has this field until the list is sorted.
+static const char date_field[] = "created_ms";
+
+struct dated_task {
+    json_int_t created_ms;
+    size_t place;
+    json_t *task;
+};
+
+static int compare_dates(const void *a, const void *b)
+{
+    const struct dated_task *x = a, *y = b;
+    if (x->created_ms != y->created_ms) return x->created_ms < y->created_ms ? -1 : 1;
+    return x->place < y->place ? -1 : x->place > y->place;
+}
+
+static void list_dated(struct listing *l, const struct task_ref *ref, json_t *task)
+{
+    json_object_set_new(task, date_field, json_integer((json_int_t)ref->it.spec.created_ms));
+    json_array_append_new(l->list, task);
+}
+
+// Members' queues and other tasks overlap in time. Without memory, the list keeps its order.
+static void sort_by_date(json_t *list)
+{
+    const size_t count = json_array_size(list);
+    struct dated_task *tasks = calloc(count + 1, sizeof *tasks);
+    for (size_t i = 0; i < count; i++) {
+        json_t *task = json_array_get(list, i);
+        if (tasks)
+            tasks[i] = (struct dated_task){json_integer_value(json_object_get(task, date_field)), i, json_incref(task)};
+        json_object_del(task, date_field);
+    }
+    if (!tasks) return;
+    qsort(tasks, count, sizeof *tasks, compare_dates);
+    for (size_t i = 0; i < count; i++) json_array_set_new(list, i, tasks[i].task);
+    free(tasks);
+}
+
 // Every `task run` asks for these, so they lack their long fields.
 static bool list_unfetched(void *context, const struct task_ref *ref)
 {
@@ -285,7 +324,7 @@ static void list_entries(struct listing *l, const struct job *queue)
         if (json_array_size(workers) > l->workers_room) json_array_clear(workers);
         l->workers_room -= json_array_size(workers);
         task_add_waiting(l->all, &ref, &activity, task);
-        json_array_append_new(l->list, task);
+        list_dated(l, &ref, task);
     }
 }
 
@@ -294,7 +333,7 @@ static void list_task(struct listing *l, const struct task_ref *ref)
     const struct task_activity activity = task_activity_of(l->all, ref->job);
     json_t *task = task_json(l->all, ref);
     task_add_waiting(l->all, ref, &activity, task);
-    json_array_append_new(l->list, task);
+    list_dated(l, ref, task);
 }
 
 void verb_task_ls(struct tasks *all, struct session *s)
@@ -316,6 +355,7 @@ void verb_task_ls(struct tasks *all, struct session *s)
         else
             list_task(&l, &ref);
     }
+    sort_by_date(l.list);
     session_end(s, 0, json_pack("{s:o, s:i}", "tasks", l.list, "left_out", (int)l.left_out));
 }
 

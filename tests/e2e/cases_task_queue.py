@@ -175,6 +175,20 @@ def a_repeated_loop_follows_its_jobs(world):
 
 
 @case
+def a_fetched_job_stays_fetched_through_a_restart(world):
+    """The peer stops before its queue has decided that. Jobs of two members are listed by their dates."""
+    first, (other,) = lenders(world, 2)
+    outputs = []
+    for peer in (first, first, other, first):
+        outputs.append(peer.run("task", "run", "-q", "--", "sh", "-c", "head -c 12 /dev/urandom | base64").out)
+        if len(outputs) == 1:
+            first.run("down")
+            first.up()
+    equal(len(set(outputs)), 4, "different outputs of the repeated command")
+    equal([task["own"] for task in first.json("task", "ls")["tasks"]], [True, True, False, True], "the listed jobs")
+
+
+@case
 def many_jobs_are_cancelled_at_once(world):
     """By more ids than other commands take words, or by --all. None starts, and the running one's output stays."""
     work = shared_folder(world)
