@@ -52,7 +52,10 @@ static double cost_of_access(struct lanes_code *c, const struct flow_instruction
     const enum lanes_trend trend = lanes_trend_of_access(c, address, ir_size(c->m, type));
     if (trend > LANES_CONSECUTIVE) return (is_varying ? GATHER_COST : APART_COST) * c->width;
     if (!is_varying && trend == LANES_SAME) return 1;
-    return REGISTER_COST * registers_of(c, type) * (is_varying ? 3 : 1);
+    if (!is_varying) return REGISTER_COST * registers_of(c, type);
+    // Where the lanes' loops differ in length they mostly differ in their start, too, and the guess often fails.
+    const bool may_fail = i->block->loop && !i->block->loop->together;
+    return 3 * REGISTER_COST * registers_of(c, type) + (may_fail ? GATHER_COST * c->width / 2.0 : 0);
 }
 
 static struct cost cost_of(struct lanes_code *c, const struct flow_instruction *i)
