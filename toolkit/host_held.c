@@ -10,11 +10,10 @@
 //   3. Compiling threads use only the queue's cache of kernels, and never the runtime's lock.
 #include <sched.h>
 #include <semaphore.h>
-#include <signal.h>
 #include <stdlib.h>
 
 #include "arrays/queue.h"
-#include "arrays/signals.h"
+#include "arrays/threads.h"
 #include "core/check.h"
 #include "toolkit/host_memory.h"
 
@@ -36,23 +35,12 @@ static uint32_t held_count;
 static sem_t free_cores;
 static int core_count;  // 0: unknown
 
-static void *compile_kernel(void *context)
+static void compile_kernel(void *context)
 {
     struct held_launch *l = context;
     while (sem_wait(&free_cores)) continue;
     (void)mycel_kernel_code(l->queue, l->kernel, &l->shape, &l->code);
     sem_post(&free_cores);
-    return NULL;
-}
-
-static bool start_compiling(struct held_launch *l)
-{
-    sigset_t others, before;
-    array_signals_fill_others(&others);
-    pthread_sigmask(SIG_SETMASK, &others, &before);
-    const bool has_started = !pthread_create(&l->thread, NULL, compile_kernel, l);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return has_started;
 }
 
 static bool has_several_cores(void)
@@ -90,7 +78,7 @@ bool host_hold_launch(struct host *h, const struct host_unit *u, struct host_ker
     held_count++;
     if (is_first && !host_open_kernel(h, u, k, false)) {
         l->kernel = k->opened[0];
-        l->is_compiling = start_compiling(l);
+        l->is_compiling = array_thread_start(&l->thread, compile_kernel, l);
     }
     return true;
 }
