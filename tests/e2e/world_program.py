@@ -39,7 +39,8 @@ def raises(work: Callable[[], Any], *words: str, kind: type[Exception] = mycel.T
 
 
 def warned(*words: str) -> None:
-    """Once, since the last look."""
+    """Once, since the last look. With TOLD_SECONDS at 0, a local peer that is still starting is reported, too."""
+    warnings[:] = [warning for warning in warnings if not warning.endswith("is trying its sandbox")]
     assert len(warnings) == bool(words) and all(word in warnings[0] for word in words), f"{words} aren't the one warning: {warnings}"
     warnings.clear()
 
