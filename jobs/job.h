@@ -26,6 +26,7 @@
 
 struct job;
 struct peer;
+struct standings;
 
 // Why a run doesn't go on at this peer.
 enum job_hold_cause {
@@ -107,6 +108,7 @@ struct job_options {
     bool (*stored_decision)(void *context, const struct core_hash *run, uint64_t height, struct slice *value,
                             struct slice *certificate);
     uint32_t base_every;
+    const struct standings *standings;  // of the devices that this peer has had audited; NULL: all are new
     void *context;
     struct event_sink events;
     struct job_counts *counts;

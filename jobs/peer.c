@@ -79,6 +79,7 @@ enum core_err peer_open(struct peer **out, const struct peer_options *options, u
         .observe = options->observe,
         .availability = options->availability,
         .copied = options->copied,
+        .standings = options->standings,
         .resend_ms = p->options.resend_ms,
         .head_ms = p->options.head_ms,
         .bytes_per_ms = p->options.bytes_per_ms,

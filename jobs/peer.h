@@ -77,6 +77,7 @@ struct peer_options {
     // Reachability of a member whose program is too old to advertise it (below LEVEL_HIDDEN). NULL: it is reachable.
     enum peer_reach (*reach)(void *context, const struct gossip_member *member);
     void (*refused)(void *context, enum peer_limit limit, uint32_t most);  // a job found no room; may be NULL
+    const struct standings *standings;                                     // as in job_options
     void *context;
     struct job_availability availability;  // as peer_availability_set
     bool copied;                           // its disk seems to be restored from an older copy (ledger/chain/chain.h)

@@ -20,6 +20,7 @@
 #include "node/daemon.h"
 #include "node/control/verbs.h"
 #include "node/net/relays.h"
+#include "node/home/standings_file.h"
 
 enum {
     BUSY_MS = 100,
@@ -85,6 +86,7 @@ static void each_second(struct node *n)
     rest_control_second(&n->rest_control);
     if (n->members.changed) share_machine(n);
     members_file_tick(&n->members);
+    standings_file_save(&n->rt);
     self_line_keep(&n->self, &n->rt, peer_line(n->protocol.peer));
     keeper_second(&n->keeper);
     peer_runs_bequeath(n->protocol.peer, n->rt.now_ms, &n->protocol.out);

@@ -9,6 +9,7 @@
 #include "node/job_limits.h"
 #include "node/net/outdated_members.h"
 #include "node/net/relays.h"
+#include "node/home/standings_file.h"
 
 static bool certificate_valid(void *context, const struct core_id *id, struct slice name, struct slice certificate)
 {
@@ -137,6 +138,7 @@ enum core_err node_protocol_open(struct node *n, struct node_failure *why)
         .unix_ms = node_wall_ms() - n->rt.now_ms,
         .journal = journal,
         .decision = decision,
+        .standings = &n->rt.standings,
         .context = n,
         .observe = n->self.helper,
         .refused = refused,
@@ -147,6 +149,7 @@ enum core_err node_protocol_open(struct node *n, struct node_failure *why)
     if (err) return node_fail(why, err, "cannot start the protocol", "give it more memory");
     peer_memory_limit_set(n->protocol.peer, n->devices.memory_bytes / 2);
     members_file_restore(&n->members);
+    standings_file_restore(&n->rt);
     n->members.changed = true;
     borrowers_open(&n->borrowers, &n->work);
     n->drivers.runs->restore(n->drivers.own_runs);

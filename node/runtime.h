@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "core/event.h"
+#include "core/standings.h"
 #include "node/compute/worker.h"
 #include "node/home/home.h"
 #include "node/refusals.h"
@@ -17,9 +18,10 @@ struct runtime {
     struct event_sink events;
     struct home home;
     struct refusals refusals;
-    struct inbox inbox;      // finished jobs of all threads
-    struct worker sums, io;  // `sums`: sums and checks of received data; `io`: reads and writes files
-    struct worker clients;   // reads and writes clients' files and pipes, which may take any time
+    struct standings standings;  // node/home/standings_file.h
+    struct inbox inbox;          // finished jobs of all threads
+    struct worker sums, io;      // `sums`: sums and checks of received data; `io`: reads and writes files
+    struct worker clients;       // reads and writes clients' files and pipes, which may take any time
     enum { NODE_UP, NODE_LEAVING, NODE_GOING, NODE_STOPPING } state;  // GOING: it is about to stop (vote_handover.h)
     // since when, and for which client session, the peer leaves the mesh
     uint64_t leave_since_ms, leave_session;

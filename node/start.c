@@ -26,6 +26,7 @@
 #include "node/notify.h"
 #include "node/net/relays.h"
 #include "node/open_files.h"
+#include "node/home/standings_file.h"
 
 enum {
     OUTBOX_EFFECTS = PEER_OUTBOX_EFFECTS + PEER_OUTBOX_JOB_EFFECTS * JOBS_MAX + 1024,
@@ -213,6 +214,8 @@ static void close_all(struct node *n)
     dialback_close(&n->dialback);
     send_queue_close(&n->network.outbound);
     members_file_close(&n->members);
+    standings_file_save(&n->rt);
+    standings_close(&n->rt.standings);
     if (n->protocol.peer) peer_close(n->protocol.peer);
     catalog_close(&n->catalog);
     bulk_parts_close(&n->bulk_inbox.parts);

@@ -201,6 +201,10 @@
     X(DEVICE_LOST, "device-lost", DEVICES, FAIL, "its device {device} has failed: {why}; other devices take its work", \
       "check `dmesg`; the peer retries {when}, or at once with `mycel hw --measure`; if that fails, restart the "      \
       "peer, since many drivers reopen a failed card only for a new process")                                          \
+    X(DEVICE_OUTVOTED, "device-outvoted", DEVICES, WARN,                                                               \
+      "its device {device} was outvoted {ago} ago: two members got other bits for work {work} of {who}",               \
+      "run `mycel hw --test`, and check the device's memory, cooling and clock rate; a race in that kernel can be "    \
+      "the cause, too; this warning ends after 30 days")                                                               \
     X(GPU_WRONG, "gpu-wrong", DEVICES, FAIL,                                                                           \
       "the GPU {device} isn't used for {work}: its results differ from the CPU's ({checks})",                          \
       "run `mycel hw --test` and report what it prints; once it passes, the GPU is used again; overclocking and heat " \

@@ -23,6 +23,7 @@
 #include "node/parts.h"
 #include "node/protocol.h"
 #include "node/home/self.h"
+#include "node/home/standings_file.h"
 
 enum { RUN_LABEL_SIZE = 13, ENTRY_SERIES_MOST = 512 };
 
@@ -161,6 +162,7 @@ static void checks(void *own, struct checks *c)
     if (all->sandbox == SANDBOX_NONE && !all->lacks_files)
         checks_add(c, TROUBLE_SANDBOX_NONE, all->self->own.name, "why", all->why, NULL);
     kernel_slots_check(all, c);
+    standings_file_check(all->rt, all->protocol->peer, &all->self->key.id, c);
     const struct job *job;
     for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
         struct task_status status;

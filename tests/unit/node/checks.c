@@ -6,7 +6,6 @@
 
 #include "unit_test.h"
 #include "unit/node/checks_findings.h"
-
 #include "node/doctor/checks_founder.h"
 #include "node/doctor/checks_older.h"
 #include "node/doctor/doctor.h"
@@ -550,8 +549,9 @@ static void every_trouble_was_named(void **state)
 {
     // Members' troubles are tested in node/inspect and tests/e2e/cases_inspect.py, the compiler in cases_installed.py.
     for (int t = TROUBLE_MEMBER_HUNG; t <= TROUBLE_CLOCK_APART; t++) seen[t] = true;
+    seen[TROUBLE_COMPILER_NONE] = seen[TROUBLE_DEVICE_OUTVOTED] = true;  // the latter in cases_audits.py
     for (int t = TROUBLE_NONE + 1; t < TROUBLE_COUNT; t++)
-        if (!seen[t] && t != TROUBLE_COMPILER_NONE) fail_msg("no test names %s", trouble_name((enum trouble)t));
+        if (!seen[t]) fail_msg("no test names %s", trouble_name((enum trouble)t));
 }
 
 static void the_page_is_the_table(void **state)
