@@ -362,6 +362,7 @@ static void set_faults(struct self *self)
     const char *fault = getenv("MYCEL_FAULT");
     self->fault_update = fault && !strcmp(fault, "update");
     self->fault_sum = fault && !strcmp(fault, "sum");
+    self->fault_parts = fault && !strcmp(fault, "parts");
     self->fault_slow = fault && !strcmp(fault, "slow");
     if (fault && !strcmp(fault, "older")) self->levels_behind = LEVEL_NOW;
     if (fault && !strcmp(fault, "level19")) self->levels_behind = LEVEL_NOW - LEVEL_0_3;

@@ -132,7 +132,7 @@ enum { ATTEMPT_IS_COPY = 1, ATTEMPT_WAITS = 2 };
 
 static bool is_range(const struct task_job *m, const struct task_claim *c)
 {
-    return c->first < m->spec.parts && c->count && c->count <= m->spec.parts - c->first && c->count <= TASK_NEIGHBOURS;
+    return c->first < m->copy_count && c->count && c->count <= m->copy_count - c->first && c->count <= TASK_NEIGHBOURS;
 }
 
 static bool is_rate(float rate)

@@ -21,7 +21,7 @@ static bool is_plain_program(struct slice program)
 
 bool task_queue_admits(const struct task_spec *job)
 {
-    const bool is_single = job->parts == 1 && job->replicas < 2 && !job->tail.queue;
+    const bool is_single = job->parts == 1 && task_spec_workers_needed(job) == 1 && !job->tail.queue;
     const bool has_rules = job->reduce || job->tail.jobs || job->tail.halt || job->tail.carried;
     return is_single && !has_rules && is_plain_program(job->program);
 }

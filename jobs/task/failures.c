@@ -24,7 +24,7 @@ enum {
 
 bool task_result_fits(const struct task_job *m, const struct task_part_result *r)
 {
-    return r->part < m->spec.parts && r->tried <= task_part_retries(m, r->part) &&
+    return r->part < m->copy_count && r->tried <= task_part_retries(m, r->part) &&
            (m->spec.tail.measured || !r->usage.began_ms) && r->carried.size <= m->spec.tail.carried;
 }
 
@@ -48,13 +48,12 @@ enum task_retry_rank task_retry_rank(const struct task_job *m, uint32_t part, ui
 bool task_may_retry(const struct task_job *m, uint32_t part)
 {
     const enum task_retry_rank own = task_retry_rank(m, part, m->self);
-    const uint32_t excluded = task_twins_worker(m, part);
     if (own != TASK_NEVER_FAILED && !m->knows_workers) return false;
     for (uint32_t i = 0; own != TASK_NEVER_FAILED && i < m->worker_count; i++) {
         const struct task_worker *w = &m->workers[i];
         const bool will_take = task_worker_is_usable(w) || (w->alive && w->pauses);  // a pause lasts seconds
         if (task_worker_refuses(w, part)) continue;
-        if (will_take && i != excluded && task_retry_rank(m, part, i) < own) return false;
+        if (will_take && !task_runs_other_copy(m, part, i) && task_retry_rank(m, part, i) < own) return false;
     }
     return true;
 }
@@ -101,7 +100,7 @@ void task_failures_repeat(struct task_job *m, uint64_t now_ms)
 {
     uint32_t repeated = 0;
     if (!m->has_failed) return;
-    for (uint32_t p = task_next_open(m, m->first_open); p < m->spec.parts && repeated < REPEATED_MOST;
+    for (uint32_t p = task_next_open(m, m->first_open); p < m->copy_count && repeated < REPEATED_MOST;
          p = task_next_open(m, p + 1)) {
         const struct task_part_state *part = &m->parts[p];
         if (!part->tried || part->attempts || m->claimed[p].attempts || task_may_retry(m, p)) continue;
@@ -155,7 +154,7 @@ static bool is_suspect(const struct task_job *m)
         sound += w->slots && !w->failing;
         failing += w->failing;
     }
-    return usable >= m->spec.replicas && (m->strikes.refuted >= STRIKES || sound > failing);
+    return usable >= task_spec_workers_needed(&m->spec) && (m->strikes.refuted >= STRIKES || sound > failing);
 }
 
 // Without retries no other worker can refute a failure, so a long series must do.
@@ -179,6 +178,7 @@ uint32_t task_slots_trusted(struct task_job *m, uint32_t slots, uint64_t now_ms)
 
 static bool is_new_failure(const struct task_job *m, const struct task_part_result *r)
 {
+    if (r->part >= m->spec.parts) return false;
     return r->outcome == TASK_PART_FAILED && !task_is_tried_again(m, r) && !m->parts[r->part].report;
 }
 
@@ -201,9 +201,9 @@ bool task_halts(const struct task_job *m)
 bool task_is_halted(const struct task_job *m)
 {
     const bool has_failed_enough = m->spec.tail.halt && m->failed >= m->spec.tail.halt;
-    if (!has_failed_enough || task_is_complete(m) || m->attempt_count || m->counted + m->open < m->spec.parts)
-        return false;
-    for (uint32_t p = task_next_open(m, 0); p < m->spec.parts; p = task_next_open(m, p + 1))
+    const bool are_results_undecided = m->counted + m->open < m->spec.parts + (m->verdicts ? m->verdicts->due : 0);
+    if (!has_failed_enough || task_is_complete(m) || m->attempt_count || are_results_undecided) return false;
+    for (uint32_t p = task_next_open(m, 0); p < m->copy_count; p = task_next_open(m, p + 1))
         if (m->claimed[p].attempts || task_lessee_of(m, p) == TASK_LESSEE_PRESENT) return false;
     return true;
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "jobs/task/reduction.h"
+#include "jobs/task/verdict_parts.h"
 
 static void drop_value(struct task_reduction *r, uint32_t at)
 {
@@ -41,7 +42,10 @@ void task_fold_decided(struct task_job *m, uint32_t height)
     for (uint32_t i = r->value_count; i-- > 0;) {
         const struct task_value_kept *v = &r->values[i];
         const struct task_part_holder *part = &r->parts[v->part];
-        if (!part->counted) continue;
+        if (!part->counted) {
+            if (task_copy_is_dormant(m, v->part)) drop_value(r, i);
+            continue;
+        }
         const struct task_part_result result = task_result_at(m->parts[v->part].report, m->parts[v->part].at, v->part);
         if (self && part->holder == self - r->holders && part->height == height && hash_equal(&result.object, &v->hash))
             (void)!aggregate_add(&r->fold, v->bytes);

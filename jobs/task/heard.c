@@ -119,10 +119,14 @@ void task_results_free(struct task_job *m)
     free(m->done);
 }
 
-static bool is_twins_worker(const struct task_job *m, const struct task_part_result *r)
+// Also by a result that doesn't count yet.
+static bool has_run_other_copy(const struct task_job *m, const struct task_part_result *r)
 {
-    const uint16_t by = m->run_by ? m->run_by[task_twin(m, r->part)] : TASK_NOBODY;
-    return by != TASK_NOBODY && id_equal(&m->workers[by].id, &r->worker);
+    for (uint32_t other = task_next_copy(m, r->part); other != r->part; other = task_next_copy(m, other)) {
+        const uint16_t by = m->run_by[other];
+        if (by != TASK_NOBODY && id_equal(&m->workers[by].id, &r->worker)) return true;
+    }
+    return false;
 }
 
 // ---- own results ----
@@ -130,6 +134,7 @@ static bool is_twins_worker(const struct task_job *m, const struct task_part_res
 void task_result_own(struct task_job *m, const struct task_part_result *r, struct slice value, uint64_t now_ms)
 {
     if (!task_open(m, r->part) || (!task_is_tried_again(m, r) && !task_lease_covers(m, r))) return;
+    if (!task_verdicts_admit(m, &r->worker)) return;
     if (m->done_count == m->done_room) {
         const uint32_t room = m->done_room ? 2 * m->done_room : ROOM_LEAST;
         struct task_part_result *grown = realloc(m->done, room * sizeof *grown);
@@ -137,7 +142,9 @@ void task_result_own(struct task_job *m, const struct task_part_result *r, struc
         m->done = grown;
         m->done_room = room;
     }
-    if (m->reduction && r->outcome == TASK_PART_DONE && !task_fold_keep(m, r->part, &r->object, value)) return;
+    const bool is_audit = m->spec.tail.audits && r->part >= m->spec.parts;  // its value is never folded
+    if (m->reduction && !is_audit && r->outcome == TASK_PART_DONE && !task_fold_keep(m, r->part, &r->object, value))
+        return;
     uint8_t *carried = r->carried.size ? malloc(r->carried.size) : NULL;
     if (r->carried.size && !carried) return;
     if (!m->done_count) m->done_ms = now_ms;
@@ -226,7 +233,8 @@ bool task_report_known(const struct task_job *m, const struct task_report *repor
 // Can the result count, or is it a failure that this peer doesn't know yet?
 static bool is_new_result(const struct task_job *m, const struct task_report *report, const struct task_part_result *r)
 {
-    if (!task_open(m, r->part) || is_twins_worker(m, r) || task_is_stale(m, report, r->part)) return false;
+    if (!task_open(m, r->part) || has_run_other_copy(m, r) || task_is_stale(m, report, r->part)) return false;
+    if (!task_verdicts_admit(m, &r->worker)) return false;
     return task_is_tried_again(m, r) ? task_failure_is_news(m, r) : task_lease_covers(m, r);
 }
 

@@ -15,8 +15,8 @@ enum core_err task_reduction_open(struct task_job *m, uint64_t now_ms)
     aggregate_open(&r->fold, m->places.salt);
     aggregate_open(&r->gather.sum, m->places.salt);
     r->cut_ms = now_ms;
-    r->parts = calloc(m->spec.parts, sizeof *r->parts);
-    for (uint32_t i = 0; r->parts && i < m->spec.parts; i++) r->parts[i].holder = TASK_NOBODY;
+    r->parts = calloc(m->copy_count, sizeof *r->parts);
+    for (uint32_t i = 0; r->parts && i < m->copy_count; i++) r->parts[i].holder = TASK_NOBODY;
     return r->parts ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
 }
 
@@ -83,6 +83,7 @@ uint32_t task_parts_of(const struct task_job *m, const struct task_set *set)
 
 bool task_is_complete(const struct task_job *m)
 {
+    if (m->verdicts && m->verdicts->unsettled) return false;
     return m->counted == task_parts_due(m) && (!m->reduction || !m->reduction->held);
 }
 
@@ -98,14 +99,17 @@ bool task_is_stale(const struct task_job *m, const struct task_report *report, u
     return report->height < r->parts[part].height;
 }
 
-// Of two copies the later one is folded, if they agree.
+// With audits the first copy is folded. With replicas it is the one that agrees with an earlier one.
 static bool is_folded(const struct task_job *m, const struct task_part_result *result)
 {
-    if (result->outcome != TASK_PART_DONE || m->spec.replicas < 2) return result->outcome == TASK_PART_DONE;
-    const uint32_t twin = task_twin(m, result->part);
-    if (!m->reduction->parts[twin].counted) return false;
-    const struct task_part_result first = task_result_at(m->parts[twin].report, m->parts[twin].at, twin);
-    return first.outcome == TASK_PART_DONE && first.size == result->size && hash_equal(&first.object, &result->object);
+    if (result->outcome != TASK_PART_DONE) return false;
+    if (m->spec.replicas < 2) return result->part < m->spec.parts;
+    for (uint32_t other = task_next_copy(m, result->part); other != result->part; other = task_next_copy(m, other)) {
+        if (!m->reduction->parts[other].counted) continue;
+        const struct task_part_result earlier = task_result_at(m->parts[other].report, m->parts[other].at, other);
+        if (task_results_agree(&earlier, result)) return true;
+    }
+    return false;
 }
 
 void task_holders_count(struct task_job *m, const struct task_value *v)
@@ -174,7 +178,7 @@ static void close_cut(struct task_job *m, uint64_t now_ms)
     m->reduction->cut_ms = now_ms;
 }
 
-// It takes in the holders of its set, and those that the same value has made.
+// It takes in the holders of its set, and without audits those that the same value has made.
 static void cut(struct task_job *m, const struct task_step *step, uint32_t height, uint32_t known, uint64_t now_ms)
 {
     struct task_reduction *r = m->reduction;
@@ -185,7 +189,8 @@ static void cut(struct task_job *m, const struct task_step *step, uint32_t heigh
         struct task_holder *h = &r->holders[i];
         h->closed += h->open;
         h->open = 0;
-        if (h->closed && (i >= known || task_set_has(&step->set, i))) task_set_add(&set, i);
+        const bool is_new = i >= known && !m->spec.tail.audits;
+        if (h->closed && (is_new || task_set_has(&step->set, i))) task_set_add(&set, i);
     }
     r->cuts++;
     r->hurried = false;
@@ -224,8 +229,9 @@ static void reopen(struct task_job *m, uint32_t part, uint32_t height)
     m->parts[part].helper = TASK_NOBODY;
     if (m->run_by) m->run_by[part] = TASK_NOBODY;
     task_set_open(m, part, true);
-    m->counted--;
+    m->counted -= part < m->spec.parts;
     if (part < m->first_open) m->first_open = part;
+    task_verdict_reopen(m, part);
 }
 
 // `set` NULL: all holders, and the parts in the total, too.
@@ -233,12 +239,13 @@ static void make_void(struct task_job *m, const struct task_set *set, uint32_t h
 {
     struct task_reduction *r = m->reduction;
     const uint32_t before = m->counted;
-    for (uint32_t p = 0; p < m->spec.parts; p++) {
+    for (uint32_t p = 0; p < m->copy_count; p++) {
         const struct task_part_holder *part = &r->parts[p];
         if (part->holder == TASK_NOBODY) continue;
         if (!set || (task_set_has(set, part->holder) && part->height > r->holders[part->holder].summed_height))
             reopen(m, p, height);
     }
+    task_verdicts_reopened(m);
     for (uint32_t i = 0; i < r->holder_count; i++) {
         struct task_holder *h = &r->holders[i];
         if (set && !task_set_has(set, i)) continue;
@@ -259,19 +266,47 @@ static void make_void(struct task_job *m, const struct task_set *set, uint32_t h
                    EV_U64("parts", before - m->counted));
 }
 
-void task_step_decided(struct task_job *m, const struct task_value *v, uint32_t known, uint64_t now_ms)
+static void start_over(struct task_job *m, uint32_t height, uint64_t now_ms)
 {
     struct task_reduction *r = m->reduction;
+    close_cut(m, now_ms);
+    make_void(m, NULL, height);
+    r->total = (struct task_step){0};
+    r->summed = 0;
+    task_total_changed(m);
+}
+
+static bool has_summed_part(const struct task_job *m, const struct task_holder *h)
+{
+    const struct task_reduction *r = m->reduction;
+    for (uint32_t p = 0; p < m->copy_count; p++)
+        if (r->parts[p].holder == h - r->holders && r->parts[p].height <= h->summed_height) return true;
+    return false;
+}
+
+// A value can't be taken out of a total again.
+void task_holder_expel(struct task_job *m, const struct core_id *worker, uint32_t height, uint64_t now_ms)
+{
+    struct task_reduction *r = m->reduction;
+    const struct task_holder *h = task_holder_find(m, worker);
+    struct task_set alone = {0};
+    check(h);
+    task_results_settle(m);  // before a part that has just counted can reopen
+    if (has_summed_part(m, h)) {
+        start_over(m, height, now_ms);
+        return;
+    }
+    task_set_add(&alone, (uint32_t)(h - r->holders));
+    if (task_sets_meet(&alone, &r->cut.set)) close_cut(m, now_ms);
+    make_void(m, &alone, height);
+}
+
+void task_step_decided(struct task_job *m, const struct task_value *v, uint32_t known, uint64_t now_ms)
+{
     switch (v->step.kind) {
     case TASK_STEP_CUT: cut(m, &v->step, (uint32_t)v->height, known, now_ms); break;
     case TASK_STEP_TOTAL: total(m, &v->step, now_ms); break;
     case TASK_STEP_VOID: make_void(m, &v->step.set, (uint32_t)v->height); break;
-    case TASK_STEP_LOST:
-        close_cut(m, now_ms);
-        make_void(m, NULL, (uint32_t)v->height);
-        r->total = (struct task_step){0};
-        r->summed = 0;
-        task_total_changed(m);
-        break;
+    case TASK_STEP_LOST: start_over(m, (uint32_t)v->height, now_ms); break;
     }
 }

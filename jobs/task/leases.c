@@ -66,7 +66,7 @@ struct task_leases {
 enum core_err task_leases_open(struct task_job *m)
 {
     m->leases = calloc(1, sizeof *m->leases);
-    if (m->leases) m->leases->lessees = calloc(m->spec.parts, sizeof *m->leases->lessees);
+    if (m->leases) m->leases->lessees = calloc(m->copy_count, sizeof *m->leases->lessees);
     return m->leases && m->leases->lessees ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
 }
 
@@ -112,7 +112,7 @@ static bool read_request(const struct task_job *m, struct reader *r, struct task
     r->failed |= q->count > parts_most(m) || q->ms > LEASE_MOST_MS || (q->ms < LEASE_LEAST_MS && (q->ms || q->count));
     for (uint32_t i = 0; i < q->count && !r->failed; i++) {
         q->parts[i] = read_u32(r);
-        r->failed |= q->parts[i] >= m->spec.parts;
+        r->failed |= q->parts[i] >= m->copy_count;
     }
     return !r->failed;
 }

@@ -7,7 +7,7 @@
 //
 //   HELPS   u32 first part | u32 count
 //
-// If two peers have to run each part, its replicas have different owners. Workers of 1.1 compute the same owners, but
+// If two peers have to run each part, its copies have different owners. Workers of 1.1 compute the same owners, but
 // announce no claims: they are presumed to run their first parts.
 #include <string.h>
 
@@ -36,24 +36,29 @@ static uint64_t score(const struct task_worker *w, uint32_t number)
     return x ^ x >> 31;
 }
 
-uint32_t task_twins_worker(const struct task_job *m, uint32_t part)
+// The worker that runs or ran `other`, or is to; TASK_NOBODY: none.
+static uint32_t worker_of_other_copy(const struct task_job *m, uint32_t part, uint32_t other)
 {
-    if (!m->run_by) return TASK_NOBODY;
-    const uint32_t twin = task_twin(m, part);
-    if (m->run_by[twin] != TASK_NOBODY) return m->run_by[twin];
-    if (m->parts[twin].helper != TASK_NOBODY) return m->parts[twin].helper;
-    return twin < part ? m->parts[twin].owner : TASK_NOBODY;  // lower numbers have been distributed before
+    if (m->run_by[other] != TASK_NOBODY) return m->run_by[other];
+    if (m->parts[other].helper != TASK_NOBODY) return m->parts[other].helper;
+    return other < part ? m->parts[other].owner : TASK_NOBODY;  // lower numbers have been distributed before
+}
+
+bool task_runs_other_copy(const struct task_job *m, uint32_t part, uint32_t worker)
+{
+    for (uint32_t other = task_next_copy(m, part); other != part; other = task_next_copy(m, other))
+        if (worker_of_other_copy(m, part, other) == worker) return true;
+    return false;
 }
 
 // The worker with the highest score among those that are fittest for the part's next try.
 static uint16_t owner_of(const struct task_job *m, uint32_t part)
 {
-    const uint32_t excluded = task_twins_worker(m, part);
     uint32_t best = TASK_NOBODY, best_rank = UINT32_MAX;
     uint64_t highest = 0;
     for (uint32_t i = 0; i < m->worker_count; i++) {
-        if (!task_worker_is_usable(&m->workers[i]) || i == excluded || task_worker_refuses(&m->workers[i], part))
-            continue;
+        if (!task_worker_is_usable(&m->workers[i]) || task_worker_refuses(&m->workers[i], part)) continue;
+        if (task_runs_other_copy(m, part, i)) continue;
         const uint32_t rank = m->parts[part].tried ? task_retry_rank(m, part, i) : TASK_NEVER_FAILED;
         const uint64_t s = score(&m->workers[i], m->queue ? part : task_block_of(m, part));
         if (rank > best_rank || (rank == best_rank && s < highest)) continue;
@@ -109,29 +114,29 @@ void task_reassign(struct task_job *m, uint32_t part, uint8_t tried)
 {
     m->parts[part].tried = tried;
     m->parts[part].helper = TASK_NOBODY;
-    assign_part(m, part, m->batches ? TASK_NOBODY : owner_of(m, part));
+    assign_part(m, part, m->batches && part < m->spec.parts ? TASK_NOBODY : owner_of(m, part));
 }
 
-// This worker is running a part, or ran it: from now on another one owns its replica.
-static void give_twin_away(struct task_job *m, uint32_t part, uint32_t worker)
+// This worker is running a part, or ran it: from now on others own its other copies.
+static void give_copies_away(struct task_job *m, uint32_t part, uint32_t worker)
 {
-    const uint32_t twin = m->run_by ? task_twin(m, part) : part;
-    if (!m->run_by || !task_open(m, twin) || m->parts[twin].owner != worker) return;
-    task_reassign(m, twin, m->parts[twin].tried);
+    for (uint32_t other = task_next_copy(m, part); other != part; other = task_next_copy(m, other))
+        if (task_open(m, other) && m->parts[other].owner == worker) task_reassign(m, other, m->parts[other].tried);
 }
 
 void task_note_worker(struct task_job *m, uint32_t part, const struct core_id *worker)
 {
-    const struct task_worker *w = m->run_by ? task_worker_find(m, worker) : NULL;
-    if (!w) return;
-    m->run_by[part] = (uint16_t)(w - m->workers);
-    give_twin_away(m, part, m->run_by[part]);
+    if (!m->run_by) return;
+    // An unknown worker's result may replace one of this peer, which may then run another copy.
+    const struct task_worker *w = task_worker_find(m, worker);
+    m->run_by[part] = w ? (uint16_t)(w - m->workers) : TASK_NOBODY;
+    if (w) give_copies_away(m, part, m->run_by[part]);
 }
 
 // For parts that were decided before this peer heard of their workers.
 static void find_who_did(struct task_job *m)
 {
-    for (uint32_t p = 0; m->run_by && p < m->spec.parts; p++) {
+    for (uint32_t p = 0; m->run_by && p < m->copy_count; p++) {
         if (!m->parts[p].report || m->run_by[p] != TASK_NOBODY) continue;
         const struct task_part_result result = task_result_at(m->parts[p].report, m->parts[p].at, p);
         task_note_worker(m, p, &result.worker);
@@ -142,14 +147,16 @@ static void share_out(struct task_job *m, uint64_t now_ms)
 {
     m->own_from = m->first_open;
     for (uint32_t i = 0; i < m->worker_count; i++) m->workers[i].gained_ms = now_ms;
-    const bool has_blocks = !m->run_by && !m->queue;
+    const bool has_blocks = m->spec.replicas < 2 && !m->queue && !m->batches;
     if (has_blocks) share_blocks(m);
-    for (uint32_t p = task_next_open(m, m->first_open); p < m->spec.parts; p = task_next_open(m, p + 1)) {
+    const uint32_t first =
+        m->batches ? m->spec.parts : m->first_open;  // pace.c needs only the owners of further copies
+    for (uint32_t p = task_next_open(m, first); p < m->copy_count; p = task_next_open(m, p + 1)) {
         struct task_part_state *part = &m->parts[p];
         const uint16_t before = part->owner;
         if (part->helper != TASK_NOBODY && task_worker_is_usable(&m->workers[part->helper]))
             part->owner = part->helper;
-        else if (!has_blocks || part->tried)
+        else if (!has_blocks || part->tried || p >= m->spec.parts)
             part->owner = owner_of(m, p);
         else
             part->owner = m->blocks[task_block_of(m, p)].owner;
@@ -169,7 +176,7 @@ static void presume_claims(struct task_job *m, struct task_worker *w, uint64_t n
 void task_owners_update(struct task_job *m, uint64_t now_ms)
 {
     if (m->unshared) find_who_did(m);
-    if (m->unshared && !m->batches) share_out(m, now_ms);
+    if (m->unshared) share_out(m, now_ms);
     m->unshared = false;
     for (uint32_t i = 0; m->older_count && !m->batches && i < m->worker_count; i++)
         if (m->workers[i].older) presume_claims(m, &m->workers[i], now_ms);
@@ -184,7 +191,7 @@ static void help(struct task_job *m, uint32_t first, uint32_t count, const struc
         if (!task_open(m, p) || (kept != TASK_NOBODY && m->parts[p].helper == kept)) continue;
         m->parts[p].helper = (uint16_t)(w - m->workers);
         assign_part(m, p, m->parts[p].helper);
-        give_twin_away(m, p, m->parts[p].helper);
+        give_copies_away(m, p, m->parts[p].helper);
     }
 }
 
@@ -195,7 +202,7 @@ void task_helps_word(struct task_job *m, const struct core_id *author, struct sl
     struct reader r = reader_over(body.data, body.size);
     const uint32_t first = read_u32(&r), count = read_u32(&r);
     const struct task_worker *w = task_worker_find(m, author), *self = task_self(m);
-    if (r.failed || first >= m->spec.parts || count > m->spec.parts - first || !w || m->batches) return;
+    if (r.failed || first >= m->copy_count || count > m->copy_count - first || !w || m->batches) return;
     const bool keeps = self && now_ms < m->helped_ms + CROSS_MS && id_compare(&self->id, author) < 0;
     help(m, first, count, w, keeps ? (uint32_t)(self - m->workers) : TASK_NOBODY);
 }
@@ -312,9 +319,13 @@ static uint32_t steal(struct task_job *m, uint32_t end, uint64_t now_ms, bool *w
 
 // ---- choosing a part ----
 
+// Audits and third copies go first, since results wait for them.
 static uint32_t next_own(struct task_job *m)
 {
-    uint32_t p = task_next_open(m, m->run_by || m->own_from < m->first_open ? m->first_open : m->own_from);
+    for (uint32_t p = task_next_open(m, m->spec.parts); p < m->copy_count; p = task_next_open(m, p + 1))
+        if (waits_for(m, p, task_self(m))) return p;
+    const bool starts_over = m->spec.replicas > 1 || m->own_from < m->first_open;
+    uint32_t p = task_next_open(m, starts_over ? m->first_open : m->own_from);
     while (p < m->spec.parts && !waits_for(m, p, task_self(m))) p = task_next_open(m, p + 1);
     m->own_from = p;
     return p < m->spec.parts ? p : UINT32_MAX;
@@ -337,13 +348,14 @@ static uint32_t find_for_slot(struct task_job *m, uint32_t own, uint64_t now_ms,
 {
     const uint32_t part = m->spec.short_from ? steal(m, m->spec.short_from, now_ms, waits, out) : UINT32_MAX;
     if (*waits) return part;
-    return own != UINT32_MAX ? own : steal(m, m->spec.parts, now_ms, waits, out);
+    return own != UINT32_MAX ? own : steal(m, m->copy_count, now_ms, waits, out);
 }
 
 bool task_choose_part(struct task_job *m, bool has_slot, uint64_t now_ms, struct task_attempt *a, struct outbox *out)
 {
     uint32_t part = next_own(m);
-    if (part == UINT32_MAX || (m->spec.short_from && part >= m->spec.short_from)) {
+    const bool is_short = m->spec.short_from && part >= m->spec.short_from && part < m->spec.parts;
+    if (part == UINT32_MAX || is_short) {
         bool waits = false;
         if (!has_slot) return false;
         if (part == UINT32_MAX && now_ms < m->seek_ms) {

@@ -5,6 +5,9 @@
 // of the waiting parts. A slot goes on behind its last batch. If that part is taken, it jumps to a random waiting one,
 // which splits the stretch that another slot is heading for. When no part waits, it copies those of much slower slots.
 // So a fast slot works until the end, and a slow one delays nobody.
+//
+// Audits and third copies (verdict_parts.h) wake one at a time, so all free slots would take the same. They do have
+// owners, and go first.
 #include <stdlib.h>
 #include <string.h>
 
@@ -90,7 +93,25 @@ static bool is_eligible(const struct task_job *m, uint32_t part, bool retry)
 static bool joins(const struct task_job *m, const struct task_attempt *a, uint32_t part)
 {
     const uint32_t half = m->spec.parts / 2;
-    return is_eligible(m, part, false) && (!m->run_by || (part < half) == (a->part < half));
+    return is_eligible(m, part, false) && (m->spec.replicas < 2 || (part < half) == (a->part < half));
+}
+
+// The owner has the time to end a batch. Then the others take turns.
+static bool choose_further_copy(struct task_job *m, uint64_t now_ms, struct task_attempt *a)
+{
+    for (uint32_t p = task_next_open(m, m->spec.parts); p < m->copy_count; p = task_next_open(m, p + 1)) {
+        if (!task_is_waiting(m, p)) continue;
+        const bool is_own = m->parts[p].owner == m->self;
+        const uint64_t due_ms = m->part_counted_ms[p] + TASK_BATCH_MS + task_news_ms(m) * (1 + task_turn_of(m, p));
+        if (!is_own && now_ms < due_ms) {
+            task_wake(m, due_ms);
+            continue;
+        }
+        a->part = p;
+        a->count = 1;
+        return true;
+    }
+    return false;
 }
 
 // Retries go first, each alone. False: no part waits.
@@ -138,7 +159,7 @@ bool task_choose_batch(struct task_job *m, uint64_t now_ms, struct task_attempt 
     }
     struct slot *slot = &m->batches->slots[a->slot];
     const bool found =
-        choose_waiting(m, slot, a) ||
+        choose_further_copy(m, now_ms, a) || choose_waiting(m, slot, a) ||
         (slot->part_us && task_find_straggler(m, slot->part_us / 1000, batch_size(m, slot, m->open), now_ms, a));
     if (!found) {  // slower slots would find nothing either
         m->seek_ms = now_ms + SEEK_MS;

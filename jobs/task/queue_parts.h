@@ -3,7 +3,7 @@
 #define JOBS_TASK_QUEUE_PARTS_H
 
 #include "jobs/task/queue.h"
-#include "jobs/task/task_parts.h"
+#include "jobs/task/verdict_parts.h"
 
 enum { TASK_ORDERS_BYTES = 16384 };  // in a value
 
@@ -143,9 +143,10 @@ static inline bool task_part_is_given_up(const struct task_job *m, uint32_t part
     return task_row_of(m, part) && task_entry_is_ordered(task_row_of(m, part), TASK_ORDER_CANCEL);
 }
 
-// Invariant 2.
+// Invariant 2, of a queue and of an arbitrated task.
 static inline bool task_part_is_barred(const struct task_job *m, uint32_t part)
 {
+    if (m->verdicts) return task_copy_is_dormant(m, part);
     return m->queue && (part >= m->queue->count || m->queue->rows[part].state != ENTRY_OPEN);
 }
 

@@ -164,6 +164,8 @@ bool task_step_follows(const struct task_job *m, const struct task_step *step);
 void task_holders_count(struct task_job *m, const struct task_value *v);
 // `known`: the number of holders before the value.
 void task_step_decided(struct task_job *m, const struct task_value *v, uint32_t known, uint64_t now_ms);
+// Reopens the parts that a convicted worker has folded (verdict_parts.h); all parts, if the total has one of them.
+void task_holder_expel(struct task_job *m, const struct core_id *worker, uint32_t height, uint64_t now_ms);
 
 // ---- fold.c ----
 // Keeps the value of a result of this peer. False: no memory.

@@ -1,5 +1,7 @@
 #include "jobs/task/result.h"
 
+#include <stdio.h>
+
 #include "core/check.h"
 #include "ledger/vote.h"
 
@@ -99,7 +101,7 @@ static struct task_part_result read_result(struct reader *in, uint32_t next, boo
     const int timing = has & HAS_USAGE;
     const bool timed_soundly = !timing || (timing == HAS_TIME && holds && r.took_us) ||
                                (timing == HAS_USAGE && r.usage.began_ms && r.usage.began_ms < TIME_END_MS);
-    const bool sound = timed_soundly && r.part < TASK_PARTS_MAX && (!(has & HAS_PART) || r.part > next) &&
+    const bool sound = timed_soundly && r.part < TASK_COPIES * TASK_PARTS_MAX && (!(has & HAS_PART) || r.part > next) &&
                        (!(has & HAS_TRIED) || r.tried) && (!(has & HAS_CODE) || r.code) &&
                        (!(has & HAS_SIZE) || r.size) && (!(has & HAS_OBJECT) || !hash_is_zero(&r.object));
     in->failed |= !sound || (r.carried.size && has & (HAS_FAILED | HAS_SIZE | HAS_OBJECT));
@@ -133,6 +135,15 @@ struct task_part_result task_result_at(const uint8_t *report, size_t at, uint32_
     (void)read_u16(&head);
     r.worker = read_id(&head);
     return r;
+}
+
+const char *task_device_name(uint8_t device, char name[TASK_DEVICE_NAME_SIZE])
+{
+    const bool is_amd = device >= TASK_DEVICE_AMD;
+    if (!device) return "cpu";
+    snprintf(name, TASK_DEVICE_NAME_SIZE, "%s:%d", is_amd ? "amd" : "nvidia",
+             device - (is_amd ? TASK_DEVICE_AMD : TASK_DEVICE_NVIDIA));
+    return name;
 }
 
 // ---- reports ----

@@ -3,7 +3,7 @@
 //
 //   value    u8 1 | u64 height | u8 state | u8 deciders, ids | u16 count | reports; with a step (step.h): u8 2, and the
 //            step before the reports; with leases (leases.c): 2 more, and u16 size | requests before the reports;
-//            with orders (queue.c): 4 more, and u16 size | orders behind the requests
+//            with orders (queue.c, draws.c): 4 more, and u16 size | orders behind the requests
 //   report   u16 bytes behind this | id worker | signature | holder, in a reduced task | results, ascending by part
 //   holder   u8 64 | u32 the worker's decisions | 8 bytes of its host | u64 site | 3 i32 coordinates | u8 reachable
 //   result   optionally u8 65, u16 size, the bytes that it carries |
@@ -39,11 +39,15 @@ struct task_part_result {
     uint64_t size;            // size of the object ..
     struct core_hash object;  // .. that contains its output; of a part that is reduced: its value's shape and hash
     struct core_id worker;
-    uint8_t device;    // of a kernel's part: the worker's number for the device (node/task/kernel/kernel_slots.h) ..
+    uint8_t device;    // of a kernel's part: 0 for the CPU, or a GPU's number ..
     uint32_t took_us;  // .. and its time; 0: unknown
     struct task_usage usage;
     struct slice carried;  // a small output in place of an object, so the deciders keep it: a view into the report
 };
+
+enum { TASK_DEVICE_NVIDIA = 1, TASK_DEVICE_AMD = 65 };  // the numbers of nvidia:0 and amd:0
+enum { TASK_DEVICE_NAME_SIZE = 16 };
+const char *task_device_name(uint8_t device, char name[TASK_DEVICE_NAME_SIZE]);
 
 enum {
     TASK_REPORT_HEAD = 2 + CORE_ID_SIZE + CORE_SIG_SIZE,

@@ -133,10 +133,8 @@ bool task_may_run(const struct task_job *m, uint32_t part)
 {
     if (!task_open(m, part) || m->parts[part].ran) return false;
     if (m->queue && (!m->queue->rows[part].slots || task_part_is_given_up(m, part))) return false;
-    if (m->run_by) {
-        const uint32_t twin = task_twin(m, part);
-        if (m->parts[twin].attempts || m->parts[twin].ran || m->run_by[twin] == m->self) return false;
-    }
+    for (uint32_t other = task_next_copy(m, part); other != part; other = task_next_copy(m, other))
+        if (m->parts[other].attempts || m->parts[other].ran || m->run_by[other] == m->self) return false;
     return !m->parts[part].tried || task_may_retry(m, part);
 }
 
@@ -150,7 +148,7 @@ bool task_is_waiting(const struct task_job *m, uint32_t part)
 
 static bool any_part_waits(const struct task_job *m)
 {
-    for (uint32_t p = task_next_open(m, m->first_open); p < m->spec.parts; p = task_next_open(m, p + 1))
+    for (uint32_t p = task_next_open(m, m->first_open); p < m->copy_count; p = task_next_open(m, p + 1))
         if (task_is_waiting(m, p)) return true;
     return false;
 }
@@ -366,6 +364,7 @@ static void take_parts(struct task_job *m, uint32_t slots, uint32_t free, uint64
 
 static bool is_settled(const struct task_job *m, uint32_t part)
 {
+    if (task_copy_is_dormant(m, part)) return true;
     return m->parts[part].report || (m->queue && m->queue->rows[part].state == ENTRY_CANCELLED);
 }
 
@@ -386,11 +385,13 @@ void task_schedule(struct task_job *m, uint64_t now_ms, struct outbox *out)
     }
     if (!m->knows_workers && m->has_failed) task_wake(m, m->begin_ms + MEET_MS);
     look_around(m, now_ms);
-    const uint32_t trusted = task_slots_trusted(m, m->slots, now_ms);
+    const bool is_convicted = task_is_convicted(m, &m->job->options->key->id);
+    const uint32_t trusted = is_convicted ? 0 : task_slots_trusted(m, m->slots, now_ms);
+    const char *why = m->slots && !trusted ? left_out : m->why;
     const bool works = !m->job->leaving && !m->job->hold && !m->job->options->observe && !m->lost_ms;
-    const bool offered = send_offer(m, works ? trusted : 0, m->slots && !trusted ? left_out : m->why, now_ms, out);
+    const bool offered = send_offer(m, works ? trusted : 0, is_convicted ? TASK_WHY_CONVICTED : why, now_ms, out);
     if (offered) task_failures_repeat(m, now_ms);
-    while (m->first_open < m->spec.parts && is_settled(m, m->first_open)) m->first_open++;
+    while (m->first_open < m->copy_count && is_settled(m, m->first_open)) m->first_open++;
 
     const bool begins = trusted && m->state == RUN_RUNNING && !task_halts(m);
     m->would_take = begins && works && m->self != TASK_NOBODY;

@@ -71,8 +71,8 @@ bool task_find_straggler(struct task_job *m, uint64_t part_ms, uint32_t most, ui
 // ---- owners.c ----
 void task_owners_update(struct task_job *m, uint64_t now_ms);
 void task_part_waits(struct task_job *m, uint32_t part);  // its last claim or attempt is gone
-// The worker that mustn't have this part, since it runs or ran its replica; TASK_NOBODY: none.
-uint32_t task_twins_worker(const struct task_job *m, uint32_t part);
+// Does the worker with this index run another copy of the part, or has it, or is it to? Then it mustn't have this one.
+bool task_runs_other_copy(const struct task_job *m, uint32_t part, uint32_t worker);
 // The position of this peer among those that could take the part.
 uint32_t task_turn_of(const struct task_job *m, uint32_t part);
 uint64_t task_turn_ms(const struct task_job *m);  // the delay between two such positions

@@ -10,7 +10,7 @@ static void counted_spans(const struct task_job *m, uint64_t now_ms, uint64_t un
 {
     uint64_t later_us[UINT8_MAX + 1] = {0};  // for each device: time of the batch's parts behind this one
     const uint8_t *report = NULL;
-    for (uint32_t p = m->queue ? m->queue->count : m->spec.parts; p-- > 0;) {
+    for (uint32_t p = m->queue ? m->queue->count : m->copy_count; p-- > 0;) {
         if (!m->parts[p].report) continue;
         const struct task_part_result r = task_result_at(m->parts[p].report, m->parts[p].at, p);
         struct task_span span = {.worker = r.worker, .part = p, .count = 1, .took_ms = r.usage.took_ms};

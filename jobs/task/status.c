@@ -1,5 +1,5 @@
 // State of a task for its driver (task_job.h).
-#include "jobs/task/task_parts.h"
+#include "jobs/task/verdict_parts.h"
 
 void task_status(const struct job *job, struct task_status *status)
 {
@@ -8,6 +8,8 @@ void task_status(const struct job *job, struct task_status *status)
                                    .state = m->state,
                                    .counted = m->counted,
                                    .failed = m->failed,
+                                   .unsettled = m->verdicts ? m->verdicts->unsettled : 0,
+                                   .differing = m->verdicts ? m->verdicts->differing : 0,
                                    .waiting = m->waiting_count,
                                    .running = m->attempt_count,
                                    .complete = task_is_complete(m),
@@ -22,7 +24,7 @@ void task_status(const struct job *job, struct task_status *status)
 bool task_part_result(const struct job *job, uint32_t part, struct task_part_result *result)
 {
     const struct task_job *m = job->own;
-    if (part >= m->spec.parts || !m->parts[part].report) return false;
+    if (part >= m->copy_count || !m->parts[part].report) return false;
     *result = task_result_at(m->parts[part].report, m->parts[part].at, part);
     return true;
 }

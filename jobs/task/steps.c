@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "jobs/task/reduction.h"
+#include "jobs/task/verdict_parts.h"
 
 enum {
     LOOK_MS = 250,  // interval of checks which holders are present
@@ -58,6 +59,12 @@ static bool is_void(const struct task_job *m, uint32_t holder, uint64_t now_ms)
     return lost && h->open + h->closed && !task_set_has(&m->reduction->cut.set, holder);
 }
 
+// A holder that is about to stop can't wait for its audit.
+static bool joins_cut(const struct task_job *m, const struct task_holder *h)
+{
+    return !h->gone_ms && !h->resigned && (m->reduction->hurried || task_worker_is_tried(m, &h->id));
+}
+
 static void look_around(struct task_job *m, uint64_t now_ms)
 {
     struct task_reduction *r = m->reduction;
@@ -73,7 +80,7 @@ static void look_around(struct task_job *m, uint64_t now_ms)
         else if (!h->gone_ms)
             h->gone_ms = now_ms;
         r->wants_void |= is_void(m, i, now_ms);
-        if (!h->gone_ms && !h->resigned) r->present += h->open + h->closed;
+        if (joins_cut(m, h)) r->present += h->open + h->closed;
     }
 }
 
@@ -94,13 +101,13 @@ static bool is_due(struct task_job *m, uint32_t counting, uint64_t now_ms)
     const uint64_t growing_ms = CUT_MS + (uint64_t)CUT_MS * r->cuts / CUTS_TO_SLOW + r->holder_count;
     const uint64_t sized_ms = task_is_large(m) && size / BYTES_A_MS > growing_ms ? size / BYTES_A_MS : growing_ms;
     const uint64_t due_ms = r->cut_ms + (sized_ms < CUT_MOST_MS ? sized_ms : CUT_MOST_MS);
-    if (!r->present) return counting && m->counted + counting == m->spec.parts;
+    const bool are_all_in = m->verdicts ? !m->verdicts->unsettled : m->counted + counting == m->spec.parts;
+    if (!r->present) return counting && are_all_in;
     task_wake(m, due_ms > now_ms ? due_ms : UINT64_MAX);
     if (now_ms >= due_ms || r->hurried) return true;
     // A cut that has failed isn't repeated at once.
     if (r->failed_cuts && now_ms < r->cut_ms + CUT_MS) return false;
-    return m->counted + counting == m->spec.parts ||
-           (task_is_large(m) && 4 * r->present >= task_spec_distinct(&m->spec));
+    return are_all_in || (task_is_large(m) && 4 * r->present >= task_spec_distinct(&m->spec));
 }
 
 // The task's maker shows the total, and a keeper has the previous one. Where these fail, holders take turns: a root
@@ -139,7 +146,7 @@ void task_steps_plan(struct task_job *m, uint32_t counting, uint64_t now_ms, str
     } else if (rootless || (!r->cut.height && is_due(m, counting, now_ms))) {
         *step = (struct task_step){.kind = TASK_STEP_CUT};
         for (uint32_t i = 0; i < r->holder_count; i++)
-            if (!r->holders[i].gone_ms && !r->holders[i].resigned) task_set_add(&step->set, i);
+            if (joins_cut(m, &r->holders[i])) task_set_add(&step->set, i);
         step->root = choose_root(m, &step->set);
     }
 }

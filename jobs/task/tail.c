@@ -30,6 +30,8 @@ static const struct row rows[] = {
     {57, NUMBER, AT(queue), 1},
     {58, NUMBER, AT(carried), TASK_CARRIED_MAX},
     {59, NUMBER, AT(mixed), 1},
+    {60, NUMBER, AT(arbitrated), 1},
+    {61, NUMBER, AT(audits), 100},
 };
 enum { ROWS = sizeof rows / sizeof *rows };
 

@@ -6,7 +6,7 @@
 //   32 folders   33 u64 1: the network   34 names of variables   35 their hash   36 working folder     (reach.h)
 //   48 u64 placeholders   49 u64 jobs   50 u64 halt   51 ids of earlier tasks   52 u64 1: measured
 //   53 u64 1: shell rules of 1.3   54 u64 GPUs   55 hosts   56 u64 1: large leases   57 u64 1: a queue
-//   58 u64 carried bytes   59 u64 1: a mixed queue
+//   58 u64 carried bytes   59 u64 1: a mixed queue   60 u64 1: arbitrated   61 u64 percent of audits
 #ifndef JOBS_TASK_TAIL_H
 #define JOBS_TASK_TAIL_H
 
@@ -42,6 +42,8 @@ struct task_tail {
     uint64_t queue;         // 1: its parts are single jobs that its maker adds (queue.h)
     uint64_t carried;       // a result of at most so many bytes may stand in its report, and has no object (result.h)
     uint64_t mixed;         // 1: each job of the queue has a whole description of its own
+    uint64_t arbitrated;    // 1: a third member runs a part whose two copies differ (verdict_parts.h)
+    uint64_t audits;        // percent of the parts that a second member repeats, if it is arbitrated without replicas
 };
 
 bool task_tail_is_empty(const struct task_tail *tail);

@@ -60,7 +60,7 @@ static bool is_new_kernel(const struct task_spec *spec)
 uint32_t task_spec_level(const struct task_spec *spec)
 {
     const struct task_tail *tail = &spec->tail;
-    if (tail->mixed) return LEVEL_1_4;
+    if (tail->mixed || tail->arbitrated) return LEVEL_1_4;
     if (tail->shell_1_3 || tail->gpus || tail->hosts.size || tail->large_leases || tail->queue || tail->carried)
         return LEVEL_1_3;
     if (is_new_kernel(spec)) return LEVEL_1_2;
@@ -72,6 +72,16 @@ uint32_t task_spec_level(const struct task_spec *spec)
 uint32_t task_spec_distinct(const struct task_spec *spec)
 {
     return spec->replicas > 1 ? spec->parts / spec->replicas : spec->parts;
+}
+
+uint32_t task_spec_copies(const struct task_spec *spec)
+{
+    return spec->tail.arbitrated ? TASK_COPIES * task_spec_distinct(spec) : spec->parts;
+}
+
+uint32_t task_spec_workers_needed(const struct task_spec *spec)
+{
+    return spec->replicas > 1 || spec->tail.audits ? 2 : 1;
 }
 
 static void put_program(struct writer *w, const struct task_spec *spec)
@@ -163,8 +173,11 @@ static bool tail_sound(const struct task_spec *spec, uint32_t level)
 {
     if (task_tail_is_empty(&spec->tail)) return true;
     if (level < task_spec_level(spec) || !task_tail_is_sound(&spec->tail)) return false;
+    const bool is_compared = task_spec_workers_needed(spec) > 1;
+    if (spec->tail.audits && (!spec->tail.arbitrated || spec->replicas > 1)) return false;
+    if (spec->tail.arbitrated && (!is_compared || spec->tail.queue)) return false;
     if (spec->tail.queue) return queue_sound(spec);
-    return spec->replicas == 1 || !task_spec_has_side_effects(spec);
+    return !is_compared || !task_spec_has_side_effects(spec);
 }
 
 // False: this program doesn't know the field.

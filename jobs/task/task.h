@@ -26,6 +26,7 @@ enum {
     TASK_LEVEL = 4,
     TASK_DECIDERS_MAX = 7,
     TASK_PARTS_MAX = 100000,
+    TASK_COPIES = 3,           // of each part of an arbitrated task
     TASK_QUEUE_PARTS = 16384,  // of a mixed queue (queue.h)
     TASK_PROGRAM_MAX = 8192,   // bytes of all words together
     TASK_DIGITS_MAX = 19,
@@ -74,6 +75,11 @@ bool task_spec_has_side_effects(const struct task_spec *spec);
 uint32_t task_spec_level(const struct task_spec *spec);
 // Number of parts without repetitions.
 uint32_t task_spec_distinct(const struct task_spec *spec);
+// The number above those of all copies of parts. Copy c is of part c % task_spec_distinct; those from `parts` on run
+// only if an audit or a difference calls for them.
+uint32_t task_spec_copies(const struct task_spec *spec);
+// The number of members that must work on it, since they compare their results: 1 or 2.
+uint32_t task_spec_workers_needed(const struct task_spec *spec);
 
 // The signature of the task's creator prevents others from making another task of its bytes.
 void task_spec_encode(struct writer *w, const struct task_spec *spec, const struct core_key *creator,

@@ -18,7 +18,8 @@
 //               its data
 //
 // A reduced task adds its parts' values up inside the mesh, and a counted part may reopen there: reduction.h. A queue
-// gets its parts by further decisions: queue.h.
+// gets its parts by further decisions: queue.h. In an arbitrated task, audits and differences call for further copies of
+// a part: verdict_parts.h.
 //
 // Invariants
 //   1. Each part has one result that counts: the first one, by the order of values and within them. A value whose
@@ -75,54 +76,18 @@ static bool changed_member(const struct task_job *m, const struct task_value *v,
     return true;
 }
 
+// Does the task end only by a value after the one that completes it? A result may call for more work in these.
+static bool ends_apart(const struct task_job *m)
+{
+    return m->reduction || m->verdicts;
+}
+
 static bool state_follows(const struct task_job *m, const struct task_value *v, uint32_t parts)
 {
     if (v->state == m->state) return true;
-    if (v->state == RUN_DONE && m->reduction) return task_is_complete(m) && !v->step.kind;
+    if (v->state == RUN_DONE && ends_apart(m)) return task_is_complete(m) && !v->step.kind && !v->orders.size;
     if (v->state == RUN_DONE) return m->counted + parts == task_parts_due(m) && !v->orders.size;
     return run_state_may_follow(m->state, v->state);
-}
-
-static bool is_twins(const struct task_job *m, const struct task_part_result *r)
-{
-    const uint32_t twin = m->run_by ? task_twin(m, r->part) : r->part;
-    if (!m->run_by || !m->parts[twin].report) return false;
-    const struct task_part_result other = task_result_at(m->parts[twin].report, m->parts[twin].at, twin);
-    return id_equal(&other.worker, &r->worker);
-}
-
-static bool may_count(const struct task_job *m, const struct task_report *report, const struct task_part_result *r)
-{
-    return !m->parts[r->part].report && !task_part_is_barred(m, r->part) && !is_twins(m, r) &&
-           !task_is_stale(m, report, r->part) && task_lease_covers(m, r);
-}
-
-uint32_t task_count(struct task_job *m, const struct task_report *report)
-{
-    struct task_results all = task_results_of(report);
-    uint32_t count = 0;
-    for (struct task_part_result r; task_results_next(&all, &r);) {
-        if (!may_count(m, report, &r)) continue;
-        m->parts[r.part].report = report->bytes.data;
-        m->parts[r.part].at = (uint16_t)all.at;
-        count++;
-    }
-    return count;
-}
-
-bool task_report_counts(const struct task_job *m, const struct task_report *report)
-{
-    struct task_results all = task_results_of(report);
-    for (struct task_part_result r; task_results_next(&all, &r);)
-        if (may_count(m, report, &r)) return true;
-    return false;
-}
-
-void task_uncount(struct task_job *m, const struct task_report *report)
-{
-    struct task_results all = task_results_of(report);
-    for (struct task_part_result r; task_results_next(&all, &r);)
-        if (m->parts[r.part].report == report->bytes.data) m->parts[r.part].report = NULL;
 }
 
 // Do all parts exist, and has none been given up too early?
@@ -156,6 +121,12 @@ static bool results_follow(struct task_job *m, const struct task_value *v, uint3
     return follow;
 }
 
+static enum consensus_validity judge_orders(const struct task_job *m, struct slice orders)
+{
+    if (!m->verdicts) return task_orders_judge(m, orders);
+    return task_draw_follows(m, orders) ? CONSENSUS_VALID : CONSENSUS_INVALID;
+}
+
 static bool follows(void *own, uint64_t height, struct slice value)
 {
     struct task_job *m = own;
@@ -165,7 +136,7 @@ static bool follows(void *own, uint64_t height, struct slice value)
     const bool same = same_members(m, &v),
                changes = v.count || v.state != m->state || !same || v.step.kind || v.leases.size || v.orders.size;
     if (task_leases_judge(m, v.leases) == CONSENSUS_INVALID) return false;
-    if (task_orders_judge(m, v.orders) == CONSENSUS_INVALID) return false;
+    if (judge_orders(m, v.orders) == CONSENSUS_INVALID) return false;
     if (v.step.kind && !task_step_follows(m, &v.step)) return false;
     return changes && (same || changed_member(m, &v, &at)) && results_follow(m, &v, &parts) &&
            state_follows(m, &v, parts);
@@ -210,7 +181,7 @@ static enum consensus_validity judge(void *own, uint64_t height, struct slice va
     uint32_t at;
     if (!follows(own, height, value) || !task_value_read(value, &v)) return CONSENSUS_INVALID;
     if (!is_wanted(m, v.state) || task_leases_judge(m, v.leases) != CONSENSUS_VALID) return CONSENSUS_DOUBTED;
-    if (task_orders_judge(m, v.orders) != CONSENSUS_VALID) return CONSENSUS_DOUBTED;
+    if (judge_orders(m, v.orders) != CONSENSUS_VALID) return CONSENSUS_DOUBTED;
     if (same_members(m, &v)) return CONSENSUS_VALID;
     const bool known = changed_member(m, &v, &at) && (leaves(m, at) || m->gone_ms[at]);
     return known ? CONSENSUS_VALID : CONSENSUS_DOUBTED;
@@ -263,15 +234,19 @@ static void propose(struct task_job *m, uint64_t now_ms, struct outbox *out)
     struct writer w = writer_over(orders, sizeof orders);
     task_orders_plan(m, &w, now_ms);
     v.orders = (struct slice){orders, w.size};
-    w = writer_over(reports, sizeof reports - (m->queue ? 2 + sizeof orders : 0));
+    // Each decision may lead to a draw, so a draw waits for more results as these do for each other.
+    const struct slice draw = m->verdicts ? task_draw_pending(m) : (struct slice){0};
+    if (draw.size && now_ms >= due_ms) v.orders = draw;
+    const size_t orders_room = m->queue ? sizeof orders : draw.size;
+    w = writer_over(reports, sizeof reports - (orders_room ? 2 + orders_room : 0));
     uint32_t parts = 0;
     if (now_ms >= due_ms || v.leases.size || v.orders.size || m->waiting_bytes >= w.capacity)
         v.count = task_results_batch(m, &w, &parts);
-    else if (m->waiting_count)
+    else if (m->waiting_count || draw.size)
         task_wake(m, due_ms);
     v.reports = (struct slice){reports, w.size};
     enum run_state wanted;
-    const bool has_all = m->reduction ? task_is_complete(m) : m->counted + parts == task_parts_due(m);
+    const bool has_all = ends_apart(m) ? task_is_complete(m) : m->counted + parts == task_parts_due(m);
     const bool done = m->taken && has_all && !v.orders.size;
     if (m->reduction && !done) task_steps_plan(m, parts, now_ms, &v.step);
     if (done)
@@ -303,7 +278,8 @@ static void note_counted(struct task_job *m, const struct task_report *report, u
     for (struct task_part_result r; task_results_next(&all, &r);) {
         if (m->parts[r.part].report != report->bytes.data) continue;
         task_set_open(m, r.part, false);
-        m->failed += r.outcome == TASK_PART_FAILED;
+        m->counted += r.part < m->spec.parts;
+        m->failed += r.part < m->spec.parts && r.outcome == TASK_PART_FAILED;
         task_note_worker(m, r.part, &r.worker);
         task_lease_release(m, r.part);
         if (!r.usage.began_ms) m->part_counted_ms[r.part] = now_ms;
@@ -318,7 +294,7 @@ static void note_counted(struct task_job *m, const struct task_report *report, u
 static void decided(void *own, uint64_t height, struct slice value, const struct core_hash *hash, uint64_t now_ms,
                     struct outbox *out)
 {
-    (void)height, (void)hash, (void)out;
+    (void)height, (void)hash;
     struct task_job *m = own;
     struct task_value v;
     const bool sound = task_value_read(value, &v);
@@ -326,7 +302,7 @@ static void decided(void *own, uint64_t height, struct slice value, const struct
     struct reader r = reader_over(v.reports.data, v.reports.size);
     for (uint32_t i = 0; i < v.count; i++) {
         const struct task_report report = task_report_next(&r);
-        m->counted += task_count(m, &report);
+        (void)task_count(m, &report);
         note_counted(m, &report, now_ms);
     }
     if (m->reduction) {
@@ -335,6 +311,7 @@ static void decided(void *own, uint64_t height, struct slice value, const struct
         if (v.step.kind) task_results_settle(m);  // before a part that has just counted can reopen
         task_step_decided(m, &v, known, now_ms);
     }
+    task_verdicts_decided(m, &v, now_ms, out);
     if (!same_members(m, &v)) memset(m->gone_ms, 0, sizeof m->gone_ms);
     m->member_count = v.member_count;
     memcpy(m->members, v.members, sizeof m->members);
@@ -345,7 +322,7 @@ static void decided(void *own, uint64_t height, struct slice value, const struct
     task_results_settle(m);
     m->gather_ms = m->active_ms = now_ms;
     chain_enter(m->job->chain, m->members, m->member_count, m->state == RUN_DONE || m->state == RUN_CANCELLED);
-    if (v.count || v.step.kind) tell_counted(m);
+    if (v.count || v.step.kind || v.orders.size) tell_counted(m);
 }
 
 static uint32_t electorate(void *own, struct slice value, struct core_id members[LEDGER_MEMBERS_MAX])
@@ -379,24 +356,27 @@ static enum core_err open_job(struct job *job, uint64_t now_ms)
     m->state = m->spec.tail.after.size ? RUN_PAUSED : RUN_RUNNING;
     task_workers_open(m);
     key_map_open(&m->marks, m->places.salt);
-    m->parts = calloc(m->spec.parts, sizeof *m->parts);
-    m->open_bits = calloc((m->spec.parts + 63) / 64, sizeof *m->open_bits);
-    if (m->spec.replicas > 1) m->run_by = malloc(m->spec.parts * sizeof *m->run_by);
+    m->copy_count = task_spec_copies(&m->spec);
+    const bool is_compared = task_spec_workers_needed(&m->spec) > 1;
+    m->parts = calloc(m->copy_count, sizeof *m->parts);
+    m->open_bits = calloc((m->copy_count + 63) / 64, sizeof *m->open_bits);
+    if (is_compared) m->run_by = malloc(m->copy_count * sizeof *m->run_by);
     m->block_count = 1 + task_block_of(m, m->spec.parts - 1);
     m->blocks = malloc(m->block_count * sizeof *m->blocks);
-    m->claimed = calloc(m->spec.parts, sizeof *m->claimed);
-    m->failers = calloc(m->spec.parts, sizeof *m->failers);
-    m->part_counted_ms = calloc(m->spec.parts, sizeof *m->part_counted_ms);
+    m->claimed = calloc(m->copy_count, sizeof *m->claimed);
+    m->failers = calloc(m->copy_count, sizeof *m->failers);
+    m->part_counted_ms = calloc(m->copy_count, sizeof *m->part_counted_ms);
     if (!m->claimed || !m->failers || !m->part_counted_ms || !task_attempts_reserve(m, 0)) return CORE_ERR_NO_MEMORY;
-    if (!m->parts || !m->open_bits || !m->blocks || (m->spec.replicas > 1 && !m->run_by)) return CORE_ERR_NO_MEMORY;
+    if (!m->parts || !m->open_bits || !m->blocks || (is_compared && !m->run_by)) return CORE_ERR_NO_MEMORY;
     for (uint32_t i = 0; i < m->block_count; i++) m->blocks[i].owner = TASK_NOBODY;
     for (uint32_t i = 0; i < m->spec.parts && !m->spec.tail.queue; i++) task_set_open(m, i, true);
-    if (m->run_by) memset(m->run_by, 0xff, m->spec.parts * sizeof *m->run_by);
-    for (uint32_t i = 0; i < m->spec.parts; i++) m->parts[i].owner = m->parts[i].helper = TASK_NOBODY;
+    if (m->run_by) memset(m->run_by, 0xff, m->copy_count * sizeof *m->run_by);
+    for (uint32_t i = 0; i < m->copy_count; i++) m->parts[i].owner = m->parts[i].helper = TASK_NOBODY;
     m->member_count = m->spec.member_count;
     memcpy(m->members, m->spec.members, sizeof m->members);
     if (task_spec_is_kernel(&m->spec) && task_batches_open(m)) return CORE_ERR_NO_MEMORY;
     if (m->spec.tail.queue && task_queue_open(m)) return CORE_ERR_NO_MEMORY;
+    if (m->spec.tail.arbitrated && task_verdicts_open(m)) return CORE_ERR_NO_MEMORY;
     const bool needs_leases = task_spec_has_side_effects(&m->spec) || m->spec.tail.jobs || m->spec.tail.mixed;
     if (needs_leases && !m->batches && task_leases_open(m)) return CORE_ERR_NO_MEMORY;
     return m->spec.reduce ? task_reduction_open(m, now_ms) : CORE_ERR_OK;
@@ -409,6 +389,7 @@ static void close_job(void *own)
     task_workers_free(m);
     task_leases_close(m);
     task_queue_close(m);
+    task_verdicts_close(m);
     free(m->attempts);
     free(m->said);
     free(m->batches);
@@ -450,8 +431,9 @@ static bool is_quiet(void *own)
 {
     const struct task_job *m = own;
     enum run_state wanted;
-    const bool awaits_decision = m->waiting_count || m->taken || (m->queue && m->queue->pending_count) ||
-                                 run_requests_state(&m->job->requests, m->state, &wanted);
+    const bool has_orders = (m->queue && m->queue->pending_count) || (m->verdicts && m->verdicts->draw_size);
+    const bool awaits_decision =
+        m->waiting_count || m->taken || has_orders || run_requests_state(&m->job->requests, m->state, &wanted);
     const bool adds_up = m->reduction && !task_is_complete(m);
     return !awaits_decision && !adds_up && m->job->now_ms >= m->active_ms + QUIET_MS;
 }
@@ -476,6 +458,7 @@ static void work(struct task_job *m, uint64_t now_ms, struct outbox *out)
     task_queue_advance(m, now_ms, out);
     task_schedule(m, now_ms, out);
     task_results_say(m, now_ms, out);
+    if (m->verdicts) task_draws_advance(m, now_ms, out);
     if (m->reduction) {
         task_fold_say(m, now_ms, out);
         task_gather_advance(m, now_ms, out);
@@ -544,6 +527,8 @@ static void statement_heard(void *own, const struct statement *statement, uint64
         task_lease_word(m, &statement->author, statement->body);
     else if (statement->what == TASK_STATEMENT_FITS)
         task_fits_word(m, &statement->author, statement->body);
+    else if (statement->what == TASK_STATEMENT_DRAW && m->verdicts)
+        task_draw_word(m, statement);
     else if (m->reduction)
         task_steps_heard(m, statement, now_ms);
     advance(own, now_ms, out);

@@ -11,24 +11,26 @@ extern const struct job_kind task_kind;
 struct task_status {
     const struct task_spec *spec;
     enum run_state state;
-    uint32_t counted;   // parts with a result that counts ..
-    uint32_t failed;    // .. of these, parts that failed for good
-    uint32_t waiting;   // results that this peer knows, but that aren't decided yet
-    uint32_t running;   // parts that run on this peer
-    bool complete;      // all parts count, and are in the total if there is one
-    bool too_large;     // its total is beyond the limits (aggregate.h): the voters cancel the task
-    bool halted;        // so many parts have failed that no more begin, and the others have ended
-    bool left_out;      // this peer fails parts while others don't, and takes hardly any
-    bool would_take;    // this peer takes its parts, unless it defers the task (work.h)
-    uint64_t lease_ms;  // this peer's programs must have stopped by then, even if the job doesn't act
-    bool taken;         // the peer that gave the task has all results: the task is about to end
+    uint32_t counted;    // parts with a result that counts ..
+    uint32_t failed;     // .. of these, parts that failed for good
+    uint32_t unsettled;  // of an arbitrated task: parts without a verdict (verdicts.h) ..
+    uint32_t differing;  // .. and those whose verdict leaves them without a result
+    uint32_t waiting;    // results that this peer knows, but that aren't decided yet
+    uint32_t running;    // parts that run on this peer
+    bool complete;       // all parts count, and are in the total if there is one
+    bool too_large;      // its total is beyond the limits (aggregate.h): the voters cancel the task
+    bool halted;         // so many parts have failed that no more begin, and the others have ended
+    bool left_out;       // this peer fails parts while others don't, and takes hardly any
+    bool would_take;     // this peer takes its parts, unless it defers the task (work.h)
+    uint64_t lease_ms;   // this peer's programs must have stopped by then, even if the job doesn't act
+    bool taken;          // the peer that gave the task has all results: the task is about to end
 };
 
 // `job` is of task_kind; the pointers are valid as long as the job.
 void task_status(const struct job *job, struct task_status *status);
 // Does a part wait for a slot of this peer, or would it if the peer didn't defer the task?
 bool task_wants_slot(const struct job *job);
-// The result that counts for `part`. False: there is none yet.
+// The result that counts for `part`, which is below task_spec_copies. False: there is none yet.
 bool task_part_result(const struct job *job, uint32_t part, struct task_part_result *result);
 
 // The latest total of a reduced task.

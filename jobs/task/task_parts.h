@@ -133,18 +133,21 @@ struct task_job {
     uint32_t member_count;  // number of voters
     struct core_id members[TASK_DECIDERS_MAX];
     uint64_t gone_ms[TASK_DECIDERS_MAX];  // since when a voter has been missing; 0: it is present
+    uint32_t copy_count;  // task_spec_copies: the size of all arrays by part. The scheduler takes each copy for a part
     struct task_part_state *parts;
-    uint16_t *run_by;  // with replicas: index of the worker that ran each part, or TASK_NOBODY; else NULL
-    uint32_t counted, failed, first_open;
+    uint16_t *run_by;  // with replicas or audits: index of the worker that ran each part, or TASK_NOBODY; else NULL
+    uint32_t counted, failed;  // among the first spec.parts
+    uint32_t first_open;
     uint64_t *open_bits;        // bit set of the parts without a result, counted or heard; the lowest bit first
     uint32_t open;              // number of these parts
     uint64_t counted_ms;        // time when the last result was counted
-    uint64_t *part_counted_ms;  // the same for each part without a usage, for spans.h
+    uint64_t *part_counted_ms;  // the same for each part without a usage, for spans.h; until then, when it woke
     uint64_t wake_ms;
     struct task_reduction *reduction;  // reduction.h; NULL: the task isn't reduced
     struct task_batches *batches;      // NULL: the task isn't a kernel
     struct task_leases *leases;        // NULL: its parts need none
     struct task_queue *queue;          // queue_parts.h; NULL: the task is no queue
+    struct task_verdicts *verdicts;    // verdict_parts.h; NULL: the task isn't arbitrated
     uint64_t active_ms;                // time of the last event that may lead to a decision
 
     // ---- heard.c ----
@@ -228,6 +231,8 @@ enum task_statement {
     TASK_STATEMENT_FURTHER_ATTEMPTS,  // claims.c
     // In a mixed queue:
     TASK_STATEMENT_FITS,  // fits.c
+    // In an arbitrated task:
+    TASK_STATEMENT_DRAW,  // draws.c
     // From 32 on: enum task_queue_order
 };
 
@@ -252,11 +257,12 @@ static inline uint32_t task_block_of(const struct task_job *m, uint32_t part)
     return part / (1 + (m->spec.parts - 1) / TASK_BLOCKS);
 }
 
-// With replicas: the part that repeats this one, or that this one repeats.
-static inline uint32_t task_twin(const struct task_job *m, uint32_t part)
+// The next copy of the same part, in a circle: `copy` itself if there is no other.
+static inline uint32_t task_next_copy(const struct task_job *m, uint32_t copy)
 {
-    const uint32_t half = m->spec.parts / 2;
-    return part < half ? part + half : part - half;
+    if (!m->run_by) return copy;
+    const uint32_t next = copy + task_spec_distinct(&m->spec);
+    return next < m->copy_count ? next : next - m->copy_count;
 }
 
 static inline bool task_worker_refuses(const struct task_worker *w, uint32_t part)
@@ -275,16 +281,16 @@ static inline bool task_open(const struct task_job *m, uint32_t part)
     return m->open_bits[part / 64] >> part % 64 & 1;
 }
 
-// The first open part at or after `part`; spec.parts: none. This must be fast: near the end of a task with very many
+// The first open part at or after `part`; copy_count: none. This must be fast: near the end of a task with very many
 // parts, every idle peer searches again and again.
 static inline uint32_t task_next_open(const struct task_job *m, uint32_t part)
 {
-    if (part >= m->spec.parts) return m->spec.parts;
-    const uint32_t words = (m->spec.parts + 63) / 64;
+    if (part >= m->copy_count) return m->copy_count;
+    const uint32_t words = (m->copy_count + 63) / 64;
     uint32_t at = part / 64;
     uint64_t bits = m->open_bits[at] & UINT64_MAX << part % 64;
     while (!bits && ++at < words) bits = m->open_bits[at];
-    return bits ? 64 * at + (uint32_t)__builtin_ctzll(bits) : m->spec.parts;
+    return bits ? 64 * at + (uint32_t)__builtin_ctzll(bits) : m->copy_count;
 }
 
 static inline void task_set_open(struct task_job *m, uint32_t part, bool open)
@@ -297,8 +303,12 @@ static inline void task_set_open(struct task_job *m, uint32_t part, bool open)
 // ---- task_job.c ----
 bool task_is_too_large(const struct task_job *m);  // as in task_status
 bool task_may_be_taken(const struct task_job *m);  // no more results will come
+
+// ---- counting.c ----
+// Does a result of this worker count for another copy of the part?
+bool task_has_other_copy(const struct task_job *m, uint32_t copy, const struct core_id *worker);
 // Counts those results of a report that can count, in their order, and returns their number. A result can't count if
-// its part has one already, or if two peers must run the part and this worker ran the other copy.
+// its part has one already, or if two peers must run the part and this worker ran another copy.
 uint32_t task_count(struct task_job *m, const struct task_report *report);
 void task_uncount(struct task_job *m, const struct task_report *report);              // reverts task_count
 bool task_report_counts(const struct task_job *m, const struct task_report *report);  // could any of its results count?
@@ -351,7 +361,7 @@ void task_attempts_word(struct task_job *m, const struct core_id *author, struct
 void task_claims_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms);
 void task_helps_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms);
 void task_claims_free(struct task_job *m, struct task_worker *w);
-// Notes the worker of a part, so that another one runs its replica.
+// Notes the worker of a part, so that others run its other copies.
 void task_note_worker(struct task_job *m, uint32_t part, const struct core_id *worker);
 void task_worker_reported(struct task_job *m, struct task_worker *w, uint32_t results, uint64_t now_ms);
 // The part has failed `tried` times, or was lost: it gets a new owner.

@@ -24,6 +24,9 @@ enum task_work_kind {
     // Of a mixed queue: can this peer run the entries among `count` from `part` on for which task_entry_is_checked
     // holds? Answered by one TASK_CHECKED
     TASK_WORK_CHECK,
+    // News for this peer's standings (verdicts.h), without an answer: the conviction with the index `part` is new ..
+    TASK_WORK_CONVICTION,
+    TASK_WORK_AUDITED,  // .. and a task with audits is done
 };
 
 struct task_work {

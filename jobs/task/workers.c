@@ -109,6 +109,10 @@ bool task_worker_note(struct task_job *m, const struct core_id *id, uint32_t slo
     const bool known = w;
     if (!w) w = add(m, id);
     if (!w) return false;
+    if (task_is_convicted(m, id)) {
+        slots = 0;
+        why = TASK_WHY_CONVICTED;
+    }
     // This peer is always present, so its entry is never replaced.
     if (id_equal(id, &m->job->options->key->id)) m->self = (uint16_t)(w - m->workers);
     const bool alive = task_worker_is_here(m, id);

@@ -34,6 +34,7 @@ struct self {
     // Faults for tests, requested by MYCEL_FAULT (CONTRIBUTING.md).
     bool fault_update;           // its training results are wrong
     bool fault_sum;              // its sums are wrong
+    bool fault_parts;            // its results of tasks' parts are wrong
     bool fault_slow;             // its steps take 3 s longer
     bool fault_drowsy;           // its store hears of members by their events alone
     bool fault_begun;            // it ends once a group's operation has begun

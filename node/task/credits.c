@@ -8,8 +8,8 @@
 struct counting {
     struct credits *credits;
     struct core_id maker;
-    uint32_t parts, replicas;
-    struct core_id *by;  // worker of the counted result of each part
+    uint32_t parts, copies;  // task_spec_distinct and task_spec_copies
+    struct core_id *by;      // worker of the counted result of each copy
 };
 
 static void *open_counting(struct slice description, struct credits *to, enum core_err *err)
@@ -21,9 +21,10 @@ static void *open_counting(struct slice description, struct credits *to, enum co
     struct task_spec spec;
     *err = task_spec_decode(description, &spec, &run);
     r->maker = spec.creator;
-    r->parts = spec.parts;
-    r->replicas = spec.replicas;
-    if (!*err) check(r->by = calloc(spec.parts, sizeof *r->by));
+    if (*err) return r;
+    r->parts = task_spec_distinct(&spec);
+    r->copies = task_spec_copies(&spec);
+    check(r->by = calloc(r->copies, sizeof *r->by));
     return r;
 }
 
@@ -33,13 +34,13 @@ static void shut(void *own)
     free(own);
 }
 
-// As in jobs/task/task_job.c: the first result of a part counts. If two peers have to run a part, the second result
-// must be another worker's.
+// As in jobs/task/counting.c: the first result of a copy counts, unless its worker has another copy of that part.
 static bool counts(struct counting *r, const struct task_part_result *result)
 {
-    const uint32_t half = r->parts / 2, p = result->part;
-    if (p >= r->parts || !id_is_zero(&r->by[p])) return false;
-    if (r->replicas > 1 && id_equal(&r->by[p < half ? p + half : p - half], &result->worker)) return false;
+    const uint32_t p = result->part;
+    if (p >= r->copies || !id_is_zero(&r->by[p])) return false;
+    for (uint32_t other = p % r->parts; other < r->copies; other += r->parts)
+        if (id_equal(&r->by[other], &result->worker)) return false;
     r->by[p] = result->worker;
     return true;
 }

@@ -70,12 +70,10 @@ static bool has_absent_holder(const struct tasks *all, const struct core_hash *o
 
 static bool is_needed(const struct input_search *s, const struct task_ref *ref, uint32_t at)
 {
-    struct task_part_result result;
+    struct task_verdict verdict;
     if (at < s->inputs.sent_count) return true;
-    for (uint32_t part = at - s->inputs.sent_count; part < ref->it.spec.parts;
-         part += task_spec_distinct(&ref->it.spec))
-        if (!task_ref_result(ref, part, &result)) return true;
-    return false;
+    const uint32_t part = at - s->inputs.sent_count;
+    return part < task_spec_distinct(&ref->it.spec) && !task_ref_verdict(ref, part, &verdict);
 }
 
 // No present member gives the sought object.

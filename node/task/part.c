@@ -439,6 +439,7 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
         return NULL;
     }
     memcpy(program, spec->program.data, spec->program.size);
+    const bool is_compared = task_spec_workers_needed(spec) > 1;
     *p = (struct task_part){
         .next = t->parts,
         .task = t,
@@ -449,7 +450,7 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
         .program = {program, spec->program.size},
         .program_copy = program,
         .kind = t->warm ? &warm_part_kind : part_kind_of(spec->program),
-        .links = spec->replicas < 2 || all_settle_links(t->all),
+        .links = !is_compared || all_settle_links(t->all),
         .reuses = spec->replicas < 2,  // otherwise the process ids would differ between the replicas
         .is_only_part = spec->parts == 1,
         .may_lack_object = spec->tail.measured,
@@ -464,7 +465,7 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
         .batch = batch,
         .value = {.op = spec->reduce, .best = spec->best, .part = work->part % task_spec_distinct(spec)},
         .seconds = spec->seconds};
-    if (spec->replicas < 2) (void)member_name(t->all->protocol->peer, &t->all->self->key.id, p->worker_name);
+    if (!is_compared) (void)member_name(t->all->protocol->peer, &t->all->self->key.id, p->worker_name);
     p->has_folder = t->spare_count > 0;
     p->folder_number = p->has_folder ? t->spare_folders[--t->spare_count] : ++t->all->folders;
     snprintf(p->folder, sizeof p->folder, "%s/part-%u", t->folder, p->folder_number);

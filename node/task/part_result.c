@@ -18,6 +18,7 @@
 
 #include "core/file.h"
 #include "core/sign.h"
+#include "node/home/self.h"
 #include "node/store/shared_files.h"
 #include "node/task/tasks.h"
 #include "sandbox/folder.h"
@@ -338,6 +339,7 @@ enum core_err part_store(struct task_part *p)
     else
         folder_remove(tmp);
     check_sent(p);
+    if (p->task->all->self->fault_parts) part_say(p, "this result is wrong on purpose, MYCEL_FAULT is set");
     remove_sent(p);
     settle_links(p);  // a link to the input becomes a file first
     remove_input(p);

@@ -15,14 +15,12 @@ enum { FILE_LIMIT = 64 << 20 };
 
 static const char file_name[] = "after";
 
-static bool replicas_differ(const struct task_ref *ref)
+static bool has_differing_part(const struct task_ref *ref)
 {
-    struct task_part_result one, other;
-    const uint32_t parts = ref->it.spec.replicas > 1 ? task_spec_distinct(&ref->it.spec) : 0;
+    struct task_verdict verdict;
+    const uint32_t parts = task_spec_workers_needed(&ref->it.spec) > 1 ? task_spec_distinct(&ref->it.spec) : 0;
     for (uint32_t p = 0; p < parts; p++)
-        if (task_ref_result(ref, p, &one) && task_ref_result(ref, p + parts, &other) &&
-            !hash_equal(&one.object, &other.object))
-            return true;
+        if (task_ref_verdict(ref, p, &verdict) && verdict.differs) return true;
     return false;
 }
 
@@ -43,7 +41,7 @@ static enum outcome outcome_of(const struct tasks *all, const struct core_hash *
     if (!task_ref_find(all->protocol->peer, id, &ref))
         return is_remembered(all, id) ? OUTCOME_SUCCEEDED : OUTCOME_UNKNOWN;
     if (ref.it.status.failed || ref.it.status.too_large) return OUTCOME_FAILED;
-    if (ref.it.status.complete) return replicas_differ(&ref) ? OUTCOME_FAILED : OUTCOME_SUCCEEDED;
+    if (ref.it.status.complete) return has_differing_part(&ref) ? OUTCOME_FAILED : OUTCOME_SUCCEEDED;
     return ref.it.has_ended || ref.it.is_given_up ? OUTCOME_FAILED : OUTCOME_OPEN;
 }
 

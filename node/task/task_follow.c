@@ -16,6 +16,7 @@
 #include "node/task/task_rows.h"
 #include "node/task/total/total_report.h"
 #include "node/task/verbs_task.h"
+#include "node/task/verdict_report.h"
 #include "client/refusal.h"
 
 enum {
@@ -54,13 +55,14 @@ struct following {
     bool warns;                 // the client wants a `warning` if no member can run the task
     uint64_t fit_ms;            // until then a detached submission waits to hear whether one can; 0: it doesn't
     bool told_halt;
+    struct verdicts_told verdicts;
     bool needs_objects;   // the client may fetch carried results from the store
     bool awaits_objects;  // some results weren't reported for that reason
     struct carried_objects objects;
     // ---- of a reduced task ----
     bool every;  // the parts in its total are reported, too
     struct total_report total;
-    uint32_t failed;  // number of failed results when the last of them was reported
+    uint32_t failed;  // number of failed results and differing parts when the last of them was reported
     bool takes;       // the task ends once the client has its total
 };
 
@@ -111,28 +113,6 @@ static bool can_be_had(const struct tasks *all, const struct core_hash *object)
     return !keep_find(all->keeper->keep, object, &o) && (o.here || o.copies);
 }
 
-// Gets the results of a part: one, or two if it is run twice. False: one is missing.
-static bool results_of(const struct task_ref *ref, uint32_t part, struct task_part_result r[2])
-{
-    const struct task_spec *spec = &ref->it.spec;
-    return task_ref_result(ref, part, &r[0]) &&
-           (spec->replicas < 2 || task_ref_result(ref, part + task_spec_distinct(spec), &r[1]));
-}
-
-static bool are_same(const struct task_part_result r[2])
-{
-    return r[0].outcome == r[1].outcome &&
-           (r[0].outcome == TASK_PART_FAILED || (r[0].size == r[1].size && hash_equal(&r[0].object, &r[1].object)));
-}
-
-// Reports the second worker, and whether the bits are the same.
-static void compare(const struct tasks *all, const struct task_part_result r[2], json_t *part)
-{
-    char name[64];
-    json_object_set_new(part, "checked_by", json_string(member_name(all->protocol->peer, &r[1].worker, name)));
-    if (!are_same(r)) json_object_set_new(part, "state", json_string("differs"));
-}
-
 // Reports results that don't count yet, each once. They may never count: if another peer has also run the part, only
 // one of the two results does.
 static void tell_signed(struct following *f, struct session *s, const struct job *job, const struct task_status *status)
@@ -167,20 +147,21 @@ static bool tell_parts(struct following *f, struct session *s, const struct task
     const bool needs_objects = f->needs_objects && !ref->it.has_ended && !ref->it.is_given_up;
     f->awaits_objects = false;
     for (uint32_t p = 0; p < f->parts / spec->replicas && f->reported_count < status->counted / spec->replicas; p++) {
-        struct task_part_result r[2];
-        if (f->reported[p] & TOLD || !results_of(ref, p, r)) continue;
-        if (!builtin && (f->waits || f->only_present) && !can_be_had(f->all, &r[0].object)) {
+        struct task_verdict verdict;
+        if (f->reported[p] & TOLD || !task_ref_verdict(ref, p, &verdict)) continue;
+        const struct task_part_result *r = &verdict.copies[verdict.standing];
+        if (!builtin && (f->waits || f->only_present) && !can_be_had(f->all, &r->object)) {
             all &= !f->waits;
             continue;
         }
-        if (r[0].carried.size && needs_objects && !carried_objects_request(&f->objects, f->all, &f->run, &r[0])) {
+        if (r->carried.size && needs_objects && !carried_objects_request(&f->objects, f->all, &f->run, r)) {
             f->awaits_objects = true;
             continue;
         }
         if (!parts) parts = json_array();
-        json_t *part = part_json(f->all, builtin, &r[0]);
-        if (spec->replicas > 1) compare(f->all, r, part);
-        if (spec->reduce && r[0].outcome == TASK_PART_DONE)  // its object and size describe its value
+        json_t *part = part_json(f->all, builtin, r);
+        verdict_report_part(f->all, &verdict, part);
+        if (spec->reduce && r->outcome == TASK_PART_DONE)  // its object and size describe its value
             json_object_update_new(part, json_pack("{s:n, s:i}", "object", "bytes", 0));
         json_array_append_new(parts, part);
         f->reported[p] |= TOLD;
@@ -214,23 +195,25 @@ static bool tell_left_out(struct following *f, struct session *s, const struct t
     const struct task_spec *spec = status->spec;
     const uint64_t shape = f->total.text.shape;
     bool all = true;
-    if (!f->total.text.text && status->failed == f->failed) return true;
+    const uint32_t left_out = status->failed + status->differing;
+    if (!f->total.text.text && left_out == f->failed) return true;
     for (uint32_t p = 0; p < task_spec_distinct(spec); p++) {
-        struct task_part_result r[2];
-        if (f->reported[p] || !results_of(ref, p, r)) continue;
-        const bool done = r[0].outcome == TASK_PART_DONE, agree = spec->replicas < 2 || are_same(r);
-        if (done && agree && (!shape || r[0].size == shape)) continue;
+        struct task_verdict verdict;
+        if (f->reported[p] || !task_ref_verdict(ref, p, &verdict)) continue;
+        const struct task_part_result *r = &verdict.copies[verdict.standing];
+        const bool done = r->outcome == TASK_PART_DONE, agree = !verdict.differs;
+        if (done && agree && (!shape || r->size == shape)) continue;
         if (s->output_used > OUTPUT_HELD) return false;
-        if (!done && agree && f->waits && !can_be_had(f->all, &r[0].object)) {
+        if (!done && agree && f->waits && !can_be_had(f->all, &r->object)) {
             all = false;
             continue;
         }
-        json_t *part = done && agree ? odd_part_json(f, &r[0]) : part_json(f->all, 0, &r[0]);
-        if (spec->replicas > 1) compare(f->all, r, part);
+        json_t *part = done && agree ? odd_part_json(f, r) : part_json(f->all, 0, r);
+        verdict_report_part(f->all, &verdict, part);
         session_send(s, json_pack("{s:[o]}", "results", part));
         f->reported[p] = TOLD;
     }
-    if (all) f->failed = status->failed;
+    if (all) f->failed = left_out;
     return all;
 }
 
@@ -240,7 +223,8 @@ static bool tell_reduced(struct following *f, struct session *s, const struct ta
     const struct job *job = ref->job;
     const struct task_status *status = &ref->it.status;
     if (f->total.told) return true;
-    const bool written = status->complete && f->waits && total_report_write(&f->total, f->all, job);
+    const bool written =
+        status->complete && f->waits && !total_is_spoilt(status) && total_report_write(&f->total, f->all, job);
     if (!f->total.sent && !tell_left_out(f, s, ref)) return false;
     if (written && !f->total.sent && task_spec_is_kernel(status->spec))
         session_send(s, json_pack("{s:o, s:o}", "devices", kernel_report_devices(f->all, job), "members",
@@ -304,7 +288,7 @@ bool task_lacks_workers(const struct tasks *all, const struct task_ref *ref, str
         workers += w.alive && w.slots;
         if (w.alive && w.why[0] && !(one.why && strcmp(one.why, VARIABLES_AWAITED) == 0)) one = w;
     }
-    if (workers >= status.spec->replicas) return false;
+    if (workers >= task_spec_workers_needed(status.spec)) return false;
     const bool awaits_values = one.why && strcmp(one.why, VARIABLES_AWAITED) == 0;
     const bool wants = !workers && one.why && one.why[0] && task_spec_has_needs(status.spec) && !awaits_values;
     const bool kernel = !workers && one.why && one.why[0] && task_spec_is_kernel(status.spec);
@@ -335,10 +319,11 @@ bool task_lacks_workers(const struct tasks *all, const struct task_ref *ref, str
         snprintf(wait->peer, sizeof wait->peer, "%s", member_name(all->protocol->peer, &one.id, name));
         snprintf(cause, WAIT_SIZE, "%s", one.why);
         snprintf(remedy, WAIT_SIZE, "let another peer accept tasks with 'mycel lend tasks'");
+    } else if (workers) {
+        snprintf(cause, WAIT_SIZE, "%s needs two peers that accept tasks, and there is one",
+                 status.spec->tail.audits ? "--audits" : "--replicas 2");
     } else {
-        snprintf(cause, WAIT_SIZE, "%s",
-                 workers ? "--replicas 2 needs two peers that accept tasks, and there is one"
-                         : "no peer accepts tasks");
+        snprintf(cause, WAIT_SIZE, "no peer accepts tasks");
     }
     return true;
 }
@@ -460,7 +445,9 @@ static void follow_tick(struct session *s, uint64_t now_ms)
     const bool hears_last_words = f->last_words && f->live && now_ms < s->started_ms + LAST_WORDS_MS;
     if (hears_last_words && ref.it.has_ended && !live_output_poll(f->live, &ref)) return;
     const bool reduced = status.spec->reduce && !f->every;
-    if (f->early && !reduced && !ref.is_entry) tell_signed(f, s, job, &status);
+    const bool is_early = f->early && !status.spec->tail.audits;
+    if (is_early && !reduced && !ref.is_entry) tell_signed(f, s, job, &status);
+    verdict_report_news(f->all, &ref, &f->verdicts, s);
     const bool all_told = reduced ? tell_reduced(f, s, &ref) : tell_parts(f, s, &ref);
     if (reduced) task_ref_of_job(job, &ref);  // it may have ended the task
     carried_objects_submit(&f->objects);
@@ -479,7 +466,8 @@ static void follow_tick(struct session *s, uint64_t now_ms)
         session_end(s, 0, task_json(f->all, &ref));
         return;
     }
-    if (f->waits && status.halted && is_current && !f->told_halt) {
+    const bool has_no_total = status.complete && total_is_spoilt(&status);
+    if (f->waits && (status.halted || has_no_total) && is_current && !f->told_halt) {
         session_send(s, json_pack("{s:b}", "halted", true));
         f->told_halt = true;
     }
@@ -489,7 +477,7 @@ static void follow_tick(struct session *s, uint64_t now_ms)
     }
     if (now_ms < f->told_ms + TELL_MS) return;
     f->told_ms = now_ms;
-    const bool may_wait = !all_told || (status.counted < status.spec->parts && !status.halted);
+    const bool may_wait = !all_told || ((status.counted < status.spec->parts || status.unsettled) && !status.halted);
     if (f->waits && may_wait && !tell_awaited(f, s, &ref, now_ms) && !tell_wait(f, s, &ref, all_told, now_ms)) return;
     tell_progress(s, &ref);
 }

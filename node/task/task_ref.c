@@ -39,6 +39,13 @@ bool task_ref_result(const struct task_ref *ref, uint32_t part, struct task_part
     return true;
 }
 
+bool task_ref_verdict(const struct task_ref *ref, uint32_t part, struct task_verdict *verdict)
+{
+    if (part >= ref->it.spec.parts || !task_part_verdict(ref->job, ref->it.part + part, verdict)) return false;
+    for (uint32_t i = 0; i < TASK_COPIES; i++) verdict->copies[i].part = part;
+    return true;
+}
+
 bool task_ref_worker_at(const struct task_ref *ref, uint32_t index, struct task_worker_status *worker)
 {
     if (!task_worker_at(ref->job, index, worker)) return false;

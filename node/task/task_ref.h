@@ -4,6 +4,7 @@
 #define NODE_TASK_TASK_REF_H
 
 #include "jobs/task/queue.h"
+#include "jobs/task/verdicts.h"
 
 struct peer;
 
@@ -18,6 +19,8 @@ bool task_ref_of_entry(const struct job *queue, uint32_t index, struct task_ref 
 bool task_ref_find(const struct peer *peer, const struct core_hash *id, struct task_ref *ref);
 // As task_part_result, by the part's number in the referenced task.
 bool task_ref_result(const struct task_ref *ref, uint32_t part, struct task_part_result *result);
+// As task_part_verdict, likewise. Each copy has that number.
+bool task_ref_verdict(const struct task_ref *ref, uint32_t part, struct task_verdict *verdict);
 
 // As task_worker_at. A worker that refuses an entry has no slots for it.
 bool task_ref_worker_at(const struct task_ref *ref, uint32_t index, struct task_worker_status *worker);

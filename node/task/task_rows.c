@@ -96,10 +96,10 @@ static enum work_item_state explain(const struct tasks *all, const struct task_r
     } else if (status->state == RUN_PAUSED) {
         snprintf(wait->cause, sizeof wait->cause, "it comes after other tasks, and its owner's peer has to start it");
     } else if (!task_lacks_workers(all, ref, wait)) {
-        const bool awaits_total = status->counted == status->spec->parts;
-        snprintf(wait->cause, sizeof wait->cause, "%s",
-                 awaits_total ? "its total is being added up"
-                              : "its workers are busy with other work, or are fetching its files");
+        const char *cause = "its workers are busy with other work, or are fetching its files";
+        if (status->counted == status->spec->parts)
+            cause = status->unsettled ? "its results are being audited or compared" : "its total is being added up";
+        snprintf(wait->cause, sizeof wait->cause, "%s", cause);
     }
     return WORK_WAITING;
 }

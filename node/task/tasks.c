@@ -26,6 +26,7 @@
 #include "node/task/reach.h"
 #include "sandbox/folder.h"
 #include "node/store/shared_store.h"
+#include "node/task/verdict_report.h"
 #include "client/refusal.h"
 
 enum {
@@ -314,6 +315,10 @@ void tasks_work(struct tasks *all, uint32_t kind, struct slice payload)
         tasks_stop_part(all, work);
         return;
     }
+    if (kind == TASK_WORK_CONVICTION || kind == TASK_WORK_AUDITED) {
+        verdict_report_standings(all, job, kind, work);
+        return;
+    }
     if (kind == TASK_WORK_CHECK) {
         entry_checks_begin(all, job, work);
         return;
@@ -391,6 +396,7 @@ bool tasks_have_news(struct tasks *all)
         struct task_queue_status queue;
         task_status(job, &status);
         results += status.counted + (uint64_t)status.waiting + status.complete;
+        if (status.spec->tail.arbitrated) results += chain_height(job->chain);
         if (task_queue_status(job, &queue)) results += chain_height(job->chain) + queue.fits_heard;
     }
     const bool news = results != all->reported;

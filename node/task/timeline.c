@@ -26,7 +26,7 @@ struct host {
 
 struct timeline {
     const struct peer *peer;
-    uint32_t first, parts;  // the task's parts among those of its job, which may be its queue
+    uint32_t first, parts;  // the task's parts and their copies among those of its job, which may be its queue
     int64_t from_ms, until_ms;
     uint32_t spans, bars, host_count;
     struct host *latest;
@@ -156,7 +156,7 @@ void verb_task_timeline(struct tasks *all, struct session *s)
     const uint64_t unix_ms = node_wall_ms();
     t->peer = all->protocol->peer;
     t->first = ref.it.part;
-    t->parts = ref.it.spec.parts;
+    t->parts = task_spec_copies(&ref.it.spec);
     task_spans(job, all->rt->now_ms, unix_ms, measure, t);
     task_spans(job, all->rt->now_ms, unix_ms, place, t);
     json_t *answer =

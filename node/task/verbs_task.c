@@ -18,6 +18,7 @@
 #include "node/task/lost_inputs.h"
 #include "node/task/film/render.h"
 #include "node/task/task_rows.h"
+#include "node/task/verdict_report.h"
 
 enum { PROGRAM_LINE = 200, WORKERS_NAMED = 16 };
 // So that an answer fits a client's line. A job of `task ls` is as long as so many of its workers.
@@ -207,6 +208,7 @@ json_t *task_json(const struct tasks *all, const struct task_ref *ref)
     json_object_set_new(task, "jobs", spec->tail.jobs ? json_integer((json_int_t)spec->tail.jobs) : json_null());
     json_object_set_new(task, "halt", spec->tail.halt ? json_integer((json_int_t)spec->tail.halt) : json_null());
     json_object_set_new(task, "priority", json_integer(spec->priority));
+    if (spec->tail.audits) json_object_set_new(task, "audits", verdict_report_audits(all, job));
     if (spec->targets) json_object_set_new(task, "targets", json_integer(spec->targets));
     return task;
 }

@@ -210,6 +210,7 @@ static bool is_same_command(const struct task_spec *a, const struct task_spec *b
     tail.measured = b->tail.measured;  // it depends on the members, not on the command
     tail.large_leases = b->tail.large_leases;
     tail.carried = b->tail.carried;
+    tail.arbitrated = b->tail.arbitrated;
     return same_parts && same_limits && same_program && same_total && task_tail_equal(&tail, &b->tail);
 }
 
@@ -306,6 +307,8 @@ static enum core_err start_task(struct reading *r, struct session *s, struct rep
     }
     const enum core_err err = task_after_remember(all, s, &d->spec);
     if (err) return err;
+    // Replicas without a third member's decision shut no older member out.
+    if (d->spec.replicas > 1) d->spec.tail.arbitrated = all_have_level(all, LEVEL_1_4);
     d->spec.tail.measured = is_measured(all, d);
     d->spec.tail.large_leases = gets_large_leases(all, &d->spec);
     d->spec.tail.carried = session_flag(s, "may_carry") ? carried_bytes(all, d) : 0;
@@ -383,6 +386,8 @@ static void read_closed(struct session *s)
 static const char *what_is_wrong(const struct task_spec *spec)
 {
     if (spec->replicas < 1 || spec->replicas > 2) return "--replicas must be 1 or 2";
+    if (spec->tail.audits > 100) return "--audits must be 0 to 100 percent";
+    if (spec->tail.audits && spec->replicas > 1) return "--replicas 2 repeats every part already; leave out --audits";
     if (spec->parts > TASK_PARTS_MAX / spec->replicas)
         return spec->replicas > 1 ? "with --replicas 2 a task has 50000 parts at most"
                                   : "a task has 100000 parts at most";
@@ -400,6 +405,8 @@ static const char *what_is_wrong(const struct task_spec *spec)
 static const char *read_spec(const struct tasks *all, struct session *s, struct task_spec *spec)
 {
     spec->replicas = session_count(s, "replicas", 1);
+    spec->tail.audits = session_count(s, "audits", 0);
+    spec->tail.arbitrated = spec->tail.audits > 0;
     spec->parts = session_count(s, "parts", 0);
     spec->first = (uint64_t)session_number(s, "first", 0);
     spec->digits = session_count(s, "digits", 0);
@@ -432,9 +439,9 @@ static const char *read_reach(struct reading *r, struct session *s)
     const char *wrong = reach_order_read(&r->reach, s->request, &r->all->self->key);
     if (wrong) return wrong;
     spec->tail.reach = r->reach.owned.reach;
-    const bool would_repeat_effects = spec->replicas > 1 && task_spec_has_side_effects(spec);
-    return would_repeat_effects ? "--replicas 2 would repeat what a part does to a writable folder or the network"
-                                : NULL;
+    if (!task_spec_has_side_effects(spec)) return NULL;
+    if (spec->tail.audits) return "--audits would repeat what a part does to a writable folder or the network";
+    return spec->replicas > 1 ? "--replicas 2 would repeat what a part does to a writable folder or the network" : NULL;
 }
 
 // False: the session has failed.
@@ -450,6 +457,10 @@ static bool read_hosts(struct reading *r, struct session *s)
         struct core_id id;
         if (!member_resolve(r->all->protocol->peer, s, name ? name : "", &id)) return false;
         memcpy(r->hosts + i * TASK_HOST_SIZE, id.bytes, TASK_HOST_SIZE);
+    }
+    if (r->draft.spec.tail.audits && json_array_size(names) == 1) {
+        session_fail(s, CORE_ERR_USAGE, "name a second one", "--audits needs two members, and --host names one");
+        return false;
     }
     r->draft.spec.tail.hosts = (struct slice){r->hosts, json_array_size(names) * TASK_HOST_SIZE};
     return true;

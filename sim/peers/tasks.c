@@ -11,10 +11,9 @@
 #include "jobs/task/task_job.h"
 #include "sim/peers/task_hosts.h"
 #include "sim/peers/task_values.h"
-#include "sim/world.h"
+#include "sim/peers/tasks_world.h"
 
 enum {
-    GROUPS = 4,
     BEAT_US = 20000,  // messages to a peer within this time arrive together, so that its memory is loaded once for many
                       // of them
     DIRECT_US = 20000,
@@ -32,18 +31,6 @@ enum {
 // How long a word takes to the peers of each group: the longest the last.
 static const uint32_t delays_us[GROUPS] = {50000, 120000, 250000, 500000};
 
-struct crowd;
-
-struct member {
-    struct crowd *world;
-    struct core_key key;
-    struct job_options options;
-    struct job *job;
-    uint64_t left_ms;
-    uint64_t cut_ms, back_ms;  // it is cut off between these
-    uint32_t site;
-};
-
 // `node` is the affected peer, `other` the sender; for statements, `node` is the group. For work, `number` is its kind.
 enum happening_kind {
     EVENT_WORDS = SIM_OWN,
@@ -55,31 +42,7 @@ enum happening_kind {
     EVENT_NOTICED
 };
 
-// A peer's broadcast statement.
-struct said {
-    uint64_t at_us;
-    uint32_t from;
-    struct statement word;  // of the bytes
-    uint8_t *bytes;         // malloc'd; NULL once all have heard it
-};
-
-struct crowd {
-    const struct tasks_options *o;
-    struct tasks_report *report;
-    struct sim_world sim;
-    struct member *peers;
-    struct said *said;  // in its order
-    uint32_t said_count, said_room;
-    uint32_t heard[GROUPS];  // so many of them
-    struct outbox out;
-    struct job_counts counts;
-    struct task_hosts *hosts;  // NULL: they are equal
-    bool *has_run;             // of a kernel: by part
-    uint32_t run_count;
-    uint64_t fast_until_us;  // the end of the fast slot's batch
-};
-
-__attribute__((format(printf, 2, 3))) static void fail(struct crowd *w, const char *format, ...)
+void tasks_fail(struct crowd *w, const char *format, ...)
 {
     if (w->report->failed) return;
     va_list args;
@@ -229,7 +192,7 @@ static void perform(struct crowd *w, uint32_t from)
             sim_push(&w->sim, next, next.number == TASK_WORK_PART ? work_us(w, from, asked) : 1000);
         }
     }
-    if (w->out.dropped) fail(w, "the outbox is full");
+    if (w->out.dropped) tasks_fail(w, "the outbox is full");
     outbox_reset(&w->out);
     const uint64_t next_ms = job_next_ms(w->peers[from].job);
     if (next_ms < UINT64_MAX) sim_tick_at(&w->sim, from, 1000 * (next_ms > now_ms(w) ? next_ms : now_ms(w) + 1));
@@ -292,9 +255,10 @@ static void batch_ends(struct crowd *w, uint32_t node, const struct task_work *w
     for (uint32_t p = work->part; p < end; p++) {
         struct task_reply reply = {.what = TASK_ENDED, .part = p, .outcome = TASK_PART_DONE, .more = p + 1 < end};
         reply.took_us = ran.took_us / work->count;
-        task_values_give(&reply, p % w->o->parts, w->o->reduce);
+        tasks_give_result(w, node, p, &reply);
         job_work_done(job, &reply, now_ms(w), &w->out);
         free((void *)(uintptr_t)reply.value.data);
+        if (p >= parts) continue;
         w->run_count += !w->has_run[p];
         w->report->fast_parts += !w->has_run[p] && is_fast(w, node, work);
         w->has_run[p] = true;
@@ -315,7 +279,7 @@ static void work_ends(struct crowd *w, const struct sim_event *e)
     }
     if (e->number == TASK_WORK_PART)
         reply = (struct task_reply){.what = TASK_ENDED, .part = asked->part, .outcome = TASK_PART_DONE};
-    if (e->number == TASK_WORK_PART && w->o->reduce) task_values_give(&reply, asked->part, w->o->reduce);
+    if (e->number == TASK_WORK_PART) tasks_give_result(w, e->node, asked->part, &reply);
     if (e->number == TASK_WORK_SAVE || e->number == TASK_WORK_LOAD)  // no peer restarts, so none needs its disk
         reply =
             (struct task_reply){.what = e->number == TASK_WORK_SAVE ? TASK_SAVED : TASK_LOADED, .object = asked->total};
@@ -340,7 +304,7 @@ static void happens(struct crowd *w, const struct sim_event *e)
     if (e->kind == EVENT_TIMER) task_hosts_timer(w->hosts, e->node, e->number, now_ms(w));
     if (e->kind == EVENT_MESSAGE && are_linked(w, e->node, e->other) &&
         job_message(p->job, &w->peers[e->other].key.id, &e->wire->message, now_ms(w), &w->out))
-        fail(w, "peer %u refuses what %u says", e->node, e->other);
+        tasks_fail(w, "peer %u refuses what %u says", e->node, e->other);
     perform(w, e->node);
 }
 
@@ -349,8 +313,6 @@ static void happens(struct crowd *w, const struct sim_event *e)
 static void make_kernel(struct crowd *w, struct task_spec *spec)
 {
     spec->program = (struct slice){(const uint8_t *)TASK_KERNEL_WORD, sizeof TASK_KERNEL_WORD};
-    spec->replicas = w->o->replicas;
-    spec->parts *= spec->replicas > 1 ? 2 : 1;
     w->has_run = calloc(spec->parts, sizeof *w->has_run);
     check(w->has_run && spec->reduce);
 }
@@ -429,6 +391,10 @@ static void open_world(struct crowd *w)
                              .reduce = o->reduce ? AGGREGATE_SUM : 0,
                              .short_from = o->last && !o->unsaid ? o->parts - o->last : 0,
                              .member_count = o->nodes < TASK_DECIDERS_MAX ? (o->nodes - 1) | 1 : TASK_DECIDERS_MAX};
+    spec.replicas = o->replicas;
+    spec.parts *= o->replicas > 1 ? 2 : 1;
+    spec.tail.audits = o->audits;
+    spec.tail.arbitrated = o->audits || (o->replicas > 1 && o->wrong);
     if (o->fast) make_kernel(w, &spec);
     if (o->unequal) make_unequal(w, &spec);
     uint32_t leaving = o->nodes * o->leaving / 100, deciders = (spec.member_count - 1) / 2;
@@ -441,6 +407,7 @@ static void open_world(struct crowd *w)
         w->sim.peers[i].up = true;
         if (i < spec.member_count) spec.members[i] = p->key.id;
         const bool decides = i < spec.member_count;
+        if (i == 0 && spec.tail.arbitrated) continue;  // it has to draw
         if (!leaving || (decides && !deciders) || (o->fast && i == o->nodes - 1)) continue;
         p->left_ms = 100 + rng_below(&w->sim.rng, LEAVE_MS);
         leaving--;
@@ -487,7 +454,8 @@ static void note_failures(struct crowd *w)
         if (w->peers[i].left_ms) continue;
         w->report->failed_parts = status.failed;
         w->report->left_out += status.left_out;
-        if (status.left_out && !task_host_is_broken(w->o, i)) fail(w, "peer %u is left out, though it is sound", i);
+        if (status.left_out && !task_host_is_broken(w->o, i))
+            tasks_fail(w, "peer %u is left out, though it is sound", i);
     }
 }
 
@@ -530,16 +498,16 @@ static void compare(struct crowd *w)
         free(by);
         return;
     }
-    if (counted != parts) fail(w, "%u of %u parts have a result that was decided", counted, parts);
+    if (counted != parts) tasks_fail(w, "%u of %u parts have a result that was decided", counted, parts);
     for (uint32_t i = first; i < w->o->nodes && !w->report->failed; i++) {
         struct task_status status;
         task_status(w->peers[i].job, &status);
         if (w->peers[i].left_ms) continue;
-        if (status.counted != parts) fail(w, "peer %u counts %u results of %u parts", i, status.counted, parts);
+        if (status.counted != parts) tasks_fail(w, "peer %u counts %u results of %u parts", i, status.counted, parts);
         for (uint32_t p = 0; p < parts; p++) {
             struct task_part_result r;
             if (!task_part_result(w->peers[i].job, p, &r) || r.part != p || !id_equal(&r.worker, &by[p]))
-                fail(w, "peer %u counts another result of part %u than was decided first", i, p);
+                tasks_fail(w, "peer %u counts another result of part %u than was decided first", i, p);
         }
     }
     free(by);
@@ -553,15 +521,15 @@ static void compare_totals(struct crowd *w)
     for (uint32_t i = w->o->nodes; i-- > 0;) {
         if (!task_total_of(w->peers[i].job, &total)) continue;
         if (!w->peers[i].left_ms && last.parts && !hash_equal(&last.hash, &total.hash))
-            fail(w, "peer %u has another total", i);
+            tasks_fail(w, "peer %u has another total", i);
         if (!w->peers[i].left_ms) last = total;
         if (checked || !total.here || !hash_equal(&last.hash, &total.hash)) continue;
         checked = true;
         w->report->decisions = chain_count(w->peers[i].job->chain);
         if (!task_values_add_up(total.bytes, w->o->parts, w->o->reduce, NULL))
-            fail(w, "the total isn't the sum of the parts");
+            tasks_fail(w, "the total isn't the sum of the parts");
     }
-    if (!checked) fail(w, "no peer has the total");
+    if (!checked) tasks_fail(w, "no peer has the total");
 }
 
 bool tasks_run(const struct tasks_options *options, struct tasks_report *report)
@@ -581,10 +549,14 @@ bool tasks_run(const struct tasks_options *options, struct tasks_report *report)
         report->took_ms = now_ms(&w) - from_ms;
         if (all_count(&w)) break;
         if (report->took_ms > limit_ms)
-            fail(&w, "not all parts count after %llu s", (unsigned long long)limit_ms / 1000);
+            tasks_fail(&w, "not all parts count after %llu s", (unsigned long long)limit_ms / 1000);
     }
     note_failures(&w);
-    if (!report->failed) (options->reduce ? compare_totals : compare)(&w);
+    if (!report->failed && (options->audits || options->wrong)) {
+        if (tasks_check_verdicts(&w) && options->reduce) compare_totals(&w);
+    } else if (!report->failed) {
+        (options->reduce ? compare_totals : compare)(&w);
+    }
     close_world(&w);
     return !report->failed;
 }

@@ -12,14 +12,17 @@ enum { TASKS_HOSTS_MAX = 64, TASKS_RETRIES = 2 };
 struct tasks_options {
     uint64_t seed;
     uint32_t nodes, parts;
-    uint32_t leaving;   // percent of the peers
-    uint32_t part_ms;   // average time of a part ..
-    uint32_t last;      // .. except for that many last parts, which take an eighth of it ..
-    bool unsaid;        // .. without the task announcing it
-    uint32_t reduce;    // numbers in a part's value; 0: the task isn't reduced
-    uint32_t sites;     // each has hosts of four peers; 0: one
-    uint32_t fast;      // the task is a kernel, and one slot is so many times as fast as the others; 0: it is none
-    uint32_t replicas;  // of a kernel; 0: one
+    uint32_t leaving;        // percent of the peers
+    uint32_t part_ms;        // average time of a part ..
+    uint32_t last;           // .. except for that many last parts, which take an eighth of it ..
+    bool unsaid;             // .. without the task announcing it
+    uint32_t reduce;         // numbers in a part's value; 0: the task isn't reduced
+    uint32_t sites;          // each has hosts of four peers; 0: one
+    uint32_t fast;           // the task is a kernel, and one slot is so many times as fast as the others; 0: it is none
+    uint32_t replicas;       // of a kernel, or with wrong peers; 0: one
+    uint32_t audits;         // percent
+    uint32_t wrong;          // so many peers, from the second on, get a wrong result ..
+    uint32_t wrong_percent;  // .. for so many of their parts
     // Hosts have 1 to 8 slots, the slowest takes so many times as long as the fastest, and the longest part ten times
     // as long as the shortest (task_hosts.h). 0: all have two equal slots, and the following are 0, too.
     uint32_t unequal;
@@ -44,6 +47,10 @@ struct tasks_report {
     uint64_t fast_us;        // .. and how much of that time the fast slot computed
     uint32_t fast_parts;     // parts that it ran first
     uint32_t failed_parts;
+    // ---- with audits or wrong peers ----
+    uint32_t audited, differing, convicted;
+    uint32_t wrong_parts, wrong_audited;  // first copies of wrong peers, and how many of them were audited
+    uint32_t caught, missed;              // of their wrong results: those that differ, and those that stand
     // ---- with unequal hosts ----
     uint64_t list_ms;               // time that a central list scheduler needs
     uint64_t busy_ms, useful_ms;    // of all slots: in all, and for the first success of each part

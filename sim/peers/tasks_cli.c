@@ -1,3 +1,4 @@
+#include <math.h>
 #include <stdio.h>
 
 #include "core/defaults.h"
@@ -13,7 +14,7 @@ static int usage(const char *what)
             "mycel sim tasks: no such flag, or not a value for it: %s\n"
             "usage: mycel sim tasks [--nodes 100] [--parts 10000] [--leaving 10] [--part-ms 200] [--last 0] "
             "[--reduce 0] [--sites 0] [--fast 0] [--unequal 0 [--broken 0] [--cut 0] [--side-effects 0] [--jobs 0]] "
-            "[--seed 1] [--seeds 1]\n",
+            "[--audits 0 [--wrong 0] [--wrong-percent 100]] [--seed 1] [--seeds 1]\n",
             what);
     return core_error_exit(CORE_ERR_USAGE);
 }
@@ -35,6 +36,9 @@ static void print_report(const struct tasks_options *o, const struct tasks_repor
             "  %.3f times as long as a central list scheduler; %.2f %% of the work was done twice; %u parts failed\n",
             (double)r->took_ms / (double)r->list_ms, 100 * (double)(r->busy_ms - r->useful_ms) / (double)r->useful_ms,
             r->failed_parts);
+    if (o->audits)
+        printf("  %u parts were audited, %u differ, %u peers were convicted; %u wrong results stand\n", r->audited,
+               r->differing, r->convicted, r->missed);
     if (o->broken) printf("  broken hosts began %u parts; %u of them are left out\n", r->broken_ran, r->left_out);
 }
 
@@ -42,8 +46,9 @@ int tasks_main(int argc, char **argv)
 {
     uint64_t nodes = DEFAULT_SIM_TASKS_NODES, parts = DEFAULT_SIM_TASKS_PARTS,
              leaving = DEFAULT_SIM_TASKS_LEAVING_PERCENT, part_ms = DEFAULT_SIM_TASKS_PART_MS, last_ones = 0,
-             reduce = 0, sites = 0, fast = 0, unequal = 0, broken = 0, cut = 0, effects = 0, jobs = 0,
-             seed = DEFAULT_SEED, seeds = DEFAULT_SIM_SEEDS, failed = 0;
+             reduce = 0, sites = 0, fast = 0, unequal = 0, broken = 0, cut = 0, effects = 0, jobs = 0, audits = 0,
+             wrong = 0, wrong_percent = 100, unnoticed = 0, seed = DEFAULT_SEED, seeds = DEFAULT_SIM_SEEDS, failed = 0;
+    double expected = 0;
     const struct sim_flag flags[] = {
         {"--nodes", 1, 4000, &nodes},
         {"--parts", 1, TASK_PARTS_MAX, &parts},
@@ -60,10 +65,15 @@ int tasks_main(int argc, char **argv)
         {"--cut", 0, TASKS_HOSTS_MAX, &cut},
         {"--side-effects", 0, 1, &effects},
         {"--jobs", 0, TASK_PARTS_MAX, &jobs},
+        {"--audits", 0, 100, &audits},
+        {"--wrong", 0, 4000, &wrong},
+        {"--wrong-percent", 1, 100, &wrong_percent},
         {0},
     };
-    const char *wrong = sim_parse_flags(argc, argv, flags);
-    if (wrong) return usage(wrong);
+    const char *unknown = sim_parse_flags(argc, argv, flags);
+    if (unknown) return usage(unknown);
+    if (audits ? unequal || wrong + 2 > nodes : wrong)
+        return usage("--wrong needs --audits, which needs two sound peers and no --unequal");
     if (unequal ? nodes > TASKS_HOSTS_MAX || broken >= nodes || reduce || fast || last_ones
                 : broken || cut || effects || jobs)
         return usage("--unequal takes up to 64 nodes and a plain task; the flags in its brackets need it");
@@ -83,6 +93,9 @@ int tasks_main(int argc, char **argv)
                                               .cut = (uint32_t)cut,
                                               .effects = effects,
                                               .jobs = (uint32_t)jobs,
+                                              .audits = (uint32_t)audits,
+                                              .wrong = (uint32_t)wrong,
+                                              .wrong_percent = (uint32_t)wrong_percent,
                                               .last = (uint32_t)(last_ones < parts ? last_ones : 0)};
         struct tasks_report r;
         if (!tasks_run(&options, &r)) {
@@ -92,6 +105,12 @@ int tasks_main(int argc, char **argv)
             continue;
         }
         print_report(&options, &r);
+        unnoticed += !r.caught;
+        expected += pow(1 - (double)wrong_percent / 100, r.wrong_audited);
     }
+    // A kernel's convicted peer has no audited parts left to count.
+    if (wrong && !fast)
+        printf("no audit found a wrong result in %llu of %llu runs; docs/checking.md expects %.1f\n",
+               (unsigned long long)unnoticed, (unsigned long long)seeds, expected);
     return failed ? core_error_exit(CORE_ERR_FAILED) : 0;
 }

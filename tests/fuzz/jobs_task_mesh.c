@@ -1,4 +1,4 @@
-// A reduced task, or a kernel's, among members that lie (job_mesh.h): its description, reports, claims, leases, decided
+// A reduced task, or a kernel's, among members that lie (job_mesh.h): its description, reports, claims, leases, draws, decided
 // values with their steps, and aggregates that travel whole or in pieces. The first byte chooses the task.
 #include "fuzz/job_mesh.h"
 #include "gossip/reduce/aggregate_text.h"
@@ -8,7 +8,7 @@ enum { PARTS = 6, NUMBERS_MOST = 512 };
 
 static struct task_spec spec;
 static uint32_t numbers;  // in a part's value
-static bool taken;
+static bool taken, is_second_wrong;
 
 static struct slice value_of(uint32_t part)
 {
@@ -32,7 +32,7 @@ static void run_parts(struct member *m, const struct task_work *work)
                       .what = TASK_RAN, .part = work->part, .slot = work->slot, .count = count, .took_us = 1000});
     for (uint32_t part = work->part; part < work->part + count; part++) {
         struct task_reply reply = {.what = TASK_ENDED, .part = part, .outcome = TASK_PART_DONE, .took_us = 1000};
-        reply.value = value_of(part % task_spec_distinct(&spec));
+        reply.value = value_of(part % task_spec_distinct(&spec) + (is_second_wrong && m == &mesh.members[1]));
         reply.size = aggregate_shape(&(struct aggregate_field){.form = AGGREGATE_LIST, .length = numbers});
         reply.object = hash_bytes(reply.value.data, reply.value.size);
         mesh_reply(m, &reply);
@@ -98,6 +98,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     mesh_prepare();
     numbers = form & 2 ? NUMBERS_MOST : 2;  // a total that travels apart from its decision
     taken = false;
+    is_second_wrong = (form & 96) == 96;
     spec = (struct task_spec){.parts = PARTS,
                               .replicas = form & 4 ? 2 : 1,
                               .seconds = 10,
@@ -106,11 +107,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                               .program = {(const uint8_t *)program, strlen(program) + 1},
                               .member_count = 1};
     spec.tail.jobs = form & 16 ? 2 : 0;
+    spec.tail.audits = form & 32 && spec.replicas == 1 ? 50 : 0;
+    spec.tail.arbitrated = form >> 5 & 1;
     spec.members[0] = mesh.members[form >> 3 & 1].key.id;
     task_spec_encode(&w, &spec, &mesh.members[0].key, &run);
     read_description(in, (struct slice){bytes, w.size});
     const bool ended = mesh_run(&task_kind, &run, (struct slice){bytes, w.size}, &in);
     // Without faults the fuzzer must reach the end, unless leases take more deliveries than it makes.
-    check(ended || size > 2 || spec.tail.jobs);
+    check(ended || size > 2 || spec.tail.jobs || is_second_wrong);
     return 0;
 }

@@ -17,6 +17,7 @@ static const struct flag kernel_run_flags[] = {
     {"here", 0, FLAG_SWITCH, NULL, "run on this machine, without a peer", false},
     {"on", 0, FLAG_CHOICE, "cpu|gpu|all|both", "devices that take part (all; cpu with --here)", false},
     {"replicas", 0, FLAG_COUNT, "N", "2: two peers run each part, and must agree " USUAL(REPLICAS), false},
+    {"audits", 0, FLAG_NUMBER, "PERCENT", "parts that another peer repeats, and compares (0)", false},
     {"timeout", 0, FLAG_DURATION, "TIME", "time limit for a part (" DEFAULT_OF(PART_HOURS) "h; none with --here)",
      false},
     {"attached", 0, FLAG_SWITCH, NULL, "cancel the task when standard input ends", false},

@@ -46,6 +46,7 @@ static const struct flag task_run_flags[] = {
     {"priority", 0, FLAG_NUMBER, "N", "go before your tasks with a lower number (0)", false},
     TASK_REACH_FLAGS,
     {"replicas", 0, FLAG_NUMBER, "N", "2: two peers compute each part, and must agree " USUAL(REPLICAS), false},
+    {"audits", 0, FLAG_NUMBER, "PERCENT", "parts that another peer repeats, and compares (0)", false},
     {"dry-run", 0, FLAG_SWITCH, NULL, "print each part's command, and run nothing", false},
     {"detach", 0, FLAG_SWITCH, NULL, "start in the background and print the id", false},
     {"attached", 0, FLAG_SWITCH, NULL, "cancel the task when standard input ends", false},

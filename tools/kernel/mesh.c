@@ -15,11 +15,13 @@
 #include "core/sign.h"
 #include "hip/user/cpu_image.h"
 #include "hip/user/guards.h"
+#include "jobs/task/verdicts.h"
 #include "node/task/kernel/kernel_task.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 #include "tools/kernel/run.h"
 #include "tools/task/input_watch.h"
+#include "tools/task/task_audits.h"
 #include "tools/task/task_result.h"
 
 enum { TARGETS_MS = 1000, RETRIES = 1, FETCHES = 16, CODE_LATE = 124 };
@@ -34,8 +36,9 @@ struct mesh_run {
     FILE *stream;  // the total's hex digits, as they come ..
     char *digits;  // .. into these
     size_t size;
-    bool ended;       // all have come
-    bool is_foreign;  // a part ended with KERNEL_FAULT_FOREIGN, which wasn't reported
+    json_t *audits, *outvoted;  // as the peer has reported them; NULL: there are none
+    bool ended;                 // all have come
+    bool is_foreign;            // a part ended with KERNEL_FAULT_FOREIGN, which wasn't reported
 };
 
 static int fail(const struct mesh_run *m, enum core_err err, const char *text)
@@ -134,10 +137,11 @@ static int send_files(const struct kernel_run *run, int to)
 
 static json_t *make_request(const struct mesh_run *m)
 {
-    return json_pack("{s:o, s:I, s:I, s:I, s:i, s:I, s:s, s:b}", "program", program_words(m), "targets",
+    return json_pack("{s:o, s:I, s:I, s:I, s:i, s:I, s:I, s:s, s:b}", "program", program_words(m), "targets",
                      (json_int_t)m->targets, "parts", (json_int_t)m->task.plan.parts, "seconds",
                      (json_int_t)args_seconds(&m->call->args, "timeout", DEFAULT_PART_HOURS * UINT64_C(3600)),
-                     "retries", RETRIES, "replicas", (json_int_t)m->replicas, "reduce", "sum", "unattended",
+                     "retries", RETRIES, "replicas", (json_int_t)m->replicas, "audits",
+                     (json_int_t)args_number(&m->call->args, "audits", 0), "reduce", "sum", "unattended",
                      !isatty(STDERR_FILENO));
 }
 
@@ -215,12 +219,32 @@ static void take_devices(const struct mesh_run *m, const json_t *answer)
     }
     json_array_foreach(json_object_get(answer, "members"), i, row)
     {
-        if (field_true(row, "alive") && field_text(row, "why", "")[0])
-            output_note(&m->call->out, "%s %s.", field_text(row, "peer", "?"), field_text(row, "why", ""));
+        const char *why = field_text(row, "why", "");
+        if (field_true(row, "alive") && why[0] && strcmp(why, TASK_WHY_CONVICTED) != 0)
+            output_note(&m->call->out, "%s %s.", field_text(row, "peer", "?"), why);
     }
+    const char *feature = kernel_launch_is_new(&m->run->launch) ? "this launch" : "kernels";
+    if (args_number(&m->call->args, "audits", 0)) feature = "audits";
     json_array_foreach(json_object_get(answer, "older"), i, row)
         output_note(&m->call->out, "%s runs a mycel that is too old for %s and takes no part: upgrade it.",
-                    json_string_value(row), kernel_launch_is_new(&m->run->launch) ? "this launch" : "kernels");
+                    json_string_value(row), feature);
+}
+
+// It is printed with -q, too: the owner of that device needs to hear of it.
+static void take_conviction(struct mesh_run *m, json_t *conviction)
+{
+    struct call loud = *m->call;
+    const json_t *by = json_object_get(conviction, "by");
+    const char *first = json_string_value(json_array_get(by, 0)), *second = json_string_value(json_array_get(by, 1));
+    loud.out.quiet = m->call->out.quiet && m->call->out.json;
+    kernel_run_warn(
+        &loud, m->run,
+        "%s computed part %.0f wrongly on %s, and takes no more parts: %s and %s agree on other bits. A race "
+        "can cause this, too; look for one with 'mycel kernel check'",
+        field_text(conviction, "peer", "?"), field_number(conviction, "part", 0), field_text(conviction, "device", "?"),
+        first ? first : "?", second ? second : "?");
+    if (!m->outvoted) m->outvoted = json_array();
+    json_array_append(m->outvoted, conviction);
 }
 
 static int take_answer(struct mesh_run *m, json_t *answer)
@@ -232,6 +256,10 @@ static int take_answer(struct mesh_run *m, json_t *answer)
     if (id) snprintf(m->id, sizeof m->id, "%s", id);
     if (json_object_get(answer, "progress")) show_progress(m, json_object_get(answer, "progress"));
     take_devices(m, answer);
+    if (json_object_get(answer, "outvoted")) take_conviction(m, json_object_get(answer, "outvoted"));
+    if (!m->audits) m->audits = json_incref(json_object_get(answer, "audits"));
+    const int status = task_audits_check_peer(m->call, answer);
+    if (status) return status;
     m->ended = json_object_get(answer, "reduced");
     const json_t *failed = json_array_get(json_object_get(answer, "results"), 0);
     m->is_foreign = failed && m->task.plan.parts > 1 && field_number(failed, "status", 0) == KERNEL_FAULT_FOREIGN;
@@ -384,7 +412,8 @@ static int run_task(struct mesh_run m, bool *is_foreign)
     if (m.id[0]) end_task(&m, !status);
     if (is_open) client_close(&m.client);
     json_decref(run->more);
-    run->more = json_pack("{s:s}", "id", m.id);
+    if (!status && m.audits && !m.call->out.json) task_audits_note(&m.call->out, m.audits);
+    run->more = json_pack("{s:s, s:o*, s:o*}", "id", m.id, "audits", m.audits, "outvoted", m.outvoted);
     fclose(m.stream);
     free(m.digits);
     *is_foreign = m.is_foreign;
@@ -402,6 +431,8 @@ int kernel_run_on_mesh(struct call *call, struct kernel_run *run)
     m.task.on_gpus = strcmp(on, "cpu") != 0;
     memcpy(m.task.name, run->bundle.signature.name, sizeof m.task.name);
     if (replicas > 2) return fail(&m, CORE_ERR_USAGE, "--replicas takes 1 or 2");
+    const char *wrong = task_audits_check_flags(&call->args);
+    if (wrong) return fail(&m, CORE_ERR_USAGE, wrong);
     int status = compile_for_members(&m, true);
     if (status) return status;
     if (run->request.scalar[0] && m.task.on_cpus) output_note(&call->out, "not vectorised: %s", run->request.scalar);

@@ -477,6 +477,8 @@ int command_kernel_run(struct call *call)
     struct kernel_results results = {0};
     if (args_has(&call->args, "here") && args_has(&call->args, "replicas"))
         return fail_run(call, CORE_ERR_USAGE, "--replicas is for the mesh; --here runs once, on this machine");
+    if (args_has(&call->args, "here") && args_number(&call->args, "audits", 0))
+        return fail_run(call, CORE_ERR_USAGE, "--audits is for the mesh; --here runs once, on this machine");
     int status = kernel_run_open(call, &run, 0);
     if (!status) status = choose_out_files(call, &run, &files);
     const double start = kernel_run_clock();

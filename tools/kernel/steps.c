@@ -109,6 +109,7 @@ int kernel_run_settle_rows(const struct call *call, struct kernel_run *run)
         kernel_refuse(why, "rows and outputs that stay need blocks that divide %d threads, not of %u", FRAME_BLOCK_ROWS,
                       kernel_launch_threads(l));
     if (args_number(&call->args, "replicas", 1) > 1) kernel_refuse(why, "a launch over rows has no replicas");
+    if (args_number(&call->args, "audits", 0)) kernel_refuse(why, "a launch over rows has no audits");
     if (kernel_printed_parameter(&run->bundle.signature) >= 0) kernel_refuse(why, "a launch over rows has no printf");
     return why[0] ? fail(call, CORE_ERR_USAGE, why) : 0;
 }

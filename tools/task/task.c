@@ -23,6 +23,7 @@
 #include "tools/cluster/host_list.h"
 #include "tools/task/input_watch.h"
 #include "tools/task/task_after.h"
+#include "tools/task/task_audits.h"
 #include "tools/task/task_names.h"
 #include "tools/task/task_offers.h"
 #include "tools/task/task_reach.h"
@@ -285,6 +286,8 @@ static json_t *job_fields(const struct order *o)
                                              (json_int_t)args_number(args, "gpus", 0), "priority",
                                              (json_int_t)args_number(args, "priority", 0), "hosts", o->hosts));
     json_object_update(fields, o->reach.fields);
+    const uint64_t audits = args_number(args, "audits", 0);
+    if (audits) json_object_set_new(fields, "audits", json_integer((json_int_t)audits));
     return fields;
 }
 
@@ -394,6 +397,8 @@ static int check_flags(const struct order *o)
     const bool has_total = o->take.reduces || (strcmp(call->args.rest[0], "mycel") == 0 && call->args.rest[1] &&
                                                task_builtin_named(call->args.rest[1]));
     if (replicas < 1 || replicas > 2) return task_refuse(call, "--replicas takes 1 or 2");
+    const char *wrong = task_audits_check_flags(&call->args);
+    if (wrong) return task_refuse(call, "%s", wrong);
     if (has_total && args_has(&call->args, "resume"))
         return task_refuse(call, "a total needs all its parts in one task; leave out --resume");
     if (args_has(&call->args, "dry-run") && args_has(&call->args, "resume"))

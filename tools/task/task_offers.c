@@ -50,7 +50,7 @@ int task_offers_check_flags(const struct call *call)
     } refusals[] = {
         {{"each", "files", "list", "lines", "table", "null"}, "the offers are the parts"},
         {{"detach", "resume", "after"}, "nothing is stored, and the run ends with this command"},
-        {{"replicas", "retries", "jobs", "halt"}, "each offer's holder runs the program once"},
+        {{"replicas", "audits", "retries", "jobs", "halt"}, "each offer's holder runs the program once"},
         {{"folder", "workdir", "network", "gpu", "gpus"}, "the program reaches only the offer and what you send"},
         {{"host", "priority"}, "the holders run it at once; choose them by --holders"},
         {{"stored"}, "files go to the holders alone, by --send"},

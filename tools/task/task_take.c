@@ -10,6 +10,7 @@
 #include "jobs/task/task.h"
 #include "tools/cli/verbs.h"
 #include "tools/task/input_watch.h"
+#include "tools/task/task_audits.h"
 #include "tools/task/task_names.h"
 #include "tools/task/task_total.h"
 
@@ -94,17 +95,22 @@ static void take_found(struct taking *t, const struct taken *p)
         task_found_print(json_object_get(p->result, "found"), isatty(STDOUT_FILENO) ? p->shown : p->name);
 }
 
-// Nobody knows which of them is right, so nothing is made of either.
+// Programs may differ by their clocks or libraries, so even a majority doesn't say which result is right.
 static void take_difference(struct taking *t, const struct taken *p)
 {
+    char third[256] = "";
+    const char *outvoted = field_text(p->result, "outvoted", NULL);
+    if (outvoted)
+        snprintf(third, sizeof third, "; %s ran it too, and only %s differs", field_text(p->result, "decided_by", "?"),
+                 outvoted);
     t->placed++;
     t->differing++;
     task_record_add(t->call, &t->record, p->result, no_texts, NULL, NULL);
     if (t->out->json)
         print_json(t, p);
     else
-        output_error(t->out, "VERIFY_FAILED", "'%s': %s and %s came to different results", p->shown, p->peer,
-                     field_text(p->result, "checked_by", "?"));
+        output_error(t->out, "VERIFY_FAILED", "'%s': %s and %s came to different results%s", p->shown, p->peer,
+                     field_text(p->result, "checked_by", "?"), third);
 }
 
 static void add_details(const struct taken *p, const struct task_result *r, const char *left, const char *wrong)
@@ -316,6 +322,8 @@ static void take_answer(struct taking *t, json_t *answer)
     else if (output)
         task_printer_live(&t->printer, output, name_of(t, (uint64_t)field_number(output, "part", 0), number));
     t->halted |= field_true(answer, "halted");
+    json_t *audits = json_object_get(answer, "audits");
+    if (audits) json_object_set(t->task, "audits", audits);
     take_results(t, json_object_get(answer, "results"));
 }
 
@@ -330,6 +338,9 @@ static int end_task(struct taking *t, json_t **answer)
                            json_pack("{s:s, s:I, s:I, s:i, s:b, s:O?}", "state", t->halted ? "cancelled" : "done",
                                      "counted", (json_int_t)counted, "failed", (json_int_t)t->failed, "running_here", 0,
                                      "has_caller", false, "total", json_object_get(*answer, "total")));
+    const json_t *audits = t->take->silent ? NULL : json_object_get(t->task, "audits");
+    if (audits && t->out->json) output_json(json_pack("{s:O}", "audits", audits));
+    if (audits && !t->out->json) task_audits_note(t->out, audits);
     if (!status && t->own) task_record_end(&t->record, t->task);
     return status;
 }
@@ -426,6 +437,7 @@ static int follow(struct taking *t, struct client *c)
         if (!answer) break;
         status = take_repeat(t, answer);
         if (!status) take_answer(t, answer);
+        if (!status && !take->by_id) status = task_audits_check_peer(t->call, answer);
         json_decref(answer);
         if (t->total.end && !t->lost) return finish_total(t, last);
         if (t->halted) shown_total_clear_line(&t->total);

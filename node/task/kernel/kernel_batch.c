@@ -7,6 +7,7 @@
 
 #include "core/file.h"
 #include "node/compute/devices.h"
+#include "node/home/self.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/store/shared_files.h"
@@ -178,6 +179,16 @@ static enum core_err store_out(const struct task_part *p, uint32_t part, const s
     return err;
 }
 
+// MYCEL_FAULT=parts: flips the lowest bit of the part's first `sum` or `out`, like a faulty device.
+static void spoil_record(const struct kernel_launch *launch, const struct launcher_record *record)
+{
+    for (uint32_t i = 0; i < launch->count; i++) {
+        if (launch->arguments[i].kind != KERNEL_SUM && launch->arguments[i].kind != KERNEL_OUT) continue;
+        *(uint8_t *)record->buffers[i] ^= 1;
+        return;
+    }
+}
+
 static enum core_err take_part(struct task_part *p, size_t *at)
 {
     struct kernel_batch *b = p->batch;
@@ -187,6 +198,7 @@ static enum core_err take_part(struct task_part *p, size_t *at)
     const uint64_t most_us = p->seconds * UINT64_C(1000000);
     const bool out = launcher_has_out(plan_of(p));
     enum core_err err = launcher_record_read(plan_of(p), part, &b->answer, at, &record);
+    if (!err && p->task->all->self->fault_parts) spoil_record(&plan_of(p)->launch, &record);
     if (!err && out) err = store_out(p, part, &record, r);
     if (!err) err = kernel_value_write(plan_of(p), record.buffers, part, out ? &r->out : NULL, &r->value);
     if (err) return err;

@@ -6,7 +6,7 @@
 #include "hip/user/results.h"
 #include "node/control/names.h"
 #include "node/protocol.h"
-#include "node/task/kernel/kernel_slots.h"
+#include "node/task/kernel/kernel_task.h"
 
 enum { PREVIEW_BYTES = 256 << 10, PREVIEW_VALUES = 3 };
 
@@ -69,14 +69,14 @@ json_t *kernel_report_devices(const struct tasks *all, const struct job *job)
     const bool sound = kernel_task_read(&k, status.spec->program) && k.plan.parts == task_spec_distinct(status.spec);
     for (uint32_t p = 0; sound && p < status.spec->parts; p++) {
         struct task_part_result r;
-        char key[2 * CORE_ID_SIZE + 3], peer[64], device[16];
+        char key[2 * CORE_ID_SIZE + 3], peer[64], device[TASK_DEVICE_NAME_SIZE];
         if (!task_part_result(job, p, &r) || r.outcome != TASK_PART_DONE) continue;
         hex_encode(key, r.worker.bytes, CORE_ID_SIZE);
         hex_encode(key + 2 * (size_t)CORE_ID_SIZE, &r.device, 1);
         if (!json_object_get(rows, key)) {
             json_t *row =
                 json_pack("{s:s, s:o, s:s, s:i, s:i, s:i}", "peer", member_name(all->protocol->peer, &r.worker, peer),
-                          "peer_id", json_id(&r.worker), "device", kernel_device_name(r.device, device), "parts", 0,
+                          "peer_id", json_id(&r.worker), "device", task_device_name(r.device, device), "parts", 0,
                           "blocks", 0, "busy_us", 0);
             json_object_set(rows, key, row);
             json_array_append_new(list, row);

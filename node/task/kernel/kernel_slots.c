@@ -12,7 +12,8 @@
 #include "node/runtime.h"
 #include "node/task/kernel/kernel_command.h"
 
-enum { GPUS_MAX = 32, FIRST_AMD = 1 + HIP_MAX_DEVICES };
+enum { GPUS_MAX = 32 };
+_Static_assert(TASK_DEVICE_NVIDIA + HIP_MAX_DEVICES <= TASK_DEVICE_AMD, "the vendors' numbers don't overlap");
 
 // ---- devices ----
 
@@ -47,15 +48,8 @@ uint8_t kernel_device_number(const struct tasks *all, uint32_t device)
 {
     const struct device *d = &all->devices->device[device];
     const char *colon = strchr(d->name, ':');
-    return device == DEVICE_CPU ? 0
-                                : (uint8_t)((is_amd(d) ? FIRST_AMD : 1) + (colon ? strtol(colon + 1, NULL, 10) : 0));
-}
-
-const char *kernel_device_name(uint8_t number, char name[16])
-{
-    if (!number) return "cpu";
-    snprintf(name, 16, "%s:%d", number < FIRST_AMD ? "nvidia" : "amd", number - (number < FIRST_AMD ? 1 : FIRST_AMD));
-    return name;
+    if (device == DEVICE_CPU) return 0;
+    return (uint8_t)((is_amd(d) ? TASK_DEVICE_AMD : TASK_DEVICE_NVIDIA) + (colon ? strtol(colon + 1, NULL, 10) : 0));
 }
 
 uint32_t kernel_slots_targets(const struct tasks *all)

@@ -41,7 +41,6 @@ void kernel_slot_affinity(const struct tasks *all, const struct slot_set *usable
                           struct sandbox_affinity *affinity);
 
 uint8_t kernel_device_number(const struct tasks *all, uint32_t device);
-const char *kernel_device_name(uint8_t number, char name[16]);
 // The best target of each device that this peer lends to kernels, as a mask of kernel_targets.
 uint32_t kernel_slots_targets(const struct tasks *all);
 // For `doctor`: names the lent GPUs that get no kernels.

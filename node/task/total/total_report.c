@@ -11,6 +11,11 @@
 
 enum { PREVIEW = 200, PIECE = 128 << 10, OUTPUT_HELD = 1 << 20 };
 
+bool total_is_spoilt(const struct task_status *status)
+{
+    return status->spec->reduce && status->spec->tail.audits && status->differing;
+}
+
 void total_report_preview(const struct job *job, json_t *report)
 {
     struct task_total total;
@@ -21,7 +26,8 @@ void total_report_preview(const struct job *job, json_t *report)
     task_status(job, &status);
     aggregate_op_text(status.spec->reduce, status.spec->best, op);
     const struct aggregate_text_options options = {.limit = PREVIEW, .first = status.spec->first};
-    const bool known = total.here && total.parts, kernel = task_spec_is_kernel(status.spec);
+    const bool known = total.here && total.parts && !total_is_spoilt(&status),
+               kernel = task_spec_is_kernel(status.spec);
     const bool made = known && !kernel && !aggregate_text_make(total.bytes, &options, &text);
     json_object_set_new(report, "reduce", json_string(op));
     json_object_set_new(report, "summed", json_integer(total.parts));

@@ -28,5 +28,7 @@ bool total_report_write(struct total_report *r, struct tasks *all, const struct 
 void total_report_send(struct total_report *r, struct session *s);
 bool total_report_is_under_way(const struct total_report *r);
 void total_report_close(struct total_report *r);
+// With audits a part is folded before it is compared, so a total with a part that differs is shown to nobody.
+bool total_is_spoilt(const struct task_status *status);
 
 #endif

@@ -1,0 +1,30 @@
+#include "tools/task/task_audits.h"
+
+#include "tools/cli/client.h"
+
+const char *task_audits_check_flags(const struct args *args)
+{
+    const uint64_t percent = args_number(args, "audits", 0);
+    if (percent > 100) return "--audits must be 0 to 100 percent";
+    if (percent && args_number(args, "replicas", 1) > 1)
+        return "--replicas 2 repeats every part already; leave out --audits";
+    return NULL;
+}
+
+int task_audits_check_peer(const struct call *call, const json_t *answer)
+{
+    const json_t *task = json_object_get(answer, "task");
+    if (!task || json_object_get(task, "audits") || !args_number(&call->args, "audits", 0)) return 0;
+    output_error(&call->out, core_error_name(CORE_ERR_REFUSED),
+                 "this machine's peer is too old for --audits; restart it with this mycel");
+    return core_error_exit(CORE_ERR_REFUSED);
+}
+
+void task_audits_note(const struct output *out, const json_t *audits)
+{
+    const json_t *devices = json_object_get(audits, "devices");
+    const size_t count = json_array_size(devices);
+    const char *unit = field_text(json_array_get(devices, 0), "device", NULL) ? "device" : "member";
+    output_note(out, "Audited %.0f of %.0f parts, from %zu %s%s.", field_number(audits, "audited", 0),
+                field_number(audits, "parts", 0), count, unit, count == 1 ? "" : "s");
+}

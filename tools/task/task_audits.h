@@ -1,0 +1,15 @@
+// The flag --audits, as `task run` and `kernel run` share it (docs/checking.md).
+#ifndef TOOLS_TASK_TASK_AUDITS_H
+#define TOOLS_TASK_TASK_AUDITS_H
+
+#include <jansson.h>
+
+#include "tools/cli/verbs.h"
+
+const char *task_audits_check_flags(const struct args *args);  // what is wrong; NULL: nothing
+// A peer of release 1.3 ignores the request for audits. If `answer` describes such a task, this says so, and returns
+// the exit status; the caller cancels the task.
+int task_audits_check_peer(const struct call *call, const json_t *answer);
+void task_audits_note(const struct output *out, const json_t *audits);  // one line about the peer's `audits`
+
+#endif
