@@ -135,8 +135,9 @@ def audits_add_up_or_give_no_total(world):
 @case
 def audits_are_refused_or_wait(world):
     """Work with side effects can't be repeated. One worker isn't enough, and an older member is named."""
+    folder = shared_folder(world)
     first, _ = lenders(world, 2)
-    for flags, words in ((["--network"], "would repeat"), (["--folder", f"{shared_folder(world)}:rw"], "would repeat"), (["--replicas", "2"], "every part already"),
+    for flags, words in ((["--network"], "would repeat"), (["--folder", f"{folder}:rw"], "would repeat"), (["--replicas", "2"], "every part already"),
                          (["--data", "clinic"], "doesn't go with --data"), (["--host", "p2"], "needs two members")):
         ran = first.run("task", "run", "--audits", "5", *flags, "--", "true", status=2)
         expect(words in " ".join(ran.err.split()), f"{flags}: {ran.err}")
