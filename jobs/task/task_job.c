@@ -18,8 +18,8 @@
 //               its data
 //
 // A reduced task adds its parts' values up inside the mesh, and a counted part may reopen there: reduction.h. A queue
-// gets its parts by further decisions: queue.h. In an arbitrated task, audits and differences call for further copies of
-// a part: verdict_parts.h.
+// gets its parts by further decisions: queue.h. In an arbitrated task, audits and differences call for further copies
+// of a part: verdict_parts.h.
 //
 // Invariants
 //   1. Each part has one result that counts: the first one, by the order of values and within them. A value whose

@@ -20,6 +20,7 @@
 #include "node/task/reach.h"
 #include "node/task/timeline.h"
 #include "node/task/verbs_task.h"
+#include "node/task/verdict_report.h"
 #include "node/parts.h"
 #include "node/protocol.h"
 #include "node/home/self.h"
@@ -58,7 +59,6 @@ static void shut(void *own)
     lost_inputs_close(own);
     tasks_close(own);
 }
-static void work(void *own, uint32_t what, struct slice payload) { tasks_work(own, what, payload); }
 static void ready(void *own) { warm_ready(own); }
 static void gone(void *own, const struct core_id *peer) { warm_gone(own, peer); }
 static void second(void *own)
@@ -75,6 +75,14 @@ static bool news(void *own) { return tasks_have_news(own); }
 static void lending(void *own) { tasks_lent_anew(own); }
 static uint32_t targets(const void *own) { return kernel_slots_targets(own); }
 // clang-format on
+
+static void work(void *own, uint32_t what, struct slice payload)
+{
+    if (what == TASK_WORK_CONVICTION || what == TASK_WORK_AUDITED)
+        verdict_report_standings(own, what, (const void *)payload.data);
+    else
+        tasks_work(own, what, payload);
+}
 
 static void going(void *own)
 {

@@ -26,7 +26,6 @@
 #include "node/task/reach.h"
 #include "sandbox/folder.h"
 #include "node/store/shared_store.h"
-#include "node/task/verdict_report.h"
 #include "client/refusal.h"
 
 enum {
@@ -313,10 +312,6 @@ void tasks_work(struct tasks *all, uint32_t kind, struct slice payload)
     }
     if (kind == TASK_WORK_STOP) {
         tasks_stop_part(all, work);
-        return;
-    }
-    if (kind == TASK_WORK_CONVICTION || kind == TASK_WORK_AUDITED) {
-        verdict_report_standings(all, job, kind, work);
         return;
     }
     if (kind == TASK_WORK_CHECK) {

@@ -90,8 +90,10 @@ static void note_audits(struct tasks *all, const struct job *job)
                           node_wall_ms());
 }
 
-void verdict_report_standings(struct tasks *all, const struct job *job, uint32_t kind, const struct task_work *work)
+void verdict_report_standings(struct tasks *all, uint32_t kind, const struct task_work *work)
 {
+    const struct job *job = peer_job_find(all->protocol->peer, &work->run, &task_kind);
+    if (!job) return;
     if (kind == TASK_WORK_CONVICTION)
         note_conviction(all, job, work->part);
     else if (task_made_here(all, job))

@@ -24,6 +24,6 @@ void verdict_report_news(const struct tasks *all, const struct task_ref *ref, st
 json_t *verdict_report_audits(const struct tasks *all, const struct job *job);
 
 // Handles TASK_WORK_CONVICTION and TASK_WORK_AUDITED. The task's maker notes both, and a convicted peer its conviction.
-void verdict_report_standings(struct tasks *all, const struct job *job, uint32_t kind, const struct task_work *work);
+void verdict_report_standings(struct tasks *all, uint32_t kind, const struct task_work *work);
 
 #endif

@@ -42,13 +42,36 @@ static void print_report(const struct tasks_options *o, const struct tasks_repor
     if (o->broken) printf("  broken hosts began %u parts; %u of them are left out\n", r->broken_ran, r->left_out);
 }
 
+static int run_seeds(struct tasks_options o, uint64_t seeds)
+{
+    uint64_t failed = 0, unnoticed = 0;
+    double expected = 0;
+    if (sign_start()) return core_error_exit(CORE_ERR_FAILED);
+    for (const uint64_t last = o.seed + seeds; o.seed < last; o.seed++) {
+        struct tasks_report r;
+        if (!tasks_run(&o, &r)) {
+            failed++;
+            fprintf(stderr, "FAIL seed %llu: %s\nreplay: the same flags with --seed %llu --seeds 1\n",
+                    (unsigned long long)o.seed, r.what, (unsigned long long)o.seed);
+            continue;
+        }
+        print_report(&o, &r);
+        unnoticed += !r.caught;
+        expected += pow(1 - (double)o.wrong_percent / 100, r.wrong_audited);
+    }
+    // A kernel's convicted peer has no audited parts left to count.
+    if (o.wrong && !o.fast)
+        printf("no audit found a wrong result in %llu of %llu runs; docs/checking.md expects %.1f\n",
+               (unsigned long long)unnoticed, (unsigned long long)seeds, expected);
+    return failed ? core_error_exit(CORE_ERR_FAILED) : 0;
+}
+
 int tasks_main(int argc, char **argv)
 {
     uint64_t nodes = DEFAULT_SIM_TASKS_NODES, parts = DEFAULT_SIM_TASKS_PARTS,
              leaving = DEFAULT_SIM_TASKS_LEAVING_PERCENT, part_ms = DEFAULT_SIM_TASKS_PART_MS, last_ones = 0,
              reduce = 0, sites = 0, fast = 0, unequal = 0, broken = 0, cut = 0, effects = 0, jobs = 0, audits = 0,
-             wrong = 0, wrong_percent = 100, unnoticed = 0, seed = DEFAULT_SEED, seeds = DEFAULT_SIM_SEEDS, failed = 0;
-    double expected = 0;
+             wrong = 0, wrong_percent = 100, seed = DEFAULT_SEED, seeds = DEFAULT_SIM_SEEDS;
     const struct sim_flag flags[] = {
         {"--nodes", 1, 4000, &nodes},
         {"--parts", 1, TASK_PARTS_MAX, &parts},
@@ -78,39 +101,22 @@ int tasks_main(int argc, char **argv)
                 : broken || cut || effects || jobs)
         return usage("--unequal takes up to 64 nodes and a plain task; the flags in its brackets need it");
     if (fast && !reduce) reduce = 1;
-    if (sign_start()) return core_error_exit(CORE_ERR_FAILED);
-    for (uint64_t last = seed + seeds; seed < last; seed++) {
-        const struct tasks_options options = {.seed = seed,
-                                              .nodes = (uint32_t)nodes,
-                                              .parts = (uint32_t)parts,
-                                              .leaving = (uint32_t)leaving,
-                                              .part_ms = (uint32_t)part_ms,
-                                              .reduce = (uint32_t)reduce,
-                                              .sites = (uint32_t)sites,
-                                              .fast = (uint32_t)fast,
-                                              .unequal = (uint32_t)unequal,
-                                              .broken = (uint32_t)broken,
-                                              .cut = (uint32_t)cut,
-                                              .effects = effects,
-                                              .jobs = (uint32_t)jobs,
-                                              .audits = (uint32_t)audits,
-                                              .wrong = (uint32_t)wrong,
-                                              .wrong_percent = (uint32_t)wrong_percent,
-                                              .last = (uint32_t)(last_ones < parts ? last_ones : 0)};
-        struct tasks_report r;
-        if (!tasks_run(&options, &r)) {
-            failed++;
-            fprintf(stderr, "FAIL seed %llu: %s\nreplay: the same flags with --seed %llu --seeds 1\n",
-                    (unsigned long long)seed, r.what, (unsigned long long)seed);
-            continue;
-        }
-        print_report(&options, &r);
-        unnoticed += !r.caught;
-        expected += pow(1 - (double)wrong_percent / 100, r.wrong_audited);
-    }
-    // A kernel's convicted peer has no audited parts left to count.
-    if (wrong && !fast)
-        printf("no audit found a wrong result in %llu of %llu runs; docs/checking.md expects %.1f\n",
-               (unsigned long long)unnoticed, (unsigned long long)seeds, expected);
-    return failed ? core_error_exit(CORE_ERR_FAILED) : 0;
+    const struct tasks_options options = {.seed = seed,
+                                          .nodes = (uint32_t)nodes,
+                                          .parts = (uint32_t)parts,
+                                          .leaving = (uint32_t)leaving,
+                                          .part_ms = (uint32_t)part_ms,
+                                          .reduce = (uint32_t)reduce,
+                                          .sites = (uint32_t)sites,
+                                          .fast = (uint32_t)fast,
+                                          .unequal = (uint32_t)unequal,
+                                          .broken = (uint32_t)broken,
+                                          .cut = (uint32_t)cut,
+                                          .effects = effects,
+                                          .jobs = (uint32_t)jobs,
+                                          .audits = (uint32_t)audits,
+                                          .wrong = (uint32_t)wrong,
+                                          .wrong_percent = (uint32_t)wrong_percent,
+                                          .last = (uint32_t)(last_ones < parts ? last_ones : 0)};
+    return run_seeds(options, seeds);
 }

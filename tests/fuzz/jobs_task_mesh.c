@@ -1,5 +1,5 @@
-// A reduced task, or a kernel's, among members that lie (job_mesh.h): its description, reports, claims, leases, draws, decided
-// values with their steps, and aggregates that travel whole or in pieces. The first byte chooses the task.
+// A reduced task, or a kernel's, among members that lie (job_mesh.h): its description, reports, claims, leases, draws,
+// decided values with their steps, and aggregates that travel whole or in pieces. The first byte chooses the task.
 #include "fuzz/job_mesh.h"
 #include "gossip/reduce/aggregate_text.h"
 #include "jobs/task/reduction.h"

@@ -24,6 +24,7 @@ struct kept {
 };
 
 static uint32_t width, replicas;
+static bool is_arbitrated;                  // with replicas, or else with audits
 static bool overflows;                      // the value of part 0 is beyond the limits, and nobody follows the task
 static uint64_t reopened, loaded, fetched;  // in all simulations
 
@@ -46,6 +47,7 @@ static void open_run(struct world *w)
                              .seconds = 60,
                              .retries = 2,
                              .reduce = AGGREGATE_SUM,
+                             .tail = {.arbitrated = is_arbitrated, .audits = is_arbitrated && replicas == 1 ? 20 : 0},
                              .member_count = w->member_count};
     memcpy(spec.members, w->members, w->member_count * sizeof w->members[0]);
     struct writer writer = writer_over(w->description, sizeof w->description);
@@ -242,6 +244,17 @@ static void each_part_is_in_the_total_once(void **context)
     assert_true(reopened > 0 && loaded > 0 && fetched > seeds / 2);
 }
 
+// Draws and verdicts come back from the journal, and parts that reopen are drawn again.
+static void audits_outlive_all_faults(void **context)
+{
+    const uint64_t seeds = getenv("MYCEL_FULL") ? 1000 : 30, before = fetched;
+    is_arbitrated = true;
+    for (uint64_t seed = 1; seed <= seeds; seed++)
+        holds((struct sim_options){.nodes = 3 + (uint32_t)seed % 3, .rounds = 5, .seed = seed, .faults = FAULT_ALL});
+    is_arbitrated = false;
+    assert_true(fetched - before > seeds / 2);
+}
+
 // A peer gets the decisions back whose votes its disk has lost, and crashes again.
 static void fetched_decisions_outlive_a_crash(void **context)
 {
@@ -278,9 +291,10 @@ static void homes_that_know_one_peer_do_it(void **context)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(without_faults_no_part_reopens),          cmocka_unit_test(each_part_is_in_the_total_once),
-        cmocka_unit_test(fetched_decisions_outlive_a_crash),       cmocka_unit_test(it_outlives_a_lost_majority),
-        cmocka_unit_test(voters_cancel_a_total_beyond_the_limits), cmocka_unit_test(homes_that_know_one_peer_do_it),
+        cmocka_unit_test(without_faults_no_part_reopens),    cmocka_unit_test(each_part_is_in_the_total_once),
+        cmocka_unit_test(fetched_decisions_outlive_a_crash), cmocka_unit_test(it_outlives_a_lost_majority),
+        cmocka_unit_test(audits_outlive_all_faults),         cmocka_unit_test(voters_cancel_a_total_beyond_the_limits),
+        cmocka_unit_test(homes_that_know_one_peer_do_it),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);

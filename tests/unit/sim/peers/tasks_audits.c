@@ -1,5 +1,5 @@
-// Audits and the third member, over a crowd with wrong peers. sim/peers/tasks_audits.c checks the invariants in each run,
-// and the total wherever no wrong result stands.
+// Audits and the third member, over a crowd with wrong peers. sim/peers/tasks_audits.c checks the invariants in each
+// run, and the total wherever no wrong result stands.
 #include <math.h>
 
 #include "unit_test.h"
