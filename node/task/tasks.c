@@ -382,6 +382,11 @@ uint64_t tasks_next_ms(const struct tasks *all)
     return all->first && all->has_deferred ? MAX(all->admission_ms, all->look_ms) : UINT64_MAX;
 }
 
+bool task_made_here(const struct tasks *all, const struct job *job)
+{
+    return id_equal(&job->origin.maker, &all->self->key.id);
+}
+
 bool tasks_have_news(struct tasks *all)
 {
     uint64_t results = 0;

@@ -225,6 +225,7 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
 // Each is false if this peer can't run the task's parts for that reason, which `why` then has.
 bool task_names_this_host(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE]);
 bool task_program_is_here(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE]);
+bool task_made_here(const struct tasks *all, const struct job *job);
 // Did this peer's owner create the task? Then it goes before others'.
 bool task_is_own(const struct task *t);
 // Starts the thread with this number if necessary.

@@ -157,11 +157,6 @@ struct task_status task_counts(const struct task_ref *ref, uint32_t *parts)
     return status;
 }
 
-bool task_made_here(const struct tasks *all, const struct job *job)
-{
-    return id_equal(&job->origin.maker, &all->self->key.id);
-}
-
 const char *task_failure(const struct tasks *all, const struct task_ref *ref, char text[TASK_FAILURE_SIZE])
 {
     if (task_after_failure(all, ref, text)) return text;

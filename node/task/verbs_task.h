@@ -25,7 +25,6 @@ const char *task_failure(const struct tasks *all, const struct task_ref *ref, ch
 json_t *task_workers_json(const struct tasks *all, const struct task_ref *ref);
 // Counts for the user: a part that is run twice counts once.
 struct task_status task_counts(const struct task_ref *ref, uint32_t *parts);
-bool task_made_here(const struct tasks *all, const struct job *job);
 // Result of a built-in part, or of all of them; null: an ordinary program.
 json_t *task_sum_json(enum task_builtin what, const struct task_sum *sum);
 json_t *task_total_json(const struct job *job);

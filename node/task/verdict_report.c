@@ -6,7 +6,7 @@
 #include "node/home/self.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
-#include "node/task/verbs_task.h"
+#include "node/control/control_server.h"
 
 static json_t *name_json(const struct tasks *all, const struct core_id *member)
 {
