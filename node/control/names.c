@@ -19,6 +19,21 @@ const char *member_name(const struct peer *peer, const struct core_id *id, char 
     return out;
 }
 
+// Ephemeral members are named after their hosts, on which several may run.
+bool member_has_namesake(const struct peer *peer, const struct core_id *id)
+{
+    const struct gossip *g = peer_gossip(peer);
+    struct gossip_member member, other;
+    if (!gossip_member_find(g, id, &member) || member.ephemeral || !member.name.size) return false;
+    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
+        gossip_member_at(g, i, &other);
+        if (other.state != GOSSIP_ALIVE || other.ephemeral || id_equal(&other.id, id)) continue;
+        if (other.name.size == member.name.size && memcmp(other.name.data, member.name.data, member.name.size) == 0)
+            return true;
+    }
+    return false;
+}
+
 enum fit name_fit(const char *text, const void *id, size_t size, const char *name)
 {
     const bool begins = digits_begin(text, id, size);

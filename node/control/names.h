@@ -11,6 +11,8 @@ struct peer;
 
 // A member's name, or its id's first 8 digits. `out` holds 64 bytes.
 const char *member_name(const struct peer *peer, const struct core_id *id, char out[64]);
+// Does another living member have that member's name?
+bool member_has_namesake(const struct peer *peer, const struct core_id *id);
 // Finds a member by name, id or unique prefix of one; fails the session otherwise. Absent members count, so that
 // nobody gets another's permissions by taking its name while its machine is off.
 bool member_resolve(const struct peer *peer, struct session *s, const char *text, struct core_id *out);

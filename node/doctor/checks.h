@@ -179,4 +179,8 @@ struct checks_reach {
 };
 void checks_reach(struct checks *c, const struct checks_reach *reach, uint32_t count, uint16_t port);
 
+// Another living member has this member's name.
+struct core_id;
+void checks_name_twice(struct checks *c, const char *name, const struct core_id *id);
+
 #endif

@@ -179,6 +179,8 @@ static void limits(const struct work_parts *p, struct checks *c)
 void checks_of_node(const struct work_parts *p, struct checks *c)
 {
     if (gossip_is_doubled(peer_gossip(p->protocol->peer), p->rt->now_ms)) checks_add(c, TROUBLE_KEY_TWICE, NULL, NULL);
+    if (member_has_namesake(p->protocol->peer, &p->self->key.id))
+        checks_name_twice(c, p->self->own.name, &p->self->key.id);
     dials(p, c);
     checks_older_of(c, p->protocol->peer);
     members(p, c);

@@ -7,6 +7,8 @@
 // This machine is offline if all members outside its network are lost and the internet doesn't answer. If the internet
 // wasn't tested, these members must have been lost within SPLIT_SPAN_MS, and they mustn't all be in one home, which may
 // be offline itself.
+#include "core/bytes.h"
+#include "core/sign.h"
 #include "node/doctor/checks.h"
 
 #include <stdlib.h>
@@ -274,4 +276,11 @@ void checks_reach(struct checks *c, const struct checks_reach *reach, uint32_t c
     }
     checks_add(c, TROUBLE_ADDRESS_CLOSED, NULL, "addresses", addresses, "why", dialback_result_text(why), "port",
                checks_number(text, port), NULL);
+}
+
+void checks_name_twice(struct checks *c, const char *name, const struct core_id *id)
+{
+    char digits[9];
+    hex_encode(digits, id->bytes, 4);
+    checks_add(c, TROUBLE_NAME_TWICE, name, "id", digits, NULL);
 }

@@ -130,6 +130,10 @@
       "`mycel doctor` there says why; continue it with `kill -CONT`, or end it and start it again")                    \
     X(MEMBER_OUTDATED, "member-outdated", MESH, WARN, "it runs mycel {version}, which doesn't tell its problems",      \
       "upgrade mycel there; until then only `mycel status` there shows them")                                          \
+    X(MEMBER_COPIED, "member-copied", MESH, FAIL, "a second peer runs with the same key, in a copy of its home",       \
+      "stop one of them with `mycel down`; to add a peer, use `mycel invite` and join with a new home")                \
+    X(NAME_TWICE, "name-twice", MESH, WARN, "another member has the same name, so commands need this one's id, {id}",  \
+      "give one of them another name: `mycel rename NAME` there")                                                      \
     X(TASK_LEFT_OUT, "task-left-out", RUNS, WARN, "it is left out of a task, since it fails parts that others finish", \
       "`mycel task show ID` names the task's workers; install there what its program lacks; the peer tries one "       \
       "part an hour")                                                                                                  \

@@ -6,6 +6,7 @@
 
 #include "core/check.h"
 #include "node/compute/devices.h"
+#include "node/control/names.h"
 #include "node/doctor/checks.h"
 #include "node/driver.h"
 #include "node/home/disk_space.h"
@@ -120,6 +121,10 @@ static void gather(const struct inspect *all, struct report *r)
     if (runtime_disk_is_at_fault(p->rt) && !(r->count && r->problems[0].code == PROBLEM_DISK_FULL))
         report_add(r, (struct problem){.code = PROBLEM_DISK_REFUSES, .a = (uint64_t)p->rt->disk.err});
     if (runtime_lacks_files(p->rt)) report_add(r, (struct problem){.code = PROBLEM_NO_FILES, .a = open_files_limit()});
+    if (gossip_is_doubled(inspect_gossip(all), p->rt->now_ms))
+        report_add(r, (struct problem){.code = PROBLEM_KEY_TWICE});
+    if (member_has_namesake(p->protocol->peer, &p->self->key.id))
+        report_add(r, (struct problem){.code = PROBLEM_NAME_TWICE});
     if (p->devices->crowded_out) report_add(r, (struct problem){.code = PROBLEM_CPU_STARVED});
     for (const struct device *d = p->devices->device; d < p->devices->device + p->devices->count; d++) {
         const enum device_state state = device_state(p->devices, d);

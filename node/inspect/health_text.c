@@ -149,6 +149,8 @@ static void add_line(struct findings *f, struct finding *x, struct checks *c)
     case PROBLEM_CPU_STARVED: checks_add(c, TROUBLE_CPU_STARVED, name, "why", "it waits for a processor", NULL); break;
     case PROBLEM_RUN_UNFIT: checks_add(c, TROUBLE_MEMBER_UNFIT, name, NULL); break;
     case PROBLEM_TASK_LEFT_OUT: checks_add(c, TROUBLE_TASK_LEFT_OUT, name, NULL); break;
+    case PROBLEM_KEY_TWICE: checks_add(c, TROUBLE_MEMBER_COPIED, name, NULL); break;
+    case PROBLEM_NAME_TWICE: checks_name_twice(c, name, x->at); break;
     case PROBLEM_NO_FILES: checks_add(c, TROUBLE_FILES_USED_UP, name, "have", checks_number(a, p->a), NULL); break;
     case PROBLEM_SANDBOX_NONE: checks_add(c, TROUBLE_SANDBOX_NONE, name, "why", there, NULL); break;
     default:

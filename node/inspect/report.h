@@ -20,6 +20,8 @@ enum problem_code {
     PROBLEM_SANDBOX_NONE = 7,
     PROBLEM_NO_FILES = 8,  // a: its limit of open files
     PROBLEM_TASK_LEFT_OUT = 9,
+    PROBLEM_KEY_TWICE = 10,
+    PROBLEM_NAME_TWICE = 11,
     // ---- about `other` ----
     PROBLEM_HUNG = 32,
     PROBLEM_PACKETS = 33,    // a: the largest packet that reaches it

@@ -68,6 +68,28 @@ static int rewrite(const struct call *call, const char *path, const char *const 
     return core_error_exit(CORE_ERR_FAILED);
 }
 
+// `or_empty`: a key without a value counts, too.
+static bool names_key(const char *path, const char *key, bool or_empty)
+{
+    char error[ARGS_ERROR_SIZE];
+    struct conf *conf = read_conf(path, error);
+    bool has = false;
+    for (size_t i = 0; i < conf->line_count; i++)
+        has = has || (strcmp(conf->lines[i].key->name, key) == 0 && (or_empty || *conf->lines[i].value));
+    forget(conf);
+    return has;
+}
+
+// A lab's peers have one owner, so they needn't hide their load from each other. A file that can't be written keeps its
+// settings.
+static void show_load(const char *path)
+{
+    FILE *file = names_key(path, "show", true) ? NULL : fopen(path, "ae");
+    if (!file) return;
+    fputs("\n# Added by 'mycel lab up'. With 'show =' the peers hide their load.\nshow = load\n", file);
+    fclose(file);
+}
+
 int lab_conf_keep(const struct call *call, unsigned count)
 {
     static const char *const limits[] = {"cpus", "memory", "gpus", "share", "lend"}, *const http[] = {"http"};
@@ -86,8 +108,9 @@ int lab_conf_keep(const struct call *call, unsigned count)
                      (unsigned long long)first, count);
         return core_error_exit(CORE_ERR_USAGE);
     }
-    path_of(path, call->home, 0, any);
+    path_of(path, call->home, 0, true);
     if (any) status = rewrite(call, path, limits, values, LIMITS);
+    if (status == 0) show_load(path);
     for (unsigned k = 1; status == 0 && args_has(&call->args, "http") && k <= count; k++) {
         snprintf(port, sizeof port, "%llu", (unsigned long long)(first ? first + k - 1 : 0));
         values[0] = port;
@@ -110,12 +133,7 @@ void lab_conf_enter(const char *home)
 
 bool lab_conf_has_cpus(const char *home)
 {
-    char path[PATH_SIZE], error[ARGS_ERROR_SIZE];
+    char path[PATH_SIZE];
     path_of(path, home, 0, false);
-    struct conf *conf = read_conf(path, error);
-    bool has = false;
-    for (size_t i = 0; i < conf->line_count; i++)
-        has = has || (strcmp(conf->lines[i].key->name, "cpus") == 0 && *conf->lines[i].value);
-    forget(conf);
-    return has;
+    return names_key(path, "cpus", false);
 }

@@ -11,7 +11,9 @@
 
 #include <jansson.h>
 
-enum { NEAREST_WORD_MAX = 31, CANDIDATES_MAX = 64 };
+#include "tools/cli/suggestions.h"
+
+enum { NEAREST_WORD_MAX = 31 };
 
 enum core_err args_refuse(char error[ARGS_ERROR_SIZE], const char *format, ...)
 {
@@ -190,18 +192,14 @@ static const char *command_text(const struct command *command, char *out, size_t
 
 static enum core_err unknown_flag(struct args *args, const struct command_table *table, const char *given)
 {
-    const char *names[CANDIDATES_MAX];
-    size_t count = 0;
     const struct command *command = args->command;
-    for (size_t i = 0; i < command->flag_count && count < CANDIDATES_MAX; i++) names[count++] = command->flags[i].name;
-    for (size_t i = 0; i < table->common_count && count < CANDIDATES_MAX; i++) names[count++] = table->common[i].name;
     char bare[NEAREST_WORD_MAX + 1], text[48];
     snprintf(bare, sizeof bare, "%.*s", (int)strcspn(given + strspn(given, "-"), "="), given + strspn(given, "-"));
-    const char *near = strlen(bare) > 1 ? args_nearest(bare, names, count) : NULL;
-    for (size_t i = 0; !near && strlen(bare) == 1 && i < command->flag_count; i++)  // -d of others is our --detach
-        if (names[i][0] == bare[0]) near = names[i];
+    const struct flag *meant = suggest_flag(table, command, bare);
     command_text(command, text, sizeof text);
-    if (near) return args_refuse(args->error, "'%s' has no option %.60s; did you mean --%s?", text, given, near);
+    if (meant)
+        return args_refuse(args->error, "'%s' has no option %.60s; did you mean --%s? That is: %s", text, given,
+                           meant->name, meant->about);
     const bool none = strcmp(text, "mycel") == 0;  // no command stands before it
     return args_refuse(args->error, "'%s' has no option %.60s; 'mycel help%s%s' lists its flags", text, given,
                        none ? "" : " ", none ? "" : text);
@@ -371,36 +369,17 @@ static const struct command *find_command(const struct command_table *table, con
     return NULL;
 }
 
-// Names of the command in other programs; NULL for none. 'stop' is nearer to 'top' than to the command it means.
-static const char *verb_meant(const char *word)
-{
-    static const char *const meant[][2] = {{"start", "up"},    {"run", "up"},      {"stop", "down"},
-                                           {"quit", "down"},   {"ls", "peers"},    {"list", "peers"},
-                                           {"nodes", "peers"}, {"info", "status"}, {"config", "conf"}};
-    for (size_t i = 0; i < sizeof meant / sizeof meant[0]; i++)
-        if (strcmp(meant[i][0], word) == 0) return meant[i][1];
-    return NULL;
-}
-
 const char args_internal[] = "An internal command, which only mycel's own programs call.";
 
 enum core_err args_refuse_command(char error[ARGS_ERROR_SIZE], const struct command_table *table, const char *verb,
-                                  const char *sub)
+                                  const char *sub, bool has_argument)
 {
-    const char *names[CANDIDATES_MAX];
-    size_t count = 0;
-    for (size_t i = 0; i < table->count && count < CANDIDATES_MAX; i++) {
-        const struct command *command = &table->commands[i];
-        if (command->more == args_internal) continue;
-        if (sub ? strcmp(command->verb, verb) == 0 && command->sub : command->sub == NULL)
-            names[count++] = sub ? command->sub : command->verb;
-    }
-    const char *near = sub ? NULL : verb_meant(verb);
-    if (!near) near = args_nearest(sub ? sub : verb, names, count);
+    const struct command *meant = suggest_command(table, verb, sub, has_argument);
     const char *before = sub ? verb : "", *gap = sub ? " " : "", *word = sub ? sub : verb;
-    if (near)
-        return args_refuse(error, "unknown command '%s%s%.60s'; did you mean 'mycel %s%s%s'?", before, gap, word,
-                           before, gap, near);
+    char text[48];
+    if (meant)
+        return args_refuse(error, "unknown command '%s%s%.60s'; did you mean 'mycel %s'? That is: %s", before, gap,
+                           word, command_text(meant, text, sizeof text), meant->about);
     return args_refuse(error, "unknown command '%s%s%.60s'; 'mycel help%s%s' lists the commands", before, gap, word,
                        gap, before);
 }
@@ -438,12 +417,12 @@ static enum core_err choose_command(struct args *args, const struct command_tabl
     const char *verb = argv[*verb_at];
     const char *next = *verb_at + 1 < argc ? argv[*verb_at + 1] : NULL;
     const struct command *own = find_command(table, verb, NULL);
-    if (!own) return args_refuse_command(args->error, table, verb, NULL);
+    if (!own) return args_refuse_command(args->error, table, verb, NULL, next && next[0] != '-');
     args->command = own;
     *last = *verb_at;
     if (!next || next[0] == '-' || !has_subs(table, verb)) return CORE_ERR_OK;
     const struct command *sub = find_command(table, verb, next);
-    if (!sub && own->max_words == 0) return args_refuse_command(args->error, table, verb, next);
+    if (!sub && own->max_words == 0) return args_refuse_command(args->error, table, verb, next, false);
     if (!sub) return CORE_ERR_OK;
     args->command = sub;
     ++*last;
@@ -452,7 +431,7 @@ static enum core_err choose_command(struct args *args, const struct command_tabl
     char both[64];
     snprintf(both, sizeof both, "%s %.40s", next, second);
     sub = find_command(table, verb, both);
-    if (!sub) return args_refuse_command(args->error, table, verb, both);
+    if (!sub) return args_refuse_command(args->error, table, verb, both, false);
     args->command = sub;
     ++*last;
     return CORE_ERR_OK;

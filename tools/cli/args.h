@@ -111,9 +111,9 @@ const struct flag *args_flag(const struct command_table *table, const struct com
 CORE_MUST_USE enum core_err args_add(struct args *args, const struct flag *flag, const char *value);
 // CORE_ERR_USAGE, with the sentence in `error`.
 __attribute__((format(printf, 2, 3))) enum core_err args_refuse(char error[ARGS_ERROR_SIZE], const char *format, ...);
-// The same for a command that doesn't exist, with the one that was probably meant; `sub` may be NULL.
+// The same for a command that doesn't exist, with the one that was probably meant (tools/cli/suggestions.h).
 enum core_err args_refuse_command(char error[ARGS_ERROR_SIZE], const struct command_table *table, const char *verb,
-                                  const char *sub);
+                                  const char *sub, bool has_argument);
 // Checks whether `flag` accepts `value`; `shown` is its name in errors ("--cpus"). CORE_ERR_USAGE with `error` filled.
 CORE_MUST_USE enum core_err args_check_value(char error[ARGS_ERROR_SIZE], const char *shown, const struct flag *flag,
                                              const char *value);

@@ -196,7 +196,7 @@ int command_help(struct call *call)
     }
     if (help_command(stdout, &command_table, verb, sub)) return 0;
     char error[ARGS_ERROR_SIZE];
-    const enum core_err err = args_refuse_command(error, &command_table, verb, sub);
+    const enum core_err err = args_refuse_command(error, &command_table, verb, sub, false);
     output_error(&call->out, core_error_name(err), "%s", error);
     return core_error_exit(err);
 }

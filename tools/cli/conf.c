@@ -8,6 +8,7 @@
 
 #include "core/text.h"
 #include "tools/text/utf16.h"
+#include "tools/cli/suggestions.h"
 
 static const char system_file[] = "/etc/mycel/mycel.conf";
 
@@ -123,7 +124,7 @@ static enum core_err unknown_key(const struct conf *conf, const char *where, con
     char bare[32], safe[64];
     for (size_t i = 0; i < conf->key_count; i++) names[i] = conf->keys[i]->name;
     snprintf(bare, sizeof bare, "%s", name);
-    const char *near = args_nearest(bare, names, conf->key_count);
+    const char *near = suggest_word(bare, names, conf->key_count);
     shown(safe, name);
     if (is_of_one_call(name))
         return args_refuse(error, "%s'%s' is only valid on the command line; remove the line", where, safe);

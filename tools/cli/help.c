@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "tools/cli/examples.h"
 #include "tools/cli/output.h"
 
 enum { NAME_COLUMN = 12, FLAG_COLUMN = 24, STEP_COLUMN = 28 };
@@ -67,8 +68,9 @@ void help_first_page(FILE *file, const char *mycel, const char *home, bool lives
     if (lives && pid > 0) {
         fprintf(file, "A peer runs here: process %d, home %s\n\n", pid, home);
         write_step(file, mycel, "open", "a page in your browser for all of this");
-        write_step(file, mycel, "chat MODEL", "talk to a language model");
         write_step(file, mycel, "invite", "let another machine in");
+        write_step(file, mycel, "help task run", "run a program on the members' machines");
+        write_step(file, mycel, "chat MODEL", "talk to a language model");
         write_step(file, mycel, "train --data FILE", "train a model on your texts, on all machines");
     } else if (lives) {
         fprintf(file, "A peer lives in %s, but it does not run:\n\n", home);
@@ -114,7 +116,7 @@ void help_overview(FILE *file, const struct command_table *table)
     fputs("\nFlags of every command:\n", file);
     write_flags(file, table->common, table->common_count);
     fputs("\nTo try it on this machine:  mycel lab up 4 --lend tasks\n"
-          "A command's flags:          mycel help train\n",
+          "A command's flags:          mycel help task run\n",
           file);
 }
 
@@ -130,6 +132,7 @@ static bool lies_under(const struct command *sub, const struct command *command)
 
 static void write_command(FILE *file, const struct command_table *table, const struct command *command)
 {
+    if (example_of(command)) fprintf(file, "example: mycel %s\n", example_of(command));
     fputs("usage: ", file);
     write_form(file, command);
     fprintf(file, "\n\n%s\n", command->about);
@@ -210,6 +213,7 @@ void help_markdown(FILE *file, const struct command_table *table)
         fprintf(file, "`\n\n%c%s.\n",
                 command->about[0] >= 'a' && command->about[0] <= 'z' ? command->about[0] - 32 : command->about[0],
                 command->about + 1);
+        if (example_of(command)) fprintf(file, "\nExample: `mycel %s`\n", example_of(command));
         if (command->more) fprintf(file, "\n%s\n", command->more);
         markdown_flags(file, command->flags, command->flag_count);
     }

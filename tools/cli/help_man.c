@@ -3,6 +3,7 @@
 
 #include "node/build_info.h"
 #include "tools/cli/conf.h"
+#include "tools/cli/examples.h"
 #include "tools/cli/help.h"
 
 static void escaped(FILE *file, const char *text)
@@ -71,6 +72,11 @@ static void describe(FILE *file, const struct command *c)
     fputc(first >= 'a' && first <= 'z' ? first - 32 : first, file);
     escaped(file, c->about + 1);
     fputs(".\n", file);
+    if (example_of(c)) {
+        fputs(".PP\nExample: mycel ", file);
+        escaped(file, example_of(c));
+        fputc('\n', file);
+    }
     if (c->more) {
         fputs(".PP\n", file);
         escaped(file, c->more);

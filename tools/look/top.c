@@ -165,9 +165,11 @@ static attr_t attribute(enum tint tint, bool color)
 }
 
 // One line, cut where the screen ends. Anything that could steer the terminal becomes '?'.
-static void paint(int y, const char *line, uint32_t width, bool color, bool selected)
+static void paint(int y, const char *whole, uint32_t width, bool color, bool selected)
 {
+    char line[TOP_LINE_SIZE];
     uint32_t columns = 0;
+    top_fit(line, whole, width);
     attrset(selected ? A_REVERSE : A_NORMAL);
     move(y, 0);
     for (const char *p = line; *p && columns < width;) {
@@ -502,12 +504,11 @@ static int watch(struct call *call, struct top *t)
 static void print_lines(const struct top_lines *l, uint32_t width, const struct output *out)
 {
     for (uint32_t i = 0; i < l->count; i++) {
-        const char *line = l->lines[i], *end = line;
-        uint32_t columns = 0;
-        for (const char *p = line; *p; p++) {  // without spaces at the end, and within the width
+        char line[TOP_LINE_SIZE];
+        const char *end = top_fit(line, l->lines[i], width);
+        for (const char *p = line; *p; p++) {  // without spaces at the end
             if (*p == TOP_MARK && p[1] && p++) continue;
-            columns += (*p & 0xc0) != 0x80;
-            if (*p != ' ' && columns <= width) end = p + 1;
+            if (*p != ' ') end = p + 1;
         }
         for (const char *p = line; p < end; p++) {
             if (*p == TOP_MARK && p[1]) {

@@ -94,6 +94,8 @@ void top_table_open(struct table *t, const struct table_column *columns, size_t 
 void top_lines_table(struct top_lines *l, struct table *t, const json_t *items, const char *filter);
 // Columns of a text, without its marks.
 uint32_t top_width(const char *text);
+// Copies a line. If more than spaces lies beyond `width`, it is cut, and ends with "..". Returns `out`.
+const char *top_fit(char out[TOP_LINE_SIZE], const char *line, uint32_t width);
 // Appends to a line of TOP_LINE_SIZE bytes.
 __attribute__((format(printf, 2, 3))) void top_append(char *line, const char *format, ...);
 const char *top_bar_cell(bool full, bool utf8);

@@ -120,6 +120,26 @@ uint32_t top_width(const char *text)
     return columns;
 }
 
+const char *top_fit(char out[TOP_LINE_SIZE], const char *line, uint32_t width)
+{
+    static const char mark[] = "..";
+    enum { MARK_WIDTH = sizeof mark - 1 };
+    size_t kept = 0;  // bytes before the mark
+    uint32_t columns = 0;
+    bool is_cut = false;
+    for (const char *p = line; *p && !is_cut; p++) {
+        if (*p == TOP_MARK && p[1]) {
+            p++;
+            continue;
+        }
+        columns += (*p & 0xc0) != 0x80;
+        if (columns + MARK_WIDTH <= width) kept = (size_t)(p + 1 - line);
+        is_cut = columns > width && *p != ' ';
+    }
+    snprintf(out, TOP_LINE_SIZE, "%.*s%s", (int)(is_cut ? kept : strlen(line)), line, is_cut ? mark : "");
+    return out;
+}
+
 void top_append(char *line, const char *format, ...)
 {
     const size_t used = strlen(line);

@@ -333,7 +333,7 @@ static void add_facts(const json_t *peer, const json_t *hw, const struct top_dis
     if (top_safe(text, peer, "by", "")[0]) top_append(line, " by %s", text);
     if (field_number(peer, "rtt_ms", -1) >= 0) top_append(line, ", %.2f ms", field_number(peer, "rtt_ms", 0));
     if (machine)
-        top_append(line, "; %.48s, %.0f cores", field_text(machine, "model", "?"), field_number(machine, "cores", 0));
+        top_append(line, "; %s, %.0f cores", field_text(machine, "model", "?"), field_number(machine, "cores", 0));
     top_lines_say(out, display->width, 2, DIM "%s" PLAIN, line);
 }
 

@@ -163,11 +163,21 @@ static void closed_rounds_take_one_line(void **state)
     top_data_close(&d);
 }
 
+static void a_cut_line_ends_with_a_mark(void **state)
+{
+    char line[TOP_LINE_SIZE];
+    assert_string_equal(top_fit(line, "12345678", 8), "12345678");
+    assert_string_equal(top_fit(line, "12345678   " PLAIN, 8), "12345678   " PLAIN);
+    assert_string_equal(top_fit(line, "123456789", 8), "123456..");
+    assert_string_equal(top_fit(line, BOLD "■■■■■■" PLAIN "■■■", 8), BOLD "■■■■■■..");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rows_are_sorted_and_filtered),     cmocka_unit_test(failures_of_members_come_first),
         cmocka_unit_test(closed_rounds_take_one_line),      cmocka_unit_test(a_sentence_goes_on_below),
-        cmocka_unit_test(work_has_its_hosts_or_its_reason), cmocka_unit_test(eighty_columns_hold_what_matters)};
+        cmocka_unit_test(work_has_its_hosts_or_its_reason), cmocka_unit_test(eighty_columns_hold_what_matters),
+        cmocka_unit_test(a_cut_line_ends_with_a_mark)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

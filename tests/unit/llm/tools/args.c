@@ -7,6 +7,7 @@
 #include "unit_test.h"
 
 #include "tools/cli/commands.h"
+#include "tools/cli/examples.h"
 #include "tools/cli/help.h"
 #include "llm/tools/llm.h"
 
@@ -264,16 +265,93 @@ static void help_fits_the_terminal(void **state)
     free(text);
 }
 
+static void suggestions_keep_the_meaning(void **state)
+{
+    static const char *const guesses[] = {"cluster join lab",
+                                          "cluster start lab",
+                                          "cluster top",
+                                          "lab top 2",
+                                          "serve top x",
+                                          "task rm 3fa1",
+                                          "store mv a",
+                                          "stop 3fa1",
+                                          "learn",
+                                          "own",
+                                          "cp",
+                                          "lend --lend-cpu",
+                                          "chat --top-k 5",
+                                          "store get x -r",
+                                          "sim --steps 3",
+                                          "cluster down lab -d",
+                                          "sim life --node 3"};
+    for (size_t i = 0; i < sizeof guesses / sizeof *guesses; i++) {
+        struct args args;
+        char storage[256];
+        const bool is_refused = parse(&args, storage, guesses[i]) != CORE_ERR_OK;
+        if (is_refused && strstr(args.error, "did you mean")) fail_msg("'%s': %s", guesses[i], args.error);
+    }
+    refuses("cluster create lab", "did you mean 'mycel cluster new'? That is: ");
+    refuses("run hostname", "did you mean 'mycel task run'");
+    refuses("tsak ls", "did you mean 'mycel task'");
+    refuses("cluster rot", "did you mean 'mycel cluster rotate'");
+    refuses("lend tasks --gpu", "did you mean --lend-gpu?");
+    refuses("up --folder /data", "did you mean --lend-folder?");
+    refuses("up -detach", "did you mean --detach?");
+}
+
+// Splits a shell's line in place, up to a redirection; it knows only single quotes.
+static int split_example(char *line, char **argv)
+{
+    int argc = 0;
+    while (*line && *line != '<') {
+        const bool is_quoted = *line == '\'';
+        assert_true(argc < ARGV_MAX);
+        argv[argc++] = line += is_quoted;
+        line += strcspn(line, is_quoted ? "'" : " ");
+        if (*line) *line++ = 0;
+        line += strspn(line, " ");
+    }
+    return argc;
+}
+
+static void every_help_opens_with_an_example_that_parses(void **state)
+{
+    for (const struct command *c = command_table.commands; c < command_table.commands + command_table.count; c++) {
+        if (c->more == args_internal) continue;
+        if (!example_of(c)) fail_msg("'%s %s' has no example in tools/cli/examples.c", c->verb, c->sub ? c->sub : "");
+        char line[128], *argv[ARGV_MAX], *help = NULL;
+        size_t size;
+        struct args args;
+        FILE *file = open_memstream(&help, &size);
+        assert_true(help_command(file, &command_table, c->verb, c->sub));
+        fclose(file);
+        assert_int_equal(sscanf(help, "example: %127[^\n]", line), 1);
+        free(help);
+        if (strcmp(c->verb, "cc") == 0) continue;  // its words are the compiler's
+        if (args_parse(&args, &command_table, split_example(line, argv), argv))
+            fail_msg("mycel %s: %s", example_of(c), args.error);
+        assert_string_equal(args.command->verb, c->verb);
+        if (c->sub && c->run) assert_ptr_equal(args.command, c);
+    }
+}
+
 int main(void)
 {
     application_set(&llm_application);
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(finds_verbs_and_sub_verbs),  cmocka_unit_test(words_may_begin_with_a_dash),
-        cmocka_unit_test(refuses_with_a_next_step),   cmocka_unit_test(verbs_not_built_are_unknown),
-        cmocka_unit_test(values_are_read_whole),      cmocka_unit_test(the_rest_is_left_alone),
-        cmocka_unit_test(numbers_and_times),          cmocka_unit_test(the_table_is_sound),
-        cmocka_unit_test(help_fits_the_terminal),     cmocka_unit_test(an_empty_name_is_none),
+        cmocka_unit_test(finds_verbs_and_sub_verbs),
+        cmocka_unit_test(words_may_begin_with_a_dash),
+        cmocka_unit_test(refuses_with_a_next_step),
+        cmocka_unit_test(verbs_not_built_are_unknown),
+        cmocka_unit_test(values_are_read_whole),
+        cmocka_unit_test(the_rest_is_left_alone),
+        cmocka_unit_test(numbers_and_times),
+        cmocka_unit_test(the_table_is_sound),
+        cmocka_unit_test(help_fits_the_terminal),
+        cmocka_unit_test(an_empty_name_is_none),
         cmocka_unit_test(every_verb_is_in_one_group),
+        cmocka_unit_test(suggestions_keep_the_meaning),
+        cmocka_unit_test(every_help_opens_with_an_example_that_parses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
