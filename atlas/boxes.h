@@ -54,7 +54,7 @@ uint32_t atlas_item_after_at(const struct atlas_item *item);
 // Sites, hosts, sockets with their memory, and GPUs. In a large mesh the hosts of a site that are alike are drawn once,
 // unless `all`.
 void atlas_boxes_hardware(struct atlas_boxes *b, const struct atlas_snapshot *s, bool all);
-// The groups of the first run's flows, each level around the one below, with their bytes.
+// The snapshot's total around its sites, hosts and members, if it has one.
 void atlas_boxes_sum_tree(struct atlas_boxes *b, const struct atlas_snapshot *s);
 
 #endif

@@ -74,6 +74,7 @@ json_t *atlas_json_make(const struct atlas_snapshot *s)
     if (all && s->path_of[0]) json_object_set_new(all, "path_of", json_string(s->path_of));
     if (all && s->of_step) json_object_set_new(all, "of_step", json_true());
     if (all && s->of_task) json_object_set_new(all, "of_task", json_true());
+    if (all && s->total) json_object_set(all, "total", s->total);
     return all;
 }
 
@@ -263,6 +264,7 @@ enum core_err atlas_json_read(const json_t *json, struct atlas_snapshot *out, ch
         text(out->path_of, sizeof out->path_of, json, "path_of");
         out->of_step = json_is_true(json_object_get(json, "of_step"));
         out->of_task = json_is_true(json_object_get(json, "of_task"));
+        if (json_is_object(json_object_get(json, "total"))) out->total = json_incref(json_object_get(json, "total"));
         if (!read_lists(&r, peers, links, flows)) err = CORE_ERR_MALFORMED;
     }
     free(r.by_id);

@@ -251,7 +251,7 @@ enum core_err atlas_layout_make(const struct atlas_snapshot *s, const struct atl
 {
     *out = (struct atlas_layout){.devices = m->devices, .all = !m->collapse_above};
     if (m->devices) atlas_boxes_hardware(&out->boxes, s, out->all);
-    if (s->flow_count && !s->path_of[0] && !s->loop_count) atlas_boxes_sum_tree(&out->boxes, s);
+    atlas_boxes_sum_tree(&out->boxes, s);
     if (out->boxes.failed) return CORE_ERR_NO_MEMORY;
     atlas_boxes_place(&out->boxes, m->box_columns);
     const uint32_t n = s->peer_count ? s->peer_count : 1;

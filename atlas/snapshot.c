@@ -11,6 +11,7 @@ void atlas_snapshot_free(struct atlas_snapshot *s)
         json_decref(s->peers[i].hw);
         json_decref(s->peers[i].load);
     }
+    json_decref(s->total);
     free(s->peers);
     free(s->links);
     free(s->flows);

@@ -73,6 +73,7 @@ struct atlas_snapshot {
     bool of_step;                      // .. or a step's
     uint8_t loops[ATLAS_LOOPS_MAX][ATLAS_LOOP_SIZE];  // ids; if there are any, the flows are their exchanges
     uint32_t loop_count;
+    struct json_t *total;  // the aggregation tree (total.h), or NULL. Untrusted and owned, as a peer's `hw`
 };
 
 void atlas_snapshot_free(struct atlas_snapshot *s);

@@ -1,87 +1,156 @@
-// Aggregation tree as nested boxes. A group of a level is a connected component of the flows up to that level, so
-// snapshots need no plan.
+// Aggregation tree as nested boxes: the total around its sites, their hosts and their members. It is drawn from the
+// snapshot's `total` (total.h), which may have any shape.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "atlas/boxes.h"
+#include "atlas/total.h"
+#include "core/bytes.h"
 
-enum { LEVELS = 16 };  // higher ones count as the highest
+enum { SUMS_SIZE = ATLAS_SUBTOTAL_MAX + 40 };
 
-// One for each level and peer. The fields after `root` are those of the group whose root the peer is.
-struct node {
-    uint32_t root;
-    bool sums;  // the peer receives on this level
-    uint32_t flows, owners, owner, box;
-    double bytes, far_bytes;  // far: between sites
+struct drawing {
+    struct atlas_boxes *b;
+    const struct atlas_snapshot *s;
+    const json_t *total;
+    uint32_t cursor;  // the peer that was found last; members come in the order of the peers
+    uint32_t lacking;  // members without an answer, or without the subtotal that they should have
 };
 
-static uint32_t level_of(const struct atlas_flow *f)
+static const char *text_of(const json_t *node, const char *key)
 {
-    return f->level < LEVELS ? f->level : LEVELS - 1;
+    const char *text = json_string_value(json_object_get(node, key));
+    return text ? text : "";
 }
 
-static uint32_t find_root(struct node *nodes, uint32_t peer)
+// "8 parts, 340211" behind `lead`. Empty if neither is known.
+static const char *sums_text(char out[SUMS_SIZE], const struct drawing *d, const char *lead, const json_t *node,
+                             const char *key)
 {
-    while (nodes[peer].root != peer) peer = nodes[peer].root = nodes[nodes[peer].root].root;
-    return peer;
+    const long long parts = json_integer_value(json_object_get(node, "parts"));
+    const char *sum = text_of(node, key);
+    int used = 0;
+    out[0] = 0;
+    if (parts <= 0) return out;
+    used = snprintf(out, SUMS_SIZE, "%s%lld %.8s%s", lead, parts, text_of(d->total, "unit"), parts == 1 ? "" : "s");
+    if (sum[0] && strlen(sum) <= ATLAS_SUBTOTAL_MAX) snprintf(out + used, SUMS_SIZE - (size_t)used, ", %s", sum);
+    return out;
 }
 
-static void join_level(const struct atlas_snapshot *s, struct node *nodes, uint32_t level)
+// 1 + the member's index among the peers; 0: it isn't there.
+static uint32_t mark_of(struct drawing *d, const json_t *member)
 {
-    const struct atlas_flow *end = s->flows + s->flow_count;
-    for (uint32_t i = 0; i < s->peer_count; i++) nodes[i].root = level ? (nodes - s->peer_count)[i].root : i;
-    for (const struct atlas_flow *f = s->flows; f < end; f++)
-        if (!f->run && level_of(f) == level) nodes[find_root(nodes, f->from)].root = find_root(nodes, f->to);
-    for (const struct atlas_flow *f = s->flows; f < end; f++) {
-        if (f->run || level_of(f) != level) continue;
-        struct node *group = &nodes[find_root(nodes, f->to)];
-        group->flows++;
-        group->bytes += (double)f->bytes;
-        if (strcmp(s->peers[f->from].site, s->peers[f->to].site) != 0) group->far_bytes += (double)f->bytes;
-        if (!nodes[f->to].sums && (!group->owners++ || f->to < group->owner)) group->owner = f->to;
-        nodes[f->to].sums = true;
+    struct core_id id;
+    if (!hex_decode(id.bytes, CORE_ID_SIZE, text_of(member, "id"))) return 0;
+    for (uint32_t k = 0; k < d->s->peer_count; k++) {
+        const uint32_t i = (d->cursor + k) % d->s->peer_count;
+        if (!id_equal(&d->s->peers[i].id, &id)) continue;
+        d->cursor = i;
+        return i + 1;
+    }
+    return 0;
+}
+
+static void add_host(struct drawing *d, uint32_t site, const json_t *host, bool has_siblings)
+{
+    char sums[SUMS_SIZE], name[ATLAS_LABEL_MAX + 1];
+    const json_t *members = json_object_get(host, "members"), *member;
+    const bool has_subtotals = text_of(d->total, "value")[0] && !json_is_true(json_object_get(d->total, "inconsistent"));
+    const bool adds_up = has_siblings && json_array_size(members) > 1;  // else the line above or below has its sums
+    const uint32_t box = atlas_boxes_add(d->b, site, ITEM_HOST, "host %.6s%s", text_of(host, "host"),
+                                         adds_up ? sums_text(sums, d, ": ", host, "subtotal") : "");
+    size_t i;
+    json_array_foreach(members, i, member)
+    {
+        const bool is_lacking =
+            json_is_false(json_object_get(member, "answered")) || (has_subtotals && !text_of(member, "subtotal")[0]);
+        d->lacking += is_lacking;
+        atlas_label(name, text_of(member, "name"), ATLAS_LABEL_MAX);
+        const uint32_t line = atlas_boxes_add(d->b, box, ITEM_LINE, "%s%s%s", name,
+                                              sums_text(sums, d, ": ", member, "subtotal"), is_lacking ? " *" : "");
+        atlas_boxes_mark(d->b, line, mark_of(d, member));
     }
 }
 
-static uint32_t add_group(struct atlas_boxes *b, const struct atlas_snapshot *s, uint32_t parent, uint32_t level,
-                          const struct node *group)
+static void add_traffic(const struct drawing *d, uint32_t box, const json_t *site)
 {
-    char bytes[ATLAS_LABEL_MAX + 1], name[ATLAS_LABEL_MAX + 1], others[32] = "";
+    char bytes[ATLAS_LABEL_MAX + 1], name[ATLAS_LABEL_MAX + 1];
+    const bool is_partial = json_is_true(json_object_get(site, "sent_is_partial"));
+    const bool spans_rounds = json_is_true(json_object_get(d->total, "bytes_span_rounds"));
+    const json_t *sent;
+    size_t i;
+    const bool has_others = json_array_size(json_object_get(d->total, "sites")) > 1;
+    if (is_partial && has_others && d->s->total && !json_array_size(json_object_get(site, "sent")))
+        atlas_boxes_add(d->b, box, ITEM_LINE, "bytes sent: unknown");
+    json_array_foreach(json_object_get(site, "sent"), i, sent)
+    {
+        atlas_label(name, text_of(sent, "site"), ATLAS_LABEL_MAX);
+        atlas_boxes_add(d->b, box, ITEM_LINE, "sent %s%s to %s%s", is_partial ? "at least " : "",
+                        atlas_bytes(bytes, json_number_value(json_object_get(sent, "bytes"))),
+                        name[0] ? name : "members without a site", spans_rounds ? " in all rounds" : "");
+    }
+}
+
+static void add_site(struct drawing *d, uint32_t total, const json_t *site)
+{
+    char sums[SUMS_SIZE], name[ATLAS_LABEL_MAX + 1];
+    const json_t *hosts = json_object_get(site, "hosts"), *host;
+    const bool has_siblings = json_array_size(json_object_get(d->total, "sites")) > 1;
+    uint32_t box = total;
+    size_t i;
+    atlas_label(name, text_of(site, "site"), ATLAS_LABEL_MAX);
+    if (name[0] || has_siblings)
+        box = atlas_boxes_add(d->b, total, ITEM_SITE, "%s%s", name[0] ? name : "no site",
+                              has_siblings ? sums_text(sums, d, ": ", site, "subtotal") : "");
+    json_array_foreach(hosts, i, host) add_host(d, box, host, json_array_size(hosts) > 1);
+    add_traffic(d, box, site);
+}
+
+static void add_tree(struct atlas_boxes *b, const struct atlas_snapshot *s, const json_t *total)
+{
+    struct drawing d = {.b = b, .s = s, .total = total};
+    char sums[SUMS_SIZE];
+    const json_t *site;
+    size_t i;
+    atlas_boxes_add(b, ATLAS_ROOT, ITEM_LINE, "aggregation tree of %.60s", text_of(total, "of"));
     const uint32_t box =
-        atlas_boxes_add(b, parent, level % 2 ? ITEM_SITE : ITEM_HOST, "level %u%s%s", level,
-                        group->bytes > 0 ? ": " : "", group->bytes > 0 ? atlas_bytes(bytes, group->bytes) : "");
-    atlas_label(name, s->peers[group->owner].name, ATLAS_LABEL_MAX);
-    if (group->owners > 1) snprintf(others, sizeof others, " and %u more", group->owners - 1);
-    atlas_boxes_add(b, box, ITEM_LINE, "summed by %s%s", name, others);
-    if (group->far_bytes > 0)
-        atlas_boxes_add(b, box, ITEM_LINE, "%s between sites", atlas_bytes(bytes, group->far_bytes));
-    return box;
+        atlas_boxes_add(b, ATLAS_ROOT, ITEM_SOCKET, "total%s", sums_text(sums, &d, ": ", total, "value"));
+    json_array_foreach(json_object_get(total, "sites"), i, site) add_site(&d, box, site);
+    if (json_is_true(json_object_get(total, "inconsistent")))
+        atlas_boxes_add(b, ATLAS_ROOT, ITEM_LINE, "the members' subtotals don't add up to the total, so none is shown");
+    if (d.lacking) atlas_boxes_add(b, ATLAS_ROOT, ITEM_LINE, "* no figures from it: it is away, has restarted, or runs mycel 1.3 or older");
+}
+
+// A snapshot of 1.3 or older has only flows, whose ends are the members. NULL: no memory.
+static json_t *total_of_flows(const struct atlas_snapshot *s)
+{
+    struct atlas_total t = {.title = "the round", .unit = "part", .shares = calloc(s->peer_count, sizeof *t.shares)};
+    if (!t.shares) return NULL;
+    if (s->of_step) t.title = "the latest step";
+    if (s->of_task) t.title = "the task's latest total";
+    for (const struct atlas_flow *f = s->flows; f < s->flows + s->flow_count; f++)
+        if (!f->run) t.shares[f->from].answered = t.shares[f->to].answered = true;
+    for (uint32_t i = 0; i < s->peer_count; i++) {
+        if (!t.shares[i].answered) continue;
+        struct atlas_share *share = &t.shares[t.share_count++];
+        *share = (struct atlas_share){.id = s->peers[i].id, .host = s->peers[i].host, .answered = true};
+        memcpy(share->name, s->peers[i].name, sizeof share->name);
+        memcpy(share->site, s->peers[i].site, sizeof share->site);
+    }
+    json_t *total = atlas_total_json(&t);
+    free(t.shares);
+    return total;
 }
 
 void atlas_boxes_sum_tree(struct atlas_boxes *b, const struct atlas_snapshot *s)
 {
-    uint32_t levels = 0;
-    for (uint32_t i = 0; i < s->flow_count; i++)
-        if (level_of(&s->flows[i]) >= levels) levels = level_of(&s->flows[i]) + 1;
-    struct node *nodes = calloc((size_t)levels * s->peer_count + 1, sizeof *nodes);
-    b->failed |= !nodes;
-    if (!nodes) return;
-    atlas_boxes_add(b, ATLAS_ROOT, ITEM_LINE, "aggregation tree of %s",
-                    s->of_step   ? "the latest step"
-                    : s->of_task ? "the task's latest total"
-                                 : "the round, with the bytes that go up");
-    for (uint32_t level = 0; level < levels; level++) join_level(s, nodes + (size_t)level * s->peer_count, level);
-    for (uint32_t i = 0; i < s->peer_count; i++) {
-        char name[ATLAS_LABEL_MAX + 1];
-        uint32_t box = ATLAS_ROOT;
-        for (uint32_t level = levels; level-- > 0;) {
-            struct node *row = nodes + (size_t)level * s->peer_count, *group = &row[find_root(row, i)];
-            if (group->flows && !group->box) group->box = add_group(b, s, box, level, group);
-            if (group->flows) box = group->box;
-        }
-        atlas_label(name, s->peers[i].name, ATLAS_LABEL_MAX);
-        if (box) atlas_boxes_mark(b, atlas_boxes_add(b, box, ITEM_NAME, "%s", name), i + 1);
+    if (s->total) {
+        add_tree(b, s, s->total);
+    } else if (s->flow_count && !s->path_of[0] && !s->loop_count) {
+        json_t *total = total_of_flows(s);
+        b->failed |= !total;
+        if (total) add_tree(b, s, total);
+        json_decref(total);
     }
-    free(nodes);
 }

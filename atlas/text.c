@@ -413,7 +413,8 @@ static void write_sum(const struct map *m, const struct atlas_flow *flows, uint3
     }
     double bytes = 0;
     for (uint32_t i = 0; i < count; i++) bytes += (double)flows[i].bytes;
-    if (bytes > 0) fprintf(out, "  %s", atlas_bytes(label, bytes));
+    // A task's or step's flows only have the size of its total.
+    if (bytes > 0 && !m->s->of_step && !m->s->of_task) fprintf(out, "  %s", atlas_bytes(label, bytes));
     fputc('\n', out);
 }
 
@@ -424,8 +425,10 @@ static enum core_err write_sums(const struct map *m, FILE *out)
     if (!list) return CORE_ERR_NO_MEMORY;
     if (n) memcpy(list, m->s->flows, n * sizeof *list);
     if (n) qsort(list, n, sizeof *list, by_sum);
-    if (n)
-        fprintf(out, "sums of the %s, who sends to whom:\n", m->s->of_step ? "step" : m->s->of_task ? "task" : "round");
+    const char *heading = "sums of the round in progress, who is planned to send how much to whom";
+    if (m->s->of_step) heading = "sums of the step, who sent to whom";
+    if (m->s->of_task) heading = "sums of the task, who sent its latest one to whom";
+    if (n) fprintf(out, "%s:\n", heading);
     for (uint32_t first = 0, end = 0; first < n; first = end) {
         while (end < n && list[end].level == list[first].level && list[end].to == list[first].to) end++;
         write_sum(m, &list[first], end - first, first == 0 || list[first - 1].level != list[first].level, out);

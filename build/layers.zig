@@ -89,7 +89,7 @@ pub const runtime = [_]Module{
         .name = "node/group",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "jobs", "jobs/group", "node" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "jobs", "jobs/group", "node" },
     },
     // Messages between programs that use libmycel.
     .{

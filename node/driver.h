@@ -20,9 +20,12 @@
 struct atlas_snapshot;
 struct app;
 struct checks;
+struct member_account;
+struct account_question;
 struct credit_rules;
 struct link_event;
 struct map_runs;
+struct map_total;
 struct metrics;
 struct session;
 struct work_list;
@@ -142,6 +145,10 @@ struct driver {
     // active ones. False: the session has failed.
     bool (*find_flows)(void *own, struct session *s, struct map_runs *runs);
     enum core_err (*flows)(void *own, const struct map_runs *runs, struct atlas_snapshot *s);
+    // Describes the selected run's total and names its contributors, if the run is this driver's.
+    enum core_err (*total)(void *own, const struct map_runs *runs, struct map_total *t);
+    // Adds what it knows of this peer's contribution to a total, as far as the asking member may read it.
+    void (*account)(void *own, const struct account_question *q, struct member_account *c);
 };
 
 struct drivers {

@@ -19,6 +19,7 @@
 #include "node/clock.h"
 #include "node/closed_lab.h"
 #include "node/daemon.h"
+#include "node/net/sum_traffic.h"
 #include "node/net/listener.h"
 #include "node/home/log_file.h"
 #include "node/look/metrics.h"
@@ -209,6 +210,7 @@ static void close_all(struct node *n)
     devices_close(&n->devices);
     discovery_close(&n->discovery);
     if (n->network.links) links_close(n->network.links);
+    sum_traffic_close(&n->network.sum_traffic);
     transfers_close(&n->transfers);
     keeper_close(&n->keeper);
     dialback_close(&n->dialback);

@@ -21,8 +21,8 @@ FONTS = """<?xml version="1.0"?><!DOCTYPE fontconfig SYSTEM "fonts.dtd"><fontcon
 <match target="pattern"><test qual="any" name="family"><string>DejaVu Sans</string></test><edit name="family" mode="prepend" binding="strong"><string>Inter</string></edit></match></fontconfig>"""
 
 
-def view(shown: Browser, folder: str, name: str, width: int, dark: bool) -> None:
-    shown.look(width, 760 if width < 1000 else 800, dark)
+def view(shown: Browser, folder: str, name: str, width: int, dark: bool, height: int = 0) -> None:
+    shown.look(width, height or (760 if width < 1000 else 800), dark)
     time.sleep(1)  # for the eye: colours have settled
     shown.call("Runtime.evaluate", expression="scrollTo(0, 0)")
     shown.picture(os.path.join(folder, f"open-{name}-{width}-{'dark' if dark else 'light'}.webp"), whole=False)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Pictures of the screens Work and Machines, docs/pictures/open-NAME-WIDTH-light.webp: four hosts, made of network namespaces, run a
-reduced task. Needs root. Called by build/pictures/shots.sh."""
+"""Pictures of the screens Work and Machines, docs/pictures/open-NAME-WIDTH-light.webp: four hosts on two sites, made of network namespaces,
+run a reduced task. Needs root. Called by build/pictures/shots.sh."""
 import json
 import os
 import sys
@@ -15,7 +15,7 @@ from harness import World, next_line  # noqa: E402
 SIMULATE = """#!/bin/sh
 [ "$1" != 7 ] || { echo "seed 7: the solver did not converge" >&2; exit 1; }
 sleep $((1 + $1 % 3))
-echo "{\\"events\\": $((1000 + $1 * 37 % 91)), \\"hits\\": $(($1 * 13 % 17))}"
+echo $((1000 + $1 * 37 % 91))
 """
 
 
@@ -25,8 +25,9 @@ def main() -> int:
     os.environ.setdefault("FONTCONFIG_FILE", world.file("fonts.conf", FONTS))
     shown = Browser(find(), world.path("browser"))
     try:
-        os.makedirs(world.path("lab-home/lab"))
-        world.file("lab-home/lab/mycel.conf", "show = load\n")
+        for number, site in enumerate(("north", "north", "south", "south"), 1):
+            os.makedirs(world.path(f"lab-home/lab/{number}"), mode=0o700)
+            world.file(f"lab-home/lab/{number}/mycel.conf", f"site = {site}\n")
         peers = world.lab_on_hosts(4, 4)
         for peer in peers:
             peer.run("lend", "tasks", "--rest", "never")
@@ -36,13 +37,13 @@ def main() -> int:
         shown.open(json.loads(next_line(world.start("--home", peers[0].home, "open", "--no-browser", "--json").stdout))["link"])
         shown.wait("document.getElementById('rooms')?.hidden === false")
         shown.value("go('work')")
-        shown.wait("work.all[0]?.done >= 40 && document.querySelector('#work-failures summary')")
+        shown.wait("work.all[0]?.done >= 40 && document.querySelector('#work-failures summary') && document.querySelector('#work-tree .note')")
         shown.click("#work-failures summary")
         shown.wait("work.logs.size")
         for name in ("work", "machines"):
             shown.value(f"go('{name}'), look()")
             for width in (1280, 390):
-                view(shown, folder, name, width, False)
+                view(shown, folder, name, width, False, 1000 if name == "work" else 0)
         for complaint in shown.complaints():
             print(f"the page complains: {complaint}", file=sys.stderr)
     finally:

@@ -115,23 +115,24 @@ static bool make_tree(struct task_job *m, const struct task_holder *self, uint64
     return made;
 }
 
-bool task_tree_edges(const struct job *job, task_edge_fn *edge, void *context)
+// Without memory the earlier routes stay; only pictures need them.
+void task_gather_note_routes(struct task_job *m)
 {
-    const struct task_job *m = job->own;
-    const struct task_reduction *r = m->reduction;
+    struct task_reduction *r = m->reduction;
+    struct task_holder *root = task_holder_find(m, &r->cut.root);
     struct tree_plan plan;
-    if (!r || !r->summed_cut.height) return true;
-    const bool made = make_plan(m, &r->summed_cut, &plan);
+    const bool made = make_plan(m, &r->cut, &plan);
     const uint32_t levels = made && plan.count ? plan.levels - spans_sites(&plan) : 0;
+    if (made && root) root->parent = (struct core_id){0};
     for (uint32_t i = 0; made && i < plan.count; i++) {
         const uint32_t slot = plan.members[i].slot;
         uint32_t level = 0, leader = slot;
         while (level < levels && (leader = leader_of(&plan, level, tree_plan_group_of(&plan, level, slot))) == slot)
             level++;
-        edge(context, &r->holders[slot].id, leader == slot ? &r->summed_cut.root : &r->holders[leader].id, level);
+        r->holders[slot].parent = leader == slot ? r->cut.root : r->holders[leader].id;
+        r->holders[slot].level = level;
     }
     tree_plan_close(&plan);
-    return made;
 }
 
 // ---- adding ----

@@ -208,6 +208,7 @@ static void total(struct task_job *m, const struct task_step *step, uint64_t now
         struct task_holder *h = &r->holders[i];
         h->missed += task_set_has(&r->cut.set, i);
         if (!task_set_has(&step->set, i)) continue;
+        if (id_equal(&h->id, task_self_id(m))) task_subtotal_add(r, h);
         h->closed = h->missed = 0;
         h->summed_height = step->height;
         if (id_equal(&h->id, task_self_id(m))) task_fold_drop(m, false);
@@ -216,7 +217,7 @@ static void total(struct task_job *m, const struct task_step *step, uint64_t now
     r->summed += parts;
     r->failed_cuts = parts ? 0 : r->failed_cuts + 1;
     if (parts) r->total = *step;
-    if (parts) r->summed_cut = r->cut;
+    if (parts) task_gather_note_routes(m);
     if (parts) task_total_changed(m);
     close_cut(m, now_ms);
 }
@@ -239,6 +240,7 @@ static void make_void(struct task_job *m, const struct task_set *set, uint32_t h
 {
     struct task_reduction *r = m->reduction;
     const uint32_t before = m->counted;
+    if (!set) task_contributions_clear(r);
     for (uint32_t p = 0; p < m->copy_count; p++) {
         const struct task_part_holder *part = &r->parts[p];
         if (part->holder == TASK_NOBODY) continue;

@@ -29,6 +29,7 @@
 #define JOBS_TASK_REDUCTION_H
 
 #include "gossip/reduce/aggregate.h"
+#include "gossip/reduce/subtotal.h"
 #include "jobs/task/task_parts.h"
 
 enum {
@@ -50,6 +51,8 @@ struct task_holder {
     uint32_t missed;          // totals in a row that lack it
     bool resigned;            // at voters: it has said that it lacks values
     uint64_t gone_ms;         // at voters: since when it is away; 0: it isn't
+    struct core_id parent;    // in its latest cut that gave a total; zero: none
+    uint32_t level;           // at which they met
 };
 
 struct task_part_holder {
@@ -112,14 +115,13 @@ struct task_reduction {
     uint32_t holder_count, holder_room;
     struct key_map holder_places;
     struct task_part_holder *parts;
-    uint32_t held;                // parts of all holders outside the total
-    uint32_t summed;              // parts in the total
-    struct task_step cut;         // `height` 0: no cut is open
-    struct task_step summed_cut;  // the cut of the latest total
-    struct task_step total;       // `size` 0: there is none; `bytes` point into the decided value
-    uint32_t cuts, failed_cuts;   // all; those in a row without a new total
-    uint64_t shape;               // of the last value that was folded (aggregate_shape)
-    uint64_t cut_ms;              // time of the last CUT or TOTAL
+    uint32_t held;               // parts of all holders outside the total
+    uint32_t summed;             // parts in the total
+    struct task_step cut;        // `height` 0: no cut is open
+    struct task_step total;      // `size` 0: there is none; `bytes` point into the decided value
+    uint32_t cuts, failed_cuts;  // all; those in a row without a new total
+    uint64_t shape;              // of the last value that was folded (aggregate_shape)
+    uint64_t cut_ms;             // time of the last CUT or TOTAL
 
     // ---- fold.c ----
     struct task_value_kept *values;
@@ -129,6 +131,9 @@ struct task_reduction {
     struct slice closed_fold;  // malloc'd
     uint32_t closed_parts;
     uint64_t say_ms;
+
+    // ---- contributions.c: this peer's parts in the total, and in the one before ----
+    struct subtotal subtotal, earlier_subtotal;
 
     // ---- gather.c, total.c ----
     struct task_gather gather;
@@ -177,7 +182,12 @@ bool task_fold_is_whole(const struct task_job *m);  // invariant 1
 bool task_fold_holds(const struct task_job *m);     // stopping now would lose work
 void task_fold_say(struct task_job *m, uint64_t now_ms, struct outbox *out);
 
+// ---- contributions.c ----
+void task_subtotal_add(struct task_reduction *r, const struct task_holder *self);  // its closed fold is in the total
+void task_contributions_clear(struct task_reduction *r);                           // the total is lost
+
 // ---- gather.c ----
+void task_gather_note_routes(struct task_job *m);  // gives the open cut's holders their `parent`
 void task_gather_advance(struct task_job *m, uint64_t now_ms, struct outbox *out);
 void task_gather_end(struct task_job *m);
 void task_gather_offered(struct task_job *m, const struct core_id *from, const struct message_aggregate_offer *offer,

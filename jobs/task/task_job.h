@@ -6,6 +6,8 @@
 #include "jobs/job.h"
 #include "jobs/task/work.h"
 
+struct subtotal;
+
 extern const struct job_kind task_kind;
 
 struct task_status {
@@ -44,9 +46,14 @@ struct task_total {
 bool task_total_of(const struct job *job, struct task_total *total);                 // false: the task isn't reduced
 struct slice task_total_named(const struct job *job, const struct core_hash *hash);  // empty: it isn't here
 
-// Calls `edge` for each holder in the aggregation tree of the latest total, with its parent. False: no memory.
+// Calls `each` for every member with parts in the total. False: no memory.
+typedef void task_contributor_fn(void *context, const struct core_id *member, uint32_t parts);
+bool task_contributors(const struct job *job, task_contributor_fn *each, void *context);
+// The sum of this peer's parts in the total, when it had so many there. False: this peer doesn't have that.
+bool task_own_subtotal(const struct job *job, uint32_t parts, struct subtotal *subtotal);
+// Calls `edge` for each holder, with the parent that its latest sum went to.
 typedef void task_edge_fn(void *context, const struct core_id *from, const struct core_id *to, uint32_t level);
-bool task_tree_edges(const struct job *job, task_edge_fn *edge, void *context);
+void task_tree_edges(const struct job *job, task_edge_fn *edge, void *context);
 
 // Signed results on this peer that aren't decided yet: the report at `index`. False: there are fewer.
 bool task_report_at(const struct job *job, uint32_t index, struct task_report *report);

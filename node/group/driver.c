@@ -1,13 +1,18 @@
 // Driver for groups.
 #include <stdio.h>
+#include <string.h>
 
 #include "core/json_values.h"
 #include "core/text.h"
 #include "node/blobs.h"
+#include "node/control/control_server.h"
+#include "node/control/digits.h"
 #include "node/control/names.h"
 #include "node/driver.h"
 #include "node/group/groups.h"
 #include "node/home/self.h"
+#include "node/look/map.h"
+#include "node/look/map_total.h"
 #include "node/look/work_list.h"
 #include "node/parts.h"
 #include "node/protocol.h"
@@ -106,6 +111,56 @@ static void list_work(void *own, struct work_list *l)
         if (!job_ended(job) && !job_given_up(job)) list_group(all, job, l);
 }
 
+// Programs that open a name together make several groups, of which only one gets members.
+static int relevance(const struct job *job)
+{
+    struct group_member_look member;
+    if (!group_member_at(job, 0, &member)) return 0;
+    return job_ended(job) ? 1 : 2;
+}
+
+// The newest group with that name, or whose id begins so.
+static bool find_tree(void *own, struct session *s, struct map_runs *found)
+{
+    const struct groups *all = own;
+    const char *wanted = s ? session_text(s, "group") : NULL;
+    const struct job *job, *newest = NULL;
+    if (!wanted) return true;
+    for (uint32_t i = 0; (job = peer_job_at(all->parts->protocol->peer, i, &group_kind)); i++) {
+        const struct slice name = group_spec_of(job)->name;
+        const bool has_name = name.size == strlen(wanted) && memcmp(name.data, wanted, name.size) == 0;
+        const bool has_id = strlen(wanted) >= DIGITS_LEAST && digits_begin(wanted, job->run.bytes, CORE_HASH_SIZE);
+        const bool yields = newest && relevance(job) < relevance(newest);
+        if ((has_name || has_id) && !yields) newest = job;
+    }
+    if (!newest) {
+        session_fail(s, CORE_ERR_NOT_FOUND, "`mycel status` lists the groups", "group '%.64s' not found", wanted);
+        return false;
+    }
+    found->run[found->count++] = newest->run;
+    return true;
+}
+
+// A group's vectors belong to its programs, and may be private, so its tree has no subtotals.
+static enum core_err total(void *own, const struct map_runs *found, struct map_total *t)
+{
+    const struct peer *peer = ((const struct groups *)own)->parts->protocol->peer;
+    const struct job *job = found->count == 1 ? peer_job_find(peer, &found->run[0], &group_kind) : NULL;
+    if (!job) return CORE_ERR_OK;
+    const struct group_spec *spec = group_spec_of(job);
+    struct group_member_look member;
+    char title[64];
+    snprintf(title, sizeof title, "group %.*s", (int)spec->name.size, (const char *)spec->name.data);
+    map_total_describe(t, &(struct map_total_spec){.title = title,
+                                                   .unit = "program",
+                                                   .id = {job->run.bytes, CORE_HASH_SIZE},
+                                                   .created_s = spec->created_ms / 1000,
+                                                   .bytes_span_rounds = true});
+    for (uint32_t i = 0; group_member_at(job, i, &member); i++)
+        if (member.programs) map_total_add(t, &member.id, member.programs);
+    return CORE_ERR_OK;
+}
+
 const struct driver group_driver = {
     .kind = &group_kind,
     .frames = frames,
@@ -120,4 +175,6 @@ const struct driver group_driver = {
     .detached = detached,
     .status = status,
     .list_work = list_work,
+    .find_flows = find_tree,
+    .total = total,
 };

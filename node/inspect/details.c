@@ -1,7 +1,8 @@
-// The verb member: another member's hardware, checks or log; and this peer's own, for others.
+// The verb member: another member's hardware, checks, log or subtotal; and this peer's own, for others.
 //
 // Every member may see hardware. Checks and the log go to a cluster's administrators, and with `up --show logs` to the
-// owner's other machines. A founder of a mesh of friends has no right to them.
+// owner's other machines. A founder of a mesh of friends has no right to them. The driver of a total decides who may
+// see its subtotal.
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -18,6 +19,7 @@
 #include "node/inspect/details_filter.h"
 #include "node/inspect/inspect.h"
 #include "node/inspect/log_tail.h"
+#include "node/look/member_account.h"
 #include "node/net/send_queue.h"
 #include "node/own_machines.h"
 #include "node/protocol.h"
@@ -25,7 +27,8 @@
 
 enum { LOG_BYTES = INSPECT_BODY_MAX / 3 };
 
-static const char *const names[DETAILS_KINDS] = {"hw", "checks", "log"};
+static const char *const names[DETAILS_KINDS] = {"hw", "checks", "log", "subtotal"};
+static const enum inspect_what whats[DETAILS_KINDS] = {INSPECT_HW, INSPECT_CHECKS, INSPECT_LOG, INSPECT_SUBTOTAL};
 
 // ---- this peer's ----
 
@@ -60,12 +63,37 @@ static json_t *hardware_json(const struct work_parts *p, const struct core_id *a
     return o;
 }
 
-static json_t *own_json(struct inspect *all, enum details kind, uint64_t lines, const struct core_id *asker)
+static json_t *subtotal_json(const struct work_parts *p, const struct message_inspect_ask *ask,
+                             const struct core_id *asker)
+{
+    const struct account_question q = {ask->body, ask->argument, asker ? asker : &p->self->key.id};
+    struct member_account *c = calloc(1, sizeof *c);
+    if (!c) return NULL;
+    if (q.of.size == CORE_HASH_SIZE) {
+        struct core_hash run;
+        memcpy(run.bytes, q.of.data, CORE_HASH_SIZE);
+        const struct sum_traffic *sent = sum_traffic_find(p->network->sum_traffic, &run);
+        c->since_s = p->self->started_s;
+        c->is_partial = (sent && sent->is_partial) || !peer_job_find(p->protocol->peer, &run, NULL);
+        for (uint32_t i = 0; sent && i < sent->route_count; i++) member_account_add_route(c, sent->routes[i]);
+    }
+    DRIVERS_EACH(p->drivers, account, row->account(own, &q, c));
+    json_t *o = member_account_json(c);
+    free(c);
+    return o;
+}
+
+static json_t *own_json(struct inspect *all, enum details kind, const struct message_inspect_ask *ask,
+                        const struct core_id *asker)
 {
     const struct work_parts *p = all->parts;
-    json_t *whole = kind == DETAILS_CHECKS ? checks_json(all)
-                    : kind == DETAILS_LOG  ? log_tail(p->rt->home.path, lines, LOG_BYTES)
-                                           : hardware_json(p, asker);
+    json_t *whole;
+    switch (kind) {
+    case DETAILS_CHECKS: whole = checks_json(all); break;
+    case DETAILS_LOG: whole = log_tail(p->rt->home.path, ask->argument, LOG_BYTES); break;
+    case DETAILS_SUBTOTAL: whole = subtotal_json(p, ask, asker); break;
+    default: whole = hardware_json(p, asker);
+    }
     json_t *filtered = details_filter(whole, kind);
     json_decref(whole);
     return filtered;
@@ -84,9 +112,10 @@ static bool may_read(const struct inspect *all, const struct core_id *who)
 
 void details_asked(struct inspect *all, const struct core_id *from, const struct message_inspect_ask *ask)
 {
-    const enum details kind = (enum details)(ask->what - INSPECT_HW);
-    const bool allowed = kind == DETAILS_HW || may_read(all, from);
-    json_t *o = allowed ? own_json(all, kind, ask->argument, from) : NULL;
+    enum details kind = DETAILS_HW;
+    while (kind + 1 < DETAILS_KINDS && whats[kind] != ask->what) kind++;
+    const bool allowed = kind == DETAILS_HW || kind == DETAILS_SUBTOTAL || may_read(all, from);
+    json_t *o = allowed ? own_json(all, kind, ask, from) : NULL;
     char *text = o ? json_dumps(o, JSON_COMPACT) : NULL;
     const size_t size = text ? strlen(text) : 0;
     const enum core_err err = !allowed                  ? CORE_ERR_REFUSED
@@ -103,7 +132,8 @@ void details_asked(struct inspect *all, const struct core_id *from, const struct
 struct question {
     struct inspect_wait wait;
     enum details kind;
-    uint64_t lines;
+    struct message_inspect_ask ask;
+    uint8_t of[CORE_HASH_SIZE];  // its body
     bool sent;
 };
 
@@ -144,11 +174,18 @@ static void tick(struct session *s, uint64_t now_ms)
         end(q, q->sent ? CORE_ERR_TIMED_OUT : CORE_ERR_UNREACHABLE, NULL);
     } else if (!q->sent && send_queue_reach(w->all->parts->network, &w->member)) {
         q->sent = true;
-        inspect_ask(w->all, &w->member,
-                    (struct message_inspect_ask){.nonce = inspect_wait_anew(w, INSPECT_ANSWER_MS),
-                                                 .what = (uint64_t)INSPECT_HW + q->kind,
-                                                 .argument = q->lines});
+        q->ask.nonce = inspect_wait_anew(w, INSPECT_ANSWER_MS);
+        inspect_ask(w->all, &w->member, q->ask);
     }
+}
+
+// False: the request lacks the total's id.
+static bool name_total(struct question *q, const struct session *s)
+{
+    const char *of = session_text(s, "of"), *number = session_text(s, "number");
+    q->ask.argument = number ? strtoull(number, NULL, 10) : 0;
+    q->ask.body = (struct slice){q->of, of ? strlen(of) / 2 : 0};
+    return of && q->ask.body.size <= sizeof q->of && hex_decode(q->of, q->ask.body.size, of);
 }
 
 void verb_member(struct inspect *all, struct session *s)
@@ -158,22 +195,25 @@ void verb_member(struct inspect *all, struct session *s)
     struct gossip_member m;
     while (kind < DETAILS_KINDS && (!what || strcmp(what, names[kind]) != 0)) kind++;
     if (kind == DETAILS_KINDS) {
-        session_fail(s, CORE_ERR_USAGE, "give hw, checks or log", "invalid value of 'what'");
+        session_fail(s, CORE_ERR_USAGE, "give hw, checks, log or subtotal", "invalid value of 'what'");
         return;
     }
     struct question *q = inspect_wait_open(all, s, sizeof *q);
     if (!q || !gossip_member_find(inspect_gossip(all), &q->wait.member, &m)) return;
     q->kind = kind;
-    q->lines = session_count(s, "lines", LOG_TAIL_LINES);
+    q->ask = (struct message_inspect_ask){.what = whats[kind], .argument = session_count(s, "lines", LOG_TAIL_LINES)};
     q->wait.told = told;
     q->wait.until_ms = all->parts->rt->now_ms + SEND_QUEUE_REACH_MS;
-    if (m.self) {
-        end(q, CORE_ERR_NOT_FOUND, own_json(all, kind, q->lines, NULL));
+    const uint32_t level = kind == DETAILS_SUBTOTAL ? LEVEL_1_4 : LEVEL_1_1;
+    if (kind == DETAILS_SUBTOTAL && !name_total(q, s)) {
+        session_fail(s, CORE_ERR_USAGE, "give the total's id as hex digits", "invalid value of 'of'");
+    } else if (m.self) {
+        end(q, CORE_ERR_NOT_FOUND, own_json(all, kind, &q->ask, NULL));
     } else if (m.state >= GOSSIP_DEAD) {
         end(q, CORE_ERR_UNREACHABLE, NULL);
-    } else if (m.level < LEVEL_1_1) {
-        session_fail(s, CORE_ERR_UNSUPPORTED, "upgrade mycel there", "%.*s runs mycel %s, and this needs 1.1",
-                     (int)m.name.size, (const char *)m.name.data, level_version(m.level));
+    } else if (m.level < level) {
+        session_fail(s, CORE_ERR_UNSUPPORTED, "upgrade mycel there", "%.*s runs mycel %s, and this needs %s",
+                     (int)m.name.size, (const char *)m.name.data, level_version(m.level), level_first_version(level));
     } else {
         s->hooks.tick = tick;
         tick(s, all->parts->rt->now_ms);

@@ -15,6 +15,7 @@ static const char *const fields[DETAILS_KINDS] = {
                    "shards for places arrays checkpoints connected ",
     [DETAILS_CHECKS] = " healthy checks check state trouble peer cause remedy ",
     [DETAILS_LOG] = " lines ",
+    [DETAILS_SUBTOTAL] = " parts subtotal sent to bytes partial since_s ",
 };
 
 static json_t *plain(const char *text)

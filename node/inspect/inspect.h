@@ -26,12 +26,13 @@ struct work_list;
 
 // These numbers are sent to other peers and never change.
 enum inspect_what {
-    INSPECT_CLOCK = 1,   // answer: u64 Unix ms
-    INSPECT_LOAD = 2,    // load_tree.h; argument: ms to answer in
-    INSPECT_HW = 3,      // answers: JSON (details.c)
-    INSPECT_CHECKS = 4,  //
-    INSPECT_LOG = 5,     // argument: lines
-    INSPECT_PROBE = 6,   // "connect to me"; answer: u8 enum probe_result | u32 largest packet
+    INSPECT_CLOCK = 1,     // answer: u64 Unix ms
+    INSPECT_LOAD = 2,      // load_tree.h; argument: ms to answer in
+    INSPECT_HW = 3,        // answers: JSON (details.c)
+    INSPECT_CHECKS = 4,    //
+    INSPECT_LOG = 5,       // argument: lines
+    INSPECT_PROBE = 6,     // "connect to me"; answer: u8 enum probe_result | u32 largest packet
+    INSPECT_SUBTOTAL = 7,  // from LEVEL_1_4 on; body and argument: node/look/member_account.h; answer: JSON
 };
 
 enum { INSPECT_BODY_MAX = 120000, INSPECT_ANSWER_MS = 5000, INSPECT_ASKERS = 64 };

@@ -16,6 +16,7 @@
 #include "node/look/map_draw.h"
 #include "node/look/map_exchanges.h"
 #include "node/look/map_hardware.h"
+#include "node/look/map_total.h"
 #include "node/net/network.h"
 #include "node/node.h"
 #include "node/protocol.h"
@@ -45,6 +46,8 @@ struct map_state {
     struct map_member *members;
     uint32_t count, asked;
     struct map_hardware *hardware;  // while that is asked for
+    struct map_total *total;        // the same
+    bool needs_total;               // the request names one, and it isn't in the snapshot yet
     uint32_t targets;               // of all answers
     bool shows_loops;               // no other flows were requested
     bool drawing;                   // a worker has the snapshot: no more answers are accepted
@@ -287,6 +290,7 @@ static void closed(struct session *s)
         break;
     }
     map_hardware_close(m->hardware);
+    map_total_close(m->total);
     atlas_snapshot_free(&m->s);
     free(m->members);
     free(m);
@@ -335,10 +339,32 @@ static void place_loops(struct map_state *m)
     m->s.loop_count = 0;
 }
 
+// False: its contributors are still being asked.
+static bool add_total(struct map_state *m, uint64_t now_ms)
+{
+    enum core_err err = CORE_ERR_OK;
+    if (!m->total) {
+        m->total = map_total_open(m->session->server, m->all->protocol->peer, now_ms);
+        DRIVERS_EACH(m->all->drivers, total, if (m->total && !err) err = row->total(own, &m->runs, m->total));
+    }
+    if (m->total && !err && !map_total_tick(m->total, now_ms)) return false;
+    if (m->total && !err) m->s.total = map_total_json(m->total);
+    map_total_close(m->total);
+    m->total = NULL;
+    m->needs_total = false;
+    return true;
+}
+
 static void finish(struct map_state *m)
 {
     const uint64_t now_ms = m->all->rt->now_ms;
     const bool hw = session_flag(m->session, "hw");
+    if (m->needs_total && !add_total(m, now_ms)) return;
+    if (session_flag(m->session, "only_total")) {
+        m->drawing = true;
+        session_end(m->session, 0, json_pack("{s:O?}", "total", m->s.total));
+        return;
+    }
     if (hw && !m->hardware) m->hardware = map_hardware_open(m->session->server, &m->s, now_ms);
     if (m->hardware && !map_hardware_tick(m->hardware, now_ms)) return;
     map_hardware_close(m->hardware);
@@ -452,12 +478,17 @@ void verb_map(struct maps *all, struct session *s)
         const double patience_ms = session_number(s, "patience_ms", MAP_MS);
         m->patience_ms = patience_ms >= 0 && patience_ms < MAP_MS ? (uint64_t)patience_ms : MAP_MS;
         m->shows_loops = !runs.count && !runs.step && !session_flag(s, "hw");
+        m->needs_total = runs.step || (runs.count == 1 && !runs.served[0][0]);
         random_bytes(&m->nonce, sizeof m->nonce);
         all->first = m;
         s->state = m;
         s->hooks = (struct session_hooks){.tick = tick, .closed = closed};
     }
     if (m && runs.count) snprintf(m->s.path_of, sizeof m->s.path_of, "%s", runs.served[runs.count - 1]);
+    if (m && session_flag(s, "only_total")) {
+        go_on(m);
+        return;
+    }
     if (!m || note_members(all, m)) {
         session_fail(s, CORE_ERR_NO_MEMORY, "give the daemon more memory", "out of memory for the map");
         return;

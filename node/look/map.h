@@ -2,7 +2,8 @@
 // snapshot (atlas/snapshot.h). Members that don't answer within a second are included and marked. Loop's thread.
 //
 //   verb_map --> ASK to at most MAP_ASKS_MAX at a time, linked members first --told | MAP_ANSWER_MS--> the next
-//            --all asked, or MAP_MS are over--> with "hw", hardware (node/look/map_hardware.h)
+//            --all asked, or MAP_MS are over--> for one total, its tree (node/look/map_total.h)
+//            --> with "hw", hardware (node/look/map_hardware.h)
 //            --> drawing (node/look/map_draw.h) --done--> the session ends with it
 #ifndef NODE_LOOK_MAP_H
 #define NODE_LOOK_MAP_H
@@ -45,7 +46,8 @@ struct map_runs {
     uint32_t count;
     uint8_t loops[ATLAS_LOOPS_MAX][ATLAS_LOOP_SIZE];  // their flows have the numbers from `count` on
     uint32_t loop_count;
-    bool step;  // the tree of this peer's latest step, instead
+    bool step;      // the tree of a step that this peer has led, instead: ..
+    uint64_t loop;  // .. the latest one of this connection
 };
 
 void verb_map(struct maps *all, struct session *s);

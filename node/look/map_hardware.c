@@ -4,22 +4,27 @@
 
 #include "core/bytes.h"
 #include "core/json_values.h"
-#include "node/control/control_server.h"
+#include "node/look/member_poll.h"
 
-enum { ASKS_MAX = 32, ANSWER_MS = 1000, PATIENCE_MS = 8000 };
+enum { PATIENCE_MS = 8000 };
 
 struct map_hardware {
-    struct control_server *server;
-    struct atlas_snapshot *s;
     uint64_t until_ms;
-    uint32_t next;  // peer to ask
-    uint64_t asked_ms[ASKS_MAX];
-    struct session sessions[ASKS_MAX + 1];  // the last is for the load; without a request: free
+    struct member_poll poll;
+    struct session load;  // without a request: it has ended
 };
 
-static void take_hardware(void *context, const json_t *line)
+// Members that didn't tell their links aren't waited for again.
+static json_t *request_hardware(void *context, uint32_t index)
 {
-    struct atlas_peer *p = context;
+    const struct atlas_peer *p = &((const struct atlas_snapshot *)context)->peers[index];
+    if (!p->answered) return NULL;
+    return json_pack("{s:s, s:s, s:o}", "verb", "member", "what", "hw", "peer", json_id(&p->id));
+}
+
+static void take_hardware(void *context, uint32_t index, const json_t *line)
+{
+    struct atlas_peer *p = &((struct atlas_snapshot *)context)->peers[index];
     if (p->hw || !json_object_get(line, "machine")) return;
     p->hw = json_deep_copy(line);  // another thread draws it
     json_object_del(p->hw, "exit");
@@ -49,49 +54,35 @@ struct map_hardware *map_hardware_open(struct control_server *server, struct atl
 {
     struct map_hardware *h = calloc(1, sizeof *h);
     if (!h) return NULL;
-    h->server = server;
-    h->s = s;
     h->until_ms = now_ms + PATIENCE_MS;
+    h->poll.server = server;
+    h->poll.count = s->peer_count;
+    h->poll.request = request_hardware;
+    h->poll.answered = take_hardware;
+    h->poll.context = s;
     json_t *request = json_pack("{s:s}", "verb", "load");
-    if (request) session_local(&h->sessions[ASKS_MAX], server, request, take_load, NULL, s);
+    if (request) session_local(&h->load, server, request, take_load, NULL, s);
     return h;
 }
 
-// Members that didn't tell their links aren't waited for again.
-static void ask_next(struct map_hardware *h, struct session *session)
+static void end_load(struct map_hardware *h)
 {
-    while (h->next < h->s->peer_count && !h->s->peers[h->next].answered) h->next++;
-    if (h->next == h->s->peer_count) return;
-    struct atlas_peer *p = &h->s->peers[h->next++];
-    json_t *request = json_pack("{s:s, s:s, s:o}", "verb", "member", "what", "hw", "peer", json_id(&p->id));
-    if (request) session_local(session, h->server, request, take_hardware, NULL, p);
-}
-
-static void end_session(struct session *session)
-{
-    if (session->request) session_local_close(session);
-    *session = (struct session){0};
+    if (h->load.request) session_local_close(&h->load);
+    h->load = (struct session){0};
 }
 
 bool map_hardware_tick(struct map_hardware *h, uint64_t now_ms)
 {
-    bool asks = false;
-    for (uint32_t i = 0; i <= ASKS_MAX; i++) {
-        struct session *session = &h->sessions[i];
-        if (session->request) session_local_tick(session, now_ms);
-        if (session->phase == SESSION_ENDING || (i < ASKS_MAX && now_ms >= h->asked_ms[i] + ANSWER_MS))
-            end_session(session);
-        if (!session->request && i < ASKS_MAX) {
-            h->asked_ms[i] = now_ms;
-            ask_next(h, session);
-        }
-        asks |= session->request != NULL;
-    }
-    return !asks || now_ms >= h->until_ms;
+    const bool has_hardware = member_poll_tick(&h->poll, now_ms);
+    if (h->load.request) session_local_tick(&h->load, now_ms);
+    if (h->load.phase == SESSION_ENDING) end_load(h);
+    return (has_hardware && !h->load.request) || now_ms >= h->until_ms;
 }
 
 void map_hardware_close(struct map_hardware *h)
 {
-    for (uint32_t i = 0; h && i <= ASKS_MAX; i++) end_session(&h->sessions[i]);
+    if (!h) return;
+    member_poll_close(&h->poll);
+    end_load(h);
     free(h);
 }

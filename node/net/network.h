@@ -67,6 +67,7 @@ struct network {
     struct links *links;
     struct node_link link[NODE_LINKS_MAX];
     struct send_queue outbound;
+    struct sum_traffic *sum_traffic;  // node/net/sum_traffic.h
     struct dial_history dials;
     struct {
         struct core_id id;

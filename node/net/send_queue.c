@@ -12,6 +12,7 @@
 #include "node/net/bulk_parts.h"
 #include "node/net/discovery.h"
 #include "node/net/network.h"
+#include "node/net/sum_traffic.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
 
@@ -87,6 +88,7 @@ static enum core_err send_linked(struct network *net, const struct core_id *to, 
                         : is_behind(net, m) ? send_behind(net, to, &full, blob->buffer)
                                             : links_send_once(net->links, to, &full, blob->buffer);
     if (!err) count_for_run(net, &full);
+    if (!err) sum_traffic_count(&net->sum_traffic, net->protocol->peer, to, &full);
     return err;
 }
 

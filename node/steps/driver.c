@@ -13,6 +13,7 @@
 #include "node/steps/kernel.h"
 #include "node/steps/loops.h"
 #include "node/steps/python.h"
+#include "node/steps/step_accounts.h"
 #include "node/steps/stepping.h"
 #include "node/task/tasks.h"
 
@@ -133,6 +134,8 @@ static void start(void *own)
                               .send = send_for_machine,
                               .terms = loans_terms,
                               .timed = loops_timed,
+                              .summed = step_accounts_summed,
+                              .sent = step_accounts_sent,
                               .context = all};
     for (uint32_t k = 0; k < FRAME_KINDS; k++)
         if (kinds[k] && (all->states[k] = calloc(1, kinds[k]->size + 1))) all->kinds[k] = kinds[k];
@@ -156,6 +159,7 @@ static void shut(void *own)
     pulls_close(all);
     offers_close(all);
     loops_close(all);
+    step_accounts_close(all);
     for (uint32_t k = 0; k < FRAME_KINDS; k++) {
         if (all->kinds[k] && all->kinds[k]->close) all->kinds[k]->close(all->states[k]);
         free(all->states[k]);
@@ -285,6 +289,8 @@ const struct driver steps_driver = {
     .status = status,
     .list_work = loops_list,
     .shards = views_shards,
-    .find_flows = views_find_tree,
-    .flows = views_tree,
+    .find_flows = loops_find_tree,
+    .flows = loops_flows,
+    .total = loops_total,
+    .account = step_accounts_tell,
 };

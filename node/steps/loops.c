@@ -13,6 +13,8 @@
 #include "node/control/control_server.h"
 #include "node/control/names.h"
 #include "node/home/self.h"
+#include "node/look/map.h"
+#include "node/look/map_total.h"
 #include "node/look/work_list.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
@@ -43,6 +45,10 @@ struct loop {
     struct loop_failure failure[FAILURES];
     size_t total_size;  // of the latest total, which is here unless it is larger than `total`
     uint8_t total[TOTAL_MAX];
+    // The step of that total, or the latest step while none had one.
+    uint64_t tree_step;
+    struct steps_share *shares;
+    uint32_t share_count, share_room;
 };
 
 static struct loop *loop_of(const struct stepping *all, uint64_t connection)
@@ -76,11 +82,26 @@ void loops_timed(void *stepping, uint64_t connection, const struct core_id *memb
     if (l) l->span[l->spans++ % SPANS] = (struct loop_span){*member, node_clock_us(), us, l->steps, shards};
 }
 
+static void keep_shares(struct stepping *all, struct loop *l, const struct steps_effect *e)
+{
+    l->share_count = 0;
+    if (e->share_count > l->share_room) {
+        struct steps_share *larger = realloc(l->shares, e->share_count * sizeof *larger);
+        if (!larger) return;
+        l->shares = larger;
+        l->share_room = e->share_count;
+    }
+    if (e->share_count) memcpy(l->shares, e->shares, e->share_count * sizeof *e->shares);
+    l->share_count = e->share_count;
+    l->tree_step = e->step;
+    all->latest_loop = l->connection;
+}
+
 void loops_done(struct stepping *all, const struct steps_effect *e)
 {
     struct loop *l = loop_of(all, e->caller.connection);
     if (!l || e->outcome == STEPS_CANCELLED) return;
-    all->latest_loop = l->connection;
+    if (e->outcome == STEPS_OK && (e->bytes.size || !l->total_size)) keep_shares(all, l, e);
     if (e->outcome != STEPS_OK) {
         struct loop_failure *f = &l->failure[l->failed++ % FAILURES];
         *f = (struct loop_failure){.member = e->member, .step = l->steps, .outcome = e->outcome};
@@ -95,6 +116,12 @@ void loops_done(struct stepping *all, const struct steps_effect *e)
     l->steps++;
 }
 
+static void free_loop(struct loop *l)
+{
+    free(l->shares);
+    free(l);
+}
+
 void loops_detach(struct stepping *all, uint64_t connection)
 {
     uint32_t ended = 0;
@@ -102,7 +129,7 @@ void loops_detach(struct stepping *all, uint64_t connection)
         l->ended |= l->connection == connection;
         if (l->ended && ++ended > LOOPS_KEPT) {
             *at = l->next;
-            free(l);
+            free_loop(l);
         } else {
             at = &l->next;
         }
@@ -111,7 +138,7 @@ void loops_detach(struct stepping *all, uint64_t connection)
 
 void loops_close(struct stepping *all)
 {
-    for (struct loop *l; (l = all->loops); free(l)) all->loops = l->next;
+    for (struct loop *l; (l = all->loops); free_loop(l)) all->loops = l->next;
 }
 
 // ---- as task_timeline has a task ----
@@ -172,11 +199,12 @@ static json_t *failures_json(const struct stepping *all, const struct loop *l)
 static json_t *tree_json(const struct stepping *all, const struct loop *l)
 {
     json_t *flows = json_array();
-    struct steps_edge e;
-    for (uint32_t at = 0; !l->ended && all->latest_loop == l->connection && steps_next_edge(all->machine, &at, &e);)
-        json_array_append_new(flows, json_pack("{s:o, s:o, s:o, s:o, s:I}", "from", name_json(all, &e.from), "from_id",
-                                               json_id(&e.from), "to", name_json(all, &e.to), "to_id", json_id(&e.to),
-                                               "bytes", (json_int_t)e.bytes));
+    for (const struct steps_share *s = l->shares; s && s < l->shares + l->share_count; s++) {
+        if (id_equal(&s->member, &s->parent)) continue;
+        json_array_append_new(flows, json_pack("{s:o, s:o, s:o, s:o, s:I}", "from", name_json(all, &s->member),
+                                               "from_id", json_id(&s->member), "to", name_json(all, &s->parent),
+                                               "to_id", json_id(&s->parent), "bytes", (json_int_t)l->total_size));
+    }
     return flows;
 }
 
@@ -219,6 +247,64 @@ void verb_loops(void *stepping, struct session *s)
         json_array_append_new(list, loop);
     }
     session_end(s, 0, json_pack("{s:o}", "loops", list));
+}
+
+// ---- in the map ----
+
+bool loops_find_tree(void *stepping, struct session *s, struct map_runs *found)
+{
+    const struct stepping *all = stepping;
+    if (!s || !session_flag(s, "step")) return true;
+    const char *id = session_text(s, "loop");
+    const struct loop *l = loop_of(all, id ? strtoull(id, NULL, 16) : all->latest_loop);
+    if (!l || !l->share_count) {
+        session_fail(s, CORE_ERR_NOT_FOUND, "ask on the peer that the program is connected to",
+                     "no program of this peer has finished a step");
+        return false;
+    }
+    found->step = true;
+    found->loop = l->connection;
+    return true;
+}
+
+// Settling drops a flow with an index beyond the peers.
+static uint32_t index_of(const struct atlas_snapshot *s, const struct core_id *id)
+{
+    uint32_t i = 0;
+    while (i < s->peer_count && !id_equal(&s->peers[i].id, id)) i++;
+    return i;
+}
+
+enum core_err loops_flows(void *stepping, const struct map_runs *found, struct atlas_snapshot *s)
+{
+    const struct loop *l = found->step ? loop_of(stepping, found->loop) : NULL;
+    s->of_step = found->step;
+    if (!l || !l->share_count) return CORE_ERR_OK;
+    struct atlas_flow *larger = realloc(s->flows, (s->flow_count + l->share_count) * sizeof *larger);
+    if (!larger) return CORE_ERR_NO_MEMORY;
+    s->flows = larger;
+    for (const struct steps_share *share = l->shares; share < l->shares + l->share_count; share++)
+        larger[s->flow_count++] = (struct atlas_flow){index_of(s, &share->member), index_of(s, &share->parent),
+                                                      share->level, 0, l->total_size};
+    return CORE_ERR_OK;
+}
+
+enum core_err loops_total(void *stepping, const struct map_runs *found, struct map_total *t)
+{
+    const struct loop *l = found->step ? loop_of(stepping, found->loop) : NULL;
+    if (!l) return CORE_ERR_OK;
+    char id[17], title[48];
+    const uint64_t connection = htole64(l->connection);
+    id_text(l, id);
+    snprintf(title, sizeof title, "the latest step of loop %.8s", id);
+    map_total_describe(t,
+                       &(struct map_total_spec){.title = title,
+                                                .unit = "shard",
+                                                .id = {(const uint8_t *)&connection, sizeof connection},
+                                                .step = l->tree_step,
+                                                .total = {l->total, l->total_size <= TOTAL_MAX ? l->total_size : 0}});
+    for (uint32_t i = 0; i < l->share_count; i++) map_total_add(t, &l->shares[i].member, l->shares[i].shards);
+    return CORE_ERR_OK;
 }
 
 // ---- in the list of work ----

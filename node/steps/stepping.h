@@ -28,8 +28,6 @@
 #include "node/steps/offers.h"
 
 struct app;
-struct atlas_snapshot;
-struct map_runs;
 struct session;
 
 // A shard with its bookkeeping.
@@ -76,7 +74,9 @@ struct stepping {
     struct caller *callers;
     // ---- loops.c ----
     struct loop *loops;
-    uint64_t latest_loop;  // the connection whose step has ended last
+    uint64_t latest_loop;  // the connection whose tree is the newest
+    // ---- step_accounts.c ----
+    struct step_accounts *accounts;
     // ---- loans.c ----
     struct loan *loans;
     uint64_t spare, spare_ms;  // the machine's spare memory plus all shards, and when that was read
@@ -163,8 +163,6 @@ void pulls_close(struct stepping *all);
 
 // ---- views.c: hooks of the driver's row ----
 json_t *views_shards(void *own, const struct core_id *only);
-bool views_find_tree(void *own, struct session *s, struct map_runs *found);
-enum core_err views_tree(void *own, const struct map_runs *found, struct atlas_snapshot *s);
 
 // ---- busy.c ----
 bool loan_is_blocked(const struct loan *l);       // its workers all wait for slots, and its leader knows STEPS_BUSY

@@ -1,14 +1,11 @@
-// Shards and trees of steps, for `status`, `top` and `map` (stepping.h).
+// Shards of steps, for `status`, `top` and `map` (stepping.h).
 #include <stdlib.h>
 
 #include "node/compute/devices.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
-#include "node/look/map.h"
 #include "node/protocol.h"
 #include "node/steps/stepping.h"
-
-// ---- shards ----
 
 enum { PLACES_MAX = 128 };
 
@@ -68,40 +65,4 @@ json_t *views_shards(void *own, const struct core_id *only)
                                               places_json(l)));
     }
     return rows;
-}
-
-// ---- the tree ----
-
-bool views_find_tree(void *own, struct session *s, struct map_runs *found)
-{
-    const struct stepping *all = own;
-    if (!s || !session_flag(s, "step")) return true;
-    struct steps_edge edge;
-    found->step = all->machine && steps_next_edge(all->machine, &(uint32_t){0}, &edge);
-    if (!found->step)
-        session_fail(s, CORE_ERR_NOT_FOUND, "ask while the program runs, on the peer that it is connected to",
-                     "no program of this peer has run a step on other members");
-    return found->step;
-}
-
-// Settling drops a flow with an index beyond the peers.
-static uint32_t index_of(const struct atlas_snapshot *s, const struct core_id *id)
-{
-    uint32_t i = 0;
-    while (i < s->peer_count && !id_equal(&s->peers[i].id, id)) i++;
-    return i;
-}
-
-enum core_err views_tree(void *own, const struct map_runs *found, struct atlas_snapshot *s)
-{
-    const struct stepping *all = own;
-    struct steps_edge e;
-    s->of_step = found->step;
-    for (uint32_t at = 0; found->step && steps_next_edge(all->machine, &at, &e);) {
-        struct atlas_flow *larger = realloc(s->flows, (s->flow_count + 1) * sizeof *larger);
-        if (!larger) return CORE_ERR_NO_MEMORY;
-        s->flows = larger;
-        larger[s->flow_count++] = (struct atlas_flow){index_of(s, &e.from), index_of(s, &e.to), e.level, 0, e.bytes};
-    }
-    return CORE_ERR_OK;
 }

@@ -272,4 +272,6 @@ const struct driver map_driver = {
     .targets = targets,
     .find_flows = map_tree_find,
     .flows = map_tree_flows,
+    .total = map_tree_total,
+    .account = map_tree_account,
 };

@@ -139,7 +139,7 @@ static json_t *tree_json(const struct peer *peer, const struct job *job)
     struct task_total total = {0};
     const bool has_total = task_total_of(job, &total) && total.parts;
     struct tree tree = {peer, total.size, json_array()};
-    if (has_total && !task_tree_edges(job, add_flow, &tree)) json_array_clear(tree.flows);
+    if (has_total) task_tree_edges(job, add_flow, &tree);
     return tree.flows;
 }
 

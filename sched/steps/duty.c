@@ -58,6 +58,9 @@ void steps_duty_tell(struct steps *s, struct duty *d, struct letter_answer a)
     if (a.outcome != STEPS_OK && a.tail.view.size > STEPS_DETAIL_MAX) a.tail.view.size = STEPS_DETAIL_MAX;
     steps_post(s, &d->parent, &d->loan->caller, letter_of_answer(&a), a.tail);
     d->told_us = s->now_us;
+    const bool has_values = a.outcome == STEPS_OK && a.tail.view.size;
+    if (has_values && s->options.sent && !steps_is_self(s, &d->parent))
+        s->options.sent(s->options.context, &d->loan->caller, d->brief.step, &d->parent, a.tail.view.size);
 }
 
 static void tell_successes(struct steps *s, struct duty *d)
@@ -215,6 +218,8 @@ static void add_own(struct steps *s, struct duty *d, const uint32_t *shards, uin
         letter_put(&d->values, value.data, value.size);
     else
         steps_sum_add(s, &d->sum, (struct letter_bytes){.view = value});
+    if (!each && value.size && s->options.summed)
+        s->options.summed(s->options.context, &d->loan->caller, d->brief.step, count, value);
     d->own_done += count;
     if (d->own_open) return;
     letter_put_number(&d->times, shards[0], 4);

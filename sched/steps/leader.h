@@ -118,7 +118,8 @@ struct step_shard {
 };
 
 struct step_lender {
-    uint32_t open;  // shards whose target it is, and which haven't counted
+    uint32_t open;      // shards whose target it is, and which haven't counted
+    uint32_t answered;  // shards that counted with its answer
     bool refused, full, has_work, counted;
 };
 
@@ -157,7 +158,6 @@ struct connection {
     // The latest tree, made for the lenders whose entry isn't NOBODY. The leader is its own parent.
     uint16_t *parents;
     bool tree_is_stale;
-    uint64_t tree_us, total_bytes;  // when it was last used; 0: never
     // Work for steps_leader_advance.
     bool leases_due;
     bool unswept;    // a collection may have lost its last reference

@@ -129,7 +129,6 @@ static void plan_tree(struct steps *s, struct connection *c, const struct letter
         c->tree_is_stale |= takes_part != (c->parents[i] != NOBODY);
         count += takes_part;
     }
-    c->tree_us = s->now_us + 1;
     if (!c->tree_is_stale) return;
     struct tree_plan plan = {0};
     struct tree_member *members = steps_allocate(s, count * sizeof *members);
@@ -149,21 +148,6 @@ static void plan_tree(struct steps *s, struct connection *c, const struct letter
     tree_plan_close(&plan);
     free(members);
     free(owners);
-}
-
-bool steps_next_edge(const struct steps *s, uint32_t *at, struct steps_edge *edge)
-{
-    const struct connection *latest = s->connections;
-    for (const struct connection *c = s->connections; c; c = c->next)
-        if (c->tree_us > latest->tree_us) latest = c;
-    while (latest && latest->tree_us && ++*at < latest->lender_count) {
-        const struct lender *l = &latest->lenders[*at];
-        if (latest->parents[*at] == NOBODY) continue;
-        *edge = (struct steps_edge){l->member.id, latest->lenders[latest->parents[*at]].member.id, l->level,
-                                    latest->total_bytes};
-        return true;
-    }
-    return false;
 }
 
 bool steps_next_lender(const struct steps *s, uint64_t connection, uint32_t *at, struct steps_lender *lender)

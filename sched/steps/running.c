@@ -209,6 +209,24 @@ static void explain_refusal(const struct connection *c, struct step *step)
     }
 }
 
+// Without memory the effect has no shares; only pictures need them.
+static void note_shares(const struct connection *c, struct step *step)
+{
+    struct steps_effect *e = &step->done->effect;
+    struct steps_share *shares = step->done->shares = malloc(e->members * sizeof *shares + 1);
+    const bool has_tree = !step->recipe->flat && !step->recipe->each;
+    e->shares = shares;
+    for (uint32_t i = 0; shares && i < c->lender_count && e->share_count < e->members; i++) {
+        if (!step->lenders[i].answered) continue;
+        const bool is_in_tree = has_tree && c->parents[i] != NOBODY;
+        shares[e->share_count++] =
+            (struct steps_share){.member = c->lenders[i].member.id,
+                                 .parent = c->lenders[is_in_tree ? c->parents[i] : SELF].member.id,
+                                 .level = is_in_tree ? c->lenders[i].level : 0,
+                                 .shards = step->lenders[i].answered};
+    }
+}
+
 static void succeed(struct steps *s, struct connection *c, struct step *step)
 {
     struct queued_effect *done = step->done;
@@ -223,7 +241,7 @@ static void succeed(struct steps *s, struct connection *c, struct step *step)
     }
     for (uint32_t i = 0; i < c->lender_count; i++) done->effect.members += step->lenders[i].counted;
     if (!step->recipe->work.view.size) return;
-    if (done->bytes.view.size) c->total_bytes = done->bytes.view.size;
+    note_shares(c, step);
     struct program *p = steps_program(s, c, step->recipe->program);
     p->took_us = s->now_us - step->began_us + 1;
     p->steps++;
@@ -349,6 +367,7 @@ static void take_success(struct steps *s, struct connection *c, struct step *ste
             continue;
         }
         steps_step_count(step, shard);
+        step->lenders[lender].answered++;
         step->lenders[lender].has_work |= o->keeps_work;
         const struct steps_effect answer = {.kind = STEPS_ANSWER,
                                             .caller = c->caller,

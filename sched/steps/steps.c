@@ -20,6 +20,7 @@ struct steps *steps_open(const struct steps_options *options)
 static void free_taken(struct steps *s)
 {
     if (s->taken) letter_bytes_drop(&s->taken->bytes);
+    if (s->taken) free(s->taken->shares);
     free(s->taken);
     s->taken = NULL;
 }

@@ -69,6 +69,12 @@ struct steps_options {
     void *context;
     // A member has computed so many shards of a step that this peer leads, in `us`. May be NULL.
     void (*timed)(void *context, uint64_t connection, const struct core_id *member, uint32_t shards, uint64_t us);
+    // This peer has added the value of so many of its shards to a step's sum, or has sent bytes of values to a member.
+    // Both may be NULL.
+    void (*summed)(void *context, const struct steps_caller *caller, uint64_t step, uint32_t shards,
+                   struct slice value);
+    void (*sent)(void *context, const struct steps_caller *caller, uint64_t step, const struct core_id *to,
+                 uint64_t bytes);
 };
 
 struct steps *steps_open(const struct steps_options *options);  // NULL: no memory
@@ -139,15 +145,13 @@ void steps_cancel(struct steps *s, uint64_t connection, uint64_t step);
 void steps_forget(struct steps *s, uint64_t connection, uint32_t collection);  // the caller has closed it
 void steps_disconnect(struct steps *s, uint64_t connection);
 
-// A member and its parent in the tree of the latest step that had one.
-struct steps_edge {
-    struct core_id from, to;
-    uint32_t level;  // of the group in which they meet (gossip/reduce/tree.h)
-    uint64_t bytes;  // of the connection's latest total
+// A member's share of a step that has succeeded.
+struct steps_share {
+    struct core_id member;
+    struct core_id parent;  // in the step's tree; the leader is its own
+    uint32_t level;         // of the group in which they meet (gossip/reduce/tree.h)
+    uint32_t shards;        // that counted
 };
-
-// Iterates over that tree, for `mycel map`; `*at` starts as 0. False: there are no more edges.
-bool steps_next_edge(const struct steps *s, uint32_t *at, struct steps_edge *edge);
 
 // A member that a connection has asked to lend.
 struct steps_lender {
@@ -215,8 +219,10 @@ struct steps_effect {
     struct core_id member;       // DONE: the member that failed last, or zeros
     uint64_t pass;
     enum steps_outcome outcome;
-    uint64_t needed, available;  // bytes, with STEPS_FULL
-    uint32_t members;            // DONE: the number of members whose shards counted
+    uint64_t needed, available;        // bytes, with STEPS_FULL
+    uint32_t members;                  // DONE: the number of members whose shards counted
+    const struct steps_share *shares;  // DONE: of the members that have answered for shards
+    uint32_t share_count;
 };
 
 bool steps_next(struct steps *s, struct steps_effect *e);  // false: there is none

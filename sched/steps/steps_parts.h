@@ -21,7 +21,8 @@ struct queued_effect {
     struct queued_effect *next;
     struct steps_effect effect;
     struct letter_bytes bytes;
-    uint32_t numbers[];  // for its ranges, inputs and outputs
+    struct steps_share *shares;  // malloc'd
+    uint32_t numbers[];          // for its ranges, inputs and outputs
 };
 
 // Shards of one collection that this peer holds.

@@ -154,8 +154,11 @@ void steps_sim_start(struct steps_world *w, uint32_t node)
 {
     struct steps_node *n = &w->nodes[node];
     const uint64_t seed[3] = {w->options->seed, node, ++w->sim.peers[node].life};
-    const struct steps_options options = {
-        w->sim.peers[node].id, hash_bytes(seed, sizeof seed), send_message, terms, n, NULL};
+    const struct steps_options options = {.self = w->sim.peers[node].id,
+                                          .secret = hash_bytes(seed, sizeof seed),
+                                          .send = send_message,
+                                          .terms = terms,
+                                          .context = n};
     n->machine = steps_open(&options);
     check(n->machine);
     w->sim.peers[node].up = true;

@@ -68,7 +68,7 @@ def map_of_a_stopped_peer(world):
 
 @case
 def map_of_a_run(world):
-    """--run draws who sends sums to whom: to the owners that the run's plan names, from everybody; none of a run that ended."""
+    """--run draws who sends sums to whom: to the owners that the run's plan names, from everybody. A run that ended has only its last round's tree."""
     mesh = world.lab(4)
     first = mesh[0]
     until(lambda: len(first.states()) == 4, "all are known")
@@ -94,9 +94,11 @@ def map_of_a_run(world):
     expect(all(re.search(rf"{to} <-.* {a}\b", sums) for a, to in flows), sums)
     equal(first.json("map")["flows"], [], "none where none were asked for")
     expect("run 'ffffffff' not found" in first.run("map", "--run", "ffffffff", status=1).err, "a run that isn't there")
+    until(lambda: first.show(run)["round"], "a round is closed", guard=180)
     first.run("runs", "cancel", run)
     until(lambda: first.show(run)["state"] == "cancelled", "the run ended", guard=180)
-    expect("no peer sums for that run" in first.run("map", "--run", run[:8], status=4).err, "a run that ended")
+    ended, last = first.json("map", "--run", run[:8]), first.show(run)
+    equal((ended["flows"], ended["total"]["of"], ended["total"]["parts"]), ([], f"round {last['round']} of run {run[:8]}", last["peers"]), "a run that ended")
 
 
 @case

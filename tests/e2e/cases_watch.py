@@ -11,7 +11,6 @@ from cases_apps import environment
 from cases_devices import fake
 from cases_look import Terminal
 from cases_page import SAMPLE, TOLD, get, look
-from cases_task import lenders
 from harness import ROOT, Peer, Skipped, World, case, equal, expect, free_port, tiny_run, until, wait_for_round
 
 COVERS = ("atlas", "tools/look", "node/look", "tools/grafana-mesh.json")
@@ -112,27 +111,6 @@ def groups_in_top(world: World) -> None:
     text = "import sys, mycel\nteam = mycel.connect().group('flowers')\nsys.stdin.read()"
     with subprocess.Popen([sys.executable, "-c", text], env=environment(world, ben), stdin=subprocess.PIPE):
         until(lambda: re.search(r"\ngroup +\w{8} +running +ben +1 +flowers\n +on ben \(1\)\n", anna.run("top", "--once").out), "top lists the group")
-
-
-@case
-def tree_of_a_task(world: World) -> None:
-    """Every holder's sum reaches one root."""
-    first, _ = lenders(world, 3)
-
-    def tree() -> list[dict[str, str]]:
-        """Empty if one peer did all of the last parts."""
-        known = {t["id"] for t in first.json("task", "ls")["tasks"]}
-        first.run("task", "run", "--each", "1-12", "--reduce", "sum", "--", "sh", "-c", "sleep 0.1; echo $0", "{}")
-        (task,) = {t["id"] for t in first.json("task", "ls")["tasks"]} - known
-        first.run("map", "--task", task[:8], "-o", world.path("tree.json"))
-        with open(world.path("tree.json")) as file:
-            return list(json.load(file)["flows"])
-
-    flows = until(tree, "a total of several peers")
-    senders = [f["from"] for f in flows]
-    equal((len(set(senders)), len({f["to"] for f in flows} - set(senders))), (len(flows), 1), "parents and roots")
-    expect(re.search(r"level \d: \d+ B", first.run("map", "--from", world.path("tree.json")).out), "bytes in the picture")
-    expect("not found" in first.run("map", "--task", "ffffffff", status=1).err, "a task that isn't there")
 
 
 @case

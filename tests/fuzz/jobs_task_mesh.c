@@ -66,7 +66,7 @@ static bool driver_look(struct member *m)
     if (m == mesh.members && !taken && status.complete && task_total_of(m->job, &total) && total.here) {
         if (aggregate_text_make(total.bytes, &(struct aggregate_text_options){.limit = 100}, &text)) abort();
         free(text.text);
-        (void)task_tree_edges(m->job, ignore_edge, NULL);
+        task_tree_edges(m->job, ignore_edge, NULL);
         taken = true;
         mesh_reply(m, &(struct task_reply){.what = TASK_TAKEN});
     }

@@ -61,7 +61,7 @@ static int read_file(struct call *call, const char *path, struct atlas_snapshot 
 // At most one flag chooses the flows, and none for a saved snapshot.
 static bool flags_fit(struct call *call, const char *from)
 {
-    static const char *const flows[] = {"run", "task", "step", "serve"};
+    static const char *const flows[] = {"run", "task", "step", "group", "serve"};
     const char *first = NULL;
     for (size_t i = 0; i < sizeof flows / sizeof *flows; i++) {
         if (!args_has(&call->args, flows[i])) continue;
@@ -91,11 +91,12 @@ int command_map(struct call *call)
     } else {
         json_t *answer;
         char why[ATLAS_WHY_SIZE] = "";
-        status =
-            client_ask_verbatim(call, "map",
-                                json_pack("{s:s*, s:s*, s:s*, s:b, s:b}", "run", run, "serve", served, "task", task,
-                                          "step", args_has(&call->args, "step"), "hw", args_has(&call->args, "hw")),
-                                MAP_PATIENCE_MS, &answer);
+        status = client_ask_verbatim(call, "map",
+                                     json_pack("{s:s*, s:s*, s:s*, s:s*, s:b, s:b}", "group",
+                                               args_text(&call->args, "group", NULL), "run", run, "serve", served,
+                                               "task", task, "step", args_has(&call->args, "step"), "hw",
+                                               args_has(&call->args, "hw")),
+                                     MAP_PATIENCE_MS, &answer);
         if (!answer) return status;
         if (atlas_json_read(answer, &s, why)) {
             output_error(&call->out, "MALFORMED",

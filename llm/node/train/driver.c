@@ -147,6 +147,12 @@ static enum core_err flows(void *own, const struct map_runs *found, struct atlas
     return map_flows(parts_of(own)->protocol->peer, found, s);
 }
 
+static enum core_err total(void *own, const struct map_runs *found, struct map_total *t)
+{
+    map_round_total(parts_of(own)->protocol->peer, found, t);
+    return CORE_ERR_OK;
+}
+
 static const enum message_type messages[] = {MESSAGE_TRACE_ASK, MESSAGE_TRACE_TELL, 0};
 
 const struct driver train_driver = {
@@ -168,4 +174,5 @@ const struct driver train_driver = {
     .checks = checks,
     .find_flows = find_flows,
     .flows = flows,
+    .total = total,
 };

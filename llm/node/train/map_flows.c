@@ -1,5 +1,6 @@
 // Flows of sums between peers in a run's round: its aggregation plan (gossip/reduce/tree.h) for the peers of a
 // snapshot.
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +11,7 @@
 #include "node/control/control_server.h"
 #include "llm/node/models/run_names.h"
 #include "node/look/map.h"
+#include "node/look/map_total.h"
 #include "llm/node/models/runs.h"
 #include "node/protocol.h"
 #include "llm/node/train/map_flows.h"
@@ -131,7 +133,7 @@ bool map_runs_find(struct runs *runs, struct session *s, struct map_runs *found)
     if (!s) newest(runs->protocol->peer, found);
     if (!s || !session_text(s, "run")) return true;
     if (!run_resolve(runs, s, &data, &status)) return false;
-    if (goes_on(&status)) {
+    if (goes_on(&status) || (status.head && status.head->round)) {
         found->run[found->count++] = data->id;
         return true;
     }
@@ -145,11 +147,29 @@ enum core_err map_flows(const struct peer *peer, const struct map_runs *runs, st
     struct flows f = {.gossip = peer_gossip(peer), .s = s, .capacity = s->flow_count};
     for (; f.run < runs->count && !f.failed; f.run++) {
         struct run_status status;
-        if (!peer_run_find(peer, &runs->run[f.run], &status) || !status.plan || !status.head) continue;
+        if (!peer_run_find(peer, &runs->run[f.run], &status) || !goes_on(&status)) continue;
         f.status = &status;
         f.plan = status.plan;
         for (uint32_t level = 0; level < f.plan->levels; level++)
             for (uint32_t group = 0; group < f.plan->group_count[level]; group++) add_group(&f, level, group);
     }
     return f.failed ? CORE_ERR_NO_MEMORY : CORE_ERR_OK;
+}
+
+// A round's manifest marks the members without whose work it was decided.
+void map_round_total(const struct peer *peer, const struct map_runs *runs, struct map_total *t)
+{
+    struct run_status status;
+    char id[2 * CORE_HASH_SIZE + 1], title[64];
+    if (runs->count != 1 || !peer_run_find(peer, &runs->run[0], &status) || !status.head || !status.head->round) return;
+    const struct manifest *head = status.head;
+    hex_encode(id, status.run.bytes, CORE_HASH_SIZE);
+    snprintf(title, sizeof title, "round %llu of run %.8s", (unsigned long long)head->round, id);
+    map_total_describe(t, &(struct map_total_spec){.title = title,
+                                                   .unit = "update",
+                                                   .id = {status.run.bytes, CORE_HASH_SIZE},
+                                                   .created_s = status.spec->created_ms / 1000,
+                                                   .bytes_span_rounds = true});
+    for (const struct run_member *m = head->members; m < head->members + head->member_count; m++)
+        if (!m->absent && !m->fresh) map_total_add(t, &m->id, 1);
 }

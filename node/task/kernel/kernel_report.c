@@ -18,23 +18,46 @@ bool kernel_report_title(struct slice program, char *out, size_t size)
     return true;
 }
 
-json_t *kernel_report_preview(const struct task_spec *spec, struct slice total)
+static bool are_single_numbers(const struct kernel_results *results, const struct kernel_launch *launch)
+{
+    uint32_t numbers = 0;
+    for (uint32_t i = 0; i < launch->count; i++) {
+        if (launch->arguments[i].kind == KERNEL_HITS || results->of[i].count > 1) return false;
+        numbers += results->of[i].count;
+    }
+    return numbers > 0;
+}
+
+// NULL: the bytes aren't a total of this kernel, or its results aren't as asked.
+static json_t *results_text(struct slice program, struct slice total, bool only_numbers)
 {
     struct kernel_task k;
     struct kernel_results results = {0};
     struct slice totals = {0};
     char *text = NULL;
     size_t size;
-    const bool read = total.size <= PREVIEW_BYTES && kernel_task_read(&k, spec->program) &&
+    const bool read = total.size <= PREVIEW_BYTES && kernel_task_read(&k, program) &&
                       !kernel_total_split(&k.plan, total, &totals, NULL) &&
                       !kernel_results_read(&results, &k.plan.launch, totals);
-    FILE *to = read ? open_memstream(&text, &size) : NULL;
+    const bool is_shown = read && (!only_numbers || are_single_numbers(&results, &k.plan.launch));
+    FILE *to = is_shown ? open_memstream(&text, &size) : NULL;
     if (to) kernel_results_text(to, &results, &k.plan.launch, PREVIEW_VALUES, ", ");
     json_t *preview = to && !fclose(to) ? json_string(text) : NULL;
     if (read) kernel_results_free(&results);
     free((void *)(uintptr_t)totals.data);
     free(text);
+    return preview;
+}
+
+json_t *kernel_report_preview(const struct task_spec *spec, struct slice total)
+{
+    json_t *preview = results_text(spec->program, total, false);
     return preview ? preview : json_null();
+}
+
+json_t *kernel_report_numbers(struct slice program, struct slice total)
+{
+    return results_text(program, total, true);
 }
 
 void kernel_report_progress(const struct job *job, json_t *progress)

@@ -14,5 +14,7 @@ json_t *kernel_report_preview(const struct task_spec *spec, struct slice total);
 void kernel_report_progress(const struct job *job, json_t *progress);
 // For each device with a result that counts: its peer, its name, its parts, their blocks and their seconds.
 json_t *kernel_report_devices(const struct tasks *all, const struct job *job);
+// "count = 664579", if each of the kernel's totals is one number; else NULL.
+json_t *kernel_report_numbers(struct slice program, struct slice total);
 
 #endif

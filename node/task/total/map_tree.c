@@ -1,7 +1,10 @@
 #include "node/task/total/map_tree.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "node/task/kernel/kernel_report.h"
 #include "node/task/verbs_task.h"
 
 struct edges {
@@ -57,7 +60,41 @@ enum core_err map_tree_flows(void *tasks, const struct map_runs *found, struct a
         if (!hash_equal(&job->run, &found->run[0]) || !task_total_of(job, &total)) continue;
         struct edges e = {.s = s, .bytes = total.size};
         s->of_task = true;
-        if (!task_tree_edges(job, add_edge, &e) || e.failed) return CORE_ERR_NO_MEMORY;
+        task_tree_edges(job, add_edge, &e);
+        if (e.failed) return CORE_ERR_NO_MEMORY;
     }
     return CORE_ERR_OK;
+}
+
+enum core_err map_tree_total(void *tasks, const struct map_runs *found, struct map_total *t)
+{
+    const struct peer *peer = ((const struct tasks *)tasks)->protocol->peer;
+    const struct job *job = found->count == 1 ? peer_job_find(peer, &found->run[0], &task_kind) : NULL;
+    struct task_total total;
+    struct task_status status;
+    char id[2 * CORE_HASH_SIZE + 1], title[24];
+    if (!job || !task_total_of(job, &total)) return CORE_ERR_OK;
+    task_status(job, &status);
+    const bool is_kernel = task_spec_is_kernel(status.spec);
+    hex_encode(id, job->run.bytes, CORE_HASH_SIZE);
+    snprintf(title, sizeof title, "%s %.8s", is_kernel ? "kernel" : "task", id);
+    map_total_describe(t, &(struct map_total_spec){.title = title,
+                                                   .unit = "part",
+                                                   .id = {job->run.bytes, CORE_HASH_SIZE},
+                                                   .created_s = status.spec->created_ms / 1000,
+                                                   .total = total.here ? total.bytes : (struct slice){0},
+                                                   .number_text = is_kernel ? kernel_report_numbers : NULL,
+                                                   .program = status.spec->program});
+    return task_contributors(job, map_total_add, t) ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
+}
+
+// Every member may read a task's total while it grows, so it may read the subtotals, too.
+void map_tree_account(void *tasks, const struct account_question *q, struct member_account *c)
+{
+    struct core_hash run;
+    struct subtotal subtotal;
+    if (q->of.size != CORE_HASH_SIZE || q->number > UINT32_MAX) return;
+    memcpy(run.bytes, q->of.data, CORE_HASH_SIZE);
+    const struct job *job = peer_job_find(((const struct tasks *)tasks)->protocol->peer, &run, &task_kind);
+    if (job && task_own_subtotal(job, (uint32_t)q->number, &subtotal)) c->subtotal = subtotal;
 }

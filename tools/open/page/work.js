@@ -2,7 +2,7 @@
 // failures, total and tree. Commands, names and logs are strangers' texts, and stay texts.
 const LISTED = 30, LOAD_PEER_MS = 30, LOAD_LEAST_MS = 2000;
 const KINDS = { task: "Task", kernel: "Kernel", loop: "Loop", calls: "Python's calls", group: "Group", run: "Training run" };
-const work = { all: [], chosen: sessionStorage.getItem("work") || "", logs: new Map(), loadAt: 0 };
+const work = { all: [], chosen: sessionStorage.getItem("work") || "", logs: new Map(), loadAt: 0, treeOf: "", asksForTree: false };
 const isActive = (w) => !["done", "cancelled"].includes(w.state);
 const titleOf = (w) => w.title || KINDS[w.kind] || w.kind;
 const linkTo = (id) => `#work/${id.slice(0, 16)}`;
@@ -94,8 +94,26 @@ function showTotal(w, told) {
   $("work-total").parentNode.hidden = !told.preview;
   say($("total-title"), w.kind === "loop" ? "Total of the last step" : `Total of ${told.summed} of ${many(w.total, "part", "parts")}`);
   say($("work-total"), told.preview || "");
-  $("work-tree").parentNode.hidden = !told.tree.length;
-  renew($("work-tree"), told.tree, () => aggregateTree(told.tree));
+}
+
+// null: the work has no total, or none yet.
+async function treeOf(w, told) {
+  const asked = { group: { group: w.id }, run: { run: w.id }, loop: told && { step: true, loop: w.id } }[w.kind] || (told?.summed && { task: w.id });
+  if (!asked) return null;
+  return peer("map", { ...asked, only_total: true }).then(({ total }) => total, () => null);  // the screen reports a silent peer itself
+}
+
+// A member that doesn't answer delays the tree by a second, so the rest of the screen doesn't wait for it.
+async function showTree(w, told) {
+  if (work.treeOf !== w.id) $("work-tree").parentNode.hidden = true;
+  if (work.asksForTree) return;
+  work.asksForTree = true;
+  const total = await treeOf(w, told);
+  work.asksForTree = false;
+  if (w.id !== work.chosen) return;
+  work.treeOf = w.id;
+  $("work-tree").parentNode.hidden = !total?.parts;
+  if (total) renew($("work-tree"), total, () => aggregationTree(total));
 }
 
 // Any member knows a task's time line, but only its leader a loop's. Other work has none.
@@ -107,7 +125,7 @@ async function historyOf(w) {
 async function showChosen(w) {
   const told = await historyOf(w);
   if (w.id !== work.chosen) return;  // another one was chosen meanwhile
-  const { hosts = [], span_ms: span = 0, failures = [], tree = [], preview, summed } = told || {};
+  const { hosts = [], span_ms: span = 0, failures = [], preview, summed } = told || {};
   say($("work-order"), titleOf(w));
   say($("work-facts"), `${KINDS[w.kind] || w.kind} ${w.id.slice(0, 8)}: ${workText(w)}.${w.failure ? ` ${w.failure}.` : ""} ${hostsText(w)}`.trim());
   say($("work-reason"), reasonText(w));
@@ -118,7 +136,8 @@ async function showChosen(w) {
   $("legend").hidden = !hosts.length;
   renew($("timeline"), [hosts, span], () => timeline({ hosts, span_ms: span }, w.kind === "loop" ? ["step", "shards"] : ["part", "parts"]));
   showFailures(w, failures);
-  showTotal(w, { preview, summed, tree });
+  showTotal(w, { preview, summed });
+  showTree(w, told);
 }
 
 // What has ended, in the form of the list of work.

@@ -1,5 +1,4 @@
-// Pictures of one piece of work: its parts by host on a time line, and the tree of its partial aggregates. Pure.
-const BRANCHES = 8;
+// Pictures of one piece of work: its parts by host on a time line, and the aggregation tree of its total. Pure.
 
 function duration(ms) {
   const [size, unit] = ms < 1000 ? [1, "ms"] : ms < 120000 ? [1000, "s"] : ms < 7200000 ? [60000, "min"] : [3600000, "h"];
@@ -38,19 +37,27 @@ function timeline({ hosts, span_ms: span }, words) {
   return [node];
 }
 
-// Members that pass sums on are always drawn; of many that only send their own, the first few.
-function branch(name, id, sent, flows, seen) {
-  const node = el("li"), list = el("ul"), from = flows.filter((f) => f.to_id === id && !seen.has(f.from_id));
-  from.forEach((f) => seen.add(f.from_id));
-  const passesOn = (f) => flows.some((g) => g.to_id === f.from_id), ordered = from.toSorted((a, b) => passesOn(b) - passesOn(a) || byName(a.from, b.from));
-  const drawn = ordered.filter((f, i) => passesOn(f) || i < BRANCHES), rest = ordered.slice(drawn.length), size = (all) => bytes(all.reduce((n, f) => n + f.bytes, 0));
-  node.append(el("bdi", name), el("span", [sent && ` sends ${bytes(sent.bytes)}`, from.length && ` gets ${size(from)}`].filter(Boolean).join(","), "dim"));
-  list.append(...drawn.map((f) => branch(f.from, f.from_id, f, flows, seen)), ...(rest.length ? [el("li", `${rest.length} more send ${size(rest)}`, "dim")] : []));
-  if (from.length) node.append(list);
-  return node;
+// One row of the tree: a name, its parts and its subtotal, and below it the rows of `children`.
+function branch(name, node, unit, children = [], notes = []) {
+  const item = el("li"), list = el("ul");
+  item.append(name, el("span", ` ${node.parts} ${unit}${node.parts === 1 ? "" : "s"}`, "dim"));
+  if (node.subtotal) item.append(": ", el("code", node.subtotal));
+  if (notes.length) item.append(el("span", ` ${notes.join(", ")}`, "note"));
+  list.append(...children);
+  if (children.length) item.append(list);
+  return item;
 }
 
-function aggregateTree(flows) {
-  const roots = new Map(flows.filter((f) => !flows.some((g) => g.from_id === f.to_id)).map((f) => [f.to_id, f.to]));
-  return [...roots].map(([id, name]) => branch(name, id, null, flows, new Set([id])));
+// `total`: as in the answer to the verb map.
+function aggregationTree(total) {
+  const { unit } = total, rounds = total.bytes_span_rounds ? " in all rounds" : "";
+  const lack = (m) => (!m.answered ? ["doesn't answer"] : total.value && !total.inconsistent && !m.subtotal ? ["doesn't know its subtotal"] : []);
+  const member = (m) => branch(el("bdi", m.name), m, unit, [], lack(m));
+  const host = (h) => branch(`host ${h.host.slice(0, 6)}`, h.members.length > 1 ? h : { parts: h.parts }, unit, h.members.map(member));
+  const sent = (s) => s.sent.map((to) => `sent ${s.sent_is_partial ? "at least " : ""}${bytes(to.bytes)} to ${to.site || "members without a site"}${rounds}`);
+  const site = (s) => branch(el("bdi", s.site ? `site ${s.site}` : "no site"), s, unit, s.hosts.map(host), s.sent_is_partial && !s.sent.length ? ["bytes sent: unknown"] : sent(s));
+  const [first] = total.sites, hasSites = total.sites.length > 1 || Boolean(first?.site || first?.sent.length);
+  const below = hasSites ? total.sites.map(site) : total.sites.flatMap((s) => s.hosts.map(host));
+  const notes = total.inconsistent ? ["the members' subtotals don't add up to it, so none is shown"] : [];
+  return [branch("total", { parts: total.parts, subtotal: total.value }, unit, below, notes)];
 }

@@ -125,8 +125,11 @@ static inline void trio_open(void)
     trio.tamper = NULL;
     for (uint32_t peer = 0; peer < TRIO; peer++) {
         members[peer] = (struct steps_member){.id = trio_id(peer), .host = {{(uint8_t)peer}}, .site = 1 + (peer > 0)};
-        const struct steps_options options = {trio_id(peer), {{7, (uint8_t)peer}},    trio_send,
-                                              trio_terms,    (void *)(uintptr_t)peer, NULL};
+        const struct steps_options options = {.self = trio_id(peer),
+                                              .secret = {{7, (uint8_t)peer}},
+                                              .send = trio_send,
+                                              .terms = trio_terms,
+                                              .context = (void *)(uintptr_t)peer};
         trio.machines[peer] = steps_open(&options);
         trio.ran[peer] = 0;
         trio.terms[peer] = (struct steps_terms){.slots = 1, .memory = 1 << 20};
