@@ -29,6 +29,7 @@ from tour_heat import Plate
 Json = dict[str, Any]
 
 SETTINGS = {peer: {"site": site, "lend": "tasks"} for peer, site in enumerate(("north", "north", "south", "south"), 1)}  # for mycel.conf
+SERVER = "tests/fixtures/topology/server-2x64-8gpu.xml"
 VICTIM = 4
 HEAT_STEPS = 200
 TEXTS = ("--data", ".cache/data/plays-train.txt", "--held-out", ".cache/data/plays-held-out.txt")
@@ -191,7 +192,23 @@ def show_placement(tour: Tour) -> None:
         memory = f"{(lane['memory_bytes'] or 0) / 1e9:.1f} GB"
         tour.screen.write(row.format(f"p{peer}", SETTINGS[peer]["site"], lane["device"], lane["threads"], memory, lane["cpus"] or "any"))
     if machine["cores_usable"] < len(SETTINGS):
-        tour.screen.say("There are fewer cores than peers, so they share them. With more, each peer gets its own cores, and GPUs next to them.")
+        tour.screen.say("There are fewer cores than peers, so they share them.")
+
+
+def show_server(tour: Tour) -> None:
+    """Prints how the peers would divide a large machine."""
+    tour.heading("The same four peers on a server with two sockets and eight GPUs", "the placement")
+    tour.screen.say("This isn't your machine, and nothing runs on it: it is a description in hwloc's XML, written for mycel's tests.")
+    plan = tour.ask("hw", "--topology", SERVER, "--peers", str(len(SETTINGS)), show=True)
+    row = "  {:<6}{:<13}{:<9}{}"
+    tour.screen.write(row.format("PEER", "MEMORY NODE", "CORES", "GPUS, BY PCI ADDRESS"))
+    for peer, share in enumerate(plan["peers"], 1):
+        cpu = next(lane for lane in share["lanes"] if lane["device"] == "cpu")
+        gpus = [lane for lane in share["lanes"] if lane is not cpu]
+        first = min(int(re.split(r"[,-]", lane["cpus"])[0]) for lane in share["lanes"])  # the GPUs' threads have the first cores
+        addresses = " ".join(lane["device"].removeprefix("0000:") for lane in gpus)
+        tour.screen.write(row.format(f"p{peer}", cpu["nodes"][0], f"{first}-{cpu['cpus'].rpartition('-')[2]}", addresses))
+    tour.screen.say("Each peer gets the cores and the memory next to its GPUs: docs/placement.md")
 
 
 def count_words(tour: Tour) -> None:
@@ -215,11 +232,19 @@ def count_words(tour: Tour) -> None:
     tour.screen.say("Each peer added up its own parts, and the sums travelled by site. Only the total came back.")
 
 
+def show_tree(tour: Tour) -> None:
+    """Prints the aggregation tree of the newest task, without the map around it."""
+    newest = max(tour.ask("task", "ls")["tasks"], key=lambda task: (task["created"], bool(task.get("targets"))))
+    picture = tour.mycel("map", "--task", newest["id"][:8], peer=1, show=True)
+    tour.screen.write(picture[picture.index("aggregation tree"):].partition("sums of the task")[0].rstrip())
+
+
 def count_primes(tour: Tour) -> None:
     """Runs an example of a user's kernel."""
     tour.heading("A HIP kernel is compiled, and counts primes on all their devices", "the count")
     done = tour.ask("kernel", "run", "examples/kernels/primes.hip", "--over", "1e7", "count=sum:1", show=True)
     tour.screen.write(f"  {done['results']['count'][0]:,} primes below {done['over']:,}; hash {done['hash'][:16]}")
+    show_tree(tour)
     tour.screen.say("Any mix of CPUs and GPUs gives this hash. Write your own: docs/kernels.md")
 
 
@@ -379,7 +404,8 @@ Stop the four peers:
   zig-out/bin/mycel help           all commands; by hand: docs/tutorial.md""")
 
 
-STEPS: tuple[Callable[[Tour], None], ...] = (form_mesh, show_placement, count_words, count_primes, move_centres, heat_plate, train, replay, write, suggest)
+STEPS: tuple[Callable[[Tour], None], ...] = (form_mesh, show_placement, show_server, count_words, count_primes, move_centres, heat_plate, train, replay,
+                                             write, suggest)
 
 
 def interrupt(number: int, _: FrameType | None) -> None:

@@ -58,7 +58,8 @@ class Scene:
         for name in MACHINES:
             os.makedirs(world.path(name, ".cache", "data"))
             os.makedirs(world.path(name, "run"), mode=0o700)
-            os.symlink(os.path.join(ROOT, "examples"), world.path(name, "examples"))
+            for folder in "examples", "tests":
+                os.symlink(os.path.join(ROOT, folder), world.path(name, folder))
             for text, size in (("text.txt", 200_000), (".cache/data/plays-train.txt", 200_000),
                                (".cache/data/plays-held-out.txt", 20_000)):
                 world.file(f"{name}/{text}", sentences(size, seed=size))
@@ -175,6 +176,7 @@ def docs_examples(world):
     os.makedirs(world.path("bin"))
     os.symlink(os.path.abspath(world.binary), world.path("bin", "mycel"))
     os.symlink(sys.executable, world.path("bin", "python3"))
+    os.symlink(os.path.join(ROOT, "tests"), world.path("tests"))
     env = {**environment(world, anna), "PYTHONPATH": ":".join(PACKAGES), "PATH": f"{world.path('bin')}:{os.environ['PATH']}"}
     for page in sorted({f"docs/{name}" for name in os.listdir(os.path.join(ROOT, "docs")) if name.endswith(".md")} - {*documents()}):
         with open(os.path.join(ROOT, page), encoding="utf-8") as file:

@@ -79,7 +79,8 @@ def quickstart_tours_the_mesh(world: World) -> None:
     run = peers[3].show("plays3")
     for shown in ("╭─ north ─", "╭─ south ─", r"p4 +south +cpu", "p4 is killed", "p4 starts again", run["params_hash"][:16],
                   r"signed +(\w{64})\n +replayed +\1", r"    KING:", rf"trigram\) +{peers[0].show('plays3')['baselines']['trigram']:.2f}",
-                  rf"parameters\) +{run['val_loss']:.2f}", "Try next"):
+                  rf"parameters\) +{run['val_loss']:.2f}", "Try next",
+                  r"total: \d+ parts?, count = 664579", r"p\d: \d+ parts?, count = \d+", r"p4 +1 +96-127 +c1:00.0 e1:00.0"):
         expect(re.search(shown, said), f"no {shown!r} in:\n{said}")
     expect("664,579 primes" in said, f"no primes in:\n{said}")
     follow_last_lines(world, said.partition("Try next")[2])
