@@ -14,7 +14,7 @@ struct drawing {
     struct atlas_boxes *b;
     const struct atlas_snapshot *s;
     const json_t *total;
-    uint32_t cursor;  // the peer that was found last; members come in the order of the peers
+    uint32_t cursor;   // the peer that was found last; members come in the order of the peers
     uint32_t lacking;  // members without an answer, or without the subtotal that they should have
 };
 
@@ -56,7 +56,8 @@ static void add_host(struct drawing *d, uint32_t site, const json_t *host, bool 
 {
     char sums[SUMS_SIZE], name[ATLAS_LABEL_MAX + 1];
     const json_t *members = json_object_get(host, "members"), *member;
-    const bool has_subtotals = text_of(d->total, "value")[0] && !json_is_true(json_object_get(d->total, "inconsistent"));
+    const bool has_subtotals =
+        text_of(d->total, "value")[0] && !json_is_true(json_object_get(d->total, "inconsistent"));
     const bool adds_up = has_siblings && json_array_size(members) > 1;  // else the line above or below has its sums
     const uint32_t box = atlas_boxes_add(d->b, site, ITEM_HOST, "host %.6s%s", text_of(host, "host"),
                                          adds_up ? sums_text(sums, d, ": ", host, "subtotal") : "");
@@ -119,7 +120,9 @@ static void add_tree(struct atlas_boxes *b, const struct atlas_snapshot *s, cons
     json_array_foreach(json_object_get(total, "sites"), i, site) add_site(&d, box, site);
     if (json_is_true(json_object_get(total, "inconsistent")))
         atlas_boxes_add(b, ATLAS_ROOT, ITEM_LINE, "the members' subtotals don't add up to the total, so none is shown");
-    if (d.lacking) atlas_boxes_add(b, ATLAS_ROOT, ITEM_LINE, "* no figures from it: it is away, has restarted, or runs mycel 1.3 or older");
+    if (d.lacking)
+        atlas_boxes_add(b, ATLAS_ROOT, ITEM_LINE,
+                        "* no figures from it: it is away, has restarted, or runs mycel 1.3 or older");
 }
 
 // A snapshot of 1.3 or older has only flows, whose ends are the members. NULL: no memory.

@@ -58,8 +58,7 @@ class Scene:
         for name in MACHINES:
             os.makedirs(world.path(name, ".cache", "data"))
             os.makedirs(world.path(name, "run"), mode=0o700)
-            for folder in "examples", "tests":
-                os.symlink(os.path.join(ROOT, folder), world.path(name, folder))
+            os.symlink(os.path.join(ROOT, "examples"), world.path(name, "examples"))
             for text, size in (("text.txt", 200_000), (".cache/data/plays-train.txt", 200_000),
                                (".cache/data/plays-held-out.txt", 20_000)):
                 world.file(f"{name}/{text}", sentences(size, seed=size))
