@@ -77,8 +77,8 @@ def examples_of_the_help_work(world: World) -> None:
     for folder in "examples", "bench":
         os.symlink(os.path.join(ROOT, folder), world.path(folder))
     commands = """invite, invite ls, lend, lend pause, lend resume, lend drain, lend reset, conf, hw, logs, peers, ping, map, mine, mine ls, mine rm,
-        task, task run, task ls, kernel run, kernel check, store put, store get, store ls, store pin, store unpin, store rm, data add, data show,
-        data offer, data log, data ls, data rm, council, council propose, council heirs, credits, record verify, model, serve ls, sim tasks, sim steps,
+        task, task run, task ls, kernel run, kernel check, store put, store get, store ls, council propose, store pin, store unpin, store rm, data add, data show,
+        data offer, data log, data ls, data rm, council, council heirs, credits, record verify, model, serve ls, sim tasks, sim steps,
         version, completion, help, rename, down"""
     for command in commands.split(","):
         example = world.run("help", *command.split()).good().out.splitlines()[0]

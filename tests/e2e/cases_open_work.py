@@ -51,6 +51,7 @@ def watch_task(shown, anna, ben):
     room(shown, "work")
     shows(shown, "work-facts", "yours, running, 5 of 6 parts, 1 failed")
     shown.wait("document.getElementById('work-total').textContent === '12'")  # 1 + 2 + 4 + 5
+    shows(shown, "work-tree", "total 4 parts: 12")
     shown.wait("document.querySelector('#timeline .running')")
     equal([shown.value(f"document.querySelectorAll('#timeline .{state}').length") for state in ("done", "failed")], [4, 1], "bars")
     shown.click("#work-failures summary")
@@ -76,6 +77,7 @@ def watch_loop(world, shown, anna):
     shown.value("chooseWork('')")
     shows(shown, "work-order", "loop.py")
     shows(shown, "work-total", "28")
+    shows(shown, "work-tree", ": 28")
     shows(shown, "work-failures", "Step 1")
     shown.wait("document.querySelector('#timeline .done')")
     room(shown, "machines")

@@ -17,7 +17,7 @@ def start(world: World, *words: str, system: tuple[str, ...] = ()) -> "subproces
     if not os.path.exists(world.path("quickstart")):
         for folder in ("zig-out/bin", ".cache/data"):
             os.makedirs(world.path(folder))
-        for name in ("quickstart", "build", "examples", ".venv"):
+        for name in ("quickstart", "build", "examples", "tests", ".venv"):
             os.symlink(os.path.join(ROOT, name), world.path(name))
         os.symlink(os.path.abspath(world.binary), world.path("zig-out/bin/mycel"))
         os.chmod(world.file("zig.sh", "#!/bin/sh\n"), 0o755)

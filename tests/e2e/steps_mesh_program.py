@@ -99,8 +99,9 @@ def views():
     site = {p["id"]: p["site"] for p in tree["peers"]}
     assert tree["of_step"] and len(tree["flows"]) == 3, tree["flows"]
     assert sum(site[f["from"]] != site[f["to"]] for f in tree["flows"]) == 1, tree["flows"]
-    shards = {m["name"]: m["parts"] for s in tree["total"]["sites"] for host in s["hosts"] for m in host["members"]}
-    assert shards == dict(zip(("p2", "p3", "p4"), counts, strict=True)), tree["total"]
+    shares = {m["name"]: (m["parts"], m["subtotal"]) for s in tree["total"]["sites"] for host in s["hosts"] for m in host["members"]}
+    assert shares == dict.fromkeys(("p2", "p3", "p4"), (2, "2048")), tree["total"]
+    assert [[to["site"] for to in s["sent"]] for s in tree["total"]["sites"]] == [[], [""]], tree["total"]
     assert "aggregation tree of the latest step" in command(own, "map", "--step")
 
 

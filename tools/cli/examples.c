@@ -71,7 +71,7 @@ static const struct {
     {"data ls", "data ls"},
     {"data rm", "data rm plays"},
     {"council", "council ls"},
-    {"council propose", "council propose sponsor attic"},
+    {"council propose", "council propose adopt letters --name handbook"},
     {"council vote", "council vote 3fa1c2d0 yes"},
     {"council heirs", "council heirs auto"},
     {"council shut-out", "council shut-out attic"},
