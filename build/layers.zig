@@ -42,7 +42,7 @@ pub const runtime = [_]Module{
     .{ .name = "store", .parts = &.{"keep"}, .sees = &.{"core"}, .libs = &.{"sodium"} },
     .{ .name = "ledger", .sees = &.{"core"} },
     .{ .name = "ledger/chain", .sees = &.{ "core", "ledger" } },
-    .{ .name = "ledger/record", .sees = &.{"core"}, .libs = &.{"sodium"} },
+    .{ .name = "ledger/record", .sees = &.{ "core", "mesh", "store", "ledger" }, .libs = &.{"sodium"} },
     .{ .name = "sandbox", .light = true, .threads = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" }, .runner = true },
     .{ .name = "client", .light = true, .threads = true, .sees = &.{ "core", "gossip/reduce" }, .libs = &.{"pthread"} }, // libmycel, and the command line's talk with its peer
     .{ .name = "atlas", .sees = &.{"core"}, .libs = &.{ "m", "jansson" } },
@@ -69,14 +69,14 @@ pub const runtime = [_]Module{
         .page = true,
     },
     // The journals of all kinds of runs, their removal, and their credits.
-    .{ .name = "node/runs", .light = true, .threads = true, .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "store", "ledger", "ledger/chain", "jobs", "node" } },
+    .{ .name = "node/runs", .light = true, .threads = true, .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "store", "ledger", "ledger/chain", "ledger/record", "jobs", "node" } },
     // The kinds of work: none sees another (node/driver.h).
     .{
         .name = "node/task",
         .parts = &.{ "film", "kernel", "total", "workers" },
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays", "sandbox", "node", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "ledger/record", "atlas", "hip", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays", "sandbox", "node", "node/runs" },
     },
     // Shards in memory, and steps over them in the workers of node/task.
     .{
@@ -121,8 +121,8 @@ pub const runtime = [_]Module{
         .light = true,
         .threads = true,
         .toolkit = true,
-        .parts = &.{ "cc", "cli", "cluster", "doctor", "kernel", "look", "open", "store", "task", "text" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays", "sandbox", "node", "node/task", "node/steps", "node/group", "node/council", "node/apps", "node/inspect", "node/cluster", "hip", "sched", "store", "ledger", "ledger/chain", "node/runs" },
+        .parts = &.{ "cc", "cli", "cluster", "doctor", "kernel", "look", "open", "record", "store", "task", "text" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays", "sandbox", "node", "node/task", "node/steps", "node/group", "node/council", "node/apps", "node/inspect", "node/cluster", "hip", "sched", "store", "ledger", "ledger/chain", "ledger/record", "node/runs" },
         .libs = &.{ "jansson", "ncursesw", "tinfo", "pthread", "png", "z", "zstd" },
     },
     // `mycel lab`: real peers, started as a user starts them.
@@ -207,7 +207,7 @@ pub const llm = [_]Module{
         .light = true,
         .threads = true,
         .parts = &.{ "data", "hub", "record", "serve", "train" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "llm/hip", "llm/model", "llm/api", "jobs", "llm/record", "sandbox", "node", "node/runs", "tools", "llm/node/models", "llm/node/inference", "llm/node/train", "llm/node/evaluate", "llm/node/serve", "llm/node/record" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "ledger/record", "atlas", "hip", "llm/hip", "llm/model", "llm/api", "jobs", "llm/jobs/train", "llm/record", "sandbox", "node", "node/runs", "tools", "llm/node/models", "llm/node/inference", "llm/node/train", "llm/node/evaluate", "llm/node/serve", "llm/node/record" },
         .libs = &.{ "jansson", "pthread", "z", "zip", "expat" },
     },
 };

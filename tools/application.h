@@ -3,8 +3,21 @@
 #ifndef TOOLS_APPLICATION_H
 #define TOOLS_APPLICATION_H
 
+#include <jansson.h>
+
 #include "node/node.h"
 #include "tools/cli/commands.h"
+
+struct record_folder;
+
+// Its records (tools/record/record.c). Functions with a call return the exit status.
+struct application_records {
+    bool (*is_file)(const char *path);  // is it a file of a kind that it verifies?
+    int (*verify_file)(struct call *call);
+    // For an open folder that is no kernel's. `witnesses`: the checked cosignatures, for --json.
+    int (*verify)(struct call *call, struct record_folder *f, json_t *witnesses);
+    int (*show)(struct call *call, struct record_folder *f, const char *run);  // the one that isn't NULL
+};
 
 // Without an application, all fields are zero.
 struct application {
@@ -14,6 +27,7 @@ struct application {
     const struct device_kernels *kernels;
     const struct command_rows *commands;
     size_t command_count;
+    const struct application_records *records;
     // Appends the test rows at `path`, called `name`, to `*file`, which it opens if it is -1. Returns the exit status.
     int (*read_test_rows)(struct call *call, const char *path, const char *name, int *file);
 };

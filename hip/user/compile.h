@@ -11,6 +11,7 @@ struct kernel_request {
     // ---- given ----
     struct slice source;  // C++, or the module of a program's kernel (module.h)
     const char *file;     // its name in errors; headers are looked for beside it
+    const char *beside;   // .. or in this folder, unless it is NULL
     const char *name;     // of the kernel, such as "ns::k<float>"; NULL: the only one
     const char *defines[KERNEL_OPTIONS_MAX], *folders[KERNEL_OPTIONS_MAX];  // -D NAME[=VALUE] and -I
     uint32_t define_count, folder_count;

@@ -70,24 +70,44 @@ static bool names_file(const char *text, const char *word, size_t size)
     return false;
 }
 
-static bool scan_text(struct search *s, const char *folder, struct slice text)
+struct directive {
+    const char *name;  // NULL: it can't be known
+    int size;
+    bool is_quoted;
+    bool is_next;  // it passes over the first header of that name
+};
+
+// Finds the next directive from `*at` on that names a file, and moves `*at` behind its keyword. False: there is none.
+static bool next_directive(struct slice text, const char **at, struct directive *d)
 {
     const char *begin = (const char *)text.data, *end = begin + text.size;
+    while (*at < end) {
+        const char *word = *at;
+        while (*at < end && is_word(**at)) ++*at;
+        if (*at == word) ++*at;
+        if (!is_word(*word) || !names_file(begin, word, (size_t)(*at - word))) continue;
+        *d = (struct directive){.is_next = memcmp(*at - 4, "next", 4) == 0};
+        while (*at < end && (**at == ' ' || **at == '\t' || **at == '(')) ++*at;
+        if (*at == end || (**at != '"' && **at != '<')) return true;
+        d->is_quoted = **at == '"';
+        const char *name = *at + 1, *close = memchr(name, d->is_quoted ? '"' : '>', (size_t)(end - name));
+        if (!close || close - name >= PATH_MAX) return true;
+        d->name = name;
+        d->size = (int)(close - name);
+        return true;
+    }
+    return false;
+}
+
+static bool scan_text(struct search *s, const char *folder, struct slice text)
+{
     const struct core_hash hash = hash_bytes(text.data, text.size);
+    struct directive d;
     hash_add(&s->state, hash.bytes, sizeof hash.bytes);
-    for (const char *at = begin; at < end;) {
-        const char *word = at;
-        while (at < end && is_word(*at)) at++;
-        if (at == word) at++;
-        if (!is_word(*word) || !names_file(begin, word, (size_t)(at - word))) continue;
-        while (at < end && (*at == ' ' || *at == '\t' || *at == '(')) at++;
-        if (at == end || (*at != '"' && *at != '<')) return false;
-        const char *name = at + 1, *close = memchr(name, *at == '"' ? '"' : '>', (size_t)(end - name));
-        if (!close || close - name >= PATH_MAX) return false;
-        const int size = (int)(close - name);
-        if (!scan_file(s, folder, name, size) || !scan_file(s, ".", name, size)) return false;
+    for (const char *at = (const char *)text.data; next_directive(text, &at, &d);) {
+        if (!d.name || !scan_file(s, folder, d.name, d.size) || !scan_file(s, ".", d.name, d.size)) return false;
         for (uint32_t i = 0; i < s->request->folder_count; i++)
-            if (!scan_file(s, s->request->folders[i], name, size)) return false;
+            if (!scan_file(s, s->request->folders[i], d.name, d.size)) return false;
     }
     return true;
 }
@@ -101,6 +121,37 @@ bool kernel_includes_hash(const struct toolchain *t, struct slice source, struct
     if (known) *hash = hash_end(&s->state);
     free(s);
     return known;
+}
+
+// True: the search ends with this folder.
+static bool pass_header(const struct toolchain *t, const char *folder, const struct directive *d,
+                        kernel_header_fn *each, void *context)
+{
+    struct stat facts;
+    char *path;
+    const bool is_relative = *folder != '/';
+    if (asprintf(&path, "%s%s%s/%.*s", is_relative ? t->working : "", is_relative ? "/" : "", folder, d->size,
+                 d->name) < 0)
+        return false;
+    const bool found = !stat(path, &facts) && S_ISREG(facts.st_mode);
+    const struct slice text = found ? each(context, path) : (struct slice){0};
+    *strrchr(path, '/') = 0;
+    if (text.size) kernel_includes_each(t, path, text, each, context);
+    free(path);
+    return found && !d->is_next;
+}
+
+void kernel_includes_each(const struct toolchain *t, const char *folder, struct slice text, kernel_header_fn *each,
+                          void *context)
+{
+    struct directive d;
+    for (const char *at = (const char *)text.data; next_directive(text, &at, &d);) {
+        if (!d.name || *d.name == '/') continue;
+        bool found =
+            d.is_quoted && (pass_header(t, folder, &d, each, context) || pass_header(t, t->working, &d, each, context));
+        for (uint32_t i = 0; i < t->request->folder_count && !found; i++)
+            found = pass_header(t, t->request->folders[i], &d, each, context);
+    }
 }
 
 static bool has_file(const char *folder, const char *name)

@@ -95,7 +95,8 @@ static const struct source_file *file_named(struct tokens *t, const char *text, 
     **at = (struct source_file){.path = path,
                                 .quoted = quoted,
                                 .is_ours = ir_starts(path, ours) || *path == '<' || is_system,
-                                .is_system = is_system};
+                                .is_system = is_system,
+                                .is_included = ir_starts(text + strlen(quoted), " 1")};
     return *at;
 }
 

@@ -11,6 +11,7 @@ struct source_file {
     const char *path, *quoted;  // the latter as a string literal
     bool is_ours;               // a header of device/, or ..
     bool is_system;             // .. of the system, of which only the macros count
+    bool is_included;           // otherwise only a #line names it
     struct source_file *next;
 };
 

@@ -29,6 +29,13 @@ bool task_part_result(const struct job *job, uint32_t part, struct task_part_res
     return true;
 }
 
+struct slice task_part_report(const struct job *job, uint32_t part)
+{
+    const struct task_job *m = job->own;
+    struct reader in = reader_over(m->parts[part].report, TASK_REPORT_LIMIT);
+    return task_report_next(&in).bytes;
+}
+
 bool task_report_at(const struct job *job, uint32_t index, struct task_report *report)
 {
     const struct task_job *m = job->own;

@@ -34,6 +34,8 @@ void task_status(const struct job *job, struct task_status *status);
 bool task_wants_slot(const struct job *job);
 // The result that counts for `part`, which is below task_spec_copies. False: there is none yet.
 bool task_part_result(const struct job *job, uint32_t part, struct task_part_result *result);
+// The signed report that holds that result, which must exist.
+struct slice task_part_report(const struct job *job, uint32_t part);
 
 // The latest total of a reduced task.
 struct task_total {

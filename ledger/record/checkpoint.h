@@ -28,4 +28,29 @@ CORE_MUST_USE enum core_err checkpoint_signed_by(struct slice note, const struct
 // The key in the form that verifiers expect: "name+key id+key".
 void checkpoint_key_text(const char *name, const struct core_id *id, char out[CHECKPOINT_KEY_SIZE]);
 
+// ---- witnesses (https://c2sp.org/tlog-cosignature, https://c2sp.org/tlog-witness) ----
+//
+// A witness keeps the last checkpoint that it has cosigned for each log, and cosigns only one that continues it.
+
+struct checkpoint_witness {
+    char name[CHECKPOINT_NAME_SIZE];
+    struct core_id key;
+};
+
+// Reads the witness's verifier key, "name+key id+key", at the beginning of `text`; `rest` receives what follows it.
+// MALFORMED. UNSUPPORTED: it is no key for Ed25519 cosignatures.
+CORE_MUST_USE enum core_err checkpoint_witness_read(const char *text, struct checkpoint_witness *witness,
+                                                    const char **rest);
+// Did the witness cosign it? Gets the Unix time of that, and the signature's line with its newline. MALFORMED;
+// BAD_SIGNATURE: a line claims so, but is false; NOT_FOUND: no line names that key.
+CORE_MUST_USE enum core_err checkpoint_cosigned_by(struct slice note, const struct checkpoint_witness *witness,
+                                                   uint64_t *time_s, struct slice *line);
+
+enum { CHECKPOINT_REQUEST_MAX = 32 + TLOG_PROOF_MAX * 48 + CHECKPOINT_MAX };
+// Writes the body of an add-checkpoint request to a witness that knows `old` of the `count` entries.
+void checkpoint_request_write(struct writer *w, struct slice note, const struct tlog_hash *leaves, uint64_t old,
+                              uint64_t count);
+// Reads the body of a witness's answer 409: the number of entries that it knows. False: it is no such number.
+bool checkpoint_conflict_read(struct slice body, uint64_t *size);
+
 #endif

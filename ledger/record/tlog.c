@@ -28,6 +28,14 @@ struct tlog_hash tlog_leaf(struct slice entry)
     return hash_of(0, entry, (struct slice){0});
 }
 
+// The largest power of two below `count`, which is at least 2.
+static uint64_t left_size(uint64_t count)
+{
+    uint64_t left = 1;
+    while (2 * left < count) left *= 2;
+    return left;
+}
+
 struct tlog_hash tlog_root(const struct tlog_hash *leaves, uint64_t count)
 {
     struct tlog_hash empty;
@@ -36,10 +44,33 @@ struct tlog_hash tlog_root(const struct tlog_hash *leaves, uint64_t count)
         return empty;
     }
     if (count == 1) return leaves[0];
-    uint64_t left = 1;
-    while (2 * left < count) left *= 2;
+    const uint64_t left = left_size(count);
     const struct tlog_hash a = tlog_root(leaves, left), b = tlog_root(leaves + left, count - left);
     return hash_of(1, (struct slice){a.bytes, sizeof a.bytes}, (struct slice){b.bytes, sizeof b.bytes});
+}
+
+// `is_old_tree`: these first `old` leaves are all of the old tree, whose root the verifier has.
+static uint32_t prove(const struct tlog_hash *leaves, uint64_t old, uint64_t count, bool is_old_tree,
+                      struct tlog_hash *proof)
+{
+    if (old == count && is_old_tree) return 0;
+    if (old == count) {
+        proof[0] = tlog_root(leaves, count);
+        return 1;
+    }
+    const uint64_t left = left_size(count);
+    const bool ends_left = old <= left;
+    const uint32_t size = ends_left ? prove(leaves, old, left, is_old_tree, proof)
+                                    : prove(leaves + left, old - left, count - left, false, proof);
+    proof[size] = ends_left ? tlog_root(leaves + left, count - left) : tlog_root(leaves, left);
+    return size + 1;
+}
+
+uint32_t tlog_consistency(const struct tlog_hash *leaves, uint64_t old, uint64_t count,
+                          struct tlog_hash proof[TLOG_PROOF_MAX])
+{
+    check(old <= count);
+    return old ? prove(leaves, old, count, true, proof) : 0;
 }
 
 void tlog_tile_path(const struct tlog_tile *tile, char out[TLOG_PATH_SIZE])

@@ -28,6 +28,12 @@ struct tlog_hash tlog_leaf(struct slice entry);
 // The tree's root over the first `count` entries; for none, the hash of an empty input.
 struct tlog_hash tlog_root(const struct tlog_hash *leaves, uint64_t count);
 
+// The proof that the first `old` entries are the beginning of the first `count` (RFC 6962, section 2.1.2). Returns its
+// number of hashes, which is 0 if `old` is 0 or `count`.
+enum { TLOG_PROOF_MAX = 65 };
+uint32_t tlog_consistency(const struct tlog_hash *leaves, uint64_t old, uint64_t count,
+                          struct tlog_hash proof[TLOG_PROOF_MAX]);
+
 // A file of the log: `width` hashes of a level, or entries, starting with number 256 * index.
 struct tlog_tile {
     uint32_t level;  // TLOG_BUNDLES: entries instead of hashes

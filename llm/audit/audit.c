@@ -1116,6 +1116,51 @@ static uint64_t read_decimal(const char *text)
     return value;
 }
 
+/* A witness is a server outside of the mesh. It remembers the last checkpoint that it has cosigned for a log, and cosigns
+ * only one that continues that. So nobody gets its cosignature on two histories. Its key is NAME+HASH+KEY, too, and its
+ * line has the key's short hash, the time, and a signature over the time and the checkpoint's three lines. */
+enum { WITNESSES = 64 };
+static const char *witnesses[WITNESSES];
+static int witness_count;
+
+static void check_witness(const char *verifier, struct bytes text, struct bytes lines)
+{
+    uint8_t key[33], digest[32], cosignature[76];
+    char message[400];
+    struct sha256 hash;
+    const char *short_key = strchr(verifier, '+');
+    size_t length = short_key ? (size_t)(short_key - verifier) : 0;
+    at("the witness's key");
+    if (!length || length > 200 || strlen(short_key) != 54 || short_key[9] != '+' ||
+        strspn(short_key + 10, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/") != 44)
+        unable("it isn't NAME+HASH+KEY");
+    read_base64(short_key + 10, 44, key, 33);
+    if (key[0] != 4) unable("it isn't one for cosignatures by Ed25519");
+    sha256_start(&hash);
+    sha256_add(&hash, verifier, length);
+    sha256_add(&hash, "\n", 1);
+    sha256_add(&hash, key, 33);
+    sha256_end(&hash, digest);
+    if (memcmp(hex(digest, 4), short_key + 1, 8)) unable("its short hash isn't that of its key");
+
+    struct bytes name = {(const uint8_t *)verifier, length};
+    at("checkpoint");
+    do { /* the witness may have other keys, too */
+        if (!lines.left) wrong("the witness %s hasn't cosigned it", plain(name));
+        const char *line = take_line(&lines) + 4;
+        memset(cosignature, ~digest[0], sizeof cosignature);
+        if (strlen(line) == length + 105 && !memcmp(line, verifier, length) && line[length] == ' ')
+            read_base64(line + length + 1, 104, cosignature, 76);
+    } while (memcmp(cosignature, digest, 4));
+    uint64_t seconds = read_big(cosignature + 4, 8);
+    size_t size = (size_t)sprintf(message, "cosignature/v1\ntime %llu\n", (unsigned long long)seconds);
+    memcpy(message + size, text.at, text.left);
+    if (seconds >> 63 || !signature_holds(key + 1, cosignature + 12, (const uint8_t *)message, size + text.left))
+        wrong("the cosignature of %s is invalid for it", plain(name));
+    printf("The witness %s cosigned this checkpoint on %s.\n", plain(name),
+           seconds >> 48 ? "a day beyond the calendar" : date(1000 * seconds));
+}
+
 static void read_checkpoint(void)
 {
     uint8_t key[33], digest[32], signature[68];
@@ -1146,7 +1191,8 @@ static void read_checkpoint(void)
     read_base64(line, strlen(line), history.root, 32);
     size_t size = (size_t)(note.at - text);
     if (*take_line(&note)) wrong("there is no empty line below the root");
-    do { /* lines with other names are of witnesses, which we don't know */
+    struct bytes body = {text, size}, lines = note;
+    do { /* lines with other names are of witnesses */
         if (!note.left) wrong("nobody signed it by the log's name");
         line = take_line(&note);
         if (strncmp(line, "\xe2\x80\x94 ", 4)) wrong("it has a line that isn't a signature");
@@ -1159,6 +1205,7 @@ static void read_checkpoint(void)
     struct person *signer = find_person(key + 1);
     if (!signer) wrong("who signed it isn't among the members");
     printf("%s signed the log of %llu entries.\n", signer->name, (unsigned long long)history.size);
+    for (int i = 0; i < witness_count; i++) check_witness(witnesses[i], body, lines);
 }
 
 /* The path of a tile or bundle: 1234067 is x001/x234/067, and a partial one is 067.p/WIDTH. */
@@ -1309,7 +1356,7 @@ static void read_description(struct bytes entry)
     at("the run's description");
     if (take_number(&from, 1) != 3) unable("its version isn't 3: the run had members with mycel 0.1");
     take(&from, 1); /* the level that a member needs */
-    if (take_number(&from, 2) != 1) unable("this job isn't training, but a task or the council");
+    if (take_number(&from, 2) != 1) unable("this job isn't training; 'mycel record verify' checks a kernel");
     take_hash(&from, run.maker);
     run.made = take_number(&from, 8);
     while (from.left) {
@@ -4467,8 +4514,9 @@ static void tell_story(void)
         printf("  The loss on text held out is %.4f after round %llu.\n", now.held_out,
                (unsigned long long)now.measured);
     printf("  The hashes say which bytes were read, not where they come from or who may use them.\n"
-           "  A quorum that lies together could have agreed on false parameters, or sign another history later.\n"
-           "  Compare the ids of mesh and run with what you know from elsewhere.\n");
+           "  A quorum that lies together could have agreed on false parameters%s.\n"
+           "  Compare the ids of mesh and run with what you know from elsewhere.\n",
+           witness_count ? "" : ", or sign another history later");
 }
 
 /* Does the compiler keep the rules of arithmetic? `volatile` hides the numbers from it until the program runs. */
@@ -4488,11 +4536,13 @@ static void check_compiler(void)
 #ifndef AUDIT_WITHOUT_MAIN
 int main(int count, char **words)
 {
+    for (; count > 2 && witness_count < WITNESSES && !strcmp(words[1], "--witness"); count -= 2, words += 2)
+        witnesses[witness_count++] = words[2];
     const char *end = count > 1 ? strrchr(words[1], '.') : 0;
     char more;
     check_compiler();
     curve_start();
-    if (count > 1 && count < 4 && end && !strcmp(end, ".json")) {
+    if (count > 1 && count < 4 && !witness_count && end && !strcmp(end, ".json")) {
         check_receipt(words[1], words[2]);
         return EXIT_WHOLE;
     }
@@ -4500,10 +4550,11 @@ int main(int count, char **words)
         count = 0;
     if (count < 2 || count > 3) {
         fprintf(stderr,
-                "usage: audit RECORD [ROUND/SLOT]\n"
+                "usage: audit [--witness KEY].. RECORD [ROUND/SLOT]\n"
                 "       audit RECEIPT.json [REQUEST.json]\n\n"
                 "Checks a record that 'mycel record export' wrote, then computes a trainer's part of a round again:\n"
-                "the newest that can be, or that of ROUND and SLOT. Or checks who signed the receipt of an answer.\n");
+                "the newest that can be, or that of ROUND and SLOT. Each witness must have cosigned the record.\n"
+                "Or checks who signed the receipt of an answer.\n");
         return EXIT_UNABLE;
     }
     record = words[1];

@@ -7,7 +7,7 @@
 #define LLM_RECORD_DECIDED_H
 
 #include "jobs/peer.h"
-#include "llm/record/record.h"
+#include "llm/record/story.h"
 
 // `bytes` is malloc'd; NULL and empty if no council decided on the run. `council` may be NULL. NO_MEMORY.
 CORE_MUST_USE enum core_err record_decided_gather(const struct peer *peer, const struct job *council,

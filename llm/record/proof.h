@@ -5,7 +5,7 @@
 #ifndef LLM_RECORD_PROOF_H
 #define LLM_RECORD_PROOF_H
 
-#include "llm/record/record.h"
+#include "llm/record/story.h"
 
 enum { PROOF_LIMIT = 64 << 10 };  // bytes
 

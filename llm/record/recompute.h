@@ -3,7 +3,8 @@
 #ifndef LLM_RECORD_RECOMPUTE_H
 #define LLM_RECORD_RECOMPUTE_H
 
-#include "llm/record/folder.h"
+#include "ledger/record/folder.h"
+#include "llm/record/story.h"
 
 struct recomputed {
     bool equal;

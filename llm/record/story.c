@@ -1,4 +1,5 @@
-// Report of a record for programs: which trainer trained when, and on which data. Every entry is checked on the way.
+#include "llm/record/story.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,38 +26,20 @@ struct telling {
     uint64_t tainted;  // the first round whose parameters contain a wrong unit; 0: none
 };
 
-bool record_has(const struct record *r, const struct core_hash *object)
-{
-    for (uint32_t i = 0; i < r->object_count; i++)
-        if (hash_equal(&r->objects[i], object)) return true;
-    return false;
-}
-
-bool record_name(const struct record *r, const struct core_id *id, char out[CHARTER_NAME_MAX + 1])
-{
-    struct certificate c;
-    for (uint32_t i = 0; i < r->member_count; i++) {
-        if (!id_equal(&r->members[i].id, id) || certificate_decode(r->members[i].certificate, &c)) continue;
-        memcpy(out, c.name, CHARTER_NAME_MAX + 1);
-        return true;
-    }
-    return false;
-}
-
-void record_log_name(const struct core_hash *run, char out[RECORD_LOG_NAME])
-{
-    memcpy(out, "mycel/", 6);
-    hex_encode(out + 6, run->bytes, sizeof run->bytes);
-}
-
-const char *record_unit_lacks(const struct record *r, const struct run_spec *spec, const struct core_hash *params,
-                              const struct commit *commit)
+const char *record_run_lacks(const struct run_spec *spec)
 {
     enum hip_profile profile;
     if (hash_is_zero(&spec->dataset)) return "it was trained on private data";
     if (!hip_profile_of(&spec->kernel_spec, &profile))
         return "it uses a numerics profile that this mycel doesn't support";
-    if (!hip_profile_replays(profile)) return "its bits depend on the device that computed it";
+    return hip_profile_replays(profile) ? NULL : "its bits depend on the device that computed it";
+}
+
+const char *record_unit_lacks(const struct record *r, const struct run_spec *spec, const struct core_hash *params,
+                              const struct commit *commit)
+{
+    const char *lacks = record_run_lacks(spec);
+    if (lacks) return lacks;
     if (run_spec_carries(spec) && !commit->fresh) return "it began with its trainer's own state, which isn't here";
     if (!record_has(r, params)) return "the parameters that it started from aren't here";
     if (!record_has(r, &spec->dataset)) return "the data aren't here";

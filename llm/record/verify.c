@@ -184,28 +184,11 @@ static enum core_err replay(struct record_folder *f, const struct record_order *
     return err;
 }
 
-enum core_err record_verify(const struct record_order *order, json_t **story, char why[RECORD_WHY_SIZE])
+enum core_err record_verify(struct record_folder *f, const struct record_order *order, json_t **story)
 {
-    struct record_folder f;
-    char name[RECORD_LOG_NAME];
-    *story = NULL;
-    enum core_err err = sign_start();
-    if (err) return err;
-    err = record_folder_open(&f, order->folder);
-    if (!err) err = record_tell(&f.record, story, f.why);
-    if (!err) {
-        const struct core_hash run = hash_bytes(f.record.values[0].data, f.record.values[0].size - CORE_SIG_SIZE);
-        record_log_name(&run, name);
-        if (strcmp(name, f.checkpoint.name) != 0) {
-            snprintf(f.why, sizeof f.why, RECORD_CHECKPOINT ": it is of another run");
-            err = CORE_ERR_VERIFY_FAILED;
-        }
-    }
-    if (!err && order->since) err = record_folder_since(&f, order->since);
-    if (!err && order->replay) err = replay(&f, order, *story);
-    if (!err && order->proof && !order->replay) err = accuse(&f, order, *story);
-    snprintf(why, RECORD_WHY_SIZE, "%s", f.why[0] || !err ? f.why : core_error_text(err));
-    record_folder_close(&f);
+    enum core_err err = record_tell(&f->record, story, f->why);
+    if (!err && order->replay) err = replay(f, order, *story);
+    if (!err && order->proof && !order->replay) err = accuse(f, order, *story);
     return err;
 }
 

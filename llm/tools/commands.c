@@ -74,13 +74,8 @@ static const struct flag record_export_flags[] = {
     {"output", 'o', FLAG_FILE, "DIR", "output path", false},
     REPLACE_FLAG,
     {"no-objects", 0, FLAG_SWITCH, NULL, "omit text, parameters and updates: no replay", false},
-};
-
-static const struct flag record_verify_flags[] = {
-    {"since", 0, FLAG_FILE, "CHECKPOINT", "check that the log extends this older checkpoint", false},
-    {"replay", 0, FLAG_SWITCH, NULL, "recompute a unit (the newest possible one)", false},
-    {"proof", 0, FLAG_FILE, "FILE", "write a proof to this file if the unit is wrong", false},
-    {"objects", 0, FLAG_FILE, "DIR", "a record with the data that a proof needs", false},
+    {"follow", 0, FLAG_SWITCH, NULL, "go on until the run ends, and keep every round", false},
+    WITNESS_FLAG,
 };
 
 static const struct flag generate_flags[] = {
@@ -121,20 +116,13 @@ static const struct command training[] = {
     {"runs", "rm", "ID", 1, 1, false, NULL, 0, "delete a finished run from this peer",
      "Other peers keep the run. Its training text is deleted, too, unless another run on this peer used it.",
      command_runs_remove},
-    {"record", NULL, "", 0, 0, false, NULL, 0, "public records of runs, which anyone can verify",
-     "A record is a folder with all decisions of a run, their signatures, and the data for replaying it. You can "
-     "verify it without a peer and without a network.",
-     NULL},
+};
+
+static const struct command records[] = {
     {"record", "export", "RUN", 1, 1, false, FLAGS(record_export_flags), "write a run's record to a folder",
-     "First lists the information about members that becomes public.", command_record_export},
-    {"record", "show", "RUN|DIR", 1, 1, false, NULL, 0, "show who trained what, when, and on which data",
-     "Also shows which units can be recomputed at once.", command_record_show},
-    {"record", "verify", "DIR|FILE [ROUND/SLOT]", 1, 2, false, FLAGS(record_verify_flags),
-     "verify a record, a model file, or a proof",
-     "Exit status 6: it is wrong, and the first error is named. ROUND/SLOT is a unit, the work of one member in "
-     "one round. A GGUF file of 'model export RUN' is compared with a second export by this home's peer. A proof "
-     "is a small file that shows to anyone that a unit is wrong.",
-     command_record_verify},
+     "First lists the information about members that becomes public. With --follow it first says how much disk all "
+     "rounds take, and the same command resumes in the same folder. Exit status 7: it has missed some rounds.",
+     command_record_export},
 };
 
 static const struct command models[] = {
@@ -199,7 +187,8 @@ static const struct command texts[] = {
 };
 
 const struct command_rows llm_commands[LLM_COMMAND_LISTS] = {
-    {"council", NULL, training, sizeof training / sizeof *training},
+    {"record", NULL, training, sizeof training / sizeof *training},
+    {"record", "show", records, sizeof records / sizeof *records},
     {"data", NULL, models, sizeof models / sizeof *models},
     {"data", "offer", texts, sizeof texts / sizeof *texts},
 };

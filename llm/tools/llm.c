@@ -3,6 +3,7 @@
 #include "node/driver.h"
 #include "llm/node/models/model_kernels.h"
 #include "llm/tools/data/data.h"
+#include "llm/tools/record/record.h"
 
 // Each stands in its node/KIND/driver.c.
 extern const struct driver models_driver, inference_driver, documents_driver, train_driver, evaluate_driver,
@@ -27,5 +28,6 @@ const struct application llm_application = {
     .kernels = &model_kernels,
     .commands = llm_commands,
     .command_count = LLM_COMMAND_LISTS,
+    .records = &run_records,
     .read_test_rows = read_test_rows,
 };

@@ -7,7 +7,7 @@
 extern const struct application llm_application;
 
 // ---- commands.c ----
-enum { LLM_COMMAND_LISTS = 3 };
+enum { LLM_COMMAND_LISTS = 4 };
 extern const struct command_rows llm_commands[LLM_COMMAND_LISTS];
 
 #endif

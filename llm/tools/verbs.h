@@ -33,7 +33,5 @@ int command_serve_verify(struct call *call);
 int command_data_add(struct call *call);
 int command_data_show(struct call *call);
 int command_record_export(struct call *call);
-int command_record_show(struct call *call);
-int command_record_verify(struct call *call);
 
 #endif

@@ -46,6 +46,7 @@ static void taken(void *own, struct session *s) { verb_task_taken(own, s); }
 static void drain(void *own, struct session *s) { session_end(s, 0, json_pack("{s:i}", "parts", tasks_drain(own))); }
 static void worker_open(void *own, struct session *s) { verb_worker_open(own, s); }
 static void calls_left(void *own, struct session *s) { verb_calls_left(own, s); }
+static void kernel_record(void *own, struct session *s) { verb_kernel_record(own, s); }
 static void film_frame(void *own, struct session *s) { verb_film_frame(*((struct tasks *)own)->http, s); }
 
 static void start(void *own)
@@ -123,7 +124,8 @@ static const struct driver_verb verbs[] = {
     {"task_run", run},           {"task_follow", follow},    {"task_ls", ls},
     {"task_timeline", timeline}, {"task_cancel", cancel},    {"task_cancel_many", cancel_many},
     {"task_taken", taken},       {"task_drain", drain},      {"worker_open", worker_open},
-    {"calls_left", calls_left},  {"film_frame", film_frame}, {0},
+    {"calls_left", calls_left},  {"film_frame", film_frame}, {"kernel_record", kernel_record},
+    {0},
 };
 
 static void open_tasks(void *own, struct work_parts *p)

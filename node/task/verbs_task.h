@@ -52,6 +52,7 @@ void verb_task_follow(struct tasks *all, struct session *s);
 void verb_task_ls(struct tasks *all, struct session *s);
 void verb_task_taken(struct tasks *all, struct session *s);
 void verb_film_frame(struct http *http, struct session *s);
+void verb_kernel_record(struct tasks *all, struct session *s);
 
 // ---- task_cancel.c ----
 void verb_task_cancel(struct tasks *all, struct session *s);

@@ -8,6 +8,7 @@
 #include "tools/cli/commands_kernel.h"
 #include "tools/cli/commands_offers.h"
 #include "tools/cli/commands_peer.h"
+#include "tools/cli/commands_record.h"
 #include "tools/cli/commands_sim.h"
 #include "tools/cli/commands_task.h"
 #include "tools/cli/verbs.h"
@@ -202,6 +203,7 @@ static const struct command commands[] = {
      "machine and only for you, and does what the commands do (docs/open.md). Ctrl-C closes it; so do 15 minutes "
      "without use. With an ID, it opens at that task.",
      command_open},
+    RECORD_COMMANDS,
     {"council", NULL, "", 0, 0, false, NULL, 0, "proposals and votes of the mesh's members", NULL, command_council_ls},
     {"council", "propose", "WHAT OF", 1, 2, false, FLAGS(propose_flags), "make a proposal to all members",
      "end RUN             cancel a run, or a task by its id\n"

@@ -26,4 +26,9 @@ void commands_insert(const struct command_rows *more);
         "replace", 0, FLAG_SWITCH, NULL, "let -o overwrite existing files (no)", false \
     }
 
+#define WITNESS_FLAG \
+    { \
+        "witness", 0, FLAG_TEXT, "KEY@URL", "ask this witness for its cosignature; repeatable", true \
+    }
+
 #endif

@@ -13,13 +13,14 @@ static const struct flag kernel_run_flags[] = {
     {"define", 'D', FLAG_TEXT, "NAME[=VALUE]", "define a macro", true},
     {"include", 'I', FLAG_FILE, "DIR", "look for headers in this folder, too", true},
     {"output", 'o', FLAG_FILE, "DIR", "folder for arrays, as NAME.npy (the current one)", false},
-    {"replace", 0, FLAG_SWITCH, NULL, "let -o overwrite existing files (no)", false},
+    {"replace", 0, FLAG_SWITCH, NULL, "let -o and --record overwrite files (no)", false},
     {"here", 0, FLAG_SWITCH, NULL, "run on this machine, without a peer", false},
     {"on", 0, FLAG_CHOICE, "cpu|gpu|all|both", "devices that take part (all; cpu with --here)", false},
     {"replicas", 0, FLAG_COUNT, "N", "2: two peers run each part, and must agree " USUAL(REPLICAS), false},
     {"audits", 0, FLAG_NUMBER, "PERCENT", "parts that another peer repeats, and compares (0)", false},
     {"timeout", 0, FLAG_DURATION, "TIME", "time limit for a part (" DEFAULT_OF(PART_HOURS) "h; none with --here)",
      false},
+    {"record", 0, FLAG_FILE, "DIR", "keep a record that anyone can verify and replay", false},
     {"attached", 0, FLAG_SWITCH, NULL, "cancel the task when standard input ends", false},
 };
 

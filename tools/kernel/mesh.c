@@ -409,6 +409,7 @@ static int run_task(struct mesh_run m, bool *is_foreign)
     const bool is_open = !status;
     if (!status) status = give_and_follow(&m);
     if (!status) status = take_total(&m);
+    if (!status) kernel_record_keep(m.call, run, m.id);
     if (m.id[0]) end_task(&m, !status);
     if (is_open) client_close(&m.client);
     json_decref(run->more);

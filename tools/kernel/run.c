@@ -436,6 +436,7 @@ static void print_results(const struct call *call, const struct kernel_run *run,
     json_t *object = json_pack("{s:i,s:s,s:I,s:s,s:f,s:O?}", "schema", 1, "kernel", run->bundle.signature.name, "over",
                                (json_int_t)run->launch.over, "hash", hex, "seconds", seconds, "devices", run->devices);
     if (run->warnings) json_object_set(object, "warnings", run->warnings);
+    if (kernel_record_json(run)) json_object_set(object, "record", kernel_record_json(run));
     if (run->more) json_object_update(object, run->more);
     putchar('{');
     json_dumpf(object, stdout, JSON_COMPACT | JSON_EMBED | JSON_REAL_PRECISION(6));
@@ -481,6 +482,7 @@ int command_kernel_run(struct call *call)
         return fail_run(call, CORE_ERR_USAGE, "--audits is for the mesh; --here runs once, on this machine");
     int status = kernel_run_open(call, &run, 0);
     if (!status) status = choose_out_files(call, &run, &files);
+    if (!status) status = kernel_record_begin(call, &run);
     const double start = kernel_run_clock();
     if (!status) status = run_anywhere(call, &run);
     const double seconds = kernel_run_clock() - start;
@@ -494,7 +496,8 @@ int command_kernel_run(struct call *call)
     }
     if (!status) status = print_output(call, &run, &results);
     if (!status) print_results(call, &run, &results, seconds);
+    const int recorded = kernel_record_end(call, &run);
     kernel_results_free(&results);
     kernel_run_close(&run);
-    return status;
+    return status ? status : recorded;
 }

@@ -21,6 +21,7 @@ struct kernel_run {
     char undivided[KERNEL_WHY_SIZE];            // why the grid must be one part, on one core or GPU; or ""
     char *given;                                // the request's; malloc'd
     bool is_queued;                             // its bundle is one of hip/user/queued.h
+    struct kernel_recording *recording;         // for --record, or NULL
     json_t *warnings;                           // texts for --json, or NULL
     struct {                                    // for steps.c; each by argument
         uint32_t split, kept;
@@ -99,6 +100,14 @@ int kernel_run_map_rows(const struct call *call, struct kernel_run *run, uint32_
 int kernel_run_settle_rows(const struct call *call, struct kernel_run *run);  // refuses what can't run over shards
 void kernel_run_close_rows(struct kernel_run *run);
 int kernel_run_on_shards(struct call *call, struct kernel_run *run);
+
+// ---- recording.c; without --record these do nothing ----
+
+int kernel_record_begin(struct call *call, struct kernel_run *run);  // before the launch; may replace the bundle
+// Writes the record of the task, which is complete but not taken. An error is printed, and kernel_record_end returns it.
+void kernel_record_keep(struct call *call, struct kernel_run *run, const char *task);
+json_t *kernel_record_json(const struct kernel_run *run);  // borrowed; NULL: there is none
+int kernel_record_end(const struct call *call, struct kernel_run *run);
 
 // ---- devices ----
 

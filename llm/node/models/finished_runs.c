@@ -208,7 +208,8 @@ static void rest_run(struct worker_job *job, struct worker *w)
 
 struct dropping {
     struct runs *runs;
-    uint64_t round;  // the last round
+    uint64_t round;     // the last round
+    uint64_t followed;  // as for runs_drop_files
 };
 
 // Nothing continues from the final inner state, and with hundreds of finished runs there is no room for their older
@@ -216,17 +217,24 @@ struct dropping {
 static void drop_end(void *context, const char *name, const char *kind, uint64_t round)
 {
     const struct dropping *d = context;
-    if ((round < d->round || strcmp(kind, "inner-")) && strcmp(kind, "kept-")) return;
+    const bool is_last_inner = round >= d->round && strcmp(kind, "inner-") == 0;
+    const bool is_spare = round < d->followed && strcmp(kind, "kept-") == 0;
+    if (!is_last_inner && !is_spare) return;
     catalog_forget_file(d->runs->catalog, name);
     home_remove(&d->runs->rt->home, name);
 }
 
 static void drop_files(struct runs *runs, const struct core_hash *run, uint64_t round)
 {
-    struct dropping d = {runs, round};
-    runs_drop_files(runs, run, round > FINISHED_RUNS_ROUNDS ? round - FINISHED_RUNS_ROUNDS : 0, false);
+    struct dropping d = {runs, round, runs_followed_round(runs, run)};
+    runs_drop_files(runs, run, round > FINISHED_RUNS_ROUNDS ? round - FINISHED_RUNS_ROUNDS : 0, false, d.followed);
     run_files_each(&runs->rt->home, run, drop_end, &d);
     catalog_rest(runs->catalog, run);
+}
+
+void finished_runs_trim(struct runs *runs, const struct core_hash *run, uint64_t last_round)
+{
+    if (finished_runs_find(runs, run)) drop_files(runs, run, last_round);
 }
 
 // Frees the run's state; only the written data remains.

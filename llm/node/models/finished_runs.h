@@ -49,6 +49,8 @@ json_t *finished_runs_json(const struct finished_runs_run *run);
 // Gets a known run, which is read back if it rests. NULL: failed, `err` has the reason.
 struct local_run *finished_runs_wake(struct runs *runs, const struct core_hash *run, enum core_err *err);
 
+// Deletes the rounds that a resting run kept for a follower whose claim has ended.
+void finished_runs_trim(struct runs *runs, const struct core_hash *run, uint64_t last_round);
 // Removes a resting run from the table.
 void finished_runs_forget(struct runs *runs, const struct core_hash *run);
 

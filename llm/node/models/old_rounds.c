@@ -27,13 +27,13 @@ bool old_rounds_stays(struct old_rounds *o, const struct home *home, const char 
     return o->known && age <= o->window && round % o->step == 0;
 }
 
-bool old_rounds_put(const struct home *home, const char *name)
+bool old_rounds_put(const struct home *home, const char *name, char kept[RUN_FILE_NAME])
 {
     static const char now[] = "/params-", old[] = "/kept-";
-    char from[HOME_PATH_SIZE + 256], to[HOME_PATH_SIZE + 256], kept[RUN_FILE_NAME];
+    char from[HOME_PATH_SIZE + 256], to[HOME_PATH_SIZE + 256];
     const char *at = strstr(name, now);
     if (!at) return false;
-    snprintf(kept, sizeof kept, "%.*s%s%s", (int)(at - name), name, old, at + sizeof now - 1);
+    snprintf(kept, RUN_FILE_NAME, "%.*s%s%s", (int)(at - name), name, old, at + sizeof now - 1);
     home_file(home, name, from);
     home_file(home, kept, to);
     return rename(from, to) == 0;

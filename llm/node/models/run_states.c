@@ -5,7 +5,9 @@
 
 #include "core/check.h"
 #include "node/blobs.h"
+#include "node/clock.h"
 #include "node/home/disk_space.h"
+#include "llm/node/models/followers.h"
 #include "llm/node/models/old_rounds.h"
 #include "llm/node/models/runs.h"
 #include "node/runtime.h"
@@ -109,9 +111,22 @@ bool runs_inner_is_saved(const struct local_run *run, const struct core_hash *ha
     return false;
 }
 
+void runs_serve_old_file(struct runs *runs, const struct local_run *run, const char *name)
+{
+    struct snapshot_head head;
+    if (!run || !run->has_spec || snapshot_peek(&runs->rt->home, name, &head)) return;
+    tensor_file_offer(runs->catalog, &run->id, &head.params_hash, name, CATALOG_PARAMS, head.round, &run->spec.model);
+}
+
+uint64_t runs_followed_round(const struct runs *runs, const struct core_hash *run)
+{
+    return followers_first_round(&runs->rt->home, run, node_wall_s());
+}
+
 struct drop_files {
     struct runs *runs;
-    uint64_t before, best;
+    const struct local_run *run;  // NULL: it rests
+    uint64_t before, best, followed;
     bool may_stay;  // they may be kept as old rounds
     struct old_rounds old;
 };
@@ -122,11 +137,16 @@ static void drop_file(void *context, const char *name, const char *kind, uint64_
     const struct home *home = &d->runs->rt->home;
     const bool params = strcmp(kind, "params-") == 0, old = strcmp(kind, "kept-") == 0;
     if (round >= d->before || (round == d->best && params)) return;
-    const bool stays =
-        d->may_stay && (params || old) && old_rounds_stays(&d->old, home, name, d->before - round, round);
+    const bool is_followed = round >= d->followed;
+    const bool stays = (params || old) &&
+                       (is_followed || (d->may_stay && old_rounds_stays(&d->old, home, name, d->before - round, round)));
+    char kept[RUN_FILE_NAME];
     if (stays && old) return;
     catalog_forget_file(d->runs->catalog, name);
-    if (!stays || !old_rounds_put(home, name)) home_remove(home, name);
+    if (stays && old_rounds_put(home, name, kept))
+        runs_serve_old_file(d->runs, d->run, kept);
+    else
+        home_remove(home, name);
 }
 
 void runs_drop(struct runs *runs, struct local_run *run, uint64_t before_round)
@@ -151,12 +171,14 @@ void runs_drop(struct runs *runs, struct local_run *run, uint64_t before_round)
     const uint64_t newest = ended ? head : before_round;
     const bool full = disk_space_short(&runs->rt->home, ROUNDS_AHEAD * run->spec.elements * ROUND_ELEMENT_BYTES);
     const uint64_t retained = full ? RUN_RETAIN_LEAST : RUN_RETAIN_ROUNDS;
-    runs_drop_files(runs, &run->id, newest > retained ? newest - retained : 0, !full);
+    runs_drop_files(runs, &run->id, newest > retained ? newest - retained : 0, !full,
+                    full ? FOLLOWERS_NO_ROUND : runs_followed_round(runs, &run->id));
 }
 
-void runs_drop_files(struct runs *runs, const struct core_hash *run, uint64_t before_round, bool old)
+void runs_drop_files(struct runs *runs, const struct core_hash *run, uint64_t before_round, bool old,
+                     uint64_t followed)
 {
     const uint64_t best = best_round_of(&runs->rt->home, run);
-    struct drop_files d = {.runs = runs, .before = before_round, .best = best ? best : UINT64_MAX, .may_stay = old};
+    struct drop_files d = {.runs = runs, .run = runs_find(runs, run), .before = before_round, .best = best ? best : UINT64_MAX, .followed = followed, .may_stay = old};
     run_files_each(&runs->rt->home, run, drop_file, &d);
 }

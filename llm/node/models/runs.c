@@ -193,6 +193,7 @@ static void restore_file(void *context, const char *name, const char *kind, uint
     struct restore *c = context;
     struct local_run *r = c->run;
     struct snapshot_head head;
+    if (strcmp(kind, "kept-") == 0) runs_serve_old_file(c->runs, r, name);
     if (!runs_serve_file(c->runs, &r->id, &r->spec.model, name, kind, round, &head)) return;
     if (head.has_inner) runs_inner_saved(r, &head.inner_hash);
     peer_restore_params(c->runs->protocol->peer, &r->id, round, &head.params_hash, head.has_inner);

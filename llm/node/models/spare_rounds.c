@@ -5,8 +5,10 @@
 
 #include "llm/node/models/best_round.h"
 #include "llm/node/models/finished_runs.h"
+#include "llm/node/models/followers.h"
 #include "llm/node/models/runs.h"
 #include "node/runtime.h"
+#include "node/store/catalog.h"
 
 // The files in a run's folder.
 struct rounds {
@@ -16,6 +18,7 @@ struct rounds {
     uint64_t newest;  // the latest round with parameters
     uint64_t oldest;  // oldest round of all other files; UINT64_MAX: there are none
     uint64_t drop_to;
+    struct catalog *catalog;  // offers the files that are dropped
 };
 
 static void note_round_file(void *context, const char *name, const char *kind, uint64_t round)
@@ -42,7 +45,9 @@ static struct rounds rounds_of(const struct runs *runs, const struct core_hash *
 static void drop_kept(void *context, const char *name, const char *kind, uint64_t round)
 {
     const struct rounds *r = context;
-    if (strcmp(kind, "kept-") == 0 && round <= r->drop_to) home_remove(r->home, name);
+    if (strcmp(kind, "kept-") || round > r->drop_to) return;
+    catalog_forget_file(r->catalog, name);
+    home_remove(r->home, name);
 }
 
 // Deletes the older half.
@@ -50,6 +55,7 @@ static bool give_up_kept(const struct runs *runs, const struct core_hash *run)
 {
     struct rounds r = rounds_of(runs, run);
     if (!r.kept) return false;
+    r.catalog = runs->catalog;
     r.drop_to = r.kept_from + (r.kept_to - r.kept_from) / 2;
     run_files_each(r.home, run, drop_kept, &r);
     return true;
@@ -60,7 +66,7 @@ static bool give_up_oldest(struct runs *runs, const struct core_hash *run, uint6
 {
     const struct rounds r = rounds_of(runs, run);
     if (r.oldest == UINT64_MAX || r.oldest + stay >= r.newest) return false;
-    runs_drop_files(runs, run, r.oldest + 1, false);
+    runs_drop_files(runs, run, r.oldest + 1, false, FOLLOWERS_NO_ROUND);
     return true;
 }
 

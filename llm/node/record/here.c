@@ -72,8 +72,7 @@ static void look_at(void *context, const char *name, const char *kind, uint64_t 
 {
     struct search *s = context;
     struct snapshot_head head;
-    (void)round;
-    if (s->err) return;
+    if (s->err || round < s->here->from_round) return;
     const bool params = strcmp(kind, "params-") == 0 || strcmp(kind, "kept-") == 0;
     if (params && !snapshot_peek(s->here->home, name, &head) && spoken_of(s, &head.params_hash, false))
         add(s, &head.params_hash, RECORD_PARAMS, name);
@@ -90,8 +89,8 @@ enum core_err record_here_find(struct record_here *h, const struct record *r, bo
     struct search s = {.here = h, .record = r, .updates = updates};
     const struct run_spec *spec = &h->spec;
     if (hash_is_zero(&spec->dataset)) return CORE_ERR_OK;
-    if (shared_store_has(h->store, &spec->dataset)) add(&s, &spec->dataset, RECORD_STORED, "");
-    if (spec->has_base && shared_store_has(h->store, &spec->base)) add(&s, &spec->base, RECORD_STORED, "");
+    if (!h->no_stored && shared_store_has(h->store, &spec->dataset)) add(&s, &spec->dataset, RECORD_STORED, "");
+    if (!h->no_stored && spec->has_base && shared_store_has(h->store, &spec->base)) add(&s, &spec->base, RECORD_STORED, "");
     run_files_each(h->home, &h->run, look_at, &s);
     return s.err;
 }

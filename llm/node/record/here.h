@@ -5,7 +5,8 @@
 
 #include "node/store/shared_store.h"
 #include "llm/node/models/snapshot.h"
-#include "llm/record/write.h"
+#include "ledger/record/write.h"
+#include "llm/record/story.h"
 
 enum record_object_kind { RECORD_PARAMS, RECORD_UPDATE, RECORD_STORED };
 
@@ -20,6 +21,8 @@ struct record_here {
     struct shared_store *store;
     struct core_hash run;
     struct run_spec spec;
+    uint64_t from_round;  // parameters of earlier rounds aren't wanted, ..
+    bool no_stored;       // .. nor the data and the model
     struct record_object *objects;
     uint32_t count;
 };

@@ -6,6 +6,7 @@ struct session;
 struct work_parts;
 
 void verb_record_export(struct work_parts *p, struct session *s);
+void verb_record_follow(struct work_parts *p, struct session *s);
 void verb_record_show(struct work_parts *p, struct session *s);
 
 #endif

@@ -1,5 +1,5 @@
 // The verbs record_show and record_export: report a run's decisions, or write them as a folder that anybody can check
-// (llm/record/folder.h). The loop passes on what it has; a worker reads, checks and writes. The client sends the end
+// (ledger/record/folder.h). The loop passes on what it has; a worker reads, checks and writes. The client sends the end
 // of a pipe and writes the files itself (node/control/file_stream.h).
 #include <stdlib.h>
 #include <string.h>
@@ -12,7 +12,7 @@
 #include "mesh/identity/identity.h"
 #include "node/compute/devices.h"
 #include "node/control/control_server.h"
-#include "node/control/file_stream.h"
+#include "node/runs/record_stream.h"
 #include "llm/node/models/run_certificates.h"
 #include "llm/node/models/run_names.h"
 #include "llm/node/record/verbs.h"
@@ -38,27 +38,13 @@ struct record_job {
     uint8_t *decided;  // the same for decisions of the mesh's council
     struct record_here here;
     struct core_key key;
-    struct file_stream to;  // pipe -1: only a report
-    bool objects;
-    uint64_t written;
+    struct record_stream stream;  // pipe -1: only a report
+    bool objects, updates;
     json_t *story;
     char why[RECORD_WHY_SIZE];
 };
 
 // ---- on the worker ----
-
-static enum core_err begin_file(void *context, const char *name)
-{
-    const struct record_job *j = context;
-    return file_stream_send(&j->to, FILE_STREAM_BEGINS, name, strlen(name));
-}
-
-static enum core_err write_file(void *context, const void *bytes, size_t size)
-{
-    struct record_job *j = context;
-    j->written += size;
-    return file_stream_send(&j->to, FILE_STREAM_GOES_ON, bytes, size);
-}
 
 // Members whose certificates are published: all voters, the run's creator and the exporting peer.
 struct concerned {
@@ -111,11 +97,12 @@ static void leave_others_out(struct record_job *j)
 static enum core_err list_objects(struct record_job *j)
 {
     struct record *r = &j->record;
-    const enum core_err err = j->objects ? record_here_find(&j->here, r, j->to.pipe >= 0) : CORE_ERR_OK;
+    const enum core_err err = j->objects ? record_here_find(&j->here, r, j->updates) : CORE_ERR_OK;
     if (err) return err;
     r->objects = calloc(j->here.count + 1, sizeof *r->objects);
     if (!r->objects) return CORE_ERR_NO_MEMORY;
     for (uint32_t i = 0; i < j->here.count; i++) r->objects[r->object_count++] = j->here.objects[i].root;
+    record_sort(r);
     return CORE_ERR_OK;
 }
 
@@ -131,20 +118,19 @@ static enum core_err tell_first(struct record_job *j)
     char *text = json_dumps(o, JSON_COMPACT);
     json_decref(o);
     const enum core_err err =
-        text ? file_stream_send(&j->to, FILE_STREAM_TELLS, text, strlen(text)) : CORE_ERR_NO_MEMORY;
+        text ? file_stream_send(&j->stream.to, FILE_STREAM_TELLS, text, strlen(text)) : CORE_ERR_NO_MEMORY;
     free(text);
     return err;
 }
 
 static enum core_err export_files(struct record_job *j)
 {
-    const struct record_sink sink = {begin_file, write_file, j};
+    const struct record_sink sink = record_stream_sink(&j->stream);
     struct record_writer w = {.sink = &sink};
     enum core_err err = tell_first(j);
     if (!err) err = record_write_log(&w, &j->record, &j->key);
     for (uint32_t i = 0; i < j->here.count && !err; i++) err = record_here_write(&j->here, i, &w);
-    err = record_write_end(&w, err);
-    return err ? err : file_stream_send(&j->to, FILE_STREAM_ENDS, NULL, 0);
+    return record_stream_end(&j->stream, &w, err);
 }
 
 // An answer must fit into one line, so for very long runs it has only the latest rounds. The exported record has all.
@@ -165,7 +151,7 @@ static void record_run(struct worker_job *job, struct worker *w)
     leave_others_out(j);
     job->err = list_objects(j);
     if (!job->err) job->err = record_tell(&j->record, &j->story, j->why);
-    if (!job->err && j->to.pipe >= 0) job->err = export_files(j);
+    if (!job->err && j->stream.to.pipe >= 0) job->err = export_files(j);
     if (!job->err) shorten(j->story);
 }
 
@@ -173,7 +159,7 @@ static void record_run(struct worker_job *job, struct worker *w)
 
 static void record_free(struct record_job *j)
 {
-    if (j->to.pipe >= 0) close(j->to.pipe);
+    if (j->stream.to.pipe >= 0) close(j->stream.to.pipe);
     if (j->run) j->run->users--;
     identity_forget(&j->key, sizeof j->key);
     record_here_free(&j->here);
@@ -196,18 +182,13 @@ static void record_done(struct worker_job *job)
         session_fail(s, job->err, "look at `mycel runs show`", "the run's record can't be read: %s",
                      j->why[0] ? j->why : core_error_text(job->err));
     } else if (s) {
-        if (j->to.pipe >= 0) {
+        if (j->stream.to.pipe >= 0) {
             json_object_del(j->story, "history");
-            json_object_set_new(j->story, "bytes", json_integer((json_int_t)j->written));
+            json_object_set_new(j->story, "bytes", json_integer((json_int_t)j->stream.written));
         }
         session_end(s, 0, json_incref(j->story));
     }
     record_free(j);
-}
-
-static int by_id(const void *a, const void *b)
-{
-    return id_compare(&((const struct record_member *)a)->id, &((const struct record_member *)b)->id);
 }
 
 // Adds the run's members that gossip doesn't list any more.
@@ -223,7 +204,7 @@ static void add_forgotten(struct record_job *j, const struct gossip *gossip, str
         if (!in.failed && !certificate_decode(bytes, &c) && !gossip_member_find(gossip, &c.key, &m))
             r->members[r->member_count++] = (struct record_member){c.key, bytes};
     }
-    qsort(r->members, r->member_count, sizeof *r->members, by_id);
+    record_sort(r);
 }
 
 // Copies data that may change meanwhile.
@@ -274,14 +255,17 @@ static void begin(struct work_parts *p, struct session *s, int pipe)
     }
     j = calloc(1, sizeof *j);
     if (j) {
-        j->to = (struct file_stream){pipe, &j->job.cancelled};
+        j->stream.to = (struct file_stream){pipe, &j->job.cancelled};
         j->control = s->server;
         j->session = s->serial;
         j->objects = !session_flag(s, "no_objects");
+        j->updates = pipe >= 0 && !session_flag(s, "no_updates");
         j->key = p->self->key;
         j->run = run;
         run->users++;
         j->here = (struct record_here){.home = &p->rt->home, .store = p->store, .run = run->id, .spec = run->spec};
+        j->here.from_round = session_count(s, "from_round", 0);
+        j->here.no_stored = session_flag(s, "no_stored");
         err = gather(j, p, &status);
         if (!err)
             err = record_decided_gather(p->protocol->peer, council_of(p->protocol->peer), &run->spec, &run->id,

@@ -1,6 +1,5 @@
 #include "llm/tools/hub/transfer.h"
 
-#include <curl/curl.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -11,8 +10,8 @@
 #include <unistd.h>
 
 #include "core/file.h"
-#include "core/library.h"
 #include "tools/cli/client.h"
+#include "tools/cli/curl.h"
 #include "tools/open/hub_home.h"
 #include "llm/tools/hub/reply.h"
 
@@ -24,14 +23,7 @@ enum {
 };
 
 struct transfer {
-    void *library;
-    CURL *curl;
-    CURLcode (*setopt)(CURL *, CURLoption, ...);
-    CURLcode (*perform)(CURL *);
-    CURLcode (*getinfo)(CURL *, CURLINFO, ...);
-    void (*reset)(CURL *);
-    void (*cleanup)(CURL *);
-    const char *(*strerror)(CURLcode);
+    struct curl_client curl;
     const struct output *out;
     struct reply reply;
     char endpoint[TRANSFER_URL_SIZE / 2], token[HUB_TOKEN_SIZE];
@@ -42,23 +34,11 @@ struct transfer {
 enum core_err transfer_open(struct transfer **out, const struct output *told, char why[TRANSFER_WHY_SIZE])
 {
     struct transfer *t = calloc(1, sizeof *t);
-    CURL *(*init)(void) = NULL;
     *out = NULL;
     if (!t) return CORE_ERR_NO_MEMORY;
     t->out = told;
-    t->library = library_open_apart((const char *const[]){"libcurl.so.4", "libcurl-gnutls.so.4", "libcurl.so", NULL});
-    if (t->library && library_find(t->library, "curl_easy_init", &init) &&
-        library_find(t->library, "curl_easy_setopt", &t->setopt) &&
-        library_find(t->library, "curl_easy_perform", &t->perform) &&
-        library_find(t->library, "curl_easy_getinfo", &t->getinfo) &&
-        library_find(t->library, "curl_easy_reset", &t->reset) &&
-        library_find(t->library, "curl_easy_cleanup", &t->cleanup) &&
-        library_find(t->library, "curl_easy_strerror", &t->strerror))
-        t->curl = init();
-    if (!t->curl) {
-        snprintf(
-            why, TRANSFER_WHY_SIZE,
-            "downloading models needs libcurl, which isn't installed; 'apt-get install libcurl4' on Debian and Ubuntu");
+    if (!curl_client_open(&t->curl)) {
+        snprintf(why, TRANSFER_WHY_SIZE, "downloading models needs " CURL_MISSING);
         transfer_close(t);
         return CORE_ERR_NOT_FOUND;
     }
@@ -73,9 +53,9 @@ enum core_err transfer_open(struct transfer **out, const struct output *told, ch
 void transfer_close(struct transfer *t)
 {
     if (!t) return;
-    if (t->curl) t->cleanup(t->curl);
+    curl_client_close(&t->curl);
     explicit_bzero(t->token, sizeof t->token);
-    free(t);  // the library stays: it may have set things up that outlive it
+    free(t);
 }
 
 const char *transfer_endpoint(const struct transfer *t)
@@ -118,7 +98,7 @@ static enum core_err take_text(struct sink *s, const char *data, size_t size)
 static enum core_err take_file(struct sink *s, const char *data, size_t size)
 {
     long status = 0;
-    if (s->resumed) s->t->getinfo(s->t->curl, CURLINFO_RESPONSE_CODE, &status);
+    if (s->resumed) s->t->curl.getinfo(s->t->curl.handle, CURLINFO_RESPONSE_CODE, &status);
     s->resumed = false;
     if (status == 200) {  // it begins anew whatever was asked
         if (ftruncate(s->file, 0) != 0) return core_error_from_errno(errno);
@@ -138,12 +118,6 @@ static size_t take(char *data, size_t one, size_t count, void *context)
     return s->err ? 0 : one * count;
 }
 
-static int show_progress(void *context, curl_off_t all, curl_off_t now, curl_off_t out, curl_off_t sent)
-{
-    (void)context, (void)all, (void)now, (void)out, (void)sent;
-    return client_interrupted();
-}
-
 static size_t take_header(char *line, size_t one, size_t count, void *context)
 {
     struct transfer *t = context;
@@ -155,40 +129,31 @@ static size_t take_header(char *line, size_t one, size_t count, void *context)
 static enum core_err try_once(struct transfer *t, const char *path, struct sink *s, long *status, char *why)
 {
     char url[TRANSFER_URL_SIZE], range[32];
-    CURL *c = t->curl;
+    CURL *c = t->curl.handle;
     *status = 0;
     t->reply = (struct reply){0};
-    t->reset(c);
     snprintf(url, sizeof url, "%s/%s", t->endpoint, path);
-    t->setopt(c, CURLOPT_URL, url);
-    // libcurl before 7.85 ignores CURLOPT_PROTOCOLS_STR, and would follow a redirect from https to http.
-    t->setopt(c, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTPS | (strncmp(url, "http:", 5) == 0 ? CURLPROTO_HTTP : 0)));
-    t->setopt(c, CURLOPT_USERAGENT, "mycel");
-    t->setopt(c, CURLOPT_FOLLOWLOCATION, 1L);
-    t->setopt(c, CURLOPT_MAXREDIRS, 5L);
-    t->setopt(c, CURLOPT_FAILONERROR, 1L);
-    t->setopt(c, CURLOPT_NOSIGNAL, 1L);
-    t->setopt(c, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
-    t->setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L);
-    t->setopt(c, CURLOPT_LOW_SPEED_TIME, (long)STALLED_S);
-    t->setopt(c, CURLOPT_WRITEFUNCTION, take);
-    t->setopt(c, CURLOPT_WRITEDATA, s);
-    t->setopt(c, CURLOPT_HEADERFUNCTION, take_header);
-    t->setopt(c, CURLOPT_HEADERDATA, t);
-    t->setopt(c, CURLOPT_NOPROGRESS, 0L);
-    t->setopt(c, CURLOPT_XFERINFOFUNCTION, show_progress);
+    curl_client_begin(&t->curl, url);
+    t->curl.setopt(c, CURLOPT_FOLLOWLOCATION, 1L);
+    t->curl.setopt(c, CURLOPT_MAXREDIRS, 5L);
+    t->curl.setopt(c, CURLOPT_FAILONERROR, 1L);
+    t->curl.setopt(c, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
+    t->curl.setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L);
+    t->curl.setopt(c, CURLOPT_LOW_SPEED_TIME, (long)STALLED_S);
+    t->curl.setopt(c, CURLOPT_WRITEFUNCTION, take);
+    t->curl.setopt(c, CURLOPT_WRITEDATA, s);
+    t->curl.setopt(c, CURLOPT_HEADERFUNCTION, take_header);
+    t->curl.setopt(c, CURLOPT_HEADERDATA, t);
     if (t->token[0]) {  // libcurl sends it to no other host that the hub sends us on to
-        t->setopt(c, CURLOPT_HTTPAUTH, (long)CURLAUTH_BEARER);
-        t->setopt(c, CURLOPT_XOAUTH2_BEARER, t->token);
+        t->curl.setopt(c, CURLOPT_HTTPAUTH, (long)CURLAUTH_BEARER);
+        t->curl.setopt(c, CURLOPT_XOAUTH2_BEARER, t->token);
     }
     if (s->begun) {
         snprintf(range, sizeof range, "%llu-", (unsigned long long)s->begun);
-        t->setopt(c, CURLOPT_RANGE, range);
+        t->curl.setopt(c, CURLOPT_RANGE, range);
     }
-    const char *bundle = getenv("CURL_CA_BUNDLE");
-    if (bundle && *bundle) t->setopt(c, CURLOPT_CAINFO, bundle);
-    const CURLcode code = t->perform(c);
-    t->getinfo(c, CURLINFO_RESPONSE_CODE, status);
+    const CURLcode code = t->curl.perform(c);
+    t->curl.getinfo(c, CURLINFO_RESPONSE_CODE, status);
     if (code == CURLE_OK) return CORE_ERR_OK;
     if (client_interrupted()) return CORE_ERR_INTERRUPTED;
     if (code == CURLE_HTTP_RETURNED_ERROR) return reply_error(&t->reply, *status, t->token[0], why);
@@ -196,7 +161,7 @@ static enum core_err try_once(struct transfer *t, const char *path, struct sink 
         snprintf(why, TRANSFER_WHY_SIZE, "the hub's data can't be saved: %s", core_error_text(s->err));
         return s->err;
     }
-    snprintf(why, TRANSFER_WHY_SIZE, "%s can't be reached: %s", t->endpoint, t->strerror(code));
+    snprintf(why, TRANSFER_WHY_SIZE, "%s can't be reached: %s", t->endpoint, t->curl.strerror(code));
     return CORE_ERR_UNREACHABLE;
 }
 

@@ -1,32 +1,17 @@
-// record: record of a run (its data, members and settings) as a folder that anyone can verify without a peer of the
-// mesh.
-#include <errno.h>
-#include <fcntl.h>
+#include "llm/tools/record/record.h"
+
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
-#include "core/hash.h"
 #include "llm/record/verify.h"
-#include "sandbox/folder.h"
-#include "tools/cli/client.h"
-#include "tools/cli/name_resolution.h"
-#include "tools/store/piped.h"
 #include "llm/tools/record/record_model.h"
 #include "llm/tools/record/record_proof.h"
-#include "tools/cli/output_path.h"
-#include "llm/tools/verbs.h"
+#include "tools/cli/client.h"
+#include "tools/record/verdict.h"
 
-enum { PATH_SIZE = 4096, LINE_SIZE = 1024 };
+enum { LINE_SIZE = 1024 };
 
 // ---- telling ----
-
-static const char *name_of(const json_t *who)
-{
-    const char *name = field_text(who, "name", NULL);
-    return name ? name : "somebody without a certificate here";
-}
 
 static void tell_people(const json_t *story, const struct output *out)
 {
@@ -126,7 +111,7 @@ static void tell_wrong(const json_t *story)
         snprintf(text, sizeof text,
                  unit ? "Wrong: what %s trained in round %.0f, slot %.0f. A quorum computed otherwise."
                       : "Wrong: what %s said of round %.0f, slot %.0f. A quorum computed otherwise.",
-                 name_of(wrong), round, slot);
+                 record_member_name(wrong), round, slot);
         output_wrapped(stdout, 0, "", text);
         if (unit && (!first || round < first)) first = round;
     }
@@ -168,7 +153,7 @@ static void tell(const json_t *story, const struct output *out)
     output_wrapped(stdout, 0, "", text);
     printf("\n");
     snprintf(text, sizeof text, "%s made it on %.10s at %.5s UTC, to teach the model %s%s%.8s on %s%.16s.",
-             name_of(json_object_get(story, "maker")), made, strlen(made) > 16 ? made + 11 : "",
+             record_member_name(json_object_get(story, "maker")), made, strlen(made) > 16 ? made + 11 : "",
              field_text(story, "model", "?"), base ? ", an adapter of " : "", base ? base : "",
              data ? "the text " : "private data", data ? data : "");
     output_wrapped(stdout, 0, "", text);
@@ -199,18 +184,14 @@ static void computing(void *context, const json_t *unit)
 }
 
 // The folder's story, checked; an exit status, and no story where that isn't 0 but a replay that differs.
-static int read_folder(struct call *call, const struct record_order *order, json_t **story)
+static int read_folder(struct call *call, struct record_folder *f, const struct record_order *order, json_t **story)
 {
-    char why[RECORD_WHY_SIZE];
-    const enum core_err err = record_verify(order, story, why);
+    const enum core_err err = record_verify(f, order, story);
     if (*story && !call->out.json) client_make_safe(*story);
-    output_safe(why);
     const json_t *replay = json_object_get(*story, "replay");
     const bool differs = err && json_object_get(replay, "equal");
     const char *proof = field_text(replay ? replay : *story, "proof", NULL);
-    if (err && !(differs && call->out.json))
-        output_error(&call->out, core_error_name(err), "%s: %s%s", order->folder, why,
-                     err == CORE_ERR_VERIFY_FAILED ? "; don't believe this record" : "");
+    if (err && !(differs && call->out.json)) (void)record_refuse(call, f->path, err, f->why);
     if (proof) output_note(&call->out, "Wrote %s, which shows that to anyone: mycel record verify %s", proof, proof);
     if (err && !differs) {
         json_decref(*story);
@@ -219,11 +200,19 @@ static int read_folder(struct call *call, const struct record_order *order, json
     return core_error_exit(err);
 }
 
-int command_record_verify(struct call *call)
+static bool is_file(const char *path)
+{
+    return record_is_model(path) || record_is_proof(path);
+}
+
+static int verify_file(struct call *call)
+{
+    return record_is_model(call->args.words[0]) ? record_verify_model(call) : record_verify_accusation(call);
+}
+
+static int verify(struct call *call, struct record_folder *f, json_t *witnesses)
 {
     const struct args *args = &call->args;
-    if (record_is_model(args->words[0])) return record_verify_model(call);
-    if (record_is_proof(args->words[0])) return record_verify_accusation(call);
     const bool replay = args_has(args, "replay");
     const char *unit = args->word_count > 1 ? args->words[1] : NULL;
     json_t *story;
@@ -234,17 +223,13 @@ int command_record_verify(struct call *call)
         output_error(&call->out, "USAGE", "'%s' names a unit to recompute: add --replay", unit);
         return core_error_exit(CORE_ERR_USAGE);
     }
-    const struct record_order order = {.folder = args->words[0],
-                                       .since = args_text(args, "since", NULL),
-                                       .replay = replay,
-                                       .unit = unit,
-                                       .proof = proof,
-                                       .computing = computing,
-                                       .context = call};
-    status = read_folder(call, &order, &story);
+    const struct record_order order = {
+        .replay = replay, .unit = unit, .proof = proof, .computing = computing, .context = call};
+    status = read_folder(call, f, &order, &story);
     if (!story) return status;
     if (call->out.json) {
         json_object_del(story, "history");
+        json_object_set(story, "witnesses", witnesses);
         output_json(story);
         return status;
     }
@@ -254,63 +239,25 @@ int command_record_verify(struct call *call)
                  "%s is whole: %.0f decisions of run %.8s, each signed by a quorum of its members and following from "
                  "those before. It ends at height %.0f, after round %.0f of %.0f: %s. %s of the mesh %s (%.8s) signed "
                  "the checkpoint.",
-                 order.folder, field_number(story, "height", 0), field_text(story, "run", ""),
+                 f->path, field_number(story, "height", 0), field_text(story, "run", ""),
                  field_number(story, "height", 0), field_number(story, "round", 0), field_number(story, "rounds", 0),
-                 field_text(story, "state", "?"), name_of(json_object_get(story, "signer")),
+                 field_text(story, "state", "?"), record_member_name(json_object_get(story, "signer")),
                  field_text(story, "mesh_name", ""), field_text(story, "mesh", ""));
         output_wrapped(stdout, 0, "", text);
         const json_t *again = json_object_get(story, "replay");
         if (again)
             printf("Round %.0f, slot %.0f (%s), computed again: the same bits.\n", field_number(again, "round", 0),
-                   field_number(again, "slot", 0), name_of(again));
+                   field_number(again, "slot", 0), record_member_name(again));
     }
     json_decref(story);
     return status;
 }
 
-// Whose record lies in the folder, by its checkpoint: the run's id in hex. False where it holds none.
-static bool run_in(const char *folder, char run[2 * CORE_HASH_SIZE + 1])
+static int show(struct call *call, struct record_folder *f, const char *run)
 {
-    char path[PATH_SIZE], line[RECORD_LOG_NAME];
-    if (snprintf(path, sizeof path, "%s/checkpoint", folder) >= (int)sizeof path) return false;
-    FILE *file = fopen(path, "re");
-    const size_t size = file ? fread(line, 1, sizeof line - 1, file) : 0;
-    if (file) fclose(file);
-    line[size] = '\0';
-    const char *slash = strchr(line, '/');
-    snprintf(run, 2 * CORE_HASH_SIZE + 1, "%s", slash ? slash + 1 : "");
-    return file;
-}
-
-// Whether to read a folder of that name, or to ask for the run. An export beside the run that it is of is no question.
-static int choose(struct call *call, const char *word, char name[NAME_RESOLUTION_NAME_SIZE], bool *folder)
-{
-    char run[2 * CORE_HASH_SIZE + 1] = "";
-    struct stat st;
-    const bool there = stat(word, &st) == 0 && S_ISDIR(st.st_mode), is = there && run_in(word, run);
-    const bool may = name_resolution_name(word, name);
-    json_t *known =
-        is && may && !strchr(word, '/')
-            ? client_ask_quietly(call->home, "runs_show", json_pack("{s:s}", "run", name), CLIENT_PATIENCE_MS)
-            : NULL;
-    const bool other = known && strcmp(field_text(known, "id", ""), run) != 0;
-    json_decref(known);
-    const enum name_resolution meant =
-        name_resolution_of(word, (struct name_resolution_found){.file = is, .name = other});
-    *folder = meant == NAME_RESOLUTION_FILE || (meant == NAME_RESOLUTION_NOTHING && there && strchr(word, '/'));
-    return meant == NAME_RESOLUTION_BOTH ? name_resolution_refuse(call, word, "a record", "another run") : 0;
-}
-
-int command_record_show(struct call *call)
-{
-    const char *word = call->args.words[0];
-    char name[NAME_RESOLUTION_NAME_SIZE];
     json_t *story;
-    bool folder;
-    int status = choose(call, word, name, &folder);
-    if (status) return status;
-    status = folder ? read_folder(call, &(struct record_order){.folder = word}, &story)
-                    : client_ask(call, "record_show", json_pack("{s:s}", "run", name), -1, &story);
+    const int status = f ? read_folder(call, f, &(struct record_order){0}, &story)
+                         : client_ask(call, "record_show", json_pack("{s:s}", "run", run), -1, &story);
     if (!story) return status;
     if (call->out.json) {
         output_json(story);
@@ -321,130 +268,4 @@ int command_record_show(struct call *call)
     return status;
 }
 
-// ---- export ----
-
-struct exporting {
-    struct call *call;
-    const char *folder;
-    char part[PATH_SIZE];  // beside it, until all is there
-};
-
-static int cannot_write(const struct exporting *e, const char *path)
-{
-    const enum core_err err = core_error_from_errno(errno);
-    output_error(&e->call->out, core_error_name(err), "cannot write %s: %s", path, strerror(errno));
-    return core_error_exit(err);
-}
-
-static int begin_file(void *context, const char *name, int *file)
-{
-    struct exporting *e = context;
-    char path[PATH_SIZE + 128];
-    const size_t length = strlen(name);
-    const bool odd = !length || length >= 128 || name[0] == '/' || strstr(name, "..") ||
-                     strspn(name, "abcdefghijklmnopqrstuvwxyzSHAUM0123456789./") != length;
-    if (odd) {
-        output_error(&e->call->out, "MALFORMED",
-                     "the daemon sent an invalid file name; is another version running there?");
-        return core_error_exit(CORE_ERR_MALFORMED);
-    }
-    snprintf(path, sizeof path, "%s/%s", e->part, name);
-    for (char *at = path + strlen(e->part) + 1; (at = strchr(at, '/')); *at++ = '/') {
-        *at = '\0';
-        if (mkdir(path, 0777) && errno != EEXIST) return cannot_write(e, path);
-    }
-    *file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
-    return *file < 0 ? cannot_write(e, path) : 0;
-}
-
-// Lists the data that will become public, before writing a file.
-static void say_what(void *context, const json_t *about)
-{
-    const struct exporting *e = context;
-    const json_t *members = json_object_get(about, "members");
-    char text[LINE_SIZE], names[256] = "";
-    size_t i, at = 0;
-    json_t *name;
-    if (e->call->out.quiet) return;
-    json_array_foreach(members, i, name)
-    {
-        if (at < sizeof names - 72)
-            at += (size_t)snprintf(names + at, sizeof names - at, "%s%s", i ? ", " : "", json_string_value(name));
-        else if (i + 1 == json_array_size(members))
-            snprintf(names + at, sizeof names - at, " and others");
-    }
-    output_safe(names);
-    snprintf(
-        text, sizeof text,
-        "Whoever gets %s learns of %zu member%s (%s): names, ids and certificates, which of them share a host or a "
-        "site, how far apart they are in the network, what each trained in which round, and how it voted.%s",
-        e->folder, json_array_size(members), json_array_size(members) == 1 ? "" : "s", names,
-        field_true(about, "data") ? " The text that they trained on is in it." : "");
-    output_wrapped(stderr, 0, "", text);
-}
-
-static int fetch_record(struct exporting *e, json_t **answer)
-{
-    struct call *call = e->call;
-    struct client c;
-    bool whole = false;
-    int ends[2], final = 0, status = client_open(&c, call);
-    if (status) return status;
-    if (pipe2(ends, O_CLOEXEC)) {
-        client_close(&c);
-        return cannot_write(e, e->folder);
-    }
-    json_t *fields =
-        json_pack("{s:s, s:b}", "run", call->args.words[0], "no_objects", args_has(&call->args, "no-objects"));
-    status = client_send_file(&c, "record_export", fields, ends[1]);
-    close(ends[1]);
-    const struct piped to = {.begin = begin_file, .report = say_what, .context = e};
-    if (!status) status = piped_take(&call->out, ends[0], &to, &whole);
-    close(ends[0]);
-    for (bool last = false; !status && !last;) {
-        json_decref(*answer);
-        status = client_next(&c, -1, answer, &last, &final);
-    }
-    client_close(&c);
-    return status ? status : final ? final : whole ? 0 : core_error_exit(CORE_ERR_INTERRUPTED);
-}
-
-int command_record_export(struct call *call)
-{
-    char folder[PATH_SIZE - 16];
-    struct exporting e = {.call = call, .folder = folder};
-    const char *path = args_text(&call->args, "output", NULL);
-    size_t length = path ? strlen(path) : 0;
-    while (length > 1 && path[length - 1] == '/') length--;
-    if (!length || length >= sizeof folder) {
-        output_error(&call->out, "USAGE", "'record export' needs an output folder: -o DIR");
-        return core_error_exit(CORE_ERR_USAGE);
-    }
-    snprintf(folder, sizeof folder, "%.*s", (int)length, path);
-    char old[2 * CORE_HASH_SIZE + 1];
-    const bool empty = output_path_is_empty(folder);
-    if (!output_path_is_free(call, folder)) return output_path_refuse(call, folder, "");
-    if (!empty && !run_in(folder, old)) {
-        output_error(&call->out, "EXISTS",
-                     "'%s' isn't a record, and --replace only removes records; give another -o DIR", folder);
-        return core_error_exit(CORE_ERR_EXISTS);
-    }
-    client_catch_interrupts();
-    snprintf(e.part, sizeof e.part, "%s.part-XXXXXX", folder);
-    if (!mkdtemp(e.part)) return cannot_write(&e, folder);
-    const mode_t mask = umask(0);
-    umask(mask);
-    json_t *answer = NULL;
-    int status = fetch_record(&e, &answer);
-    if (!status && !empty) folder_remove(folder);
-    if (!status && (chmod(e.part, 0777 & ~mask) || rename(e.part, folder))) status = cannot_write(&e, folder);
-    if (status) folder_remove(e.part);
-    char bytes[TEXT_SIZE];
-    if (!status && call->out.json)
-        output_json(json_incref(answer));
-    else if (!status)
-        output_note(&call->out, "Wrote %s, %s, up to height %.0f. Anybody checks it: mycel record verify %s", folder,
-                    text_bytes(bytes, field_number(answer, "bytes", 0)), field_number(answer, "height", 0), folder);
-    json_decref(answer);
-    return status;
-}
+const struct application_records run_records = {is_file, verify_file, verify, show};

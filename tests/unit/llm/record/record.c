@@ -12,7 +12,7 @@
 #include "llm/model/tensors.h"
 #include "llm/record/proof.h"
 #include "llm/record/verify.h"
-#include "llm/record/write.h"
+#include "ledger/record/write.h"
 
 enum { MEMBERS = 2, ROUNDS = 2, HEIGHTS = 2 * ROUNDS, FILES_MAX = 32, PATH_ROOM = 256 };
 
@@ -204,11 +204,22 @@ static void export(struct world *w)
     writing = NULL;
 }
 
+static enum core_err tell(const struct world *w, const char *since, json_t **story, char why[RECORD_WHY_SIZE])
+{
+    struct record_folder f;
+    *story = NULL;
+    enum core_err err = record_folder_open(&f, w->folder);
+    if (!err && since) err = record_folder_since(&f, since);
+    if (!err) err = record_verify(&f, &(struct record_order){0}, story);
+    memcpy(why, f.why, sizeof f.why);
+    record_folder_close(&f);
+    return err;
+}
+
 static enum core_err verify(const struct world *w, const char *since, char why[RECORD_WHY_SIZE])
 {
     json_t *story;
-    const struct record_order order = {.folder = w->folder, .since = since};
-    const enum core_err err = record_verify(&order, &story, why);
+    const enum core_err err = tell(w, since, &story, why);
     json_decref(story);
     return err;
 }
@@ -288,7 +299,7 @@ static void a_record_tells_who_trained(void **state)
     char why[RECORD_WHY_SIZE];
     json_t *story;
     export(w);
-    const enum core_err err = record_verify(&(struct record_order){.folder = w->folder}, &story, why);
+    const enum core_err err = tell(w, NULL, &story, why);
     if (err) fail_msg("%s", why);
     assert_int_equal(json_integer_value(json_object_get(story, "height")), HEIGHTS);
     assert_int_equal(json_integer_value(json_object_get(story, "tokens")), ROUNDS * 201);

@@ -170,10 +170,10 @@ static void old_rounds_stay_within_limits(void **state)
         assert_int_equal(NOW - oldest, cases[i].rounds * cases[i].step);
         assert_true(stay * cases[i].elements * sizeof(float) * (cases[i].momentum ? 2 : 1) <= 128 * (uint64_t)MIB);
         uint64_t kept = 0;
-        assert_true(old_rounds_put(&home, name));
+        assert_true(old_rounds_put(&home, name, (char[RUN_FILE_NAME]){0}));
         run_files_each(&home, &run, note_kept, &kept);
         assert_int_equal(kept, s->round);
-        assert_false(old_rounds_put(&home, name));  // it is one already
+        assert_false(old_rounds_put(&home, name, (char[RUN_FILE_NAME]){0}));  // it is one already
         snapshot_release(s);
         assert_int_equal(close_home(state) || open_home(state), 0);
     }

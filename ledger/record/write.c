@@ -1,4 +1,4 @@
-#include "llm/record/write.h"
+#include "ledger/record/write.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -102,9 +102,7 @@ static enum core_err write_checkpoint(struct record_writer *w, const struct reco
 {
     uint8_t note[1024];
     char text[CHECKPOINT_KEY_SIZE + 1];
-    const struct slice description = r->values[0];
-    check(description.size > CORE_SIG_SIZE);
-    const struct core_hash run = hash_bytes(description.data, description.size - CORE_SIG_SIZE);
+    const struct core_hash run = record_job(r);
     struct checkpoint c = {.size = r->count, .root = *root};
     record_log_name(&run, c.name);
     struct writer out = writer_over(note, sizeof note);
@@ -121,9 +119,8 @@ static enum core_err write_checkpoint(struct record_writer *w, const struct reco
 enum core_err record_write_log(struct record_writer *w, const struct record *r, const struct core_key *key)
 {
     uint8_t charter[CHARTER_MAX];
-    struct tlog_hash *leaves = malloc(r->count * sizeof *leaves);
+    struct tlog_hash *leaves = record_leaves(r);
     if (!leaves) return CORE_ERR_NO_MEMORY;
-    for (uint32_t i = 0; i < r->count; i++) leaves[i] = tlog_leaf(r->values[i]);
     const struct tlog_hash root = tlog_root(leaves, r->count);
     enum core_err err = write_checkpoint(w, r, &root, key);
     if (!err) err = write_bundles(w, r);
@@ -171,6 +168,15 @@ static enum core_err write_index(struct record_writer *w, const struct object_in
     record_object_name(&x->root, true, name);
     const enum core_err err = whole_file(w, name, bytes, out.size);
     free(bytes);
+    return err;
+}
+
+enum core_err record_object_root(struct slice bytes, struct core_hash *root)
+{
+    struct object_index x = {0};
+    const enum core_err err = index_parts(&x, &bytes, 1);
+    *root = x.root;
+    object_index_free(&x);
     return err;
 }
 

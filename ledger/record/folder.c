@@ -1,4 +1,4 @@
-#include "llm/record/folder.h"
+#include "ledger/record/folder.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -7,14 +7,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/check.h"
 #include "core/file.h"
+#include "ledger/vote.h"
 
-enum { PATH_SIZE = 4096, SUMS_MAX = 64 << 20, FILES_MAX = 1 << 20, ENTRIES_MAX = 1 << 28, MAPPED_LEAST = 1 << 22 };
+enum { PATH_SIZE = 4096, SUMS_MAX = 160 << 20, ENTRIES_MAX = 1 << 28, MAPPED_LEAST = 1 << 22 };
 
 __attribute__((format(printf, 2, 3))) static enum core_err wrong(struct record_folder *f, const char *format, ...)
 {
@@ -77,21 +79,35 @@ static enum core_err load(struct record_folder *f, const char *path, uint64_t li
     return err;
 }
 
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(a, b);  // a record_sum begins with its name
+}
+
+static struct record_sum *find_sum(const struct record_folder *f, const char *name)
+{
+    return f->sum_count ? bsearch(name, f->sums, f->sum_count, sizeof *f->sums, by_name) : NULL;
+}
+
+bool record_folder_lists(const struct record_folder *f, const char *name)
+{
+    return find_sum(f, name);
+}
+
 // Reads a file of the record and checks it against SHA256SUMS.
 static enum core_err read_file(struct record_folder *f, const char *name, uint64_t limit, struct slice *out)
 {
     char path[PATH_SIZE];
     uint8_t sum[RECORD_SUM_SIZE];
-    uint32_t i = 0;
-    while (i < f->sum_count && strcmp(f->sums[i].name, name)) i++;
-    if (i == f->sum_count) return wrong(f, "%s: " RECORD_SUMS " doesn't name it", name);
+    struct record_sum *listed = find_sum(f, name);
+    if (!listed) return wrong(f, "%s: " RECORD_SUMS " doesn't name it", name);
     if (snprintf(path, sizeof path, "%s/%s", f->path, name) >= PATH_SIZE) return CORE_ERR_USAGE;
     const enum core_err err = load(f, path, limit, out);
     if (err == CORE_ERR_NO_MEMORY) return err;
     if (err) return wrong(f, "%s: %s", name, err == CORE_ERR_NOT_FOUND ? "it is missing" : core_error_text(err));
     crypto_hash_sha256(sum, out->data, out->size);
-    if (memcmp(sum, f->sums[i].sum, sizeof sum) != 0) return wrong(f, "%s: it isn't what " RECORD_SUMS " says", name);
-    f->sums[i].used = true;
+    if (memcmp(sum, listed->sum, sizeof sum) != 0) return wrong(f, "%s: it isn't what " RECORD_SUMS " says", name);
+    listed->used = true;
     return CORE_ERR_OK;
 }
 
@@ -130,9 +146,10 @@ static enum core_err read_sums(struct record_folder *f)
             f->sums = grown;
         }
         f->sums[f->sum_count] = (struct record_sum){0};
-        if (f->sum_count == FILES_MAX || !read_sum(&r, &f->sums[f->sum_count]))
+        if (f->sum_count == RECORD_FILES_MAX || !read_sum(&r, &f->sums[f->sum_count]))
             return wrong(f, RECORD_SUMS ": line %u is malformed", f->sum_count + 1);
     }
+    if (f->sum_count) qsort(f->sums, f->sum_count, sizeof *f->sums, by_name);
     return CORE_ERR_OK;
 }
 
@@ -180,7 +197,7 @@ static enum core_err check_tile(void *context, const struct tlog_tile *tile, con
     return held.size == tile->width * sizeof *hashes ? CORE_ERR_OK : wrong(f, "%s: it is too long", name);
 }
 
-static struct tlog_hash *leaves_of(const struct record *r)
+struct tlog_hash *record_leaves(const struct record *r)
 {
     struct tlog_hash *leaves = malloc((r->count + 1) * sizeof *leaves);
     for (uint32_t i = 0; leaves && i < r->count; i++) leaves[i] = tlog_leaf(r->values[i]);
@@ -189,14 +206,13 @@ static struct tlog_hash *leaves_of(const struct record *r)
 
 static enum core_err check_log(struct record_folder *f)
 {
-    struct slice note;
-    enum core_err err = read_file(f, RECORD_CHECKPOINT, CHECKPOINT_MAX, &note);
+    enum core_err err = read_file(f, RECORD_CHECKPOINT, CHECKPOINT_MAX, &f->note);
     if (err) return err;
-    if (checkpoint_read(note, &f->checkpoint) || f->checkpoint.size > ENTRIES_MAX)
+    if (checkpoint_read(f->note, &f->checkpoint) || f->checkpoint.size > ENTRIES_MAX)
         return wrong(f, RECORD_CHECKPOINT ": it is malformed");
     err = read_entries(f);
     if (err) return err;
-    struct tlog_hash *leaves = leaves_of(&f->record);
+    struct tlog_hash *leaves = record_leaves(&f->record);
     if (!leaves) return CORE_ERR_NO_MEMORY;
     const struct tlog_hash root = tlog_root(leaves, f->record.count);
     err = tlog_tiles(leaves, f->record.count, check_tile, f);
@@ -204,6 +220,16 @@ static enum core_err check_log(struct record_folder *f)
     if (!err && !tlog_hash_equal(&root, &f->checkpoint.root))
         return wrong(f, RECORD_CHECKPOINT ": the entries give another root");
     return err;
+}
+
+static enum core_err check_name(struct record_folder *f)
+{
+    char name[RECORD_LOG_NAME];
+    if (!f->record.count) return wrong(f, "entry 0: it is missing");
+    if (f->record.values[0].size <= CORE_SIG_SIZE) return wrong(f, "entry 0: it is truncated");
+    const struct core_hash job = record_job(&f->record);
+    record_log_name(&job, name);
+    return strcmp(name, f->checkpoint.name) ? wrong(f, RECORD_CHECKPOINT ": it is of another run") : CORE_ERR_OK;
 }
 
 // ---- signers ----
@@ -254,10 +280,7 @@ static enum core_err read_members(struct record_folder *f)
 
 static enum core_err read_council(struct record_folder *f)
 {
-    for (uint32_t i = 0; i < f->sum_count; i++)
-        if (strcmp(f->sums[i].name, RECORD_COUNCIL) == 0)
-            return read_file(f, RECORD_COUNCIL, SIZE_MAX, &f->record.council);
-    return CORE_ERR_OK;
+    return find_sum(f, RECORD_COUNCIL) ? read_file(f, RECORD_COUNCIL, SIZE_MAX, &f->record.council) : CORE_ERR_OK;
 }
 
 static enum core_err find_signer(struct record_folder *f, const char *name, struct slice note, struct core_id *signer)
@@ -275,9 +298,8 @@ static enum core_err find_signer(struct record_folder *f, const char *name, stru
 static enum core_err check_signer(struct record_folder *f)
 {
     char key[CHECKPOINT_KEY_SIZE];
-    struct slice note, held;
-    enum core_err err = read_file(f, RECORD_CHECKPOINT, CHECKPOINT_MAX, &note);
-    if (!err) err = find_signer(f, RECORD_CHECKPOINT, note, &f->record.signer);
+    struct slice held;
+    enum core_err err = find_signer(f, RECORD_CHECKPOINT, f->note, &f->record.signer);
     if (!err) err = read_file(f, RECORD_KEY, CHECKPOINT_KEY_SIZE, &held);
     if (err) return err;
     checkpoint_key_text(f->checkpoint.name, &f->record.signer, key);
@@ -294,19 +316,28 @@ enum core_err record_folder_since(struct record_folder *f, const char *path)
     enum core_err err = load(f, path, CHECKPOINT_MAX, &note);
     if (err) return err;
     if (checkpoint_read(note, &old)) return wrong(f, "%s: invalid checkpoint", path);
-    if (strcmp(old.name, f->checkpoint.name) != 0) return wrong(f, "%s: it is of another run's record", path);
+    if (strcmp(old.name, f->checkpoint.name) != 0) return wrong(f, "%s: it is of another record", path);
     err = find_signer(f, path, note, &signer);
     if (err) return err;
     if (old.size > f->record.count)
         return wrong(f, "the record is truncated: it ends at height %u, and had reached %llu by that checkpoint",
                      f->record.count - 1, (unsigned long long)old.size - 1);
-    struct tlog_hash *leaves = leaves_of(&f->record);
+    struct tlog_hash *leaves = record_leaves(&f->record);
     if (!leaves) return CORE_ERR_NO_MEMORY;
     const struct tlog_hash root = tlog_root(leaves, old.size);
     free(leaves);
     if (tlog_hash_equal(&root, &old.root)) return CORE_ERR_OK;
     return wrong(f, "the record was rewritten: its first %llu entries aren't those of that checkpoint",
                  (unsigned long long)old.size);
+}
+
+enum core_err record_folder_witnessed(struct record_folder *f, const struct checkpoint_witness *witness,
+                                      uint64_t *time_s)
+{
+    struct slice line;
+    const enum core_err err = checkpoint_cosigned_by(f->note, witness, time_s, &line);
+    if (err == CORE_ERR_NOT_FOUND) return wrong(f, RECORD_CHECKPOINT ": the witness %s hasn't cosigned it", witness->name);
+    return err ? wrong(f, RECORD_CHECKPOINT ": the cosignature of %s is invalid for it", witness->name) : CORE_ERR_OK;
 }
 
 // ---- objects ----
@@ -369,18 +400,29 @@ static enum core_err check_objects(struct record_folder *f)
     }
     for (uint32_t i = 0; i < f->sum_count; i++)
         if (!f->sums[i].used) return wrong(f, RECORD_SUMS ": unexpected file '%s'", f->sums[i].name);
+    record_sort(r);
     return CORE_ERR_OK;
 }
 
-enum core_err record_folder_open(struct record_folder *f, const char *path)
+enum core_err record_folder_open_log(struct record_folder *f, const char *path)
 {
     *f = (struct record_folder){.path = path};
+    const int lock = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (lock >= 0) (void)flock(lock, LOCK_SH);  // some file systems have no locks
     enum core_err err = read_sums(f);
     if (!err) err = check_log(f);
     if (!err) err = read_certificates(f);
     if (!err) err = read_members(f);
     if (!err) err = read_council(f);
     if (!err) err = check_signer(f);
+    if (!err) err = check_name(f);
+    if (lock >= 0) close(lock);
+    return err;
+}
+
+enum core_err record_folder_open(struct record_folder *f, const char *path)
+{
+    const enum core_err err = record_folder_open_log(f, path);
     return err ? err : check_objects(f);
 }
 

@@ -1,11 +1,11 @@
 // Writes a record's files (see folder.h) completely, one after the other, into a pipe or into memory. Any thread; it
 // takes long.
-#ifndef LLM_RECORD_WRITE_H
-#define LLM_RECORD_WRITE_H
+#ifndef LEDGER_RECORD_WRITE_H
+#define LEDGER_RECORD_WRITE_H
 
 #include <sodium.h>
 
-#include "llm/record/folder.h"
+#include "ledger/record/folder.h"
 
 struct record_sink {
     enum core_err (*begin)(void *context, const char *name);
@@ -28,6 +28,8 @@ CORE_MUST_USE enum core_err record_write_log(struct record_writer *w, const stru
 // Writes an object whose parts are in memory. VERIFY_FAILED: the parts don't match it.
 CORE_MUST_USE enum core_err record_write_object(struct record_writer *w, const struct core_hash *root,
                                                 const struct slice *parts, uint32_t count);
+// The root of an object that has these bytes as its only part. NO_MEMORY.
+CORE_MUST_USE enum core_err record_object_root(struct slice bytes, struct core_hash *root);
 // Writes SHA256SUMS, which completes the record. Frees the writer's memory, also if `err` reports a failure.
 CORE_MUST_USE enum core_err record_write_end(struct record_writer *w, enum core_err err);
 

@@ -1,0 +1,9 @@
+// `record verify` and `record show` for training runs, their exported models and their proofs. One thread.
+#ifndef LLM_TOOLS_RECORD_RECORD_H
+#define LLM_TOOLS_RECORD_RECORD_H
+
+#include "tools/application.h"
+
+extern const struct application_records run_records;
+
+#endif
