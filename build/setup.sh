@@ -213,6 +213,14 @@ setup_mgpusim() {
     setup_go && .cache/go/bin/go -C tests/fake/gfx942 mod download && touch .cache/go/modules
 }
 
+# litewitness and witnessctl, a witness of transparency logs, in .cache/witness. Go checks them against go.sum.
+setup_witness() {
+    cmp -s tests/readers/witness/go.sum .cache/witness/go.sum && return 0
+    say "Building a witness of transparency logs (Go module filippo.io/torchwood)"
+    setup_go && CGO_ENABLED=0 .cache/go/bin/go -C tests/readers/witness build -buildvcs=false -o "$PWD/.cache/witness/" tool &&
+        cp tests/readers/witness/go.sum .cache/witness
+}
+
 # buildah, which runs the image, and conda-forge's API server, helm and Compose, which read the chart and the Compose file.
 setup_containers() {
     setup_optional buildah

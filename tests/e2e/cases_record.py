@@ -4,6 +4,7 @@ import hashlib
 import json
 import os
 import random
+import re
 import shutil
 import subprocess
 import sys
@@ -12,7 +13,7 @@ from cases_page import get
 from harness import ROOT, Peer, Result, World, case, equal, expect, free_port, sentences, tiny_run, until, wait_for_round
 from tiny_model import tiny_gguf
 
-COVERS = ("llm/record", "ledger/record", "llm/node/record")
+COVERS = ("llm/record", "ledger/record", "llm/node/record", "llm/tools/record", "tools/record")
 MAIN_CASES = ("a_record_is_checked_by_strangers", "credits_are_counted_the_same_by_strangers")
 FLIPS = 400 if os.environ.get("MYCEL_FULL") else 40
 
@@ -242,3 +243,16 @@ def the_readme_has_the_record_of_its_result(world: World) -> None:
     world.run("record", "verify", record).good()
     told = " ".join(world.run("record", "show", record).good().out.split())
     expect("4 members trained 20 of 20 rounds" in told and "held out 0.098" in told, f"another run: {told}")
+
+
+@case
+def the_readme_replays_a_record_of_the_repository(world: World) -> None:
+    """Its command, as it stands there; and each other unit of that record."""
+    with open(os.path.join(ROOT, "README.md"), encoding="utf-8") as readme:
+        commands = re.findall(r"`mycel record verify (\S+) ([^`]*--replay)`", readme.read())
+    equal(len(commands), 1, "the README's commands that replay")
+    record = os.path.join(ROOT, commands[0][0])
+    expect("computed again: the same bits" in verify(world, record, *commands[0][1].split()).good().out, "the verdict")
+    for entry in world.run("record", "show", record, "--json").good().json["history"]:
+        for unit in entry["units"]:
+            verify(world, record, f"{entry['round']}/{unit['slot']}", "--replay").good()

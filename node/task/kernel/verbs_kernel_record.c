@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "gossip/gossip.h"
+#include "jobs/task/verdicts.h"
 #include "mesh/identity/identity.h"
 #include "node/home/self.h"
 #include "node/runs/record_stream.h"
@@ -56,10 +57,11 @@ static enum core_err gather_entries(struct log_job *j, const struct task_ref *re
     struct kernel_log_result *results = calloc(parts, sizeof *results);
     enum core_err err = results ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
     for (uint32_t part = 0; part < parts && !err; part++) {
-        struct task_part_result standing;
-        const bool is_done = task_part_result(ref->job, part, &standing) && standing.outcome == TASK_PART_DONE;
-        if (is_done)
-            results[part] = (struct kernel_log_result){task_part_report(ref->job, standing.part), standing.part};
+        struct task_verdict verdict;
+        const bool has_result = task_part_verdict(ref->job, part, &verdict) && !verdict.differs;
+        const struct task_part_result *standing = has_result ? &verdict.copies[verdict.standing] : NULL;
+        if (standing && standing->outcome == TASK_PART_DONE)
+            results[part] = (struct kernel_log_result){task_part_report(ref->job, standing->part), standing->part};
         else
             err = CORE_ERR_NOT_FOUND;
     }

@@ -231,6 +231,94 @@ static void programs_of_others_read_it(void **state)
     assert_int_equal(go, 0);
 }
 
+// ---- witnesses ----
+
+static struct tlog_hash joined(const struct tlog_hash *left, const struct tlog_hash *right)
+{
+    return tlog_root((const struct tlog_hash[]){*left, *right}, 2);
+}
+
+// The verifier of RFC 9162, section 2.1.4.2, which walks the bits of the two sizes.
+static bool is_consistent(const struct tlog_hash *proof, uint32_t size, uint64_t old, uint64_t count,
+                          const struct tlog_hash roots[2])
+{
+    const bool is_power = (old & (old - 1)) == 0;
+    uint64_t first = old - 1, second = count - 1;
+    struct tlog_hash a = is_power ? roots[0] : proof[0], b = a;
+    for (; first & 1; first >>= 1) second >>= 1;
+    for (uint32_t i = !is_power; i < size; i++, first >>= 1, second >>= 1) {
+        if (!second) return false;
+        if (!(first & 1) && first != second) {
+            b = joined(&b, &proof[i]);
+            continue;
+        }
+        a = joined(&proof[i], &a);
+        b = joined(&proof[i], &b);
+        for (; first && !(first & 1); first >>= 1) second >>= 1;
+    }
+    return !second && tlog_hash_equal(&a, &roots[0]) && tlog_hash_equal(&b, &roots[1]);
+}
+
+static void every_beginning_is_proven(void **state)
+{
+    enum { MOST = 70 };
+    struct tlog_hash leaves[MOST], proof[TLOG_PROOF_MAX];
+    for (uint8_t i = 0; i < MOST; i++) leaves[i] = tlog_leaf((struct slice){&i, 1});
+    for (uint64_t count = 1; count <= MOST; count++) {
+        assert_int_equal(tlog_consistency(leaves, 0, count, proof) + tlog_consistency(leaves, count, count, proof), 0);
+        for (uint64_t old = 1; old < count; old++) {
+            struct tlog_hash roots[2] = {tlog_root(leaves, old), tlog_root(leaves, count)};
+            const uint32_t size = tlog_consistency(leaves, old, count, proof);
+            assert_true(is_consistent(proof, size, old, count, roots));
+            roots[0].bytes[0] ^= 1;
+            assert_false(is_consistent(proof, size, old, count, roots));
+        }
+    }
+}
+
+// litewitness 0.9.0 has printed this key, and made this cosignature.
+static const char witness_key[] = "@KEY@";
+static const char cosigned[] = @NOTE@;
+
+static void every_bit_of_a_cosignature_counts(void **state)
+{
+    struct checkpoint_witness witness;
+    struct slice line, other;
+    const char *rest;
+    uint8_t note[sizeof cosigned - 1];
+    uint64_t time_s;
+    assert_int_equal(checkpoint_witness_read(witness_key, &witness, &rest), CORE_ERR_OK);
+    assert_string_equal(rest, "");
+    memcpy(note, cosigned, sizeof note);
+    assert_int_equal(checkpoint_cosigned_by((struct slice){note, sizeof note}, &witness, &time_s, &line), CORE_ERR_OK);
+    assert_int_equal(time_s, @TIME@);
+    const size_t text_size = (size_t)(strstr(cosigned, "\n\n") - cosigned) + 2;
+    for (size_t bit = 0; bit < 8 * sizeof note; bit++) {
+        if (bit / 8 >= text_size && note + bit / 8 < line.data) continue;  // the log's own signature
+        note[bit / 8] ^= (uint8_t)(1 << bit % 8);
+        if (!checkpoint_cosigned_by((struct slice){note, sizeof note}, &witness, &time_s, &other))
+            fail_msg("bit %zu", bit);
+        note[bit / 8] ^= (uint8_t)(1 << bit % 8);
+    }
+}
+
+static void only_a_cosigners_key_is_read(void **state)
+{
+    struct checkpoint_witness witness;
+    const struct core_key key = sign_key_from_seed((uint8_t[CORE_SEED_SIZE]){1});
+    char changed[CHECKPOINT_KEY_SIZE];
+    const char *rest;
+    for (size_t i = 0; i < sizeof witness_key - 1; i++) {
+        memcpy(changed, witness_key, sizeof witness_key);
+        changed[i] = changed[i] == 'a' ? 'b' : 'a';
+        assert_int_not_equal(checkpoint_witness_read(changed, &witness, &rest), CORE_ERR_OK);
+        changed[i] = 0;
+        assert_int_not_equal(checkpoint_witness_read(changed, &witness, &rest), CORE_ERR_OK);
+    }
+    checkpoint_key_text("mycel/test", &key.id, changed);
+    assert_int_equal(checkpoint_witness_read(changed, &witness, &rest), CORE_ERR_UNSUPPORTED);
+}
+
 int main(void)
 {
     if (sign_start()) return 1;
@@ -238,6 +326,8 @@ int main(void)
         cmocka_unit_test(heads_are_those_of_the_standard),  cmocka_unit_test(tiles_lie_where_the_specification_says),
         cmocka_unit_test(bundles_are_read_again),           cmocka_unit_test(keys_read_as_others_write_them),
         cmocka_unit_test(every_bit_of_a_checkpoint_counts), cmocka_unit_test(programs_of_others_read_it),
+        cmocka_unit_test(every_beginning_is_proven), cmocka_unit_test(every_bit_of_a_cosignature_counts),
+        cmocka_unit_test(only_a_cosigners_key_is_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,6 +13,7 @@
 #include "core/sign.h"
 #include "llm/model/outer.h"
 #include "node/blobs.h"
+#include "llm/node/models/followers.h"
 #include "llm/node/models/old_rounds.h"
 
 static char folder[64];
@@ -179,6 +180,24 @@ static void old_rounds_stay_within_limits(void **state)
     }
 }
 
+// The slowest follower decides, until its claim ends or expires.
+static void followers_claim_rounds_for_a_day(void **state)
+{
+    enum { NOW = 1000000 };
+    assert_int_equal(followers_first_round(&home, &run, NOW), FOLLOWERS_NO_ROUND);
+    for (uint64_t i = 0; i < FOLLOWERS_MAX; i++)
+        assert_int_equal(followers_claim(&home, &run, i, 10 + i, NOW + i), CORE_ERR_OK);
+    assert_int_equal(followers_claim(&home, &run, 99, 0, NOW), CORE_ERR_LIMIT);
+    assert_int_equal(followers_first_round(&home, &run, NOW), 10);
+    assert_int_equal(followers_claim(&home, &run, 0, 50, NOW), CORE_ERR_OK);
+    assert_int_equal(followers_claim(&home, &run, 1, FOLLOWERS_NO_ROUND, NOW), CORE_ERR_OK);
+    assert_int_equal(followers_first_round(&home, &run, NOW), 12);
+    assert_int_equal(followers_claim(&home, &run, 7, 17, NOW + FOLLOWERS_KEPT_S), CORE_ERR_OK);
+    assert_int_equal(followers_first_round(&home, &run, NOW + FOLLOWERS_KEPT_S + 3), 14);
+    assert_int_equal(followers_first_round(&home, &run, NOW + FOLLOWERS_KEPT_S + FOLLOWERS_MAX), 17);
+    assert_int_equal(followers_first_round(&home, &run, NOW + 2 * FOLLOWERS_KEPT_S), FOLLOWERS_NO_ROUND);
+}
+
 static void blobs_live_as_long_as_they_are_held(void **state)
 {
     struct blobs table;
@@ -231,6 +250,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_is_spoilt_is_refused, open_home, close_home),
         cmocka_unit_test_setup_teardown(the_folder_lists_its_rounds, open_home, close_home),
         cmocka_unit_test_setup_teardown(old_rounds_stay_within_limits, open_home, close_home),
+        cmocka_unit_test_setup_teardown(followers_claim_rounds_for_a_day, open_home, close_home),
         cmocka_unit_test(blobs_live_as_long_as_they_are_held),
         cmocka_unit_test(shared_blobs_are_sealed_and_counted),
     };
