@@ -22,12 +22,12 @@ static const struct flag record_cosign_flags[] = {WITNESS_FLAG};
      "verify it without a peer and without a network. 'mycel kernel run --record DIR' writes a kernel's.", NULL}, \
     {"record", "show", "RUN|DIR", 1, 1, false, NULL, 0, "show who computed what, when, and on which data", \
      "Also shows which units of a run can be recomputed at once.", command_record_show}, \
-    {"record", "verify", "DIR|FILE [ROUND/SLOT|PART]", 1, 2, false, FLAGS(record_verify_flags), \
+    {"record", "verify", "DIR|FILE [PART]", 1, 2, false, FLAGS(record_verify_flags), \
      "verify a record, a model file, or a proof", \
-     "Exit status 6: it is wrong, and the first error is named. ROUND/SLOT is a unit, the work of one member in " \
-     "one round. PART is a part of a kernel, whose recorded source is compiled and run in the sandbox. A GGUF file " \
-     "of 'model export RUN' is compared with a second export by this home's peer. A proof is a small file that " \
-     "shows to anyone that a unit is wrong.", \
+     "Exit status 6: it is wrong, and the first error is named. In a run, PART is ROUND/SLOT: a unit, the work of " \
+     "one member in one round. In a kernel it is a part's number; the recorded source is compiled and run in the " \
+     "sandbox. A GGUF file of 'model export RUN' is compared with a second export by this home's peer. A proof is " \
+     "a small file that shows to anyone that a unit is wrong.", \
      command_record_verify}, \
     {"record", "cosign", "DIR", 1, 1, false, FLAGS(record_cosign_flags), "have witnesses cosign a record", \
      "A witness cosigns one history of a record, and no other. Its operator must first register the key in the " \

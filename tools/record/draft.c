@@ -259,8 +259,8 @@ static int begin_file(void *context, const char *name, int *file)
                      "the daemon sent an invalid file name; is another version running there?");
         return core_error_exit(CORE_ERR_MALFORMED);
     }
-    if (!r->has_log) r->draft->log_s = (double)(node_clock_ms() - r->began_ms) / 1000;
     r->has_log |= strncmp(name, "objects/", 8) == 0;
+    if (!r->has_log) r->draft->log_s = (double)(node_clock_ms() - r->began_ms) / 1000;
     *file = open_file(r->draft, name, O_WRONLY | O_EXCL);
     return *file < 0 ? cannot_write(r->draft, r->draft->path) : 0;
 }

@@ -210,6 +210,7 @@ static json_t *replay_json(const struct kernel_replay *r, const struct record *r
 {
     json_t *o = json_pack("{s:i, s:i, s:b, s:o, s:n}", "first", (int)r->first, "parts", (int)r->count, "equal", is_equal,
                           "hash", hash_is_zero(&r->results) ? json_null() : json_hash(&r->results), "wrong");
+    json_object_set_new(o, "why", output_text(is_equal || r->has_wrong_part ? NULL : r->why));
     if (!r->has_wrong_part) return o;
     const struct kernel_log_part *part = &r->contents->log.parts[r->wrong_part];
     json_t *wrong = member_json(record, &part->worker);

@@ -72,8 +72,9 @@ void verb_record_follow(struct work_parts *p, struct session *s)
         return;
     }
     if (!claim(p, s, &status)) return;
+    const struct job *job = peer_job_find(p->protocol->peer, &status.run, &train_kind);
     json_t *answer = json_pack("{s:o, s:I, s:I, s:I}", "run", json_hash(&status.run), "entries",
-                               (json_int_t)status.height, "round", (json_int_t)status.head->round, "rounds",
+                               (json_int_t)chain_count(job->chain) + 1, "round", (json_int_t)status.head->round, "rounds",
                                (json_int_t)manifest_rounds(status.head, status.spec));
     if (session_flag(s, "sizes")) add_sizes(answer, p, &status);
     session_end(s, 0, answer);

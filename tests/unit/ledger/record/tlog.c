@@ -277,8 +277,15 @@ static void every_beginning_is_proven(void **state)
 }
 
 // litewitness 0.9.0 has printed this key, and made this cosignature.
-static const char witness_key[] = "@KEY@";
-static const char cosigned[] = @NOTE@;
+static const char witness_key[] = "example.org/witness+2c49121e+BNQjRpFN48FiuNPP9WwnbNFJtqtrSztLGxaKGh4hUByh";
+static const char cosigned[] = "mycel/8666ebbfc456886f7540727b2222f0a709563f52a5adc2eaef1d3c40854aebbe\n"
+"9\n"
+"nb5ryuW2vVuCBpMQe6AJzSo7mmffaUFz+aB3Wst+HOg=\n"
+"\n"
+"\xe2\x80\x94 mycel/8666ebbfc456886f7540727b2222f0a709563f52a5adc2eaef1d3c40854aebbe Kv3Sk62qSUqK"
+"fDYSPSvZaSUYPCtQq6Uxntt1VBMT3XGiOYEHDi9S+lULaTCm2kGQPyraGDQ3D0XFUc6QMeeDlpyfHQk=\n"
+"\xe2\x80\x94 example.org/witness LEkSHgAAAABrNNZWjp8Kv8lD9l9cEwWCcy8t38ixLwCqlU4lxUA+TFUjAyE9Xnm"
+"mEASaIgMg7bx+65MGlUHnMWqo2lhYc18BFFItCg==\n";
 
 static void every_bit_of_a_cosignature_counts(void **state)
 {
@@ -291,7 +298,7 @@ static void every_bit_of_a_cosignature_counts(void **state)
     assert_string_equal(rest, "");
     memcpy(note, cosigned, sizeof note);
     assert_int_equal(checkpoint_cosigned_by((struct slice){note, sizeof note}, &witness, &time_s, &line), CORE_ERR_OK);
-    assert_int_equal(time_s, @TIME@);
+    assert_int_equal(time_s, 0x6b34d656);  // its bytes 8 to 11
     const size_t text_size = (size_t)(strstr(cosigned, "\n\n") - cosigned) + 2;
     for (size_t bit = 0; bit < 8 * sizeof note; bit++) {
         if (bit / 8 >= text_size && note + bit / 8 < line.data) continue;  // the log's own signature
