@@ -178,7 +178,8 @@ enum core_err toolchain_find(struct toolchain *t, struct kernel_request *r)
     t->identity = identity_of(t);
     snprintf(program, sizeof program, "%s", r->file);
     if (!getcwd(t->working, sizeof t->working)) snprintf(t->working, sizeof t->working, "/");
-    if (!realpath(r->beside ? r->beside : dirname(program), t->sources)) memcpy(t->sources, t->working, sizeof t->sources);
+    if (!realpath(r->beside ? r->beside : dirname(program), t->sources))
+        memcpy(t->sources, t->working, sizeof t->sources);
     for (uint32_t i = 0; i < r->folder_count; i++) {
         struct stat facts;
         if (!stat(r->folders[i], &facts) && S_ISDIR(facts.st_mode)) continue;

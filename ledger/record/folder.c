@@ -336,7 +336,8 @@ enum core_err record_folder_witnessed(struct record_folder *f, const struct chec
 {
     struct slice line;
     const enum core_err err = checkpoint_cosigned_by(f->note, witness, time_s, &line);
-    if (err == CORE_ERR_NOT_FOUND) return wrong(f, RECORD_CHECKPOINT ": the witness %s hasn't cosigned it", witness->name);
+    if (err == CORE_ERR_NOT_FOUND)
+        return wrong(f, RECORD_CHECKPOINT ": the witness %s hasn't cosigned it", witness->name);
     return err ? wrong(f, RECORD_CHECKPOINT ": the cosignature of %s is invalid for it", witness->name) : CORE_ERR_OK;
 }
 

@@ -38,7 +38,7 @@ struct record_folder {
     uint32_t file_count;
     struct record record;
     struct checkpoint checkpoint;
-    struct slice note;  // the checkpoint's file, with all signatures
+    struct slice note;          // the checkpoint's file, with all signatures
     char why[RECORD_WHY_SIZE];  // set after VERIFY_FAILED
 };
 

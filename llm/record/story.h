@@ -1,5 +1,5 @@
-// The meaning of a run's record (ledger/record/record.h): its entries are the run's description and every decided value.
-// story.c checks them and reports their content. One thread at a time.
+// The meaning of a run's record (ledger/record/record.h): its entries are the run's description and every decided
+// value. story.c checks them and reports their content. One thread at a time.
 #ifndef LLM_RECORD_STORY_H
 #define LLM_RECORD_STORY_H
 

@@ -121,10 +121,18 @@ static const enum message_type messages[] = {MESSAGE_WORKER_OPEN,   MESSAGE_WORK
                                              MESSAGE_VARIABLES_ASK, MESSAGE_VARIABLES_TELL, 0};
 
 static const struct driver_verb verbs[] = {
-    {"task_run", run},           {"task_follow", follow},    {"task_ls", ls},
-    {"task_timeline", timeline}, {"task_cancel", cancel},    {"task_cancel_many", cancel_many},
-    {"task_taken", taken},       {"task_drain", drain},      {"worker_open", worker_open},
-    {"calls_left", calls_left},  {"film_frame", film_frame}, {"kernel_record", kernel_record},
+    {"task_run", run},
+    {"task_follow", follow},
+    {"task_ls", ls},
+    {"task_timeline", timeline},
+    {"task_cancel", cancel},
+    {"task_cancel_many", cancel_many},
+    {"task_taken", taken},
+    {"task_drain", drain},
+    {"worker_open", worker_open},
+    {"calls_left", calls_left},
+    {"film_frame", film_frame},
+    {"kernel_record", kernel_record},
     {0},
 };
 

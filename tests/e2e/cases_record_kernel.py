@@ -221,13 +221,15 @@ def a_kernels_record_has_the_results_that_stand(world: World) -> None:
 
 @case
 def a_kernel_that_cant_be_recorded_is_refused_first(world: World) -> None:
-    """Launches that nobody signs, a source that needs this machine's files, and a folder that is taken: no task is given."""
+    """Launches that nobody signs or that print, a source that needs this machine's files, and a folder that is taken: no task is given."""
     first, _ = lenders(world, 2)
     words = scale(world, "--record", "record")
     expect("--here" in first.run(*words, "--here", status=2).err, "a launch on this machine")
     world.file("double.hip", "__global__ void twice(const uint32_t *x, uint64_t *sum) { if (mycel_index() < mycel_over) atomicAdd(sum, 2 * x[mycel_index()]); }")
     rows = first.run("kernel", "run", "double.hip", "--over", str(THREADS), "x=rows:@cells", "sum=sum:1", "--record", "record", status=2)
     expect("over rows" in " ".join(rows.err.split()), rows.err)
+    world.file("hello.hip", '#include <cstdio>\n__global__ void hello() { printf("%s", "hello"); }')
+    expect("printf" in first.run("kernel", "run", "hello.hip", "--over", "1", "--record", "record", status=2).err, "a kernel that prints")
     world.file("project/src/beside.h", f'#include "{world.file("absolute.h", "#define BESIDE 10")}"\n')
     expect("can't be recorded" in first.run(*words, status=(1, 2)).err, "a header by its absolute path")
     os.mkdir(world.path("record"))
@@ -237,3 +239,38 @@ def a_kernel_that_cant_be_recorded_is_refused_first(world: World) -> None:
     equal(os.listdir(world.path("record")), ["checkpoint"], "the folder that was there")
     equal(json.loads(first.run("task", "ls", "--json").out)["tasks"], [], "tasks")
     equal([name for name in os.listdir(world.folder) if ".part" in name], [], "drafts")
+
+
+PROGRAM = r"""
+#include <cassert>
+#include <vector>
+#include "checked.cuh"
+struct Step { float x, y; };
+__constant__ float weights[2] = {1, 1};
+template <typename T> __global__ void paint(T *picture, Step step)
+{
+    extern __shared__ float near[];
+    const int x = blockIdx.x * blockDim.x + threadIdx.x, y = blockIdx.y * blockDim.y + threadIdx.y;
+    near[threadIdx.y * 8 + threadIdx.x] = checked(x) * step.x * weights[0];
+    __syncthreads();
+    picture[y * 64 + x] = near[threadIdx.y * 8 + 7 - threadIdx.x] + y * step.y * weights[1] + sizeof(__FILE__);
+}
+int main()
+{
+    std::vector<float> given{2, 3};
+    cudaMemcpyToSymbol(weights, given.data(), 8);
+    paint<double><<<dim3(8, 8), dim3(8, 4), 128>>>(nullptr, {1, 1});
+}
+"""
+
+
+@case
+def a_kernel_of_a_cuda_program_is_replayed(world: World) -> None:
+    """The options that shape its code are in the record: a template's instance, two axes, shared memory, a __constant__ and its file's name."""
+    first, _ = lenders(world, 2)
+    world.file("checked.cuh", "__device__ inline int checked(int x) { assert(x < 64); return x; }\n")
+    source = world.file("paint.cu", PROGRAM)
+    done = first.json("kernel", "run", source, "--name", "paint<double>", "--over", "64x32", "--block", "8x4", "--shared", "128", "picture=array:2048",
+                      "step=0.5,0.25", "weights=2,3", "--record", "record")
+    os.remove(source)
+    equal(elsewhere(world, "verify", "record", "--replay", "--json").good().json["replay"]["hash"], done["hash"], "the replay's hash")

@@ -26,8 +26,8 @@ void commands_insert(const struct command_rows *more);
         "replace", 0, FLAG_SWITCH, NULL, "let -o overwrite existing files (no)", false \
     }
 
-#define WITNESS_FLAG \
-    { \
+#define WITNESS_FLAG                                                                                 \
+    {                                                                                                \
         "witness", 0, FLAG_TEXT, "KEY@URL", "ask this witness for its cosignature; repeatable", true \
     }
 

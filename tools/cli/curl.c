@@ -9,7 +9,8 @@
 bool curl_client_open(struct curl_client *c)
 {
     CURL *(*init)(void) = NULL;
-    void *library = library_open_apart((const char *const[]){"libcurl.so.4", "libcurl-gnutls.so.4", "libcurl.so", NULL});
+    void *library =
+        library_open_apart((const char *const[]){"libcurl.so.4", "libcurl-gnutls.so.4", "libcurl.so", NULL});
     *c = (struct curl_client){0};
     if (library && library_find(library, "curl_easy_init", &init) &&
         library_find(library, "curl_easy_setopt", &c->setopt) &&

@@ -74,6 +74,9 @@ int kernel_record_begin(struct call *call, struct kernel_run *run)
         return refuse(call, CORE_ERR_USAGE, "with --here no member signs its parts; leave that out");
     if (run->steps.split)
         return refuse(call, CORE_ERR_USAGE, "members sign no parts of a launch over rows; give @FILE for rows:@FILE");
+    // Its buffer holds addresses, and its order depends on the device, yet a part's hash covers it.
+    if (kernel_printed_parameter(&run->bundle.signature) >= 0)
+        return refuse(call, CORE_ERR_USAGE, "it can reach printf, whose buffer has no fixed bits; remove the call");
     struct kernel_recording *r = run->recording = calloc(1, sizeof *r);
     if (!r) return refuse(call, CORE_ERR_NO_MEMORY, "");
     client_catch_interrupts();
@@ -96,7 +99,8 @@ static int add_bytes(struct record_draft *d, struct slice bytes, struct core_has
     return err ? refuse(d->call, err, "") : record_draft_add_object(d, root, &bytes, 1);
 }
 
-// The list is the one that the peer made of the files sent to it (mesh.c). The bundle is only named: nobody is to run it.
+// The list is the one that the peer made of the files sent to it (mesh.c). The bundle is only named: nobody is to run
+// it.
 static int add_inputs(struct record_draft *d, const struct kernel_run *run)
 {
     char name[32] = LAUNCHER_BUNDLE;

@@ -104,7 +104,8 @@ int kernel_run_on_shards(struct call *call, struct kernel_run *run);
 // ---- recording.c; without --record these do nothing ----
 
 int kernel_record_begin(struct call *call, struct kernel_run *run);  // before the launch; may replace the bundle
-// Writes the record of the task, which is complete but not taken. An error is printed, and kernel_record_end returns it.
+// Writes the record of the task, which is complete but not taken. An error is printed, and kernel_record_end returns
+// it.
 void kernel_record_keep(struct call *call, struct kernel_run *run, const char *task);
 json_t *kernel_record_json(const struct kernel_run *run);  // borrowed; NULL: there is none
 int kernel_record_end(const struct call *call, struct kernel_run *run);

@@ -1,5 +1,6 @@
 // Draft of a record: a hidden folder that collects its files (ledger/record/folder.h), and becomes the record or a
-// change of it when all are there. Functions that return an exit status have printed the error if it isn't 0. One thread.
+// change of it when all are there. Functions that return an exit status have printed the error if it isn't 0. One
+// thread.
 //
 //   a new record   DIR.part-XXXXXX --rename--> DIR
 //   a change       DIR/.draft --sync, rename--> DIR/.commit --its files move into DIR, SHA256SUMS last--> gone

@@ -139,7 +139,8 @@ static enum core_err add_to_results(struct replaying *p, uint32_t part, struct s
     char why[KERNEL_WHY_SIZE];
     enum core_err err = aggregate_add(&p->totals, value);
     if (err || !kernel_launch_has_arrays(&p->plan->launch)) return err;
-    err = kernel_merge_add(&p->merge, changes, launcher_first_block(p->plan, part), launcher_blocks(p->plan, part), why);
+    err =
+        kernel_merge_add(&p->merge, changes, launcher_first_block(p->plan, part), launcher_blocks(p->plan, part), why);
     return err ? fail(p, CORE_ERR_VERIFY_FAILED, "its parts have no result together: %s", why) : CORE_ERR_OK;
 }
 
@@ -181,14 +182,13 @@ static enum core_err fill_slot(struct replaying *p, uint32_t slot)
         range->end = p->next += (uint32_t)MIN(share, 1 + BATCH_BYTES / part_bytes);
     }
     if (range->next == range->end) return CORE_ERR_OK;
-    const struct sandbox_limits limits = {
-        .memory_bytes = replay_sandbox_memory() / p->slot_count,
-        .disk_bytes = 2 * (BATCH_BYTES + part_bytes),
-        .seconds = (uint32_t)MIN(p->replay->seconds, TASK_SECONDS_MAX) + LAUNCHER_BATCH_MS / 1000};
-    const enum core_err err =
-        replay_sandbox_launch(&p->sandbox, slot, &p->plan->launch,
-                              launcher_call_write(p->plan, range->next, range->end - range->next, call), limits,
-                              &range->answers);
+    const struct sandbox_limits limits = {.memory_bytes = replay_sandbox_memory() / p->slot_count,
+                                          .disk_bytes = 2 * (BATCH_BYTES + part_bytes),
+                                          .seconds = (uint32_t)MIN(p->replay->seconds, TASK_SECONDS_MAX) +
+                                                     LAUNCHER_BATCH_MS / 1000};
+    const enum core_err err = replay_sandbox_launch(
+        &p->sandbox, slot, &p->plan->launch, launcher_call_write(p->plan, range->next, range->end - range->next, call),
+        limits, &range->answers);
     p->running += !err;
     return err;
 }
@@ -233,7 +233,8 @@ static enum core_err explain_end(struct replaying *p, uint32_t slot, const struc
     if (*refusal) return fail(p, CORE_ERR_FAILED, "part %u can't be replayed: the launcher %s", part, refusal);
     replay_sandbox_last_words(&p->sandbox, slot, words);
     const bool is_fault = end->how == SANDBOX_ENDED && is_fault_status(end->code);
-    if (is_fault) return fail(p, CORE_ERR_VERIFY_FAILED, "part %u has a signed result, but its source faults: %s", part, words);
+    if (is_fault)
+        return fail(p, CORE_ERR_VERIFY_FAILED, "part %u has a signed result, but its source faults: %s", part, words);
     return fail(p, CORE_ERR_FAILED, "part %u can't be replayed: the launcher ended with status %u: %s", part, end->code,
                 words);
 }
@@ -292,7 +293,8 @@ static enum core_err compare_results(struct replaying *p)
     for (uint32_t i = 0; i < l->count && !err; i++) {
         if (kernel_is_array(&l->arguments[i])) results.of[i].out = kernel_merge_finish(&p->merge, i);
         if (p->outs[i])
-            results.of[i].out = (struct slice){p->outs[i], kernel_out_finish(l, i, 0, kernel_launch_blocks(l), p->outs[i])};
+            results.of[i].out =
+                (struct slice){p->outs[i], kernel_out_finish(l, i, 0, kernel_launch_blocks(l), p->outs[i])};
     }
     if (!err) p->replay->results = kernel_results_hash(&results, l);
     kernel_results_free(&results);

@@ -45,9 +45,9 @@ static json_t *source_json(const struct kernel_sources *s)
     for (uint32_t i = 0; i < s->recipe.request.define_count; i++)
         json_array_append_new(defines, output_text(s->recipe.request.defines[i]));
     for (uint32_t i = 0; i < s->recipe.file_count; i++)
-        json_array_append_new(files, json_pack("{s:o, s:I, s:o}", "name", output_text(s->recipe.files[i].path), "bytes",
-                                               (json_int_t)s->texts[i].size, "object",
-                                               json_hash(&s->recipe.files[i].object)));
+        json_array_append_new(files,
+                              json_pack("{s:o, s:I, s:o}", "name", output_text(s->recipe.files[i].path), "bytes",
+                                        (json_int_t)s->texts[i].size, "object", json_hash(&s->recipe.files[i].object)));
     return json_pack("{s:o, s:o}", "defines", defines, "files", files);
 }
 
@@ -69,8 +69,9 @@ static json_t *numbers_json(const struct kernel_launch *launch)
     json_t *list = json_array();
     for (const struct kernel_argument *a = launch->arguments; a < launch->arguments + launch->count; a++)
         if (a->kind == KERNEL_NUMBER)
-            json_array_append_new(list, json_pack("{s:s, s:s, s:o}", "name", a->name, "type", kernel_types[a->type].name,
-                                                  "bits", json_sprintf("0x%llx", (unsigned long long)a->value)));
+            json_array_append_new(list,
+                                  json_pack("{s:s, s:s, s:o}", "name", a->name, "type", kernel_types[a->type].name,
+                                            "bits", json_sprintf("0x%llx", (unsigned long long)a->value)));
     return list;
 }
 
@@ -78,13 +79,13 @@ static json_t *report_json(const struct call *call, const struct kernel_contents
 {
     const struct record *r = &f->record;
     const struct launcher_plan *plan = &k->log.task.plan;
-    json_t *report = json_pack(
-        "{s:o, s:s, s:I, s:I, s:o, s:I, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "task", json_hash(&k->log.id),
-        "kernel", k->log.task.name, "over", (json_int_t)plan->launch.over, "parts", (json_int_t)plan->parts, "hash",
-        json_hash(&k->log.results), "entries", (json_int_t)r->count, "mesh", json_hash(&r->charter.id), "mesh_name",
-        r->charter.name, "made", json_time(k->log.spec.created_ms / 1000), "maker", member_json(r, &r->signer),
-        "members", workers_json(&k->log, r), "source", source_json(&k->sources), "inputs", inputs_json(k), "numbers",
-        numbers_json(&plan->launch));
+    json_t *report = json_pack("{s:o, s:s, s:I, s:I, s:o, s:I, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "task",
+                               json_hash(&k->log.id), "kernel", k->log.task.name, "over", (json_int_t)plan->launch.over,
+                               "parts", (json_int_t)plan->parts, "hash", json_hash(&k->log.results), "entries",
+                               (json_int_t)r->count, "mesh", json_hash(&r->charter.id), "mesh_name", r->charter.name,
+                               "made", json_time(k->log.spec.created_ms / 1000), "maker", member_json(r, &r->signer),
+                               "members", workers_json(&k->log, r), "source", source_json(&k->sources), "inputs",
+                               inputs_json(k), "numbers", numbers_json(&plan->launch));
     witnesses_add_origin(f, report);
     if (!call->out.json) client_make_safe(report);
     return report;
@@ -164,8 +165,10 @@ static void print_whole(const char *path, const json_t *report)
     double strangers = 0;
     size_t i;
     json_t *member;
-    json_array_foreach(members, i, member) strangers += field_text(member, "name", NULL) ? 0 : field_number(member, "parts", 0);
-    if (strangers > 0) snprintf(unnamed, sizeof unnamed, " The signers of %.0f parts have no certificate here.", strangers);
+    json_array_foreach(members, i, member) strangers +=
+        field_text(member, "name", NULL) ? 0 : field_number(member, "parts", 0);
+    if (strangers > 0)
+        snprintf(unnamed, sizeof unnamed, " The signers of %.0f parts have no certificate here.", strangers);
     snprintf(text, sizeof text,
              "%s is whole: each of the %.0f parts of the kernel %s (task %.8s) has a result that its worker signed.%s "
              "%s of the mesh %s (%.8s) signed the checkpoint.",
@@ -208,8 +211,8 @@ static int choose_parts(const struct call *call, const struct record_folder *f, 
 
 static json_t *replay_json(const struct kernel_replay *r, const struct record *record, bool is_equal)
 {
-    json_t *o = json_pack("{s:i, s:i, s:b, s:o, s:n}", "first", (int)r->first, "parts", (int)r->count, "equal", is_equal,
-                          "hash", hash_is_zero(&r->results) ? json_null() : json_hash(&r->results), "wrong");
+    json_t *o = json_pack("{s:i, s:i, s:b, s:o, s:n}", "first", (int)r->first, "parts", (int)r->count, "equal",
+                          is_equal, "hash", hash_is_zero(&r->results) ? json_null() : json_hash(&r->results), "wrong");
     json_object_set_new(o, "why", output_text(is_equal || r->has_wrong_part ? NULL : r->why));
     if (!r->has_wrong_part) return o;
     const struct kernel_log_part *part = &r->contents->log.parts[r->wrong_part];

@@ -240,8 +240,8 @@ static bool holds_home(const char *folder)
     return strncmp(home, folder, size) == 0 && (!home[size] || home[size] == '/');
 }
 
-// A compiler outside of the system's folders is shown with its own folder. Unless that holds its headers, as Zig's does,
-// it needs the lib beside that, too.
+// A compiler outside of the system's folders is shown with its own folder. Unless that holds its headers, as Zig's
+// does, it needs the lib beside that, too.
 static enum core_err find_compiler(struct replay_sandbox *s, struct compiler *c)
 {
     static struct toolchain t;
@@ -262,8 +262,10 @@ static enum core_err find_compiler(struct replay_sandbox *s, struct compiler *c)
     for (size_t i = 0; i < c->reach.folder_count; i++) {
         c->reach.folders[i] = (struct sandbox_folder){.path = c->folders[i], .needed = true};
         if (!holds_home(c->folders[i])) continue;
-        snprintf(s->why, sizeof s->why, "the sandbox would have to show your home for the compiler %s; move that into a "
-                 "folder of its own", c->program);
+        snprintf(s->why, sizeof s->why,
+                 "the sandbox would have to show your home for the compiler %s; move that into a "
+                 "folder of its own",
+                 c->program);
         return CORE_ERR_UNSUPPORTED;
     }
     return CORE_ERR_OK;
@@ -369,7 +371,7 @@ enum core_err replay_sandbox_launch(struct replay_sandbox *s, uint32_t slot, con
     err = *answers < 0 || calls < 0 ? core_error_from_errno(errno) : warm_frames_write(calls, call, WARM_LAST);
     if (calls >= 0) close(calls);
     if (err) return cannot(s, "write a launcher's call", err);
-    return start(s, slot,
-                 (struct sandbox_order){
-                     .words = s->command.words, .sent_names = names, .sent_count = count, .limits = limits});
+    return start(
+        s, slot,
+        (struct sandbox_order){.words = s->command.words, .sent_names = names, .sent_count = count, .limits = limits});
 }

@@ -13,7 +13,8 @@ enum { FOLLOWERS_MAX = 16, FOLLOWERS_KEPT_S = 24 * 3600 };
 
 // The first round whose parameters some follower lacks, or FOLLOWERS_NO_ROUND.
 uint64_t followers_first_round(const struct home *home, const struct core_hash *run, uint64_t now_s);
-// Keeps the parameters from `round` on for the follower; FOLLOWERS_NO_ROUND ends its claim. LIMIT, errors of home_write.
+// Keeps the parameters from `round` on for the follower; FOLLOWERS_NO_ROUND ends its claim. LIMIT, errors of
+// home_write.
 CORE_MUST_USE enum core_err followers_claim(const struct home *home, const struct core_hash *run, uint64_t follower,
                                             uint64_t round, uint64_t now_s);
 

@@ -138,8 +138,9 @@ static void drop_file(void *context, const char *name, const char *kind, uint64_
     const bool params = strcmp(kind, "params-") == 0, old = strcmp(kind, "kept-") == 0;
     if (round >= d->before || (round == d->best && params)) return;
     const bool is_followed = round >= d->followed;
-    const bool stays = (params || old) &&
-                       (is_followed || (d->may_stay && old_rounds_stays(&d->old, home, name, d->before - round, round)));
+    const bool stays =
+        (params || old) &&
+        (is_followed || (d->may_stay && old_rounds_stays(&d->old, home, name, d->before - round, round)));
     char kept[RUN_FILE_NAME];
     if (stays && old) return;
     catalog_forget_file(d->runs->catalog, name);
@@ -175,10 +176,14 @@ void runs_drop(struct runs *runs, struct local_run *run, uint64_t before_round)
                     full ? FOLLOWERS_NO_ROUND : runs_followed_round(runs, &run->id));
 }
 
-void runs_drop_files(struct runs *runs, const struct core_hash *run, uint64_t before_round, bool old,
-                     uint64_t followed)
+void runs_drop_files(struct runs *runs, const struct core_hash *run, uint64_t before_round, bool old, uint64_t followed)
 {
     const uint64_t best = best_round_of(&runs->rt->home, run);
-    struct drop_files d = {.runs = runs, .run = runs_find(runs, run), .before = before_round, .best = best ? best : UINT64_MAX, .followed = followed, .may_stay = old};
+    struct drop_files d = {.runs = runs,
+                           .run = runs_find(runs, run),
+                           .before = before_round,
+                           .best = best ? best : UINT64_MAX,
+                           .followed = followed,
+                           .may_stay = old};
     run_files_each(&runs->rt->home, run, drop_file, &d);
 }

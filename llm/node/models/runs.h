@@ -174,8 +174,8 @@ void runs_inner_saved(struct local_run *run, const struct core_hash *hash);
 bool runs_inner_is_saved(const struct local_run *run, const struct core_hash *hash);
 // Deletes the data needed only by rounds below `before_round`, and files older than the retention.
 void runs_drop(struct runs *runs, struct local_run *run, uint64_t before_round);
-// `old`: their parameters may be kept as old rounds (old_rounds.h). Those from the round `followed` on are kept so in any
-// case (followers.h).
+// `old`: their parameters may be kept as old rounds (old_rounds.h). Those from the round `followed` on are kept so in
+// any case (followers.h).
 void runs_drop_files(struct runs *runs, const struct core_hash *run, uint64_t before_round, bool old,
                      uint64_t followed);
 // Offers the parameters in a kept- file, for members whose followers lack them.

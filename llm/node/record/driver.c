@@ -18,7 +18,8 @@ static void open(void *own, struct work_parts *p) { ((struct records *)own)->par
 static void shut(void *own) { http_log_free(&((struct records *)own)->log); }
 // clang-format on
 
-static const struct driver_verb verbs[] = {{"record_export", export}, {"record_follow", follow}, {"record_show", show}, {0}};
+static const struct driver_verb verbs[] = {
+    {"record_export", export}, {"record_follow", follow}, {"record_show", show}, {0}};
 
 static enum core_err file(void *own, const char *run, const char *name, struct writer *out)
 {

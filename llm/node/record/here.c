@@ -90,7 +90,8 @@ enum core_err record_here_find(struct record_here *h, const struct record *r, bo
     const struct run_spec *spec = &h->spec;
     if (hash_is_zero(&spec->dataset)) return CORE_ERR_OK;
     if (!h->no_stored && shared_store_has(h->store, &spec->dataset)) add(&s, &spec->dataset, RECORD_STORED, "");
-    if (!h->no_stored && spec->has_base && shared_store_has(h->store, &spec->base)) add(&s, &spec->base, RECORD_STORED, "");
+    if (!h->no_stored && spec->has_base && shared_store_has(h->store, &spec->base))
+        add(&s, &spec->base, RECORD_STORED, "");
     run_files_each(h->home, &h->run, look_at, &s);
     return s.err;
 }

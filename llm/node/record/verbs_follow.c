@@ -1,5 +1,5 @@
-// The verb record_follow: renews a follower's claim on a run's parameters (llm/node/models/followers.h), and reports how
-// far the run is, and how large its record will be.
+// The verb record_follow: renews a follower's claim on a run's parameters (llm/node/models/followers.h), and reports
+// how far the run is, and how large its record will be.
 #include <stdlib.h>
 
 #include "core/json_values.h"
@@ -74,8 +74,8 @@ void verb_record_follow(struct work_parts *p, struct session *s)
     if (!claim(p, s, &status)) return;
     const struct job *job = peer_job_find(p->protocol->peer, &status.run, &train_kind);
     json_t *answer = json_pack("{s:o, s:I, s:I, s:I}", "run", json_hash(&status.run), "entries",
-                               (json_int_t)chain_count(job->chain) + 1, "round", (json_int_t)status.head->round, "rounds",
-                               (json_int_t)manifest_rounds(status.head, status.spec));
+                               (json_int_t)chain_count(job->chain) + 1, "round", (json_int_t)status.head->round,
+                               "rounds", (json_int_t)manifest_rounds(status.head, status.spec));
     if (session_flag(s, "sizes")) add_sizes(answer, p, &status);
     session_end(s, 0, answer);
 }

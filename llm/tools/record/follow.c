@@ -123,7 +123,7 @@ static int start(struct follower *f, const char *folder)
     record_draft_close(&f->draft);
     if (status) return status;
     status = client_ask(f->call, "record_follow", json_pack("{s:s, s:b}", "run", args->words[0], "sizes", true),
-                            CLIENT_PATIENCE_MS, &sizes);
+                        CLIENT_PATIENCE_MS, &sizes);
     const char *lacks = field_text(sizes, "lacks", NULL);
     char why[RECORD_WHY_SIZE] = "";
     snprintf(f->run, sizeof f->run, "%s", field_text(sizes, "run", ""));
@@ -148,9 +148,9 @@ static uint32_t first_wanted(const struct follower *f)
 
 static int receive(struct follower *f)
 {
-    json_t *fields = json_pack("{s:s, s:b, s:b, s:I, s:b}", "run", f->run, "no_objects", !f->keeps_objects,
-                               "no_updates", true, "from_round", (json_int_t)first_wanted(f), "no_stored",
-                               f->rounds.has_data && f->rounds.has_base);
+    json_t *fields =
+        json_pack("{s:s, s:b, s:b, s:I, s:b}", "run", f->run, "no_objects", !f->keeps_objects, "no_updates", true,
+                  "from_round", (json_int_t)first_wanted(f), "no_stored", f->rounds.has_data && f->rounds.has_base);
     json_t *answer;
     const int status = record_draft_receive(&f->draft, "record_export", fields,
                                             f->has_announced ? NULL : record_export_announce, &answer);
@@ -165,8 +165,9 @@ static int check_growth(const struct follower *f, struct record_folder *next)
     snprintf(path, sizeof path, "%s/" RECORD_CHECKPOINT, f->draft.folder);
     const enum core_err err = f->held.record.count ? record_folder_since(next, path) : CORE_ERR_OK;
     if (err)
-        output_error(&f->call->out, core_error_name(err), "%s stays as it is, since the peer's log doesn't continue it: %s",
-                     f->draft.folder, next->why[0] ? next->why : core_error_text(err));
+        output_error(&f->call->out, core_error_name(err),
+                     "%s stays as it is, since the peer's log doesn't continue it: %s", f->draft.folder,
+                     next->why[0] ? next->why : core_error_text(err));
     return core_error_exit(err);
 }
 
@@ -256,7 +257,8 @@ static int follow(struct follower *f)
         if (!status) status = take_draft(f);
         if (status) return status;
         failures = 0;
-        if (witnesses_status(f->witnesses) == core_error_exit(CORE_ERR_VERIFY_FAILED)) return witnesses_status(f->witnesses);
+        if (witnesses_status(f->witnesses) == core_error_exit(CORE_ERR_VERIFY_FAILED))
+            return witnesses_status(f->witnesses);
         if (f->rounds.has_ended && first_wanted(f) == f->rounds.count) return 0;
     }
 }
@@ -272,7 +274,8 @@ static void note_missed(const struct follower *f, const json_t *missed, uint32_t
         if (last > first) used += (size_t)snprintf(text + used, sizeof text - used, " to %lld", last);
     }
     output_error(&f->call->out, "PARTLY", "%s is whole, but %u of its %u rounds can't be replayed (%s%s): %s",
-                 f->draft.folder, count, f->rounds.count - 1, text, json_array_size(missed) > SHOWN_RANGES ? ", .." : "",
+                 f->draft.folder, count, f->rounds.count - 1, text,
+                 json_array_size(missed) > SHOWN_RANGES ? ", .." : "",
                  f->rounds.has_data && f->rounds.has_base
                      ? "no member still has their parameters; follow a run from its start"
                      : "this peer lacks the run's data or model; resume on a member that trained");

@@ -278,14 +278,15 @@ static void every_beginning_is_proven(void **state)
 
 // litewitness 0.9.0 has printed this key, and made this cosignature.
 static const char witness_key[] = "example.org/witness+2c49121e+BNQjRpFN48FiuNPP9WwnbNFJtqtrSztLGxaKGh4hUByh";
-static const char cosigned[] = "mycel/8666ebbfc456886f7540727b2222f0a709563f52a5adc2eaef1d3c40854aebbe\n"
-"9\n"
-"nb5ryuW2vVuCBpMQe6AJzSo7mmffaUFz+aB3Wst+HOg=\n"
-"\n"
-"\xe2\x80\x94 mycel/8666ebbfc456886f7540727b2222f0a709563f52a5adc2eaef1d3c40854aebbe Kv3Sk62qSUqK"
-"fDYSPSvZaSUYPCtQq6Uxntt1VBMT3XGiOYEHDi9S+lULaTCm2kGQPyraGDQ3D0XFUc6QMeeDlpyfHQk=\n"
-"\xe2\x80\x94 example.org/witness LEkSHgAAAABrNNZWjp8Kv8lD9l9cEwWCcy8t38ixLwCqlU4lxUA+TFUjAyE9Xnm"
-"mEASaIgMg7bx+65MGlUHnMWqo2lhYc18BFFItCg==\n";
+static const char cosigned[] =
+    "mycel/8666ebbfc456886f7540727b2222f0a709563f52a5adc2eaef1d3c40854aebbe\n"
+    "9\n"
+    "nb5ryuW2vVuCBpMQe6AJzSo7mmffaUFz+aB3Wst+HOg=\n"
+    "\n"
+    "\xe2\x80\x94 mycel/8666ebbfc456886f7540727b2222f0a709563f52a5adc2eaef1d3c40854aebbe Kv3Sk62qSUqK"
+    "fDYSPSvZaSUYPCtQq6Uxntt1VBMT3XGiOYEHDi9S+lULaTCm2kGQPyraGDQ3D0XFUc6QMeeDlpyfHQk=\n"
+    "\xe2\x80\x94 example.org/witness LEkSHgAAAABrNNZWjp8Kv8lD9l9cEwWCcy8t38ixLwCqlU4lxUA+TFUjAyE9Xnm"
+    "mEASaIgMg7bx+65MGlUHnMWqo2lhYc18BFFItCg==\n";
 
 static void every_bit_of_a_cosignature_counts(void **state)
 {
@@ -333,7 +334,7 @@ int main(void)
         cmocka_unit_test(heads_are_those_of_the_standard),  cmocka_unit_test(tiles_lie_where_the_specification_says),
         cmocka_unit_test(bundles_are_read_again),           cmocka_unit_test(keys_read_as_others_write_them),
         cmocka_unit_test(every_bit_of_a_checkpoint_counts), cmocka_unit_test(programs_of_others_read_it),
-        cmocka_unit_test(every_beginning_is_proven), cmocka_unit_test(every_bit_of_a_cosignature_counts),
+        cmocka_unit_test(every_beginning_is_proven),        cmocka_unit_test(every_bit_of_a_cosignature_counts),
         cmocka_unit_test(only_a_cosigners_key_is_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
