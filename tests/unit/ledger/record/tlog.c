@@ -263,7 +263,7 @@ static void every_beginning_is_proven(void **state)
 {
     enum { MOST = 70 };
     struct tlog_hash leaves[MOST], proof[TLOG_PROOF_MAX];
-    for (uint8_t i = 0; i < MOST; i++) leaves[i] = tlog_leaf((struct slice){&i, 1});
+    for (int i = 0; i < MOST; i++) leaves[i] = tlog_leaf((struct slice){&(uint8_t){(uint8_t)i}, 1});
     for (uint64_t count = 1; count <= MOST; count++) {
         assert_int_equal(tlog_consistency(leaves, 0, count, proof) + tlog_consistency(leaves, count, count, proof), 0);
         for (uint64_t old = 1; old < count; old++) {
