@@ -108,7 +108,7 @@ def a_peer_keeps_large_rounds_for_its_follower(world: World) -> None:
     """Rounds from before the follower's start are named as missed. Later ones wait for it, although both are restarted."""
     peer = world.founder("anna")
     run = endless_run(world, peer, LARGE)
-    wait_for_round([peer], run, 9)
+    wait_for_round([peer], run, 11)
     start = change_state([peer], run, "pause", "paused")
     follower = follow(world, peer, run)
     until(lambda: recorded_round(world) == start, "the record has caught up", every=0.5)
@@ -117,7 +117,7 @@ def a_peer_keeps_large_rounds_for_its_follower(world: World) -> None:
     peer.run("down")
     peer.up("--cpus", "1")
     change_state([peer], run, "resume", "running")
-    wait_for_round([peer], run, start + 10)
+    wait_for_round([peer], run, start + 12)
     last = change_state([peer], run, "cancel", "cancelled")
     missed = ended(follow(world, peer, run), 7)[-1]["missed"]
     lacking = [number for first, end in missed for number in range(first, end + 1)]
