@@ -308,7 +308,8 @@ static enum core_err start_task(struct reading *r, struct session *s, struct rep
     const enum core_err err = task_after_remember(all, s, &d->spec);
     if (err) return err;
     // Replicas without a third member's decision shut no older member out.
-    if (d->spec.replicas > 1) d->spec.tail.arbitrated = all_have_level(all, LEVEL_1_4);
+    if (d->spec.replicas > 1)
+        d->spec.tail.arbitrated = all_have_level(all, LEVEL_1_4) && !session_flag(s, "may_differ");
     d->spec.tail.measured = is_measured(all, d);
     d->spec.tail.large_leases = gets_large_leases(all, &d->spec);
     d->spec.tail.carried = session_flag(s, "may_carry") ? carried_bytes(all, d) : 0;

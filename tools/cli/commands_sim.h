@@ -109,7 +109,7 @@ static const struct flag sim_tasks_flags[] = {
     {"fast", 0, FLAG_NUMBER, "N", "a kernel, with one slot N times as fast (0)", false},
     {"audits", 0, FLAG_NUMBER, "PERCENT", "parts that another peer repeats (0)", false},
     {"wrong", 0, FLAG_NUMBER, "N", "with --audits: peers that compute wrongly (0)", false},
-    {"wrong-percent", 0, FLAG_COUNT, "N", "with --wrong: percent of their parts (100)", false},
+    {"wrong-percent", 0, FLAG_COUNT, "N", "with --wrong: percent of their parts (all)", false},
     {"unequal", 0, FLAG_NUMBER, "N", "hosts of 1 to 8 slots, up to N times as slow (0)", false},
     {"broken", 0, FLAG_NUMBER, "N", "with --unequal: hosts that fail every part (0)", false},
     {"cut", 0, FLAG_NUMBER, "N", "with --unequal: hosts that are cut off a while (0)", false},

@@ -15,6 +15,7 @@
 #include "core/sign.h"
 #include "hip/user/cpu_image.h"
 #include "hip/user/guards.h"
+#include "hip/user/printed.h"
 #include "jobs/task/verdicts.h"
 #include "node/task/kernel/kernel_task.h"
 #include "tools/cli/client.h"
@@ -31,6 +32,8 @@ struct mesh_run {
     struct kernel_run *run;
     struct kernel_task task;
     uint32_t replicas, targets;
+    uint32_t audit_percent;
+    bool prints;           // the buffer of printf has no fixed bits: it holds addresses, in the device's order
     struct client client;  // while it is open, this command is the task's caller, and no other launch follows it
     char id[CORE_ID_HEX];
     FILE *stream;  // the total's hex digits, as they come ..
@@ -137,12 +140,11 @@ static int send_files(const struct kernel_run *run, int to)
 
 static json_t *make_request(const struct mesh_run *m)
 {
-    return json_pack("{s:o, s:I, s:I, s:I, s:i, s:I, s:I, s:s, s:b}", "program", program_words(m), "targets",
+    return json_pack("{s:o, s:I, s:I, s:I, s:i, s:I, s:I, s:b, s:s, s:b}", "program", program_words(m), "targets",
                      (json_int_t)m->targets, "parts", (json_int_t)m->task.plan.parts, "seconds",
                      (json_int_t)args_seconds(&m->call->args, "timeout", DEFAULT_PART_HOURS * UINT64_C(3600)),
-                     "retries", RETRIES, "replicas", (json_int_t)m->replicas, "audits",
-                     (json_int_t)args_number(&m->call->args, "audits", 0), "reduce", "sum", "unattended",
-                     !isatty(STDERR_FILENO));
+                     "retries", RETRIES, "replicas", (json_int_t)m->replicas, "audits", (json_int_t)m->audit_percent,
+                     "may_differ", m->prints, "reduce", "sum", "unattended", !isatty(STDERR_FILENO));
 }
 
 // ---- following it ----
@@ -224,7 +226,7 @@ static void take_devices(const struct mesh_run *m, const json_t *answer)
             output_note(&m->call->out, "%s %s.", field_text(row, "peer", "?"), why);
     }
     const char *feature = kernel_launch_is_new(&m->run->launch) ? "this launch" : "kernels";
-    if (args_number(&m->call->args, "audits", 0)) feature = "audits";
+    if (m->audit_percent) feature = "audits";
     json_array_foreach(json_object_get(answer, "older"), i, row)
         output_note(&m->call->out, "%s runs a mycel that is too old for %s and takes no part: upgrade it.",
                     json_string_value(row), feature);
@@ -258,7 +260,7 @@ static int take_answer(struct mesh_run *m, json_t *answer)
     take_devices(m, answer);
     if (json_object_get(answer, "outvoted")) take_conviction(m, json_object_get(answer, "outvoted"));
     if (!m->audits) m->audits = json_incref(json_object_get(answer, "audits"));
-    const int status = task_audits_check_peer(m->call, answer);
+    const int status = m->audit_percent ? task_audits_check_peer(m->call, answer) : 0;
     if (status) return status;
     m->ended = json_object_get(answer, "reduced");
     const json_t *failed = json_array_get(json_object_get(answer, "results"), 0);
@@ -434,6 +436,13 @@ int kernel_run_on_mesh(struct call *call, struct kernel_run *run)
     if (replicas > 2) return fail(&m, CORE_ERR_USAGE, "--replicas takes 1 or 2");
     const char *wrong = task_audits_check_flags(&call->args);
     if (wrong) return fail(&m, CORE_ERR_USAGE, wrong);
+    m.prints = kernel_printed_parameter(&run->bundle.signature) >= 0;
+    m.audit_percent = (uint32_t)args_number(&call->args, "audits", 0);
+    if (m.prints && m.audit_percent) {
+        kernel_run_warn(call, run, "%s isn't audited: it can reach printf, whose buffer has no fixed bits",
+                        m.task.name);
+        m.audit_percent = 0;
+    }
     int status = compile_for_members(&m, true);
     if (status) return status;
     if (run->request.scalar[0] && m.task.on_cpus) output_note(&call->out, "not vectorised: %s", run->request.scalar);
