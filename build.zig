@@ -1,10 +1,11 @@
 //! Builds mycel with nothing but Zig and Debian's libraries. The layers stand in build/layers.zig.
 //!
 //!   zig build                      zig-out/bin/mycel and what `mycel sim|bench` call, zig-out/lib/mycel (ReleaseFast unless -Ddebug)
+//!   zig build tour                 the same without the GPUs' images, the simulator and the benchmarks, for ./quickstart
 //!   zig build -Dllm=false          the runtime alone, for developers: without llm/, the simulator and the benchmarks
 //!   zig build program              bin/mycel alone, without symbols, as `pip install` builds it
 //!   zig build run -- ARGS          builds and runs it
-//!   zig build test [-Donly=NAME]   unit tests, tests/unit/MODULE/*.c (NAME: MODULE or MODULE/FILE)
+//!   zig build test [-Donly=NAME]   unit tests, tests/unit/MODULE/*.c (NAME: MODULE or MODULE/FILE); -Dtier=main|deep: a part of them
 //!   zig build images               the GPUs' images into zig-out/images
 //!   zig build aarch64 -Daarch64=D  those of kernels, sums and training as an aarch64 machine runs them (qemu-user); all with MYCEL_FULL=1
 //!   zig build asan|tsan            the same tests under ASan+UBSan (clang) or TSan (Zig)
@@ -36,6 +37,7 @@ const toolkit = @import("build/toolkit.zig");
 const portable = @import("build/portable.zig");
 const sources = @import("build/sources.zig");
 const system = @import("build/system.zig");
+const unit_tests = @import("build/unit_tests.zig");
 const version = @import("build/version.zig");
 
 pub const Context = struct {
@@ -45,7 +47,11 @@ pub const Context = struct {
     tsan: bool = false,
     /// False: the runtime alone.
     llm: bool = true,
+    /// Of the tour's llm/hip on a processor without AVX-512: where another one would run those kernels, AVX2's stand in.
+    without_avx512: bool = false,
     suite: []const u8 = "unit",
+    /// Null: the unit tests of both tiers.
+    tier: ?unit_tests.Tier = null,
     /// Another architecture's libraries, and who runs its programs.
     sysroot: ?std.Build.LazyPath = null,
     /// Its libraries are linked in, also those that are otherwise opened when they are needed (core/library.h).
@@ -65,9 +71,14 @@ pub const Context = struct {
         if (module.page) root.addObjectFile(c.page);
         if (module.toolkit) root.addObjectFile(toolkit.object(b, c.target.result.cpu.arch));
         if (module.runner) root.addObjectFile(sandbox_runner.object(b, c.target));
+        if (c.without_avx512) {
+            root.addCMacro("cpu_kernels_avx512", "cpu_kernels_avx2");
+            root.addCMacro("answer_vnni", "answer_avx2");
+        }
         for (sources.filesOf(b, module)) |file| {
             const isa = sources.isaOf(file) orelse continue;
             if (isa.arch != c.target.result.cpu.arch) continue;
+            if (c.without_avx512 and std.Target.x86.featureSetHas(isa.features, .avx512f)) continue;
             var query = c.target.query;
             query.cpu_features_add = isa.features;
             const wide = b.resolveTargetQuery(query);
@@ -153,36 +164,42 @@ pub const Context = struct {
         return exe;
     }
 
-    /// One executable for each program of tests/unit/MODULE (sources.programsIn), run by `step`.
+    /// Makes `step` run the test programs of tests/unit/MODULE (sources.programsIn), each in a process of its own.
     fn unitTests(c: *Context, step: *std.Build.Step, only: ?[]const u8) void {
         const b = c.b;
         for (layers.modules ++ layers.programs) |module| {
             if (c.tsan and only == null and !module.threads) continue;
             if (!c.llm and sources.needsLlm(module)) continue;
-            const folder = b.fmt("tests/unit/{s}", .{module.name});
-            for (sources.programsIn(b, folder)) |test_program| {
-                if (!sources.chosen(b, only, module.name, test_program.name)) continue;
-                if (sources.leftOut(b, step, c.suite, module.name, test_program.name)) continue;
-                var sees = std.ArrayList([]const u8).empty;
-                sees.appendSlice(b.allocator, &.{ module.name, "sim" }) catch @panic("OOM");
-                sees.appendSlice(b.allocator, module.sees) catch @panic("OOM");
-                const view = layers.Module{ .name = folder, .sees = sees.items, .light = module.light };
-                const root = c.moduleOf(view);
-                for (test_program.files) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = c.testFlags(module) });
-                root.addIncludePath(b.path("tests"));
-                root.addCSourceFile(.{ .file = sources.stampOfTests(b), .flags = c.flags() });
-                for (layers.programs) |program| {
-                    if (std.mem.eql(u8, program.name, module.name)) c.linkProgram(root, program);
-                }
-                c.linkWith(root, sees.items);
-                linkSystem(root, "cmocka");
-                const exe = c.executable(b.fmt("{s}-{s}", .{ std.fs.path.basename(module.name), test_program.name }), root);
-                const run = b.addSystemCommand(&.{ "tests/run-unit", c.suite, module.name, test_program.name });
-                run.addArtifactArg(exe);
-                run.addFileArg(c.fake_driver);
-                run.addArgs(c.runner);
-                step.dependOn(&sources.asTest(b, run).step);
+            var shared = std.ArrayList(sources.Program).empty;
+            for (sources.programsIn(b, b.fmt("tests/unit/{s}", .{module.name}))) |program| {
+                if (!sources.chosen(b, only, module.name, program.name)) continue;
+                if (c.tier) |tier| if (unit_tests.tierOf(b, module.name, program.name) != tier) continue;
+                if (sources.leftOut(b, step, c.suite, module.name, program.name)) continue;
+                if (unit_tests.needsOwnExecutable(b, program)) c.runTests(step, module, &.{program}) else shared.append(b.allocator, program) catch @panic("OOM");
             }
+            if (shared.items.len > 0) c.runTests(step, module, shared.items);
+        }
+    }
+
+    /// Links the programs into one executable (build/unit_tests.zig), and makes `step` run each.
+    fn runTests(c: *Context, step: *std.Build.Step, module: layers.Module, programs: []const sources.Program) void {
+        const b = c.b;
+        const sees = std.mem.concat(b.allocator, []const u8, &.{ &.{ module.name, "sim" }, module.sees }) catch @panic("OOM");
+        const root = c.moduleOf(.{ .name = b.fmt("tests/unit/{s}", .{module.name}), .sees = sees, .light = module.light });
+        root.addIncludePath(b.path("tests"));
+        unit_tests.addSources(b, root, programs, c.testFlags(module));
+        for (layers.programs) |program| {
+            if (std.mem.eql(u8, program.name, module.name)) c.linkProgram(root, program);
+        }
+        c.linkWith(root, sees);
+        linkSystem(root, "cmocka");
+        const exe = c.executable(b.fmt("{s}-{s}", .{ std.fs.path.basename(module.name), if (programs.len == 1) programs[0].name else "tests" }), root);
+        for (programs) |program| {
+            const run = b.addSystemCommand(&.{ "tests/run-unit", c.suite, module.name, program.name });
+            run.addArtifactArg(exe);
+            run.addFileArg(c.fake_driver);
+            run.addArgs(c.runner);
+            step.dependOn(&sources.asTest(b, run).step);
         }
     }
 };
@@ -195,6 +212,7 @@ pub fn build(b: *std.Build) void {
     const debug = b.option(bool, "debug", "Debug build with UBSan (default: ReleaseFast)") orelse false;
     const only = b.option([]const u8, "only", "Run the tests, or build the fuzzers, of this module only, or the tests of MODULE/FILE");
     const llm = b.option(bool, "llm", "False: the runtime alone, without the language-model application") orelse true;
+    const tier = b.option(unit_tests.Tier, "tier", "Run the unit tests of ./run-tests (main) or of its --deep only");
     // The baseline machine: kernels for wider vectors are separate files, picked at start.
     const target = b.resolveTargetQuery(.{ .cpu_model = .baseline });
     const image_files = gpu.folder(b, .model);
@@ -206,17 +224,17 @@ pub fn build(b: *std.Build) void {
     const place_fake = b.addInstallFile(fake_driver, "tests/libfakegpu.so");
     b.step("fake", "The library that plays a GPU's driver, into zig-out/tests").dependOn(&place_fake.step);
     var c = Context{ .b = b, .target = target, .images = images, .page = live_page, .fake_driver = fake_driver, .llm = llm, .optimize = if (debug) .Debug else .ReleaseFast };
+    c.tier = tier;
+    if (tier == .deep) c.suite = "unit-deep";
 
     const exe = if (only == null) mycel(&c, false) else null;
     if (exe) |e| {
-        b.installArtifact(e);
-        client.install(&c);
+        const tour = b.step("tour", "What the tour of ./quickstart needs on a machine without a GPU");
+        installProgram(b, b.getInstallStep(), e);
+        installProgram(b, tour, tourProgram(&c));
+        client.install(&c, &.{ b.getInstallStep(), tour });
         const bench = mycelBench(&c, false);
         if (llm) b.getInstallStep().dependOn(&b.addInstallArtifact(bench, .{ .dest_dir = .{ .override = .{ .custom = "lib/mycel" } } }).step);
-        const manual = b.addSystemCommand(&.{"build/package/manual.sh"});
-        for ([_][]const u8{ "manual.sh", "mycel.desktop", "mycel.svg" }) |file| manual.addFileInput(b.path(b.fmt("build/package/{s}", .{file})));
-        manual.addArtifactArg(e);
-        b.installDirectory(.{ .source_dir = manual.addOutputDirectoryArg("manual"), .install_dir = .prefix, .install_subdir = "" });
         const run = b.addRunArtifact(e);
         if (b.args) |args| run.addArgs(args);
         b.step("run", "Run mycel").dependOn(&run.step);
@@ -274,10 +292,10 @@ pub fn build(b: *std.Build) void {
 
     const held = clang.Held{ .images = images, .page = live_page, .runner = sandbox_runner.object(b, target), .toolkit = toolkit.object(b, target.result.cpu.arch) };
     clang.tests(b, b.step("asan", "Unit tests under ASan and UBSan"), .asan, only, held, fake_driver);
-    clang.wholeProgram(b, b.step("asan-program", "The program with ASan and UBSan, into zig-out/tests"), .asan, &main_sees, held);
+    clang.wholeProgram(b, b.step("asan-program", "The program with ASan and UBSan, into zig-out/tests"), .asan, mainOf(&c), held);
     const coverage = b.step("coverage", "Unit tests and the program, counting the lines that they run (tests/coverage.py)");
     clang.tests(b, coverage, .coverage, only, held, fake_driver);
-    if (only == null) clang.wholeProgram(b, coverage, .coverage, &main_sees, held);
+    if (only == null) clang.wholeProgram(b, coverage, .coverage, mainOf(&c), held);
     clang.fuzzers(b, b.step("fuzz", "Build the fuzzers into zig-out/fuzz"), only, held);
 
     compile_commands.step(b);
@@ -293,6 +311,28 @@ pub fn build(b: *std.Build) void {
 
     if (b.option(bool, "queued", "Each step claims 1 TiB, so that --maxrss counts jobs (zig.sh)") orelse false)
         for (b.top_level_steps.values()) |top| queue(&top.step);
+}
+
+/// Makes `step` install bin/mycel with its manual pages and completions.
+fn installProgram(b: *std.Build, step: *std.Build.Step, exe: *std.Build.Step.Compile) void {
+    step.dependOn(&b.addInstallArtifact(exe, .{}).step);
+    const manual = b.addSystemCommand(&.{"build/package/manual.sh"});
+    for ([_][]const u8{ "manual.sh", "mycel.desktop", "mycel.svg" }) |file| manual.addFileInput(b.path(b.fmt("build/package/{s}", .{file})));
+    manual.addArtifactArg(exe);
+    step.dependOn(&b.addInstallDirectory(.{ .source_dir = manual.addOutputDirectoryArg("manual"), .install_dir = .prefix, .install_subdir = "" }).step);
+}
+
+/// The tour's program. It shares the other modules with the whole one, so that the next build compiles only what this one
+/// left out.
+fn tourProgram(c: *const Context) *std.Build.Step.Compile {
+    var tour = c.*;
+    tour.images = gpu.object(c.b, null, c.target.result.cpu.arch);
+    tour.libraries = c.libraries.clone(c.b.allocator) catch @panic("OOM");
+    for ([_][]const u8{ "hip", "llm/hip" }) |name| _ = tour.libraries.remove(name);
+    tour.without_avx512 = !c.b.graph.host.result.cpu.has(.x86, .avx512f);
+    if (c.llm) _ = tour.library(layers.named("llm/hip"));
+    tour.without_avx512 = false;
+    return mycel(&tour, false);
 }
 
 /// At the limit of -j, the thread that hands out steps runs one itself, and the others idle until it is done. Steps that
@@ -386,9 +426,7 @@ fn programOf(c: *Context, name: []const u8, main: layers.Module, strip: bool) *s
     }
     c.linkWith(root, below.items);
     const exe = c.executable(name, root);
-    if (c.whole) portable.whole(exe);
-    // Nothing here calls the compiler's own library on x86_64 (core/wide.h), and to build it takes longer than any module.
-    if (!c.whole and c.target.result.cpu.arch == .x86_64) exe.bundle_compiler_rt = false;
+    if (c.whole) portable.whole(exe) else system.omitCompilerLibrary(exe);
     return exe;
 }
 
@@ -396,10 +434,13 @@ const runtime_main_sees = [_][]const u8{ "core", "client", "node", "tools", "sim
 const main_sees = runtime_main_sees ++ [_][]const u8{"llm/tools"};
 const runtime_main = layers.Module{ .name = "tools/main/runtime", .sees = &runtime_main_sees };
 
+fn mainOf(c: *const Context) layers.Module {
+    return if (c.llm) .{ .name = "tools/main", .sees = &main_sees } else runtime_main;
+}
+
 /// The command line with the daemon.
 pub fn mycel(c: *Context, strip: bool) *std.Build.Step.Compile {
-    const main: layers.Module = if (c.llm) .{ .name = "tools/main", .sees = &main_sees } else runtime_main;
-    const exe = programOf(c, "mycel", main, strip);
+    const exe = programOf(c, "mycel", mainOf(c), strip);
     exe.root_module.addCSourceFile(.{ .file = version.commitSource(c.b), .flags = &.{"-g0"} });
     // For the libraries that `cluster up` brings to a machine.
     if (!c.whole) exe.root_module.addRPathSpecial("$ORIGIN/../lib/mycel/needed");

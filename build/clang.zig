@@ -65,7 +65,7 @@ const Objects = struct {
         const headers = sources.headersOf(b, m);
         // Joining saves the time for headers, which is most of it where nothing is optimised.
         const joined = m.light and !sources.full(b);
-        if (joined) for (units.join(b, sources.plainFilesOf(b, m))) |unit|
+        if (joined) for (units.join(b, m)) |unit|
             list.append(b.allocator, o.compile(b.fmt("{s}/", .{m.name}), unit, true, headers).?) catch @panic("OOM");
         for (sources.filesOf(b, m)) |file| {
             if (joined and sources.isaOf(file) == null) continue;
@@ -139,9 +139,9 @@ pub fn tests(b: *std.Build, step: *std.Build.Step, flavour: Flavour, only: ?[]co
 }
 
 /// zig-out/tests/mycel-FLAVOUR: the whole program, from the objects of the tests. tests/sanitized_peers.py runs peers of it.
-pub fn wholeProgram(b: *std.Build, step: *std.Build.Step, flavour: Flavour, sees: []const []const u8, held: Held) void {
+pub fn wholeProgram(b: *std.Build, step: *std.Build.Step, flavour: Flavour, main: layers.Module, held: Held) void {
     var o = Objects{ .b = b, .held = held, .flavour = flavour };
-    const result = o.program(&.{ "tools/main/main.c", "tests/sanitized_program.c" }, sees, &.{});
+    const result = o.program(&.{ b.fmt("{s}/main.c", .{main.name}), "tests/sanitized_program.c" }, main.sees, &.{});
     step.dependOn(&b.addInstallFile(result, b.fmt("tests/mycel-{t}", .{flavour})).step);
 }
 

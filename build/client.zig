@@ -4,6 +4,7 @@ const std = @import("std");
 const build = @import("../build.zig");
 const layers = @import("layers.zig");
 const sources = @import("sources.zig");
+const system = @import("system.zig");
 const version = @import("version.zig");
 
 // python/wheel_builder.py reads these names, too.
@@ -31,13 +32,13 @@ fn libraries(c: *build.Context, strip: bool) Libraries {
     const numbers = std.SemanticVersion.parse(version.text(b)) catch @panic("MYCEL_VERSION isn't MAJOR.MINOR.PATCH");
     const static = b.addLibrary(.{ .name = "mycel", .linkage = .static, .root_module = rootOf(c, flags.items, strip) });
     // Zig would compile each source again for a shared library, so that one is linked from the static one.
-    const linked = c.moduleFor(moduleNamed("toolkit"), c.target);
+    const linked = c.moduleFor(layers.named("toolkit"), c.target);
     linked.strip = strip;
     linked.linkLibrary(static);
     const shared = b.addLibrary(.{ .name = "mycel", .linkage = .dynamic, .version = numbers, .root_module = linked });
-    for ([_][]const u8{"client"} ++ own_folders) |name| for (sources.filesOf(b, moduleNamed(name))) |file| keepExported(b, file, shared);
+    for ([_][]const u8{"client"} ++ own_folders) |name| for (sources.filesOf(b, layers.named(name))) |file| keepExported(b, file, shared);
     shared.setVersionScript(b.path("client/libmycel.map"));
-    if (!c.whole and c.target.result.cpu.arch == .x86_64) shared.bundle_compiler_rt = false; // as for the program
+    if (!c.whole) system.omitCompilerLibrary(shared);
     return .{ .shared = shared, .static = static };
 }
 
@@ -48,30 +49,28 @@ pub fn copyInto(c: *build.Context, folder: *std.Build.Step.WriteFile) void {
     _ = folder.addCopyFile(made.static.getEmittedBin(), "lib/libmycel.a");
 }
 
-/// lib/, include/mycel.h and pkg-config's file.
-pub fn install(c: *build.Context) void {
+/// Makes `steps` install lib/, include/mycel.h and pkg-config's file.
+pub fn install(c: *build.Context, steps: []const *std.Build.Step) void {
     const b = c.b;
     const made = libraries(c, false);
-    b.installArtifact(made.shared);
-    b.installArtifact(made.static);
-    b.installFile("client/mycel.h", "include/mycel.h");
     const described = std.mem.replaceOwned(u8, b.allocator, sources.textOf(b, "build/package/mycel.pc"), "@VERSION@", version.text(b)) catch @panic("OOM");
-    b.getInstallStep().dependOn(&b.addInstallFile(b.addWriteFiles().add("mycel.pc", described), "lib/pkgconfig/mycel.pc").step);
-}
-
-fn moduleNamed(name: []const u8) layers.Module {
-    for (layers.modules) |module| if (std.mem.eql(u8, module.name, name)) return module;
-    unreachable;
+    for ([_]*std.Build.Step{
+        &b.addInstallArtifact(made.shared, .{}).step,
+        &b.addInstallArtifact(made.static, .{}).step,
+        &b.addInstallFile(b.path("client/mycel.h"), "include/mycel.h").step,
+        &b.addInstallFile(b.addWriteFiles().add("mycel.pc", described), "lib/pkgconfig/mycel.pc").step,
+    }) |file| for (steps) |step| step.dependOn(file);
 }
 
 fn rootOf(c: *build.Context, flags: []const []const u8, strip: bool) *std.Build.Module {
     const b = c.b;
-    const root = c.moduleFor(moduleNamed("toolkit"), c.target); // it sees all that the client does
+    const root = c.moduleFor(layers.named("toolkit"), c.target); // it sees all that the client does
     root.strip = strip;
-    for (sources.filesOf(b, moduleNamed("client"))) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = flags });
+    for (sources.filesOf(b, layers.named("client"))) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = flags });
     for (of_core) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = flags });
     const fast = std.mem.concat(b.allocator, []const u8, &.{ flags, &.{"-O2"} }) catch @panic("OOM");
-    for (own_folders) |name| for (sources.filesOf(b, moduleNamed(name))) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = fast });
+    // A program that links the static library takes whole objects. One that uses arrays needs nearly all of arrays/, so only those are joined.
+    for (own_folders) |name| sources.addModule(b, root, layers.named(name), fast, std.mem.eql(u8, name, "arrays"));
     for (of_sums ++ of_kernels) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = fast });
     root.addCSourceFile(.{ .file = sources.stampOf(b, &.{ "arrays", "client", "core", "gossip/reduce", "hip", "hip/gpu", "hip/launcher", "hip/user", "sched", "toolkit", "toolkit/include" }), .flags = flags });
     return root;

@@ -127,20 +127,22 @@ pub fn folder(b: *std.Build, kernels: Kernels) std.Build.LazyPath {
     return files.getDirectory();
 }
 
-/// The object with the images and their table: struct gpu_image { name, amd, matrix_units, bytes, size }.
-pub fn object(b: *std.Build, images: std.Build.LazyPath, arch: std.Target.Cpu.Arch) std.Build.LazyPath {
+/// The object with the images and their table: struct gpu_image { name, amd, matrix_units, bytes, size }. Without
+/// `images` the table is empty, by which the program knows that it is the tour's build (tools/cli/tour_build.h).
+pub fn object(b: *std.Build, images: ?std.Build.LazyPath, arch: std.Target.Cpu.Arch) std.Build.LazyPath {
+    const held = targets[0..if (images == null) 0 else targets.len];
     var text = std.ArrayList(u8).empty;
     const a = b.allocator;
     text.appendSlice(a, ".section .rodata\n") catch @panic("OOM");
-    for (targets, 0..) |target, i| {
+    for (held, 0..) |target, i| {
         text.appendSlice(a, b.fmt(
             "name{0d}: .asciz \"{1s}\"\n.balign 4096\nimage{0d}: .incbin \"{1s}\"\nend{0d}: .byte 0\n",
             .{ i, target.name },
         )) catch @panic("OOM");
     }
-    text.appendSlice(a, b.fmt(".globl gpu_image_count\n.balign 4\ngpu_image_count: .long {d}\n", .{targets.len})) catch @panic("OOM");
+    text.appendSlice(a, b.fmt(".globl gpu_image_count\n.balign 4\ngpu_image_count: .long {d}\n", .{held.len})) catch @panic("OOM");
     text.appendSlice(a, ".section .data.rel.ro,\"aw\"\n.globl gpu_images\n.balign 8\ngpu_images:\n") catch @panic("OOM");
-    for (targets, 0..) |target, i| {
+    for (held, 0..) |target, i| {
         text.appendSlice(a, b.fmt(
             ".quad name{0d}\n.byte {1d}, {2d}\n.balign 8\n.quad image{0d}, end{0d} - image{0d}\n",
             .{ i, @intFromBool(target.amd), @intFromBool(target.hasMatrixUnits()) },
@@ -150,8 +152,7 @@ pub fn object(b: *std.Build, images: std.Build.LazyPath, arch: std.Target.Cpu.Ar
     const source = b.addWriteFiles().add("images.S", text.items);
     const run = b.addSystemCommand(&.{ b.graph.zig_exe, "clang", "-c", b.fmt("--target={s}-linux-gnu", .{@tagName(arch)}) });
     run.setName("kernels' images");
-    run.addPrefixedDirectoryArg("-Wa,-I", images);
-    run.addPrefixedDirectoryArg("-I", images);
+    if (images) |place| for ([_][]const u8{ "-Wa,-I", "-I" }) |flag| run.addPrefixedDirectoryArg(flag, place);
     run.addFileArg(source);
     run.addArg("-o");
     return run.addOutputFileArg("images.o");

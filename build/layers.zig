@@ -219,6 +219,11 @@ comptime {
     };
 }
 
+pub fn named(name: []const u8) Module {
+    for (modules) |module| if (std.mem.eql(u8, module.name, name)) return module;
+    unreachable;
+}
+
 pub fn isLlm(path: []const u8) bool {
     return std.mem.startsWith(u8, path, "llm/");
 }

@@ -84,12 +84,20 @@ fn assemble(b: *std.Build, files: *std.Build.Step.WriteFile, p: Page) []const u8
     return std.mem.replaceOwned(u8, b.allocator, named, "$", policy) catch @panic("OOM");
 }
 
-pub fn object(b: *std.Build, arch: std.Target.Cpu.Arch) std.Build.LazyPath {
+/// The pages' files and the source that includes them, made once for all architectures.
+var assembled: ?struct { *std.Build.Step.WriteFile, std.Build.LazyPath } = null;
+
+fn assembleAll(b: *std.Build) void {
     const files = b.addWriteFiles();
     var text: []const u8 = ".section .rodata\n";
     for (pages) |p| text = b.fmt("{s}{s}", .{ text, assemble(b, files, p) });
     text = b.fmt("{s}.section .note.GNU-stack,\"\",%progbits\n", .{text});
-    const source = b.addWriteFiles().add("page.S", text);
+    assembled = .{ files, b.addWriteFiles().add("page.S", text) };
+}
+
+pub fn object(b: *std.Build, arch: std.Target.Cpu.Arch) std.Build.LazyPath {
+    if (assembled == null) assembleAll(b);
+    const files, const source = assembled.?;
     const run = b.addSystemCommand(&.{ b.graph.zig_exe, "clang", "-c", b.fmt("--target={s}-linux-gnu", .{@tagName(arch)}) });
     run.setName("the pages");
     run.addPrefixedDirectoryArg("-Wa,-I", files.getDirectory());

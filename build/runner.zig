@@ -1,5 +1,6 @@
 //! The first process of a reused sandbox (sandbox/runner/main.c): a program of its own, as bytes in an object.
 const std = @import("std");
+const system = @import("system.zig");
 
 pub fn object(b: *std.Build, target: std.Build.ResolvedTarget) std.Build.LazyPath {
     const root = b.createModule(.{ .target = target, .optimize = .ReleaseSmall, .link_libc = true, .strip = true });
@@ -12,6 +13,7 @@ pub fn object(b: *std.Build, target: std.Build.ResolvedTarget) std.Build.LazyPat
         root.addCSourceFile(.{ .file = file, .flags = &.{ "-std=gnu11", "-D_GNU_SOURCE", "-Wall", "-Wextra", "-Werror" } });
     }
     const program = b.addExecutable(.{ .name = "runner", .root_module = root });
+    system.omitCompilerLibrary(program);
 
     const text =
         \\.section .rodata

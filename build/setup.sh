@@ -35,8 +35,10 @@ OPENAI_NPM_VERSION=6.49.0  # 7 wants a newer node than Debian has
 ZOD_VERSION=4.6.7
 RUN_PACKAGES="python3 python3-venv ca-certificates pkg-config libzmq3-dev libsodium-dev libmsgpack-dev libhwloc-dev libjansson-dev libncurses-dev libssl-dev zlib1g-dev libpng-dev libzstd-dev libzip-dev libexpat1-dev libstemmer-dev libmicrohttpd-dev libcurl4-openssl-dev libseccomp2 bubblewrap"
 TEST_PACKAGES="libcmocka-dev clang lld cmake g++ libthrust-dev libopenblas0-pthread iproute2 make netbase nftables qemu-user poppler-utils procps slirp4netns tzdata xz-utils"
-# The first is for mesh/bulk/seal_wide.h, on amd64 alone. Ubuntu 22.04 has the second, the sanitizers, in clang itself.
-OPTIONAL_PACKAGES="libipsec-mb1 libclang-rt-dev"
+OPTIONAL_PACKAGES="libipsec-mb1" # for mesh/bulk/seal_wide.h, on amd64 alone
+# Only for --deep: it needs the newest libc6, and after an upgrade of libc's headers everything is compiled again. Ubuntu
+# 22.04 has the sanitizers in clang itself.
+SANITIZER_PACKAGES="libclang-rt-dev"
 SOURCE_PACKAGES="dpkg-dev make cmake perl autoconf automake libtool gperf pkgconf ncurses-bin xz-utils"  # build/package/libraries.sh
 AARCH64_PACKAGES="libc6 libgcc-s1 libsodium23 libsodium-dev libjansson4 libjansson-dev libcmocka0 libcmocka-dev"
 TEST_BROWSER="chromium-headless-shell"  # the live page's tests; Ubuntu has none as a package
@@ -50,9 +52,10 @@ die() {
     exit 1
 }
 
-# Runs a command that may be silent for long, and prints a dot to standard error every three seconds.
+# Runs a command that may be silent for long, and prints a dot to standard error every three seconds. After every twenty,
+# the line ends with the time so far, and with what the command in PROGRESS prints.
 with_dots() {
-    local ticker status=0
+    local ticker status=0 started=$SECONDS
     (
         dots=""
         trap '[ -z "$dots" ] || echo; exit' TERM
@@ -60,6 +63,7 @@ with_dots() {
             sleep 0.25
             kill -0 $$ 2>/dev/null || exit
             ((tick % 12)) || { dots=1 && printf .; }
+            ((tick % 240)) || { dots="" && echo " $((SECONDS - started)) s$(${PROGRESS:-})"; }
         done
     ) >&2 &
     ticker=$!
@@ -92,18 +96,30 @@ On Fedora, or on RHEL with the repositories EPEL and CRB, install them with
 and start again. For other systems, build/other-systems.txt names their files."
 }
 
-# Whether that package is installed, or one that provides it, as libmsgpack-c-dev does libmsgpack-dev after Debian 13.
-is_installed() {
-    dpkg-query -W -f='${db:Status-Status}, ${Package}, ${Provides},\n' 2>/dev/null | grep "^installed.*, $1[, ]" >/dev/null
+# Whether a GPU's driver is here, by the signs that the program looks for (hip/gpu/gpu_system.c).
+has_gpu() {
+    local file
+    for file in /proc/driver/nvidia /dev/nvidiactl /dev/nvmap /dev/kfd /dev/dxg; do
+        [ ! -e "${MYCEL_SYSTEM:-}$file" ] || return 0
+    done
+    [ -n "${MYCEL_CUDA_LIBRARY:-}${MYCEL_HIP_LIBRARY:-}" ]
+}
+
+# Prints those of the packages that aren't installed, nor one that provides them, as libmsgpack-c-dev does libmsgpack-dev after
+# Debian 13.
+missing_packages() {
+    local installed name
+    installed=$(dpkg-query -W -f='${db:Status-Status}, ${Package}, ${Provides},\n' 2>/dev/null | grep '^installed' || true)
+    for name in "$@"; do
+        [[ $installed == *", $name"[,\ ]* ]] || echo "$name"
+    done
 }
 
 # Installs those of the packages named that are missing.
 setup_packages() {
-    local missing=() name
+    local missing=()
     command -v apt-get >/dev/null || { check_packages "$@"; return; }
-    for name in "$@"; do
-        is_installed "$name" || missing+=("$name")
-    done
+    mapfile -t missing < <(missing_packages "$@")
     [ ${#missing[@]} -eq 0 ] && return 0
     say "Installing Debian packages: ${missing[*]}"
     local sudo=""
@@ -121,8 +137,7 @@ setup_packages() {
 setup_optional() {
     local name sudo=""
     [ "$(id -u)" -eq 0 ] || sudo=sudo
-    for name in "$@"; do
-        is_installed "$name" && continue
+    for name in $(missing_packages "$@"); do
         apt-cache show "$name" >/dev/null 2>&1 || continue
         $sudo env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$name" >/dev/null 2>&1 ||
             echo "$name cannot be installed; going on without" >&2

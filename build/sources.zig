@@ -18,7 +18,7 @@ pub fn filesOf(b: *std.Build, module: layers.Module) []const []const u8 {
     return list.items;
 }
 
-fn foldersOf(b: *std.Build, module: layers.Module) []const []const u8 {
+pub fn foldersOf(b: *std.Build, module: layers.Module) []const []const u8 {
     const list = b.allocator.alloc([]const u8, 1 + module.parts.len) catch @panic("OOM");
     list[0] = module.name;
     for (module.parts, list[1..]) |part, *folder| folder.* = b.fmt("{s}/{s}", .{ module.name, part });
@@ -67,13 +67,17 @@ pub fn full(b: *std.Build) bool {
 
 /// Whether tests/unit/long.txt leaves the program to --full; then `step` says so in its place.
 pub fn leftOut(b: *std.Build, step: *std.Build.Step, suite: []const u8, module: []const u8, program: []const u8) bool {
-    if (full(b)) return false;
+    if (full(b) or !isListed(b, suite, module, program)) return false;
+    step.dependOn(&asTest(b, b.addSystemCommand(&.{ "tests/run-unit", suite, module, program })).step);
+    return true;
+}
+
+/// Whether a row of tests/unit/long.txt names the program for that suite.
+pub fn isListed(b: *std.Build, suite: []const u8, module: []const u8, program: []const u8) bool {
     var lines = std.mem.splitScalar(u8, textOf(b, "tests/unit/long.txt"), '\n');
     while (lines.next()) |line| {
         const first, const rest = std.mem.cutScalar(u8, line, ' ') orelse continue;
-        if (!std.mem.eql(u8, first, suite) or !chosen(b, rest, module, program)) continue;
-        step.dependOn(&asTest(b, b.addSystemCommand(&.{ "tests/run-unit", suite, module, program })).step);
-        return true;
+        if (std.mem.eql(u8, first, suite) and chosen(b, rest, module, program)) return true;
     }
     return false;
 }
@@ -132,7 +136,8 @@ pub fn headersOf(b: *std.Build, module: layers.Module) std.Build.LazyPath {
     return .{ .cwd_relative = place };
 }
 
-fn seenBy(b: *std.Build, module: layers.Module) []const []const u8 {
+/// The folders whose headers the module may include.
+pub fn seenBy(b: *std.Build, module: layers.Module) []const []const u8 {
     var folders = std.ArrayList([]const u8).empty;
     folders.appendSlice(b.allocator, foldersOf(b, module)) catch @panic("OOM");
     for (module.sees) |name| {
@@ -231,7 +236,7 @@ var hashes: std.StringHashMapUnmanaged(u64) = .empty;
 pub fn addModule(b: *std.Build, root: *std.Build.Module, module: layers.Module, flags: []const []const u8, joined: bool) void {
     const plain = plainFilesOf(b, module);
     if (joined) {
-        for (units.join(b, plain)) |unit| root.addCSourceFile(.{ .file = unit, .flags = flags });
+        for (units.join(b, module)) |unit| root.addCSourceFile(.{ .file = unit, .flags = flags });
     } else {
         for (plain) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = flags });
     }

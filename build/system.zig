@@ -34,3 +34,9 @@ pub fn sharedObject(b: *std.Build, package: []const u8, name: []const u8) ?[]con
     }
     return null;
 }
+
+/// Links a program without Zig's compiler_rt where it can: on x86_64 the product calls nothing of it (core/wide.h), and to
+/// build it takes longer than any module.
+pub fn omitCompilerLibrary(program: *std.Build.Step.Compile) void {
+    if (program.rootModuleTarget().cpu.arch == .x86_64) program.bundle_compiler_rt = false;
+}

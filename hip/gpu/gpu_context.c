@@ -67,7 +67,10 @@ static void explain_refusal(const struct gpu_context *d, const char *refused, ch
     char processor[16];
     const uint32_t version = d->driver.amd ? gpu_system_processor(d->facts.pci, processor) : 0;
     const int capability = capability_of(d);
-    if (capability && capability < OLDEST_CAPABILITY)
+    if (!gpu_image_count)
+        snprintf(why, why_size,
+                 "this is the tour's build, which has no kernels for GPUs: run ./quickstart --build-only");
+    else if (capability && capability < OLDEST_CAPABILITY)
         snprintf(why, why_size, "%s (sm_%d) is older than the cards that mycel has kernels for: sm_%d and newer ones",
                  d->facts.name, capability, OLDEST_CAPABILITY);
     else if (version && (version < OLDEST_CDNA || (version >= FIRST_RDNA && version < OLDEST_RDNA)))

@@ -10,6 +10,7 @@
 #include "tools/cli/commands.h"
 #include "tools/cli/conf.h"
 #include "tools/cli/help.h"
+#include "tools/cli/tour_build.h"
 #include "tools/cli/verbs.h"
 
 static void find_program(struct call *call, const char *fallback)
@@ -138,7 +139,7 @@ static void reserve_standard_streams(void)
 int tools_main(int argc, char **argv, int (*lab)(struct call *call))
 {
     static struct call call;  // its paths and flags are large for a stack
-    call = (struct call){.lab = lab};
+    call = (struct call){.argv = argv, .lab = lab};
     reserve_standard_streams();
     if (argc <= 1) return first_page(&call);
     if (argc > 2 && strcmp(argv[1], "cc") == 0 && strcmp(argv[2], "--help") != 0 && strcmp(argv[2], "-h") != 0) {
@@ -238,6 +239,7 @@ int command_bench(struct call *call)
     }
     argv[argc] = NULL;
     if (find_bench(call, path, sizeof path)) execv(path, argv);
+    if (is_tour_build()) return tour_build_complete(call, "the simulator and the benchmarks");
     output_error(
         &call->out, "NOT_FOUND",
         "'mycel %s' needs lib/mycel/mycel-bench, beside the bin folder of a build or a package; install the whole "

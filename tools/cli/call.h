@@ -18,6 +18,7 @@ struct call {
     char home[HOME_PATH_SIZE];      // absolute
     char program[HOME_PATH_SIZE];   // this binary
     char mycel[CALL_WORDS_SIZE];    // beginning of commands for the same home: "mycel --home DIR"; also in out.mycel
+    char **argv;                    // the command line as main got it
     int (*lab)(struct call *call);  // runs a verb of `lab`
 };
 

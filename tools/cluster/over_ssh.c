@@ -22,6 +22,7 @@
 #include "node/clock.h"
 #include "node/machine.h"
 #include "tools/cli/client.h"
+#include "tools/cli/tour_build.h"
 #include "tools/cluster/host_list.h"
 #include "tools/cluster/place.h"
 #include "tools/cluster/remote.h"
@@ -489,6 +490,7 @@ static int run_verb(struct call *call, enum remote_verb verb)
     struct fleet *f = &fleet;
     char error[ARGS_ERROR_SIZE];
     const char *unreadable;
+    if (verb != REMOTE_DOWN && is_tour_build()) return tour_build_complete(call, "the kernels for the hosts' GPUs");
     f->call = call;
     f->plan = (struct remote_plan){.verb = verb,
                                    .folder = f->folder,
