@@ -252,9 +252,21 @@ static void serve(void *context)
     while (!h->failure && next_letter(h, &l)) h->failure = take(h, &l);
 }
 
+static void close_old_holder(struct old_holder *h)
+{
+    for (uint32_t number = 0; number < h->room; number++) forget(h, &h->things[number], true, true);
+    free(h->things);
+    array_devices_close(h->devices);
+    if (h->engine) array_engine_close(h->engine);
+    array_stream_free(&h->in);
+    array_stream_free(&h->out);
+    if (h->calls >= 0) close(h->calls);
+    if (h->answers >= 0) close(h->answers);
+}
+
 int array_holder_1_3_main(uint64_t memory, const char *device, const char *pci, const char *calls, const char *answers)
 {
-    static struct old_holder h;
+    struct old_holder h = {0};
     char why[ARRAY_WHY_SIZE];
     pthread_t thread;
     h.calls = open(calls, O_RDONLY | O_CLOEXEC);
@@ -270,5 +282,6 @@ int array_holder_1_3_main(uint64_t memory, const char *device, const char *pci, 
     else
         h.failure = "it can't start a thread";
     if (h.failure) fprintf(stderr, "%s\n", h.failure);
+    close_old_holder(&h);
     return h.failure ? EXIT_FAILURE : EXIT_SUCCESS;
 }

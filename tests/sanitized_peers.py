@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs tasks, queues, kernels, warm calls and steps on real peers under a sanitizer: tests/sanitized_peers.py asan|tsan [CASE...]
+"""Runs tasks, queues, kernels, warm calls, steps, arrays and `mycel cc` on sanitized peers: tests/sanitized_peers.py asan|tsan [CASE...]
 
 `./zig.sh build install fake asan-program` builds them with ASan and UBSan, `tsan-program` with ThreadSanitizer.
 A case may pass although a peer has died, or has leaked memory. So each process writes its reports to a file, and any such file is a failure.
@@ -15,7 +15,8 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 CASES = {
     "asan": ("totals_are_exact", "a_total_waits_for_its_maker", "a_kernel_has_one_result_on_cpus_and_gpus", "workers_stay_warm",
              "steps_run_over_shards", "lost_shards_are_made_again", "kernels_run_over_rows_that_stay", "parts_reach_lent_folders",
-             "queued_jobs_are_tasks", "queued_jobs_survive_their_submitter", "many_jobs_are_cancelled_at_once"),
+             "queued_jobs_are_tasks", "queued_jobs_survive_their_submitter", "many_jobs_are_cancelled_at_once",
+             "arrays_outlive_a_holder", "a_whole_program_has_one_output"),
     "tsan": ("totals_are_exact", "workers_stay_warm", "steps_run_over_shards", "queued_jobs_survive_their_submitter", "many_jobs_are_cancelled_at_once"),
 }
 
