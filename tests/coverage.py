@@ -3,7 +3,7 @@
 
 Runs the unit tests, and the main end-to-end cases on real peers. With a MODULE of build/layers.zig, it runs and shows only that
 module's unit tests. Code that runs in a sandbox, or in a process that is killed, writes no counts and shows as not run.
-It needs llvm-profdata and llvm-cov of the system's clang: `apt-get install llvm`.
+It needs llvm-profdata and llvm-cov of the system's clang, and its runtimes: `apt-get install llvm libclang-rt-dev`.
 """
 import collections
 import json

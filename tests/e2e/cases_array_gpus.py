@@ -9,7 +9,7 @@ from cases_task import lenders
 from harness import ROOT, World, case, expect
 
 COVERS = ("arrays/devices.c", "arrays/devices_launch.c", "arrays/gpu.c", "arrays/places.c", "arrays/places_room.c", "hip/launcher/gpu_session.c")
-MAIN_CASES = ("gpus_pool_their_memory",)
+MAIN_CASES = ()
 CARD = 4 << 20
 
 # Its arguments are the devices that must take part. A slow machine may cut a step into several launches, so the usual step counts.

@@ -7,7 +7,7 @@ import os
 import subprocess
 
 from cases_doctor import lines as doctor_lines
-from harness import GUARD, ROOT, Failed, case, equal, expect, tiny_run, until, wait_for_round
+from harness import GUARD, ROOT, Failed, build_once, case, equal, expect, tiny_run, until, wait_for_round
 
 COVERS = ("core", "mesh", "gossip", "tests/hostile")
 MAIN_CASES = ("strangers_past_the_handshake",)
@@ -20,9 +20,7 @@ def build():
     """The attacker, up to date with its source."""
     if os.environ.get("MYCEL_HOSTILE"):
         return os.environ["MYCEL_HOSTILE"]
-    done = subprocess.run(["./zig.sh", "build", "hostile"], cwd=ROOT, capture_output=True, text=True)
-    if done.returncode:
-        raise Failed("the attacker does not build: " + done.stderr[-300:])
+    build_once("hostile")
     return HOSTILE
 
 

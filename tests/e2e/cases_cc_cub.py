@@ -5,6 +5,7 @@ from cases_task import lenders
 from harness import World, case, equal
 
 COVERS = ("toolkit/include/mycel_cub_device.h",)
+MAIN_CASES = ()
 
 START = r"""#include <cub/cub.cuh>
 #include <algorithm>

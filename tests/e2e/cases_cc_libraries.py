@@ -8,6 +8,7 @@ from harness import ROOT, World, case, equal, expect
 
 COVERS = ("arrays/running_sums.c", "toolkit/library.c", "toolkit/blas.c", "toolkit/blas_products.c", "toolkit/blas_vectors.c", "toolkit/blas_kernels.inc",
           "toolkit/generators.c", "toolkit/generators_kernels.inc", "toolkit/include")
+MAIN_CASES = ()
 
 GENERATORS = r"""
 // The expected numbers are those of the host generators in NVIDIA's cuRAND 10.3, for the same calls.

@@ -6,6 +6,7 @@ from cases_task import lenders
 from harness import World, case, equal, expect
 
 COVERS = ("toolkit", "arrays/queue_arrays.c")
+MAIN_CASES = ()
 
 
 @case

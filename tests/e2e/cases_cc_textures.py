@@ -7,6 +7,7 @@ from cases_task import lenders
 from harness import World, case, equal, expect
 
 COVERS = ("toolkit",)
+MAIN_CASES = ()
 
 # Texel (x, y) of the image of 4 x 3 is 10 * y + x + 1. A C file makes its objects.
 MAKER = r"""#include <cuda_runtime.h>

@@ -3,16 +3,14 @@ the owner reserves, and what `mycel hw` says of it all."""
 import ctypes.util
 import json
 import os
-import subprocess
 
 from cases_serve import answer_of, serve, spread
-from harness import ROOT, Failed, case, equal, expect, hashes, sentences, until, wait_for_round
+from harness import ROOT, build_once, case, equal, expect, hashes, sentences, until, wait_for_round
 from tiny_model import tiny_gguf
 
 COVERS = ("hip", "llm/hip", "node/compute", "sched", "tests/fake")
 MAIN_CASES = ("a_gpu_answers", "hardware_as_described")
 FAKE = os.path.join(ROOT, "zig-out", "tests", "libfakegpu.so")
-BUILT = []
 # The emulated GPU needs a second for a step that takes others a millisecond: the smallest model that trains.
 MODEL = "layers = 1\nwidth = 16\nheads = 1\ninner = 16\ncontext = 16\nbatch = 2\ntied = yes\n"
 ROUNDS, STEPS = 100_000, 16
@@ -20,11 +18,7 @@ ROUNDS, STEPS = 100_000, 16
 
 def fake():
     """The environment in which the fake is NVIDIA's driver, with two devices."""
-    if not BUILT:
-        done = subprocess.run(["./zig.sh", "build", "fake"], cwd=ROOT, capture_output=True, text=True)
-        if done.returncode or not os.path.exists(FAKE):
-            raise Failed(f"the emulated driver does not build: {done.stderr.strip()[-300:]}")
-        BUILT.append(FAKE)
+    build_once("fake")
     return {"MYCEL_CUDA_LIBRARY": FAKE}
 
 

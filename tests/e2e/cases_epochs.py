@@ -11,6 +11,7 @@ from cases_retention import build_audit, prepare
 from harness import GUARD, Peer, World, case, equal, expect, sentences, until
 
 COVERS = ("llm/model", "llm/node/train", "llm/jobs/train")
+MAIN_CASES = ()
 BYTES = "layers = 1\nwidth = 16\nheads = 2\ninner = 24\ncontext = 16\nbatch = 3\n"
 
 

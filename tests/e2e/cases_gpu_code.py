@@ -12,6 +12,7 @@ from harness import ROOT, World, case, equal, expect
 
 COVERS = ("hip/user/fusion.c", "hip/user/gpu_code.c", "hip/user/device/half.inc", "hip/user/device/half_bits.inc", "hip/user/device/half_link.inc",
           "hip/user/device/entry.inc", "hip/launcher/gpu_session.c", "tests/fake/ptx2c.py")
+MAIN_CASES = ()
 
 # With e = 2^-12, (1 + e)^2 - (1 + 2 e) is e^2 if it is fused, and otherwise 0. Doubles have e = 2^-27.
 FUSED = r"""

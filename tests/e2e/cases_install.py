@@ -14,6 +14,7 @@ from cases_package import dead_links
 from harness import ROOT, Skipped, case, equal, expect, hashes, tiny_run, trained_by_all, until
 
 COVERS = ("build/package",)
+MAIN_CASES = ()
 PACKAGE = os.path.join(ROOT, "build", "package")
 INSTALLER = os.path.join(PACKAGE, "install.sh")
 

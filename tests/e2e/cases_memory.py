@@ -8,6 +8,7 @@ from small_hosts import small_hosts
 from tiny_model import gguf_pieces
 
 COVERS = ("llm/jobs/serve", "llm/node/inference")
+MAIN_CASES = ()
 
 
 @contextlib.contextmanager

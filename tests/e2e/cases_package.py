@@ -10,7 +10,7 @@ import tarfile
 from harness import ROOT, Skipped, case, equal, expect, until
 
 COVERS = ("build/package",)
-MAIN_CASES = ("debian_package", "completion_of_words")
+MAIN_CASES = ("completion_of_words",)
 LONG_CASES = ("debian_package_on_a_clean_system",)  # it fetches a whole system, once
 
 

@@ -9,6 +9,7 @@ from cases_models import add_model
 from harness import ROOT, Peer, World, c_compiler, case, equal, expect, until
 
 COVERS = ("llm/model", "llm/node/train")
+MAIN_CASES = ()
 FLAGS = ("--context", "64", "--audits", "0", "--rounds", "2", "--inner-steps", "5", "--json")
 
 

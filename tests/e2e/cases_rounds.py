@@ -10,6 +10,7 @@ from cases_retention import build_audit
 from harness import Peer, World, case, equal, expect, sentences, until
 
 COVERS = ("llm/jobs/train", "gossip/reduce", "llm/node/train")
+MAIN_CASES = ()
 RATE = 64  # bytes a millisecond. Updates this small aren't measured, so the peers believe their settings
 
 

@@ -88,6 +88,16 @@ def system_has(thing):
     return runpy.run_path(os.path.join(ROOT, "tests", "skips.py"))["has"](thing)
 
 
+@functools.cache
+def build_once(step):
+    """Brings a step of `zig build` up to date, unless ./run-tests has just built it and says so in MYCEL_BUILT."""
+    if step in os.environ.get("MYCEL_BUILT", "").split():
+        return
+    done = subprocess.run(["./zig.sh", "build", step], cwd=ROOT, capture_output=True, text=True)
+    if done.returncode:
+        raise Failed(f"'zig build {step}' failed: {done.stderr.strip()[-300:]}")
+
+
 def await_lending(*peers):
     """Waits until each peer has tried its sandbox, and takes tasks."""
     for peer in peers:
