@@ -288,7 +288,7 @@ pub fn build(b: *std.Build) void {
     gpuCounts(&c);
 
     if (b.option([]const u8, "aarch64", "Folder with Debian's arm64 libraries (build/setup.sh), for zig build aarch64")) |sysroot|
-        aarch64(b, b.step("aarch64", "Kernels, sums and training on aarch64, by qemu-user"), sysroot, sources.full(b));
+        aarch64(b, b.step("aarch64", "Kernels, sums and training on aarch64, by qemu-user"), sysroot, sources.full(b), only);
 
     const held = clang.Held{ .images = images, .page = live_page, .runner = sandbox_runner.object(b, target), .toolkit = toolkit.object(b, target.result.cpu.arch) };
     clang.tests(b, b.step("asan", "Unit tests under ASan and UBSan"), .asan, only, held, fake_driver);
@@ -346,7 +346,7 @@ fn queue(step: *std.Build.Step) void {
 }
 
 /// Tests of kernels and sums, and the golden trajectory, as an aarch64 machine runs them; `full`: all tests of models.
-fn aarch64(b: *std.Build, step: *std.Build.Step, sysroot: []const u8, full: bool) void {
+fn aarch64(b: *std.Build, step: *std.Build.Step, sysroot: []const u8, full: bool, only: ?[]const u8) void {
     const target = b.resolveTargetQuery(.{ .cpu_arch = .aarch64, .os_tag = .linux, .abi = .gnu, .cpu_model = .baseline, .glibc_version = .{ .major = 2, .minor = 36, .patch = 0 } });
     const image_files = gpu.folder(b, .model);
     var c = Context{
@@ -360,6 +360,8 @@ fn aarch64(b: *std.Build, step: *std.Build.Step, sysroot: []const u8, full: bool
         .page = page.object(b, .aarch64),
         .fake_driver = fake.library(b, target, image_files),
     };
+    sources.needTests(b, step, only);
+    if (only != null) return c.unitTests(step, only);
     for ([_][]const u8{ "hip", "llm/hip", "hip/user/device", "hip/user/random", "gossip/reduce/exchange", "gossip/reduce/sum" }) |name| c.unitTests(step, name);
     for (if (full) &[_][]const u8{"llm/model"} else &[_][]const u8{ "llm/model/golden", "llm/model/forward" }) |name| c.unitTests(step, name);
 }
