@@ -143,7 +143,7 @@ def audits_are_refused_or_wait(world):
         expect(words in " ".join(ran.err.split()), f"{flags}: {ran.err}")
     expect("0 to 100" in first.run("task", "run", "--audits", "101", "--", "true", status=2).err, "a percentage")
     expect("--here runs once" in " ".join(first.run(*mix(world, "--here", "--audits", "5"), status=2).err.split()), "nobody could audit it")
-    printing = world.file("hello.hip", '#include <hip/hip_runtime.h>\n__global__ void hello(uint64_t *n) { printf("%s\\n", "hello"); atomicAdd(n, 1); }')
+    printing = world.file("hello.hip", '#include <cstdio>\n__global__ void hello(uint64_t *n) { printf("%s\\n", "hello"); atomicAdd(n, 1); }')
     ran = first.run("kernel", "run", printing, "--over", "1", "--block", "1", "n=sum:1", "--audits", "5")
     expect("hello\n" in ran.out and "hello isn't audited" in ran.err, f"a kernel without fixed bits is named: {ran.err}")
     world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level27"})
