@@ -182,10 +182,16 @@ static bool is_new_failure(const struct task_job *m, const struct task_part_resu
     return r->outcome == TASK_PART_FAILED && !task_is_tried_again(m, r) && !m->parts[r->part].report;
 }
 
+// Replicas that differ have never halted a task.
+static uint32_t count_failed(const struct task_job *m)
+{
+    return m->failed + (m->spec.tail.audits ? m->verdicts->differing : 0);
+}
+
 // Failures count as soon as this peer knows them, so that no part begins while they are being decided.
 bool task_halts(const struct task_job *m)
 {
-    uint64_t failed = m->failed;
+    uint64_t failed = count_failed(m);
     if (!m->spec.tail.halt) return false;
     for (const struct task_attempt *a = m->attempts; a < m->attempts + m->attempt_count; a++)
         failed += a->failed && a->tried == m->spec.retries;
@@ -200,7 +206,7 @@ bool task_halts(const struct task_job *m)
 
 bool task_is_halted(const struct task_job *m)
 {
-    const bool has_failed_enough = m->spec.tail.halt && m->failed >= m->spec.tail.halt;
+    const bool has_failed_enough = m->spec.tail.halt && count_failed(m) >= m->spec.tail.halt;
     const bool are_results_undecided = m->counted + m->open < m->spec.parts + (m->verdicts ? m->verdicts->due : 0);
     if (!has_failed_enough || task_is_complete(m) || m->attempt_count || are_results_undecided) return false;
     for (uint32_t p = task_next_open(m, 0); p < m->copy_count; p = task_next_open(m, p + 1))

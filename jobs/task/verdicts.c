@@ -242,6 +242,19 @@ static void tell_driver(const struct task_job *m, enum task_work_kind what, uint
     if (m->job->started) outbox_work(out, what, &work, sizeof work);
 }
 
+// Replicas on which two convicted workers have agreed stay in the total. A majority with a convicted worker is none.
+static bool casts_doubt(const struct task_job *m, const struct task_conviction *c)
+{
+    const struct task_verdicts *all = m->verdicts;
+    if (m->spec.replicas > 1) return all->conviction_count > 0;
+    for (uint32_t i = 0; i < all->conviction_count; i++) {
+        const struct task_conviction *earlier = &all->convictions[i];
+        for (uint32_t k = 0; k < 2; k++)
+            if (id_equal(&earlier->majority[k], &c->worker) || id_equal(&c->majority[k], &earlier->worker)) return true;
+    }
+    return false;
+}
+
 // A copy that has failed is no wrong result.
 static void convict_if_outvoted(struct task_job *m, uint32_t part, uint32_t height, uint64_t now_ms, struct outbox *out)
 {
@@ -253,8 +266,12 @@ static void convict_if_outvoted(struct task_job *m, uint32_t part, uint32_t heig
     if (wrong->outcome != TASK_PART_DONE || task_is_convicted(m, &wrong->worker)) return;
     all->convictions = realloc(all->convictions, (all->conviction_count + 1) * sizeof *all->convictions);
     check(all->convictions);
-    all->convictions[all->conviction_count] =
-        (struct task_conviction){wrong->worker, wrong->device, part, {v.copies[v.standing].worker, v.copies[2].worker}};
+    struct task_conviction *c = &all->convictions[all->conviction_count];
+    *c = (struct task_conviction){.worker = wrong->worker,
+                                  .device = wrong->device,
+                                  .part = part,
+                                  .majority = {v.copies[v.standing].worker, v.copies[2].worker}};
+    c->casts_doubt = casts_doubt(m, c);
     tell_driver(m, TASK_WORK_CONVICTION, all->conviction_count++, out);
     if (task_worker_find(m, &wrong->worker)) (void)task_worker_note(m, &wrong->worker, 0, "");
     if (m->spec.tail.audits) task_holder_expel(m, &wrong->worker, height, now_ms);

@@ -32,6 +32,7 @@ struct task_conviction {
     uint8_t device;
     uint32_t part;
     struct core_id majority[2];
+    bool casts_doubt;  // on the result: beside earlier convictions, it shows that wrong members may have agreed
 };
 bool task_conviction_at(const struct job *job, uint32_t index, struct task_conviction *conviction);  // false: fewer
 

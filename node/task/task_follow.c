@@ -286,7 +286,8 @@ bool task_lacks_workers(const struct tasks *all, const struct task_ref *ref, str
     _Static_assert(sizeof wait->cause == WAIT_SIZE && sizeof wait->remedy == WAIT_SIZE, "both are written whole");
     for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++) {
         workers += w.alive && w.slots;
-        if (w.alive && w.why[0] && !(one.why && strcmp(one.why, VARIABLES_AWAITED) == 0)) one = w;
+        const bool has_reason = w.alive && w.why[0] && strcmp(w.why, TASK_WHY_CONVICTED) != 0;
+        if (has_reason && !(one.why && strcmp(one.why, VARIABLES_AWAITED) == 0)) one = w;
     }
     if (workers >= task_spec_workers_needed(status.spec)) return false;
     const bool awaits_values = one.why && strcmp(one.why, VARIABLES_AWAITED) == 0;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "core/json_values.h"
 #include "core/text.h"
@@ -154,6 +155,7 @@ struct task_status task_counts(const struct task_ref *ref, uint32_t *parts)
     *parts = task_spec_distinct(status.spec);
     status.counted = (uint32_t)((uint64_t)status.counted * *parts / status.spec->parts);
     status.failed = (uint32_t)(((uint64_t)status.failed * *parts + status.spec->parts - 1) / status.spec->parts);
+    status.failed = MIN(status.failed + status.differing, *parts);
     return status;
 }
 

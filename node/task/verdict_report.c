@@ -30,9 +30,9 @@ static json_t *conviction_json(const struct tasks *all, const struct job *job, u
     struct task_conviction c;
     char device[TASK_DEVICE_NAME_SIZE];
     if (!task_conviction_at(job, index, &c)) return NULL;
-    return json_pack("{s:o, s:o, s:s, s:I, s:[o, o]}", "peer", name_json(all, &c.worker), "peer_id", json_id(&c.worker),
-                     "device", task_device_name(c.device, device), "part", (json_int_t)c.part, "by",
-                     name_json(all, &c.majority[0]), name_json(all, &c.majority[1]));
+    return json_pack("{s:o, s:o, s:s, s:I, s:[o, o], s:b}", "peer", name_json(all, &c.worker), "peer_id",
+                     json_id(&c.worker), "device", task_device_name(c.device, device), "part", (json_int_t)c.part, "by",
+                     name_json(all, &c.majority[0]), name_json(all, &c.majority[1]), "casts_doubt", c.casts_doubt);
 }
 
 json_t *verdict_report_audits(const struct tasks *all, const struct job *job)

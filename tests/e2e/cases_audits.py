@@ -82,6 +82,20 @@ def a_third_member_decides_between_replicas(world):
 
 
 @case
+def members_with_one_fault_give_no_result(world):
+    """Two of four agree on the same wrong bits, so the verdicts contradict each other."""
+    first, _ = with_faulty(world, 2)
+    await_lending(world.member("twin", first, "--lend", "tasks", env={"MYCEL_FAULT": "parts"}))
+    until(lambda: list(first.states().values()).count("alive") == 5, "all see each other")
+
+    def kernel():
+        ran = world.run("--home", first.home, *mix(world, "--replicas", "2", over=OVER, work=WORK))
+        return ran if ran.err.count("computed part") > 1 else None
+    ran = once_faulty_works(kernel)
+    expect(ran.status == 6 and not ran.out and "several members were outvoted" in " ".join(ran.err.split()), f"{ran.status}: {ran.err}")
+
+
+@case
 def two_members_cannot_decide(world):
     """Kernels fail with status 6, and name both."""
     first, faulty = with_faulty(world, 1)
@@ -105,6 +119,7 @@ def an_audited_task_fails_if_a_member_differs(world):
     differing = [line for line in lines if line.get("state") == "differs"]
     expect(ran.status == 7 and differing and all(line["outvoted"] == "faulty" for line in differing), ran.out)
     expect(not any(os.path.exists(world.path(f"{line['name']}.out")) for line in differing), "a part that differs has no files")
+    until(lambda: [t["failed"] for t in first.json("task", "ls")["tasks"] if t["id"] == lines[0]["id"]] == [len(differing)], "they are listed as failed")
     first.run("task", "run", "--after", lines[0]["id"], "--", "true", status=4)
 
     lines = [json.loads(line) for line in first.run(*parts, "--host", "p2,p3", "--shell", "--", SLOWLY).out.splitlines()]
@@ -129,6 +144,10 @@ def audits_add_up_or_give_no_total(world):
     until(lambda: os.path.exists(f"{first.home}/standings"), "the submitter keeps the standings")
     ran = first.run(*total, "--shell", "--", "echo $(( {} + $(od -An -N4 -tu4 /dev/urandom) ))", status=7)
     expect(not ran.out and "so there is no total" in " ".join(ran.err.split()), f"{ran.out}, {ran.err}")
+    tree = first.run("map", "--task", re.search(r"Task (\w+)", ran.err)[1]).out
+    expect(re.search(r"total: 120 parts\W*$", tree, re.M), f"its tree has no number either: {tree}")
+    ran = first.run("task", "run", "--each", "1-60", "--audits", "100", "--halt", "1", "--jobs", "2", "--shell", "--", "sleep 0.1; date +{}%N", status=7)
+    expect("didn't run" in " ".join(ran.err.split()), f"a part that differs halts the task: {ran.err}")
     equal(first.run("task", "run", "-q", "--audits", "1", "--", "echo", "alone").out, "alone\n", "a single job is audited, too")
 
 
@@ -143,7 +162,7 @@ def audits_are_refused_or_wait(world):
         expect(words in " ".join(ran.err.split()), f"{flags}: {ran.err}")
     expect("0 to 100" in first.run("task", "run", "--audits", "101", "--", "true", status=2).err, "a percentage")
     expect("--here runs once" in " ".join(first.run(*mix(world, "--here", "--audits", "5"), status=2).err.split()), "nobody could audit it")
-    printing = world.file("hello.hip", '#include <cstdio>\n__global__ void hello(uint64_t *n) { printf("%s\\n", "hello"); atomicAdd(n, 1); }')
+    printing = world.file("hello.hip", '#include <cstdio>\n__global__ void hello(unsigned long long *n) { printf("%s\\n", "hello"); atomicAdd(n, 1ull); }')
     ran = first.run("kernel", "run", printing, "--over", "1", "--block", "1", "n=sum:1", "--audits", "5")
     expect("hello\n" in ran.out and "hello isn't audited" in ran.err, f"a kernel without fixed bits is named: {ran.err}")
     world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level27"})

@@ -230,6 +230,10 @@ def a_kernel_that_cant_be_recorded_is_refused_first(world: World) -> None:
     expect("over rows" in " ".join(rows.err.split()), rows.err)
     world.file("hello.hip", '#include <cstdio>\n__global__ void hello() { printf("%s", "hello"); }')
     expect("printf" in first.run("kernel", "run", "hello.hip", "--over", "1", "--record", "record", status=2).err, "a kernel that prints")
+    for macro in "__TIME__[7] + 10 * __TIME__[6] + 100 * __TIME__[4] + 1000 * __TIME__[1]", "__DATE__[5] + 10 * __DATE__[10]":
+        world.file("now.hip", f"__global__ void now(uint64_t *sum) {{ atomicAdd(sum, {macro}); }}")
+        ran = first.run("kernel", "run", "now.hip", "--over", "1", "sum=sum:1", "--record", "record", status=(1, 2))
+        expect("can't be recorded" in ran.err, f"a source with the time of its compilation: {ran.err}")
     world.file("project/src/beside.h", f'#include "{world.file("absolute.h", "#define BESIDE 10")}"\n')
     expect("can't be recorded" in first.run(*words, status=(1, 2)).err, "a header by its absolute path")
     os.mkdir(world.path("record"))

@@ -177,7 +177,9 @@ static int report_failure(const struct mesh_run *m, const json_t *result)
     char what[TASK_WORDS + 256], cause[TASK_WORDS] = "";
     if (err == CORE_ERR_FAILED) read_cause(m, result, cause);
     if (differs)
-        snprintf(what, sizeof what, "has different results on %s and %s: look for a race with 'mycel kernel check'",
+        snprintf(what, sizeof what,
+                 "has different results on %s and %s, and no third member confirms either: look for a race with 'mycel "
+                 "kernel check'",
                  peer, field_text(result, "checked_by", "?"));
     else if (err == CORE_ERR_TIMED_OUT)
         snprintf(what, sizeof what, "timed out on %s: look for an endless loop, or raise --timeout", peer);
@@ -233,7 +235,7 @@ static void take_devices(const struct mesh_run *m, const json_t *answer)
 }
 
 // It is printed with -q, too: the owner of that device needs to hear of it.
-static void take_conviction(struct mesh_run *m, json_t *conviction)
+static int take_conviction(struct mesh_run *m, json_t *conviction)
 {
     struct call loud = *m->call;
     const json_t *by = json_object_get(conviction, "by");
@@ -247,6 +249,10 @@ static void take_conviction(struct mesh_run *m, json_t *conviction)
         first ? first : "?", second ? second : "?");
     if (!m->outvoted) m->outvoted = json_array();
     json_array_append(m->outvoted, conviction);
+    if (!field_true(conviction, "casts_doubt")) return 0;
+    return fail(m, CORE_ERR_VERIFY_FAILED,
+                "several members were outvoted, and they may have agreed on wrong bits, so there is no result; look "
+                "for a race with 'mycel kernel check'");
 }
 
 static int take_answer(struct mesh_run *m, json_t *answer)
@@ -258,7 +264,7 @@ static int take_answer(struct mesh_run *m, json_t *answer)
     if (id) snprintf(m->id, sizeof m->id, "%s", id);
     if (json_object_get(answer, "progress")) show_progress(m, json_object_get(answer, "progress"));
     take_devices(m, answer);
-    if (json_object_get(answer, "outvoted")) take_conviction(m, json_object_get(answer, "outvoted"));
+    if (json_object_get(answer, "outvoted")) return take_conviction(m, json_object_get(answer, "outvoted"));
     if (!m->audits) m->audits = json_incref(json_object_get(answer, "audits"));
     const int status = m->audit_percent ? task_audits_check_peer(m->call, answer) : 0;
     if (status) return status;

@@ -335,6 +335,10 @@ int command_record_compile(struct call *call)
         fputs("the record's files can't be read", stderr);
         return core_error_exit(CORE_ERR_IO);
     }
+    // With these, __DATE__ and __TIME__ give other code than when the source is recorded, even in the same second.
+    // Clang before 16 knows only the latter.
+    (void)setenv("SOURCE_DATE_EPOCH", "0", 1);
+    (void)setenv("TZ", "AWAY+24:31:37", 1);
     r->beside = dirname(beside);
     r->targets = UINT32_C(1) << (31 - __builtin_clz(kernel_cpu_targets()));
     enum core_err err = kernel_compile(r);

@@ -334,10 +334,10 @@ static int end_task(struct taking *t, json_t **answer)
 {
     const int status = client_ask(t->call, "task_taken", json_pack("{s:s}", "task", t->id), CLIENT_PATIENCE_MS, answer);
     const uint64_t counted = t->take->reduces && !t->halted ? t->take->parts : t->placed;
-    json_object_update_new(t->task,
-                           json_pack("{s:s, s:I, s:I, s:i, s:b, s:O?}", "state", t->halted ? "cancelled" : "done",
-                                     "counted", (json_int_t)counted, "failed", (json_int_t)t->failed, "running_here", 0,
-                                     "has_caller", false, "total", json_object_get(*answer, "total")));
+    json_object_update_new(t->task, json_pack("{s:s, s:I, s:I, s:i, s:b, s:O?}", "state",
+                                              t->halted ? "cancelled" : "done", "counted", (json_int_t)counted,
+                                              "failed", (json_int_t)(t->failed + t->differing), "running_here", 0,
+                                              "has_caller", false, "total", json_object_get(*answer, "total")));
     const json_t *audits = t->take->silent ? NULL : json_object_get(t->task, "audits");
     if (audits && t->out->json) output_json(json_pack("{s:O}", "audits", audits));
     if (audits && !t->out->json) task_audits_note(t->out, audits);
@@ -355,7 +355,13 @@ static void say_failures(const struct taking *t)
                  parts - t->placed);
     output_error(t->out, "PARTLY", "%llu of %llu part%s failed%s; 'mycel task show %.8s' lists them", failed, parts,
                  parts == 1 ? "" : "s", halted, t->id);
-    if (!t->take->reduces && !json_is_object(json_object_get(t->task, "total")))
+    if (t->take->reduces || json_is_object(json_object_get(t->task, "total"))) return;
+    if (t->differing && json_object_get(t->task, "audits"))
+        output_note(t->out,
+                    "Those members' other results may be wrong, too, and --resume would keep them. 'mycel task show "
+                    "%.8s --parts' says who ran each part.",
+                    t->id);
+    else
         output_note(t->out, "The same 'task run' with --resume runs only what is missing.");
 }
 

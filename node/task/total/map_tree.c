@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/task/kernel/kernel_report.h"
+#include "node/task/total/total_report.h"
 #include "node/task/verbs_task.h"
 
 struct edges {
@@ -78,13 +79,14 @@ enum core_err map_tree_total(void *tasks, const struct map_runs *found, struct m
     const bool is_kernel = task_spec_is_kernel(status.spec);
     hex_encode(id, job->run.bytes, CORE_HASH_SIZE);
     snprintf(title, sizeof title, "%s %.8s", is_kernel ? "kernel" : "task", id);
-    map_total_describe(t, &(struct map_total_spec){.title = title,
-                                                   .unit = "part",
-                                                   .id = {job->run.bytes, CORE_HASH_SIZE},
-                                                   .created_s = status.spec->created_ms / 1000,
-                                                   .total = total.here ? total.bytes : (struct slice){0},
-                                                   .number_text = is_kernel ? kernel_report_numbers : NULL,
-                                                   .program = status.spec->program});
+    map_total_describe(
+        t, &(struct map_total_spec){.title = title,
+                                    .unit = "part",
+                                    .id = {job->run.bytes, CORE_HASH_SIZE},
+                                    .created_s = status.spec->created_ms / 1000,
+                                    .total = total.here && !total_is_spoilt(&status) ? total.bytes : (struct slice){0},
+                                    .number_text = is_kernel ? kernel_report_numbers : NULL,
+                                    .program = status.spec->program});
     return task_contributors(job, map_total_add, t) ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
 }
 
