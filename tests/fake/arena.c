@@ -103,3 +103,18 @@ void arena_free_all(int device)
             b = &(*b)->next;
     }
 }
+
+void arena_spoil_changes(void (*launch)(const void *context), const void *context)
+{
+    char *before = malloc(arena.used + 1);
+    if (!before) abort();
+    for (const struct block *b = arena.blocks; b; b = b->next) memcpy(before + (b->at - arena.base), b->at, b->size);
+    launch(context);
+    for (const struct block *b = arena.blocks; b; b = b->next) {
+        const char *old = before + (b->at - arena.base);
+        size_t at = 0;
+        while (at < b->size && b->at[at] == old[at]) at++;
+        if (at < b->size) b->at[at / sizeof(float) * sizeof(float) + 2] ^= 1;  // no rounding of a float hides this bit
+    }
+    free(before);
+}

@@ -20,5 +20,7 @@ size_t arena_memory_left(int device);
 void arena_guard(bool on);  // makes it untouchable, if the control asks for that
 // Whether these bytes were allocated or mapped, or are the host's memory, as kernel tests use it.
 bool arena_allows(const void *p, size_t size);
+// Calls `launch`, and then flips a bit of the first word that it has changed in each allocation.
+void arena_spoil_changes(void (*launch)(const void *context), const void *context);
 
 #endif

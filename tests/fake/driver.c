@@ -86,10 +86,20 @@ struct event {
 static bool has_faulted[DEVICES_MAX];  // and hasn't said so yet
 static uint64_t blocks_run;
 
-static void run_user_launch(const struct job *j)
+static void run_blocks(const void *job)
 {
+    const struct job *j = job;
     blocks_run += (uint64_t)j->grid[0] * j->grid[1] * j->grid[2];
     if (!has_faulted[j->device]) has_faulted[j->device] = !user_kernel_launch(j->to, j->grid, j->block, j->args);
+}
+
+static void run_user_launch(const struct job *j)
+{
+    const char *number = getenv("MYCEL_FAKE_WRONG_WITH");
+    if (number && user_kernel_has_argument(j->args, strtoull(number, NULL, 10)))
+        arena_spoil_changes(run_blocks, j);
+    else
+        run_blocks(j);
 }
 
 static int take_fault(void)

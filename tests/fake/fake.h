@@ -19,6 +19,7 @@
 //   MYCEL_FAKE_FLIP=NAME         kernels whose names begin so (llm/hip/gpu/gpu_args.h: "answer_row") get one bit wrong
 //                                `users`: so do downloads of at least 3 KiB, once a user's kernel is loaded
 //   MYCEL_FAKE_CRASH=NAME        .. kill the process
+//   MYCEL_FAKE_WRONG_WITH=NUMBER each launch of a user's kernel with this argument gets one bit of its results wrong
 //   MYCEL_FAKE_FORGE=PIPE        each launch of a user's kernel writes the head of a launcher's answer there: its kind
 //                                and part are the kernel's second argument, its size the third
 //   MYCEL_FAKE_TRACE=FILE        gets a line "DEVICE CALL NUMBER" for each alloc, map, unmap, upload, download, copy

@@ -137,6 +137,14 @@ bool user_kernel_launch(void *function, const unsigned grid[3], const unsigned b
     return kernel->traits & KERNEL_TRAIT_TRANSLATES ? program_kernel_run_translated(table, run_launch) : run_launch();
 }
 
+bool user_kernel_has_argument(const void *parameters, uint64_t number)
+{
+    const struct kernel_call *call = parameters;
+    for (size_t i = 0; i < KERNEL_VALUE_TABLE; i++)
+        if (call->values[i] == number) return true;
+    return false;
+}
+
 int user_kernel_shared_bytes(const void *function)
 {
     return ((const struct user_kernel *)function)->shared_bytes;

@@ -6,10 +6,12 @@
 #define TESTS_FAKE_USER_KERNEL_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 // A handle for the entry `name` of the image; NULL, with the cause on standard error.
 void *user_kernel_open(const void *image, bool amd, const char *name);
 bool user_kernel_is(const void *function);
+bool user_kernel_has_argument(const void *parameters, uint64_t number);
 int user_kernel_shared_bytes(const void *function);  // within which its shared variables lie
 // Runs the launch on the calling thread. False: it faulted.
 bool user_kernel_launch(void *function, const unsigned grid[3], const unsigned block[3], const void *parameters);
