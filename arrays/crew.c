@@ -78,6 +78,14 @@ void crew_close_channel(struct crew *c, uint32_t rank, const char *why, bool has
     array_stream_free(&channel->in);
 }
 
+static void note_start(struct crew *c, uint32_t rank, const struct array_letter *notice)
+{
+    struct leader_member *who = &c->leader.posts[rank].member;
+    c->channels[rank].has_started = true;
+    crew_copy_plainly(who->device, sizeof who->device, notice->bytes);
+    who->standing = (struct standing){(uint32_t)(notice->notice.value / 2), notice->notice.value % 2};
+}
+
 static void take_notice(struct crew *c, uint32_t rank, const struct array_letter *notice)
 {
     const struct leader_post *p = &c->leader.posts[rank];
@@ -87,7 +95,7 @@ static void take_notice(struct crew *c, uint32_t rank, const struct array_letter
     crew_copy_plainly(text, sizeof text, notice->bytes);
     if (state == NOTICE_WAITS && !p->keeps) m->most_holders = (uint32_t)MIN(MAX(notice->notice.value, 1), GPUS_MOST);
     if (state == NOTICE_WAITS && !p->keeps && m->holders < m->most_holders) m->asked_ns = 0;  // for its next GPU
-    if (state == NOTICE_STARTED) c->channels[rank].has_started = true;
+    if (state == NOTICE_STARTED) note_start(c, rank, notice);
     if (state <= NOTICE_STARTED) return;
     if (state == NOTICE_REFUSED)
         snprintf(why, sizeof why, "%s", text);
@@ -144,6 +152,19 @@ static void describe_holder(FILE *to, const struct leader *l, uint32_t place)
             (unsigned long long)l->posts[rank].held);
 }
 
+static void describe_audits(FILE *to, const struct leader_audit *a)
+{
+    const char *comma = "";
+    fprintf(to, ",\"audits\":%llu,\"outvoted\":[", (unsigned long long)a->passes);
+    for (uint32_t k = 0; k < a->device_count; k++) {
+        const struct leader_member *who = &a->devices[k].member;
+        if (!a->devices[k].is_outvoted) continue;
+        fprintf(to, "%s{\"member\":\"%s\",\"device\":\"%s\"}", comma, who->name, who->device);
+        comma = ",";
+    }
+    fputs("]", to);
+}
+
 static void describe_places(const struct crew *c)
 {
     const struct leader *l = &c->leader;
@@ -160,11 +181,12 @@ static void describe_places(const struct crew *c)
             fprintf(to, "%s{\"member\":\"%s\",\"bytes\":%llu}", comma, p->member.name, (unsigned long long)p->kept);
             comma = ",";
         }
-        fprintf(
-            to,
-            "],\"exchanged_bytes\":%llu,\"checkpoints\":%llu,\"rollbacks\":%llu,\"changes\":%llu,\"overlaps\":%llu}",
-            (unsigned long long)l->exchanged, (unsigned long long)l->checkpoints, (unsigned long long)l->rollbacks,
-            (unsigned long long)l->changes, (unsigned long long)l->overlaps);
+        fprintf(to,
+                "],\"exchanged_bytes\":%llu,\"checkpoints\":%llu,\"rollbacks\":%llu,\"changes\":%llu,\"overlaps\":%llu",
+                (unsigned long long)l->exchanged, (unsigned long long)l->checkpoints, (unsigned long long)l->rollbacks,
+                (unsigned long long)l->changes, (unsigned long long)l->overlaps);
+        if (l->audit.rate) describe_audits(to, &l->audit);
+        fputs("}", to);
         fclose(to);
     }
     queue_tell_places(c->q, text);
@@ -205,6 +227,13 @@ static void on_failed(void *context, struct array_operation *ops, enum queue_los
 static void on_warned(void *context, const char *text)
 {
     queue_warn(((struct crew *)context)->q, text);
+}
+
+// It isn't a warning of the queue, which a member could crowd out with its own.
+static void on_reported(void *context, const char *text)
+{
+    (void)context;
+    fprintf(stderr, "mycel: warning: %s\n", text);
 }
 
 // ---- the loop ----
@@ -275,20 +304,46 @@ static bool read_patience(struct crew *c)
     return !end || (!*end && *text != '-') || !explain(MYCEL_USAGE, "invalid MYCEL_WAIT: expected a number of seconds");
 }
 
+// The number has a point whatever the program's locale is.
+static bool read_audits(struct crew *c)
+{
+    static const char digits[] = "0123456789";
+    struct leader_audit *a = &c->leader.audit;
+    const char *text = getenv("MYCEL_AUDITS");
+    if (!text || !*text) return true;
+    const size_t whole = strspn(text, digits);
+    const char *fraction = text + whole + (text[whole] == '.');
+    const size_t places = strspn(fraction, digits);
+    double percent = 0;
+    for (size_t k = places; k-- > 0;) percent = (percent + (fraction[k] - '0')) / 10;
+    if (whole) percent += (double)strtoull(text, NULL, 10);
+    if (fraction[places] || !(whole + places) || percent > 100)
+        return !explain(MYCEL_USAGE, "invalid MYCEL_AUDITS: expected 0 to 100 percent, such as 5");
+    if (percent <= 0) return true;
+    a->rate = MAX((uint32_t)(percent * AUDIT_UNIT / 100 + 0.5), 1);
+    return getrandom(a->secret, sizeof a->secret, 0) == sizeof a->secret ||
+           !explain(MYCEL_IO, "cannot get a secret for MYCEL_AUDITS: %s", strerror(errno));
+}
+
+bool crew_has_audits(const struct crew *c)
+{
+    return c && c->leader.audit.rate;
+}
+
 struct crew *crew_open(struct mycel_queue *q)
 {
     struct crew *c = calloc(1, sizeof *c);
     const char *forced = getenv("MYCEL_SPREAD");
     uint8_t random[40] = {0};
     if (!c) return (void)explain(MYCEL_NO_MEMORY, "out of memory"), NULL;
-    if (!read_patience(c) || !crew_read_allowed(c)) return crew_close(c), NULL;
+    if (!read_patience(c) || !read_audits(c) || !crew_read_allowed(c)) return crew_close(c), NULL;
     // Members let the workers of one connection wait for each other.
     if (getrandom(random, sizeof random, 0) < 0) memcpy(random, &(uint64_t){array_clock_ns()}, 8);
     hex_encode(c->connection, random, 32);
     memcpy(&c->leader.epoch, random + 32, 8);
     c->q = q;
     c->leader.epoch >>= 1;
-    c->leader.calls = (struct leader_calls){on_finished, on_failed, c, on_warned};
+    c->leader.calls = (struct leader_calls){on_finished, on_failed, c, on_warned, on_reported};
     c->leader.room = array_memory_available() / ROOM_PART;
     c->leader.spread.forced = forced ? (uint32_t)MIN(strtoul(forced, NULL, 10), ARRAY_HOLDERS_MAX) : 0;
     c->leader.awaits_more = c->leader.spread.forced > 1;

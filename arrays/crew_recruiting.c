@@ -20,6 +20,21 @@ struct prospects {
     bool has_unasked;              // a member, since the leader has been starved
 };
 
+static bool lacks_auditors(const struct leader *l)
+{
+    return l->lack == LACKS_AUDITORS || l->lack == LACKS_THIRD_MEMBER;
+}
+
+static bool lacks_holders(const struct leader *l)
+{
+    return l->lack == LACKS_MEMORY || lacks_auditors(l);
+}
+
+static bool is_usable(const struct crew *c, const struct crew_member *m)
+{
+    return m->is_alive && !leader_has_outvoted(&c->leader, m->who.id);
+}
+
 // ---- silence ----
 
 // A keeper's channel stays open, since closing it would remove its pieces. True: the leader has news.
@@ -58,7 +73,7 @@ static uint32_t spread_of_keepers(const struct crew *c, const struct crew_member
     const struct crew_member *first = added;
     uint32_t spread = added != NULL;
     for (const struct crew_member *m = c->members; m < c->members + c->member_count && spread < 3; m++) {
-        if (!m->has_keeper || !m->is_alive) continue;
+        if (!m->has_keeper || !is_usable(c, m)) continue;
         if (!first) first = m;
         spread = MAX(spread, m == first ? 1 : m->who.host && m->who.host == first->who.host ? 2 : 3);
     }
@@ -74,8 +89,9 @@ static bool recruit_keepers(struct crew *c)
     for (int pass = 0; pass < 2 && !c->trouble_error; pass++) {
         for (struct crew_member *m = c->members; m < c->members + c->member_count; m++) {
             if (m->has_keeper || !m->is_alive || c->now_ns < m->keeper_again_ns) continue;
-            const bool is_wanted = pass ? needs_some && spread_of_keepers(c, m) > spread_of_keepers(c, NULL)
-                                        : (needs_some && is_planned(c, m)) || leader_has_pieces_at(l, m->who.id);
+            const bool is_wanted =
+                pass ? needs_some && is_usable(c, m) && spread_of_keepers(c, m) > spread_of_keepers(c, NULL)
+                     : (needs_some && is_planned(c, m)) || leader_has_pieces_at(l, m->who.id);
             if (is_wanted) (void)crew_ask(c, m, true);
         }
     }
@@ -101,7 +117,7 @@ static struct prospects prospects_of(const struct crew *c)
         *(h->state == POST_READY ? &p.ready : is_coming ? &p.coming : &p.busy) += 1;
     }
     for (const struct crew_member *m = c->members; m < c->members + c->member_count && !c->trouble_error; m++)
-        p.has_unasked |= m->is_alive && m->holders < m->most_holders && m->asked_ns < c->starved_ns;
+        p.has_unasked |= is_usable(c, m) && m->holders < m->most_holders && m->asked_ns < c->starved_ns;
     return p;
 }
 
@@ -113,18 +129,22 @@ static double distance_ns(const struct crew *c, const struct crew_member *m)
     return s->plan.count ? spread_distance_ns(&s->holders[s->plan.holders[0]], &other) : other.round_trip_ns;
 }
 
+static bool are_enough_coming(const struct leader *l, struct prospects p)
+{
+    if (lacks_auditors(l)) return p.coming >= l->audit.original.plan.count;
+    if (p.ready + p.coming >= ARRAY_HOLDERS_MAX) return true;
+    if (l->lack == LACKS_MEMORY && p.ready + p.coming >= l->spread.forced) return p.coming > p.ready + p.busy;
+    return l->spread.forced && p.ready + p.coming >= l->spread.forced;
+}
+
 static void ask_for_holders(struct crew *c, bool is_urgent, double reach_ns)
 {
     const struct leader *l = &c->leader;
     struct prospects p = prospects_of(c);
     for (struct crew_member *m = c->members; m < c->members + c->member_count && !c->trouble_error; m++) {
-        const bool is_enough = p.ready + p.coming >= ARRAY_HOLDERS_MAX ||
-                               (l->lack == LACKS_MEMORY && p.ready + p.coming >= l->spread.forced
-                                    ? p.coming > p.ready + p.busy
-                                    : l->spread.forced && p.ready + p.coming >= l->spread.forced);
         const bool is_due = c->now_ns >= m->again_ns || (is_urgent && c->now_ns >= m->asked_ns + LISTED_NS) ||
                             (is_urgent && m->asked_ns < c->starved_ns && !l->setbacks);
-        if (is_enough || !m->is_alive || m->holders >= m->most_holders || !is_due) continue;
+        if (are_enough_coming(l, p) || !is_usable(c, m) || m->holders >= m->most_holders || !is_due) continue;
         if (is_urgent || distance_ns(c, m) <= reach_ns) p.coming += crew_ask(c, m, false);
     }
 }
@@ -144,11 +164,16 @@ void crew_explain_lack(const struct crew *c, char why[ARRAY_WHY_SIZE])
         fprintf(to, "a part of the arrays' checkpoint lies with %s, which must come back", l->absent);
     else if (l->lack == LACKS_STORAGE)
         fputs("neither this process nor a member has room for the arrays' checkpoint", to);
+    else if (l->lack == LACKS_AUDITORS)
+        fputs("MYCEL_AUDITS needs another member with a free slot, and with memory for a holder's share", to);
+    else if (l->lack == LACKS_THIRD_MEMBER)
+        fputs("no third member is there to decide which is wrong", to);
     else if (p.ready)
         fprintf(to, "the arrays need %llu MiB, but the members lend %llu MiB",
                 (unsigned long long)(l->needed >> 20) + 1, (unsigned long long)l->memory >> 20);
     else
         fputs(p.busy ? "no member has a free slot" : "no member holds arrays; 'mycel lend tasks' makes one", to);
+    if (lacks_auditors(l) && c->allowed_count && !c->trouble_error) fputs("; only those of MYCEL_HOLDERS count", to);
     if (c->older_count && !c->trouble_error)
         fprintf(to, "; %s%s must be upgraded to mycel 1.4", c->older, c->older_count > 3 ? " and others" : "");
     for (const struct crew_member *m = c->members; m < c->members + c->member_count && !c->trouble_error; m++)
@@ -156,12 +181,17 @@ void crew_explain_lack(const struct crew *c, char why[ARRAY_WHY_SIZE])
     fclose(to);
 }
 
-// A new array is refused once all members have answered. Arrays that exist wait for them.
+// A new array is refused once all members have answered, as is a loop's first audit, and a dispute. Arrays that exist
+// wait for members, and so do later audits.
 static bool is_refused(const struct crew *c, struct prospects p)
 {
     const struct leader *l = &c->leader;
     bool may_come = p.busy;
-    if (l->lack != LACKS_MEMORY || l->next->kind != ARRAY_RESERVE || (c->has_had_holder && !p.ready)) return false;
+    const bool is_new_array =
+        l->lack == LACKS_MEMORY && l->next->kind == ARRAY_RESERVE && (p.ready || !c->has_had_holder);
+    const bool is_first_audit = l->lack == LACKS_AUDITORS && !l->audit.passes && c->q->awaited != UINT64_MAX;
+    if (!is_new_array && !is_first_audit && l->lack != LACKS_THIRD_MEMBER) return false;
+    if (lacks_auditors(l) && (p.busy || p.has_unasked || c->trouble_error)) return false;
     for (const struct crew_member *m = c->members; m < c->members + c->member_count; m++)
         may_come |= refusal_of(m->why) == REFUSAL_STARTING;
     if (p.coming || (p.has_unasked && p.ready < ARRAY_HOLDERS_MAX) || (p.busy && !p.ready)) return false;
@@ -173,8 +203,8 @@ static bool wait_or_fail(struct crew *c)
 {
     struct leader *l = &c->leader;
     const struct prospects p = prospects_of(c);
-    const bool refuses = is_refused(c, p), awaits_slot = l->lack == LACKS_MEMORY && p.busy && !c->has_own_patience;
-    const bool may_get_on = l->lack == LACKS_MEMORY && (p.coming || p.has_unasked);
+    const bool refuses = is_refused(c, p), awaits_slot = lacks_holders(l) && p.busy && !c->has_own_patience;
+    const bool may_get_on = lacks_holders(l) && (p.coming || p.has_unasked);
     char why[ARRAY_WHY_SIZE], text[ARRAY_WHY_SIZE + 100];
     if (c->q->awaited != UINT64_MAX) c->waited_ns += MIN(c->now_ns - c->looked_ns, LISTED_NS);
     const bool is_late = c->q->awaited != UINT64_MAX && c->waited_ns >= l->patience_ns && !awaits_slot && !may_get_on;
@@ -185,10 +215,15 @@ static bool wait_or_fail(struct crew *c)
         c->has_said_why = true;
         return false;
     }
-    const int refusal = c->trouble_error ? c->trouble_error : p.ready ? MYCEL_LIMIT : MYCEL_REFUSED;
+    const int refusal = c->trouble_error                ? c->trouble_error
+                        : p.ready && !lacks_auditors(l) ? MYCEL_LIMIT
+                                                        : MYCEL_REFUSED;
     snprintf(text, sizeof text, "gave up after %llu s (MYCEL_WAIT); the arrays and earlier operations stay: %s",
              (unsigned long long)(l->patience_ns / (1000 * CREW_MS)), why);
-    leader_fail(l, QUEUE_KEEPS, refuses || l->lack == LACKS_MEMORY ? refusal : MYCEL_UNREACHABLE, refuses ? why : text);
+    if (l->lack == LACKS_THIRD_MEMBER)
+        leader_fail_dispute(l, why);
+    else
+        leader_fail(l, QUEUE_KEEPS, refuses || lacks_holders(l) ? refusal : MYCEL_UNREACHABLE, refuses ? why : text);
     c->starved_ns = c->waited_ns = 0;
     return true;
 }
@@ -198,9 +233,10 @@ uint64_t crew_recruit(struct crew *c)
     struct leader *l = &c->leader;
     const double reach_ns = leader_reach_ns(l);
     const bool lacks = l->lack && l->pending,
-               is_urgent = (lacks && l->lack == LACKS_MEMORY) || (l->awaits_more && reach_ns > 0);
+               is_urgent = (lacks && lacks_holders(l)) || (l->awaits_more && reach_ns > 0);
     const bool is_new = is_urgent && !c->starved_ns, is_settling = l->seeks_keepers && leader_needs_keepers(l);
-    const bool is_busy = l->pending || l->saving.state || l->fetching || l->piece_count || l->unsynced;
+    const bool is_busy = l->pending || l->saving.state || l->fetching || l->piece_count || l->unsynced ||
+                         l->audit.state != AUDIT_OPEN || l->outvoted_holders;
     if (!is_urgent) c->starved_ns = 0;
     if (is_new) c->starved_ns = c->now_ns;
     if (!is_busy && !is_settling) return UINT64_MAX;

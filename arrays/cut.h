@@ -26,6 +26,7 @@ struct cut_order {
     bool needs_ranges;                                   // each holder's blocks must follow each other, as for a GPU
     double block_bytes;                                  // that a link moves in the time of one block; 0: unknown
     struct cut_choice choice;                            // of an earlier cut, to save the search
+    uint32_t sole_place;  // 1 more than the place that must run a launch which isn't divided; 0: any
 };
 
 // A holder's part in a pass, as the fields of a RUN.
@@ -56,6 +57,7 @@ struct cut_operand {
 struct array_cut {
     struct cut_choice choice;
     uint32_t passes, transfer_count, transfer_room;
+    uint32_t sole_place;             // as in its order, if the launch isn't divided; otherwise 0
     uint64_t need;                   // of `spare`
     struct cut_share *shares;        // by pass, and then by place
     struct cut_transfer *transfers;  // in the order of their passes

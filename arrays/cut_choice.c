@@ -268,8 +268,10 @@ static uint32_t choose_holder(struct cutter *c)
             const struct kernel_span part = cut_part(c, &c->order->layouts[i], i, place);
             weigh_operand(c, i, &part, &w);
         }
-        if (!place || w.moving < best.moving) best = w, chosen = place;
+        const bool is_better = !place || w.moving < best.moving;
+        if (c->order->sole_place ? c->order->sole_place == place + 1 : is_better) best = w, chosen = place;
     }
+    c->cut->sole_place = chosen + 1;
     c->boxes[chosen] = whole;
     return best.trapped;
 }

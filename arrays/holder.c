@@ -74,7 +74,7 @@ static void advance(struct holder *h)
         const uint64_t now_ns = array_clock_ns();
         h->due_ns = array_holding_advance(&h->holding, now_ns);
         note_arrays(h, now_ns);
-    } while (flush(h));
+    } while (flush(h) || (h->holding.is_digesting && !h->has_ended));
 }
 
 // False: no more letters will come for this work.

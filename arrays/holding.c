@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "arrays/digest.h"
 #include "arrays/holding_parts.h"
 #include "arrays/keeper.h"
 #include "core/check.h"
@@ -13,6 +14,7 @@ enum {
     LOADED_AHEAD = 32,      // blocks
     UNREPORTED_MOST = 256,  // steps
     GETS_MAX = 4096,
+    DIGESTED_AT_ONCE = 64 << 20,  // bytes, between which heartbeats can leave
 };
 
 // ---- letters to the leader ----
@@ -252,6 +254,31 @@ static bool change_layout(struct array_holding *h, struct held_array *a, const s
     return true;
 }
 
+// ---- audits ----
+
+static bool digest_array(struct array_holding *h, const struct held_array *a)
+{
+    if (!h->stage) h->walk = (struct span_walk){a->own, a->own, 0};
+    h->stage = 1;
+    for (uint64_t left = DIGESTED_AT_ONCE; left;) {
+        const struct kernel_range r = span_walk_next(&h->walk, left);
+        if (!r.end) return true;
+        if (!holding_fetch(h, a, r)) return false;
+        h->bytes_digest += array_digest(a->array->memory.bytes + r.begin, r, a->array->number);
+        left -= r.end - r.begin;
+    }
+    h->is_digesting = true;
+    return false;
+}
+
+static void answer_probe(struct array_holding *h, uint64_t slot)
+{
+    holding_tell(
+        h, ARRAY_LEADER,
+        (struct array_letter){LETTER_PROBED, .probed = {slot, h->bytes_digest, h->bytes_digest + h->moved_digest}});
+    h->bytes_digest = h->moved_digest = 0;
+}
+
 // ---- all instructions ----
 
 static bool end_step(struct array_holding *h, uint64_t step)
@@ -278,6 +305,7 @@ static bool follow_about_array(struct array_holding *h, const struct array_lette
     case LETTER_WRITE: return write_range(h, a, l);
     case LETTER_READ: return read_range(h, a, l);
     case LETTER_SAVE: return save_blob(h, a, l);
+    case LETTER_DIGEST: return digest_array(h, a);
     default: return load_blob(h, a, l);
     }
 }
@@ -300,6 +328,8 @@ static bool follow(struct array_holding *h, const struct array_letter *l)
     case LETTER_GATHER: return holding_gather(h, l);
     case LETTER_MEET: return holding_meet(h);
     case LETTER_STEP: return end_step(h, l->step.step);
+    case LETTER_PROBE: answer_probe(h, l->probe.slot); return true;
+    case LETTER_TRACE: h->is_traced = true; return true;
     case LETTER_MARK:
         if (h->unreported) holding_report(h);
         h->is_marked = h->instructions.count == 1;
@@ -311,6 +341,7 @@ static bool follow(struct array_holding *h, const struct array_letter *l)
 uint64_t array_holding_advance(struct array_holding *h, uint64_t now_ns)
 {
     h->now_ns = now_ns;
+    h->is_digesting = false;
     while (!h->failure && !h->is_halted && h->instructions.first && follow(h, &h->instructions.first->letter)) {
         array_letters_drop_first(&h->instructions);
         h->stage = 0;
@@ -321,6 +352,7 @@ uint64_t array_holding_advance(struct array_holding *h, uint64_t now_ns)
     if (h->unreported && (is_idle || now_ns >= h->reported_ns + HOLDING_REPORT_NS)) holding_report(h);
     if (h->is_marked) return UINT64_MAX;
     if (now_ns >= h->reported_ns + HOLDING_HEARTBEAT_NS) holding_report(h);
+    if (h->is_digesting) return now_ns;
     return h->reported_ns + (h->unreported ? HOLDING_REPORT_NS : HOLDING_HEARTBEAT_NS);
 }
 

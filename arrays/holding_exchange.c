@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "arrays/digest.h"
 #include "arrays/holding_parts.h"
 #include "arrays/patches.h"
 
@@ -218,6 +219,13 @@ static uint32_t granule_of(const struct held_transfer *t)
     return (uint32_t)(edges & -edges);
 }
 
+// A patch counts as work of the holder that has made it, and not of the owner.
+static uint64_t digest_if_traced(const struct array_holding *h, const struct held_array *a, struct span_walk w,
+                                 struct slice packed)
+{
+    return h->is_traced ? array_digest_packed(packed.data, w, packed.size, a->array->number) : 0;
+}
+
 static void send_patches(struct array_holding *h, struct neighbour *n)
 {
     uint8_t room[ARRAY_PATCHED_MAX], patch[ARRAY_BLOCK];
@@ -226,8 +234,12 @@ static void send_patches(struct array_holding *h, struct neighbour *n)
                                               t->is_contested};
         const struct kernel_span rest = span_clip(t->walk.a, (struct kernel_range){t->walk.at, UINT64_MAX});
         struct writer w = writer_over(patch, sizeof patch);
+        const struct span_walk first = t->walk;
         const uint8_t *now = holding_pack(h, t->array, &t->walk, form.size, room);
         if (now) array_patch_write(&w, form, now, t->twin + t->done);
+        if (w.size)
+            h->moved_digest += digest_if_traced(h, t->array, first, (struct slice){now, form.size}) -
+                               digest_if_traced(h, t->array, first, (struct slice){t->twin + t->done, form.size});
         if (w.size)
             holding_send(
                 h, n,
@@ -276,9 +288,11 @@ static bool apply_patch(struct array_holding *h, const struct neighbour *n, cons
     uint64_t clash;
     const uint8_t *bytes = holding_pack(h, a, &w, form.size, room);
     if (bytes && bytes != room) memcpy(room, bytes, form.size);
+    const uint64_t before = bytes ? digest_if_traced(h, a, first, (struct slice){room, form.size}) : 0;
     const enum array_patch_end end = bytes ? array_patch_apply(l->bytes, form, room, &clash) : PATCH_IS_INVALID;
     if (end == PATCH_IS_INVALID) return holding_blame(h, n->rank, 0);
     if (end == PATCH_CLASHES) return report_race(h, a, first, clash), false;
+    h->moved_digest -= digest_if_traced(h, a, first, (struct slice){room, form.size}) - before;
     w = first;
     return holding_unpack(h, a, &w, form.size, room, a->array->memory.bytes);
 }

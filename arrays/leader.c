@@ -55,8 +55,9 @@ static void end_epoch(struct leader *l)
     l->confirmed = l->met = l->steps;
     l->unkept_ns -= MIN(l->unkept_ns, l->unsaved_ns);
     l->unsaved_ns = l->flight_weight = l->flight_ns = l->streamed = l->fault.step = l->in_flight = 0;
-    l->is_changing = l->is_midway = l->owes_step = false;
+    l->is_changing = l->is_returning = l->is_midway = l->owes_step = false;
     l->epoch++;
+    leader_begin_interval(l);
 }
 
 void leader_roll_back(struct leader *l)
@@ -69,6 +70,7 @@ void leader_roll_back(struct leader *l)
 static void fail_from(struct leader *l, bool fails_log, enum queue_loss loss, int err, const char *why)
 {
     char text[ARRAY_WHY_SIZE];
+    leader_abandon_audit(l);
     if (fails_log || l->in_flight || l->is_midway || l->has_failed) leader_roll_back(l);
     struct array_operation **at = l->saved ? &l->saved->next : &l->oldest;
     while (!fails_log && *at != l->pending) at = &(*at)->next;
@@ -97,6 +99,7 @@ void leader_fault(struct leader *l, enum queue_loss loss, int err, const char *w
     const bool fails_log = l->running->serial <= l->delivered;
     // A kernel that has failed may have overwritten its holder's memory.
     const struct spread_plan plan = l->spread.plan;
+    leader_abandon_audit(l);
     for (uint32_t place = 0; loss == QUEUE_INVALIDATES && place < plan.count; place++)
         leader_dismiss(l, &l->posts[plan.holders[place]], NULL);
     fail_from(l, fails_log, fails_log ? QUEUE_INVALIDATES : loss, err, why);
@@ -107,22 +110,41 @@ void leader_fail(struct leader *l, enum queue_loss loss, int err, const char *wh
     if (l->pending) fail_from(l, false, loss, err, why);
 }
 
-// A fill stands for each such array among the operations that fail, since these make invalid what they would write.
-void leader_lose_arrays(struct leader *l)
+// A fill stands for the array among the operations that fail, since these make invalid what they would write.
+static bool doom_array(struct leader *l, const struct leader_entry *e)
 {
     struct array_operation *fill;
     char why[KERNEL_WHY_SIZE];
+    if (array_transfer_new(ARRAY_FILL, (struct array_operand){.array = e->array}, NULL, 0, 0, &fill, why)) return false;
+    leader_add(l, fill);
+    return true;
+}
+
+void leader_lose_arrays(struct leader *l)
+{
+    leader_abandon_audit(l);
     leader_roll_back(l);
+    if (l->audit.rate && l->saved) leader_move_base(l);  // the lost pieces may be the base's
     for (uint32_t number = 0; number < l->entry_room; number++) {
         struct leader_entry *e = l->entries[number];
-        if (!e || leader_are_pieces_kept(e->pieces)) continue;
-        if (array_transfer_new(ARRAY_FILL, (struct array_operand){.array = e->array}, NULL, 0, 0, &fill, why)) continue;
+        if (!e || leader_are_pieces_kept(e->pieces) || !doom_array(l, e)) continue;
         leader_drop_pieces(l, &e->pieces, WHOLE_RANGE);
         e->is_covered = false;
-        leader_add(l, fill);
     }
     fail_from(l, true, QUEUE_INVALIDATES, MYCEL_FAULT,
               "all members that kept a part of the arrays' checkpoint have lost it");
+}
+
+void leader_fail_audit(struct leader *l)
+{
+    struct leader_audit *a = &l->audit;
+    char why[ARRAY_WHY_SIZE];
+    memcpy(why, a->failure, sizeof why);
+    for (uint32_t number = 0; a->fails_all_arrays && number < l->entry_room; number++)
+        if (l->entries[number]) (void)doom_array(l, l->entries[number]);
+    a->failure[0] = 0;
+    a->fails_all_arrays = false;
+    fail_from(l, true, QUEUE_INVALIDATES, MYCEL_FAULT, why);
 }
 
 uint64_t leader_first_pending(const struct leader *l)
@@ -138,8 +160,8 @@ void leader_count_time(struct leader *l, uint64_t now_ns)
     l->now_ns = l->counted_ns = now_ns;
     l->unsaved_ns += ns;
     l->unkept_ns += ns;
-    // Loading and saving say nothing about the plan.
-    if (l->saving.state || l->window == LEADER_FIRST_WINDOW) return;
+    // Loading, saving and audits say nothing about the plan.
+    if (l->saving.state || l->audit.state == AUDIT_REPEATING || l->window == LEADER_FIRST_WINDOW) return;
     l->spread.window.wall_ns += (double)ns;
     l->spread.busy_ns += (double)ns;
 }
@@ -149,14 +171,13 @@ static struct spread_load load_of(const struct leader *l)
     return (struct spread_load){l->bytes, l->unsaved_bytes, l->waiting};
 }
 
-static void begin_epoch(struct leader *l)
+bool leader_begin_epoch(struct leader *l)
 {
     const struct spread_plan *plan = &l->coming;
     bool is_ready = plan->count;
     for (uint32_t place = 0; place < plan->count; place++) is_ready &= l->spread.holders[plan->holders[place]].is_ready;
-    l->is_changing = false;
-    if (!is_ready) return;
-    l->changes += l->shares.count > 0;
+    l->is_changing = l->is_returning = false;
+    if (!is_ready) return false;
     end_epoch(l);
     spread_adopt(&l->spread, plan);
     l->shares.count = plan->count;
@@ -171,6 +192,8 @@ static void begin_epoch(struct leader *l)
     l->awaits_more = false;
     l->seeks_keepers = true;
     leader_list_posts(l);
+    leader_begin_interval(l);
+    return true;
 }
 
 void leader_replan(struct leader *l)
@@ -221,6 +244,11 @@ static void mark_holders(struct leader *l, bool rest)
     if (!rest) (void)leader_step(l, NULL);
 }
 
+bool leader_has_been_idle(const struct leader *l)
+{
+    return l->idle_since_ns && l->now_ns - l->idle_since_ns >= IDLE_NS;
+}
+
 // An idle holder may lose its slot at any time, and with it all that isn't in a checkpoint.
 static uint64_t rest(struct leader *l)
 {
@@ -229,7 +257,8 @@ static uint64_t rest(struct leader *l)
     const uint64_t idle_ns = l->now_ns - l->idle_since_ns;
     const bool has_news = l->sent && l->sent != l->saved;
     const bool is_cheap = (double)l->unsaved_ns > IDLE_CHECKPOINT_RATIO * leader_checkpoint_ns(l);
-    const bool is_due = !l->unsaved_bytes || idle_ns >= IDLE_NS || (idle_ns >= PAUSE_NS && is_cheap);
+    const bool is_due_early = !l->unsaved_bytes || (idle_ns >= PAUSE_NS && is_cheap);
+    const bool is_due = leader_has_been_idle(l) || (is_due_early && !leader_wants_last_audit(l));
     if (l->saving.state || l->confirmed < l->steps) return UINT64_MAX;
     const enum leader_start start = has_news && is_due ? leader_begin_checkpoint(l) : START_IS_IMPOSSIBLE;
     if (start != START_IS_IMPOSSIBLE) return start == START_MADE ? 0 : UINT64_MAX;
@@ -258,6 +287,7 @@ static uint64_t await_pieces(struct leader *l)
     if (!l->absent[0] && l->lacks_base) return leader_lose_arrays(l), 0;
     if (l->lacks_base) return UINT64_MAX;
     if (l->absent[0] && l->now_ns < due_ns) return due_ns;
+    leader_abandon_audit(l);
     leader_return_to_base(l);
     return 0;
 }
@@ -266,10 +296,11 @@ static uint64_t await_pieces(struct leader *l)
 static uint64_t change_plan(struct leader *l)
 {
     if (l->in_flight || l->saving.state) return watch_run(l);
-    if (l->shares.count && !l->changed_ns) l->changed_ns = l->now_ns;
+    const bool is_change = l->shares.count && !l->is_returning;
+    if (is_change && !l->changed_ns) l->changed_ns = l->now_ns;
     const bool has_news = l->sent && l->sent != l->saved && l->shares.count;
     const enum leader_start start = has_news ? leader_begin_checkpoint(l) : START_IS_IMPOSSIBLE;
-    if (start == START_IS_IMPOSSIBLE) begin_epoch(l);
+    if (start == START_IS_IMPOSSIBLE && leader_begin_epoch(l)) l->changes += is_change;
     return start == START_WAITS ? UINT64_MAX : 0;
 }
 
@@ -286,8 +317,31 @@ static uint64_t send_more(struct leader *l)
     }
     if (l->shares.count && !l->is_midway && l->now_ns > l->marked_ns + MARK_NS) mark_holders(l, false);
     const bool may_send = !l->fault.step && (l->is_midway || !leader_is_log_full(l, 2));
-    if (may_send && leader_send_next(l)) return 0;
-    return l->is_changing || l->has_failed ? 0 : watch_run(l);
+    if (may_send && leader_may_send(l, l->next) && leader_send_next(l)) return 0;
+    return l->is_changing || l->has_failed || leader_is_auditing(l) ? 0 : watch_run(l);
+}
+
+static uint64_t audit(struct leader *l)
+{
+    if (leader_advance_audit(l) || l->has_failed) return 0;
+    if (l->lack && !l->pending) mark_holders(l, true);
+    return l->audit.state == AUDIT_CLOSING && !l->audit.held ? watch_run(l) : UINT64_MAX;
+}
+
+// An operation that an audit repeats must take the same way each time.
+static bool may_serve_at_once(const struct leader *l, bool was_lacking)
+{
+    if (!l->pending || l->pending->step) return false;
+    if (l->pending->kind >= ARRAY_ADMIT) return true;
+    return (l->pending == l->next || was_lacking) && l->audit.state != AUDIT_REPEATING && !l->audit.failure[0];
+}
+
+static uint64_t lead(struct leader *l)
+{
+    if (leader_is_auditing(l)) return audit(l);
+    // The log runs again only when the caller needs something.
+    const bool has_work = l->next && (l->pending || l->next->kind >= ARRAY_RESERVE || l->next->is_saved);
+    return has_work ? send_more(l) : l->in_flight ? watch_run(l) : rest(l);
 }
 
 static uint64_t take_step(struct leader *l)
@@ -301,14 +355,9 @@ static uint64_t take_step(struct leader *l)
     if (l->saving.state && leader_end_checkpoint(l) && l->saving.bytes && !l->is_changing) mark_holders(l, false);
     if (l->has_unlisted_keeper && l->shares.count) leader_list_posts(l);
     leader_tend_pieces(l);
-    while (l->pending && !l->pending->step &&
-           (l->pending->kind >= ARRAY_ADMIT || l->pending == l->next || was_lacking) &&
-           leader_serve_at_once(l, l->pending))
-        continue;
+    while (may_serve_at_once(l, was_lacking) && leader_serve_at_once(l, l->pending)) continue;
     l->lack = LACKS_NOTHING;
-    // The log runs again only when the caller needs something.
-    const bool has_work = l->next && (l->pending || l->next->kind >= ARRAY_RESERVE || l->next->is_saved);
-    const uint64_t due_ns = has_work ? send_more(l) : l->in_flight ? watch_run(l) : rest(l);
+    const uint64_t due_ns = lead(l);
     if (l->lack == LACKS_PIECES && l->pending) return await_pieces(l);
     if (due_ns && !l->unsynced && l->shares.count) l->absent_since_ns = 0;
     return due_ns;
@@ -337,5 +386,7 @@ void leader_free(struct leader *l)
     free((void *)l->entries);
     free((void *)l->pieces);
     free(l->codes);
+    free(l->audit.devices);
+    free(l->audit.dispute);
     free(l->run.data);
 }

@@ -15,7 +15,8 @@
 //
 // There are two checkpoints. The caller's lies in this process's memory, while the arrays take only a part of that; it
 // is the usual one with a single holder. The keepers' lies on top of it, in pieces. While the caller has room, the log
-// reaches back to its own, so that the loop outlives all members.
+// reaches back to its own, so that the loop outlives all members. With audits (audit.h), it reaches back to the last
+// audited state, wherever that lies.
 //
 // Invariants
 //   1. The keepers' checkpoint is the state behind `saved`. Without one, or with `has_base`, the caller's is the state
@@ -29,16 +30,11 @@
 #ifndef ARRAYS_LEADER_H
 #define ARRAYS_LEADER_H
 
+#include "arrays/audit.h"
 #include "arrays/letters.h"
 #include "arrays/queue.h"
 
-enum { LEADER_IN_FLIGHT_MAX = 1024, LEADER_CUTS = 64, LEADER_NAME_SIZE = 64 };
-
-struct leader_member {
-    uint8_t id[32];
-    char name[LEADER_NAME_SIZE];
-    uint64_t host, site;
-};
+enum { LEADER_IN_FLIGHT_MAX = 1024, LEADER_CUTS = 64 };
 
 struct leader_post {
     enum {
@@ -58,10 +54,12 @@ struct leader_post {
     uint64_t fence;  // its letters are void until this PONG
     uint64_t pinged_ns, heard_ns;
     uint32_t probes, blames;
+    uint32_t device;   // of a holder that is ready: its index among the audits' devices
+    uint64_t receipt;  // the PONG that follows the last outcome of an audit
     // ---- of a holder in the plan ----
     uint32_t place;
     bool tells_totals;
-    uint64_t done, held, received, owned, room, totals_step;
+    uint64_t done, held, received, owned, room, totals_step, probed;
     struct leader_read *reads, *last_read;
     struct writer totals;  // that are being joined
     // ---- of a keeper ----
@@ -74,17 +72,20 @@ struct leader_calls {
     // It takes over the operations, as queue_fail does.
     void (*failed)(void *context, struct array_operation *ops, enum queue_loss loss, int err, const char *why);
     void *context;
-    void (*warned)(void *context, const char *text);  // by a holder's engine; may be NULL
+    void (*warned)(void *context, const char *text);    // by a holder's engine, or of a kernel; may be NULL
+    void (*reported)(void *context, const char *text);  // an audit's finding, after which the loop goes on; may be NULL
 };
 
 enum leader_lack {
     LACKS_NOTHING,
-    LACKS_MEMORY,   // the holders that are ready have less than `needed`
-    LACKS_PIECES,   // of the checkpoint; `absent` names their keepers
-    LACKS_STORAGE,  // neither the caller nor a keeper has room for a checkpoint
+    LACKS_MEMORY,        // the holders that are ready have less than `needed`
+    LACKS_PIECES,        // of the checkpoint; `absent` names their keepers
+    LACKS_STORAGE,       // neither the caller nor a keeper has room for a checkpoint
+    LACKS_AUDITORS,      // holders on other members, to repeat an interval
+    LACKS_THIRD_MEMBER,  // to decide a dispute
 };
 
-// It starts zeroed, but for the first fields and `spread.forced`.
+// It starts zeroed, but for the first fields, `spread.forced`, and those that audit.h names.
 struct leader {
     struct leader_calls calls;
     uint64_t room;         // bytes of arrays up to which the caller keeps a checkpoint
@@ -100,6 +101,7 @@ struct leader {
     uint32_t unsynced;  // listed posts that owe a PONG
     uint64_t memory;    // of the holders that are ready
     bool is_changing, has_gpus, has_unlisted_keeper;
+    bool is_returning;   // the coming plan is the one that an audit has interrupted
     bool seeks_keepers;  // until the crew has asked the plan's members for some
     bool has_failed;     // no memory
     uint64_t now_ns;
@@ -141,10 +143,13 @@ struct leader {
         struct array_operation *behind;
         uint64_t step, bytes, began_ns;
         uint32_t reads;
+        bool keeps_base;  // it isn't audited, so it only lies on top of the last one that is
     } saving;
     double saving_ns_per_byte;  // at keepers; 0: unknown
     uint64_t unsaved_ns, unkept_ns, idle_since_ns, marked_ns, absent_since_ns;
     uint32_t losses, setbacks;  // since the checkpoint; since the last progress
+    struct leader_audit audit;
+    uint32_t outvoted_holders;  // that aren't dismissed yet
     // ---- for the crew ----
     enum leader_lack lack;
     uint64_t needed;
@@ -170,6 +175,9 @@ double leader_reach_ns(const struct leader *l);                           // as 
 bool leader_awaits(const struct leader *l, uint32_t rank);                // the holder owes a letter
 bool leader_needs_keepers(const struct leader *l);                        // for the plan's checkpoints
 bool leader_has_pieces_at(const struct leader *l, const uint8_t id[32]);  // of a checkpoint
+bool leader_has_outvoted(const struct leader *l, const uint8_t id[32]);   // then don't ask it for holders
+// No third member will come. `cause` ends the sentence with which the loop fails.
+void leader_fail_dispute(struct leader *l, const char *cause);
 // Hands all operations that the caller hasn't got to `failed`.
 void leader_free(struct leader *l);
 

@@ -41,6 +41,7 @@ void leader_remove_entry(struct leader *l, struct leader_entry *e)
     if (!e) return;
     check(e->state == ENTRY_UNLOADED && !e->coming && !e->incoming);
     leader_drop_pieces(l, &e->pieces, WHOLE_RANGE);
+    leader_drop_pieces(l, &e->hidden, WHOLE_RANGE);
     leader_free_kept(e);
     l->free_from = MIN(l->free_from, e->array->number);
     l->entries[e->array->number] = NULL;

@@ -11,11 +11,15 @@
 enum {
     LOG_MOST = 8 << 20,     // bytes
     CHECKPOINT_RATIO = 50,  // of the time between checkpoints to the time of one
+    AUDITED_RATIO = 100,    // .. with audits, whose checkpoints all take the time of two peers and their disks
     MEASURED_LEAST = 1 << 20,
     LAYERS_MOST = 64,
-    WRITTEN_MOST = 2,  // times the arrays, which writes may leave with the keepers
+    FIRST_AUDIT_PART = 8,  // of an interval's time, after which one with a new device ends
+    DIGESTED_PER_NS = 2,   // bytes
+    WRITTEN_MOST = 2,      // times the arrays, which writes may leave with the keepers
 };
 #define CHECKPOINT_LEAST_NS UINT64_C(250000000)
+#define AUDITED_LEAST_NS    UINT64_C(1000000000)
 #define BASE_NS             UINT64_C(600000000000)  // between the caller's checkpoints, if keepers have later ones
 
 // ---- the caller's memory ----
@@ -59,7 +63,7 @@ bool leader_has_room(const struct leader *l)
 
 bool leader_needs_keepers(const struct leader *l)
 {
-    return l->shares.count > 1 || (l->shares.count && !leader_has_room(l));
+    return l->shares.count > 1 || (l->shares.count && (!leader_has_room(l) || l->audit.rate));
 }
 
 bool leader_awaits_keepers(const struct leader *l)
@@ -67,9 +71,11 @@ bool leader_awaits_keepers(const struct leader *l)
     return l->shares.count && ((l->seeks_keepers && leader_needs_keepers(l)) || l->has_unlisted_keeper || l->unsynced);
 }
 
-// Writes that the caller logs may take as much as its checkpoint.
+// Writes that the caller logs may take as much as its checkpoint. With audits the log has many intervals, and may take
+// all that a checkpoint could.
 bool leader_is_log_full(const struct leader *l, uint32_t times)
 {
+    if (l->audit.rate) return l->log_weight / times > MAX(LOG_MOST, l->room);
     return l->log_weight / times > MAX(LOG_MOST, leader_has_room(l) ? l->bytes : 0);
 }
 
@@ -84,6 +90,24 @@ static double fetching_ns(const struct leader *l, uint64_t bytes)
     return ns;
 }
 
+static bool is_crowded(const struct leader *l)
+{
+    return l->written > WRITTEN_MOST * l->bytes;
+}
+
+bool leader_must_move_base(struct leader *l)
+{
+    const bool has_no_keeper = !leader_awaits_keepers(l) && !leader_has_keeper(l);
+    return leader_is_log_full(l, 1) || is_crowded(l) || (has_no_keeper && l->unsaved_bytes);
+}
+
+// The checkpoint that begins now isn't audited, and can lie on top of the last one that is.
+static bool keeps_base(struct leader *l)
+{
+    const struct leader_audit *a = &l->audit;
+    return a->rate && !a->has_passed && (l->saved || a->run.has_work) && !leader_must_move_base(l);
+}
+
 static bool prefers_caller(const struct leader *l)
 {
     const bool is_base_old =
@@ -93,21 +117,29 @@ static bool prefers_caller(const struct leader *l)
 }
 
 // At the keepers each byte travels twice, but all holders' at once.
-double leader_checkpoint_ns(const struct leader *l)
+static double saving_ns(const struct leader *l)
 {
-    if (!l->shares.count || prefers_caller(l)) return fetching_ns(l, l->unsaved_bytes);
+    if (!l->shares.count || (!l->audit.rate && prefers_caller(l))) return fetching_ns(l, l->unsaved_bytes);
     if (l->saving_ns_per_byte > 0) return fetching_ns(l, 0) + l->saving_ns_per_byte * (double)l->unsaved_bytes;
     return fetching_ns(l, 2 * l->unsaved_bytes / l->shares.count);
 }
 
-// After losses they come sooner, so that a loop gets on between them.
+double leader_checkpoint_ns(const struct leader *l)
+{
+    return saving_ns(l) + (double)l->audit.run.sealed_bytes / DIGESTED_PER_NS / MAX(l->shares.count, 1);
+}
+
+// After losses they come sooner, so that a loop gets on between them. So does a new device's first audit.
 bool leader_is_checkpoint_due(const struct leader *l)
 {
-    const double unsaved_ns = (double)l->unsaved_ns * (double)(UINT32_C(1) << MIN(l->losses, 10));
-    const bool is_time = l->unsaved_ns > CHECKPOINT_LEAST_NS && unsaved_ns > CHECKPOINT_RATIO * leader_checkpoint_ns(l);
-    const bool is_crowded = l->written > WRITTEN_MOST * l->bytes;
-    return l->sent &&
-           (leader_is_log_full(l, 1) || (l->sent != l->saved && (is_time || is_crowded || l->wants_checkpoint)));
+    const struct audit_run *run = &l->audit.run;
+    const uint64_t age_ns = l->unsaved_ns * (run->has_new_work && run->has_launch ? FIRST_AUDIT_PART : 1);
+    const double unsaved_ns = (double)age_ns * (double)(UINT32_C(1) << MIN(l->losses, 10));
+    const uint64_t least_ns = l->audit.rate ? AUDITED_LEAST_NS : CHECKPOINT_LEAST_NS;
+    const double ratio = l->audit.rate ? AUDITED_RATIO : CHECKPOINT_RATIO;
+    const bool is_time = age_ns > least_ns && unsaved_ns > ratio * leader_checkpoint_ns(l);
+    const bool is_wanted = is_time || is_crowded(l) || l->wants_checkpoint || run->changed[0];
+    return l->sent && (leader_is_log_full(l, 1) || (l->sent != l->saved && is_wanted));
 }
 
 // ---- beginning ----
@@ -162,11 +194,30 @@ static void begin_at_keepers(struct leader *l)
     }
 }
 
+// With audits the interval is closed first, which then begins its checkpoint. No seal may cover half a write.
+static enum leader_start close_first(struct leader *l, bool has_no_keeper)
+{
+    if (has_no_keeper && l->unsaved_bytes && !leader_has_room(l)) return START_IS_IMPOSSIBLE;
+    if (l->streamed) return START_WAITS;
+    l->audit.state = AUDIT_CLOSING;
+    return START_MADE;
+}
+
+static void bury_unaudited_work(struct leader *l)
+{
+    for (struct audit_device *d = l->audit.devices; d && d < l->audit.devices + l->audit.device_count; d++)
+        d->is_buried |= d->has_unaudited_work;
+}
+
 enum leader_start leader_begin_checkpoint(struct leader *l)
 {
     check(!l->saving.state && l->sent);
     const bool has_no_keeper = !leader_awaits_keepers(l) && !leader_has_keeper(l);
+    if (l->audit.rate && l->audit.state == AUDIT_OPEN) return close_first(l, has_no_keeper);
+    check(!l->audit.run.has_new_work && !l->audit.run.changed[0]);
+    l->saving.keeps_base = keeps_base(l);
     bool at_caller = prefers_caller(l) || (has_no_keeper && l->unsaved_bytes && leader_has_room(l));
+    if (l->audit.rate) at_caller = !l->saving.keeps_base && leader_has_room(l);
     for (struct leader_entry *e; at_caller && (e = find_unloaded(l));) {
         at_caller = l->shares.count && !l->is_changing;
         if (at_caller && (l->unsynced || !leader_load(l, e, false))) return START_WAITS;
@@ -177,7 +228,8 @@ enum leader_start leader_begin_checkpoint(struct leader *l)
     if (!at_caller) begin_at_keepers(l);
     l->saving.state = at_caller ? SAVING_AT_CALLER : SAVING_AT_KEEPERS;
     l->saving.behind = l->sent;
-    l->saving.bytes = l->unsaved_bytes = l->unsaved_ns = l->written = 0;
+    l->saving.bytes = l->unsaved_bytes = l->unsaved_ns = 0;
+    if (!l->saving.keeps_base) l->written = 0;
     l->saving.began_ns = l->now_ns;
     for (uint32_t number = 0; number < l->entry_room; number++) {
         struct leader_entry *e = l->entries[number];
@@ -188,6 +240,7 @@ enum leader_start leader_begin_checkpoint(struct leader *l)
     }
     l->saving.step = l->saving.bytes ? leader_step(l, NULL) : l->steps;
     l->wants_checkpoint = false;
+    leader_begin_interval(l);
     return START_MADE;
 }
 
@@ -223,6 +276,18 @@ static void prune_log(struct leader *l)
     for (const struct array_operation *op = l->oldest; op != l->running; op = op->next) l->log_weight += op->weight;
 }
 
+void leader_move_base(struct leader *l)
+{
+    for (uint32_t number = 0; l->audit.rate && number < l->entry_room; number++) {
+        struct leader_entry *e = l->entries[number];
+        if (!e) continue;
+        leader_drop_pieces(l, &e->hidden, WHOLE_RANGE);
+        for (struct leader_piece *p = e->pieces; p; p = p->next) p->is_of_base = true;
+    }
+    bury_unaudited_work(l);
+    prune_log(l);
+}
+
 // Nothing is replaced before all memory is there. False: it isn't.
 static bool commit_at_caller(struct leader *l)
 {
@@ -253,16 +318,16 @@ static bool commit_at_keepers(struct leader *l)
 {
     for (uint32_t number = 0; number < l->entry_room; number++)
         if (l->entries[number] && !leader_are_pieces_kept(l->entries[number]->coming)) return false;
-    l->lacks_base |= !leader_has_room(l) || leader_is_log_full(l, 1);
+    if (!l->saving.keeps_base) l->lacks_base |= !leader_has_room(l) || leader_is_log_full(l, 1) || l->audit.rate;
     for (uint32_t number = 0; number < l->entry_room; number++) {
         struct leader_entry *e = l->entries[number];
         if (!e) continue;
         struct leader_piece **end = &e->pieces;
-        leader_drop_pieces(l, end, e->was_closed ? WHOLE_RANGE : e->saving);
+        leader_hide_pieces(l, e, e->was_closed ? WHOLE_RANGE : e->saving);
         while (*end) end = &(*end)->next;
         *end = e->coming;
         e->is_covered |= e->coming && is_whole(e, e->saving);
-        if (e->is_covered && l->lacks_base)
+        if (e->is_covered && l->lacks_base && !l->saving.keeps_base)
             leader_free_kept(e), e->unkept = (struct kernel_range){0, e->array->memory.size};
         e->coming = NULL;
         e->saving = (struct kernel_range){0};
@@ -285,24 +350,30 @@ bool leader_end_checkpoint(struct leader *l)
     const bool has_run = !l->running || l->running->serial > l->saving.behind->serial;
     if (!has_run) l->saving.began_ns = l->now_ns;
     if (!has_run || l->confirmed < l->saving.step || l->saving.reads || (!at_caller && l->fetching)) return false;
-    if (!(at_caller ? commit_at_caller : commit_at_keepers)(l)) return leader_abandon_checkpoint(l), false;
+    if (!(at_caller ? commit_at_caller : commit_at_keepers)(l)) {
+        leader_abandon_checkpoint(l);
+        if (l->audit.rate) leader_roll_back(l);  // the next interval has begun, and would lack its checkpoint
+        return false;
+    }
     note_speed(l, at_caller);
     l->saving.state = SAVING_NOTHING;
     l->saved = l->saving.behind;
     l->progress_ns = l->now_ns;
-    if (at_caller || l->lacks_base) prune_log(l);
+    if (at_caller || (l->lacks_base && !l->saving.keeps_base)) leader_move_base(l);
     if (l->saving.bytes) l->losses = l->setbacks = 0, l->checkpoints++;
     return true;
 }
 
 void leader_return_to_base(struct leader *l)
 {
-    check(!l->lacks_base);
+    check(!l->lacks_base || l->audit.rate);
     l->saved = NULL;
     leader_roll_back(l);
     for (uint32_t number = 0; number < l->entry_room; number++) {
         struct leader_entry *e = l->entries[number];
-        if (e) leader_drop_pieces(l, &e->pieces, WHOLE_RANGE), e->is_covered = false;
+        if (!e) continue;
+        leader_restore_pieces(l, e);
+        e->is_covered = false;
     }
     l->unkept_ns = l->absent_since_ns = 0;
 }

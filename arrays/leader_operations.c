@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "arrays/digest.h"
 #include "arrays/holding.h"
 #include "arrays/leader_parts.h"
 #include "arrays/totals.h"
@@ -158,6 +159,7 @@ static bool send_to_holders(struct leader *l, struct array_operation *op)
         return false;
     l->streamed = 0;
     l->overlaps += l->in_flight && l->shares.count > 1 && op->kind == ARRAY_LAUNCH;
+    leader_note_sent(l, op);
     (void)leader_step(l, op);
     return true;
 }
@@ -168,7 +170,7 @@ static bool begin_operation(struct leader *l, struct array_operation *op)
     if (op->is_saved) return true;
     if (op->kind < ARRAY_RESERVE) return send_to_holders(l, op);
     if (op->kind == ARRAY_RESERVE) {
-        const bool fits = op->serial <= l->delivered || l->memory >= MAX(op->size, 1);
+        const bool fits = op->serial <= l->delivered || op->concludes || l->memory >= MAX(op->size, 1);
         if (!fits && op == l->pending) l->lack = LACKS_MEMORY, l->needed = op->size;
         return fits;
     }
@@ -200,22 +202,6 @@ static struct array_operation *operation_at(const struct leader *l, uint64_t ste
     return step > l->confirmed && step <= l->steps ? l->by_step[step % RING] : NULL;
 }
 
-// It only has to tell a race from its absence. It is a sum over the array's words, so the bytes may come in any pieces.
-static uint64_t digest_of(const uint8_t *bytes, struct kernel_range r)
-{
-    uint64_t sum = 0;
-    for (uint64_t at = r.begin, size; at < r.end; at += size, bytes += size) {
-        uint64_t word = 0, factor = (at / 8 + 1) * UINT64_C(0x9e3779b97f4a7c15);
-        size = MIN(8 - at % 8, r.end - at);
-        if (size == 8)
-            memcpy(&word, bytes, 8);
-        else
-            memcpy((uint8_t *)&word + at % 8, bytes, size);
-        sum += word * ((factor ^ factor >> 29) | 1);
-    }
-    return sum;
-}
-
 static bool take_data(struct leader *l, struct leader_post *p, const struct array_letter *letter)
 {
     struct leader_read *read = p->reads;
@@ -227,7 +213,7 @@ static bool take_data(struct leader *l, struct leader_post *p, const struct arra
         size = r.end - r.begin;
         if (to && bytes) memcpy(to, bytes, size);
         if (to && !bytes && read->op) memset(to, 0, size);  // a checkpoint's memory is new
-        if (read->op && bytes) read->op->new_digest += digest_of(bytes, r);
+        if (read->op && bytes) leader_note_value(l, read->op, p, array_digest(bytes, r, leader_value_key(l, read->op)));
         if (bytes) bytes += size;
     }
     if ((read->left -= letter->data.size)) return true;
@@ -248,7 +234,13 @@ static bool take_totals(struct leader *l, struct leader_post *p, const struct ar
     array_totals_merge(&launch, op->totals, p->totals.data);
     p->totals_step = letter->totals.step;
     p->totals.size = 0;
-    op->answers--;
+    if (--op->answers) return true;
+    // Rounding the sums takes time, which only an audit is worth.
+    const struct kernel_range all = {0, array_totals_offset(&launch, launch.count)};
+    const uint64_t key = leader_value_key(l, op);
+    leader_note_value(l, op, NULL,
+                      l->audit.rate ? array_totals_digest(&launch, op->totals, key)
+                                    : array_digest(op->totals, all, key));
     return true;
 }
 
@@ -312,6 +304,7 @@ bool leader_take_result(struct leader *l, struct leader_post *post, const struct
     case LETTER_DATA: return take_data(l, post, letter);
     case LETTER_TOTALS: return take_totals(l, post, letter);
     case LETTER_FAULT: return take_fault(l, post, letter);
+    case LETTER_PROBED: return leader_take_probe(l, post, letter);
     case LETTER_WARNING: return take_warning(l, post, letter);
     default: return false;
     }
@@ -347,7 +340,6 @@ static bool check_result(struct leader *l, struct array_operation *op)
     if (!op->has_totals && (op->kind != ARRAY_READ || op->is_saved)) return true;
     if (op->has_totals) {
         array_launch_describe(op, &launch);
-        op->new_digest = digest_of(op->totals, (struct kernel_range){0, array_totals_offset(&launch, launch.count)});
         if (!is_repeated) array_totals_deliver(op, &launch, op->totals);
         free(op->totals);
         op->totals = NULL;
@@ -356,7 +348,15 @@ static bool check_result(struct leader *l, struct array_operation *op)
     if (!is_repeated) op->digest = op->new_digest;
     if (op->digest == op->new_digest) return true;
     array_operation_name(op, name);
-    snprintf(why, sizeof why, "%s gave another result when it ran again after a loss: a kernel has a race", name);
+    struct audit_run *run = &l->audit.run;
+    if (l->audit.rate && !run->has_unfixed_launch) {  // an audit will tell which of the two is right
+        if (!run->changed[0]) memcpy(run->changed, name, sizeof name);
+        return true;
+    }
+    if (l->audit.rate)
+        leader_explain_change(l, name, why);
+    else
+        snprintf(why, sizeof why, "%s gave another result when it ran again after a loss: a kernel has a race", name);
     leader_fault(l, QUEUE_INVALIDATES, MYCEL_FAULT, why);
     return false;
 }
@@ -382,9 +382,10 @@ static bool finish_running(struct leader *l)
                has_step = op->kind < ARRAY_RESERVE && !op->is_saved;
     if (has_step && op->step - 1 == l->fault.step) return handle_fault(l), false;
     if (op->step - 1 > l->confirmed || (has_step && op->answers) || (is_new_write && l->fetching)) return false;
+    if (op == l->audit.held) return false;
     if (is_new_write && !leader_are_pieces_kept(op->pieces)) return leader_roll_back(l), false;
     if (!check_result(l, op)) return false;
-    if (op->kind <= ARRAY_COPY) note_times(l, op);
+    if (op->kind <= ARRAY_COPY && l->audit.state != AUDIT_REPEATING) note_times(l, op);
     l->flight_ns -= op->expected_ns;
     l->flight_weight -= op->weight;
     l->log_weight += op->weight;

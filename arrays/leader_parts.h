@@ -1,6 +1,8 @@
 // Parts of the leader (leader.h): leader.c has plans and epochs, leader_posts.c the posts and their letters,
 // leader_operations.c the way of an operation, leader_runs.c the instructions for a cut, leader_arrays.c the arrays on
 // the holders, leader_checkpoints.c the checkpoints, and leader_pieces.c their pieces at the keepers.
+// Of the audits (audit.h), leader_audits.c has the intervals, leader_auditors.c the devices and their plans, and
+// leader_disputes.c the way from a difference to a verdict.
 #ifndef ARRAYS_LEADER_PARTS_H
 #define ARRAYS_LEADER_PARTS_H
 
@@ -21,6 +23,7 @@ struct leader_piece {
     uint64_t blob;
     int32_t fetcher;  // the rank that is getting it; -1: none
     bool is_dropped;  // it goes when that has ended
+    bool is_of_base;  // with audits: it stays until a later checkpoint is audited
     uint32_t count;
     struct piece_copy {
         uint8_t member[32];
@@ -36,6 +39,7 @@ struct leader_entry {
     // ---- checkpoints ----
     uint8_t *kept, *incoming;  // the caller's; NULL: zeros. The latter has the bytes of `saving`
     struct leader_piece *pieces, *coming;
+    struct leader_piece *hidden;                  // of the base, which later pieces have replaced
     struct kernel_range unsaved, unkept, saving;  // written since the last checkpoint, and since the caller's
     bool is_covered;                              // the pieces hide all of `kept`
     bool was_closed;                              // when the running checkpoint began
@@ -52,11 +56,13 @@ struct leader_entry {
     uint64_t waste;   // bytes that another layout would have saved
     uint32_t moves;
     bool is_computed, must_be_plain;  // the former: a launch has written it
+    bool needs_seal, needs_probe;     // the interval has written it; since the last probe
 };
 
 struct leader_code {
     struct mycel_code *code;         // NULL: the number is free
     bool is_known;                   // to the holders
+    bool is_named_as_skipped;        // by audits
     uint32_t passes, cuts, numbers;  // the last: kernel_reach_numbers
     struct cut_choice choice;
     double alone_block_ns;  // on a single holder; 0: unknown
@@ -79,12 +85,16 @@ void leader_replan(struct leader *l);     // has a new epoch begin with the same
 // Fails the running operation, and those behind it. If the caller has got that one, it fails the whole log.
 void leader_fault(struct leader *l, enum queue_loss loss, int err, const char *why);
 void leader_lose_arrays(struct leader *l);  // fails all that depends on pieces that no keeper has any more
+bool leader_begin_epoch(struct leader *l);  // with the coming plan. False: one of its holders has gone
+void leader_fail_audit(struct leader *l);   // fails the log with the audit's `failure`
+bool leader_has_been_idle(const struct leader *l);
 void leader_count_time(struct leader *l, uint64_t now_ns);
 
 // ---- leader_posts.c ----
 struct leader_post *leader_holder(struct leader *l, uint32_t place);
 void leader_tell(struct leader *l, struct leader_post *post, struct array_letter letter);
 void leader_tell_holders(struct leader *l, struct array_letter letter);
+void leader_ping(struct leader *l, struct leader_post *post, struct slice bytes);
 void leader_dismiss(struct leader *l, struct leader_post *post, const char *offence);
 void leader_list_posts(struct leader *l);  // sends the roster, and the epoch to those that are new in it
 void leader_unlist_posts(struct leader *l);
@@ -95,7 +105,7 @@ bool leader_send_next(struct leader *l);                             // false: i
 uint64_t leader_step(struct leader *l, struct array_operation *op);  // ends what was sent; returns the step
 bool leader_drain(struct leader *l);                                 // true: the holders have done all that was sent
 bool leader_serve_at_once(struct leader *l, struct array_operation *op);  // true: `pending` needed no holder
-// Takes an untrusted DONE, FAULT, DATA or TOTALS of a holder in the plan. False: it is invalid.
+// Takes an untrusted DONE, FAULT, DATA, TOTALS or PROBED of a holder in the plan. False: it is invalid.
 bool leader_take_result(struct leader *l, struct leader_post *post, const struct array_letter *letter);
 void leader_ask_for_bytes(struct leader *l, const struct leader_entry *e, struct leader_read read,
                           struct kernel_range range, uint32_t *answers);
@@ -106,6 +116,7 @@ double leader_alone_ns(const struct leader *l, const struct array_operation *op)
 bool leader_send_run(struct leader *l, struct array_operation *op);  // false: it must wait
 void leader_unload(struct leader *l, struct leader_code *c);
 void leader_forget_cuts(struct leader *l);
+struct cut_terms leader_cut_terms(const struct leader *l);  // of the plan
 
 // ---- leader_arrays.c ----
 struct leader_entry *leader_entry(const struct leader *l, const struct mycel_array *a);  // NULL: none
@@ -137,7 +148,9 @@ enum leader_start { START_MADE, START_WAITS, START_IS_IMPOSSIBLE };
 enum leader_start leader_begin_checkpoint(struct leader *l);
 bool leader_end_checkpoint(struct leader *l);  // false: it isn't complete
 void leader_abandon_checkpoint(struct leader *l);
-void leader_return_to_base(struct leader *l);  // gives up the keepers' checkpoint
+void leader_return_to_base(struct leader *l);  // gives up the checkpoints on top of it
+bool leader_must_move_base(struct leader *l);  // with audits: the next checkpoint can't lie on top of it
+void leader_move_base(struct leader *l);       // to `saved`, and frees the log up to there
 bool leader_keep_bytes(struct leader_entry *e, uint64_t offset, struct slice bytes);  // false: no memory
 void leader_free_kept(struct leader_entry *e);
 
@@ -151,12 +164,61 @@ bool leader_are_pieces_kept(const struct leader_piece *list);  // each has a cop
 bool leader_can_load(struct leader *l, const struct leader_piece *list);
 void leader_load_pieces(struct leader *l, const struct leader_entry *e, const struct leader_piece *list);
 void leader_drop_pieces(struct leader *l, struct leader_piece **list, struct kernel_range within);
+// Drops the array's pieces within the range, but only hides those of the base.
+void leader_hide_pieces(struct leader *l, struct leader_entry *e, struct kernel_range within);
+void leader_restore_pieces(struct leader *l, struct leader_entry *e);  // leaves it only those of the base
 void leader_note_keeper(struct leader *l, uint32_t rank, bool is_present);
 // Takes an untrusted KEPT or LACKS. False: it is invalid.
 bool leader_take_from_keeper(struct leader *l, uint32_t rank, const struct array_letter *letter);
 void leader_strike_copy(struct leader *l, uint32_t rank, uint64_t blob);
 void leader_stop_fetches(struct leader *l);
 void leader_tend_pieces(struct leader *l);  // has missing copies made, and needless ones removed
+
+// ---- leader_audits.c; without audits, the first five admit all and change nothing ----
+void leader_begin_interval(struct leader *l);  // at each checkpoint, and at both ends of an epoch
+bool leader_may_send(struct leader *l, const struct array_operation *op);  // false: it must wait
+// For a launch, fill or copy that is about to be sent. `cut` NULL: there is one holder. False: it must wait.
+bool leader_admit_work(struct leader *l, struct array_operation *op, const struct array_cut *cut);
+void leader_note_sent(struct leader *l, struct array_operation *op);  // before its STEP
+void leader_abandon_audit(struct leader *l);                          // before the log changes
+void leader_note_result(struct leader *l, struct leader_entry *e);    // such work may have written it
+// Adds to the digest of an operation's totals or bytes. `sender` NULL: they are of all holders.
+void leader_note_value(struct leader *l, struct array_operation *op, const struct leader_post *sender, uint64_t digest);
+uint64_t leader_value_key(const struct leader *l, const struct array_operation *op);                 // for that digest
+bool leader_take_probe(struct leader *l, struct leader_post *p, const struct array_letter *letter);  // false: invalid
+bool leader_have_one_result(const struct audit_run *a, const struct audit_run *b);
+bool leader_repeats_shares(const struct leader *l);    // the present run has those of an audited one
+bool leader_wants_last_audit(const struct leader *l);  // the interval is audited if the loop ends with it
+bool leader_is_auditing(const struct leader *l);       // then only the next function sends operations
+bool leader_advance_audit(struct leader *l);           // false: it must wait
+
+// ---- leader_auditors.c; a `device` is an index among the audits' devices ----
+bool leader_add_device(struct leader *l, struct leader_post *p);  // sets its `device`. False: no memory
+bool leader_are_one_member(const struct leader *l, uint32_t device, uint32_t other);
+void leader_tell_outcome(struct leader *l, uint32_t device, enum warm_audit outcome);
+void leader_keep_holders(struct leader *l);  // those outside the plan, which their lenders would end as idle
+bool leader_awaits_receipt(const struct leader *l);
+bool leader_dismiss_outvoted(struct leader *l);  // false: one still owes its receipt
+bool leader_have_same_shares(const struct spread_plan *a, const struct spread_plan *b);
+// The devices of an earlier run, at the same places. False: one has no holder.
+bool leader_plan_as(const struct leader *l, const struct audit_run *run, struct spread_plan *plan);
+// Keeps the shares of the runs in `avoided`, which ends with NULL, and puts them on other members than these had: all
+// shares, or only that of a place which isn't -1. If that is impossible, it takes other members with any shares.
+bool leader_plan_auditors(struct leader *l, const struct audit_run *const *avoided, int only_place,
+                          struct spread_plan *plan);
+
+// ---- leader_disputes.c ----
+void leader_open_dispute(struct leader *l);
+// For its next run. False: the leader lacks a third member, or has given up the dispute.
+bool leader_plan_trace(struct leader *l, struct spread_plan *plan);
+void leader_begin_trace(struct leader *l);                        // in a new epoch
+uint16_t leader_slot_of(const struct leader *l, uint32_t index);  // of the run's operation with that index
+// Adds digests to a slot: `bytes` to the sum of all holders, and `work` to that of `p`, unless it is NULL.
+void leader_trace(struct leader *l, uint32_t slot, const struct leader_post *p, uint64_t bytes, uint64_t work);
+struct cut_terms leader_traced_terms(const struct leader *l);
+void leader_end_trace(struct leader *l);
+void leader_give_up_dispute(struct leader *l, const char *cause);
+void leader_explain_change(const struct leader *l, const char *operation, char why[ARRAY_WHY_SIZE]);
 
 #define WHOLE_RANGE ((struct kernel_range){0, UINT64_MAX})
 

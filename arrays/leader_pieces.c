@@ -86,10 +86,15 @@ static void end_fetch(struct leader *l, struct leader_piece *p)
     l->fetching--;
 }
 
+static bool is_within(const struct leader_piece *p, struct kernel_range r)
+{
+    return p->span.begin >= r.begin && p->span.end <= r.end;
+}
+
 void leader_drop_pieces(struct leader *l, struct leader_piece **list, struct kernel_range within)
 {
     for (struct leader_piece *p; (p = *list);) {
-        if (p->span.begin < within.begin || p->span.end > within.end) {
+        if (!is_within(p, within)) {
             list = &p->next;
             continue;
         }
@@ -104,6 +109,33 @@ void leader_drop_pieces(struct leader *l, struct leader_piece **list, struct ker
         l->piece_count--;
         l->needs_repair = true;
         free(p);
+    }
+}
+
+void leader_hide_pieces(struct leader *l, struct leader_entry *e, struct kernel_range within)
+{
+    for (struct leader_piece **at = &e->pieces, *p; (p = *at);) {
+        if (!p->is_of_base || !is_within(p, within)) {
+            at = &p->next;
+            continue;
+        }
+        *at = p->next;
+        p->next = e->hidden;
+        e->hidden = p;
+    }
+    leader_drop_pieces(l, &e->pieces, within);
+}
+
+// The numbers of blobs ascend, so they give the order in which pieces lie on each other.
+void leader_restore_pieces(struct leader *l, struct leader_entry *e)
+{
+    leader_hide_pieces(l, e, WHOLE_RANGE);
+    for (struct leader_piece *p; (p = e->hidden);) {
+        struct leader_piece **at = &e->pieces;
+        while (*at && (*at)->blob < p->blob) at = &(*at)->next;
+        e->hidden = p->next;
+        p->next = *at;
+        *at = p;
     }
 }
 

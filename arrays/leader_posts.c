@@ -61,7 +61,7 @@ static void set_state(struct leader *l, struct leader_post *p, int state)
     if (p->is_listed && state != POST_READY) leader_roll_back(l), l->losses++;
 }
 
-static void ping(struct leader *l, struct leader_post *p, struct slice bytes)
+void leader_ping(struct leader *l, struct leader_post *p, struct slice bytes)
 {
     if (p->pongs == p->pings) p->heard_ns = l->now_ns;
     l->unsynced += p->is_listed && p->pongs == p->pings;
@@ -75,6 +75,7 @@ int leader_join(struct leader *l, const struct leader_member *member, bool keeps
     while (rank < WARM_RANKS_MAX && l->posts[rank].state != POST_FREE) rank++;
     if (rank == WARM_RANKS_MAX) return -1;
     l->posts[rank] = (struct leader_post){.state = POST_JOINED, .member = *member, .keeps = keeps};
+    if (leader_has_outvoted(l, member->id)) l->outvoted_holders++;
     l->spread.count = MAX(l->spread.count, rank + 1);
     leader_tell(l, &l->posts[rank], (struct array_letter){.type = LETTER_HELLO});  // without a call it would be frozen
     return (int)rank;
@@ -116,6 +117,7 @@ static struct slice write_seats(struct leader *l, uint8_t bytes[ARRAY_HOLDERS_MA
     for (uint32_t place = 0; place < l->shares.count; place++) {
         struct leader_post *p = leader_holder(l, place);
         if (!p->is_listed) p->place = place, p->tells_totals = seats[place].tells_totals, p->done = l->steps;
+        if (!p->is_listed) p->probed = l->audit.probes;
         write_u16(&w, l->spread.plan.holders[place]);
         write_u16(&w, seats[place].parent);
         write_u8(&w, seats[place].tells_totals);
@@ -155,7 +157,7 @@ void leader_list_posts(struct leader *l)
             p->is_listed = true;
             p->needs_list |= p->keeps;
         }
-        ping(l, p, (struct slice){0});
+        leader_ping(l, p, (struct slice){0});
     }
     l->has_unlisted_keeper = false;
 }
@@ -170,7 +172,7 @@ void leader_unlist_posts(struct leader *l)
         p->totals = (struct writer){0};
         p->held = p->received = p->owned = p->room = 0;
         leader_tell(l, p, (struct array_letter){.type = LETTER_EPOCH});
-        ping(l, p, (struct slice){0});
+        leader_ping(l, p, (struct slice){0});
         p->fence = p->pings;
         if (!p->keeps) leader_tell(l, p, (struct array_letter){.type = LETTER_MARK});
     }
@@ -188,6 +190,10 @@ static bool greet(struct leader *l, struct leader_post *p, const struct array_le
     const double took_ns = (double)(l->now_ns - p->pinged_ns) + 1;
     if (letter->type != (p->state == POST_JOINED ? LETTER_GREETING : LETTER_PONG)) return false;
     if (p->keeps) return set_state(l, p, POST_READY), true;
+    if (p->state == POST_JOINED && l->audit.rate && !leader_add_device(l, p)) {
+        leader_dismiss(l, p, NULL);
+        return true;
+    }
     if (p->state == POST_JOINED) {
         *facts = (struct spread_holder){.has_gpu = letter->greeting.has_gpu,
                                         .cores = (uint32_t)MAX(MIN(letter->greeting.cores, 4096), 1),
@@ -208,7 +214,7 @@ static bool greet(struct leader *l, struct leader_post *p, const struct array_le
     if (p->state == POST_READY)
         leader_tell(l, p, (struct array_letter){.type = LETTER_MARK});
     else
-        ping(l, p, (struct slice){probe, p->state == POST_MEASURED ? sizeof probe : 0});
+        leader_ping(l, p, (struct slice){probe, p->state == POST_MEASURED ? sizeof probe : 0});
     return true;
 }
 

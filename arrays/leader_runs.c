@@ -78,6 +78,7 @@ static void make_key(const struct cut_order *order, const struct leader_code *co
 {
     const struct array_operation *op = order->op;
     uint64_t *word = key->words;
+    *word++ = order->sole_place;
     *word++ = (uint64_t)(code ? op->code->number : 0) << 32 | op->flags << 8 | op->kind;
     *word++ =
         (uint64_t)order->passes << 32 | magnitude((double)order->spare) << 8 | (magnitude(order->block_bytes) + 2) / 3;
@@ -112,21 +113,29 @@ static struct leader_cut *make_cut(struct cut_order *order, struct leader_code *
     return c;
 }
 
+struct cut_terms leader_cut_terms(const struct leader *l)
+{
+    return (struct cut_terms){l->spread.holders[l->spread.plan.holders[0]].bytes_per_ns, l->has_gpus};
+}
+
 // NULL: no memory.
 static const struct array_cut *find_cut(struct leader *l, const struct array_operation *op, struct leader_code *code)
 {
-    struct cut_order order = {.op = op, .shares = &l->shares, .spare = l->spare, .needs_ranges = l->has_gpus};
+    const bool is_traced = l->audit.dispute;
+    const struct cut_terms terms = is_traced ? leader_traced_terms(l) : leader_cut_terms(l);
+    struct cut_order order = {.op = op, .shares = &l->shares, .spare = l->spare, .needs_ranges = terms.needs_ranges};
     struct cut_key key;
     uint32_t k = 0;
     if (code) order.passes = code->passes;
-    if (code) order.block_bytes = op->code->block_ns * l->spread.holders[l->spread.plan.holders[0]].bytes_per_ns;
+    if (leader_repeats_shares(l)) order.sole_place = op->sole_place;
+    if (code) order.block_bytes = op->code->block_ns * terms.bytes_per_ns;
     for (uint32_t i = 0; i < op->count; i++)
         if (op->operands[i].array) order.layouts[i] = leader_entry(l, op->operands[i].array)->layout;
     make_key(&order, code, &key);
     while (k + 1 < LEADER_CUTS && l->cuts[k] && !has_key(l->cuts[k], &key)) k++;
     struct leader_cut *c = l->cuts[k];
     if (!c || !has_key(c, &key) || c->cut->need > l->spare) {
-        if (!(c = make_cut(&order, code, &key))) return l->has_failed = true, NULL;
+        if (!(c = make_cut(&order, is_traced ? NULL : code, &key))) return l->has_failed = true, NULL;
         free_cut(l->cuts[k]);
     }
     memmove((void *)(l->cuts + 1), (void *)l->cuts, k * sizeof(void *));
@@ -148,7 +157,7 @@ static bool grant_wishes(struct leader *l, const struct array_operation *op, con
                          bool of_loaded)
 {
     bool has_moved = false;
-    for (uint32_t i = 0; i < op->count; i++) {
+    for (uint32_t i = 0; i < op->count && !l->audit.dispute; i++) {
         const struct cut_operand *o = &cut->operands[i];
         struct leader_entry *e = leader_entry(l, op->operands[i].array);
         const bool computes = op->code && op->written >> i & 1;
@@ -346,6 +355,13 @@ static void send_cut(struct leader *l, const struct array_operation *op, const s
     }
 }
 
+static bool may_write(const struct array_operation *op, const struct leader_entry *e)
+{
+    bool writes = op->flags & MYCEL_CALL_STORED_POINTERS;
+    for (uint32_t i = 0; i < op->count; i++) writes |= op->operands[i].array == e->array && op->written >> i & 1;
+    return writes;
+}
+
 // One holder has all bytes, so nothing needs to be cut.
 static void send_whole(struct leader *l, const struct array_operation *op)
 {
@@ -355,9 +371,7 @@ static void send_whole(struct leader *l, const struct array_operation *op)
                                  .bytes = {l->run.data, l->run.size}});
     for (struct leader_entry *e; (e = next_entry(l, op, &number));) {
         const uint64_t begin = op->code ? 0 : op->operands->number, size = op->code ? e->array->memory.size : op->size;
-        bool writes = op->flags & MYCEL_CALL_STORED_POINTERS;
-        for (uint32_t i = 0; i < op->count; i++) writes |= op->operands[i].array == e->array && op->written >> i & 1;
-        if (writes) leader_note_write(l, e, (struct kernel_range){begin, begin + size}, op->serial);
+        if (may_write(op, e)) leader_note_write(l, e, (struct kernel_range){begin, begin + size}, op->serial);
     }
 }
 
@@ -369,6 +383,7 @@ bool leader_send_run(struct leader *l, struct array_operation *op)
     l->has_failed |= op->code && !code;
     if (l->has_failed || (l->shares.count == 1 ? !load_arrays(l, op) : !(cut = prepare_arrays(l, op, code))))
         return false;
+    if (!leader_admit_work(l, op, cut)) return false;
     if (!array_run_write(&l->run, op)) return l->has_failed = true, false;
     if (code && !code->is_known)
         leader_tell_holders(l,
@@ -378,7 +393,10 @@ bool leader_send_run(struct leader *l, struct array_operation *op)
         send_cut(l, op, cut);
     else
         send_whole(l, op);
-    for (struct leader_entry *e; (e = next_entry(l, op, &number));) e->used_serial = MAX(e->used_serial, op->serial);
+    for (struct leader_entry *e; (e = next_entry(l, op, &number));) {
+        e->used_serial = MAX(e->used_serial, op->serial);
+        if (l->audit.rate && may_write(op, e)) leader_note_result(l, e);
+    }
     if (!op->has_totals) return true;
     leader_tell_holders(l, (struct array_letter){LETTER_GATHER, .gather = {l->steps + 1}});
     for (uint32_t place = 0; place < l->shares.count; place++) op->answers += leader_holder(l, place)->tells_totals;

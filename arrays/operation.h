@@ -118,9 +118,13 @@ struct array_operation {
     struct leader_piece *pieces;  // a WRITE's bytes, if they lie with keepers
     uint64_t step;                // 1 more than the step that ends it; 0: it isn't sent
     uint64_t expected_ns;
-    double took_ns;    // of all holders
-    uint32_t answers;  // reads and totals that haven't come
-    bool is_saved;     // it has written or read the caller's checkpoint, so it needn't run again
+    double took_ns;       // of all holders
+    uint32_t answers;     // reads and totals that haven't come
+    bool is_saved;        // it has written or read the caller's checkpoint, so it needn't run again
+    bool concludes;       // a RESERVE that waits for the audit of all before it, if one is due (audit.h)
+    bool is_probed;       // a probe follows it, in the original run and in the repetition
+    uint16_t sole_place;  // of its cut in the original run, so that a repetition moves it to another member
+    uint16_t slot;        // in a traced run
     // ----
     uint32_t count;
     struct array_operand operands[];

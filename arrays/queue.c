@@ -276,6 +276,16 @@ int mycel_queue_call(struct mycel_queue *q, const struct mycel_call *call)
     return queue_call(q, call, NULL);
 }
 
+int mycel_queue_finish_audits(struct mycel_queue *q)
+{
+    const int err = q ? queue_check(q) : explain(MYCEL_USAGE, "mycel_queue_finish_audits needs a queue");
+    if (err || !crew_has_audits(q->crew)) return err;
+    struct array_operation *op = array_operation_new(ARRAY_RESERVE, 0, 0);
+    if (!op) return explain(MYCEL_NO_MEMORY, "out of memory");
+    op->concludes = true;
+    return submit(q, op, true, q->patience_ms);
+}
+
 int queue_mark(struct mycel_queue *q, double *ms, void *freed)
 {
     struct array_operation *op = array_operation_new(ARRAY_MARK, 0, 0);
@@ -443,6 +453,15 @@ static void count_fork(void)
     generation++;
 }
 
+// Once for a process, whose queues on a mesh may have audits all the same.
+static void warn_of_missing_audits(void)
+{
+    static atomic_flag has_warned = ATOMIC_FLAG_INIT;
+    const char *percent = getenv("MYCEL_AUDITS");
+    if (!percent || !percent[strspn(percent, "0.")] || atomic_flag_test_and_set(&has_warned)) return;
+    fputs("mycel: warning: MYCEL_AUDITS has no effect on arrays that aren't on a mesh\n", stderr);
+}
+
 static void prepare_process(void)
 {
     const char *races = getenv("MYCEL_RACES");
@@ -474,6 +493,7 @@ static int start_queue(struct mycel_queue *q, const struct mycel *m)
     char why[ARRAY_WHY_SIZE];
     const int lack = m ? MYCEL_OK : array_choice_open(&q->choice, q->engine, &q->devices, why);
     if (lack) return explain((enum mycel_error)lack, "%s", why);
+    if (!m) warn_of_missing_audits();
     if (!m && !q->devices) array_cores_place(array_engine_cores(q->engine));
     q->spins = !m && !sched_getaffinity(0, sizeof cores, &cores) && CPU_COUNT(&cores) > 1;
     q->capacity = m ? 0 : (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)getpagesize();

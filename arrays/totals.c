@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "arrays/digest.h"
 #include "arrays/letters.h"
 #include "gossip/reduce/exact.h"
 
@@ -124,6 +125,13 @@ static uint64_t round_fsum(const uint8_t *sum, enum kernel_type type)
     return bits;
 }
 
+static uint64_t result_at(const struct kernel_argument *a, const uint8_t *buffer, size_t index)
+{
+    if (a->kind == KERNEL_HITS) return word_at(buffer, HITS_HEAD + index);
+    if (a->kind == KERNEL_FSUM) return round_fsum(buffer + 8 * index * KERNEL_FSUM_WORDS, a->type);
+    return integer_at(a, buffer, index);
+}
+
 void array_totals_deliver(const struct array_operation *op, const struct kernel_launch *l, const uint8_t *totals)
 {
     for (uint32_t i = 0; i < l->count; i++) {
@@ -133,12 +141,25 @@ void array_totals_deliver(const struct array_operation *op, const struct kernel_
         const uint8_t *buffer = totals + array_totals_offset(l, i);
         if (a->kind == KERNEL_HITS) to = (uint8_t *)memcpy(to, buffer, 8) + 8;
         for (size_t k = 0; k < a->value; k++) {
-            const uint64_t value = a->kind == KERNEL_HITS   ? word_at(buffer, HITS_HEAD + k)
-                                   : a->kind == KERNEL_FSUM ? round_fsum(buffer + 8 * k * KERNEL_FSUM_WORDS, a->type)
-                                                            : integer_at(a, buffer, k);
+            const uint64_t value = result_at(a, buffer, k);
             memcpy(to + 8 * k, &value, 8);
         }
     }
+}
+
+uint64_t array_totals_digest(const struct kernel_launch *l, const uint8_t *totals, uint64_t key)
+{
+    uint64_t sum = 0, at = 0;
+    for (uint32_t i = 0; i < l->count; i++) {
+        const struct kernel_argument *a = &l->arguments[i];
+        if (!kernel_is_total(a)) continue;
+        const uint8_t *buffer = totals + array_totals_offset(l, i);
+        for (size_t k = 0; k < a->value + (a->kind == KERNEL_HITS); k++, at += 8) {
+            const uint64_t value = k < a->value ? result_at(a, buffer, k) : word_at(buffer, 0);  // the count of hits
+            sum += array_digest((const uint8_t *)&value, (struct kernel_range){at, at + 8}, key);
+        }
+    }
+    return sum;
 }
 
 bool array_totals_pack(struct writer *w, struct slice totals, const uint8_t *neutral, uint64_t *word)

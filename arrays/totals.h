@@ -13,6 +13,8 @@ void array_total_merge(const struct kernel_launch *l, uint32_t argument, uint8_t
 void array_totals_merge(const struct kernel_launch *l, uint8_t *totals, const uint8_t *others);
 // Writes the results to the places that the operation names.
 void array_totals_deliver(const struct array_operation *op, const struct kernel_launch *l, const uint8_t *totals);
+// Of those results, since devices may hold one exact sum in different words. `key` is that of array_digest.
+uint64_t array_totals_digest(const struct kernel_launch *l, const uint8_t *totals, uint64_t key);
 
 // ---- in letters, which have only the words that aren't neutral: number of a word | u16 count | the words ----
 // Writes those from `*word` on that fit, and advances that. True: they were the last.

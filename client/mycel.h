@@ -147,6 +147,9 @@ int mycel_queue_open(struct mycel *m, struct mycel_queue **out);
 // array, and `bytes` an offset in it. NULL: the kernel reads `data`, which is copied. `hash` isn't set.
 int mycel_queue_launch(struct mycel_queue *q, struct mycel_kernel *k, struct mycel_launch *launch);
 int mycel_queue_wait(struct mycel_queue *q);  // until all operations have run
+// With MYCEL_AUDITS, call it before you trust the last values: it waits for the audit of the latest operations, if one
+// is due. FAULT: a value that you have read was wrong. Without audits it returns at once.
+int mycel_queue_finish_audits(struct mycel_queue *q);
 // Writes where the arrays lie as JSON, which is cut if it doesn't fit (docs/arrays.md); 16 KiB suffice.
 void mycel_queue_places(struct mycel_queue *q, char *json, size_t size);
 void mycel_queue_cancel(struct mycel_queue *q);  // queued operations fail with CANCELLED; safe in a signal handler

@@ -7,18 +7,6 @@
 #include "core/check.h"
 #include "core/text.h"
 
-enum { NEW_TIMES = 2, NEW_AUDITS = 2, WRONG_TIMES = 4, WRONG_AUDITS = 20 };
-
-uint32_t standing_group_size(struct standing standing, uint32_t rate)
-{
-    check(rate > 0 && rate <= AUDIT_UNIT);
-    if (standing.was_wrong && standing.confirmed < WRONG_AUDITS)
-        rate *= WRONG_TIMES;
-    else if (standing.confirmed < NEW_AUDITS)
-        rate *= NEW_TIMES;
-    return rate < AUDIT_UNIT ? AUDIT_UNIT / rate : 1;
-}
-
 static struct standing_row *find_row(const struct standings *s, const struct core_id *member, const char *device)
 {
     for (uint32_t i = 0; s && i < s->count; i++) {

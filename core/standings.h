@@ -7,6 +7,7 @@
 #ifndef CORE_STANDINGS_H
 #define CORE_STANDINGS_H
 
+#include "core/check.h"
 #include "core/hash.h"
 #include "core/signed.h"
 
@@ -25,7 +26,17 @@ struct standing {
 
 // The number of consecutive pieces of work among which one is audited, at least 1. `rate`: 1 to AUDIT_UNIT. A new
 // device is audited twice as often until it has passed 2 audits, and one that was wrong 4 times as often until 20.
-uint32_t standing_group_size(struct standing standing, uint32_t rate);
+// It is inline, since libmycel needs it without the table.
+static inline uint32_t standing_group_size(struct standing standing, uint32_t rate)
+{
+    enum { NEW_TIMES = 2, NEW_AUDITS = 2, WRONG_TIMES = 4, WRONG_AUDITS = 20 };
+    check(rate > 0 && rate <= AUDIT_UNIT);
+    if (standing.was_wrong && standing.confirmed < WRONG_AUDITS)
+        rate *= WRONG_TIMES;
+    else if (standing.confirmed < NEW_AUDITS)
+        rate *= NEW_TIMES;
+    return rate < AUDIT_UNIT ? AUDIT_UNIT / rate : 1;
+}
 
 struct standing_row {
     struct core_id member;

@@ -15,13 +15,18 @@ enum warm_frame_kind { WARM_PIECE, WARM_LAST, WARM_NOTE, WARM_NOTICE, WARM_ROUTE
 //   ROSTER   from the program   u64 epoch | u16 the worker's own rank | for each rank: its member's id, or 32 zeros
 //   ROUTED   from a worker      u64 epoch | u16 the receiver's rank | at least one byte
 //            to a worker        u64 epoch | u16 the sender's rank | those bytes; none: the route is broken
-//   NOTE     from the program   u64 the loop's finished launches, for the peers' lists of work; workers skip it
+//   NOTE     from the program   u64 the loop's finished launches, for the peers' lists of work | optionally u8 enum
+//                               warm_audit, for the standing of the holder's device; workers skip it
+//
+// The notice that a holder has started has its device as the text. Its value is that device's standing at the asker's
+// peer (core/standings.h): twice the audits that it has passed, plus 1 if it was wrong.
 //
 // A further roster of the same epoch only fills ranks that had zeros, or appends some.
 #define ARRAY_HOLDER_WORD     "mycel-holder"
 #define ARRAY_KEEPER_WORD     "mycel-keeper"
 #define ARRAY_HOLDER_1_3_WORD "mycel-arrays"
 enum { WARM_ROUTE_HEAD = 10, WARM_RANKS_MAX = 1024 };
+enum warm_audit { WARM_AUDIT_PASSED = 1, WARM_AUDIT_OUTVOTED };
 
 struct warm_frames {
     struct slice bytes;  // whole frames

@@ -105,8 +105,8 @@ static void await_last_launches(void)
     if (depth || pthread_mutex_timedlock(&lock, &until)) return;
     depth++;
     if (!has_failed) (void)host_run_held_launches(&host);
-    if (host_finish_backlog(EXIT_PATIENCE_S) && !has_failed && host.queue)
-        (void)host_check(mycel_queue_wait(host.queue));
+    if (host_finish_backlog(EXIT_PATIENCE_S) && !has_failed && host.queue && !host_check(mycel_queue_wait(host.queue)))
+        (void)host_check(mycel_queue_finish_audits(host.queue));
     (void)host_leave(MYCEL_HOST_OK);
 }
 

@@ -1,4 +1,6 @@
 """Arrays that kernels change (docs/arrays.md), by the library's queues (arrays/calls.h)."""
+import atexit
+import contextlib
 import ctypes
 import functools
 import importlib
@@ -6,11 +8,12 @@ import json
 import math
 import operator
 import os
+import sys
 import warnings
 from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
-from mycel._errors import UsageError, error_of
+from mycel._errors import Error, UsageError, error_of
 from mycel._library import INT, SIZE, U32, U64, Pointer, call, declare, library
 from mycel._steps import Collection, numpy
 
@@ -29,6 +32,7 @@ declare("mycel_queue_patience", None, Pointer, U32)
 declare("mycel_queue_ticket", U64)
 declare("mycel_queue_await", INT, Pointer, U64)
 declare("mycel_queue_wait", INT, Pointer)
+declare("mycel_queue_finish_audits", INT, Pointer)
 declare("mycel_queue_cancel", None, Pointer)
 declare("mycel_queue_close", None, Pointer)
 declare("mycel_queue_places", None, Pointer, ctypes.c_char_p, SIZE)
@@ -49,10 +53,28 @@ class Queue:
         self.in_use: dict[int, Any] = {}  # memory of operations that may still be queued
         call(None, "mycel_queue_open", connection, ctypes.byref(self.handle))
         library.mycel_queue_patience(self.handle, PATIENCE_MS)
+        self.has_audits = bool(connection and os.environ.get("MYCEL_AUDITS", "").strip("0."))
+        if self.has_audits:
+            _audited_queues.add(self)
+
+    def finish_audits(self) -> None:
+        """Waits for the audit of the last operations, if one is due, and raises an error if a value that was read has changed."""
+        if self.has_audits and not self.is_closed and self.pid == os.getpid():
+            self.has_audits = False
+            self.finish(library.mycel_queue_finish_audits(self.handle))
+
+    def finish_audits_unasked(self) -> None:
+        """The same where Python would ignore an exception: the program then exits with status 1."""
+        try:
+            self.finish_audits()
+        except (Error, KeyboardInterrupt) as error:
+            print(f"mycel: {str(error) or 'the last audit was interrupted'}", file=sys.stderr)
+            _failed_processes.add(self.pid)
 
     def close(self) -> None:
         if not self.is_closed:
             self.is_closed = True
+            _audited_queues.discard(self)
             library.mycel_queue_close(self.handle)
 
     def finish(self, code: int) -> None:
@@ -86,6 +108,20 @@ class Queue:
 
 _own_queues: dict[int, Queue] = {}  # by process
 _shown_warnings: dict[Any, Any] = {}
+_audited_queues: set[Queue] = set()  # that are open
+_failed_processes: set[int] = set()  # whose last audit has failed; a forked child isn't its parent
+
+
+@atexit.register
+def _finish_audits() -> None:
+    if not hasattr(sys, "last_value"):  # otherwise an exception has ended the program
+        for queue in list(_audited_queues):
+            queue.finish_audits_unasked()
+    if os.getpid() in _failed_processes:
+        for stream in (sys.stdout, sys.stderr):
+            with contextlib.suppress(OSError, ValueError, AttributeError):
+                stream.flush()
+        os._exit(1)  # an exit handler has no other way to set the status
 
 
 def queue_of(mesh: "Mesh | None") -> Queue:

@@ -83,7 +83,16 @@ class Mesh:
         call(None, "mycel_open", ctypes.byref(self._handle), self.home)
 
     def close(self) -> None:
-        """Ends the connection. No other thread may still use it. Its workers end when their calls are done."""
+        """Ends the connection. No other thread may still use it. Its workers end when their calls are done.
+
+        With MYCEL_AUDITS it first waits for the last audit of its arrays, and raises KernelError if a value that you have read was wrong."""
+        try:
+            if queue := self._queues.get(os.getpid()):
+                queue.finish_audits()
+        finally:
+            self._release()
+
+    def _release(self) -> None:
         if self._pool:
             self._pool.close()
         with self._closing:
@@ -97,11 +106,17 @@ class Mesh:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
-        self.close()
+        if kind and kind is not SystemExit:
+            self._release()
+        else:
+            self.close()
 
     def __del__(self) -> None:
-        if getattr(self, "_handle", None):
-            self.close()
+        if not getattr(self, "_handle", None):
+            return
+        if queue := self._queues.get(os.getpid()):
+            queue.finish_audits_unasked()
+        self._release()
 
     def _workers(self) -> _pool.Pool:
         """A forked process gets its own."""

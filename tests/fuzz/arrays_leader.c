@@ -83,7 +83,7 @@ static void keep_up(uint32_t rank)
     if (p->state == POST_DISMISSED || streams[rank].has_failed)
         leader_lose(&leader, rank, "is garbled"), array_stream_free(&streams[rank]);
     if (p->state == POST_FREE)
-        check(leader_join(&leader, &(struct leader_member){{(uint8_t)(rank / 2)}, "p", 0, 0}, rank % 2) == (int)rank);
+        check(leader_join(&leader, &(struct leader_member){{(uint8_t)(rank / 2)}, .name = "p"}, rank % 2) == (int)rank);
     if (p->state == POST_JOINED)
         leader_take(&leader, rank,
                     &(struct array_letter){LETTER_GREETING, .greeting = {1, 1 << 20, 0}, .from = ARRAY_LEADER}, now_ns);
@@ -100,8 +100,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
     struct reader in = reader_over(bytes, size);
     struct array_letter l;
     if (!code) code = make_code(PROVEN);
-    leader = (struct leader){
-        .calls = {.finished = on_finished, .failed = on_failed}, .room = read_u8(&in) % 2 << 20, .spread.forced = 2};
+    const uint8_t options = read_u8(&in);
+    leader = (struct leader){.calls = {.finished = on_finished, .failed = on_failed},
+                             .room = options % 2 << 20,
+                             .spread.forced = 2,
+                             .audit.rate = options & 2 ? AUDIT_UNIT / 2 : 0};
     for (int i = 0; i < 2; i++) renew_array(i);
     for (uint32_t events = 0; events < EVENTS && in.at < in.size; events++) {
         const uint8_t what = read_u8(&in);

@@ -37,6 +37,7 @@
 #include <jansson.h>
 
 #include "core/message.h"
+#include "core/standings.h"
 #include "jobs/task/task.h"
 #include "node/compute/worker.h"
 #include "node/home/home.h"
@@ -140,8 +141,9 @@ struct warm_channel {
     uint64_t arrays, array_bytes;  // as a holder has noted
     uint32_t gpu_holders;          // so many holders of its loop share this peer, with a GPU each; 0: it is alone
     uint64_t launches;             // at both ends: those that a holder's program has noted
-    struct warm_routes *routes;    // NULL: no roster has come
-    struct warm_folder *keeps;     // a keeper's folder while `runs`; its socket is steer[1]
+    char device_name[STANDING_DEVICE_SIZE];  // at both ends: a running holder's
+    struct warm_routes *routes;              // NULL: no roster has come
+    struct warm_folder *keeps;               // a keeper's folder while `runs`; its socket is steer[1]
     // ---- a local worker's ----
     const struct warm_user *user;  // NULL: nobody wants callbacks
     void *context;
@@ -233,6 +235,9 @@ enum warm_role warm_role_of(struct slice program);
 // of its loop's holders that have a GPU here, or 0. `why`, of TASK_WHY_SIZE bytes, gets a text if it must be refused.
 uint32_t warm_holder_order(struct tasks *all, struct warm_order *order, char *why);
 void warm_holder_adopt(struct warm_channel *c, const struct warm_order *order, uint32_t gpu_holders);
+// At the asker: takes the untrusted name of a holder's device, and returns the value of the notice of its start.
+uint32_t warm_holder_started(struct warm_channel *c, const char *device);
+void warm_holder_audited(struct warm_channel *c, struct slice note);  // at both ends: a note of the loop's program
 void warm_holder_heard(struct warm_channel *c, struct slice frames);
 json_t *warm_holders_json(void *own, const struct core_id *only);  // as a driver's `arrays`
 

@@ -82,7 +82,8 @@ static void lose(struct warm_channel *c, const char *why)
 
 void warm_channel_say(struct warm_channel *c, enum warm_state state, uint32_t value)
 {
-    if (!send_state(c, state, value, "")) lose(c, "the link's queue is full");
+    const char *text = state == WARM_STARTED && c->role == WARM_HOLDER ? c->device_name : "";
+    if (!send_state(c, state, value, text)) lose(c, "the link's queue is full");
 }
 
 static void send_data(struct warm_channel *c, struct slice frames)
@@ -203,6 +204,7 @@ static enum core_err hear_program(struct warm_channel *c, struct slice frames)
         const struct slice bytes = warm_frames_next(&frames, &kind);
         if (kind == WARM_ROSTER && !c->asks) err = warm_routes_roster(c, bytes);
         if (kind == WARM_NOTE) warm_calls_noted(c, bytes);
+        if (kind == WARM_NOTE) warm_holder_audited(c, bytes);
     }
     return err;
 }
@@ -339,7 +341,9 @@ static enum core_err take_state(struct warm_channel *c, const struct message *m)
         return CORE_ERR_MALFORMED;
     c->waits = true;
     if (state == WARM_STARTED) c->phase = CHANNEL_RUNNING;
-    if (!notify(c, (enum warm_state)state, value, "")) stream_failed(c, CORE_ERR_IO);
+    const bool is_holder_up = state == WARM_STARTED && c->role == WARM_HOLDER;
+    const uint32_t told = is_holder_up ? warm_holder_started(c, text) : value;
+    if (!notify(c, (enum warm_state)state, told, c->device_name)) stream_failed(c, CORE_ERR_IO);
     return CORE_ERR_OK;
 }
 

@@ -6,8 +6,12 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "node/clock.h"
+#include "node/compute/devices.h"
 #include "node/control/names.h"
+#include "node/home/self.h"
 #include "node/protocol.h"
+#include "node/runtime.h"
 #include "node/task/kernel/kernel_launcher.h"
 #include "node/task/kernel/kernel_slots.h"
 
@@ -90,6 +94,33 @@ void warm_holder_adopt(struct warm_channel *c, const struct warm_order *order, u
     c->device = order->device;
     c->gpu_holders = gpu_holders;
     c->run = kernel_launcher_run;
+    snprintf(c->device_name, sizeof c->device_name, "%s", c->all->devices->device[c->device].name);
+}
+
+uint32_t warm_holder_started(struct warm_channel *c, const char *device)
+{
+    const size_t size = strlen(device);
+    const bool is_name =
+        size && size < sizeof c->device_name && strspn(device, "abcdefghijklmnopqrstuvwxyz0123456789:") == size;
+    snprintf(c->device_name, sizeof c->device_name, "%s", is_name ? device : "unknown");
+    const struct standing standing = standings_of(&c->all->rt->standings, &c->peer, c->device_name);
+    return 2 * MIN(standing.confirmed, INT32_MAX) + standing.was_wrong;
+}
+
+// A note comes through the holder's own channel, so a lender hears only of work that it has really done for that peer.
+void warm_holder_audited(struct warm_channel *c, struct slice note)
+{
+    struct standings *standings = &c->all->rt->standings;
+    const struct core_id *self = &c->all->self->key.id;
+    struct reader r = reader_over(note.data, note.size);
+    (void)read_u64(&r);
+    const uint8_t outcome = read_u8(&r);
+    if (r.failed || c->role != WARM_HOLDER || c->phase != CHANNEL_RUNNING) return;
+    if (outcome == WARM_AUDIT_PASSED && c->asks)
+        standings_confirm(standings, &c->peer, c->device_name, 1, node_wall_ms());
+    if (outcome == WARM_AUDIT_OUTVOTED)
+        standings_blame(standings, c->asks ? &c->peer : self, c->device_name, &c->content, c->asks ? self : &c->peer,
+                        node_wall_ms());
 }
 
 void warm_holder_heard(struct warm_channel *c, struct slice frames)

@@ -16,8 +16,9 @@ static void on_finished(void *context, uint64_t serial)
             at = &e->next;
             continue;
         }
-        if (!w.garbles && !w.has_race && memcmp(e->got, e->wanted, e->size))
-            fail_msg("operation %llu is wrong", (unsigned long long)serial);
+        const bool is_wrong = !w.garbles && !w.has_race && memcmp(e->got, e->wanted, e->size) != 0;
+        if (is_wrong && !w.counts_wrong_values) fail_msg("operation %llu is wrong", (unsigned long long)serial);
+        w.wrong_values += is_wrong;
         *at = e->next;
         free(e->got);
         free(e);
@@ -33,6 +34,17 @@ static void on_failed(void *context, struct array_operation *ops, enum queue_los
         next = ops->next;
         array_operation_free(ops);
     }
+}
+
+static void on_warned(void *context, const char *text)
+{
+    snprintf(w.warning, sizeof w.warning, "%s", text);
+}
+
+static void on_reported(void *context, const char *text)
+{
+    snprintf(w.report, sizeof w.report, "%s", text);
+    w.reports++;
 }
 
 static void submit(struct array_operation *op)
@@ -134,13 +146,14 @@ static void world_open(uint64_t seed, uint32_t count, bool is_forced, uint64_t e
     w.count = count, w.elements = elements, w.block_ns = block_ns;
     w.now_ns = 1;
     l->room = w.memory = UINT64_C(1) << 30;
-    l->calls = (struct leader_calls){on_finished, on_failed, NULL, NULL};
+    l->calls = (struct leader_calls){on_finished, on_failed, NULL, on_warned, on_reported};
     l->patience_ns = 600000 * MS;
     l->spread.forced = is_forced ? count : 0;
     l->awaits_more = is_forced;
     w.nodes[CALLER].member = &w.caller;
     for (uint32_t k = 0; k < count; k++) {
-        w.members[k] = (struct member){{{(uint8_t)k, [31] = 1}, .host = k + 1}, .ranks = {-1, -1}};
+        w.members[k] = (struct member){
+            {{(uint8_t)k, [31] = 1}, .host = k + 1, .device = "cpu"}, .ranks = {-1, -1}, .wrong_until = UINT64_MAX};
         snprintf(w.members[k].who.name, LEADER_NAME_SIZE, "p%u", k);
     }
     for (enum proof proof = 0; proof < PROOFS; proof++) w.codes[proof] = make_code(proof);

@@ -1,62 +1,6 @@
 // The leader, its holdings and its keepers in a simulated world (world.h): random programs without races, whose
 // accesses change, equal a serial run whatever the order of letters and threads, and whoever is lost or joins.
-#include "caller.h"
-
-enum { ELEMENTS = 61441, BYTES = 4 * ELEMENTS };  // a prime, so each stride is a permutation
-
-// Rows, columns, planes, a loop with the grid's stride, or a permutation.
-static void choose_indices(struct shape *s, int first)
-{
-    const uint64_t width = s->over[0], height = s->over[1], repeats = s->numbers[REPEATS];
-    const uint64_t spare = ELEMENTS - width * height * repeats, step = 1 + below(ELEMENTS - 1);
-    const uint64_t forms[][3] = {{1, width, width * height},  {1, width, width * height},
-                                 {height, 1, width * height}, {repeats, width * repeats, 1},
-                                 {1, width * repeats, width}, {step, step * width, step * width * height}};
-    memcpy(s->numbers + first, forms[below(w.is_tight ? 5 : 6)], sizeof *forms);
-    s->numbers[first + 3] = below(3) ? below(spare + 1) * below(2) : below(ELEMENTS);
-}
-
-static struct shape random_shape(void)
-{
-    struct shape s = {.numbers[REPEATS] = below(2) ? 1 : 1 + below(w.is_tight ? 2 : 9)};
-    const uint64_t cells = below(3) ? ELEMENTS / s.numbers[REPEATS] : 1 + below(300);
-    s.over[0] = below(4) ? 1 + below(MIN(cells, 400)) : cells;
-    s.over[1] = cells / s.over[0];
-    choose_indices(&s, WX);
-    choose_indices(&s, RX);
-    if (below(2)) memcpy(s.numbers + RX, s.numbers + WX, 4 * sizeof *s.numbers);
-    s.numbers[APART] = (uint64_t[]){0, 1, s.over[0], below(ELEMENTS)}[below(4)];
-    return s;
-}
-
-static void add_random_loop(void)
-{
-    const int a = (int)below(ARRAYS), b = (a + 1 + (int)below(ARRAYS - 1)) % ARRAYS;
-    const enum proof proof = w.is_tight || below(2) ? PROVEN : (enum proof)below(PROOFS);
-    const struct shape s = random_shape();
-    const bool swaps = below(3);
-    for (uint64_t k = below(6); k-- > 0;)
-        launch(proof, swaps && k % 2 ? a : b, swaps && k % 2 ? b : a, s, below(20) ? 0 : MYCEL_CALL_SERIAL, !below(3));
-    for (uint64_t k = below(3); k-- > 0;) {
-        const uint64_t size = (uint64_t[]){BYTES, 1 + below(BYTES), 1 + below(100)}[below(3)], what = below(9);
-        const uint64_t at = below(BYTES - size + 1), from_at = below(BYTES - size + 1);
-        if (what < 8)
-            transfer((enum array_operation_kind)(ARRAY_FILL + what % 4), below(2) ? a : b, at, size, b, from_at);
-        if (what == 8) renew_array(a);
-    }
-}
-
-static void run_random_program(void)
-{
-    for (int loop = 0; loop < 16 && !w.failure[0]; loop++) {
-        add_random_loop();
-        w.leader.wants_checkpoint |= !below(3);
-        if (!below(3)) run_all();
-        if (!below(3)) run_until(w.now_ns + below(below(4) ? 20 * MS : 3000 * MS), false);
-    }
-    for (int i = 0; i < ARRAYS && !w.failure[0]; i++) read_whole(i);
-    run_all();
-}
+#include "programs.h"
 
 static void random_programs_equal_a_serial_run(void **state)
 {
@@ -274,7 +218,7 @@ static void a_loop_waits_for_its_keepers_and_names_them(void **state)
     write_all();
     heat_and_save();
     w.count = 3;
-    w.members[2] = (struct member){{{9, [31] = 1}, "new", 9, 0}, .ranks = {-1, -1}};
+    w.members[2] = (struct member){{{9, [31] = 1}, "new", .host = 9}, .ranks = {-1, -1}};
     memset(&w.nodes[4], 0, 2 * sizeof *w.nodes);
     for (int k = 0; k < 2; k++) kill_member(&w.members[k], k ? UINT64_MAX : 60000 * MS, false);
     read_whole(0);

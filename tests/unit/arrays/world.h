@@ -29,7 +29,10 @@ struct member {
     int ranks[2];  // of its holder and its keeper; -1: none
     uint64_t away_until_ns, sending_ns, receiving_ns, stored;
     struct stored_blob *blobs;
-    bool is_full;
+    bool is_full, has_no_keeper;
+    // It computes wrongly in each launch with a number from `wrong_from` to `wrong_until`, by the odds; 0: never.
+    uint64_t wrong_odds, wrong_from, wrong_until, mistakes;
+    uint32_t notes[WARM_AUDIT_OUTVOTED + 1];  // that its peer has read
 };
 
 struct node {
@@ -42,7 +45,7 @@ struct node {
     struct array_stream in, at_leader;
     struct holding_work work;
     struct thread threads[THREADS];
-    uint64_t total, done_ns;
+    uint64_t total, done_ns, error;
 };
 
 struct event {
@@ -66,7 +69,8 @@ static struct world {
     uint64_t block_ns;   // not 0: links are the model, and blocks take so long without computing anything
     uint64_t caller_ns;  // further latency of the caller
     bool garbles, has_race, wipes;
-    bool is_tight;  // the holders have little room for copies, so all launches are proven, and none scatters
+    bool counts_wrong_values;  // in `wrong_values`; otherwise they fail the test
+    bool is_tight;             // the holders have little room for copies, so all launches are proven, and none scatters
     // ----
     struct rng rng;
     struct leader leader;
@@ -82,7 +86,8 @@ static struct world {
     uint64_t elements, now_ns, order, serial, finished;
     uint64_t to_caller, between_sites[LETTER_TYPES], letters[LETTER_TYPES], most_held;  // the first two are bytes
     enum queue_loss loss;
-    char failure[ARRAY_WHY_SIZE];
+    uint64_t wrong_values, reports, worked_blocks;
+    char failure[ARRAY_WHY_SIZE], report[ARRAY_WHY_SIZE], warning[ARRAY_WHY_SIZE];
 } w;
 
 static uint64_t below(uint64_t bound)
@@ -223,12 +228,14 @@ static void lose(uint32_t rank)
 static bool recruit(void)
 {
     struct leader *l = &w.leader;
-    uint32_t coming = 0, joining = 0;
+    uint32_t coming = 0, joining = 0, away = 0;
     for (struct member *m = w.members; m < w.members + w.count; m++) {
         const bool is_there = w.now_ns >= m->away_until_ns;
         if (!is_there) wake(CALLER, m->away_until_ns);
-        if (is_there && m->ranks[0] < 0) join(m, false);
-        if (is_there && m->ranks[1] < 0 && (leader_needs_keepers(l) || l->piece_count)) join(m, true);
+        away += !is_there && m->away_until_ns < UINT64_MAX;
+        if (is_there && m->ranks[0] < 0 && !leader_has_outvoted(l, m->who.id)) join(m, false);
+        if (is_there && m->ranks[1] < 0 && !m->has_no_keeper && (leader_needs_keepers(l) || l->piece_count))
+            join(m, true);
         coming += m->ranks[0] >= 0 && l->posts[m->ranks[0]].state < POST_READY;
         joining += m->ranks[1] >= 0 && l->posts[m->ranks[1]].state < POST_READY;
     }
@@ -236,7 +243,9 @@ static bool recruit(void)
                has_keepers = l->seeks_keepers && leader_needs_keepers(l) && !joining;
     if (settles) leader_settle(l);
     if (has_keepers) l->seeks_keepers = false;
-    return settles || has_keepers;
+    const bool is_undecided = l->lack == LACKS_THIRD_MEMBER && !coming && !away;
+    if (is_undecided) leader_fail_dispute(l, "there is no third member");
+    return settles || has_keepers || is_undecided;
 }
 
 // ---- links ----
@@ -363,6 +372,11 @@ static void begin_work(struct node *n)
         op->code && !w.block_ns ? (uint64_t)n->work.blocks.count * BLOCK_X * BLOCK_Y * o[REPEATS].number : 0;
     n->is_busy = true;
     n->total = 0;
+    struct member *m = n->member;
+    const bool may_err = op->code && m->wrong_odds && op->launch >= m->wrong_from && op->launch <= m->wrong_until;
+    n->error = may_err && !below(m->wrong_odds) ? 1 + (uint64_t)(m - w.members) : 0;
+    m->mistakes += n->error > 0;
+    if (op->code) w.worked_blocks += n->work.blocks.count;
     n->done_ns = w.now_ns + w.block_ns * n->work.blocks.count;
     n->threads[0] = (struct thread){.end = count / 2};
     n->threads[1] = (struct thread){.next = count / 2, .end = count};
@@ -374,7 +388,7 @@ static void begin_work(struct node *n)
 static void go_on_working(uint32_t rank)
 {
     struct node *n = &w.nodes[rank];
-    const uint64_t salt = w.has_race ? w.leader.rollbacks : 0;
+    const uint64_t salt = w.has_race ? w.leader.rollbacks : n->error;
     bool can_go_on = false, is_done = true;
     for (struct thread *t = n->threads; t < n->threads + THREADS; t++) {
         enum thread_end end = THREAD_GOES_ON;
@@ -444,7 +458,9 @@ static void deliver(const struct event *e)
     }
     for (struct reader r = reader_over(e->frames.data, e->frames.size); e->from == CALLER && r.at < r.size;) {
         const uint32_t size = read_u32(&r);
-        if (read_u8(&r) == WARM_ROSTER) take_roster(n, reader_over(r.data + r.at, size));
+        const uint8_t kind = read_u8(&r);
+        if (kind == WARM_ROSTER) take_roster(n, reader_over(r.data + r.at, size));
+        if (kind == WARM_NOTE) n->member->notes[r.data[r.at + size - 1]]++;
         r.at += size;
     }
     add_frames(&n->in, (struct slice){e->frames.data, e->frames.size});

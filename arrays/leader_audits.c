@@ -1,0 +1,452 @@
+// Intervals and their audits (audit.h): where an interval ends, whether it is audited, and the run that repeats it.
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "arrays/leader_parts.h"
+#include "client/blake2b.h"
+#include "core/check.h"
+#include "hip/user/queued.h"
+
+enum {
+    PASSES_WANTED = 2,  // of a device before the loop ends, since its first audit may be of one small launch
+    UNFIXED_TRAITS = KERNEL_TRAIT_SHOWS_ORDER | KERNEL_TRAIT_ROUNDS_SUMS | KERNEL_TRAIT_READS_CLOCK,
+};
+
+static struct audit_device *device_at(const struct leader *l, const struct audit_run *run, uint32_t place)
+{
+    return &l->audit.devices[run->devices[place]];
+}
+
+// ---- the choice ----
+
+static uint32_t draw_below(struct leader_audit *a, uint32_t bound)
+{
+    struct blake2b state = blake2b_begin();
+    uint8_t hash[32];
+    uint64_t number;
+    a->draws++;
+    blake2b_add(&state, a->secret, sizeof a->secret);
+    blake2b_add(&state, &a->draws, sizeof a->draws);
+    blake2b_end(&state, hash);
+    memcpy(&number, hash, sizeof number);
+    return (uint32_t)(number % bound);
+}
+
+// All shares of an interval are audited together, so the least trusted device sets the size.
+static uint32_t group_size(const struct leader *l)
+{
+    const struct leader_audit *a = &l->audit;
+    uint32_t size = a->audits_all ? 1 : AUDIT_UNIT;
+    for (uint32_t place = 0; place < a->run.plan.count; place++) {
+        const struct audit_device *d = device_at(l, &a->run, place);
+        const bool is_idle = a->run.has_launch && a->run.work[place] != AUDIT_LAUNCHES;
+        if (!is_idle) size = MIN(size, standing_group_size(d->member.standing, a->rate));
+    }
+    return size;
+}
+
+// The first group begins at a secret position, so a holder that counts intervals doesn't know where groups end.
+static bool choose_interval(struct leader *l)
+{
+    struct leader_audit *a = &l->audit;
+    const uint32_t size = group_size(l);
+    if (a->position == a->group_size || size < a->group_size) {
+        a->position = a->group_size ? 0 : draw_below(a, size);
+        a->group_size = size;
+        a->chosen = draw_below(a, size);
+    }
+    return a->position++ == a->chosen;
+}
+
+static bool is_audit_certain(const struct leader *l)
+{
+    return l->audit.is_owed || group_size(l) == 1;
+}
+
+static bool awaits_conclusion(const struct leader *l)
+{
+    return l->next && l->next->concludes && l->next->serial > l->delivered;
+}
+
+bool leader_wants_last_audit(const struct leader *l)
+{
+    const struct audit_run *run = &l->audit.run;
+    for (uint32_t place = 0; place < run->plan.count; place++)
+        if (run->work[place] == AUDIT_LAUNCHES && device_at(l, run, place)->passes < PASSES_WANTED) return true;
+    return false;
+}
+
+// Invariant 1. An interval with a launch without fixed bits leaves its audit to the next one without.
+static bool decide_audit(struct leader *l)
+{
+    struct leader_audit *a = &l->audit;
+    const struct audit_run *run = &a->run;
+    check(a->is_sealed && l->confirmed == l->steps);
+    if (run->has_new_work || run->changed[0]) return !run->has_unfixed_launch;
+    if (!run->has_launch) return false;
+    const bool may_be_last = awaits_conclusion(l) || leader_has_been_idle(l);
+    a->is_owed |= choose_interval(l);
+    const bool is_wanted = a->is_owed || leader_must_move_base(l) || (may_be_last && leader_wants_last_audit(l));
+    return is_wanted && !run->has_unfixed_launch;
+}
+
+// ---- the record of a run ----
+
+void leader_begin_interval(struct leader *l)
+{
+    struct leader_audit *a = &l->audit;
+    if (!a->rate) return;
+    a->run = (struct audit_run){.plan = l->spread.plan, .terms = leader_cut_terms(l)};
+    for (uint32_t place = 0; place < l->shares.count; place++) a->run.devices[place] = leader_holder(l, place)->device;
+    for (uint32_t number = 0; number < l->entry_room; number++) {
+        struct leader_entry *e = l->entries[number];
+        if (e) e->needs_seal = e->needs_probe = false;
+    }
+    a->is_sealed = a->has_epoch = a->has_passed = false;
+    if (a->state == AUDIT_REPEATING) return;
+    a->state = AUDIT_OPEN;
+    a->held = NULL;
+    a->resumed.count = 0;
+}
+
+void leader_note_result(struct leader *l, struct leader_entry *e)
+{
+    if (!e->needs_seal) l->audit.run.sealed_bytes += e->array->memory.size;
+    e->needs_seal = e->needs_probe = true;
+}
+
+static void send_probe(struct leader *l, uint32_t slot)
+{
+    for (uint32_t number = 0; number < l->entry_room; number++) {
+        struct leader_entry *e = l->entries[number];
+        if (!e || e->state != ENTRY_LOADED || !(slot == AUDIT_SEAL ? e->needs_seal : e->needs_probe)) continue;
+        leader_tell_holders(l, (struct array_letter){LETTER_DIGEST, .digest = {number}});
+        if (slot != AUDIT_SEAL) e->needs_probe = false;
+    }
+    leader_tell_holders(l, (struct array_letter){LETTER_PROBE, .probe = {slot}});
+    l->audit.probes++;
+}
+
+bool leader_take_probe(struct leader *l, struct leader_post *p, const struct array_letter *letter)
+{
+    struct leader_audit *a = &l->audit;
+    const uint64_t slot = letter->probed.slot;
+    if (p->probed == a->probes || slot > AUDIT_SEAL) return false;
+    p->probed++;
+    if (slot == AUDIT_SEAL)
+        a->run.seal += letter->probed.bytes;
+    else if (a->dispute)
+        leader_trace(l, (uint32_t)slot, p, letter->probed.bytes, letter->probed.work);
+    else
+        a->run.probes += letter->probed.bytes;
+    return true;
+}
+
+void leader_note_value(struct leader *l, struct array_operation *op, const struct leader_post *sender, uint64_t digest)
+{
+    op->new_digest += digest;
+    l->audit.run.values += digest;
+    if (l->audit.dispute) leader_trace(l, op->slot, sender, digest, digest);
+}
+
+uint64_t leader_value_key(const struct leader *l, const struct array_operation *op)
+{
+    uint64_t key;
+    memcpy(&key, l->audit.secret, sizeof key);
+    return key + op->serial;
+}
+
+// ---- the end of an interval ----
+
+static bool has_unfixed_bits(const struct array_operation *op)
+{
+    return op->kind == ARRAY_LAUNCH && op->code->traits & UNFIXED_TRAITS;
+}
+
+static bool gives_new_value(const struct leader *l, const struct array_operation *op)
+{
+    return op->serial > l->delivered && (op->has_totals || (op->kind == ARRAY_READ && !op->is_saved));
+}
+
+static bool is_new_to(const struct audit_device *d, const struct array_operation *op)
+{
+    return op->kind == ARRAY_LAUNCH ? !d->passes : !d->has_passed;
+}
+
+// All holders count for a fill or a copy. `cut` NULL: so they do for a launch.
+static bool takes_part(const struct leader *l, const struct array_operation *op, const struct array_cut *cut,
+                       uint32_t place)
+{
+    if (!cut || op->kind != ARRAY_LAUNCH) return true;
+    for (uint32_t pass = 0; pass < cut->passes; pass++)
+        if (cut->shares[(size_t)pass * l->shares.count + place].count) return true;
+    return false;
+}
+
+static bool is_new_work(const struct leader *l, const struct array_operation *op, const struct array_cut *cut)
+{
+    for (uint32_t place = 0; place < l->shares.count; place++)
+        if (is_new_to(device_at(l, &l->audit.run, place), op) && takes_part(l, op, cut, place)) return true;
+    return false;
+}
+
+// Work that will be audited shares no interval with a launch without fixed bits.
+static bool needs_new_interval(const struct leader *l, const struct array_operation *op, const struct array_cut *cut)
+{
+    const struct audit_run *run = &l->audit.run;
+    if (has_unfixed_bits(op))
+        return run->has_new_work || run->changed[0] ||
+               (run->has_launch && !run->has_unfixed_launch && is_audit_certain(l));
+    return run->has_unfixed_launch && (is_new_work(l, op, cut) || (op->kind == ARRAY_LAUNCH && is_audit_certain(l)));
+}
+
+bool leader_may_send(struct leader *l, const struct array_operation *op)
+{
+    struct leader_audit *a = &l->audit;
+    if (!a->rate || l->is_midway) return true;
+    // Only a launch needs its cut for that. A fill or copy may replace an array, which then isn't loaded.
+    const bool is_transfer = op->kind == ARRAY_FILL || op->kind == ARRAY_COPY;
+    if ((is_transfer && needs_new_interval(l, op, NULL)) || (awaits_conclusion(l) && a->run.operations)) {
+        a->state = AUDIT_CLOSING;
+        return false;
+    }
+    // Whether a value is held depends on those that the log repeats in front of it (invariant 5).
+    const bool is_log_running = l->in_flight && l->running->serial <= l->delivered;
+    return !(gives_new_value(l, op) && is_log_running);
+}
+
+static void name_skipped_kernel(struct leader *l, const struct array_operation *op)
+{
+    struct leader_code *code = &l->codes[op->code->number];
+    char text[ARRAY_WHY_SIZE];
+    if (code->is_named_as_skipped || !l->calls.warned) return;
+    code->is_named_as_skipped = true;
+    snprintf(text, sizeof text, "audits skip the launches of kernel %s: its bits aren't fixed, since it %s",
+             op->code->bundle.signature.name,
+             op->code->traits & KERNEL_TRAIT_READS_CLOCK ? "reads the clock" : "shows the order of its threads");
+    l->calls.warned(l->calls.context, text);
+}
+
+bool leader_admit_work(struct leader *l, struct array_operation *op, const struct array_cut *cut)
+{
+    struct leader_audit *a = &l->audit;
+    struct audit_run *run = &a->run;
+    if (!a->rate) return true;
+    if (needs_new_interval(l, op, cut)) {
+        check(a->state == AUDIT_OPEN && op->kind == ARRAY_LAUNCH);
+        a->state = AUDIT_CLOSING;
+        return false;
+    }
+    const bool is_fixed = !has_unfixed_bits(op);
+    if (!is_fixed) name_skipped_kernel(l, op);
+    // A later operation could overwrite a wrong result, so a probe follows each new device's first launch.
+    const uint8_t work = is_fixed && op->kind == ARRAY_LAUNCH ? AUDIT_LAUNCHES : AUDIT_TRANSFERS;
+    bool is_first = false;
+    for (uint32_t place = 0; place < l->shares.count; place++) {
+        if (run->work[place] >= work || !takes_part(l, op, cut, place)) continue;
+        is_first |= work == AUDIT_LAUNCHES && is_new_to(device_at(l, run, place), op);
+        run->work[place] = work;
+    }
+    if (a->state == AUDIT_OPEN) {
+        op->is_probed = is_first;
+        op->sole_place = cut ? (uint16_t)cut->sole_place : 0;
+    }
+    run->has_work = true;
+    run->has_launch |= work == AUDIT_LAUNCHES;
+    run->has_unfixed_launch |= !is_fixed;
+    run->has_new_work |= is_fixed && is_new_work(l, op, cut);
+    return true;
+}
+
+void leader_note_sent(struct leader *l, struct array_operation *op)
+{
+    struct leader_audit *a = &l->audit;
+    struct audit_run *run = &a->run;
+    if (!a->rate) return;
+    const uint32_t index = run->operations++;
+    run->peak_bytes = MAX(run->peak_bytes, l->bytes);
+    op->slot = a->dispute ? leader_slot_of(l, index) : 0;
+    const bool ends_slot =
+        a->dispute && (run->operations == a->original.operations || leader_slot_of(l, index + 1) != op->slot);
+    if (a->dispute ? ends_slot : op->is_probed) send_probe(l, op->slot);
+    if (a->state != AUDIT_OPEN || !gives_new_value(l, op) || !(run->has_new_work || run->changed[0])) return;
+    check(!run->has_unfixed_launch);
+    a->held = op;
+    a->state = AUDIT_CLOSING;
+}
+
+// True: the run has ended, and all its digests are there.
+static bool seal_run(struct leader *l)
+{
+    struct leader_audit *a = &l->audit;
+    if (!a->is_sealed) {
+        a->is_sealed = true;
+        a->run.seal = 0;
+        send_probe(l, AUDIT_SEAL);
+        (void)leader_step(l, NULL);
+    }
+    const bool has_finished = !l->in_flight || (l->running == a->held && !a->held->answers);
+    if (l->confirmed < l->steps || !has_finished || l->saving.state) return false;
+    for (uint32_t place = 0; place < l->shares.count; place++) {
+        struct leader_post *p = leader_holder(l, place);
+        if (p->probed == a->probes) continue;
+        p->is_garbled = true;
+        leader_dismiss(l, p, "left out a digest");
+        return false;
+    }
+    return true;
+}
+
+static bool close_interval(struct leader *l)
+{
+    struct leader_audit *a = &l->audit;
+    if (!seal_run(l)) return a->state == AUDIT_OPEN;
+    if (a->run.has_work && leader_awaits_keepers(l) && !a->run.has_new_work) return false;
+    if (!decide_audit(l)) {
+        check(!a->held && !a->run.has_new_work && !a->run.changed[0]);
+        for (uint32_t place = 0; place < a->run.plan.count; place++)
+            device_at(l, &a->run, place)->has_unaudited_work |= a->run.work[place] != AUDIT_NO_WORK;
+        a->state = AUDIT_CLOSED;
+        return true;
+    }
+    a->original = a->run;
+    a->last_serial = l->sent->serial;
+    a->resumed = l->is_changing ? l->coming : l->spread.plan;
+    a->resumes_old_plan = !l->is_changing;
+    a->called_ns = l->now_ns;
+    a->state = AUDIT_REPEATING;
+    return true;
+}
+
+// Without a checkpoint the interval goes on, with the holders that it has now.
+static bool save_interval(struct leader *l)
+{
+    struct leader_audit *a = &l->audit;
+    const struct spread_plan resumed = a->resumed;
+    if (awaits_conclusion(l)) return leader_send_next(l);
+    const enum leader_start start = leader_begin_checkpoint(l);
+    if (start == START_MADE && resumed.count) {
+        l->coming = resumed;
+        l->is_changing = true;
+        l->is_returning = a->resumes_old_plan;
+    }
+    if (start != START_IS_IMPOSSIBLE) return start == START_MADE;
+    if (l->is_changing && leader_begin_epoch(l)) return true;
+    if (a->run.has_unfixed_launch) {
+        l->lack = LACKS_STORAGE;
+        return false;
+    }
+    a->state = AUDIT_OPEN;
+    a->is_sealed = a->has_passed = false;
+    a->resumed.count = 0;
+    return true;
+}
+
+// ---- the repetition ----
+
+static void pass_audit(struct leader *l)
+{
+    struct leader_audit *a = &l->audit;
+    for (uint32_t place = 0; place < a->original.plan.count; place++) {
+        struct audit_device *d = device_at(l, &a->original, place);
+        d->has_passed |= a->original.work[place] != AUDIT_NO_WORK;
+        if (a->original.work[place] != AUDIT_LAUNCHES) continue;
+        d->passes++;
+        d->member.standing.confirmed += d->member.standing.confirmed < UINT32_MAX;
+        d->has_unaudited_work = d->is_buried = false;
+        leader_tell_outcome(l, a->original.devices[place], WARM_AUDIT_PASSED);
+    }
+    a->passes++;
+    a->undecided = 0;
+    a->is_owed &= !a->original.has_launch;
+    if (a->run.changed[0]) {
+        leader_explain_change(l, a->run.changed, a->failure);
+        return;
+    }
+    a->run.has_new_work = false;
+    a->has_passed = true;
+    a->held = NULL;
+    a->state = AUDIT_CLOSED;
+}
+
+// False: the leader lacks members for it.
+static bool begin_run(struct leader *l)
+{
+    struct leader_audit *a = &l->audit;
+    struct spread_plan plan;
+    if (a->dispute && !leader_plan_trace(l, &plan)) return !a->dispute;
+    if (!a->dispute && !leader_plan_auditors(l, (const struct audit_run *[]){&a->original, NULL}, -1, &plan)) {
+        l->lack = LACKS_AUDITORS;
+        return false;
+    }
+    l->coming = plan;
+    check(leader_begin_epoch(l));
+    a->has_epoch = true;
+    if (a->dispute) leader_begin_trace(l);
+    return true;
+}
+
+static bool repeat_interval(struct leader *l)
+{
+    struct leader_audit *a = &l->audit;
+    if (!a->has_epoch || l->is_changing) return begin_run(l);
+    leader_keep_holders(l);
+    if (l->next && l->next->serial <= a->last_serial)
+        return (!l->fault.step && leader_send_next(l)) || l->is_changing || l->has_failed;
+    if (!seal_run(l)) return !a->has_epoch;
+    check(a->run.operations == a->original.operations && !a->run.has_unfixed_launch);
+    const bool agrees = leader_have_one_result(&a->run, &a->original) && a->run.probes == a->original.probes;
+    a->has_epoch = false;
+    if (a->dispute)
+        leader_end_trace(l);
+    else if (agrees)
+        pass_audit(l);
+    else
+        leader_open_dispute(l);
+    return true;
+}
+
+// ---- for the rest of the leader ----
+
+bool leader_have_one_result(const struct audit_run *a, const struct audit_run *b)
+{
+    return a->values == b->values && a->seal == b->seal;
+}
+
+bool leader_repeats_shares(const struct leader *l)
+{
+    return l->audit.state == AUDIT_REPEATING && leader_have_same_shares(&l->spread.plan, &l->audit.original.plan);
+}
+
+bool leader_is_auditing(const struct leader *l)
+{
+    const struct leader_audit *a = &l->audit;
+    return a->state != AUDIT_OPEN || a->failure[0] || l->outvoted_holders;
+}
+
+bool leader_advance_audit(struct leader *l)
+{
+    struct leader_audit *a = &l->audit;
+    if (l->outvoted_holders) return leader_dismiss_outvoted(l);
+    if (a->failure[0]) {
+        leader_fail_audit(l);
+        return true;
+    }
+    if (a->state == AUDIT_CLOSING) return close_interval(l);
+    if (a->state == AUDIT_REPEATING) return repeat_interval(l);
+    return !(awaits_conclusion(l) && leader_awaits_receipt(l)) && save_interval(l);
+}
+
+void leader_abandon_audit(struct leader *l)
+{
+    struct leader_audit *a = &l->audit;
+    if (a->state != AUDIT_REPEATING) return;
+    if (a->dispute) {
+        leader_give_up_dispute(l, "it was interrupted");
+        return;
+    }
+    a->state = AUDIT_OPEN;
+    leader_roll_back(l);
+}

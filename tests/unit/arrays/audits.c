@@ -1,0 +1,578 @@
+// Audits of loops in a simulated world (world.h), in which members may compute wrongly. The caller compares each value
+// with a serial run. MYCEL_SHOW=1 prints the measured chances and costs.
+#include <math.h>
+
+#include "arrays/leader_parts.h"
+#include "hip/user/queued.h"
+#include "programs.h"
+
+// Each of four holders has blocks and pages of a SMALL plate. A TINY one is quicker for a single holder.
+enum { PERCENT = AUDIT_UNIT / 100, WIDTH = 8, TINY = 6 * WIDTH, SMALL = 514 * WIDTH };
+
+static uint64_t launched;  // in this world
+
+static void set_audits(uint64_t seed, uint32_t holders, uint32_t percent)
+{
+    w.leader.spread.forced = holders;
+    w.leader.audit.rate = percent * PERCENT;
+    memcpy(w.leader.audit.secret, &seed, sizeof seed);
+    launched = 0;
+}
+
+static void open_with_audits(uint64_t seed, uint32_t members, uint32_t holders, uint64_t elements, uint32_t percent)
+{
+    world_open(seed, members, true, elements, 0);
+    set_audits(seed, holders, percent);
+}
+
+static void trust_all(void)
+{
+    for (struct member *m = w.members; m < w.members + w.count; m++) m->who.standing.confirmed = 100;
+}
+
+static void conclude(void)
+{
+    struct array_operation *op = array_operation_new(ARRAY_RESERVE, 0, 0);
+    op->concludes = true;
+    submit(op);
+    run_all();
+}
+
+static void heat(uint64_t launches, bool has_totals)
+{
+    for (; launches && !w.failure[0]; launches--, launched++)
+        launch(PROVEN, (int)(launched % 2), !(launched % 2), stencil(WIDTH, w.elements / WIDTH), 0, has_totals);
+}
+
+// Each is a launch and a checkpoint. The leader isn't idle for long meanwhile, so it makes no other ones.
+static void run_intervals(uint64_t count)
+{
+    for (; count && !w.failure[0]; count--) {
+        heat(1, false);
+        run_all();
+        w.leader.wants_checkpoint = true;
+        transfer(ARRAY_FILL, 2, 0, 4, 0, 0);
+        run_all();
+        while (w.leader.saving.state) tick();
+    }
+}
+
+static void finish(void)
+{
+    for (int i = 0; i < 2 && !w.failure[0]; i++) read_whole(i);
+    run_all();
+    if (!w.failure[0]) conclude();
+}
+
+// The member of a holder in the plan, which exists once a write has reached the holders.
+static struct member *holder_at(uint32_t place)
+{
+    transfer(ARRAY_FILL, 2, 0, 4, 0, 0);
+    run_all();
+    return w.nodes[w.leader.spread.plan.holders[place]].member;
+}
+
+static void assert_says(const char *text, const char *part)
+{
+    if (!strstr(text, part)) fail_msg("'%s' lacks '%s'", text, part);
+}
+
+static void assert_only_outvoted(const struct member *wrong)
+{
+    for (const struct member *m = w.members; m < w.members + w.count; m++) {
+        assert_int_equal(m->notes[WARM_AUDIT_OUTVOTED], m == wrong);
+        assert_int_equal(leader_has_outvoted(&w.leader, m->who.id), wrong && !memcmp(m->who.id, wrong->who.id, 32));
+    }
+}
+
+static void assert_verdict(const struct member *wrong, uint64_t first_launch)
+{
+    char text[ARRAY_WHY_SIZE];
+    snprintf(text, sizeof text, "%s computed wrongly on its device %s: launch %llu of kernel k gave other bits",
+             wrong->who.name, wrong->who.device, (unsigned long long)first_launch);
+    assert_says(w.report, text);
+    assert_only_outvoted(wrong);
+}
+
+// ---- random programs ----
+
+static void open_random_world(uint64_t seed, uint32_t members, uint32_t holders)
+{
+    if (getenv("MYCEL_SHOW")) print_message("seed %llu\n", (unsigned long long)seed);
+    open_with_audits(seed, members, holders, ELEMENTS, (uint32_t[]){5, 50, 100}[seed % 3]);
+    w.loss_odds = seed % 2 ? 2000 * members : 0;
+    w.cut_odds = seed % 4 == 3 ? 10 * w.loss_odds : 0;
+    w.wipes = seed % 7 < 3;
+    if (!w.wipes) w.leader.room = below(2) * 30 * BYTES;
+}
+
+static void sound_members_are_never_blamed(void **state)
+{
+    uint64_t passes = 0, rollbacks = 0;
+    for (uint64_t seed = 0; seed < scaled(10); seed++) {
+        open_random_world(seed, (uint32_t[]){2, 2, 3, 5, 4}[seed % 5], (uint32_t[]){1, 2, 3, 4, 2}[seed % 5]);
+        if (seed % 10 == 2) w.memory = (ARRAYS + 2.0) * BYTES / 3 + 100000;
+        w.is_tight = w.memory < 10 * (uint64_t)BYTES;
+        run_random_program();
+        conclude();
+        if (w.failure[0] || w.reports) fail_msg("seed %llu: %s%s", (unsigned long long)seed, w.failure, w.report);
+        assert_true(w.leader.audit.passes > 0);
+        passes += w.leader.audit.passes;
+        rollbacks += w.leader.rollbacks;
+        world_close();
+    }
+    assert_true((rollbacks > 0 || getenv("MYCEL_SAMPLE")) && passes > scaled(10));
+}
+
+// The caller fails the test at any wrong value. Launches write others' bytes, and some are trapped.
+static void a_member_that_is_always_wrong_spoils_no_value(void **state)
+{
+    uint64_t verdicts = 0;
+    for (uint64_t seed = 0; seed < scaled(10); seed++) {
+        open_random_world(seed, (uint32_t[]){4, 3, 3, 4, 3}[seed % 5], (uint32_t[]){4, 2, 3, 3, 1}[seed % 5]);
+        struct member *wrong = &w.members[below(w.count)];
+        wrong->wrong_odds = 1;
+        run_random_program();
+        conclude();
+        if (w.failure[0]) fail_msg("seed %llu: %s", (unsigned long long)seed, w.failure);
+        for (const struct member *m = w.members; m < w.members + w.count; m++)
+            assert_int_equal(leader_has_outvoted(&w.leader, m->who.id), m == wrong && m->mistakes);
+        verdicts += w.leader.audit.verdicts;
+        world_close();
+    }
+    assert_true(verdicts >= scaled(10) * 3 / 4);
+}
+
+// With all intervals audited, the loop ends with right values or fails, whenever the member errs.
+static void a_member_that_is_wrong_at_times_spoils_no_audited_loop(void **state)
+{
+    uint64_t verdicts = 0;
+    for (uint64_t seed = 0; seed < scaled(8); seed++) {
+        open_random_world(seed, 4, 1 + seed % 4);
+        w.leader.audit.rate = AUDIT_UNIT;
+        w.counts_wrong_values = true;
+        struct member *wrong = holder_at(0);
+        wrong->wrong_odds = 2 + below(20);
+        run_random_program();
+        if (!w.failure[0]) conclude();
+        if (w.wrong_values && !w.failure[0]) fail_msg("seed %llu has a wrong value", (unsigned long long)seed);
+        for (const struct member *m = w.members; m < w.members + w.count; m++)
+            assert_true(m == wrong || !leader_has_outvoted(&w.leader, m->who.id));
+        verdicts += w.leader.audit.verdicts;
+        world_close();
+    }
+    assert_true(verdicts > 0);
+}
+
+static void garbled_letters_end_no_leader(void **state)
+{
+    for (uint64_t seed = 0; seed < scaled(8); seed++) {
+        open_with_audits(seed, 3, 1 + seed % 3, ELEMENTS, 50);
+        w.garbles = true;
+        w.leader.room *= seed % 2;
+        run_random_program();
+        world_close();
+    }
+}
+
+// ---- verdicts ----
+
+// The loop is shorter than an interval, and gives a total at each launch or only its arrays at the end.
+static void one_of_four_is_named_before_any_value(void **state)
+{
+    for (uint32_t seed = 0; seed < 8; seed++) {
+        open_with_audits(seed, 4, seed % 4 + 1, SMALL, 5);
+        struct member *wrong = holder_at(seed % 4);
+        wrong->wrong_odds = 1;
+        heat(6, seed / 4);
+        read_whole(0);
+        run_all();
+        assert_string_equal(w.failure, "");
+        assert_verdict(wrong, 1);
+        assert_int_equal(wrong->ranks[0], -1);
+        world_close();
+    }
+}
+
+// A later launch overwrites the wrong result, so the interval's seal is right.
+static void a_first_launch_counts_though_it_is_overwritten(void **state)
+{
+    open_with_audits(1, 3, 1, SMALL, 5);
+    struct member *wrong = holder_at(0);
+    wrong->wrong_odds = 1;
+    heat(1, false);
+    transfer(ARRAY_FILL, 1, 0, 4 * (uint64_t)SMALL, 0, 0);
+    finish();
+    assert_verdict(wrong, 1);
+    world_close();
+}
+
+// A launch that isn't divided runs where its bytes lie. A new layout then gives them to the other place, which the
+// repetition has on the wrong member again.
+static void an_undivided_launch_is_repeated_on_another_member(void **state)
+{
+    const struct shape corner = {{1, 1}, {[REPEATS] = 1, [W0] = SMALL - 1, [R0] = SMALL - 1}};
+    open_with_audits(1, 2, 2, SMALL, 5);
+    struct member *wrong = holder_at(1);
+    wrong->wrong_odds = 1;
+    launch(PROVEN, 0, 1, corner, 0, false);
+    run_all();
+    assert_true(wrong->mistakes);
+    for (int i = 0; i < 2; i++)
+        w.leader.entries[w.arrays[i]->number]->layout = (struct array_layout){4 * (int64_t)SMALL, 4, 2, 0};
+    conclude();
+    assert_says(w.failure, "launch 1 of kernel k gave different bits");
+    world_close();
+}
+
+// The repetition takes longer than a lender keeps an idle holder.
+static void holders_get_calls_during_a_long_audit(void **state)
+{
+    world_open(1, 2, true, TINY, 150000 * MS);
+    set_audits(1, 1, 100);
+    heat(1, false);
+    run_all();
+    const struct leader_post *first = &w.leader.posts[w.leader.spread.plan.holders[0]];
+    const uint64_t began_ns = w.now_ns;
+    run_until(began_ns + 140000 * MS, false);
+    assert_true(w.leader.audit.state == AUDIT_REPEATING && !first->is_listed);
+    assert_true(first->heard_ns > began_ns + 100000 * MS);
+    world_close();
+}
+
+// 700 launches need two rounds of probes.
+static void a_difference_is_bisected_to_its_launch(void **state)
+{
+    for (uint32_t holders = 1; holders <= 3; holders += 2) {
+        open_with_audits(holders, 3, holders, SMALL, 100);
+        w.leader.saving_ns_per_byte = 1e9;  // no checkpoint is due by its time
+        w.counts_wrong_values = true;
+        struct member *wrong = holder_at(holders - 1);
+        heat(1, true);
+        run_all();
+        wrong->wrong_odds = 1;
+        wrong->wrong_from = 573;
+        heat(700, false);
+        conclude();
+        finish();
+        assert_verdict(wrong, 573);
+        assert_true(!w.failure[0] && !w.wrong_values);
+        world_close();
+    }
+}
+
+// Unaudited checkpoints have the member's mistakes. The last audited one is the caller's, or lies with the keepers.
+static void the_loop_goes_back_to_its_last_audited_state(void **state)
+{
+    uint64_t most_spoiled = 0;
+    for (uint64_t seed = 0; seed < 8; seed++) {
+        open_with_audits(seed, 4, seed / 2 + 1, SMALL, 10);
+        trust_all();
+        w.leader.room *= seed % 2;
+        transfer(ARRAY_WRITE, 0, 0, 4 * (uint64_t)SMALL, 0, 0);
+        struct member *wrong = holder_at(0);
+        run_intervals(12);
+        wrong->wrong_odds = 1;
+        wrong->wrong_from = launched + 1;
+        uint64_t spoiled = 0;
+        for (; !w.reports; spoiled++) {
+            assert_true(spoiled <= 20);  // two groups
+            run_intervals(1);
+        }
+        finish();
+        assert_string_equal(w.failure, "");
+        assert_only_outvoted(wrong);
+        most_spoiled = MAX(most_spoiled, spoiled);
+        world_close();
+    }
+    assert_true(most_spoiled > 4);
+}
+
+// The last audit finds it, after the last value.
+static void a_value_that_was_read_and_changes_fails_the_loop(void **state)
+{
+    open_with_audits(1, 3, 1, SMALL, 5);
+    w.counts_wrong_values = true;
+    struct member *wrong = holder_at(0);
+    wrong->wrong_odds = 1;
+    wrong->wrong_from = 4;
+    heat(5, true);
+    run_all();
+    assert_true(w.wrong_values == 2 && !w.failure[0]);
+    conclude();
+    assert_verdict(wrong, 4);
+    assert_says(w.failure, "a value that the program has already read has changed: launch 4 of kernel k gave another");
+    assert_int_equal(w.loss, QUEUE_INVALIDATES);
+    world_close();
+}
+
+// The log runs again on a new member that is wrong. That changes a total, but the first one was right.
+static void a_wrong_successor_changes_no_value(void **state)
+{
+    open_with_audits(1, 4, 1, SMALL, 5);
+    struct member *first = holder_at(0);
+    heat(4, true);
+    run_all();
+    kill_member(first, UINT64_MAX, false);
+    run_until(w.now_ns + 10 * MS, false);
+    struct spread_plan next;
+    assert_true(spread_least(&w.leader.spread, 1, &next));
+    struct member *wrong = w.nodes[next.holders[0]].member;
+    wrong->wrong_odds = 1;
+    heat(2, true);
+    finish();
+    assert_string_equal(w.failure, "");
+    assert_verdict(wrong, 2);
+    world_close();
+}
+
+static void two_members_that_differ_fail_the_loop(void **state)
+{
+    for (uint32_t holders = 1; holders <= 2; holders++) {
+        open_with_audits(holders, 2, holders, SMALL, 5);
+        w.members[1].wrong_odds = 1;
+        heat(3, false);
+        finish();
+        assert_says(w.failure, "an audit found that launch 1 of kernel k gave different bits on the members p");
+        assert_says(w.failure, ", and there is no third member");
+        assert_int_equal(w.loss, QUEUE_INVALIDATES);
+        assert_only_outvoted(NULL);
+        world_close();
+    }
+}
+
+static void three_results_blame_nobody(void **state)
+{
+    open_with_audits(1, 3, 1, SMALL, 5);
+    w.members[0].wrong_odds = w.members[1].wrong_odds = 1;
+    heat(3, true);
+    run_all();
+    assert_says(w.failure, "8 audits in a row had no verdict, the last since no two members agree");
+    assert_only_outvoted(NULL);
+    world_close();
+}
+
+// Only one member's run shows who was wrong. After that of several, every interval is audited.
+static void a_mistake_that_does_not_come_again_is_undone(void **state)
+{
+    for (uint32_t holders = 1; holders <= 3; holders += 2) {
+        open_with_audits(holders, 3, holders, SMALL, 5);
+        struct member *wrong = holder_at(0);
+        wrong->wrong_odds = 1;
+        wrong->wrong_from = wrong->wrong_until = 2;
+        heat(3, false);
+        run_all();
+        wrong->wrong_odds = 0;
+        finish();
+        assert_true(wrong->mistakes && !w.failure[0]);
+        assert_says(w.report, "the work from launch 1 of kernel k to launch 3 of kernel k gave");
+        assert_only_outvoted(holders == 1 ? wrong : NULL);
+        const uint64_t passes = w.leader.audit.passes;
+        run_intervals(10);
+        assert_int_equal(w.leader.audit.passes - passes >= 10, holders > 1);
+        world_close();
+    }
+}
+
+// Its last work lies under a state that others' audit has made the base, so it can't be undone.
+static void work_that_is_beyond_the_log_fails_the_loop(void **state)
+{
+    open_with_audits(1, 4, 4, SMALL, 1);
+    trust_all();
+    w.counts_wrong_values = true;
+    struct member *wrong = holder_at(0);
+    heat(1, true);
+    run_all();
+    wrong->wrong_odds = 1;
+    run_intervals(2);
+    run_until(w.now_ns + 100 * MS, false);
+    assert_int_equal(w.reports, 0);
+    kill_member(wrong, 10000 * MS, false);
+    w.leader.audit.rate = AUDIT_UNIT;
+    run_intervals(2);
+    run_until(w.now_ns + 11000 * MS, false);
+    run_intervals(3);
+    assert_says(w.failure, "its earlier work is no longer in the log");
+    assert_only_outvoted(wrong);
+    world_close();
+}
+
+// The first two holders are GPUs of one member, and the second is wrong. The others come after so many milliseconds.
+static void run_with_two_gpus(uint32_t count, uint32_t holders, uint64_t others_ms)
+{
+    struct member *gpus = w.members;
+    open_with_audits(count, count, holders, SMALL, 5);
+    gpus[1].who = gpus[0].who;
+    gpus[1].has_no_keeper = true;
+    gpus[1].wrong_odds = 1;
+    for (int k = 0; k < 2; k++) snprintf(gpus[k].who.device, sizeof gpus[k].who.device, "amd:%d", k);
+    for (uint32_t k = 2; k < count; k++) w.members[k].away_until_ns = (k - 1) * others_ms * MS;
+    heat(3, false);
+    finish();
+}
+
+// If one other member has to repeat both shares, the verdict can't tell the GPUs apart.
+static void a_members_devices_do_not_audit_each_other(void **state)
+{
+    run_with_two_gpus(4, 4, 0);
+    assert_verdict(&w.members[1], 1);
+    world_close();
+    run_with_two_gpus(4, 2, 500);
+    assert_says(w.report, "p0 computed wrongly on one of its devices amd:");
+    assert_string_equal(w.failure, "");
+    world_close();
+    run_with_two_gpus(3, 2, 500);
+    assert_says(w.failure, "there is no third member");
+    world_close();
+}
+
+// ---- launches without fixed bits ----
+
+// Such a kernel runs in each step. Here it is the one whose accesses aren't proven, and it has only one block.
+static void launches_without_fixed_bits_are_named_and_skipped(void **state)
+{
+    const struct shape clock = {{1, 1}, {[REPEATS] = 1}};
+    for (uint32_t is_wrong = 0; is_wrong < 2; is_wrong++) {
+        open_with_audits(is_wrong, 3, 1, SMALL, 100);
+        w.codes[UNPROVEN]->traits |= KERNEL_TRAIT_READS_CLOCK;
+        struct member *holder = holder_at(0);
+        holder->wrong_odds = is_wrong;
+        for (int step = 0; step < 5; step++) {
+            launch(UNPROVEN, 2, 3, clock, 0, false);
+            heat(1, true);
+        }
+        read_whole(3);
+        finish();
+        assert_string_equal(w.failure, "");
+        assert_string_equal(w.warning,
+                            "audits skip the launches of kernel k: its bits aren't fixed, since it reads the clock");
+        assert_only_outvoted(is_wrong ? holder : NULL);
+        if (!is_wrong) assert_int_equal(w.worked_blocks, 5 * (1 + 2 * (SMALL / WIDTH - 2) / BLOCK_Y));
+        world_close();
+    }
+}
+
+// ---- rates ----
+
+static uint64_t count_audits(uint64_t seed, struct standing standing, uint64_t intervals)
+{
+    open_with_audits(seed, 2, 1, TINY, 5);
+    for (uint32_t k = 0; k < w.count; k++) w.members[k].who.standing = standing;
+    const struct member *holder = holder_at(0);
+    heat(1, true);
+    run_intervals(intervals);
+    const uint64_t audits = w.leader.audit.passes - 1;
+    run_until(w.now_ns + 100 * MS, false);
+    assert_int_equal(holder->notes[WARM_AUDIT_PASSED], w.leader.audit.passes);
+    assert_ptr_equal(holder, holder_at(0));
+    assert_int_equal(w.leader.changes + w.leader.rollbacks, 0);
+    world_close();
+    return audits;
+}
+
+// Beside its first audit, a device has one in each group of 20 intervals, of 10 while it is new, or of 5.
+static void new_and_wrong_devices_are_audited_more_often(void **state)
+{
+    enum { SEEDS = 40 };
+    uint64_t trusted = 0, fresh = 0, wrong = 0;
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        assert_in_range(count_audits(seed, (struct standing){.confirmed = seed % 2 * 100}, 40), 1, 3);
+        trusted += count_audits(seed, (struct standing){.confirmed = 100}, 5);
+        fresh += count_audits(seed, (struct standing){0}, 5);
+        wrong += count_audits(seed, (struct standing){.was_wrong = true}, 5);
+    }
+    if (getenv("MYCEL_SHOW"))
+        print_message("audits in %d intervals: %llu if trusted, %llu if new, %llu if it was wrong\n", 5 * SEEDS,
+                      (unsigned long long)trusted, (unsigned long long)fresh, (unsigned long long)wrong);
+    assert_true(trusted < fresh && fresh < wrong);
+    assert_in_range(wrong, SEEDS * 3 / 4, SEEDS * 5 / 4);
+}
+
+// The model's clock ends the intervals here. A launch takes 40 ms on each holder, and all devices are new.
+static void audits_repeat_under_a_tenth_of_40_intervals(void **state)
+{
+    enum { BLOCKS = (SMALL / WIDTH - 2) / BLOCK_Y };
+    for (uint64_t seed = 0; seed < scaled(8); seed++) {
+        const uint32_t holders = seed % 2 ? 4 : 1;
+        world_open(seed, 4, true, SMALL, 40 * MS * holders / BLOCKS);
+        set_audits(seed, holders, 5);
+        while (w.leader.checkpoints < 40) {
+            heat(10, false);
+            run_all();
+        }
+        conclude();
+        const double ratio = (double)w.worked_blocks / (double)(launched * BLOCKS);
+        if (getenv("MYCEL_SHOW"))
+            print_message("%u holders: %.3f times the blocks of %llu launches\n", holders, ratio,
+                          (unsigned long long)launched);
+        assert_true(ratio > 1.02 && ratio < 1.1);
+        world_close();
+    }
+}
+
+// Of 40 intervals, a trusted member spoils so many, at random places. True: no audit has found one.
+static bool is_missed(uint64_t seed, uint32_t spoiled)
+{
+    enum { INTERVALS = 40 };
+    open_with_audits(seed, 3, 1, TINY, 5);
+    trust_all();
+    struct member *m = holder_at(0);
+    heat(1, true);
+    run_all();
+    for (uint32_t left = INTERVALS; left && spoiled && !w.reports; left--) {
+        m->wrong_odds = below(left) < spoiled;
+        m->wrong_from = m->wrong_until = launched + 1;
+        spoiled -= (uint32_t)m->wrong_odds;
+        run_intervals(1);
+    }
+    const bool has_missed = !w.reports;
+    world_close();
+    return has_missed;
+}
+
+// docs/arrays.md promises at most 0.95^m for m spoiled intervals. The tolerance is three standard deviations.
+static void the_chance_of_a_miss_is_as_documented(void **state)
+{
+    static const uint32_t counts[] = {1, 5, 14, 40};
+    const uint64_t loops = scaled(200);
+    for (size_t k = 0; k < sizeof counts / sizeof *counts; k++) {
+        uint64_t misses = 0;
+        for (uint64_t seed = 0; seed < loops; seed++) misses += is_missed(1000000 * k + seed, counts[k]);
+        const double bound = pow(0.95, counts[k]), tolerance = 3 * sqrt(bound * (1 - bound) / (double)loops);
+        const double chance = (double)misses / (double)loops;
+        if (getenv("MYCEL_SHOW"))
+            print_message("%u of 40 intervals wrong: missed in %.1f %% of %llu loops, promised %.1f %%\n", counts[k],
+                          100 * chance, (unsigned long long)loops, 100 * bound);
+        assert_true(chance <= bound + tolerance);
+        if (counts[k] == 1) assert_true(chance >= bound - tolerance);
+        if (counts[k] == 40) assert_int_equal(misses, 0);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(one_of_four_is_named_before_any_value),
+        cmocka_unit_test(a_first_launch_counts_though_it_is_overwritten),
+        cmocka_unit_test(an_undivided_launch_is_repeated_on_another_member),
+        cmocka_unit_test(holders_get_calls_during_a_long_audit),
+        cmocka_unit_test(a_difference_is_bisected_to_its_launch),
+        cmocka_unit_test(the_loop_goes_back_to_its_last_audited_state),
+        cmocka_unit_test(a_value_that_was_read_and_changes_fails_the_loop),
+        cmocka_unit_test(a_wrong_successor_changes_no_value),
+        cmocka_unit_test(two_members_that_differ_fail_the_loop),
+        cmocka_unit_test(three_results_blame_nobody),
+        cmocka_unit_test(a_mistake_that_does_not_come_again_is_undone),
+        cmocka_unit_test(work_that_is_beyond_the_log_fails_the_loop),
+        cmocka_unit_test(a_members_devices_do_not_audit_each_other),
+        cmocka_unit_test(launches_without_fixed_bits_are_named_and_skipped),
+        cmocka_unit_test(new_and_wrong_devices_are_audited_more_often),
+        cmocka_unit_test(audits_repeat_under_a_tenth_of_40_intervals),
+        cmocka_unit_test(the_chance_of_a_miss_is_as_documented),
+        cmocka_unit_test(sound_members_are_never_blamed),
+        cmocka_unit_test(a_member_that_is_always_wrong_spoils_no_value),
+        cmocka_unit_test(a_member_that_is_wrong_at_times_spoils_no_audited_loop),
+        cmocka_unit_test(garbled_letters_end_no_leader),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
