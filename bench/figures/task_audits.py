@@ -1,9 +1,8 @@
 """Processor time of a kernel and of a task with --audits 5, beside the same work without.
 
-Five peers on this machine, of which four lend one core each. Processor time is that of all peers and of the programs that they start. The
+Five peers on this machine, of which four lend one core each. Processor time is that of the whole machine, which must be quiet. The
 submitter's peer forgets its standings before each run, so all workers are new, which is the costliest case without faults."""
 import argparse
-import glob
 import json
 import os
 
@@ -24,21 +23,11 @@ ROUNDS_A_MS = 12_000  # roughly, for a block on one core
 LOOPS_A_MS = 25_000
 
 
-def family_processor_s(pids: list[int]) -> float:
-    """Of these processes and their descendants, living or ended."""
-    parents, ticks = {}, {}
-    for path in glob.glob("/proc/[0-9]*/stat"):
-        try:
-            with open(path) as stat:
-                fields = stat.read().rsplit(")", 1)[1].split()
-        except OSError:
-            continue
-        pid = int(path.split("/")[2])
-        parents[pid], ticks[pid] = int(fields[1]), sum(map(int, fields[11:15]))
-    family = set(pids)
-    while children := {pid for pid, parent in parents.items() if parent in family} - family:
-        family |= children
-    return sum(ticks[pid] for pid in family) / os.sysconf("SC_CLK_TCK")
+def machine_processor_s() -> float:
+    """No peer waits for a launcher that ends with its sandbox, so the peers' own times would lack it."""
+    with open("/proc/stat") as stat:
+        user, nice, system, _, _, irq, soft_irq = map(int, stat.readline().split()[1:8])
+    return (user + nice + system + irq + soft_irq) / os.sysconf("SC_CLK_TCK")
 
 
 def forget_standings(first: Peer, workers: list[Peer]) -> None:
@@ -52,12 +41,11 @@ def forget_standings(first: Peer, workers: list[Peer]) -> None:
 def run_once(first: Peer, workers: list[Peer], words: list[str], percent: int) -> tuple[float, int]:
     """The processor time, and the number of audited parts."""
     forget_standings(first, workers)
-    pids = [peer.pid() for peer in (first, *workers)]
-    before = family_processor_s(pids)
+    before = machine_processor_s()
     lines = first.run(*words[:2], "--json", "--audits", str(percent), *words[2:], guard=20 * GUARD).out.splitlines()
     audits = [answer["audits"] for answer in map(json.loads, lines) if "audits" in answer]
     expect(bool(audits) == bool(percent), f"audits are reported if they were asked for: {audits}")
-    return family_processor_s(pids) - before, audits[0]["audited"] if audits else 0
+    return machine_processor_s() - before, audits[0]["audited"] if audits else 0
 
 
 def commands(world: World, parts: int, part_ms: int) -> dict[str, list[str]]:

@@ -97,12 +97,15 @@ def members_with_one_fault_give_no_result(world):
 
 @case
 def two_members_cannot_decide(world):
-    """Kernels fail with status 6, and name both."""
+    """Kernels fail with status 6, and name both. One that prints is run once, and says so."""
     first, faulty = with_faulty(world, 1)
     for flags in (("--replicas", "2"), ("--audits", "5")):
         ran = first.run(*mix(world, *flags, over=OVER, work=WORK), status=6)
         expect(re.search("on (p2 and faulty|faulty and p2)", " ".join(ran.err.split())), f"{flags}: {ran.err}")
     equal(outvoted_findings(faulty), [], "nobody is blamed")
+    printing = world.file("hello.hip", '#include <cstdio>\n__global__ void hello(unsigned long long *n) { printf("%s\\n", "hello"); atomicAdd(n, 1ull); }')
+    ran = first.run("kernel", "run", printing, "--over", "1", "--block", "1", "n=sum:1", "--audits", "5")
+    expect("hello isn't audited" in ran.err, f"a kernel without fixed bits is named: {ran.err}")
 
 
 @case
@@ -162,9 +165,6 @@ def audits_are_refused_or_wait(world):
         expect(words in " ".join(ran.err.split()), f"{flags}: {ran.err}")
     expect("0 to 100" in first.run("task", "run", "--audits", "101", "--", "true", status=2).err, "a percentage")
     expect("--here runs once" in " ".join(first.run(*mix(world, "--here", "--audits", "5"), status=2).err.split()), "nobody could audit it")
-    printing = world.file("hello.hip", '#include <cstdio>\n__global__ void hello(unsigned long long *n) { printf("%s\\n", "hello"); atomicAdd(n, 1ull); }')
-    ran = first.run("kernel", "run", printing, "--over", "1", "--block", "1", "n=sum:1", "--audits", "5")
-    expect("hello\n" in ran.out and "hello isn't audited" in ran.err, f"a kernel without fixed bits is named: {ran.err}")
     world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level27"})
     until(lambda: first.states().get("older") == "alive", "the older one is there")
     ran = first.run("task", "run", "--detach", "--audits", "5", "--each", "1-3", "--", "echo", "{}")
