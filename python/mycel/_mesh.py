@@ -106,17 +106,16 @@ class Mesh:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
-        if kind and kind is not SystemExit:
-            self._release()
-        else:
-            self.close()
+        if kind and kind is not SystemExit and (queue := self._queues.get(os.getpid())):
+            queue.has_audits = False  # an audit's error mustn't hide this one
+        self.close()
 
     def __del__(self) -> None:
         if not getattr(self, "_handle", None):
             return
         if queue := self._queues.get(os.getpid()):
             queue.finish_audits_unasked()
-        self._release()
+        self.close()
 
     def _workers(self) -> _pool.Pool:
         """A forked process gets its own."""
