@@ -13,8 +13,8 @@
 #include "node/control/names.h"
 #include "node/driver.h"
 #include "node/home/self.h"
+#include "node/look/map_answer.h"
 #include "node/look/map_draw.h"
-#include "node/look/map_exchanges.h"
 #include "node/look/map_hardware.h"
 #include "node/look/map_total.h"
 #include "node/net/network.h"
@@ -23,10 +23,8 @@
 #include "node/runtime.h"
 
 enum { MAP_ASKS_MAX = 32, MAP_ANSWER_MS = 1000, MAP_MS = 6000, RATE_LEAST_MS = 1000, DEVICES_SIZE = 1024 };
-enum { ENTRY_TARGETS = 2 };    // in place of a device's "is a GPU": its name is a u32, the targets for kernels
-enum { ENTRY_EXCHANGES = 3 };  // likewise: its name is a list of map_exchanges.h
-enum { EXCHANGES_SIZE = MAP_EXCHANGES_MAX * MAP_EXCHANGE_SIZE };
-_Static_assert(NODE_LINKS_MAX *MAP_LINK_SIZE + DEVICES_SIZE + EXCHANGES_SIZE < 16000, "a LINKS_TELL has room for all");
+_Static_assert(NODE_LINKS_MAX *MAP_LINK_SIZE + DEVICES_SIZE + MAP_EXCHANGES_SIZE < 16000,
+               "a LINKS_TELL has room for all");
 
 struct map_member {
     uint32_t peer;  // its index in the snapshot
@@ -42,14 +40,12 @@ struct map_state {
     uint64_t patience_ms;     // time limit for all answers
     struct map_runs runs;     // runs whose sums are drawn
     struct atlas_snapshot s;  // until it is settled, the peers are sorted by id
-    uint32_t link_capacity;
+    struct map_answers answers;
     struct map_member *members;
     uint32_t count, asked;
     struct map_hardware *hardware;  // while that is asked for
     struct map_total *total;        // the same
     bool needs_total;               // the request names one, and it isn't in the snapshot yet
-    uint32_t targets;               // of all answers
-    bool shows_loops;               // no other flows were requested
     bool drawing;                   // a worker has the snapshot: no more answers are accepted
 };
 
@@ -104,11 +100,11 @@ static void write_links(struct maps *all, bool relays, struct writer *w)
 // Others' loops tell of load, and are as private.
 static void write_exchanges(struct maps *all, const struct core_id *only, struct writer *w)
 {
-    uint8_t bytes[EXCHANGES_SIZE];
+    uint8_t bytes[MAP_EXCHANGES_SIZE];
     struct writer list = writer_over(bytes, sizeof bytes);
     DRIVERS_EACH(all->drivers, exchanges, row->exchanges(own, only, &list));
     if (!list.size) return;
-    write_u8(w, ENTRY_EXCHANGES);
+    write_u8(w, MAP_ENTRY_EXCHANGES);
     write_u8(w, 0);
     write_slice(w, (struct slice){bytes, list.size});
 }
@@ -119,7 +115,7 @@ static void write_devices(struct maps *all, uint32_t level, bool shows_load, str
     uint32_t mask = 0;
     DRIVERS_EACH(all->drivers, targets, mask |= row->targets(own));
     if (mask && level >= LEVEL_1_1) {
-        write_u8(w, ENTRY_TARGETS);
+        write_u8(w, MAP_ENTRY_TARGETS);
         write_u8(w, 0);
         write_u32(w, sizeof mask);
         write_u32(w, mask);
@@ -141,7 +137,7 @@ static void write_devices(struct maps *all, uint32_t level, bool shows_load, str
 }
 
 struct own_part {
-    uint8_t links[MAP_LINKS_MAX * MAP_LINK_SIZE], devices[DEVICES_SIZE + EXCHANGES_SIZE];
+    uint8_t links[MAP_LINKS_MAX * MAP_LINK_SIZE], devices[DEVICES_SIZE + MAP_EXCHANGES_SIZE];
     struct message message;
 };
 
@@ -172,95 +168,6 @@ void map_asked(struct maps *all, const struct core_id *from, uint64_t nonce)
 
 // ---- other members' answers ----
 
-static int by_id(const void *a, const void *b)
-{
-    return id_compare(&((const struct atlas_peer *)a)->id, &((const struct atlas_peer *)b)->id);
-}
-
-static struct atlas_peer *peer_of(struct map_state *m, const struct core_id *id)
-{
-    struct atlas_peer key = {.id = *id};
-    return bsearch(&key, m->s.peers, m->s.peer_count, sizeof key, by_id);
-}
-
-static bool add_link(struct map_state *m, struct atlas_link link)
-{
-    if (m->s.link_count == m->link_capacity) {
-        const uint32_t capacity = m->link_capacity ? 2 * m->link_capacity : 64;
-        struct atlas_link *larger = realloc(m->s.links, capacity * sizeof *larger);
-        if (!larger) return false;
-        m->s.links = larger;
-        m->link_capacity = capacity;
-    }
-    m->s.links[m->s.link_count++] = link;
-    return true;
-}
-
-static enum core_err take_links(struct map_state *m, uint32_t from, struct slice links)
-{
-    if (links.size % MAP_LINK_SIZE || links.size / MAP_LINK_SIZE > MAP_LINKS_MAX) return CORE_ERR_MALFORMED;
-    struct reader r = reader_over(links.data, links.size);
-    while (r.at < r.size) {
-        struct core_id to;
-        read_bytes(&r, to.bytes, CORE_ID_SIZE);
-        struct atlas_link link = {.a = from, .rtt_us = read_u32(&r)};
-        const uint64_t rate = read_u64(&r), relay = rate >> MAP_RATE_BITS;
-        if (relay > links.size / MAP_LINK_SIZE) return CORE_ERR_MALFORMED;
-        link.bytes_s = rate & (((uint64_t)1 << MAP_RATE_BITS) - 1);
-        const struct atlas_peer *other = peer_of(m, &to);
-        if (!other) continue;
-        if (relay) {
-            struct core_id by;
-            memcpy(by.bytes, links.data + (relay - 1) * MAP_LINK_SIZE, CORE_ID_SIZE);
-            const struct atlas_peer *passes = peer_of(m, &by);
-            link.by = passes ? (uint32_t)(passes - m->s.peers) + 1 : 0;
-        }
-        link.b = (uint32_t)(other - m->s.peers);
-        if (!add_link(m, link)) return CORE_ERR_NO_MEMORY;
-    }
-    return CORE_ERR_OK;
-}
-
-static enum core_err take_devices(struct map_state *m, struct atlas_peer *p, struct slice devices)
-{
-    struct reader r = reader_over(devices.data, devices.size);
-    if (devices.size && devices.data[0] == ENTRY_EXCHANGES) {
-        (void)read_u16(&r);
-        const struct slice list = read_slice(&r, EXCHANGES_SIZE);
-        if (r.failed) return CORE_ERR_MALFORMED;
-        const enum core_err err =
-            m->shows_loops ? map_exchanges_take(&m->s, (uint32_t)(p - m->s.peers), list) : CORE_ERR_OK;
-        if (err) return err;
-    }
-    if (r.at < r.size && devices.data[r.at] == ENTRY_TARGETS) {
-        (void)read_u16(&r);
-        if (read_u32(&r) != sizeof m->targets) return CORE_ERR_MALFORMED;
-        m->targets |= read_u32(&r);
-        if (r.failed) return CORE_ERR_MALFORMED;
-    }
-    while (r.at < r.size && p->device_count < ATLAS_DEVICES_MAX) {
-        struct atlas_device *d = &p->devices[p->device_count];
-        d->gpu = read_u8(&r) != 0;
-        const uint8_t busy = read_u8(&r);
-        d->busy = busy > 100 ? UINT32_MAX : busy;
-        struct slice name = read_slice(&r, sizeof d->name - 1);
-        if (r.failed) return CORE_ERR_MALFORMED;
-        memcpy(d->name, name.data, name.size);
-        p->device_count++;
-    }
-    return CORE_ERR_OK;
-}
-
-static enum core_err take_peer_answer(struct map_state *m, uint32_t from, const struct message *said)
-{
-    check(from < m->s.peer_count);
-    struct atlas_peer *p = &m->s.peers[from];
-    p->answered = true;
-    p->device_count = 0;
-    enum core_err err = take_links(m, from, said->links_tell.links);
-    return err ? err : take_devices(m, p, said->links_tell.devices);
-}
-
 static void go_on(struct map_state *m);
 
 enum core_err map_take_links(struct maps *all, const struct core_id *from, const struct message *said)
@@ -271,7 +178,7 @@ enum core_err map_take_links(struct maps *all, const struct core_id *from, const
             struct map_member *member = &m->members[i];
             if (member->state != MAP_ASKED || !id_equal(&m->s.peers[member->peer].id, from)) continue;
             member->state = MAP_DONE;
-            enum core_err err = take_peer_answer(m, member->peer, said);
+            enum core_err err = map_answer_take(&m->answers, &m->s, member->peer, &said->links_tell);
             go_on(m);
             return err;
         }
@@ -325,7 +232,7 @@ static void finish_targets(struct map_state *m)
 {
     int silent = 0;
     for (uint32_t i = 0; i < m->count; i++) silent += !m->s.peers[m->members[i].peer].answered;
-    m->all->targets = m->targets;
+    m->all->targets = m->answers.targets;
     m->all->targets_ms = silent ? 0 : m->began_ms + 1000 / (MAP_ANSWERS_A_SECOND - 1);
     tell_targets(m->all, m->session, silent);
 }
@@ -451,7 +358,7 @@ static enum core_err note_members(struct maps *all, struct map_state *m)
         note_member(all, &member, &m->s.peers[i]);
     }
     m->s.peer_count = count;
-    qsort(m->s.peers, count, sizeof *m->s.peers, by_id);
+    map_answer_sort_peers(&m->s);
     // Linked members first, since they can answer at once; the others have to be dialled.
     for (int linked = 1; linked >= 0; linked--) {
         for (uint32_t i = 0; i < count; i++) {
@@ -477,7 +384,7 @@ void verb_map(struct maps *all, struct session *s)
             (struct map_state){.all = all, .session = s, .began_ms = all->rt->now_ms, .runs = runs, .next = all->first};
         const double patience_ms = session_number(s, "patience_ms", MAP_MS);
         m->patience_ms = patience_ms >= 0 && patience_ms < MAP_MS ? (uint64_t)patience_ms : MAP_MS;
-        m->shows_loops = !runs.count && !runs.step && !session_flag(s, "hw");
+        m->answers.shows_loops = !runs.count && !runs.step && !session_flag(s, "hw");
         m->needs_total = runs.step || (runs.count == 1 && !runs.served[0][0]);
         random_bytes(&m->nonce, sizeof m->nonce);
         all->first = m;
@@ -495,8 +402,8 @@ void verb_map(struct maps *all, struct session *s)
     }
     struct own_part own;
     own_part_make(all, LEVEL_NOW, NULL, &own);
-    const struct atlas_peer *self = peer_of(m, &all->self->key.id);
-    if (self && take_peer_answer(m, (uint32_t)(self - m->s.peers), &own.message)) {
+    const struct atlas_peer *self = map_answer_find_peer(&m->s, &all->self->key.id);
+    if (self && map_answer_take(&m->answers, &m->s, (uint32_t)(self - m->s.peers), &own.message.links_tell)) {
         session_fail(s, CORE_ERR_NO_MEMORY, "give the daemon more memory", "out of memory for the map");
         return;
     }

@@ -17,9 +17,6 @@
 struct session;
 
 enum {
-    MAP_LINKS_MAX = 256,
-    MAP_LINK_SIZE = 44,
-    MAP_RATE_BITS = 50,  // bits for a link's rate in the message; the higher bits name the relay
     MAP_ANSWERS_A_SECOND = 4,
     MAP_RUNS_MAX = 8,
     MAP_SERVED_MAX = 8,
