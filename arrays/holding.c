@@ -108,11 +108,19 @@ static void end_epoch(struct array_holding *h)
     h->reported_ns = h->now_ns;
 }
 
+// A member counts each MARK as a call, and leaves the holder its slot until that has an answer.
+static void answer_waiting_marks(struct array_holding *h)
+{
+    for (const struct array_waiting_letter *at = h->instructions.first; at; at = at->next)
+        if (at->letter.type == LETTER_MARK) holding_tell(h, ARRAY_LEADER, at->letter);
+}
+
 // A parent's place is lower than its child's, so the seats form a tree.
 static bool begin_epoch(struct array_holding *h, const struct array_letter *l)
 {
     struct reader r = reader_over(l->bytes.data, l->bytes.size);
     const size_t count = l->bytes.size / SEAT_SIZE;
+    answer_waiting_marks(h);
     end_epoch(h);
     h->out.epoch = l->epoch.number;
     if (!count) return true;
