@@ -37,6 +37,7 @@ static _Atomic pid_t owner;
 static _Atomic size_t hints[MYCEL_HOST_HINTS];     // each 1 more than its value; 0: it has none
 static _Thread_local volatile sig_atomic_t depth;  // of calls; above 1, a signal's handler has interrupted one
 static _Thread_local int last_error;
+static _Thread_local bool is_exiting, has_launched_late;  // it has called exit(0); and launched since
 static _Thread_local struct mycel_host_shape shapes[SHAPES_MAX];
 static _Thread_local unsigned shape_count;
 
@@ -114,10 +115,17 @@ static void end_process(int status, void *unused)
 {
     (void)unused;
     if (status || getpid() != owner) return;
+    is_exiting = true;
     await_last_launches();
     if (!has_failed && !has_unasked_error) return;
     fflush(NULL);
     _exit(EXIT_FAULT);
+}
+
+// Exit handlers and destructors of globals that are older than the queue run after end_process.
+__attribute__((destructor(101))) static void end_late_launches(void)
+{
+    if (has_launched_late) end_process(0, NULL);
 }
 
 // ---- the queue ----
@@ -191,6 +199,7 @@ int host_enter_closed(struct host **h)
 int host_enter_launch(struct host **h)
 {
     const int error = host_enter_closed(h);
+    has_launched_late = is_exiting;
     return error ? error : prepare_launch(*h);
 }
 

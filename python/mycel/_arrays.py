@@ -56,6 +56,7 @@ class Queue:
         self.has_audits = bool(connection and os.environ.get("MYCEL_AUDITS", "").strip("0."))
         if self.has_audits:
             _audited_queues.add(self)
+            _finish_audits_in_child()
 
     def finish_audits(self) -> None:
         """Waits for the audit of the last operations, if one is due, and raises an error if a value that was read has changed."""
@@ -109,6 +110,7 @@ class Queue:
 _own_queues: dict[int, Queue] = {}  # by process
 _shown_warnings: dict[Any, Any] = {}
 _audited_queues: set[Queue] = set()  # that are open
+_finalized_children: set[int] = set()
 _failed_processes: set[int] = set()  # whose last audit has failed; a forked child isn't its parent
 
 
@@ -122,6 +124,14 @@ def _finish_audits() -> None:
             with contextlib.suppress(OSError, ValueError, AttributeError):
                 stream.flush()
         os._exit(1)  # an exit handler has no other way to set the status
+
+
+def _finish_audits_in_child() -> None:
+    """A forked child of multiprocessing runs no exit handlers, but that module's finalizers."""
+    util = sys.modules.get("multiprocessing.util")
+    if util and util.process.parent_process() and os.getpid() not in _finalized_children:
+        _finalized_children.add(os.getpid())
+        util.Finalize(None, _finish_audits, exitpriority=-sys.maxsize)  # the last, since it may end the process
 
 
 def queue_of(mesh: "Mesh | None") -> Queue:

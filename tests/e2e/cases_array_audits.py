@@ -30,6 +30,26 @@ print(json.dumps({"hash": digest, **a.places()}))
 if sys.argv[4:] == ["close"]:
     on.close()
 '''
+FORKED = '''import multiprocessing, runpy, sys
+child = multiprocessing.get_context("fork").Process(target=runpy.run_path, args=("loop.py",))
+child.start()
+child.join()
+sys.exit(child.exitcode)
+'''
+LATE = """__global__ void step(float *x, int part) { x[blockIdx.x * blockDim.x + threadIdx.x] += part; }
+static float all[65536];
+static struct Plate {
+    float *x;
+    void advance(int part) { step<<<256, 256>>>(x, part); cudaMemcpy(all, x, sizeof all, cudaMemcpyDeviceToHost); }
+    ~Plate() { advance(1001); }
+} plate;
+int main()
+{
+    cudaMalloc(&plate.x, sizeof all);
+    cudaMemset(plate.x, 0, sizeof all);
+    plate.advance(1000);
+}
+"""
 TIMED = """#include <stdio.h>
 __global__ void stamp(long long *when) { *when = clock64(); }
 __global__ void step(float *x, int part) { const int i = blockIdx.x * blockDim.x + threadIdx.x; x[i] = x[i] / 2 + i; }
@@ -133,6 +153,9 @@ def a_value_that_changes_fails_the_program_at_its_end(world: World) -> None:
     says(attempt(world, env, PYTHON, script, "mesh", "2", "1", "close"), 1, f"KernelError: {changed}")
     run(world, env, world.binary, "cc", world.file("timed.cu", TIMED), "-o", "timed")
     says(attempt(world, env | {"MYCEL_ON": "mesh,all", "MYCEL_AUDITS": "100"}, "./timed"), 1, "launch 2 of kernel step gave other bits", changed)
+    says(attempt(world, env, PYTHON, world.file("forked.py", FORKED), "mesh", "2", "1"), 1, changed)
+    run(world, env, world.binary, "cc", world.file("late.cu", LATE), "-o", "late")
+    says(attempt(world, env | {"MYCEL_ON": "mesh,all", "MYCEL_AUDITS": "100"}, "./late"), 1, "launch 2 of kernel step gave other bits", changed)
 
 
 @case
