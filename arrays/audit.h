@@ -29,6 +29,8 @@
 //   5. If a value that the caller has got comes out differently, it gets no further one until an audit has decided.
 //   6. After a verdict, the arrays contain none of the member's work since its last audit, or the loop fails.
 //   7. The outvoted member's peer has the verdict before the loop goes on, or fails.
+//   8. If a member takes part in both runs, each place has the same blocks of a launch with totals in both, and the
+//      places' subtotals are compared. A device that always adds 1 too much would otherwise spoil both totals alike.
 #ifndef ARRAYS_AUDIT_H
 #define ARRAYS_AUDIT_H
 
@@ -65,6 +67,11 @@ struct audit_device {
 
 enum audit_work { AUDIT_NO_WORK, AUDIT_TRANSFERS, AUDIT_LAUNCHES };
 
+// The digests of a PROBED (letters.def).
+struct audit_digests {
+    uint64_t bytes, work, subtotals;
+};
+
 // The properties of a plan's holders on which its cuts depend (cut.h).
 struct cut_terms {
     double bytes_per_ns;
@@ -79,6 +86,8 @@ struct audit_run {
     uint32_t operations;                  // that the holders have got
     uint64_t peak_bytes, sealed_bytes;    // of the open arrays, and of those that the seal covers
     uint64_t values, probes, seal;        // digests; the first is of totals and of the bytes that were read
+    uint64_t subtotals;                   // a digest of each holder's own totals, with their places
+    bool excludes_gpus;                   // they can't run the blocks of a division that it has kept (cut.h)
     bool has_work, has_launch;            // the latter counts only launches with fixed bits
     bool has_unfixed_launch;
     bool has_new_work;                   // of a device that hasn't passed an audit of such work

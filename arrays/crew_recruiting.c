@@ -20,14 +20,9 @@ struct prospects {
     bool has_unasked;              // a member, since the leader has been starved
 };
 
-static bool lacks_auditors(const struct leader *l)
-{
-    return l->lack == LACKS_AUDITORS || l->lack == LACKS_THIRD_MEMBER;
-}
-
 static bool lacks_holders(const struct leader *l)
 {
-    return l->lack == LACKS_MEMORY || lacks_auditors(l);
+    return l->lack == LACKS_MEMORY || leader_lacks_auditors(l);
 }
 
 static bool is_usable(const struct crew *c, const struct crew_member *m)
@@ -131,7 +126,7 @@ static double distance_ns(const struct crew *c, const struct crew_member *m)
 
 static bool are_enough_coming(const struct leader *l, struct prospects p)
 {
-    if (lacks_auditors(l)) return p.coming >= l->audit.original.plan.count;
+    if (leader_lacks_auditors(l)) return p.coming >= l->audit.original.plan.count;
     if (p.ready + p.coming >= ARRAY_HOLDERS_MAX) return true;
     if (l->lack == LACKS_MEMORY && p.ready + p.coming >= l->spread.forced) return p.coming > p.ready + p.busy;
     return l->spread.forced && p.ready + p.coming >= l->spread.forced;
@@ -173,7 +168,8 @@ void crew_explain_lack(const struct crew *c, char why[ARRAY_WHY_SIZE])
                 (unsigned long long)(l->needed >> 20) + 1, (unsigned long long)l->memory >> 20);
     else
         fputs(p.busy ? "no member has a free slot" : "no member holds arrays; 'mycel lend tasks' makes one", to);
-    if (lacks_auditors(l) && c->allowed_count && !c->trouble_error) fputs("; only those of MYCEL_HOLDERS count", to);
+    if (leader_lacks_auditors(l) && c->allowed_count && !c->trouble_error)
+        fputs("; only those of MYCEL_HOLDERS count", to);
     if (c->older_count && !c->trouble_error)
         fprintf(to, "; %s%s must be upgraded to mycel 1.4", c->older, c->older_count > 3 ? " and others" : "");
     for (const struct crew_member *m = c->members; m < c->members + c->member_count && !c->trouble_error; m++)
@@ -191,7 +187,7 @@ static bool is_refused(const struct crew *c, struct prospects p)
         l->lack == LACKS_MEMORY && l->next->kind == ARRAY_RESERVE && (p.ready || !c->has_had_holder);
     const bool is_first_audit = l->lack == LACKS_AUDITORS && !l->audit.passes && c->q->awaited != UINT64_MAX;
     if (!is_new_array && !is_first_audit && l->lack != LACKS_THIRD_MEMBER) return false;
-    if (lacks_auditors(l) && (p.busy || p.has_unasked || c->trouble_error)) return false;
+    if (leader_lacks_auditors(l) && (p.busy || p.has_unasked || c->trouble_error)) return false;
     for (const struct crew_member *m = c->members; m < c->members + c->member_count; m++)
         may_come |= refusal_of(m->why) == REFUSAL_STARTING;
     if (p.coming || (p.has_unasked && p.ready < ARRAY_HOLDERS_MAX) || (p.busy && !p.ready)) return false;
@@ -215,9 +211,9 @@ static bool wait_or_fail(struct crew *c)
         c->has_said_why = true;
         return false;
     }
-    const int refusal = c->trouble_error                ? c->trouble_error
-                        : p.ready && !lacks_auditors(l) ? MYCEL_LIMIT
-                                                        : MYCEL_REFUSED;
+    const int refusal = c->trouble_error                       ? c->trouble_error
+                        : p.ready && !leader_lacks_auditors(l) ? MYCEL_LIMIT
+                                                               : MYCEL_REFUSED;
     snprintf(text, sizeof text, "gave up after %llu s (MYCEL_WAIT); the arrays and earlier operations stay: %s",
              (unsigned long long)(l->patience_ns / (1000 * CREW_MS)), why);
     if (l->lack == LACKS_THIRD_MEMBER)

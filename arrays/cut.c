@@ -291,7 +291,8 @@ struct array_cut *array_cut_make(const struct cut_order *order)
     struct array_cut *cut = calloc(1, sizeof *cut);
     struct cutter *c = cut ? malloc(sizeof *c) : NULL;
     struct kernel_launch launch;
-    if (!c) return free(cut), NULL;
+    if (c) cut->division = calloc(1, cut_division_size(order->shares));
+    if (!c || !cut->division) return free(c), free(cut), NULL;
     memset(c, 0, offsetof(struct cutter, reach));
     c->order = order, c->op = op, c->cut = cut;
     if (op->code) {
@@ -312,6 +313,7 @@ struct array_cut *array_cut_make(const struct cut_order *order)
 void array_cut_free(struct array_cut *cut)
 {
     if (!cut) return;
+    free(cut->division);
     free(cut->shares);
     free(cut->transfers);
     free(cut);

@@ -17,6 +17,12 @@ struct cut_choice {
     uint8_t axis;
 };
 
+// The blocks of each place: consecutive slices of the grid.
+struct cut_division {
+    uint32_t axis;
+    uint32_t ends[];  // by place
+};
+
 struct cut_order {
     const struct array_operation *op;
     const struct array_shares *shares;
@@ -26,7 +32,7 @@ struct cut_order {
     bool needs_ranges;                                   // each holder's blocks must follow each other, as for a GPU
     double block_bytes;                                  // that a link moves in the time of one block; 0: unknown
     struct cut_choice choice;                            // of an earlier cut, to save the search
-    uint32_t sole_place;  // 1 more than the place that must run a launch which isn't divided; 0: any
+    const struct cut_division *division;  // of an earlier cut with these shares, which it must have, too; NULL: any
 };
 
 // A holder's part in a pass, as the fields of a RUN.
@@ -57,12 +63,18 @@ struct cut_operand {
 struct array_cut {
     struct cut_choice choice;
     uint32_t passes, transfer_count, transfer_room;
-    uint32_t sole_place;             // as in its order, if the launch isn't divided; otherwise 0
+    bool is_whole, has_ranges;       // one place has all blocks; each place's blocks follow each other
+    struct cut_division *division;   // of a launch
     uint64_t need;                   // of `spare`
     struct cut_share *shares;        // by pass, and then by place
     struct cut_transfer *transfers;  // in the order of their passes
     struct cut_operand operands[KERNEL_PARAMETERS_MAX];
 };
+
+static inline size_t cut_division_size(const struct array_shares *shares)
+{
+    return sizeof(struct cut_division) + shares->count * sizeof(uint32_t);
+}
 
 struct array_cut *array_cut_make(const struct cut_order *order);  // NULL: no memory
 void array_cut_free(struct array_cut *cut);

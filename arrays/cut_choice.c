@@ -268,19 +268,49 @@ static uint32_t choose_holder(struct cutter *c)
             const struct kernel_span part = cut_part(c, &c->order->layouts[i], i, place);
             weigh_operand(c, i, &part, &w);
         }
-        const bool is_better = !place || w.moving < best.moving;
-        if (c->order->sole_place ? c->order->sole_place == place + 1 : is_better) best = w, chosen = place;
+        if (!place || w.moving < best.moving) best = w, chosen = place;
     }
-    c->cut->sole_place = chosen + 1;
     c->boxes[chosen] = whole;
     return best.trapped;
+}
+
+// ---- divisions ----
+
+static bool gives_ranges(const struct cutter *c, uint32_t axis)
+{
+    bool is_outermost = true;
+    while (++axis < 3) is_outermost &= c->call.grid[axis] < 2;
+    return is_outermost || c->cut->is_whole;
+}
+
+static uint32_t follow_division(struct cutter *c, const struct cut_division *d)
+{
+    for (uint32_t place = 0; place < c->order->shares->count; place++) {
+        c->boxes[place] = cut_whole_box(c);
+        c->boxes[place].begin[d->axis] = place ? d->ends[place - 1] : 0;
+        c->boxes[place].end[d->axis] = d->ends[place];
+    }
+    c->cut->choice = (struct cut_choice){!c->cut->is_whole, (uint8_t)d->axis};
+    return weigh(c, c->boxes, c->order->layouts).trapped;
+}
+
+static void note_division(struct cutter *c)
+{
+    struct cut_division *d = c->cut->division;
+    d->axis = c->cut->choice.axis;
+    for (uint32_t place = 0, end = 0; place < c->order->shares->count; place++)
+        d->ends[place] = end = MAX(end, c->boxes[place].end[d->axis]);
+    c->cut->has_ranges = gives_ranges(c, d->axis);
 }
 
 void cut_choose(struct cutter *c)
 {
     const struct array_operation *op = c->op;
-    const bool is_whole = op->flags & (MYCEL_CALL_SERIAL | MYCEL_CALL_ONE_HOST) || op->blocks == 1;
-    const uint32_t trapped = is_whole ? choose_holder(c) : choose_axis(c);
+    const struct cut_division *given = c->order->division;
+    c->cut->is_whole = op->flags & (MYCEL_CALL_SERIAL | MYCEL_CALL_ONE_HOST) || op->blocks == 1;
+    const bool follows = given && (!c->order->needs_ranges || gives_ranges(c, given->axis));
+    const uint32_t trapped = follows ? follow_division(c, given) : c->cut->is_whole ? choose_holder(c) : choose_axis(c);
+    note_division(c);
     for (uint32_t i = 0; i < op->count; i++)
         for (uint32_t k = 0; op->operands[i].array && k < op->count; k++)
             c->cut->operands[i].is_trapped |= op->operands[k].array == op->operands[i].array &&

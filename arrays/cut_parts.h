@@ -29,7 +29,7 @@ struct kernel_span cut_part(const struct cutter *c, const struct array_layout *l
                             uint32_t place);
 // The memory that those bytes of a span take which lie outside of a holder's part.
 uint64_t cut_remote_resident(const struct kernel_span *span, const struct kernel_span *part);
-// Sets the boxes, the cut's choice, and which operands are trapped or wish another layout.
+// Sets the boxes, the cut's choice and division, and which operands are trapped or wish another layout.
 void cut_choose(struct cutter *c);
 void cut_set_wish(struct cutter *c, uint32_t operand, const struct array_layout *wish, uint64_t waste);
 

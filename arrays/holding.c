@@ -281,10 +281,10 @@ static bool digest_array(struct array_holding *h, const struct held_array *a)
 
 static void answer_probe(struct array_holding *h, uint64_t slot)
 {
-    holding_tell(
-        h, ARRAY_LEADER,
-        (struct array_letter){LETTER_PROBED, .probed = {slot, h->bytes_digest, h->bytes_digest + h->moved_digest}});
-    h->bytes_digest = h->moved_digest = 0;
+    holding_tell(h, ARRAY_LEADER,
+                 (struct array_letter){LETTER_PROBED, .probed = {slot, h->bytes_digest,
+                                                                 h->bytes_digest + h->moved_digest, h->totals_digest}});
+    h->bytes_digest = h->moved_digest = h->totals_digest = 0;
 }
 
 // ---- all instructions ----

@@ -75,8 +75,8 @@ struct array_holding {
     uint32_t cached_chunks, requests;
     bool is_full;
     // ---- audits ----
-    uint64_t bytes_digest, moved_digest;  // since the last PROBE; the latter is of patches and totals
-    bool is_traced, is_digesting;         // the latter: it has paused only to let letters leave
+    uint64_t bytes_digest, moved_digest, totals_digest;  // since the last PROBE; the second is of patches
+    bool is_traced, is_digesting;                        // the latter: it has paused only to let letters leave
     // ---- reports ----
     uint64_t step, took_ns, reported_ns, now_ns;
     struct writer times;  // of the steps that the leader doesn't know of

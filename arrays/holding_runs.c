@@ -212,7 +212,8 @@ bool holding_gather(struct array_holding *h, const struct array_letter *l)
     struct neighbour *own = &h->neighbours[h->place], *parent = &h->neighbours[own->parent];
     if (!h->run || !h->run->has_totals) return holding_fail(h, HOLDING_INVALID);
     if (!open_totals(h, &launch)) return false;
-    if (h->is_traced && h->stage == TREE_NEW) h->moved_digest += array_totals_digest(&launch, h->totals.data, 0);
+    if (l->gather.key && h->stage == TREE_NEW)
+        h->totals_digest += array_totals_digest(&launch, h->totals.data, l->gather.key * ARRAY_HOLDERS_MAX + h->place);
     for (uint32_t place = h->place + 1; place < h->shares.count; place++) {
         struct neighbour *n = &h->neighbours[place];
         if (h->stage == TREE_NEW && is_child(h, place) && !n->tells_totals) holding_expect(h, n);

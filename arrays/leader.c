@@ -324,7 +324,8 @@ static uint64_t send_more(struct leader *l)
 static uint64_t audit(struct leader *l)
 {
     if (leader_advance_audit(l) || l->has_failed) return 0;
-    if (l->lack && !l->pending) mark_holders(l, true);
+    // Two loops may each wait for the slot of the other's holder.
+    if (leader_lacks_auditors(l) || (l->lack && !l->pending)) mark_holders(l, true);
     return l->audit.state == AUDIT_CLOSING && !l->audit.held ? watch_run(l) : UINT64_MAX;
 }
 

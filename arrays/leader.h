@@ -181,4 +181,9 @@ void leader_fail_dispute(struct leader *l, const char *cause);
 // Hands all operations that the caller hasn't got to `failed`.
 void leader_free(struct leader *l);
 
+static inline bool leader_lacks_auditors(const struct leader *l)
+{
+    return l->lack == LACKS_AUDITORS || l->lack == LACKS_THIRD_MEMBER;
+}
+
 #endif

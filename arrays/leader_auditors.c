@@ -135,6 +135,7 @@ static bool may_take(const struct matching *m, uint32_t place, uint32_t rank)
     const bool must_move = m->only_place < 0 || (uint32_t)m->only_place == place;
     for (const struct audit_run *const *run = m->avoided; must_move && *run; run++)
         if (leader_are_one_member(l, (*run)->devices[place], l->posts[rank].device)) return false;
+    if (l->audit.original.excludes_gpus && l->spread.holders[rank].has_gpu && !l->audit.dispute) return false;
     return bytes <= (double)l->spread.holders[rank].memory + 1;
 }
 

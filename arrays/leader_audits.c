@@ -135,10 +135,12 @@ bool leader_take_probe(struct leader *l, struct leader_post *p, const struct arr
     const uint64_t slot = letter->probed.slot;
     if (p->probed == a->probes || slot > AUDIT_SEAL) return false;
     p->probed++;
+    a->run.subtotals += letter->probed.subtotals;
     if (slot == AUDIT_SEAL)
         a->run.seal += letter->probed.bytes;
     else if (a->dispute)
-        leader_trace(l, (uint32_t)slot, p, letter->probed.bytes, letter->probed.work);
+        leader_trace(l, (uint32_t)slot, p,
+                     (struct audit_digests){letter->probed.bytes, letter->probed.work, letter->probed.subtotals});
     else
         a->run.probes += letter->probed.bytes;
     return true;
@@ -148,7 +150,7 @@ void leader_note_value(struct leader *l, struct array_operation *op, const struc
 {
     op->new_digest += digest;
     l->audit.run.values += digest;
-    if (l->audit.dispute) leader_trace(l, op->slot, sender, digest, digest);
+    if (l->audit.dispute) leader_trace(l, op->slot, sender, (struct audit_digests){digest, digest, 0});
 }
 
 uint64_t leader_value_key(const struct leader *l, const struct array_operation *op)
@@ -229,6 +231,18 @@ static void name_skipped_kernel(struct leader *l, const struct array_operation *
     l->calls.warned(l->calls.context, text);
 }
 
+// Invariants 3 and 8. False: no memory.
+static bool keep_division(struct leader *l, struct array_operation *op, const struct array_cut *cut)
+{
+    free(op->division);
+    op->division = NULL;
+    if (!cut || !(cut->is_whole || op->has_totals)) return true;
+    op->division = malloc(cut_division_size(&l->shares));
+    if (op->division) memcpy(op->division, cut->division, cut_division_size(&l->shares));
+    l->audit.run.excludes_gpus |= !cut->has_ranges;
+    return op->division;
+}
+
 bool leader_admit_work(struct leader *l, struct array_operation *op, const struct array_cut *cut)
 {
     struct leader_audit *a = &l->audit;
@@ -239,6 +253,7 @@ bool leader_admit_work(struct leader *l, struct array_operation *op, const struc
         a->state = AUDIT_CLOSING;
         return false;
     }
+    if (a->state == AUDIT_OPEN && !keep_division(l, op, cut)) return l->has_failed = true, false;
     const bool is_fixed = !has_unfixed_bits(op);
     if (!is_fixed) name_skipped_kernel(l, op);
     // A later operation could overwrite a wrong result, so a probe follows each new device's first launch.
@@ -249,10 +264,7 @@ bool leader_admit_work(struct leader *l, struct array_operation *op, const struc
         is_first |= work == AUDIT_LAUNCHES && is_new_to(device_at(l, run, place), op);
         run->work[place] = work;
     }
-    if (a->state == AUDIT_OPEN) {
-        op->is_probed = is_first;
-        op->sole_place = cut ? (uint16_t)cut->sole_place : 0;
-    }
+    if (a->state == AUDIT_OPEN) op->is_probed = is_first;
     run->has_work = true;
     run->has_launch |= work == AUDIT_LAUNCHES;
     run->has_unfixed_launch |= !is_fixed;
@@ -397,7 +409,10 @@ static bool repeat_interval(struct leader *l)
         return (!l->fault.step && leader_send_next(l)) || l->is_changing || l->has_failed;
     if (!seal_run(l)) return !a->has_epoch;
     check(a->run.operations == a->original.operations && !a->run.has_unfixed_launch);
-    const bool agrees = leader_have_one_result(&a->run, &a->original) && a->run.probes == a->original.probes;
+    const bool has_same_blocks = leader_repeats_shares(l) && !(a->original.excludes_gpus && l->has_gpus);
+    const bool subtotals_differ = has_same_blocks && a->run.subtotals != a->original.subtotals;
+    const bool agrees =
+        leader_have_one_result(&a->run, &a->original) && a->run.probes == a->original.probes && !subtotals_differ;
     a->has_epoch = false;
     if (a->dispute)
         leader_end_trace(l);

@@ -1,9 +1,9 @@
 // Disputes (audit.h): the traced runs that bisect a difference, the vote, and its consequences.
 //
 // A traced run sorts its operations into *slots*, and a probe ends each slot. The sum of all holders' digests doesn't
-// depend on the plan, so it shows the first slot that differs. Each holder also gives a digest of its own work: the
-// changes that its blocks have made, wherever they lie. All traced runs cut their launches alike, so if that slot has
-// one operation, these digests show whose share differs.
+// depend on the plan, so it shows the first slot that differs. With equal shares, so do the subtotals. Each holder also
+// gives a digest of its own work: the changes that its blocks have made, wherever they lie. All traced runs cut their
+// launches alike, so if that slot has one operation, these digests show whose share differs.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,7 +24,7 @@ enum trace_name { BY_HOLDERS, BY_AUDITORS, BY_THIRD, TRACES };
 
 struct audit_trace {
     struct audit_run run;
-    uint64_t sums[AUDIT_SLOTS];
+    uint64_t sums[AUDIT_SLOTS], subtotals[AUDIT_SLOTS];
     uint64_t work[AUDIT_SLOTS][ARRAY_HOLDERS_MAX];
 };
 
@@ -71,12 +71,18 @@ static void set_window(struct audit_dispute *d, struct kernel_range r)
     d->next = BY_HOLDERS;
 }
 
+static bool differ_in(const struct audit_trace *a, const struct audit_trace *b, uint32_t slot)
+{
+    const bool has_same_shares = leader_have_same_shares(&a->run.plan, &b->run.plan);
+    return a->sums[slot] != b->sums[slot] || (has_same_shares && a->subtotals[slot] != b->subtotals[slot]);
+}
+
 // The first slot in which so many traces don't all agree. AUDIT_SLOTS: there is none.
 static uint32_t first_difference(const struct audit_dispute *d, uint32_t traces)
 {
     for (uint32_t slot = 0; slot < AUDIT_SLOTS; slot++)
         for (uint32_t k = 1; k < traces; k++)
-            if (d->traces[k].sums[slot] != d->traces->sums[slot]) return slot;
+            if (differ_in(&d->traces[k], d->traces, slot)) return slot;
     return AUDIT_SLOTS;
 }
 
@@ -294,7 +300,9 @@ static void vote(struct leader *l)
     if (has_one_operation(l, slot) && are_cut_alike(d, TRACES) && vote_on_shares(l, slot)) return;
     const uint64_t sums[] = {d->traces[0].sums[slot], d->traces[1].sums[slot], d->traces[2].sums[slot]};
     const uint32_t odd = find_odd_one(sums);
-    if (odd < TRACES && blame_run(l, &d->traces[odd].run, odd, slot)) return;
+    const bool has_majority =
+        odd < TRACES && !differ_in(&d->traces[(odd + 1) % TRACES], &d->traces[(odd + 2) % TRACES], slot);
+    if (has_majority && blame_run(l, &d->traces[odd].run, odd, slot)) return;
     leader_give_up_dispute(l, "no two members agree against a third: several are wrong, or a kernel has a race");
 }
 
@@ -356,12 +364,13 @@ void leader_begin_trace(struct leader *l)
     leader_tell_holders(l, (struct array_letter){.type = LETTER_TRACE});
 }
 
-void leader_trace(struct leader *l, uint32_t slot, const struct leader_post *p, uint64_t bytes, uint64_t work)
+void leader_trace(struct leader *l, uint32_t slot, const struct leader_post *p, struct audit_digests digests)
 {
     struct audit_dispute *d = l->audit.dispute;
     check(slot < AUDIT_SLOTS);
-    d->traces[d->next].sums[slot] += bytes;
-    if (p) d->traces[d->next].work[slot][p->place] += work;
+    d->traces[d->next].sums[slot] += digests.bytes;
+    d->traces[d->next].subtotals[slot] += digests.subtotals;
+    if (p) d->traces[d->next].work[slot][p->place] += digests.work + digests.subtotals;
 }
 
 static uint32_t first_differing_place(const struct audit_dispute *d, uint32_t slot)

@@ -214,7 +214,7 @@ bool leader_plan_trace(struct leader *l, struct spread_plan *plan);
 void leader_begin_trace(struct leader *l);                        // in a new epoch
 uint16_t leader_slot_of(const struct leader *l, uint32_t index);  // of the run's operation with that index
 // Adds digests to a slot: `bytes` to the sum of all holders, and `work` to that of `p`, unless it is NULL.
-void leader_trace(struct leader *l, uint32_t slot, const struct leader_post *p, uint64_t bytes, uint64_t work);
+void leader_trace(struct leader *l, uint32_t slot, const struct leader_post *p, struct audit_digests digests);
 struct cut_terms leader_traced_terms(const struct leader *l);
 void leader_end_trace(struct leader *l);
 void leader_give_up_dispute(struct leader *l, const char *cause);

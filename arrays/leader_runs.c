@@ -8,7 +8,7 @@
 #include "arrays/leader_parts.h"
 
 enum {
-    KEY_WORDS = 8 + 7 * KERNEL_PARAMETERS_MAX,
+    KEY_WORDS = 8 + ARRAY_HOLDERS_MAX + 7 * KERNEL_PARAMETERS_MAX,
     SEARCHES_FIRST = 16,     // cuts of a kernel; of the later ones only a few search for the best axis
     TRAPPED_RUN_LEAST = 16,  // chunks in each run of a trapped array's layout
     TRAPPED_CHUNKS = 8192,
@@ -78,7 +78,9 @@ static void make_key(const struct cut_order *order, const struct leader_code *co
 {
     const struct array_operation *op = order->op;
     uint64_t *word = key->words;
-    *word++ = order->sole_place;
+    *word++ = order->division ? 1 + order->division->axis : 0;
+    for (uint32_t place = 0; order->division && place < order->shares->count; place++)
+        *word++ = order->division->ends[place];
     *word++ = (uint64_t)(code ? op->code->number : 0) << 32 | op->flags << 8 | op->kind;
     *word++ =
         (uint64_t)order->passes << 32 | magnitude((double)order->spare) << 8 | (magnitude(order->block_bytes) + 2) / 3;
@@ -127,7 +129,7 @@ static const struct array_cut *find_cut(struct leader *l, const struct array_ope
     struct cut_key key;
     uint32_t k = 0;
     if (code) order.passes = code->passes;
-    if (leader_repeats_shares(l)) order.sole_place = op->sole_place;
+    if (leader_repeats_shares(l)) order.division = op->division;
     if (code) order.block_bytes = op->code->block_ns * terms.bytes_per_ns;
     for (uint32_t i = 0; i < op->count; i++)
         if (op->operands[i].array) order.layouts[i] = leader_entry(l, op->operands[i].array)->layout;
@@ -398,7 +400,8 @@ bool leader_send_run(struct leader *l, struct array_operation *op)
         if (l->audit.rate && may_write(op, e)) leader_note_result(l, e);
     }
     if (!op->has_totals) return true;
-    leader_tell_holders(l, (struct array_letter){LETTER_GATHER, .gather = {l->steps + 1}});
+    const uint64_t key = l->audit.rate && cut ? op->serial + 1 : 0;
+    leader_tell_holders(l, (struct array_letter){LETTER_GATHER, .gather = {l->steps + 1, key}});
     for (uint32_t place = 0; place < l->shares.count; place++) op->answers += leader_holder(l, place)->tells_totals;
     return true;
 }

@@ -143,6 +143,7 @@ void array_operation_free(struct array_operation *op)
     array_code_release(op->code);
     free(op->copy);
     free(op->totals);
+    free(op->division);
     free(op);
 }
 

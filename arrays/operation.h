@@ -113,18 +113,18 @@ struct array_operation {
     bool revives;           // it writes all of an array that was invalid
     // ---- the leader's ----
     uint64_t digest, new_digest;  // of what the caller has got, and of this time
-    void *copy;                   // of the caller's `data`; freed with it, as is the next one
+    void *copy;                   // of the caller's `data`; freed with it, as are the next two
     uint8_t *totals;
-    struct leader_piece *pieces;  // a WRITE's bytes, if they lie with keepers
-    uint64_t step;                // 1 more than the step that ends it; 0: it isn't sent
+    struct cut_division *division;  // in the original run of an audit, if the others must have it, too (audit.h)
+    struct leader_piece *pieces;    // a WRITE's bytes, if they lie with keepers
+    uint64_t step;                  // 1 more than the step that ends it; 0: it isn't sent
     uint64_t expected_ns;
-    double took_ns;       // of all holders
-    uint32_t answers;     // reads and totals that haven't come
-    bool is_saved;        // it has written or read the caller's checkpoint, so it needn't run again
-    bool concludes;       // a RESERVE that waits for the audit of all before it, if one is due (audit.h)
-    bool is_probed;       // a probe follows it, in the original run and in the repetition
-    uint16_t sole_place;  // of its cut in the original run, so that a repetition moves it to another member
-    uint16_t slot;        // in a traced run
+    double took_ns;    // of all holders
+    uint32_t answers;  // reads and totals that haven't come
+    bool is_saved;     // it has written or read the caller's checkpoint, so it needn't run again
+    bool concludes;    // a RESERVE that waits for the audit of all before it, if one is due (audit.h)
+    bool is_probed;    // a probe follows it, in the original run and in the repetition
+    uint16_t slot;     // in a traced run
     // ----
     uint32_t count;
     struct array_operand operands[];

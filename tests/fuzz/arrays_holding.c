@@ -25,7 +25,7 @@ static void instruct_run(void)
     a->number = code->number = 1;
     check(!array_launch_new(&call, &op, why) && array_run_write(&run, op));
     instruct((struct array_letter){LETTER_RUN, .run = {.step = 1, .count = 1}, .bytes = {run.data, run.size}});
-    instruct((struct array_letter){LETTER_GATHER, .gather = {1}});
+    instruct((struct array_letter){LETTER_GATHER, .gather = {1, 1}});
     array_operation_free(op);
     array_release(a);
     free(run.data);

@@ -1,75 +1,14 @@
 // Audits of loops in a simulated world (world.h), in which members may compute wrongly. The caller compares each value
-// with a serial run. MYCEL_SHOW=1 prints the measured chances and costs.
-#include <math.h>
-
-#include "arrays/leader_parts.h"
+// with a serial run.
+#include "audited_loops.h"
 #include "hip/user/queued.h"
 #include "programs.h"
-
-// Each of four holders has blocks and pages of a SMALL plate. A TINY one is quicker for a single holder.
-enum { PERCENT = AUDIT_UNIT / 100, WIDTH = 8, TINY = 6 * WIDTH, SMALL = 514 * WIDTH };
-
-static uint64_t launched;  // in this world
-
-static void set_audits(uint64_t seed, uint32_t holders, uint32_t percent)
-{
-    w.leader.spread.forced = holders;
-    w.leader.audit.rate = percent * PERCENT;
-    memcpy(w.leader.audit.secret, &seed, sizeof seed);
-    launched = 0;
-}
-
-static void open_with_audits(uint64_t seed, uint32_t members, uint32_t holders, uint64_t elements, uint32_t percent)
-{
-    world_open(seed, members, true, elements, 0);
-    set_audits(seed, holders, percent);
-}
-
-static void trust_all(void)
-{
-    for (struct member *m = w.members; m < w.members + w.count; m++) m->who.standing.confirmed = 100;
-}
-
-static void conclude(void)
-{
-    struct array_operation *op = array_operation_new(ARRAY_RESERVE, 0, 0);
-    op->concludes = true;
-    submit(op);
-    run_all();
-}
-
-static void heat(uint64_t launches, bool has_totals)
-{
-    for (; launches && !w.failure[0]; launches--, launched++)
-        launch(PROVEN, (int)(launched % 2), !(launched % 2), stencil(WIDTH, w.elements / WIDTH), 0, has_totals);
-}
-
-// Each is a launch and a checkpoint. The leader isn't idle for long meanwhile, so it makes no other ones.
-static void run_intervals(uint64_t count)
-{
-    for (; count && !w.failure[0]; count--) {
-        heat(1, false);
-        run_all();
-        w.leader.wants_checkpoint = true;
-        transfer(ARRAY_FILL, 2, 0, 4, 0, 0);
-        run_all();
-        while (w.leader.saving.state) tick();
-    }
-}
 
 static void finish(void)
 {
     for (int i = 0; i < 2 && !w.failure[0]; i++) read_whole(i);
     run_all();
     if (!w.failure[0]) conclude();
-}
-
-// The member of a holder in the plan, which exists once a write has reached the holders.
-static struct member *holder_at(uint32_t place)
-{
-    transfer(ARRAY_FILL, 2, 0, 4, 0, 0);
-    run_all();
-    return w.nodes[w.leader.spread.plan.holders[place]].member;
 }
 
 static void assert_says(const char *text, const char *part)
@@ -143,6 +82,28 @@ static void a_member_that_is_always_wrong_spoils_no_value(void **state)
     assert_true(verdicts >= scaled(10) * 3 / 4);
 }
 
+// Layouts change meanwhile, and with them the cheapest cut of a launch.
+static void a_member_that_adds_wrongly_spoils_no_audited_loop(void **state)
+{
+    uint64_t verdicts = 0;
+    for (uint64_t seed = 0; seed < scaled(6); seed++) {
+        const uint32_t members = 3 + seed % 2;
+        open_random_world(seed, members, members - seed / 2 % 2);
+        w.leader.audit.rate = AUDIT_UNIT;
+        w.counts_wrong_values = true;
+        struct member *wrong = holder_at(0);
+        wrong->excess = 1;
+        run_random_program();
+        if (!w.failure[0]) conclude();
+        if (w.wrong_values && !w.failure[0]) fail_msg("seed %llu has a wrong value", (unsigned long long)seed);
+        for (const struct member *m = w.members; m < w.members + w.count; m++)
+            assert_true(m == wrong || !leader_has_outvoted(&w.leader, m->who.id));
+        verdicts += w.leader.audit.verdicts;
+        world_close();
+    }
+    assert_true(verdicts >= scaled(6) / 2);
+}
+
 // With all intervals audited, the loop ends with right values or fails, whenever the member errs.
 static void a_member_that_is_wrong_at_times_spoils_no_audited_loop(void **state)
 {
@@ -194,6 +155,21 @@ static void one_of_four_is_named_before_any_value(void **state)
     }
 }
 
+// The holders swap their shares, so the member takes part in both runs, and their totals are equally wrong.
+static void an_error_that_is_the_same_in_each_share_is_found(void **state)
+{
+    for (uint32_t holders = 2; holders <= 4; holders++) {
+        open_with_audits(holders, MAX(holders, 3), holders, SMALL, 5);
+        struct member *wrong = holder_at(holders - 2);
+        wrong->excess = 1 << 16;
+        heat(3, true);
+        finish();
+        assert_string_equal(w.failure, "");
+        assert_verdict(wrong, 1);
+        world_close();
+    }
+}
+
 // A later launch overwrites the wrong result, so the interval's seal is right.
 static void a_first_launch_counts_though_it_is_overwritten(void **state)
 {
@@ -237,6 +213,20 @@ static void holders_get_calls_during_a_long_audit(void **state)
     run_until(began_ns + 140000 * MS, false);
     assert_true(w.leader.audit.state == AUDIT_REPEATING && !first->is_listed);
     assert_true(first->heard_ns > began_ns + 100000 * MS);
+    world_close();
+}
+
+// The auditor's slot may be taken by another loop, which in turn waits for this holder's. Only a marked one gives way.
+static void a_holder_rests_while_its_loop_waits_for_an_auditor(void **state)
+{
+    open_with_audits(1, 2, 1, TINY, 5);
+    w.members[1].away_until_ns = 10000 * MS;
+    heat(1, true);
+    run_until(5000 * MS, false);
+    assert_true(w.leader.pending && w.leader.lack == LACKS_AUDITORS);
+    assert_true(w.nodes[w.leader.spread.plan.holders[0]].holding.is_marked);
+    finish();
+    assert_string_equal(w.failure, "");
     world_close();
 }
 
@@ -452,110 +442,15 @@ static void launches_without_fixed_bits_are_named_and_skipped(void **state)
     }
 }
 
-// ---- rates ----
-
-static uint64_t count_audits(uint64_t seed, struct standing standing, uint64_t intervals)
-{
-    open_with_audits(seed, 2, 1, TINY, 5);
-    for (uint32_t k = 0; k < w.count; k++) w.members[k].who.standing = standing;
-    const struct member *holder = holder_at(0);
-    heat(1, true);
-    run_intervals(intervals);
-    const uint64_t audits = w.leader.audit.passes - 1;
-    run_until(w.now_ns + 100 * MS, false);
-    assert_int_equal(holder->notes[WARM_AUDIT_PASSED], w.leader.audit.passes);
-    assert_ptr_equal(holder, holder_at(0));
-    assert_int_equal(w.leader.changes + w.leader.rollbacks, 0);
-    world_close();
-    return audits;
-}
-
-// Beside its first audit, a device has one in each group of 20 intervals, of 10 while it is new, or of 5.
-static void new_and_wrong_devices_are_audited_more_often(void **state)
-{
-    enum { SEEDS = 40 };
-    uint64_t trusted = 0, fresh = 0, wrong = 0;
-    for (uint64_t seed = 0; seed < SEEDS; seed++) {
-        assert_in_range(count_audits(seed, (struct standing){.confirmed = seed % 2 * 100}, 40), 1, 3);
-        trusted += count_audits(seed, (struct standing){.confirmed = 100}, 5);
-        fresh += count_audits(seed, (struct standing){0}, 5);
-        wrong += count_audits(seed, (struct standing){.was_wrong = true}, 5);
-    }
-    if (getenv("MYCEL_SHOW"))
-        print_message("audits in %d intervals: %llu if trusted, %llu if new, %llu if it was wrong\n", 5 * SEEDS,
-                      (unsigned long long)trusted, (unsigned long long)fresh, (unsigned long long)wrong);
-    assert_true(trusted < fresh && fresh < wrong);
-    assert_in_range(wrong, SEEDS * 3 / 4, SEEDS * 5 / 4);
-}
-
-// The model's clock ends the intervals here. A launch takes 40 ms on each holder, and all devices are new.
-static void audits_repeat_under_a_tenth_of_40_intervals(void **state)
-{
-    enum { BLOCKS = (SMALL / WIDTH - 2) / BLOCK_Y };
-    for (uint64_t seed = 0; seed < scaled(8); seed++) {
-        const uint32_t holders = seed % 2 ? 4 : 1;
-        world_open(seed, 4, true, SMALL, 40 * MS * holders / BLOCKS);
-        set_audits(seed, holders, 5);
-        while (w.leader.checkpoints < 40) {
-            heat(10, false);
-            run_all();
-        }
-        conclude();
-        const double ratio = (double)w.worked_blocks / (double)(launched * BLOCKS);
-        if (getenv("MYCEL_SHOW"))
-            print_message("%u holders: %.3f times the blocks of %llu launches\n", holders, ratio,
-                          (unsigned long long)launched);
-        assert_true(ratio > 1.02 && ratio < 1.1);
-        world_close();
-    }
-}
-
-// Of 40 intervals, a trusted member spoils so many, at random places. True: no audit has found one.
-static bool is_missed(uint64_t seed, uint32_t spoiled)
-{
-    enum { INTERVALS = 40 };
-    open_with_audits(seed, 3, 1, TINY, 5);
-    trust_all();
-    struct member *m = holder_at(0);
-    heat(1, true);
-    run_all();
-    for (uint32_t left = INTERVALS; left && spoiled && !w.reports; left--) {
-        m->wrong_odds = below(left) < spoiled;
-        m->wrong_from = m->wrong_until = launched + 1;
-        spoiled -= (uint32_t)m->wrong_odds;
-        run_intervals(1);
-    }
-    const bool has_missed = !w.reports;
-    world_close();
-    return has_missed;
-}
-
-// docs/arrays.md promises at most 0.95^m for m spoiled intervals. The tolerance is three standard deviations.
-static void the_chance_of_a_miss_is_as_documented(void **state)
-{
-    static const uint32_t counts[] = {1, 5, 14, 40};
-    const uint64_t loops = scaled(200);
-    for (size_t k = 0; k < sizeof counts / sizeof *counts; k++) {
-        uint64_t misses = 0;
-        for (uint64_t seed = 0; seed < loops; seed++) misses += is_missed(1000000 * k + seed, counts[k]);
-        const double bound = pow(0.95, counts[k]), tolerance = 3 * sqrt(bound * (1 - bound) / (double)loops);
-        const double chance = (double)misses / (double)loops;
-        if (getenv("MYCEL_SHOW"))
-            print_message("%u of 40 intervals wrong: missed in %.1f %% of %llu loops, promised %.1f %%\n", counts[k],
-                          100 * chance, (unsigned long long)loops, 100 * bound);
-        assert_true(chance <= bound + tolerance);
-        if (counts[k] == 1) assert_true(chance >= bound - tolerance);
-        if (counts[k] == 40) assert_int_equal(misses, 0);
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_of_four_is_named_before_any_value),
+        cmocka_unit_test(an_error_that_is_the_same_in_each_share_is_found),
         cmocka_unit_test(a_first_launch_counts_though_it_is_overwritten),
         cmocka_unit_test(an_undivided_launch_is_repeated_on_another_member),
         cmocka_unit_test(holders_get_calls_during_a_long_audit),
+        cmocka_unit_test(a_holder_rests_while_its_loop_waits_for_an_auditor),
         cmocka_unit_test(a_difference_is_bisected_to_its_launch),
         cmocka_unit_test(the_loop_goes_back_to_its_last_audited_state),
         cmocka_unit_test(a_value_that_was_read_and_changes_fails_the_loop),
@@ -566,12 +461,10 @@ int main(void)
         cmocka_unit_test(work_that_is_beyond_the_log_fails_the_loop),
         cmocka_unit_test(a_members_devices_do_not_audit_each_other),
         cmocka_unit_test(launches_without_fixed_bits_are_named_and_skipped),
-        cmocka_unit_test(new_and_wrong_devices_are_audited_more_often),
-        cmocka_unit_test(audits_repeat_under_a_tenth_of_40_intervals),
-        cmocka_unit_test(the_chance_of_a_miss_is_as_documented),
         cmocka_unit_test(sound_members_are_never_blamed),
         cmocka_unit_test(a_member_that_is_always_wrong_spoils_no_value),
         cmocka_unit_test(a_member_that_is_wrong_at_times_spoils_no_audited_loop),
+        cmocka_unit_test(a_member_that_adds_wrongly_spoils_no_audited_loop),
         cmocka_unit_test(garbled_letters_end_no_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

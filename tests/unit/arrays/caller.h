@@ -100,7 +100,7 @@ static void transfer(enum array_operation_kind kind, int to, uint64_t at, uint64
     submit(op);
 }
 
-static void read_whole(int index)
+static inline void read_whole(int index)
 {
     transfer(ARRAY_READ, index, 0, 4 * w.elements, 0, 0);
 }

@@ -32,6 +32,7 @@ struct member {
     bool is_full, has_no_keeper;
     // It computes wrongly in each launch with a number from `wrong_from` to `wrong_until`, by the odds; 0: never.
     uint64_t wrong_odds, wrong_from, wrong_until, mistakes;
+    uint64_t excess;                          // that it adds to its subtotal of each launch, whichever blocks it has
     uint32_t notes[WARM_AUDIT_OUTVOTED + 1];  // that its peer has read
 };
 
@@ -361,6 +362,10 @@ static void end_work(struct node *n, int err)
     struct array_outcome out = {
         {(const uint8_t *)&n->total, 8}, w.block_ns * n->work.blocks.count + 1000, "it has strayed"};
     n->is_busy = false;
+    const bool adds_excess =
+        n->member->excess && n->holding.run && n->holding.run->has_totals && !n->holding.totals.size;
+    n->total += adds_excess ? n->member->excess : 0;
+    n->member->mistakes += adds_excess;
     array_holding_end_work(&n->holding, err, &out);
 }
 
