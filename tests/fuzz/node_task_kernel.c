@@ -5,6 +5,7 @@
 #include "core/check.h"
 #include "fuzz/input.h"
 #include "hip/user/results.h"
+#include "node/home/self.h"
 #include "node/task/kernel/kernel_batch.h"
 #include "node/task/kernel/kernel_report.h"
 #include "node/task/kernel/kernel_slots.h"
@@ -91,7 +92,9 @@ static bool read_total(struct reader *in, const struct launcher_plan *plan, stru
 static uint32_t read_answers(struct reader *in, const struct kernel_task *k)
 {
     static struct task_kernel kernel;
-    static struct task task = {.kernel = &kernel};
+    static struct self self;
+    static struct tasks all = {.self = &self};
+    static struct task task = {.all = &all, .kernel = &kernel};
     struct task_part part = {.task = &task, .seconds = 60};
     struct writer w = writer_over(room, sizeof room);
     kernel.order = *k;
