@@ -199,9 +199,10 @@ def cancel_warns_and_keeps_the_output(world):
     first, _ = lenders(world, 3)
     script = 'trap "printf saved-{}; exit 1" TERM; echo epoch-{}; test {} = 1 || { sleep 300 & wait; }'
     pair = submit(first, "--each", "1-2", "--shell", "--", script)
+    # There are two slots: were the endless parts 2 and 3 to get them, part 1 would never begin.
+    until(lambda: sorted(first.run("task", "logs", pair).out.split()) == ["epoch-1", "epoch-2"], "both parts have begun")
     other = submit(first, "--each", "3-3", "--shell", "--", script)
-    until(lambda: "epoch-3" in first.run("task", "logs", other).out and
-          sorted(first.run("task", "logs", pair).out.split()) == ["epoch-1", "epoch-2"], "one part has ended, and two run")
+    until(lambda: "epoch-3" in first.run("task", "logs", other).out, "one part has ended, and two run")
     expect("not found" in first.run("task", "cancel", pair, "ffffffff", other, status=1).err, "an unknown id stops no other")
     first.run("down")
     equal(sorted(first.run("task", "logs", pair).out.split()), ["epoch-1", "epoch-2", "saved-2"], "the first task's output")

@@ -78,7 +78,7 @@ static const struct {
     {"council ls", "council ls"},
     {"credits", "credits --as csv"},
     {"record", "record verify bench/records/banking77"},
-    {"record cosign", "record cosign first-record --witness KEY@https://witness.example.org"},
+    {"record cosign", "record cosign first-record --witness KEY@https://example.org"},
     {"record export", "record export first -o first-record"},
     {"record show", "record show first"},
     {"record verify", "record verify bench/records/banking77"},

@@ -277,7 +277,7 @@ static void note_missed(const struct follower *f, const json_t *missed, uint32_t
                  f->draft.folder, count, f->rounds.count - 1, text,
                  json_array_size(missed) > SHOWN_RANGES ? ", .." : "",
                  f->rounds.has_data && f->rounds.has_base
-                     ? "no member still has their parameters; follow a run from its start"
+                     ? "no member that answers has their parameters; follow a run from its start"
                      : "this peer lacks the run's data or model; resume on a member that trained");
 }
 
