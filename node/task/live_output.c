@@ -172,6 +172,14 @@ static struct live_worker *find_worker(struct live_output *live, const struct co
     return NULL;
 }
 
+bool live_output_has_part(const struct live_output *live, uint32_t part)
+{
+    for (const struct live_worker *w = live->workers; w < live->workers + live->worker_count; w++)
+        for (uint32_t i = 0; i < w->run_count; i++)
+            if (w->runs[i].cursor.part == part) return true;
+    return false;
+}
+
 static bool is_shown(const struct live_output *live, uint32_t part)
 {
     for (const struct live_worker *w = live->workers; w < live->workers + live->worker_count; w++)

@@ -32,6 +32,8 @@ void live_output_close(struct live_output *live);  // accepts NULL
 bool live_output_poll(struct live_output *live, const struct task_ref *ref);
 // The running parts, by the workers' last answers: [{part, state, peer, peer_id, start_ms, seconds}].
 json_t *live_output_running_json(const struct live_output *live);
+// Is the part among them? An entry has the number that it has in its queue.
+bool live_output_has_part(const struct live_output *live, uint32_t part);
 // OUTPUT_ASK or OUTPUT_TELL. MALFORMED.
 CORE_MUST_USE enum core_err live_output_message(struct tasks *all, const struct core_id *from, const struct message *m);
 

@@ -10,7 +10,7 @@
 #include "node/control/names.h"
 #include "node/home/self.h"
 #include "node/runtime.h"
-#include "node/task/task_rows.h"
+#include "node/task/live_output.h"
 #include "node/task/verbs_task.h"
 
 enum {
@@ -25,7 +25,8 @@ enum verdict { CANCELS, HAS_RESULTS, IS_REFUSED };
 struct target {
     struct core_hash id;
     enum verdict verdict;
-    bool ran;  // a part of it was running
+    bool may_have_run;  // a worker may have output of a running part of it
+    bool is_known;      // its queue's workers have said so
 };
 
 struct ending {
@@ -33,7 +34,9 @@ struct ending {
     bool is_single;
     uint64_t again_ms, progress_ms;
     uint32_t count, room;
-    uint32_t open;  // the targets from this index on have ended
+    uint32_t open;             // the targets from this index on have ended
+    uint32_t asked;            // the workers have been asked about the targets before this index, ..
+    struct live_output *live;  // .. and are being asked about the queue of this one
     struct target targets[];
 };
 
@@ -90,6 +93,36 @@ static bool give_commands(const struct ending *e)
     return has_all;
 }
 
+// ---- entries that were running ----
+
+static bool find_entry(const struct ending *e, const struct target *t, struct task_ref *ref)
+{
+    return t->verdict == CANCELS && !t->is_known && task_ref_find(e->all->protocol->peer, &t->id, ref) && ref->is_entry;
+}
+
+// The command fetches the output of each task that may have run, which would take too long for thousands of entries.
+// Claims don't tell which ones run, since they come late. So the workers of each queue are asked once. False: an answer
+// is still awaited.
+static bool ask_workers(struct ending *e, struct session *s)
+{
+    struct task_ref ref, queue;
+    for (; e->asked < e->count; e->asked++) {
+        if (!find_entry(e, &e->targets[e->asked], &ref)) continue;
+        if (!e->live && !(e->live = live_output_open(e->all, s, LIVE_NONE))) break;
+        task_ref_of_job(ref.job, &queue);
+        queue.it.has_ended = false;  // or the poll would also wait for the programs' ends
+        if (!live_output_poll(e->live, &queue)) return false;
+        for (struct target *t = e->targets + e->asked; t < e->targets + e->count; t++) {
+            if (!find_entry(e, t, &ref) || ref.job != queue.job) continue;
+            t->is_known = true;
+            t->may_have_run = live_output_has_part(e->live, ref.it.part);
+        }
+        live_output_close(e->live);
+        e->live = NULL;
+    }
+    return true;
+}
+
 // ---- the session ----
 
 static json_t *target_json(const struct ending *e, const struct target *t)
@@ -99,7 +132,7 @@ static json_t *target_json(const struct ending *e, const struct target *t)
     const char *state = goes_on(e, t, &ref) ? "cancelling" : "cancelled";
     json_t *answer =
         json_pack("{s:o, s:s}", "id", json_hash(&t->id), "state", t->verdict == HAS_RESULTS ? "has_results" : state);
-    if (!e->is_single) json_object_set_new(answer, "ran", json_boolean(t->ran));
+    if (!e->is_single) json_object_set_new(answer, "ran", json_boolean(t->may_have_run));
     return answer;
 }
 
@@ -116,16 +149,19 @@ static void cancel_tick(struct session *s, uint64_t now_ms)
     struct ending *e = s->state;
     struct task_ref ref;
     for (; e->open && !goes_on(e, &e->targets[e->open - 1], &ref); e->open--) e->progress_ms = now_ms;
-    if (!e->open || now_ms >= e->progress_ms + CANCEL_MS)
-        session_end(s, 0, answer_json(e));
-    else if (now_ms >= e->again_ms)
+    if (!e->open || now_ms >= e->progress_ms + CANCEL_MS) {
+        if (e->is_single || ask_workers(e, s)) session_end(s, 0, answer_json(e));
+    } else if (now_ms >= e->again_ms) {
         e->again_ms = now_ms + (give_commands(e) ? COMMAND_MS : ORDERS_MS);
+    }
 }
 
 static void ending_closed(struct session *s)
 {
-    ((struct ending *)s->state)->all->followers--;
-    free(s->state);
+    struct ending *e = s->state;
+    e->all->followers--;
+    live_output_close(e->live);
+    free(e);
 }
 
 // NULL: the session has failed.
@@ -194,8 +230,6 @@ void verb_task_cancel(struct tasks *all, struct session *s)
 struct selection {
     struct ending *ending;
     bool spares_results;
-    const struct job *job;  // that `activity` is of
-    struct task_activity activity;
 };
 
 static void add_target(struct selection *sel, const struct task_ref *ref)
@@ -207,11 +241,9 @@ static void add_target(struct selection *sel, const struct task_ref *ref)
         t->verdict = IS_REFUSED;
         return;
     }
-    if (sel->job != ref->job) sel->activity = task_activity_of(e->all, ref->job);
-    sel->job = ref->job;
     *t = (struct target){.id = ref->it.id,
                          .verdict = sel->spares_results && ref->it.status.counted ? HAS_RESULTS : CANCELS,
-                         .ran = task_is_active(ref, &sel->activity) && !ref->it.status.complete};
+                         .may_have_run = !ref->it.status.complete};
 }
 
 // Counts this peer's tasks with a part to run, and adds them unless `sel` is NULL.
