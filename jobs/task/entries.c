@@ -156,29 +156,31 @@ bool task_cancel_set_add(struct task_cancel_set *set, uint32_t part, const struc
 void task_cancel_set_write(struct writer *w, const struct task_cancel_set *set)
 {
     _Static_assert(sizeof *set <= STATEMENT_BODY, "a set is one statement");
-    write_u8(w, set->key_count);
+    write_u16(w, set->key_count);
     write_bytes(w, set->keys, set->key_count * sizeof *set->keys);
     write_bytes(w, set->bits, set->bits_size);
 }
 
-static uint64_t key_of(const struct core_hash *hash)
+uint64_t task_entry_key(const uint8_t id[TASK_ENTRY_KEY_SIZE])
 {
-    uint64_t key;
-    memcpy(&key, hash->bytes, sizeof key);
+    uint64_t key = 0;
+    memcpy(&key, id, TASK_ENTRY_KEY_SIZE);
     return key;
 }
 
 uint64_t task_program_key(struct slice program)
 {
     const struct core_hash hash = hash_bytes(program.data, program.size);
-    return key_of(&hash);
+    uint64_t key;
+    memcpy(&key, hash.bytes, sizeof key);
+    return key;
 }
 
 // ---- lookup ----
 
 struct task_entry_row *task_entry_row(const struct task_queue *q, const struct core_hash *id)
 {
-    const uint32_t *part = key_map_find(&q->places, key_of(id));
+    const uint32_t *part = key_map_find(&q->places, task_entry_key(id->bytes));
     if (!part) return NULL;
     for (struct task_entry_row *row = q->rows + *part; row < q->rows + q->count; row++)  // ids may begin alike
         if (hash_equal(&row->id, id)) return row;

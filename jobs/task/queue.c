@@ -22,7 +22,7 @@ enum {
     STRAY_TIMES = 4,   // another member's order for an unknown entry is dropped after so many repetitions
     PUSHED_EACH = 2,   // decisions for a worker at once, ..
     PUSHED_MOST = 16,  // .. and for all
-    KEY_SIZE = 8,      // of a pending entry in a CANCEL_MANY
+    KEYS_OFFSET = 2,   // in a CANCEL_MANY
 };
 
 enum core_err task_queue_open(struct task_job *m)
@@ -55,15 +55,22 @@ void task_queue_close(struct task_job *m)
 
 // ---- CANCEL_MANY ----
 
+static size_t key_count(struct slice body)
+{
+    struct reader r = reader_over(body.data, body.size);
+    return read_u16(&r);
+}
+
+// It lies beyond the end of a body that is cut short.
 static size_t bits_offset(struct slice body)
 {
-    return 1 + KEY_SIZE * (size_t)body.data[0];
+    return KEYS_OFFSET + TASK_ENTRY_KEY_SIZE * key_count(body);
 }
 
 bool task_cancel_names_pending(struct slice body, const struct core_hash *id)
 {
-    for (size_t at = 1; at < bits_offset(body); at += KEY_SIZE)
-        if (memcmp(body.data + at, id->bytes, KEY_SIZE) == 0) return true;
+    for (size_t at = KEYS_OFFSET, end = bits_offset(body); at < end; at += TASK_ENTRY_KEY_SIZE)
+        if (memcmp(body.data + at, id->bytes, TASK_ENTRY_KEY_SIZE) == 0) return true;
     return false;
 }
 
@@ -71,14 +78,13 @@ bool task_cancel_names_pending(struct slice body, const struct core_hash *id)
 // False: there are no more.
 static bool next_cancelled(const struct task_queue *q, struct slice body, size_t *at, struct task_entry_row **row)
 {
-    const size_t keys = body.data[0], end = keys + 8 * (body.size - bits_offset(body));
+    const size_t keys = key_count(body), end = keys + 8 * (body.size - bits_offset(body));
     const uint8_t *bits = body.data + bits_offset(body);
     while (*at >= keys && *at < end && !(bits[(*at - keys) / 8] >> (*at - keys) % 8 & 1)) ++*at;
     if (*at == end) return false;
     size_t part = *at - keys;
     if (*at < keys) {
-        uint64_t key;
-        memcpy(&key, body.data + 1 + KEY_SIZE * *at, KEY_SIZE);
+        const uint64_t key = task_entry_key(body.data + KEYS_OFFSET + TASK_ENTRY_KEY_SIZE * *at);
         const uint32_t *found = key_map_find(&q->places, key);
         part = found ? *found : q->count;
     }
@@ -103,7 +109,7 @@ static bool is_order(const struct task_job *m, const struct statement *order, st
         *entry = hash_bytes(order->bytes.data, order->bytes.size);
         return task_entry_read(&m->spec, body, &spec, &extras);
     }
-    if (order->what == TASK_ORDER_CANCEL_MANY) return body.size && bits_offset(body) <= body.size;
+    if (order->what == TASK_ORDER_CANCEL_MANY) return bits_offset(body) <= body.size;
     if (body.size != CORE_HASH_SIZE + (order->what == TASK_ORDER_CRASH ? sizeof(uint32_t) : 0)) return false;
     memcpy(entry->bytes, body.data, CORE_HASH_SIZE);
     return true;
@@ -432,10 +438,9 @@ static void add_entry(struct task_job *m, const struct core_hash *id, const stru
     struct task_queue *q = m->queue;
     struct task_spec spec;
     struct task_entry_extras extras;
-    uint64_t key;
+    const uint64_t key = task_entry_key(id->bytes);
     const bool is_sound = task_entry_read(&m->spec, add->body, &spec, &extras);
     check(is_sound && q->count < m->spec.parts && !task_entry_row(q, id));
-    memcpy(&key, id->bytes, sizeof key);
     const bool is_indexed = key_map_find(&q->places, key) || key_map_put(&q->places, key, q->count);
     check(is_indexed);
     struct task_entry_row *row = &q->rows[q->count++];

@@ -18,7 +18,7 @@
 //   ADD           u64 Unix ms | u64 repeat key | u16 size, the sealed values of its variables | its fields (task.h).
 //                 The hash of this statement is the entry's id. Its place is 1 if somebody waits for the job
 //   ADD of 1.3    u64 Unix ms | u64 first | u8 digits | hash inputs | u8 count, ids of earlier tasks | the command
-//   CANCEL_MANY   u8 count | the first 8 bytes of so many ids | a bit for each part. Only in a mixed queue, as:
+//   CANCEL_MANY   u16 count | the first 7 bytes of so many ids | a bit for each part. Only in a mixed queue, as:
 //   CRASH         hash of the entry | u32 number that identifies the attempt (crashes.c)
 //   the others    hash of the entry
 //
@@ -35,6 +35,7 @@
 
 enum {
     TASK_QUEUE_BACKLOG = 256,  // a peer's undecided orders, from which on it adds no entry
+    TASK_ENTRY_KEY_SIZE = 7,   // the first bytes of an id; a whole backlog of them fits one CANCEL_MANY
     TASK_CHECKS_MOST = 256,    // entries of one TASK_WORK_CHECK
     TASK_CRASHES_MOST = 4,     // an entry is cancelled once so many workers have crashed while they ran it
 };
@@ -69,11 +70,12 @@ void task_entry_write(struct writer *w, const struct task_spec *queue, const str
 
 // The body of a CANCEL_MANY. It begins zeroed.
 struct task_cancel_set {
-    uint8_t key_count, keys[200][8];
+    uint16_t key_count;
+    uint8_t keys[TASK_QUEUE_BACKLOG][TASK_ENTRY_KEY_SIZE];
     uint8_t bits[TASK_QUEUE_PARTS / 8];
     uint32_t bits_size;
 };
-// False: it has no room for another pending entry.
+// False: it has no room for another pending entry. The maker never has so many, but a member that lags behind it may.
 bool task_cancel_set_add(struct task_cancel_set *set, uint32_t part, const struct core_hash *id);
 void task_cancel_set_write(struct writer *w, const struct task_cancel_set *set);
 

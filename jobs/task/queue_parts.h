@@ -76,6 +76,7 @@ struct task_queue {
 bool task_entry_read(const struct task_spec *queue, struct slice body, struct task_spec *spec,
                      struct task_entry_extras *extras);
 uint64_t task_program_key(struct slice program);
+uint64_t task_entry_key(const uint8_t id[TASK_ENTRY_KEY_SIZE]);                                 // for `places`
 struct task_entry_row *task_entry_row(const struct task_queue *q, const struct core_hash *id);  // NULL: none
 
 // ---- fits.c ----

@@ -280,6 +280,32 @@ static void cancelling_many_is_one_decision(void **state)
     close_mesh(m);
 }
 
+// The order names as many pending entries as a maker may have. A second order would come too late for the slot that
+// the first one frees.
+static void one_order_cancels_a_full_backlog(void **state)
+{
+    struct mesh *m = open_mesh(1, (struct lenders){.slots = {[4] = 1}});
+    struct task_cancel_set set = {0};
+    struct task_entry entry;
+    uint8_t body[STATEMENT_BODY];
+    (void)submit(m, (struct submitted){.ms = NEVER});
+    pass(m, 3000);
+    for (uint32_t i = 0; i < TASK_QUEUE_BACKLOG; i++) (void)submit(m, (struct submitted){0});
+    for (const struct submitted *job = m->jobs; job < m->jobs + m->job_count; job++)
+        assert_true(find(m, MAKER, job, &entry) && task_cancel_set_add(&set, entry.part, &job->id));
+    assert_int_equal(set.key_count, TASK_QUEUE_BACKLOG);
+    struct writer w = writer_over(body, sizeof body);
+    task_cancel_set_write(&w, &set);
+    (void)order(m, MAKER, TASK_ORDER_CANCEL_MANY, (struct slice){body, w.size});
+    perform(m, MAKER);
+    pass(m, 5000);
+    for (uint32_t at = 0; at < PEERS; at++)
+        for (const struct submitted *job = m->jobs; job < m->jobs + m->job_count; job++)
+            assert_true(find(m, at, job, &entry) && entry.status.state == RUN_CANCELLED);
+    assert_int_equal(m->starts, 1);
+    close_mesh(m);
+}
+
 // Its worker comes back before or after the others have missed it. The job beside it survives.
 static void a_job_that_kills_its_workers_stops(void **state)
 {
@@ -316,6 +342,7 @@ int main(void)
         cmocka_unit_test(jobs_start_in_about_their_order),
         cmocka_unit_test(short_jobs_fill_the_slots_before_a_wide_one),
         cmocka_unit_test(cancelling_many_is_one_decision),
+        cmocka_unit_test(one_order_cancels_a_full_backlog),
         cmocka_unit_test(a_job_that_kills_its_workers_stops),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
