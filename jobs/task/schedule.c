@@ -393,7 +393,7 @@ void task_schedule(struct task_job *m, uint64_t now_ms, struct outbox *out)
     if (offered) task_failures_repeat(m, now_ms);
     while (m->first_open < m->copy_count && is_settled(m, m->first_open)) m->first_open++;
 
-    const bool begins = trusted && m->state == RUN_RUNNING && !task_halts(m);
+    const bool begins = trusted && m->state == RUN_RUNNING && !task_halts(m) && !job_given_up(m->job);
     m->would_take = begins && works && m->self != TASK_NOBODY;
     const bool takes = m->would_take && !m->defers && now_ms >= m->begin_ms && m->own_undecided < TASK_OWN_MOST &&
                        task_fold_takes_parts(m);

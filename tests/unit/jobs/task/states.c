@@ -1,4 +1,5 @@
-// Who decides about a task votes for another state of it only once whoever may want that has said so.
+// Who decides about a task votes for another state of it only once whoever may want that has said so. A worker
+// begins no further part once it has heard of a cancel.
 #include "unit_test.h"
 
 #include <string.h>
@@ -119,10 +120,36 @@ static void only_who_may_ends_it(void **state)
     }
 }
 
+static uint32_t work_count(const struct rig *r, uint32_t kind)
+{
+    uint32_t count = 0;
+    for (const struct effect *e = r->out.effects; e < r->out.effects + r->out.count; e++)
+        count += e->kind == EFFECT_WORK && e->kind_of == kind;
+    return count;
+}
+
+// Its part waits for a slot, which the cancel of another task may free before this one's is decided.
+static void a_cancel_withdraws_a_waiting_part_before_its_decision(void **state)
+{
+    for (int who = GIVER; who <= STRANGER; who += STRANGER - GIVER) {
+        struct rig r;
+        rig_open(&r);
+        job_work_done(r.job, &(struct task_reply){.what = TASK_LENDS, .slots = 1}, 1000, &r.out);
+        job_tick(r.job, 1900, &r.out);
+        assert_int_equal(work_count(&r, TASK_WORK_PART), 1);
+        say(&r, who, RUN_CANCEL);
+        assert_int_equal(job_status(r.job).state, RUN_RUNNING);
+        assert_int_equal(work_count(&r, TASK_WORK_STOP), who == GIVER);
+        assert_int_equal(work_count(&r, TASK_WORK_PART), 0);
+        rig_close(&r);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_who_may_ends_it),
+        cmocka_unit_test(a_cancel_withdraws_a_waiting_part_before_its_decision),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);
