@@ -412,6 +412,13 @@ enum core_err gossip_cast(struct gossip *g, enum cast_topic topic, struct slice 
     return gossip_own_cast(g, topic, payload, now_ms, out);
 }
 
+// A broadcast only announces itself to most links, and this peer will be gone when they ask for it.
+static void send_last_record(const struct gossip *g, struct outbox *out)
+{
+    for (uint32_t i = 0; i < g->links.count; i++)
+        sync_entry_send(members_find(&g->members, &g->self.id), &g->links.items[i].id, out);
+}
+
 void gossip_leave(struct gossip *g, uint64_t now_ms, struct outbox *out)
 {
     if (g->self.left) return;
@@ -420,9 +427,7 @@ void gossip_leave(struct gossip *g, uint64_t now_ms, struct outbox *out)
     g->monitor.quiet = true;
     g->monitor.doubt_count = g->monitor.inquiry_count = 0;
     gossip_self_renew(g, now_ms, out);
-    // A broadcast only announces itself to most links, and this peer will be gone when they ask for it.
-    for (uint32_t i = 0; i < g->links.count; i++)
-        sync_entry_send(members_find(&g->members, &g->self.id), &g->links.items[i].id, out);
+    send_last_record(g, out);
     event_emit(&g->options.events, "gossip.left", EV_U64("incarnation", g->self.incarnation));
 }
 
@@ -452,7 +457,9 @@ void gossip_hidden_set(struct gossip *g, bool hidden, uint64_t now_ms, struct ou
 
 void gossip_stopped_set(struct gossip *g, bool stopped, uint64_t now_ms, struct outbox *out)
 {
+    const uint64_t before = g->self.session;
     set_session_bit(g, LEVEL_BIT_STOPPED, stopped, LEVEL_STOPS, now_ms, out);
+    if (stopped && g->self.session != before) send_last_record(g, out);
 }
 
 void gossip_line_set(struct gossip *g, uint32_t class, uint64_t now_ms, struct outbox *out)

@@ -196,6 +196,33 @@ static void who_is_stopped_is_no_loss(void **state)
     world_close(&world);
 }
 
+// Its neighbour in the broadcast tree has just gone, and it answers nothing after its notice.
+static void a_stop_is_heard_beside_a_torn_tree(void **state)
+{
+    enum { FEW = 4 };
+    struct gossip_member m;
+    for (uint32_t pair = 0; pair < FEW * FEW; pair++) {
+        const uint32_t gone = pair / FEW, stops = pair % FEW;
+        if (gone == stops) continue;
+        world_open(&world, FEW, 3);
+        world_join_all(&world);
+        world_run(&world, 5000);
+        for (uint32_t number = 0; number < FEW; number++) {
+            world_cast(&world, 0, (uint8_t)number);
+            world_run(&world, 500);
+        }
+        world_kill(&world, gone);
+        gossip_stopped_set(world.peers[stops].gossip, true, world.now_ms, &world.out);
+        world_perform(&world, stops);
+        world.peers[stops].paused = true;
+        world_run(&world, 1000);
+        for (uint32_t i = 0; i < FEW; i++)
+            if (i != gone)
+                assert_true(gossip_member_find(world.peers[i].gossip, &world.peers[stops].key.id, &m) && m.stopped);
+        world_close(&world);
+    }
+}
+
 // The levels are LEVEL_NOW of each release's sources.
 static void levels_name_versions(void **state)
 {
@@ -222,6 +249,7 @@ int main(void)
         cmocka_unit_test(lines_are_told),
         cmocka_unit_test(levels_name_versions),
         cmocka_unit_test(who_is_stopped_is_no_loss),
+        cmocka_unit_test(a_stop_is_heard_beside_a_torn_tree),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);
