@@ -146,14 +146,15 @@ uint32_t pool_grow(struct pool *p, uint32_t threads)
 
 // ---- the caller ----
 
-// A sleeper names its group before the system compares the call once more, so none is missed.
+// A sleeper names its group before the system compares the call once more, so none is missed. Groups are
+// cleared before the call: afterwards, a name may be that of a helper which has served it and sleeps until the next.
 static void call_helpers(struct pool *p, uint32_t width, uint32_t flags)
 {
     const uint32_t groups = width > 1 ? 2 * group_of(width - 1) - 1 : 0;
+    const uint32_t cleared = p->sleeping_groups & groups;
+    if (cleared) p->sleeping_groups &= ~cleared;
     p->call = (p->call / CALL_NUMBER + 1) * CALL_NUMBER | flags | width;
-    if (!(p->sleeping_groups & groups)) return;
-    p->sleeping_groups &= ~groups;
-    wake(&p->call, groups);
+    if (cleared || p->sleeping_groups & groups) wake(&p->call, groups);
 }
 
 static void begin_job(struct pool *p, uint32_t width, pool_job *job, void *context, uint32_t gate)
