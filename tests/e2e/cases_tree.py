@@ -68,9 +68,10 @@ def tree_has_every_worker(world: World) -> None:
     equal({name: (m["site"], m["parts"], m["subtotal"]) for name, m in members(total).items()}, wanted, "members")
     equal((total["parts"], total["value"], sum(int(site["subtotal"]) for site in total["sites"])), (6, "91", 91), "the total")
     if "south" in {site["site"] for site in total["sites"]}:
-        expect(set(sent(total)) == {("south", "north")} and 0 < sent(total)["south", "north"] < 2000, f"bytes between the sites: {total}")
-    for peer in ben, cleo:
-        until(lambda p=peer: tree(p, "--task", task) == total, "another member has the same tree")
+        between = until(lambda: sent(tree(anna, "--task", task)), "bytes between the sites")
+        expect(set(between) == {("south", "north")} and 0 < between["south", "north"] < 2000, f"bytes between the sites: {between}")
+    for peer in ben, cleo:  # the bytes may still grow, since a member sends its last subtotal when it hears of the last cut
+        until(lambda p=peer: tree(p, "--task", task) == tree(anna, "--task", task), "another member has the same tree")
 
     kept = world.path("tree.json")
     anna.run("map", "--task", task, "-o", kept)
