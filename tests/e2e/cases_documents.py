@@ -11,7 +11,7 @@ import subprocess
 from cases_dialects import address
 from cases_models import add_model
 from cases_serve import request, spread, spread_mesh
-from harness import GUARD, ROOT, case, equal, expect, until
+from harness import GUARD, ROOT, case, equal, expect, files_with, until
 from hub_server import Hub
 from steered_model import steered_gguf
 from tiny_model import tiny_gguf
@@ -36,17 +36,6 @@ def ask(peer, question, *words):
     result = peer.run("chat", "otter", *words, "--prompt", question, "--json", env=env)
     lines = [json.loads(line) for line in result.out.splitlines()]
     return "".join(line.get("text", "") for line in lines), lines[-1], result.err
-
-
-def files_with(folder, text):
-    """Files below a folder that have the text."""
-    found = []
-    for path, _, names in os.walk(folder):
-        for name in names:
-            if os.path.isfile(os.path.join(path, name)):
-                with open(os.path.join(path, name), "rb") as file:
-                    found += [name] if text.encode() in file.read() else []
-    return found
 
 
 @case
@@ -254,7 +243,7 @@ def documents_of_strangers_stay_text(world):
         lines = [json.loads(line) for line in answers]
     equal("".join(line.get("text", "") for line in lines), "I am an otter.", "the model's answer")
     equal(lines[-1]["search"]["sources"][0]["document"], "zebra.md", "a source without its folder")
-    equal(files_with(peer.home, "purple"), [], "files of the home that have a document's text")
+    equal(files_with(peer.home, b"purple"), [], "files of the home that have a document's text")
 
 
 def write_notes(world, first, end):
@@ -478,9 +467,9 @@ def what_a_run_learned_from_answers_its_owners(world):
     run = learn((anna, ben), "own", "secret")
     equal(anna.show(run)["documents"], None, "what the mesh has of private texts")
     equal([search_of(p, "secret", question) for p in (anna, ben)], [("At one.", ["own"]), ("At two.", ["own"])], "each one's own text")
-    expect(files_with(ben.home, answer), "a trainer has no copy of the documents")
+    expect(files_with(ben.home, answer.encode()), "a trainer has no copy of the documents")
     ben.run("runs", "rm", "club")
-    equal(files_with(ben.home, answer), [], "what is left of a removed run's documents")
+    equal(files_with(ben.home, answer.encode()), [], "what is left of a removed run's documents")
 
 
 @case

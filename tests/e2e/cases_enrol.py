@@ -11,7 +11,7 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from cases_discovery import switch
-from harness import CLAIMS, ROOT, Peer, Result, World, before_libc, c_compiler, case, equal, expect, free_port, sentences, tiny_run, until, wait_for_round
+from harness import CLAIMS, ROOT, Peer, Result, World, before_libc, c_compiler, case, equal, expect, files_with, free_port, sentences, tiny_run, until, wait_for_round
 
 COVERS = ("mesh/identity", "mesh/discovery", "node/cluster", "node/home", "node/net/seed_dials.c", "tools/cluster")
 MAIN_CASES = ("cluster_from_one_file", "cluster_rotates")
@@ -127,13 +127,7 @@ def says(result: Result, words: str) -> None:
 def holds_key(folder: str, path: str) -> bool:
     with open(path, encoding="ascii") as file:
         text = next(line.split(" = ")[1].strip() for line in file if line.startswith("key = "))
-    for at, _, names in os.walk(folder):
-        for name in names:
-            with open(os.path.join(at, name), "rb") as stored:
-                data = stored.read()
-            if text.encode() in data or base64.b64decode(text) in data:
-                return True
-    return False
+    return bool(files_with(folder, text.encode()) or files_with(folder, base64.b64decode(text)))
 
 
 @case

@@ -6,10 +6,10 @@ import shutil
 from typing import Any
 
 from cases_dialects import address
-from cases_documents import files_with, learn
+from cases_documents import learn
 from cases_models import add_model
 from cases_serve import request
-from harness import ROOT, Peer, World, case, equal, expect, until
+from harness import ROOT, Peer, World, case, equal, expect, files_with, until
 from steered_model import steered_gguf
 
 COVERS = ("llm/search", "llm/node/documents", "llm/node/serve/search", "tests/fixtures/receipts")
@@ -83,9 +83,9 @@ def named_texts_keep_their_files(world: World) -> None:
     add_model(world, peer)
     for name, data in (("named", "name:bills"), ("plain", world.path("bills"))):
         learn((peer,), data, name)
-    equal(files_with(peer.home, "walrus"), ["bills.list"], "files of the home with a folder's name, of which trainers would get the store's")
+    equal([os.path.basename(path) for path in files_with(peer.home, b"walrus")], ["bills.list"], "files of the home with a folder's name, of which trainers would get the store's")
     told = peer.run("data", "add", world.path("bills/heron/invoice.txt"), "--name", "bills").err
-    equal(("folders" in told, files_with(peer.home, "walrus")), (False, []), "one file in their place")
+    equal(("folders" in told, files_with(peer.home, b"walrus")), (False, []), "one file in their place")
 
 
 @case

@@ -5,7 +5,7 @@ import os
 import urllib.error
 import urllib.request
 
-from harness import Skipped, World, case, equal, expect, sentences, until
+from harness import Skipped, World, case, equal, expect, files_with, sentences, until
 from hub_server import COMMIT, TOKEN, Hub
 from tiny_model import tiny_gguf
 
@@ -122,10 +122,7 @@ def a_token_reaches_the_hub_alone(world: World) -> None:
         expect(refused.status != 0 and page in refused.err and "HF_TOKEN" in refused.err, refused.err)
         peer.run("model", "add", "hf:maker/Gated-GGUF", env=hub.environment(HF_TOKEN_PATH=world.file("token", TOKEN)))
         equal((len(hub.asked), hub.strangers_saw), (1, []), "tokens that the hub's store saw")
-    for folder, _, names in os.walk(peer.home):
-        for name in names:
-            with open(os.path.join(folder, name), "rb") as file:
-                expect(TOKEN.encode() not in file.read(), f"the token stands in {name}")
+    equal(files_with(peer.home, TOKEN.encode()), [], "files with the token")
 
 
 @case

@@ -6,7 +6,7 @@ import pathlib
 import subprocess
 
 from cases_apps import environment
-from harness import GUARD, ROOT, Peer, Result, World, case, equal, expect, until
+from harness import GUARD, ROOT, Peer, Result, World, case, equal, expect, files_with, until
 
 COVERS = ("node/steps", "tools/task", "examples/offers")
 MAIN_CASES = ("programs_run_over_offers",)
@@ -38,16 +38,6 @@ def over(peer: Peer, *words: str, status: int = 0) -> Result:
     return peer.run("task", "run", "--data", "rows", *words, status=status)
 
 
-def files_with(peer: Peer, text: bytes) -> list[str]:
-    found = []
-    for path in pathlib.Path(peer.home).rglob("*"):
-        try:
-            found += [str(path)] if path.is_file() and text in path.read_bytes() else []
-        except FileNotFoundError:
-            continue
-    return found
-
-
 def runs(marker: str) -> bool:
     return bool(subprocess.run(["pgrep", "-fx", marker], capture_output=True, check=False).stdout)
 
@@ -72,7 +62,7 @@ def programs_run_over_offers(world: World) -> None:
 
     for peer in (anna, *holders.values()):
         expect(not peer.json("task", "ls")["tasks"], "it made a task")
-        until(lambda p=peer: not files_with(p, b".CSV") and not files_with(p, b"1e16"), "no home has output or rows")
+        until(lambda p=peer: not files_with(p.home, b".CSV") and not files_with(p.home, b"1e16"), "no home has output or rows")
     entries = holders["cleo"].json("data", "log", "rows")["entries"]
     sources = [holders["cleo"].run("data", "log", "rows", "--source", entry["code"]).out for entry in entries]
     equal(sum(source.startswith("python3 count.py '{}'\n") and COUNT in source for source in sources), 1, f"count.py among {sources}")

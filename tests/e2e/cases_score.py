@@ -4,7 +4,7 @@ import os
 from typing import Any
 
 from cases_models import add_model
-from harness import Peer, World, case, equal, expect, until
+from harness import Peer, World, case, equal, expect, files_with, until
 
 COVERS = ("llm/model/answer", "llm/model/text", "llm/node/evaluate", "llm/node/models", "node/task", "llm/node/train", "tools/task", "llm/tools/train")
 MAIN_CASES = ("members_share_the_test_rows",)
@@ -32,18 +32,6 @@ def counts(test: dict[str, Any]) -> tuple[Any, ...]:
 
 def scoring_tasks(peer: Peer) -> list[dict[str, Any]]:
     return [task for task in peer.json("task", "ls")["tasks"] if "score" in task["program"]]
-
-
-def files_with(peer: Peer, text: bytes) -> list[str]:
-    found = []
-    for folder, _, names in os.walk(peer.home):
-        for path in (os.path.join(folder, name) for name in names):
-            try:
-                with open(path, "rb") as file:
-                    found += [path] if text in file.read() else []
-            except OSError:  # a socket, or deleted meanwhile
-                pass
-    return found
 
 
 @case
@@ -85,7 +73,7 @@ def private_test_rows_stay_at_home(world: World) -> None:
     further = first.json("train", "--from", run, "--rounds", "1", "--inner-steps", "1", "--test", test)["test"]
     equal((further["before"], further["at_home"]), (RIGHT, True), "the test of the run that continues it")
     equal(scoring_tasks(first), [], "tasks")
-    equal(files_with(first, b"Zanzibar") + files_with(second, b"Zanzibar"), [], "files with the test rows")
+    equal(files_with(first.home, b"Zanzibar") + files_with(second.home, b"Zanzibar"), [], "files with the test rows")
 
 
 @case

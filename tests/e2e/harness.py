@@ -82,6 +82,16 @@ def until(condition, what, guard=GUARD, every=0.05):
         time.sleep(every)
 
 
+def files_with(folder: str, text: bytes) -> list[str]:
+    """The files below a folder that hold the text. A running peer may remove files and folders meanwhile, which makes Path.rglob fail."""
+    found = []
+    for path in (os.path.join(at, name) for at, _, names in os.walk(folder) for name in names):
+        if os.path.isfile(path):
+            with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
+                found += [path] if text in file.read() else []
+    return found
+
+
 @functools.cache
 def system_has(thing):
     """The answer of a probe of tests/skips.py, which asks the system and never mycel."""

@@ -216,7 +216,7 @@ def secrets():
         chain = chain.load(str)
     assert chain.gather() == ["SECRET-row-ben", "SECRET-row-cleo"]
     for home in (*homes, os.environ["MYCEL_HOME"]):  # while the workers still run
-        for path in pathlib.Path(home).rglob("*"):
+        for path in (pathlib.Path(at, name) for at, _, names in os.walk(home) for name in names):  # rglob fails if a folder goes meanwhile
             with contextlib.suppress(FileNotFoundError):
                 assert not path.is_file() or b"SECRET-" not in path.read_bytes(), path
 

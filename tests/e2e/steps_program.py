@@ -184,7 +184,8 @@ def files():
         assert own.load(str, paths[:-1]).gather() == list(map(str, paths[:-1]))
         loaded = own.load(read, paths).gather()
         assert [seen for seen, _, _ in loaded[:-1]] == list(map(str, paths[:-1])) and loaded[-1][2] == "5"
-        assert not list(pathlib.Path("..").rglob("*.index"))
+        # The peers' homes lie there too. Unlike rglob, os.walk passes over a folder that a peer removes meanwhile.
+        until(lambda: not any(name.endswith(".index") for _, _, names in os.walk("..") for name in names), "no loader's file is left")
         warnings.remove(next(one for one in warnings if "depends on its path" in one))
         warned("removed with it")
         for lender in (mesh, own):
