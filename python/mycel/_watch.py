@@ -202,8 +202,11 @@ class Watch:
             self._running = before
 
     def exempt(self, folder: str) -> None:
-        """A temporary folder of the worker's own."""
+        """A temporary folder of the worker's own, which is about to be made. No call has left it."""
         self._made.add(folder)
+        ground, name = os.path.split(folder)
+        if ground in self._grounds:
+            self._grounds[ground][1].add(name)
 
     def has_only_left_files(self) -> bool:
         """Whether the call has uses, and all are files that it has written."""

@@ -222,7 +222,8 @@ def copies(lender):
 
 
 def lent_files():
-    """The member lends "writable" and "readable". A loader gets a copy in the first, and the file itself in the second."""
+    """The member lends "writable" and "readable". A loader gets a copy in the first, and the file itself in the second.
+    It sees the files beside its own, also in a worker's first call."""
     for folder in ("writable", "readable"):
         pathlib.Path(folder, "1.txt").write_text("kept")
         pathlib.Path(folder, "1.txt.index").write_text("index")
@@ -232,9 +233,9 @@ def lent_files():
         return path.endswith(f"{folder}/1.txt")
     for folder, lent in (("writable", "writable:rw"), ("readable", "readable")):
         paths = [f"{folder}/1.txt", os.path.abspath(f"{folder}/1.txt")]
-        assert mesh.load(remove, paths, folders=[lent]).gather() == [True] * 2 and pathlib.Path(paths[0]).read_text() == "kept"
         seen = mesh.load(lambda path: (path, pathlib.Path(f"{path}.index").read_text()), paths, folders=[lent]).gather()
         assert seen[0] == (paths[0], "index") and seen[1][1] == "index" and (seen[1][0] == paths[1]) == (folder == "readable"), seen
+        assert mesh.load(remove, paths, folders=[lent]).gather() == [True] * 2 and pathlib.Path(paths[0]).read_text() == "kept"
 
 
 def state():
