@@ -1,7 +1,6 @@
 """Models by their names on Hugging Face: fetched once, checked, and called shortly afterwards."""
 
 import glob
-import os
 import urllib.error
 import urllib.request
 

@@ -1,6 +1,5 @@
 """Right answers to test rows: `train --test`, and `mycel score` in tasks."""
 import json
-import os
 from typing import Any
 
 from cases_models import add_model
