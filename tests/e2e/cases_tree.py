@@ -72,6 +72,7 @@ def tree_has_every_worker(world: World) -> None:
         expect(set(between) == {("south", "north")} and 0 < between["south", "north"] < 2000, f"bytes between the sites: {between}")
     for peer in ben, cleo:  # the bytes may still grow, since a member sends its last subtotal when it hears of the last cut
         until(lambda p=peer: tree(p, "--task", task) == tree(anna, "--task", task), "another member has the same tree")
+        equal(members(tree(peer, "--task", task)), members(total), "members in another member's tree")
 
     kept = world.path("tree.json")
     anna.run("map", "--task", task, "-o", kept)

@@ -185,7 +185,7 @@ def files():
         loaded = own.load(read, paths).gather()
         assert [seen for seen, _, _ in loaded[:-1]] == list(map(str, paths[:-1])) and loaded[-1][2] == "5"
         # The peers' homes lie there too. Unlike rglob, os.walk passes over a folder that a peer removes meanwhile.
-        until(lambda: not any(name.endswith(".index") for _, _, names in os.walk("..") for name in names), "no loader's file is left")
+        assert not [name for _, _, names in os.walk("..") for name in names if name.endswith(".index")]
         warnings.remove(next(one for one in warnings if "depends on its path" in one))
         warned("removed with it")
         for lender in (mesh, own):
