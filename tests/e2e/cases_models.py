@@ -1,7 +1,6 @@
 """Models that exist: bringing one in, teaching it over a mesh, talking to it, taking it home. The model is a tiny one that
 tests/e2e/tiny_model.py makes."""
 
-import contextlib
 import json
 import os
 import select
@@ -9,7 +8,7 @@ import struct
 import subprocess
 
 from cases_record import credits_agree, verify
-from harness import case, equal, expect, sentences, until, wait_for_round
+from harness import case, equal, expect, files_with, sentences, until, wait_for_round
 from tiny_model import tiny_gguf
 
 COVERS = ("llm/model", "llm/node/models", "llm/node/train")
@@ -458,16 +457,6 @@ def older_members_are_named(world):
     equal(peer.json("runs")["runs"], [], "runs")
 
 
-def everything_in(home):
-    """The bytes of all files of a home, one after another."""
-    found = []
-    for folder, _, names in os.walk(home):
-        for name in names:
-            with contextlib.suppress(FileNotFoundError), open(os.path.join(folder, name), "rb") as file:  # it may go meanwhile
-                found.append(file.read())
-    return b"\n".join(found)
-
-
 def tokens_of(word):
     """As the tiny model has them, where none of its merges is in the word."""
     return b"".join(struct.pack("<I", 3 + letter) for letter in word)
@@ -502,10 +491,9 @@ def texts_stay_at_home(world):
     expect("only ben can replay" in refused.err, refused.err)
     for peer, own, others in ((anna, b"Quittengelee", [b"Schneckentempo"]), (ben, b"Schneckentempo", [b"Quittengelee"]),
                               (carl, None, [b"Quittengelee", b"Schneckentempo"])):
-        held = everything_in(peer.home)
-        expect(own is None or own in held, "its own text is gone")
+        expect(own is None or files_with(peer.home, own), "its own text is gone")
         for word in others:
-            expect(word not in held and tokens_of(word) not in held, f"{word!r} lies in {peer.home}")
-    expect(tokens_of(b"Quittengelee") not in everything_in(anna.home), "tokens lie on the disk")
+            expect(not files_with(peer.home, word) and not files_with(peer.home, tokens_of(word)), f"{word!r} lies in {peer.home}")
+    expect(not files_with(anna.home, tokens_of(b"Quittengelee")), "tokens lie on the disk")
     anna.run("train", "--model", "tiny", "--data", world.path("Quittengelee.txt"), "--rounds", "5000", "--detach")
-    until(lambda: tokens_of(b"Quittengelee") in everything_in(anna.home), "those of a text for all are found in this way")
+    until(lambda: files_with(anna.home, tokens_of(b"Quittengelee")), "those of a text for all are found in this way")

@@ -6,7 +6,7 @@ import shutil
 import subprocess
 
 import reach_network
-from harness import GUARD, Skipped, case, equal, expect, free_port, next_line, single_job_case, until
+from harness import GUARD, Skipped, case, equal, expect, files_with, free_port, next_line, single_job_case, until
 from reach_world import give, on_disk, own_tun, ready
 
 COVERS = ("sandbox", "node/task", "node/lent_reach.c", "tools/task/task_reach.c", "tools/cluster")
@@ -208,12 +208,11 @@ def variables_stay_secret(world):
     lender.run("lend", "resume")
     until(lambda: any(holds(path, secret) for path in glob.glob("/proc/[0-9]*/environ")), "the part runs")
     equal([path for path in glob.glob("/proc/[0-9]*/cmdline") if holds(path, secret)], [], "command lines with the value")
-    files = [os.path.join(folder, name) for peer in (first, idle, lender) for folder, _, names in os.walk(peer.home) for name in names]
-    equal([os.path.dirname(path) for path in files if os.path.isfile(path) and holds(path, secret)], [], "files with a queued job's value")
+    equal([path for peer in (first, idle, lender) for path in files_with(peer.home, secret.encode())], [], "files with a queued job's value")
     first.run("task", "cancel", task)
     task = first.run("task", "run", "--each", "1-2", "--detach", *words, env={"TOKEN": secret}).out.strip()
-    files = [os.path.join(folder, name) for peer in (first, idle) for folder, _, names in os.walk(peer.home) for name in names]
-    equal([os.path.dirname(path) for path in files if os.path.isfile(path) and holds(path, secret)], [f"{first.home}/variables"], "files with the value")
+    files = [path for peer in (first, idle) for path in files_with(peer.home, secret.encode())]
+    equal([os.path.dirname(path) for path in files], [f"{first.home}/variables"], "files with the value")
     first.run("task", "cancel", task)
     until(lambda: not os.listdir(f"{first.home}/variables"), "the maker forgets the values")
 
