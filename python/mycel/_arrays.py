@@ -10,7 +10,7 @@ import operator
 import os
 import sys
 import warnings
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from mycel._errors import Error, UsageError, error_of
@@ -24,7 +24,7 @@ PENDING = -1
 PATIENCE_MS = 50  # until Python gets control back, and can handle Ctrl-C
 ARRAY = 1  # enum mycel_value_kind
 BINARY_OPERATORS = ("add", "sub", "mul", "matmul", "truediv", "floordiv", "mod", "pow", "lshift", "rshift", "and", "xor", "or")
-READING_METHODS = ("eq", "ne", "lt", "le", "gt", "ge", "neg", "pos", "abs", "invert", "divmod", "rdivmod", "contains", "int", "float", "complex",
+READING_METHODS = ("lt", "le", "gt", "ge", "neg", "pos", "abs", "invert", "divmod", "rdivmod", "contains", "int", "float", "complex",
                    *BINARY_OPERATORS, *(f"r{name}" for name in BINARY_OPERATORS))
 
 declare("mycel_queue_open", INT, Pointer, ctypes.POINTER(Pointer))
@@ -310,23 +310,11 @@ class DeviceArray:
             given = merged
         queue.run(given, library.mycel_array_write, view._handle(), view._offset, given.ctypes.data, given.nbytes)
 
-    def _loop(self, rows: Iterable[int]) -> Iterator[Any]:
-        for index in rows:
-            row = self[index]
-            origin = origin_of(row)
-            if origin:
-                origin.is_current_row = True
-            try:
-                yield row
-            finally:
-                if origin:
-                    origin.is_current_row = False
-
     def __iter__(self) -> Iterator[Any]:
-        return self._loop(range(len(self)))
+        return (self[index] for index in range(len(self)))
 
     def __reversed__(self) -> Iterator[Any]:
-        return self._loop(reversed(range(len(self))))
+        return (self[index] for index in reversed(range(len(self))))
 
     def __bool__(self) -> bool:
         if self.size == 1:
@@ -334,6 +322,12 @@ class DeviceArray:
         warnings.warn("the truth of a mycel array with several elements, or none, only says whether it has rows: write np.asarray(a).any(), "
                       "np.asarray(a).all() or `a is not None`", stacklevel=2)
         return len(self) > 0
+
+    def __eq__(self, other: object) -> Any:
+        return slices().compare(self, "__eq__", other)
+
+    def __ne__(self, other: object) -> Any:
+        return slices().compare(self, "__ne__", other)
 
     def __index__(self) -> int:
         if self.shape:
@@ -409,8 +403,6 @@ class DeviceArray:
 
 def _reading_method(name: str) -> Callable[..., Any]:
     def method(self: DeviceArray, *others: Any) -> Any:
-        if name in ("__eq__", "__ne__") and isinstance(others[0], str | None):  # a test for a default, such as `a != None`
-            return NotImplemented
         return getattr(self.__array__(), name)(*(one.__array__() if isinstance(one, DeviceArray) else one for one in others))
     return method
 

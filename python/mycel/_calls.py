@@ -134,6 +134,9 @@ class Call:
         return [*([self.function.data] if self.function else []), b"".join(map(_data, self.pickles)),
                 *(_data(self.buffers[at]) for at in self.results), *(one for call in self._initializer() for one in call.code())]
 
+    def hear_draws(self, report: str) -> None:
+        self.job.hear_draws(self.pace, report)
+
     def begin(self) -> bool:
         """False: it was cancelled, or has a result."""
         if self.begun:
@@ -152,8 +155,9 @@ class Job:
     """The calls of one executor or map. Only the pool's thread changes it, but for `cancelling` and `private`."""
 
     def __init__(self, trusted: Callable[[dict[str, Any]], bool], wanted: Needs, here: float, chunk: int | None, packages: tuple[str, ...],
-                 in_caller: Callable[[Original, Future, str], None], falls_back: bool = False) -> None:
+                 in_caller: Callable[[Original, Future, str], None], hear_draws: Callable[[str, str], None], falls_back: bool = False) -> None:
         self.trusted, self.needs, self.here, self.chunk, self.packages, self.in_caller = trusted, wanted, here, chunk, packages, in_caller
+        self.hear_draws = hear_draws  # gets a call's pace, and its worker's report on random numbers (mycel/_generators.py)
         world = wanted.world._replace(watched=()) if here == math.inf else wanted.world
         self.place = (world.cwd, tuple(sys.path), _reach.environment(world), world) if here or falls_back else None  # of its workers here
         self.falls_back = falls_back  # calls that no member can run rightly go to this machine, also without `here`

@@ -74,6 +74,34 @@ def _members(parameter: dict[str, Any]) -> list[Member]:
             for (offset, count, kind, _), name in zip(parameter["fields"], parameter["names"], strict=True) for k in range(count)]
 
 
+def _with_padding(parameter: dict[str, Any], members: list[Member]) -> list[Member]:
+    """The struct as an array of its members' type, which also covers the padding. If they have several types, only the members."""
+    kind, *others = {member.kind for member in members}
+    if others or parameter["type"]:
+        return members
+    named = {member.offset: member for member in members}
+    return [named.get(offset, Member(offset, kind, "the padding")) for offset in range(0, parameter["size"], int(kind[1:]))]
+
+
+def _filled_members(parameter: dict[str, Any], members: list[Member], value: tuple[Any, ...] | list[Any], count: int) -> list[Member]:
+    """The places for the `count` numbers of the value. The padding is among them only if the numbers fit no whole structs without it."""
+    padded = _with_padding(parameter, members)
+    row_lengths = {sum(1 for _ in _leaves(row)) for row in value}
+    row_length = row_lengths.pop() if len(row_lengths) == 1 else 1
+    rows_cross_structs = row_length % len(members) and len(members) % row_length
+    if rows_cross_structs and row_length == len(padded):
+        return padded
+    if not parameter["pointer"]:
+        return padded if count == len(padded) * parameter["length"] else members
+    if count % len(members) and not count % len(padded) and row_length == 1:
+        log.warning("%s: each %s takes %d numbers here, with its padding, but %d from a list whose length is a multiple of that. Give it a NumPy array",
+                    parameter["name"], parameter["c"], len(padded), len(members))
+        return padded
+    if rows_cross_structs and not count % len(members):
+        log.warning("%s: each %s has %d numbers, so rows of %d run together", parameter["name"], parameter["c"], len(members), row_length)
+    return members
+
+
 def _from_numbers(parameter: dict[str, Any], value: tuple[Any, ...] | list[Any]) -> Any:
     """Structs are filled member by member. NumPy would give all numbers one type, and so an `int` the bits of a double."""
     members = _members(parameter)
@@ -86,6 +114,7 @@ def _from_numbers(parameter: dict[str, Any], value: tuple[Any, ...] | list[Any])
         return value  # the check of its type takes NumPy's float16
     if may_have_halves:
         raise _refuse(parameter, f"{parameter['c']} may have floats of 16 bits, so give it a NumPy array or record instead of numbers")
+    members = _filled_members(parameter, members, value, len(given))
     if parameter["pointer"] and len(given) % len(members):
         raise _refuse(parameter, f"each {parameter['c']} has {len(members)} numbers, and {len(given)} are no multiple of that")
     if not parameter["pointer"] and len(given) > len(members) * parameter["length"]:

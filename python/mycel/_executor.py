@@ -89,13 +89,13 @@ class Executor(concurrent.futures.Executor):
         trust = True if trust is None and mesh._roster.is_own_machine() else trust
         wanted = wanted._replace(world=_reach.complete(wanted.world, mesh._roster.is_own_machine()))
         fits_here = not wanted.are_special() and _reach.is_here(wanted.world)
-        self.job = Job(truster(mesh, trust), wanted, here if fits_here else 0, chunk, packages, Caller().add, falls_back and fits_here)
+        self._open: set[Future] = set()
+        self.places = Places(self.pool.warn, wanted.world.draws, self._open)
+        self.job = Job(truster(mesh, trust), wanted, here if fits_here else 0, chunk, packages, Caller().add, self.places.hear, falls_back and fits_here)
         self._functions: dict[bytes, Shared] = {}
-        self.places = Places(self.pool.warn)
         self._settings: dict[frozenset[Any], Settings] = {}  # by the marks of calls
         self._trusts_all = trust is True
         self._lock = threading.Lock()
-        self._open: set[Future] = set()
         self._closed = self._warned = False
         self._counted = 0, -COUNTED_SECONDS  # `_max_workers`, and when
         if initializer is not None:

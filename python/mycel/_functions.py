@@ -79,6 +79,7 @@ class Order(NamedTuple):
     shared: list[Shared]
     members: list[bytes]  # that alone may see it; none: all
     private: str  # why
+    first_draws: _generators.Reports  # of all its tries
     calls: int = 1  # of a shard, at most
     offers: Holders | None = None
     source: bytes = b""  # for their logs
@@ -170,11 +171,11 @@ class Functions:
                 self._environments.note(one.code[0], one.code[1].copy, ())
             private = executor.job.why_private() if executor.job.private else ""
         members = [self._mesh.members()[0].key, *(options.trust or ())] if private else []  # type: ignore[misc]
-        return Order(options, packed[2], None, list(found.values()), [], members, private), calls
+        return Order(options, packed[2], None, list(found.values()), [], members, private, _generators.Reports()), calls
 
     def _over_shards(self, options: Options, function: Callable[..., Any], arguments: tuple[Any, ...]) -> Order:
         order, (call,) = self._pack(options, function, [arguments])
-        if _generators.are_among(call.marks):
+        if _generators.are_among(call.marks) and not options.needs.world.draws:
             self.warn(order.pace, _generators.SAME_IN_SHARDS)
         tables = {one.table_rows for one in order.inputs if not one.whole and (one.shape is not None or one.table_rows is not None)}
         if len(tables) > 1:
@@ -215,7 +216,7 @@ class Functions:
         if len(calls) > 1:
             marks, shared_marks = set().union(*(call.marks for call in calls)), set().union(*(one.code[0] for one in order.inputs))
             with _steps.pickled_collections():
-                order = order._replace(streams=_generators.policy(marks, shared_marks, inputs, args))
+                order = order._replace(streams=_generators.policy(marks, shared_marks, inputs, args, options.needs.world.draws))
         return order._replace(inputs=[batches, *order.inputs], shared=list(common), calls=max(end - first for first, end in itertools.pairwise(cuts)))
 
     # ---- a step's bytes ----
@@ -302,6 +303,8 @@ class Functions:
                 self.warn(order.pace, "results may be wrong", why)
         elif what == _steps.OUTPUT and data.startswith(_streams.DRAW_NOTE):
             draws.add(data)
+        elif what == _steps.OUTPUT and data.startswith(_streams.FIRST_DRAWS_NOTE):
+            order.first_draws.add(data.removeprefix(_streams.FIRST_DRAWS_NOTE).decode(errors="replace"))
         elif what == _steps.OUTPUT and data in NOTED:
             self.warn(order.pace, NOTED[data])
         elif what == _steps.OUTPUT:
@@ -348,6 +351,8 @@ class Functions:
                     one.offers = order.offers
                 if order.offers:
                     order.offers.note_step(skipped)
+                if warning := order.first_draws.warning(order.options.needs.world.draws):
+                    self.warn(order.pace, warning)
                 return total, made
             except Fault as fault:
                 if may_share and fault.data.rstrip().endswith(_streams.SHARED.encode()):

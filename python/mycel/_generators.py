@@ -1,16 +1,18 @@
 """The caller's search for random generators in calls, by the marks of their pickles (mycel/_calls.py). mycel/_streams.py gives their
-copies different streams. Where it can't, the caller warns."""
+copies different streams. Where it can't, or where a script may have meant the same numbers, the caller warns."""
 import itertools
 import random
 import re
 import sys
+import threading
 import weakref
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sized
 from typing import Any
 
 from mycel import _streams
 from mycel._calls import Original, Shared
 from mycel._worker import STREAM
+from mycel._world import NOISE, PARAMETERS
 
 MARK = re.compile(r"numpy\.random\S* \w*(ctor|Generator|RandomState)|torch(\._C)? Generator")  # its module and name
 SAME_IN_SHARDS = ("the function or its arguments hold a random generator, and each shard gets a copy of it, so all draw the same numbers. Make one for "
@@ -19,6 +21,13 @@ SAME_IN_WORKERS = ("the function holds a random generator, and each worker gets 
                    "Make one in each call, from a seed among its arguments")
 SAME_IN_CALLS = ("several calls have one random generator among their arguments, and each gets a copy of it, so all draw the same numbers. Give each call "
                  "its own, as from rng.spawn(count), or a seed")
+FIRST_CALL_ONLY = ("a worker drew from a random generator in its first call and in no later one. mycel gives each worker other random numbers, so weights or "
+                   f'a projection that are drawn once differ by worker, and the results are wrong. For the same numbers in all workers, pass draws="{PARAMETERS}". '
+                   f'If they should differ, pass draws="{NOISE}"')
+UNSEEDED = ("workers drew different parameters in their first calls, from a global generator or one of a module. A seed that your script sets doesn't reach "
+            "them, so the results are wrong. Seed that generator in your module or just before the draw, or draw from numpy.random.default_rng(SEED)")
+REPORTED_MOST = 4096  # pairs of a generator and a worker that the caller keeps for one function
+FUNCTIONS_MOST = 256  # of an executor, likewise
 
 
 def _is_generator(mark: Any) -> bool:
@@ -49,8 +58,10 @@ def _is_one_in_several(inputs: list[Any]) -> bool:
     return False
 
 
-def policy(marks: set[Any], shared_marks: set[Any], inputs: list[Any], args: tuple[Any, ...]) -> _streams.Policy:
+def policy(marks: set[Any], shared_marks: set[Any], inputs: list[Any], args: tuple[Any, ...], draws: str) -> _streams.Policy:
     """`marks` are those of all calls and their function, and `shared_marks` those of the shared values that they use."""
+    if draws == PARAMETERS:
+        return _streams.Policy(False, None, keeps_states=True)
     in_shared = _may_be_among(shared_marks)
     if not in_shared and not _may_be_among(marks):
         return _streams.Policy(False, None)
@@ -59,16 +70,50 @@ def policy(marks: set[Any], shared_marks: set[Any], inputs: list[Any], args: tup
     return _streams.Policy(True, 1 if in_shared or _streams.find(args)[0] else None)
 
 
-class Places:
-    """Numbers an executor's calls of each function that draws from a generator, for `_streams.separate_worker`. `warn` takes a pace and a text."""
+class Reports:
+    """The reports of `_streams.FirstDraws` on one function, from all its workers."""
 
-    def __init__(self, warn: Callable[[str, str], None]) -> None:
-        self._warn = warn
+    def __init__(self) -> None:
+        self._states: dict[tuple[str, ...], str] = {}  # by a generator's name and a worker
+
+    def add(self, report: str) -> None:
+        for word in report.split():
+            *key, state = word[:256].split("=")
+            if not state:
+                self._states.pop(tuple(key), None)
+            elif key and len(self._states) < REPORTED_MOST:
+                self._states[tuple(key)] = state
+
+    def warning(self, draws: str) -> str:
+        """The warning that they call for, or "". If all workers have left a generator in one state, the call has seeded it by itself, or they have drawn the same."""
+        by_name: dict[str, list[str]] = {}
+        for (name, *_), state in self._states.items():
+            by_name.setdefault(name, []).append(state)
+        for states in by_name.values():
+            differ = len({state.rstrip("!") for state in states}) > 1
+            if draws == PARAMETERS and differ:
+                return UNSEEDED
+            if not draws and (differ or len(states) == 1) and any(state.endswith("!") for state in states):
+                return FIRST_CALL_ONLY
+        return ""
+
+
+class Places:
+    """Numbers an executor's calls of each function that draws from a generator, for `_worker.take_stream`, and hears the workers' reports. `warn` takes
+    a pace and a text, `draws` is the script's keyword, and `unfinished` has the executor's open futures."""
+
+    def __init__(self, warn: Callable[[str, str], None], draws: str, unfinished: Sized) -> None:
+        self._warn, self._draws, self._unfinished = warn, draws, unfinished
+        self._all_calls = itertools.count()
+        self._lock = threading.Lock()
+        self._reports: dict[str, Reports] = {}  # by pace
         self._counters: weakref.WeakKeyDictionary[Shared, Iterator[int] | None] = weakref.WeakKeyDictionary()
         self._last_states: set[tuple[int, bytes]] = set()  # of the generators among the last call's arguments
 
     def check_arguments(self, original: Original, marks: set[Any], pace: str) -> None:
         """Warns if a call has the generator of the call before it, in the same state. `marks` are those of the packed call."""
+        if self._draws:
+            return
         before, self._last_states = self._last_states, _streams.states_in(original[1:]) if are_among(marks) else set()
         if before & self._last_states:
             self._warn(pace, SAME_IN_CALLS)
@@ -76,7 +121,9 @@ class Places:
     def add(self, original: Original, packed: tuple[Shared | None, set[Any], str]) -> Original:
         """The call, with its place if it needs one. `packed` is its pickled function."""
         shared, marks, pace = packed
-        if shared is None:
+        if self._draws == NOISE:
+            return *original[:2], {**original[2], STREAM: next(self._all_calls)}
+        if shared is None or self._draws == PARAMETERS:
             return original
         if shared not in self._counters:
             holds_generators = are_among(marks)
@@ -86,3 +133,15 @@ class Places:
                 self._warn(pace, SAME_IN_WORKERS)
         counter = self._counters[shared]
         return original if counter is None else (*original[:2], {**original[2], STREAM: next(counter)})
+
+    def hear(self, pace: str, report: str) -> None:
+        """Before a call's future gets its result. The last open call's result comes after the warning. Any thread."""
+        if not report and not self._reports:
+            return
+        with self._lock:
+            if report and (pace in self._reports or len(self._reports) < FUNCTIONS_MOST):
+                self._reports.setdefault(pace, Reports()).add(report)
+            due = {one: reports.warning(self._draws) for one, reports in self._reports.items()} if len(self._unfinished) <= 1 else {}
+        for one, text in due.items():
+            if text:
+                self._warn(one, text)

@@ -205,6 +205,7 @@ class Step:
         self._scratch = scratch
         self._copies: Any = None  # of a loader's files (mycel/_copies.py)
         self._own_modules: tuple[int, list[Any]] = 0, []  # the size of sys.modules, and the user's modules in it
+        self._module_draws: tuple[Any, Any] = None, None  # the last function's checksum, and its FirstDraws of the modules' generators
         self.begin(b"")
 
     def begin(self, pickled: bytes) -> None:
@@ -223,6 +224,7 @@ class Step:
             self._copies.close()
         self._copies = None
         self._streams: Any = None  # of plain inputs (mycel/_streams.py)
+        self._watched_function: Any = None  # the blob that `_module_draws` is of
         self._settled: tuple[Any, int] | None = None  # the blob of their function, and its checksum after this worker's first run
         self._kept: tuple[Any, object] | None = None  # the blob of a large function that stays between shards, and its fingerprint
         self._calls_since = 0  # .. and the calls since that was compared
@@ -306,6 +308,8 @@ class Step:
     def _begin_shard(self, function: Any) -> None:
         """`function` is a blob. A large one stays loaded, and `answer` checks that no call has changed it."""
         self._calls_since += 1
+        if function:
+            function.has_stream = False
         if function and (len(function.data) < KEPT_BYTES or self._is_stateful):
             function.function = None
         elif function and not (self._kept and self._kept[0] is function):
@@ -314,17 +318,48 @@ class Step:
             with self.modules["watch"].paused():
                 self._kept = function, _fingerprint(function.function)
 
+    def _watch_modules(self, function: Any) -> Any:
+        """The FirstDraws of the modules' generators, or None. Like a module's caches, it lasts while steps have the same function. `function` is a
+        blob. A step over shards seeds nothing, but an earlier step over plain inputs may have."""
+        world = self.modules["world"]
+        if not function or world.draws == world.NOISE or not (world.draws or "streams" in self.modules):
+            return None
+        if function is not self._watched_function:
+            self._watched_function, checksum = function, zlib.crc32(function.data)
+            if checksum != self._module_draws[0]:
+                self._module_draws = checksum, self.modules["streams"].FirstDraws()
+        if world.draws:
+            return self._module_draws[1].watch_unseeded(self._list_own_modules())
+        return self._module_draws[1].watch_modules(with_unseeded=bool(self._streams))
+
+    @contextlib.contextmanager
+    def _reporting(self, first_draws: Any) -> Iterator[None]:
+        """Runs a call under that watch, unless the script draws noise."""
+        if not first_draws or self.modules["world"].draws == self.modules["world"].NOISE:
+            yield
+            return
+        try:
+            with first_draws:
+                yield
+        finally:
+            if report := first_draws.report():
+                self._tell(self.modules["streams"].FIRST_DRAWS_NOTE + report.encode())
+
     def _value(self, place: int, call: Any) -> Pieces:
         assert self._plan
         plan, totals = self._plan, self.modules["totals"]
         function, arguments, named = self.worker.load(*call)
         self.modules["watch"].see_arguments(function, arguments, named)
+        first_draws = None
         if self._streams:
-            self._streams.begin_call(place, arguments[2:] if function is self.worker.with_settings else arguments)
-        if plan.mode == KEEP:
-            result = function(*arguments, **named)
-            return [b"".join(_boxed(result)) if plan.rows is None else _as_rows(result, plan.rows)]
-        flat = self.worker.flat_value(self.modules, lambda: function(*arguments, **named), plan.op, place)
+            first_draws = self._streams.begin_call(place, arguments[2:] if function is self.worker.with_settings else arguments)
+        elif plan.call:
+            self.worker.take_stream(self.modules, call[0], function, arguments, named)
+        with self._reporting(first_draws), self._reporting(self._watch_modules(call[0])):
+            if plan.mode == KEEP:
+                result = function(*arguments, **named)
+                return [b"".join(_boxed(result)) if plan.rows is None else _as_rows(result, plan.rows)]
+            flat = self.worker.flat_value(self.modules, lambda: function(*arguments, **named), plan.op, place)
         pieces: Pieces = totals.write_or_carry(flat, place, plan.carried) if plan.mode == TOTAL else totals.write(flat, place, False)
         return pieces
 
@@ -339,7 +374,8 @@ class Step:
                 self._begin_run(place, call[0])
             if self._plan.mode == EACH:
                 loading = watch.uses
-                pieces = [self.worker.run(self.modules, *call)[1]]
+                with self._reporting(self._watch_modules(call[0])):
+                    pieces = [self.worker.run(self.modules, *call)[1]]
                 watch.uses |= loading
             else:
                 pieces = self._value(place, call)

@@ -7,14 +7,15 @@ Named tuples become dicts. Their keys, and the other keys, are MARK and a JSON l
     ["key", label]      a dict's key
     ["field", name]     a field of a named tuple
     ["place", name]     only from the first input: the field's position
-    ["grid", [frequency, label]]  the dict's keys are bins of this frequency (mycel/_bins.py), and this is one of them
+    ["grid", [bins, label]]  the dict's keys are such bins, and this is one of them
 
 A Series, a DataFrame, a date or a Decimal becomes the bytes of a *table*, which the caller merges by columns (mycel/_tables.py):
 
     packed   u32 count | u64 size of each piece | the pieces. The first is a JSON head, which names the others by their numbers
     table    packed; its head has "kind", and "value" for a scalar, or else "name", "axes" and "blocks"
     axis     packed; its head has "names", "frequency", "bins" and "levels". A level has `values`, and an array of codes or null.
-             "bins" has for each level the frequency of the bins that the call has made of it (mycel/_bins.py), or null
+             "bins" has for each level the bins that the call has made of it, or null
+    bins     [frequency, span]. The span is the first and the last label of all bins that the call has made (mycel/_bins.py), or null
     values   ["array", array], ["zoned", zone, array], ["categories", is ordered, values, array], or ["labels", dtype, list]
     block    some columns: their positions, a type, an array with a row for each column, and an array that marks missing cells or null.
              The type is null for numbers, or `values` without elements. With the type "labels" a list stands for the arrays
@@ -25,6 +26,7 @@ import json
 import math
 import struct
 import sys
+from collections.abc import Callable
 from decimal import Decimal
 from typing import Any
 
@@ -171,9 +173,10 @@ def _is_raw(dtype: Any, kinds: str) -> bool:
     return isinstance(dtype, sys.modules["numpy"].dtype) and dtype.kind in kinds and dtype.itemsize <= 8
 
 
-def _bin_frequency(labels: Any) -> str | None:
+def _bins_made(labels: Any) -> list[Any] | None:
     bins = sys.modules.get("mycel_bins")
-    return bins.frequency_made(labels) if bins else None
+    frequency = bins.frequency_made(labels) if bins else None
+    return [frequency, _write_label(bins.span_made(frequency))] if bins and frequency else None
 
 
 def _axis(index: Any) -> bytes:
@@ -188,7 +191,7 @@ def _axis(index: Any) -> bytes:
     else:
         levels.append([packer.values(index), None])
     frequency = getattr(index, "freqstr", None) if index.dtype.kind in "mM" else None
-    bins = [_bin_frequency(labels) for labels in getattr(index, "levels", [index])]
+    bins = [_bins_made(labels) for labels in getattr(index, "levels", [index])]
     return packer.packed({"names": list(map(_write_label, index.names)), "frequency": frequency, "bins": bins, "levels": levels})
 
 
@@ -297,8 +300,8 @@ def _flat_dict(result: dict[Any, Any], op: str, first: bool) -> dict[Any, Any]:
     flat = {_flat_key(key): flatten(value, op, first) for key, value in result.items()}
     if len(flat) < len(result):
         raise ValueError("the result has several keys that are NaN")
-    if ":" not in op and (frequency := _bin_frequency(list(result))):
-        flat[_marked("grid", [frequency, _write_label(next(iter(result)))])] = 0
+    if ":" not in op and (bins := _bins_made(list(result))):
+        flat[_marked("grid", [bins, _write_label(next(iter(result)))])] = 0
     return flat
 
 
@@ -330,17 +333,17 @@ def flatten(result: Any, op: str, first: bool) -> Any:
     return result.data if hasattr(result, "filled") else result
 
 
-def _check_grids(marks: list[list[Any]]) -> None:
-    """Each mark is a frequency, and a key of one result."""
+def _check_grids(marks: list[list[Any]], warn: Callable[[str], None]) -> None:
+    """Each mark has the bins and a key of one result."""
     import pandas
 
     from mycel import _bins
-    for frequency in {frequency for frequency, _ in marks}:
-        if _bins.has_several_grids(pandas.Index([read_label(label) for its, label in marks if its == frequency]), 0, frequency):
-            raise ValueError(_bins.SHIFTED.format(frequency))
+    for frequency in {frequency for (frequency, _), _ in marks}:
+        spans, keys = zip(*((read_label(span), read_label(key)) for (its, span), key in marks if its == frequency), strict=True)
+        _bins.check_grids(pandas.Index(list(keys)), 0, frequency, [(span, [place]) for place, span in enumerate(spans)], warn)
 
 
-def _restore_dict(total: dict[Any, Any]) -> Any:
+def _restore_dict(total: dict[Any, Any], warn: Callable[[str], None]) -> Any:
     grids = []
     roles: dict[str, dict[Any, Any]] = {"key": {}, "field": {}, "place": {}}
     for key, value in total.items():
@@ -350,9 +353,9 @@ def _restore_dict(total: dict[Any, Any]) -> Any:
             continue
         if (label := read_label(written)) in roles[role]:
             raise ValueError(f"the results have the key {label!r} in several forms")
-        roles[role][label] = restore(value)
+        roles[role][label] = restore(value, warn)
     if grids:
-        _check_grids(grids)
+        _check_grids(grids, warn)
     keys, fields, places = roles.values()
     if fields and keys:
         raise ValueError("some results have labels, and others don't")
@@ -366,8 +369,8 @@ def _restore_dict(total: dict[Any, Any]) -> Any:
         return keys
 
 
-def restore(total: Any) -> Any:
+def restore(total: Any, warn: Callable[[str], None]) -> Any:
     """The total with its keys and named tuples. ValueError: the results don't fit each other; that or another error for a false total."""
     if type(total) in (list, tuple):
-        return total if set(map(type, total)) <= SIMPLE else type(total)(map(restore, total))
-    return _restore_dict(total) if type(total) is dict else total
+        return total if set(map(type, total)) <= SIMPLE else type(total)(restore(one, warn) for one in total)
+    return _restore_dict(total, warn) if type(total) is dict else total

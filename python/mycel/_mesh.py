@@ -272,7 +272,7 @@ class Mesh:
             cpus: int | None = None, memory: int | str | None = None, gpu: bool = False,
             trust: Trust = None, packages: Iterable[str] = (), here: float | None = None,
             folders: Folders = None, env: Env = None, network: bool | None = None,
-            progress: bool | None = None, timeout: float | None = None) -> Iterator[Any]:
+            progress: bool | None = None, timeout: float | None = None, draws: str | None = None) -> Iterator[Any]:
         """As the built-in `map`, on all members that lend themselves to tasks (`mycel lend tasks`). Results come in the inputs' order.
 
         The function is sent with the packages that it imports, those that `packages` names, and your Python where a member lacks it. It runs in a
@@ -283,6 +283,8 @@ class Mesh:
         `folders=["/data", "/results:rw"]` and `network=True` take the members that lend these, and `env=["TOKEN"]` or `env={"A": "b"}` sends
         variables. If calls use other files, variables or the network, they run on this machine with a warning. If you have asked for members, by
         `here=0` or a call's needs, they raise TaskError instead. `folders=[]`, `env=[]` and `network=False` say that they need none.
+        `draws` says what the calls' random numbers are. "noise" gives each worker other ones. "parameters" gives all workers the same ones, for
+        weights or a projection that are drawn at their first use.
         A long map shows a progress bar in terminals and notebooks; `progress` turns that on or off.
         Results are numbers, texts, lists, dicts, bytes, arrays or other values without code. Objects of your own kinds could run code in
         your process: they are opened only from this machine, and from members that you name in `trust`. Only they get variables that your
@@ -291,7 +293,7 @@ class Mesh:
 
         If the inputs are collections (see `shard`), the function gets their shards where these lie, and there is a result for each shard.
         """
-        needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network), timeout)
+        needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network, draws), timeout)
         if held := [one for one in inputs if isinstance(one, Collection)]:
             if len(held) < len(inputs) or all(one.whole for one in held):
                 raise UsageError("map takes either collections, of which one has shards, or other inputs; functools.partial adds further arguments")
@@ -302,7 +304,8 @@ class Mesh:
 
     def map_reduce(self, function: Callable[..., Any], inputs: Collection | Iterable[Any], op: str = "sum", *, args: tuple[Any, ...] = (),
                    cpus: int | None = None, memory: int | str | None = None, gpu: bool = False, packages: Iterable[str] = (),
-                   trust: Trust = None, folders: Folders = None, env: Env = None, network: bool | None = None, timeout: float | None = None) -> Any:
+                   trust: Trust = None, folders: Folders = None, env: Env = None, network: bool | None = None, timeout: float | None = None,
+                   draws: str | None = None) -> Any:
         """The exact total of `function(x, *args)` for all inputs. The inputs of a collection (see `shard`) are its shards; a collection in `args`
         gives its shard of the same number. The members add up numbers and arrays, so that these results never come here. Your process merges
         tables, results with infinities, and totals of more than 2,097,152 numbers, with the same bits.
@@ -313,7 +316,7 @@ class Mesh:
         A call that fails raises TaskError. The rest is as for `executor`.
         """
         _check_inputs(inputs, args)
-        needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network), timeout)
+        needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network, draws), timeout)
         return _reduce.run(self, self._options(trust, needs, packages), function, inputs, op, tuple(args))
 
     # ---- data that stays ----
@@ -326,13 +329,14 @@ class Mesh:
 
     def load(self, function: Callable[..., Any], items: Collection | Iterable[Any], *, args: tuple[Any, ...] = (), cpus: int | None = None,
              memory: int | str | None = None, packages: Iterable[str] = (), trust: Trust = None,
-             folders: Folders = None, env: Env = None, network: bool | None = None, timeout: float | None = None, rows: Any = None) -> Collection:
+             folders: Folders = None, env: Env = None, network: bool | None = None, timeout: float | None = None, rows: Any = None,
+             draws: str | None = None) -> Collection:
         """Makes a shard of `function(item, *args)` for each item, on the member where it stays. An item that is the path of a file takes the
         file along, and the function gets a copy at that path; an absolute one gets a temporary folder before it.
         The items may be a collection's shards, too. A lost shard is made again, so the function must give the same result each time.
         For kernels over offers it returns an array, and `rows` is the NumPy type of its rows, such as ("f4", 13)."""
         _check_inputs(items, args)
-        options = self._options(trust, _calls.needs(cpus, memory, False, _reach.asked(folders, env, network), timeout), packages)
+        options = self._options(trust, _calls.needs(cpus, memory, False, _reach.asked(folders, env, network, draws), timeout), packages)
         return self._python_steps().load(options, function, items if isinstance(items, Collection) else list(items), tuple(args), rows)
 
     def data(self, name: str, *, holders: "Iterable[str | Member] | None" = None, allow_missing: bool = False) -> Collection:
@@ -357,14 +361,14 @@ class Mesh:
     def executor(self, trust: Trust = None, *, cpus: int | None = None, memory: int | str | None = None,
                  gpu: bool = False, packages: Iterable[str] = (),
                  folders: Folders = None, env: Env = None, network: bool | None = None, timeout: float | None = None,
-                 initializer: Callable[..., object] | None = None, initargs: Iterable[Any] = ()) -> "_executor.Executor":
+                 initializer: Callable[..., object] | None = None, initargs: Iterable[Any] = (), draws: str | None = None) -> "_executor.Executor":
         """An executor of concurrent.futures, whose calls run as those of `map` do. A future among a call's arguments stands for its result.
         Dask takes it as `scheduler=`.
 
         Each worker runs `initializer(*initargs)` before its first call, and serves no other executor. Calls see the global variables as
         it has left them. If it raises, they raise BrokenExecutor.
         """
-        needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network), timeout)
+        needs = _calls.needs(cpus, memory, gpu, _reach.asked(folders, env, network, draws), timeout)
         return _executor.Executor(self, trust, needs, packages=_packages.named(packages), initializer=initializer, initargs=initargs, falls_back=True)
 
     def kernel(self, source: str, name: str | None = None, *, defines: Mapping[str, object] | None = None,

@@ -403,7 +403,7 @@ class Pool:
         else:
             self.timed(call, seconds)
             trusted = not worker.lender or call.job.trusted({"peer_id": worker.lender.key.hex()})
-            _tasks.open_result(call.future, data[ANSWER.size:], trusted, worker.name, depends)
+            _tasks.open_result(call.future, data[ANSWER.size:], trusted, worker.name, depends, call.hear_draws)
             call.job.has_left |= bool(worker.lender)
         if depends and worker.lender:
             self._end(worker, YIELDED, 0, "")

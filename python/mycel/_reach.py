@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping
 
 from mycel import _watch
 from mycel._errors import UsageError
-from mycel._world import FILES, NETWORK, VARIABLES, ZONES, Pairs, World, is_within
+from mycel._world import FILES, NETWORK, NOISE, PARAMETERS, VARIABLES, ZONES, Pairs, World, is_within
 
 Folders = str | os.PathLike[str] | Iterable[str | os.PathLike[str]] | None
 Env = str | Iterable[str] | Mapping[str, str] | None
@@ -62,9 +62,11 @@ def _variables(given: Env) -> Pairs:
     return tuple(sorted(found.items()))
 
 
-def asked(folders: Folders = None, env: Env = None, network: bool | None = None) -> World:
+def asked(folders: Folders = None, env: Env = None, network: bool | None = None, draws: str | None = None) -> World:
     """An empty list, or False, says that calls need nothing of that kind, so nobody watches them for it."""
-    world = World(_folders(folders), _variables(env), bool(network))
+    if draws not in (None, NOISE, PARAMETERS):
+        raise UsageError(f'invalid draws {draws!r}: expected "{NOISE}" or "{PARAMETERS}"')
+    world = World(_folders(folders), _variables(env), bool(network), draws=draws or "")
     if len("".join(words(world)).encode()) > REACH_BYTES:
         raise UsageError(f"folders and env have more than {REACH_BYTES} bytes together: pass long values as arguments")
     kinds = (FILES, folders, world.folders), (VARIABLES, env, world.env), (NETWORK, network, world.network)

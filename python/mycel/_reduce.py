@@ -98,7 +98,7 @@ def _shaped(flat: Callable[[], Any], inputs: Sequence[Any] | None, op: str, warn
         if ":" in op:
             total = {key: ranking(best) for key, best in total.items()} if isinstance(total, dict) else ranking(total)
         total = _totals.restore(total)
-        return _labels.restore(total) if _labels.MARK in keys else total
+        return _labels.restore(total, warn) if _labels.MARK in keys else total
     except ERRORS as error:
         raise TaskError(f"the results can't be merged: {error}") from None
 

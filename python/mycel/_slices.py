@@ -4,11 +4,11 @@
 so a write to it may be meant for `a`. The place of the write decides:
 
     in the statement that takes the slice, as in `a[1][2] = 99`    it has no other use, so it goes to `a`, too
-    to the current row of `for row in a`                           it may have either meaning, and raises TypeError
     anywhere else, or by C code that NumPy doesn't report          it changes the copy, and the next use of `a` warns
 """
 import dis
 import sys
+import warnings
 import weakref
 import zlib
 from collections.abc import Callable
@@ -18,11 +18,14 @@ from typing import Any
 import numpy as np
 
 from mycel._arrays import BINARY_OPERATORS, DeviceArray
+from mycel._errors import Error
 
 WRITING_FUNCTIONS = (np.copyto, np.place, np.putmask, np.fill_diagonal)  # they change their first argument, and not by its methods
 WRITING_METHODS = ("__setitem__", "fill", "partition", "put", "setfield", "sort")
 COPYING_METHODS = ("astype", "copy", "flatten")
 CHECKSUM_PIECE = 8 * 2039  # bytes; a prime number of words, so that moved rows change the sums
+BY_IDENTITY = "this comparison of mycel arrays only says whether both are the same array: write np.array_equal(a, b), (a == b).any() or `a is b`"
+BY_VALUE = "mycel arrays of one element are compared by their values, so a search of a list or tuple has found another array: search by `is`"
 STATEMENT_ENDS = frozenset(code for name, code in dis.opmap.items() if name.startswith(("STORE_", "POP_TOP", "RETURN_", "YIELD_")))
 
 
@@ -50,7 +53,7 @@ class Origin:
         self._memory, self._layout, self._index = weakref.ref(rows._bytes), (rows.dtype, rows.shape, rows._offset), index
         self._frame, self._code, self._instruction = id(frame), frame.f_code, frame.f_lasti
         self.place = frame.f_code.co_filename, frame.f_lineno or 0
-        self.copy, self._is_record, self.is_current_row, self.is_changed = copy, is_record, False, False
+        self.copy, self._is_record, self.is_changed = copy, is_record, False
         self._checksum = _checksum(self.copy)
         self.__array_interface__ = copy.reshape(-1).view("u1").__array_interface__
 
@@ -98,10 +101,6 @@ class Origin:
             memory.changed_slice = self.place
         self.is_changed = True
 
-    def check_write(self) -> None:
-        if self.is_current_row and self._rows() is not None:
-            raise TypeError("the rows in a loop over a mycel array are copies, so this write would be lost: write a[i, j] = x, or loop over np.asarray(a)")
-
     def pass_on_write(self, is_assigned_later: bool) -> None:
         """After a write to the copy. `is_assigned_later`: as in `a[0] += 1`, which ends with `a[0] = ..`."""
         rows = self._rows()
@@ -134,8 +133,6 @@ def _as_tuple(value: Any) -> tuple[Any, ...]:
 
 def _write(targets: tuple[Any, ...], function: Callable[[], Any], is_assigned_later: bool = False) -> Any:
     origins = [target.origin for target in targets if isinstance(target, Slice) and target.origin]
-    for origin in origins:
-        origin.check_write()
     result = function()
     for origin in origins:
         origin.pass_on_write(is_assigned_later)
@@ -198,6 +195,50 @@ for _name in COPYING_METHODS:
     setattr(Slice, _name, _copying_method(_name))
 for _name in BINARY_OPERATORS:
     setattr(Slice, f"__i{_name}__", _in_place_operator(f"__i{_name}__"))
+
+
+class Comparison(Slice):
+    """The elements of `a == b` or `a != b`. Python's containers ask for its truth, as in `b in (a, b)`, and that says whether both are one array."""
+
+    identity: bool | None = None  # None: it is an ordinary array, which a method of a comparison has made
+    warns = False
+
+    def __bool__(self) -> bool:
+        if self.identity is None:
+            return bool(_plain(self))
+        if self.warns:
+            warnings.warn(BY_IDENTITY, stacklevel=2)
+        return self.identity
+
+
+def compare(array: DeviceArray, method: str, other: Any) -> Any:
+    """`array == other` or `!=`. Python also calls these to search a container. If the script itself compares with anything but a mycel array, it gets
+    NumPy's result and errors."""
+    caller, is_array = _calling_frame(), isinstance(other, DeviceArray)
+    is_written = caller.f_code.co_code[caller.f_lasti] == dis.opmap["COMPARE_OP"]
+    if isinstance(other, str | None):  # a test for a default, such as `a != None`
+        return NotImplemented
+    if is_written and not is_array:
+        return getattr(array.__array__(), method)(other)
+    try:
+        is_closed = not array._bytes.handle or (is_array and not other._bytes.handle)
+        elements = NotImplemented if is_closed else getattr(array.__array__(), method)(other.__array__() if is_array else other)
+    except (TypeError, ValueError) as error:  # their shapes or types don't fit each other
+        if isinstance(error, Error):
+            raise
+        elements = NotImplemented
+    identity = (array is other) == (method == "__eq__")
+    if elements is NotImplemented and is_written:
+        warnings.warn(BY_IDENTITY, stacklevel=3)
+        return identity
+    if getattr(elements, "size", 1) == 1:
+        is_search_for_other = is_array and array is not other and not is_written
+        if is_search_for_other and elements is not NotImplemented and bool(elements) != identity:
+            warnings.warn(BY_VALUE, stacklevel=3)
+        return elements
+    made = elements.view(Comparison)
+    made.identity, made.warns = identity, is_written
+    return made
 
 
 def take(rows: DeviceArray, index: Any) -> Any:

@@ -9,11 +9,17 @@ again: a generator gets streams at once if the function's code calls a drawing m
 
 Generators of imported modules aren't copied from the caller, but a module that seeds one gives it the same state in all workers. They outlive
 the step, and go on from their present state. Each worker mixes the place of its first run into them.
+
+Streams are right for noise, and wrong for parameters that a function draws at their first use. Only the script knows which it means, and says so
+by `draws=`. With "parameters" no generator is seeded. With "noise" maps, executors and steps over shards seed all of theirs, too. Without the
+keyword, workers report the generators that they have drawn from in their first call alone (`FirstDraws`), and the caller warns.
 """
 import contextlib
 import dis
 import hashlib
+import importlib
 import itertools
+import os
 import pickle
 import random
 import sys
@@ -23,8 +29,10 @@ from typing import Any, NamedTuple
 
 SHARED = "<two runs draw from one generator>"
 DRAW_NOTE = b"\0drawn:"  # begins a note with a run's place and the keys of the generators that it has drawn from
-KEYS_TOLD = 256  # in such notes, by one worker in one step
+FIRST_DRAWS_NOTE = b"\0first draws:"  # begins a note with a report of FirstDraws
+KEYS_TOLD = 256  # in notes of either kind, by one worker in one step
 COPYING = {"bit_generator", "_bit_generator", "seed_seq", "jumped", "state", "setstate", "set_state", "getstate", "get_state", "spawn", "generate_state", "entropy"}
+_seeded_in_modules: dict[str, Any] = {}  # by their names: the generators that this worker has seeded, and that outlive a step
 
 
 class Shared(Exception):
@@ -37,6 +45,7 @@ class Policy(NamedTuple):
     in_function: bool  # the function's pickle may have generators
     first_argument: int | None  # the arguments from this one on may have generators that several calls get
     all_are_shared: bool = False  # the step has started again
+    keeps_states: bool = False  # the script draws parameters, so no generator gets a stream
 
 
 # ---- generators of any library ----
@@ -96,8 +105,16 @@ def _reseed(generator: Any, digest: bytes, place: int) -> None:
         engine.state = type(engine)(seed).state
 
 
+def _global_generators() -> dict[str, Any]:
+    """Those behind `random.random`, `numpy.random.rand` and `torch.rand`, by their modules' names."""
+    found = {"random": getattr(random, "_inst", None), "numpy.random": getattr(sys.modules.get("numpy.random.mtrand"), "_rand", None),
+             "torch": getattr(sys.modules.get("torch"), "default_generator", None)}
+    return {name: generator for name, generator in found.items() if generator is not None}
+
+
 def _mix_global_generators(place: int) -> None:
-    """Those behind `random.random`, `numpy.random.rand` and `torch.rand`. Their own next numbers stand for their states."""
+    """Their own next numbers stand for their states."""
+    _seeded_in_modules.update(_global_generators())
     random.seed(random.getrandbits(128) << 32 | place)
     if numpy := sys.modules.get("numpy.random"):
         numpy.seed([*numpy.randint(1 << 32, size=4, dtype="u4"), place])
@@ -219,6 +236,59 @@ class _Watched:
         return before != self._seen
 
 
+class FirstDraws:
+    """The generators from which a function has drawn in its first call in this worker, and in no later one. Each call runs in a `with` of it.
+
+    A report has a word NAME=WORKER=STATE for each of them, after the second call. STATE is a hash of the state that the first call has left, and
+    ends with "!" if mycel had seeded the generator. A word with an empty STATE takes that back. mycel/_generators.py reads reports."""
+
+    def __init__(self) -> None:
+        self._worker, self._calls = os.urandom(4).hex(), 0
+        self._watched: dict[str, _Watched] = {}
+        self._states: dict[str, str] = {}
+        self._seeded: set[str] = set()
+        self._unreported: dict[str, str] = {}
+
+    def watch(self, generators: dict[str, Any], are_seeded: bool) -> "FirstDraws":
+        """Before a call. A later call may have another object under a name."""
+        for name, generator in itertools.islice(generators.items(), KEYS_TOLD):
+            if not self._calls or (name in self._watched and self._watched[name].generator is not generator):
+                self._watched[name] = _Watched(name, generator)
+                self._seeded |= {name} if are_seeded else set()
+        return self
+
+    def watch_modules(self, with_unseeded: bool) -> "FirstDraws":
+        """A global generator that mycel hasn't seeded shows whether the call seeds it by itself."""
+        return self if self._calls else self.watch(_global_generators() if with_unseeded else {}, False).watch(_seeded_in_modules, True)
+
+    def watch_unseeded(self, own_modules: list[types.ModuleType]) -> "FirstDraws":
+        """For a script that draws parameters: these generators aren't copies of the caller's, so they may differ by worker."""
+        if not self._calls and "numpy" in sys.modules:
+            importlib.import_module("numpy.random")  # NumPy would load it within the call
+        return self if self._calls else self.watch(_global_generators() | _module_generators(own_modules), False)
+
+    def __enter__(self) -> None:
+        for one in self._watched.values():
+            one.was_drawn_from()  # a new stream is no draw
+
+    def __exit__(self, *_: object) -> None:
+        self._calls += 1
+        for name, one in list(self._watched.items()):
+            has_drawn = one.was_drawn_from()
+            if self._calls == 1 and has_drawn:
+                self._states[name] = _digest(one.generator).hex()[:16] + "!" * (name in self._seeded)
+            elif self._calls == 1 or has_drawn:
+                del self._watched[name]
+                self._unreported |= {name: ""} if self._calls > 2 else {}
+            elif self._calls == 2:
+                self._unreported[name] = self._states[name]
+
+    def report(self) -> str:
+        """The news since the last one."""
+        news, self._unreported = self._unreported, {}
+        return " ".join(f"{name}={self._worker}={state}" for name, state in news.items())
+
+
 class Streams:
     """The generators of one step's loaded function, in one worker. `own_modules` lists the user's imported modules, and `tell` sends a note."""
 
@@ -231,12 +301,14 @@ class Streams:
         self._runs: list[int] = []  # their places
         self._module_count = 0  # in sys.modules, at the last search
         self._in_modules: set[int] = set()  # the engines that it has found
-        searches = policy.in_function or _module_generators(own_modules())
+        self._first_draws = FirstDraws()  # of the function's and the arguments' generators
+        searches = not policy.keeps_states and (policy.in_function or _module_generators(own_modules()))
         generators, functions = find(function) if searches else ([], [])
         self._named = {id(_engine(one)) for function in functions for one in drawn_by_name(function)}
         self._sent = {id(part) for one in generators for part in (_engine(one), _seed_sequence(one))}
         for number, generator in enumerate(generators):
             (self._with_streams if self._is_shared(generator) else self._watched).append(_Watched(number, generator))
+        self._first_draws.watch({f"function:{one.key}": one.generator for one in self._with_streams}, True)
 
     def _is_shared(self, generator: Any) -> bool:
         return self._policy.all_are_shared or id(_engine(generator)) in self._named
@@ -261,23 +333,27 @@ class Streams:
                 self._watched.append(_Watched(name, generator))
             elif place:
                 _reseed(generator, _digest(generator), place)
+                _seeded_in_modules[name] = generator
 
     def begin_run(self, place: int) -> None:
         self._runs.append(place)
-        self._separate_modules()
+        if not self._policy.keeps_states:
+            self._separate_modules()
         for one in self._with_streams:
             _reseed(one.generator, one.first_state, place)
 
-    def begin_call(self, place: int, arguments: tuple[Any, ...]) -> None:
-        """Each call has its own copy of the arguments, so each gets a stream."""
+    def begin_call(self, place: int, arguments: tuple[Any, ...]) -> FirstDraws:
+        """Each call has its own copy of the arguments, so each gets a stream. Returns the watch on the generators that have one."""
         if self._policy.first_argument is None:
-            return
+            return self._first_draws
         # The input comes last, so that it can't shift the numbers of the generators in `args`.
         for number, generator in enumerate(find(arguments[self._policy.first_argument:][::-1])[0]):
             if self._policy.all_are_shared:
                 _reseed(generator, _digest(generator) + b"argument", place)
+                self._first_draws.watch({f"argument:{number}": generator}, True)
             else:
                 self._watched_in_run.append(_Watched(f"argument {number}", generator))
+        return self._first_draws
 
     def end_run(self) -> None:
         """Shared: another run of this worker has drawn from the same generator. The caller compares the workers by their notes."""
@@ -290,12 +366,27 @@ class Streams:
         self._drawers |= dict.fromkeys(keys, place)
 
 
-def separate_worker(function: Any, place: int) -> None:
+def separate_worker(function: Any, place: int) -> FirstDraws:
     """For a map, an executor or a reduced task, which load a function once in each worker. `place` is that of its first call there. The worker
     with call 0 goes on from the caller's state, so a single worker draws what a loop would."""
+    generators = all_drawn_by_name(function)
+    for generator in generators if place else ():
+        _reseed(generator, _digest(generator), place)
+    return FirstDraws().watch({f"function:{number}": generator for number, generator in enumerate(generators)}, bool(place))
+
+
+def separate_all(function: Any, own_modules: list[types.ModuleType], place: int) -> None:
+    """The same for a script that draws noise: all generators of the function and of the modules."""
     if place:
-        for generator in all_drawn_by_name(function):
+        _mix_global_generators(place)
+        for generator in _distinct([*find(function)[0], *_module_generators(own_modules).values()]):
             _reseed(generator, _digest(generator), place)
+
+
+def separate_arguments(arguments: Any, place: int) -> None:
+    """For each call of such a script."""
+    for generator in find(arguments)[0] if place else ():
+        _reseed(generator, _digest(generator) + b"argument", place)
 
 
 # ---- in the caller ----

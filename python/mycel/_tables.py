@@ -163,9 +163,22 @@ def _union(axes: list[_Axis]) -> tuple[Any, list[Any]]:
     return index, [own[axis] for axis in axes]
 
 
+def _add_categories(index: Any, axes: list[_Axis]) -> None:
+    """Results with different unordered categories give plain labels. Scripts also ask these for `categories`, `codes` and the like, so the Index
+    gets those attributes from a CategoricalIndex with all the results' categories."""
+    pandas = load_pandas()
+    for number, labels in enumerate(getattr(index, "levels", [index])):
+        dtypes = list({axis.levels[number][0].dtype: None for axis in dict.fromkeys(axes)})
+        if isinstance(labels, pandas.CategoricalIndex) or not all(isinstance(one, pandas.CategoricalDtype) and not one.ordered for one in dtypes):
+            continue
+        union = dtypes[0].categories.append([dtype.categories for dtype in dtypes[1:]]).unique()
+        twin = pandas.CategoricalIndex(labels, union.take(_sorted_places(union)), name=labels.name)
+        vars(labels).update({name: getattr(twin, name) for name in set(dir(type(twin))) - set(dir(type(labels))) if not name.startswith("_")})
+
+
 def _check_grids(index: Any, level: int, results: dict[_Axis, Any], warn: Warn) -> None:
     """`results` has the positions of each result's labels in the total's `index`. One that has several grids by itself has no bins."""
-    made, given = {axis.bins[level] for axis in results}, {axis.frequency for axis in results}
+    made, given = {axis.bins[level] and axis.bins[level][0] for axis in results}, {axis.frequency for axis in results}
     are_bins = len(made) == 1 and None not in made
     frequency, *others = made if are_bins else given
     if others or frequency is None:
@@ -176,8 +189,9 @@ def _check_grids(index: Any, level: int, results: dict[_Axis, Any], warn: Warn) 
         return
     if has_several and not any(_bins.has_several_grids(index.take(own), level, frequency) for own in results.values()):
         if are_bins:
-            raise ValueError(_bins.SHIFTED.format(frequency))
-        warn(MAY_BE_SHIFTED.format(frequency))
+            _bins.check_grids(index, level, frequency, [(read_label(axis.bins[level][1]), own) for axis, own in results.items()], warn)
+        else:
+            warn(MAY_BE_SHIFTED.format(frequency))
 
 
 def _check_bins(index: Any, axes: list[_Axis], positions: list[Any], warn: Warn) -> None:
@@ -362,4 +376,7 @@ def merge(results: list[bytes | memoryview], numbers: list[Any], op: str, warn: 
         _check_bins(names, [axes[1] for _, axes in filled], columns, warn)
     blocks = [block for (table, _), *places in zip(filled, rows, columns, strict=True) for block in _blocks(table, *places)]
     total = pandas.DataFrame(dict(enumerate(_merge_blocks(blocks, len(index), len(names), op))), copy=False).set_axis(index, axis=0)
-    return total.set_axis(names, axis=1) if is_frame else total[0].rename(None).rename(read_label(first["name"]))
+    total = total.set_axis(names, axis=1) if is_frame else total[0].rename(None).rename(read_label(first["name"]))
+    for number, labels in enumerate(total.axes):
+        _add_categories(labels, [axes[number] for _, axes in filled])
+    return total

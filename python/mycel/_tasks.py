@@ -287,8 +287,8 @@ class Task:
         if depends and self.listener.depends(calls, depends):
             return
         show(said, peer)
-        for future, data in zip(futures, results, strict=True):
-            open_result(future, data, trusted, peer, depends)
+        for call, data in zip(calls, results, strict=True):
+            open_result(call.future, data, trusted, peer, depends, call.hear_draws)
 
     def cancel(self) -> None:
         """Ends the task on all members."""
@@ -327,7 +327,7 @@ def show(said: str, peer: str) -> None:
         print(f"{peer}: {line}", flush=True)
 
 
-def open_result(future: Future, data: Any, trusted: bool, peer: str, depends: str = "") -> None:
+def open_result(future: Future, data: Any, trusted: bool, peer: str, depends: str = "", hear_draws: Callable[[str], None] | None = None) -> None:
     """`depends` says why the call needs this machine: then its result can't be relied on, but an exception may be the sign of it."""
     try:
         done, result, trace = _values.load(data, trusted)
@@ -338,6 +338,8 @@ def open_result(future: Future, data: Any, trusted: bool, peer: str, depends: st
     except Exception as error:  # a trusted pickle runs its classes' own code
         settle(future, error=TaskError(f"{peer} gave no valid result: {error}"))
     else:
+        if hear_draws:
+            hear_draws(trace if done and isinstance(trace, str) else "")
         if done:
             settle(future, result, TaskError(depends) if depends else None)
             return

@@ -23,7 +23,8 @@ from typing import Any
 HEAD = struct.Struct("<IB")
 PIECE, LAST, NOTE, NOTICE = range(4)
 PIECE_MOST = (64 << 10) - HEAD.size
-# An answer: the call's number, one of the outcomes and its seconds, then (done, result, traceback) by mycel/_values.py.
+# An answer: the call's number, one of the outcomes and its seconds, then (done, result, text) by mycel/_values.py. The text is a
+# traceback, or for a result the report of `_streams.FirstDraws`.
 ANSWER = struct.Struct("<QBd")
 RAN, RETURNED, UNLOADABLE, UNSENDABLE = range(4)
 SETTINGS = "\0settings"  # among a call's named arguments
@@ -49,6 +50,7 @@ def enter(modules: dict[str, Any], fields: tuple[Any, ...], on_member: bool, has
     """Enters the world with these fields, before anything is imported. The watch on its calls takes its module's place."""
     world, folder = modules["world"].World(*fields), os.getcwd()
     modules["world"].enter(world, on_member)
+    modules["world"].draws = world.draws
     is_sandboxed = on_member and not world.own
     for name in THREADS if on_member and not has_processors else ():
         os.environ.setdefault(name, "1")
@@ -90,6 +92,7 @@ class Blob:
         self.data = data
         self.function: Any = None
         self.has_stream = False
+        self.first_draws: Any = None  # of its generators that have got a stream (mycel/_streams.py)
 
 
 class Initializer:
@@ -192,9 +195,22 @@ def flat_value(modules: dict[str, Any], call: "Callable[[], Any]", op: str, plac
         modules["bins"].end_call()
 
 
-def take_stream(modules: dict[str, Any], function: Blob, named: dict[str, Any]) -> None:
-    if (place := named.pop(STREAM, None)) is not None and not function.has_stream:
-        modules["streams"].separate_worker(function.function, place)
+def take_stream(modules: dict[str, Any], function: Blob | None, loaded: Any, arguments: tuple[Any, ...], named: dict[str, Any]) -> None:
+    """For any call but those of a step over plain inputs. A function without a blob has come with its arguments, as joblib's batches do."""
+    world, place = modules["world"], named.pop(STREAM, None)
+    if world.draws == world.NOISE:
+        place = world.shard_number if place is None else place
+        with modules["watch"].paused():
+            if not (function and function.has_stream):
+                modules["streams"].separate_all(function and function.function, modules["watch"].own_modules(), place)
+            modules["streams"].separate_arguments((None if function else loaded, arguments, named), place)
+    elif world.draws == world.PARAMETERS and function and not function.has_stream and world.shard_number is None:
+        function.first_draws = modules["streams"].FirstDraws().watch_unseeded(modules["watch"].own_modules())
+    elif place is None:
+        return
+    elif function and not function.has_stream:
+        function.first_draws = modules["streams"].separate_worker(function.function, place)
+    if function:
         function.has_stream = True
 
 
@@ -207,13 +223,15 @@ def run(modules: dict[str, Any], *call: Any) -> tuple[int, bytes]:
         outcome = RAN
         op, place = named.pop(REDUCTION, ("", modules["world"].shard_number))
         modules["world"].shard_number = place
-        take_stream(modules, call[0], named)
+        take_stream(modules, call[0], loaded, arguments, named)
         watch.see_arguments(loaded, arguments, named)
-        if op:
-            result = b"".join(modules["totals"].write(flat_value(modules, lambda: loaded(*arguments, **named), op, place), place, False))
-        else:
-            result = loaded(*arguments, **named)
-        value: tuple[bool, Any, str] = True, result, ""
+        first_draws = call[0] and call[0].first_draws
+        with first_draws or contextlib.nullcontext():
+            if op:
+                result = b"".join(modules["totals"].write(flat_value(modules, lambda: loaded(*arguments, **named), op, place), place, False))
+            else:
+                result = loaded(*arguments, **named)
+        value: tuple[bool, Any, str] = True, result, first_draws.report() if first_draws else ""
     except BaseException as error:  # whoever waits for the result gets it
         value = failure(error)
     try:
@@ -443,7 +461,7 @@ def give_value(number: int, op: str) -> None:
     watch, modules["world"].shard_number = modules["watch"], number - 1
     watch.begin()
     function, arguments, named = load(*call)
-    take_stream(modules, call[0], named)
+    take_stream(modules, call[0], function, arguments, named)
 
     def call_and_check() -> Any:
         result = function(*arguments, **named)

@@ -8,10 +8,12 @@ import time
 from typing import NamedTuple
 
 FILES, VARIABLES, NETWORK = "files", "variables", "network"
+NOISE, PARAMETERS = "noise", "parameters"
 HOME = "/tmp/.home"  # noqa: S108 - in a sandbox. Apart from the working folder, so that ~/a and ./a are two paths, as at the caller
 ZONES = "/usr/share/zoneinfo"
 Pairs = tuple[tuple[str, str], ...]
 shard_number: int | None = None  # in a worker: of the call that runs, for `mycel.shard_number`
+draws = ""  # in a worker: its world's
 
 
 class World(NamedTuple):
@@ -30,6 +32,7 @@ class World(NamedTuple):
     locale_env: Pairs = ()
     own: tuple[tuple[str, ...], Pairs] | None = None  # the caller's sys.path and environment, if the peers are its own and have no sandbox
     argv: tuple[str, ...] = ()  # the caller's sys.argv. It may hold secrets, so no sandbox gets it
+    draws: str = ""  # NOISE or PARAMETERS, if the script says what its random numbers are (mycel/_streams.py)
 
     def has_reach(self) -> bool:
         """Whether a member must lend more than a sandbox (jobs/task/reach.h)."""

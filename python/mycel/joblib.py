@@ -7,7 +7,7 @@
 Loops begin on this machine, in child processes. What isn't done after a second goes to the mesh; `here=0` sends all at once.
 `parallel_config("mycel", cpus=4, memory="8G")` takes the members that lend as much to each call.
 `parallel_config("mycel", trust=["desk"])` opens results that are objects of other kinds, from those members.
-`folders`, `env` and `network` give calls more than an empty sandbox: see `Mesh.map`.
+`folders`, `env` and `network` give calls more than an empty sandbox, and `draws` says what their random numbers are: see `Mesh.map`.
 """
 import functools
 import os
@@ -50,10 +50,10 @@ class MeshBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
     def __init__(self, mesh: Mesh | None = None, trust: Trust = None, nesting_level: int | None = None,
                  cpus: int | None = None, memory: int | str | None = None, gpu: bool = False, here: float = HERE_SECONDS,
                  packages: Iterable[str] = (), folders: Folders = None, env: Env = None, network: bool | None = None,
-                 timeout: float | None = None, **options: Any) -> None:
+                 timeout: float | None = None, draws: str | None = None, **options: Any) -> None:
         super().__init__(nesting_level=nesting_level, inner_max_num_threads=options.get("inner_max_num_threads"))
         self.mesh, self.trust, self.packages = mesh, trust, named(packages)
-        self.needs, self.here = needs(cpus, memory, gpu, asked(folders, env, network), timeout), here
+        self.needs, self.here = needs(cpus, memory, gpu, asked(folders, env, network, draws), timeout), here
         self.options = options  # of `parallel_config`; a loop may have further ones
         self.executor: Executor | None = None
         self.all_jobs = ALL_LEAST

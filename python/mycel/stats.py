@@ -15,6 +15,7 @@ of `Mesh.map_reduce`. Only sums, counts, extremes and group keys leave the holde
 """
 import builtins
 import contextlib
+import functools
 import importlib
 import math
 from collections.abc import Callable, Iterator
@@ -26,6 +27,7 @@ import numpy as np  # type: ignore[import-not-found, unused-ignore]
 
 from mycel._errors import MemberLost, UsageError
 from mycel._steps import Collection
+from mycel._tasks import TaskError
 
 __all__ = ["count", "histogram", "mean", "quantile", "std", "sum", "variance"]
 LIMB_BITS = 30  # sums of LIMB_ROWS limbs are exact in doubles
@@ -33,6 +35,7 @@ LIMB_ROWS = 1 << 16
 SCALE_BITS = 8 * LIMB_BITS  # numbers are scaled by multiples of this, so that their squares neither overflow nor underflow
 COUNTS_WANTED = 4096  # numbers of a shard in a round of a quantile's search
 DIGIT_BITS_LEAST = 4
+UNPAIRED = "the numbers can't find their group keys"
 SIGN = np.uint64(1 << 63)
 Limbs = dict[int, Any]  # by a power of two: its factor for each group
 
@@ -54,8 +57,8 @@ def _has_the_shards_order(index: Any, shard: Any) -> bool:
     return all(name in columns and index.get_level_values(name).equals(pandas.Index(shard[name])) for name in index.names)
 
 
-def _aligned(keys: Any, index: Any, shard: Any) -> Any:
-    """A Series of keys, in the order of the numbers that have this index."""
+def _aligned(keys: Any, index: Any, shard: Any, pairings: set[str]) -> Any:
+    """A Series of keys, in the order of the numbers that have this index. If their indexes differ, `pairings` gets "position" or "label"."""
     if keys.index.equals(index):
         return keys
     is_comparable = keys.index.nlevels == index.nlevels
@@ -68,22 +71,24 @@ def _aligned(keys: Any, index: Any, shard: Any) -> Any:
     def follows_rows(labels: Any) -> bool:
         return labels.equals(getattr(shard, "index", None)) or _has_the_shards_order(labels, shard)
     if not is_permutation and follows_rows(index) and follows_rows(keys.index):
+        pairings.add("position")
         return keys
     if not keys.index.is_unique:
-        raise ValueError("the numbers can't find their group keys, since the shard's index repeats labels: keep the rows' order, or reset the index")
+        raise ValueError(f"{UNPAIRED}, since the shard's index repeats labels: keep the rows' order, or reset the index")
     if len(keys) and not has_key.any():
-        raise ValueError("the numbers can't find their group keys, since their indexes have no label in common: keep the shard's index")
+        raise ValueError(f"{UNPAIRED}, since their indexes have no label in common: keep the shard's index")
+    pairings.add("label")
     return keys.reindex(index)
 
 
-def _keys(shard: Any, values: Any, by: Any) -> Any:
+def _keys(shard: Any, values: Any, by: Any, pairings: set[str]) -> Any:
     """The group key of each of the values, as an Index."""
     pandas, levels = importlib.import_module("pandas"), []
     labelled = next((one for one in (values, shard) if isinstance(one, pandas.Series | pandas.DataFrame)), None)
     for choice in by if isinstance(by, list) else [by]:
         keys = _chosen(shard, choice)
         if isinstance(keys, pandas.Series) and labelled is not None:
-            keys = _aligned(keys, labelled.index, shard)
+            keys = _aligned(keys, labelled.index, shard, pairings)
         levels.append(pandas.Index(keys, tupleize_cols=False))
     return pandas.MultiIndex.from_arrays(levels) if len(levels) > 1 else levels[0]
 
@@ -104,7 +109,7 @@ def _rows(shard: Any, column: Any, by: Any, groups: Any) -> tuple[Any, Any]:
     values = np.asarray(chosen[present].infer_objects() if hasattr(chosen, "isna") else np.ravel(chosen)[present]).ravel()
     if len(values) and (values.dtype.kind not in "biuf" or values.dtype.itemsize > 8) and not _has_decimals(values):
         raise TypeError(f"the column has {values.dtype}: expected integers, floats of up to 64 bits, or Decimals")
-    places = np.zeros(len(present), "i8") if by is None else groups.get_indexer(_keys(shard, chosen, by))
+    places = np.zeros(len(present), "i8") if by is None else groups.get_indexer(_keys(shard, chosen, by, set()))
     if len(places) != len(present):
         raise ValueError(f"the shard has {len(present)} numbers, and {len(places)} group keys")
     if not len(values):
@@ -118,12 +123,57 @@ def _widened(values: Any) -> Any:
     return values.astype({"b": "i8", "i": "i8", "u": "u8"}.get(values.dtype.kind, "f8"), copy=False)
 
 
-def _group_sizes(shard: Any, column: Any, by: Any) -> Any:
-    pandas = importlib.import_module("pandas")
+def _group_sizes(shard: Any, column: Any, by: Any) -> tuple[Any, int, int]:
+    """With them, whether keys were found by position, and whether by label."""
+    pandas, pairings = importlib.import_module("pandas"), set[str]()
     if not len(shard) or not len(values := _chosen(shard, column)):
-        return pandas.Series()
-    keys = _keys(shard, values, by)
-    return pandas.Series(0, keys).groupby(level=list(range(keys.nlevels)), observed=True).size()
+        return pandas.Series(), 0, 0
+    keys = _keys(shard, values, by, pairings)
+    sizes = pandas.Series(0, keys).groupby(level=list(range(keys.nlevels)), observed=True).size()
+    return sizes, int("position" in pairings), int("label" in pairings)
+
+
+def _shows_the_shards_order(chosen: Any, shard: Any) -> bool:
+    """Whether the Series has the shard's labels as a level of its index, or is one of its columns."""
+    own = getattr(shard, "index", None)
+    has_own_labels = any(chosen.index.get_level_values(level).equals(own) for level in range(chosen.index.nlevels))
+    is_column = chosen.name in getattr(shard, "columns", ()) and chosen.array.equals(getattr(shard[chosen.name], "array", None))
+    return has_own_labels or is_column or _has_the_shards_order(chosen.index, shard)
+
+
+def _follows(chosen: Any, permuted: Any, order: Any) -> bool:
+    """Whether a function's labels, or else its values, have moved with the rows. `permuted` is its result for the rows in that order."""
+    moved = chosen.iloc[order]
+    labels_follow = permuted.index.equals(moved.index) and not moved.index.equals(chosen.index[:len(order)])
+    return bool(labels_follow or permuted.array.equals(moved.array))
+
+
+def _keeps_the_order(shard: Any, choice: Any) -> bool:
+    """Whether the choice has a value for each of the shard's rows, in their order. If its result doesn't show that, a function is tried on the
+    reversed shard, and on a shuffled one. If it refuses one of them, as a rolling window over times does, it gets half of the rows in their order."""
+    chosen = _chosen(shard, choice)
+    if not isinstance(chosen, importlib.import_module("pandas").Series) or not callable(choice):
+        return True
+    if len(chosen) != len(shard):
+        return False
+    if _shows_the_shards_order(chosen, shard):
+        return True
+    rows = getattr(shard, "iloc", shard)
+    shuffled, verdicts = np.random.default_rng(0).permutation(len(shard)), list[bool]()
+    for order in np.arange(len(shard))[::-1], shuffled, np.sort(shuffled[len(shard) // 2:]):
+        with contextlib.suppress(Exception):
+            verdicts.append(_follows(chosen, choice([rows[at] for at in order] if isinstance(rows, list) else rows[order]), order))
+        if len(verdicts) == 2:
+            break
+    return bool(verdicts) and all(verdicts)
+
+
+def _count_reordered(shard: Any, choices: list[Any]) -> int:
+    return int(len(shard) > 0 and not all(_keeps_the_order(shard, choice) for choice in choices))
+
+
+def _keys_by_position(choice: Any, shard: Any) -> Any:
+    return importlib.import_module("pandas").Index(_chosen(shard, choice), tupleize_cols=False)
 
 
 def _add_limbs(limbs: Limbs, values: Any, scale: int, places: Any, groups: int) -> None:
@@ -234,7 +284,21 @@ class _Pool:
             raise UsageError("statistics need a collection of rows: make one by mesh.shard(table), mesh.load(read, files) or mesh.data(name).load(read)")
         self._data, self._column, self._by, self._holders = data, column, by, None
         self._options: dict[str, Any] = options | {"packages": [*options.get("packages", ()), "numpy", *["pandas"] * (by is not None)]}
-        self.groups: Any = [None] if by is None else self._reduce(_group_sizes, "sum", column, by).sort_index().index
+        self.groups: Any = [None] if by is None else self._find_groups().sort_index().index
+
+    def _find_groups(self) -> Any:
+        """Their sizes. If one shard's numbers can't find their keys by the index, all shards pair them by position, provided that this is right."""
+        choices = self._by if isinstance(self._by, list) else [self._by]
+        count_reordered = functools.partial(self._reduce, _count_reordered, "sum", [self._column, *choices])
+        try:
+            sizes, by_position, by_label = self._reduce(_group_sizes, "sum", self._column, self._by)
+            if not (by_position and by_label) or count_reordered():
+                return sizes
+        except TaskError as error:
+            if UNPAIRED not in str(error) or count_reordered():
+                raise
+        self._by = [functools.partial(_keys_by_position, choice) for choice in choices]
+        return self._reduce(_group_sizes, "sum", self._column, self._by)[0]
 
     def _reduce(self, function: Callable[..., Any], op: str, *arguments: Any) -> Any:
         total = self._data.mesh.map_reduce(function, self._data, op, args=arguments, **self._options)

@@ -58,6 +58,7 @@ np.random.default_rng(1).shuffle(a[1])
 b = a; b += np.ones(4, "f4")
 b = a; b *= a
 row = a[0]; row += 1; a[0] = row
+for i, row in enumerate(a): row -= row.mean(); a[i] = row
 a.shape = 2, -1; r = a[1]
 a.dtype = "u2"; r = a.shape
 records[1]["id"] = 7; r = records
@@ -70,7 +71,7 @@ r = np.count_nonzero(a == 5), np.sum(a), np.shape(a), np.concatenate([a, a]), np
 r = [row.sum() for row in a], [row[0] for row in reversed(a)], sum(a), a[1].tolist(), repr(a[0]), a[0].max()
 r = [type(one) for one in (a[0] + 1, a[0].copy(), a[0].astype(int), np.sort(a[0]), pickle.loads(pickle.dumps(a[0])), a[0, 0], a[0].sum())]"""
 # Each raises, and names the way out.
-REFUSED = ("for row in a: row[0] = -1", "for row in reversed(a): row += 1", "a.fill(3)", "a.T", "copy.copy(a)", "[1, 2][a]")
+REFUSED = ("a.fill(3)", "a.T", "copy.copy(a)", "[1, 2][a]")
 
 
 def names(make):
@@ -114,6 +115,15 @@ def check_idioms():
         raises((TypeError, AttributeError, mycel.UsageError), "np.asarray(a)", lambda: after(idiom, mycel.array))  # noqa: B023
     raises(TypeError, "no length", lambda: list(mycel.array(1.0)))
     assert warns("np.asarray(a).any()", lambda: bool(mycel.zeros(3, "i4")))
+    a, b = mycel.zeros(3, "i4"), mycel.zeros(3, "i4")
+    assert not warns("np.array_equal", lambda: bool(a == b)) and warns("np.array_equal", lambda: bool(a != b))
+    assert warns("np.array_equal", lambda: a == mycel.zeros(4, "i4")) is False
+    assert warns("has found another array", lambda: [a, mycel.zeros(1, "i4")].index(mycel.zeros(1, "i4"))) == 1
+    for numpys in (lambda: a == 0, lambda: (a == b)[1:], lambda: ~(a == b)):
+        raises(ValueError, "ambiguous", lambda: bool(numpys()))  # noqa: B023
+    with warnings.catch_warnings():
+        warnings.simplefilter("error")
+        assert b in (a, 0, b) and b not in (a, 0) and [a, b].index(b) == 1 and (a == b).all()
 
 
 def random_index(rng, shape):
@@ -138,7 +148,8 @@ def check_copies():
     """A slice with a name stays a copy, as release 1.3 has it."""
     untouched = np.arange(12).reshape(3, 4).tolist()
     for idiom in ("r = a[1]; r[2] = 99", "r = a[1]; r -= r.mean()", "(lambda x: x.fill(0))(a[0])", "io.BytesIO(bytes(8)).readinto(a[1])", "a[0].flat[1] = 7",
-                  "np.asarray(a[1])[0] = 9"):
+                  "np.asarray(a[1])[0] = 9", "for row in a: row[0] = -1; break", "for row in reversed(a): row += 1; break",
+                  "[row.fill(0) for row in a if row[0] == 4]", "for k, row in zip(range(1), a): np.negative(row, out=row)"):
         assert warns("haven't reached the array", lambda: after(idiom, mycel.array))[0] == untouched, idiom  # noqa: B023
     assert warns("haven't reached the array", lambda: after("r = a[0]; r += 1; a[1] = r", mycel.array))[0][:2] == [[0, 1, 2, 3], [1, 2, 3, 4]]
     assert after("a[...] = 11 - a; np.median(a[:], overwrite_input=True); a[...] = 11 - a", mycel.array)[0] == untouched
@@ -194,6 +205,24 @@ def check_conversions():
     raises(mycel.UsageError, "isn't converted to __half", lambda: widen.launch(over=1, block=1, x=2, wide=mycel.Out("f4")))
 
 
+def check_padding():
+    """Numbers for a struct's padding never shift its members in silence."""
+    rows = [(1, 2, 3, 0), (4, 5, 6, 0), (7, 8, 9, 0)]
+    for kind, dtype in (("float", "f4"), ("double", "f8")):
+        kernel = mycel.kernel(f"typedef {kind} T; struct alignas(4 * sizeof(T)) Point {{ T x, y, z; }};\n"
+                              "__global__ void firsts(const Point *points, Point by, double *x) { x[threadIdx.x] = by.z * points[threadIdx.x].x; }")
+
+        def firsts(points, count=3, by=(0, 0, 1), kernel=kernel):
+            return kernel.launch(over=count, block=count, points=points, by=by, x=mycel.Out("f8")).x.tolist()
+
+        table = np.array(rows, dtype)
+        for points in (rows, table.tolist(), list(map(tuple, table)), table[:, :3].tolist(), table[:, :3].ravel().tolist()):
+            assert firsts(points) == [1, 4, 7] and not logged, (points, logged)
+        assert firsts(rows, by=(0, 0, 2, 0)) == [2, 8, 14] and not logged
+        assert firsts(list(table[:2].ravel()), 2) == [1, 4] and "with its padding" in logged.pop()
+        assert firsts([(1, 2), (3, 4), (5, 6)], 2) == [1, 4] and "run together" in logged.pop()
+
+
 def check_faults():
     """They name their own array, and stay exceptions whatever happens to the handlers of signals."""
     arrays = [mycel.zeros(1 << 20, "f4") for _ in range(17)]
@@ -209,6 +238,6 @@ def check_faults():
     raises(mycel.KernelError, "kernel shift failed", lambda: (scale.launch(over=4, block=4, x=taken, y=scaled, by=1), scaled.wait()))
 
 
-for check in (check_idioms, check_chained_indices, check_copies, check_slices_in_launches, check_conversions, check_faults):
+for check in (check_idioms, check_chained_indices, check_copies, check_slices_in_launches, check_conversions, check_padding, check_faults):
     if len(sys.argv) == 1 or check.__name__ in sys.argv:
         check()

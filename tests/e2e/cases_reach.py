@@ -159,12 +159,15 @@ def a_member_with_other_inputs_is_left_out(world):
     usual = world.binary
     world.binary = world.file("bin/elsewhere", f"#!/bin/sh\nexec unshare --mount sh -c 'mount --bind copy data && exec {usual} \"$@\"' sh \"$@\"\n")
     os.chmod(world.binary, 0o755)
-    world.member("p3", first, "--lend", "tasks", "--lend-folder", world.path("data"))
+    stale = world.member("p3", first, "--lend", "tasks", "--lend-folder", world.path("data"))
     world.binary = usual
-    command = world.start("--home", first.home, "task", "run", "--each", "data/*", "--folder", "data", "--", "cat", "{}")
+    gated = f"until [ -e {world.path('data/gate')} ]; do sleep 0.1; done; cat {{}}"
+    command = world.start("--home", first.home, "task", "run", "--each", "data/*", "--folder", "data", "--", "sh", "-c", gated)
     task = until(lambda: first.json("task", "ls")["tasks"], "the task begins")[0]["id"]
+    until(lambda: "with the size and time" in stale.log(), "p3 has tried a part")
+    good.run("lend", "resume")  # Without another worker, p3 would fail the parts after a few seconds.
     until(lambda: "with the size and time" in first.run("task", "show", task).out, "p3 is named")
-    good.run("lend", "resume")
+    world.file("data/gate", "")
     equal((command.communicate(timeout=GUARD)[0], command.returncode), ("new\n" * 3, 0), "the results")
 
 

@@ -77,6 +77,12 @@ def plain_inputs_draw_different_numbers(world: World) -> None:
 
 
 @case
+def scripts_say_what_they_draw(world: World) -> None:
+    """Parameters are the same in all workers, and noise differs. Without the keyword, weights that differ get a warning."""
+    run(world, lenders(world, 4)[0], "declared_draws", packages="scikit_learn", program="draws_program.py")
+
+
+@case
 def too_many_shards_name_open_files(world: World) -> None:
     """Each shard takes one."""
     first, rest = lenders(world, 2)

@@ -156,6 +156,11 @@ def bins():
         return part.groupby("shop").sold.resample("7D").sum()
     assert mesh.map_reduce(each_shop, shops).to_dict() == each_shop(pd.concat(shops)).to_dict()
     warned()
+    seasons = [table[:100], table[2000:2300], table[2300:2400]]
+    for form in (resampled, lambda part: resampled(part).to_dict(), by_shop):
+        assert dict(mesh.map_reduce(form, seasons[:2])) == dict(form(seasons[0])) | dict(form(seasons[1]))
+        warned("lie apart")
+        refused(lambda: mesh.map_reduce(form, seasons), "begin at different times")  # noqa: B023
     readings = [pd.Series(1, pd.date_range(day, periods=2, freq="7D")) for day in ("2024-01-01", "2024-01-02")]
     assert mesh.map_reduce(same, readings).to_dict() == pd.concat(readings).to_dict()
     warned("7D", "different grids")
@@ -282,6 +287,25 @@ def keys_by_index():
         assert stats.sum(mesh.shard(parts), lambda rows: pd.Series(rows.price.to_numpy()), by="shop").to_dict() == by_price
     assert stats.sum(shards, "price", by=lambda rows: rows.shop.sort_values()).to_dict() == by_price
     assert stats.sum(shards, lambda rows: rows.set_index("day").price, by="shop").to_dict() == by_price
+    assert stats.sum(shards, lambda rows: rows.set_index(-rows.day).price.cumsum().diff().fillna(rows.price.iloc[0]), by="shop").to_dict() == by_price
+    for kept in (lambda rows: rows.groupby("shop").price.rolling(1).mean(), lambda rows: rows.sort_values("shop", kind="stable").set_axis(-rows.day).price):
+        assert stats.sum(mesh.shard([ordered[:700], ordered[700:]]), kept, by="shop").to_dict() == by_price
+    relabelled = table.price.sort_values().set_axis(-table.day).groupby(table.set_index(-table.day).shop).sum().to_dict()
+    assert stats.sum(mesh.shard([table]), lambda rows: rows.price.sort_values().set_axis(-rows.day), by="shop").to_dict() == relabelled
+    # Only the first shard has these items among its own labels.
+    items = table.assign(item=table.day % 50)
+    assert stats.sum(mesh.shard([items[:700], items[700:]]), lambda rows: rows.set_index("item").price, by="shop").to_dict() == by_price
+    by_label = items.set_index("item").price.groupby(items.shop).sum().to_dict()
+    assert stats.sum(mesh.shard([items]), lambda rows: rows.set_index("item").price, by="shop").to_dict() == by_label
+
+    def window(rows):  # it refuses shuffled rows
+        return rows.set_index(pd.to_datetime(rows.day, unit="h")).price.rolling("3h").sum()
+    assert stats.sum(mesh.shard([table]), window, by="shop").to_dict() == window(table).groupby(table.shop.to_numpy()).sum().to_dict()
+    refused(lambda: stats.mean(shards, lambda rows: window(rows)[::-1], by="shop"), "can't find their group keys")
+    for reordered in (lambda rows: rows.set_index(-rows.day).sort_index().price,
+                      lambda rows: rows.price.sort_values().set_axis([-1] * len(rows)), lambda rows: rows.price.rename(str)[::-1],
+                      lambda rows: rows.groupby("shop", sort=False).price.rolling(2).mean()):
+        refused(lambda: stats.mean(shards, reordered, by="shop"), "can't find their group keys")  # noqa: B023
     refused(lambda: stats.mean(shards, lambda rows: rows.groupby("shop").price.rolling(2).mean(), by="shop"), "no label in common")
     refused(lambda: stats.mean(mesh.shard(table.set_axis(table.day % 9)), lambda rows: rows.price.sort_values(), by="shop"), "repeats labels")
 
