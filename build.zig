@@ -10,7 +10,7 @@
 //!   zig build aarch64 -Daarch64=D  those of kernels, sums and training as an aarch64 machine runs them (qemu-user); all with MYCEL_FULL=1
 //!   zig build asan|tsan            the same tests under ASan+UBSan (clang) or TSan (Zig)
 //!   zig build asan-program         the whole program under ASan+UBSan, zig-out/tests/mycel-asan
-//!   zig build tsan-program         the runtime under TSan, zig-out/tests/mycel-tsan
+//!   zig build tsan-program         the same under TSan, zig-out/tests/mycel-tsan
 //!   zig build coverage             unit tests, and zig-out/tests/mycel-coverage, counting lines (tests/coverage.py)
 //!   zig build fuzz                 libFuzzer targets into zig-out/fuzz (clang), tests/fuzz/*.c
 //!   zig build hostile              the attacker of the end-to-end tests, zig-out/tests/hostile
@@ -274,10 +274,10 @@ pub fn build(b: *std.Build) void {
     const tsan = b.step("tsan", "Unit tests under ThreadSanitizer");
     t.unitTests(tsan, only);
     sources.needTests(b, tsan, only);
-    const raced = programOf(&t, "mycel-tsan", runtime_main, false);
+    const raced = programOf(&t, "mycel-tsan", mainOf(&c), false);
     raced.root_module.addCSourceFile(.{ .file = b.path("tests/sanitized_program.c"), .flags = t.flags() });
     raced.root_module.addIncludePath(b.path("tests"));
-    b.step("tsan-program", "The runtime with ThreadSanitizer, into zig-out/tests").dependOn(&b.addInstallFile(raced.getEmittedBin(), "tests/mycel-tsan").step);
+    b.step("tsan-program", "The program with ThreadSanitizer, into zig-out/tests").dependOn(&b.addInstallFile(raced.getEmittedBin(), "tests/mycel-tsan").step);
 
     if (hostile(&c)) |program| {
         const install = b.addInstallArtifact(program, .{ .dest_dir = .{ .override = .{ .custom = "tests" } } });

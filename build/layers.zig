@@ -175,11 +175,18 @@ pub const llm = [_]Module{
     },
     .{
         .name = "llm/node/train",
-        .parts = &.{"lesson"},
+        .parts = &.{ "lesson", "program" },
         .light = true,
         .threads = true,
         .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "llm/hip", "llm/model", "llm/api", "llm/search", "jobs", "llm/jobs/train", "llm/record", "node", "llm/node/models", "llm/node/inference", "llm/node/documents", "node/runs" },
         .libs = &.{"m"},
+    },
+    // Starts the scripts of programs' runs, as workers of node/task.
+    .{
+        .name = "llm/node/train/launch",
+        .light = true,
+        .threads = true,
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "hip/user", "hip/launcher", "llm/hip", "llm/model", "jobs", "llm/jobs/train", "jobs/task", "sandbox", "node", "node/runs", "llm/node/models", "node/task" },
     },
     // Parts of tasks in which a model reads a file.
     .{
@@ -207,7 +214,7 @@ pub const llm = [_]Module{
         .light = true,
         .threads = true,
         .parts = &.{ "data", "hub", "record", "serve", "train" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "ledger/record", "atlas", "hip", "llm/hip", "llm/model", "llm/api", "jobs", "llm/jobs/train", "llm/record", "sandbox", "node", "node/runs", "tools", "llm/node/models", "llm/node/inference", "llm/node/train", "llm/node/evaluate", "llm/node/serve", "llm/node/record" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "ledger/record", "atlas", "hip", "llm/hip", "llm/model", "llm/api", "jobs", "llm/jobs/train", "llm/record", "sandbox", "node", "node/runs", "tools", "llm/node/models", "llm/node/inference", "llm/node/train", "llm/node/train/launch", "llm/node/evaluate", "llm/node/serve", "llm/node/record" },
         .libs = &.{ "jansson", "pthread", "z", "zip", "expat" },
     },
 };

@@ -449,6 +449,12 @@ void job_fit(struct job *j)
     j->unfit = false;
 }
 
+void job_announce(struct job *j, struct outbox *out)
+{
+    j->requests.next_enter_ms = 0;
+    if (acts(j) && !job_ended(j)) send_requests(j, j->now_ms, out);
+}
+
 void job_rested(struct job *j, uint64_t now_ms, struct outbox *out)
 {
     if (!j->started || job_ended(j)) return;

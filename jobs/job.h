@@ -127,6 +127,7 @@ struct job_status {
     uint64_t kept_bytes;     // memory that it keeps from round to round
     bool awaited;            // for a job without room: others have done their part and wait for this peer's
     bool rests;              // this peer has no work for it in progress, and will begin none (job_options.rests)
+    bool dormant;            // it lacks a program on this peer, so other runs go first
 };
 
 // Optional functions are marked: they may be NULL. `own` is the state that `open` stored in job->own: a struct whose
@@ -180,7 +181,7 @@ struct job_kind {
     void (*woken)(void *own);  // a resting run's state has been rebuilt; NULL: its runs don't rest
 
     // ---- events ---- all may be NULL
-    // DATA_PULL, DATA_ACK, RUN_COMMIT. An error counts against the sender.
+    // DATA_PULL, DATA_ACK, RUN_COMMIT, RUN_RETAIN. An error counts against the sender.
     enum core_err (*message)(void *own, const struct core_id *from, const struct message *m, uint64_t now_ms,
                              struct outbox *out);
     // A member's statement (jobs/statement.h).
@@ -282,6 +283,8 @@ void job_leave(struct job *j, uint64_t now_ms, struct outbox *out);
 // start, or until job_fit: then the peer asks to take part again.
 void job_unfit(struct job *j, uint64_t now_ms, struct outbox *out);
 void job_fit(struct job *j);
+// Called by a kind whose job_status.ready or rests has changed: the others are told at once.
+void job_announce(struct job *j, struct outbox *out);
 // job_options.rests has changed.
 void job_rested(struct job *j, uint64_t now_ms, struct outbox *out);
 // Space is free again after chain_freeze.

@@ -222,6 +222,7 @@ static const struct core_hash *run_of(const struct message *m)
     case MESSAGE_AGGREGATE_OFFER: return &m->aggregate_offer.run;
     case MESSAGE_AGGREGATE_PULL: return &m->aggregate_pull.run;
     case MESSAGE_AGGREGATE_PIECE: return &m->aggregate_piece.run;
+    case MESSAGE_RUN_RETAIN: return &m->run_retain.run;
     case MESSAGE_RUN_FORGOTTEN: return &m->run_forgotten.run;
     default: return NULL;
     }

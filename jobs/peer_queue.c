@@ -23,7 +23,7 @@
 #include "gossip/level.h"
 #include "jobs/peer_parts.h"
 
-// RANK_LAST: added for paused and stuck runs.
+// RANK_LAST: added for paused, dormant and stuck runs.
 enum { RANK_BEGUN = 0, RANK_NEW = 1, RANK_LAST = 2, RANKS = 4 };
 enum { WEIGHT_OTHERS = TURN_WEIGHT_MAX / 4, WEIGHT_OWN = TURN_WEIGHT_MAX };  // shared by all runs of a maker
 
@@ -37,7 +37,8 @@ static bool queues(const struct job *j)
 // Lower ranks go first; within a rank, older runs.
 static uint32_t rank_of(const struct job *j)
 {
-    const bool last = job_status(j).state == RUN_PAUSED || j->stuck, begun = chain_height(j->chain) > 1;
+    const struct job_status status = job_status(j);
+    const bool last = status.state == RUN_PAUSED || status.dormant || j->stuck, begun = chain_height(j->chain) > 1;
     return (last ? RANK_LAST : 0) + (begun ? RANK_BEGUN : RANK_NEW);
 }
 

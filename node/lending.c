@@ -13,6 +13,7 @@
 #include "node/driver.h"
 #include "node/home/home.h"
 #include "node/lending_restart.h"
+#include "node/lent_python.h"
 #include "node/lent_reach.h"
 #include "node/node.h"
 #include "node/parts.h"
@@ -80,6 +81,19 @@ static bool take_network(struct node_options *o, const json_t *value)
 {
     o->lends_network = json_is_true(value);
     return json_is_boolean(value);
+}
+
+static bool take_display(struct node_options *o, const json_t *value)
+{
+    o->lends_display = json_is_true(value);
+    return json_is_boolean(value);
+}
+
+static bool take_python(struct node_options *o, const json_t *value)
+{
+    const char *folder = json_string_value(value);
+    o->lend_python = folder && strcmp(folder, "none") != 0 ? folder : NULL;
+    return folder;
 }
 
 static bool read_number(const json_t *value, uint64_t most, uint64_t *out)
@@ -153,6 +167,8 @@ static const struct {
     {"lend_gpu", "lend-gpu", "true or false", take_gpus},
     {"lend_folders", "lend-folder", "a list of at most 16 folders", take_folders},
     {"lend_network", "lend-network", "true or false", take_network},
+    {"lend_display", "lend-display", "true or false", take_display},
+    {"lend_python", "lend-python", "a folder, or none", take_python},
     {"when", "when", "always or idle", take_when},
     {"cpus", "cpus", "a number above 0", take_cpus},
     {"memory", "memory", "a number of bytes above 0", take_memory},
@@ -201,7 +217,7 @@ static json_t *settings_json(const struct node_options *o, bool nothing)
     for (uint32_t i = 0; i < o->lend_to_count; i++) json_array_append_new(to, json_string(o->lend_to[i]));
     json_t *folders = json_array();
     for (uint32_t i = 0; i < o->lend_folder_count; i++) json_array_append_new(folders, json_string(o->lend_folders[i]));
-    return json_pack("{s:s,s:o,s:i,s:b,s:o,s:b,s:s,s:i,s:I,s:s,s:i}", "lend",
+    return json_pack("{s:s,s:o,s:i,s:b,s:o,s:b,s:s,s:i,s:I,s:s,s:i,s:b,s:s}", "lend",
                      nothing || o->no_models ? "none"
                      : tasks && render       ? "tasks,render"
                      : tasks                 ? "tasks"
@@ -211,7 +227,8 @@ static json_t *settings_json(const struct node_options *o, bool nothing)
                      "lend_gpu", o->lends_gpus, "lend_folders", folders, "lend_network", o->lends_network, "when",
                      o->when_idle ? "idle" : "always", "cpus", (int)o->cpus, "memory", (json_int_t)o->memory_bytes,
                      "gpus", o->gpus ? o->gpus : "all", "share",
-                     (int)(o->share_percent ? o->share_percent : DEFAULT_SHARE_PERCENT));
+                     (int)(o->share_percent ? o->share_percent : DEFAULT_SHARE_PERCENT), "lend_display",
+                     o->lends_display, "lend_python", o->lend_python ? o->lend_python : "none");
 }
 
 // ---- the home ----
@@ -381,6 +398,9 @@ static enum core_err replace_said(struct lending *l, const struct work_parts *p,
     check(said && (!request || json_object_update(said, (json_t *)(uintptr_t)request) == 0));
     enum core_err err = apply_changes(l->given, said, &next, why);
     if (!err && json_object_get(request, "lend_folders") && !lent_reach_check(&next, why)) err = CORE_ERR_USAGE;
+    const bool names_python = json_object_get(request, "lend_python") && next.lend_python;
+    if (!err && names_python && !lent_python_find(&(struct lent_python){0}, next.lend_python, why))
+        err = CORE_ERR_USAGE;
     if (!err) err = devices_limit(p->devices, &next, why);
     if (err) {
         json_decref(said);

@@ -54,6 +54,7 @@ static bool is_wider(const char *name, const json_t *a, const json_t *b)
     if (strcmp(name, "lend") == 0) return adds_work(a, b);
     if (strcmp(name, "lend_to") == 0) return adds_borrower(a, b);
     if (strcmp(name, "lend_folders") == 0) return adds_entry(a, b);
+    if (strcmp(name, "lend_python") == 0) return !setting_is(a, "none");
     if (strcmp(name, "when") == 0) return setting_is(a, "always");
     if (strcmp(name, "gpus") == 0) return !setting_is(a, "none") && !setting_is(b, "all");
     return json_is_true(a);
@@ -134,16 +135,18 @@ void lending_restart_upgrade(json_t *state, json_t *given, bool is_same)
 
 // ---- as a command ----
 
+static void write_lend_word(FILE *to, const char *flag, const char *word)
+{
+    const char *quote = strpbrk(word, " \t'\"\\<>|&;()$`*?[]{}#!") ? "'" : "";
+    fprintf(to, " %s %s", flag, quote);
+    for (; *word; word++) fprintf(to, *word == '\'' ? "'\\''" : "%c", *word);
+    fputs(quote, to);
+}
+
 static void write_lend_list(FILE *to, const char *flag, const json_t *list, const char *if_empty)
 {
-    if (!json_array_size(list)) fprintf(to, " %s %s", flag, if_empty);
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const char *word = setting_text(json_array_get(list, i));
-        const char *quote = strpbrk(word, " \t'\"\\<>|&;()$`*?[]{}#!") ? "'" : "";
-        fprintf(to, " %s %s", flag, quote);
-        for (; *word; word++) fprintf(to, *word == '\'' ? "'\\''" : "%c", *word);
-        fputs(quote, to);
-    }
+    if (!json_array_size(list)) write_lend_word(to, flag, if_empty);
+    for (size_t i = 0; i < json_array_size(list); i++) write_lend_word(to, flag, setting_text(json_array_get(list, i)));
 }
 
 static void write_lend_argument(FILE *to, const char *name, const json_t *value)
@@ -156,6 +159,10 @@ static void write_lend_argument(FILE *to, const char *name, const json_t *value)
         write_lend_list(to, "--lend-folder", value, "none");
     else if (strcmp(name, "lend_gpu") == 0)
         fprintf(to, " --lend-gpu %s", json_is_true(value) ? "yes" : "no");
+    else if (strcmp(name, "lend_display") == 0)
+        write_lend_word(to, "--lend-display", json_is_true(value) ? "yes" : "no");
+    else if (strcmp(name, "lend_python") == 0)
+        write_lend_word(to, "--lend-python", setting_text(value));
     else if (strcmp(name, "lend_network") == 0)
         fputs(json_is_true(value) ? " --lend-network" : " --no-network", to);
     else

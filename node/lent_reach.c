@@ -30,7 +30,12 @@ bool lent_reach_read(struct lent_reach *lent, const struct node_options *o, char
         const char *wrong = shown_folder_read(text, lent->paths[lent->count], &lent->writable[lent->count]);
         if (wrong) return refuse(why, text, wrong);
     }
-    return true;
+    char path[SANDBOX_FOLDER_SIZE];
+    const char *wrong = o->lend_python ? shown_folder_read(o->lend_python, path, &(bool){false}) : NULL;
+    if (!wrong) return true;
+    snprintf(why, LENT_WHY_SIZE, "--lend-python '%.200s' %s", o->lend_python, wrong);
+    text_mend(why);
+    return false;
 }
 
 bool lent_reach_check(const struct node_options *o, char why[LENT_WHY_SIZE])

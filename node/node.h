@@ -62,16 +62,18 @@ struct node_options {
     const char *lend_folders[NODE_LEND_FOLDERS_MAX];  // that those programs see: PATH or PATH:rw (node/lent_reach.h)
     uint32_t lend_folder_count;
     bool lends_network;
-    bool trusts_lasting;  // this machine's programs may unpickle the results of members that aren't ephemeral
-    bool lends_gpus;      // those programs may use GPUs, too
-    bool when_idle;       // others' tasks begin only while no person is using the machine
-    bool shows_load;      // every member may see this machine's load ..
-    bool shows_logs;      // .. and the owner's other machines its checks and log (node/inspect/details.c)
-    bool no_models;       // neither stores nor computes models that others serve
-    uint64_t disk_bytes;  // limit for the whole store; 0: a tenth of the disk for others' objects
-    bool http;            // serves a live page on 127.0.0.1, ..
-    uint16_t http_port;   // .. at this port; 0: any free one
-    const char *flags;    // text for HOME/flags (tools/running_flags.h); NULL: none
+    const char *lend_python;  // the environment for training scripts (node/lent_python.h); NULL: none
+    bool lends_display;       // a GPU that drives a display is lent like any other
+    bool trusts_lasting;      // this machine's programs may unpickle the results of members that aren't ephemeral
+    bool lends_gpus;          // those programs may use GPUs, too
+    bool when_idle;           // others' tasks begin only while no person is using the machine
+    bool shows_load;          // every member may see this machine's load ..
+    bool shows_logs;          // .. and the owner's other machines its checks and log (node/inspect/details.c)
+    bool no_models;           // neither stores nor computes models that others serve
+    uint64_t disk_bytes;      // limit for the whole store; 0: a tenth of the disk for others' objects
+    bool http;                // serves a live page on 127.0.0.1, ..
+    uint16_t http_port;       // .. at this port; 0: any free one
+    const char *flags;        // text for HOME/flags (tools/running_flags.h); NULL: none
     // Tells the source of an option by its flag's name; NULL: all are defaults
     enum node_origin (*origin)(const void *context, const char *flag);
     const void *origin_context;

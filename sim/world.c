@@ -182,7 +182,7 @@ static void arrive_in(struct sim_world *s, uint32_t from, struct sim_link *link,
     if (reordered) at += sim_chance(s, 40000);
     if (befalls(s, SIM_DELAYED)) at += 50000 + sim_chance(s, 1500000);
     if (!reordered && !s->unordered && at <= link->last_us) at = link->last_us + 1;
-    if (at > link->last_us) link->last_us = at;
+    if (at > link->last_us && !(s->bulk_apart && wire->message.bulk.size)) link->last_us = at;
     wire->refs++;
     const struct sim_event e = {
         .kind = SIM_MESSAGE, .node = link->other, .other = from, .connection = link->connection, .wire = wire};

@@ -91,6 +91,7 @@ struct sim_world {
     uint32_t odds[SIM_MISHAPS];    // probability of each fault, in 1000 messages
     uint64_t spared_us;            // no faults before this time
     bool unordered;                // messages without a fault may arrive out of order, too
+    bool bulk_apart;               // bulk data has its own channel, so later messages don't wait for it
     bool resets;                   // a peer that sends over a closed link is notified
     uint32_t waiting_max;          // limit of messages that wait for a link
     uint64_t idle_us;              // a link that one end hung up closes after this idle time

@@ -14,6 +14,29 @@ static double sum(const json_t *member, const char *what)
     return all;
 }
 
+static void print_scripts(const json_t *members, const struct output *out)
+{
+    static const struct table_column columns[] = {
+        {"MEMBER", false, 14}, {"GAVE", true, 0}, {"OWN RUNS", true, 0}, {"TOOK", true, 0}};
+    struct table table;
+    double all = 0;
+    size_t i;
+    json_t *m;
+    json_array_foreach(members, i, m) all += sum(m, "script_rows");
+    if (all == 0) return;
+    printf("\nRows that scripts trained on, signed but not checked:\n");
+    table_open(&table, columns, sizeof columns / sizeof *columns);
+    json_array_foreach(members, i, m)
+    {
+        const json_t *rows = json_object_get(m, "script_rows");
+        table_add(&table, TINT_BOLD, "%s", field_text(m, "name", field_text(m, "id", "?")));
+        table_add(&table, TINT_NONE, "%.0f", field_number(rows, "gave", 0));
+        table_add(&table, TINT_NONE, "%.0f", field_number(rows, "own", 0));
+        table_add(&table, TINT_NONE, "%.0f", field_number(rows, "took", 0));
+    }
+    table_print(&table, out);
+}
+
 static void print_table(const json_t *answer, const struct output *out)
 {
     static const struct table_column columns[] = {
@@ -43,6 +66,7 @@ static void print_table(const json_t *answer, const struct output *out)
     }
     output_note(out, "PARTS are of others' tasks. GAVE and TOOK count additions and multiplications");
     output_note(out, "in others' runs. KEEPS and KEPT lie in the store, for others and with others.");
+    print_scripts(json_object_get(answer, "members"), out);
 }
 
 // Columns by their JSON names; counts as the daemon gives them.
@@ -55,7 +79,7 @@ static void print_csv(const json_t *answer)
     for (size_t k = 0; k < 3; k++)
         json_array_foreach(kinds, j, kind) printf(",%s_%s", counts[k], json_string_value(kind));
     for (size_t k = 0; k < 3; k++) printf(",%s_parts", counts[k]);
-    printf(",keeps_bytes,kept_bytes\r\n");
+    printf(",keeps_bytes,kept_bytes,gave_script_rows,own_script_rows,took_script_rows\r\n");
     json_array_foreach(members, i, m)
     {
         csv_text(stdout, field_text(m, "name", ""));
@@ -67,7 +91,9 @@ static void print_csv(const json_t *answer)
                 printf(",%" JSON_INTEGER_FORMAT,
                        json_integer_value(json_object_get(json_object_get(m, counts[k]), json_string_value(kind))));
         for (size_t k = 0; k < 3; k++) printf(",%.0f", field_number(json_object_get(m, "parts"), counts[k], 0));
-        printf(",%.0f,%.0f\r\n", field_number(m, "keeps_bytes", 0), field_number(m, "kept_bytes", 0));
+        printf(",%.0f,%.0f", field_number(m, "keeps_bytes", 0), field_number(m, "kept_bytes", 0));
+        for (size_t k = 0; k < 3; k++) printf(",%.0f", field_number(json_object_get(m, "script_rows"), counts[k], 0));
+        printf("\r\n");
     }
 }
 

@@ -26,6 +26,9 @@ void lend_options(struct node_options *o, const struct args *args)
     o->when_idle = strcmp(args_text(args, "when", "always"), "idle") == 0;
     o->lends_gpus = is_on(args, "lend-gpu");
     o->lends_network = is_on(args, "lend-network");
+    o->lends_display = is_on(args, "lend-display");
+    const char *python = args_text(args, "lend-python", "none");
+    o->lend_python = strcmp(python, "none") != 0 ? python : NULL;
     o->trusts_lasting = strcmp(args_text(args, "trust", "none"), "lasting") == 0;
     const char *whom, *folder;
     for (size_t i = 0; i < NODE_LEND_FOLDERS_MAX && (folder = args_nth(args, "lend-folder", i)); i++)
@@ -89,6 +92,9 @@ static void print_lending(const json_t *answer)
     json_array_foreach(json_object_get(answer, "lend_folders"), i, word)
         printf("%-8s %s\n", i ? "" : "folders", json_string_value(word));
     if (field_true(answer, "lend_network")) printf("network  for tasks that ask for it\n");
+    if (field_true(answer, "lend_display") && field_true(answer, "lend_gpu")) printf("display  its GPU is lent, too\n");
+    const char *python = field_text(answer, "lend_python", "none");
+    if (strcmp(python, "none") != 0) printf("python   %s\n", python);
     print_limits(answer);
     const json_t *resting = json_object_get(answer, "resting");
     if (!json_is_object(resting)) {
@@ -125,18 +131,24 @@ static void put_numbers(json_t *fields, const struct args *args)
 }
 
 // The peer has another current folder, so relative paths are completed here.
-static void put_reach(json_t *fields, const struct args *args)
+static json_t *whole_path(const char *path)
 {
     char *here = get_current_dir_name(), whole[2 * PATH_MAX];
+    const bool is_relative = here && !strchr("/~", path[0]) && strcmp(path, "none") != 0;
+    snprintf(whole, sizeof whole, "%s%s%s", is_relative ? here : "", is_relative ? "/" : "", path);
+    free(here);
+    return output_text(whole);
+}
+
+static void put_reach(json_t *fields, const struct args *args)
+{
     const char *folder;
     if (args_has(args, "lend-folder")) put(fields, "lend_folders", json_array());
-    for (size_t i = 0; (folder = args_nth(args, "lend-folder", i)); i++) {
-        const bool is_relative = here && !strchr("/~", folder[0]);
-        snprintf(whole, sizeof whole, "%s%s%s", is_relative ? here : "", is_relative ? "/" : "", folder);
+    for (size_t i = 0; (folder = args_nth(args, "lend-folder", i)); i++)
         if (strcmp(folder, "none") != 0)
-            json_array_append_new(json_object_get(fields, "lend_folders"), output_text(whole));
-    }
-    free(here);
+            json_array_append_new(json_object_get(fields, "lend_folders"), whole_path(folder));
+    if (args_has(args, "lend-python")) put(fields, "lend_python", whole_path(args_text(args, "lend-python", "")));
+    if (args_has(args, "lend-display")) put(fields, "lend_display", json_boolean(is_on(args, "lend-display")));
     if (args_has(args, "lend-network")) put(fields, "lend_network", json_boolean(is_on(args, "lend-network")));
 }
 

@@ -21,7 +21,7 @@ enum blob_kind {
     BLOB_BEGIN,   // the beginning of an operation at slot `slot`
     BLOB_GRID,    // the joined beginnings of all
     BLOB_PART,    // piece `shard` of slot `slot`'s bytes
-    BLOB_RESULT,  // piece `shard` of an operation's result
+    BLOB_RESULT,  // piece `shard` of an operation's result; training runs request a closed round's result so
 };
 
 enum { BLOB_ATTEMPT_MAX = 1 << 16, REDUCE_SLOTS = 64 };  // a set of slots is a uint64_t

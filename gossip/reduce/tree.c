@@ -224,7 +224,7 @@ static uint64_t key_of(const struct core_hash *run, uint64_t round, uint64_t att
     return read_u64(&r);
 }
 
-static uint32_t shards_for(uint32_t able, uint64_t elements)
+uint32_t tree_shard_count(uint32_t able, uint64_t elements)
 {
     if (able >= TREE_SHARD_MAX) return TREE_SHARD_MAX;
     uint32_t shards = able;
@@ -250,7 +250,7 @@ enum core_err tree_plan_make(struct tree_plan *plan, const struct tree_member *m
     plan->key = key_of(run, round, attempt);
     plan->all_reachable = reachable == 0;
     const uint32_t able = reachable ? reachable : count;
-    plan->shards = shards_for(able, elements);
+    plan->shards = tree_shard_count(able, elements);
     memset(plan->group_count, 0, sizeof plan->group_count);
     memset(plan->burden, 0, count * sizeof *plan->burden);
     bound_weights(plan);

@@ -123,5 +123,7 @@ uint32_t tree_plan_slot_at(const struct tree_plan *plan, uint32_t level, uint32_
 
 // Elements [*first, *first + returned) of a vector of `elements`: contiguous, cut at multiples of 64; may be empty.
 uint64_t tree_shard_range(uint64_t elements, uint32_t shards, uint32_t shard, uint64_t *first);
+// Number of shards in a plan with `able` reachable members.
+uint32_t tree_shard_count(uint32_t able, uint64_t elements);
 
 #endif

@@ -1,17 +1,25 @@
 // Crashes of a mixed queue's workers. A job that brings its worker down leaves no result, so its retries don't stop it.
 // The maker and the voters therefore report each running attempt of a worker that vanishes or restarts, as a CRASH
-// order. The queue cancels an entry after TASK_CRASHES_MOST of them. Before its last try, an entry shares its worker
-// with no other such entry (queue_slots.c), so the jobs that only ran beside it can finish.
+// order. The queue cancels an entry after TASK_CRASHES_LEAST of them. With `crash_retries` (tail.h) the limit is the
+// entry's retries plus one, if that is more. For its last try, an entry shares its worker with no other suspect
+// (queue_slots.c), so the jobs that only ran beside the culprit can finish.
 //
 // An order names its attempt by a number that all observers derive alike. So an attempt counts once, however many peers
 // report it, and however often its worker only seems to be gone.
 #include <string.h>
+#include <sys/param.h>
 
 #include "core/check.h"
 #include "jobs/task/queue_parts.h"
 #include "jobs/task/schedule.h"
 
 enum { SAID_MOST = 8 };  // orders in one step
+
+uint8_t task_crash_limit(const struct task_spec *queue, const struct task_spec *entry)
+{
+    _Static_assert(TASK_RETRIES_MAX < UINT8_MAX, "a row counts its crashes in a byte");
+    return (uint8_t)MAX(queue->tail.crash_retries ? entry->retries + 1 : 0, (uint32_t)TASK_CRASHES_LEAST);
+}
 
 static void note_crash(struct task_job *m, const struct task_worker *w, uint32_t part, uint32_t number)
 {

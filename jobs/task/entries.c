@@ -317,7 +317,7 @@ bool task_entry_at(const struct job *job, uint32_t index, struct task_entry *e)
     e->has_ended = row.state > ENTRY_OPEN || job_ended(job);
     e->is_given_up = !e->has_ended && (task_entry_is_ordered(&row, TASK_ORDER_CANCEL) || job_given_up(job));
     e->is_released = task_entry_is_ordered(&row, TASK_ORDER_RELEASE);
-    e->has_crashed = row.crash_count == TASK_CRASHES_MOST;
+    e->fatal_crashes = row.crash_count == row.crash_limit ? row.crash_count : 0;
     e->ended_ago = row.state > ENTRY_OPEN ? q->ended - row.ended_as : job_ended(job) ? q->count - index : 0;
     return true;
 }

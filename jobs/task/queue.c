@@ -30,6 +30,7 @@ enum core_err task_queue_open(struct task_job *m)
     struct task_queue *q = m->queue = calloc(1, sizeof *q);
     if (!q) return CORE_ERR_NO_MEMORY;
     key_map_open(&q->places, m->places.salt);
+    key_map_open(&q->crashes, m->places.salt);
     q->rows = calloc(m->spec.parts, sizeof *q->rows);
     q->pending = calloc(PENDING_MOST, sizeof *q->pending);
     q->line = calloc(m->spec.parts, sizeof *q->line);
@@ -47,6 +48,7 @@ void task_queue_close(struct task_job *m)
     if (!q) return;
     for (uint32_t i = 0; i < q->pending_count; i++) free_order(&q->pending[i]);
     key_map_close(&q->places);
+    key_map_close(&q->crashes);
     free(q->pending);
     free(q->rows);
     free(q->line);
@@ -126,10 +128,11 @@ static bool is_entitled(const struct task_job *m, const struct statement *order)
            o->may_command(o->context, &entry, &order->author, RUN_CANCEL);
 }
 
-static uint32_t crashed_attempt(const struct statement *order)
+// The key of a CRASH order in the queue's `crashes`.
+static uint64_t crash_key(const struct task_queue *q, const struct task_entry_row *row, const struct statement *order)
 {
     struct reader r = reader_over(order->body.data + CORE_HASH_SIZE, sizeof(uint32_t));
-    return read_u32(&r);
+    return (uint64_t)(row - q->rows) << 32 | read_u32(&r);
 }
 
 enum order_time { ORDER_EARLY, ORDER_APPLIES, ORDER_LATE };
@@ -156,9 +159,8 @@ static enum order_time time_of(const struct task_job *m, const struct statement 
     if (row->state > (what == TASK_ORDER_RELEASE ? ENTRY_HELD : ENTRY_OPEN)) return ORDER_LATE;
     const bool has_result = m->parts[row - q->rows].report;
     if (what != TASK_ORDER_CRASH) return what == TASK_ORDER_TAKE && !has_result ? ORDER_EARLY : ORDER_APPLIES;
-    for (uint32_t i = 0; i < row->crash_count; i++)
-        if (row->crashes[i] == crashed_attempt(order)) return ORDER_LATE;
-    return has_result ? ORDER_LATE : ORDER_APPLIES;
+    const bool is_counted = key_map_find(&q->crashes, crash_key(q, row, order));
+    return has_result || is_counted ? ORDER_LATE : ORDER_APPLIES;
 }
 
 // ---- undecided orders ----
@@ -452,6 +454,7 @@ static void add_entry(struct task_job *m, const struct core_hash *id, const stru
                                    .seconds = spec.seconds,
                                    .priority = spec.priority,
                                    .retries = (uint8_t)spec.retries,
+                                   .crash_limit = task_crash_limit(&m->spec, &spec),
                                    .gpus = m->spec.tail.mixed ? (uint8_t)task_spec_gpus(&spec) : 0,
                                    .is_leased = task_spec_has_side_effects(&spec),
                                    .is_awaited = is_awaited(add),
@@ -476,6 +479,13 @@ static void end_entry(struct task_job *m, struct task_entry_row *row, enum task_
     task_lease_release(m, part);
 }
 
+static void count_crash(struct task_job *m, struct task_entry_row *row, const struct statement *order)
+{
+    const bool is_indexed = key_map_put(&m->queue->crashes, crash_key(m->queue, row, order), 0);
+    check(is_indexed && row->crash_count < row->crash_limit);
+    if (++row->crash_count == row->crash_limit) end_entry(m, row, ENTRY_CANCELLED);
+}
+
 static void apply_order(struct task_job *m, const struct statement *order, const struct core_hash *entry)
 {
     struct task_queue *q = m->queue;
@@ -492,10 +502,7 @@ static void apply_order(struct task_job *m, const struct statement *order, const
         for (size_t at = 0; next_cancelled(q, order->body, &at, &row);)
             if (row->state <= ENTRY_OPEN) end_entry(m, row, ENTRY_CANCELLED);
         break;
-    case TASK_ORDER_CRASH:
-        row->crashes[row->crash_count++] = crashed_attempt(order);
-        if (row->crash_count == TASK_CRASHES_MOST) end_entry(m, row, ENTRY_CANCELLED);
-        break;
+    case TASK_ORDER_CRASH: count_crash(m, row, order); break;
     }
 }
 

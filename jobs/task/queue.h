@@ -37,7 +37,7 @@ enum {
     TASK_QUEUE_BACKLOG = 256,  // a peer's undecided orders, from which on it adds no entry
     TASK_ENTRY_KEY_SIZE = 7,   // the first bytes of an id; a whole backlog of them fits one CANCEL_MANY
     TASK_CHECKS_MOST = 256,    // entries of one TASK_WORK_CHECK
-    TASK_CRASHES_MOST = 4,     // an entry is cancelled once so many workers have crashed while they ran it
+    TASK_CRASHES_LEAST = 4,    // no entry is cancelled before so many workers have crashed while they ran it
 };
 #define TASK_ENTRY_PENDING UINT32_MAX
 
@@ -101,10 +101,10 @@ struct task_entry {
     struct task_entry_extras extras;
     struct task_status status;  // as of a task of one part; it points to `spec`
     bool has_ended;
-    bool is_given_up;    // a CANCEL isn't decided yet
-    bool is_released;    // .. or a RELEASE
-    bool has_crashed;    // it is cancelled by TASK_CRASHES_MOST
-    uint32_t ended_ago;  // number of entries that have ended after it
+    bool is_given_up;        // a CANCEL isn't decided yet
+    bool is_released;        // .. or a RELEASE
+    uint32_t fatal_crashes;  // the number of crashes that has cancelled it; 0: none has
+    uint32_t ended_ago;      // number of entries that have ended after it
 };
 
 // Indexes count the decided entries by their parts, and then the pending ones. False, NULL: there are fewer.

@@ -23,8 +23,7 @@ struct task_entry_row {
     bool is_awaited;    // its ADD has the place 1
     uint32_t ended_as;  // the queue's `ended` after its end
     uint8_t state;
-    uint8_t crash_count;
-    uint32_t crashes[TASK_CRASHES_MOST];  // the attempts of the decided CRASH orders
+    uint8_t crash_count, crash_limit;  // decided CRASH orders; the number that cancels it
     // ---- this peer's view ----
     uint8_t ordered;        // undecided orders, as bits from TASK_ORDER_ADD on
     uint8_t check;          // enum task_entry_check
@@ -48,8 +47,9 @@ struct task_pending_order {
 struct task_queue {
     struct task_entry_row *rows;
     uint32_t count, held, ended;
-    uint32_t barred;        // cancelled entries without a result
-    struct key_map places;  // parts by the first bytes of their entries' ids
+    uint32_t barred;         // cancelled entries without a result
+    struct key_map places;   // parts by the first bytes of their entries' ids
+    struct key_map crashes;  // the decided CRASH orders, by their parts and attempts
     struct task_pending_order *pending;
     uint32_t pending_count, pending_adds, backlog;
     bool is_new;          // this peer has made it since its start
@@ -97,6 +97,7 @@ bool task_is_last_resort(const struct task_job *m, uint32_t part);       // the 
 void task_queue_fill_slots(struct task_job *m, bool takes, uint64_t now_ms, struct outbox *out);
 
 // ---- crashes.c: also for a task that is no queue ----
+uint8_t task_crash_limit(const struct task_spec *queue, const struct task_spec *entry);
 // The worker is gone, or has restarted.
 void task_crashes_note(struct task_job *m, const struct task_worker *w);
 void task_crashes_say(struct task_job *m, uint64_t now_ms, struct outbox *out);

@@ -32,7 +32,8 @@ struct pass {
     uint32_t free, gpus;      // those that no earlier entry has got
     uint32_t held;            // slots of the attempts so far, with those that are ahead
     uint32_t unvisited;       // attempts that haven't begun, and lie further back in the line
-    bool has_suspect;         // an attempt is the last one that crashes.c allows its entry
+    bool has_suspect;         // an attempt's entry has lost several workers, ..
+    bool has_last_try;        // .. and crashes.c allows it no further one
     bool is_blocked;          // invariant 2, ..
     uint64_t free_until_ms;   // .. and the time for which the free slots are of no use to the blocking entry
     bool is_behind;           // a spare entry stays waiting, so no later one is taken ahead
@@ -44,7 +45,24 @@ struct pass {
 
 static bool is_suspect(const struct task_entry_row *row)
 {
-    return row->crash_count == TASK_CRASHES_MOST - 1;
+    return row->crash_count >= TASK_CRASHES_LEAST - 1;
+}
+
+static bool is_at_last_try(const struct task_entry_row *row)
+{
+    return row->crash_count + 1 == row->crash_limit;
+}
+
+static void note_suspect(struct pass *s, const struct task_entry_row *row)
+{
+    s->has_suspect |= is_suspect(row);
+    s->has_last_try |= is_at_last_try(row);
+}
+
+// Would one suspect's crash take another's last try?
+static bool endangers_last_try(const struct pass *s, const struct task_entry_row *row)
+{
+    return (s->has_suspect && is_at_last_try(row)) || (s->has_last_try && is_suspect(row));
 }
 
 // An attempt keeps at least a slot after a later check has refused its entry.
@@ -143,8 +161,7 @@ static void visit_attempt(struct pass *s, uint32_t part, bool takes)
 static bool may_take(const struct pass *s, uint32_t part)
 {
     const struct task_job *m = s->m;
-    return m->attempt_count < m->attempt_room && task_lease_has_room(m) &&
-           !(s->has_suspect && is_suspect(&s->rows[part]));
+    return m->attempt_count < m->attempt_room && task_lease_has_room(m) && !endangers_last_try(s, &s->rows[part]);
 }
 
 static void take(struct pass *s, uint32_t part, bool has_slot)
@@ -152,7 +169,7 @@ static void take(struct pass *s, uint32_t part, bool has_slot)
     const struct task_entry_row *row = &s->rows[part];
     task_attempt_add(s->m, (struct task_attempt){.part = part, .count = 1}, has_slot, s->now_ms);
     s->held += slots_of(row);
-    s->has_suspect |= is_suspect(row);
+    note_suspect(s, row);
     if (has_slot) occupy(s, row);
 }
 
@@ -246,7 +263,7 @@ static void begin_pass(struct pass *s)
     }
     for (struct task_attempt *a = m->attempts; a < m->attempts + m->attempt_count; a++) {
         const struct task_entry_row *row = &s->rows[a->part];
-        s->has_suspect |= is_suspect(row);
+        note_suspect(s, row);
         s->unvisited += !a->began && !a->stopped && task_open(m, a->part);
         if (!a->began) continue;
         if (!a->claimed && !a->stopped) a->since_ms = s->now_ms;

@@ -377,7 +377,7 @@ void task_schedule(struct task_job *m, uint64_t now_ms, struct outbox *out)
     }
     if (m->lost_ms && now_ms >= m->lost_ms) {
         m->lost_ms = 0;
-        m->why[0] = 0;
+        if (m->slots) m->why[0] = 0;  // a peer that lends nothing keeps its reason
     }
     if (!m->knows_workers && m->begin_ms && now_ms >= m->begin_ms + MEET_MS) {
         m->knows_workers = true;

@@ -32,6 +32,7 @@ static const struct row rows[] = {
     {59, NUMBER, AT(mixed), 1},
     {60, NUMBER, AT(arbitrated), 1},
     {61, NUMBER, AT(audits), 100},
+    {62, NUMBER, AT(crash_retries), 1},
 };
 enum { ROWS = sizeof rows / sizeof *rows };
 
@@ -68,7 +69,8 @@ bool task_tail_is_sound(const struct task_tail *tail)
     for (const struct row *row = rows; row < rows + ROWS; row++)
         if (amount_of(tail, row) > row->most) return false;
     const bool has_whole_ids = tail->after.size % CORE_HASH_SIZE == 0 && tail->hosts.size % TASK_HOST_SIZE == 0;
-    return has_whole_ids && tail->gpus != 1 && tail->mixed <= tail->queue && task_reach_is_sound(&tail->reach);
+    const bool is_sound_queue = tail->crash_retries <= tail->mixed && tail->mixed <= tail->queue;
+    return has_whole_ids && tail->gpus != 1 && is_sound_queue && task_reach_is_sound(&tail->reach);
 }
 
 bool task_tail_allows_host(const struct task_tail *tail, const struct core_id *member)

@@ -60,6 +60,7 @@ static bool is_new_kernel(const struct task_spec *spec)
 uint32_t task_spec_level(const struct task_spec *spec)
 {
     const struct task_tail *tail = &spec->tail;
+    if (tail->crash_retries) return LEVEL_1_5;
     if (tail->mixed || tail->arbitrated) return LEVEL_1_4;
     if (tail->shell_1_3 || tail->gpus || tail->hosts.size || tail->large_leases || tail->queue || tail->carried)
         return LEVEL_1_3;

@@ -1320,6 +1320,8 @@ static struct {
     uint64_t general, period, weight, sampled, directions;
     uint64_t packed;                /* 1: the text may be a list of passages with several rows each */
     uint64_t epochs, epoch_windows; /* each of the text's passages is read so many times; 0: they are drawn */
+    uint64_t positions;             /* passages of all epochs, or a script's steps */
+    uint64_t step_rows;             /* of a user's script, whose work is only signed; 0: mycel's own trainer */
     int has_base, private_data;
     struct bytes model, settings, members, exponents, name, claims; /* of `text` */
     uint8_t text[65535];
@@ -1345,6 +1347,22 @@ struct manifest {
 };
 
 enum { RUNNING = 1, PAUSED = 2, DONE = 3, CANCELLED = 4 };
+
+static void read_script(struct bytes from)
+{
+    take(&from, 4); /* its rows */
+    run.step_rows = take_number(&from, 4);
+    run.epoch_windows = take_number(&from, 4);
+    run.positions = take_number(&from, 4);
+    if (!run.step_rows || !run.epoch_windows || !run.positions) wrong("its script takes no steps");
+    if (run.model.at || run.audit_rate || run.most_windows) wrong("it has a script beside mycel's own trainer");
+    run.epochs = (run.positions - 1) / run.epoch_windows + 1;
+    take(&from, 1 + 32 + 4); /* the order of rows, how members start it, its buffers */
+    uint64_t tensors = take_number(&from, 4);
+    if (tensors > 1024) wrong("its script has too many tensors");
+    take(&from, 4 * (size_t)tensors);
+    run.model = from; /* begins with the model's name */
+}
 
 static void read_description(struct bytes entry)
 {
@@ -1403,7 +1421,9 @@ static void read_description(struct bytes entry)
             run.epochs = take_number(&field, 4), run.epoch_windows = take_number(&field, 4);
             if (!run.epochs || !run.epoch_windows || run.epochs * run.epoch_windows >> 32)
                 wrong("its epochs are out of range");
+            run.positions = run.epochs * run.epoch_windows;
             break;
+        case 32: read_script(field); continue;
         case 10:
         case 11:
         case 12:
@@ -1510,7 +1530,7 @@ static void make_first_manifest(struct manifest *first)
     end += 8 + 8 + (manifest_version() > 3 ? 2 * run.members.at[0] : 0) + (run.most_steps ? 16 : 0);
     if (run.epochs) { /* one range, with all positions */
         bytes[0] += 16;
-        write_little(end, 1, 2), write_little(end + 6, run.epochs * run.epoch_windows, 4), end += 10;
+        write_little(end, 1, 2), write_little(end + 6, run.positions, 4), end += 10;
     }
     struct bytes all = {bytes, (size_t)(end - bytes)};
     read_manifest(first, all);
@@ -1956,7 +1976,8 @@ static void read_cut(struct bytes entry, uint64_t height)
         *commit = read_commit(take_slice(&from), &now);
         if (commit->attempt != cut.collecting) wrong("a commit in it is for another attempt");
         if (i && commit->slot <= commit[-1].slot) wrong("its commits' slots don't ascend");
-        if ((run.most_windows || run.epochs) && commit->weight != windows_of(commit->slot) * (uint64_t)model.context)
+        uint64_t weight = run.step_rows ? run.step_rows : windows_of(commit->slot) * (uint64_t)model.context;
+        if ((run.most_windows || run.epochs) && commit->weight != weight)
             wrong("a commit in it weighs more or less than its trainer was given");
         slots |= (uint64_t)1 << commit->slot;
     }
@@ -2178,6 +2199,21 @@ static void check_unread(const struct manifest *next)
         wrong("it leaves other passages unread than its cut does");
 }
 
+/* A script's steps are taken once: the unread ones become fewer by just those of the cut. Who got which isn't checked. */
+static void check_script_steps(const struct manifest *next)
+{
+    uint64_t unread = 0;
+    for (int i = 0; i < next->unread.count; i++) {
+        int was_unread = 0;
+        for (int j = 0; j < now.unread.count; j++)
+            was_unread |= now.unread.from[j] <= next->unread.from[i] && next->unread.end[i] <= now.unread.end[j];
+        if (!was_unread) wrong("it deals steps again that were taken");
+        unread += next->unread.end[i] - next->unread.from[i];
+    }
+    if (next->steps_done != run.positions - unread || next->tokens != next->steps_done * run.step_rows)
+        wrong("it leaves other steps unread than its cut does");
+}
+
 /* A manifest that closes a round: what it says of the cut has to be so, and its members sit where they sat. */
 static void close_round(const struct manifest *next)
 {
@@ -2201,6 +2237,10 @@ static void close_round(const struct manifest *next)
         for (int j = 0; j < now.count; j++)
             if (!memcmp(now.member[j].id, member->id, 32) != (now.member[j].slot == member->slot))
                 wrong("%s sits in another's slot", find_person(member->id)->name);
+    }
+    if (run.step_rows) {
+        check_script_steps(next);
+        return;
     }
     if (run.most_windows) check_windows(next);
     if (run.epochs) check_unread(next);
@@ -2233,6 +2273,7 @@ static void count_work(void)
     for (int i = 0; i < cut.count; i++) {
         const struct commit *commit = cut.commit + i;
         struct person *person = find_person(commit->trainer);
+        if (!commit->tokens && run.step_rows) continue; /* an empty update */
         if (!commit->tokens) {
             person->audits++;
             continue;
@@ -2267,7 +2308,7 @@ static void check_decisions(void)
     static struct manifest next;
     static uint8_t certificate[14 + 64 * MEMBERS];
     FILE *certificates = file_open("certificates");
-    read_model();
+    if (!run.step_rows) read_model();
     at("the run's description");
     make_first_manifest(&now);
     begin_round(&now);
@@ -4476,12 +4517,14 @@ static void tell_story(void)
                                        "The run was cancelled."};
     static const char *const about[] = {"they are from", "their licence is", "they were brought by"};
     struct bytes model_field = run.model, claims = run.claims;
-    take(&model_field, 1);
+    if (!run.step_rows) take(&model_field, 1);
     printf("\nProven, by signatures:\n");
     printf("  %s of the mesh %s (%s) started the run %s (%s) on %s.\n", find_person(run.maker)->name, mesh.name,
            hex(mesh.id, 4), run.name.left ? plain(run.name) : "without a name", hex(run.id, 4), date(run.made));
     printf("  It teaches the model %s on ", plain(take_slice(&model_field)));
-    if (run.private_data)
+    if (run.step_rows)
+        printf("the rows of a script.\n");
+    else if (run.private_data)
         printf("texts that never left their owners' machines.\n");
     else
         printf("the text with the hash %s.\n", hex(run.dataset, 8));
@@ -4490,7 +4533,7 @@ static void tell_story(void)
         if (!person->rounds && !person->audits) continue;
         printf("  %-15s trained in %s (%llu to %llu), on %s, and checked others %s.\n", person->name,
                plural(person->rounds, "round"), (unsigned long long)person->first, (unsigned long long)person->last,
-               plural(person->tokens, "token"), plural(person->audits, "time"));
+               plural(person->tokens, run.step_rows ? "row" : "token"), plural(person->audits, "time"));
     }
     for (int i = 0; i < proposal_count; i++)
         if (proposals[i].closed)
@@ -4568,6 +4611,7 @@ int main(int count, char **words)
     check_objects();
     tell_story();
     at("any work");
+    if (run.step_rows) unable("a script's units are signed, not checked");
     if (!part.found && wanted_round) unable("nobody trained in slot %llu of round %llu", wanted_slot, wanted_round);
     if (!part.found) unable("the record has no parameters to start from; it may be exported with --no-objects");
     replay();

@@ -179,6 +179,8 @@ struct model_config {
     bool head_norms;  // norms of queries and keys, for each head (Qwen 3)
     struct adapter adapter;
     struct model_form form;
+    // Elements of a program's model (llm/jobs/train/program.h), which is one tensor here and has no layers; else 0.
+    uint64_t flat;
 };
 
 // Part of a model: layers `from` to `end` - 1 and, with `ends`, the embedding and the output head.

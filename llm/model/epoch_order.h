@@ -21,7 +21,7 @@ struct epoch_ranges {
 // A trainer's share of a round.
 struct epoch_share {
     struct epoch_ranges positions;     // read in ascending order; may be empty
-    uint32_t steps;                    // that it takes to read them, at least 1
+    uint32_t steps;                    // that it takes to read them; at least 1, except for a program
     uint64_t first_step, total_steps;  // the clock of the rate's schedule
 };
 

@@ -12,6 +12,7 @@ enum stream_purpose {
     STREAM_ANSWER = 4,    // answer/answer.c: low the token's position
     STREAM_PACKING = 5,   // text/lesson_windows.c, text/row_packer.c: low the draw's number
     STREAM_EPOCH = 6,     // epoch_order.c: low half of a window's number, high epoch and Feistel round
+    STREAM_DITHER = 7,    // llm/jobs/train/program_update.c: low the tensor, high the slot
 };
 
 // The block at (low, high) of a purpose; `high` below 2^56.

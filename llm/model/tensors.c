@@ -134,6 +134,7 @@ static struct walk walk_to(const struct model_config *c, uint32_t index, uint32_
 
 uint32_t tensors_count(const struct model_config *config)
 {
+    if (config->flat) return 1;
     return walk_to(config, UINT32_MAX, config->layers).tensors + outer_tensors(config);
 }
 
@@ -163,6 +164,7 @@ static struct shape shape_at(const struct model_config *c, uint32_t index, uint6
 
 struct tensor tensors_at(const struct model_config *config, uint32_t index)
 {
+    if (config->flat) return (struct tensor){.name = "state", .count = config->flat};
     struct tensor t = {0};
     uint32_t layer;
     struct shape s = shape_at(config, index, &t.offset, &layer);

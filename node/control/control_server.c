@@ -136,6 +136,21 @@ static int accept_with_spare(struct control_server *server)
     return fd;
 }
 
+static struct session *session_open(struct control_server *server, int fd)
+{
+    uint32_t i = 0;
+    while (i < server->end && server->sessions[i].fd >= 0) i++;
+    check(i < CONTROL_SESSIONS_MAX);
+    if (i == server->end) server->end++;
+    server->pools[SESSION_BRIEF].count++;
+    server->sessions[i] = (struct session){.server = server,
+                                           .fd = fd,
+                                           .serial = ++server->serial,
+                                           .started_ms = server->now_ms,
+                                           .told_ms = server->now_ms};
+    return &server->sessions[i];
+}
+
 static void accept_client(struct control_server *server)
 {
     int fd = accept_with_spare(server);
@@ -147,16 +162,23 @@ static void accept_client(struct control_server *server)
         close(fd);
         return;
     }
-    uint32_t i = 0;
-    while (i < server->end && server->sessions[i].fd >= 0) i++;
-    check(i < CONTROL_SESSIONS_MAX);
-    if (i == server->end) server->end++;
-    server->pools[SESSION_BRIEF].count++;
-    server->sessions[i] = (struct session){.server = server,
-                                           .fd = fd,
-                                           .serial = ++server->serial,
-                                           .started_ms = server->now_ms,
-                                           .told_ms = server->now_ms};
+    session_open(server, fd);
+}
+
+bool control_server_adopt(struct control_server *server, int fd, json_t *request)
+{
+    const bool has_room = server->pools[SESSION_BRIEF].count < server->pools[SESSION_BRIEF].most;
+    if (!request || !server->sessions || !has_room) {
+        json_decref(request);
+        close(fd);
+        return false;
+    }
+    struct session *s = session_open(server, fd);
+    s->phase = SESSION_ANSWERING;
+    s->request = request;
+    check(session_text(s, "verb"));
+    server->handle(server->context, s, session_text(s, "verb"));
+    return true;
 }
 
 bool session_admit(struct session *s, enum session_pool pool)
@@ -514,9 +536,10 @@ void control_server_process(struct control_server *server, bool news, uint64_t n
         if (server->sessions[i].fd >= 0)
             ready[count++] = (struct pollfd){.fd = server->sessions[i].fd, .events = POLLIN};
     const bool polled = count > 1 && poll(ready, count, 0) >= 0;
+    const uint64_t newest = server->serial;  // a verb may adopt a session, which wasn't polled
     for (uint32_t i = 0; i < server->end; i++) {
         struct session *s = &server->sessions[i];
-        if (s->fd < 0) continue;
+        if (s->fd < 0 || s->serial > newest) continue;
         const bool readable = polled ? ready[at++].revents != 0 : news;
         if (readable && s->phase != SESSION_ENDING) receive(s);
         if (s->fd >= 0 && s->output_used) flush(s);

@@ -119,6 +119,10 @@ bool control_server_serving(const struct control_server *server);
 // Before the daemon ends: writes buffered data, waiting up to `timeout_ms`.
 void control_server_drain(struct control_server *server, int timeout_ms);
 
+// Makes a connected socket a session whose request is the daemon's choice, so its other end reaches only that verb's
+// `input`. Takes over both. False: there is no room for a session.
+bool control_server_adopt(struct control_server *server, int fd, json_t *request);
+
 // The session with this `serial`; NULL: it has ended.
 struct session *control_session_find(struct control_server *server, uint64_t serial);
 

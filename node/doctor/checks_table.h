@@ -227,7 +227,7 @@
       "it prints")                                                                                                     \
     X(GPU_DISPLAY, "gpu-display", DEVICES, WARN, "the GPU {device} is lent, but gets no kernels: it drives a display", \
       "run your own with `mycel kernel run --here --on gpu`; to lend it, log out or connect the display to another "   \
-      "GPU; in WSL2 every GPU counts as driving one")                                                                  \
+      "GPU; in WSL2 every GPU counts as driving one; `mycel lend --lend-display` lends it anyway")                     \
     X(GPU_UNUSABLE, "gpu-unusable", DEVICES, WARN, "the GPU {device} cannot be used, but others can: {why}",           \
       "leave it, if it is a processor's built-in graphics or an old card")                                             \
     X(COMPILER_NONE, "compiler-none", DEVICES, WARN,                                                                   \

@@ -26,6 +26,8 @@ static const char *const told[] = {
     "run.",
     "round.closed",
     "round.diverged",
+    "round.fetched",
+    "round.refetch",
     "round.lost",
     "round.unfit",
     "disk.",

@@ -24,7 +24,7 @@ enum {
 
 static const char note_name[] = "credits";
 
-const char *const credit_kind_names[CREDIT_KINDS] = {
+const char *const credit_kind_names[CREDIT_SCRIPTS] = {
     [CREDIT_TRAINING] = "training", [CREDIT_ADAPTERS] = "adapters", [CREDIT_AUDITS] = "audits"};
 
 void credits_free(struct credits *c)
@@ -138,9 +138,10 @@ static bool read_note(struct reading *r, struct slice bytes)
     struct reader in = reader_over(bytes.data, bytes.size);
     const uint8_t version = read_u8(&in);
     const uint64_t height = read_u64(&in);
-    if (in.failed || version != NOTE_VERSION || !r->rules->resume(r->own, &in) || read_u8(&in) != CREDIT_KINDS)
-        return false;
-    add_members(&in, CREDIT_KINDS, r->credits);
+    if (in.failed || version != NOTE_VERSION || !r->rules->resume(r->own, &in)) return false;
+    const uint8_t kinds = read_u8(&in);
+    if (kinds > CREDIT_KINDS) return false;
+    add_members(&in, kinds, r->credits);
     r->height = r->noted = height;
     return reader_finished(&in);
 }
@@ -412,9 +413,9 @@ double credits_standing(const struct credits *c, const struct core_id *id)
         const struct credit *m = &c->members[i];
         if (id_equal(&m->id, id)) own = m;
         parts += m->parts.gave;
-        for (int k = 0; k < CREDIT_KINDS; k++) operations += m->gave[k];
+        for (int k = 0; k < CREDIT_SCRIPTS; k++) operations += m->gave[k];
     }
-    for (int k = 0; own && k < CREDIT_KINDS; k++) {
+    for (int k = 0; own && k < CREDIT_SCRIPTS; k++) {
         gave += own->gave[k];
         took += own->took[k];
     }

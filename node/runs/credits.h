@@ -16,8 +16,14 @@
 #include "node/home/home.h"
 
 // Kind of a unit. Add later kinds of work at the end.
-enum credit_kind { CREDIT_TRAINING, CREDIT_ADAPTERS, CREDIT_AUDITS, CREDIT_KINDS };
-extern const char *const credit_kind_names[CREDIT_KINDS];
+enum credit_kind {
+    CREDIT_TRAINING,
+    CREDIT_ADAPTERS,
+    CREDIT_AUDITS,
+    CREDIT_SCRIPTS,  // counts rows, since a script's operations are unknown; those before it count operations
+    CREDIT_KINDS
+};
+extern const char *const credit_kind_names[CREDIT_SCRIPTS];
 
 enum { CREDIT_OPERATIONS = 1000000 };  // unit of the counts below, rounded down for each unit of work
 

@@ -75,7 +75,7 @@ static void credits_run(struct worker_job *job, struct worker *w)
 static json_t *kinds_json(const uint64_t counts[CREDIT_KINDS])
 {
     json_t *o = json_object();
-    for (int i = 0; i < CREDIT_KINDS; i++)
+    for (int i = 0; i < CREDIT_SCRIPTS; i++)
         json_object_set_new(o, credit_kind_names[i], json_integer((json_int_t)counts[i]));
     return o;
 }
@@ -96,12 +96,15 @@ static json_t *table_json(const struct credits_job *j)
         json_object_set_new(o, "parts",
                             json_pack("{s:I, s:I, s:I}", "gave", (json_int_t)c->parts.gave, "own",
                                       (json_int_t)c->parts.own, "took", (json_int_t)c->parts.took));
+        json_object_set_new(o, "script_rows",
+                            json_pack("{s:I, s:I, s:I}", "gave", (json_int_t)c->gave[CREDIT_SCRIPTS], "own",
+                                      (json_int_t)c->own[CREDIT_SCRIPTS], "took", (json_int_t)c->took[CREDIT_SCRIPTS]));
         json_object_set_new(o, "keeps_bytes", json_integer((json_int_t)c->keeps_bytes));
         json_object_set_new(o, "kept_bytes", json_integer((json_int_t)c->kept_bytes));
         json_array_append_new(members, o);
     }
     json_t *kinds = json_array();
-    for (int i = 0; i < CREDIT_KINDS; i++) json_array_append_new(kinds, json_string(credit_kind_names[i]));
+    for (int i = 0; i < CREDIT_SCRIPTS; i++) json_array_append_new(kinds, json_string(credit_kind_names[i]));
     return json_pack("{s:i, s:o, s:o}", "runs", (int)j->credits.runs, "kinds", kinds, "members", members);
 }
 

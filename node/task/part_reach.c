@@ -401,6 +401,18 @@ static void hold_folders(struct program_reach *r, const struct task_reach *needs
     }
 }
 
+// False: there are too many.
+static bool add_folders(struct lent_reach *lent, const struct lent_reach *more)
+{
+    for (size_t i = 0; i < more->count; i++) {
+        if (lent_holder(lent, more->paths[i], false) != SIZE_MAX) continue;
+        if (lent->count == SANDBOX_FOLDERS_MAX) return false;
+        memcpy(lent->paths[lent->count], more->paths[i], SANDBOX_FOLDER_SIZE);
+        lent->writable[lent->count++] = false;
+    }
+    return true;
+}
+
 enum core_err program_reach_open(struct program_reach *r, const struct tasks *all, const struct part_reach *own,
                                  struct sandbox_order *order)
 {
@@ -413,6 +425,7 @@ enum core_err program_reach_open(struct program_reach *r, const struct tasks *al
     order->dedicated = atomic_load(&all->dedicated);
     // A lent folder would cover the files that a film brings along at their original paths.
     if (order->place_count) r->lent.count = 0;
+    if (r->also_lent && !add_folders(&r->lent, r->also_lent)) return CORE_ERR_LIMIT;
     if (!r->lent.count && task_reach_is_empty(needs)) return prefix_words(r, needs, order);
     if (unconfined_is_on())
         list_needed(needs, &r->reach);

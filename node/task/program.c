@@ -20,7 +20,7 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
     for (uint32_t i = 0; i < count; i++) names[i] = o->sent_count ? o->sent_names[i] : inputs->sent[i].name;
     enum core_err err =
         o->whole_paths && !o->task->offered && !render_places_find(&places, sent) ? CORE_ERR_NO_MEMORY : CORE_ERR_OK;
-    struct program_reach reach = {0};
+    struct program_reach reach = {.also_lent = o->also_lent};
     if (o->threads) snprintf(reach.threads, sizeof reach.threads, "%u", o->threads);
     struct sandbox_order order = {.folder = o->folder,
                                   .sent = count ? sent : NULL,
@@ -31,6 +31,7 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
                                   .words = o->words,
                                   .worker = o->worker,
                                   .limits = o->limits,
+                                  .maps_sparsely = o->maps_sparsely,
                                   .affinity = o->affinity,
                                   .own = task_is_own(o->task),
                                   .gpus =

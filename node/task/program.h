@@ -4,6 +4,7 @@
 
 #include "sandbox/reused.h"
 
+struct lent_reach;
 struct part_reach;
 struct task;
 
@@ -18,7 +19,9 @@ struct program_order {
     bool whole_paths;                         // it sees the sent files at their original paths (render_places.h)
     const struct sandbox_affinity *affinity;  // NULL: none
     struct sandbox_limits limits;
-    uint32_t threads;  // for OMP_NUM_THREADS; 0: it isn't set
+    bool maps_sparsely;                  // as sandbox_order's
+    const struct lent_reach *also_lent;  // folders that it may read beside the lent ones; may be NULL
+    uint32_t threads;                    // for OMP_NUM_THREADS; 0: it isn't set
     const _Atomic bool *cancelled, *warned;
     int asker, lease;                // as sandbox_order's
     struct reused_sandbox **reused;  // of the calling thread; NULL: the program gets a sandbox of its own

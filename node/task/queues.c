@@ -84,27 +84,35 @@ static bool is_fit_for_more(const struct tasks *all, const struct task_queue_sta
     return queue->can_decide && queue->voters >= peer_deciders(all->protocol->peer, LEVEL_1_4, ids, TASK_DECIDERS_MAX);
 }
 
-// The queue that can take the job; NULL: none. `siblings` counts tasks and entries that would share a queue of 1.3.
+// A queue with `crash_retries` shuts out members of 1.4 that join later, so it is made only for a job that needs it.
+static struct task_spec queue_spec_for(const struct task_draft *d)
+{
+    if (d->queue_level < LEVEL_1_4) return task_queue_spec_1_3(&d->spec);
+    struct task_spec queue = task_queue_spec();
+    queue.tail.crash_retries = d->queue_level >= LEVEL_1_5 && d->spec.retries >= TASK_CRASHES_LEAST;
+    return queue;
+}
+
+// The queue that can take the job; NULL: none. Once there is one with `crash_retries`, all jobs go there, and so keep
+// their order. `siblings` counts tasks and entries that would share a queue of 1.3.
 static const struct job *find_queue(const struct tasks *all, const struct task_draft *d, uint32_t *siblings)
 {
-    const bool is_mixed = d->queue_level == LEVEL_1_4;
-    const struct job *job;
+    const struct task_tail needed = queue_spec_for(d).tail;
+    const bool is_mixed = needed.mixed;
+    const struct job *job, *found = NULL;
     struct task_queue_status queue;
     *siblings = 0;
     for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
         const struct task_spec *spec = own_spec(all, job);
-        if (!spec || spec->tail.mixed != is_mixed) continue;
+        if (!spec || spec->tail.mixed != is_mixed || spec->tail.crash_retries < needed.crash_retries) continue;
+        if (spec->tail.crash_retries && d->queue_level < LEVEL_1_5) continue;
         const bool is_queue = task_queue_status(job, &queue);
         if (!is_mixed && !((is_queue || task_queue_admits(spec)) && task_queue_is_shared_1_3(spec, &d->spec))) continue;
-        if (is_queue && queue.is_growing && (!is_mixed || is_fit_for_more(all, &queue))) return job;
+        const bool takes_more = is_queue && queue.is_growing && (!is_mixed || is_fit_for_more(all, &queue));
+        if (takes_more && (!found || spec->tail.crash_retries)) found = job;
         *siblings += is_queue ? queue.unfetched : 1;
     }
-    return NULL;
-}
-
-static struct task_spec queue_spec_for(const struct task_draft *d)
-{
-    return d->queue_level == LEVEL_1_4 ? task_queue_spec() : task_queue_spec_1_3(&d->spec);
+    return found;
 }
 
 bool queues_want(const struct tasks *all, const struct task_draft *d)

@@ -87,7 +87,8 @@ void reach_looks_run(const struct tasks *all, const struct lent_reach *lent, str
 bool part_reach_is_stale(const struct task_part *p);
 
 struct program_reach {
-    char threads[12];  // the caller's value for OMP_NUM_THREADS; "": none
+    char threads[12];                    // the caller's value for OMP_NUM_THREADS; "": none
+    const struct lent_reach *also_lent;  // the caller's, as in program_order
     struct lent_reach lent;
     struct sandbox_reach reach;
     char *hidden;
@@ -97,7 +98,7 @@ struct program_reach {
 };
 
 // Adds the reach to an order, whose words may be replaced. The order points into `r`, which begins zeroed but for
-// `threads`. `own` may be NULL. Close it also after an error.
+// the caller's fields. `own` may be NULL. Close it also after an error.
 CORE_MUST_USE enum core_err program_reach_open(struct program_reach *r, const struct tasks *all,
                                                const struct part_reach *own, struct sandbox_order *order);
 void program_reach_close(struct program_reach *r);

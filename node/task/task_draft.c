@@ -110,7 +110,7 @@ enum core_err task_spec_start(struct tasks *all, struct task_spec *spec, struct 
 enum core_err task_draft_start(struct tasks *all, struct task_draft *d, struct core_hash *run)
 {
     const bool is_queued = queues_want(all, d);
-    const bool carries_values = is_queued && d->queue_level == LEVEL_1_4;
+    const bool carries_values = is_queued && d->queue_level >= LEVEL_1_4;
     enum core_err err = d->values.size && !carries_values ? variables_keep(all, d->values) : CORE_ERR_OK;
     if (!err) err = is_queued ? queues_add(all, d, run) : task_spec_start(all, &d->spec, run);
     if (!err) keep_inputs(all, d, run, false);

@@ -17,23 +17,18 @@
 #include "node/task/total/total_report.h"
 #include "node/task/verbs_task.h"
 #include "node/task/verdict_report.h"
-#include "client/refusal.h"
 
 enum {
     TELL_MS = 500,
     PATIENCE_MS = 5000,
     LINE_PARTS = 200,
     OUTPUT_HELD = 1 << 20,
-    LACKING_SIZE = 200,
-    WAIT_SIZE = 400,
     UNATTENDED_MS = 60000,
     LIVE_MS = 8000,        // for the output so far, which a program may write faster than it is sent
     LAST_WORDS_MS = 5000,  // for the output of a cancelled task's programs, which may take longer to end
     FIT_MS = 2000,         // until a worker has said whether it can run a submitted job
     MEMBERS_MS = 1000,     // until all have said what they lend
 };
-
-static const char lacks_program[] = "has no '";  // the same text as in tasks.c
 
 enum { TOLD = 1, TOLD_EARLY = 2 };  // states of a part
 
@@ -44,16 +39,16 @@ struct following {
     uint8_t *reported;     // indexed by part
     uint32_t reported_count, parts;
     bool waits, is_caller;
-    bool early;                 // results are also reported as soon as they are signed and have arrived here
-    bool unattended;            // no person reads the reasons for waiting
-    char waited[WAIT_SIZE];     // the reason reported last
-    uint64_t told_ms, work_ms;  // work_ms: last time at which a worker was present
-    uint64_t members_ms;        // when the client is told who meets the task's needs; 0: it was, or there are none
-    struct live_output *live;   // NULL: running parts aren't reported
-    bool last_words;            // .. also after the task was cancelled
-    bool only_present;          // results whose members are away are left out
-    bool warns;                 // the client wants a `warning` if no member can run the task
-    uint64_t fit_ms;            // until then a detached submission waits to hear whether one can; 0: it doesn't
+    bool early;                   // results are also reported as soon as they are signed and have arrived here
+    bool unattended;              // no person reads the reasons for waiting
+    char waited[TASK_WAIT_SIZE];  // the reason reported last
+    uint64_t told_ms, work_ms;    // work_ms: last time at which a worker was present
+    uint64_t members_ms;          // when the client is told who meets the task's needs; 0: it was, or there are none
+    struct live_output *live;     // NULL: running parts aren't reported
+    bool last_words;              // .. also after the task was cancelled
+    bool only_present;            // results whose members are away are left out
+    bool warns;                   // the client wants a `warning` if no member can run the task
+    uint64_t fit_ms;              // until then a detached submission waits to hear whether one can; 0: it doesn't
     bool told_halt;
     struct verdicts_told verdicts;
     bool needs_objects;   // the client may fetch carried results from the store
@@ -234,101 +229,6 @@ static bool tell_reduced(struct following *f, struct session *s, const struct ta
     return true;
 }
 
-// The members that lend themselves, but lack the program: "p2, p3"; "": there are none.
-static const char *who_lacks(const struct tasks *all, const struct task_ref *ref, char names[LACKING_SIZE])
-{
-    struct task_worker_status w;
-    char name[64];
-    size_t used = 0;
-    names[0] = 0;
-    for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++) {
-        if (!w.alive || strncmp(w.why, lacks_program, strlen(lacks_program)) != 0) continue;
-        if (used + sizeof name + 8 < LACKING_SIZE)
-            used += (size_t)snprintf(names + used, LACKING_SIZE - used, "%s%s", used ? ", " : "",
-                                     member_name(all->protocol->peer, &w.id, name));
-        else if (used + 5 < LACKING_SIZE && strcmp(names + used - 2, "..") != 0)
-            used += (size_t)snprintf(names + used, LACKING_SIZE - used, " ..");
-    }
-    return names;
-}
-
-// The members that lend too little for the task's needs, with what they lack: "p2 lends no GPU; p3 lends ..".
-static void who_lends_too_little(const struct tasks *all, const struct task_ref *ref, const char *lead,
-                                 char out[WAIT_SIZE])
-{
-    struct task_worker_status w;
-    char name[64];
-    size_t used = (size_t)snprintf(out, WAIT_SIZE, "%s", lead);
-    for (uint32_t i = 0, named = 0; task_ref_worker_at(ref, i, &w) && used < WAIT_SIZE; i++)
-        if (w.alive && !w.slots && w.why[0])
-            used += (size_t)snprintf(out + used, WAIT_SIZE - used, "%s%s %s", named++ ? "; " : ": ",
-                                     member_name(all->protocol->peer, &w.id, name), w.why);
-    text_mend(out);
-}
-
-// An older mycel takes words before the program, which are instructions for mycel (jobs/task/task.h), for the program
-// itself.
-static bool are_older(const struct task_ref *ref)
-{
-    struct task_worker_status w;
-    for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++)
-        if (w.alive && refusal_of(w.why) == REFUSAL_TOO_OLD) return true;
-    return false;
-}
-
-// No member lends itself, or those that do lack something.
-bool task_lacks_workers(const struct tasks *all, const struct task_ref *ref, struct task_wait *wait)
-{
-    struct task_worker_status w, one = {0};
-    const struct task_status status = ref->it.status;
-    char name[64], names[LACKING_SIZE], *cause = wait->cause, *remedy = wait->remedy;
-    uint32_t workers = 0;
-    _Static_assert(sizeof wait->cause == WAIT_SIZE && sizeof wait->remedy == WAIT_SIZE, "both are written whole");
-    for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++) {
-        workers += w.alive && w.slots;
-        const bool has_reason = w.alive && w.why[0] && strcmp(w.why, TASK_WHY_CONVICTED) != 0;
-        if (has_reason && !(one.why && strcmp(one.why, VARIABLES_AWAITED) == 0)) one = w;
-    }
-    if (workers >= task_spec_workers_needed(status.spec)) return false;
-    const bool awaits_values = one.why && strcmp(one.why, VARIABLES_AWAITED) == 0;
-    const bool wants = !workers && one.why && one.why[0] && task_spec_has_needs(status.spec) && !awaits_values;
-    const bool kernel = !workers && one.why && one.why[0] && task_spec_is_kernel(status.spec);
-    const char *lacking = workers ? "" : who_lacks(all, ref, names);
-    *wait = (struct task_wait){.remedy = "let some peers accept tasks with 'mycel lend tasks'",
-                               .lasts = lacking[0] || wants || kernel};
-    if (lacking[0] && are_older(ref)) {
-        snprintf(cause, WAIT_SIZE, "the lending peers run a mycel that doesn't support this task: %s", lacking);
-        snprintf(remedy, WAIT_SIZE, "upgrade it there");
-    } else if (lacking[0]) {
-        snprintf(cause, WAIT_SIZE, "no peer that accepts tasks has '%.80s': %s",
-                 (const char *)status.spec->program.data, lacking);
-        text_mend(cause);
-        snprintf(remedy, WAIT_SIZE, "install it there, under /usr");
-    } else if (kernel) {
-        who_lends_too_little(all, ref, "no peer can run the kernel", cause);
-        snprintf(remedy, WAIT_SIZE,
-                 "lend more by 'mycel lend tasks', a GPU with --lend-gpu; or use your own GPU with --here --on gpu");
-    } else if (wants && (status.spec->tail.reach.folders.size || status.spec->tail.reach.network) &&
-               !strstr(one.why, "a part needs")) {
-        who_lends_too_little(all, ref, "no peer has what a part needs", cause);
-        snprintf(remedy, WAIT_SIZE, "lend it by 'mycel lend tasks --lend-folder DIR[:rw] --lend-network'");
-    } else if (wants) {
-        who_lends_too_little(all, ref, "no peer lends enough for a part", cause);
-        snprintf(remedy, WAIT_SIZE, "ask for less, or lend more by 'mycel lend tasks %s'",
-                 status.spec->gpu ? "--lend-gpu" : "--lend-share PERCENT");
-    } else if (one.why && one.why[0]) {
-        snprintf(wait->peer, sizeof wait->peer, "%s", member_name(all->protocol->peer, &one.id, name));
-        snprintf(cause, WAIT_SIZE, "%s", one.why);
-        snprintf(remedy, WAIT_SIZE, "let another peer accept tasks with 'mycel lend tasks'");
-    } else if (workers) {
-        snprintf(cause, WAIT_SIZE, "%s needs two peers that accept tasks, and there is one",
-                 status.spec->tail.audits ? "--audits" : "--replicas 2");
-    } else {
-        snprintf(cause, WAIT_SIZE, "no peer accepts tasks");
-    }
-    return true;
-}
-
 static void warn(const struct following *f, struct session *s, const struct task_wait *wait)
 {
     json_t *cause = json_sprintf("%s%s%s", wait->peer, wait->peer[0] ? " " : "", wait->cause);
@@ -395,8 +295,10 @@ static bool tell_failure(struct following *f, struct session *s, const struct ta
     if (!cause) return false;
     if (ref->it.status.too_large)
         session_fail(s, CORE_ERR_TOO_LARGE, "reduce fewer, or run the task without --reduce", "%s", cause);
-    else if (ref->it.has_crashed)
-        session_fail(s, CORE_ERR_PARTLY, "see whether it takes those machines down, as by its memory or a GPU's driver",
+    else if (ref->it.fatal_crashes)
+        session_fail(s, CORE_ERR_PARTLY,
+                     "see whether it takes those machines down, as by its memory or a GPU's driver. "
+                     "If not, raise --retries, which counts here once all members have mycel 1.5",
                      "the task was stopped: %s", cause);
     else if (task_after_failure(f->all, ref, text))
         session_fail(s, CORE_ERR_REFUSED, "mend that, and run both again", "the task can't begin: %s", cause);
@@ -409,7 +311,7 @@ static bool tell_failure(struct following *f, struct session *s, const struct ta
 // Reports the task that this one waits for. False: there is none.
 static bool tell_awaited(struct following *f, struct session *s, const struct task_ref *ref, uint64_t now_ms)
 {
-    char cause[WAIT_SIZE], id[TASKS_DIGITS + 1];
+    char cause[TASK_WAIT_SIZE], id[TASKS_DIGITS + 1];
     struct core_hash earlier;
     if (!task_after_awaited(f->all, ref, &earlier)) return false;
     hex_encode(id, earlier.bytes, TASKS_DIGITS / 2);

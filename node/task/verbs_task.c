@@ -162,9 +162,9 @@ struct task_status task_counts(const struct task_ref *ref, uint32_t *parts)
 const char *task_failure(const struct tasks *all, const struct task_ref *ref, char text[TASK_FAILURE_SIZE])
 {
     if (task_after_failure(all, ref, text)) return text;
-    if (ref->it.has_crashed) {
-        snprintf(text, TASK_FAILURE_SIZE, "its worker has crashed or vanished %d times while it ran",
-                 TASK_CRASHES_MOST);
+    if (ref->it.fatal_crashes) {
+        snprintf(text, TASK_FAILURE_SIZE, "its worker has crashed or vanished %u times while it ran",
+                 ref->it.fatal_crashes);
         return text;
     }
     if (!ref->it.status.too_large) return lost_inputs_cause(all, &ref->it.id);

@@ -81,9 +81,13 @@ const char *task_after_failure(const struct tasks *all, const struct task_ref *r
 // The command as a user would type it, in one line.
 void task_title(const struct task_spec *spec, uint32_t parts, char *out, size_t size);
 
+// ---- task_wait.c ----
+
+enum { TASK_WAIT_SIZE = 400 };
+
 struct task_wait {
     char peer[64];  // the subject of `cause`; "": it is a whole clause
-    char cause[400], remedy[400];
+    char cause[TASK_WAIT_SIZE], remedy[TASK_WAIT_SIZE];
     bool lasts;  // workers lack the program or what a part needs, which won't change by itself
 };
 

@@ -161,15 +161,21 @@ static json_t *older_json(const struct tasks *all, const struct task_spec *spec)
 }
 
 // Absent members count, too.
-static bool all_have_level(const struct tasks *all, uint32_t level)
+static uint32_t lowest_level(const struct tasks *all)
 {
     const struct gossip *g = peer_gossip(all->protocol->peer);
+    uint32_t level = LEVEL_NOW;
     for (uint32_t i = 0; i < gossip_member_count(g); i++) {
         struct gossip_member m;
         gossip_member_at(g, i, &m);
-        if (m.state != GOSSIP_LEFT && m.level < level) return false;
+        if (m.state != GOSSIP_LEFT && m.level < level) level = m.level;
     }
-    return true;
+    return level;
+}
+
+static bool all_have_level(const struct tasks *all, uint32_t level)
+{
+    return lowest_level(all) >= level;
 }
 
 // Results get their usage unless that would shut a member of 1.1 out of a task that it could run.
@@ -313,8 +319,7 @@ static enum core_err start_task(struct reading *r, struct session *s, struct rep
     d->spec.tail.measured = is_measured(all, d);
     d->spec.tail.large_leases = gets_large_leases(all, &d->spec);
     d->spec.tail.carried = session_flag(s, "may_carry") ? carried_bytes(all, d) : 0;
-    if (session_flag(s, "may_queue") && all_have_level(all, LEVEL_1_3))
-        d->queue_level = all_have_level(all, LEVEL_1_4) ? LEVEL_1_4 : LEVEL_1_3;
+    if (session_flag(s, "may_queue") && all_have_level(all, LEVEL_1_3)) d->queue_level = lowest_level(all);
     d->is_awaited = !session_flag(s, "detach");
     return task_draft_start(all, d, &repeat->id);
 }

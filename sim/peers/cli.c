@@ -51,7 +51,7 @@ static int usage(const char *what, const char *value)
         "                 [--faults none|all|drop,delay,reorder,duplicate,partition,crash,restart,disk,pause,clock,\n"
         "                           loss,stale,empty,hostile,majority,rest] [--stranger] [--byzantine]\n"
         "                 [--older] [--beside] [--nights] [--down] [--apart 0] [--newcomer 0] [--groups]\n"
-        "                 [--reach all|star|some|homes]\n"
+        "                 [--reach all|star|some|homes] [--line 0] [--unit 0] [--programs]\n"
         "                 [--liars 0] [--audits 0] [--wrong 0] [--late] [--faster 1] [--slower 1]\n"
         "                 [--json] [-v]\n"
         "       mycel sim audits ... (mycel sim audits --help)\n"
@@ -75,6 +75,14 @@ static bool parse_pace(const char *value, struct sim_options *options, uint32_t 
     return true;
 }
 
+static bool parse_amount(const char *text, uint32_t *amount)
+{
+    uint64_t n;
+    if (!sim_parse_number(text, 0, 1000000, &n)) return false;
+    *amount = (uint32_t)n;
+    return true;
+}
+
 static bool parse_reach(const char *value, enum sim_reach *reach)
 {
     for (uint32_t i = 0; i < REACH_KINDS; i++) {
@@ -93,9 +101,11 @@ static bool *parse_word(struct arguments *a, const char *flag)
         const char *flag;
         bool *says;
     } words[] = {
-        {"--json", &a->json},     {"--vary", &a->vary},     {"--stranger", &o->hostile}, {"--byzantine", &o->byzantine},
-        {"--older", &o->older},   {"--beside", &o->beside}, {"--late", &o->late},        {"-v", &o->verbose},
-        {"--yields", &o->yields}, {"--nights", &o->nights}, {"--down", &o->down},        {"--groups", &a->groups},
+        {"--json", &a->json},           {"--vary", &a->vary},   {"--stranger", &o->hostile},
+        {"--byzantine", &o->byzantine}, {"--older", &o->older}, {"--beside", &o->beside},
+        {"--late", &o->late},           {"-v", &o->verbose},    {"--yields", &o->yields},
+        {"--nights", &o->nights},       {"--down", &o->down},   {"--groups", &a->groups},
+        {"--programs", &o->programs},
     };
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
         if (strcmp(flag, words[i].flag) == 0) return words[i].says;
@@ -145,6 +155,10 @@ static int parse(struct arguments *a, int argc, char **argv)
             ok = ok && sim_parse_number(value, 0, 1000, &n), a->options.apart_ms = (uint32_t)n;
         else if (strcmp(flag, "--newcomer") == 0)
             ok = ok && sim_parse_number(value, 0, 10000, &n), a->options.newcomer = (uint32_t)n;
+        else if (strcmp(flag, "--line") == 0)
+            ok = ok && parse_amount(value, &a->options.line);
+        else if (strcmp(flag, "--unit") == 0)
+            ok = ok && parse_amount(value, &a->options.unit_ms);
         else if (strcmp(flag, "--reach") == 0)
             ok = ok && parse_reach(value, &a->options.reach);
         else if (strcmp(flag, "--wrong") == 0)
@@ -170,13 +184,15 @@ static void print_replay(const struct arguments *a, uint64_t seed, const struct 
     } numbers[] = {
         {"hosts", o->hosts},   {"liars", o->liars},   {"audits", o->audits},  {"wrong", o->wrong},
         {"faster", o->faster}, {"slower", o->slower}, {"apart", o->apart_ms}, {"newcomer", o->newcomer},
+        {"line", o->line},     {"unit", o->unit_ms},
     };
     const struct {
         const char *flag;
         bool on;
     } words[] = {
-        {"late", o->late},     {"stranger", o->hostile}, {"byzantine", o->byzantine}, {"older", o->older},
-        {"beside", o->beside}, {"yields", o->yields},    {"nights", o->nights},       {"down", o->down},
+        {"late", o->late},           {"programs", o->programs}, {"stranger", o->hostile},
+        {"byzantine", o->byzantine}, {"older", o->older},       {"beside", o->beside},
+        {"yields", o->yields},       {"nights", o->nights},     {"down", o->down},
     };
     fprintf(to, "FAIL seed %llu: %s\nreplay: mycel sim", (unsigned long long)seed, r->what);
     if (a->vary) fprintf(to, " --vary");

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "llm/jobs/train/work.h"
 #include "jobs/job.h"
 
 static void *copy_of(const void *data, size_t size)
@@ -15,20 +16,13 @@ static void *copy_of(const void *data, size_t size)
 }
 
 // Of all runs with NULL.
-static void drop_blobs(struct disk *d, const struct core_hash *run, uint64_t before_round)
+// Does a WORK_DROP delete the blob? NULL deletes all.
+static bool is_dropped(const struct blob_key *key, const void *work)
 {
-    for (uint32_t i = 0; i < DISK_BUCKETS; i++) {
-        for (struct blob **at = &d->blobs[i]; *at;) {
-            struct blob *b = *at;
-            if (b->key.round >= before_round || (run && !hash_equal(&b->key.run, run))) {
-                at = &b->next;
-                continue;
-            }
-            *at = b->next;
-            free(b->data);
-            free(b);
-        }
-    }
+    const struct work_drop *drop = work;
+    if (!drop) return true;
+    const uint32_t kept = key->kind == BLOB_PARTIAL ? drop->kept_sums : 0;
+    return hash_equal(&key->run, &drop->run) && key->round < drop->before_round - kept;
 }
 
 void disk_close(struct disk *d)
@@ -36,7 +30,7 @@ void disk_close(struct disk *d)
     for (uint32_t i = 0; i < d->record_count; i++) free((void *)(uintptr_t)d->records[i].payload.data);
     free(d->records);
     for (uint32_t i = 0; i < d->param_count; i++) free(d->params[i].params);
-    drop_blobs(d, NULL, UINT64_MAX);
+    disk_drop_if(d, is_dropped, NULL);
     *d = (struct disk){0};
 }
 
@@ -99,7 +93,7 @@ void disk_crash(struct disk *d, struct rng *rng)
     const uint32_t keep = synced + (uint32_t)rng_below(rng, d->record_count - synced + 1);
     for (uint32_t i = keep; i < d->record_count; i++) free((void *)(uintptr_t)d->records[i].payload.data);
     d->record_count = keep;
-    drop_blobs(d, NULL, UINT64_MAX);
+    disk_drop_if(d, is_dropped, NULL);
 }
 
 void disk_forget(struct disk *d, uint32_t records)
@@ -165,16 +159,19 @@ static void params_remove(struct disk *d, uint32_t index)
     d->params[index] = d->params[--d->param_count];
 }
 
-void disk_drop(struct disk *d, const struct core_hash *run, uint64_t before_round)
+void disk_drop(struct disk *d, const struct work_drop *drop)
 {
-    drop_blobs(d, run, before_round);
-    uint64_t last = 0;
+    const struct core_hash *run = &drop->run;
+    disk_drop_if(d, is_dropped, drop);
+    uint64_t before_round = drop->before_round, last = 0;
     for (uint32_t i = 0; i < d->param_count; i++)
         if (hash_equal(&d->params[i].run, run) && d->params[i].round > last) last = d->params[i].round;
     if (before_round > last) before_round = last;
     before_round = before_round > DISK_ROUNDS ? before_round - DISK_ROUNDS : 0;
     for (uint32_t i = d->param_count; i-- > 0;)
-        if (hash_equal(&d->params[i].run, run) && d->params[i].round < before_round) params_remove(d, i);
+        if (hash_equal(&d->params[i].run, run) && d->params[i].round < before_round &&
+            !work_drop_keeps_state(drop, d->params[i].round))
+            params_remove(d, i);
 }
 
 void disk_params_put(struct disk *d, const struct core_hash *run, uint64_t round, const struct core_hash *hash,

@@ -6,6 +6,8 @@
 #include "core/philox.h"
 #include "gossip/reduce/blob.h"
 
+struct work_drop;
+
 struct record {
     uint32_t kind;
     struct slice payload;  // malloc'd
@@ -64,7 +66,7 @@ void disk_wipe(struct disk *d);
 void disk_put(struct disk *d, const struct blob_key *key, const void *data, size_t size);
 void disk_damage(struct disk *d, const struct blob_key *key);  // one bit
 const struct blob *disk_get(const struct disk *d, const struct blob_key *key);
-void disk_drop(struct disk *d, const struct core_hash *run, uint64_t before_round);
+void disk_drop(struct disk *d, const struct work_drop *drop);
 
 // Copies the parameters, and replaces those with the same round and hash.
 void disk_params_put(struct disk *d, const struct core_hash *run, uint64_t round, const struct core_hash *hash,

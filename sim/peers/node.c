@@ -134,7 +134,7 @@ void node_boot(struct node *n)
     n->sim->paused_us = n->going_ms = 0;
     n->woken_ms = node_ms(n);
     n->rests = false;
-    if (w->options.kind->booted) w->options.kind->booted(n);
+    if (w->options.kind->booted) each_run(n, w->options.kind->booted);
     faults_at_boot(n);
     char name[16], address[16];
     snprintf(name, sizeof name, "p%u", n->index);
@@ -168,6 +168,7 @@ void node_boot(struct node *n)
         .availability = nights_here(n),
         .copied = n->copied && w->options.broken != BREAK_COPIED,
         .line = w->options.slow_lines ? RUN_LINE_UNIT << n->index % 2 : 0,
+        .bytes_per_ms = w->options.line,
         .runs_max = 4,
     };
     enum core_err err = peer_open(&n->peer, &options, node_ms(n));

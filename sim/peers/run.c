@@ -57,10 +57,13 @@ static struct world *open_world(const struct sim_options *options, struct sim_re
     struct world *w = calloc(1, sizeof *w);
     check(w);
     w->options = *options;
+    // A run's only member asks nobody what an older disk has lost (ledger/chain/recall.c), and programs begin so.
+    if (options->programs) w->options.faults &= ~(uint32_t)(FAULT_STALE | FAULT_EMPTY);
     w->report = report;
     if (!w->options.kind) w->options.kind = &sim_train;
     sim_open(&w->sim, &world_rules, w, options->nodes, rng_from(options->seed, 7));
     w->sim.waiting_max = WORLD_WAITING;
+    w->sim.bulk_apart = options->line > 0;
     w->joiner = options->nodes > 3 && options->seed % 3 == 1 ? options->nodes - 1 : UINT32_MAX;
     w->removed = UINT32_MAX;
     w->leaver = options->nodes > 4 && options->seed % 5 == 2 ? 1 : UINT32_MAX;
@@ -74,7 +77,7 @@ static struct world *open_world(const struct sim_options *options, struct sim_re
     if (lies && !honest_quorum(w, options->nodes)) w->leaver = UINT32_MAX;
     if (lies && (options->nodes < 6 || !honest_quorum(w, options->nodes - 1))) w->joiner = UINT32_MAX;
     if (lies && !honest_quorum(w, options->nodes - 1)) w->hostile = UINT32_MAX;
-    if (options->newcomer) w->joiner = options->nodes - 1;
+    if (options->newcomer) w->joiner = options->returns ? UINT32_MAX : options->nodes - 1;
     if (options->down || options->ephemeral || nights_alone(w)) w->joiner = w->leaver = w->victim = UINT32_MAX;
     hash_begin(&w->trace);
     enum core_err err = outbox_open(&w->out, RUN_OUT_EFFECTS, RUN_OUT_BYTES);
@@ -90,7 +93,7 @@ static struct world *open_world(const struct sim_options *options, struct sim_re
         n->key = sign_key_from_seed((const uint8_t *)seed);
         sim_name(&w->sim, i, &n->key.id);
         n->host = hash_bytes(&host, sizeof host);
-        n->slowness = sim_chance(&w->sim, 150) + (nights_alone(w) ? RUN_NIGHT_WORK_MS : 0);
+        n->slowness = sim_chance(&w->sim, 150) + options->unit_ms + (nights_alone(w) ? RUN_NIGHT_WORK_MS : 0);
         if (!options->newcomer || i != w->joiner)
             sim_push(&w->sim, (struct sim_event){.kind = WORLD_BOOT, .node = i}, (uint64_t)sim_chance(&w->sim, 200000));
     }
@@ -314,9 +317,17 @@ static bool stays_removed(struct world *w)
 // The last peer comes to a run that has gone on without it.
 static void newcomer_watch(struct world *w)
 {
-    const struct node *n = &w->nodes[w->options.nodes - 1];
-    if (w->options.newcomer && !n->sim->life && w->options.kind->round(w) >= w->options.newcomer)
-        node_boot(&w->nodes[n->index]);
+    enum { CRASH_ROUND = 3 };
+    struct node *n = &w->nodes[w->options.nodes - 1];
+    if (!w->options.newcomer || n->sim->life > w->options.returns) return;
+    const uint64_t round = w->options.kind->round(w);
+    if (round >= w->options.newcomer) {
+        node_boot(n);
+    } else if (w->options.returns && round >= CRASH_ROUND) {
+        n->down_ms = WORLD_FOR_EVER;
+        node_crash(n);
+        n->down_ms = 0;
+    }
 }
 
 static void describe_stall(struct world *w)

@@ -109,6 +109,10 @@ struct sim_options {
     uint32_t ephemeral;  // the last so many peers are ephemeral, and are killed at one moment (stops.c)
     uint32_t apart_ms;   // minimum latency of a message
     uint32_t newcomer;   // the last peer starts after that many rounds; 0: with the others
+    bool returns;        // the newcomer is a member that crashes after round 3, and stays away until `newcomer`
+    uint32_t line;       // bytes a millisecond that each peer sends and receives (lines.h); 0: no limit
+    uint32_t unit_ms;    // additional time of each unit of training
+    bool programs;       // users' programs train, and the run begins with the first peer alone
     enum sim_reach reach;
     bool beside;           // a second run at the same time; not with hostile members
     uint32_t lies;         // set of enum traitor_lie that hostile members use all the time; 0: drawn at random
@@ -155,6 +159,12 @@ struct sim_report {
     uint64_t round_ms_median;      // virtual time a round took
     uint64_t night_ms;             // longest time without a finished round while a member that may compute was present
     uint64_t shortest_ms, longest_ms;  // training times of the members' last units
+    struct {                 // the newcomer (sim_options.newcomer), from its start to its first commit in a cut
+        uint64_t downloads;  // states that it began to download, also later
+        uint64_t rounds;     // rounds that were cut meanwhile
+        uint64_t round_ms;   // their mean duration
+        uint64_t commits;    // cuts that have its commit
+    } newcomer;
 };
 
 // Runs one seed. False if an invariant was violated (report->what).

@@ -57,12 +57,14 @@ static void open_run(struct world *w)
     if (s->yields) s->level = RUN_SPEC_LEVEL_YIELDS;
     if (w->options.reach != REACH_ALL && !w->options.older) s->level = RUN_SPEC_LEVEL_WAYS;
     s->elements = 64 * (uint64_t)(4 + sim_chance(&w->sim, 24));
+    if (w->options.line) s->elements = LINE_ELEMENTS;
     s->tensors = 5;
     s->rounds = w->options.rounds;
     if (w->options.slow_lines) follow_line(w, s);
     s->deadline_ms = 20000;
     s->val_every = 4;
     s->fault_model = w->options.byzantine ? LEDGER_BYZANTINE : LEDGER_TRUSTED;
+    if (w->options.programs) train_programs_describe(w, s);
     uint32_t *params = malloc(s->elements * sizeof *params);
     check(params);
     toy_first_params(s->seed, params, s->elements);
@@ -77,6 +79,7 @@ static void open_run(struct world *w)
             .dialable = reach_is_told(w, sim_find(&w->sim, &w->members[i])),
             .fresh = true,
         };
+    if (w->options.programs) w->member_count = 1;
     s->member_count = w->member_count;
     struct writer writer = writer_over(w->description, sizeof w->description);
     run_spec_encode(&writer, s, &w->nodes[0].key, &w->run);
@@ -106,6 +109,7 @@ static void booted(struct node *n)
     memset(kept->hurried[n->index], 0, sizeof kept->hurried[n->index]);
     kept->trains[n->index] = false;
     kept->stage[n->index] = ROUND_WATCHING;
+    if (n->world->options.programs) train_programs_booted(n);
 }
 
 static void restored(struct node *n)

@@ -9,8 +9,9 @@
 #include "sim/peers/kind.h"
 
 enum {
-    WATCH_ROUNDS = 4,     // recent rounds whose shards are stored
-    HURRIED_ROUNDS = 32,  // recent rounds whose shortened units are stored
+    WATCH_ROUNDS = 4,      // recent rounds whose shards are stored
+    HURRIED_ROUNDS = 32,   // recent rounds whose shortened units are stored
+    LINE_ELEMENTS = 1536,  // of a run on limited lines
 };
 
 struct height {
@@ -44,12 +45,26 @@ struct train_watch {
     struct commit commits[WATCH_ROUNDS][RUN_MEMBERS_MAX];
     bool commit_here[WATCH_ROUNDS][RUN_MEMBERS_MAX];
     uint64_t trained;        // slots whose updates are in the last cut
+    uint64_t newcomer_ms;    // time of the last cut before the newcomer started
     uint32_t asked_to_keep;  // number of requests to keep the result, over all peers and restarts
+};
+
+// The simulator's own kinds of work, beside those of llm/jobs/train/work.h.
+enum { WORK_CHUNK = 100, WORK_PROGRAM_STEP, WORK_PROGRAM_UPDATE };
+
+// A peer's program, and the unit that it was asked for.
+struct sim_program {
+    bool is_attached;
+    uint64_t unit;  // events of earlier ones are ignored
+    struct work_train work;
+    uint32_t taken;
+    bool is_open, is_hurried, may_be_empty;
 };
 
 struct train_kept {  // world.kept
     struct run_spec spec;
     struct train_watch watch;
+    struct sim_program programs[WORLD_NODES];
     struct {
         bool here;
         uint64_t round, state;
@@ -99,6 +114,14 @@ void train_end(struct world *w);
 // ---- train_work.c ----
 void train_work(struct node *n, uint32_t kind, struct slice work);
 void train_work_due(struct node *n, uint32_t kind, const void *work);
+void train_put_update(struct node *n, const struct work_train *work, const int8_t *update, struct work_result *result);
+void train_work_done(struct node *n, struct work_result *result);
+
+// ---- train_programs.c ----
+void train_programs_describe(const struct world *w, struct run_spec *s);
+void train_programs_booted(struct node *n);
+void train_programs_work(struct node *n, uint32_t kind, const void *work);
+void train_programs_due(struct node *n, uint32_t kind, const void *event);
 
 // ---- train_lies.c ----
 size_t train_other_value(struct world *w, struct slice value, uint8_t *out, size_t room);

@@ -36,9 +36,9 @@ static struct height *find_cut(struct train_watch *watch, uint64_t round, uint32
 }
 
 // The sum of the updates that a cut holds, and their weight. False where one of them was never seen.
-static bool add_up(struct train_watch *watch, const struct height *h, uint64_t elements, int64_t *sums,
-                   uint64_t *weight)
+static bool add_up(const struct world *w, const struct height *h, uint64_t elements, int64_t *sums, uint64_t *weight)
 {
+    struct train_watch *watch = train_watch_of(w);
     struct cut cut;
     const uint32_t at = round_place(watch, h->round);
     if (at == UINT32_MAX || cut_decode(h->value, &cut)) return false;
@@ -49,8 +49,8 @@ static bool add_up(struct train_watch *watch, const struct height *h, uint64_t e
     for (uint32_t i = 0; i < cut.count; i++) {
         struct commit c;
         if (commit_read(cut.commits[i], &c)) return false;
-        if (commit_is_audit(&c)) continue;
-        raw[count] = c.weight;
+        if (commit_is_audit(&c) && !w->options.programs) continue;
+        raw[count] = w->options.programs && c.tokens ? c.tokens : c.weight;
         from[count] = &watch->contributions[at][c.slot];
         if (!from[count]->here || !hash_equal(&from[count]->root, &c.update_root)) return false;
         count++;
@@ -84,7 +84,7 @@ static void recompute(struct world *w, const struct manifest *before, const stru
     int64_t *sums = malloc(elements * sizeof *sums);
     uint64_t weight;
     check(params && sums);
-    if (p && h && add_up(watch, h, elements, sums, &weight)) {
+    if (p && h && add_up(w, h, elements, sums, &weight)) {
         int8_t exponents[CONFIG_TENSORS_MAX];
         memcpy(params, p->params, elements * sizeof *params);
         memcpy(exponents, before->exponents, sizeof exponents);
@@ -139,6 +139,21 @@ static void count_draws(struct world *w, const struct cut *cut)
     watch->trained = trained;
 }
 
+// Counts the newcomer's commits, and measures the rounds until its first one.
+static void watch_newcomer(struct world *w, const struct cut *cut)
+{
+    struct train_watch *watch = train_watch_of(w);
+    const struct manifest *head = &watch->head;
+    if (cut->round < w->options.newcomer) {
+        watch->newcomer_ms = world_ms(w);
+        return;
+    }
+    if (!w->report->newcomer.commits)
+        w->report->newcomer.round_ms = (world_ms(w) - watch->newcomer_ms) / ++w->report->newcomer.rounds;
+    const uint32_t at = run_members_find(head->members, head->member_count, &w->nodes[w->options.nodes - 1].key.id);
+    w->report->newcomer.commits += at != UINT32_MAX && cut->slots >> head->members[at].slot & 1;
+}
+
 void train_decided(struct world *w, uint64_t height, struct slice value)
 {
     struct train_watch *watch = train_watch_of(w);
@@ -158,6 +173,7 @@ void train_decided(struct world *w, uint64_t height, struct slice value)
     } else if (h.kind == VALUE_CUT && !cut_decode(h.value, &cut)) {
         h.round = cut.round;
         h.attempt = cut.attempt;
+        if (!cut.attempt && w->options.newcomer) watch_newcomer(w, &cut);
         if (cut.attempt) w->report->attempts++;
         if (!cut.attempt && train_spec_of(w)->audit_rate) count_draws(w, &cut);
     } else {
@@ -199,6 +215,7 @@ static void check_acknowledged(struct train_watch *watch, const struct node *n, 
     if (w->options.nights || w->options.faults & FAULT_REST ||
         (train_spec_of(w)->yields && c->round < watch->head.round))
         return;
+    if (node_job(n) && node_job(n)->requests.idle) return;  // nor do members that catch up
     for (uint32_t shard = 0; shard < c->shard_count; shard++) {
         uint64_t first;
         if (!tree_shard_range(train_spec_of(w)->elements, c->shard_count, shard, &first)) continue;
@@ -340,7 +357,7 @@ void train_applied(struct node *n, const struct work_apply *work, const int64_t 
     int64_t *expected = malloc(work->elements * sizeof *expected);
     check(expected);
     uint64_t e = 0;
-    if (add_up(watch, h, work->elements, expected, &weight))
+    if (add_up(w, h, work->elements, expected, &weight))
         while (e < work->elements && expected[e] == sums[e]) e++;
     else
         e = work->elements;
@@ -374,6 +391,10 @@ void train_end(struct world *w)
         if (ms && (!w->report->shortest_ms || ms < w->report->shortest_ms)) w->report->shortest_ms = ms;
         if (ms > w->report->longest_ms) w->report->longest_ms = ms;
     }
+    const struct run_program *program = &train_spec_of(w)->program;
+    if (program->trains && watch->head.state == RUN_DONE &&
+        watch->head.tokens != (uint64_t)program->steps * program->step_rows)
+        world_fail(w, "exactly once: the programs have read %llu rows", (unsigned long long)watch->head.tokens);
     if (watch->head.state == RUN_DONE && !watch->asked_to_keep) world_fail(w, "store: nobody wants the result kept");
     for (uint32_t i = 0; i < w->options.nodes; i++) {
         const struct node *n = &w->nodes[i];

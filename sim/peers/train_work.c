@@ -4,8 +4,20 @@
 
 #include "core/check.h"
 #include "gossip/reduce/sum.h"
+#include "sim/peers/lines.h"
 #include "sim/peers/toy.h"
 #include "sim/peers/train.h"
+
+enum {
+    STATE_ELEMENT_BYTES = 8,  // a parameter and its momentum
+    STATE_CHUNKS = 24,
+};
+
+// A state on its way over limited lines.
+struct download {
+    struct work_fetch work;
+    uint32_t chunks;  // that have arrived
+};
 
 static uint64_t duration_us(struct node *n, uint32_t kind)
 {
@@ -30,7 +42,7 @@ static uint64_t unit_us(struct node *n, const struct work_train *work, uint64_t 
     return us;
 }
 
-static void done(struct node *n, struct work_result *result)
+void train_work_done(struct node *n, struct work_result *result)
 {
     struct world *w = n->world;
     result->run = w->run;
@@ -83,8 +95,11 @@ static void begin(struct node *n, uint32_t kind, struct slice work)
 {
     struct world *w = n->world;
     if (kind == WORK_DROP) {
-        const struct work_drop *drop = (const void *)work.data;
-        disk_drop(&n->disk, &w->run, drop->before_round);
+        disk_drop(&n->disk, (const void *)work.data);
+        return;
+    }
+    if (w->options.programs && (kind == WORK_TRAIN || kind == WORK_HURRY)) {
+        train_programs_work(n, kind, work.data);
         return;
     }
     if (kind == WORK_HURRY) {
@@ -208,7 +223,7 @@ static void audit(struct node *n, const struct work_train *work)
     if (!p) result.err = CORE_ERR_NOT_FOUND;
     w->report->audits += p != NULL;
     free(update);
-    done(n, &result);
+    train_work_done(n, &result);
 }
 
 static struct core_hash put_shard(struct node *n, const struct blob_key *key, const int8_t *values, uint64_t count)
@@ -222,6 +237,22 @@ static struct core_hash put_shard(struct node *n, const struct blob_key *key, co
     const struct core_hash hash = hash_bytes(bytes, sum_bytes(bits, count));
     free(bytes);
     return hash;
+}
+
+void train_put_update(struct node *n, const struct work_train *work, const int8_t *update, struct work_result *result)
+{
+    for (uint32_t shard = 0; shard < work->shards; shard++) {
+        uint64_t first;
+        const uint64_t count = tree_shard_range(work->elements, work->shards, shard, &first);
+        const struct blob_key key = {.run = work->run,
+                                     .round = work->round,
+                                     .attempt = work->attempt,
+                                     .kind = BLOB_CONTRIBUTION,
+                                     .shard = shard,
+                                     .slot = work->slot};
+        result->train.shards[shard] = put_shard(n, &key, update + first, count);
+    }
+    train_trained(n, work, update);
 }
 
 static void train(struct node *n, const struct work_train *work)
@@ -238,7 +269,7 @@ static void train(struct node *n, const struct work_train *work)
         else
             world_fail(w, "restart: peer %u trains round %llu from what it does not have", n->index,
                        (unsigned long long)work->round);
-        if (result.err) done(n, &result);
+        if (result.err) train_work_done(n, &result);
         return;
     }
     const uint64_t state = work->fresh ? 0 : p->state;
@@ -261,24 +292,13 @@ static void train(struct node *n, const struct work_train *work)
         train_kept_of(w)->pending[n->index][work->round % 2].round = work->round;
         train_kept_of(w)->pending[n->index][work->round % 2].state = next_state;
     }
-    for (uint32_t shard = 0; shard < work->shards; shard++) {
-        uint64_t first;
-        const uint64_t count = tree_shard_range(work->elements, work->shards, shard, &first);
-        const struct blob_key key = {.run = w->run,
-                                     .round = work->round,
-                                     .attempt = work->attempt,
-                                     .kind = BLOB_CONTRIBUTION,
-                                     .shard = shard,
-                                     .slot = work->slot};
-        result.train.shards[shard] = put_shard(n, &key, update + first, count);
-    }
-    train_trained(n, work, update);
+    train_put_update(n, work, update, &result);
     if (work->carries) {
         result.train.state_in = toy_state_hash(state);
         result.train.state_out = toy_state_hash(next_state);
     }
     free(update);
-    done(n, &result);
+    train_work_done(n, &result);
 }
 
 static void reduce(struct node *n, const struct work_reduce *work)
@@ -293,7 +313,7 @@ static void reduce(struct node *n, const struct work_reduce *work)
         if (!b || b->size != sum_bytes(work->inputs[i].bits, work->elements)) {
             result.err = CORE_ERR_NOT_FOUND;
             if (train_round(w) <= work->key.round) world_fail(w, "peer %u sums what it does not have", n->index);
-            done(n, &result);
+            train_work_done(n, &result);
             return;
         }
         inputs[i] = (struct sum_input){b->data, work->inputs[i].bits, work->inputs[i].weight};
@@ -313,7 +333,7 @@ static void reduce(struct node *n, const struct work_reduce *work)
     else
         disk_put(&n->disk, &work->key, out, size);
     free(out);
-    done(n, &result);
+    train_work_done(n, &result);
 }
 
 static bool gather(const struct node *n, const struct work_apply *work, int64_t *sums)
@@ -367,7 +387,7 @@ static void apply(struct node *n, const struct work_apply *work)
     }
     free(sums);
     free(params);
-    done(n, &result);
+    train_work_done(n, &result);
 }
 
 static void measure(struct node *n, const struct work_measure *work)
@@ -380,10 +400,37 @@ static void measure(struct node *n, const struct work_measure *work)
     }
     result.measure.windows = (work->windows + work->stride - 1 - work->first) / work->stride;
     result.measure.loss = 1.0 + work->params_hash.bytes[work->first % CORE_HASH_SIZE] / 256.0;
-    done(n, &result);
+    train_work_done(n, &result);
 }
 
-static void fetch(struct node *n, const struct work_fetch *work)
+// A peer in reach that has the state, the first one from `first` on; NULL: there is none.
+static const struct node *find_holder(const struct node *n, const struct work_fetch *work, uint32_t first)
+{
+    const struct world *w = n->world;
+    for (uint32_t k = 0; k < w->options.nodes; k++) {
+        const uint32_t i = (first + k) % w->options.nodes;
+        const struct node *other = &w->nodes[i];
+        if (!other->sim->up || i == n->index || w->blocked[i][n->index] || w->blocked[n->index][i]) continue;
+        if (disk_params_get(&other->disk, work->round, &work->object)) return other;
+    }
+    return NULL;
+}
+
+static void request_chunk(struct node *n, const struct node *holder, const struct work_fetch *work, uint32_t chunks)
+{
+    struct world *w = n->world;
+    struct download *next = malloc(sizeof *next);
+    check(next);
+    *next = (struct download){*work, chunks + 1};
+    w->report->newcomer.downloads += chunks == 0 && n->index + 1 == w->options.nodes;
+    const uint64_t bytes = train_spec_of(w)->elements * STATE_ELEMENT_BYTES / STATE_CHUNKS;
+    const struct sim_event e = {
+        .kind = WORLD_WORK, .node = n->index, .life = n->sim->life, .number = WORK_CHUNK, .data = next};
+    sim_push(&w->sim, e, lines_transfer_us(w, holder->index, n->index, bytes));
+}
+
+// `chunks` of a state have arrived. The download fails as soon as no peer has the state any more.
+static void fetch(struct node *n, const struct work_fetch *work, uint32_t chunks)
 {
     struct world *w = n->world;
     struct work_result result = {.kind = WORK_FETCH, .round = work->round};
@@ -402,18 +449,19 @@ static void fetch(struct node *n, const struct work_fetch *work)
         disk_params_put(&n->disk, &w->run, 0, &work->object, params, train_spec_of(w)->elements, false, 0);
         free(params);
     } else {
-        result.err = CORE_ERR_UNREACHABLE;
-        for (uint32_t i = 0; i < w->options.nodes && result.err; i++) {
-            const struct node *other = &w->nodes[i];
-            if (!other->sim->up || i == n->index || w->blocked[i][n->index] || w->blocked[n->index][i]) continue;
-            const struct stored_params *p = disk_params_get(&other->disk, work->round, &work->object);
-            if (!p) continue;
+        const struct node *holder = find_holder(n, work, chunks);
+        if (holder && w->options.line && chunks < STATE_CHUNKS) {
+            request_chunk(n, holder, work, chunks);
+            return;
+        }
+        const struct stored_params *p = holder ? disk_params_get(&holder->disk, work->round, &work->object) : NULL;
+        if (p)
             disk_params_put(&n->disk, &w->run, work->round, &work->object, p->params, train_spec_of(w)->elements, false,
                             0);
-            result.err = CORE_ERR_OK;
-        }
+        else
+            result.err = CORE_ERR_UNREACHABLE;
     }
-    done(n, &result);
+    train_work_done(n, &result);
 }
 
 void train_work_due(struct node *n, uint32_t kind, const void *work)
@@ -423,7 +471,11 @@ void train_work_due(struct node *n, uint32_t kind, const void *work)
     case WORK_TRAIN: ((const struct work_train *)work)->audit ? audit(n, work) : train(n, work); break;
     case WORK_REDUCE: reduce(n, work); break;
     case WORK_APPLY: apply(n, work); break;
-    case WORK_FETCH: fetch(n, work); break;
+    case WORK_FETCH: fetch(n, work, 0); break;
+    case WORK_CHUNK: fetch(n, work, ((const struct download *)work)->chunks); break;
+    case WORK_PROGRAM:
+    case WORK_PROGRAM_STEP:
+    case WORK_PROGRAM_UPDATE: train_programs_due(n, kind, work); break;
     case WORK_MEASURE: measure(n, work); break;
     default: check(false);
     }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "sim/peers/lines.h"
 
 uint64_t world_ms(const struct world *w)
 {
@@ -82,8 +83,9 @@ static bool leaves(void *context, uint32_t from, struct sim_link *link, struct w
 static uint64_t way_us(void *context, uint32_t from, uint32_t to, const struct wire *wire)
 {
     struct world *w = context;
-    (void)from, (void)to;
-    return 150 + sim_chance(&w->sim, 600) + w->options.apart_ms * UINT64_C(1000) + wire->message.bulk.size / 10;
+    const size_t bulk = wire->message.bulk.size;
+    const uint64_t bulk_us = w->options.line && bulk ? lines_transfer_us(w, from, to, bulk) : bulk / 10;
+    return 150 + sim_chance(&w->sim, 600) + w->options.apart_ms * UINT64_C(1000) + bulk_us;
 }
 
 static bool reaches(void *context, uint32_t from, uint32_t to)

@@ -51,6 +51,7 @@ struct node {
     bool persist_broken;      // a persist effect of this outbox failed
     bool rests;               // it only votes
     uint64_t works_us;        // since when it has been working again (nights.c)
+    uint64_t sends_until_us, receives_until_us;  // its line is busy until then (lines.h)
     struct disk disk;
 };
 

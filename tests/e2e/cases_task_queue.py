@@ -264,27 +264,43 @@ def short_jobs_pass_a_wide_one(world):
     equal(open(f"{work}/order").read().split(), ["short", "wide"] + ["long"] * 5, "the order")
 
 
-@case
-def a_job_that_kills_its_workers_stops(world):
-    """Its worker's peer is killed whenever it runs. A peer that is stopped in order doesn't count."""
-    first, (worker,) = lenders(world, 2)
-    job = submit(first, "--", "sleep", "300")
-
+def kill_until_cancelled(first, worker, job, limit):
     def has_begun_or_ended():
         task = task_of(first, job)
         return task["state"] == "cancelled" or (task["waiting"] is None and runs(first, job))
 
     kills = 0
-    until(has_begun_or_ended, "it runs")
-    worker.run("down")
-    worker.up("--cpus", "1", "--lend", "tasks")
     while until(has_begun_or_ended, "it runs again") and task_of(first, job)["state"] != "cancelled":
-        expect(kills < 8, "it goes on for ever")
+        expect(kills < 2 * limit, "it goes on for ever")
         restart([], [worker])
         kills += 1
-    expect(kills >= 4, f"it was stopped after {kills} kills")
-    expect("crashed or vanished 4 times" in first.run("task", "show", job).out, "the reason")
+    expect(kills >= limit, f"it was stopped after {kills} kills")
+    expect(f"crashed or vanished {limit} times" in first.run("task", "show", job).out, "the reason")
+
+
+@case
+def a_job_that_kills_its_workers_stops(world):
+    """Its worker's peer is killed whenever it runs. A peer that is stopped in order doesn't count."""
+    first, (worker,) = lenders(world, 2)
+    job = submit(first, "--", "sleep", "300")
+    until(lambda: task_of(first, job)["waiting"] is None and runs(first, job), "it runs")
+    worker.run("down")
+    worker.up("--cpus", "1", "--lend", "tasks")
+    kill_until_cancelled(first, worker, job, 4)
     equal(first.run("task", "run", "-q", "--", "echo", "next").out, "next\n", "the next job")
+
+
+@case
+def retries_let_a_job_lose_more_workers(world):
+    """It gets a queue that later jobs share. Once a member of 1.4 has joined, new jobs lose at most four."""
+    first, (worker,) = lenders(world, 2)
+    before, job, after = submit(first, "--", "true"), submit(first, "--retries", "5", "--", "sleep", "300"), submit(first, "--", "echo")
+    queues = [task_of(first, one)["queue"] for one in (before, job, after)]
+    expect(queues[0] != queues[1] == queues[2], f"their queues: {queues}")
+    kill_until_cancelled(first, worker, job, 6)
+    world.member("older", first, env={"MYCEL_FAULT": "level28"})
+    until(lambda: [peer["version"] for peer in first.json("peers")["peers"]].count("1.4"), "its version is known")
+    kill_until_cancelled(first, worker, submit(first, "--retries", "5", "--", "sleep", "301"), 4)
 
 
 @case

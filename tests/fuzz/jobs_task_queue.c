@@ -139,7 +139,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     job = (struct task_spec){.parts = 1,
                              .replicas = 1,
                              .seconds = 10,
-                             .retries = 1,
+                             .retries = form & 32 ? TASK_CRASHES_LEAST : 1,
                              .program = {(const uint8_t *)program, sizeof program},
                              .tail.reach = {.folders = {(const uint8_t *)folders, form & 2 ? sizeof folders : 7},
                                             .variables = {(const uint8_t *)names, sizeof names},
@@ -150,6 +150,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         read_entry(&in);
         return 0;
     }
+    queue.tail.crash_retries = queue.tail.mixed && form & 32;
     queue.parts = 2 * JOBS;
     queue.members[queue.member_count++] = mesh.members[form >> 3 & 1].key.id;
     task_spec_encode(&w, &queue, &mesh.members[0].key, &run);

@@ -27,9 +27,9 @@ static struct slice rest(struct reader *r, size_t limit)
 
 static struct message make(struct reader *r, const struct core_hash *run)
 {
-    static const uint32_t types[] = {MESSAGE_RUN_HEAD,  MESSAGE_RUN_VOTE,     MESSAGE_RUN_PROPOSAL,
-                                     MESSAGE_RUN_PULL,  MESSAGE_RUN_DECISION, MESSAGE_RUN_COMMIT,
-                                     MESSAGE_DATA_PULL, MESSAGE_DATA_ACK,     MESSAGE_RUN_FORGOTTEN};
+    static const uint32_t types[] = {MESSAGE_RUN_HEAD,      MESSAGE_RUN_VOTE,   MESSAGE_RUN_PROPOSAL, MESSAGE_RUN_PULL,
+                                     MESSAGE_RUN_DECISION,  MESSAGE_RUN_COMMIT, MESSAGE_DATA_PULL,    MESSAGE_DATA_ACK,
+                                     MESSAGE_RUN_FORGOTTEN, MESSAGE_RUN_RETAIN};
     struct message m = {.type = types[read_u8(r) % (sizeof types / sizeof types[0])]};
     const struct message_info *info = message_info(m.type);
     for (uint32_t i = 0; i < info->count; i++) {

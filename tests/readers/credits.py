@@ -101,6 +101,8 @@ class Run:
         while fields.at < len(data) - 64:
             tag = fields.number(2)
             found[tag] = fields.slice()
+        if 32 in found:
+            raise ValueError("a script's run has no operations to count")
         model = Model(found[1])
         self.kind = "adapters" if model.rank else "training"
         self.operations = model.operations() * Bytes(found[2][1:]).number(4)  # of all steps, for each token that one reads

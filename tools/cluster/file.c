@@ -87,6 +87,8 @@ void cluster_file_say_reach(const struct call *call, const struct cluster_file *
         }
         if (strcmp(line->key->name, "lend-network") == 0 && strcmp(line->value, "yes") == 0)
             output_note(&call->out, "The cluster's file lets members' programs use the network.");
+        if (strcmp(line->key->name, "lend-python") == 0 && strcmp(line->value, "none") != 0)
+            output_note(&call->out, "The cluster's file lets members' training scripts read a Python environment.");
         if (strcmp(line->key->name, "trust") == 0 && strcmp(line->value, "lasting") == 0)
             output_note(&call->out, "The cluster's file lets lasting members' results run code in Python programs.");
     }

@@ -8,6 +8,7 @@ enum { HEADING_EVERY = 20, BAR_WIDTH = 20 };
 struct printed {
     unsigned rows;      // under the last heading
     char resting[512];  // members that rested in the last round
+    bool missed;        // a trainer of a run with a seed has missed a round
 };
 
 static void print_baselines(const json_t *baselines)
@@ -173,6 +174,9 @@ static void print_plan(const struct output *out, const json_t *plan)
     if (json_is_integer(sent))
         printf("trust      %.0f of them may lie; each sends %s in a round\n", field_number(plan, "may_lie", 0),
                text_bytes(bytes, (double)json_integer_value(sent)));
+    if (field_number(plan, "places", 0) > 0)
+        printf("warning    only %s can train this model: its sums are too large to travel among more\n",
+               text_things(bytes, field_number(plan, "places", 0), "peer"));
     size_t i;
     json_array_foreach(json_object_get(plan, "left_out"), i, name)
         printf("left out   %s: it runs mycel 0.2 or older, and can't reach the members that it needs; upgrade it\n",
@@ -196,10 +200,11 @@ static bool shows_loss(const struct output *out, const json_t *round)
 
 static void print_heading(const struct output *out, const json_t *round)
 {
+    const bool by_script = json_object_get(round, "program") != NULL;
     char loss[32] = "";
     if (shows_loss(out, round)) snprintf(loss, sizeof loss, "  %8s", is_taught(round) ? "BITS/B" : "VAL LOSS");
-    printf("%s%6s  %7s%s  %8s  %7s  %5s  %9s  %7s%s\n", output_tint(out, TINT_DIM), "ROUND", "LOSS", loss, "TOKENS",
-           "TOK/S", "PEERS", "SENT", "ETA", output_plain(out));
+    printf("%s%6s  %7s%s  %8s  %7s  %5s  %9s  %7s%s\n", output_tint(out, TINT_DIM), "ROUND", "LOSS", loss,
+           by_script ? "ROWS" : "TOKENS", by_script ? "ROWS/S" : "TOK/S", "PEERS", "SENT", "ETA", output_plain(out));
 }
 
 // Said once, and again when others do.
@@ -214,11 +219,25 @@ static void print_resting(const json_t *round, struct printed *printed)
     output_wrapped(stdout, 8, "        ", line);
 }
 
+// Said once, since all later rounds differ, too.
+static void print_missed(const json_t *round, struct printed *printed)
+{
+    const json_t *names = json_object_get(round, "missed");
+    if (printed->missed || json_array_size(names) == 0) return;
+    char line[256];
+    snprintf(line, sizeof line,
+             "%s%s missed this round, so the parameters differ from those of other runs with this seed",
+             json_string_value(json_array_get(names, 0)), json_array_size(names) > 1 ? " and others" : "");
+    output_wrapped(stdout, 8, "        ", line);
+    printed->missed = true;
+}
+
 // Said when the next round has a quarter more or fewer steps.
 static void print_steps(const json_t *round)
 {
     const double steps = field_number(round, "steps", 0), next = field_number(round, "next_steps", 0);
     const double send_s = field_number(round, "send_s", 0), step_s = field_number(round, "step_s", 0);
+    if (json_object_get(round, "program")) return;  // its steps change with every round
     if (steps <= 0 || next <= 0 || send_s <= 0 || (4 * next < 5 * steps && 4 * next > 3 * steps)) return;
     printf("%6s  %.0f steps a round from here: a step takes %.2f s, sending %.1f s (%.0f %%)\n", "", next, step_s,
            send_s, 100 * send_s / (send_s + next * step_s));
@@ -246,6 +265,7 @@ static void print_round(const struct output *out, const json_t *round, struct pr
     size_t i;
     json_array_foreach(json_object_get(round, "late"), i, name) printf(
         "%6s  %s's update was not there when the round closed, and doesn't count\n", "", json_string_value(name));
+    print_missed(round, printed);
     print_steps(round);
     print_resting(round, printed);
     fflush(stdout);
@@ -349,6 +369,8 @@ static void print_end(const struct output *out, const json_t *end)
     if (strcmp(state, "done") == 0 && first >= 0)
         output_note(out, "\nNext:\n  mycel chat --model %.8s\n  mycel model export %.8s --as gguf -o model.gguf",
                     field_text(end, "run", ""), field_text(end, "run", ""));
+    else if (strcmp(state, "done") == 0 && json_object_get(end, "program"))
+        output_note(out, "\nIts script fetches the result when you run it again.");
     else if (strcmp(state, "done") == 0)
         output_note(out, "\nNext:\n  mycel generate --run %.8s --prompt 'To be'\n  mycel runs verify %.8s",
                     field_text(end, "run", ""), field_text(end, "run", ""));

@@ -170,6 +170,8 @@ static json_t *reason_of(const json_t *run, const json_t *member)
         why = "too old", cause = "its mycel is too old for this run: upgrade it";
     } else if (problem && strcmp(health, "not told") != 0) {
         why = "problem", cause = field_text(problem, "cause", "");
+    } else if (!slot && json_is_object(json_object_get(run, "program"))) {
+        cause = "it doesn't run the script, or is still joining";
     }
     return json_pack("{s:O?, s:O?, s:s, s:s}", "peer", json_object_get(member, "name"), "id",
                      json_object_get(member, "id"), "why", why, "cause", cause);

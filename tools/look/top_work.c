@@ -124,7 +124,8 @@ static void run_rows(const json_t *all, const char *filter, const struct top_dis
         table_add(&t, TINT_NONE, "%.0f/%.0f", field_number(run, "round", 0), field_number(run, "rounds", 0));
         table_add(&t, TINT_NONE, "%s", text_loss(number, field_number(run, "loss", -1)));
         table_add(&t, TINT_NONE, "%s", text_loss(number, field_number(run, "val_loss", -1)));
-        table_add(&t, TINT_NONE, "%s", text_count(number, field_number(run, "tokens_per_s", 0)));
+        table_add(&t, TINT_NONE, "%s%s", text_count(number, field_number(run, "tokens_per_s", 0)),
+                  json_is_object(json_object_get(run, "program")) ? " rows" : "");
         table_add(&t, TINT_NONE, "%.0f", field_number(run, "peers", 0));
         if (!wide) continue;
         table_add(&t, TINT_NONE, "%s", top_safe(text, run, "model", "?"));

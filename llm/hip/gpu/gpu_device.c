@@ -335,7 +335,7 @@ static double gpu_event_seconds(const struct hip_event *from, const struct hip_e
     const struct gpu_event *a = (const struct gpu_event *)from, *b = (const struct gpu_event *)to;
     float ms = 0;
     if (make_current(d) || d->gpu.driver.event_ms(&ms, a->handle, b->handle)) return 0;
-    return (double)ms * 1e-3;
+    return ms > 0 ? (double)ms * 1e-3 : 0;  // ROCm's events may be out of order
 }
 
 static const struct hip_backend gpu_backend = {

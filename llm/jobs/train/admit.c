@@ -10,7 +10,7 @@ static bool works(const struct run *r, const struct core_id *id)
     return !run_gone(r, id) && !run_requests_idle(&r->job->requests, id);
 }
 
-static bool somebody_comes(const struct run *r)
+bool run_somebody_comes(const struct run *r)
 {
     for (uint32_t i = 0; i < RUN_MEMBERS_MAX; i++) {
         const struct run_enter *e = run_requests_at(&r->job->requests, i, r->job->now_ms);
@@ -39,9 +39,9 @@ static uint32_t place(const struct run *r)
 static bool admits(struct run *r)
 {
     const struct job_options *o = r->job->options;
-    const bool rests = o->rests && o->gives_until_ms && !id_equal(&r->spec.creator, &o->key->id),
+    const bool rests = o->rests && o->gives_until_ms && !run_is_own(r),
                may = rests && (r->spec.hurries || r->current->sums.decided) && r->head.state == RUN_RUNNING;
-    const uint32_t at = may && somebody_comes(r) ? place(r) : UINT32_MAX;
+    const uint32_t at = may && run_somebody_comes(r) ? place(r) : UINT32_MAX;
     if (at == UINT32_MAX) {
         r->newcomer_waits_ms = 0;
         return false;

@@ -6,6 +6,7 @@
 #include "core/check.h"
 #include "llm/jobs/train/epochs.h"
 #include "llm/jobs/train/line.h"
+#include "llm/jobs/train/program_deal.h"
 #include "llm/jobs/train/run_parts.h"
 #include "llm/jobs/train/voters.h"
 
@@ -76,6 +77,7 @@ enum turn_need run_need(const struct run *r)
     const bool member = round->valid && round->sums.self != UINT32_MAX;
     if (!member || !r->job->started || chain_frozen(chain) || r->head.state != RUN_RUNNING) return TURN_RESTS;
     if (run_rests(r)) return TURN_RESTS;  // the owner's work has priority over work in progress
+    if (r->spec.program.trains) return TURN_RESTS;
     if (round->train == STEP_RUNNING) return TURN_WORKS;
     const bool waits = chain_behind(chain) || chain_listening(chain) || run_closing(r) || round->sums.decided ||
                        r->job->now_ms < round->train_retry_ms || r->audit_params == STEP_RUNNING;
@@ -247,6 +249,11 @@ struct commit run_commit_of(const struct run *r, struct round *round, const stru
     };
     r->job->options->place_of(r->job->options->context, &c.site, c.at);
     memcpy(c.shards, result->train.shards, round->sums.shards * sizeof c.shards[0]);
+    if (r->spec.program.trains) {
+        const uint64_t step_us = run_lacks_program(r) ? PROGRAM_NO_STEPS_US : result->train.step_us;
+        c.bandwidth = pace_encode(run_line_class(*r->job->options->line), step_us);
+        c.state_in = program_rows_hash(&round->manifest, &r->spec, c.slot, commit_steps(&c));
+    }
     struct commit before;  // what was announced before a crash is repeated, including the peer's location
     const struct signed_commit *announced = &round->commits[round->sums.self];  // returned by others that have heard it
     const bool here = run_commit_restored(r, round, &before);
@@ -371,6 +378,7 @@ uint64_t run_patience(const struct run *r, uint64_t ms)
 // runs are active, whose units come in between.
 static uint64_t deadline(const struct run *r, bool quorum)
 {
+    if (r->spec.program.trains) return r->head.member_count > 1 ? run_program_deadline_ms(r) : 0;
     const uint64_t most = line_deadline_ms(&r->head, &r->spec);
     if (!quorum) return run_patience(r, most ? most : RUN_DEADLINE_MS);
     if (!most) return UINT64_MAX;
@@ -434,9 +442,13 @@ static bool handed_over(struct run *r, struct round *round, uint64_t now_ms, str
 void run_collect(struct run *r, struct round *round, uint64_t now_ms, struct outbox *out)
 {
     round->was_concurrent |= r->job->concurrent_runs > 0;
-    train(r, round, now_ms, out);
+    if (r->spec.program.trains) {
+        run_program_unit(r, round, now_ms, out);
+    } else {
+        train(r, round, now_ms, out);
+        if (!round->sums.decided) hurry(r, round, now_ms, out);
+    }
     if (round->sums.decided) return;
-    hurry(r, round, now_ms, out);
     if (round->train == STEP_DONE && !round->acknowledged && run_commit_is_audit(r, round)) {
         acknowledge(r, round, out);
     } else if (round->train == STEP_DONE && !round->acknowledged && handed_over(r, round, now_ms, out)) {

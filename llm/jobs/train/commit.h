@@ -55,6 +55,11 @@ static inline uint32_t commit_steps(const struct commit *c)
 {
     return c->weight ? (uint32_t)(c->tokens / c->weight) : 0;
 }
+// The update's weight in the sum. Programs have equal batches, and differ in their steps.
+static inline uint64_t commit_sum_weight(const struct run_spec *spec, const struct commit *c)
+{
+    return spec->program.trains && c->tokens ? c->tokens : c->weight;
+}
 void commit_audits(struct commit *c, const struct audit_unit *unit);   // makes the commit an audit
 bool commit_audited(const struct commit *c, struct audit_unit *unit);  // false: it isn't a valid audit
 

@@ -3,6 +3,7 @@
 
 #include "core/check.h"
 #include "llm/jobs/train/epochs.h"
+#include "llm/jobs/train/program_deal.h"
 #include "llm/jobs/train/run_parts.h"
 #include "llm/jobs/train/voters.h"
 
@@ -56,6 +57,7 @@ bool round_commit_holds(const struct run *r, const struct round *round, const st
 {
     static const struct core_hash nothing;
     struct commit_text text;
+    if (r->spec.program.trains) return program_commit_holds(&round->manifest, &r->spec, c);
     const bool audit = r->spec.audit_rate && commit_is_audit(c);
     const bool whole =
         r->spec.epochs.count ? within_share(&r->spec, &round->manifest, c) : whole_steps(&r->spec, &round->manifest, c);
@@ -103,7 +105,8 @@ enum core_err round_commit_add(struct run *r, struct round *round, struct slice 
     w->size = (uint16_t)bytes.size;
     memmove(w->bytes, bytes.data, bytes.size);
     if (!r->spec.audit_rate || !commit_is_audit(&c))
-        reduce_contribution_set(&round->sums, c.slot, (struct slice){w->bytes, w->size}, c.weight, c.shards, other);
+        reduce_contribution_set(&round->sums, c.slot, (struct slice){w->bytes, w->size},
+                                commit_sum_weight(&r->spec, &c), c.shards, other);
     if (c.phase == COMMIT_ACKNOWLEDGED && !round->sums.decided) round->last_commit_ms = r->job->now_ms;
     return CORE_ERR_OK;
 }

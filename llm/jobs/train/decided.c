@@ -68,15 +68,13 @@ static void note_carried(struct run *r)
 static void next_round(struct run *r, uint64_t now_ms, struct outbox *out)
 {
     struct round *oldest = r->before;
+    (void)closed_rounds_find(r, oldest->number);  // notes its shards before it is overwritten
     r->before = r->current;
     r->current = oldest;
     note_carried(r);
     open_round(r, now_ms);
     run_params_find(r);
-    if (r->job->started && r->head.round > 0) {
-        const struct work_drop drop = {.run = r->job->run, .before_round = r->head.round - 1};
-        outbox_work(out, WORK_DROP, &drop, sizeof drop);
-    }
+    closed_rounds_add(r, out);
 }
 
 static void enter(struct run *r, const struct manifest *m, const struct core_hash *hash, uint64_t now_ms,
@@ -86,6 +84,7 @@ static void enter(struct run *r, const struct manifest *m, const struct core_has
     const struct manifest old = r->head;
     if (next) note_duration(r);
     if (m->state == RUN_CANCELLED) run_failure_ends(r, out);
+    if (old.state == RUN_PAUSED && m->state == RUN_RUNNING) r->resumed = m->height;
     r->head = *m;
     r->head_hash = *hash;
     r->head_ms = now_ms;

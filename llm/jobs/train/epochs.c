@@ -1,6 +1,7 @@
 #include "llm/jobs/train/epochs.h"
 
 #include "llm/jobs/train/line.h"
+#include "llm/jobs/train/program_deal.h"
 
 // The division of a round's positions among its members.
 struct deal {
@@ -23,6 +24,11 @@ static uint64_t divide_up(uint64_t a, uint64_t b)
 static struct deal deal_of(const struct manifest *m, const struct run_spec *spec)
 {
     struct deal d = {.unread = epoch_ranges_size(&m->unread)};
+    if (spec->program.trains) {
+        const struct program_deal shares = program_deal(m, spec);
+        for (uint32_t i = 0; i < m->member_count; i++) d.before[i + 1] = d.before[i] + shares.steps[i];
+        return d;
+    }
     bool settled = false;
     for (uint32_t i = 0; i < m->member_count; i++) {
         d.windows += pace_windows(m, spec, m->members[i].slot);
@@ -56,6 +62,10 @@ struct epoch_share epochs_share(const struct manifest *m, const struct run_spec 
     const struct deal d = deal_of(m, spec);
     const uint64_t size = d.before[i + 1] - d.before[i];
     epoch_ranges_append(&share.positions, &m->unread, d.before[i], size);
+    if (spec->program.trains) {
+        share.steps = (uint32_t)size;
+        return share;
+    }
     share.steps = size ? (uint32_t)divide_up(size, pace_windows(m, spec, slot)) : 1;
     epochs_clock(m, spec, &share.first_step, &share.total_steps);
     return share;
@@ -64,6 +74,7 @@ struct epoch_share epochs_share(const struct manifest *m, const struct run_spec 
 uint64_t epochs_rounds_left(const struct manifest *m, const struct run_spec *spec)
 {
     const struct deal d = deal_of(m, spec);
+    if (spec->program.trains) return d.unread ? divide_up(d.unread, d.before[m->member_count]) : 0;
     return divide_up(d.unread, round_steps(m, spec) * d.windows);
 }
 

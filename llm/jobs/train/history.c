@@ -6,6 +6,7 @@
 #include "core/check.h"
 #include "llm/jobs/train/epochs.h"
 #include "llm/jobs/train/line.h"
+#include "llm/jobs/train/program_deal.h"
 #include "llm/jobs/train/voters.h"
 
 #define SLOT(n) (UINT64_C(1) << (n))
@@ -82,6 +83,8 @@ static enum core_err add_commits(struct history *h, const struct cut *cut)
         if (!commit_belongs(h, &c)) return wrong(h, "the cut holds a commit that isn't a member's for this round");
         if ((h->spec.windows_most || h->spec.epochs.count) && c.weight != pace_weight(&h->head, &h->spec, c.slot))
             return wrong(h, "a commit in the cut has another weight than the manifest gives its trainer");
+        if (h->spec.program.trains && !program_commit_holds(&h->head, &h->spec, &c))
+            return wrong(h, "a commit in the cut names other rows than the manifest deals its trainer");
         sum += c.loss * (double)c.tokens;
         tokens += (double)c.tokens;
         h->tokens += c.tokens;
@@ -132,6 +135,7 @@ static bool windows_follow(const struct history *h, const struct manifest *m)
 {
     struct manifest next = h->head;
     pace_next(&h->paces, &h->spec, &h->head, &next);
+    if (h->spec.program.trains) program_deal_next(&h->paces, &h->spec, &h->head, &next);
     for (uint32_t i = 0; i < m->member_count; i++)
         if (m->windows[m->members[i].slot] != next.windows[m->members[i].slot]) return false;
     return true;

@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "gossip/reduce/sum.h"
+#include "llm/jobs/train/program_deal.h"
 #include "llm/model/compress.h"
 #include "llm/model/schedule.h"
 
@@ -111,6 +112,10 @@ void line_next(const struct pace_reports *reports, const struct run_spec *spec, 
                struct manifest *next)
 {
     if (!spec->steps_most) return;
+    if (spec->program.trains) {
+        program_deal_next(reports, spec, opened, next);
+        return;
+    }
     const struct round_steps before = manifest_steps(opened, spec);
     next->first_step = opened->first_step + before.count;
     next->send_ms = (uint32_t)between(0, sending_ms(reports, spec, opened), UINT32_MAX);

@@ -8,6 +8,7 @@
 #include "core/signed.h"
 #include "llm/jobs/train/epochs.h"
 #include "llm/jobs/train/line.h"
+#include "llm/jobs/train/program_deal.h"
 #include "llm/model/schedule.h"
 
 void manifest_genesis(struct manifest *m, const struct run_spec *spec, const struct core_hash *run)
@@ -25,6 +26,7 @@ void manifest_genesis(struct manifest *m, const struct run_spec *spec, const str
         .has_epochs = spec->epochs.count > 0,
         .unread = {spec->epochs.count > 0, {{0, spec->epochs.count * spec->epochs.windows}}},
     };
+    if (spec->program.trains) m->unread.range[0].end = spec->program.steps;
     memcpy(m->members, spec->members, spec->member_count * sizeof m->members[0]);
     memcpy(m->exponents, spec->exponents, spec->tensors);
 }
@@ -43,6 +45,13 @@ static uint64_t steps_left(const struct manifest *m, const struct run_spec *spec
 struct round_steps manifest_steps(const struct manifest *m, const struct run_spec *spec)
 {
     struct round_steps s = {.count = spec->hyper.inner_steps, .ramp = spec->ramp};
+    if (spec->program.trains) {
+        const struct program_deal deal = program_deal(m, spec);
+        if (deal.dealt) s.count = deal.steps[deal.largest];
+        s.first = m->first_step;
+        s.total = spec->program.steps;
+        return s;
+    }
     if (spec->epochs.count) {
         epochs_clock(m, spec, &s.first, &s.total);
     } else if (spec->steps_most) {

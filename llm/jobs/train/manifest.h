@@ -64,6 +64,11 @@ void manifest_genesis(struct manifest *m, const struct run_spec *spec, const str
 uint64_t manifest_rounds(const struct manifest *m, const struct run_spec *spec);
 // The steps of the round that `m` opens.
 struct round_steps manifest_steps(const struct manifest *m, const struct run_spec *spec);
+// Has a round closed with a training loss? Programs that don't know theirs report 0.
+static inline bool manifest_has_loss(const struct manifest *m, const struct run_spec *spec)
+{
+    return m->round && (!spec->program.trains || m->loss != 0);
+}
 
 void manifest_encode(struct writer *w, const struct manifest *m);
 // UNKNOWN_VERSION, TRUNCATED, MALFORMED.

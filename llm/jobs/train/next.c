@@ -79,6 +79,8 @@ static void next_manifest(const struct run *r, uint64_t elapsed, struct manifest
             const struct commit *c = &round->commits[member.slot].commit;
             const uint32_t class = pace_class(&r->spec, c);
             if (class) member.weight = class;
+            if (r->spec.program.trains && !c->tokens)
+                member.fresh = epochs_share(&r->head, &r->spec, member.slot).steps > 0;
             carried = c->apart;
             pace_add_report(&reports, c);
             member.site = c->site;
@@ -217,7 +219,7 @@ void run_offer_manifest(struct run *r, uint64_t now_ms, struct outbox *out)
     next_manifest(r, own_ms(r), &m);
     const struct membership head = membership_of(&r->head);
     struct membership next = membership_of(&m);
-    membership_grant(r->job, &head, &next, run_spec_places(&r->spec));
+    membership_grant(r->job, &head, &next, wire_limit_places(&r->spec, next.count));
     m.member_count = next.count;
     run_voters_next(r, &m);
     run_add_loss(r, &m);
@@ -238,6 +240,9 @@ void run_offer_voters(struct run *r, const struct manifest *m, uint64_t now_ms, 
 
 bool run_wanted_state(const struct run *r, enum run_state *state)
 {
+    // Broadcasts overtake each other, so a pause may arrive after the resume that followed it.
+    const struct run_command *command = &r->job->requests.command;
+    if (command->kind == RUN_PAUSE && r->resumed && command->height <= r->resumed) return false;
     return !r->current->sums.decided && run_requests_state(&r->job->requests, r->head.state, state);
 }
 

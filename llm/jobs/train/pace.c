@@ -8,7 +8,7 @@
 
 uint32_t pace_windows(const struct manifest *m, const struct run_spec *spec, uint32_t slot)
 {
-    return m->windows[slot] ? m->windows[slot] : spec->model.batch;
+    return m->windows[slot] && !spec->program.trains ? m->windows[slot] : spec->model.batch;
 }
 
 uint64_t pace_weight(const struct manifest *m, const struct run_spec *spec, uint32_t slot)
@@ -75,11 +75,23 @@ static uint64_t time_of(const struct run_spec *spec, uint32_t word)
     return (uint64_t)(1 << POINT_BITS | point) << (code >> POINT_BITS);
 }
 
+uint32_t pace_time_code(uint32_t bandwidth)
+{
+    return bandwidth >> CLASS_BITS;
+}
+
+uint64_t pace_time(uint32_t code)
+{
+    const uint64_t fraction = code & ((1 << POINT_BITS) - 1);
+    return (1 << POINT_BITS | fraction) << (code >> POINT_BITS & POWER_MAX) >> POINT_BITS;
+}
+
 void pace_add_report(struct pace_reports *reports, const struct commit *c)
 {
     reports->reported |= SLOT(c->slot);
     if (!commit_is_audit(c)) reports->trained |= SLOT(c->slot);
     reports->codes[c->slot] = c->bandwidth;
+    reports->steps[c->slot] = commit_steps(c);
 }
 
 // ---- next batch sizes ----

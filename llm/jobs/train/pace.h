@@ -34,12 +34,15 @@ uint32_t pace_encode(uint32_t class, uint64_t ms);
 uint32_t pace_report(const struct run_spec *spec, uint64_t rate, uint64_t ms);
 // The rate in such a `bandwidth`, in a run whose rounds follow the line.
 uint64_t pace_rate(uint32_t code);
+// The 12 bits of its time, and their value: at least 1.
+uint32_t pace_time_code(uint32_t bandwidth);
+uint64_t pace_time(uint32_t code);
 uint32_t pace_class(const struct run_spec *spec, const struct commit *c);
 
 // The speeds reported by the commits of a cut.
 struct pace_reports {
     uint64_t reported, trained;  // slots: of all commits, and of those with updates
-    uint32_t codes[RUN_MEMBERS_MAX];
+    uint32_t codes[RUN_MEMBERS_MAX], steps[RUN_MEMBERS_MAX];
 };
 void pace_add_report(struct pace_reports *reports, const struct commit *c);
 // The median trainer's time for all its steps; of two in the middle the shorter one.

@@ -23,9 +23,12 @@ void run_params_find(struct run *r)
 
 static void ask(struct run *r, enum work_fetched what, struct outbox *out)
 {
-    struct work_fetch fetch = {.run = r->job->run, .what = what, .round = r->head.round};
-    fetch.object = what == FETCH_DATASET ? r->spec.dataset : r->head.params;
-    if (what == FETCH_PARAMS) fetch.outer = r->head.outer;
+    struct work_fetch fetch = {.run = r->job->run, .what = what, .round = r->head.round, .object = r->spec.dataset};
+    if (what == FETCH_PARAMS) {
+        fetch.round = r->catch_up.round;
+        fetch.object = r->catch_up.params;
+        fetch.outer = r->catch_up.outer;
+    }
     outbox_work(out, WORK_FETCH, &fetch, sizeof fetch);
 }
 
@@ -47,8 +50,12 @@ void run_fetch(struct run *r, uint64_t now_ms, struct outbox *out)
 {
     // it may otherwise take the only copy with it
     const bool wanted = !run_rests(r) || run_ended(r) || run_somebody_goes(r);
+    const bool takes_part = r->current->sums.self != UINT32_MAX || catch_up_from_outside(r);
+    const bool needs_params = wanted && takes_part && r->head.state != RUN_CANCELLED;
+    // A download that was interrupted would be stale when it is next needed.
+    if (!needs_params && !r->fetching && r->catch_up.stage == CATCH_UP_STATE) catch_up_stop(r);
     if (r->job->options->observe || !wanted) return;
-    if (!r->dataset_here && !r->dataset_asked && !run_ended(r)) {
+    if (!r->dataset_here && !r->dataset_asked && !run_ended(r) && !r->spec.program.trains) {
         if (now_ms < r->dataset_retry_ms) {
             run_wake(r, r->dataset_retry_ms);
         } else {
@@ -56,13 +63,16 @@ void run_fetch(struct run *r, uint64_t now_ms, struct outbox *out)
             ask(r, FETCH_DATASET, out);
         }
     }
-    if (r->params_here || r->current->sums.self == UINT32_MAX || r->head.state == RUN_CANCELLED || r->fetching) return;
+    if (!needs_params) return;
+    catch_up_advance(r, out);
+    if (r->params_here || r->fetching) return;
     const uint64_t straggles = straggles_until(r),
                    until = straggles > r->fetch_retry_ms ? straggles : r->fetch_retry_ms;
     if (now_ms < until) {
         run_wake(r, now_ms < straggles ? straggles : until);
         return;
     }
+    if (!catch_up_begin(r, out)) return;
     r->fetching = true;
     ask(r, FETCH_PARAMS, out);
 }
@@ -89,6 +99,7 @@ void run_fetched(struct run *r, const struct work_result *result, uint64_t now_m
     }
     if (run_audit_params_fetched(r, result)) return;
     r->fetching = false;
+    catch_up_fetched(r, result);
     if (result->err) {
         r->fetch_retry_ms = now_ms + RUN_RETRY_MS;
         if (result->err == CORE_ERR_NO_MEMORY && run_fails(r)) job_unfit(r->job, now_ms, out);

@@ -33,7 +33,7 @@
 //
 //   stage        facts                                                     leaves it by
 //   CATCHING     others have decided heights that are not here             RUN_DECISION
-//   FETCHING     dataset or the head's parameters are not here             WORK_FETCH done
+//   FETCHING     dataset or the head's parameters are not here             WORK_FETCH done, later sums applied
 //   WATCHING     not in the head's electorate                              ENTER, then a manifest that includes it
 //   TRAINING     parameters here, own update not                           WORK_TRAIN done
 //   HANDING      own shards not all on a second peer                       DATA_ACK of each, then the broadcast
@@ -65,7 +65,8 @@
 // Files: decided.c enters decided values; values.c and next.c check and propose them; params.c dataset and parameters;
 // pace.c work of each trainer; commits.c trainers' signed commits; collect.c from training to the cut; own_audits.c
 // audits; finish.c from the cut to the manifest; measure.c held-out loss; ready.c which members can begin; dispute.c
-// parameters that differ; status.c, waiting.c and runs.c reports; failure.c work that fails at all members.
+// parameters that differ; status.c, waiting.c and runs.c reports; failure.c work that fails at all members;
+// catch_up.c a peer that is rounds behind; closed_rounds.c what the others keep for it.
 #include "llm/jobs/train/run.h"
 
 #include <stdlib.h>
@@ -159,6 +160,7 @@ static void origin_of(const void *spec, struct job_origin *origin)
 static bool valid_spec(const void *spec)
 {
     const struct run_spec *s = spec;
+    if (s->program.trains) return program_fits(s);
     return s->elements == tensors_elements(&s->model) && s->tensors == tensors_count(&s->model);
 }
 
@@ -186,10 +188,15 @@ bool run_ended(const struct run *r)
     return r->head.state == RUN_DONE || r->head.state == RUN_CANCELLED;
 }
 
+bool run_is_own(const struct run *r)
+{
+    return r->program == PROGRAM_BY_HAND || id_equal(&r->spec.creator, &r->job->options->key->id);
+}
+
 bool run_rests(const struct run *r)
 {
     const struct job_options *o = r->job->options;
-    return o->rests && !r->trains_to_admit && (o->rests == JOB_PAUSED || !id_equal(&r->spec.creator, &o->key->id));
+    return o->rests && !r->trains_to_admit && (o->rests == JOB_PAUSED || !run_is_own(r));
 }
 
 // This peer is computing its part of the round, or sending it.
@@ -210,15 +217,17 @@ static bool awaited(const struct run *r)
 static void get_status(const void *own, struct job_status *l)
 {
     const struct run *r = own;
+    const bool aside = catch_up_aside(r);
     *l = (struct job_status){.state = r->head.state,
                              .created_ms = r->spec.created_ms,
-                             .ready = r->dataset_here,
+                             .ready = r->dataset_here && !aside,
                              .need = run_need(r),
                              .creator = r->spec.creator,
                              .weight = r->spec.weight,
                              .kept_bytes = r->kept_bytes,
-                             .awaited = r->job->hold == JOB_NO_ROOM && awaited(r),
-                             .rests = run_rests(r) && !gives(r)};
+                             .awaited = (r->job->hold == JOB_NO_ROOM && awaited(r)) || run_program_leaves(r),
+                             .dormant = run_lacks_program(r),
+                             .rests = aside || (run_rests(r) && !gives(r))};
 }
 
 // ---- restart ----
@@ -249,7 +258,8 @@ static bool settled(const void *own)
 {
     const struct run *r = own;
     const bool result = r->current->sums.self != UINT32_MAX && r->head.state != RUN_CANCELLED;
-    return !r->fetching && !r->dataset_asked && (r->params_here || !result || r->job->options->observe);
+    const bool works = r->fetching || r->dataset_asked || r->catch_up.applying;
+    return !works && (r->params_here || !result || r->job->options->observe);
 }
 
 static void woken(void *own)
@@ -276,7 +286,7 @@ static void ask_again(void *own)
         if (rounds[i]->measure == STEP_RUNNING) rounds[i]->measure = STEP_NONE;
         reduce_ask_again(&rounds[i]->sums);
     }
-    r->fetching = r->dataset_asked = false;
+    r->fetching = r->dataset_asked = r->catch_up.applying = false;
     if (r->audit_params == STEP_RUNNING) r->audit_params = STEP_NONE;
     r->kept = 0;
 }
@@ -287,7 +297,9 @@ static void pulled(struct run *r, const struct core_id *from, const struct blob_
                    struct outbox *out)
 {
     struct round *round = run_round(r, key->round);
-    if (round)
+    if (key->kind == BLOB_RESULT)
+        closed_rounds_serve(r, from, key, out);
+    else if (round)
         reduce_pulled(&round->sums, from, key, out);
     else if (key->round > r->head.round)
         chain_pull(r->job->chain, from, now_ms, out);
@@ -298,6 +310,7 @@ static void pulled(struct run *r, const struct core_id *from, const struct blob_
 static void acked(struct run *r, const struct core_id *from, const struct blob_key *key, bool have)
 {
     struct round *round = run_round(r, key->round);
+    if (key->kind == BLOB_RESULT && !have) catch_up_refused(r, from, key);
     if (!round) return;
     const uint32_t index = run_members_find(round->manifest.members, round->manifest.member_count, from);
     if (index != UINT32_MAX) reduce_acked(&round->sums, round->manifest.members[index].slot, key, have);
@@ -327,6 +340,10 @@ static enum core_err message(void *own, const struct core_id *from, const struct
     case MESSAGE_DATA_ACK:
         err = blob_key_of_ack(&key, &m->data_ack);
         if (!err) acked(r, from, &key, m->data_ack.have);
+        break;
+    case MESSAGE_RUN_RETAIN:
+        closed_rounds_lease(r, from, &m->run_retain);
+        err = CORE_ERR_OK;
         break;
     case MESSAGE_RUN_COMMIT:
         err = commit_decode(m->run_commit.commit, &commit);
@@ -358,6 +375,7 @@ static enum blob_wanted data(void *own, const struct core_id *from, const struct
 {
     struct run *r = own;
     if (blob_key_of_data(&expected->key, m)) return BLOB_REFUSED;
+    if (catch_up_wants(r, from, expected)) return BLOB_WANTED;
     struct round *round = run_round(r, m->round);
     if (!round) {
         if (m->round > r->head.round) chain_pull(r->job->chain, from, now_ms, out);
@@ -374,7 +392,8 @@ static void stored(void *own, const struct core_id *from, const struct message_d
     struct run *r = own;
     struct blob_key key;
     struct round *round = run_round(r, m->round);
-    if (round && !blob_key_of_data(&key, m) && reduce_stored(&round->sums, from, m, &key, out))
+    if (blob_key_of_data(&key, m)) return;
+    if (catch_up_stored(r, from, &key) || (round && reduce_stored(&round->sums, from, m, &key, out)))
         run_advance(r, now_ms, out);
 }
 
@@ -382,13 +401,16 @@ static void work_done(void *own, const void *answer, uint64_t now_ms, struct out
 {
     struct run *r = own;
     const struct work_result *result = answer;
-    r->work_error = result->err;
+    if (result->kind != WORK_PROGRAM) r->work_error = result->err;
     run_failure_note(r, result, now_ms);
     switch (result->kind) {
     case WORK_TRAIN: run_trained(r, result, now_ms, out); break;
     case WORK_REDUCE: run_summed(r, result, now_ms, out); break;
-    case WORK_APPLY: run_applied(r, result, now_ms); break;
+    case WORK_APPLY:
+        if (!catch_up_applied(r, result, out)) run_applied(r, result, now_ms);
+        break;
     case WORK_FETCH: run_fetched(r, result, now_ms, out); break;
+    case WORK_PROGRAM: run_program_changed(r, result->program); break;
     case WORK_MEASURE: run_measured(r, result, now_ms, out); break;
     default: break;
     }
@@ -431,7 +453,8 @@ static void note_stage(struct run *r, uint64_t now_ms)
 static void catch_up(struct run *r, uint64_t now_ms, struct outbox *out)
 {
     run_fetch(r, now_ms, out);
-    if (r->before->valid && !r->params_here) run_finish(r, r->before, now_ms, out);
+    if (r->before->valid && !r->params_here && r->catch_up.stage != CATCH_UP_SUMS)
+        run_finish(r, r->before, now_ms, out);
 }
 
 static void work(struct run *r, uint64_t now_ms, struct outbox *out)
@@ -439,6 +462,7 @@ static void work(struct run *r, uint64_t now_ms, struct outbox *out)
     const uint64_t height = chain_height(r->job->chain);
     enum run_state wanted;
     run_admit(r);
+    closed_rounds_expire(r, out);
     catch_up(r, now_ms, out);
     struct manifest voters;
     run_failure_tell(r, now_ms, out);  // before the run may end: a peer that decides alone does so at once

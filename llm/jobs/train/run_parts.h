@@ -5,8 +5,11 @@
 #include "gossip/reduce/reduce.h"
 #include "jobs/job.h"
 #include "llm/jobs/train/audit.h"
+#include "llm/jobs/train/catch_up.h"
+#include "llm/jobs/train/closed_rounds.h"
 #include "llm/jobs/train/pace.h"
 #include "llm/jobs/train/runs.h"
+#include "llm/jobs/train/wire_limit.h"
 #include "llm/jobs/train/work.h"
 
 enum {
@@ -57,6 +60,8 @@ struct round {
     uint64_t took_ms;     // and its duration
     bool train_fresh;     // start requested from a fresh inner state
     bool hurried;         // the unit was told to end with the steps that it has
+    bool passes;          // .. even with none (program_units.c)
+    uint64_t due_ms;      // when a program is hurried
     bool params_here;     // this peer has, or had, the round's initial parameters
     bool acknowledged;    // this peer's commit was broadcast as acknowledged
     uint64_t said_ms;     // when it was made
@@ -137,6 +142,7 @@ struct run {
     struct manifest head;
     struct core_hash head_hash;
     uint64_t head_ms;                // when this peer learned of the head
+    uint64_t resumed;                // the height that ended the last pause; 0: none
     struct round *current, *before;  // the round of the head, and the one before
     uint64_t stage_ms;
     enum round_stage stage;
@@ -145,6 +151,8 @@ struct run {
     bool params_here, inner_here;
     bool fetching;
     uint64_t fetch_retry_ms;
+    struct catch_up catch_up;
+    struct closed_rounds closed;
     bool dataset_here, dataset_asked;
     uint64_t dataset_retry_ms;
     bool no_text;              // the job is unfit, since it has no text of its own
@@ -166,6 +174,7 @@ struct run {
     uint8_t restored_commit[COMMIT_LIMIT];
     uint32_t restored_commit_size;
 
+    enum program_presence program;
     struct audits audits;
     // For runs that keep state: the state with which each trainer of the last cut ended, for the round in progress.
     struct {
@@ -217,9 +226,11 @@ void run_advance(struct run *r, uint64_t now_ms, struct outbox *out);
 void run_wake(struct run *r, uint64_t when_ms);
 bool run_gone(const struct run *r, const struct core_id *id);
 bool run_ended(const struct run *r);
+bool run_is_own(const struct run *r);                     // this peer's owner has started it, or its program here
 bool run_rests(const struct run *r);                      // this peer only votes (job_options.rests)
 struct round *run_round(struct run *r, uint64_t number);  // NULL: too old, or not begun
 void run_admit(struct run *r);                            // admit.c: sets `admits` for this round
+bool run_somebody_comes(const struct run *r);             // admit.c: a working newcomer asks to enter
 
 // ---- decided.c: applying decided values ----
 void round_begins(const struct run *r, struct round *round, uint64_t now_ms);  // also restarts its time
@@ -300,6 +311,13 @@ enum turn_need run_need(const struct run *r);
 uint64_t run_patience(const struct run *r, uint64_t ms);
 void run_trained(struct run *r, const struct work_result *result, uint64_t now_ms, struct outbox *out);
 void run_collect(struct run *r, struct round *round, uint64_t now_ms, struct outbox *out);
+
+// ---- program_units.c: units of a user's program ----
+void run_program_changed(struct run *r, enum program_presence presence);
+bool run_lacks_program(const struct run *r);
+bool run_program_leaves(const struct run *r);
+uint64_t run_program_deadline_ms(const struct run *r);
+void run_program_unit(struct run *r, struct round *round, uint64_t now_ms, struct outbox *out);
 
 // ---- own_audits.c: audits ----
 // Does this peer audit another's unit in this round? Then the audit was requested, or announced.

@@ -40,6 +40,7 @@ enum field {
     FIELD_LINE,
     FIELD_PACKED = 30,
     FIELD_EPOCHS,
+    FIELD_PROGRAM,  // in place of FIELD_MODEL and FIELD_EPOCHS
     FIELD_NAME = DESCRIPTION_SHOWN + 1,
     FIELD_HELD_OUT,
     FIELD_CLAIMS,
@@ -85,7 +86,7 @@ bool run_spec_carries(const struct run_spec *spec)
 
 bool run_spec_replays(const struct run_spec *spec)
 {
-    return !run_spec_carries(spec) && !spec->own_text[0];
+    return !run_spec_carries(spec) && !spec->own_text[0] && !spec->program.trains;
 }
 
 uint64_t run_spec_weight(const struct run_spec *spec)
@@ -119,9 +120,10 @@ bool run_exponents_sound(const int8_t *exponents, uint32_t tensors)
 bool run_spec_sound(const struct run_spec *s)
 {
     char why[CONFIG_WHY_SIZE];
-    return config_learns(&s->model, run_spec_whole(s), why) && s->fault_model <= LEDGER_BYZANTINE && s->elements > 0 &&
-           s->elements <= UINT64_C(1) << 40 && s->rounds > 0 && s->rounds <= RUN_ROUNDS_MAX && s->tensors > 0 &&
-           s->tensors <= CONFIG_TENSORS_MAX && run_exponents_sound(s->exponents, s->tensors);
+    const bool learns = s->program.trains ? program_fits(s) : config_learns(&s->model, run_spec_whole(s), why);
+    return learns && s->fault_model <= LEDGER_BYZANTINE && s->elements > 0 && s->elements <= UINT64_C(1) << 40 &&
+           s->rounds > 0 && s->rounds <= RUN_ROUNDS_MAX && s->tensors > 0 && s->tensors <= CONFIG_TENSORS_MAX &&
+           run_exponents_sound(s->exponents, s->tensors);
 }
 
 static void sort_members(struct run_spec *spec)
@@ -199,12 +201,21 @@ static void put_rows(struct writer *w, const struct run_spec *spec)
     if (spec->epochs.count) description_put(w, FIELD_EPOCHS, (struct slice){bytes, field.size});
 }
 
+static void put_program(struct writer *w, const struct run_program *program)
+{
+    uint8_t bytes[RUN_SPEC_LIMIT];
+    struct writer field = writer_over(bytes, sizeof bytes);
+    program_write(&field, program);
+    check(!field.overflowed);
+    description_put(w, FIELD_PROGRAM, (struct slice){bytes, field.size});
+}
+
 static void put_fields(struct writer *w, const struct run_spec *spec)
 {
     uint8_t bytes[CONFIG_ENCODED_MAX + HYPER_ENCODED_MAX];
     struct writer model = writer_over(bytes, sizeof bytes);
     config_encode(&model, &spec->model);
-    description_put(w, FIELD_MODEL, (struct slice){bytes, model.size});
+    if (!spec->program.trains) description_put(w, FIELD_MODEL, (struct slice){bytes, model.size});
     struct writer hyper = writer_over(bytes, sizeof bytes);
     hyper_encode(&hyper, &spec->hyper);
     description_put(w, FIELD_HYPER, (struct slice){bytes, hyper.size});
@@ -236,7 +247,10 @@ static void put_fields(struct writer *w, const struct run_spec *spec)
     if (spec->yields) description_put_number(w, FIELD_YIELDS, 1);
     if (spec->retention.general) put_retention(w, &spec->retention);
     if (spec->steps_most) description_put_number(w, FIELD_LINE, spec->steps_most);
-    put_rows(w, spec);
+    if (spec->program.trains)
+        put_program(w, &spec->program);
+    else
+        put_rows(w, spec);
     if (spec->name[0]) description_put(w, FIELD_NAME, (struct slice){(const uint8_t *)spec->name, strlen(spec->name)});
     if (spec->held_out.tokens) put_held_out(w, spec);
     if (run_claims_any(&spec->claims)) put_claims(w, &spec->claims);
@@ -256,6 +270,7 @@ const struct core_hash *run_spec_frozen(const struct run_spec *spec)
 
 uint32_t run_spec_needs(const struct run_spec *spec)
 {
+    if (spec->program.trains) return RUN_SPEC_LEVEL_PROGRAMS;
     if (spec->steps_most) return RUN_SPEC_LEVEL_LINE;
     if (spec->packed || spec->epochs.count) return RUN_SPEC_LEVEL_ROWS;
     if (spec->retention.general) return RUN_SPEC_LEVEL_RETENTION;
@@ -383,6 +398,7 @@ static enum core_err read_parts(struct run_spec *spec, uint16_t tag, struct slic
     case FIELD_RETENTION: err = read_retention(&r, spec); break;
     case FIELD_PACKED: err = read_packed(&r, spec); break;
     case FIELD_EPOCHS: err = read_epochs(&r, spec); break;
+    case FIELD_PROGRAM: err = program_read(&r, spec); break;
     case FIELD_CLAIMS: err = read_claims(&r, &spec->claims); break;
     default: return tag < DESCRIPTION_SHOWN ? CORE_ERR_UNKNOWN_VERSION : CORE_ERR_OK;
     }
@@ -458,6 +474,7 @@ static enum core_err read_fields(struct description *d, struct run_spec *spec)
         if (err) return err;
         if (tag < FIELDS_NEEDED) here |= 1u << tag;
     }
+    if (spec->program.trains) here ^= 1u << FIELD_MODEL;
     const bool whole = here == (1u << FIELDS_NEEDED) - 2;  // tags start at 1
     // Rounding errors are never carried over, since any vector could hide in them.
     const bool hides = spec->hyper.residual_decay > 0;

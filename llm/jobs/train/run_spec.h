@@ -13,7 +13,8 @@
 // when the others are done or the run's time is up; its commit has their number. Level 10: the present members vote.
 // Level 17: the summing members are chosen so that the busiest line carries least. Level 24: an adapter can be trained
 // with retention (llm/model/retention.h). Level 25: rows can be packed (llm/model/data.h), a run can count epochs
-// (llm/jobs/train/epochs.h), and its rounds can follow the line (llm/jobs/train/line.h).
+// (llm/jobs/train/epochs.h), and its rounds can follow the line (llm/jobs/train/line.h). Level 29: users' programs
+// can be the trainers (llm/jobs/train/program.h).
 #ifndef LLM_JOBS_TRAIN_RUN_SPEC_H
 #define LLM_JOBS_TRAIN_RUN_SPEC_H
 
@@ -21,6 +22,7 @@
 #include "jobs/description.h"
 #include "jobs/members.h"
 #include "ledger/vote.h"
+#include "llm/jobs/train/program.h"
 #include "llm/model/config.h"
 #include "llm/model/retention.h"
 
@@ -40,6 +42,7 @@ enum {
     RUN_SPEC_LEVEL_RETENTION = 24,
     RUN_SPEC_LEVEL_ROWS = 25,
     RUN_SPEC_LEVEL_LINE = 25,
+    RUN_SPEC_LEVEL_PROGRAMS = 29,
     RUN_SPEC_KIND = 1,                   // in jobs/description.h
     RUN_SPEC_OLD_VERSION = 2,            // first byte of descriptions for level 0
     RUN_SPEC_LIMIT = DESCRIPTION_LIMIT,  // bytes, signature included
@@ -136,6 +139,9 @@ struct run_spec {
         uint32_t count;    // 0: windows are drawn, and the run ends by `rounds` or `time_ms`
         uint32_t windows;  // of one epoch (data_windows); times `count` at most UINT32_MAX
     } epochs;
+
+    // Since level 29.
+    struct run_program program;
 
     // For any level above 0, since older programs pass it over.
     bool searched;  // the result also answers from the texts that it learned from ..

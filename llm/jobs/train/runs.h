@@ -94,6 +94,7 @@ enum wait_cause {
     WAIT_RECALL,  // its answer about what this peer had signed before a restart
     WAIT_MEMORY,  // more memory: this peer has too little for the run, and left it
     WAIT_TEXT,    // a text of its own: this peer has none for the run, and left it
+    WAIT_SCRIPT,  // the run's program, which doesn't run on this peer
     WAIT_PLACE,   // a free place: the run has the maximum number of members
     WAIT_LOSS,    // its part of the held-out loss
     WAIT_REST,    // it rests: it computes for its owner only

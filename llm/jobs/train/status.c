@@ -24,11 +24,13 @@ enum round_stage run_stage_now(const struct run *r)
     if (chain_behind(r->job->chain) || chain_listening(r->job->chain)) return ROUND_CATCHING;
     if (r->head.state == RUN_PAUSED) return ROUND_PAUSED;
     if (r->job->hold && !round->sums.decided) return ROUND_QUEUED;
+    if (run_lacks_program(r) && !round->sums.decided) return ROUND_WATCHING;
+    if (round->sums.self == UINT32_MAX && r->catch_up.stage != CATCH_UP_NONE && !r->params_here) return ROUND_FETCHING;
     if (round->sums.self == UINT32_MAX)
         return !r->dataset_here && !r->job->options->observe ? ROUND_FETCHING : ROUND_WATCHING;
     const struct round *before = r->before;
     if (!r->params_here && before->valid && before->apply == STEP_RUNNING) return ROUND_APPLYING;
-    if (!r->params_here || !r->dataset_here) return ROUND_FETCHING;
+    if (!r->params_here || (!r->dataset_here && !r->spec.program.trains)) return ROUND_FETCHING;
     if (run_closing(r) || round->measure == STEP_RUNNING) return ROUND_MEASURING;
     if (round->sums.decided) {
         if (round->apply == STEP_DONE) return ROUND_AGREEING;

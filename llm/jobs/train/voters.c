@@ -21,6 +21,12 @@ enum { AVAILABILITY_BATTERY = 1, AVAILABILITY_LEAVING = 2, AVAILABILITY_ABLE = 4
 
 // ---- announcements of members ----
 
+// A member without the run's program can still admit one that has it.
+static bool has_inputs(const struct run *r)
+{
+    return r->params_here && (r->dataset_here || r->spec.program.trains);
+}
+
 static const struct member_availability *availability_of(const struct run *r, const struct core_id *id)
 {
     for (uint32_t i = 0; i < RUN_MEMBERS_MAX; i++)
@@ -96,8 +102,7 @@ void run_availability_tell(struct run *r, uint64_t now_ms, struct outbox *out)
 {
     const struct job_availability *now = &r->job->options->availability;
     if (!r->spec.yields || run_ended(r) || r->head.member_count < 2 || r->current->sums.self == UINT32_MAX) return;
-    const bool goes = run_somebody_goes(r), asked = goes || alone_wants_relief(r),
-               able = asked && r->params_here && r->dataset_here,
+    const bool goes = run_somebody_goes(r), asked = goes || alone_wants_relief(r), able = asked && has_inputs(r),
                news = !r->availability_told_ms || now->battery != r->told_availability.battery ||
                       now->leaving_soon != r->told_availability.leaving_soon || (asked && able != r->told_able);
     const uint32_t again_ms = goes ? AVAILABILITY_LEAVING_MS : AVAILABILITY_TELL_MS;
@@ -163,7 +168,7 @@ static bool is_able(const struct run *r, const struct core_id *id)
 {
     const uint32_t at = run_members_find(r->head.members, r->head.member_count, id);
     if (at == UINT32_MAX || run_requests_idle(&r->job->requests, id)) return false;
-    if (is_self(r, id)) return r->params_here && r->dataset_here;
+    if (is_self(r, id)) return has_inputs(r);
     const struct run_member *m = &r->head.members[at];
     const struct member_availability *h = availability_of(r, id);
     const bool trained = r->current->commits[m->slot].here || (r->spec.hurries && r->readiness.percent[m->slot] == 100);
@@ -372,7 +377,7 @@ static bool has_it_alone(const struct run *r)
         if (h && h->able && r->job->now_ms < h->heard_ms + AVAILABILITY_FRESH_MS) return false;
         others = true;
     }
-    return others && r->params_here && r->dataset_here;
+    return others && has_inputs(r);
 }
 
 bool run_holds(const void *own)

@@ -23,6 +23,7 @@ const char *wait_cause_text(enum wait_cause cause)
     case WAIT_RECALL: return "has not said what this peer signed before it came back or lost its disk";
     case WAIT_MEMORY: return "has too little memory for the run, and left it";
     case WAIT_TEXT: return "has no private text for the run, and doesn't train";
+    case WAIT_SCRIPT: return "doesn't run the script";
     case WAIT_PLACE: return "waits for a place: the run has its maximum number of members";
     case WAIT_LOSS: return "hasn't reported its part of the held-out loss";
     case WAIT_REST: return "rests: it computes only for its owner now";
@@ -54,6 +55,7 @@ const char *wait_remedy_text(enum wait_cause cause)
     case WAIT_RECALL: return "make it reachable: until a quorum has answered, this peer cannot sign";
     case WAIT_MEMORY: return "start it with more --memory, or train a smaller model";
     case WAIT_TEXT: return "mycel data add FILE --private, with the name that mycel runs show prints";
+    case WAIT_SCRIPT: return "start it with the same command, or end the run: mycel runs cancel";
     case WAIT_PLACE: return "wait; it joins as soon as a member leaves";
     case WAIT_LOSS: return "wait; the run ends without it at the deadline";
     case WAIT_REST: return "wait; mycel status on that peer shows why, and mycel up --rest sets when it rests";
@@ -105,6 +107,13 @@ static enum wait_cause why_unfit(const struct run *r)
     return r->no_text ? WAIT_TEXT : WAIT_MEMORY;
 }
 
+// A peer without the program holds nothing up, unless it is a member and no program runs.
+static void add_scriptless(struct list *list)
+{
+    const struct run *r = list->run;
+    if (r->current->sums.self != UINT32_MAX) add(list, &r->job->options->key->id, WAIT_SCRIPT, r->stage_ms);
+}
+
 // Adds this peer, unless it can't take part at all, which lasts longer than any stage.
 static void add_self(struct list *list, enum wait_cause cause)
 {
@@ -112,6 +121,8 @@ static void add_self(struct list *list, enum wait_cause cause)
     const struct core_id *self = &r->job->options->key->id;
     if (r->job->unfit)
         add(list, self, why_unfit(r), r->job->unfit_ms);
+    else if (run_lacks_program(r))
+        add_scriptless(list);
     else
         add(list, self, cause, r->stage_ms);
 }
@@ -209,7 +220,8 @@ uint32_t run_waiting(const struct run *r, struct wait_entry *entries, uint32_t m
     case ROUND_FETCHING: add_self(&list, WAIT_FETCH); break;
     case ROUND_WATCHING:
         if (!r->job->options->observe)
-            add_self(&list, r->head.member_count >= run_spec_places(&r->spec) ? WAIT_PLACE : WAIT_ENTRY);
+            add_self(&list, r->head.member_count >= wire_limit_places(&r->spec, r->head.member_count) ? WAIT_PLACE
+                                                                                                      : WAIT_ENTRY);
         break;
     case ROUND_TRAINING: add_self(&list, WAIT_TRAIN); break;
     case ROUND_HANDING: reduce_waits_hand(&round->sums, add_wait, &list); break;

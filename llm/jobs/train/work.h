@@ -18,7 +18,10 @@ enum work_kind {
     WORK_DROP = 5,     // struct work_drop; no result
     WORK_MEASURE = 6,  // struct work_measure
     WORK_HURRY = 7,    // struct work_hurry; no result of its own
+    WORK_PROGRAM = 8,  // never requested: its result says that this peer's program has come or gone
 };
+
+enum program_presence { PROGRAM_NONE, PROGRAM_LAUNCHED, PROGRAM_BY_HAND };
 
 // Takes the round's inner steps from the parameters of manifest `round`. Afterwards the blob store has each shard s of
 // the update under (run, round, attempt, BLOB_CONTRIBUTION, 0, 0, s, slot): elements tree_shard_range(elements,
@@ -36,9 +39,10 @@ struct work_train {
     uint32_t most;     // number of steps to take, if it was announced before; 0: all
     uint32_t shards;
     uint32_t tensors;
-    bool fresh;    // start from a fresh inner state; else from the one stored for `round`
-    bool carries;  // the work results in an inner state for the next round
-    bool audit;    // another trainer's part of an earlier round: store nothing, only report the result
+    bool fresh;          // start from a fresh inner state; else from the one stored for `round`
+    bool carries;        // the work results in an inner state for the next round
+    bool audit;          // another trainer's part of an earlier round: store nothing, only report the result
+    bool gives_buffers;  // all members take this program's buffers (program_update.h)
     int8_t exponents[CONFIG_TENSORS_MAX];
     struct epoch_share share;  // in a run with epochs
 };
@@ -47,6 +51,7 @@ struct work_train {
 struct work_hurry {
     struct core_hash run;
     uint64_t round;
+    bool may_be_empty;  // a program that has taken no step isn't waited for
 };
 
 // The outer step. It applies the result's shards (blobs `top` with shard 0 to shards - 1, `bits` wide) to the
@@ -73,7 +78,7 @@ struct work_apply {
 enum work_fetched {
     // `object` is the spec's dataset, or zero for this peer's own text; report once training can start
     FETCH_DATASET = 1,
-    // `object` and `outer` are those of the head manifest; store them durably before the report. In round 0, compute
+    // `object` and `outer` are those of manifest `round`; store them durably before the report. In round 0, compute
     // them from the spec's seed instead and check the hash. They are filed without inner state, unless WORK_APPLY has
     // produced the same parameters meanwhile: then change nothing.
     FETCH_PARAMS = 2,
@@ -105,7 +110,16 @@ struct work_measure {
 struct work_drop {
     struct core_hash run;
     uint64_t before_round;
+    // Exceptions for peers that catch up (closed_rounds.h). They give way if memory or disk space is short.
+    uint64_t kept_states;  // bit i: the state of round `before_round` - i stays
+    uint32_t kept_sums;    // the sums (BLOB_PARTIAL) of so many rounds below `before_round` stay
 };
+
+static inline bool work_drop_keeps_state(const struct work_drop *drop, uint64_t round)
+{
+    const uint64_t age = drop->before_round - round;
+    return age < 64 && drop->kept_states >> age & 1;
+}
 
 // Result of any work. Fill in `kind`, `err` and the work's identity (run, round, attempt, and for a sum its key); the
 // kind defines the other fields. If `err` isn't OK, the round retries later and names the error in its waiting list.
@@ -129,7 +143,9 @@ struct work_result {
             // hash of every step's loss: only a peer that took the steps can know it
             struct core_hash trace;
             bool audit;
+            uint64_t step_us;  // a program's time for a step; 0: there is no new measurement
         } train;
+        enum program_presence program;
         struct {
             struct blob_key key;
         } reduce;

@@ -108,7 +108,8 @@ bool model_choice_read(struct runs *runs, struct session *s, const char *text, s
                      "model or run '%s' not found", text);
         return false;
     }
-    if (!run_named(runs, s, text, &id) || !run_read(runs, s, &id, &run, &status)) return false;
+    if (!run_named(runs, s, text, &id) || !run_read(runs, s, &id, &run, &status) || !run_has_model(s, run))
+        return false;
     if (model_choice_round(runs, run, &status, true, out)) return true;
     session_fail(s, CORE_ERR_NOT_FOUND, "wait until this peer has caught up (`mycel runs`)",
                  "this peer holds no parameters of the run yet");
@@ -122,7 +123,8 @@ bool model_choice_read_round(struct runs *runs, struct session *s, const char *t
     struct local_run *run;
     struct run_status status;
     *out = (struct model_choice){0};
-    if (!run_named(runs, s, text, &id) || !run_read(runs, s, &id, &run, &status)) return false;
+    if (!run_named(runs, s, text, &id) || !run_read(runs, s, &id, &run, &status) || !run_has_model(s, run))
+        return false;
     out->run = run;
     out->config = run->spec.model;
     out->base = run->spec.base;

@@ -30,6 +30,38 @@ bool run_fits(struct runs *runs, const char *text)
     return fitting_runs(runs, text, &run).count > 0;
 }
 
+static bool is_older(const struct local_run *a, const struct local_run *b)
+{
+    if (a->spec.created_ms != b->spec.created_ms) return a->spec.created_ms < b->spec.created_ms;
+    return memcmp(a->id.bytes, b->id.bytes, CORE_HASH_SIZE) < 0;
+}
+
+struct local_run *run_of_programs(struct runs *runs, const char *name, struct run_status *status)
+{
+    struct local_run *found = NULL;
+    enum core_err err;
+    for (uint32_t i = 0; i < runs->finished_count; i++)
+        if (strcmp(runs->finished[i].name, name) == 0) (void)finished_runs_wake(runs, &runs->finished[i].id, &err);
+    for (uint32_t i = 0; i < runs->count; i++) {
+        struct local_run *run = runs->items[i];
+        struct run_status its;
+        if (!run->has_spec || !run->spec.program.trains || strcmp(run->name, name) != 0) continue;
+        if (!peer_run_find(runs->protocol->peer, &run->id, &its)) continue;
+        if (its.given_up || its.head->state == RUN_CANCELLED || (found && is_older(found, run))) continue;
+        found = run;
+        *status = its;
+    }
+    return found;
+}
+
+// After run_of_programs, which has read back all runs of that name.
+static bool names_only_programs(const struct runs *runs, const char *name)
+{
+    for (uint32_t i = 0; i < runs->count; i++)
+        if (strcmp(runs->items[i]->name, name) == 0 && !runs->items[i]->spec.program.trains) return false;
+    return true;
+}
+
 bool run_named(struct runs *runs, struct session *s, const char *text, struct core_hash *run)
 {
     if (text && !*text) {
@@ -38,6 +70,12 @@ bool run_named(struct runs *runs, struct session *s, const char *text, struct co
     }
     struct fitting f = fitting_runs(runs, text, run);
     if (f.count == 1) return true;
+    struct run_status status;
+    const struct local_run *joined = f.count && f.best == FIT_NAME ? run_of_programs(runs, text, &status) : NULL;
+    if (joined && names_only_programs(runs, text)) {
+        *run = joined->id;
+        return true;
+    }
     if (f.count && !text)
         session_fail(s, CORE_ERR_USAGE, "name one: `mycel runs` lists them", "%u runs are known: %s", f.count,
                      digits_listed(&f.list));
@@ -67,6 +105,14 @@ bool run_resolve(struct runs *runs, struct session *s, struct local_run **run, s
 {
     struct core_hash id;
     return run_named(runs, s, session_text(s, "run"), &id) && run_read(runs, s, &id, run, status);
+}
+
+bool run_has_model(struct session *s, const struct local_run *run)
+{
+    if (!run->spec.program.trains) return true;
+    session_fail(s, CORE_ERR_UNSUPPORTED, "run its script again, which fetches and saves the result",
+                 "a script trains the run %s, and only that script can compute its model", run->name);
+    return false;
 }
 
 // ---- data sets ----

@@ -19,6 +19,8 @@ void data_begin(const struct runs *runs, const char *text, struct digits_list *l
 bool data_named(const struct runs *runs, struct session *s, const char *text, struct core_hash *root);
 // Would run_named find one or more candidates?
 bool run_fits(struct runs *runs, const char *text);
+// The run that a script of this name joins: the oldest of programs that wasn't cancelled. NULL: there is none.
+struct local_run *run_of_programs(struct runs *runs, const char *name, struct run_status *status);
 // Finds the run with that name or id, or the only one whose id begins with it; NULL: the only run of this peer. Fails
 // the session otherwise.
 bool run_named(struct runs *runs, struct session *s, const char *text, struct core_hash *run);
@@ -27,5 +29,7 @@ bool run_read(struct runs *runs, struct session *s, const struct core_hash *id, 
               struct run_status *status);
 // Both, for the request's field `run`.
 bool run_resolve(struct runs *runs, struct session *s, struct local_run **run, struct run_status *status);
+// Can mycel compute the run's model? Fails the session for a run of programs.
+bool run_has_model(struct session *s, const struct local_run *run);
 
 #endif

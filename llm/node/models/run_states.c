@@ -127,7 +127,8 @@ struct drop_files {
     struct runs *runs;
     const struct local_run *run;  // NULL: it rests
     uint64_t before, best, followed;
-    bool may_stay;  // they may be kept as old rounds
+    bool may_stay;                   // they may be kept as old rounds
+    const struct work_drop *leased;  // names the states that stay for peers that catch up; may be NULL
     struct old_rounds old;
 };
 
@@ -137,6 +138,7 @@ static void drop_file(void *context, const char *name, const char *kind, uint64_
     const struct home *home = &d->runs->rt->home;
     const bool params = strcmp(kind, "params-") == 0, old = strcmp(kind, "kept-") == 0;
     if (round >= d->before || (round == d->best && params)) return;
+    if (params && d->leased && work_drop_keeps_state(d->leased, round)) return;
     const bool is_followed = round >= d->followed;
     const bool stays =
         (params || old) &&
@@ -150,10 +152,35 @@ static void drop_file(void *context, const char *name, const char *kind, uint64_
         home_remove(home, name);
 }
 
-void runs_drop(struct runs *runs, struct local_run *run, uint64_t before_round)
+static void drop_files(struct runs *runs, const struct core_hash *run, struct drop_files d)
 {
+    const uint64_t best = best_round_of(&runs->rt->home, run);
+    d.runs = runs;
+    d.run = runs_find(runs, run);
+    d.best = best ? best : UINT64_MAX;
+    run_files_each(&runs->rt->home, run, drop_file, &d);
+}
+
+void runs_drop_files(struct runs *runs, const struct core_hash *run, uint64_t before_round, bool old, uint64_t followed)
+{
+    drop_files(runs, run, (struct drop_files){.before = before_round, .followed = followed, .may_stay = old});
+}
+
+// Sums for peers that catch up stay only while half of the table is free for the rounds in progress.
+static void drop_blobs(struct blobs *table, const struct work_drop *drop)
+{
+    const uint64_t before = drop->before_round;
+    for (uint32_t kept = drop->kept_sums;; kept--) {
+        blobs_drop_kept(table, &drop->run, before, 1u << BLOB_PARTIAL, before - kept);
+        if (!kept || (table->bytes <= table->limit / 2 && table->count <= table->capacity / 2)) return;
+    }
+}
+
+void runs_drop(struct runs *runs, struct local_run *run, const struct work_drop *drop)
+{
+    const uint64_t before_round = drop->before_round;
     if (run->training && before_round > run->train_asked.round) atomic_store(&run->training->cancelled, true);
-    blobs_drop(runs->blobs, &run->id, before_round);
+    drop_blobs(runs->blobs, drop);
     bool ended = before_round == UINT64_MAX;
     struct run_status status;
     uint64_t head =
@@ -172,18 +199,9 @@ void runs_drop(struct runs *runs, struct local_run *run, uint64_t before_round)
     const uint64_t newest = ended ? head : before_round;
     const bool full = disk_space_short(&runs->rt->home, ROUNDS_AHEAD * run->spec.elements * ROUND_ELEMENT_BYTES);
     const uint64_t retained = full ? RUN_RETAIN_LEAST : RUN_RETAIN_ROUNDS;
-    runs_drop_files(runs, &run->id, newest > retained ? newest - retained : 0, !full,
-                    full ? FOLLOWERS_NO_ROUND : runs_followed_round(runs, &run->id));
-}
-
-void runs_drop_files(struct runs *runs, const struct core_hash *run, uint64_t before_round, bool old, uint64_t followed)
-{
-    const uint64_t best = best_round_of(&runs->rt->home, run);
-    struct drop_files d = {.runs = runs,
-                           .run = runs_find(runs, run),
-                           .before = before_round,
-                           .best = best ? best : UINT64_MAX,
-                           .followed = followed,
-                           .may_stay = old};
-    run_files_each(&runs->rt->home, run, drop_file, &d);
+    drop_files(runs, &run->id,
+               (struct drop_files){.before = newest > retained ? newest - retained : 0,
+                                   .followed = full ? FOLLOWERS_NO_ROUND : runs_followed_round(runs, &run->id),
+                                   .may_stay = !full,
+                                   .leased = full ? NULL : drop});
 }

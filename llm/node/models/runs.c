@@ -61,6 +61,7 @@ static void run_free(struct local_run *r)
     run_text_release(&r->text);
     free(r->notes);
     free(r->trace);
+    free(r->seat);
     json_decref(r->asked);
     json_decref(r->tested);
     json_decref(r->learned);
@@ -315,9 +316,10 @@ void runs_watch(struct runs *runs)
         r->seen_state = status.head->state;
         if (closed) {
             note(runs, r, status.head);
+            const bool lacks_loss = r->spec.program.trains && !manifest_has_loss(status.head, &r->spec);
             event_emit(&runs->rt->events, "round.closed", EV_HASH("run", &r->id), EV_U64("round", status.head->round),
-                       EV_F64("loss", status.head->loss), EV_HASH("params", &status.head->params),
-                       EV_U64("members", status.head->member_count));
+                       lacks_loss ? EV_TEXT("loss", "unknown") : EV_F64("loss", status.head->loss),
+                       EV_HASH("params", &status.head->params), EV_U64("members", status.head->member_count));
         }
         if (runs->changed) runs->changed(runs->context, r);
         ended |= status.stage == ROUND_ENDED;

@@ -20,6 +20,7 @@
 #include "node/store/shared_store.h"
 #include "llm/node/models/snapshot.h"
 
+struct program_seat;
 struct trace_kept;
 
 enum {
@@ -62,6 +63,8 @@ struct local_run {
     bool trained;                 // `train_result` can answer the same request again
     struct work_train train_asked;
     struct work_result train_result;
+    struct program_seat *seat;  // llm/node/train/program/channel.c; one allocation
+    bool program_by_hand;       // a program that its user has started is attached
 
     struct run_note *notes;
     uint32_t note_count, note_capacity;
@@ -172,8 +175,8 @@ struct snapshot *runs_snapshot_spare(struct local_run *run, const struct snapsho
 void runs_snapshots_release(struct local_run *run);
 void runs_inner_saved(struct local_run *run, const struct core_hash *hash);
 bool runs_inner_is_saved(const struct local_run *run, const struct core_hash *hash);
-// Deletes the data needed only by rounds below `before_round`, and files older than the retention.
-void runs_drop(struct runs *runs, struct local_run *run, uint64_t before_round);
+// Deletes the data needed only by rounds below `drop->before_round`, and files older than the retention.
+void runs_drop(struct runs *runs, struct local_run *run, const struct work_drop *drop);
 // `old`: their parameters may be kept as old rounds (old_rounds.h). Those from the round `followed` on are kept so in
 // any case (followers.h).
 void runs_drop_files(struct runs *runs, const struct core_hash *run, uint64_t before_round, bool old,

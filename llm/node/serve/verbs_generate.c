@@ -191,7 +191,7 @@ static bool find_checkpoint(struct runs *runs, struct session *s, const char *ch
     }
     out->config = out->run->spec.model;
     out->base = out->run->spec.base;
-    return true;
+    return run_has_model(s, out->run);
 }
 
 static bool find_author(struct runs *runs, struct session *s, struct model_choice *out)
@@ -202,7 +202,7 @@ static bool find_author(struct runs *runs, struct session *s, struct model_choic
     *out = (struct model_choice){0};
     if (checkpoint) return find_checkpoint(runs, s, checkpoint, out);
     if (model) return model_choice_read(runs, s, model, out);
-    if (!run_resolve(runs, s, &run, &status)) return false;
+    if (!run_resolve(runs, s, &run, &status) || !run_has_model(s, run)) return false;
     if (model_choice_round(runs, run, &status, false, out)) return true;
     session_fail(s, CORE_ERR_NOT_FOUND, "wait until this peer has caught up (`mycel runs`)",
                  "this peer holds no parameters of the run yet");

@@ -4,6 +4,7 @@
 
 #include "node/control/control_server.h"
 #include "node/control/names.h"
+#include "llm/node/models/run_names.h"
 #include "llm/node/serve/verbs.h"
 #include "llm/node/models/models.h"
 #include "node/node.h"
@@ -160,6 +161,10 @@ void verb_serve(struct serving *all, struct session *s)
         verb_serve_from(all, s, &wish);
         return;
     }
+    struct run_status status;
+    const bool is_unknown = name && !models_find(all->models, name);
+    const struct local_run *scripted = is_unknown ? run_of_programs(all->runs, name, &status) : NULL;
+    if (scripted && !run_has_model(s, scripted)) return;
     if (!served_documents_read(all, s, &wish.with)) return;
     if (wish.with) all->search_models.wanted = session_flag(s, "fetch_models");
     const enum core_err err = serving_start(all, name ? name : "", &wish, &why);

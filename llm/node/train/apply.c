@@ -7,6 +7,7 @@
 #include "core/check.h"
 #include "gossip/reduce/sum.h"
 #include "gossip/reduce/tree.h"
+#include "llm/jobs/train/program_update.h"
 #include "llm/model/compress.h"
 #include "llm/model/outer.h"
 #include "node/blobs.h"
@@ -28,6 +29,7 @@ struct apply_job {
     struct run_inner *inner;            // held, with keep_inner
     struct blob *sums[TREE_SHARD_MAX];  // held
     struct snapshot *to;                // output; at first a state to overwrite, or NULL
+    struct program_outer *program;      // in a run of programs
     struct work_result result;
 };
 
@@ -50,6 +52,7 @@ static enum core_err step_block(struct apply_job *j, const struct outer_step *ou
         if (j->to->momentum && !from->momentum) memset(j->to->momentum + b->first, 0, bytes);
     }
     enum core_err err = sum_unpack(sums, b->sums, j->work.bits, b->count);
+    if (!err && j->program) return program_outer_apply(j->program, sums, b->count, j->to->params, j->to->momentum);
     return err ? err : outer_apply(outer, sums, b->first, b->count, j->to->params, j->to->momentum, largest);
 }
 
@@ -69,6 +72,16 @@ static enum core_err step_shards(struct apply_job *j, const struct outer_step *o
     return CORE_ERR_OK;
 }
 
+static enum core_err begin_program_step(struct apply_job *j)
+{
+    free(j->program);
+    j->program = calloc(1, sizeof *j->program);
+    if (!j->program) return CORE_ERR_NO_MEMORY;
+    j->program->spec = &j->spec;
+    j->program->exponents = j->work.exponents;
+    return CORE_ERR_OK;
+}
+
 static enum core_err step(struct apply_job *j, struct compute *compute, int64_t *largest)
 {
     struct outer_step outer = {.config = &j->spec.model,
@@ -79,9 +92,11 @@ static enum core_err step(struct apply_job *j, struct compute *compute, int64_t 
     struct hip_device *device;
     int64_t *sums = malloc(STEP_BLOCK * sizeof *sums);
     enum core_err err = sums ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
+    if (!err && j->spec.program.trains) err = begin_program_step(j);
     // Copying everything to a GPU would take longer than the step on this thread.
-    if (!err && !compute->place.gpu) err = compute_device(compute, HIP_USE_TRAINING, &device);
-    if (!err && !compute->place.gpu) err = hip_stream_open(device, &outer.cpu);
+    const bool uses_device = !compute->place.gpu && !j->program;
+    if (!err && uses_device) err = compute_device(compute, HIP_USE_TRAINING, &device);
+    if (!err && uses_device) err = hip_stream_open(device, &outer.cpu);
     if (!err) err = step_shards(j, &outer, sums, largest);
     if (outer.cpu) hip_stream_close(outer.cpu);
     free(sums);
@@ -130,8 +145,11 @@ static enum core_err apply(struct apply_job *j, struct compute *compute)
     }
     j->result.apply.params_hash = j->to->params_hash;
     j->result.apply.outer_hash = j->to->outer_hash;
-    compress_next_exponents(&j->spec.model, j->spec.hyper.bits, run_spec_wire_bits(&j->spec), w->exponents, largest,
-                            w->weight, j->result.apply.exponents);
+    if (j->program)
+        program_outer_exponents(j->program, j->result.apply.exponents);
+    else
+        compress_next_exponents(&j->spec.model, j->spec.hyper.bits, run_spec_wire_bits(&j->spec), w->exponents, largest,
+                                w->weight, j->result.apply.exponents);
     err = snapshot_save_end(&file, j->to);
     if (!err && w->evaluate) err = evaluate(j, compute);
     return err;
@@ -163,6 +181,7 @@ static void finish(struct work_parts *p, struct local_run *run, struct apply_job
     run_inner_release(j->inner);
     for (int s = 0; s < TREE_SHARD_MAX; s++) blob_release(j->sums[s]);
     run_text_release(&j->text);
+    free(j->program);
     free(j);
 }
 
@@ -205,15 +224,16 @@ void work_apply_start(struct work_parts *p, struct local_run *run, const struct 
         work_done(p->protocol, &failed);
         return;
     }
-    j->device_job = (struct device_job){.job = {.name = "apply"},
-                                        .kind = SCHED_CLASS_AGGREGATION,
-                                        .subject = run->id,
-                                        .for_others = !id_equal(&run->spec.creator, &p->self->key.id),
-                                        .memory_bytes = trainer_memory(&run->spec.model),
-                                        .near = run->device,
-                                        .run = apply_run,
-                                        .undo = apply_undo,
-                                        .finished = apply_done};
+    j->device_job =
+        (struct device_job){.job = {.name = "apply"},
+                            .kind = SCHED_CLASS_AGGREGATION,
+                            .subject = run->id,
+                            .for_others = !id_equal(&run->spec.creator, &p->self->key.id) && !run->program_by_hand,
+                            .memory_bytes = run->spec.program.trains ? 0 : trainer_memory(&run->spec.model),
+                            .near = run->device,
+                            .run = apply_run,
+                            .undo = apply_undo,
+                            .finished = apply_done};
     j->parts = p;
     j->work = *w;
     j->spec = run->spec;

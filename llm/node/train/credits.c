@@ -58,7 +58,7 @@ static void count_unit(struct counting *r, const struct core_id *id, enum credit
     const uint64_t units = away ? UINT64_MAX : 1, operations = away ? 0 - unit : unit;
     struct credit *worker = credits_of(r->credits, id);
     const bool own = id_equal(id, &r->maker);
-    worker->units += units;
+    if (kind != CREDIT_SCRIPTS) worker->units += units;
     *(own ? &worker->own[kind] : &worker->gave[kind]) += operations;
     if (!own) credits_of(r->credits, &r->maker)->took[kind] += operations;
 }
@@ -91,6 +91,7 @@ static void read_cut(struct counting *r, struct slice value)
         unsigned __int128 operations = r->operations * weight;
         if (r->steps && !audit) operations = wide_divide(operations, r->steps) * commit_steps(&commit);
         uint64_t unit = (uint64_t)wide_divide(operations, CREDIT_OPERATIONS);
+        if (r->kind == CREDIT_SCRIPTS) unit = commit.tokens;
         struct audit_unit of;
         if (audit && r->rounds_vary && commit_audited(&commit, &of))
             unit = r->looks->units[(cut->round - 1 - of.late) % (AUDIT_LATE + 2)][of.slot];
@@ -124,6 +125,7 @@ static void *open(struct slice description, struct credits *to, enum core_err *e
     if (!*err) {
         r->maker = spec->creator;
         r->kind = run_spec_frozen(spec) ? CREDIT_ADAPTERS : CREDIT_TRAINING;
+        if (spec->program.trains) r->kind = CREDIT_SCRIPTS;
         r->rounds_vary = spec->steps_most > 0;
         r->paced = spec->windows_most > 0;
         r->operations = unit_operations(spec);

@@ -12,6 +12,8 @@
 #include "llm/node/train/follow.h"
 #include "llm/node/train/lesson/lesson_tests.h"
 #include "llm/node/train/map_flows.h"
+#include "llm/node/train/program/channel.h"
+#include "llm/node/train/program/verbs.h"
 #include "llm/node/train/run_json.h"
 #include "llm/node/train/runs_json.h"
 #include "llm/node/train/train_metrics.h"
@@ -49,6 +51,10 @@ static void runs_remove(void *own, struct session *s) { verb_runs_remove(runs_of
 static void data_add(void *own, struct session *s) { verb_data_add(parts_of(own), s); }
 static void data(void *own, struct session *s) { verb_data(parts_of(own), s); }
 static void data_remove(void *own, struct session *s) { verb_data_remove(parts_of(own), s); }
+static void program_find(void *own, struct session *s) { verb_program_find(parts_of(own), s); }
+static void program_start(void *own, struct session *s) { verb_program_start(parts_of(own), s); }
+static void program_attach(void *own, struct session *s) { verb_program_attach(parts_of(own), s); }
+static void program_channel(void *own, struct session *s) { verb_program_channel(parts_of(own), s); }
 static void trace(void *own, struct session *s) { verb_trace(&((struct training *)own)->traces, s); }
 
 static void changed(void *own, struct local_run *run) { verbs_run_changed(parts_of(own)->control, run); }
@@ -72,6 +78,10 @@ static const struct driver_verb verbs[] = {
     {"data_add", data_add},
     {"data", data},
     {"data_remove", data_remove},
+    {"program_find", program_find},
+    {"program_start", program_start},
+    {"program_attach", program_attach},
+    {"program_channel", program_channel},
     {"trace", trace},
     {0},
 };
@@ -117,6 +127,7 @@ static enum core_err message(void *own, const struct core_id *from, const struct
 
 static void second(void *own)
 {
+    program_channels_second(parts_of(own));
     progress_questions_second(&((struct training *)own)->asks);
     lesson_tests_second(&((struct training *)own)->tests);
 }

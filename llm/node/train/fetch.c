@@ -243,7 +243,7 @@ void work_fetch_start(struct work_parts *p, struct local_run *run, const struct 
         return;
     }
     const bool made =
-        w->what == FETCH_PARAMS && w->round == 0 &&
+        w->what == FETCH_PARAMS && w->round == 0 && !spec->program.trains &&
         (!spec->continues || runs_snapshot_file(p->runs, &spec->from, spec->from_round, &w->object, j->source_name));
     const bool text = w->what == FETCH_DATASET && (spec->own_text[0] || shared_store_has(p->store, &w->object));
     if (made || text) {

@@ -3,6 +3,7 @@
 #include "core/json_values.h"
 #include "jobs/peer.h"
 #include "llm/jobs/train/line.h"
+#include "llm/jobs/train/wire_limit.h"
 #include "llm/model/subspace.h"
 #include "llm/model/trainer.h"
 #include "node/control/names.h"
@@ -43,6 +44,12 @@ json_t *plan_line_json(const struct run_spec *spec)
     if (!spec->steps_most) return json_null();
     return json_pack("{s:i, s:i, s:I}", "steps_most", (int)spec->steps_most, "bits", (int)spec->hyper.bits,
                      "round_bytes", (json_int_t)line_sent(spec, spec->member_count));
+}
+
+json_t *plan_places_json(const struct run_spec *spec)
+{
+    const uint32_t places = wire_limit_places(spec, spec->member_count);
+    return places < run_spec_places(spec) ? json_integer(places) : json_null();
 }
 
 json_t *plan_json(const struct peer *peer, const struct local_run *run)

@@ -12,5 +12,7 @@ struct run_spec;
 json_t *plan_json(const struct peer *peer, const struct local_run *run);
 // Limits of a run whose rounds follow the line; null for other runs.
 json_t *plan_line_json(const struct run_spec *spec);
+// The most trainers whose sums can travel; null: that is no limit.
+json_t *plan_places_json(const struct run_spec *spec);
 
 #endif

@@ -7,8 +7,10 @@
 #include "core/json_values.h"
 #include "llm/hip/device.h"
 #include "llm/jobs/train/cut.h"
+#include "llm/node/train/missed_json.h"
 #include "node/clock.h"
 #include "node/control/names.h"
+#include "llm/node/train/program/order.h"
 #include "llm/node/train/run_json.h"
 #include "llm/node/train/train_order.h"
 #include "node/net/network.h"
@@ -244,7 +246,7 @@ json_t *run_json(struct runs *runs, const struct local_run *run, const struct ru
     put(o, "decides", alone ? json_string(alone) : json_null());
     put(o, "round", json_integer((json_int_t)round));
     put(o, "rounds", json_integer((json_int_t)status->rounds));
-    put(o, "loss", head && round ? json_number(head->loss) : json_null());
+    put(o, "loss", head && manifest_has_loss(head, spec) ? json_number(head->loss) : json_null());
     put(o, "val_loss", status->val_round ? json_number(status->val_loss) : json_null());
     put(o, "val_round", status->val_round ? json_integer((json_int_t)status->val_round) : json_null());
     put(o, "val_bits", bits_json(spec, status->val_round > 0, status->val_loss));
@@ -278,6 +280,7 @@ json_t *run_json(struct runs *runs, const struct local_run *run, const struct ru
     put(o, "resting", resting_now(runs, &run->id));
     put(o, "liars", liars_json(runs, &run->id));
     put(o, "disputes", json_integer((json_int_t)status->disputes));
+    program_order_show(o, spec, head);
     return o;
 }
 
@@ -338,7 +341,8 @@ json_t *round_json(struct runs *runs, const struct local_run *run, const struct 
     put(o, "run", json_hash(&run->id));
     put(o, "round", json_integer((json_int_t)round));
     put(o, "attempt", json_integer(m.attempt));
-    put(o, "loss", round ? json_number(m.loss) : json_null());
+    put(o, "loss", manifest_has_loss(&m, &run->spec) ? json_number(m.loss) : json_null());
+    if (run->spec.program.trains) put(o, "program", json_pack("{s:I}", "step", (json_int_t)m.first_step));
     json_t *val_loss = round_loss(runs, run, status, round);
     put(o, "val_bits", bits_json(&run->spec, json_is_number(val_loss), json_number_value(val_loss)));
     put(o, "val_loss", val_loss);
@@ -350,6 +354,7 @@ json_t *round_json(struct runs *runs, const struct local_run *run, const struct 
     put_steps(o, runs, run, &m);
     const uint64_t rested = note ? note->rested : 0;
     put(o, "late", contributed ? late_json(runs, run, round, &cut, rested) : json_array());
+    put(o, "missed", contributed ? missed_json(runs, run, round, cut.slots) : json_array());
     put(o, "resting", names_json(runs, run->resters, run->rester_count, rested));
     put(o, "bytes_sent", json_integer(note ? (json_int_t)note->sent_bytes : 0));
     put(o, "round_bytes",

@@ -7,7 +7,6 @@
 
 #include "core/check.h"
 #include "core/json_values.h"
-#include "gossip/reduce/sum.h"
 #include "gossip/reduce/tree.h"
 #include "node/blobs.h"
 #include "node/clock.h"
@@ -18,6 +17,7 @@
 #include "node/store/catalog.h"
 #include "node/store/shared_store.h"
 #include "llm/node/train/inner_steps.h"
+#include "llm/node/train/update_shards.h"
 #include "llm/node/train/work.h"
 #include "llm/node/models/model_kernels.h"
 #include "llm/node/models/tensor_files.h"
@@ -54,19 +54,6 @@ static enum core_err begin_inner(struct train_job *j)
         j->result.train.state_in = j->from->inner->hash;
     } else {
         j->result.train.state_in = inner_state_hash(&j->inner->state);
-    }
-    return CORE_ERR_OK;
-}
-
-static enum core_err cut_shards(struct train_job *j)
-{
-    const uint32_t bits = sum_bits_of(run_spec_wire_bits(&j->spec), 1);
-    for (uint32_t s = 0; s < j->work.shards; s++) {
-        uint64_t first, count = tree_shard_range(j->work.elements, j->work.shards, s, &first);
-        j->shards[s] = blob_new(sum_bytes(bits, count), j->slabs);
-        if (!j->shards[s]) return CORE_ERR_NO_MEMORY;
-        sum_pack(j->shards[s]->data, bits, j->update + first, count);
-        j->result.train.shards[s] = hash_bytes(j->shards[s]->data, sum_bytes(bits, count));
     }
     return CORE_ERR_OK;
 }
@@ -130,7 +117,9 @@ static enum core_err train(struct train_job *j, struct compute *compute)
     j->result.train.weight = result.weight;
     j->result.train.text_root = j->text.own_root;
     j->result.train.text_tokens = j->text.data.train_size / data_token_size(&j->spec.model);
-    return j->work.audit ? CORE_ERR_OK : cut_shards(j);
+    return j->work.audit
+               ? CORE_ERR_OK
+               : update_shards_cut(&j->spec, &j->work, j->update, j->slabs, j->shards, j->result.train.shards);
 }
 
 static void train_run(struct device_job *device_job, struct compute *compute)
@@ -218,20 +207,6 @@ void work_keep_inner(struct work_parts *p, struct local_run *run, int8_t *update
     worker_submit(&p->rt->io, &k->job);
 }
 
-static void put_shards(struct work_parts *p, struct train_job *j)
-{
-    for (uint32_t s = 0; s < j->work.shards; s++) {
-        struct blob_key key = {.run = j->work.run,
-                               .round = j->work.round,
-                               .attempt = j->work.attempt,
-                               .kind = BLOB_CONTRIBUTION,
-                               .shard = s,
-                               .slot = j->work.slot};
-        if (blobs_put(p->blobs, &key, j->shards[s])) j->device_job.job.err = CORE_ERR_NO_MEMORY;
-        j->shards[s] = NULL;
-    }
-}
-
 static void train_done(struct worker_job *job)
 {
     struct train_job *j = (struct train_job *)job;
@@ -243,7 +218,7 @@ static void train_done(struct worker_job *job)
     }
     if (run) run->device = j->device_job.device;
     if (job->err == CORE_ERR_NO_MEMORY && run) compute_why(&j->device_job.device->compute, run->trouble);
-    if (!job->err && !j->work.audit) put_shards(p, j);
+    if (!job->err && !j->work.audit) job->err = update_shards_put(p->blobs, &j->work, j->shards);
     if (!job->err && run && !j->work.audit) {
         char name[RUN_FILE_NAME];
         run->trouble[0] = 0;

@@ -6,6 +6,7 @@
 
 #include "core/defaults.h"
 #include "gossip/level.h"
+#include "llm/jobs/train/wire_limit.h"
 #include "llm/hip/device.h"
 #include "node/compute/devices.h"
 #include "llm/node/models/model_choice.h"
@@ -151,6 +152,7 @@ static double rounds_in(const struct devices *all, const struct run_spec *spec, 
 
 double train_order_expected_s(const struct devices *devices, const struct run_spec *spec)
 {
+    if (spec->program.trains) return 0;
     const double each = (double)spec->member_count * spec->model.batch * spec->hyper.inner_steps;
     const double rounds =
         spec->epochs.windows ? (double)spec->epochs.count * spec->epochs.windows / each : spec->rounds;
@@ -228,7 +230,8 @@ static bool read_from(struct work_parts *p, struct session *s, const struct trai
         session_fail(s, CORE_ERR_USAGE, "leave --model out", "a run that continues another one has the same model");
         return false;
     }
-    if (!run_named(p->runs, s, r->from, &id) || !run_read(p->runs, s, &id, &run, &status)) return false;
+    if (!run_named(p->runs, s, r->from, &id) || !run_read(p->runs, s, &id, &run, &status) || !run_has_model(s, run))
+        return false;
     const double asked = train_number(r->from_round, -1);
     if (!status.head || !find_round(p, run, &status, asked, &m)) {
         if (asked >= 0)
@@ -279,11 +282,19 @@ bool train_order_claims(struct session *s, const struct train_request *r, struct
     return true;
 }
 
-static bool members_can_send(const struct work_parts *p, struct session *s, struct run_spec *spec)
+static bool members_can_send(const struct work_parts *p, struct session *s, const struct train_request *r,
+                             struct run_spec *spec)
 {
     char why[CONFIG_WHY_SIZE];
     spec->fault_model = p->self->charter.fault_model == FAULT_BYZANTINE ? LEDGER_BYZANTINE : LEDGER_TRUSTED;
+    // The plan isn't made yet. Rounds that may follow the line count with their packed sums; the start checks again.
+    const uint32_t planned = spec->steps_most;
+    const uint8_t bits = spec->hyper.bits;
+    spec->hyper.bits = train_count(r->bits, 8) == 4 ? 4 : 8;
+    spec->steps_most = !r->seed_given && !train_given(r->rounds) && !train_given(r->inner_steps);
     enum core_err err = train_order_members(p, spec, why);
+    spec->steps_most = planned;
+    spec->hyper.bits = bits;
     if (err) session_fail(s, err, TRAIN_ORDER_LESS, "the run cannot start: %s", why);
     return !err;
 }
@@ -301,9 +312,8 @@ bool train_order_read(struct work_parts *p, struct session *s, const struct trai
     struct run_claims claims;
     if (!train_order_claims(s, r, &claims)) return false;
     const bool good = r->from ? read_from(p, s, r, spec) : read_model(p, s, r, spec, why);
-    if (!good || !members_can_send(p, s, spec) || !fits_memory(p, s, spec) || !read_hyper(s, r, brief, spec) ||
-        !read_epochs(s, r, spec) || !read_length(p, s, r, spec))
-        return false;
+    if (!good || !members_can_send(p, s, r, spec) || !fits_memory(p, s, spec)) return false;
+    if (!read_hyper(s, r, brief, spec) || !read_epochs(s, r, spec) || !read_length(p, s, r, spec)) return false;
     if (run_claims_any(&claims)) spec->claims = claims;
     const char *named = r->profile;
     enum hip_profile profile = HIP_PROFILE_REPRO_FP32;
@@ -322,13 +332,30 @@ bool train_order_read(struct work_parts *p, struct session *s, const struct trai
 
 // ---- participants ----
 
+// Sums needn't travel if this peer trains alone, as it does among members that lack the memory. Their budgets aren't
+// known, so such a run begins with this peer, admits only as many as fit, and says so in its plan.
+static enum core_err check_wire_limit(const struct work_parts *p, struct run_spec *spec, char *why)
+{
+    const uint64_t most = wire_limit_elements(spec, spec->member_count);
+    if (spec->elements <= most) return CORE_ERR_OK;
+    if (!spec->program.trains && memory_of(&spec->model) <= p->devices->memory_bytes) {
+        spec->member_count = 1;
+        return CORE_ERR_OK;
+    }
+    snprintf(why, CONFIG_WHY_SIZE, "it trains %.0f million parameters, and %u peers can exchange at most %.0f million",
+             ceil((double)spec->elements / 1e6), spec->member_count, floor((double)most / 1e6));
+    return CORE_ERR_TOO_LARGE;
+}
+
 enum core_err train_order_members(const struct work_parts *p, struct run_spec *spec, char *why)
 {
     const struct peer *peer = p->protocol->peer;
     spec->member_count = peer_electorate(peer, spec->members);
     if (spec->level >= RUN_SPEC_LEVEL_WAYS) peer_electorate_ways(peer, spec->members, spec->member_count);
+    // Programs enter one by one, as long as the limits leave a place.
+    if (spec->program.trains && spec->member_count > 2) spec->member_count = 2;
     spec->elements = tensors_elements(&spec->model);
-    if (spec->fault_model != LEDGER_BYZANTINE) return CORE_ERR_OK;
+    if (spec->fault_model != LEDGER_BYZANTINE) return check_wire_limit(p, spec, why);
     // The updates of two rounds fit into half of the memory.
     const uint64_t held = p->devices->memory_bytes / 8, most = held < RUN_ROUND_BYTES ? held : RUN_ROUND_BYTES,
                    sent = run_spec_sent(spec, spec->member_count);

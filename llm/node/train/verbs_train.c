@@ -225,6 +225,7 @@ static void answer_started(struct work_parts *p, struct session *s, struct local
     json_t *fields = json_object_get(plan, "plan");
     const double expected_s = train_order_expected_s(p->devices, &run->spec);
     json_object_set_new(fields, "line", plan_line_json(&run->spec));
+    json_object_set_new(fields, "places", plan_places_json(&run->spec));
     json_object_set_new(fields, "test", run_test_json(&run->test));
     json_object_set_new(fields, "general", general_json(j));
     json_object_set_new(fields, "expected_s", json_number(expected_s));

@@ -153,6 +153,11 @@ static bool state_breaks(const struct peer *peer, const struct core_hash *run, c
 static bool replayable(struct session *s, const struct local_run *run)
 {
     enum hip_profile profile;
+    if (run->spec.program.trains) {
+        session_fail(s, CORE_ERR_UNSUPPORTED, "`mycel record show` checks their signatures",
+                     "a script's units are signed, not checked: they cannot be replayed");
+        return false;
+    }
     if (!hip_profile_of(&run->spec.kernel_spec, &profile)) {
         session_fail(s, CORE_ERR_UNKNOWN_VERSION, "run the same version as the peers that trained",
                      "the run uses a numerics profile that this mycel doesn't support");

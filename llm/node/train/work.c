@@ -1,6 +1,7 @@
 #include "llm/node/train/work.h"
 
 #include "core/check.h"
+#include "llm/node/train/program/channel.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
 
@@ -19,6 +20,10 @@ void work_start(struct work_parts *p, uint32_t kind, struct slice payload)
         event_emit(&p->rt->events, "problem.work_without_run", EV_HASH("run", id), EV_U64("kind", kind));
         return;
     }
+    if (run->spec.program.trains && (kind == WORK_TRAIN || kind == WORK_HURRY)) {
+        program_channel_work(p, run, kind, args);
+        return;
+    }
     switch (kind) {
     case WORK_TRAIN: work_train_start(p, run, args); break;
     case WORK_HURRY: work_train_hurry(run, args); break;
@@ -26,7 +31,7 @@ void work_start(struct work_parts *p, uint32_t kind, struct slice payload)
     case WORK_APPLY: work_apply_start(p, run, args); break;
     case WORK_MEASURE: work_measure_start(p, run, args); break;
     case WORK_FETCH: work_fetch_start(p, run, args); break;
-    case WORK_DROP: runs_drop(p->runs, run, ((const struct work_drop *)args)->before_round); break;
+    case WORK_DROP: runs_drop(p->runs, run, args); break;
     }
 }
 

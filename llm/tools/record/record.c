@@ -15,8 +15,9 @@ enum { LINE_SIZE = 1024 };
 
 static void tell_people(const json_t *story, const struct output *out)
 {
-    static const struct table_column columns[] = {
-        {"MEMBER", false, 24}, {"ID", false, 0}, {"UNITS", true, 0}, {"TOKENS", true, 0}, {"ROUNDS", true, 0}};
+    const char *read = json_object_get(story, "program") ? "ROWS" : "TOKENS";
+    const struct table_column columns[] = {
+        {"MEMBER", false, 24}, {"ID", false, 0}, {"UNITS", true, 0}, {read, true, 0}, {"ROUNDS", true, 0}};
     struct table table;
     size_t i;
     json_t *who;
@@ -148,6 +149,8 @@ static void tell(const json_t *story, const struct output *out)
     char text[LINE_SIZE], a[TEXT_SIZE], b[TEXT_SIZE];
     const char *name = field_text(story, "name", ""), *data = field_text(story, "dataset", NULL);
     const char *base = field_text(story, "base", NULL), *made = field_text(story, "made", "");
+    const bool by_script = json_object_get(story, "program") != NULL;
+    const char *unstored = by_script ? "a script's rows" : "private data";
     snprintf(text, sizeof text, "%s%s%.8s, a run of the mesh %s (%.8s)", name, *name ? ", " : "",
              field_text(story, "run", ""), field_text(story, "mesh_name", ""), field_text(story, "mesh", ""));
     output_wrapped(stdout, 0, "", text);
@@ -155,15 +158,15 @@ static void tell(const json_t *story, const struct output *out)
     snprintf(text, sizeof text, "%s made it on %.10s at %.5s UTC, to teach the model %s%s%.8s on %s%.16s.",
              record_member_name(json_object_get(story, "maker")), made, strlen(made) > 16 ? made + 11 : "",
              field_text(story, "model", "?"), base ? ", an adapter of " : "", base ? base : "",
-             data ? "the text " : "private data", data ? data : "");
+             data ? "the text " : unstored, data ? data : "");
     output_wrapped(stdout, 0, "", text);
     tell_claims(story);
     tell_council(story);
     const size_t members = json_array_size(json_object_get(story, "members"));
-    snprintf(text, sizeof text, "%zu member%s trained %.0f of %.0f rounds, %s tokens in all, in %s. It is %s.", members,
+    snprintf(text, sizeof text, "%zu member%s trained %.0f of %.0f rounds, %s %s in all, in %s. It is %s.", members,
              members == 1 ? "" : "s", field_number(story, "round", 0), field_number(story, "rounds", 0),
-             text_count(a, field_number(story, "tokens", 0)), text_seconds(b, field_number(story, "elapsed_s", 0)),
-             field_text(story, "state", "?"));
+             text_count(a, field_number(story, "tokens", 0)), by_script ? "rows" : "tokens",
+             text_seconds(b, field_number(story, "elapsed_s", 0)), field_text(story, "state", "?"));
     output_wrapped(stdout, 0, "", text);
     printf("Loss %s, held out %s.\n", text_loss(a, field_number(story, "loss", -1)),
            text_loss(b, field_number(story, "val_loss", -1)));
@@ -244,6 +247,7 @@ static int verify(struct call *call, struct record_folder *f, json_t *witnesses)
                  field_text(story, "state", "?"), record_member_name(json_object_get(story, "signer")),
                  field_text(story, "mesh_name", ""), field_text(story, "mesh", ""));
         output_wrapped(stdout, 0, "", text);
+        if (json_object_get(story, "program")) printf("A script's units are signed, not checked.\n");
         const json_t *again = json_object_get(story, "replay");
         if (again)
             printf("Round %.0f, slot %.0f (%s), computed again: the same bits.\n", field_number(again, "round", 0),

@@ -15,7 +15,7 @@ static int newest_run(struct call *call, char run[65])
     const size_t count = json_array_size(runs);
     for (size_t i = 0; i < count; i++) {
         const json_t *candidate = json_array_get(runs, i);
-        if (field_number(candidate, "round", 0) < 1) continue;
+        if (field_number(candidate, "round", 0) < 1 || json_is_object(json_object_get(candidate, "program"))) continue;
         if (!best || field_number(candidate, "age_s", 0) <= field_number(best, "age_s", 0)) best = candidate;
     }
     if (best)

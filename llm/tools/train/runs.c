@@ -50,7 +50,8 @@ int command_runs(struct call *call)
         table_add(&table, TINT_NONE, "%.0f/%.0f", field_number(run, "round", 0), field_number(run, "rounds", 0));
         table_add(&table, TINT_NONE, "%s", text_loss(text, field_number(run, "loss", -1)));
         table_add(&table, TINT_NONE, "%s", text_loss(text, field_number(run, "val_loss", -1)));
-        table_add(&table, TINT_NONE, "%s", text_count(text, field_number(run, "tokens_per_s", 0)));
+        table_add(&table, TINT_NONE, "%s%s", text_count(text, field_number(run, "tokens_per_s", 0)),
+                  json_is_object(json_object_get(run, "program")) ? " rows" : "");
         table_add(&table, TINT_NONE, "%.0f", field_number(run, "peers", 0));
         table_add(&table, TINT_NONE, "%s", text_seconds(text, field_number(run, "age_s", -1)));
     }
@@ -74,8 +75,9 @@ int command_runs(struct call *call)
 
 static void print_commits(const json_t *round, const struct output *out)
 {
-    static const struct table_column columns[] = {
-        {"SLOT", true, 0},   {"PEER", false, 16}, {"ID", false, 0},      {"TOKENS", true, 0},
+    const char *read = json_object_get(round, "program") ? "ROWS" : "TOKENS";
+    const struct table_column columns[] = {
+        {"SLOT", true, 0},   {"PEER", false, 16}, {"ID", false, 0},      {read, true, 0},
         {"WEIGHT", true, 0}, {"LOSS", true, 0},   {"UPDATE", false, 16},
     };
     const json_t *commits = json_object_get(round, "commits");
@@ -174,7 +176,14 @@ static void print_one_run(const json_t *run, const struct output *out)
     printf("%-9s %s, %s parameters\n", "model", field_text(run, "model", "?"),
            text_count(a, field_number(run, "parameters", 0)));
     const char *own = field_text(run, "private", NULL);
-    printf("%-9s %s%s\n", "data", own ? "private, each peer's own: " : "", own ? own : field_text(run, "data", "-"));
+    const json_t *program = json_object_get(run, "program");
+    const bool by_script = json_is_object(program);
+    if (by_script)
+        printf("%-9s %.0f rows, step %.0f of %.0f; its units are signed, not checked\n", "script",
+               field_number(program, "rows", 0), field_number(program, "step", 0), field_number(program, "steps", 0));
+    else
+        printf("%-9s %s%s\n", "data", own ? "private, each peer's own: " : "",
+               own ? own : field_text(run, "data", "-"));
     printf("%-9s %s, held out %s\n", "loss", text_loss(a, field_number(run, "loss", -1)),
            text_loss(b, field_number(run, "val_loss", -1)));
     if (follow_describe_test(text, sizeof text, json_object_get(run, "test")))
@@ -183,8 +192,8 @@ static void print_one_run(const json_t *run, const struct output *out)
     if (json_is_object(baselines))
         printf("%-9s unigram %.2f, bigram %.2f, trigram %.2f\n", "counting", field_number(baselines, "unigram", -1),
                field_number(baselines, "bigram", -1), field_number(baselines, "trigram", -1));
-    printf("%-9s %s seen, %s/s, %s, %s sent from here\n", "tokens", text_count(a, field_number(run, "tokens", 0)),
-           text_count(b, field_number(run, "tokens_per_s", 0)),
+    printf("%-9s %s seen, %s/s, %s, %s sent from here\n", by_script ? "rows" : "tokens",
+           text_count(a, field_number(run, "tokens", 0)), text_count(b, field_number(run, "tokens_per_s", 0)),
            text_things(peers, field_number(run, "peers", 0), "peer"),
            text_bytes(text, field_number(run, "bytes_sent", 0)));
     printf("%-9s %s\n", "params", field_text(run, "params_hash", "-"));
@@ -199,6 +208,36 @@ static void print_one_run(const json_t *run, const struct output *out)
     }
 }
 
+static void print_scripts(const json_t *scripts)
+{
+    char text[1024];
+    const json_t *row;
+    size_t i;
+    if (json_array_size(scripts)) printf("\nscripts:\n");
+    json_array_foreach(scripts, i, row)
+    {
+        snprintf(text, sizeof text, "%s %s", field_text(row, "peer", "?"), field_text(row, "text", ""));
+        output_wrapped(stdout, 4, "    ", text);
+        snprintf(text, sizeof text, "%s; %s", field_text(row, "device", ""), field_text(row, "versions", ""));
+        if (field_text(row, "device", "")[0]) output_wrapped(stdout, 6, "      ", text);
+        for (const char *line = field_text(row, "lines", ""); *line; line += strspn(line, "\n")) {
+            const size_t size = strcspn(line, "\n");
+            printf("      | %.*s\n", (int)size, line);
+            line += size;
+        }
+        if (field_text(row, "advice", NULL)) output_wrapped(stdout, 6, "      ", field_text(row, "advice", ""));
+    }
+}
+
+// Only an unfinished run of programs has scripts.
+static void add_scripts(const struct call *call, json_t *run)
+{
+    json_t *fields = json_pack("{s:s}", "run", field_text(run, "id", ""));
+    json_t *answer = client_ask_quietly(call->home, "script_members", fields, CLIENT_PATIENCE_MS);
+    if (json_object_get(answer, "members")) json_object_set(run, "scripts", json_object_get(answer, "members"));
+    json_decref(answer);
+}
+
 int command_runs_show(struct call *call)
 {
     const struct args *args = &call->args;
@@ -211,6 +250,7 @@ int command_runs_show(struct call *call)
     if (peers)
         json_object_set_new(answer, "not_training", health_not_training(answer, json_object_get(peers, "peers")));
     json_decref(peers);
+    if (!one_round) add_scripts(call, answer);
     if (call->out.json) {
         output_json(answer);
         return status;
@@ -219,6 +259,7 @@ int command_runs_show(struct call *call)
         print_one_round(answer, &call->out);
     else
         print_one_run(answer, &call->out);
+    print_scripts(json_object_get(answer, "scripts"));
     json_decref(answer);
     return status;
 }

@@ -32,6 +32,8 @@ const SENTENCES = {
   "problem.advertise": "Nobody can reach this peer at {address}",
   "problem.work": "Work of round {round} failed: {why}",
   "round.closed": "Run {run} closed round {round}: loss {loss}, {members} peers",
+  "round.fetched": "Run {run}: this peer has fetched round {round}, and is {behind} rounds behind",
+  "round.refetch": "Run {run}: this peer can't go on from round {round} ({why}), and fetches a later one",
   "round.diverged": "Run {run}, round {round}: this peer's result differs from what the others agreed on",
   "round.lost": "Run {run}, round {round}: {slots} peers' updates are lost and left out",
   "round.unfit": "Run {run}, round {round}: this peer's update isn't the one that it announced, and is left out",
@@ -47,6 +49,8 @@ const SENTENCES = {
   "task.counted": "All {parts} parts of task {task} have a result; {failed} failed",
   "task.lost": "Part {part} of task {task} failed here: {why}",
   "task.started": "Task {task} began, with {parts} parts",
+  "task.script_failed": "A training script has failed here: {why}",
+  "task.script_started": "A training script has started on {device}",
   "task.worker_ended": "A worker process for {peer} has ended ({how})",
   "task.worker_started": "A worker process for {peer} has started",
 };

@@ -340,8 +340,9 @@ function showRuns() {
     bar.value = r.round;
     bar.classList.toggle("done", r.state === "done");
     bar.setAttribute("aria-label", "rounds closed");
+    const read = r.program ? "rows" : "tokens";
     facts(list, [["round", `${count(r.round)} of ${count(r.rounds)}`], ["loss", loss(r.loss)], ["held-out loss", loss(r.val_loss)],
-      ["tokens", count(r.tokens)], ["tokens/s", count(Math.round(r.tokens_per_s || 0))], ["peers", count(r.peers)], ["sent", bytes(r.bytes_sent)]]);
+      [read, count(r.tokens)], [`${read}/s`, count(Math.round(r.tokens_per_s || 0))], ["peers", count(r.peers)], ["sent", bytes(r.bytes_sent)]]);
     box.append(head, bar);
     if (r.waiting) box.append(el("p", `Waits${r.waiting.peer && !r.waiting.self ? ` for ${r.waiting.peer}` : ""}: ${r.waiting.self ? "this peer " : ""}${r.waiting.cause}. ${r.waiting.remedy}`, "wait"));
     if (r.failure) box.append(el("p", `Failed: ${r.failure.cause}. ${r.failure.remedy}`, "wait"));

@@ -30,6 +30,7 @@ static bool is_amd(const struct device *d)
 static bool draws(const struct tasks *all, uint32_t device)
 {
     const struct devices *devices = all->devices;
+    if (all->self->options->lends_display) return false;
     return devices->drawn_with && devices->drawn_with(devices->drawn_context, &devices->device[device], true);
 }
 

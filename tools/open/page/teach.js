@@ -98,7 +98,7 @@ function lesson(r) {
   progress.className = ended ? "done" : "";
   progress.setAttribute("aria-label", `${title}: ${r.round} of ${r.rounds} rounds`);
   bar.append(el("h3", title), el("span", [STATES[r.state] || r.state, timeLeft(r)].filter(Boolean).join(", "), "dim"));
-  if (r.round > 0) bar.append(button("Chat", () => talkTo(r.name || r.id)));
+  if (r.round > 0 && !r.program) bar.append(button("Chat", () => talkTo(r.name || r.id)));
   if (r.state === "running") bar.append(button("Pause", command("pause", r.id)));
   if (r.state === "paused") bar.append(button("Resume", command("resume", r.id)));
   const end = async () => { if (await sure(ended ? `Delete ${title}, with all that it has learned?` : `Stop training ${title}? It can't be continued.`, ended ? "Delete" : "Stop")) await command(ended ? "remove" : "cancel", r.id)(); };

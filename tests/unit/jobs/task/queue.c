@@ -306,26 +306,62 @@ static void one_order_cancels_a_full_backlog(void **state)
     close_mesh(m);
 }
 
-// Its worker comes back before or after the others have missed it. The job beside it survives.
+// Restarts host 4 whenever it has been down for so long, until all jobs have ended.
+static void revive_until_the_end(struct mesh *m, uint32_t down_ms)
+{
+    for (uint32_t seconds = 0; !have_all_ended(m); seconds++) {
+        assert_in_range(seconds, 0, 900);
+        pass(m, 1000);
+        if (!m->hosts[4].job && now_ms(m) >= m->hosts[4].down_ms + down_ms) start(m, 4, CHAIN_RESTORED);
+    }
+}
+
+// Its worker comes back before or after the others have missed it. The job beside it survives, whatever its retries.
 static void a_job_that_kills_its_workers_stops(void **state)
 {
-    for (uint32_t way = 0; way < 4; way++) {
-        struct mesh *m = open_mesh(1, (struct lenders){.slots = {[4] = 2}});
-        struct task_entry entry;
-        const struct submitted *beside = submit(m, (struct submitted){.ms = 60000, .is_free = way % 2});
-        struct submitted *killer = submit(m, (struct submitted){.kills = true, .ms = 1500, .is_free = way % 2});
-        killer->is_cancelled = true;
-        for (uint32_t seconds = 0; !have_all_ended(m); seconds++) {
-            assert_in_range(seconds, 0, 600);
-            pass(m, 1000);
-            if (!m->hosts[4].job && now_ms(m) >= m->hosts[4].down_ms + (way < 2 ? 0 : 10000))
-                start(m, 4, CHAIN_RESTORED);
+    static const struct {
+        bool has_crash_retries;
+        uint32_t retries, retries_beside, limit;
+    } cases[] = {{false, 0, 0, 4}, {false, 10, 0, 4}, {true, 2, 2, 4}, {true, 3, 9, 4},
+                 {true, 4, 0, 5},  {true, 10, 0, 11}, {true, 6, 6, 7}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        for (uint32_t way = 0; way < 4; way++) {
+            struct mesh *m =
+                open_mesh(1, (struct lenders){.slots = {[4] = 2}, .has_crash_retries = cases[i].has_crash_retries});
+            struct task_entry entry;
+            const struct submitted *beside =
+                submit(m, (struct submitted){.ms = 60000, .is_free = way % 2, .retries = cases[i].retries_beside});
+            struct submitted *killer = submit(
+                m, (struct submitted){.kills = true, .ms = 1500, .is_free = way % 2, .retries = cases[i].retries});
+            killer->is_cancelled = true;
+            revive_until_the_end(m, way < 2 ? 0 : 10000);
+            assert_true(find(m, MAKER, killer, &entry));
+            assert_int_equal(entry.fatal_crashes, cases[i].limit);
+            assert_in_range(killer->starts, cases[i].limit, cases[i].limit + 1);
+            assert_true(find(m, MAKER, beside, &entry) && entry.status.complete && !entry.has_ended);
+            close_mesh(m);
         }
-        assert_true(find(m, MAKER, killer, &entry) && entry.has_crashed);
-        assert_in_range(killer->starts, TASK_CRASHES_MOST, TASK_CRASHES_MOST + 1);
-        assert_true(find(m, MAKER, beside, &entry) && entry.status.complete && !entry.has_ended);
-        close_mesh(m);
     }
+}
+
+// Only a last try needs its worker to itself.
+static void jobs_with_retries_outlive_power_cuts_side_by_side(void **state)
+{
+    enum { CUTS = 8 };
+    struct mesh *m = open_mesh(1, (struct lenders){.slots = {[4] = 2}, .has_crash_retries = true});
+    struct task_entry entry;
+    for (uint32_t i = 0; i < 2; i++) (void)submit(m, (struct submitted){.ms = 120000, .retries = CUTS + 1});
+    for (uint32_t cut = 0; cut < CUTS; cut++) {
+        pass(m, 60000);
+        assert_true(m->jobs[0].starts == cut + 1 && m->jobs[1].starts == cut + 1);
+        crash(m, 4);
+        pass(m, 10000);
+        start(m, 4, CHAIN_RESTORED);
+    }
+    revive_until_the_end(m, 0);
+    for (uint32_t i = 0; i < 2; i++)
+        assert_true(find(m, MAKER, &m->jobs[i], &entry) && entry.status.complete && !entry.fatal_crashes);
+    close_mesh(m);
 }
 
 int main(void)
@@ -344,6 +380,7 @@ int main(void)
         cmocka_unit_test(cancelling_many_is_one_decision),
         cmocka_unit_test(one_order_cancels_a_full_backlog),
         cmocka_unit_test(a_job_that_kills_its_workers_stops),
+        cmocka_unit_test(jobs_with_retries_outlive_power_cuts_side_by_side),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);

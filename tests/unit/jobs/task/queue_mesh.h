@@ -351,7 +351,7 @@ static void crash(struct mesh *m, uint32_t at)
 
 struct lenders {
     uint32_t slots[PEERS], gpus[PEERS];
-    bool is_1_3;  // the queue
+    bool is_1_3, has_crash_retries;  // the queue
 };
 
 static const struct lenders all_lend = {.slots = {SLOTS, SLOTS, SLOTS, SLOTS, SLOTS}}, none_lends = {.slots = {0}};
@@ -366,6 +366,7 @@ static struct mesh *open_mesh(uint64_t seed, struct lenders lenders)
     m->job = (struct task_spec){
         .parts = 1, .replicas = 1, .program = {(const uint8_t *)"job", 4}, .seconds = 3600, .tail.reach.network = 1};
     struct task_spec queue = lenders.is_1_3 ? task_queue_spec_1_3(&m->job) : task_queue_spec();
+    queue.tail.crash_retries = lenders.has_crash_retries;
     queue.member_count = 3;  // two peers only follow
     for (uint32_t i = 0; i < PEERS; i++) {
         struct host *h = &m->hosts[i];

@@ -1,6 +1,7 @@
 // One peer driven by hand: what is durable before what is sent, what it says while it waits, how it comes back. Many
 // peers together are the simulator's (tests/unit/sim/peers).
 #include "unit/llm/jobs/train/lone_peer.h"
+#include "jobs/peer_parts.h"
 #include "llm/jobs/train/cut.h"
 
 #include <stdlib.h>
@@ -378,9 +379,15 @@ static void commands_change_the_state(void **state)
     const uint64_t round = status_of(&rig).head->round;
     pass(&rig, rig.now_ms + 2000);
     assert_true(status_of(&rig).head->round == round);
+    struct job *job = peer_find(rig.peer, &rig.run);
+    const struct run_command late = {rig.run, job->options->key->id, status_of(&rig).head->height, RUN_PAUSE};
     assert_int_equal(peer_run_command(rig.peer, &rig.run, RUN_RESUME, rig.now_ms, &rig.out), CORE_ERR_OK);
     perform(&rig);
+    job_command_heard(job, &late, rig.now_ms, peer_step_begin(rig.peer, rig.now_ms));  // a slow copy of the pause
+    peer_step_finish(rig.peer, rig.now_ms, &rig.out);
+    perform(&rig);
     pass(&rig, rig.now_ms + 20);
+    assert_int_equal(status_of(&rig).head->state, RUN_RUNNING);
     assert_true(status_of(&rig).head->round > round);
     assert_int_equal(peer_run_command(rig.peer, &rig.run, RUN_CANCEL, rig.now_ms, &rig.out), CORE_ERR_OK);
     perform(&rig);

@@ -1,0 +1,262 @@
+// Reports about started scripts (scripts.h): their messages, and the verb that collects all members'.
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "core/check.h"
+#include "core/text.h"
+#include "gossip/gossip.h"
+#include "gossip/level.h"
+#include "llm/node/train/launch/scripts.h"
+#include "node/control/names.h"
+#include "node/net/network.h"
+#include "node/protocol.h"
+#include "node/runtime.h"
+
+enum { ANSWER_MS = 1500, STALE_MS = 30000, ANSWERS_A_SECOND = 32, CHARACTER_MAX = 4 };
+
+static const struct {
+    const char *name, *text;
+} states[SCRIPT_STATES] = {
+    [SCRIPT_VOTES] = {"votes", "only votes"},
+    [SCRIPT_BY_HAND] = {"by_hand", "trains, started by hand"},
+    [SCRIPT_NEEDS_PACKAGES] = {"needs_packages", "waits for the starter's packages, since it has no --lend-python"},
+    [SCRIPT_FETCHES] = {"fetches", "prepares"},
+    [SCRIPT_WAITS] = {"waits", "is about to start the script"},
+    [SCRIPT_STARTS] = {"starts", "starts the script"},
+    [SCRIPT_TRAINS] = {"trains", "trains"},
+    [SCRIPT_FAILED] = {"failed", "only votes: its script has failed three times"},
+};
+
+// ---- texts ----
+
+static struct slice slice_of(const char *text)
+{
+    return (struct slice){(const uint8_t *)text, strlen(text)};
+}
+
+// Bytes of the first character; 0: it isn't plain.
+static size_t plain_size(const char *text, size_t size)
+{
+    for (size_t n = 1; n <= MIN(size, CHARACTER_MAX); n++)
+        if (text_is_plain(text, n)) return n;
+    return 0;
+}
+
+void script_text_copy(char *out, size_t size, struct slice text, bool has_lines)
+{
+    size = MIN(size - 1, text.size);
+    if (size) memcpy(out, text.data, size);
+    out[size] = 0;
+    for (size_t at = 0; at < size;) {
+        const size_t n = plain_size(out + at, size - at);
+        if (!n) out[at] = has_lines && (out[at] == '\n' || out[at] == '\r') ? '\n' : '?';
+        at += MAX(n, 1);
+    }
+}
+
+void script_set_state(struct script *s, enum script_state state, const char *why)
+{
+    check(!s->worker || state == SCRIPT_WAITS);
+    s->own.state = state;
+    script_text_copy(s->own.why, sizeof s->own.why, slice_of(why), false);
+}
+
+void script_report_read(struct script_report *report, const struct message_script_tell *tell)
+{
+    report->state = tell->state < SCRIPT_STATES ? (enum script_state)tell->state : SCRIPT_VOTES;
+    report->failures = (uint32_t)MIN(tell->failures, SCRIPT_FAILURES_MAX);
+    script_text_copy(report->why, sizeof report->why, tell->why, false);
+    script_text_copy(report->device, sizeof report->device, tell->device, false);
+    script_text_copy(report->versions, sizeof report->versions, tell->versions, false);
+    script_text_copy(report->lines, sizeof report->lines, tell->lines, true);
+}
+
+// ---- messages ----
+
+// The living members, as far as they fit. Returns their number.
+static uint32_t list_members(const struct script *s, struct gossip_member members[SCRIPT_ASKED_MAX])
+{
+    const struct gossip *g = peer_gossip(s->parts->protocol->peer);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < gossip_member_count(g) && count < SCRIPT_ASKED_MAX; i++) {
+        struct gossip_member *m = &members[count];
+        gossip_member_at(g, i, m);
+        count += m->self || (m->state == GOSSIP_ALIVE && !m->helper);
+    }
+    return count;
+}
+
+static bool can_answer(const struct gossip_member *m)
+{
+    return !m->self && m->level >= LEVEL_1_5;
+}
+
+static void ask(const struct script *s, const struct gossip_member *member)
+{
+    const struct message m = {.type = MESSAGE_SCRIPT_ASK, .script_ask.run = s->run};
+    if (can_answer(member) && send_queue_may_link(s->parts->network, &member->id))
+        send_queue_send(s->parts->network, &member->id, &m);
+}
+
+void script_ask_for_packages(struct script *s)
+{
+    struct gossip_member members[SCRIPT_ASKED_MAX], creator;
+    const uint32_t count = list_members(s, members);
+    if (script_is_own(s)) return;
+    if (gossip_member_find(peer_gossip(s->parts->protocol->peer), &s->creator, &creator) &&
+        creator.state == GOSSIP_ALIVE)
+        ask(s, &creator);
+    else if (count)
+        ask(s, &members[s->asks++ % count]);
+}
+
+static void tell(const struct script *s, const struct core_id *to)
+{
+    struct node_link *link = node_link_find(s->parts->network, to);
+    if (!link || !node_answer_due(&link->script, s->parts->rt->now_ms, ANSWERS_A_SECOND)) return;
+    const struct message m = {.type = MESSAGE_SCRIPT_TELL,
+                              .script_tell = {.run = s->run,
+                                              .packages = s->packages,
+                                              .signature = s->signature,
+                                              .state = s->own.state,
+                                              .failures = s->own.failures,
+                                              .why = slice_of(s->own.why),
+                                              .device = slice_of(s->own.device),
+                                              .versions = slice_of(s->own.versions),
+                                              .lines = slice_of(id_equal(to, &s->creator) ? s->own.lines : "")}};
+    send_queue_send(s->parts->network, to, &m);
+}
+
+static struct script_answer *find_answer(const struct script *s, const struct core_id *member)
+{
+    for (uint32_t i = 0; i < s->answer_count; i++)
+        if (id_equal(&s->answers[i].member, member)) return &s->answers[i];
+    return NULL;
+}
+
+// A new place, or that of the oldest answer. NULL: no memory.
+static struct script_answer *add_answer(struct script *s)
+{
+    if (s->answer_count == SCRIPT_ASKED_MAX) {
+        struct script_answer *oldest = s->answers;
+        for (uint32_t i = 1; i < s->answer_count; i++)
+            if (s->answers[i].heard_ms < oldest->heard_ms) oldest = &s->answers[i];
+        return oldest;
+    }
+    struct script_answer *grown = realloc(s->answers, (s->answer_count + 1) * sizeof *grown);
+    if (!grown) return NULL;
+    s->answers = grown;
+    return &grown[s->answer_count++];
+}
+
+enum core_err script_message(void *own, const struct core_id *from, const struct message *m)
+{
+    const bool asks = m->type == MESSAGE_SCRIPT_ASK;
+    struct script *s = script_find(own, asks ? &m->script_ask.run : &m->script_tell.run);
+    if (s && asks) tell(s, from);
+    if (!s || asks) return CORE_ERR_OK;
+    if (!script_packages_take(s, &m->script_tell.packages, &m->script_tell.signature)) return CORE_ERR_MALFORMED;
+    struct script_answer *answer = find_answer(s, from);
+    if (!answer) answer = add_answer(s);
+    if (!answer) return CORE_ERR_OK;
+    answer->member = *from;
+    answer->heard_ms = s->parts->rt->now_ms;
+    script_report_read(&answer->report, &m->script_tell);
+    return CORE_ERR_OK;
+}
+
+// ---- the verb ----
+
+// NULL: there is none.
+static const char *advice_for(const char *lines)
+{
+    static const struct {
+        const char *sign, *advice;
+    } known[] = {
+        {"out of memory",
+         "Its card has too little memory. Start a new run with a smaller batch and more steps of gradient "
+         "accumulation, or with gradient checkpointing."},
+        {"more memory than this peer lends",
+         "Its owner can lend more memory with --lend-share and --memory. A smaller batch needs less."},
+        {"ModuleNotFoundError",
+         "Its owner can install the package in the lent environment, and then repeat 'mycel lend tasks'."},
+        {"FileNotFoundError", "Members have only the files that send= names. Start a new run that sends this one, and "
+                              "opens it by a relative path."},
+    };
+    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
+        if (strstr(lines, known[i].sign)) return known[i].advice;
+    return NULL;
+}
+
+static json_t *member_json(const struct script *s, const struct gossip_member *m)
+{
+    static const struct script_report too_old = {.why = "runs a mycel before 1.5"}, silent = {0};
+    const struct script_answer *answer = find_answer(s, &m->id);
+    const struct script_report *r = &silent;
+    char name[64], id[2 * CORE_ID_SIZE + 1], text[2 * SCRIPT_TEXT];
+    if (m->self)
+        r = &s->own;
+    else if (!can_answer(m))
+        r = &too_old;
+    else if (answer && s->parts->rt->now_ms < answer->heard_ms + STALE_MS)
+        r = &answer->report;
+    const char *does = r == &too_old ? "takes no part" : states[r->state].text;
+    snprintf(text, sizeof text, "%s%s%s", r == &silent ? "hasn't answered" : does, r->why[0] ? ": it " : "", r->why);
+    hex_encode(id, m->id.bytes, CORE_ID_SIZE);
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:s?}", "peer",
+                     member_name(s->parts->protocol->peer, &m->id, name), "id", id, "state",
+                     r == &silent ? "silent" : states[r->state].name, "text", text, "device", r->device, "versions",
+                     r->versions, "failures", (int)r->failures, "lines", r->lines, "advice", advice_for(r->lines));
+}
+
+static bool read_hash_field(const struct session *session, const char *key, struct core_hash *hash)
+{
+    const char *text = session_text(session, key);
+    return text && strlen(text) == 2 * CORE_HASH_SIZE && hex_decode(hash->bytes, CORE_HASH_SIZE, text);
+}
+
+// NULL: the session has failed.
+static struct script *script_of(struct session *session)
+{
+    struct core_hash run;
+    struct script *s = read_hash_field(session, "run", &run) ? script_find(session->state, &run) : NULL;
+    if (!s) session_fail(session, CORE_ERR_NOT_FOUND, "give its whole id", "no unfinished run of programs has this id");
+    return s;
+}
+
+static void answer_when_heard(struct session *session, uint64_t now_ms)
+{
+    struct gossip_member members[SCRIPT_ASKED_MAX];
+    const struct script *s = script_of(session);
+    if (!s) return;
+    const uint32_t count = list_members(s, members);
+    for (uint32_t i = 0; i < count && now_ms < session->started_ms + ANSWER_MS; i++) {
+        const struct script_answer *answer = find_answer(s, &members[i].id);
+        if (can_answer(&members[i]) && (!answer || answer->heard_ms < session->started_ms)) return;
+    }
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < count; i++) json_array_append_new(rows, member_json(s, &members[i]));
+    const bool takes_packages = script_is_own(s) && hash_is_zero(&s->packages);
+    session_end(session, 0, json_pack("{s:o, s:b}", "members", rows, "takes_packages", takes_packages));
+}
+
+void verb_script_members(void *own, struct session *session)
+{
+    struct gossip_member members[SCRIPT_ASKED_MAX];
+    struct core_hash packages;
+    session->state = own;
+    struct script *s = script_of(session);
+    if (!s) return;
+    const char *device = session_text(session, "device"), *versions = session_text(session, "versions");
+    if (device && versions) {
+        script_review(s);  // the asking script has attached since the last one
+        script_text_copy(s->own.device, SCRIPT_TEXT, slice_of(device), false);
+        script_text_copy(s->own.versions, SCRIPT_TEXT, slice_of(versions), false);
+    }
+    if (script_is_own(s) && read_hash_field(session, "packages", &packages)) script_packages_sign(s, &packages);
+    const uint32_t count = list_members(s, members);
+    for (uint32_t i = 0; i < count; i++) ask(s, &members[i]);
+    session->hooks.tick = answer_when_heard;
+}

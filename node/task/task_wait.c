@@ -1,0 +1,127 @@
+// Reasons for which too few members can work on a task, with their remedies.
+#include <stdio.h>
+#include <string.h>
+
+#include "client/refusal.h"
+#include "core/text.h"
+#include "gossip/level.h"
+#include "node/control/names.h"
+#include "node/runtime.h"
+#include "node/task/reach.h"
+#include "node/task/verbs_task.h"
+
+enum { LACKING_SIZE = 200 };
+
+static const char lacks_program[] = "has no '";  // the same text as in tasks.c
+
+// The members that lend themselves, but lack the program: "p2, p3"; "": there are none.
+static const char *who_lacks(const struct tasks *all, const struct task_ref *ref, char names[LACKING_SIZE])
+{
+    struct task_worker_status w;
+    char name[64];
+    size_t used = 0;
+    names[0] = 0;
+    for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++) {
+        if (!w.alive || strncmp(w.why, lacks_program, strlen(lacks_program)) != 0) continue;
+        if (used + sizeof name + 8 < LACKING_SIZE)
+            used += (size_t)snprintf(names + used, LACKING_SIZE - used, "%s%s", used ? ", " : "",
+                                     member_name(all->protocol->peer, &w.id, name));
+        else if (used + 5 < LACKING_SIZE && strcmp(names + used - 2, "..") != 0)
+            used += (size_t)snprintf(names + used, LACKING_SIZE - used, " ..");
+    }
+    return names;
+}
+
+// The members that lend too little for the task's needs, with what they lack: "p2 lends no GPU; p3 lends ..".
+static void who_lends_too_little(const struct tasks *all, const struct task_ref *ref, const char *lead,
+                                 char out[TASK_WAIT_SIZE])
+{
+    struct task_worker_status w;
+    char name[64];
+    size_t used = (size_t)snprintf(out, TASK_WAIT_SIZE, "%s", lead);
+    for (uint32_t i = 0, named = 0; task_ref_worker_at(ref, i, &w) && used < TASK_WAIT_SIZE; i++)
+        if (w.alive && !w.slots && w.why[0])
+            used += (size_t)snprintf(out + used, TASK_WAIT_SIZE - used, "%s%s %s", named++ ? "; " : ": ",
+                                     member_name(all->protocol->peer, &w.id, name), w.why);
+    text_mend(out);
+}
+
+// An older mycel takes words before the program, which are instructions for mycel (jobs/task/task.h), for the program
+// itself.
+static bool are_older(const struct task_ref *ref)
+{
+    struct task_worker_status w;
+    for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++)
+        if (w.alive && refusal_of(w.why) == REFUSAL_TOO_OLD) return true;
+    return false;
+}
+
+// A member that can't read the task's description, or its queue's, makes no offer even if it lends itself.
+static void say_nobody_accepts(const struct tasks *all, const struct task_ref *ref, char cause[TASK_WAIT_SIZE])
+{
+    const struct gossip *g = peer_gossip(all->protocol->peer);
+    struct task_status whole;
+    char name[64];
+    task_status(ref->job, &whole);
+    const uint32_t level = task_spec_level(whole.spec);
+    size_t used = (size_t)snprintf(cause, TASK_WAIT_SIZE, "no peer accepts tasks");
+    for (uint32_t i = 0; i < gossip_member_count(g) && used < LACKING_SIZE; i++) {
+        struct gossip_member m;
+        gossip_member_at(g, i, &m);
+        if (!m.self && m.state == GOSSIP_ALIVE && m.level < level)
+            used += (size_t)snprintf(cause + used, TASK_WAIT_SIZE - used, "; %s needs mycel %s for this one",
+                                     member_name(all->protocol->peer, &m.id, name), level_first_version(level));
+    }
+}
+
+// No member lends itself, or those that do lack something.
+bool task_lacks_workers(const struct tasks *all, const struct task_ref *ref, struct task_wait *wait)
+{
+    struct task_worker_status w, one = {0};
+    const struct task_status status = ref->it.status;
+    char name[64], names[LACKING_SIZE], *cause = wait->cause, *remedy = wait->remedy;
+    uint32_t workers = 0;
+    for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++) {
+        workers += w.alive && w.slots;
+        const bool has_reason = w.alive && w.why[0] && strcmp(w.why, TASK_WHY_CONVICTED) != 0;
+        if (has_reason && !(one.why && strcmp(one.why, VARIABLES_AWAITED) == 0)) one = w;
+    }
+    if (workers >= task_spec_workers_needed(status.spec)) return false;
+    const bool awaits_values = one.why && strcmp(one.why, VARIABLES_AWAITED) == 0;
+    const bool wants = !workers && one.why && one.why[0] && task_spec_has_needs(status.spec) && !awaits_values;
+    const bool kernel = !workers && one.why && one.why[0] && task_spec_is_kernel(status.spec);
+    const char *lacking = workers ? "" : who_lacks(all, ref, names);
+    *wait = (struct task_wait){.remedy = "let some peers accept tasks with 'mycel lend tasks'",
+                               .lasts = lacking[0] || wants || kernel};
+    if (lacking[0] && are_older(ref)) {
+        snprintf(cause, TASK_WAIT_SIZE, "the lending peers run a mycel that doesn't support this task: %s", lacking);
+        snprintf(remedy, TASK_WAIT_SIZE, "upgrade it there");
+    } else if (lacking[0]) {
+        snprintf(cause, TASK_WAIT_SIZE, "no peer that accepts tasks has '%.80s': %s",
+                 (const char *)status.spec->program.data, lacking);
+        text_mend(cause);
+        snprintf(remedy, TASK_WAIT_SIZE, "install it there, under /usr");
+    } else if (kernel) {
+        who_lends_too_little(all, ref, "no peer can run the kernel", cause);
+        snprintf(remedy, TASK_WAIT_SIZE,
+                 "lend more by 'mycel lend tasks', a GPU with --lend-gpu; or use your own GPU with --here --on gpu");
+    } else if (wants && (status.spec->tail.reach.folders.size || status.spec->tail.reach.network) &&
+               !strstr(one.why, "a part needs")) {
+        who_lends_too_little(all, ref, "no peer has what a part needs", cause);
+        snprintf(remedy, TASK_WAIT_SIZE, "lend it by 'mycel lend tasks --lend-folder DIR[:rw] --lend-network'");
+    } else if (wants) {
+        who_lends_too_little(all, ref, "no peer lends enough for a part", cause);
+        snprintf(remedy, TASK_WAIT_SIZE, "ask for less, or lend more by 'mycel lend tasks %s'",
+                 status.spec->gpu ? "--lend-gpu" : "--lend-share PERCENT");
+    } else if (one.why && one.why[0]) {
+        snprintf(wait->peer, sizeof wait->peer, "%s", member_name(all->protocol->peer, &one.id, name));
+        snprintf(cause, TASK_WAIT_SIZE, "%s", one.why);
+        snprintf(remedy, TASK_WAIT_SIZE, "let another peer accept tasks with 'mycel lend tasks'");
+    } else if (workers) {
+        snprintf(cause, TASK_WAIT_SIZE, "%s needs two peers that accept tasks, and there is one",
+                 status.spec->tail.audits ? "--audits" : "--replicas 2");
+    } else {
+        say_nobody_accepts(all, ref, cause);
+    }
+    return true;
+}

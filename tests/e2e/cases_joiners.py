@@ -1,0 +1,93 @@
+"""Peers that join a training run late, miss its rounds, or are too many for it."""
+import re
+
+from harness import Peer, World, case, equal, expect, free_port, next_line, sentences, tiny_run, until, wait_for_round
+
+COVERS = ("llm/jobs/train", "llm/node/train", "llm/node/models/run_states.c")
+MAIN_CASES = ()
+MODEL = "layers = 3\nwidth = 128\nheads = 2\ninner = 352\ncontext = 8\nbatch = 1\n"  # a state has 5 MB, and a round's sums 1.3 MB
+
+
+def start_without_last(world: World, rate: str, model: str, steps: int) -> tuple[list[Peer], str]:
+    """Four peers on lines of this rate, and a run of the first three. `start_last` starts the fourth."""
+    peers = world.lab_on_hosts(4, 4, "--rate", rate)
+    peers[3].run("down")
+    until(lambda: list(peers[0].states().values()).count("alive") == 3, "three peers are left")
+    run = peers[0].json("train", "--data", world.file("text", sentences(50_000)), "--model", world.file("joined.model", model),
+                        "--rounds", "5000", "--inner-steps", str(steps), "--audits", "5", "--detach")["run"]
+    return peers, run
+
+
+def start_last(world: World) -> None:
+    world.run("--home", world.path("lab-home"), "lab", "restart", "4").good()
+
+
+def await_round_of(peer: Peer, run: str, trainers: int, after: int) -> int:
+    """The first round after `after` that so many peers took part in."""
+    def look() -> int:
+        nonlocal after
+        while after < peer.round(run):
+            after += 1
+            if peer.closed(run, round=after).get("peers") == trainers:
+                return after
+        return 0
+
+    return int(until(look, f"a round of {trainers} peers", every=0.2))
+
+
+def downloads(peer: Peer) -> list[int]:
+    """For each state that it has downloaded, the rounds that closed meanwhile."""
+    return [int(behind) for behind in re.findall(r"round\.fetched .*behind=(\d+)", peer.log())]
+
+
+@case
+def a_joiner_on_a_thin_line_trains_after_one_download(world: World) -> None:
+    """Rounds close while it fetches a state. It applies their sums, and then trains with the others."""
+    peers, run = start_without_last(world, "8mbit", MODEL, 2)
+    wait_for_round(peers[:1], run, 4)  # from here on the deadline follows the rounds' duration
+    start_last(world)
+    first = await_round_of(peers[0], run, 4, 4)
+    equal(len(downloads(peers[3])), 1, "downloads of a state")
+    await_round_of(peers[0], run, 4, first)  # its first commit was an audit
+
+
+@case
+def joiners_share_a_run_with_release_1_4(world: World) -> None:
+    """A newcomer joins a trainer of 1.4, which keeps no sums for it. Then a newcomer of 1.4 joins both."""
+    older = {"MYCEL_FAULT": "level28"}
+    olga = world.founder("olga", env=older)
+    run = tiny_run(world, olga, 100_000, steps=40)
+    wait_for_round([olga], run, 4)
+    world.member("anna", olga)
+    joined = await_round_of(olga, run, 2, 4)
+    world.member("otto", olga, env=older)
+    await_round_of(olga, run, 3, joined)
+
+
+@case
+def sums_beyond_the_wire_are_refused(world: World) -> None:
+    """A model whose sums fit no message is refused at once for two peers. For one peer only its memory counts."""
+    anna = world.peer("anna")
+    anna.run("init", "test", "--name", "anna", "--listen", f"127.0.0.1:{free_port()}")
+    anna.up("--cpus", "1", "--memory", "1G")
+    model = world.file("large.model", "layers = 12\nwidth = 2048\nheads = 16\ninner = 5632\ncontext = 8\nbatch = 1\n")
+    words = ("train", "--data", world.file("text", sentences(5000)), "--model", model)
+    said = anna.run(*words, status=None).err
+    expect("MB of memory" in said, f"alone: {said}")
+    world.member("ben", anna)
+    until(lambda: "2 peers can exchange at most 536 million" in " ".join(anna.run(*words, status=None).err.split()), "the refusal", every=1)
+
+
+@case
+def a_seeded_run_names_who_missed_a_round(world: World) -> None:
+    """A trainer leaves, so the seed no longer determines the parameters. The run's output says so."""
+    anna = world.founder("anna")
+    ben = world.member("ben", anna)
+    until(lambda: anna.states().get("ben") == "alive", "anna sees ben")
+    run = tiny_run(world, anna, 100_000, steps=40)
+    both = await_round_of(anna, run, 2, 0)
+    equal(anna.closed(run, round=both)["missed"], [], "who missed a round of both")
+    ben.run("down")
+    equal(anna.closed(run, round=await_round_of(anna, run, 1, anna.round(run)))["missed"], ["ben"], "who missed a later round")
+    watch = world.start("--home", anna.home, "runs", "watch", run)
+    until(lambda: "ben missed this round" in next_line(watch.stdout), "the notice", every=0)
