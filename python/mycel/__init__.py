@@ -75,3 +75,11 @@ __all__ = [
     "Unsupported", "UsageError", "array", "connect", "kernel", "local", "shard_number", "zeros",
 ]
 __version__ = _version.read()
+
+
+def __getattr__(name: str) -> object:
+    """Imports `mycel.torch` at its first use, since PyTorch is optional and slow to load."""
+    if name != "torch":
+        raise AttributeError(f"module 'mycel' has no attribute '{name}'")
+    import importlib
+    return importlib.import_module("mycel.torch")

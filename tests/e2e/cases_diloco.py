@@ -11,7 +11,7 @@ COVERS = ("python",)
 MAIN_CASES = ()
 LONG_CASES = ("diloco_goes_on_without_a_diverged_member", "diloco_refuses_another_model",
               "diloco_resumes_without_losing_work", "diloco_survives_a_notebook", "diloco_beside_release_1_0", "diloco_counts_ranks_as_one",
-              "diloco_lines_of_the_manual")
+              "diloco_lines_of_the_manual", "diloco_joiner_catches_up")
 FOLDER = os.path.join(ROOT, ".cache", "torch")
 
 
@@ -74,6 +74,12 @@ def diloco_survives_a_notebook(world: World) -> None:
 
 
 @case
+def diloco_joiner_catches_up(world: World) -> None:
+    """Rounds go on while a joiner fetches one state. It applies their means, and the others then drop these."""
+    on_two_peers(world, "catches_up")
+
+
+@case
 def diloco_beside_release_1_0(world: World) -> None:
     """The released DiLoCo shares rounds and saved rounds with this one. `eager` and `bits` are refused beside it, whoever comes first."""
     source = subprocess.run(["git", "show", f"{RELEASES['1.0']}:python/mycel/torch/diloco.py"], cwd=ROOT, capture_output=True, check=False)
@@ -102,5 +108,5 @@ def ddp_ranks_train_and_join_again(world: World) -> None:
 def diloco_lines_of_the_manual(world: World) -> None:
     """DiLoCo's blocks of docs/pytorch.md run as they stand there, with Hugging Face's Trainer and Lightning."""
     with open(os.path.join(ROOT, "docs", "pytorch.md"), encoding="utf-8") as page:
-        blocks = re.findall(r"```python\n(.*?)```", page.read(), re.S)
+        blocks = re.findall(r"```python\n(.*?)```", page.read().split("\n## DiLoCo")[1], re.S)
     finish(start(world, world.founder("anna"), "manual", *blocks))

@@ -4,12 +4,14 @@ import gc
 import io
 import logging
 import os
+import random
 import signal
 import sys
 import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
+from unittest import mock
 
 import torch
 from harness import GUARD, until
@@ -18,6 +20,9 @@ from torch.nn.utils import parameters_to_vector
 
 import mycel
 from mycel.torch import DiLoCo
+from mycel.torch.diloco_history import History, Holders
+from mycel.torch.diloco_mean import Mean
+from mycel.torch.diloco_state import State
 
 MODES: list[dict[str, Any]] = [{}, {"bits": 4}, {"eager": True}, {"eager": True, "bits": 4}]
 WARNINGS: list[str] = []
@@ -271,6 +276,53 @@ def notebook(anna: str, ben: str) -> None:
         while idle.rounds <= 6:
             idle.step()
         near(flat(model), 49)
+
+
+def catches_up(anna: str, ben: str) -> None:
+    count, get = 300_001, mycel.Mesh.get  # a mean of 16 bits has two pieces
+    for number, mode in enumerate(MODES[:2]):
+        models, downloads = [vector(count), vector(count), vector(count, 1)], []
+        outers = together(*(lambda k=k: join(models[k], f"late{number}", anna, min_ranks=2, save_every=1, **mode) for k in (0, 1)))
+
+        def take_round() -> None:
+            together(*(lambda k=k: move(models[k], outers[k], torch.randn(count)) for k in range(len(outers))))
+
+        def slow_get(mesh: mycel.Mesh, name: str) -> memoryview:
+            """The download lasts five rounds, each of which is saved."""
+            downloads.append(name)
+            until(lambda: size_of(outers[0]) == 2, "the group doesn't count the joiner")
+            for _ in range(5):
+                take_round()
+            return get(mesh, name)
+
+        take_round()
+        with mock.patch.object(mycel.Mesh, "get", slow_get):
+            outers.append(join(models[2], f"late{number}", ben, **mode))
+        assert len(downloads) == 1 and outers[2].rounds == 6 and torch.equal(flat(models[2]), flat(models[0])), (mode, downloads)
+        take_round()
+        take_round()
+        assert torch.equal(flat(models[2]), flat(models[0]))
+        until(lambda: not outers[0]._member._history.leased_rounds(), "the lease ends")
+        take_round()
+        assert not outers[0]._member._history._steps
+        together(*(outer.close for outer in outers))
+    damaged_means()
+
+
+def damaged_means() -> None:
+    """Whatever bytes a holder answers, the joiner gets the right state or none."""
+    before, change, pick = State(3, torch.randn(100), torch.randn(100)), torch.randn(100).half(), random.Random(1)
+    after, history = before.advanced([change], 0.7, 0.9), History()
+    history.lease("joiner", 3)
+    history.record(before, after, Mean(parts=[change.numpy().data]), 0.7, 0.9)
+
+    def damage(data: bytes) -> bytes:
+        at = pick.randrange(len(data) + 1)
+        return pick.choice([data, data[:at], data[:at] + pick.randbytes(pick.randrange(3)) + data[at + 1 :]])
+
+    mesh = mock.Mock(request=lambda member, topic, data, timeout: damage(history.answer(damage(data))))
+    got = [Holders(mesh, [(mesh, "")], pick.choice((4, 16))).advance(before) for _ in range(3000)]
+    assert {state and state.digest for state in got} == {None, after.digest}
 
 
 def older(anna: str, olga: str) -> None:

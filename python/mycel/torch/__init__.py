@@ -2,6 +2,7 @@
 
     import torch, mycel.torch
 
+    mycel.torch.together(trainer, "flowers", send=["data"])         # train on every lent machine: help(together)
     outer = mycel.torch.DiLoCo(model, group="flowers", every=500)   # train with friends who come and go: help(DiLoCo)
     torch.distributed.init_process_group("mycel", init_method="mycel://flowers?ranks=4")   # or as a backend
 
@@ -20,11 +21,12 @@ import torch.distributed as dist
 from .diloco import DiLoCo
 from .link import open_link
 from .store import rendezvous
+from .together import together
 
 if TYPE_CHECKING:
     from .process_group import ProcessGroup
 
-__all__ = ["DiLoCo", "ProcessGroup", "register"]
+__all__ = ["DiLoCo", "ProcessGroup", "register", "together"]
 
 
 def __getattr__(name: str) -> Any:

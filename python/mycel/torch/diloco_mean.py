@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import contextlib
 import secrets
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 import torch
@@ -32,11 +32,12 @@ _BLOCK_BYTES = 2 + _BLOCK // 2
 
 @dataclass(frozen=True)
 class Mean:
-    """The mean of `counted` changes, piece by piece. `in_time`: yours is among them."""
+    """The mean of `counted` changes, piece by piece. `in_time`: yours is among them. `parts`, joined, are its bytes for read_mean."""
 
     pieces: Iterable[Tensor] = ()
     counted: int = 0
     in_time: bool = False
+    parts: Sequence[bytearray | memoryview] = ()
 
 
 def take_mean(group: Group, bits: int, state: State, change: Tensor | None, remainder: Tensor) -> Mean:
@@ -49,6 +50,20 @@ def skip_mean(group: Group, bits: int, state: State) -> None:
     """Passes an operation whose result the state holds already."""
     with contextlib.suppress(mycel.Mismatch):
         take_mean(group, bits, state, None, torch.empty(0))
+
+
+def read_mean(data: bytearray, bits: int, count: int) -> Iterable[Tensor]:
+    """The pieces of a mean of `count` numbers that another member took. Raises ValueError for an impossible size."""
+    size = _part_size(count)
+    if bits == 4 and data and len(data) % size == 0:
+        return _decode([data[at : at + size] for at in range(0, len(data), size)], count)
+    if bits == 16 and len(data) == 2 * count:
+        return tuple(torch.frombuffer(data, dtype=torch.float16).split(PIECE))
+    raise ValueError("invalid DiLoCo mean")
+
+
+def _part_size(count: int) -> int:
+    return _HEAD + -(-count // _BLOCK) * _BLOCK_BYTES
 
 
 def _summed(group: Group, state: State, change: Tensor | None, remainder: Tensor) -> Mean:
@@ -64,25 +79,25 @@ def _summed(group: Group, state: State, change: Tensor | None, remainder: Tensor
             raise
         return Mean()
     if change is None or not result.in_time:
-        return Mean(mean.split(PIECE), result.counted)
+        return Mean(mean.split(PIECE), result.counted, False, [mean.numpy().data])
     for own, rest in pieces(change, remainder):
         rest.add_(own).sub_(rest.clamp(-LARGEST, LARGEST).half())
-    return Mean(mean.split(PIECE), result.counted, True)
+    return Mean(mean.split(PIECE), result.counted, True, [mean.numpy().data])
 
 
 def _gathered(group: Group, state: State, change: Tensor | None, remainder: Tensor) -> Mean:
     count, head = len(state.parameters), state.checksum.to_bytes(8, "little") + secrets.token_bytes(8)
-    size = _HEAD + -(-count // _BLOCK) * _BLOCK_BYTES
+    size = _part_size(count)
     own = bytearray() if change is None else _encode(bytearray(head.ljust(size, b"\0")), change, remainder)
     parts = [bytearray(part) for part in group.all_gather(own) if part]
     if any(part[:8] != head[:8] or len(part) != size for part in parts):
         raise mycel.Mismatch("the programs of the group have different parameters")
     parts = [part for part in parts if all(scales.isfinite().all() for scales, _ in _fields(part))]
     if change is None or not any(part.startswith(head) for part in parts):
-        return Mean(_decode(parts, count), len(parts))
+        return Mean(_decode(parts, count), len(parts), False, parts)
     for (given, rest), sent in zip(pieces(change, remainder), _decode([own], count), strict=True):
         rest.add_(given).sub_(sent)
-    return Mean(_decode(parts, count), len(parts), True)
+    return Mean(_decode(parts, count), len(parts), True, parts)
 
 
 def _fields(part: bytearray) -> Iterator[tuple[Tensor, Tensor]]:

@@ -7,15 +7,18 @@ A state is named by the group's operation that made it. A round is operation k +
        |               '-------------------- the givers' states differ (Mismatch) ---------------------------------' |
        '------------------------------------ rank lost, or Ctrl-C ---------------------------------------------------'
 
+A program that needs a large state goes OUTSIDE again while it fetches, so that nobody waits for it. It applies the means of the rounds
+that have passed meanwhile (diloco_history.py), and then joins. It keeps its rank if the group has no more than `min_ranks` programs.
+
 1. Only a TRAINING member offers its state: operations count from 0 again in a group that was made anew.
 2. A member never goes back to an earlier round while all others are newer than release 1.0. It keeps its state, which causes a
    Mismatch, after which the highest round wins. Programs of 1.0 know only the lowest rank.
 
-    question, to torch/GROUP/states     member, topic        since 1.1: digest
-    offer, a request to that topic      operation, object, rank      since 1.1: round, digest, options, model
+    question, to torch/GROUP/states     member, topic        since 1.1: digest; since 1.5: program
+    offer, a request to that topic      operation, object, rank      since 1.1: round, digest, options, model; since 1.5: history
     notice, to torch/GROUP/counted      operation, program   since 1.1, after a round that lacks somebody
 
-Threads: one at a time joins or exchanges, one answers, and one may save.
+Threads: one at a time joins or exchanges, one answers, one may save, and one may renew leases.
 """
 
 from __future__ import annotations
@@ -28,7 +31,7 @@ import secrets
 import sys
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from dataclasses import dataclass
 from typing import Any, TypeVar
@@ -40,6 +43,7 @@ import mycel
 from mycel._library import library
 from mycel.group import Group
 
+from .diloco_history import LEASE, ROUNDS, History, Holders
 from .diloco_mean import Mean, skip_mean, take_mean
 from .diloco_state import Description, SavedRounds, State, check_model
 
@@ -51,6 +55,9 @@ _LOST = (mycel.MemberLost, mycel.Refused, mycel.Restarted, mycel.TimedOut, mycel
 _RESTART = 60  # seconds within which a peer that ended may come back
 _NOTICES = 1.0  # seconds for which a round's line waits for the names
 _RANKS = 1024  # of a group, at most
+_SMALL = 1 << 20  # bytes of a state that a home line carries in less time than joining again takes
+_OUTRUN = 2  # rounds by which a joining program may fall further behind, before it takes a rank and lets the others wait
+_BY_MEANS = "means"  # an offer's object, if the history leads from the asker's state to the offered one
 _LEVEL_1_1 = 25  # gossip/level.h
 _PLAIN = {"eager": False, "bits": 16}  # the options of release 1.0
 
@@ -99,13 +106,17 @@ class Member:
         self._current: tuple[int, State] | None = None  # while TRAINING: the operation, and the state that it made
         self._offered = (0, "")  # digest and object of the state that others fetch
         self._id = secrets.token_hex(8)
+        self._history = History()
+        self._advancing = threading.Lock()  # no round may pass between an offer's state and its lease
+        self._needs = 0  # while it catches up: the round of the state that it fetches or has
         self._notices: dict[int, dict[str, str]] = {}  # members' names by operation and program
         self._noticed = threading.Condition()
         self._stop, self._closing, self._pid = threading.Event(), threading.Lock(), os.getpid()
         self._threads: list[threading.Thread] = []
         self._saving: Future[None] | None = None
         self._topic = f"torch/{settings.group}"
-        self._messages = self._mesh.subscribe(f"{self._topic}/states", f"{self._topic}/counted")
+        self._messages = self._mesh.subscribe(f"{self._topic}/states", f"{self._topic}/counted", f"{self._topic}/leases",
+                                              f"{self._topic}/{self._id}", requests=True)
         self._listener = threading.Thread(target=self._listen, name="mycel DiLoCo", daemon=True)
         atexit.register(self.close)
 
@@ -181,7 +192,11 @@ class Member:
             except _LOST:
                 self._drop_rank()
                 continue
-            self._current = operation + 1, before.advanced(mean.pieces, lr, beta) if mean.counted else before
+            after = before.advanced(mean.pieces, lr, beta) if mean.counted else before
+            with self._advancing:
+                if mean.counted:
+                    self._history.record(before, after, mean, lr, beta)
+                self._current = operation + 1, after
             if mean.counted or change is None:
                 break
         self.state = self._current[1]
@@ -219,7 +234,7 @@ class Member:
 
     def _save(self, state: State) -> None:
         try:
-            self._saved.save(state, copies=2)
+            self._saved.save(state, copies=2, leased=self._history.leased_rounds())
         except mycel.Error as error:
             log.warning("DiLoCo '%s': round %d isn't saved with two copies: %s", self._settings.group, state.round, error)
 
@@ -241,15 +256,27 @@ class Member:
     def join(self) -> None:
         """From OUTSIDE or JOINING to TRAINING."""
         end = time.monotonic() + self._settings.timeout
+        may_leave, by_means = not self._group, True
         while not self._current:
             group = self._group or self._open()
             try:
                 info = group.info
-                offers = self._ask(group)
+                offers = self._ask(group, by_means)
                 self._check(group, offers)
                 if current := [o for o in offers if o["object"] and o["operation"] + 1 >= info.operation]:
-                    newest = max(current, key=lambda offer: (offer["operation"], offer.get("round", 0)))
-                    state = self._fetch(newest, all("round" in offer for offer in offers))
+                    newest = max(current, key=lambda o: (o["operation"], o.get("round", 0), o["object"] == _BY_MEANS, "history" in o))
+                    state: State | None = self.state
+                    if not self._keeps_own(newest, all("round" in offer for offer in offers)):
+                        if may_leave and self._fetches_outside(newest, group.size):
+                            may_leave = False
+                            self._drop_rank()
+                            self._catch_up(newest, offers)
+                            end = time.monotonic() + self._settings.timeout
+                            continue
+                        state = self._fetch(newest, offers)
+                    if not state:
+                        by_means = False
+                        continue
                     for _ in range(info.operation, newest["operation"] + 1):
                         skip_mean(group, self._settings.bits, state)
                     self._begin(newest["operation"], state)
@@ -258,7 +285,7 @@ class Member:
                 else:
                     self._pause(0.2)
             except _LOST:
-                if not self._has_rank(group):
+                if not self._group or not self._has_rank(group):
                     self._drop_rank()
                 elif time.monotonic() > end:  # a state can't be fetched
                     raise
@@ -308,12 +335,58 @@ class Member:
                 check_model(self._model, offer["model"], f"the group '{name}'",
                             f"take another name for the group, or close() the DiLoCo on {offer['name']}")
 
-    def _fetch(self, offer: Offer, may_insist: bool) -> State:
+    def _keeps_own(self, offer: Offer, may_insist: bool) -> bool:
         own = self.state
-        if (offer.get("round"), offer.get("digest")) == (own.round, own.digest) or may_insist and own.round > offer["round"]:
-            return own
+        return (offer.get("round"), offer.get("digest")) == (own.round, own.digest) or may_insist and own.round > offer["round"]
+
+    def _fetches_outside(self, offer: Offer, programs: int) -> bool:
+        return "history" in offer and self.state.size > _SMALL and programs > self._settings.min_ranks
+
+    def _download(self, offer: Offer) -> State:
+        """The offer's state, or the own one if means lead from there."""
         self.source = f"the program on {offer['name']}"
-        return State.from_bytes(self._mesh.get(offer["object"]), len(own.parameters))
+        if offer["object"] == _BY_MEANS:
+            return self.state
+        return State.from_bytes(self._mesh.get(offer["object"]), len(self.state.parameters))
+
+    def _fetch(self, offer: Offer, offers: list[Offer]) -> State | None:
+        """The offer's state, or None if a mean is missing."""
+        with self._leasing(offer, offers) as holders:
+            state: State | None = self._download(offer)
+            while state and state.round < offer.get("round", 0):
+                state = holders.advance(state)
+            return state
+
+    def _catch_up(self, offer: Offer, offers: list[Offer]) -> None:
+        """Brings the own state as near to the group's as this member's line allows."""
+        with self._leasing(offer, offers) as holders:
+            self.state, self._fresh = self._download(offer), False
+            nearest = sys.maxsize
+            for _ in range(4 * ROUNDS):  # it may be exactly as fast as the group
+                self._pause(0)
+                if not (after := holders.advance(self.state)):
+                    break
+                self.state, self._needs, behind = after, after.round, holders.round - after.round
+                nearest = min(nearest, behind)
+                if behind <= 0 or behind > nearest + _OUTRUN:
+                    break
+
+    @contextlib.contextmanager
+    def _leasing(self, offer: Offer, offers: list[Offer]) -> Iterator[Holders]:
+        """The others keep the offer's state and the later means until the block ends."""
+        self._needs = self.state.round if offer["object"] == _BY_MEANS else offer.get("round", 0)
+        done = threading.Event()
+
+        def renew() -> None:
+            while not done.wait(LEASE / 6):
+                with contextlib.suppress(mycel.Error):  # the next renewal comes in time
+                    self._mesh.publish(f"{self._topic}/leases", {"program": self._id, "round": self._needs})
+
+        self.start(renew)
+        try:
+            yield Holders(self._mesh, [(one["member"], one["history"]) for one in offers if "history" in one], self._settings.bits)
+        finally:
+            done.set()
 
     def _goes_first(self, rank: int, offers: list[Offer]) -> bool:
         lowest = min(offers, key=lambda offer: offer["rank"], default=None)
@@ -337,12 +410,14 @@ class Member:
 
     # ---- questions for states ----
 
-    def _ask(self, group: Group) -> list[Offer]:
-        """The offers of the other programs that answer within 20 s, each with its member's name."""
+    def _ask(self, group: Group, by_means: bool) -> list[Offer]:
+        """The offers of the other programs that answer within 20 s, each with its member and that one's name."""
         if (others := group.size - 1) <= 0:
             return []
         topic = f"{self._topic}/{self._id}{secrets.token_hex(4)}"
         question = {"member": self._mesh.members()[0].id, "topic": topic, "digest": [self.state.round, self.state.digest]}
+        if by_means:
+            question["program"] = self._id
         offers: dict[int, Offer] = {}  # by rank
         with self._mesh.subscribe(topic, requests=True) as answers:
             for _ in range(10):  # a question may get lost
@@ -352,7 +427,7 @@ class Member:
                     while len(offers) < others:
                         if (message := answers.receive(timeout=2)).is_request:
                             message.reply(None)
-                            offers[message.value["rank"]] = message.value | {"name": message.member.name}
+                            offers[message.value["rank"]] = message.value | {"name": message.member.name, "member": message.member}
                 if len(offers) >= (others := group.size - 1) or any(offer["object"] for offer in offers.values()):
                     break
         return list(offers.values())
@@ -360,8 +435,12 @@ class Member:
     def _listen(self) -> None:
         for message in self._messages:
             # Who asked has found a state elsewhere or is gone, or it wasn't a question.
-            with contextlib.suppress(mycel.Error, ValueError, TypeError, KeyError):
-                if message.topic.endswith("/counted"):
+            with contextlib.suppress(mycel.Error, ValueError, TypeError, KeyError, OverflowError):
+                if message.is_request:
+                    message.reply(self._history.answer(bytes(message.data)))
+                elif message.topic.endswith("/leases"):
+                    self._history.lease(message.value["program"], message.value["round"])
+                elif message.topic.endswith("/counted"):
                     self._note(message.value, message.member.name)
                 elif self._id not in message.value["topic"] and (group := self._group):
                     self._mesh.request(message.value["member"], message.value["topic"], self._offer(message.value, group.rank), timeout=10)
@@ -375,14 +454,25 @@ class Member:
             self._noticed.notify_all()
 
     def _offer(self, question: dict[str, Any], rank: int) -> Offer:
-        if not (current := self._current):
+        program = question.get("program")
+        with self._advancing:
+            by_means = bool(program) and self._history.follows(*question["digest"])
+            if (current := self._current) and program:
+                self._history.lease(program, question["digest"][0] if by_means else current[1].round)
+        if not current:
             return {"operation": -1, "object": "", "rank": rank, "round": self._standing()}
         operation, state = current
         if "digest" not in question and self._options != _PLAIN:
             # Release 1.0 knows no refusal, but its error shows the name of an object that it can't find.
             return {"operation": 1 << 62, "object": f"upgrade mycel: this group trains with {_spelled(self._options)}", "rank": rank}
-        same = question.get("digest") == [state.round, state.digest]
-        if not same and self._offered[0] != state.digest:
-            self._offered = state.digest, self._saved.save(state, copies=1)
-        return {"operation": operation, "object": "yours" if same else self._offered[1], "rank": rank, "round": state.round,
-                "digest": state.digest, "options": self._options, "model": self._model}
+        if question.get("digest") == [state.round, state.digest]:
+            found = "yours"
+            self._history.release(program or "")
+        elif by_means:
+            found = _BY_MEANS
+        else:
+            if self._offered[0] != state.digest:
+                self._offered = state.digest, self._saved.save(state, copies=1, leased=self._history.leased_rounds())
+            found = self._offered[1]
+        return {"operation": operation, "object": found, "rank": rank, "round": state.round,
+                "digest": state.digest, "options": self._options, "model": self._model, "history": f"{self._topic}/{self._id}"}

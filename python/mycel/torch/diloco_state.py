@@ -54,6 +54,11 @@ class State:
         """Tells states apart in a fifth of the digest's time."""
         return zlib.crc32(self.parameters.numpy()) << 32 | zlib.crc32(self.momentum.numpy())
 
+    @property
+    def size(self) -> int:
+        """In bytes."""
+        return 8 * len(self.parameters)
+
     def advanced(self, mean: Iterable[Tensor], lr: float, beta: float) -> State:
         """The next state: a step with Nesterov momentum over the pieces of the mean change."""
         after = State(self.round + 1, torch.empty_like(self.parameters), torch.empty_like(self.momentum))
@@ -117,13 +122,15 @@ class SavedRounds:
                 check_model(self._model, said["model"], f"the saved round {name}", "take another name for the group")
         return State.from_bytes(self._mesh.get(found), count)
 
-    def save(self, state: State, copies: int) -> str:
-        """Returns the state's object. Of this member's older ones the last stays: somebody may be fetching it."""
+    def save(self, state: State, copies: int, leased: set[int]) -> str:
+        """Returns the state's object. Of this member's older ones the last stays, and the `leased` rounds: somebody may be fetching them."""
         name = f"{self._lead}{state.round}"
         found = self._mesh.put(name, state.to_bytes(), copies)
         self._mesh.put(f"{name}.model", json.dumps({"state": found, "model": self._model}).encode(), copies)
         own = _objects.own_names(self._mesh, self._lead)
         for old in list(dict.fromkeys(one for _, _, one in self._listed() if one in own))[:-2]:
+            if int(old.removeprefix(self._lead)) in leased:
+                continue
             for one in (old, f"{old}.model"):
                 with contextlib.suppress(mycel.Error):  # another thread was faster
                     self._mesh.command("store_rm", object=one)

@@ -1,0 +1,136 @@
+"""The starter's side of a script that the mesh starts: it stores what members need, and says so (docs/reference/started-scripts.md).
+
+    code   start.py, command.json, mycel/, and a tree with the script and its own modules
+    data   a tree with the paths of `send`
+    hub    a tree with the used files of Hugging Face's caches
+"""
+import dataclasses
+import json
+import os
+import pathlib
+import shlex
+import sys
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING, Any
+
+from mycel import _launch_hub, _launch_modules, _launch_secrets, _launch_store, _launch_variables, _packages, _version
+from mycel._errors import Refused, UsageError
+from mycel._launch_member import COMMAND, TREE, Command
+
+if TYPE_CHECKING:
+    from mycel._mesh import Mesh
+
+Place = str | os.PathLike[str]
+Groups = dict[str, list[pathlib.Path]]  # files, by the names under which the plan lists them
+Folder = dict[pathlib.Path, _launch_store.Source]
+
+
+def say(text: str) -> None:
+    sys.stderr.write(f"mycel: {text}\n")
+    sys.stderr.flush()
+
+
+def amount(size: int) -> str:
+    if size >= 1e9:
+        return f"{size / 1e9:.1f} GB"
+    return f"{size / 1e6:.0f} MB" if size >= 1e6 else f"{max(size / 1e3, 1):.0f} kB"
+
+
+def _absolute(path: Place) -> pathlib.Path:
+    return pathlib.Path(os.path.abspath(os.path.expanduser(path)))
+
+
+def _is_secret(path: pathlib.Path) -> bool:
+    is_secret = bool(_launch_secrets.FILE.fullmatch(path.name)) and (path.name.startswith(".") or path.is_file())
+    if is_secret:
+        say(f"{path} isn't sent, since it may hold a token")
+    return is_secret
+
+
+def _walk(path: pathlib.Path, above: tuple[pathlib.Path, ...] = ()) -> Iterator[pathlib.Path]:
+    """Follows links, except those that lead in a circle."""
+    if path.name == "__pycache__" or _is_secret(path):
+        return
+    if path.is_file():
+        yield path
+    elif path.is_dir() and (real := path.resolve()) not in above:
+        for inner in sorted(path.iterdir()):
+            yield from _walk(inner, (*above, real))
+
+
+def _named_files(send: Place | Iterable[Place]) -> Groups:
+    places = [send] if isinstance(send, str | os.PathLike) else list(send)
+    for place in places:
+        if not _absolute(place).exists():
+            raise UsageError(f"send names {os.fspath(place)}, which doesn't exist")
+    return {os.fspath(place): list(_walk(_absolute(place))) for place in places}
+
+
+def _module_files(tops: list[pathlib.Path]) -> list[pathlib.Path]:
+    files = _packages.files_of(tops)
+    return [_absolute(path) for place, path in files.items()
+            if path.suffix != ".pyc" and not any(map(_launch_secrets.FILE.fullmatch, [place.name, *(part for part in place.parts if part[0] == ".")]))]
+
+
+def _tree(groups: Groups) -> Folder:
+    return {TREE / path.relative_to(path.anchor): path for files in groups.values() for path in files}
+
+
+def _program(command: Command) -> Folder:
+    """mycel itself travels, so a member's environment needn't have it."""
+    here = _version.HERE
+    files: Folder = {"mycel" / path.relative_to(here): path for path in here.rglob("*.py")}
+    return files | {pathlib.Path("start.py"): here / "_launch_start.py", pathlib.Path("mycel/VERSION"): _version.read().encode(),
+                    pathlib.Path(COMMAND): json.dumps(dataclasses.asdict(command)).encode()}
+
+
+def _command(script: pathlib.Path, modules: _launch_modules.Packages) -> Command:
+    spec = sys.modules["__main__"].__spec__
+    parents = [_absolute(top.parent) for tops in modules.values() for top in tops]
+    folders = [_absolute(sys.path[0]), *(folder for folder in map(_absolute, sys.path) if folder in parents), *parents]
+    return Command(script=str(script), module=spec.name if spec and spec.name != "__main__" else None,
+                   arguments=_launch_secrets.withhold(_first_arguments()), working_folder=str(_first_folder(script)),
+                   import_folders=list(dict.fromkeys(map(str, folders))), path_variables=_launch_hub.variables(),
+                   variables=_launch_secrets.variables(), unsent_variables=_launch_variables.list_unsent(), folders=[])
+
+
+def _first_arguments() -> list[str]:
+    """The script may have taken some out of sys.argv."""
+    words = sys.orig_argv[1:]
+    return words[1:] if words[:1] == sys.argv[:1] else sys.argv[1:]
+
+
+def _first_folder(script: pathlib.Path) -> pathlib.Path:
+    """The script may have left the folder in which a shell started it."""
+    shell = pathlib.Path(os.environ.get("PWD", ".")).resolve()
+    return shell if not os.path.isabs(sys.argv[0]) and _absolute(shell / sys.argv[0]) == script != _absolute(sys.argv[0]) else pathlib.Path.cwd()
+
+
+def _say_plan(command: Command, *groups: Groups) -> None:
+    words = ["-m", command.module] if command.module else [os.path.basename(command.script)]
+    say(f"members that lend tasks to you run: python {shlex.join(words + command.arguments)}")
+    sent = (f"{name} ({amount(sum(path.stat().st_size for path in files))})" for group in groups for name, files in group.items())
+    say(f"every member can read what is sent: {', '.join(sent)}")
+
+
+def prepare(mesh: "Mesh", send: Place | Iterable[Place], subject: Any = None) -> str | None:
+    """Stores all that members need to start this script, and returns the object that lists it. None: they can't start it.
+
+    `subject` is the trainer or the loader. Its model and its data are among the living objects that the search of the hub's caches sees."""
+    if not (script := _launch_modules.script()):
+        say("members can't start this program, since it is no script file: their owners can join by running the same code")
+        return None
+    script, modules = _absolute(script), _launch_modules.own()
+    code = {script.name: [script]} | {name: _module_files(tops) for name, tops in modules.items()}
+    data = _named_files(send)
+    _launch_secrets.refuse_tokens(path for files in [*code.values(), *data.values()] for path in files)
+    hub = _launch_hub.used_files({path for files in code.values() for path in files if path.suffix == ".py"} | {script})
+    command = _command(script, modules)
+    _say_plan(command, code, data, hub)
+    try:
+        folders = {name: _launch_store.put_folder(mesh, _tree(groups)) for name, groups in (("data", data), ("hub", hub)) if groups}
+        command.folders = list(folders.values())
+        return _launch_store.put_list(mesh, {"code": _launch_store.put_folder(mesh, _tree(code) | _program(command))} | folders)
+    except Refused as error:
+        say(f"members can't start this script, since your peer doesn't store it: {error}")
+        return None

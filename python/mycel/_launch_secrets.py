@@ -1,0 +1,51 @@
+"""Tokens among a script's arguments and files. Every member can read what is sent, so none may go along."""
+import contextlib
+import os
+import pathlib
+import re
+from collections.abc import Iterable
+
+from mycel import _launch_hub
+from mycel._errors import UsageError
+
+WITHHELD = "withheld"  # stands for a token, so that a script which demands one still starts
+SHAPE = rb"hf_[A-Za-z0-9]{30,}"
+VARIABLE = re.compile(r"(.*_)?(TOKEN|SECRET|PASSWORD|API_KEY|ACCESS_KEY)")
+# --eos_token and the like are a tokenizer's.
+OPTION = re.compile(r"-*(token|(.*[-_.])?((hf|hub|huggingface|auth|access|api|wandb)[-_.]?(token|key)|secret|password))", re.IGNORECASE)
+FILE = re.compile(r"\.env(\..*)?|\.netrc|\.git|\.git-credentials|\.ssh|\.aws|token|stored_tokens|kaggle\.json")
+TOKEN_LEAST = 16  # characters; shorter values may occur by chance
+SEARCHED_MOST = 1 << 20  # bytes of a file
+
+
+def _pattern() -> re.Pattern[bytes]:
+    known = [os.fsencode(value) for name, value in os.environ.items() if VARIABLE.fullmatch(name)]
+    with contextlib.suppress(OSError):
+        known.append(pathlib.Path(os.environ.get("HF_TOKEN_PATH") or f"{_launch_hub.variables()['HF_HOME']}/token").read_bytes().strip())
+    return re.compile(b"|".join([SHAPE, *(re.escape(token) for token in known if len(token) >= TOKEN_LEAST)]))
+
+
+def variables() -> dict[str, str]:
+    """Stand-ins for the tokens that scripts often read."""
+    return {name: WITHHELD for name in ("HF_TOKEN", "WANDB_API_KEY") if name in os.environ}
+
+
+def withhold(arguments: list[str]) -> list[str]:
+    pattern, words = _pattern(), []
+    for before, word in zip(["", *arguments], arguments, strict=False):
+        name, sign, _ = word.partition("=")
+        is_value = before.startswith("-") and not word.startswith("--") and word.lower() not in ("true", "false")
+        if is_value and OPTION.fullmatch(before):
+            words.append(WITHHELD)
+        elif sign and OPTION.fullmatch(name):
+            words.append(f"{name}={WITHHELD}")
+        else:
+            words.append(os.fsdecode(pattern.sub(WITHHELD.encode(), os.fsencode(word))))
+    return words
+
+
+def refuse_tokens(files: Iterable[pathlib.Path]) -> None:
+    pattern = _pattern()
+    for path in files:
+        if path.stat().st_size <= SEARCHED_MOST and pattern.search(path.read_bytes()):
+            raise UsageError(f"{path} contains a token, and members could read it: take it from a variable such as HF_TOKEN instead")

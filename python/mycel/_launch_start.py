@@ -1,0 +1,31 @@
+"""The first file of a script that the mesh starts. It travels as start.py, and sets the path on which mycel and the packages are found.
+
+    python -S start.py PIPES ENVIRONMENT PACKAGES..
+
+PIPES is the folder of the worker's pipes. ENVIRONMENT is the member's own, or "-" if the folders of sent packages follow.
+"""
+import os
+import site
+import sys
+
+
+def site_of(prefix: str) -> str:
+    return os.path.join(prefix, "lib", f"python{sys.version_info.major}.{sys.version_info.minor}{sys.abiflags}", "site-packages")
+
+
+def main() -> None:
+    pipes, environment, *packages = sys.argv[1:]
+    folder = os.path.dirname(os.path.abspath(__file__))
+    inherited = [path for path in sys.path if path.endswith(("site-packages", "dist-packages"))]
+    sys.path[:] = [path for path in sys.path if path not in inherited]
+    if environment != "-":
+        site.addsitedir(site_of(environment))
+    sys.path += [site_of(one) if os.path.isdir(site_of(one)) else one for one in packages] + inherited
+    site.setquit()
+    os.environ["MYCEL_WORKER"] = "script"  # mycel then loads no library
+    from mycel import _launch_member
+    _launch_member.run(folder, pipes)
+
+
+if __name__ == "__main__":
+    main()

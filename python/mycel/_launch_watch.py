@@ -1,0 +1,67 @@
+"""The members' reports, as a script that was started by hand prints them. It also sends the packages once a member needs them."""
+import contextlib
+import textwrap
+import threading
+import time
+from typing import TYPE_CHECKING, Any
+
+from mycel import _launch_member, _launch_modules
+from mycel._errors import Error
+from mycel._launch import amount, say
+
+if TYPE_CHECKING:
+    from mycel._mesh import Mesh
+
+EVERY_SECONDS = 2.0
+LINE_MBIT = 20  # a home's upload, for the estimate
+LINES_MOST = 12  # of a failure
+
+
+def _send_packages(mesh: "Mesh", run: str, members: list[str]) -> None:
+    try:
+        packages = _launch_modules.installed()
+        size = sum(_launch_modules.sizes_of(packages).values())
+        say(f"sending your Python and {len(packages)} packages to {', '.join(members)}: {amount(size)}, or {max(8 * size / LINE_MBIT / 60e6, 1):.0f} min "
+            f"at {LINE_MBIT} Mbit/s. An owner avoids that by naming an environment once: mycel lend tasks --lend-python DIR")
+        with mesh._second() as own:
+            own.command("script_members", run=run, packages=_launch_modules.store(own, packages))
+    except (Error, OSError) as error:
+        say(f"your packages weren't sent: {error}")
+
+
+def _news(member: dict[str, Any]) -> dict[str, str]:
+    """Texts by their subjects. The peer has taken all control characters out."""
+    news = {}
+    if member["failures"] and member["lines"]:
+        lines = textwrap.indent("\n".join(member["lines"].splitlines()[-LINES_MOST:]), "  | ")
+        news["failure"] = f"the script has failed on {member['peer']}:\n{lines}\n  {member['advice'] or ''}".rstrip()
+    is_retry = member["failures"] and member["state"] in ("waits", "fetches", "starts")
+    is_unexplained = member["state"] in ("waits", "fetches") and ":" not in member["text"]
+    is_brief = member["state"] == "silent" or is_retry or is_unexplained
+    if not is_brief:
+        has_device = member["device"] and member["state"] in ("trains", "by_hand")
+        news["state"] = f"{member['peer']} {member['text']}" + (f" ({member['device']}; {member['versions']})" if has_device else "")
+    return news
+
+
+def _follow(mesh: "Mesh", run: str, device: str, versions: str) -> None:
+    said: dict[tuple[str, str], str] = {}
+    is_sending = False
+    with contextlib.suppress(Error), mesh._second() as own:  # until the run or the peer ends
+        while True:
+            answer = own.command("script_members", run=run, device=device, versions=versions)
+            for member in answer["members"]:
+                for subject, text in _news(member).items():
+                    if said.get((member["id"], subject)) != text:
+                        said[member["id"], subject] = text
+                        say(text)
+            waiting = [member["peer"] for member in answer["members"] if member["state"] == "needs_packages"]
+            if waiting and answer["takes_packages"] and not is_sending:
+                is_sending = True
+                threading.Thread(target=_send_packages, args=(mesh, run, waiting), name="mycel-packages", daemon=True).start()
+            time.sleep(EVERY_SECONDS)
+
+
+def watch(mesh: "Mesh", run: str) -> None:
+    """Prints the members' devices, reasons and failures in the background. `run` is the run's id."""
+    threading.Thread(target=_follow, args=(mesh, run, *_launch_member.describe()), name="mycel-members", daemon=True).start()

@@ -1,0 +1,76 @@
+"""The batches of dealt rows, loaded with the workers, the collation and the pinned memory of the script's DataLoader."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Iterator, Sized
+from typing import Any
+
+from torch.utils.data import BatchSampler, DataLoader, IterableDataset, SequentialSampler
+
+from mycel._errors import UsageError
+
+from .together_messages import refusal
+
+_SHUFFLERS = ("torch.utils.data.sampler.RandomSampler", "accelerate.data_loader.SeedableRandomSampler")
+_OPTIONS = ("num_workers", "collate_fn", "pin_memory", "timeout", "worker_init_fn", "multiprocessing_context", "prefetch_factor")
+
+
+def check_dataset(dataset: Any) -> None:
+    """Refuses data whose rows have no numbers."""
+    if isinstance(dataset, IterableDataset) or not isinstance(dataset, Sized):
+        raise refusal(f"data without a length or an index ({type(dataset).__name__})", "load it without streaming")
+
+
+def _is_shuffled(loader: Any) -> bool:
+    """Refuses any order but these two: all rows in sequence, and all rows shuffled."""
+    remedy = "the run deals the rows; use batch_size= and shuffle=, and a Subset for a part of the data"
+    if loader.batch_sampler is None:
+        raise refusal("batch_size=None", remedy)
+    if type(loader.batch_sampler) is not BatchSampler:
+        raise refusal(f"own samplers ({type(loader.batch_sampler).__name__})", remedy)
+    sampler = loader.batch_sampler.sampler
+    kind = type(sampler)
+    shuffles = f"{kind.__module__}.{kind.__name__}" in _SHUFFLERS and not sampler.replacement
+    if not (shuffles or kind is SequentialSampler) or len(sampler) != len(loader.dataset):
+        raise refusal(f"own samplers ({kind.__name__})", remedy)
+    return shuffles
+
+
+class Batches:
+    """The layout of the script's `loader` in steps of `accumulate` batches, and a second loader that reads any rows."""
+
+    def __init__(self, loader: Any, accumulate: int) -> None:
+        check_dataset(loader.dataset)
+        self.original = loader
+        self.shuffle = _is_shuffled(loader)
+        if not len(loader):
+            raise UsageError("the training data has no batch")
+        if not getattr(loader, "in_order", True):
+            raise refusal("a loader with in_order=False", "remove it, since a member signs the order of its rows")
+        self.accumulate = accumulate
+        self.size: int = loader.batch_sampler.batch_size
+        self.drop_last: bool = loader.batch_sampler.drop_last
+        self.step_rows = self.size * accumulate
+        self.epoch_steps = math.ceil(len(loader) / accumulate)
+        self._dealt: list[list[int]] = []  # the batch sampler of `_loader`
+        self._loader: Iterable[Any] | None = None
+
+    def split(self, rows: list[int]) -> list[list[int]]:
+        """The batches of one step."""
+        batches = [rows[at:at + self.size] for at in range(0, len(rows), self.size)]
+        return [batch for batch in batches if len(batch) == self.size or not self.drop_last]
+
+    def read(self, steps: list[list[int]]) -> Iterator[Any]:
+        """Loads the batches of these steps, in place of any that are left from the last call. The workers stay."""
+        self._dealt[:] = [batch for rows in steps for batch in self.split(rows)]
+        if self._loader is None:
+            # Without the script's generator, the workers' seeds come from the global one, which differs between members.
+            options = {option: getattr(self.original, option) for option in _OPTIONS}
+            self._loader = DataLoader(self.original.dataset, batch_sampler=self._dealt, persistent_workers=options["num_workers"] > 0, **options)
+        return iter(self._loader)
+
+    def end_pass(self) -> None:
+        """Ends the workers as the script's loader would, so that the next ones see a data set that has changed."""
+        if not self.original.persistent_workers:
+            self._loader = None

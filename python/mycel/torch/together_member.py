@@ -1,0 +1,256 @@
+"""A script as a member of a run: it starts or joins the run, and takes its units step by step.
+
+The order is `fetch`, `begin_unit`, then `begin_step` and `end_step` until the latter has delivered the unit, and `fetch` again.
+Between `fetch` and the unit's first step, the model holds the state that all members share.
+"""
+
+from __future__ import annotations
+
+import copy
+import dataclasses
+import socket
+from collections.abc import Mapping
+from typing import Any
+
+import torch
+
+from mycel import _training
+from mycel._errors import Error, Mismatch, NoPeer, NotFinite
+from mycel._mesh import Mesh, connect
+
+from . import launch
+from .together_batches import Batches
+from .together_identity import Identity
+from .together_messages import refusal, say
+from .together_pretrained import describe_pretrained, hash_base_model
+from .together_random import seed_generators
+from .together_rows import outline_rows
+from .together_schedule import Schedule
+from .together_state import State
+
+DIVERGENCES_MOST = 3  # in a row
+_LAYOUT = ("rows", "step_rows", "epoch_steps", "steps", "shuffle", "buffer_bytes", "tensors")
+
+
+@dataclasses.dataclass
+class Connection:
+    """The way to the run `name`. A script that was started by hand has a `mesh`, and one that the mesh started has a `line`."""
+
+    name: str
+    send: list[str] | None  # None: no member is to start this script
+    generators: list[Any]  # the script's own random generators
+    mesh: Mesh | None
+    line: socket.socket | None
+
+    @classmethod
+    def open(cls, name: str, send: list[str], generators: list[Any]) -> Connection | None:
+        """Returns None if this machine has no peer."""
+        line = launch.member_line()
+        try:
+            return cls(name, send, generators, None if line else connect(), line)
+        except NoPeer:
+            return None
+
+
+@dataclasses.dataclass
+class Training:
+    """The script's training, as it would run alone."""
+
+    subject: Any  # the trainer or the loader, if there is one
+    model: torch.nn.Module
+    batches: Batches | None
+    steps: int
+    seed: int
+    settings: dict[str, Any]
+
+
+def check_optimizer(optimizer: torch.optim.Optimizer, model: torch.nn.Module) -> None:
+    """Refuses an optimizer that would learn something outside of the run's state."""
+    known = set(model.parameters())
+    if any(tensor not in known for group in optimizer.param_groups for tensor in group["params"]):
+        raise refusal("an optimizer with parameters outside of the model", "put all into one module, such as a torch.nn.ModuleList")
+    if hasattr(optimizer, "eval"):
+        raise refusal(f"schedule-free or wrapped optimizers ({type(optimizer).__name__})", "pass a plain one, such as torch.optim.AdamW")
+
+
+class Member:
+    """This script's part in a run. Making one starts the run, unless it exists."""
+
+    def __init__(self, connection: Connection, training: Training) -> None:
+        self.name, self.steps = connection.name, training.steps
+        self.unit: _training.Unit | None = None
+        self.taken = 0  # steps of the unit
+        self.is_done = False
+        self.schedule: Schedule | None = None
+        self._connection = connection
+        self._own_steps = self._divergences = self._seed = 0
+        self._said: set[str] = set()
+        self._state = State(training.model)
+        self._describe(training)
+        mesh, line = connection.mesh, connection.line
+        is_new = False
+        if mesh:
+            run, is_new = self._find_or_start(mesh, training)
+            line = _training.attach(mesh, run)
+        assert line is not None
+        self._channel = _training.Channel(line, lambda cause: self.say_once(f"waiting: {cause}"))
+        try:
+            self._compare(self._channel.run)
+        except Mismatch:
+            self.close()
+            raise
+        self._print_plan(training, is_new)
+        if mesh and connection.send is not None:
+            launch.watch(mesh, self._channel.run["run"])
+
+    def _describe(self, training: Training) -> None:
+        """A loop without a loader is dealt one epoch, with one nominal row for each step."""
+        state, batches, steps = self._state, training.batches, training.steps
+        rows = outline_rows(batches.original.dataset) if batches else None
+        sections = {**describe_pretrained(state.model), "settings": training.settings}
+        self._identity = Identity(state, sections, rows, hash_base_model(state.model))
+        self._order = _training.Order(
+            name=self.name, model=type(state.model).__name__, tensors=state.tensor_sizes(), buffer_bytes=state.buffer_bytes,
+            rows=steps, step_rows=1, epoch_steps=steps, steps=steps, shuffle=False, seed=training.seed % (1 << 31),
+            identity=self._identity.public)
+        if batches:
+            dataset = batches.original.dataset
+            self._order = dataclasses.replace(self._order, rows=len(dataset), step_rows=batches.step_rows, epoch_steps=batches.epoch_steps,
+                                              shuffle=batches.shuffle)
+
+    def _find(self, mesh: Mesh) -> dict[str, Any] | None:
+        found = _training.find(mesh, self.name)
+        return found if found and found["state"] != "cancelled" else None
+
+    def _find_or_start(self, mesh: Mesh, training: Training) -> tuple[str, bool]:
+        """Returns the run's id, and whether it is new."""
+        found = self._find(mesh)
+        if not found and self._connection.send is not None:
+            self._order.launch = launch.prepare(mesh, self._connection.send, training.subject)
+            found = self._find(mesh)  # Storing the files takes long, and another member may have started the run meanwhile.
+        if not found:
+            try:
+                return _training.start(mesh, self._order, self._state.pieces()), True
+            except Error:
+                found = self._find(mesh)
+                if not found:
+                    raise
+        self._compare(found)  # A wrong script never enters, so no round waits for it.
+        return found["run"], False
+
+    def _compare(self, run: Mapping[str, Any]) -> None:
+        difference = self._identity.find_difference(run["identity"])
+        for key in _LAYOUT:
+            if not difference and getattr(self._order, key) != run[key]:
+                difference = f"it has {key}={getattr(self._order, key)}, and the run has {run[key]}"
+        if difference:
+            cancel = "" if run["state"] == "done" else f", or end this one with 'mycel runs cancel {self.name}'"
+            raise Mismatch(f"this script doesn't match the run '{self.name}': {difference}. For a new run, choose another name{cancel}")
+
+    def _print_plan(self, training: Training, is_new: bool) -> None:
+        run, order = self._channel.run, self._order
+        if is_new:
+            say(self.name, f"starts the run {run['run'][:8]}")
+        elif run["state"] == "done":
+            say(self.name, f"the run {run['run'][:8]} is done, so this script fetches its result; to train anew, choose another name")
+        else:
+            say(self.name, f"joins the run {run['run'][:8]} at step {run['step']:,}, and takes its parameters")
+        if run["state"] == "paused":
+            say(self.name, f"the run is paused, so this script waits for 'mycel runs resume {self.name}'")
+        devices = ", ".join(sorted({str(slot.tensor.device) for slot in self._state.trainable}))
+        data = f" of {order.step_rows:,} rows, over {order.rows:,} rows" if training.batches else ""
+        say(self.name, f"{order.model} with {sum(order.tensors):,} trainable parameters on {devices}; {order.steps:,} steps{data}")
+        if run["step"] < run["solo_steps"]:
+            say(self.name, f"the fastest member takes the first {run['solo_steps']:,} steps nearly alone; then all share the rows")
+        if not order.identity["rows"]["count"]:
+            say(self.name, "the script draws its own data, so the members' rows aren't compared")
+        say(self.name, "the members' units are signed, not checked: train with members whom you trust")
+
+    def say_once(self, text: str) -> None:
+        if text not in self._said:
+            self._said.add(text)
+            say(self.name, text)
+
+    def adopt(self, optimizer: torch.optim.Optimizer, scheduler: Any) -> None:
+        """Takes the script's optimizer and scheduler, before the first unit."""
+        self._optimizer = optimizer
+        self._first_moments = {tensor: copy.deepcopy(moments) for tensor, moments in optimizer.state.items()}  # Adagrad begins with some.
+        self.schedule = Schedule(scheduler) if scheduler is not None else None
+
+    @property
+    def step(self) -> int:
+        """The place of this member's next step in the run."""
+        if self.is_done:
+            return self.steps
+        return self.unit.clock(self.taken) if self.unit else 0
+
+    def fetch(self) -> None:
+        """Waits for the next unit or for the result, and gives the model that state. A script that the mesh started ends with the run."""
+        if not self.taken:
+            has_loaded = self.unit is not None or self.is_done
+            self._state.check_unedited(self._channel.parameters if has_loaded else None)
+            if edited := self._state.find_edited_buffer():
+                self.say_once(f"warning: the buffer {edited} has changed outside of the run's steps, and gets the run's value back; "
+                              "change it within the loop over the loader, or evaluate after model.eval()")
+        if not self.is_done:
+            self.unit, self.taken = self._channel.next(), 0
+        self.reload()
+        if self.unit is None and not self.is_done:
+            self.is_done = True
+            self.close()
+            say(self.name, f"done; this script took {self._own_steps:,} of {self.steps:,} steps; the result's hash is {self._channel.result}")
+            if self._connection.mesh is None:
+                launch.leave()
+
+    def reload(self) -> None:
+        """Undoes the steps since `fetch`."""
+        self._state.load(self._channel.parameters, self._channel.buffers)
+
+    def begin_unit(self) -> None:
+        self._reseed()
+        if self.schedule:
+            self.schedule.move(self.step)
+            self.schedule.save()
+
+    def _reseed(self) -> None:
+        """No other member has this step's first row in this round, and the record names both."""
+        assert self.unit is not None
+        seed_generators(f"{self._channel.run['seed']} {self.unit.round} {self.unit.steps[self.taken][0]}", self._connection.generators)
+        self._seed = torch.initial_seed()
+
+    def begin_step(self) -> None:
+        if self.unit and self.taken and torch.initial_seed() != self._seed:
+            self._reseed()
+        if self.schedule:
+            self.schedule.move(min(self.step, self.steps - 1))
+
+    def end_step(self, loss_sum: torch.Tensor | float | None = None) -> bool:
+        """Counts a step. Returns True if it was the unit's last. `loss_sum` is over the unit's steps."""
+        assert self.unit is not None
+        if torch.initial_seed() != self._seed:
+            self.say_once("warning: the script sets a seed within a step, so members may draw the same random numbers there")
+        self.taken += 1
+        if self.taken < len(self.unit.steps) and not self._channel.stepped(self.taken):
+            return False
+        if self._state.store_change(self._channel.parameters, self._channel.buffers):
+            self._channel.deliver(self.taken, None if loss_sum is None else float(loss_sum) / self.taken)
+            self._own_steps += self.taken
+            self._divergences = 0
+        else:
+            self._sit_out(self.unit.round)
+        return True
+
+    def _sit_out(self, number: int) -> None:
+        self._channel.deliver(0, None)
+        self._divergences += 1
+        if self._divergences == DIVERGENCES_MOST:
+            raise NotFinite(f"the model diverged to NaN or infinity in {DIVERGENCES_MOST} rounds in a row, so this member leaves the run "
+                            f"'{self.name}': check the data and the precision, or start a run with a lower learning rate")
+        say(self.name, f"the model diverged in round {number}: this member sits it out, and its optimizer starts anew")
+        self._state.model.zero_grad()
+        self._optimizer.state.clear()
+        self._optimizer.state.update({tensor: copy.deepcopy(moments) for tensor, moments in self._first_moments.items()})
+
+    def close(self) -> None:
+        """Leaves the run, which goes on without this member."""
+        self._channel.close()

@@ -1,0 +1,109 @@
+"""mycel.torch.together on real peers. Most checks are functions of the programs together_*program.py, which have PyTorch."""
+import math
+import os
+import pathlib
+import re
+import subprocess
+
+from cases_apps import environment
+from cases_diloco import FOLDER, start
+from harness import GUARD, ROOT, Peer, Skipped, World, case, equal, expect, until
+from together_notes import Note, count_rows, parse_notes, result_hash
+
+COVERS = ("python/mycel/torch", "python/mycel/_training.py", "examples/shapes")
+MAIN_CASES = ()
+LONG_CASES = ("together_follows_plain_loops", "together_refuses_by_name", "together_follows_a_trainer", "together_survives_a_kill_and_takes_a_joiner",
+              "together_example_of_the_manual", "together_in_the_hardware_test")
+
+
+def output_of(script: subprocess.Popen[str], status: int = 0) -> str:
+    said = script.communicate(timeout=3 * GUARD)[0]
+    expect(script.returncode == status, f"exit status {script.returncode}: {said[-3000:]}")
+    return said
+
+
+def run_checks(world: World, peer: Peer, *checks: str, status: int = 0) -> str:
+    return output_of(start(world, peer, *checks, program="together_program.py"), status)
+
+
+@case
+def together_trains_and_fetches(world: World) -> None:
+    """A plain loop gets each row once an epoch. The same script fetches the result, and another one is told its first difference."""
+    anna = world.founder("anna")
+    said = run_checks(world, anna, "passes", "differences")
+    expect("signed, not checked" in said, said)
+    equal(result_hash(said), anna.closed("passes", round=anna.round("passes"))["params_hash"], "the result")
+
+
+@case
+def together_follows_plain_loops(world: World) -> None:
+    """Workers, schedulers, a divergence, GradScaler with accumulation, and loops without a loader. Without a peer, a loop keeps its bits."""
+    run_checks(world, world.founder("anna"), "workers", "schedule", "scaler", "steps", "manual")
+    run_checks(world, world.peer("absent"), "alone")
+
+
+@case
+def together_refuses_by_name(world: World) -> None:
+    """No loop ends with status 0 and a model that isn't the run's."""
+    anna = world.founder("anna")
+    run_checks(world, anna, "refusals")
+    said = run_checks(world, anna, "unfinished", status=1)
+    expect("ended after 1 of 2 whole passes" in said, said)
+
+
+@case
+def together_follows_a_trainer(world: World) -> None:
+    """Trainer and SFTTrainer go on, log, evaluate and save by the run's steps, and PEFT opens the adapter."""
+    output_of(start(world, world.founder("anna"), "goes_on", "diverges", "adapter", "refusals", program="together_trainer_program.py"))
+
+
+@case
+def together_survives_a_kill_and_takes_a_joiner(world: World) -> None:
+    """Ben is killed and comes back, and Cleo comes late. They follow one schedule with different noise, and end with the same tensors."""
+    anna = world.founder("anna")
+    ben, cleo = world.member("ben", anna), world.member("cleo", anna)
+
+    def notes_of(name: str) -> list[Note]:
+        return [note for path in pathlib.Path(world.folder).glob(f"{name}.jsonl") for note in parse_notes(path.read_text())]
+
+    def join(peer: Peer, name: str) -> subprocess.Popen[str]:
+        script = start(world, peer, name, program="together_member_program.py")
+        until(lambda: notes_of(name) or script.poll() is not None, f"a step of {name}")
+        return script
+
+    scripts = [join(anna, "anna")]
+    join(ben, "killed").kill()
+    scripts += [join(cleo, "cleo"), join(ben, "ben")]
+    world.file("fast", "")
+    outputs = [output_of(script) for script in scripts]
+    equal(len({(result_hash(said), re.findall(r"state {.*}", said)[0]) for said in outputs}), 1, "different results")
+    expect(all(map(notes_of, ("anna", "killed", "cleo", "ben"))), "a member has taken no step")
+    notes = notes_of("*")
+    expect(count_rows(anna, "several", notes) == {(epoch, row): 1 for epoch in range(3) for row in range(4002)}, "each row once an epoch")
+    expect(all(math.isclose(note["rate"], 0.01 * 0.999 ** note["step"]) for note in notes), "a rate isn't that of its step")
+    noise = {(note["round"], note["rows"][0]): note["noise"] for note in notes}
+    equal(len(set(noise.values())), len(noise), "different random numbers")
+
+
+@case
+def together_example_of_the_manual(world: World) -> None:
+    """docs/pytorch.md begins with the example's loop. Guessing would get 250 pictures right."""
+    example = pathlib.Path(ROOT, "examples", "shapes", "train.py")
+    block = pathlib.Path(ROOT, "docs", "pytorch.md").read_text().split("```")[1].removeprefix("python\n")
+    expect(block in example.read_text(), "the page's loop isn't the example's")
+    said = output_of(start(world, world.founder("anna"), program=str(example)))
+    expect(result_hash(said) and int(re.findall(r"(\d+) of 1000 unseen", said)[0]) > 800, said)
+
+
+@case
+def together_in_the_hardware_test(world: World) -> None:
+    """The processor stands in for a GPU. A device that fails fails the whole test."""
+    if not os.path.exists(os.path.join(FOLDER, "ready")):
+        raise Skipped("NO PyTorch HERE: ./run-tests --only long fetches it from PyPI")
+    peer = world.peer("anna")
+    env = environment(world, peer) | {"PATH": f"{FOLDER}/bin:{os.environ['PATH']}", "OMP_NUM_THREADS": "1", "CUDA_VISIBLE_DEVICES": ""}
+    said = peer.run("hw", "--test", env=env | {"MYCEL_TORCH_DEVICE": "cpu"}, guard=3 * GUARD).out
+    expect("PyTorch: passed" in said, said)
+    for device, status, state in (("cuda:0", 6, "failed"), ("", 0, "not tried")):
+        test = peer.json("hw", "--test", env=env | {"MYCEL_TORCH_DEVICE": device}, status=status, guard=3 * GUARD)["test"]
+        equal(test["pytorch"]["state"], state, f"the trial on '{device}'")
