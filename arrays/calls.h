@@ -70,6 +70,7 @@ int mycel_queue_call(struct mycel_queue *q, const struct mycel_call *call);
 // For a program that must get control back, as Python for its signals. From now on mycel_queue_call, _wait, _await, and
 // mycel_array_write, _read, _fill and _copy wait only so long. Then they return MYCEL_PENDING: the operation stays
 // queued, and needs its memory until mycel_queue_await with this thread's ticket returns something else.
+// The process's exit cancels such a queue on GPUs, and doesn't save its arrays for exit handlers.
 enum { MYCEL_PENDING = -1 };
 void mycel_queue_patience(struct mycel_queue *q, uint32_t ms);
 uint64_t mycel_queue_ticket(void);

@@ -102,6 +102,10 @@ int array_choice_open(struct array_choice *choice, struct array_engine *engine, 
     if (wish == ARRAY_ON_CORES) return MYCEL_OK;
     gpu_list_find(&gpus);
     keep_tested_gpu(&gpus);
+    if (!gpus.count && (driver_is_out_of_reach(false) || driver_is_out_of_reach(true))) {
+        if (is_first_remark()) fprintf(stderr, "mycel: warning: kernels run on the cores: %s\n", gpus.unusable);
+        return MYCEL_OK;
+    }
     const struct array_devices_order order = {
         .engine = engine, .with_cores = wish == ARRAY_ON_ALL, .gpus = &gpus, .is_default = is_default};
     const int err = array_devices_open(order, out, cause);

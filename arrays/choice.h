@@ -4,6 +4,8 @@
 //   MYCEL_ON names devices   they are taken, and `gpu` fails without a usable one
 //   the file names devices   they are taken; without a usable GPU the cores are, and the process says so once
 //   neither does             the cores are taken, and a terminal gets one note if there is a GPU (client/gpu_note.h)
+//
+// A fork of a process that has used GPUs always takes the cores, and says so once.
 #ifndef ARRAYS_CHOICE_H
 #define ARRAYS_CHOICE_H
 

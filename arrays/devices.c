@@ -76,6 +76,7 @@ int array_devices_open(struct array_devices_order order, struct array_devices **
         g->is_lent = true;
     }
     if (!order.device) take_gpus(p, order.gpus);
+    for (uint32_t gpu = 0; gpu < p->count; gpu++) d->total_memory += p->gpus[gpu].memory;
     // A GPU comes first, as the nearest. The home has all arrays anyway.
     for (uint32_t place = 0; place <= PLACE_HOME; place++)
         d->spread.holders[place] =
@@ -168,6 +169,26 @@ void array_devices_describe(struct array_devices *d, char *json, size_t size)
 uint64_t array_devices_memory(struct array_devices *d)
 {
     return room_of(d->places.gpus);
+}
+
+uint64_t array_devices_total_memory(const struct array_devices *d)
+{
+    return d->total_memory;
+}
+
+bool array_devices_are_loading(const struct array_devices *d)
+{
+    return d->is_loading;
+}
+
+void array_devices_leave_gpus(struct array_devices *d, bool saves)
+{
+    pthread_mutex_lock(&d->lock);
+    check(!d->busy);
+    array_places_leave_gpus(&d->places, saves ? array_memory_available() / 2 : 0);
+    d->order.with_cores = true;
+    devices_replan(d);
+    pthread_mutex_unlock(&d->lock);
 }
 
 // ---- pooling memory ----

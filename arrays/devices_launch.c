@@ -102,13 +102,21 @@ static enum preparation explain_lack(struct array_devices *d, uint32_t gpu)
     return array_places_select(&d->places, gpu) ? GPU_FULL : GPU_UNUSABLE;
 }
 
+static bool load_module(struct array_devices *d, const struct array_gpu_share *s, char why[LAUNCHER_WHY_SIZE])
+{
+    d->is_loading = true;
+    const bool is_loaded = array_gpu_module_open(s->gpu, s->module, s->op->code, why);
+    d->is_loading = false;
+    return is_loaded;
+}
+
 static enum preparation check_share(struct array_devices *d, struct array_gpu_share *s)
 {
     const uint32_t gpu = devices_place_of(d, s);
     char why[LAUNCHER_WHY_SIZE];
     if (!devices_select_gpu(d, gpu)) return GPU_UNUSABLE;
     if (!(s->module = module_of(d, s->op->code, gpu))) return GPU_FULL;
-    if (!s->module->image.function && !array_gpu_module_open(s->gpu, s->module, s->op->code, why)) {
+    if (!s->module->image.function && !load_module(d, s, why)) {
         snprintf(d->places.why, sizeof d->places.why, "%s %s", s->gpu->name, why);
         s->gpu->session.error = 0;  // it keeps what it has
         return GPU_UNUSABLE;

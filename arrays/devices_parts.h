@@ -16,6 +16,7 @@ struct array_modules {
 
 struct array_devices {
     struct array_devices_order order;
+    uint64_t total_memory;
     pthread_mutex_t lock;  // of all that follows
     struct array_places places;
     struct spread spread;  // its holders are the places, of which the home stands for the cores
@@ -24,7 +25,7 @@ struct array_devices {
     struct array_gpu *busy;  // that may have operations in flight; or NULL
     bool lacks_records;      // of admitted arrays
     uint64_t launches, launches_on_cores;
-    _Atomic bool is_one_gpu;
+    _Atomic bool is_one_gpu, is_loading;
     // ---- of the running launch ----
     struct kernel_launch launch;
     struct array_gpu_share shares[ARRAY_GPUS_MAX + 1];  // by place in the plan; the cores' has no GPU

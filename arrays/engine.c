@@ -168,6 +168,7 @@ static void run_waiting_blocks(void *context, uint32_t core, uint32_t first, uin
     struct array_engine *e = context;
     (void)first, (void)count;
     e->of[core].sums.image_size = 0;  // blocks take turns, each in its own image, so their sums last as those of arrays
+    poll_watch_begin(&e->waiting.watch, e->op, &e->hooks);
     waiting_blocks_run(&e->waiting, e->op, &e->blocks, &e->op->code->loaded[core], &e->of[core].call);
 }
 
@@ -314,6 +315,20 @@ static bool has_asserted(const struct array_engine *e, const struct array_job *j
     return job->end == JOB_FAULTED && job->address == KERNEL_ADDRESS_ASSERTION && e->of[job->core].assertion;
 }
 
+static void explain_waiting(const struct array_engine *e, const char *name, char *why)
+{
+    if (e->waiting.watch.is_deadlocked)
+        snprintf(why, ARRAY_WHY_SIZE,
+                 "%s failed: it waits for memory that only a later copy or launch could change. All streams are one "
+                 "queue, so those wait for the kernel. On the cores, the host can release it through mapped memory",
+                 name);
+    else
+        snprintf(why, ARRAY_WHY_SIZE,
+                 "%s failed: its blocks wait for others that can't begin. Of its %u blocks, at most %u run at once, as "
+                 "the Occupancy calls report",
+                 name, e->op->blocks, MIN(e->waiting.room, e->blocks.count));
+}
+
 static int explain_end(const struct array_engine *e, const struct array_job *job, char *why)
 {
     char name[2 * KERNEL_NAME_SIZE], cause[KERNEL_WHY_SIZE], block[32] = "";
@@ -332,10 +347,7 @@ static int explain_end(const struct array_engine *e, const struct array_job *job
         return MYCEL_FAULT;
     }
     if (job->end == JOB_LEFT && e->op->code->traits & KERNEL_TRAIT_MAY_WAIT) {
-        snprintf(why, ARRAY_WHY_SIZE,
-                 "%s failed: its blocks wait for others that can't begin. Of its %u blocks, at most %u run at once, as "
-                 "the Occupancy calls report",
-                 name, e->op->blocks, MIN(e->waiting.room, e->blocks.count));
+        explain_waiting(e, name, why);
         return MYCEL_FAULT;
     }
     if (job->end == JOB_LEFT && e->trial.race[0]) {

@@ -22,6 +22,11 @@ struct array_blocks {
 
 uint32_t array_block_at(const struct array_blocks *b, uint32_t index);
 
+enum polled_writer {
+    POLLED_WRITER_HOST = 1,    // a thread of the program, at any time
+    POLLED_WRITER_QUEUED = 2,  // an operation behind the running one
+};
+
 // Each may be NULL. The first two are for arrays that this process has only in part.
 struct array_engine_hooks {
     array_trap *trap;
@@ -32,6 +37,8 @@ struct array_engine_hooks {
     // text, since a fault would take the output with it.
     void (*warn)(void *context, const char *text);
     uint64_t spare_bytes;  // for private copies of arrays (private_copies.h); 0: by the machine's free memory
+    // Returns each enum polled_writer that may change these bytes, which the running launch polls (poll_watch.h).
+    unsigned (*writers)(void *context, const struct array_operation *running, const uint8_t *at, uint64_t size);
 };
 
 struct array_outcome {

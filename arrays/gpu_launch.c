@@ -66,6 +66,7 @@ static void read_notes(struct array_gpu *g)
         const struct array_gpu_note *n = &g->notes[k];
         float ms = 0;
         GPU_CALL(&g->session, event_ms, &ms, g->events[k], g->events[k + 1]);
+        ms = MAX(ms, 0);  // ROCm's events may be out of order
         g->clock_ms += ms;
         if (n->ms) *n->ms = g->clock_ms;
         if (!n->module) continue;
@@ -86,7 +87,7 @@ bool array_gpu_queue_read(struct array_gpu *g, const struct array_operation *op,
 {
     struct array_gpu_flight *f = &g->flight;
     if (f->read_count == ARRAY_GPU_READS || op->size > ARRAY_GPU_STAGED - f->read_bytes) return false;
-    if (!g->read_stage && g->session.driver.host_alloc(&g->read_stage, ARRAY_GPU_STAGED, 0))
+    if (!g->read_stage && DRIVER_CALL(&g->session.driver, host_alloc, &g->read_stage, ARRAY_GPU_STAGED, 0))
         return g->read_stage = NULL, false;
     GPU_CALL(&g->session, download, (uint8_t *)g->read_stage + f->read_bytes, copy->bytes + op->operands->number,
              op->size, g->session.streams[0]);

@@ -22,6 +22,7 @@ bool array_gpu_module_open(struct array_gpu *g, struct array_gpu_module *m, cons
 {
     int bytes = 0;
     if (!gpu_module_open(&g->session, &m->image, &code->bundle, why)) return false;
+    if (!g->is_lent) gpu_module_step_by_waves(&g->session, &m->image);
     if (code->traits & KERNEL_TRAIT_SUMS_SHARED &&
         GPU_CALL(&g->session, function_attribute, &bytes, DRIVER_SHARED_BYTES, m->image.function))
         return m->image.function = NULL, gpu_session_fail(&g->session, "can't describe the kernel", why);

@@ -282,7 +282,7 @@ int array_holder_main(uint64_t memory, const char *device, const char *pci, cons
     h.answers = open(answers, O_WRONLY | O_CLOEXEC);
     h.wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     h.engine = array_engine_open(
-        (struct array_engine_hooks){trap, may_have_written, &h, find_near, warn, memory / SPARE_PART + 1});
+        (struct array_engine_hooks){trap, may_have_written, &h, find_near, warn, memory / SPARE_PART + 1, NULL});
     if (h.calls < 0 || h.wake < 0 || !h.engine || fcntl(h.answers, F_SETFL, O_NONBLOCK))
         end(&h, "it can't open its pipes, or is out of memory");
     else

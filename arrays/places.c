@@ -19,18 +19,23 @@ static int change(struct array_places *p, struct mycel_array *a, struct kernel_r
     return has_changed ? MYCEL_OK : MYCEL_NO_MEMORY;
 }
 
-bool array_places_select(struct array_places *p, uint32_t gpu)
+static void lose_gpu(struct array_places *p, uint32_t gpu)
 {
-    char why[LAUNCHER_WHY_SIZE];
-    if (p->lost >> gpu & 1) return false;
-    if (array_gpu_select(&p->gpus[gpu], why)) return true;
-    snprintf(p->why, sizeof p->why, "%s %s", p->gpus[gpu].name, why);
     p->lost |= 1u << gpu;
     for (struct array_record *r = p->records; r; r = r->next) {
         const int err = change(p, r->array, whole(r->array), ~(1u << gpu), 0);
         check(!err);
         array_gpu_free(&p->gpus[gpu], &r->copies[gpu]);
     }
+}
+
+bool array_places_select(struct array_places *p, uint32_t gpu)
+{
+    char why[LAUNCHER_WHY_SIZE];
+    if (p->lost >> gpu & 1) return false;
+    if (array_gpu_select(&p->gpus[gpu], why)) return true;
+    snprintf(p->why, sizeof p->why, "%s %s", p->gpus[gpu].name, why);
+    lose_gpu(p, gpu);
     return false;
 }
 
@@ -105,6 +110,9 @@ int array_places_bring(struct array_places *p, uint32_t place, struct mycel_arra
         } else if (s.places) {
             if (move(p, (uint32_t)__builtin_ctz(s.places), false, a, piece))
                 err = change(p, a, piece, UINT32_MAX, 1u << PLACE_HOME);
+        } else if (driver_has_ended()) {
+            snprintf(p->why, sizeof p->why, "an array's bytes were lost when the GPU's driver shut down at exit");
+            err = MYCEL_FAULT;
         } else {
             snprintf(p->why, sizeof p->why, "an array's bytes were lost when %s failed; write them again",
                      p->gpus[__builtin_ctz(p->lost)].name);
@@ -147,6 +155,19 @@ void array_places_forget(struct array_places *p, struct mycel_array *a)
     mirror_close(&r->mirror);
     free(r);
     array_release(a);
+}
+
+void array_places_leave_gpus(struct array_places *p, uint64_t budget)
+{
+    for (const struct array_record *r = p->records; r; r = r->next) {
+        const struct kernel_range all = whole(r->array);
+        if (all.end > budget || array_places_are_home(p, r->array, all, false)) continue;
+        if (!array_places_bring(p, PLACE_HOME, r->array, all)) budget -= all.end;
+    }
+    for (uint32_t gpu = 0; gpu < p->count; gpu++) {
+        p->gpus[gpu].session.error = DRIVER_ENDED;  // its memory goes with the process
+        lose_gpu(p, gpu);
+    }
 }
 
 void array_places_close(struct array_places *p)

@@ -76,6 +76,8 @@ bool array_places_are_home(struct array_places *p, const struct mycel_array *a, 
 struct mirror_segment array_places_first(const struct mycel_array *a, struct kernel_range r);
 uint64_t array_places_bytes(const struct array_places *p, uint32_t place);  // that it has of all records
 void array_places_forget(struct array_places *p, struct mycel_array *a);
+// Brings home up to `budget` bytes that only GPUs have. All GPUs then count as lost.
+void array_places_leave_gpus(struct array_places *p, uint64_t budget);
 void array_places_close(struct array_places *p);
 
 // ---- places_room.c ----

@@ -140,6 +140,13 @@ static int await(struct mycel_queue *q, uint64_t serial, uint32_t patience_ms, b
     return err;
 }
 
+int queue_await_room(struct mycel_queue *q)
+{
+    const uint64_t serial = q->submitted;
+    const bool is_full = serial > q->finished + DEPTH && !queue_is_inherited(q);
+    return is_full ? await(q, serial - DEPTH + DEPTH_FREED, q->patience_ms, true) : MYCEL_OK;
+}
+
 void mycel_queue_patience(struct mycel_queue *q, uint32_t ms)
 {
     q->patience_ms = ms;
@@ -487,8 +494,8 @@ static int start_queue(struct mycel_queue *q, const struct mycel *m)
     const int err = m ? mycel_open(&q->m, m->home) : MYCEL_OK;
     if (err) return err;
     if (m && !(q->crew = crew_open(q))) return MYCEL_USAGE;
-    if (!m && !(q->engine = array_engine_open(
-                    (struct array_engine_hooks){.context = q, .near = find_near, .warn = queue_warn})))
+    if (!m && !(q->engine = array_engine_open((struct array_engine_hooks){
+                    .context = q, .near = find_near, .warn = queue_warn, .writers = queue_find_writers})))
         return explain(MYCEL_NO_MEMORY, "out of memory");
     char why[ARRAY_WHY_SIZE];
     const int lack = m ? MYCEL_OK : array_choice_open(&q->choice, q->engine, &q->devices, why);
@@ -519,6 +526,7 @@ int mycel_queue_open(struct mycel *m, struct mycel_queue **out)
     pthread_cond_init(&q->progress, &monotonic);
     pthread_condattr_destroy(&monotonic);
     const int err = start_queue(q, m);
+    if (!err) evacuation_register(q);
     if (err) queue_release(q), *out = NULL;
     return err;
 }
@@ -526,6 +534,7 @@ int mycel_queue_open(struct mycel *m, struct mycel_queue **out)
 void mycel_queue_close(struct mycel_queue *q)
 {
     if (!q || q->generation != generation) return;
+    evacuation_unregister(q);
     pthread_mutex_lock(&q->lock);
     check(!q->is_closed);
     q->is_closed = true;

@@ -17,6 +17,7 @@
 #include <pthread.h>
 
 #include "arrays/choice.h"
+#include "arrays/evacuation.h"
 #include "arrays/operation.h"
 
 enum { QUEUE_FAILURES = 8 };
@@ -40,6 +41,7 @@ struct mycel_queue {
     struct array_engine *engine;
     struct array_devices *devices;  // NULL: only the cores
     struct array_choice choice;     // without a peer
+    struct evacuation evacuation;
     pthread_t thread;
     int wake;             // an eventfd, for its thread
     uint32_t generation;  // of the process: a forked child has none of its threads
@@ -85,8 +87,11 @@ void queue_run_here(void *queue);  // is that thread, without a peer
 void queue_fail(struct mycel_queue *q, struct array_operation *ops, enum queue_loss loss, int err, const char *why);
 void queue_tell_places(struct mycel_queue *q, char *json);  // takes it over; answers `wants_places`
 // Keeps an engine's warning, unless an earlier one has the same text up to its first colon. It prints it,
-// unless the queue is a program's, whose runtime does.
+// unless the queue is a program's, whose runtime does. A launch that keeps waiting may block that, so its warning
+// is always printed at once.
 void queue_warn(void *queue, const char *text);
+// As an engine's hook `writers`.
+unsigned queue_find_writers(void *queue, const struct array_operation *running, const uint8_t *at, uint64_t size);
 // False: operations after `taken` wait. Otherwise `wake` can be read as soon as some do, until queue_sleep_end.
 bool queue_sleep_begin(struct mycel_queue *q, uint64_t taken);
 void queue_sleep_end(struct mycel_queue *q);
@@ -113,6 +118,8 @@ void queue_release(struct mycel_queue *q);
 // ---- for callers ----
 CORE_MUST_USE int queue_check(const struct mycel_queue *q);                 // USAGE: it is closed, or another process's
 bool queue_take_warning(struct mycel_queue *q, char text[ARRAY_WHY_SIZE]);  // false: there is no new one
+// Opening and closing an array never wait. A caller that can wait bounds their number by this.
+CORE_MUST_USE int queue_await_room(struct mycel_queue *q);
 // As mycel_queue_call. With `needs_cores`, which is false, only a GPU may run it, and the call waits for that decision.
 CORE_MUST_USE int queue_call(struct mycel_queue *q, const struct mycel_call *call, bool *needs_cores);
 // Without a peer: as mycel_array_read, but `data` has the bytes only after a later wait.

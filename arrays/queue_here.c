@@ -41,7 +41,8 @@ static void await_work(struct mycel_queue *q, const struct flight *f)
     eventfd_t count;
     while (q->submitted == taken && !is_awaited(q, f) && array_clock_ns() < until_ns) pool_pause();
     if (!queue_sleep_begin(q, taken)) return;
-    if (!is_awaited(q, f)) (void)poll(&(struct pollfd){.fd = q->wake, .events = POLLIN}, 1, -1);
+    if (!is_awaited(q, f) && !evacuation_is_due(q))
+        (void)poll(&(struct pollfd){.fd = q->wake, .events = POLLIN}, 1, -1);
     queue_sleep_end(q);
     (void)eventfd_read(q->wake, &count);
 }
@@ -130,6 +131,15 @@ static bool take_operation(struct mycel_queue *q, struct flight *f, struct array
     return !err;
 }
 
+// Arrays that are about to be forgotten needn't be saved. False: as for settle.
+static bool evacuate_if_due(struct mycel_queue *q, struct flight *f, struct array_operation *rest)
+{
+    if (!evacuation_is_due(q) || (rest && rest->kind == ARRAY_FORGET)) return true;
+    const bool has_settled = settle(q, f, rest);
+    evacuation_run(q);
+    return has_settled;
+}
+
 // With the turn.
 static void take_operations(struct mycel_queue *q, struct flight *f)
 {
@@ -138,7 +148,7 @@ static void take_operations(struct mycel_queue *q, struct flight *f)
     if (op) array_cores_claim_signals();
     for (;;) {
         const bool has_failed = is_awaited(q, f) && !settle(q, f, op);
-        if (has_failed || !op) break;
+        if (has_failed || !evacuate_if_due(q, f, op) || !op) break;
         struct array_operation *next = op->next;
         const uint64_t issued = op->is_issue_awaited ? op->serial : 0;
         if (!take_operation(q, f, op)) break;
@@ -163,7 +173,7 @@ void queue_run_here(void *queue)
     while (!q->is_closed) {
         await_work(q, &f);
         defer_to_caller(q);
-        if (q->taken == q->submitted && !f.first) continue;
+        if (q->taken == q->submitted && !f.first && !evacuation_is_due(q)) continue;
         pthread_mutex_lock(&q->turn);
         take_operations(q, &f);
         pthread_mutex_unlock(&q->turn);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "arrays/devices.h"
+#include "arrays/poll_watch.h"
 #include "arrays/queue.h"
 
 enum { WARNINGS_MAX = 1024 };  // a member could send any number
@@ -23,8 +24,9 @@ void queue_warn(void *queue, const char *text)
     while (*at && strncmp((*at)->text, text, strcspn(text, ":") + 1) != 0) at = &(*at)->next, count++;
     if (!*at && count < WARNINGS_MAX && (*at = calloc(1, sizeof **at))) {
         snprintf((*at)->text, ARRAY_WHY_SIZE, "%s", text);
-        q->untaken_warnings++;
-        if (!q->forgives) fprintf(stderr, "mycel: warning: %s\n", text);
+        (*at)->is_taken = strstr(text, POLL_WATCH_WARNING);
+        q->untaken_warnings += !(*at)->is_taken;
+        if (!q->forgives || (*at)->is_taken) fprintf(stderr, "mycel: warning: %s\n", text);
     }
     pthread_mutex_unlock(&q->lock);
 }

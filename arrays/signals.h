@@ -1,7 +1,8 @@
 // Handlers for the signals of faults, which other libraries of the process may replace at any time.
 //
 // Each handler that is replaced gets an entry point of ours, which passes foreign faults on to it. A library that
-// restores or calls the entry point that it found so reaches the handler from before its time, and never itself.
+// restores or calls the entry point that it found so reaches the handler from before its time, and never itself. The
+// replaced handler runs with its own mask, and with the effects of its SA_RESETHAND and SA_NODEFER.
 #ifndef ARRAYS_SIGNALS_H
 #define ARRAYS_SIGNALS_H
 

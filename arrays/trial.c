@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 enum { FIRST_NS = 10000000, LEAST_NS = 1000000, MOST_NS = 100000000, PERCENT = 4 };
+enum { SAMPLE_NS = 200000000 };  // a sample mostly ends earlier, by its count of accesses
 enum { FRUGAL_BYTES = 4 << 20, FRUGAL_LOOK_NS = 250000 };
 #define UNLIMITED_NS (UINT64_C(1) << 62)
 
@@ -112,8 +113,21 @@ static void trace_blocks(void *context, uint32_t core, uint32_t first, uint32_t 
         kernel_cpu_run(&t->image, &t->call, 1, false);
         if (t->program) trial_program_end_block(t);
         kernel_race_detector_end_turn(&t->detector);
+        t->finished_blocks++;
         end_if_late(t);
     }
+}
+
+static void sample_block(void *context, uint32_t core, uint32_t first, uint32_t count)
+{
+    struct array_trial *t = context;
+    (void)core;
+    (void)first;
+    (void)count;
+    t->call.first_block = array_block_at(&t->blocks, 0);
+    trial_program_begin_block(t, __builtin_frame_address(0));
+    trial_program_sample_block(t);
+    trial_program_end_block(t);
 }
 
 static void undo_blocks(void *context, uint32_t core, uint32_t first, uint32_t count)
@@ -132,17 +146,18 @@ static bool forgive_read(void *context, uintptr_t address)
 static bool open_detectors(struct array_trial *t)
 {
     t->detector.forgives = t->op->flags & MYCEL_CALL_PROGRAM;
-    if (seeks_between_blocks(t->op) && !kernel_race_detector_open(&t->detector)) return false;
+    if (!t->samples && seeks_between_blocks(t->op) && !kernel_race_detector_open(&t->detector)) return false;
     return !t->detector.forgives || trial_program_open(t, end_if_late);
 }
 
-bool array_trial_run(struct array_trial *t, struct array_cores *cores, struct array_job *job)
+static bool run_and_undo(struct array_trial *t, struct array_cores *cores, struct array_job *job)
 {
     t->detector = (struct kernel_race_detector){.report = note_race, .tick = end_if_late, .context = t, .undoes = true};
     for (uint32_t i = 0; i < t->op->count; i++)
         if (t->op->operands[i].array) add_region(t, i);
     choose_blocks(t);
-    *job = (struct array_job){.run = trace_blocks, .forgive = forgive_read, .context = t, .count = 1};
+    *job = (struct array_job){
+        .run = t->samples ? sample_block : trace_blocks, .forgive = forgive_read, .context = t, .count = 1};
     // Without memory for the search, the launch may still run.
     if (!kernel_cpu_open_on(&t->image, t->op->code->traced, t->stacks) && open_detectors(t)) {
         if (t->is_frugal && t->budget_ns < UNLIMITED_NS)
@@ -150,6 +165,7 @@ bool array_trial_run(struct array_trial *t, struct array_cores *cores, struct ar
         t->until_thread_ns = thread_clock_ns() + t->budget_ns;
         array_cores_run(cores, job);
     }
+    if (t->samples) t->stray = NULL;  // the launch has another order of threads
     const bool leaves_fault = t->program && job->end == JOB_FAULTED;
     if (leaves_fault) t->reads->address = 0;  // it may have been a write
     if (job->end == JOB_RAN || leaves_fault || (job->end == JOB_LEFT && !t->race[0] && !t->stray)) {
@@ -160,4 +176,18 @@ bool array_trial_run(struct array_trial *t, struct array_cores *cores, struct ar
     kernel_race_detector_close(&t->detector);
     kernel_cpu_close(&t->image);
     return job->end == JOB_RAN;
+}
+
+bool array_trial_run(struct array_trial *t, struct array_cores *cores, struct array_job *job)
+{
+    const struct kernel_signature *s = &t->op->code->bundle.signature;
+    const bool is_first_of_program = t->op->flags & MYCEL_CALL_PROGRAM && t->op->code->runs == 1;
+    const bool has_several_threads = s->block_x * s->block_y * MAX(s->block_z, 1) > 1;
+    if (!run_and_undo(t, cores, job)) return false;
+    // The first two turns may go to the grid's edges, where most threads end at once.
+    const bool has_ended_early = t->finished_blocks < MIN(t->blocks.count, 3);
+    t->samples = is_first_of_program && has_several_threads && has_ended_early && !t->warning[0];
+    if (!t->samples) return true;
+    t->budget_ns = SAMPLE_NS;
+    return run_and_undo(t, cores, job);
 }

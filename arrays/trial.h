@@ -3,6 +3,9 @@
 //
 // A program's trial also finds races between a block's threads (hip/user/thread_races.h), and accesses in the margins
 // of its arrays. It leaves any fault to the launch itself.
+//
+// Long threads may use up the time within the first warp. If a program's first trial ends so early, a second one
+// *samples* the first block: a few of its threads run far, and the others as little as possible. It only warns.
 #ifndef ARRAYS_TRIAL_H
 #define ARRAYS_TRIAL_H
 
@@ -29,6 +32,8 @@ struct array_trial {
     struct kernel_cpu image;
     uint32_t operands[KERNEL_PARAMETERS_MAX];  // by region
     uint32_t start, jump;
+    uint32_t finished_blocks;
+    bool samples;
     uint64_t until_ns, until_thread_ns, until_faults;
 };
 
@@ -37,6 +42,7 @@ struct array_trial {
 // `tick` as that detector's. False: no memory.
 bool trial_program_open(struct array_trial *t, void (*tick)(void *trial));
 void trial_program_begin_block(struct array_trial *t, const void *frame);  // the image's stack lies below `frame`
+void trial_program_sample_block(struct array_trial *t);                    // in place of running it
 void trial_program_end_block(struct array_trial *t);
 void trial_program_undo(struct array_trial *t);
 void trial_program_close(struct array_trial *t);

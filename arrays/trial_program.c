@@ -1,4 +1,5 @@
 // The part of a trial (trial.h) that only a whole program's kernel has. It sorts the image's reports by their memory.
+#include <setjmp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -9,12 +10,21 @@
 #include "hip/user/thread_races.h"
 
 enum { WRITES_MAX = 1 << 17, STACK_USED_MAX = 1 << 20, TICK_REPORTS = 32 };
+// A sample's limits: accesses in a turn of a chosen thread, in one of another thread, and in all; a turn's kept writes.
+enum { LONG_TURN = 1 << 18, SHORT_TURN = 64, SAMPLE_ACCESSES = 12 * LONG_TURN, TURN_WRITES = WRITES_MAX / 16 };
 
 struct program_trial {
     void (*tick)(void *trial);
     void (*block_tracer)(const uint8_t *at, uint64_t size, uint32_t writes);  // or NULL
     uintptr_t frame, shared, shared_end;
     uint32_t reports, write_count;
+    const uint8_t *kept;  // by the last write
+    uint64_t kept_size;
+    struct {
+        uint32_t accesses;
+        uint32_t last_access, last_write;  // the counts at which the running thread's turn ends
+        sigjmp_buf next_thread;
+    } sample;
     struct thread_races threads;
     struct trial_write {
         uint8_t *at;
@@ -57,6 +67,10 @@ static void check_margins(struct array_trial *t, const uint8_t *at, uint64_t siz
 
 static void keep_bytes(struct program_trial *p, const uint8_t *at, uint64_t size)
 {
+    // A loop often adds to one element, whose first bytes are enough.
+    if (at == p->kept && size == p->kept_size) return;
+    p->kept = at;
+    p->kept_size = size;
     for (uint64_t done = 0; done < size; done += sizeof p->writes->before) {
         if (p->write_count == WRITES_MAX) array_cores_leave();
         struct trial_write *w = &p->writes[p->write_count];
@@ -66,6 +80,77 @@ static void keep_bytes(struct program_trial *p, const uint8_t *at, uint64_t size
         p->write_count++;
     }
 }
+
+// ---- samples ----
+
+static struct mycel_block_turn *block_turn_of(const struct array_trial *t)
+{
+    return (struct mycel_block_turn *)(void *)t->stacks;
+}
+
+// Thread 0, and those that differ from it in one bit, or by one step along an axis.
+static bool is_chosen(const struct array_trial *t, uint32_t thread)
+{
+    const struct kernel_signature *s = &t->op->code->bundle.signature;
+    return !(thread & (thread - 1)) || thread == s->block_x || thread == s->block_x * s->block_y;
+}
+
+static void limit_turn(struct program_trial *p, uint32_t accesses)
+{
+    p->sample.last_access = p->sample.accesses + accesses;
+    p->sample.last_write = p->write_count + TURN_WRITES;
+}
+
+static void begin_thread_turn(struct array_trial *t, uint32_t thread)
+{
+    struct program_trial *p = t->program;
+    const struct mycel_block_turn *turn = block_turn_of(t);
+    if (!turn->yield && thread + 1 != turn->only_thread) array_cores_leave();  // 1.4 has compiled the image
+    if (!turn->yield) p->tick(t);
+    limit_turn(p, is_chosen(t, thread) ? LONG_TURN : SHORT_TURN);
+}
+
+// Threads that meet take turns. Others are abandoned, since none waits for them. A GPU could have both orders.
+static void count_access(struct array_trial *t, uint32_t kind)
+{
+    struct program_trial *p = t->program;
+    if (p->threads.found.at || ++p->sample.accesses > SAMPLE_ACCESSES) array_cores_leave();
+    const bool is_over = p->sample.accesses > p->sample.last_access || p->write_count > p->sample.last_write;
+    if (!is_over || kind & MYCEL_TRACE_VOLATILE) return;  // an atomic is two reports
+    if (!block_turn_of(t)->yield) siglongjmp(p->sample.next_thread, 1);
+    block_turn_of(t)->yield();
+}
+
+// Most accesses of a long thread read such an array, and can't race.
+static bool is_in_input(const struct array_operation *op, uintptr_t at)
+{
+    bool is_found = false;
+    for (uint32_t i = 0; i < op->count; i++) {
+        const struct mycel_array *a = op->operands[i].array;
+        if (!a || !is_within(at, a->memory.bytes, a->memory.size)) continue;
+        if (op->written >> i & 1) return false;
+        is_found = true;
+    }
+    return is_found && !(op->flags & MYCEL_CALL_STORED_POINTERS);
+}
+
+static void run_chosen_thread(struct array_trial *t, uint32_t thread)
+{
+    block_turn_of(t)->only_thread = thread + 1;
+    limit_turn(t->program, LONG_TURN);  // the image reads its arguments before it names the thread
+    if (!sigsetjmp(t->program->sample.next_thread, 0)) kernel_cpu_run(&t->image, &t->call, 1, false);
+}
+
+void trial_program_sample_block(struct array_trial *t)
+{
+    const struct kernel_signature *s = &t->op->code->bundle.signature;
+    // An image that can yield runs all threads in its first call.
+    for (uint32_t thread = 0; thread < s->block_x * s->block_y * MAX(s->block_z, 1) && !block_turn_of(t)->yield;
+         thread++)
+        if (is_chosen(t, thread)) run_chosen_thread(t, thread);
+}
+
+// ---- reports ----
 
 static void note_report(const uint8_t *at, uint64_t size, uint32_t kind)
 {
@@ -77,9 +162,14 @@ static void note_report(const uint8_t *at, uint64_t size, uint32_t kind)
         p->shared_end = MAX(p->shared_end, (uintptr_t)at + size);
         return;
     }
-    if (kind < MYCEL_TRACE_THREAD && size && !is_shared(p, (uintptr_t)at)) {
+    const bool is_access = kind < MYCEL_TRACE_THREAD && size;
+    const bool is_global = is_access && !is_shared(p, (uintptr_t)at);
+    if (is_global && is_private(t, (uintptr_t)at)) return;
+    if (t->samples && is_access) count_access(t, kind);
+    if (t->samples && kind == MYCEL_TRACE_THREAD) begin_thread_turn(t, (uint32_t)size);
+    if (t->samples && kind == MYCEL_TRACE_READ && is_in_input(t->op, (uintptr_t)at)) return;
+    if (is_global) {
         const bool writes = kind & MYCEL_TRACE_WRITE;
-        if (is_private(t, (uintptr_t)at)) return;
         check_margins(t, at, size, writes);
         if (p->block_tracer)
             p->block_tracer(at, size, writes);
@@ -97,6 +187,7 @@ bool trial_program_open(struct array_trial *t, void (*tick)(void *trial))
     p->block_tracer = kernel_cpu_tracer;
     p->shared = UINTPTR_MAX;
     t->program = p;
+    *block_turn_of(t) = (struct mycel_block_turn){0};
     trial = t;
     kernel_cpu_tracer = note_report;
     return true;

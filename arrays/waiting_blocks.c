@@ -41,6 +41,7 @@ static void take_turn(const struct waiting_blocks *w, uint32_t seat, const struc
     const bool was_waiting = turn->is_waiting;
     turn->has_progressed = !was_waiting;
     turn->is_impatient = r->is_impatient;
+    turn->reports_polls = w->watch.rounds_left > 0;
     turn_of(w->seats)->block = was_waiting && seat ? turn->block : was_waiting ? w->first_block : call->first_block;
     kernel_cpu_run(&w->seats[seat], call, 1, false);
     r->has_progressed |= turn->has_progressed;
@@ -75,11 +76,14 @@ void waiting_blocks_run(struct waiting_blocks *w, const struct array_operation *
         idle_rounds = r.has_progressed || begun == op->blocks ? 0 : idle_rounds + 1;
         if (idle_rounds == 1) idle_since_ns = array_clock_ns();
         if (idle_rounds > STUCK_ROUNDS && array_clock_ns() - idle_since_ns > STUCK_NS) array_cores_leave();
+        if (r.waiting && begun == op->blocks)
+            poll_watch_end_round(&w->watch, r.has_progressed, turn_of(image)->is_steady);
     } while (r.waiting);
 }
 
 void waiting_blocks_close(struct waiting_blocks *w)
 {
+    poll_watch_end(&w->watch);
     while (w->seat_count > 1) {
         struct kernel_cpu *seat = &w->seats[--w->seat_count];
         kernel_memory_unmap(seat->stacks, w->stack_bytes);

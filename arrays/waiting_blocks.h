@@ -7,7 +7,7 @@
 #ifndef ARRAYS_WAITING_BLOCKS_H
 #define ARRAYS_WAITING_BLOCKS_H
 
-#include "arrays/engine.h"
+#include "arrays/poll_watch.h"
 
 // As the Occupancy calls report (hip/user/device/api.inc).
 enum { WAITING_PROCESSORS = 16, WAITING_THREADS = 2048, WAITING_BLOCK_LEAST = 64 };
@@ -19,10 +19,11 @@ struct waiting_blocks {
     uint64_t stack_bytes;       // of a seat
     // The first is the caller's.
     struct kernel_cpu seats[WAITING_PROCESSORS * WAITING_THREADS / WAITING_BLOCK_LEAST];
+    struct poll_watch watch;  // the caller begins it
 };
 
-// As a serial job's `run`. It leaves the job if the blocks wait for others that have no room. `image`: the core's,
-// whose stacks get the number of each block that runs.
+// As a serial job's `run`. It leaves the job if the blocks wait for others that have no room, or at a deadlock.
+// `image`: the core's, whose stacks get the number of each block that runs.
 void waiting_blocks_run(struct waiting_blocks *w, const struct array_operation *op, const struct array_blocks *blocks,
                         const struct kernel_cpu *image, struct kernel_call *call);
 void waiting_blocks_close(struct waiting_blocks *w);  // after the job

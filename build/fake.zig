@@ -30,8 +30,9 @@ pub fn library(b: *std.Build, target: std.Build.ResolvedTarget, images: std.Buil
         root.addCSourceFile(.{ .file = b.path(b.fmt("tests/fake/{s}", .{file})), .flags = &(layers.flags ++ .{"-Wno-missing-prototypes"}) });
     }
     // What AMD's side needs to run a user's kernel as it was compiled for the CPU; the linker drops the rest.
+    // Its thread-local variables mustn't lie on the heap, which is hidden from kernels.
     for ([_][]const u8{ "hip/user/bundle.c", "hip/user/buffers.c", "hip/user/cpu_image.c", "core/bytes.c", "core/check.c", "core/cpu.c" }) |file| {
-        root.addCSourceFile(.{ .file = b.path(file), .flags = &(layers.flags ++ .{ "-fvisibility=hidden", "-ffunction-sections", "-fdata-sections" }) });
+        root.addCSourceFile(.{ .file = b.path(file), .flags = &(layers.flags ++ .{ "-fvisibility=hidden", "-ftls-model=initial-exec", "-ffunction-sections", "-fdata-sections" }) });
     }
     const cpp = &[_][]const u8{ "-std=c++20", "-g0", "-fno-exceptions", "-fno-rtti", "-ffp-contract=off", "-Wall", "-Wextra", "-Werror" };
     for ([_][]const u8{ "tests/fake/kernels.cpp", "tests/fake/program_kernel.cpp" }) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = cpp });

@@ -131,7 +131,10 @@ int mycel_blas_level1(const struct mycel_blas_handle *handle, const struct mycel
     if (v->routine < MYCEL_BLAS_DOT) return is_empty ? MYCEL_BLAS_OK : change_vectors(handle, v);
     const int status = is_empty ? MYCEL_BLAS_OK : finds ? find_extreme(v, result) : sum_vectors(v, result);
     const int type = finds ? MYCEL_BLAS_INT : v->routine <= MYCEL_BLAS_DOTC ? v->type : (int)blas_type_of(v->type).part;
-    return status ? status : blas_write_scalar(handle, type, v->result, result);
+    if (status) return status;
+    // A result for the host synchronises, so the program may then read shared memory.
+    if (!handle->has_device_scalars && !is_empty && mycel_host_wait()) return MYCEL_BLAS_FAILED;
+    return blas_write_scalar(handle, type, v->result, result);
 }
 
 // Givens's rotation. As in BLAS, a gets the length, and b a number from which the rotation can be rebuilt.

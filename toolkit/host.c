@@ -1,6 +1,7 @@
 // The runtime's queue, lock and errors, and the calls that must not wait for that lock.
 #include "toolkit/host.h"
 
+#include <dlfcn.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -8,10 +9,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "arrays/cores.h"
+#include "arrays/devices.h"
 #include "arrays/queue.h"
 #include "toolkit/host_memory.h"
 
@@ -125,7 +128,7 @@ static void end_process(int status, void *unused)
 // Exit handlers and destructors of globals that are older than the queue run after end_process.
 __attribute__((destructor(101))) static void end_late_launches(void)
 {
-    if (has_launched_late) end_process(0, NULL);
+    if (has_launched_late || (is_exiting && has_failed)) end_process(0, NULL);
 }
 
 // ---- the queue ----
@@ -159,12 +162,18 @@ static bool names_devices(const char *text)
     return !*text || strcmp(text, "cpu") == 0 || strcmp(text, "gpu") == 0 || strcmp(text, "all") == 0;
 }
 
+// Threads and handlers run the runtime's code until the process ends, also if a plugin has brought it along.
+static void keep_runtime_loaded(void)
+{
+    Dl_info own;
+    if (dladdr(&host, &own)) (void)dlopen(own.dli_fname, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE);
+    (void)dlerror();  // the program itself isn't found by its name
+}
+
 static int open_queue(void)
 {
     const char *on = getenv("MYCEL_ON");
     const bool is_on_mesh = on && strncmp(on, "mesh", 4) == 0;
-    owner = getpid();
-    if (on_exit(end_process, NULL)) return host_refuse(MYCEL_HOST_FAULT, "out of memory");
     if (on && *on && !names_devices(on + (is_on_mesh ? 4 + (on[4] == ',') : 0)))
         return host_refuse(MYCEL_HOST_FAULT, "MYCEL_ON is '%.40s', but it takes mesh, cpu, gpu or all", on);
     int error = is_on_mesh ? host_check(mycel_open(&host.mesh, NULL)) : MYCEL_HOST_OK;
@@ -175,17 +184,27 @@ static int open_queue(void)
     return MYCEL_HOST_OK;
 }
 
+// The handler is registered last, so that it runs while the GPUs are still there (arrays/evacuation.h).
+static int start_runtime(void)
+{
+    keep_runtime_loaded();
+    const int error = open_queue();
+    owner = getpid();
+    return on_exit(end_process, NULL) ? host_refuse(MYCEL_HOST_FAULT, "out of memory") : error;
+}
+
 static int prepare_launch(struct host *h)
 {
     run_deferred(h);
     if (has_failed) return MYCEL_HOST_FAULT;
-    return h->queue ? MYCEL_HOST_OK : open_queue();
+    return h->queue ? MYCEL_HOST_OK : start_runtime();
 }
 
 static int prepare_call(struct host *h)
 {
     const int error = has_failed ? MYCEL_HOST_FAULT : host_run_held_launches(h);
     const int later_error = prepare_launch(h);
+    host_close_unloaded_units(h);
     return error ? error : later_error;
 }
 
@@ -221,6 +240,7 @@ int host_wait(struct host *h)
     int error = has_failed ? MYCEL_HOST_FAULT : host_check(mycel_queue_wait(h->queue));
     if (!error) error = host_settle(h);
     if (!error) h->stray[0] = 0;
+    host_close_unloaded_units(h);
     return error;
 }
 
@@ -238,15 +258,23 @@ int mycel_host_time(double *ms)
     return error;
 }
 
-// Half of this machine's memory, since the host's arrays are mostly as large.
+// The cores have half of this machine's memory, since the host's arrays are mostly as large.
+static size_t memory_of(const struct mycel_queue *q)
+{
+    const uint64_t of_gpus = q && q->devices ? array_devices_total_memory(q->devices) : 0;
+    return of_gpus ? of_gpus : (size_t)sysconf(_SC_PHYS_PAGES) * (size_t)getpagesize() / 2;
+}
+
+// Each array has a home in this machine's memory, so no more is free than Malloc takes.
 int mycel_host_device(const char **name, size_t *free_bytes, size_t *bytes)
 {
     struct host *h;
     const int error = host_enter_early(&h);
     const uint64_t used = error ? 0 : h->queue->bytes;
     *name = h->mesh ? "mycel (the mesh)" : "mycel (this machine)";
-    *bytes = (size_t)sysconf(_SC_PHYS_PAGES) * (size_t)getpagesize() / 2;
-    *free_bytes = *bytes > used ? *bytes - used : 0;
+    *bytes = memory_of(h->queue);
+    const uint64_t usable = !error && h->queue->devices ? MIN(*bytes, h->queue->capacity - 1) : *bytes;
+    *free_bytes = usable > used ? usable - used : 0;
     return host_leave(error);
 }
 

@@ -48,6 +48,9 @@ struct host_kernel {
 
 struct host_unit {
     struct host_unit *next;
+    uint8_t *bytes;            // a copy, in which its texts lie, since its plugin may be unloaded
+    _Atomic bool has_retired;  // its plugin's destructors have begun, or the program's
+    bool is_unloaded;          // only launches that were queued before may still use it
     const char *program, *compiler;
     uint32_t array_count, variable_count, kernel_count;
     struct host_array *arrays;
@@ -88,7 +91,8 @@ bool host_sleep(pthread_cond_t *condition, const struct timespec *until);
 
 // A launch with copies of its arguments, in one block of malloc.
 struct host_saved_launch {
-    const void *handle;
+    struct host_unit *unit;
+    struct host_kernel *kernel;
     struct mycel_host_shape shape;
     void *arguments[];  // their bytes follow
 };
@@ -101,8 +105,8 @@ int host_run_launch(struct host *h, struct host_saved_launch *saved);  // whose 
 // ---- host_held.c ----
 
 // False: the launch must run now, behind the held ones. `compiled`: what `shape` means for the kernel's code.
-bool host_hold_launch(struct host *h, const struct host_unit *u, struct host_kernel *k,
-                      const struct mycel_host_shape *shape, const struct mycel_shape *compiled, void **arguments);
+bool host_hold_launch(struct host *h, struct host_unit *u, struct host_kernel *k, const struct mycel_host_shape *shape,
+                      const struct mycel_shape *compiled, void **arguments);
 bool host_has_held_launches(void);
 int host_run_held_launches(struct host *h);
 
@@ -130,17 +134,20 @@ bool host_is_backlog_empty(void);  // also without the lock, as the next one
 bool host_has_backlog(void);       // in front of this thread's call
 void host_await_backlog(void);
 bool host_finish_backlog(time_t patience_s);  // at the exit. False: a host function takes longer, or a thread waits
-// The function runs without the lock, and frees `context`. That is NULL if there was no memory for it.
+// The function runs without the lock, and frees `context`, which is of malloc, or NULL if there was no memory for it.
+// It may release the lock, while it waits for room.
 int host_postpone(void (*function)(void *context), void *context);
 // NULL: no memory. The kernel has no texture references.
-struct host_saved_launch *host_save_launch(const struct host_kernel *k, const struct mycel_host_shape *shape,
-                                           void **arguments);
-int host_postpone_launch(const struct host_kernel *k, const struct mycel_host_shape *shape, void **arguments);
+struct host_saved_launch *host_save_launch(struct host_unit *u, struct host_kernel *k,
+                                           const struct mycel_host_shape *shape, void **arguments);
+int host_postpone_launch(struct host_unit *u, struct host_kernel *k, const struct mycel_host_shape *shape,
+                         void **arguments);
 
 // ---- host_units.c ----
 
 struct host_kernel *host_find_kernel(const struct host *h, const void *handle, struct host_unit **unit);
 int host_open_array(struct host *h, struct host_array *a);  // unless it is open
 void host_reset_variables(struct host *h);                  // before their arrays are closed
+void host_close_unloaded_units(struct host *h);             // unless a launch may still need them
 
 #endif

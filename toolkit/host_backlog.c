@@ -4,6 +4,10 @@
 //   a call that CUDA only queues    joins the backlog, unless that is empty
 //   a call that synchronises        waits until the tasks that were there at its beginning have ended
 //   Malloc, and questions           do neither
+//
+// A caller that fills the backlog waits for room. The first task may wait for that very caller, so a backlog that
+// stands still gets more room, with a warning.
+#include <malloc.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,8 +17,11 @@
 #include "arrays/signals.h"
 #include "toolkit/host_memory.h"
 
+enum { ROOM_BYTES = 32 << 20, STALL_S = 2 };
+
 struct task {
     struct task *next;
+    size_t bytes;      // with its context, unless that is the program's
     bool is_programs;  // a host function: all earlier operations end first
     void (*function)(void *context);
     void (*callback)(void *stream, int error, void *context);
@@ -24,6 +31,7 @@ struct task {
 static pthread_cond_t changed = PTHREAD_COND_INITIALIZER;
 static struct task *first, *last;  // that haven't begun
 static _Atomic uint64_t added, ended;
+static size_t queued_bytes, room_bytes = ROOM_BYTES;
 static uint32_t waiters;
 static bool has_thread, is_in_function;
 static _Thread_local bool is_own_thread;
@@ -51,8 +59,10 @@ static void *run_tasks(void *context)
         const int error = t->is_programs ? settle_for_function(h) : MYCEL_HOST_OK;
         if (t->callback) t->callback(t->stream, error, t->context);
         if (t->function && !error) t->function(t->context);
-        free(t);
         (void)host_lock();
+        queued_bytes -= t->bytes;
+        if (queued_bytes <= ROOM_BYTES) room_bytes = ROOM_BYTES;
+        free(t);
         is_in_function = false;
         ended++;
         pthread_cond_broadcast(&changed);
@@ -75,16 +85,47 @@ static bool start_thread(void)
 
 // ---- tasks ----
 
-static int add_task(struct task like)
+// False: no task has been added or ended in that time.
+static bool await_change(time_t patience_s)
+{
+    struct timespec until;
+    clock_gettime(CLOCK_REALTIME, &until);
+    until.tv_sec += patience_s;
+    return host_sleep(&changed, &until);
+}
+
+static void await_room(void)
+{
+    static bool has_warned;
+    waiters++;
+    while (queued_bytes > room_bytes && !is_own_thread) {
+        if (await_change(STALL_S)) continue;
+        room_bytes = queued_bytes + ROOM_BYTES;
+        if (!has_warned)
+            (void)host_refuse(MYCEL_HOST_OK,
+                              "warning: calls with %zu MiB are queued behind a host function. While none of them "
+                              "ends, each further %d MiB wait for %d s",
+                              queued_bytes >> 20, ROOM_BYTES >> 20, STALL_S);
+        has_warned = true;
+    }
+    waiters--;
+}
+
+// `ticket` may be NULL.
+static int add_task(struct task like, unsigned long long *ticket)
 {
     if (!has_thread && !(has_thread = start_thread())) return host_refuse(MYCEL_HOST_FAULT, "cannot start a thread");
     struct task *t = malloc(sizeof *t);
     if (!t) return host_refuse(MYCEL_HOST_FAULT, "out of memory");
     *t = like;
+    t->bytes += sizeof *t;
+    queued_bytes += t->bytes;
     *(last ? &last->next : &first) = t;
     last = t;
     added++;
+    if (ticket) *ticket = added;
     pthread_cond_broadcast(&changed);
+    await_room();
     return MYCEL_HOST_OK;
 }
 
@@ -100,8 +141,9 @@ bool host_has_backlog(void)
 
 int host_postpone(void (*function)(void *context), void *context)
 {
-    const int error = context ? add_task((struct task){.function = function, .context = context})
-                              : host_refuse(MYCEL_HOST_FAULT, "out of memory");
+    if (!context) return host_refuse(MYCEL_HOST_FAULT, "out of memory");
+    const struct task later = {.bytes = malloc_usable_size(context), .function = function, .context = context};
+    const int error = add_task(later, NULL);
     if (error) free(context);
     return error;
 }
@@ -124,10 +166,7 @@ bool host_finish_backlog(time_t patience_s)
     while (host_has_backlog() && !waiters) {
         const uint64_t before = ended;
         const bool was_in_function = is_in_function;
-        struct timespec until;
-        clock_gettime(CLOCK_REALTIME, &until);
-        until.tv_sec += patience_s;
-        if (!host_sleep(&changed, &until) && was_in_function && ended == before) break;
+        if (!await_change(patience_s) && was_in_function && ended == before) break;
     }
     return !host_has_backlog();
 }
@@ -137,7 +176,7 @@ int mycel_host_enqueue(void (*function)(void *context), void *context)
     struct host *h;
     int error = host_enter_early(&h);
     if (!error && !function) error = host_refuse(MYCEL_HOST_VALUE, "a host function is null");
-    if (!error) error = add_task((struct task){.is_programs = true, .function = function, .context = context});
+    if (!error) error = add_task((struct task){.is_programs = true, .function = function, .context = context}, NULL);
     return host_leave(error);
 }
 
@@ -149,7 +188,7 @@ int mycel_host_enqueue_callback(void (*callback)(void *stream, int error, void *
     if (error && error != MYCEL_HOST_FAULT) return host_leave(error);
     if (!callback) return host_leave(host_refuse(MYCEL_HOST_VALUE, "a callback is null"));
     return host_leave(
-        add_task((struct task){.is_programs = true, .callback = callback, .stream = stream, .context = context}));
+        add_task((struct task){.is_programs = true, .callback = callback, .stream = stream, .context = context}, NULL));
 }
 
 // ---- launches ----
@@ -158,19 +197,20 @@ enum { ARGUMENT_ALIGNMENT = 16 };
 
 static void launch_later(void *context)
 {
-    struct host_saved_launch *l = context;
-    (void)mycel_host_launch(l->handle, &l->shape, l->arguments);
-    free(l);
+    struct host *h;
+    const int error = host_enter_early(&h);
+    (void)host_leave(error ? error : host_run_launch(h, context));
+    free(context);
 }
 
-struct host_saved_launch *host_save_launch(const struct host_kernel *k, const struct mycel_host_shape *shape,
-                                           void **arguments)
+struct host_saved_launch *host_save_launch(struct host_unit *u, struct host_kernel *k,
+                                           const struct mycel_host_shape *shape, void **arguments)
 {
     struct reader sizes = reader_over(k->argument_sizes.data, k->argument_sizes.size), again = sizes;
     size_t at = sizeof(struct host_saved_launch) + k->argument_count * sizeof(void *), size = at;
     for (uint32_t i = 0; i < k->argument_count; i++) size += read_u32(&sizes) + (size_t)ARGUMENT_ALIGNMENT;
     struct host_saved_launch *l = malloc(size);
-    if (l) *l = (struct host_saved_launch){k->handle, *shape};
+    if (l) *l = (struct host_saved_launch){u, k, *shape};
     for (uint32_t i = 0; l && i < k->argument_count; i++) {
         const size_t bytes = read_u32(&again);
         at += -at % ARGUMENT_ALIGNMENT;
@@ -180,9 +220,10 @@ struct host_saved_launch *host_save_launch(const struct host_kernel *k, const st
     return l;
 }
 
-int host_postpone_launch(const struct host_kernel *k, const struct mycel_host_shape *shape, void **arguments)
+int host_postpone_launch(struct host_unit *u, struct host_kernel *k, const struct mycel_host_shape *shape,
+                         void **arguments)
 {
-    return host_postpone(launch_later, host_save_launch(k, shape, arguments));
+    return host_postpone(launch_later, host_save_launch(u, k, shape, arguments));
 }
 
 // ---- events ----
@@ -210,9 +251,10 @@ int mycel_host_record(double *ms, unsigned long long *ticket)
     struct host *h;
     int error = host_enter_early(&h);
     if (error) return host_leave(error);
-    const bool is_postponed = host_has_backlog();
-    error = is_postponed ? add_task((struct task){.function = record_later, .context = ms}) : read_clock(h, ms);
-    *ticket = (is_postponed ? added : 0) | (h->queue->devices ? TICKET_IS_QUEUED : 0);
+    const struct task later = {.function = record_later, .context = ms};
+    unsigned long long task = 0;
+    error = host_has_backlog() ? add_task(later, &task) : read_clock(h, ms);
+    *ticket = task | (h->queue->devices ? TICKET_IS_QUEUED : 0);
     return host_leave(error);
 }
 
@@ -233,7 +275,7 @@ void mycel_host_discard(void *event)
     struct host *h;
     const bool can_free = !host_enter_closed(&h);
     if (can_free && host_has_backlog())
-        (void)add_task((struct task){.function = mycel_host_discard, .context = event});
+        (void)add_task((struct task){.function = mycel_host_discard, .context = event}, NULL);
     else if (can_free && h->queue->devices)
         (void)host_check(queue_mark(h->queue, NULL, event));
     else if (can_free)

@@ -65,15 +65,16 @@ bool host_has_held_launches(void)
     return held_count;
 }
 
-bool host_hold_launch(struct host *h, const struct host_unit *u, struct host_kernel *k,
-                      const struct mycel_host_shape *shape, const struct mycel_shape *compiled, void **arguments)
+bool host_hold_launch(struct host *h, struct host_unit *u, struct host_kernel *k, const struct mycel_host_shape *shape,
+                      const struct mycel_shape *compiled, void **arguments)
 {
     const bool is_first = !k->opened[0];
     if (!is_first && !held_count) return false;
     const bool is_unseen = !prints(u, k) && !host_has_references(k) && !host_has_shared_memory();
     if (!is_unseen || held_count == HELD_MAX || !host_is_backlog_empty() || !has_several_cores()) return false;
     struct held_launch *l = &held[held_count];
-    *l = (struct held_launch){.launch = host_save_launch(k, shape, arguments), .queue = h->queue, .shape = *compiled};
+    *l =
+        (struct held_launch){.launch = host_save_launch(u, k, shape, arguments), .queue = h->queue, .shape = *compiled};
     if (!l->launch) return false;
     held_count++;
     if (is_first && !host_open_kernel(h, u, k, false)) {

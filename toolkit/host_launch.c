@@ -388,8 +388,7 @@ static int run(struct launch *l, void **arguments)
 
 int host_run_launch(struct host *h, struct host_saved_launch *saved)
 {
-    struct launch l = {.host = h};
-    l.kernel = host_find_kernel(h, saved->handle, &l.unit);
+    struct launch l = {.host = h, .unit = saved->unit, .kernel = saved->kernel};
     const int error = take_shape(&l, &saved->shape);
     return error ? error : run(&l, saved->arguments);
 }
@@ -404,7 +403,7 @@ int mycel_host_launch(const void *handle, const struct mycel_host_shape *shape, 
                      : host_refuse(MYCEL_HOST_FUNCTION, "a launch names no kernel that the device's pass has compiled");
     if (error) return host_leave(host_refuse_launch(error));
     if (host_has_backlog() && host_has_references(l.kernel)) host_await_backlog();  // the program may bind them anew
-    if (host_has_backlog()) return host_leave(host_postpone_launch(l.kernel, shape, arguments));
+    if (host_has_backlog()) return host_leave(host_postpone_launch(l.unit, l.kernel, shape, arguments));
     if (host_hold_launch(l.host, l.unit, l.kernel, shape, &l.shape, arguments)) return host_leave(MYCEL_HOST_OK);
     error = host_run_held_launches(l.host);
     return host_leave(error ? error : run(&l, arguments));

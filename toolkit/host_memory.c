@@ -8,6 +8,8 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "arrays/queue.h"
+
 enum {
     SEPARATE_MOST = 1024,
     SLOT_SHIFT_MOST = 20,
@@ -111,6 +113,8 @@ static int open_block(struct host *h, enum mycel_host_memory kind, size_t bytes,
 {
     struct host_block b = {.kind = kind, .size = bytes};
     if (kind == MYCEL_HOST_ON_THE_DEVICE) {
+        const int fault = host_check(queue_await_room(h->queue));
+        if (fault) return fault;
         const int failure = mycel_array_open(h->queue, bytes, HOST_ALIGNMENT, &b.array);
         if (failure == MYCEL_LIMIT || failure == MYCEL_NO_MEMORY)
             return host_refuse(MYCEL_HOST_MEMORY, "%s", mycel_explain());
@@ -183,7 +187,7 @@ int host_allocate(struct host *h, enum mycel_host_memory kind, size_t bytes, uns
 int host_free(struct host *h, void *at, unsigned kinds)
 {
     const struct host_allocation a = host_find_allocation((uintptr_t)at);
-    if (!a.block || a.bytes != at || !(kinds >> a.block->kind & 1) || a.block->is_variable) {
+    if (!a.block || a.bytes != at || !(kinds >> a.block->kind & 1) || a.block->variable_of) {
         if (kinds == 1u << MYCEL_HOST_REGISTERED)
             return host_refuse(MYCEL_HOST_UNREGISTERED, "HostUnregister takes a pointer of HostRegister, not %p", at);
         return host_refuse(MYCEL_HOST_VALUE, "%s, once, and %p is none",
@@ -201,11 +205,29 @@ int host_free(struct host *h, void *at, unsigned kinds)
     return MYCEL_HOST_OK;
 }
 
+int host_allocate_variable(struct host *h, const struct host_unit *u, size_t bytes, void **at)
+{
+    struct host_block *b = NULL;
+    const int error = open_block(h, MYCEL_HOST_MANAGED, bytes, &b);
+    if (!b) return error;
+    b->variable_of = u;
+    *at = b->bytes;
+    return MYCEL_HOST_OK;
+}
+
+void host_free_variables(const struct host_unit *u)
+{
+    for (struct host_block *b = blocks, *next; b; b = next) {
+        next = b->next;
+        if (b->variable_of == u) close_block(b);
+    }
+}
+
 void host_free_all(void)
 {
     for (struct host_block *b = blocks, *next; b; b = next) {
         next = b->next;
-        if (b->kind == MYCEL_HOST_PINNED || b->is_variable) {
+        if (b->kind == MYCEL_HOST_PINNED || b->variable_of) {
             host_unshare(b);
             (void)host_share(b);
             continue;

@@ -15,9 +15,9 @@ struct host_block {
     uint8_t *bytes;  // the program's pointer
     size_t size;
     unsigned flags;
-    bool is_variable;           // a __managed__ one
-    struct mycel_array *array;  // of shared memory: NULL until a kernel may reach it
-    struct host_slab *slab;     // NULL: it is one allocation
+    const struct host_unit *variable_of;  // NULL: it is no __managed__ variable
+    struct mycel_array *array;            // of shared memory: NULL until a kernel may reach it
+    struct host_slab *slab;               // NULL: it is one allocation
     // ---- of shared memory ----
     struct array_memory view;
     uint32_t listed;               // 1 more than its index among the blocks that kernels may reach; 0: it isn't there
@@ -46,7 +46,9 @@ bool host_has_shared_memory(void);
 int host_allocate(struct host *h, enum mycel_host_memory kind, size_t bytes, unsigned flags, void **at);
 // `kinds` has a bit for each enum mycel_host_memory that the caller may free.
 int host_free(struct host *h, void *at, unsigned kinds);
-void host_free_all(void);  // but pinned memory and variables, which only lose their arrays
+int host_allocate_variable(struct host *h, const struct host_unit *u, size_t bytes, void **at);  // never in a slab
+void host_free_variables(const struct host_unit *u);  // no queued operation may use them
+void host_free_all(void);                             // but pinned memory and variables, which only lose their arrays
 
 // ---- host_shared.c ----
 

@@ -1,10 +1,15 @@
 // The units that a program's constructors register, and their variables.
+//
+// A plugin's unit retires in dlclose, but the plugin's destructors may still launch its kernels. They have ended when
+// the next unit is registered. The unit then counts as unloaded, and is closed once no queued launch needs it.
 #include "toolkit/host.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "toolkit/host_memory.h"
+
+static bool has_unloaded_units;
 
 static const char *read_text(struct reader *r)
 {
@@ -46,7 +51,9 @@ static bool read_unit(const void *bytes, struct host_unit *u)
 {
     struct reader r = reader_over(bytes, 8);
     if (read_u32(&r) != UNIT_MAGIC) return false;
-    r = reader_over((const uint8_t *)bytes + 8, read_u32(&r));
+    const size_t size = read_u32(&r);
+    if (!(u->bytes = malloc(size))) return false;
+    r = reader_over(memcpy(u->bytes, (const uint8_t *)bytes + 8, size), size);
     u->program = read_text(&r);
     u->compiler = read_text(&r);
     u->arrays = read_list(&r, &u->array_count, sizeof *u->arrays);
@@ -67,9 +74,61 @@ static bool read_unit(const void *bytes, struct host_unit *u)
     return reader_finished(&r);
 }
 
+// It takes no lock, since exit() calls it, too.
+void mycel_host_retire(void *unit)
+{
+    struct host_unit *u = unit;
+    if (u) u->has_retired = true;
+}
+
+// The next plugin may lie at the same addresses.
+static void forget_retired_names(struct host *h)
+{
+    for (struct host_unit *u = h->units; u; u = u->next) {
+        if (!u->has_retired) continue;
+        u->is_unloaded = has_unloaded_units = true;
+        u->variable_count = 0;
+        for (uint32_t i = 0; i < u->kernel_count; i++) u->kernels[i].handle = NULL;
+    }
+}
+
+static void close_unit(struct host_unit *u)
+{
+    for (struct host_kernel *k = u->kernels; k < u->kernels + u->kernel_count; k++) {
+        mycel_kernel_close(k->opened[0]);
+        mycel_kernel_close(k->opened[1]);
+        mycel_array_close(k->packed);
+        free(k->packed_bytes);
+    }
+    for (uint32_t i = 0; i < u->array_count; i++) mycel_array_close(u->arrays[i].array);
+    host_free_variables(u);
+    free(u->kernels);
+    free(u->variables);
+    free(u->arrays);
+    free(u->bytes);
+    free(u);
+}
+
+void host_close_unloaded_units(struct host *h)
+{
+    // While the host is unsettled, kernels may still use a __managed__ variable.
+    if (!has_unloaded_units || h->is_unsettled) return;
+    if (host_has_failed() || host_has_held_launches() || !host_is_backlog_empty()) return;
+    has_unloaded_units = false;
+    for (struct host_unit **at = &h->units, *u; (u = *at);) {
+        if (u->is_unloaded) {
+            *at = u->next;
+            close_unit(u);
+        } else {
+            at = &u->next;
+        }
+    }
+}
+
 void *mycel_host_register(const void *unit)
 {
     struct host *h = host_lock();
+    forget_retired_names(h);
     struct host_unit *u = calloc(1, sizeof *u);
     if (u) u->next = h->units, h->units = u;
     if (!u || !read_unit(unit, u))
@@ -101,12 +160,11 @@ void mycel_host_register_variable(void *unit, const void *shadow, const char *na
 void mycel_host_register_managed(void *unit, void **pointer, const void *first, const char *name, size_t bytes)
 {
     struct host_unit *u = unit;
-    if (host_allocate(host_lock(), MYCEL_HOST_MANAGED, bytes ? bytes : 1, 0, pointer)) {
+    if (host_allocate_variable(host_lock(), u, bytes ? bytes : 1, pointer)) {
         (void)host_leave(host_refuse(MYCEL_HOST_FAULT, "there is no memory for the __managed__ variable %s", name));
         return;
     }
     memcpy(*pointer, first, bytes);
-    host_find_block((uintptr_t)*pointer)->is_variable = true;
     for (uint32_t i = 0; u && i < u->variable_count; i++)
         if (strcmp(u->variables[i].mangled, name) == 0) u->arrays[u->variables[i].array].managed = *pointer;
     (void)host_leave(MYCEL_HOST_OK);
@@ -160,7 +218,7 @@ int host_open_array(struct host *h, struct host_array *a)
 static size_t managed_size(const void *shadow)
 {
     const struct host_block *b = host_find_block((uintptr_t)shadow);
-    return b && b->is_variable && b->bytes == shadow ? b->size : 0;
+    return b && b->variable_of && b->bytes == shadow ? b->size : 0;
 }
 
 int mycel_host_has_symbol(const void *shadow)

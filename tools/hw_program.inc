@@ -3,9 +3,13 @@
 #include <cuda_fp16.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 enum { THREADS = 128, BLOCKS = 48, COUNT = THREADS * BLOCKS, BINS = 32, WIDTH = 40, HEIGHT = 24, STEPS = 200 };
 enum { LARGE = 20000 };  // more elements than a launch's totals have (toolkit/host_launch.c)
+enum { FULL_BLOCKS = 5120 };  // more threads than an MI300X runs at once, with 2,048 on each of 304 multiprocessors
+enum { SLABS = 16, ARRAYS_MAX = SLABS + 16 };
 
 __device__ unsigned mix(unsigned i)
 {
@@ -78,10 +82,26 @@ __global__ void step_halves(const __half2 *now, __half2 *next)
     next[i] = __hfma2(own, __float2half2_rn(0.999f), __hadd2(slope, slope));
 }
 
+__global__ void count_threads(unsigned *sums)
+{
+    atomicAdd(sums + threadIdx.x, blockIdx.x);
+}
+
+// Each thread adds its word of the slab to its sum, and changes that word.
+__global__ void visit_slab(unsigned *slab, size_t stride, unsigned *sums)
+{
+    const unsigned sum = sums[threadIdx.x] + slab[threadIdx.x * stride];
+    sums[threadIdx.x] = slab[threadIdx.x * stride] = mix(sum + threadIdx.x);
+}
+
+static void *arrays[ARRAYS_MAX];
+static int array_count;
+
 template <typename T> static T *make_zeros(size_t count)
 {
     T *array = NULL;
-    cudaMalloc(&array, count * sizeof(T));
+    if (cudaMalloc(&array, count * sizeof(T))) exit(1);
+    arrays[array_count++] = array;
     cudaMemset(array, 0, count * sizeof(T));
     return array;
 }
@@ -139,10 +159,39 @@ static void try_steps()
     printf("events: %d\n", ms > 0 && cudaEventQuery(ended) == cudaSuccess);
 }
 
+// 7/8 of the card's memory. If another program has some of it, this machine's memory must hold the rest.
+static size_t bytes_to_fill()
+{
+    size_t of_card = 0, total, available_kib = 0;
+    char line[128];
+    const char *on = getenv("MYCEL_ON");
+    if (!on || strcmp(on, "gpu")) return 0;
+    cudaMemGetInfo(&of_card, &total);
+    FILE *file = fopen("/proc/meminfo", "r");
+    while (file && fgets(line, sizeof line, file)) sscanf(line, "MemAvailable: %zu", &available_kib);
+    if (file) fclose(file);
+    return min(of_card / 8 * 7, available_kib * 1024 / 2);
+}
+
+// Its last launch is still in flight when the program frees its arrays and exits.
+static void try_full_card()
+{
+    unsigned *sums = make_zeros<unsigned>(THREADS), *slabs[SLABS];
+    count_threads<<<FULL_BLOCKS, THREADS>>>(sums);
+    print_hash("threads on all multiprocessors", sums, THREADS);
+    const size_t stride = 1 + bytes_to_fill() / SLABS / THREADS / sizeof(unsigned);
+    for (unsigned *&slab : slabs) slab = make_zeros<unsigned>(THREADS * stride);
+    for (int visit = 0; visit < 2 * SLABS; visit++) visit_slab<<<1, THREADS>>>(slabs[visit % SLABS], stride, sums);
+    print_hash("arrays that fill the memory", sums, THREADS);
+    visit_slab<<<1, THREADS>>>(slabs[0], stride, sums);
+}
+
 int main()
 {
     try_atomics();
     try_pointers();
     try_steps();
+    try_full_card();
+    while (array_count) cudaFree(arrays[--array_count]);
     return cudaGetLastError() != cudaSuccess;
 }

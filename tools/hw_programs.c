@@ -33,6 +33,7 @@ struct trials {
 struct outcome {
     struct slice output, errors;  // each followed by a zero byte
     char why[LINE_SIZE];          // it has failed; or ""
+    bool is_late;                 // it was killed after CHILD_S
 };
 
 // ---- a child ----
@@ -56,6 +57,13 @@ static int run_loop(const struct trials *t)
 {
     (void)t;
     return hw_loop_main();
+}
+
+static int run_pytorch(const struct trials *t)
+{
+    (void)t;
+    execlp("python3", "python3", "-m", "mycel.torch.together_trial", NULL);
+    return 1;
 }
 
 static bool prepare_child(const struct trials *t, const char *gpu, int output, int errors)
@@ -128,9 +136,10 @@ static void run_child(const struct trials *t, int (*work)(const struct trials *)
         fflush(NULL);
         _exit(status);
     }
+    o->is_late = pid > 0 && !await_child(pid, &status);
     if (pid < 0)
         snprintf(o->why, sizeof o->why, "no process could be started (%s)", strerror(errno));
-    else if (!await_child(pid, &status))
+    else if (o->is_late)
         snprintf(o->why, sizeof o->why, "it didn't end within %d s", CHILD_S);
     else if (toolchain_read(output, OUTPUT_MAX, &o->output) || toolchain_read(errors, OUTPUT_MAX, &o->errors) || status)
         explain_end(o, status);
@@ -228,6 +237,32 @@ static void add_trial(const struct trials *t, json_t *report, bool is_program)
     free_outcome(&reference);
 }
 
+// The last line of JSON that python/mycel/torch/together_trial.py has printed, or NULL.
+static json_t *read_pytorch_result(const struct outcome *o)
+{
+    const char *last = "";
+    for (const char *line = text_of(o->output); *line; line = next_line(line))
+        if (*line == '{') last = line;
+    return json_loadb(last, strcspn(last, "\n"), 0, NULL);
+}
+
+// PyTorch finds its GPUs itself, so its result belongs to the whole test.
+static void add_pytorch_trial(const struct trials *t, json_t *test)
+{
+    struct outcome o;
+    char why[LINE_SIZE];
+    run_child(t, run_pytorch, NULL, &o);
+    json_t *result = read_pytorch_result(&o);
+    if (!result)
+        result = json_pack("{s:s, s:s, s:n, s:[]}", "state", o.is_late ? "failed" : "not tried", "why",
+                           o.is_late ? o.why : "python3 can't import torch and mycel", "version", "devices");
+    copy_line(field_text(result, "why", ""), why);
+    if (why[0]) json_object_set_new(result, "why", json_string(why));
+    if (strcmp(field_text(result, "state", ""), "failed") == 0) json_object_set_new(test, "passed", json_false());
+    json_object_set_new(test, "pytorch", result);
+    free_outcome(&o);
+}
+
 void hw_programs_add(json_t *report, const char *mycel)
 {
     struct trials t = {.mycel = mycel};
@@ -237,5 +272,6 @@ void hw_programs_add(json_t *report, const char *mycel)
     (void)signal(SIGCHLD, SIG_DFL);
     add_trial(&t, report, false);
     add_trial(&t, report, true);
+    add_pytorch_trial(&t, json_object_get(report, "test"));
     if (t.folder[0]) folder_remove(t.folder);
 }

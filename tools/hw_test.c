@@ -139,6 +139,21 @@ static void print_device(const json_t *d)
                   "in repro-fp32");
 }
 
+static void print_pytorch(const json_t *trial, bool has_gpu)
+{
+    const char *state = field_text(trial, "state", ""), *why = field_text(trial, "why", "");
+    char devices[LINE_SIZE] = "", line[2 * LINE_SIZE];
+    size_t i;
+    json_t *device;
+    if (!has_gpu && strcmp(state, "not tried") == 0) return;
+    printf("\nPyTorch: %s\n", strcmp(state, "failed") == 0 ? "FAILED" : state);
+    json_array_foreach(json_object_get(trial, "devices"), i, device) append(devices, json_string_value(device));
+    snprintf(line, sizeof line, "rounds of mycel.torch.together on %s, with PyTorch %s", devices,
+             field_text(trial, "version", ""));
+    if (devices[0]) print_line("training", line);
+    if (why[0]) print_line("cause", why);
+}
+
 // The folder stands as the shell's word for it, so that the report names no user.
 static void print_setting(void)
 {
@@ -163,6 +178,7 @@ static void print_report(const struct call *call, const json_t *hw)
         print_device(json_array_get(devices, i));
         unstored = unstored || (i && field_true(trial, "passed") && !field_true(trial, "stored"));
     }
+    print_pytorch(json_object_get(test, "pytorch"), json_array_size(devices) > 1);
     printf("\n%s in %.0f s%s\n", field_true(test, "passed") ? "passed" : "FAILED", field_number(test, "seconds", 0),
            json_array_size(devices) > 1 ? "" : "; no GPU was found");
     if (field_true(test, "passed") && json_array_size(devices) > 1) print_setting();

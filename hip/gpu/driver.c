@@ -11,7 +11,13 @@
 #include "hip/facts.h"
 #include "hip/gpu/gpu_system.h"
 
-enum { NO_DEVICE = 100 };  // CUDA_ERROR_NO_DEVICE, hipErrorNoDevice
+enum {
+    NOT_INITIALIZED = 3,  // CUDA_ERROR_NOT_INITIALIZED
+    STUB_LIBRARY = 34,    // CUDA_ERROR_STUB_LIBRARY
+    NO_DEVICE = 100,      // CUDA_ERROR_NO_DEVICE, hipErrorNoDevice
+};
+
+#define FORK_REMEDY "fork before the first use of a GPU, or use multiprocessing's method 'spawn'"
 
 struct symbol {
     const char *name;
@@ -42,14 +48,55 @@ static void *symbol_find(void *library, const char *name)
     return found ? found : dlsym(library, name);
 }
 
+// The libraries of mycel's own toolkit are such scripts, and users are told to give its folder to ROCM_PATH.
+static bool is_linker_script(const char *path)
+{
+    static const char mark[] = "/* GNU ld script";
+    char start[sizeof mark] = "";
+    FILE *file = fopen(path, "re");
+    const bool is_read = file && fgets(start, sizeof start, file);
+    if (file) fclose(file);
+    return is_read && !strcmp(start, mark);
+}
+
+// The library of the highest version that matches the pattern. False: there is none.
+static bool find_newest(const char *pattern, char out[ROCM_PATH_SIZE])
+{
+    glob_t found;
+    *out = 0;
+    if (glob(pattern, 0, NULL, &found)) return false;
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        const char *path = found.gl_pathv[i];
+        const bool is_library = strlen(path) < ROCM_PATH_SIZE && !access(path, F_OK) && !is_linker_script(path);
+        if (is_library && strverscmp(path, out) > 0) snprintf(out, ROCM_PATH_SIZE, "%s", path);
+    }
+    globfree(&found);
+    return *out;
+}
+
+// Newer releases of ROCm have a folder for each version. Without the developers' packages, a name ends with a number.
+static bool find_in_rocm(const char *root, const char *name, char out[ROCM_PATH_SIZE])
+{
+    static const struct {
+        const char *folder, *ending;
+    } places[] = {{"lib", ""}, {"lib", ".[0-9]*"}, {"core/lib", "*"}, {"core-*/lib", "*"}};
+    for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
+        char pattern[2 * ROCM_PATH_SIZE];
+        snprintf(pattern, sizeof pattern, "%s/%s/%s%s", root, places[i].folder, name, places[i].ending);
+        if (find_newest(pattern, out)) return true;
+    }
+    return false;
+}
+
 void driver_rocm_library(const char *name, char out[ROCM_PATH_SIZE])
 {
     const char *root = getenv("ROCM_PATH");
-    const int size = snprintf(out, ROCM_PATH_SIZE, "%s/lib/%s", root && *root ? root : "/opt/rocm", name);
-    if (size >= ROCM_PATH_SIZE) snprintf(out, ROCM_PATH_SIZE, "/opt/rocm/lib/%s", name);
+    if (root && *root && find_in_rocm(root, name, out)) return;
+    if (!find_in_rocm("/opt/rocm", name, out)) snprintf(out, ROCM_PATH_SIZE, "/opt/rocm/lib/%s", name);
 }
 
 static void *_Atomic loaded[2];  // NVIDIA's, AMD's
+static _Atomic bool has_shown_devices[2];
 
 void *driver_loaded(bool amd)
 {
@@ -65,14 +112,13 @@ const char *const *driver_companions(bool amd)
 }
 
 // NVIDIA's driver asks the loader for its PTX compiler by name. Where the loader doesn't know the driver's folder, it
-// finds only what is loaded already.
+// finds only what is loaded already. The compiler has exit handlers, too, which must be older than ours.
 static void load_companions(const char *driver)
 {
     const char *slash = strrchr(driver, '/');
-    if (!slash || !strcmp(driver, HIP_WSL_CUDA)) return;  // WSL2's knows where Windows keeps them
-    void *compiler = dlopen("libnvidia-ptxjitcompiler.so.1", RTLD_LAZY | RTLD_LOCAL);
-    if (compiler) dlclose(compiler);
-    for (const char *const *name = driver_companions(false); *name && !compiler; name++) {
+    if (!strcmp(driver, HIP_WSL_CUDA)) return;  // WSL2's knows where Windows keeps them
+    if (dlopen("libnvidia-ptxjitcompiler.so.1", RTLD_LAZY | RTLD_LOCAL) || !slash) return;
+    for (const char *const *name = driver_companions(false); *name; name++) {
         char pattern[2 * ROCM_PATH_SIZE];
         glob_t found;
         snprintf(pattern, sizeof pattern, "%.*s/%s", (int)(slash - driver), driver, *name);
@@ -100,6 +146,15 @@ static void explain_unloadable(const char *vendor, const char *error, char *why,
              access(newer, R_OK) ? "FILE of a newer one, or install the driver's build for this system" : newer);
 }
 
+// The loader's error begins with the name that it hasn't found, or with the path of the file that it has refused.
+static bool is_absent(const char *name, const char *error)
+{
+    char path[ROCM_PATH_SIZE];
+    if (!strncmp(error, name, strlen(name)) && strstr(error, "cannot open shared object")) return true;
+    snprintf(path, sizeof path, "%.*s", (int)strcspn(error, ":"), error);
+    return is_linker_script(path);
+}
+
 // The library, or NULL with why where there is one that cannot be used; NULL and "" where there is none.
 static void *library_open(bool amd, char *why, size_t why_size)
 {
@@ -123,9 +178,7 @@ static void *library_open(bool amd, char *why, size_t why_size)
             return library;
         }
         const char *error = dlerror();
-        const size_t length = strlen(names[i]);
-        const bool absent = error && !strncmp(error, names[i], length) && strstr(error, "cannot open shared object");
-        if (absent && !named) continue;
+        if (!named && error && is_absent(names[i], error)) continue;
         if (why_size && !*why) explain_unloadable(amd ? "AMD" : "NVIDIA", error ? error : names[i], why, why_size);
     }
     return NULL;
@@ -133,6 +186,7 @@ static void *library_open(bool amd, char *why, size_t why_size)
 
 const char *driver_error(const struct driver *d, int error, char text[32])
 {
+    if (driver_has_ended()) return "its driver has shut down at exit";
     const char *name = d->error_name ? d->error_name(error) : NULL;
     if (name || (d->error_text && d->error_text(error, &name) == 0 && name)) return name;
     snprintf(text, 32, "error %d", error);
@@ -156,11 +210,48 @@ static const char *find_all(struct driver *d, const struct symbol *symbols, size
     return NULL;
 }
 
+// A second call could register exit handlers that run before ours (driver_lifetime.h).
+static int initialise_once(const struct driver *d)
+{
+    static void *_Atomic initialised[2];  // each vendor's library
+    const int error = initialised[d->amd] == d->library ? 0 : d->init(0);
+    if (!error) initialised[d->amd] = d->library;
+    return error;
+}
+
+static void explain_init(const struct driver *d, int error, char *why, size_t why_size)
+{
+    char text[32];
+    const char *name = driver_error(d, error, text);
+    if (!d->amd && error == STUB_LIBRARY)
+        snprintf(why, why_size,
+                 "NVIDIA's stub library was loaded instead of its driver: remove the toolkit's folder 'stubs' from "
+                 "LD_LIBRARY_PATH, or install the driver");
+    else if (!d->amd && error == NOT_INITIALIZED)  // another library may have used it in the parent
+        snprintf(why, why_size, "NVIDIA's driver failed to initialise: %s; if this process is a fork, " FORK_REMEDY,
+                 name);
+    else
+        snprintf(why, why_size, "%s's driver failed to initialise: %s; check its kernel module (dmesg) and reload it",
+                 d->amd ? "AMD" : "NVIDIA", name);
+}
+
+bool driver_is_out_of_reach(bool amd)
+{
+    return has_shown_devices[amd] && (driver_is_inherited(amd) || driver_has_ended());
+}
+
 enum core_err driver_open(bool amd, struct driver *d, char *why, size_t why_size)
 {
     const char *vendor = amd ? "AMD" : "NVIDIA";
     *d = (struct driver){.amd = amd};
     if (why_size) *why = 0;
+    if (driver_is_out_of_reach(amd)) {
+        const char *cause = driver_has_ended() ? "has shut down at exit"
+                                               : "doesn't work in a fork of a process that has used it; " FORK_REMEDY;
+        if (why) snprintf(why, why_size, "%s's driver %s", vendor, cause);
+        return CORE_ERR_REFUSED;
+    }
+    if (driver_is_inherited(amd) || driver_has_ended()) return CORE_ERR_NOT_FOUND;
     d->library = library_open(amd, why, why_size);
     if (!d->library) return why_size && *why ? CORE_ERR_UNSUPPORTED : CORE_ERR_NOT_FOUND;
     const struct symbol *symbols = amd ? symbols_amd : symbols_nvidia;
@@ -174,17 +265,15 @@ enum core_err driver_open(bool amd, struct driver *d, char *why, size_t why_size
     d->has_graphs = !find_all(d, amd ? graphs_amd : graphs_nvidia, sizeof graphs_amd / sizeof *graphs_amd);
     d->has_mapping = !find_all(d, amd ? mapping_amd : mapping_nvidia, sizeof mapping_amd / sizeof *mapping_amd);
     if (amd) (void)find_all(d, &(struct symbol){"hipGetErrorName", offsetof(struct driver, error_name)}, 1);
-    int error = d->init(0), devices = 0;
+    int error = initialise_once(d), devices = 0;
     if (!error) error = d->count(&devices);
+    if (!error && devices > 0) has_shown_devices[amd] = true;
+    driver_lifetime_begin(amd);
     if (amd && (error || devices <= 0) && why_size && gpu_system_forbids(why, why_size))
         return fail(d, CORE_ERR_REFUSED);
     if (error == NO_DEVICE || (!error && devices <= 0)) return fail(d, CORE_ERR_NOT_FOUND);
     if (error) {
-        char text[32];
-        if (why)
-            snprintf(why, why_size,
-                     "%s's driver failed to initialise: %s; check its kernel module (dmesg) and reload it", vendor,
-                     driver_error(d, error, text));
+        if (why) explain_init(d, error, why, why_size);
         return fail(d, CORE_ERR_IO);
     }
     return CORE_ERR_OK;

@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "core/error.h"
+#include "hip/gpu/driver_lifetime.h"
 
 // X(field, NVIDIA's symbol, AMD's symbol, arguments)
 #define DRIVER_CALLS(X)                                                                                               \
@@ -17,6 +18,7 @@
     X(count, cuDeviceGetCount, hipGetDeviceCount, (int *count))                                                       \
     X(get, cuDeviceGet, hipDeviceGet, (int *device, int index))                                                       \
     X(name, cuDeviceGetName, hipDeviceGetName, (char *name, int size, int device))                                    \
+    X(attribute, cuDeviceGetAttribute, hipDeviceGetAttribute, (int *value, int attribute, int device))                \
     X(memory, cuDeviceTotalMem_v2, hipDeviceTotalMem, (size_t * bytes, int device))                                   \
     X(memory_left, cuMemGetInfo_v2, hipMemGetInfo, (size_t * left, size_t * total))                                   \
     X(pci, cuDeviceGetPCIBusId, hipDeviceGetPCIBusId, (char *text, int size, int device))                             \
@@ -40,17 +42,18 @@
     X(module_close, cuModuleUnload, hipModuleUnload, (void *module))                                                  \
     X(function, cuModuleGetFunction, hipModuleGetFunction, (void **function, void *module, const char *name))         \
     X(function_attribute, cuFuncGetAttribute, hipFuncGetAttribute, (int *value, int attribute, void *function))       \
+    X(occupancy, cuOccupancyMaxActiveBlocksPerMultiprocessor, hipModuleOccupancyMaxActiveBlocksPerMultiprocessor,     \
+      (int *blocks, void *function, int threads, size_t shared))                                                      \
     X(launch, cuLaunchKernel, hipModuleLaunchKernel,                                                                  \
       (void *function, unsigned gx, unsigned gy, unsigned gz, unsigned bx, unsigned by, unsigned bz, unsigned shared, \
        void *stream, void **args, void **extra))
 
 // Functions of only one vendor. NVIDIA's have had these names since before CUDA 10.0.
-#define DRIVER_CALLS_NVIDIA(X)                                                  \
-    X(attribute, cuDeviceGetAttribute, (int *value, int attribute, int device)) \
-    X(context_flags, cuDevicePrimaryCtxSetFlags, (int device, unsigned flags))  \
-    X(context_hold, cuDevicePrimaryCtxRetain, (void **context, int device))     \
-    X(context_release, cuDevicePrimaryCtxRelease, (int device))                 \
-    X(context_set, cuCtxSetCurrent, (void *context))                            \
+#define DRIVER_CALLS_NVIDIA(X)                                                 \
+    X(context_flags, cuDevicePrimaryCtxSetFlags, (int device, unsigned flags)) \
+    X(context_hold, cuDevicePrimaryCtxRetain, (void **context, int device))    \
+    X(context_release, cuDevicePrimaryCtxRelease, (int device))                \
+    X(context_set, cuCtxSetCurrent, (void *context))                           \
     X(error_text, cuGetErrorName, (int error, const char **text))
 #define DRIVER_CALLS_AMD(X)                   \
     X(device_set, hipSetDevice, (int device)) \
@@ -82,11 +85,13 @@
       (void *address, size_t size, const struct driver_access *accesses, size_t count))
 
 enum {
-    DRIVER_PINNED = 1,        // CU_MEM_ALLOCATION_TYPE_PINNED, hipMemAllocationTypePinned
-    DRIVER_ON_DEVICE = 1,     // CU_MEM_LOCATION_TYPE_DEVICE, hipMemLocationTypeDevice
-    DRIVER_READ_WRITE = 3,    // CU_MEM_ACCESS_FLAGS_PROT_READWRITE, hipMemAccessFlagsProtReadWrite
-    DRIVER_RECOMMENDED = 1,   // CU_MEM_ALLOC_GRANULARITY_RECOMMENDED, hipMemAllocationGranularityRecommended
-    DRIVER_SHARED_BYTES = 1,  // CU_FUNC_ATTRIBUTE_SHARED_SIZE_BYTES, HIP_FUNC_ATTRIBUTE_SHARED_SIZE_BYTES
+    DRIVER_PINNED = 1,         // CU_MEM_ALLOCATION_TYPE_PINNED, hipMemAllocationTypePinned
+    DRIVER_ON_DEVICE = 1,      // CU_MEM_LOCATION_TYPE_DEVICE, hipMemLocationTypeDevice
+    DRIVER_READ_WRITE = 3,     // CU_MEM_ACCESS_FLAGS_PROT_READWRITE, hipMemAccessFlagsProtReadWrite
+    DRIVER_RECOMMENDED = 1,    // CU_MEM_ALLOC_GRANULARITY_RECOMMENDED, hipMemAllocationGranularityRecommended
+    DRIVER_SHARED_BYTES = 1,   // CU_FUNC_ATTRIBUTE_SHARED_SIZE_BYTES, HIP_FUNC_ATTRIBUTE_SHARED_SIZE_BYTES
+    DRIVER_UNITS_NVIDIA = 16,  // CU_DEVICE_ATTRIBUTE_MULTIPROCESSOR_COUNT
+    DRIVER_UNITS_AMD = 63,     // hipDeviceAttributeMultiprocessorCount
 };
 
 // CUmemAllocationProp and hipMemAllocationProp.
@@ -120,17 +125,18 @@ struct driver {
 };
 
 // Opens and initialises the vendor's driver. CORE_ERR_NOT_FOUND: it isn't installed, or shows no device (`why` stays
-// empty); UNSUPPORTED: a call is missing, so it is too old; REFUSED: this user may not use its cards; IO: it fails. Any
-// thread.
+// empty); UNSUPPORTED: a call is missing, so it is too old; REFUSED: this user may not use its cards, or this process
+// its driver (driver_lifetime.h); IO: it fails. Any thread.
 CORE_MUST_USE enum core_err driver_open(bool amd, struct driver *d, char *why, size_t why_size);
 void driver_close(struct driver *d);
+bool driver_is_out_of_reach(bool amd);  // it has GPUs, but this process is a fork of its user, or it has ended
 // The library that this process has loaded as the vendor's driver, as a handle of dlopen; NULL: none yet. Any thread.
 void *driver_loaded(bool amd);
 // Patterns of the libraries that the driver opens by name when it needs them, such as its compiler; each comes after
 // those that it needs. Ends with NULL.
 const char *const *driver_companions(bool amd);
 enum { ROCM_PATH_SIZE = 512 };
-// Path of a ROCm library: in ROCM_PATH, or /opt/rocm.
+// Path of a ROCm library: in ROCM_PATH, or else in /opt/rocm; each also with its folders core-VERSION.
 void driver_rocm_library(const char *name, char out[ROCM_PATH_SIZE]);
 // The driver's own name of an error, or its number in `text`.
 const char *driver_error(const struct driver *d, int error, char text[32]);

@@ -9,7 +9,6 @@
 #include "hip/gpu/gpu_system.h"
 
 enum {
-    ATTRIBUTE_UNITS = 16,   // CU_DEVICE_ATTRIBUTE_MULTIPROCESSOR_COUNT
     ATTRIBUTE_SHARES = 18,  // CU_DEVICE_ATTRIBUTE_INTEGRATED
     ATTRIBUTE_MODE = 20,    // CU_DEVICE_ATTRIBUTE_COMPUTE_MODE
     ATTRIBUTE_MAJOR = 75,   // CU_DEVICE_ATTRIBUTE_COMPUTE_CAPABILITY_MAJOR
@@ -145,7 +144,7 @@ static void facts_fill(struct gpu_context *d, uint32_t index)
         !d->driver.amd && !d->driver.attribute(&mode, ATTRIBUTE_MODE, d->number) && mode == MODE_EXCLUSIVE;
     if (d->driver.version(&d->version)) d->version = 0;
     if (d->version) snprintf(d->facts.driver, sizeof d->facts.driver, "%d", d->version);
-    if (!d->driver.amd && !d->driver.attribute(&units, ATTRIBUTE_UNITS, d->number) && units > 0)
+    if (!d->driver.amd && !d->driver.attribute(&units, DRIVER_UNITS_NVIDIA, d->number) && units > 0)
         d->facts.units = (uint32_t)units;
 }
 

@@ -18,7 +18,7 @@ enum {
 
 void gpu_stage_close(struct gpu_stage *s, const struct driver *d)
 {
-    if (s->at) (void)d->host_free(s->at);
+    if (s->at) (void)DRIVER_CALL(d, host_free, s->at);
     *s = (struct gpu_stage){.least = s->least};
 }
 
@@ -27,12 +27,12 @@ static int make_room(struct gpu_stage *s, const struct driver *d, void *stream, 
 {
     size_t wanted = STAGE_LEAST;
     while ((wanted < size || wanted < s->least) && wanted < STAGE_MOST) wanted *= 2;
-    int error = d->stream_wait(stream);
+    int error = DRIVER_CALL(d, stream_wait, stream);
     s->used = 0;
     if (error || wanted <= s->size) return error;
     gpu_stage_close(s, d);
     void *at = NULL;
-    do error = d->host_alloc(&at, wanted, 0);  // where little may be locked, little does
+    do error = DRIVER_CALL(d, host_alloc, &at, wanted, 0);  // where little may be locked, little does
     while (error && (wanted /= 2) >= STAGE_LEAST);
     if (!error) s->at = at, s->size = wanted;
     return error;
@@ -49,7 +49,7 @@ int gpu_stage_upload(struct gpu_stage *s, const struct driver *d, void *stream, 
         if (part > s->size - s->used) part = s->size - s->used;
         char *at = s->at + s->used;
         memcpy(at, (const char *)from + done, part);
-        error = d->upload((char *)to + done, at, part, stream);
+        error = DRIVER_CALL(d, upload, (char *)to + done, at, part, stream);
         s->used += (part + STAGE_LINE - 1) / STAGE_LINE * STAGE_LINE;
         done += part;
     }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <time.h>
 
 enum {
@@ -41,12 +42,19 @@ bool gpu_session_fail(const struct gpu_session *g, const char *what, char why[LA
 // A peer may be measuring a GPU in exclusive mode, and closes it afterwards.
 static int hold_context(const struct driver *d, void **context, int device)
 {
-    int error = d->context_hold(context, device);
+    int error = DRIVER_CALL(d, context_hold, context, device);
     for (int waited_ms = 0; error == UNAVAILABLE && waited_ms < UNAVAILABLE_MS; waited_ms += AGAIN_MS) {
         nanosleep(&(struct timespec){.tv_nsec = AGAIN_MS * 1000000L}, NULL);
-        error = d->context_hold(context, device);
+        error = DRIVER_CALL(d, context_hold, context, device);
     }
     return error;
+}
+
+static uint32_t count_units(const struct driver *d, int device)
+{
+    int units = 0;
+    const int attribute = d->amd ? DRIVER_UNITS_AMD : DRIVER_UNITS_NVIDIA;
+    return !DRIVER_CALL(d, attribute, &units, attribute, device) && units > 0 ? (uint32_t)units : 1;
 }
 
 // The sandbox may hide other GPUs, so only the address tells which one is meant.
@@ -63,15 +71,16 @@ bool gpu_session_open(struct gpu_session *g, const char *device, const char *pci
         GPU_CALL(g, pci, address, sizeof address, number);
     if (!g->error && strcasecmp(address, pci) != 0) return refuse(why, "isn't visible in the sandbox");
     if (amd) {
-        if (!GPU_CALL(g, device_set, number)) (void)g->driver.device_flags(DEVICE_SLEEPS);
+        if (!GPU_CALL(g, device_set, number)) (void)DRIVER_CALL(&g->driver, device_flags, DEVICE_SLEEPS);
     } else {
-        (void)g->driver.context_flags(number, DEVICE_SLEEPS);
+        (void)DRIVER_CALL(&g->driver, context_flags, number, DEVICE_SLEEPS);
         if (!g->error) g->error = hold_context(&g->driver, &g->context, number);
         if (g->error == UNAVAILABLE) return refuse(why, "is in exclusive mode, and another process has it");
         GPU_CALL(g, context_set, g->context);
     }
     g->vendor = amd ? KERNEL_AMD : KERNEL_NVIDIA;
     g->number = number;
+    g->units = count_units(&g->driver, number);
     g->short_launches = strstr(device, LAUNCHER_SHORT);
     return !GPU_CALL(g, stream_open, g->streams, STREAM_APART) || gpu_session_fail(g, "can't be opened", why);
 }
@@ -106,13 +115,20 @@ bool gpu_module_open(struct gpu_session *g, struct gpu_module *m, const struct k
                                  .rows = s->block_y * (s->block_z ? s->block_z : 1),
                                  .takes_boxes = image->takes_boxes,
                                  .tabled = b->tabled,
-                                 .window.short_launches = g->short_launches};
+                                 .window = {.blocks = g->units, .step = g->units, .short_launches = g->short_launches}};
         if (!GPU_CALL(g, module_open, &m->module, copy) &&
             !GPU_CALL(g, function, &m->function, m->module, KERNEL_ENTRY))
             return true;
     }
     return g->error ? gpu_session_fail(g, "takes none of the kernel's images", why)
                     : refuse(why, "got no image; run the kernel again");
+}
+
+void gpu_module_step_by_waves(struct gpu_session *g, struct gpu_module *m)
+{
+    int blocks = 0;
+    if (DRIVER_CALL(&g->driver, occupancy, &blocks, m->function, (int)(m->block_x * m->rows), 0) || blocks < 1) return;
+    m->window.blocks = m->window.step = g->units * (uint32_t)blocks;
 }
 
 // ---- memory ----
@@ -158,7 +174,7 @@ void gpu_session_close(struct gpu_session *g)
         gpu_stage_close(&g->stage, &g->driver);
         for (uint32_t k = 0; k < GPU_STREAMS && g->streams[k]; k++) GPU_CALL(g, stream_close, g->streams[k]);
     }
-    if (g->context) (void)g->driver.context_release(g->number);
+    if (g->context) (void)DRIVER_CALL(&g->driver, context_release, g->number);
     driver_close(&g->driver);
     *g = (struct gpu_session){0};
 }
@@ -192,8 +208,8 @@ void gpu_session_find_granule(struct gpu_session *g)
 {
     const struct driver_memory_kind kind = memory_kind(g);
     size_t size = 0, total = 0;
-    g->can_map = g->driver.has_mapping && !g->driver.granularity(&size, &kind, DRIVER_RECOMMENDED) && size &&
-                 !g->driver.memory(&total, g->number);
+    g->can_map = g->driver.has_mapping && !DRIVER_CALL(&g->driver, granularity, &size, &kind, DRIVER_RECOMMENDED) &&
+                 size && !DRIVER_CALL(&g->driver, memory, &total, g->number);
     while (g->can_map && (size < GRANULE_LEAST || size < total / GRANULES_MOST)) size *= 2;
     g->granule = size;
 }
@@ -207,7 +223,8 @@ static bool has_worked(struct gpu_session *g, int error)
 struct gpu_block gpu_session_reserve(struct gpu_session *g, uint64_t granules)
 {
     void *at = NULL;
-    const bool is_reserved = !g->error && has_worked(g, g->driver.reserve(&at, granules * g->granule, 0, NULL, 0));
+    const bool is_reserved =
+        !g->error && has_worked(g, DRIVER_CALL(&g->driver, reserve, &at, granules * g->granule, 0, NULL, 0));
     return (struct gpu_block){is_reserved ? at : NULL, granules * g->granule};
 }
 
@@ -224,9 +241,9 @@ bool gpu_session_map(struct gpu_session *g, uint8_t *granule)
     const struct driver_access access = {DRIVER_ON_DEVICE, g->number, DRIVER_READ_WRITE};
     void *handle;
     for (uint32_t k = 0; k < GPU_SPARES; k++) free_spare(g, &g->spares[k]);
-    if (g->error || !has_worked(g, g->driver.create(&handle, g->granule, &kind, 0))) return false;
-    const bool is_mapped = has_worked(g, g->driver.map(granule, g->granule, 0, handle, 0));
-    const bool is_usable = is_mapped && has_worked(g, g->driver.permit(granule, g->granule, &access, 1));
+    if (g->error || !has_worked(g, DRIVER_CALL(&g->driver, create, &handle, g->granule, &kind, 0))) return false;
+    const bool is_mapped = has_worked(g, DRIVER_CALL(&g->driver, map, granule, g->granule, 0, handle, 0));
+    const bool is_usable = is_mapped && has_worked(g, DRIVER_CALL(&g->driver, permit, granule, g->granule, &access, 1));
     GPU_CALL(g, release, handle);  // a mapping keeps its memory
     if (is_mapped && !is_usable) GPU_CALL(g, unmap, granule, g->granule);
     return is_usable && !GPU_CALL(g, set, granule, 0, g->granule, g->streams[0]);
@@ -248,14 +265,15 @@ uint64_t launcher_now_us(void)
 
 void launcher_window_update(struct launcher_window *w, uint32_t blocks, uint64_t took_us)
 {
+    const uint32_t step = MAX(w->step, 1);
     // A kernel's blocks may take longer than in its earlier launches.
-    if (blocks == 1 || !w->shortest_us || took_us < w->shortest_us) w->shortest_us = took_us + 1;
-    // If one block takes longer than the aim, more of them still cost nothing until the GPU is full.
+    if (blocks <= step || !w->shortest_us || took_us < w->shortest_us) w->shortest_us = took_us + 1;
+    // If one step takes longer than the aim, more of them still cost nothing until the GPU is full.
     const uint64_t usual_us = w->short_launches ? WINDOW_SHORT_US : WINDOW_US;
     const uint64_t aim_us = w->shortest_us * 3 / 2 > usual_us ? w->shortest_us * 3 / 2 : usual_us;
     uint64_t next = took_us > aim_us ? blocks * aim_us / took_us : (uint64_t)blocks * (4 * took_us < aim_us ? 4 : 2);
     if (took_us <= aim_us && next < w->blocks) next = w->blocks;  // it was a batch's small rest
-    w->blocks = next < WINDOW_MOST ? (uint32_t)next : WINDOW_MOST;
+    w->blocks = MAX((uint32_t)MIN(next, WINDOW_MOST) / step, 1) * step;
 }
 
 // Finds the largest box at the beginning of `count` blocks from `first` on, and turns a range's call into the box's.

@@ -21,6 +21,7 @@ struct gpu_session {
     int error;                  // the driver's first one; nothing is called after it
     bool short_launches;
     int number;                           // of the device
+    uint32_t units;                       // its multiprocessors; 1: unknown
     void *context;                        // NVIDIA's
     void *streams[GPU_STREAMS];           // the first is open, and takes all copies
     struct gpu_stage stage;               // of the first stream
@@ -29,12 +30,14 @@ struct gpu_session {
     bool can_map;                         // it has a granule, and the driver hasn't refused a mapping
 };
 
-#define GPU_CALL(g, function, ...) ((g)->error = (g)->error ? (g)->error : (g)->driver.function(__VA_ARGS__))
+#define GPU_CALL(g, function, ...) \
+    ((g)->error = (g)->error ? (g)->error : DRIVER_CALL(&(g)->driver, function, __VA_ARGS__))
 
-// Size of a GPU's launches. It grows from one block to about 100 ms of work, so that the owner's programs get the GPU
+// Size of a GPU's launches. It grows from one step to about 100 ms of work, so that the owner's programs get the GPU
 // between two launches. Starts zeroed; pure.
 struct launcher_window {
     uint32_t blocks;  // 0: one
+    uint32_t step;    // `blocks` is a multiple of it, since fewer would take as long; 0: one
     uint64_t shortest_us;
     bool short_launches;  // 15 ms instead, for a GPU that may drive a screen
 };
@@ -60,6 +63,9 @@ bool gpu_session_fail(const struct gpu_session *g, const char *what, char why[LA
 bool gpu_session_select(struct gpu_session *g);  // false: there is an error
 void gpu_session_close(struct gpu_session *g);
 void gpu_module_close(struct gpu_session *g, struct gpu_module *m);
+// An open module's step is a block for each multiprocessor. This makes it a wave: all blocks that the GPU runs at once.
+// Those may slow each other down, so it isn't for a GPU whose launches have a time limit.
+void gpu_module_step_by_waves(struct gpu_session *g, struct gpu_module *m);
 
 // The memory is zeroed, so a kernel never sees what another program left. Without `at`, the GPU is full; that sets no
 // error.

@@ -5,6 +5,7 @@
 #include "hip/user/advice.h"
 #include "hip/user/cache.h"
 #include "hip/user/defaults.h"
+#include "hip/user/steady_loops.h"
 #include "hip/user/waiting.h"
 
 // Cached with the signature, and followed by the module if there is one.
@@ -85,6 +86,7 @@ enum core_err compilation_write_text(struct compilation *c)
     fprintf(to, "#define MYCEL_TABLED %uu\n", c->bundle.tabled);
     if (kernel_request_defines(r, "MYCEL_FLOAT_MATH")) fputs("#define MYCEL_FLOAT_MATH\n", to);
     if (c->module.data) fputs("#define MYCEL_MODULE\n", to);
+    if (c->needs.polls) fprintf(to, "#define MYCEL_STEADY %d\n", c->needs.is_steady);
     if (takes_boxes(c)) fputs("#define MYCEL_BOXES\n", to);
     if (!r->usage.rounds_sums) fputs("#define MYCEL_EXACT_SUMS\n", to);
     if (has_warps_abreast(c)) fputs("#define MYCEL_WARPS_ABREAST\n", to);
@@ -186,6 +188,7 @@ static enum core_err compile_usage(struct compilation *c)
     if (!err && module_is(r->source))
         whole_settle_atomics(&c->bundle.signature, &r->usage, kernel_request_defines(r, "MYCEL_ROUNDED_SUMS"));
     if (!err) c->needs.polls = r->usage.may_wait = has_runtime_1_4(r) && kernel_may_wait(module);
+    if (!err) c->needs.is_steady = c->needs.polls && !r->usage.keeps_calls && kernel_loops_are_steady(module);
     if (!err) r->usage.has_running_sums = r->usage.rounds_sums && has_runtime_1_4(r);
     if (!err) prove_reach(c, module);
     if (!err) c->needs.divides = ir_has_word((const char *)module.data, "udiv sdiv fdiv urem srem frem");

@@ -83,7 +83,8 @@ static const char hip[] = "#define __HIPCC__ 1\n";
 static const char assertions[] = "#ifdef NDEBUG\n#define assert(...) ((void)0)\n#endif\n";
 static const char cuda_constants[] =
     "#define CUDART_INF_F INFINITY\n#define CUDART_NAN_F NAN\n#define CUDART_INF HUGE_VAL\n"
-    "#define CUDART_PI M_PI\n#define CUDART_PI_F 3.141592654f\n";
+    "#define CUDART_PI M_PI\n#define CUDART_PI_F 3.141592654f\n"
+    "#ifdef MYCEL_EXTRA_NAMES\n#include <mycel_extra/constants.h>\n#endif\n";
 
 // For `mycel cc`, the driver names the dialect. It finds HIP's by MYCEL_INCLUDES_HIP.
 static const char whole_cuda[] = "#pragma once\n#include <mycel_api_cuda.h>\n"
@@ -99,8 +100,8 @@ static const char driver[] =
     "#include <cuda_runtime.h>\n"
     "#if defined(MYCEL_PROGRAM) && !defined(CUDA_SUCCESS)\n#define CUDA_SUCCESS cudaSuccess\n#endif\n";
 static const char random_numbers[] = "#include <mycel_random.h>\n", collectives[] = "#include <mycel_collectives.h>\n";
-// OpenMP in the host's code on a system without its runtime. A program that divides work by the thread's number may
-// count on more threads.
+// OpenMP in the host's code on a system without its runtime, or in a file whose directives are ignored. A program that
+// divides work by the thread's number may count on more threads. Other functions, such as locks, are libgomp's.
 static const char one_thread[] = "#pragma once\n#include <stdio.h>\n#include <time.h>\n"
                                  "static inline int omp_get_thread_num(void) {\n    static int said;\n"
                                  "    if (!said) said = fputs(\"mycel: this program was built without OpenMP's \"\n"
@@ -109,10 +110,12 @@ static const char one_thread[] = "#pragma once\n#include <stdio.h>\n#include <ti
                                  "static inline int omp_get_num_threads(void) { return 1; }\n"
                                  "static inline int omp_get_max_threads(void) { return 1; }\n"
                                  "static inline int omp_get_num_procs(void) { return 1; }\n"
-                                 "static inline void omp_set_num_threads(int most) { (void)most; }\n"
+                                 "#ifndef MYCEL_LIMITS_TEAMS\n"
+                                 "static inline void omp_set_num_threads(int most) { (void)most; }\n#endif\n"
                                  "static inline double omp_get_wtime(void) {\n"
                                  "    struct timespec now;\n    clock_gettime(CLOCK_MONOTONIC, &now);\n    return "
-                                 "now.tv_sec + 1e-9 * now.tv_nsec;\n}\n";
+                                 "now.tv_sec + 1e-9 * now.tv_nsec;\n}\n"
+                                 "#ifdef MYCEL_HAS_LIBGOMP\n#include_next <omp.h>\n#endif\n";
 
 const struct kernel_header kernel_headers[] = {
     {"", "mycel_runtime.h", kernel_text_runtime},

@@ -52,6 +52,7 @@ struct mycel_host_shape {
 
 // Constructors that Clang writes register each file's unit, and the host's names for what it has.
 void *mycel_host_register(const void *unit);
+void mycel_host_retire(void *unit);  // in dlclose and exit; destructors of static objects may still launch
 void mycel_host_register_kernel(void *unit, const void *handle, const char *name);
 void mycel_host_register_variable(void *unit, const void *shadow, const char *name);
 void mycel_host_register_managed(void *unit, void **pointer, const void *first, const char *name, size_t bytes);

@@ -12,7 +12,7 @@ static const char loop_mark[] = "  call void @_ZL15mycel_mark_loopv()\n";
 static const char step_mark[] = "  call void @_ZL15mycel_mark_stepv()\n";
 static const char meet_mark[] = "  call void @_ZL15mycel_mark_meetv()\n";
 static const char move_mark[] = "  call void @_ZL15mycel_mark_movel";
-static const char poll_mark[] = "@_ZL15mycel_mark_pollPVKv";
+static const char poll_mark[] = "@_ZL15mycel_mark_pollPVKvj";
 static const char progress_name[] = "@_ZL19mycel_mark_progressv";
 static const char plain_shuffle[] = "@_ZL13mycel_shuffleij";
 
@@ -98,7 +98,9 @@ static bool enters_loop(const struct marking *k, uint32_t line, uint32_t last)
 static void write_poll(FILE *to, const struct ir_instruction *i)
 {
     if (!ir_among("volatile", i->flags)) return;
-    if (ir_among(i->op, "load")) fprintf(to, "  call void %s(ptr %s)\n", poll_mark, i->operands[0].text);
+    if (ir_among(i->op, "load"))
+        fprintf(to, "  call void %s(ptr %s, i32 ptrtoint (ptr getelementptr (%s, ptr null, i32 1) to i32))\n",
+                poll_mark, i->operands[0].text, i->type);
     if (ir_among(i->op, "store")) fprintf(to, "  call void %s()\n", progress_name);
 }
 

@@ -9,6 +9,7 @@ struct kernel_needs {
     bool barriers, shuffles;
     bool lockstep;       // it may expect a warp's threads to keep step, since they could exchange volatile values
     bool polls;          // its threads may wait in loops; the driver sets it
+    bool is_steady;      // .. and only others can end these (steady_loops.h)
     bool pairs;          // it passes structs of floats to functions; the driver sets it
     bool divides;        // the driver sets it, too
     uint8_t clang;       // the compiler's major version

@@ -7,9 +7,14 @@
 
 enum { WORD = 4, WARP = 32 };
 
+static struct thread_word *slot_of(struct thread_races *d, const uint8_t *at)
+{
+    return &d->words[((uintptr_t)at * UINT64_C(0x9e3779b97f4a7c15) >> 40) % THREAD_RACES_WORDS];
+}
+
 static struct thread_word *word_at(struct thread_races *d, const uint8_t *at)
 {
-    struct thread_word *w = &d->words[((uintptr_t)at * UINT64_C(0x9e3779b97f4a7c15) >> 40) % THREAD_RACES_WORDS];
+    struct thread_word *w = slot_of(d, at);
     if (w->at != at) *w = (struct thread_word){.at = at};
     return w;
 }
@@ -29,6 +34,9 @@ static void report(struct thread_races *d, struct thread_race race)
 
 static void note_read(struct thread_races *d, const uint8_t *at)
 {
+    // A long thread's reads would drive all writes out of the table.
+    const struct thread_word *held = slot_of(d, at);
+    if (held->at != at && held->write.time > d->barrier) return;
     struct thread_word *w = word_at(d, at);
     if (w->has_changed && is_unordered(d, w->write))
         report(d, (struct thread_race){at, w->write.thread, d->thread, true});

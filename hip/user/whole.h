@@ -11,8 +11,9 @@
     "-x hip --offload-arch=gfx900 -nogpuinc -nogpulib -fsigned-char " TOOLCHAIN_LENIENCE " -include mycel_whole.h"
 
 // The device's pass. The second line fixes the bits; the others remove the macros that name the GPU.
-#define WHOLE_DEVICE                                                                                                   \
-    "--cuda-device-only -w -O0 -Xclang -disable-llvm-passes -Xclang -no-enable-noundef-analysis "                      \
+#define WHOLE_DEVICE "-w " WHOLE_DEVICE_WITH_WARNINGS
+#define WHOLE_DEVICE_WITH_WARNINGS                                                                                     \
+    "--cuda-device-only -O0 -Xclang -disable-llvm-passes -Xclang -no-enable-noundef-analysis "                         \
     "-ffp-contract=off -fwrapv -fno-strict-float-cast-overflow -fno-math-errno -fno-threadsafe-statics "               \
     "-fno-discard-value-names -U__AMD__ -U__AMDGCN__ -U__AMDGPU__ -U__gfx900__ -U__GFX9__ -U__amdgcn_processor__ "     \
     "-U__amdgcn_target_id__ -U__AMDGCN_CUMODE__ -U__AMDGCN_WAVEFRONT_SIZE -U__AMDGCN_WAVEFRONT_SIZE__ -U__HAS_FMAF__ " \

@@ -16,6 +16,7 @@ MAIN_CASES = ()
 EXAMPLES = Path(ROOT, "examples", "kernels")
 
 LAUNCHES = (
+    "circle.hip --over 900 side=30 inside=sum:1",
     "collatz.hip --over 1000 least=150 found=hits:5 longest=max:1",
     "ep.hip --over 300 pairs=16 sums=fsum:2 rings=sum:10",
     "histogram.hip --over 16384 bytes=@a.bin bins=sum:256",

@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct arena {
     char *base;
@@ -13,11 +14,13 @@ struct arena {
 };
 extern struct arena arena;
 
-void *arena_allocate(int device, size_t size);  // NULL: it is full
-bool arena_free(const void *address);           // false: it wasn't allocated
+void *arena_allocate(int device, size_t size);               // NULL: it is full
+bool arena_free(const void *address);                        // false: it wasn't allocated
+void arena_set(void *to, unsigned char value, size_t size);  // as memset
 void arena_free_all(int device);
 size_t arena_memory_left(int device);
-void arena_guard(bool on);  // makes it untouchable, if the control asks for that
+int arena_device_at(uint64_t address);  // -1: no device has allocated it
+void arena_guard(bool on);              // makes it untouchable, if the control asks for that
 // Whether these bytes were allocated or mapped, or are the host's memory, as kernel tests use it.
 bool arena_allows(const void *p, size_t size);
 // Calls `launch`, and then flips a bit of the first word that it has changed in each allocation.

@@ -12,7 +12,9 @@
 #include "tests/fake/arena.h"
 #include "tests/fake/fake.h"
 #include "tests/fake/graph.h"
+#include "tests/fake/lifetime.h"
 #include "tests/fake/mapping.h"
+#include "tests/fake/reach.h"
 #include "tests/fake/run.h"
 #include "tests/fake/system.h"
 #include "tests/fake/user_kernel.h"
@@ -84,12 +86,12 @@ struct event {
 };
 
 static bool has_faulted[DEVICES_MAX];  // and hasn't said so yet
-static uint64_t blocks_run;
+static double clocks_us[DEVICES_MAX];  // only users' kernels take time
 
 static void run_blocks(const void *job)
 {
     const struct job *j = job;
-    blocks_run += (uint64_t)j->grid[0] * j->grid[1] * j->grid[2];
+    clocks_us[j->device] += system_launch_us((uint64_t)j->grid[0] * j->grid[1] * j->grid[2], j->block[0] * j->block[1]);
     if (!has_faulted[j->device]) has_faulted[j->device] = !user_kernel_launch(j->to, j->grid, j->block, j->args);
 }
 
@@ -111,13 +113,14 @@ static int take_fault(void)
 
 static void job_run(const struct job *j)
 {
+    reach_select(j->device);
     switch (j->kind) {
     case JOB_COPY: memmove(j->to, j->from, j->size); break;
-    case JOB_SET: memset(j->to, j->value, j->size); break;
+    case JOB_SET: arena_set(j->to, j->value, j->size); break;
     case JOB_LAUNCH: own_kernel_launch(j->kernel, j->args, j->grid, arena.base, arena.used); break;
     case JOB_PRODUCT: blas_product((const struct blas_call *)(const void *)j->args); break;
     case JOB_USER_LAUNCH: run_user_launch(j); break;
-    case JOB_EVENT: ((struct event *)j->to)->ms = system_clock_ms(blocks_run); break;
+    case JOB_EVENT: ((struct event *)j->to)->ms = clocks_us[j->device] / 1e3; break;
     }
 }
 
@@ -136,7 +139,8 @@ static void job_add(const struct job *j)
         jobs = realloc(jobs, job_capacity * sizeof *jobs);
         if (!jobs) abort();
     }
-    jobs[job_count++] = *j;
+    jobs[job_count] = *j;
+    jobs[job_count++].device = current.device;
     if (!fake_control.late) jobs_run();
 }
 
@@ -167,13 +171,16 @@ static int call(const char *name)
         return 0;
     }
     if (c->fail_once) c->fail = NULL;
-    return BROKEN;
+    const char *error = getenv("MYCEL_FAKE_ERROR");
+    return error ? (int)strtol(error, NULL, 10) : BROKEN;
 }
 
 // A call's first line: the driver's own, and one that a lost device answers with its error.
-#define CALL(name)                  \
-    DRIVER_LOCK();                  \
-    const int broken_ = call(name); \
+#define CALL(name)                                          \
+    const int refusal_ = lifetime_check(name, current.amd); \
+    if (refusal_) return refusal_;                          \
+    DRIVER_LOCK();                                          \
+    const int broken_ = call(name);                         \
     if (broken_) return broken_
 #define CALL_ON(name, device) \
     CALL(name);               \
@@ -182,6 +189,7 @@ static int call(const char *name)
 static int fake_init(unsigned flags)
 {
     CALL("init");
+    lifetime_begin();
     return flags ? INVALID : 0;
 }
 
@@ -266,7 +274,7 @@ static int fake_host_alloc(void **address, size_t size, unsigned flags)
     CALL_ON("host_alloc", current.device);
     if (flags) return INVALID;
     if (fake_control.lockable && size > fake_control.lockable) return OUT_OF_MEMORY;
-    *address = aligned_alloc(4096, (size + 4095) / 4096 * 4096);
+    *address = reach_allocate_locked(size);
     return *address ? 0 : OUT_OF_MEMORY;
 }
 
@@ -274,8 +282,7 @@ static int fake_host_free(void *address)
 {
     CALL("host_free");
     jobs_run();
-    free(address);
-    return 0;
+    return reach_free_locked(address) ? 0 : INVALID;
 }
 
 static int fake_upload(void *to, const void *from, size_t size, void *stream)
@@ -385,6 +392,7 @@ static int fake_event_ms(float *ms, void *from, void *to)
 {
     CALL_ON("event_ms", current.device);
     *ms = user_kernel_is_open() ? (float)(((struct event *)to)->ms - ((struct event *)from)->ms) : 1;
+    if (getenv("MYCEL_FAKE_BACKWARDS")) *ms = -*ms;
     return 0;
 }
 
@@ -427,6 +435,14 @@ static int fake_function_attribute(int *value, int attribute, void *function)
     return 0;
 }
 
+static int fake_occupancy(int *blocks, void *function, int threads, size_t shared)
+{
+    CALL_ON("occupancy", current.device);
+    if (!function || threads <= 0 || shared) return INVALID;
+    *blocks = (int)system_blocks_per_unit((unsigned)threads);
+    return 0;
+}
+
 static int fake_launch(void *function, unsigned gx, unsigned gy, unsigned gz, unsigned bx, unsigned by, unsigned bz,
                        unsigned shared, void *stream, void **args, void **extra)
 {
@@ -439,7 +455,7 @@ static int fake_launch(void *function, unsigned gx, unsigned gy, unsigned gz, un
         if (call("user_launch")) return BROKEN;
         system_trace(current.device, given->over ? "launch" : "scan",
                      given->over ? gx * gy * gz : 8 * given->values[2]);
-        struct job j = {JOB_USER_LAUNCH, function, .grid = {gx, gy, gz}, .block = {bx, by, bz}, current.device};
+        struct job j = {JOB_USER_LAUNCH, function, .grid = {gx, gy, gz}, .block = {bx, by, bz}};
         memcpy(j.args, given, sizeof *given);
         job_add(&j);
         return fake_control.late ? 0 : take_fault();

@@ -6,9 +6,10 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "tests/fake/reach.h"
 #include "tests/fake/run.h"
 
-enum { THREADS_MAX = 1024, WARP_MAX = 64, STACK = 64 << 10 };
+enum { THREADS_MAX = 1024, WARP_MAX = 64, STACK = 64 << 10, PAGE = 4096, KNOWN_PAGES = 256 };
 
 struct emulated emulated;
 
@@ -39,12 +40,13 @@ enum state { RUNS, AT_EXCHANGE, AT_BARRIER, ENDED, STATES };
 static struct {
     const struct emulator_grid *grid;
     struct ptx_registers registers;
-    char *stacks;
+    char *stacks, *launch_frame;
     void *scheduler, *at[THREADS_MAX];
     enum state state[THREADS_MAX];
     // Exchanges take turns with the two, since a thread may begin the next one while others still read.
     struct ptx_words words[2][WARP_MAX];
     uint32_t turn, warp;
+    uint64_t known_pages[KNOWN_PAGES];  // a cache of those that the launch reaches, each by its last byte
 } run;
 
 static void stop(const char *what)
@@ -79,6 +81,21 @@ void emulator_exchange(const uint32_t *own, uint32_t count, uint32_t *all)
     memcpy(words.w, own, count * sizeof *own);
     const struct ptx_words *got = exchange(&words);
     for (size_t i = 0; i < run.warp; i++) memcpy(all + i * count, got[i].w, count * sizeof *all);
+}
+
+// A generic address may also lead to the parameters, or to local memory, which lies on the thread's stack.
+static bool reaches(uint64_t address)
+{
+    uint64_t *known = &run.known_pages[address / PAGE % KNOWN_PAGES];
+    const uint64_t page = address | (PAGE - 1);
+    if (*known == page) return true;
+    if (reach_allows(address)) {
+        *known = page;
+        return true;
+    }
+    const char *top = run.grid->entry.waits ? run.stacks + (size_t)(emulated.thread + 1) * STACK : run.launch_frame;
+    const bool is_local = address >= (uintptr_t)__builtin_frame_address(0) && address < (uintptr_t)top;
+    return is_local || address - (uintptr_t)run.grid->parameters < run.grid->entry.size;
 }
 
 static void thread_main(void)
@@ -161,8 +178,10 @@ void emulator_launch(const struct emulator_grid *grid)
                           MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (run.stacks == MAP_FAILED) abort();
     run.grid = grid;
+    memset(run.known_pages, 0, sizeof run.known_pages);
+    run.launch_frame = __builtin_frame_address(0);
     run.warp = grid->wide ? WARP_MAX : PTX_WARP;
-    if (grid->host) *grid->host = (struct ptx_host){&run.registers, emulator_barrier, exchange, {0}};
+    if (grid->host) *grid->host = (struct ptx_host){&run.registers, emulator_barrier, exchange, reaches, {0}};
     memcpy(run.registers.nctaid, grid->blocks, sizeof run.registers.nctaid);
     memcpy(run.registers.ntid, grid->threads, sizeof run.registers.ntid);
     uint32_t *at = run.registers.ctaid;

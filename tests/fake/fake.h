@@ -6,7 +6,7 @@
 //   MYCEL_CUBLASLT_LIBRARY=LIBRARY, MYCEL_HIPBLASLT_LIBRARY=LIBRARY   and that vendor's bfloat16 products ("" for none)
 //   MYCEL_FAKE_DEVICES=N         how many devices it shows (2)
 //   MYCEL_FAKE_BUSES=01,81       their PCI buses, two hex digits each (0a,0b ..)
-//   MYCEL_FAKE_MEMORY=BYTES      of each (2 GiB for all together)
+//   MYCEL_FAKE_MEMORY=BYTES      of each (2 GiB)
 //   MYCEL_FAKE_VERSION=NUMBER    the driver's (12040)
 //   MYCEL_FAKE_CAPABILITY=70     NVIDIA's card takes PTX up to this number (120)
 //   MYCEL_FAKE_PROCESSOR=gfx906  AMD's card names this processor (that of its only image, else gfx1201)
@@ -16,6 +16,7 @@
 //   MYCEL_FAKE_EXCLUSIVE=FILE    NVIDIA's exclusive mode: a process with a context locks this file
 //   MYCEL_FAKE_FAIL=CALL:AFTER[:once]   CALL (a field of hip/gpu/driver.h: alloc, launch, stream_wait, module_open ...)
 //                                fails after so many that worked, from then on or once; `user_launch` is users'
+//   MYCEL_FAKE_ERROR=NUMBER      .. with this error (999)
 //   MYCEL_FAKE_FLIP=NAME         kernels whose names begin so (llm/hip/gpu/gpu_args.h: "answer_row") get one bit wrong
 //                                `users`: so do downloads of at least 3 KiB, once a user's kernel is loaded
 //   MYCEL_FAKE_CRASH=NAME        .. kill the process
@@ -28,8 +29,12 @@
 //                                objects, users' and mycel's. Without it, that side runs the kernels' source
 //   MYCEL_FAKE_GFX942_COUNTS=FILE   gets a line "KERNEL INSTRUCTIONS SIMULATED" for each launch there: all that its
 //                                waves executed, and those of them that MGPUSim computed
+//   MYCEL_FAKE_CACHE=FOLDER      NVIDIA's side keeps users' compiled PTX there
 //   MYCEL_FAKE_LATE=1            what is queued is done only when somebody waits, and the trace has each wait
-//   MYCEL_FAKE_BLOCK_US=N        by its events, each block of a user's kernel takes so long, and nothing else any time
+//   MYCEL_FAKE_UNITS=N           multiprocessors of each device (2), each for 1,536 threads in up to 16 blocks
+//   MYCEL_FAKE_WAVE_US=N         by its events, each wave of a user's kernel takes so long (100), all else no time
+//   MYCEL_FAKE_BLOCK_US=N        .. each block instead, as if the memory's speed were the limit
+//   MYCEL_FAKE_BACKWARDS=1       the times between events are negative, as ROCm's are now and then
 //   MYCEL_FAKE_LOST=PATH         device N is lost while the file PATH.N is there: every call on it fails. On NVIDIA's
 //                                side what was open stays broken until the device is closed, as with the real driver
 #ifndef TESTS_FAKE_FAKE_H
@@ -53,8 +58,7 @@ struct fake_kernel {
 
 struct fake_control {
     int devices;               // that it shows; 0: "no device"
-    size_t memory;             // bytes of all devices together: more gives "out of memory"
-    bool memory_is_each;       // .. of each device instead, as with MYCEL_FAKE_MEMORY
+    size_t memory;             // bytes of each device: more gives "out of memory"
     int version;               // of the driver
     int capability;            // as MYCEL_FAKE_CAPABILITY; 0: the newest
     const char *fail;          // the call (field of hip/gpu/driver.h: "alloc") that fails ..
@@ -63,6 +67,7 @@ struct fake_control {
     const char *lost;          // device N is lost while the file called so, with ".N" at its end, is there
     bool late;                 // what is queued is done only when somebody waits
     bool guard;                // device memory can't be touched but by kernels and copies
+    bool reaches_host;         // kernels may use any memory of the process, unlike a card's (reach.h)
     bool watch;                // uploads out of mapped files are counted
     bool shares;               // its memory is the host's
     size_t lockable;           // bytes of the host that it locks at once; 0: any number

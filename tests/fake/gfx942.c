@@ -14,6 +14,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "tests/fake/reach.h"
+
 enum { MESSAGE_OPEN, MESSAGE_LAUNCH, MESSAGE_PAGE, MESSAGE_FETCH, MESSAGE_STORE, MESSAGE_DONE, MESSAGE_FAULTED };
 enum { UNMAPPED, READABLE, WRITABLE };
 enum { PAGE = 4096 };
@@ -86,7 +88,7 @@ static uint64_t rights_of(char *page)
 
 static void send_page(char *page)
 {
-    const uint64_t rights = rights_of(page);
+    const uint64_t rights = reach_allows((uintptr_t)page) ? rights_of(page) : UNMAPPED;
     const struct message m = {MESSAGE_PAGE, rights, rights == UNMAPPED ? 0 : PAGE};
     send_bytes(&m, sizeof m);
     send_bytes(page, m.size);

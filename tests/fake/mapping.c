@@ -57,6 +57,13 @@ bool mapping_allows(const void *address, size_t size)
     return true;
 }
 
+int mapping_device_at(uint64_t address)
+{
+    const struct reservation *r = reservation_at((const char *)(uintptr_t)address);
+    const struct granule *g = r ? &r->granules[(address - (uintptr_t)r->at) / GRANULE] : NULL;
+    return g && g->is_usable ? g->memory->device : -1;
+}
+
 static bool is_valid(const struct driver_memory_kind *kind)
 {
     static const uint8_t none[sizeof kind->flags];

@@ -6,9 +6,11 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 // False: some of these bytes are reserved, but not usable. With the lock.
 bool mapping_allows(const void *address, size_t size);
+int mapping_device_at(uint64_t address);  // -1: it isn't usable
 
 // Of driver.c: its lock, which DRIVER_LOCK holds until the end of a block.
 int driver_enter(void);

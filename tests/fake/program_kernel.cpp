@@ -1,12 +1,13 @@
 #include "tests/fake/program_kernel.h"
 
 #include <errno.h>
+#include <link.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/param.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
 extern "C" {
@@ -21,22 +22,10 @@ extern "C" {
 #include "hip/user/device/sums.inc"
 
 enum { GAP = 64 << 10 };  // around each copy of a program's array
+enum { SPANS_MAX = 4096 };
 
 static const kernel_table *running;
 static uintptr_t image_begin, image_size;
-static double overhead_ms;
-
-static double now_ms(void)
-{
-    timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return 1e3 * (double)now.tv_sec + (double)now.tv_nsec / 1e6;
-}
-
-double program_kernel_clock_ms(void)
-{
-    return now_ms() - overhead_ms;
-}
 
 void program_kernel_begin(const kernel_table *table, const void *image, size_t size)
 {
@@ -67,30 +56,78 @@ static void move_row(const kernel_table_row *row, bool to_copy)
     }
 }
 
-// The program may reap children, or ignore them, so the result comes through a pipe.
-bool program_kernel_run_translated(const kernel_table *table, bool (*run)(void))
+// ---- hiding the host's data in the child ----
+
+struct span {
+    uintptr_t begin, end;
+};
+
+static bool contains(span s, const void *address)
+{
+    return (uintptr_t)address >= s.begin && (uintptr_t)address < s.end;
+}
+
+static bool is_needed(span s, const kernel_table *table, const void *stacks)
 {
     const kernel_table_row *rows = (const kernel_table_row *)(table + 1);
-    const double began_ms = now_ms();
-    struct {
-        bool has_run;
-        double ms;
-    } result = {};
+    for (const kernel_table_row *r = rows; r < rows + table->row_count; r++)
+        if (r->begin < s.end && s.begin < r->end) return true;
+    if (image_begin < s.end && s.begin < image_begin + image_size) return true;
+    return contains(s, stacks) || contains(s, __builtin_frame_address(0)) || contains(s, &errno);
+}
+
+static int find_library(dl_phdr_info *library, size_t, void *wanted)
+{
+    const span s = *(const span *)wanted;
+    for (int i = 0; *library->dlpi_name && i < library->dlpi_phnum; i++) {
+        const uintptr_t begin = library->dlpi_addr + library->dlpi_phdr[i].p_vaddr;
+        if (begin < s.end && s.begin < begin + library->dlpi_phdr[i].p_memsz) return 1;
+    }
+    return 0;
+}
+
+// The private, writable mappings, but those of shared libraries. Device memory is shared.
+static size_t list_host_data(span spans[SPANS_MAX])
+{
+    size_t count = 0;
+    FILE *maps = fopen("/proc/self/maps", "re");
+    for (char line[4096], *at; maps && count < SPANS_MAX && fgets(line, sizeof line, maps);) {
+        span s = {strtoul(line, &at, 16), strtoul(at + 1, &at, 16)};
+        if (!strncmp(at, " rw-p", 5) && !dl_iterate_phdr(find_library, &s)) spans[count++] = s;
+    }
+    if (maps) fclose(maps);
+    return count;
+}
+
+// Another thread may have unmapped some of them before the fork.
+static void protect_host_data(const span *spans, size_t count, const kernel_table *table, const void *stacks, int rights)
+{
+    for (const span *s = spans; s < spans + count; s++)
+        if (!is_needed(*s, table, stacks)) (void)mprotect((void *)s->begin, s->end - s->begin, rights);
+}
+
+// The program may reap children, or ignore them, so the result comes through a pipe.
+bool program_kernel_run_translated(const kernel_table *table, const void *stacks, bool (*run)(void))
+{
+    static span spans[SPANS_MAX];
+    const kernel_table_row *rows = (const kernel_table_row *)(table + 1);
+    const size_t count = list_host_data(spans);
+    bool has_run = false;
     int ends[2];
     if (pipe(ends)) abort();
     const pid_t child = fork();
     if (child < 0) abort();
     if (!child) {
         for (uint64_t k = 0; k < table->row_count; k++) move_row(&rows[k], false);
-        const double ready_ms = now_ms();
-        result = {run(), now_ms() - ready_ms};
+        protect_host_data(spans, count, table, stacks, PROT_NONE);
+        has_run = run();
+        protect_host_data(spans, count, table, stacks, PROT_READ | PROT_WRITE);
         for (uint64_t k = 0; k < table->row_count; k++) move_row(&rows[k], true);
-        _exit(write(ends[1], &result, sizeof result) < 0);
+        _exit(write(ends[1], &has_run, sizeof has_run) < 0);
     }
     close(ends[1]);
-    while (read(ends[0], &result, sizeof result) < 0 && errno == EINTR) continue;
+    while (read(ends[0], &has_run, sizeof has_run) < 0 && errno == EINTR) continue;
     close(ends[0]);
     waitpid(child, nullptr, 0);
-    overhead_ms += now_ms() - began_ms - result.ms;
-    return result.has_run;
+    return has_run;
 }

@@ -17,9 +17,8 @@ extern "C" {
 void program_kernel_begin(const struct kernel_table *table, const void *image, size_t size);
 void program_kernel_add(void *element, double x, uint32_t size, uint32_t block);  // a kernel_cpu_adder
 // The CPU's image translates no address. So `run` is called in a child process, in which the copies lie at the
-// program's addresses. Returns its result.
-bool program_kernel_run_translated(const struct kernel_table *table, bool (*run)(void));
-double program_kernel_clock_ms(void);  // it stands still while those children copy
+// program's addresses, and the host's data is out of reach, but for the image's `stacks`. Returns its result.
+bool program_kernel_run_translated(const struct kernel_table *table, const void *stacks, bool (*run)(void));
 
 #ifdef __cplusplus
 }

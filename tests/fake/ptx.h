@@ -36,6 +36,7 @@ struct ptx_host {
     void (*barrier)(void);
     // Waits for the warp, and returns the words of its threads, which stay valid until the next exchange.
     const struct ptx_words *(*exchange)(const struct ptx_words *own);
+    bool (*reaches)(uint64_t address);  // the thread may access it, though it lies outside the image
     struct ptx_counts counts;
 };
 extern struct ptx_host ptx_host;
@@ -54,6 +55,17 @@ extern struct ptx_host ptx_host;
 PTX_OPERATION void *ptx_at(uint64_t p, unsigned size)
 {
     return p % size ? NULL : (void *)(uintptr_t)p;
+}
+
+// The translated image, with its variables, lies between these symbols of the linker.
+extern const char ptx_image_begin[] __asm__("__ehdr_start") __attribute__((visibility("hidden")));
+extern const char ptx_image_end[] __asm__("_end") __attribute__((visibility("hidden")));
+
+// The same for a global or generic address, which also faults in memory that a card doesn't reach.
+static __attribute__((unused, noinline)) void *ptx_reached(uint64_t p, unsigned size)
+{
+    const bool is_in_image = p >= (uintptr_t)ptx_image_begin && p < (uintptr_t)ptx_image_end;
+    return !(p & (size - 1)) && (is_in_image || ptx_host.reaches(p)) ? (void *)(uintptr_t)p : NULL;
 }
 
 PTX_OPERATION uint32_t ptx_prmt(uint64_t a, uint64_t b, uint32_t c)

@@ -4,7 +4,7 @@
     ptx2c.py <IMAGE.ptx >image.c
 
 Compile the result with `-include ptx.h`, which says what it exports. It counts the instructions and loads that it executes. An instruction that is
-unknown, or not IEEE 754's, is an error, and a misaligned access faults.
+unknown, or not IEEE 754's, is an error, and an access faults if it is misaligned or outside a card's reach.
 """
 import collections
 import re
@@ -39,8 +39,9 @@ def put(to: str, t: str, value: str) -> str:
     return f"{to[1:]}=PTX_AS(uint{t[1:]}_t,{C[t]},{value});" if t[0] == "f" else f"{to[1:]}=({C[t]})({value});"
 
 
-def cell(place: str, t: str, count: int = 1) -> str:
-    return f"(({C[t]}*)ptx_at((uint64_t){place[1:-1].replace('%', '')},{count * int(t[1:]) // 8}))"
+def cell(place: str, mods: list[str], t: str, count: int = 1) -> str:
+    check = "ptx_at" if {"param", "const", "local", "shared"} & set(mods) else "ptx_reached"
+    return f"(({C[t]}*){check}((uint64_t){place[1:-1].replace('%', '')},{count * int(t[1:]) // 8}))"
 
 
 def memory(op: str, mods: list[str], x: list[str]) -> str:
@@ -48,14 +49,14 @@ def memory(op: str, mods: list[str], x: list[str]) -> str:
     if op in ("ld", "st"):
         listed, place = x if op == "ld" else x[::-1]
         values = listed.strip("{}").replace(" ", "").split(",")
-        to = cell(place, t, len(values))
-        return "".join(f"{v[1:]}={to}[{i}];" if op == "ld" else f"{to}[{i}]={get(v, t)};" for i, v in enumerate(values) if v != "_")
+        pointer = f"{C[t]}*p={cell(place, mods, t, len(values))};"
+        return pointer + "".join(f"{v[1:]}=p[{i}];" if op == "ld" else f"p[{i}]={get(v, t)};" for i, v in enumerate(values) if v != "_")
     place, value, other = next(v for v in x if v[0] == "["), get(x[-1], t), get(x[-2], t)
     change = next(m for m in mods if m in BINARY or m in ATOMICS)
     new = f"o{BINARY[change]}{value}" if change in BINARY else ATOMICS[change].format(value=value, other=other)
     if mods[-1][0] == "f":
         raise KeyError(mods)
-    return f"{C[t]}*p={cell(place, t)},o=*p;*p={new};" + (put(x[0], t, "o") if op == "atom" and x[0] != "_" else "")
+    return f"{C[t]}*p={cell(place, mods, t)},o=*p;*p={new};" + (put(x[0], t, "o") if op == "atom" and x[0] != "_" else "")
 
 
 def convert(mods: list[str], x: list[str]) -> str:

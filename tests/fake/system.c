@@ -5,11 +5,11 @@
 #include <sched.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "tests/fake/gfx942.h"
 #include "tests/fake/own_kernel.h"
-#include "tests/fake/program_kernel.h"
 
 enum {
     OUT_OF_MEMORY = 2,
@@ -18,6 +18,9 @@ enum {
     INVALID_PTX = 218,
     NO_COMPILER = 221,
     UNITS = 2,
+    UNIT_THREADS = 1536,  // as on NVIDIA's sm_86
+    UNIT_BLOCKS = 16,
+    WAVE_US = 100,
     NEWEST_CAPABILITY = 120,
 };
 
@@ -40,7 +43,6 @@ __attribute__((constructor)) static void read_environment(void)
     if (devices) fake_control.devices = (int)strtol(devices, NULL, 10);
     if (fake_control.devices > DEVICES_MAX) fake_control.devices = DEVICES_MAX;
     if (memory) fake_control.memory = strtoull(memory, NULL, 10);
-    fake_control.memory_is_each = memory;
     if (version) fake_control.version = (int)strtol(version, NULL, 10);
     if (fail) read_fail(fail);
     const char *capability = getenv("MYCEL_FAKE_CAPABILITY");
@@ -123,12 +125,34 @@ void system_context_release(void)
     if (holds && !--holds) flock(lock, LOCK_UN);
 }
 
+// ---- waves ----
+
+static unsigned number_of(const char *variable, unsigned usual)
+{
+    const char *text = getenv(variable);
+    return text ? (unsigned)strtoul(text, NULL, 10) : usual;
+}
+
+unsigned system_blocks_per_unit(unsigned threads)
+{
+    return MIN(UNIT_THREADS / threads, UNIT_BLOCKS);
+}
+
+double system_launch_us(uint64_t blocks, unsigned threads)
+{
+    const unsigned block_us = number_of("MYCEL_FAKE_BLOCK_US", 0);
+    const uint64_t wave = (uint64_t)number_of("MYCEL_FAKE_UNITS", UNITS) * system_blocks_per_unit(threads);
+    const uint64_t waves = (blocks + wave - 1) / wave;
+    return (double)(block_us ? blocks * block_us : waves * number_of("MYCEL_FAKE_WAVE_US", WAVE_US));
+}
+
 // ---- facts ----
 
 bool system_attribute(int attribute, int *value)
 {
     switch (attribute) {
-    case 16: *value = UNITS; return true;
+    case 16:  // NVIDIA's number, and AMD's
+    case 63: *value = (int)number_of("MYCEL_FAKE_UNITS", UNITS); return true;
     case 18: *value = fake_control.shares; return true;
     case 20: *value = getenv("MYCEL_FAKE_EXCLUSIVE") ? 3 : 0; return true;
     case 75: *value = capability() / 10; return true;
@@ -170,12 +194,6 @@ void system_spoil(const void *results, size_t size)
     if (!fake_control.flip || strcmp(fake_control.flip, "users") || size < LEAST) return;
     const bool is_gap = !memcmp(bytes, bytes + 1, size - 1);  // around an array, where a change is a fault
     if (!is_gap) bytes[size / 2] ^= 1;
-}
-
-double system_clock_ms(uint64_t blocks)
-{
-    const char *block_us = getenv("MYCEL_FAKE_BLOCK_US");
-    return block_us ? strtod(block_us, NULL) * (double)blocks / 1e3 : program_kernel_clock_ms();
 }
 
 void system_trace(int device, const char *call, uint64_t number)

@@ -20,6 +20,8 @@ bool system_is_mapped_file(const void *address);
 void system_trace(int device, const char *call, uint64_t number);  // MYCEL_FAKE_TRACE of fake.h
 // Flips a bit of a large download, with MYCEL_FAKE_FLIP=users.
 void system_spoil(const void *results, size_t size);
-double system_clock_ms(uint64_t blocks);  // of a device that has run so many of users' kernels
+// Each multiprocessor runs so many blocks of this size at once. All of these are a wave, which takes a fixed time.
+unsigned system_blocks_per_unit(unsigned threads);
+double system_launch_us(uint64_t blocks, unsigned threads);
 
 #endif

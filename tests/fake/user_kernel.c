@@ -17,6 +17,7 @@
 #include "tests/fake/gfx942.h"
 #include "hip/user/queued.h"
 #include "tests/fake/program_kernel.h"
+#include "tests/fake/reach.h"
 #include "tests/fake/run.h"
 
 enum { PATH_SIZE = 64, KERNELS_MAX = 64, MAPPING_MOST = 48 << 20, USE_BYTES = 5 };
@@ -31,6 +32,7 @@ extern const char translator[], translator_header[];
 static struct user_kernel {
     struct kernel_cpu cpu;      // AMD's
     uint32_t tabled;            // .. with its bundle's
+    uint32_t pointers;          // .. a bit for each parameter that is one
     uint16_t traits;            // .. and, of a program's kernel, these
     bool takes_boxes;           // .. and its code object's
     uint64_t code_object;       // .. or its handle in gfx942.h
@@ -121,20 +123,33 @@ static bool run_launch(void)
     return true;
 }
 
+// The source's accesses can't be checked, so an argument that points into the host's memory becomes a null pointer.
+// That of a task's `out` lies in front of its buffer, the farther the later its first block is.
+static void hide_host_arguments(struct kernel_call *call)
+{
+    if (!call->over || call->first_block) return;
+    for (uint32_t i = 0; i < KERNEL_PARAMETERS_MAX; i++)
+        if (kernel->pointers >> i & 1 && reach_is_hosts(call->values[i])) call->values[i] = 0;
+}
+
 bool user_kernel_launch(void *function, const unsigned grid[3], const unsigned block[3], const void *parameters)
 {
+    static struct kernel_call call;
+    memcpy(&call, parameters, sizeof call);
     kernel = function;
-    kernel->grid.parameters = parameters;
+    kernel->grid.parameters = &call;
     memcpy(kernel->grid.blocks, grid, sizeof kernel->grid.blocks);
     memcpy(kernel->grid.threads, block, sizeof kernel->grid.threads);
     forge_answer();
     if (kernel->code_object)
         return gfx942_launch(kernel->code_object, grid, block, parameters, sizeof(struct kernel_call));
-    const struct kernel_table *table =
-        (void *)(uintptr_t)((const struct kernel_call *)parameters)->values[KERNEL_VALUE_TABLE];
+    const struct kernel_table *table = (void *)(uintptr_t)call.values[KERNEL_VALUE_TABLE];
     program_kernel_begin(table, kernel->cpu.memory, kernel->cpu.size);
     kernel_cpu_adder = program_kernel_add;
-    return kernel->traits & KERNEL_TRAIT_TRANSLATES ? program_kernel_run_translated(table, run_launch) : run_launch();
+    if (kernel->traits & KERNEL_TRAIT_TRANSLATES)
+        return program_kernel_run_translated(table, kernel->cpu.stacks, run_launch);
+    hide_host_arguments(&call);
+    return run_launch();
 }
 
 bool user_kernel_has_argument(const void *parameters, uint64_t number)
@@ -173,12 +188,15 @@ static bool write_text(const char *folder, const char *name, const char *text)
 
 static void *translate(const char *ptx)
 {
-    char folder[] = "/tmp/ptx-XXXXXX", command[512];
+    char folder[] = "/tmp/ptx-XXXXXX", command[1024];
     if (!mkdtemp(folder)) return NULL;
     snprintf(
         command, sizeof command,
-        "cd %s && python3 -S ptx2c.py <image.ptx >image.c && $(command -v cc || command -v clang) -O1 -w -shared "
-        "-fPIC -ffp-contract=off -fwrapv -fno-strict-aliasing -fno-math-errno -include ptx.h image.c -o image.so -lm",
+        "cd %s && kept=${MYCEL_FAKE_CACHE:-.}/$(cat ./* | sha256sum | head -c 64) && "
+        "if [ -e \"$kept\" ]; then exec cp \"$kept\" image.so; fi && "
+        "python3 -S ptx2c.py <image.ptx >image.c && $(command -v cc || command -v clang) -O1 -w -shared "
+        "-fPIC -ffp-contract=off -fwrapv -fno-strict-aliasing -fno-math-errno -include ptx.h image.c -o image.so -lm "
+        "-Wl,-Bsymbolic && cp image.so \"$kept.$$\" && mv \"$kept.$$\" \"$kept\"",
         folder);
     const bool made = write_text(folder, "ptx2c.py", translator) && write_text(folder, "ptx.h", translator_header) &&
                       write_text(folder, "image.ptx", ptx) &&
@@ -202,7 +220,8 @@ static bool open_ptx(const char *ptx, const char *name)
 
 // The CPU's image of a bundle among these bytes that has the code object. A bundle's end isn't known, so its reader
 // complains of the bytes behind it; it has read all images by then, and "reach" as one of them.
-static const struct kernel_image *find_source(const Elf64_Ehdr *object, struct slice bytes)
+// `heap`: the address from which `bytes` were copied, if only a queue's bundle counts; or 0.
+static const struct kernel_image *find_source(const Elf64_Ehdr *object, struct slice bytes, uintptr_t heap)
 {
     static struct kernel_bundle bundle;
     for (const uint8_t *at = bytes.data, *end = at + bytes.size; (at = memmem(at, (size_t)(end - at), "MYCK\1", 5));
@@ -211,6 +230,9 @@ static const struct kernel_image *find_source(const Elf64_Ehdr *object, struct s
         (void)!kernel_bundle_read(&bundle, (struct slice){at, (size_t)(end - at)});
         kernel->tabled = bundle.tabled;
         kernel->traits = 0;
+        kernel->pointers = 0;
+        for (uint32_t i = 0; i < bundle.signature.count && i < KERNEL_PARAMETERS_MAX; i++)
+            kernel->pointers |= (uint32_t)bundle.signature.parameters[i].pointer << i;
         for (uint32_t i = 0; i < bundle.image_count && i < KERNEL_IMAGES_MAX; i++) {
             const struct slice code = bundle.images[i].code;
             if (code.size > sizeof *object && !memcmp(code.data, object, sizeof *object) &&
@@ -220,7 +242,11 @@ static const struct kernel_image *find_source(const Elf64_Ehdr *object, struct s
             if (has_traits) memcpy(&kernel->traits, code.data + code.size - 2, 2);
             if (code.size > 4 && !strcmp(bundle.images[i].target, "reach")) memcpy(&kernel->tabled, code.data, 4);
         }
-        if (has_object) return kernel_bundle_image(&bundle, kernel_cpu_targets());
+        const struct kernel_image *image = has_object ? kernel_bundle_image(&bundle, kernel_cpu_targets()) : NULL;
+        if (!image) continue;
+        // Freed copies on a heap may be partly overwritten. The one in use was parsed, so a slice points to its image.
+        const uintptr_t slice[] = {heap + (uintptr_t)(image->code.data - bytes.data), image->code.size};
+        if (!heap || memmem(bytes.data, bytes.size, slice, sizeof slice)) return image;
     }
     return NULL;
 }
@@ -232,12 +258,12 @@ static const struct kernel_image *find_in_file(const Elf64_Ehdr *object)
     const int fd = open("bundle", O_RDONLY | O_CLOEXEC);
     void *bytes = fd < 0 || fstat(fd, &st) ? MAP_FAILED : mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
     if (fd >= 0) close(fd);
-    return bytes == MAP_FAILED ? NULL : find_source(object, (struct slice){bytes, (size_t)st.st_size});
+    return bytes == MAP_FAILED ? NULL : find_source(object, (struct slice){bytes, (size_t)st.st_size}, 0);
 }
 
 // A step's bundle is in shared memory, and a queue's on the heap. Other threads may unmap memory, so it is read as a
 // file.
-static bool open_source(const Elf64_Ehdr *object)
+static bool open_source(const Elf64_Ehdr *object, bool is_queued)
 {
     const struct kernel_image *image = find_in_file(object);
     FILE *maps = fopen("/proc/self/maps", "re");
@@ -248,7 +274,7 @@ static bool open_source(const Elf64_Ehdr *object)
         const bool is_heap = !strncmp(at, " rw-p", 5) && !strchr(at, '/');
         const bool is_searched = (is_heap || strstr(line, "/memfd:mycel")) && end - begin <= MAPPING_MOST;
         const ssize_t size = is_searched ? pread(memory, copy, end - begin, (off_t)begin) : 0;
-        if (size > 0) image = find_source(object, (struct slice){copy, (size_t)size});
+        if (size > 0) image = find_source(object, (struct slice){copy, (size_t)size}, is_queued ? begin : 0);
     }
     const bool opened = object->e_machine == EM_AMDGPU && image && !kernel_cpu_open(&kernel->cpu, image->code);
     kernel->shared_bytes = (int)kernel->cpu.size;
@@ -273,7 +299,7 @@ static int shared_bytes_of(const uint8_t *image)
 
 static bool open_amd(const void *image, const char *name)
 {
-    if (!gfx942_is_used()) return open_source(image);
+    if (!gfx942_is_used()) return open_source(image, true) || open_source(image, false);
     kernel->code_object = gfx942_open(image, name);
     kernel->shared_bytes = shared_bytes_of(image);
     return true;

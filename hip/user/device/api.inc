@@ -25,6 +25,10 @@
 struct dim3 {
     unsigned x, y, z;
     constexpr dim3(unsigned x = 1, unsigned y = 1, unsigned z = 1) : x(x), y(y), z(z) {}
+#ifdef MYCEL_EXTRA_NAMES
+    template <class = void> constexpr dim3(uint3 v) : x(v.x), y(v.y), z(v.z) {}
+    constexpr operator uint3() const { return {x, y, z}; }
+#endif
 };
 #else
 #include "mycel_c_vectors.h"
@@ -62,8 +66,13 @@ static inline int mycel_require_device(int device)
         const int mycel_error = (__VA_ARGS__);              \
         if (mycel_error) return (MYCEL_STATUS)mycel_error;  \
     } while (0)
-#define MYCEL_ENUM(name, ...)   typedef enum MYCEL_API(name) { __VA_ARGS__ } MYCEL_API(name)
-#define MYCEL_STRUCT(name, ...) typedef struct MYCEL_API(name) { __VA_ARGS__ } MYCEL_API(name)
+#ifdef __cplusplus  // a program's variable may hide a type, such as cudaPos, unless that has a typedef
+#define MYCEL_TAGGED(kind, name, ...) kind name __VA_ARGS__
+#else
+#define MYCEL_TAGGED(kind, name, ...) typedef kind name __VA_ARGS__ name
+#endif
+#define MYCEL_ENUM(name, ...)   MYCEL_TAGGED(enum, MYCEL_API(name), { __VA_ARGS__ })
+#define MYCEL_STRUCT(name, ...) MYCEL_TAGGED(struct, MYCEL_API(name), { __VA_ARGS__ })
 #define MYCEL_FOR_ANY(name, parameters, arguments) \
     template <class T> MYCEL_CALL(name) parameters { return MYCEL_API(name) arguments; }
 
@@ -122,6 +131,7 @@ MYCEL_STRUCT(FuncAttributes, size_t sharedSizeBytes, constSizeBytes, localSizeBy
 
 #define MYCEL_NUMBER_FIELD(field, cuda, hip, value) int field;
 #define MYCEL_SIZE_FIELD(field, cuda, hip, value)   size_t field;
+#define MYCEL_CONSTANT_FIELD(field, cuda, hip, value) field = value,
 typedef struct MYCEL_DEVICE_PROPERTIES {
     char name[256], gcnArchName[256];
     size_t totalGlobalMem;
@@ -138,9 +148,14 @@ typedef struct MYCEL_DEVICE_PROPERTIES {
     int maxTexture2DMipmap[2], maxTexture2DGather[2], maxTexture3D[3], maxTexture3DAlt[3], maxTexture1DLayered[2],
         maxTexture2DLayered[3], maxTextureCubemapLayered[2], maxSurface2D[2], maxSurface3D[3], maxSurface1DLayered[2],
         maxSurface2DLayered[3], maxSurfaceCubemapLayered[2];
+#if defined(MYCEL_EXTRA_NAMES) && defined(__cplusplus)  // constants, so that the layout stays
+    enum : int { MYCEL_ABSENT_FEATURES(MYCEL_CONSTANT_FIELD) };
+#endif
 } MYCEL_DEVICE_PROPERTIES;
 #define MYCEL_ATTRIBUTE_NAME(field, cuda, hip, value) MYCEL_ATTRIBUTE(cuda, hip),
-typedef enum MYCEL_DEVICE_ATTRIBUTE { MYCEL_ATTRIBUTES(MYCEL_ATTRIBUTE_NAME) } MYCEL_DEVICE_ATTRIBUTE;
+typedef enum MYCEL_DEVICE_ATTRIBUTE {
+    MYCEL_ATTRIBUTES(MYCEL_ATTRIBUTE_NAME) MYCEL_ABSENT_FEATURES(MYCEL_ATTRIBUTE_NAME)
+} MYCEL_DEVICE_ATTRIBUTE;
 
 // ---- errors and the device ----
 
@@ -204,6 +219,7 @@ MYCEL_CALL(DeviceGetAttribute)(int *answer, MYCEL_DEVICE_ATTRIBUTE attribute, in
     MYCEL_REQUIRE(answer != NULL);
     switch (attribute) {
         MYCEL_ATTRIBUTES(MYCEL_ATTRIBUTE_CASE)
+        MYCEL_ABSENT_FEATURES(MYCEL_ATTRIBUTE_CASE)
     default: return (MYCEL_STATUS)mycel_host_fail(MYCEL_HOST_VALUE, "the device has no such attribute");
     }
     return (MYCEL_STATUS)mycel_require_device(device);
@@ -274,6 +290,9 @@ MYCEL_CALL(ProfilerStop)(void) { return (MYCEL_STATUS)0; }
 #include "mycel_api_memory.h"
 #include "mycel_api_launches.h"
 
-#ifdef MYCEL_PROGRAM
+#if defined(MYCEL_PROGRAM) || defined(MYCEL_EXTRA_NAMES)
 #include <mycel_texture.h>
+#endif
+#ifdef MYCEL_EXTRA_NAMES
+#include <mycel_extra/runtime.h>
 #endif

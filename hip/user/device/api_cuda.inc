@@ -74,6 +74,7 @@
     X(ErrorSystemNotReady, 802, "the system isn't ready")                                                        \
     X(ErrorSystemDriverMismatch, 803, "the drivers don't match")                                                 \
     X(ErrorTimeout, 909, "a wait timed out")                                                                     \
+    MYCEL_EXTRA_CUDA_ERRORS(X)                                                                                   \
     X(ErrorApiFailureBase, 10000, "the driver failed")
 #define MYCEL_DIALECT_PROPERTIES(X)
 #define MYCEL_DIALECT_FIELDS
@@ -129,4 +130,8 @@ typedef enum cudaError cudaError;
 template <class = void> static inline float rsqrtf(float x) { return 1 / __builtin_sqrtf(x); }
 template <class = void> static inline float rsqrt(float x) { return 1 / __builtin_sqrtf(x); }
 template <class T> static inline double rsqrt(T x) { return 1 / __builtin_sqrt(x); }
+#endif
+
+#ifdef MYCEL_EXTRA_NAMES
+#include <mycel_extra/cuda.h>
 #endif

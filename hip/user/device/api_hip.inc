@@ -18,6 +18,9 @@
 #else
 #define MYCEL_LAUNCH_LINKAGE static inline
 #endif
+#if defined(MYCEL_WHOLE) && !defined(MYCEL_HIP)  // whole.inc has given this name to CUDA's launches
+#define hipLaunchKernel mycel_hip_launch_kernel
+#endif
 #define MYCEL_TYPE_NAME(name)      hip##name##_t
 #define MYCEL_MAKE(name)           make_hip##name
 #define MYCEL_POINTER_ATTRIBUTES   hipPointerAttribute_t
@@ -222,3 +225,7 @@ MYCEL_FILLS(MemsetD32, int)
     do {                                                              \
         kernel<<<(grid), (block), (shared), (stream)>>>(__VA_ARGS__); \
     } while (0)
+
+#ifdef MYCEL_EXTRA_NAMES
+#include <mycel_extra/hip.h>
+#endif

@@ -5,6 +5,13 @@
 // The same on all machines, so that a program that sizes its grids by them gives the same bits.
 enum { MYCEL_PROCESSORS = 16, MYCEL_RESIDENT_THREADS = 2048, MYCEL_SHARED_BYTES = 48 << 10 };
 
+#ifdef MYCEL_EXTRA_NAMES
+#include <mycel_extra/tables.h>
+#else
+#define MYCEL_ABSENT_FEATURES(X)
+#define MYCEL_EXTRA_CUDA_ERRORS(X)
+#endif
+
 // Field, CUDA's attribute, HIP's attribute, value.
 #define MYCEL_PROPERTIES(X)                                                                                      \
     X(maxThreadsPerBlock, MaxThreadsPerBlock, MaxThreadsPerBlock, 1024)                                          \

@@ -273,3 +273,7 @@ struct BlockStore {
 
 }
 namespace hipcub = cub;
+
+#ifdef MYCEL_EXTRA_NAMES
+#include <mycel_extra/cub.h>
+#endif

@@ -1,6 +1,6 @@
 // Entry of an image, behind the user's source. The driver defines MYCEL_LAUNCH as the call of the user's kernel, and
 // MYCEL_FIBERS if its threads wait for each other; MYCEL_MARKS if the module will get marks (marks.h); MYCEL_POLLS if
-// they may wait in loops (waiting.h).
+// they may wait in loops (waiting.h), and then MYCEL_STEADY as 0 or 1 (steady_loops.h).
 
 MYCEL_SOURCE_END
 
@@ -109,7 +109,7 @@ MYCEL_MARK void mycel_mark_meet();
 #define MYCEL_PLACE_MARKS mycel_mark_move(0), mycel_mark_meet()
 #endif
 #ifdef MYCEL_POLLS
-#define MYCEL_POLL_MARKS mycel_mark_poll(nullptr), mycel_mark_progress()
+#define MYCEL_POLL_MARKS mycel_mark_poll(nullptr, 0), mycel_mark_progress()
 #else
 #define MYCEL_POLL_MARKS (void)0
 #endif
@@ -319,6 +319,7 @@ MYCEL_MARK void mycel_mark_meet() { mycel_shuffle(0, mycel_this_unit % 32); }
 // A poll that repeats its thread's last one at that address is idle. A thread with many of them lets the block's others
 // run, and with twice as many ends the block's turn (arrays/waiting_blocks.h). Until then, all keep their usual order.
 enum { MYCEL_IDLE = 256, MYCEL_PATIENT = 4096 * MYCEL_IDLE, MYCEL_IMPATIENT = 16 * MYCEL_IDLE, MYCEL_SEEN = 2048 };
+extern "C" void mycel_trace(const void *at, uint64_t size, unsigned kind);
 static mycel_block_turn *mycel_this_turn;
 static uint64_t mycel_seen[MYCEL_SEEN];
 static unsigned mycel_idle[MYCEL_UNITS], mycel_poller, mycel_idle_alone;  // the last: since another thread has polled
@@ -334,8 +335,11 @@ __attribute__((noinline)) static void mycel_give_way(bool ends_turn)
 }
 
 // Other polls count a little, since two addresses may drive each other out of the table.
-static void mycel_mark_poll(const volatile void *at)
+// `size` 0: the access is no way to wait, or is a fence or the clock if `at` is null.
+static void mycel_mark_poll(const volatile void *at, unsigned size)
 {
+    if (__builtin_expect(mycel_this_turn->reports_polls, 0) && (size || !at))
+        mycel_trace((const void *)at, size, MYCEL_TRACE_READ);
     const unsigned unit = mycel_this_unit;
     const uint64_t poll = (uintptr_t)at << 18 | unit << 8 | (at ? *(const volatile unsigned char *)at : 0);
     uint64_t &seen = mycel_seen[((uintptr_t)at / 4 + unit * 67) % MYCEL_SEEN];
@@ -381,6 +385,9 @@ MYCEL_INLINE void mycel_run_block(char *stacks, bool reverse)
 #if MYCEL_LANES > 1
     if (mycel_runs_block()) return mycel_lanes(0, 0);
 #endif
+#ifdef MYCEL_TRACES_THREADS
+    ((mycel_block_turn *)stacks)->yield = mycel_yield;
+#endif
     for (unsigned unit = 0; unit < MYCEL_UNITS; unit++) {
         const unsigned after = (unit + 1) % MYCEL_UNITS, before = (unit + MYCEL_UNITS - 1) % MYCEL_UNITS;
         // 64 KiB for each thread. The tops differ in their low bits, or they would share a few lines of the cache.
@@ -399,13 +406,23 @@ MYCEL_INLINE void mycel_run_block(char *stacks, bool reverse)
     mycel_alive = MYCEL_UNITS;
     mycel_switch(MYCEL_UNITS, reverse ? MYCEL_UNITS - 1 : 0);
 }
+#elif defined(MYCEL_TRACES_THREADS)
+MYCEL_INLINE void mycel_run_block(char *stacks, bool)
+{
+    const unsigned only = ((const mycel_block_turn *)stacks)->only_thread;
+#pragma clang loop unroll(disable)
+    for (unsigned unit = only ? only - 1 : 0; unit < (only ? only : MYCEL_UNITS); unit++) {
+        MYCEL_TRACE(THREAD, unit);
+        mycel_unit(mycel_this_unit = unit);
+    }
+}
 #else
 MYCEL_INLINE void mycel_run_block(char *, bool reverse)
 {
     const unsigned step = reverse ? -1 : 1;
 #pragma clang loop unroll(disable)
     for (unsigned unit = reverse ? MYCEL_UNITS - 1 : 0; unit < MYCEL_UNITS; unit += step)
-        MYCEL_TRACE(THREAD, unit), mycel_unit(mycel_this_unit = unit);
+        mycel_unit(mycel_this_unit = unit);
 }
 #endif
 
@@ -457,6 +474,7 @@ extern "C" void mycel_kernel(const mycel_call *call, unsigned count, char *stack
 {
 #ifdef MYCEL_POLLS  // `count` is 1
     mycel_this_turn = (mycel_block_turn *)stacks;
+    mycel_this_turn->is_steady = MYCEL_STEADY;
     if (mycel_this_turn->is_waiting)
         return mycel_this_turn->is_waiting = false, mycel_switch(MYCEL_UNITS, mycel_poller);
 #endif

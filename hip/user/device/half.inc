@@ -230,3 +230,7 @@ MYCEL_THROUGH_FLOATS(rint, rintf(x))
 MYCEL_SMALL_ATOMICS(__half, __half2)
 MYCEL_SMALL_ATOMICS(__nv_bfloat16, __nv_bfloat162)
 #endif
+
+#ifdef MYCEL_EXTRA_NAMES
+#include <mycel_extra/half.h>
+#endif

@@ -12,9 +12,9 @@
 #define MYCEL_LINK extern "C" inline MYCEL_ON_DEVICE __attribute__((always_inline))
 
 #ifdef MYCEL_POLLS  // entry.inc
-static void mycel_mark_poll(const volatile void *at), mycel_mark_progress(), mycel_mark_swap();
+static void mycel_mark_poll(const volatile void *at, unsigned size), mycel_mark_progress(), mycel_mark_swap();
 #else
-MYCEL_INLINE void mycel_mark_poll(const volatile void *) {}
+MYCEL_INLINE void mycel_mark_poll(const volatile void *, unsigned) {}
 MYCEL_INLINE void mycel_mark_progress() {}
 MYCEL_INLINE void mycel_mark_swap() {}
 #endif
@@ -43,7 +43,12 @@ MYCEL_LINK void mycel_link_hit(mycel_hits *hits, uint64_t value) { mycel_hit(hit
 MYCEL_LINK uint64_t mycel_link_clock() { __builtin_trap(); }  // a GPU leaves such a launch to the cores
 #else
 extern "C" uint64_t mycel_clock();
-MYCEL_LINK uint64_t mycel_link_clock() { return mycel_mark_poll(nullptr), mycel_mark_progress(), mycel_clock(); }
+MYCEL_LINK uint64_t mycel_link_clock()
+{
+    mycel_mark_poll(nullptr, 0);
+    mycel_mark_progress();
+    return mycel_clock();
+}
 #endif
 
 #if defined(MYCEL_NVIDIA)  // KERNEL_VALUE_TABLE of buffers.h
@@ -154,7 +159,7 @@ template <class T, class Signed> MYCEL_INLINE T mycel_change_by(MYCEL_ATOMIC T *
     }
     return expected;
 #else
-    mycel_mark_poll(at);
+    mycel_mark_poll(at, operation == MYCEL_ATOMIC_ADD && value ? 0 : sizeof *at);
     const T old = *at;
     switch (operation) {
     case MYCEL_ATOMIC_ADD: *at = old + value; break;
@@ -185,7 +190,7 @@ MYCEL_LINK uint64_t mycel_link_atomic64(void *at, int operation, uint64_t value,
 MYCEL_LINK void mycel_link_fence()
 {
     MYCEL_TRACE(VOLATILE, 0);
-    mycel_mark_poll(nullptr);
+    mycel_mark_poll(nullptr, 0);
 #if defined(MYCEL_USAGE)
     mycel_fence();
 #elif defined(MYCEL_NVIDIA)

@@ -33,6 +33,11 @@ struct mycel_block_turn {
     unsigned has_progressed;  // a thread has ended, has changed what others may poll, or waits for the clock
     unsigned is_impatient;    // threads of this launch have waited, so a few idle polls end a turn
     unsigned locks_atomics;   // only for an image with MYCEL_LOCKS: other cores change the same arrays now
+    // ---- 1.4 neither sets nor reads these ----
+    unsigned reports_polls;   // the image reports each poll as a READ, and each fence as one of no bytes
+    unsigned is_steady;       // it sets this if only a change of what it polls can end its loops (steady_loops.h)
+    unsigned only_thread;     // unless 0, a traced image without `yield` runs only the thread with this number less 1
+    void (*yield)(void);      // a traced image whose threads take turns sets it; the tracer may call it
 };
 
 // What a launch prints, in words of 64 bits. A text ends with a NUL, and is padded to whole words.

@@ -214,3 +214,7 @@ MYCEL_DISTRIBUTIONS(hiprand)
     using name##StatePhilox4_32_10_t = mycel_philox<is_hip>;
 MYCEL_STATES(curand, false)
 MYCEL_STATES(hiprand, true)
+
+#ifdef MYCEL_EXTRA_NAMES
+#include <mycel_extra/random.h>
+#endif

@@ -90,13 +90,28 @@ MYCEL_SPARE int __syncthreads_and(int yes) { return __syncthreads_count(!yes) ==
 namespace cooperative_groups {
 
 // The whole block, or a part of a warp. Tiles have a power of 2 as their size.
+#ifdef MYCEL_EXTRA_NAMES
+struct __attribute__((abi_tag("lanes"))) thread_group {
+    unsigned mycel_size;
+    bool mycel_is_block;
+    unsigned mycel_lanes;  // of a coalesced group, or 0
+    __device__ unsigned thread_rank() const
+    {
+        return mycel_is_block ? mycel_thread() : __popc(mycel_mask() & ((1u << __lane_id()) - 1));
+    }
+    __device__ unsigned mycel_mask() const
+    {
+        return mycel_lanes ? mycel_lanes : ~0u >> (32 - mycel_size) << (__lane_id() & -mycel_size);
+    }
+#else
 struct thread_group {
     unsigned mycel_size;
     bool mycel_is_block;
-    __device__ unsigned size() const { return mycel_size; }
-    __device__ unsigned num_threads() const { return mycel_size; }
     __device__ unsigned thread_rank() const { return mycel_thread() & (mycel_is_block ? ~0u : mycel_size - 1); }
     __device__ unsigned mycel_mask() const { return ~0u >> (32 - mycel_size) << (__lane_id() & -mycel_size); }
+#endif
+    __device__ unsigned size() const { return mycel_size; }
+    __device__ unsigned num_threads() const { return mycel_size; }
     __device__ void sync() const
     {
         if (mycel_is_block) __syncthreads();
@@ -130,6 +145,17 @@ struct grid_group {
     static __device__ dim3 block_index() { return blockIdx; }
     static __device__ dim3 dim_blocks() { return gridDim; }
     static __device__ dim3 group_dim() { return gridDim; }
+#ifdef MYCEL_EXTRA_NAMES
+    static __device__ dim3 dim_threads()
+    {
+        return {gridDim.x * blockDim.x, gridDim.y * blockDim.y, gridDim.z * blockDim.z};
+    }
+    static __device__ dim3 thread_index()
+    {
+        return {blockIdx.x * blockDim.x + threadIdx.x, blockIdx.y * blockDim.y + threadIdx.y,
+                blockIdx.z * blockDim.z + threadIdx.z};
+    }
+#endif
     static __device__ void sync() MYCEL_REFUSED(MYCEL_NO_GRID);
 };
 MYCEL_SPARE grid_group this_grid() { return {}; }
@@ -152,6 +178,16 @@ template <unsigned count, class Parent = void> struct thread_block_tile {
     static __device__ unsigned ballot(int yes) { return __ballot_sync(mycel_mask(), yes) >> (__lane_id() & -count); }
     static __device__ int any(int yes) { return ballot(yes) != 0; }
     static __device__ int all(int yes) { return ballot(!yes) == 0; }
+#ifdef MYCEL_EXTRA_NAMES
+    template <class T> static __device__ unsigned match_any(T x)
+    {
+        return __match_any_sync(mycel_mask(), x) >> (__lane_id() & -count);
+    }
+    template <class T> static __device__ unsigned match_all(T x, int &are_equal)
+    {
+        return __match_all_sync(mycel_mask(), x, &are_equal) >> (__lane_id() & -count);
+    }
+#endif
     template <class P> __device__ operator thread_block_tile<count, P>() const { return {mycel_rank, mycel_tiles}; }
     __device__ operator thread_group() const { return {count, false}; }
 };

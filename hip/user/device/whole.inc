@@ -62,10 +62,17 @@ __device__ void mycel_link_print(void *buffer, const char *format, const uint64_
                                  unsigned strings);
 }
 
+#ifdef MYCEL_EXTRA_NAMES
+struct uint3;
+#define MYCEL_OR_UINT3 = uint3  // for a braced list
+#else
+#define MYCEL_OR_UINT3
+#endif
 struct dim3 {
     unsigned x, y, z;
     __host__ __device__ constexpr dim3(unsigned x = 1, unsigned y = 1, unsigned z = 1) : x(x), y(y), z(z) {}
-    template <class V, class = char[sizeof(V) == 12 && __is_same(typename V::mycel_vector, unsigned) ? 1 : -1]>
+    template <class V MYCEL_OR_UINT3,
+              class = char[sizeof(V) == 12 && __is_same(typename V::mycel_vector, unsigned) ? 1 : -1]>
     __host__ __device__ constexpr dim3(V v) : x(v.x), y(v.y), z(v.z) {}
     template <class V, class = char[sizeof(V) == 12 && __is_same(typename V::mycel_vector, unsigned) ? 1 : -1]>
     __host__ __device__ constexpr operator V() const { return {x, y, z}; }  // uint3
@@ -123,6 +130,9 @@ MYCEL_INLINE __attribute__((noreturn)) void __assert_fail(const char *, const ch
 {
     __builtin_trap();
 }
+#ifdef MYCEL_EXTRA_NAMES
+#include <mycel_extra/language.h>
+#endif
 #include <cassert>
 #include <math.h>
 #include <stdio.h>
@@ -186,7 +196,7 @@ static void *mycel_register(const void *const *wrapper)
 }
 #endif
 #endif
-MYCEL_CALLED void __hipUnregisterFatBinary(void *) {}  // destructors of static objects may still launch
+MYCEL_CALLED void __hipUnregisterFatBinary(void *unit) { mycel_host_retire(unit); }
 MYCEL_CALLED int __hipRegisterFunction(void *unit, const void *handle, const char *name, const char *, int, void *,
                                        void *, void *, void *, void *)
 {

@@ -137,6 +137,9 @@ int main(void)
     const struct CMUnitTest tests[] = {cmocka_unit_test(full_gpus_give_up_memory_and_lose_nothing),
                                        cmocka_unit_test(a_lent_gpu_offers_its_free_memory_less_a_margin),
                                        cmocka_unit_test(another_thread_may_ask_for_the_home)};
-    if ((control = fake_use())) control->memory = CARD, control->memory_is_each = control->late = true;
+    if ((control = fake_use())) {
+        control->memory = CARD;
+        control->late = true;
+    }
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

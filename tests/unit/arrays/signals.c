@@ -1,7 +1,11 @@
 // Handlers of faults beside those of other libraries. SIGTRAP stands for all five, since cmocka leaves it alone.
 #include "unit_test.h"
 
+#include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include "arrays/signals.h"
 
@@ -68,11 +72,66 @@ static void a_handler_that_signal_restores_gets_its_flags_back(void **state)
     assert_string_equal(handlers_of(true), "o");
 }
 
+static int notes;  // a pipe to the parent
+
+static void tell_mask(int number)
+{
+    sigset_t blocked;
+    pthread_sigmask(SIG_BLOCK, NULL, &blocked);
+    const char letter = (char)('0' + sigismember(&blocked, SIGTRAP) + 2 * sigismember(&blocked, SIGUSR1));
+    if (write(notes, &letter, 1) != 1) _exit(1);
+}
+
+// A child sets the action, and gets two foreign signals. Returns the handlers' notes, and then how it ended.
+static void run_child(const struct sigaction *action, bool is_chained, bool claims, char told[static 16])
+{
+    int ends[2], status;
+    assert_int_equal(pipe(ends), 0);
+    const pid_t child = fork();
+    if (!child) {
+        notes = ends[1];
+        is_own_fault = false;
+        setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+        signal(SIGTRAP, tell_mask);  // the same function, with other flags
+        if (claims) array_signals_claim(own);
+        sigaction(SIGTRAP, action, NULL);
+        if (claims) array_signals_claim(own);
+        if (is_chained)
+            sigaction(SIGTRAP, &(struct sigaction){.sa_sigaction = chaining, .sa_flags = SA_SIGINFO}, &before_chaining);
+        if (claims) array_signals_claim(own);
+        (void)handlers_of(false);
+        if (claims && strcmp(handlers_of(true), "o") != 0) _exit(1);
+        (void)handlers_of(false);
+        _exit(0);
+    }
+    close(ends[1]);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    const ssize_t size = read(ends[0], told, 8);
+    assert_in_range(size, 1, 8);
+    snprintf(told + size, 8, " %d", WIFSIGNALED(status) ? -WTERMSIG(status) : WEXITSTATUS(status));
+    close(ends[0]);
+}
+
+// Linux itself is the reference: the same child without a claim.
+static void a_replaced_handler_keeps_its_flags_and_mask(void **state)
+{
+    static const unsigned flags[] = {0, SA_RESETHAND, SA_NODEFER, SA_RESETHAND | SA_NODEFER};
+    for (uint32_t way = 0; way < 16; way++) {
+        struct sigaction action = {.sa_handler = tell_mask, .sa_flags = (int)flags[way % 4]};
+        char expected[16], found[16];
+        if (way & 4) sigaddset(&action.sa_mask, SIGUSR1);
+        run_child(&action, way & 8, false, expected);
+        run_child(&action, way & 8, true, found);
+        assert_string_equal(found, expected);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(foreign_faults_reach_each_handler_once),
         cmocka_unit_test(a_handler_that_signal_restores_gets_its_flags_back),
+        cmocka_unit_test(a_replaced_handler_keeps_its_flags_and_mask),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

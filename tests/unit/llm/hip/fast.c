@@ -265,7 +265,7 @@ static void gpus_stay_within_the_bounds(void **state)
 
 static int setup(void **state)
 {
-    control = fake_use();
+    control = fake_use_with_host_memory();
     return 0;
 }
 

@@ -174,14 +174,16 @@ static void every_call_may_fail(void **state)
     static const char *const harmless[] = {
         "version",         "name",      "memory",        "pci",          "attribute",    "error_text",
         "event_wait",      "event_ms",  "event_close",   "stream_close", "module_close", "free",
-        "context_release", "host_free", "context_flags", "device_flags", "memory_left",  "function_attribute"};
+        "context_release", "host_free", "context_flags", "device_flags", "memory_left",  "function_attribute",
+        "occupancy"};
     for (int amd = 0; amd < 2; amd++) {
         const char *name = amd ? "amd:1" : "nvidia:0";
         for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
             bool may = false;
             for (size_t h = 0; h < sizeof harmless / sizeof *harmless; h++) may |= !strcmp(harmless[h], calls[i]);
             if (!strcmp(calls[i], amd ? "context_hold" : "device_set") || (amd && !strcmp(calls[i], "context_set")))
-                continue;  // the other vendor's
+                continue;                             // the other vendor's
+            if (!strcmp(calls[i], "init")) continue;  // a process calls it once
             for (unsigned after = 0; after < 4; after++) {
                 again();
                 control->fail = calls[i];
@@ -366,6 +368,7 @@ static void memory_runs_out(void **state)
 static void filling_keeps_a_negative_zero(void **state)
 {
     if (!control) skip();
+    control->reaches_host = true;
     struct hip_device *d;
     struct hip_stream *s;
     const float a = -0x1p-100f, b = 0x1p-100f;  // their product rounds to -0

@@ -104,13 +104,20 @@ UNUSED static void naive_same(const char *what, const float *expected, const flo
     }
 }
 
-// The GPUs' kernels, emulated: the host's memory is as good as the device's there.
+// As fake_use, for tests that give the same arrays to the CPU's kernels and to the emulated ones.
+UNUSED static struct fake_control *fake_use_with_host_memory(void)
+{
+    struct fake_control *fake = fake_use();
+    if (fake) fake->reaches_host = true;
+    return fake;
+}
+
 UNUSED static void on_fake_device(void (*test)(struct hip_stream *s))
 {
     struct hip_device *d;
     struct hip_stream *s;
     char why[HIP_WHY_SIZE];
-    if (!fake_use()) return;
+    if (!fake_use_with_host_memory()) return;
     if (hip_device_open_told("nvidia", NULL, &d, why, sizeof why)) fail_msg("%s", why);
     assert_int_equal(hip_stream_open(d, &s), CORE_ERR_OK);
     test(s);

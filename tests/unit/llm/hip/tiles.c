@@ -252,16 +252,16 @@ static void training_waits_for_the_test_of_the_hardware(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_crash_is_remembered),  // it forks, so it comes before any use of the driver
         cmocka_unit_test_setup(nvidia_has_the_bits_of_the_cpu, begin),
         cmocka_unit_test_setup(amd_has_the_bits_of_the_cpu, begin),
         cmocka_unit_test_setup(each_type_is_checked_at_its_first_use, begin),
         cmocka_unit_test_setup(a_wrong_bit_is_remembered, begin),
-        cmocka_unit_test_setup(a_crash_is_remembered, begin),
         cmocka_unit_test_setup(only_a_failure_of_matrix_units_is_held_against_them, begin),
         cmocka_unit_test_setup(a_check_without_memory_waits, begin),
         cmocka_unit_test_setup(training_waits_for_the_test_of_the_hardware, begin),
     };
-    control = fake_use();
+    control = fake_use_with_host_memory();
     if (!mkdtemp(folder)) return 1;
     hip_checks_keep_in(folder);
     const int failed = cmocka_run_group_tests(tests, NULL, NULL);
