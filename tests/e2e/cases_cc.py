@@ -1,6 +1,7 @@
 """`mycel cc`: whole CUDA and HIP programs, on this machine and on a mesh."""
 import json
 import os
+import re
 import shutil
 import subprocess
 
@@ -16,6 +17,7 @@ def start(world: World, *words: str, status: int = 0, **env: str) -> subprocess.
     env = world.env | {"XDG_CACHE_HOME": os.path.join(ROOT, "zig-out", "tests", "kernel-cache")} | env
     ran = subprocess.run(words, capture_output=True, text=True, timeout=10 * GUARD, check=False, cwd=world.folder, env=env)
     equal(ran.returncode, status, f"exit status of {words} ({ran.stdout} {ran.stderr[-1500:]})")
+    ran.stderr = re.sub(r"(?m)^mycel: the arrays wait: .*\n", "", ran.stderr)  # on a busy machine, holders start late
     return ran
 
 

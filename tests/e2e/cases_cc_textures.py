@@ -168,6 +168,7 @@ def a_program_keeps_its_own_texture(world: World) -> None:
     """Other kinds of textures are refused by their names."""
     start(world, world.binary, "cc", world.file("own.hip", OWN_NAMES))
     equal(start(world, "./a.out").stdout, "7\n", "the output")
+    start(world, world.binary, "cc", "-c", world.file("variables.cu", "float *cudaArray, *cudaPos;\nint cudaExtent, cudaMemoryType;\ncudaArray_t array;"))
     source = "texture<float, 3> volume;\n__global__ void k(cudaTextureObject_t t, float *x) { *x = tex3D<float>(t, 0, 0, 0); surf2Dwrite(1, 0, 0, 0); }"
     said = start(world, world.binary, "cc", "-c", world.file("other.cu", source), status=1).stderr
     expect(all(name in said for name in ("3D, layered and cubemap", "only tex1Dfetch, tex1D and tex2D", "'surf2Dwrite'")), said)

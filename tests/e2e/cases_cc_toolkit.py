@@ -1,6 +1,7 @@
 """`mycel cc --toolkit`: projects that build as they are, with nvcc's dialect and flags, OpenMP and -rdc."""
 import os
 import shutil
+import signal
 
 import cc_toolkit_sources as sources
 from cases_cc import start
@@ -115,6 +116,33 @@ def openmp_prints_what_gcc_prints(world: World) -> None:
                '#pragma omp ordered depend(sink: i - 1)\na[i] = 2 * a[i - 1];\n#pragma omp ordered depend(source)\n}\nprintf("%d\\n", a[8]); }\n')
     ran = start(world, world.binary, "cc", "-fopenmp", "chain.cu", "--run")
     expect(ran.stdout == "256\n" and "runs on one thread" in ran.stderr, f"a construct that release 1.3 ran: {ran.stdout} {ran.stderr}")
+
+
+@case
+def openmp_builds_what_clang_alone_refuses(world: World) -> None:
+    """With threads where that can be, and else with a warning. Results are those of g++, and a real mistake gets Clang's errors once."""
+    for name, text in sources.OPENMP_OF_GCC.items():
+        world.file(name, text)
+    for files, is_serial in ((["target.cu"], False), (["wide.cu"], False), (["lambda.cu", "team.cpp"], False), (["binding.cu", "team.cpp"], True),
+                             (["guarded.cu"], True)):
+        start(world, "g++", "-std=c++20", "-fopenmp", "-D__global__=", "-x", "c++", *files, "-o", "reference")
+        result, threads = start(world, "./reference", OMP_NUM_THREADS="3").stdout.split()
+        said = start(world, world.binary, "cc", "-std=c++20", "-fopenmp", *files).stderr
+        expect(("runs on one thread" in said) == is_serial and "error" not in said, f"the messages for {files}: {said}")
+        equal(start(world, "./a.out", OMP_NUM_THREADS="3").stdout.split(), [result, "1" if is_serial else threads], f"the result and threads of {files}")
+    start(world, world.binary, "cc", "-std=c++20", "-fopenmp", "binding.cu", "team.cpp")
+    expect(start(world, "./a.out").stderr.count("asks for 4 threads and gets one") == 1, "a program isn't told that it has one thread")
+    said = start(world, world.binary, "cc", "-fopenmp", "mistaken.cu", status=1).stderr
+    expect(said.count("undeclared identifier 'typo'") == 1 and "one thread" not in said, said)
+
+
+@case
+def a_crash_handler_runs_as_without_kernels(world: World) -> None:
+    """One with SA_RESETHAND runs once, and so does one that has a fault itself. Then the program ends by the signal."""
+    world.file("crash.cu", sources.CRASH_HANDLER)
+    start(world, world.binary, "cc", "crash.cu")
+    for way in ("once", "faulty"):
+        equal(start(world, "sh", "-c", f"ulimit -c 0; exec ./a.out {way}", status=-signal.SIGSEGV).stdout, "crashed\n", f"the output of the handler '{way}'")
 
 
 @case

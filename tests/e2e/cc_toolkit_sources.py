@@ -203,3 +203,114 @@ int main(int words, char **all)
     printf(" %d %d %d %d %d %d %d %d %d\n", counted, named, copied, inner, parts, chain, looped, end, result);
 }
 """
+
+# Files that g++ takes with -fopenmp. Each program prints a result, and the number of its threads.
+OPENMP_OF_GCC = {
+    "target.cu": r"""#include <omp.h>
+#include <stdio.h>
+int main()
+{
+    long sum = 0, a[100];
+    int threads = 0;
+#pragma omp target teams distribute parallel for reduction(+ : sum) map(from : a)
+    for (int i = 0; i < 100; i++) sum += a[i] = i;
+#pragma omp parallel reduction(+ : threads)
+    threads++;
+    printf("%ld %d\n", sum + a[7], threads);
+}
+""",
+    "wide.cu": r"""#include <omp.h>
+#include <stdio.h>
+int main()
+{
+    long double sum = 0;
+    __int128 count = 0;
+#pragma omp parallel for reduction(+ : sum)
+    for (int i = 0; i < 100000; i++) {
+        sum += i;
+#pragma omp atomic
+        count += 2;
+    }
+    printf("%.0Lf %d\n", sum + (long)count, omp_get_max_threads());
+}
+""",
+    "team.cpp": r"""#include <omp.h>
+#include <stdio.h>
+void add(long *sum);
+int main()
+{
+    long sum = 0;
+    int threads = 0;
+    omp_set_num_threads(4);
+#pragma omp parallel num_threads(omp_get_max_threads() + 1)
+    {
+#pragma omp single
+        threads = omp_get_num_threads();
+#pragma omp for
+        for (int i = 0; i < 300000; i++) add(&sum);
+    }
+    printf("%ld %d\n", sum, threads);
+}
+""",
+    "lambda.cu": r"""#include <utility>
+void add(long *sum)
+{
+    auto [width, height] = std::pair<int, int>(3, 4);
+    __atomic_fetch_add(sum, [&] { return width * height; }(), __ATOMIC_RELAXED);
+}
+""",
+    "binding.cu": r"""#include <omp.h>
+#include <utility>
+void add(long *sum)
+{
+    auto [width, height] = std::pair<int, int>(3, 4);
+    omp_lock_t lock;
+    omp_init_lock(&lock);
+#pragma omp parallel for if (0)
+    for (int i = 0; i < 2; i++) {
+#pragma omp atomic
+        *sum += width * height;
+    }
+    omp_destroy_lock(&lock);
+}
+""",
+    "guarded.cu": r"""#include <omp.h>
+#include <stdio.h>
+__global__ void unused() {}
+int main()
+{
+#ifdef _OPENMP
+    omp_pause_resource_all(omp_pause_soft);
+#endif
+    printf("7 %d\n", omp_get_max_threads());
+}
+""",
+    "mistaken.cu": "#include <omp.h>\nint main() {\n#pragma omp parallel\ntypo(); }\n",
+}
+
+CRASH_HANDLER = r"""#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+__global__ void set(int *x) { *x = 1; }
+static int *volatile nowhere;
+static bool is_faulty;
+static void report(int)
+{
+    static int calls;
+    if (++calls > 3 || write(1, "crashed\n", 8) != 8) _exit(9);
+    if (is_faulty) *nowhere = 1;
+}
+int main(int, char **words)
+{
+    int *x;
+    struct sigaction action = {};
+    is_faulty = !strcmp(words[1], "faulty");
+    action.sa_handler = report;
+    action.sa_flags = is_faulty ? 0 : SA_RESETHAND;
+    sigaction(SIGSEGV, &action, NULL);
+    cudaMalloc(&x, sizeof *x);
+    set<<<1, 1>>>(x);
+    cudaDeviceSynchronize();
+    *nowhere = 1;
+}
+"""

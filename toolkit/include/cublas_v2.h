@@ -26,3 +26,7 @@
 
 typedef cudaDataType cublasDataType_t;
 typedef cublasStatus_t cublasStatus;
+
+#ifdef MYCEL_EXTRA_NAMES
+#include <mycel_extra/cublas.h>
+#endif

@@ -10,3 +10,17 @@
 #define MYCEL_RAND(name)  curand##name
 #define MYCEL_NAMED(name) CURAND_##name
 #include "mycel_generators.h"
+
+#ifdef MYCEL_EXTRA_NAMES
+#define CURAND_VER_MAJOR 10
+#define CURAND_VER_MINOR 3
+#define CURAND_VER_PATCH 0
+#define CURAND_VER_BUILD 0
+static inline curandStatus_t curandGetProperty(libraryPropertyType part, int *value)
+{
+    const int parts[] = {CURAND_VER_MAJOR, CURAND_VER_MINOR, CURAND_VER_PATCH};
+    if (!value || (unsigned)part > PATCH_LEVEL) return CURAND_STATUS_OUT_OF_RANGE;
+    *value = parts[part];
+    return CURAND_STATUS_SUCCESS;
+}
+#endif

@@ -10,14 +10,11 @@
 #include "mycel_library_calls.h"
 #include "mycel_tools.h"
 
-#ifdef __cplusplus
 #define MYCEL_BLAS_C float2
 #define MYCEL_BLAS_Z double2
-#else
-typedef struct { float x, y; } cuComplex, cuFloatComplex, hipComplex, hipFloatComplex;
-typedef struct { double x, y; } cuDoubleComplex, hipDoubleComplex;
-#define MYCEL_BLAS_C cuComplex
-#define MYCEL_BLAS_Z cuDoubleComplex
+#ifndef __cplusplus
+typedef float2 cuComplex, cuFloatComplex, hipComplex, hipFloatComplex;
+typedef double2 cuDoubleComplex, hipDoubleComplex;
 #endif
 
 #define MYCEL_BLAS_STATUSES(X)                                                                                       \

@@ -310,28 +310,28 @@ struct DeviceSelect {
 
 // A DoubleBuffer gets the result in its other half.
 struct DeviceRadixSort {
-#define MYCEL_BITS int begin = 0, int end = 8 * sizeof(Key), MYCEL_LAST
+#define MYCEL_SPAN int begin = 0, int end = 8 * sizeof(Key), MYCEL_LAST
 #define MYCEL_SORTS(order, descends)                                                                                  \
     template <class Key, class Value>                                                                                 \
     static MYCEL_STATUS SortPairs##order(MYCEL_FIRST, const Key *keys, Key *sorted, const Value *values, Value *moved, \
-                                         size_t count, MYCEL_BITS)                                                    \
+                                         size_t count, MYCEL_SPAN)                                                    \
     {                                                                                                                 \
         return mycel_device::sort({room, bytes}, keys, sorted, values, moved, true, count, begin, end, descends);     \
     }                                                                                                                 \
     template <class Key>                                                                                              \
-    static MYCEL_STATUS SortKeys##order(MYCEL_FIRST, const Key *keys, Key *sorted, size_t count, MYCEL_BITS)          \
+    static MYCEL_STATUS SortKeys##order(MYCEL_FIRST, const Key *keys, Key *sorted, size_t count, MYCEL_SPAN)          \
     {                                                                                                                 \
         return mycel_device::sort<Key, int>({room, bytes}, keys, sorted, 0, 0, false, count, begin, end, descends);   \
     }                                                                                                                 \
     template <class Key, class Value>                                                                                 \
     static MYCEL_STATUS SortPairs##order(MYCEL_FIRST, DoubleBuffer<Key> &keys, DoubleBuffer<Value> &values,           \
-                                         size_t count, MYCEL_BITS)                                                    \
+                                         size_t count, MYCEL_SPAN)                                                    \
     {                                                                                                                 \
         const MYCEL_STATUS status = SortPairs##order(room, bytes, keys.Current(), keys.Alternate(), values.Current(), \
                                                      values.Alternate(), count, begin, end);                          \
         return keys.selector ^= !!room, values.selector ^= !!room, status;                                            \
     }                                                                                                                 \
-    template <class Key> static MYCEL_STATUS SortKeys##order(MYCEL_FIRST, DoubleBuffer<Key> &keys, size_t count, MYCEL_BITS) \
+    template <class Key> static MYCEL_STATUS SortKeys##order(MYCEL_FIRST, DoubleBuffer<Key> &keys, size_t count, MYCEL_SPAN) \
     {                                                                                                                 \
         const MYCEL_STATUS status = SortKeys##order(room, bytes, keys.Current(), keys.Alternate(), count, begin, end); \
         return keys.selector ^= !!room, status;                                                                       \

@@ -69,7 +69,8 @@ enum { MYCEL_API(ArrayDefault), MYCEL_API(ArraySurfaceLoadStore) = 2, MYCEL_API(
 #define MYCEL_FORMAT MYCEL_API(ChannelFormatDesc)
 #define MYCEL_ARRAY  MYCEL_API(Array_const_t)
 MYCEL_TYPE(struct, ChannelFormatDesc, int x, y, z, w; MYCEL_API(ChannelFormatKind) f;)
-typedef struct MYCEL_API(Array) MYCEL_API(Array), *MYCEL_API(Array_t);
+MYCEL_TAGGED(struct, MYCEL_API(Array), );
+typedef struct MYCEL_API(Array) *MYCEL_API(Array_t);
 typedef const struct MYCEL_API(Array) *MYCEL_ARRAY;
 typedef mycel_texture_object MYCEL_API(TextureObject_t);
 MYCEL_TYPE(struct, ResourceDesc,

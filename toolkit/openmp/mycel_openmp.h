@@ -108,7 +108,15 @@ static void mycel_omp_fork(int count, void *body, __builtin_va_list list, int ha
 MYCEL_FORK(fork_call, 1)
 MYCEL_FORK(fork_teams, 0)  // a league has one team
 MYCEL_KMP(int, global_thread_num, (void *place)) { return 0; }
-MYCEL_KMP(void, push_num_threads, (MYCEL_AT, int count)) { mycel_omp_threads = count > 0 ? count : 0; }
+// mycel_serial.h defines it in a program whose teams must have one thread.
+extern void mycel_omp_refuse(int count) __asm__("mycel_omp_refuse_threads") __attribute__((weak, visibility("hidden")));
+MYCEL_KMP(void, push_num_threads, (MYCEL_AT, int count))
+{
+    mycel_omp_threads = count > 0 ? count : 0;
+    if (!mycel_omp_refuse) return;
+    mycel_omp_refuse(count);
+    mycel_omp_threads = 1;
+}
 MYCEL_KMP(void, push_num_teams, (MYCEL_AT, int most_teams, int most_threads)) {}
 MYCEL_KMP(void, push_proc_bind, (MYCEL_AT, int binding)) {}
 MYCEL_KMP(void, serialized_parallel, (MYCEL_AT)) { mycel_omp_threads = 0, mycel_GOMP_parallel_start(0, 0, 1); }

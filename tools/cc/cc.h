@@ -10,6 +10,10 @@
 
 #define CC_SKIP_MISSING_HEADERS "-Xclang -MG -Xclang -dependency-file -Xclang /dev/null -Xclang -MT -Xclang source"
 
+#define CC_SHIFT_WARNINGS "-Wno-everything -Wshift-count-overflow -Wshift-count-negative"
+#define CC_SHIFT_WARNING  "warning: shift count "
+#define CC_ASSEMBLY       "MYCEL_ASSEMBLY"  // a macro around the operands of a respelled `asm`
+
 enum { CC_FILE_MAX = 1 << 30, CC_CLANG_OLDEST = 15, CC_IDENTITY_SIZE = 2 * CORE_HASH_SIZE };
 
 struct cc_build {
@@ -22,18 +26,24 @@ struct cc_build {
     struct cc_words libraries;  // flags for Zig's own C and C++ libraries, if the system has none
     char openmp[PATH_MAX];      // the system's libgomp, or ""
     uint32_t objects;
-    bool has_old_clang;  // it takes no whole file with kernels
+    bool ignores_directives;  // of OpenMP, in the present file (openmp.c)
+    bool has_extra_names;     // in the present file's second attempt (source.c)
+    bool has_old_clang;       // it takes no whole file with kernels
 };
 
 struct cc_source {
     const char *path, *object;
     enum cc_language language;
-    char identity[CC_IDENTITY_SIZE + 1];  // both passes name its static variables by it
-    struct cc_words respelled;            // flags that replace files by their copies in Clang's dialect
-    char clangs_name[17];                 // its hash of the identity; "" for a Clang that has none
+    char identity[CC_IDENTITY_SIZE + 1];     // both passes name its static variables by it
+    struct cc_words respelled;               // flags that replace files by their copies in Clang's dialect
+    struct cc_words overloads, wide_shifts;  // places that are respelled, as PATH:LINE:COLUMN
+    char clangs_name[17];                    // its hash of the identity; "" for a Clang that has none
     bool was_respelled, has_texture_references, has_auto_parameters, has_late_templates;
-    bool calls_openmp;  // so its object needs the adapter (toolkit/openmp), and libgomp
-    bool needs_others;  // its kernels use another file's functions or variables
+    bool hides_assembly;    // from the device's pass, which has refused some
+    bool calls_openmp;      // so its object needs the adapter (toolkit/openmp), and libgomp
+    bool lacks_directives;  // of OpenMP, so the host's pass needs no -fopenmp
+    bool limits_teams;      // its object gives the program's teams one thread (toolkit/openmp/mycel_serial.h)
+    bool needs_others;      // its kernels use another file's functions or variables
 };
 
 // ---- clang.c ----
@@ -42,20 +52,47 @@ void cc_release(struct slice *bytes);
 bool cc_fail(const struct cc_build *b, const char *why);
 bool cc_read(const char *path, struct slice *bytes);  // they are followed by a NUL. Prints nothing
 bool cc_save(const struct cc_build *b, const char *path, struct slice bytes);
+bool cc_save_or_print(const struct cc_build *b, const char *path, struct slice bytes);  // it prints for "" and "-"
 void cc_print_messages(const struct cc_build *b, const char *text);
 struct cc_words cc_clang(const struct cc_build *b, const char *flags);
 // Frees the command. `output` and `messages` get what it has written, also if it fails; `messages` NULL: they are
 // printed.
 bool cc_run(const struct cc_build *b, struct cc_words *command, struct slice *output, struct slice *messages);
+bool cc_find_library(const struct cc_build *b, const char *file, char found[PATH_MAX]);  // the system's; else ""
 bool cc_choose_libraries(struct cc_build *b);
 
 // ---- source.c ----
 
-enum cc_language cc_language_of(const struct cc_build *b, const char *word);         // CC_BY_NAME: it is no source
-void cc_add_folders(const struct cc_build *b, struct cc_words *c, const char *how);  // "-I" or "-isystem"
+enum cc_language cc_language_of(const struct cc_build *b, const char *word);  // CC_BY_NAME: it is no source
+void cc_add_folders(const struct cc_build *b, struct cc_words *c);
 void cc_add_dialect(const struct cc_build *b, const struct cc_source *s, struct cc_words *c);
 void cc_add_language(const struct cc_build *b, const struct cc_source *s, struct cc_words *c);
 bool cc_compile(const struct cc_build *b, const char *path, enum cc_language language, const char *object);
+// Runs the steps for a source whose dialect is known, with no fallback for OpenMP.
+bool cc_compile_once(const struct cc_build *b, struct cc_source *s);
+typedef bool cc_compiler(const struct cc_build *b, struct cc_source *s);
+// Returns in `messages` what `compile` would have printed.
+bool cc_compile_quietly(cc_compiler *compile, const struct cc_build *b, struct cc_source *s, struct slice *messages);
+
+// ---- dependencies.c ----
+
+bool cc_write_dependencies(const struct cc_build *b, const struct cc_source *s);  // if the flags ask for them
+
+// ---- vendor.c ----
+
+#define CC_LINK_WARNINGS "lib/mycel-warnings.o"  // within the toolkit's folder, or the temporary one
+
+bool cc_is_our_folder(const char *folder);  // of headers, as the next
+bool cc_is_vendor_folder(const char *folder);
+struct cc_words cc_vendor_folders(const struct cc_build *b);  // those of the flags and of CPATH
+// Prints the cause and the remedy if one of Clang's errors lies in a vendor's header.
+void cc_name_vendor_header(const struct cc_build *b, const char *messages);
+// Writes an object that makes the linker warn of calls into the vendor's runtime. False, with errno.
+bool cc_put_link_warnings(const char *folder);
+
+// ---- openmp.c ----
+
+bool cc_compile_with_openmp(const struct cc_build *b, struct cc_source *source);
 
 // ---- symbols.c ----
 
@@ -81,6 +118,10 @@ bool cc_try_indirect_calls(const struct cc_words *modules, const char *file, cha
 
 // After a pass has failed. True: the source or its headers had spellings that only nvcc takes, so try again.
 bool cc_respell(const struct cc_build *b, struct cc_source *s);
+// The same for the assembly that the `messages` of a device's pass refuse.
+bool cc_respell_assembly(const struct cc_build *b, struct cc_source *s, const char *messages);
+// The same for the shifts that they warn of, by CC_SHIFT_WARNINGS. `messages` "" takes that back.
+bool cc_respell_shifts(const struct cc_build *b, struct cc_source *s, const char *messages);
 
 // ---- device_link.c ----
 

@@ -39,6 +39,13 @@ bool cc_save(const struct cc_build *b, const char *path, struct slice bytes)
     return saved;
 }
 
+bool cc_save_or_print(const struct cc_build *b, const char *path, struct slice bytes)
+{
+    if (*path && strcmp(path, "-") != 0) return cc_save(b, path, bytes);
+    fwrite(bytes.data, 1, bytes.size, stdout);
+    return true;
+}
+
 // Without our temporary folder, and the line that names the GPU for which the device's pass pretends to compile.
 void cc_print_messages(const struct cc_build *b, const char *text)
 {
@@ -102,15 +109,16 @@ static void take_zigs_flags(struct cc_words *to, const char *printed)
     cc_free(&all);
 }
 
-// GCC's runtime, since the objects of g++ in the same program use it, too.
-static void find_openmp(struct cc_build *b)
+bool cc_find_library(const struct cc_build *b, const char *file, char found[PATH_MAX])
 {
     struct slice printed = {0}, messages = {0};
-    struct cc_words c = cc_clang(b, "-print-file-name=libgomp.so");
+    struct cc_words c = cc_clang(b, "");
+    cc_add(&c, "-print-file-name=%s", file);
     const char *path = cc_run(b, &c, &printed, &messages) ? (const char *)printed.data : "";
-    if (*path == '/') snprintf(b->openmp, sizeof b->openmp, "%.*s", (int)strcspn(path, "\n"), path);
+    snprintf(found, PATH_MAX, "%.*s", *path == '/' ? (int)strcspn(path, "\n") : 0, path);
     cc_release(&printed);
     cc_release(&messages);
+    return found[0];
 }
 
 // The system's C++ library comes first, since the user's other libraries are linked with it.
@@ -124,7 +132,11 @@ bool cc_choose_libraries(struct cc_build *b)
     b->has_old_clang = major && strtoul(major + strlen(version), NULL, 10) < CC_CLANG_OLDEST;
     cc_release(&macros);
     cc_release(&messages);
-    if (has_system) return find_openmp(b), true;
+    if (has_system) {
+        // GCC's runtime, since the objects of g++ in the same program use it, too.
+        (void)cc_find_library(b, "libgomp.so", b->openmp);
+        return true;
+    }
     cc_add(&c, "%s", b->tools.clang);
     cc_add_split(&c, "c++ -target " TOOLCHAIN_HOST " -O2 -### -E -x c++ /dev/null", " ");
     if (b->tools.is_zig) (void)cc_run(b, &c, NULL, &messages);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "hip/user/fusion.h"
+#include "hip/user/undefined.h"
 #include "hip/user/unit.h"
 #include "hip/user/whole.h"
 #include "tools/cc/libraries.h"
@@ -17,9 +18,9 @@ struct device_pass {
     bool is_usable;
     bool needs_others;  // so it has no unit before the device link
     struct slice unit;
-    struct slice whole, messages;  // Clang's
-    struct cc_words modules;       // of its kernels
-    char why[KERNEL_WHY_SIZE];     // our own refusal, or ""
+    struct slice whole, messages, warnings;  // Clang's
+    struct cc_words modules;                 // of its kernels
+    char why[KERNEL_WHY_SIZE];               // our own refusal, or ""
 };
 
 // Programs choose by these macros between code for the host and the device, and for old and new GPUs.
@@ -29,6 +30,7 @@ static void add_device_macros(const struct cc_source *s, unsigned arch, struct c
         cc_add_split(c, "-D__HIP_DEVICE_COMPILE__ -D__AMDGCN_WAVEFRONT_SIZE=32", " ");
     else
         cc_add(c, "-D__CUDA_ARCH__=%u", arch);
+    if (s->hides_assembly) cc_add_split(c, "-U" CC_ASSEMBLY " -D" CC_ASSEMBLY "(...)=(\"\")", " ");
 }
 
 // Hashes the source as the device's pass would see it with the first `count` of these further macros. Headers of the
@@ -42,7 +44,7 @@ static struct core_hash hash_source(const struct cc_build *b, const struct cc_so
     cc_add_dialect(b, s, &c);
     add_device_macros(s, arch, &c);
     for (size_t i = 0; i < count; i++) cc_add(&c, "-D%s", macros->all[i]);
-    cc_add_folders(b, &c, "-I");
+    cc_add_folders(b, &c);
     cc_add(&c, "%s", s->path);
     (void)cc_run(b, &c, &text, &messages);
     const struct core_hash hash = hash_bytes(text.data, text.size);
@@ -63,33 +65,44 @@ static bool names_other_file(const struct device_pass *p)
     return strstr(p->why, "other file");
 }
 
-static void run_device_pass(const struct cc_build *b, const struct cc_source *s, struct device_pass *p)
+static const char *text_of(struct slice messages)
 {
-    const struct unit_origin origin = {s->path, b->call->program, b->tools.clang, cc_note_module, &p->modules};
-    struct cc_words c = cc_clang(b, WHOLE_LANGUAGE " " WHOLE_DEVICE " -gline-tables-only -S -emit-llvm -o -");
+    return messages.data ? (const char *)messages.data : "";
+}
+
+static bool run_clang(const struct cc_build *b, const struct cc_source *s, struct device_pass *p, const char *warnings)
+{
+    struct cc_words c = cc_clang(b, WHOLE_LANGUAGE " " WHOLE_DEVICE_WITH_WARNINGS " " UNDEFINED_RETURN_FLAG);
+    cc_add_split(&c, "-gline-tables-only -S -emit-llvm -o -", " ");
+    cc_add_split(&c, warnings, " ");
     if (b->flags.fuses) cc_add(&c, FUSION_FLAG);
     cc_add_language(b, s, &c);
     add_device_macros(s, p->arch, &c);
-    cc_add_folders(b, &c, "-I");
+    cc_add_folders(b, &c);
     cc_add(&c, "%s", s->path);
-    bool compiled = cc_run(b, &c, &p->whole, &p->messages);
-    if (compiled && b->flags.fuses) {
-        struct slice clangs = p->whole;
-        p->whole = (struct slice){0};
-        compiled = !fusion_settle(clangs, basename(b->tools.folder), &p->whole) || cc_fail(b, "out of memory");
-        cc_release(&clangs);
-    }
-    if (compiled && b->flags.is_relocatable) {
-        struct slice clangs = p->whole;
-        p->whole = (struct slice){0};
-        compiled = !unit_join_static_names(clangs, &p->whole) || cc_fail(b, "out of memory");
-        cc_release(&clangs);
-    }
-    p->is_usable = compiled && !unit_write(p->whole, &origin, &p->unit, p->why) &&
-                   cc_try_indirect_calls(&p->modules, s->path, p->why, sizeof p->why);
-    p->needs_others = compiled && !p->is_usable && b->flags.is_relocatable && names_other_file(p);
-    p->is_usable |= p->needs_others;
-    if (p->is_usable) p->why[0] = 0;
+    cc_release(&p->whole);
+    cc_release(&p->messages);
+    return cc_run(b, &c, &p->whole, &p->messages);
+}
+
+// Only Clang's warnings tell of the shifts that it folds. A pragma may add other warnings, or make errors of them.
+static bool compile_module(const struct cc_build *b, const struct cc_source *s, struct device_pass *p)
+{
+    const bool compiled = run_clang(b, s, p, CC_SHIFT_WARNINGS);
+    if (!strstr(text_of(p->messages), "-W")) return compiled;
+    p->warnings = p->messages;
+    p->messages = (struct slice){0};
+    return compiled || run_clang(b, s, p, "-w");
+}
+
+static bool rewrite_module(const struct cc_build *b, struct device_pass *p,
+                           enum core_err (*rewrite)(struct slice whole, struct slice *text))
+{
+    struct slice before = p->whole;
+    p->whole = (struct slice){0};
+    const enum core_err err = rewrite(before, &p->whole);
+    cc_release(&before);
+    return !err || cc_fail(b, "out of memory");
 }
 
 static void close_device_pass(struct device_pass *p)
@@ -97,7 +110,42 @@ static void close_device_pass(struct device_pass *p)
     cc_release(&p->unit);
     cc_release(&p->whole);
     cc_release(&p->messages);
+    cc_release(&p->warnings);
     cc_free(&p->modules);
+}
+
+static void run_device_pass(const struct cc_build *b, const struct cc_source *s, struct device_pass *p)
+{
+    const struct unit_origin origin = {s->path, b->call->program, b->tools.clang, cc_note_module, &p->modules};
+    close_device_pass(p);
+    bool compiled = compile_module(b, s, p) && rewrite_module(b, p, undefined_settle);
+    if (compiled && b->flags.fuses) {
+        struct slice clangs = p->whole;
+        p->whole = (struct slice){0};
+        compiled = !fusion_settle(clangs, basename(b->tools.folder), &p->whole) || cc_fail(b, "out of memory");
+        cc_release(&clangs);
+    }
+    if (compiled && b->flags.is_relocatable) compiled = rewrite_module(b, p, unit_join_static_names);
+    p->is_usable = compiled && !unit_write(p->whole, &origin, &p->unit, p->why) &&
+                   cc_try_indirect_calls(&p->modules, s->path, p->why, sizeof p->why);
+    p->needs_others = compiled && !p->is_usable && b->flags.is_relocatable && names_other_file(p);
+    p->is_usable |= p->needs_others;
+    if (p->is_usable) p->why[0] = 0;
+}
+
+// A respelled shift doesn't compile everywhere: its macro may serve an #if, too.
+static void settle_constant_shifts(const struct cc_build *b, struct cc_source *s, struct device_pass *p)
+{
+    if (!p->is_usable || !strstr(text_of(p->warnings), CC_SHIFT_WARNING)) return;
+    if (cc_respell_shifts(b, s, text_of(p->warnings))) run_device_pass(b, s, p);
+    if (!p->is_usable) {
+        (void)cc_respell_shifts(b, s, "");
+        run_device_pass(b, s, p);
+    }
+    if (!strstr(text_of(p->warnings), CC_SHIFT_WARNING)) return;
+    cc_print_messages(b, text_of(p->warnings));
+    output_note(&b->call->out,
+                "warning: if such a shift has two constants, its result is undefined. Put one in a variable.");
 }
 
 static void warn_of_fallback(const struct cc_build *b, const struct cc_source *s, const struct device_pass *failed)
@@ -115,13 +163,15 @@ static void warn_of_fallback(const struct cc_build *b, const struct cc_source *s
 // Runs `asked`, and `own` if it may be needed. Returns the one to build with, or whose errors to print. A kernel is
 // compiled to its end only at its first launch, when there is no way back, so those that differ between the two are
 // tried now.
-static const struct device_pass *choose_device_pass(const struct cc_build *b, struct cc_source *s,
-                                                    struct device_pass *asked, struct device_pass *own)
+static struct device_pass *choose_device_pass(const struct cc_build *b, struct cc_source *s, struct device_pass *asked,
+                                              struct device_pass *own)
 {
     run_device_pass(b, s, asked);
-    if (!asked->is_usable && !asked->why[0] && cc_respell(b, s)) close_device_pass(asked), run_device_pass(b, s, asked);
+    if (!asked->is_usable && !asked->why[0] && cc_respell(b, s)) run_device_pass(b, s, asked);
+    if (cc_respell_assembly(b, s, text_of(asked->messages))) run_device_pass(b, s, asked);
     if (asked->arch == own->arch || (asked->is_usable && !depends_on_arch(b, s, asked->arch))) return asked;
     run_device_pass(b, s, own);
+    if (!asked->is_usable && cc_respell_assembly(b, s, text_of(own->messages))) run_device_pass(b, s, own);
     if (!own->is_usable) return asked;
     if (asked->is_usable && cc_try_kernels(&asked->modules, &own->modules, s->path, asked->why, sizeof asked->why))
         return asked;
@@ -221,12 +271,13 @@ bool cc_compile_device(const struct cc_build *b, struct cc_source *s, const char
 {
     struct device_pass asked = {.arch = s->language == CC_HIP ? CC_ARCH_OWN : cc_flags_arch(&b->flags)};
     struct device_pass own = {.arch = CC_ARCH_OWN};
-    const struct device_pass *chosen = choose_device_pass(b, s, &asked, &own);
+    struct device_pass *chosen = choose_device_pass(b, s, &asked, &own);
     if (widen_dialect(b, s, chosen)) {
         close_device_pass(&asked);
         close_device_pass(&own);
         return cc_compile_device(b, s, unit);
     }
+    settle_constant_shifts(b, s, chosen);
     if (chosen->messages.data) cc_print_messages(b, (const char *)chosen->messages.data);
     if (chosen->why[0]) fprintf(stderr, "%s\n", chosen->why);
     if (names_other_file(chosen))

@@ -106,15 +106,17 @@ static bool put_runtime(const struct cc_build *b, const char *library)
     if (put && !(put = remove_soname((uint8_t *)(uintptr_t)bytes.data, bytes.size))) errno = ENOEXEC;
     put = put && cc_put_file(b->toolkit, CC_SHARED_RUNTIME, bytes, true);
     cc_release(&bytes);
-    return put;
+    return put && cc_put_link_warnings(b->toolkit);
 }
 
 static bool put_libraries(const struct cc_build *b, const char *names, const char *ending)
 {
-    char script[PATH_MAX + 128], name[64];
+    char script[2 * PATH_MAX + 128], name[64];
     struct cc_words all = {0};
     cc_add_split(&all, names, " ");
-    snprintf(script, sizeof script, "/* GNU ld script */\nINPUT(\"%s/" CC_SHARED_RUNTIME "\")\n", b->toolkit);
+    snprintf(script, sizeof script,
+             "/* GNU ld script */\nINPUT(\"%s/" CC_LINK_WARNINGS "\" \"%s/" CC_SHARED_RUNTIME "\")\n", b->toolkit,
+             b->toolkit);
     bool put = !all.failed;
     for (size_t i = 0; i < all.count && put; i++) {
         snprintf(name, sizeof name, "lib/lib%s%s", all.all[i], ending);

@@ -11,7 +11,7 @@ const char cc_shared_libraries[] =
     "nvToolsExt nppc nppial nppicc nppidei nppif nppig nppim nppist nppisu nppitc npps "
     "amdhip64 hipblas hiprand rocblas rocrand hipfft hipsparse hipsolver hiprtc roctx64 roctracer64";
 const char cc_static_libraries[] = "cudart_static cudadevrt culibos cublas_static cublasLt_static curand_static "
-                                   "cufft_static cusparse_static cusolver_static";
+                                   "cufft_static cusparse_static cusolver_static mycel_cudart";
 
 // Those that have no file in the toolkit's folder. OpenMP's runtime is chosen by the driver.
 static const char others[] = "cublas* cufft* curand* cusparse* cusolver* cudnn* cutensor* npp* nvrtc* nvJitLink* nccl* "

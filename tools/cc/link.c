@@ -54,6 +54,7 @@ static bool run_linker(const struct cc_build *b, const struct cc_words *inputs, 
                        struct slice *messages)
 {
     struct cc_words c = {0};
+    char atomics[PATH_MAX];
     if (b->libraries.count) {  // Zig builds its C++ library at the first use
         cc_add(&c, "%s", b->tools.clang);
         cc_add_split(&c, "c++ -O2", " ");
@@ -66,6 +67,9 @@ static bool run_linker(const struct cc_build *b, const struct cc_words *inputs, 
     cc_add_split(&c, more, " ");
     const bool has_runtime = add_runtime(b, &c);
     if (b->openmp[0]) cc_add_split(&c, "-Wl,--push-state,--as-needed -lgomp -Wl,--pop-state", " ");
+    // Clang's code for OpenMP's reductions and atomics of wide types, such as long double, calls this library.
+    if (b->openmp[0] && cc_find_library(b, "libatomic.so.1", atomics))
+        cc_add_split(&c, "-Wl,--push-state,--as-needed -l:libatomic.so.1 -Wl,--pop-state", " ");
     cc_add_split(&c, b->libraries.count ? "-lm -lpthread" : "-lstdc++ -lm -lpthread", " ");
     const bool linked = has_runtime && cc_run(b, &c, NULL, messages);
     cc_free(&c);
@@ -81,6 +85,7 @@ static bool link_program(const struct cc_build *b, const struct cc_words *inputs
     snprintf(object, sizeof object, "%s/device_link.o", b->tools.folder);
     if (!cc_link_device(b, inputs, object, &is_needed)) return false;
     if (is_needed) cc_add(&all, "%s", object);
+    if (cc_put_link_warnings(b->tools.folder)) cc_add(&all, "%s/" CC_LINK_WARNINGS, b->tools.folder);
     cc_add_all(&all, inputs);
     bool linked = run_linker(b, &all, "", &messages);
     // NVML needs no GPU of ours, so a program may bring the vendor's.

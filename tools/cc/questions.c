@@ -80,7 +80,8 @@ static void print_nvcc_settings(const char *top)
         fprintf(stderr, "#$ g++");
     else
         fprintf(stderr, "#$ \"%s/llvm/bin/clang++\"", top);
-    fprintf(stderr, " \"-L%s/lib64\" -lcudadevrt -lcudart_static -lrt -lpthread -ldl\n", top);
+    // A project's own -L may lead the vendor's names to the vendor's libraries, but not the first one.
+    fprintf(stderr, " \"-L%s/lib64\" -lmycel_cudart -lcudadevrt -lcudart_static -lrt -lpthread -ldl\n", top);
 }
 
 bool cc_print_settings(struct cc_build *b)

@@ -5,12 +5,18 @@
 //   host      the host's pass gives the object file, with the unit in it
 //
 // A C or C++ file without kernels has only the first and the last.
+//
+// A file that doesn't compile gets a second attempt, with the names of toolkit/include/mycel_extra and with the
+// vendors' folders last. So a file that brings its own definitions or headers never meets ours.
 #include "tools/cc/cc.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
+#include "hip/user/undefined.h"
 #include "hip/user/whole.h"
 #include "tools/cc/libraries.h"
 #include "tools/cli/verbs.h"
@@ -38,26 +44,38 @@ enum cc_language cc_language_of(const struct cc_build *b, const char *word)
 }
 
 // A second copy of our headers would catch each #include_next.
-static bool is_toolkit(const char *folder)
+static bool drops_folder(const struct cc_build *b, const char *folder)
 {
-    char path[PATH_MAX];
-    return snprintf(path, sizeof path, "%s/mycel_whole.h", folder) < PATH_MAX && !access(path, R_OK);
+    return cc_is_our_folder(folder) || (b->has_extra_names && cc_is_vendor_folder(folder));
+}
+
+static bool has_threads(const struct cc_build *b)
+{
+    return b->flags.has_openmp && b->openmp[0] && !b->ignores_directives;
 }
 
 // Ours come first, so that they hide an SDK that the Makefile names. The headers of libraries that aren't
 // offered come last, since a program may link the vendor's own.
-void cc_add_folders(const struct cc_build *b, struct cc_words *c, const char *how)
+void cc_add_folders(const struct cc_build *b, struct cc_words *c)
 {
-    cc_add(c, "%s%s", how, b->tools.folder);
-    cc_add(c, "%s%s/sdk", how, b->tools.folder);
+    cc_add(c, "-I%s", b->tools.folder);
+    cc_add(c, "-I%s/sdk", b->tools.folder);
     cc_add(c, "-DMYCEL_PROGRAM");
-    if (b->flags.has_openmp && b->openmp[0]) cc_add(c, "-D_OPENMP=201511");
+    if (has_threads(b)) cc_add(c, "-D_OPENMP=201511");
     for (char **word = b->flags.source.all; word && word[0] && word[1]; word += 2)
-        if (!cc_fits(word[0], "-I -isystem") || !is_toolkit(word[1]))
+        if (!cc_fits(word[0], "-I -isystem") || !drops_folder(b, word[1]))
             cc_add(c, "%s", word[0]), cc_add(c, "%s", word[1]);
     c->failed |= b->flags.source.failed;
-    cc_add(c, "-isystem%s/%s", b->tools.folder, b->openmp[0] ? "openmp" : "serial");
+    if (!b->openmp[0] || b->ignores_directives) cc_add(c, "-isystem%s/%s", b->tools.folder, "serial");
+    if (b->openmp[0]) cc_add(c, "-isystem%s/%s", b->tools.folder, "openmp");
+    if (b->ignores_directives) cc_add(c, "-DMYCEL_HAS_LIBGOMP");
     cc_add(c, "-idirafter%s/fallback", b->tools.folder);
+    if (!b->has_extra_names) return;
+    // Clang ignores a folder of CPATH that is a system folder, too.
+    struct cc_words vendors = cc_vendor_folders(b);
+    for (size_t i = 0; i < vendors.count; i++) cc_add(c, "-idirafter%s", vendors.all[i]);
+    cc_free(&vendors);
+    cc_add(c, "-DMYCEL_EXTRA_NAMES");
 }
 
 // hipcc takes .cu and .cpp files, too. Headers of the system are left out, and errors are those of the next steps.
@@ -67,7 +85,7 @@ static void find_dialect(const struct cc_build *b, struct cc_source *s)
     if (b->is_hipcc && s->language != CC_C && b->flags.language != CC_CXX) s->language = CC_HIP;
     if (s->language == CC_C || s->language == CC_HIP) return;
     struct cc_words c = cc_clang(b, "-x c++ -nostdinc -w -E -dM " CC_SKIP_MISSING_HEADERS);
-    cc_add_folders(b, &c, "-I");
+    cc_add_folders(b, &c);
     cc_add(&c, "%s", s->path);
     (void)cc_run(b, &c, &macros, &messages);
     if (macros.data && strstr((const char *)macros.data, "#define MYCEL_INCLUDES_HIP ")) s->language = CC_HIP;
@@ -115,31 +133,9 @@ void cc_add_language(const struct cc_build *b, const struct cc_source *s, struct
 static bool run_and_print(const struct cc_build *b, struct cc_words *c)
 {
     struct slice text = {0};
-    bool done = cc_run(b, c, &text, NULL);
-    if (done && b->flags.output[0] && strcmp(b->flags.output, "-") != 0)
-        done = cc_save(b, b->flags.output, text);
-    else if (done)
-        fwrite(text.data, 1, text.size, stdout);
+    const bool done = cc_run(b, c, &text, NULL) && cc_save_or_print(b, b->flags.output, text);
     cc_release(&text);
     return done;
-}
-
-static bool write_dependencies(const struct cc_build *b, const struct cc_source *s)
-{
-    const struct cc_words *given = &b->flags.dependencies;
-    const bool is_goal = b->flags.goal == CC_DEPENDENCIES, has_file = cc_contains(given, "-MF");
-    const char *target = b->flags.output[0] && !is_goal ? b->flags.output : s->object, *ending = strrchr(target, '.');
-    if (!given->count) return true;
-    struct cc_words c = cc_clang(b, s->language == CC_C ? "-w -x c" : "-w -x c++");
-    cc_add_language(b, s, &c);
-    cc_add_folders(b, &c, "-isystem");
-    cc_add_all(&c, given);
-    if (!has_file && !is_goal)
-        cc_add(&c, "-MF%.*s.d", (int)(ending && !strchr(ending, '/') ? (size_t)(ending - target) : strlen(target)),
-               target);
-    if (!cc_contains(given, "-MT") && !cc_contains(given, "-MQ")) cc_add(&c, "-MQ"), cc_add(&c, "%s", target);
-    cc_add(&c, "%s", s->path);
-    return is_goal && !has_file ? run_and_print(b, &c) : cc_run(b, &c, NULL, NULL);
 }
 
 // Products and sums are never fused, so the host's half gives the same bits on every processor, too.
@@ -152,10 +148,14 @@ static struct cc_words host_command(const struct cc_build *b, const struct cc_so
         &c, "-fPIC -ffp-contract=off -Wno-unknown-warning-option -Wno-vla-extension -Wno-pass-failed -Wno-cuda-compat",
         " ");
     cc_add(&c, "-fwrapv");  // programs' generators of random numbers overflow an int, which GCC lets wrap
-    if (b->flags.has_openmp && b->openmp[0]) cc_add_split(&c, "-Xclang -fopenmp -U_OPENMP", " ");
+    cc_add(&c, UNDEFINED_RETURN_FLAG);
+    // A `target` region runs on the host, as with GCC where it has no device.
+    if (has_threads(b) && !s->lacks_directives)
+        cc_add_split(&c, "-Xclang -fopenmp -U_OPENMP -Wno-hip-omp-target-directives", " ");
+    if (s->limits_teams) cc_add_split(&c, "-include mycel_serial.h", " ");
     if (s->calls_openmp) cc_add_split(&c, "-w -include mycel_openmp.h", " ");
     cc_add_language(b, s, &c);
-    cc_add_folders(b, &c, "-I");
+    cc_add_folders(b, &c);
     cc_add_all(&c, &b->flags.host);
     cc_add(&c, "%s", s->path);
     return c;
@@ -172,6 +172,20 @@ static bool misses_adapter(const struct cc_build *b, struct cc_source *s)
     return s->calls_openmp;
 }
 
+// With -fopenmp Clang also refuses some code without directives, such as a lambda that captures a structured binding.
+static bool drops_needless_openmp(const struct cc_build *b, struct cc_source *s)
+{
+    struct slice text = {0}, messages = {0};
+    if (!has_threads(b) || s->lacks_directives) return false;
+    struct cc_words c = host_command(b, s);
+    cc_add_split(&c, "-E -o -", " ");
+    s->lacks_directives =
+        cc_run(b, &c, &text, &messages) && !memmem(text.data, text.size, "#pragma omp", strlen("#pragma omp"));
+    cc_release(&text);
+    cc_release(&messages);
+    return s->lacks_directives;
+}
+
 static bool compile_host(const struct cc_build *b, struct cc_source *s, const char *unit)
 {
     struct slice messages = {0};
@@ -185,7 +199,8 @@ static bool compile_host(const struct cc_build *b, struct cc_source *s, const ch
     }
     cc_add_split(&c, b->flags.goal == CC_CHECK ? "-fsyntax-only" : "-c", " ");
     cc_add(&c, "-o%s", s->object);
-    const bool compiled = cc_run(b, &c, NULL, &messages), tries_again = !compiled && cc_respell(b, s);
+    const bool compiled = cc_run(b, &c, NULL, &messages),
+               tries_again = !compiled && (cc_respell(b, s) || drops_needless_openmp(b, s));
     if (messages.data && !tries_again) cc_print_messages(b, (const char *)messages.data);
     if (!compiled && !tries_again) cc_name_missing_feature(b->call, (const char *)messages.data);
     cc_release(&messages);
@@ -196,16 +211,57 @@ static bool run_steps(const struct cc_build *b, struct cc_source *s)
 {
     char unit[PATH_MAX];
     snprintf(unit, sizeof unit, "%s/unit", b->tools.folder);
-    if (b->flags.goal == CC_DEPENDENCIES) return write_dependencies(b, s);
+    if (b->flags.goal == CC_DEPENDENCIES) return cc_write_dependencies(b, s);
     if (b->flags.goal == CC_PREPROCESSED) {
         struct cc_words c = host_command(b, s);
         cc_add_split(&c, "-E -o -", " ");
-        return run_and_print(b, &c) && write_dependencies(b, s);
+        return run_and_print(b, &c) && cc_write_dependencies(b, s);
     }
     if ((s->language < CC_CUDA || cc_compile_device(b, s, unit)) && compile_host(b, s, unit))
-        return write_dependencies(b, s);
+        return cc_write_dependencies(b, s);
     output_error(&b->call->out, "USAGE", "%s doesn't compile; 'mycel help cc' says what isn't offered", s->path);
     return false;
+}
+
+bool cc_compile_once(const struct cc_build *b, struct cc_source *s)
+{
+    const bool compiled = run_steps(b, s);
+    cc_free(&s->respelled);
+    cc_free(&s->overloads);
+    cc_free(&s->wide_shifts);
+    return compiled;
+}
+
+bool cc_compile_quietly(cc_compiler *compile, const struct cc_build *b, struct cc_source *s, struct slice *messages)
+{
+    const int held = memfd_create("messages", MFD_CLOEXEC), real = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 0);
+    const bool is_held = held >= 0 && real >= 0 && dup2(held, STDERR_FILENO) >= 0;
+    const bool compiled = compile(b, s);
+    if (is_held) {
+        dup2(real, STDERR_FILENO);
+        (void)toolchain_read(held, CC_FILE_MAX, messages);
+    }
+    if (held >= 0) close(held);
+    if (real >= 0) close(real);
+    return compiled;
+}
+
+static bool compile_in_two_attempts(const struct cc_build *b, const struct cc_source *source)
+{
+    cc_compiler *compile = has_threads(b) ? cc_compile_with_openmp : cc_compile_once;
+    struct cc_source first = *source, second = *source;
+    struct slice messages = {0};
+    bool compiled = cc_compile_quietly(compile, b, &first, &messages);
+    if (!compiled) {
+        struct cc_build extended = *b;
+        extended.has_extra_names = true;
+        cc_release(&messages);
+        compiled = cc_compile_quietly(compile, &extended, &second, &messages);
+    }
+    if (messages.size) fwrite(messages.data, 1, messages.size, stderr);
+    if (!compiled && messages.size) cc_name_vendor_header(b, (const char *)messages.data);
+    cc_release(&messages);
+    return compiled;
 }
 
 // A project may compile one file several times, with other macros.
@@ -238,16 +294,5 @@ bool cc_compile(const struct cc_build *b, const char *path, enum cc_language lan
                      CC_CLANG_OLDEST, b->tools.clang);
         return false;
     }
-    const bool compiled = run_steps(b, &s);
-    char missing[128];
-    cc_free(&s.respelled);
-    if (!compiled || !s.calls_openmp || !cc_find_undefined(object, "__kmpc_*", missing, sizeof missing))
-        return compiled;
-    struct cc_build serial = *b;
-    serial.openmp[0] = 0;
-    output_note(&b->call->out,
-                "warning: the host's code of %s runs on one thread, whatever number it asks for, since it has a "
-                "construct of OpenMP that isn't offered (%s).",
-                path, missing);
-    return cc_compile(&serial, path, language, object);
+    return compile_in_two_attempts(b, &s);
 }

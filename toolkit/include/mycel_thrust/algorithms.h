@@ -4,10 +4,12 @@
 #pragma GCC system_header
 #include <mycel_thrust/kernels.h>
 #include <thrust/detail/seq.h>
+#include <thrust/functional.h>
 #include <thrust/system/detail/sequential/set_operations.h>
 #include <thrust/system_error.h>
 #include <thrust/type_traits/is_trivially_relocatable.h>
 
+#include <functional>
 #include <iterator>
 #include <vector>
 
@@ -102,29 +104,80 @@ void scan(In first, long n, Out result, const T *seed, F f)
 
 // ---- orders ----
 
+// The comparison for keys of type T. As in Thrust's own back ends, `less` and `greater` order floats by their bits.
+template <class T, class Less> struct order {
+    template <template <class> class F> static constexpr bool is()
+    {
+        return std::is_same<Less, F<T>>::value || std::is_same<Less, F<void>>::value;
+    }
+    static constexpr bool ascends = is<THRUST_NS_QUALIFIER::less>() || is<std::less>();
+    static constexpr bool descends = is<THRUST_NS_QUALIFIER::greater>() || is<std::greater>();
+    static constexpr bool is_total = std::is_arithmetic<T>::value && (ascends || descends);
+    static Less choose(Less less, std::false_type) { return less; }
+    static by_bits<T, descends> choose(Less, std::true_type) { return {}; }
+    static auto of(Less less) { return choose(less, std::integral_constant<bool, is_total && std::is_floating_point<T>::value>()); }
+};
+
+// A flag for each piece of a merge (kernels.h).
+struct tear_flags : buffer<bool> {
+    size_t count;
+    explicit tear_flags(long n) : buffer(n), count(n) { check(mycel_host_fill(at, count, 0, count, 1)); }
+    bool has_any() const
+    {
+        std::vector<char> flags(count);
+        copy_bytes(flags.data(), at, count);
+        return flags != std::vector<char>(count);
+    }
+};
+
 // Returns the one of the two that has the sorted elements.
-template <class T, class Less> T *sort(T *from, T *to, long n, Less less)
+template <bool may_tear, bool is_serial, class T, class Less> T *sort_once(T *from, T *to, long n, Less less, bool *tears)
 {
     launch(runs(n), sort_run<T, Less>{from, n, {less}});
     for (long width = RUN; width < n; width *= 2, std::swap(from, to))
-        launch(runs(n), merge_rows<T, Less>{from, to, n, width, {less}});
+        launch(is_serial ? (n - 1) / (2 * width) + 1 : runs(n),
+               merge_rows<T, Less, may_tear, is_serial>{from, to, n, width, tears, {less}});
     return from;
+}
+// `fetch` puts the input into `from`. Every element stays, whatever `less` answers.
+template <bool may_tear, class T, class Less, class Fetch> T *sort(T *from, T *to, long n, Less less, Fetch fetch)
+{
+    const tear_flags tears(may_tear ? runs(n) : 0);
+    fetch();
+    T *const sorted = mycel_thrust::sort_once<may_tear, false>(from, to, n, less, tears.at);
+    if (!tears.has_any()) return sorted;
+    fetch();
+    return mycel_thrust::sort_once<false, may_tear>(from, to, n, less, tears.at);
 }
 template <class Keys, class Less> void sort_keys(Keys keys, long n, Less less)
 {
     typedef value_of<Keys> T;
+    typedef order<T, Less> Order;
     buffer<T> one(n), other(n);
     THRUST_NS_QUALIFIER::cuda::tag device;
-    mycel_thrust::copy(device, keys, n, one.at, is_bytewise<Keys, T *>());
-    mycel_thrust::copy(device, mycel_thrust::sort(one.at, other.at, n, less), n, keys, is_bytewise<T *, Keys>());
+    const auto fetch = [&]() __host__ { mycel_thrust::copy(device, keys, n, one.at, is_bytewise<Keys, T *>()); };
+    T *const sorted = mycel_thrust::sort<!Order::is_total>(one.at, other.at, n, Order::of(less), fetch);
+    mycel_thrust::copy(device, sorted, n, keys, is_bytewise<T *, Keys>());
 }
 template <class Keys, class Values, class Less> void sort_entries(Keys keys, long n, Values values, Less less)
 {
     typedef entry<value_of<Keys>, value_of<Values>> E;
+    typedef order<value_of<Keys>, Less> Order;
     buffer<E> one(n), other(n);
-    launch(n, move_entry<Keys, Values, E, true>{keys, values, one.at});
-    E *const sorted = mycel_thrust::sort(one.at, other.at, n, by_key<Less>{{less}});
+    const auto fetch = [&]() __host__ { launch(n, move_entry<Keys, Values, E, true>{keys, values, one.at}); };
+    const by_key<decltype(Order::of(less))> compare{{Order::of(less)}};
+    E *const sorted = mycel_thrust::sort<!Order::is_total>(one.at, other.at, n, compare, fetch);
     run(n, move_entry<Keys, Values, E, false>{keys, values, sorted});
+}
+
+template <class A, class B, class Out, class Less> void merge(A a, long a_count, B b, long b_count, Out result, Less less)
+{
+    typedef typename std::conditional<std::is_same<value_of<A>, value_of<B>>::value, value_of<A>, void>::type T;
+    auto compare = order<T, Less>::of(less);
+    const tear_flags tears(runs(a_count + b_count));
+    run(tears.count, merge_ranges<A, B, Out, decltype(compare), false>{a, b, result, a_count, b_count, tears.at, {compare}});
+    if (tears.has_any())
+        run(1, merge_ranges<A, B, Out, decltype(compare), true>{a, b, result, a_count, b_count, tears.at, {compare}});
 }
 
 template <class Algorithm, class A, class B, class Out, class Less>
@@ -204,10 +257,8 @@ void stable_sort_by_key(execution_policy<D> &, Keys first, Keys last, Values val
 MYCEL_ALGORITHM(class A, class B, class Out, class Less)
 Out merge(execution_policy<D> &, A a, A a_end, B b, B b_end, Out result, Less less)
 {
-    const long n = (a_end - a) + (b_end - b);
-    mycel_thrust::run(mycel_thrust::runs(n),
-                      mycel_thrust::merge_run<A, B, Out, Less>{a, b, result, a_end - a, b_end - b, {less}});
-    return result + n;
+    mycel_thrust::merge(a, a_end - a, b, b_end - b, result, less);
+    return result + ((a_end - a) + (b_end - b));
 }
 
 #define MYCEL_SET_ALGORITHM(name)                                                                  \

@@ -4,6 +4,8 @@
 #pragma GCC system_header
 #include <thrust/detail/function.h>
 
+#include <limits>
+
 namespace mycel_thrust {
 enum : long { RUN = 32, THREADS = 128 };
 
@@ -92,44 +94,73 @@ template <class T, class Less> struct sort_run {
     }
 };
 
-// Writes one run of the stable merge of `a` and `b`. A binary search finds how many elements of `a` precede it.
-template <class A, class B, class Out, class Less>
-__device__ void merge_from(long begin, A a, long a_count, B b, long b_count, Out result, Less &less)
+// The order of a radix sort: a NaN lies beyond the infinity of its sign, and both zeros are equal.
+template <class T, bool descends> struct by_bits {
+    typedef typename std::conditional<sizeof(T) == 4, int, long long>::type Rank;
+    static __device__ Rank rank_of(T key)
+    {
+        Rank bits;
+        __builtin_memcpy(&bits, &key, sizeof bits);
+        return bits < 0 ? std::numeric_limits<Rank>::min() - bits : bits;
+    }
+    __device__ bool operator()(T a, T b) const { return descends ? rank_of(b) < rank_of(a) : rank_of(a) < rank_of(b); }
+};
+
+// The number of elements of `a` among the first `count` of the stable merge of `a` and `b`.
+template <class A, class B, class Less> __device__ long find_split(long count, A a, long a_count, B b, long b_count, Less &less)
 {
-    long i = begin > b_count ? begin - b_count : 0;
-    for (long end = least(begin, a_count); i < end;) {
+    long i = count > b_count ? count - b_count : 0;
+    for (long end = least(count, a_count); i < end;) {
         const long middle = (i + end) / 2;
-        if (less(*(b + (begin - 1 - middle)), *(a + middle)))
+        if (less(*(b + (count - 1 - middle)), *(a + middle)))
             end = middle;
         else
             i = middle + 1;
     }
-    for (long at = begin; at < least(a_count + b_count, begin + RUN); at++) {
+    return i;
+}
+
+// Writes `length` elements of that merge from `begin` on. If `less` doesn't order the inputs, the next piece may not
+// begin where this one ends, which would lose elements. Such a *tear* sets `is_torn`, unless that is null.
+template <class A, class B, class Out, class Less>
+__device__ void merge_piece(long begin, long length, A a, long a_count, B b, long b_count, Out result, Less &less, bool *is_torn)
+{
+    const long end = least(a_count + b_count, begin + length);
+    long i = mycel_thrust::find_split(begin, a, a_count, b, b_count, less);
+    for (long at = begin; at < end; at++) {
         if (i == a_count || (at - i < b_count && less(*(b + (at - i)), *(a + i))))
             *(result + at) = THRUST_NS_QUALIFIER::raw_reference_cast(*(b + (at - i)));
         else
             *(result + at) = THRUST_NS_QUALIFIER::raw_reference_cast(*(a + i++));
     }
+    if (is_torn && i != mycel_thrust::find_split(end, a, a_count, b, b_count, less)) *is_torn = true;
 }
 
-template <class A, class B, class Out, class Less> struct merge_run {
+template <class A, class B, class Out, class Less, bool is_serial> struct merge_ranges {
     A a;
     B b;
     Out result;
     long a_count, b_count;
+    bool *tears;
     plain<Less, bool> less;
-    __device__ void operator()(long run) { merge_from(run * RUN, a, a_count, b, b_count, result, less); }
+    __device__ void operator()(long piece)
+    {
+        merge_piece(piece * RUN, is_serial ? a_count + b_count : RUN, a, a_count, b, b_count, result, less, tears + piece);
+    }
 };
 
-// Merges each pair of sorted rows of `width` elements.
-template <class T, class Less> struct merge_rows {
+// Merges each pair of sorted rows of `width` elements. With `is_serial` a thread has a whole pair, which can't tear.
+template <class T, class Less, bool may_tear, bool is_serial> struct merge_rows {
     T *from, *to;
     long n, width;
+    bool *tears;
     plain<Less, bool> less;
-    __device__ void operator()(long run)
+    __device__ void operator()(long piece)
     {
-        const long pair = run * RUN & -(2 * width), middle = least(n, pair + width), end = least(n, middle + width);
-        merge_from(run * RUN - pair, from + pair, middle - pair, from + middle, end - middle, to + pair, less);
+        const long length = is_serial ? 2 * width : RUN;
+        const long pair = piece * length & -(2 * width), middle = least(n, pair + width), end = least(n, middle + width);
+        merge_piece(piece * length - pair, length, from + pair, middle - pair, from + middle, end - middle, to + pair, less,
+                    may_tear ? tears + piece : nullptr);
     }
 };
 

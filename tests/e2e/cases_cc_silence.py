@@ -1,0 +1,86 @@
+"""`mycel cc`: programs that GPUs forgive are right, or are told. Nothing is wrong or stuck in silence."""
+import contextlib
+import os
+import select
+import subprocess
+
+from cases_array_gpus import emulated
+from cases_cc import start
+from cases_task import lenders
+from harness import GUARD, ROOT, World, case, equal, expect
+
+COVERS = ("hip/user/undefined.c", "hip/user/steady_loops.c", "arrays/poll_watch.c", "arrays/queue_writers.c", "arrays/trial_program.c",
+          "tools/cc/respelling.c", "toolkit/include/mycel_shifts.h", "toolkit/include/mycel_thrust")
+
+
+def build(world: World, name: str, *flags: str) -> str:
+    return start(world, world.binary, "cc", *flags, os.path.join(ROOT, "tests", "e2e", "cc", name)).stderr
+
+
+def on_gpu(vendor: str) -> dict[str, str]:
+    return emulated(1, vendor) | {"MYCEL_ON": "gpu"}
+
+
+def on_mesh(world: World) -> dict[str, str]:
+    first, _ = lenders(world, 3)
+    return {"MYCEL_ON": "mesh", "MYCEL_HOME": first.home, "MYCEL_SPREAD": "2"}
+
+
+@case
+def wide_shifts_and_missing_returns_have_one_result(world: World) -> None:
+    """It is NVIDIA's in all places, for constants too. Assembly that no kernel reaches is no error, and the host's stays."""
+    said = build(world, "lenient.cu", "-MD")
+    expect("does not return a value" in said and "undefined" not in said, said)
+    for env in ({}, {"MYCEL_ISA": "portable"}, on_gpu("CUDA"), on_gpu("HIP"), on_mesh(world)):
+        equal(start(world, "./a.out", **env).stdout[:500], "", f"the results that differ with {env}")
+
+
+@case
+def the_build_names_what_it_cannot_mend(world: World) -> None:
+    """That is assembly that a kernel reaches, and a wide shift of constants that the preprocessor computes or quotes, too."""
+    source = '__device__ void root(float *x)\n{ asm("sqrt.approx.f32 %0, %0;" : "+f"(*x)); }\n__global__ void k(float *x) { root(x); }'
+    said = start(world, world.binary, "cc", "-c", world.file("bad.cu", source), status=1).stderr
+    expect("bad.cu:2: error: assembly isn't offered" in said, said)
+    source = "#define BIT(n) (1 << n)\n#if BIT(1)\n__global__ void k(int *x) { *x = BIT(32); }\n#endif"
+    said = start(world, world.binary, "cc", "-w", "-c", world.file("both.cu", source)).stderr
+    expect("both.cu:3" in said and "its result is undefined" in said, said)
+    source = "#define SHOW(e) if (e) puts(#e)\ntemplate <int n> void show() { SHOW(1u << n); }\ntemplate void show<32>();\nint main() { show<1>(); }"
+    start(world, world.binary, "cc", world.file("quoted.cu", source))
+    equal(start(world, "./a.out").stdout, "1u << n\n", "the quoted shift")
+
+
+@case
+def a_sort_keeps_all_elements(world: World) -> None:
+    """Floats are in the order of their bits. A comparison that is no order loses nothing, nor does a merge of unsorted ranges."""
+    build(world, "sorts.cu")
+    ran = start(world, "./a.out")
+    equal((ran.stdout, ran.stderr), ("", ""), "the checks that fail, and messages")
+
+
+@case
+def a_race_of_long_threads_is_named(world: World) -> None:
+    """Also at their ends, and behind a barrier. Without a race there is no warning, and the search leaves no trace."""
+    build(world, "long_threads.cu")
+    ran = start(world, "./a.out", "1")
+    equal((ran.stdout, ran.stderr), ("", ""), "the wrong rows, and messages")
+    said = start(world, "./a.out", "2").stderr
+    equal([line.split()[3] for line in said.splitlines() if "has a race" in line], ["throughout", "at_the_end", "behind_barrier", "sweeping"], f"races in {said}")
+
+
+@case
+def a_kernel_that_only_a_queued_copy_can_release_fails(world: World) -> None:
+    """One that may give up, or that the host can release, goes on with a warning."""
+    build(world, "release.cu")
+    with contextlib.ExitStack() as stack:
+        running = {}
+        for way in ("bounded", "mapped"):
+            running[way] = stack.enter_context(subprocess.Popen(["./a.out", way], stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True, cwd=world.folder, env=world.env))
+            stack.callback(running[way].kill)
+        for way, env in (("counting", {}), ("relayed", {}), ("fenced", {}), ("counting", on_gpu("CUDA")), ("counting", on_mesh(world))):
+            said = start(world, "./a.out", way, status=1, **env).stderr
+            expect(f"kernel {way} failed: it waits for memory that only a later copy" in said, said)
+        for way, program in running.items():
+            expect(bool(select.select([program.stderr], [], [], 10 * GUARD)[0]), f"a message of {way}")
+            expect(f"warning: kernel {way} keeps waiting" in (said := program.stderr.readline()), said)
+        said = running["mapped"].communicate("x", timeout=10 * GUARD)[1]
+        equal((running["mapped"].returncode, said), (0, ""), "the end of the kernel that the host has released")
