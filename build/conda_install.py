@@ -5,6 +5,7 @@ The tests take their formatter and linters from there, so that every distributio
 rattler, conda's own library, since pip can install that and a fresh system has no conda.
 """
 import asyncio
+import os
 import pathlib
 import sys
 
@@ -21,3 +22,4 @@ async def install(folder: str, packages: list[str]) -> None:
 
 if __name__ == "__main__":
     asyncio.run(install(sys.argv[1], sys.argv[2:]))
+    os._exit(0)  # rattler's threads may abort an interpreter that is shutting down

@@ -5,8 +5,8 @@ ZIG_VERSION=0.16.0
 IAMBIC_VERSION=3.0.0
 NVCC_VERSION=13.0.88
 NVCC_12_VERSION=12.4.131 # for the cards before sm_75
-GPU_HEADERS="nvidia-cuda-runtime==13.2.86 triton==3.9.0" # the second has HIP's
-BLAS_HEADERS="nvidia-cublas==13.4.3.11 nvidia-cuda-crt==13.5.37 nvidia-cuda-cccl==13.3.5.0.6"
+GPU_HEADERS="nvidia-cuda-runtime==13.2.86 nvidia-cuda-crt==13.5.37 nvidia-cuda-cccl==13.3.5.0.6 triton==3.9.0" # the last has HIP's
+LIBRARY_HEADERS="nvidia-cublas==13.4.3.11 nvidia-curand==10.4.2.66"
 RATTLER_VERSION=0.30.0
 BIOME_VERSION=2.4.10 # conda-forge's, as the next
 LINTERS="clang-format=14.0.6 clang-tools=14.0.6 clang-14=14.0.6 shellcheck=0.10.0" # conda-forge's; the third has headers
@@ -26,11 +26,12 @@ OPENAI_VERSION=3.72.0
 ANTHROPIC_VERSION=2.23.0
 OLLAMA_VERSION=0.6.5
 NUMPY_VERSION=2.4.6
+MPMATH_VERSION=1.3.0
 PANDAS_VERSION=3.1.2
 SKLEARN_VERSION=1.9.1
 DASK_VERSION=2026.11.0
 XARRAY_VERSION=2026.9.0
-TORCH_PACKAGES="torch==2.16.0 transformers==5.27.1 accelerate==1.16.0 lightning==2.6.6"
+TORCH_PACKAGES="torch==2.16.0 transformers==5.27.1 accelerate==1.16.0 lightning==2.6.6 trl==1.21.0 peft==0.22.0 datasets==5.2.0 evaluate==0.4.6"
 OPENAI_NPM_VERSION=6.49.0  # 7 wants a newer node than Debian has
 ZOD_VERSION=4.6.7
 RUN_PACKAGES="python3 python3-venv ca-certificates pkg-config libzmq3-dev libsodium-dev libmsgpack-dev libhwloc-dev libjansson-dev libncurses-dev libssl-dev zlib1g-dev libpng-dev libzstd-dev libzip-dev libexpat1-dev libstemmer-dev libmicrohttpd-dev libcurl4-openssl-dev libseccomp2 bubblewrap"
@@ -329,6 +330,10 @@ setup_numpy() {
     setup_client numpy "$NUMPY_VERSION"
 }
 
+setup_mpmath() {
+    setup_client mpmath "$MPMATH_VERSION"
+}
+
 setup_pandas() {
     setup_client pandas "$PANDAS_VERSION"
 }
@@ -407,10 +412,10 @@ setup_ptxas() {
     chmod +x "$PTXAS" "$PTXAS_12"
 }
 
-# The vendors' headers out of their packages, to check our declarations. With an argument cuBLASLt's, too: 400 MB more.
+# The vendors' headers out of their packages, to check our declarations. With an argument cuBLAS's and cuRAND's, too: over 400 MB more.
 setup_gpu_headers() {
     local package folder=.cache/gpu-headers
-    for package in $GPU_HEADERS ${1:+$BLAS_HEADERS}; do
+    for package in $GPU_HEADERS ${1:+$LIBRARY_HEADERS}; do
         [ -f "$folder/$package" ] && continue
         say "Fetching headers (PyPI package $package)"
         rm -rf "$folder/wheel"

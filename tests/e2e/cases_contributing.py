@@ -7,7 +7,8 @@ import sys
 
 from harness import GUARD, ROOT, Result, Skipped, World, case, equal, expect
 
-COVERS = (".ci", "run-tests", "build.zig", "build/style", "build/compile_commands.zig", "tests/quick.py", "tests/skips.py", "tests/e2e/conftest.py")
+COVERS = (".ci", "run-tests", "build.zig", "build/style", "build/compile_commands.zig", "tests/quick.py", "tests/skips.py", "tests/e2e/conftest.py",
+          "tests/released_cases.py")
 MAIN_CASES = ("quick_finds_fitting_cases", "ci_counts_both_parts", "cases_run_under_pytest")
 
 
@@ -130,3 +131,46 @@ def unlisted_skips_are_failures(world: World) -> None:
             os.chmod(world.file(f"bin/{name}", f"#!/bin/sh\nexit {status}\n"), 0o755)
         done = run("env", f"PATH={world.path('bin')}", sys.executable, "tests/skips.py", "e2e-main", world.file("e2e.log", "SKIP a: NO SANDBOX HERE\n"))
         equal(done.status, wanted, f"exit where bwrap exits with {status}")
+
+
+@case
+def a_releases_cases_find_its_breaks(world: World) -> None:
+    """They run in a clone whose program has changed together with its test. Only a row for that very failure excuses it, and only while it fails."""
+    def write(word: str) -> None:
+        os.chmod(world.file("zig-out/bin/mycel", f"#!/bin/sh\necho {word}\n"), 0o755)
+        world.file("docs/word", word)
+        world.file("tests/e2e/cases_a.py", "from harness import ROOT, case, equal\nCOVERS = ('tools/cc',)\n@case\n"
+                   f"def says(world): equal(world.run().out.strip(), '{word}', 'the word')\n@case\n"
+                   "def manual(world): equal(world.run().out.strip(), open(f'{ROOT}/docs/word').read(), 'the page')\n@case\n"
+                   "def source(world): equal(open(f'{ROOT}/python/word').read(), 'today', 'the package')\n")
+
+    def guard(status: int, rows: str, *words: str) -> str:
+        world.file("tests/released_failures.txt", rows)
+        ran = run("env", "MYCEL_BUILT=fake", sys.executable, "tests/released_cases.py", "1.4", *words, cwd=world.folder).good(status)
+        return (ran.err if status == 2 else ran.out).splitlines()[-1]
+
+    copied(world, ".gitignore", "tests/released_cases.py", "tests/skips.py", *(f"tests/e2e/{name}" for name in ("catalog.py", "harness.py", "run.py")))
+    for folder in ("zig-out/bin", "bench", "docs", "examples", "python", ".cache", ".venv"):
+        os.makedirs(world.path(folder))
+    for name in ("README.md", "bench/a", "examples/a", "python/word"):
+        world.file(name, "released")
+    write("old")
+    for words in (("init", "-q"), ("add", "."), ("-c", "user.name=a", "-c", "user.email=a@invalid", "commit", "-qm", "a")):
+        run("git", *words, cwd=world.folder).good()
+    commit = run("git", "rev-parse", "HEAD", cwd=world.folder).out.strip()
+    world.file("tests/e2e/released.py", f"RELEASES = {{'1.3': '', '1.4': '{commit}'}}\n")
+    world.file("python/word", "today")
+    row = "# A reason.\n1.4 | says | corrected | 'new', not 'old'\n"
+    equal(guard(0, ""), "cases of 1.4: 3 passed, 0 failed as listed, 0 failed otherwise, 0 skipped", "without a change")
+    expect("1 failed otherwise" in guard(1, row), "a row outlives its failure")
+    write("new")
+    expect("1 passed, 0 failed as listed, 2 failed otherwise" in guard(1, "", "--covering", "tools"), "the break isn't found")
+    expect("0 passed, 1 failed as listed, 0 failed otherwise" in guard(0, row, "says"), "its row doesn't count")
+    for other in (row.replace("'new'", "'newer'"), row.replace("1.4 |", "1.3 |")):
+        expect("1 failed otherwise" in guard(1, other, "says"), f"this row excuses it: {other}")
+    for rows, words, error in ((row.partition("\n")[2], (), "gives a reason"), (row.replace("corrected", "known"), (), "a kind of"),
+                               ("", ("--covering", "mesh"), "no case for mesh")):
+        expect(error in guard(2, rows, *words), f"no error with '{error}'")
+    world.file("zig-out/bin/mycel", f"#!/bin/sh\nmkdir {world.path('tried')} && echo new || echo old\n")
+    expect("1 passed" in guard(0, "", "says") and "AGAIN says" in open(world.path(".cache/tests/released-1.4/released.log")).read(), "a failure by chance")
+    equal(os.listdir(world.path(".cache")), ["tests"], "what it leaves behind")

@@ -1,5 +1,6 @@
 """Answers from documents: a stored answer is found by its question's words, a change of the file counts at once, and what stands in
 a document stays text, and stays on this machine."""
+import glob
 import json
 import os
 import pathlib
@@ -101,15 +102,17 @@ def a_missing_encoder_joins_later(world):
     """An encoder whose file can't be read doesn't stop answers, and is used once it can."""
     peer = world.founder()
     peer.run("model", "add", world.file("otter.gguf", steered_gguf([], [], untold="I am an otter.")), "--name", "otter")
-    before = set(os.listdir(os.path.join(peer.home, "store", "files")))
-    peer.run("model", "add", world.file("tiny.gguf", tiny_gguf()), "--name", "tiny")
-    (new,) = set(os.listdir(os.path.join(peer.home, "store", "files"))) - before
-    table, folder, question = write_record(world), os.path.join(peer.home, "store", "files", new), next(iter(ROWS))
-    os.rename(folder, world.path("away"))
+    files = os.path.join(peer.home, "store", "files", "*", "*")
+    before = set(glob.glob(files))
+    # Its bytes are unique, since a peer takes a missing file from any other on this host.
+    peer.run("model", "add", world.file("tiny.gguf", tiny_gguf() + world.folder.encode()), "--name", "tiny")
+    (encoder,) = set(glob.glob(files)) - before  # not its folder, which another object may share
+    table, question = write_record(world), next(iter(ROWS))
+    os.rename(encoder, world.path("away"))
     found = ask_encoded(peer, table, question, "otter")
     equal((found["by"], found["sources"][0]["question"]), ("words", question), "without the encoder")
     until(lambda: "documents.no_encoder" in peer.log(), "the reason is in the log")
-    os.rename(world.path("away"), folder)
+    os.rename(world.path("away"), encoder)
     until(lambda: ask_encoded(peer, table, question, "otter")["by"] == "meaning", "the encoder joins")
     equal(peer.log().count("documents.no_encoder"), 1, "how often it was said")
 

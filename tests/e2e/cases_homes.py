@@ -242,6 +242,7 @@ def homes_reach_each_other_through_members(world):
         data = os.urandom(3_000_000)
         sent, carried = sent_by_relays(homes), q.json("status")["links"]["carried_bytes"]
         homes[1].run("store", "put", world.file("kept", data), "--name", "kept")
+        until(lambda: "kept" in homes[2].run("store", "ls", status=None).out, "another home knows of it")
         homes[2].run("store", "get", "kept", "--output", world.path("got"))
         with open(world.path("got"), "rb") as got:
             equal(got.read() == data, True, "what another home gets")

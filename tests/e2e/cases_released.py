@@ -20,7 +20,7 @@ WITH_KEPT_ARRAYS = list(RELEASES)[list(RELEASES).index("1.2"):]
 MAIN_CASES = (*named("released_homes_open", RELEASES), *named("released_runs_again", [LAST]))
 LONG_CASES = (*named("released_homes_half_upgraded", RELEASES), *named("released_peers_train_with_new", RELEASES),
               "released_peer_beside_a_newer_run", "released_callers_of_arrays_get_one_holder", "released_queues_go_on",
-              *named("released_peers_share_tasks_and_kernels", WITH_KEPT_ARRAYS))  # they need a released program
+              *named("released_peers_share_tasks_and_kernels", WITH_KEPT_ARRAYS[:-1]))  # they need a released program; --deep builds the last one
 
 
 def case_for(versions: Iterable[str]) -> Callable[[Callable[[World, str], None]], None]:
@@ -186,3 +186,21 @@ def released_queues_go_on(world: World) -> None:
     second.up("--cpus", "1", "--lend", "tasks")
     equal([first.run("task", "get", job).out for job in jobs[:8]], [f"job {k}\n" for k in range(8)], "the jobs' lines")
     equal(first.run("task", "run", "--", "printenv", "MYCEL_WORKER").out, "queued2\n", "a new job")
+
+
+@case
+def released_members_of_1_4_share_queues_and_loops(world: World) -> None:
+    """One that joins late takes the waiting jobs, but for those in a queue that counts crashes against --retries. Its later jobs and loops run there."""
+    first = world.founder()
+    plain, patient = (first.run("task", "run", "--detach", "-q", "--retries", retries, "--", "printenv", "MYCEL_WORKER").out.strip() for retries in "34")
+    late = as_released(world, "1.4").member("late", first, "--lend", "tasks")
+    await_lending(late)
+    equal(first.run("task", "get", plain).out, "late\n", "the worker of a job that waited")
+    equal(first.run("task", "run", "--retries", "9", "--", "printenv", "MYCEL_WORKER").out, "late\n", "the worker of a later job")
+    until(lambda: "late needs mycel 1.5" in first.run("task", "show", patient).out,
+          lambda: f"the member that must upgrade is named in: {first.run('task', 'show', patient).out}")
+    cases_arrays.run(world, cases_arrays.prepare(world) | {"MYCEL_HOME": first.home}, world.path("main"), "mesh")
+    first.run("lend", "tasks")
+    equal(first.run("task", "get", patient).out, "p1\n", "the worker of the other job")
+    for peer in (first, late):
+        equal(peer.json("status")["refused_by"]["messages"], {}, "messages that it refused")

@@ -3,10 +3,12 @@ import lzma
 import os
 import pathlib
 import platform
+import re
 from collections.abc import Callable
 
 import released_scripts
 from cases_cc import start
+from cases_cc_toolkit import toolkit
 from cases_task import lenders
 from fresh_system import need_sandbox
 from harness import ROOT, Skipped, World, case, equal, expect
@@ -17,19 +19,34 @@ PROGRAMS = pathlib.Path(ROOT, "tests", "fixtures", "programs")
 PRINTED = f"thread 7 of block 1\nsum {3 * 1000 * 1001 // 2}\nfibonacci 6765\n"
 
 
+def run_built_programs(world: World, version: str) -> None:
+    if platform.machine() != "x86_64":
+        raise Skipped("this CPU lacks avx2, and the released program is for x86-64")
+    built = {packed.stem: lzma.decompress(packed.read_bytes()) for packed in (PROGRAMS / version).iterdir()}
+    if "shared" in built:  # it names the runtime in its toolkit's folder, which an upgrade fills anew
+        (path,) = set(re.findall(rb"/mnt/[^\0]*/libmycel-runtime\.so", built["shared"]))
+        built["shared"] = built["shared"].replace(path, b"./runtime.so".ljust(len(path), b"\0"))
+        os.symlink(f"{toolkit(world)[0]}/lib/libmycel-runtime.so", world.path("runtime.so"))
+    for name, data in built.items():
+        os.chmod(world.file(name, data), 0o755)
+    start(world, world.binary, "cc", "program.o", "-o", "linked")
+    first, _ = lenders(world, 3)
+    for program in sorted({*built, "linked"} - {"program.o"}):
+        on_mesh = {"MYCEL_ON": "mesh", "MYCEL_HOME": first.home}
+        for env in ({}, on_mesh, on_mesh | {"MYCEL_SPREAD": "2"}):
+            equal(start(world, f"./{program}", MYCEL_PROGRAM=world.binary, **env).stdout, PRINTED, f"the output of {program} with {env}")
+
+
+@case
+def a_program_built_by_1_4_runs(world: World) -> None:
+    """Linked with that release's library, with today's, and with its toolkit's shared runtime, which is now today's."""
+    run_built_programs(world, "1.4")
+
+
 @case
 def a_program_built_by_1_3_runs(world: World) -> None:
     """Linked with that release's library, and with today's. Today's mycel compiles its kernels, and today's members run them."""
-    if platform.machine() != "x86_64":
-        raise Skipped("this CPU lacks avx2, and the released program is for x86-64")
-    for name in ("program", "program.o"):
-        os.chmod(world.file(name, lzma.decompress((PROGRAMS / "1.3" / f"{name}.xz").read_bytes())), 0o755)
-    start(world, world.binary, "cc", "program.o", "-o", "linked")
-    first, _ = lenders(world, 3)
-    for program in ("./program", "./linked"):
-        on_mesh = {"MYCEL_ON": "mesh", "MYCEL_HOME": first.home}
-        for env in ({}, on_mesh, on_mesh | {"MYCEL_SPREAD": "2"}):
-            equal(start(world, program, MYCEL_PROGRAM=world.binary, **env).stdout, PRINTED, f"the output of {program} with {env}")
+    run_built_programs(world, "1.3")
 
 
 def case_of(script: pathlib.Path) -> Callable[[World], None]:

@@ -85,7 +85,10 @@ def members_read_texts_too(world):
     at = address(peer.json("serve", model, "--spread", "2", "--listen", "127.0.0.1:0")["url"])
     until(lambda: peer.json("serve", "show", model)["helpers"] == ["p2"], "the other one is ready")
     before = cpu_s(other)
-    equal(request(at, "POST", "/v1/embeddings", ask)[2]["data"], alone, "vectors of two peers")
+    for _ in range(10):  # a fast machine needs several requests for so much time
+        equal(request(at, "POST", "/v1/embeddings", ask)[2]["data"], alone, "vectors of two peers")
+        if cpu_s(other) - before > 0.2:
+            break
     expect(cpu_s(other) - before > 0.2, "the other one read nothing")
     with ThreadPoolExecutor(1) as pool:
         vectors = pool.submit(request, at, "POST", "/v1/embeddings", ask)

@@ -1,7 +1,7 @@
 """All end-to-end cases, and what their files say of them. A file cases_NAME.py has, below its imports:
 
     COVERS = ("api", "llm/node/serve")  folders, or files, whose changes its cases would notice: `./run-tests --quick` goes by them
-    MAIN_CASES = ("a_case",)        its cases in `./run-tests`; the first of the file where it doesn't say. The others: --deep
+    MAIN_CASES = ("a_case",)        its cases in `./run-tests`; the first of the file where it doesn't say. The others: --deep, unless it is FROZEN
     LONG_CASES = ("another",)       its cases that only --full runs
 """
 import glob
@@ -14,7 +14,10 @@ from typing import NamedTuple
 from harness import CASES, ROOT, World
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-TIERS = ("main", "deep", "long")
+TIERS = ("main", "deep", "frozen", "long")
+# Files about the serving, documents and search of llm/, which get no new work. What would be their deep cases runs only with --full.
+FROZEN = tuple(f"cases_{name}" for name in ("agents", "answers", "chat", "clients", "dialects", "documents", "finding", "formatting", "from", "memory",
+                                            "mine", "pdf", "serve", "vectors"))
 
 
 class Case(NamedTuple):
@@ -33,7 +36,8 @@ def cases_of(file: str) -> list[Case]:
     own = [function for function in CASES if function.__module__ == file]
     main = getattr(module, "MAIN_CASES", [function.__name__ for function in own[:1]])
     long = getattr(module, "LONG_CASES", ())
-    return [Case(f.__name__, file, "long" if f.__name__ in long else "main" if f.__name__ in main else "deep", f) for f in own]
+    other = "frozen" if file in FROZEN else "deep"
+    return [Case(f.__name__, file, "long" if f.__name__ in long else "main" if f.__name__ in main else other, f) for f in own]
 
 
 def every_case() -> list[Case]:

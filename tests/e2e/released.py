@@ -2,7 +2,7 @@
 """The programs as they were released: tests/e2e/released.py [VERSION...] prints their paths, of all without a version.
 
 Each is built once out of this repository's history, with the Zig of .venv, into .cache/released/. That takes minutes, so
-the cases that need one are long ones.
+the cases that need one are long ones, but for two with the last release.
 """
 import fcntl
 import os
@@ -15,7 +15,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 FOLDER = os.path.join(ROOT, ".cache", "released")
 # Version -> commit, the oldest first.
 RELEASES = {"0.1": "7c1afd8", "0.2": "115f6bd6", "0.3": "d9a4245d", "1.0": "638eb823", "1.1": "ff16be21", "1.2": "4df9e925",
-            "1.3": "633d1c0f"}
+            "1.3": "633d1c0f", "1.4": "24cee108"}
 FIRST, *_, LAST = RELEASES
 
 
@@ -67,5 +67,8 @@ if __name__ == "__main__":
     try:
         for wanted in sys.argv[1:] or RELEASES:
             print(released(wanted), flush=True)
-    except (Missing, RuntimeError) as why:
+    except Missing as why:
+        print(f"SKIPPED: {why}", file=sys.stderr)
+        sys.exit(77)
+    except RuntimeError as why:
         sys.exit(f"released.py: {why}")

@@ -149,7 +149,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--binary", default=PROGRAM)
     parser.add_argument("--list", action="store_true", help="names of the cases")
-    parser.add_argument("--tier", action="append", choices=TIERS, help="these only; without it main and deep")
+    parser.add_argument("--tier", action="append", choices=TIERS, help="these only; without it all but the long ones")
     parser.add_argument("--full", action="store_true", help="larger sizes, and each case but the long ones three times, for chance's sake")
     parser.add_argument("--jobs", type=int, default=1, help="so many at a time")
     parser.add_argument("--repeat", type=int, default=1, metavar="N", help="run each case N times")

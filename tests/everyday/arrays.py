@@ -1,6 +1,9 @@
 """Arguments of kernels in Python, and arrays that stay on their device."""
 import array
+import collections
 import ctypes
+import dataclasses
+import weakref
 
 import numpy as np
 from checks import check
@@ -32,6 +35,10 @@ check("a memoryview of shorts for words", lambda: with_arguments(words=memoryvie
 check("a memoryview of doubles for a struct", lambda: with_arguments(span=memoryview(array.array("d", [1, 2]))))
 check("a memoryview of records", lambda: with_arguments(plan=memoryview(np.array([(0.25, 3)], PLAN))))
 check("a tuple whose int is zero", lambda: with_arguments(plan=(0.5, 0)))
+firsts = mycel.kernel("struct __align__(16) S { double a, b, c; };\n__global__ void firsts(const S *s, double *a) { a[threadIdx.x] = s[threadIdx.x].a; }")
+for count in (2, 3):
+    check(f"1.3 {count} tuples with their padding", lambda n=count: firsts.launch(
+        over=n, block=n, s=[(k + 1.0, 5.0, 6.0, 0.0) for k in range(n)], a=mycel.Out("f8")).a.tolist())
 weigh = mycel.kernel("""__constant__ double weights[2] = {1, 2}, offset = 7;
 void set(const double *w) { cudaMemcpyToSymbol(weights, w, 16), cudaMemcpyToSymbol(offset, w, 8); }
 __global__ void weigh(double2 at, double *y) { *y = at.x * weights[1] + offset; }""")
@@ -70,6 +77,34 @@ def add_to_rows():
     return np.asarray(a).tolist()
 
 
+def centre_rows():
+    a = plate()
+    for i, row in enumerate(a):
+        row -= row.mean()
+        a[i] = row
+    return np.asarray(a).tolist()
+
+
+def searches(other):
+    b = plate()
+    both = [other, b]
+    found = b in both, b in (other,), b not in both, both.index(b), both.count(b), collections.deque(both).index(b), b in weakref.WeakSet([b])
+    both.remove(b)
+    return found, len(both), both[0] is other
+
+
+def closed():
+    a = plate()
+    a.close()
+    return a
+
+
+def layers():
+    kind = dataclasses.make_dataclass("Layer", ["weights"])
+    both = [kind(plate()), kind(plate())]
+    return both.index(both[1]), (both[0].weights,) == (both[1].weights,)
+
+
 def on_members():
     with mycel.local(1) as mesh:
         a = plate()
@@ -82,7 +117,14 @@ check("slices keep their values", history)
 check("arithmetic on a slice leaves the array", difference)
 check("a function changes its copy", lambda: (normalised((a := plate())[1]), a[1].tolist()))
 check("rows are added to in place", add_to_rows)
+check("a loop changes its rows and assigns them", centre_rows)
+check("a function changes a loop's rows", lambda: (list(map(normalised, a := plate())), a[1].tolist()))
 check("a slice is an input", lambda: scale.launch(over=4, block=4, x=plate()[1], y=mycel.Out("f4"), by=2).y.tolist())
 check("NumPy's functions read an array", lambda: (float(np.mean(plate())), np.shape(plate()), (np.ones(4) + plate())[0].tolist()))
 check("an array is a key, and true", lambda: ({(a := plate()): 1}[a], bool(a), a != None, a == "auto"))  # noqa: E711
+for kind, make in {"an equal array": plate, "another shape": lambda: mycel.zeros(5, "f4"), "records": lambda: mycel.zeros((3, 4), PLAN), "a number": lambda: 3,
+                   "a list": lambda: [1, 2], "a closed array": closed, "an empty array": lambda: mycel.zeros((0, 4), "f4")}.items():
+    check(f"containers find an array behind {kind}", lambda make=make: searches(make()))
+check("objects that hold arrays are compared", layers)
+check("arrays are compared by elements", lambda: ((plate() == plate()).all().item(), np.asarray(plate() != 5).sum().item()))
 check("a slice goes to members", on_members)

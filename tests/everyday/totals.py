@@ -2,6 +2,7 @@
 import collections
 import copy
 import enum
+import importlib
 import os
 import random
 
@@ -56,6 +57,32 @@ def tables():
           lambda: total([pd.Series(1, pd.date_range(day, periods=2, freq="7D")) for day in ("2024-01-01", "2024-01-02")]).index.day.tolist())
 
 
+def apart():
+    months = [pd.Series(1, pd.date_range(day, periods=20, freq="D")) for day in ("2024-06-05", "2024-01-01", "2024-09-03")]
+    for name, weeks in {"": lambda part: part.resample("7D").sum(), " as a dict": lambda part: part.resample("7D").sum().to_dict(),
+                        ", filtered": lambda part: part.resample("7D").sum()[lambda sums: sums > 6],
+                        " by Grouper": lambda part: part.groupby(pd.Grouper(freq="3W")).sum()}.items():
+        check(f"bins of inputs that lie months apart{name}",
+              lambda weeks=weeks: sorted((f"{day:%m-%d}", int(count)) for day, count in mesh.map_reduce(weeks, months).items()))
+    differing = [counts(["b"], categories=["b", "z"]), counts(["a", "b"])]
+    check("the categories of a total", lambda: ((index := total(differing).index).categories.tolist(), index.codes.tolist(), index.ordered))
+    check("the categories of a total's columns", lambda: total([one.to_frame().T for one in differing]).columns.categories.tolist())
+    check("the categories of a level", lambda: total([pd.concat({1: one}) for one in differing]).index.levels[1].categories.tolist())
+
+
+def other_indexes():
+    def means(column, by):
+        return importlib.import_module("mycel.stats").mean(shards, column, by=by).to_dict()  # 1.2 lacks it
+    numbers = np.arange(60)
+    table = pd.DataFrame({"shop": numbers % 3, "price": numbers * 7 % 10 + numbers % 3 * 50.0, "day": [f"2024-03-{1 + n % 28:02}" for n in numbers]})
+    shards = mesh.shard([table[:30], table[30:]])
+    for name, reindex in {"dates": lambda rows: rows.set_index(pd.to_datetime(rows.day)), "texts": lambda rows: rows.rename(index=str),
+                          "a further level": lambda rows: rows.set_index("day", append=True), "numbers of some rows": lambda rows: rows.set_axis(rows.index + 45),
+                          "one label": lambda rows: rows.set_axis([0] * len(rows))}.items():
+        check(f"a mean of numbers with {name} as index", lambda new=reindex: means(lambda rows: new(rows).price, "shop"))
+        check(f"a mean by keys with {name} as index", lambda new=reindex: means("price", lambda rows: new(rows).shop))
+
+
 def plain_values():
     class Lazy:
         shape = (None, 3)
@@ -93,5 +120,7 @@ def random_numbers():
 
 with mycel.local(1) as mesh:
     tables()
+    apart()
+    other_indexes()
     plain_values()
     random_numbers()

@@ -102,12 +102,17 @@ static void a_slow_reader_is_let_go(void **state)
     assert_int_equal(s.dropped[LINK_CLASS_CAST], 1);
     assert_true(s.waiting[LINK_CLASS_CAST] > 0 && s.queued_bytes[CHANNEL_CONTROL] <= 1 << 20);
     peers[0].links->options.slow_ms = 500;
-    until(peers[0].down == 1);
+    // libzmq's threads may lag behind, and still empty the queue into their buffers. So the sender goes on.
+    uint64_t dropped = 1;
+    for (const uint64_t end_ms = mono_ms() + GUARD_MS; !peers[0].down; pump()) {
+        assert_true(mono_ms() < end_ms);
+        dropped += links_send(peers[0].links, &peers[1].key.id, &m) != CORE_ERR_OK;
+    }
     assert_int_equal(peers[0].last_down, LINK_SLOW);
     struct links_stats all;
     links_stats(peers[0].links, &all);
     assert_int_equal(all.slow, 1);
-    assert_int_equal(all.dropped[LINK_CLASS_CAST], 1);
+    assert_int_equal(all.dropped[LINK_CLASS_CAST], dropped);
     peers[1].links = stopped;
 }
 

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/ptrace.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -118,19 +119,31 @@ static void it_has_no_network(void **state)
     close(listener);
 }
 
+// The niceness that a child gets if it asks for this one. It needs a privilege to go below ours, which may be 19.
+static int granted_niceness(int wanted)
+{
+    int status = 0;
+    const pid_t child = fork();
+    if (!child) _exit(setpriority(PRIO_PROCESS, 0, wanted) != 0);
+    assert_true(child > 0 && waitpid(child, &status, 0) == child);
+    return status ? getpriority(PRIO_PROCESS, 0) : wanted;
+}
+
 // Its session gives way as a whole, where the system shares out the processors among sessions.
 static void it_gives_way(void **state)
 {
     const char *const script = "nice; for i in $(seq 300); do read group word number < /proc/self/autogroup || break; "
                                "[ $number = 0 ] || break; sleep 0.1; done; echo ${number:-none}";
     const bool grouped = access("/proc/self/autogroup", R_OK) == 0;
-    char said[200];
+    char said[200], expected[32];
     priority = LENT;
     assert_exit(run(script, usual, said), 0);
-    assert_string_equal(said, grouped ? "14\n14\n" : "14\nnone\n");
+    snprintf(expected, sizeof expected, "%d\n%s\n", granted_niceness(14), grouped ? "14" : "none");
+    assert_string_equal(said, expected);
     priority = OWN;
     assert_exit(run(script, usual, said), 0);
-    assert_string_equal(said, grouped ? "6\n6\n" : "6\nnone\n");
+    snprintf(expected, sizeof expected, "%d\n%s\n", granted_niceness(6), grouped ? "6" : "none");
+    assert_string_equal(said, expected);
 }
 
 static int dedicate(void **state)
@@ -157,9 +170,10 @@ static void its_processes_are_limited(void **state)
 
 static void its_memory_is_limited(void **state)
 {
-    // A line without an end is held whole: 200 MB.
-    struct sandbox_end end = run("head -c 200000000 /dev/zero | tail -n 1 > /dev/null; exit ${PIPESTATUS[1]}",
-                                 (struct sandbox_limits){.memory_bytes = 50 << 20}, NULL);
+    // A line without an end is held whole: 200 MB. It stays, since a short peak may pass between two looks.
+    struct sandbox_end end =
+        run("{ head -c 200000000 /dev/zero && sleep 300; } | tail -n 1 > /dev/null; exit ${PIPESTATUS[1]}",
+            (struct sandbox_limits){.memory_bytes = 50 << 20}, NULL);
     assert_ended(end, seen.how == SANDBOX_MEMORY || (seen.how == SANDBOX_ENDED && seen.code));
     end = run("head -c 20000000 /dev/zero | tail -n 1 > /dev/null; exit ${PIPESTATUS[1]}",
               (struct sandbox_limits){.memory_bytes = 500 << 20}, NULL);
