@@ -70,6 +70,14 @@ static bool awaits_conclusion(const struct leader *l)
     return l->next && l->next->concludes && l->next->serial > l->delivered;
 }
 
+// A fill or a write prepares a further launch. Before its end a program only reads, copies and closes arrays.
+static bool has_further_work(const struct leader *l)
+{
+    for (const struct array_operation *op = l->next; op; op = op->next)
+        if (op->kind == ARRAY_LAUNCH || op->kind == ARRAY_FILL || op->kind == ARRAY_WRITE) return true;
+    return false;
+}
+
 bool leader_wants_last_audit(const struct leader *l)
 {
     const struct audit_run *run = &l->audit.run;
@@ -86,7 +94,7 @@ static bool decide_audit(struct leader *l)
     check(a->is_sealed && l->confirmed == l->steps);
     if (run->has_new_work || run->changed[0]) return !run->has_unfixed_launch;
     if (!run->has_launch) return false;
-    const bool may_be_last = awaits_conclusion(l) || leader_has_been_idle(l);
+    const bool may_be_last = awaits_conclusion(l) || leader_has_been_idle(l) || !has_further_work(l);
     a->is_owed |= choose_interval(l);
     const bool is_wanted = a->is_owed || leader_must_move_base(l) || (may_be_last && leader_wants_last_audit(l));
     return is_wanted && !run->has_unfixed_launch;

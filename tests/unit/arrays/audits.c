@@ -296,6 +296,25 @@ static void a_value_that_was_read_and_changes_fails_the_loop(void **state)
     world_close();
 }
 
+// A checkpoint becomes due behind the last launch, while the program fetches its results.
+static void a_checkpoint_does_not_hide_the_last_launches(void **state)
+{
+    for (uint64_t seed = 0; seed < 8; seed++) {
+        open_with_audits(seed, 3, 1, SMALL, 5);
+        w.counts_wrong_values = true;
+        struct member *wrong = holder_at(0);
+        wrong->wrong_odds = 1;
+        wrong->wrong_from = 4;
+        heat(5, true);
+        run_all();
+        w.leader.wants_checkpoint = true;
+        finish();
+        assert_verdict(wrong, 4);
+        assert_says(w.failure, "a value that the program has already read has changed");
+        world_close();
+    }
+}
+
 // The log runs again on a new member that is wrong. That changes a total, but the first one was right.
 static void a_wrong_successor_changes_no_value(void **state)
 {
@@ -454,6 +473,7 @@ int main(void)
         cmocka_unit_test(a_difference_is_bisected_to_its_launch),
         cmocka_unit_test(the_loop_goes_back_to_its_last_audited_state),
         cmocka_unit_test(a_value_that_was_read_and_changes_fails_the_loop),
+        cmocka_unit_test(a_checkpoint_does_not_hide_the_last_launches),
         cmocka_unit_test(a_wrong_successor_changes_no_value),
         cmocka_unit_test(two_members_that_differ_fail_the_loop),
         cmocka_unit_test(three_results_blame_nobody),
