@@ -49,6 +49,7 @@ struct host_kernel {
 struct host_unit {
     struct host_unit *next;
     uint8_t *bytes;            // a copy, in which its texts lie, since its plugin may be unloaded
+    const void *object;        // the base address of its program or plugin
     _Atomic bool has_retired;  // its plugin's destructors have begun, or the program's
     bool is_unloaded;          // only launches that were queued before may still use it
     const char *program, *compiler;

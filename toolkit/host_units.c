@@ -2,8 +2,10 @@
 //
 // A plugin's unit retires in dlclose, but the plugin's destructors may still launch its kernels. They have ended when
 // the next unit is registered. The unit then counts as unloaded, and is closed once no queued launch needs it.
+// Units also retire at the process's exit. Those stay loaded, and later exit handlers may use them.
 #include "toolkit/host.h"
 
+#include <dlfcn.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -81,11 +83,20 @@ void mycel_host_retire(void *unit)
     if (u) u->has_retired = true;
 }
 
-// The next plugin may lie at the same addresses.
-static void forget_retired_names(struct host *h)
+// The base of the program or shared library at that address; NULL: none lies there.
+static const void *object_at(const void *address)
+{
+    Dl_info found;
+    return dladdr(address, &found) ? found.dli_fbase : NULL;
+}
+
+// The new object may lie at the addresses of an unloaded one.
+static void forget_unloaded_names(struct host *h, const void *new_object)
 {
     for (struct host_unit *u = h->units; u; u = u->next) {
-        if (!u->has_retired) continue;
+        if (!u->has_retired || u->is_unloaded) continue;
+        const bool is_loaded = u->object != new_object && object_at(u->object) == u->object;
+        if (is_loaded) continue;
         u->is_unloaded = has_unloaded_units = true;
         u->variable_count = 0;
         for (uint32_t i = 0; i < u->kernel_count; i++) u->kernels[i].handle = NULL;
@@ -127,10 +138,15 @@ void host_close_unloaded_units(struct host *h)
 
 void *mycel_host_register(const void *unit)
 {
+    const void *object = object_at(unit);
     struct host *h = host_lock();
-    forget_retired_names(h);
+    forget_unloaded_names(h, object);
     struct host_unit *u = calloc(1, sizeof *u);
-    if (u) u->next = h->units, h->units = u;
+    if (u) {
+        u->object = object;
+        u->next = h->units;
+        h->units = u;
+    }
     if (!u || !read_unit(unit, u))
         (void)host_refuse(MYCEL_HOST_FAULT,
                           "this libmycel can't read the program's kernels: build it again with 'mycel cc'");

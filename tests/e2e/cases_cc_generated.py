@@ -71,6 +71,8 @@ def plugins_are_unloaded(world: World) -> None:
     start(world, "g++", "-DALONE", "-x", "c++", host, "-o", "alone")
     for factor in (3, 7):
         equal(start(world, "./alone", f"./{factor}.so").stdout, f"{10 * factor + 1}\n", "the plugin's result")
+    start(world, nvcc, "-DLATE", host, "-o", "late")
+    equal(start(world, "./late", "./3.so").stdout, "31, 2 launches\n", "the output with a plugin that is loaded at exit")
     start(world, nvcc, host, "-o", "host")
     factors, number = (3, 5, 5, 3, 5), 0
     for factor in factors:

@@ -1,4 +1,5 @@
 // Loads and unloads the plugins that its arguments name. With ALONE it is C++ that has no runtime of its own.
+// With LATE it loads one at its exit, between two launches of its own kernel.
 #include <assert.h>
 #include <dlfcn.h>
 #include <semaphore.h>
@@ -10,6 +11,26 @@ int main(int, char **names)
     void *plugin = dlopen(names[1], RTLD_NOW);
     printf("%u\n", ((unsigned (*)())dlsym(plugin, "work_alone"))());
     return dlclose(plugin);
+}
+#elif defined LATE
+static const char *name;
+__device__ int launches;
+
+__global__ void count() { launches++; }
+
+__attribute__((destructor)) static void load_at_exit()
+{
+    int result = 0;
+    printf("%u, ", ((unsigned (*)())dlsym(dlopen(name, RTLD_NOW), "work_alone"))());
+    count<<<1, 1>>>();
+    cudaMemcpyFromSymbol(&result, launches, sizeof result);
+    printf("%d launches\n", result);
+}
+
+int main(int, char **names)
+{
+    name = names[1];
+    count<<<1, 1>>>();
 }
 #else
 int main(int count, char **names)
