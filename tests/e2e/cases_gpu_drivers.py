@@ -51,17 +51,31 @@ def a_program_leaves_its_gpus_before_their_driver_ends(world: World) -> None:
         equal((ran.stderr, sizes(world, "launch"), sizes(world, "download")), ("", [1], []), "a launch, Free and return")
 
 
+def exit_during_long_launch(world: World, *words: str) -> tuple[str, str, int]:
+    """The program's output, messages and status."""
+    build(world, "lifetime.cu")
+    env = world.env | on_gpu(world, "HIP", MYCEL_FAKE_WAVE_US="15000", XDG_CACHE_HOME=os.path.join(ROOT, "zig-out", "tests", "kernel-cache"))
+    pipe = subprocess.PIPE
+    with subprocess.Popen([world.path("a.out"), "long", *words], env=env, stdin=pipe, stdout=pipe, stderr=pipe, text=True) as program:
+        try:
+            until(lambda: pathlib.Path(world.path("trace")).read_text(encoding="utf-8").count("launch") > 2, "the first slices", 10 * GUARD)
+            return *program.communicate("", 10 * GUARD), program.returncode
+        finally:
+            program.kill()
+
+
 @case
 def an_exit_gives_up_a_long_launch_on_a_gpu(world: World) -> None:
     """The launch would take hours. The program keeps its status, and the driver gets no call after its end."""
-    build(world, "lifetime.cu")
-    env = world.env | on_gpu(world, "HIP", MYCEL_FAKE_WAVE_US="15000", XDG_CACHE_HOME=os.path.join(ROOT, "zig-out", "tests", "kernel-cache"))
-    with subprocess.Popen([world.path("a.out"), "long"], env=env, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as program:
-        try:
-            until(lambda: pathlib.Path(world.path("trace")).read_text(encoding="utf-8").count("launch") > 2, "the first slices", 10 * GUARD)
-            equal((program.communicate("", 10 * GUARD)[1], program.returncode), ("", 3), "the messages and the status")
-        finally:
-            program.kill()
+    equal(exit_during_long_launch(world), ("", "", 3), "the output, the messages and the status")
+
+
+@case
+def an_array_that_the_exit_has_lost_gives_an_error(world: World) -> None:
+    """A destructor that is older than the driver reads the array of a launch that was given up."""
+    output, messages, status = exit_during_long_launch(world, "read")
+    equal((output, status), ("refused\n", 3), f"the output and the status ({messages})")
+    expect("shut down" in messages, messages)
 
 
 @case

@@ -24,7 +24,7 @@ __global__ void churn(int *x, int rounds)
 }
 
 static int *counts;
-static bool counts_at_exit;
+static bool counts_at_exit, reads_at_end;
 
 static void count_and_print()
 {
@@ -39,6 +39,8 @@ static void count_and_print()
 static struct global {
     ~global()
     {
+        int first;
+        if (reads_at_end) puts(cudaMemcpy(&first, counts, sizeof first, cudaMemcpyDeviceToHost) ? "refused" : "read");
         count_and_print();
         cudaFree(counts);
     }
@@ -97,6 +99,7 @@ int main(int, char **words)
         counts = NULL;
     }
     if (!strcmp(words[1], "long")) {
+        reads_at_end = words[2];
         churn<<<1, THREADS>>>(counts, 1);
         cudaDeviceSynchronize();
         churn<<<1 << 24, THREADS>>>(counts, 10000);
