@@ -260,7 +260,8 @@ pub fn isaOf(file: []const u8) ?layers.Isa {
 pub fn asTest(b: *std.Build, run: *std.Build.Step.Run) *std.Build.Step.Run {
     run.setCwd(b.path("."));
     run.has_side_effects = true;
-    run.expectExitCode(0);
+    // A check of the status captures the output, which then appears only after a failure.
+    if (b.graph.environ_map.get("MYCEL_SHOW") == null) run.expectExitCode(0);
     return run;
 }
 
