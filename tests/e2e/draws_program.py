@@ -1,8 +1,9 @@
 """A user's program for cases_steps.py, which draws parameters and noise with and without the keyword `draws`."""
 import collections
-import glob
 import importlib
+import itertools
 import logging
+import os
 import pathlib
 import random
 import sys
@@ -15,11 +16,12 @@ import mycel
 import mycel.joblib
 
 mesh = mycel.connect()
-warnings = []
-LAZY = """import functools, random, time, numpy
+warnings, modules, serials = [], [], itertools.count()
+LAZY = """import functools, os, random, time, numpy
 random.seed(0)
 numpy.random.seed(0)
 own = numpy.random.default_rng(0)
+WORKER = os.urandom(8).hex()
 
 @functools.cache
 def weight():
@@ -27,12 +29,18 @@ def weight():
 
 def score(_):
     time.sleep(0.01)
-    return {{weight(): 1}}
+    return {{(WORKER, weight()): 1}}
 
 def noise(_):
     time.sleep(0.01)
-    return {{{draw}: 1}}
+    return {{(WORKER, {draw}): 1}}
 """
+
+
+def note_warning(record):
+    if not record.getMessage().startswith("waiting:"):  # on a busy machine, members answer late
+        warnings.append(record.getMessage())
+    return True
 
 
 def warned(*words):
@@ -50,60 +58,71 @@ class Walker:
 
 
 def lazy_module(draw):
-    name = f"lazy_{len(glob.glob('lazy_*.py'))}"
+    name = f"lazy_{len(modules)}"
     pathlib.Path(f"{name}.py").write_text(LAZY.format(draw=draw))
     importlib.invalidate_caches()
-    return importlib.import_module(name)
+    modules.append(importlib.import_module(name))
+    return modules[-1]
+
+
+def closure(draw):
+    """Like a module's `score`, but its state travels with it."""
+    kept = []
+
+    def call(_):
+        time.sleep(0.01)
+        kept.extend(() if kept else [os.urandom(8).hex(), draw()])
+        return {tuple(kept): 1}
+    call.__qualname__ = f"closure_{next(serials)}"  # mycel warns once for a name
+    return call
+
+
+def projection():
+    own = np.random.default_rng(5)
+    return closure(lambda: own.random())
+
+
+def by_map(function, inputs, **options):
+    return sum(map(collections.Counter, mesh.map(function, inputs, here=0, **options)), collections.Counter())
+
+
+def on_several_workers(make_function, way=mesh.map_reduce, **options):
+    """Counts the numbers of a try in which two workers have made two calls each, since a worker reports its draws after the second.
+
+    On a busy machine one worker may finish before another starts. Only that causes another try, with more calls; numbers and warnings never do."""
+    function = None
+    for calls in (60 << doublings for doublings in range(8)):
+        before, function = function, make_function()
+        if before and function is not before:  # the same function wouldn't get its warning again
+            warnings.clear()
+        workers, numbers = zip(*collections.Counter(way(function, range(calls), **options)).elements(), strict=True)
+        assert len(numbers) == calls
+        if sum(count >= 2 for count in collections.Counter(workers).values()) >= 2:
+            return collections.Counter(numbers)
+    raise AssertionError("no second worker takes part")
 
 
 def lazy_parameters():
     """Weights that are drawn at their first use get a warning, and with the keyword the numbers of a loop. Noise gets no warning."""
-    def projection():
-        own, kept = np.random.default_rng(5), []
-
-        def project(_):
-            time.sleep(0.01)
-            kept.extend(() if kept else [own.random()])
-            return {kept[0]: 1}
-        return project
-
-    def by_map(function, inputs, **options):
-        return sum(map(collections.Counter, mesh.map(function, inputs, here=0, **options)), collections.Counter())
     for way in (mesh.map_reduce, by_map):
-        assert way(projection(), range(60), draws="parameters") == {np.random.default_rng(5).random(): 60}
+        assert set(on_several_workers(projection, way, draws="parameters")) == {np.random.default_rng(5).random()}
         warned()
-    mesh.map_reduce(projection(), range(60))
-    warned('draws="parameters"', 'draws="noise"')
-    project = projection()
-    deadline = time.monotonic() + 120
-    while len(by_map(lambda one: project(one), range(200))) == 1 or not warnings:  # until a second worker has made two calls
-        assert time.monotonic() < deadline, "a map gives no warning"
-    warned('draws="parameters"')
-    assert len(mesh.map_reduce(projection(), range(60), draws="noise")) > 1
+    for way in (mesh.map_reduce, by_map):
+        assert len(on_several_workers(projection, way)) > 1
+        warned('draws="parameters"', 'draws="noise"')
+    assert len(on_several_workers(projection, draws="noise")) > 1
     warned()
-    modules = [lazy_module(draw) for draw in ("random.random()", "numpy.random.rand()")]
-    for module in modules:
-        assert len(mesh.map_reduce(module.score, range(60))) > 1
+    for draw in ("numpy.random.rand()", "random.random()"):
+        assert len(on_several_workers(lambda draw=draw: lazy_module(draw).score)) > 1
         warned("first call", 'draws="parameters"')
-        assert len(mesh.map_reduce(module.noise, range(60))) == 60
+        assert max(on_several_workers(lambda: modules[-1].noise).values()) == 1
         warned()
-    assert mesh.map_reduce(modules[0].score, range(60), draws="parameters") == {random.Random(0).random(): 60}, "workers with other weights are used"
+    assert set(on_several_workers(lambda: modules[-1].score, draws="parameters")) == {random.Random(0).random()}, "workers with other weights are used"
     warned()
-    for _ in range(5):  # Only two workers' reports show that a call seeds itself, and on a busy machine there may be one.
-        warnings.clear()
-        seeded = lazy_module("numpy.random.seed(3) or numpy.random.rand()")
-        assert mesh.map_reduce(seeded.score, range(60)) == {np.random.RandomState(3).rand(): 60}
-        if not warnings:
-            break
+    assert set(on_several_workers(lambda: lazy_module("numpy.random.seed(3) or numpy.random.rand()").score)) == {np.random.RandomState(3).rand()}
     warned()
-    kept = []
-
-    def from_the_scripts_seed(_):
-        time.sleep(0.01)
-        kept.extend(() if kept else [np.random.rand()])
-        return {kept[0]: 1}
     np.random.seed(0)
-    assert len(mesh.map_reduce(from_the_scripts_seed, range(60), draws="parameters")) > 1
+    assert len(on_several_workers(lambda: closure(lambda: np.random.rand()), draws="parameters")) > 1
     warned("doesn't reach them")
     assert len(mesh.map_reduce(lambda _: {np.random.rand(): 1}, range(60), draws="parameters")) == 60
     warned()
@@ -123,7 +142,7 @@ def declared_noise():
         assert len(set().union(*mesh.map(function, range(50), *([one] * 50 for one in args), here=0, draws="noise"))) == 50
         assert len(mesh.map_reduce(function, shards, args=args, draws="parameters")) == 1
     for drawn in (set().union(*mesh.map(module.noise, range(200), here=0, draws="noise")), mesh.map_reduce(module.noise, mesh.shard(list(range(200))), draws="noise")):
-        assert len({number for numbers in drawn for number in numbers}) == 600
+        assert len({number for _, numbers in drawn for number in numbers}) == 600
     with joblib.parallel_config("mycel", mesh=mesh, here=0, draws="noise"):
         walker = Walker()
         assert len(set().union(*joblib.Parallel(batch_size=2)(joblib.delayed(walker)(one) for one in range(12)))) == 12
@@ -135,5 +154,5 @@ def declared_draws():
     declared_noise()
 
 
-logging.getLogger("mycel").addFilter(lambda record: warnings.append(record.getMessage()) or True)
+logging.getLogger("mycel").addFilter(note_warning)
 globals()[sys.argv[1]]()
