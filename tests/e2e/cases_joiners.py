@@ -36,8 +36,8 @@ def await_round_of(peer: Peer, run: str, trainers: int, after: int) -> int:
 
 
 def downloads(peer: Peer) -> list[int]:
-    """For each state that it has downloaded, the rounds that closed meanwhile."""
-    return [int(behind) for behind in re.findall(r"round\.fetched .*behind=(\d+)", peer.log())]
+    """For each state that it has downloaded, the rounds that closed meanwhile. It computes that of round 0, which is logged alike if it is slow."""
+    return [int(behind) for behind in re.findall(r"round\.fetched .*round=[1-9]\d* behind=(\d+)", peer.log())]
 
 
 @case

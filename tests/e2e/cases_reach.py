@@ -150,8 +150,7 @@ def stale_mesh(world):
 @case
 def a_member_with_other_inputs_is_left_out(world):
     """Its files have the same path and another time. It is named, and gives no result."""
-    first, good = stale_mesh(world)
-    good.run("lend", "pause")
+    first, _ = stale_mesh(world)
     shutil.copytree(world.path("data"), world.path("copy"))
     for n in range(1, 4):
         world.file(f"copy/{n}", "old\n")
@@ -161,11 +160,11 @@ def a_member_with_other_inputs_is_left_out(world):
     os.chmod(world.binary, 0o755)
     stale = world.member("p3", first, "--lend", "tasks", "--lend-folder", world.path("data"))
     world.binary = usual
+    # The gate holds p2's only slot, so p3 gets a part. Beside a paused p2, it would fail the parts after five seconds.
     gated = f"until [ -e {world.path('data/gate')} ]; do sleep 0.1; done; cat {{}}"
     command = world.start("--home", first.home, "task", "run", "--each", "data/*", "--folder", "data", "--", "sh", "-c", gated)
     task = until(lambda: first.json("task", "ls")["tasks"], "the task begins")[0]["id"]
     until(lambda: "with the size and time" in stale.log(), "p3 has tried a part")
-    good.run("lend", "resume")  # Without another worker, p3 would fail the parts after a few seconds.
     until(lambda: "with the size and time" in first.run("task", "show", task).out, "p3 is named")
     world.file("data/gate", "")
     equal((command.communicate(timeout=GUARD)[0], command.returncode), ("new\n" * 3, 0), "the results")

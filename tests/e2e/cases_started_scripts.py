@@ -98,7 +98,7 @@ def lenders_start_the_script_and_finish_without_its_starter(world: World) -> Non
         project.gate.touch()
         until(lambda: ben.closed("flowers").get("state") == "done", "the run's end")
         until(lambda: not any(name.startswith("script-") for name in names(ben)), lambda: f"no names of the script: {names(ben)}", every=0.5)
-        expect(not any(one["pinned"] for one in ben.json("store", "ls")["objects"]), "no pins")
+        until(lambda: not any(one["pinned"] for one in ben.json("store", "ls")["objects"]), "no pins", every=0.5)
         equal([starts(peer) for peer in (anna, ben, *others)], [0, 1, 0, 0, 0], "starts")
         expect("task.script_failed" not in ben.log(), "the run's end is no failure")
 

@@ -12,6 +12,7 @@ import time
 
 from cases_task import lenders
 from cases_task_hosts import alone, runs, shared_folder, submit
+from cases_work_list import below
 from harness import GUARD, ROOT, Skipped, await_lending, case, equal, expect, free_port, single_job_case, until
 from reach_world import USER, give, on_disk
 
@@ -265,9 +266,11 @@ def short_jobs_pass_a_wide_one(world):
 
 
 def kill_until_cancelled(first, worker, job, limit):
+    """The job is a `sleep`. Just after a restart, `first` may still show the attempt that was killed, so its process must be there, too."""
     def has_begun_or_ended():
         task = task_of(first, job)
-        return task["state"] == "cancelled" or (task["waiting"] is None and runs(first, job))
+        has_process = any(re.match(r"\S*sleep ", command) for _, command, _ in below(worker))
+        return task["state"] == "cancelled" or (has_process and task["waiting"] is None and runs(first, job))
 
     kills = 0
     while until(has_begun_or_ended, "it runs again") and task_of(first, job)["state"] != "cancelled":
