@@ -97,7 +97,8 @@ static void note_access(struct analysis *a, const struct ir_instruction *i, uint
 static uint32_t follow_call(struct analysis *a, const struct ir_instruction *i)
 {
     static const char change[] = "@_Z12mycel_changeILi";
-    if (strcmp(i->detail, "@mycel_pointer") == 0) return 1u << number_at(i, 0) % KERNEL_PARAMETERS_MAX;
+    if (strcmp(i->detail, "@mycel_pointer") == 0)  // a number that isn't constant may name any parameter
+        return value_at(a, i->operands[0].text) ? UINT32_MAX : 1u << number_at(i, 0) % KERNEL_PARAMETERS_MAX;
     if (ir_starts(i->detail, change)) {
         const uint64_t kind = strtoull(i->detail + strlen(change), NULL, 10) % KERNEL_CHANGES;
         note_access(a, i, 0, 1u << kind);

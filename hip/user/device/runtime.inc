@@ -236,7 +236,7 @@ MYCEL_INLINE unsigned mycel_block() { return mycel_launched_x(); }
 extern "C" {
 __attribute__((const)) unsigned mycel_block(), mycel_block_y(), mycel_block_z();
 __attribute__((const)) unsigned mycel_blocks(), mycel_blocks_y(), mycel_blocks_z();
-__attribute__((const)) void *mycel_pointer(int parameter);
+__attribute__((const, nomerge)) void *mycel_pointer(int parameter);  // the analyses tell arrays by this constant
 __attribute__((const)) uint64_t mycel_number(int parameter), mycel_all(), mycel_row_index();
 __attribute__((const)) unsigned mycel_row_block();
 }
