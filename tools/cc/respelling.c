@@ -327,8 +327,8 @@ bool cc_respell_assembly(const struct cc_build *b, struct cc_source *s, const ch
     return write_copies(b, s);
 }
 
-// Whether a macro has made a string of a respelled shift, which the program might print.
-static bool quotes_shift(const struct cc_build *b, const struct cc_source *s, const char *pass)
+// Whether a macro has made a string of a respelled shift, which the program might print, or an #if computes one.
+static bool misuses_shift(const struct cc_build *b, const struct cc_source *s, const char *pass)
 {
     static const char mark[] = "::mycel_shifts::";
     struct slice text = {0}, messages = {0};
@@ -337,7 +337,8 @@ static bool quotes_shift(const struct cc_build *b, const struct cc_source *s, co
     cc_add_language(b, s, &c);
     cc_add_folders(b, &c);
     cc_add(&c, "%s", s->path);
-    const char *at = cc_run(b, &c, &text, &messages) ? (const char *)text.data : "";
+    const bool is_accepted = cc_run(b, &c, &text, &messages);
+    const char *at = is_accepted ? (const char *)text.data : "";
     bool quotes = false;
     for (size_t size; !quotes && *(at = skip_space(at)); at += size) {
         size = tokens_measure(at);
@@ -345,7 +346,7 @@ static bool quotes_shift(const struct cc_build *b, const struct cc_source *s, co
     }
     cc_release(&text);
     cc_release(&messages);
-    return quotes;
+    return quotes || !is_accepted;
 }
 
 // In a macro, the sign stands at the place of one of the notes.
@@ -363,6 +364,6 @@ bool cc_respell_shifts(const struct cc_build *b, struct cc_source *s, const char
     if (!write_copies(b, s) || !s->wide_shifts.count) return false;
     char device[DEVICE_PASS_SIZE];
     name_device_pass(b, s, device);
-    const bool is_quoted = quotes_shift(b, s, device) || quotes_shift(b, s, WHOLE_LANGUAGE " --cuda-host-only");
-    return !is_quoted || cc_respell_shifts(b, s, "");
+    const bool is_misused = misuses_shift(b, s, device) || misuses_shift(b, s, WHOLE_LANGUAGE " --cuda-host-only");
+    return !is_misused || cc_respell_shifts(b, s, "");
 }
