@@ -125,6 +125,31 @@ static bool uses_unpolled_value(const struct flow_instruction *i)
     return false;
 }
 
+static const char *base_of(const struct flow_operand *address)
+{
+    while (address->made && flow_is(address->made, "getelementptr")) address = address->made->operands;
+    return address->text;
+}
+
+static bool is_in_polled_array(const struct proof *p, const struct flow_operand *address)
+{
+    for (const struct flow_instruction *i = p->flow.code; i < p->flow.code + p->flow.code_size; i++) {
+        const bool polls = is_atomic(i) || (flow_is(i, "load") && is_pause(i));
+        if (polls && strcmp(base_of(i->operands), base_of(address)) == 0) return true;
+    }
+    return false;
+}
+
+// A count or a result may end a loop by way of a polled word.
+static bool signals_steadily(struct proof *p, const struct flow_instruction *i)
+{
+    if (!is_in_pausing_loop(p, i->block)) return true;
+    const bool stores_flag = flow_is(i, "store") && (is_pause(i) || is_in_polled_array(p, &i->operands[1]));
+    for (uint32_t k = 0; (stores_flag || is_atomic(i)) && k < i->count; k++)
+        if (!is_steady(p, &i->operands[k])) return false;
+    return true;
+}
+
 static bool prove_or_fail(struct proof *p, struct slice module)
 {
     if (setjmp(p->m.failure)) return false;
@@ -143,6 +168,7 @@ static bool prove_or_fail(struct proof *p, struct slice module)
     for (const struct flow_instruction *i = p->flow.code; i < end; i++) {
         const bool chooses = flow_is(i, "br switch") && i->count && is_in_pausing_loop(p, i->block);
         if (chooses && !is_mere_work(p, i->block->loop) && !is_steady(p, i->operands)) return false;
+        if (!signals_steadily(p, i)) return false;
     }
     return true;
 }

@@ -3,8 +3,8 @@
 //
 // A *pause* is an instruction at which another thread may get its turn: a poll, a volatile store, an atomic, a fence, a
 // barrier or a shuffle. A value is *steady* if it follows from polls and from values outside of the loops with pauses,
-// and never from itself. The loops are steady if all their branches are. So they may count and work, but no count,
-// result or clock may decide their course.
+// and never from itself. The loops are steady if all their branches are, and their atomics, volatile stores and stores
+// to a polled array. So they may count and work, but no count, result or clock may decide their course.
 #ifndef HIP_USER_STEADY_LOOPS_H
 #define HIP_USER_STEADY_LOOPS_H
 

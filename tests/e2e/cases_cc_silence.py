@@ -36,6 +36,14 @@ def wide_shifts_and_missing_returns_have_one_result(world: World) -> None:
 
 
 @case
+def a_switch_may_choose_among_a_kernels_arrays(world: World) -> None:
+    """Each of them counts as changed, also if the default is a null pointer or a missing return."""
+    build(world, "chosen_array.cu")
+    for env in ({}, on_gpu("CUDA")):
+        equal(start(world, "./a.out", **env).stdout, f"0 {2 * 10 * 40} 0 {10 * 40}\n", f"the sums with {env}")
+
+
+@case
 def the_build_names_what_it_cannot_mend(world: World) -> None:
     """That is assembly that a kernel reaches, and a wide shift of constants that the preprocessor computes or quotes, too."""
     source = '__device__ void root(float *x)\n{ asm("sqrt.approx.f32 %0, %0;" : "+f"(*x)); }\n__global__ void k(float *x) { root(x); }'
@@ -44,6 +52,9 @@ def the_build_names_what_it_cannot_mend(world: World) -> None:
     source = "#define BIT(n) (1 << n)\n#if BIT(1)\n__global__ void k(int *x) { *x = BIT(32); }\n#endif"
     said = start(world, world.binary, "cc", "-w", "-c", world.file("both.cu", source)).stderr
     expect("both.cu:3" in said and "its result is undefined" in said, said)
+    source = "#define BIT(n) (1 << n)\n#ifndef __CUDA_ARCH__\n#if BIT(1)\n#endif\n#endif\n__global__ void k(int *x) { *x = BIT(32); }"
+    said = start(world, world.binary, "cc", "-w", "-c", world.file("host.cu", source)).stderr
+    expect("host.cu:6" in said and "its result is undefined" in said, said)
     source = "#define SHOW(e) if (e) puts(#e)\ntemplate <int n> void show() { SHOW(1u << n); }\ntemplate void show<32>();\nint main() { show<1>(); }"
     start(world, world.binary, "cc", world.file("quoted.cu", source))
     equal(start(world, "./a.out").stdout, "1u << n\n", "the quoted shift")
@@ -69,16 +80,22 @@ def a_race_of_long_threads_is_named(world: World) -> None:
 
 @case
 def a_kernel_that_only_a_queued_copy_can_release_fails(world: World) -> None:
-    """One that may give up, or that the host can release, goes on with a warning."""
+    """It may count, relay its poll to its block, or poll behind a fence."""
+    build(world, "release.cu")
+    for way, env in (("counting", {}), ("relayed", {}), ("fenced", {}), ("counting", on_gpu("CUDA")), ("counting", on_mesh(world))):
+        said = start(world, "./a.out", way, status=1, **env).stderr
+        expect(f"kernel {way} failed: it waits for memory that only a later copy" in said, said)
+
+
+@case
+def a_kernel_that_may_end_by_itself_goes_on(world: World) -> None:
+    """One that may give up or set its own flag gets only a warning, and so does one that the host can release."""
     build(world, "release.cu")
     with contextlib.ExitStack() as stack:
         running = {}
-        for way in ("bounded", "mapped"):
+        for way in ("bounded", "converging", "storing", "mapped"):
             running[way] = stack.enter_context(subprocess.Popen(["./a.out", way], stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True, cwd=world.folder, env=world.env))
             stack.callback(running[way].kill)
-        for way, env in (("counting", {}), ("relayed", {}), ("fenced", {}), ("counting", on_gpu("CUDA")), ("counting", on_mesh(world))):
-            said = start(world, "./a.out", way, status=1, **env).stderr
-            expect(f"kernel {way} failed: it waits for memory that only a later copy" in said, said)
         for way, program in running.items():
             expect(bool(select.select([program.stderr], [], [], 10 * GUARD)[0]), f"a message of {way}")
             expect(f"warning: kernel {way} keeps waiting" in (said := program.stderr.readline()), said)
