@@ -163,7 +163,8 @@ static bool names_devices(const char *text)
 }
 
 // Threads and handlers run the runtime's code until the process ends, also if a plugin has brought it along.
-static void keep_runtime_loaded(void)
+// A later call could wait for the loader's lock while a plugin's constructor waits for that call.
+__attribute__((constructor)) static void keep_runtime_loaded(void)
 {
     Dl_info own;
     if (dladdr(&host, &own)) (void)dlopen(own.dli_fname, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE);
@@ -187,7 +188,6 @@ static int open_queue(void)
 // The handler is registered last, so that it runs while the GPUs are still there (arrays/evacuation.h).
 static int start_runtime(void)
 {
-    keep_runtime_loaded();
     const int error = open_queue();
     owner = getpid();
     return on_exit(end_process, NULL) ? host_refuse(MYCEL_HOST_FAULT, "out of memory") : error;

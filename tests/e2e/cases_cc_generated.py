@@ -66,7 +66,7 @@ def plugins_are_unloaded(world: World) -> None:
     """Also one that has brought the runtime along. Each new one begins afresh, and only the last one's variables stay."""
     nvcc = os.path.join(start(world, world.binary, "cc", "--toolkit").stdout.strip(), "bin", "nvcc")
     plugin, host = (os.path.join(SOURCES, name) for name in ("plugin.cu", "plugin_host.cu"))
-    for factor, compiler in ((3, [nvcc]), (5, [nvcc]), (7, [world.binary, "cc"])):
+    for factor, compiler in ((3, [nvcc]), (5, [nvcc]), (7, [world.binary, "cc", "-DWARMS_UP"])):
         start(world, *compiler, "-shared", "-Xcompiler", "-fPIC", f"-DFACTOR={factor}", plugin, "-o", f"{factor}.so")
     start(world, "g++", "-DALONE", "-x", "c++", host, "-o", "alone")
     for factor in (3, 7):

@@ -15,6 +15,13 @@ static struct Farewell {
     }
 } farewell;
 
+#ifdef WARMS_UP  // another thread makes the first call, while the loader waits for this constructor
+#include <thread>
+static struct Warmer {
+    Warmer() { std::thread([] { void *first; cudaMalloc(&first, 1); }).join(); }
+} warmer;
+#endif
+
 extern "C" int work(unsigned *number)
 {
     append<<<1, 1>>>(farewell.number = number);
