@@ -124,7 +124,7 @@ def openmp_builds_what_clang_alone_refuses(world: World) -> None:
     for name, text in sources.OPENMP_OF_GCC.items():
         world.file(name, text)
     for files, is_serial in ((["target.cu"], False), (["wide.cu"], False), (["lambda.cu", "team.cpp"], False), (["binding.cu", "team.cpp"], True),
-                             (["guarded.cu"], True)):
+                             (["binding.cu", "thread.cpp"], True), (["guarded.cu"], True)):
         start(world, "g++", "-std=c++20", "-fopenmp", "-D__global__=", "-x", "c++", *files, "-o", "reference")
         result, threads = start(world, "./reference", OMP_NUM_THREADS="3").stdout.split()
         said = start(world, world.binary, "cc", "-std=c++20", "-fopenmp", *files).stderr

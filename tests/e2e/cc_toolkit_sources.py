@@ -252,6 +252,24 @@ int main()
     printf("%ld %d\n", sum, threads);
 }
 """,
+    "thread.cpp": r"""#include <omp.h>
+#include <stdio.h>
+#include <thread>
+void add(long *sum);
+static void work()
+{
+    const int planned = omp_get_max_threads();
+    long sum = 0;
+    int threads = 0;
+#pragma omp parallel reduction(+ : threads)
+    {
+        threads++;
+        for (int i = omp_get_thread_num(); i < 3000; i += planned) add(&sum);
+    }
+    printf("%ld %d\n", sum, threads);
+}
+int main() { std::thread(work).join(); }
+""",
     "lambda.cu": r"""#include <utility>
 void add(long *sum)
 {

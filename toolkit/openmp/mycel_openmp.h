@@ -79,6 +79,8 @@ struct mycel_omp_region {
     void *variables[256];
 };
 static __thread unsigned mycel_omp_threads;  // of the next team; 0: the default
+// mycel_serial.h defines it in a program whose teams must have one thread.
+extern void mycel_omp_refuse(int count) __asm__("mycel_omp_refuse_threads") __attribute__((weak, visibility("hidden")));
 
 static void mycel_omp_run_region(void *context)
 {
@@ -90,7 +92,7 @@ static void mycel_omp_run_region(void *context)
 static void mycel_omp_fork(int count, void *body, __builtin_va_list list, int has_team)
 {
     struct mycel_omp_region region = {(__typeof__(region.body))body};
-    const unsigned threads = mycel_omp_threads;
+    const unsigned threads = mycel_omp_refuse ? 1 : mycel_omp_threads;
     if (count > 256) mycel_omp_fail("a parallel region uses more than 256 variables");
     for (int i = 0; i < count; i++) region.variables[i] = __builtin_va_arg(list, void *);
     mycel_omp_threads = 0;
@@ -108,8 +110,6 @@ static void mycel_omp_fork(int count, void *body, __builtin_va_list list, int ha
 MYCEL_FORK(fork_call, 1)
 MYCEL_FORK(fork_teams, 0)  // a league has one team
 MYCEL_KMP(int, global_thread_num, (void *place)) { return 0; }
-// mycel_serial.h defines it in a program whose teams must have one thread.
-extern void mycel_omp_refuse(int count) __asm__("mycel_omp_refuse_threads") __attribute__((weak, visibility("hidden")));
 MYCEL_KMP(void, push_num_threads, (MYCEL_AT, int count))
 {
     mycel_omp_threads = count > 0 ? count : 0;

@@ -11,6 +11,7 @@ extern int mycel_serial_dprintf(int, const char *, ...) __asm__("dprintf");
 extern void mycel_serial_set_threads(const int *) __asm__("omp_set_num_threads_") __attribute__((weak));
 MYCEL_IN_PROGRAM void mycel_serial_ask(int count) __asm__("mycel_omp_refuse_threads");
 MYCEL_IN_PROGRAM void mycel_serial_ask_for_all(int count) __asm__("omp_set_num_threads");
+MYCEL_IN_PROGRAM int mycel_serial_count(void) __asm__("omp_get_max_threads");
 
 // The adapter calls this for a clause `num_threads`.
 void mycel_serial_ask(int count)
@@ -23,6 +24,9 @@ void mycel_serial_ask(int count)
 
 void mycel_serial_ask_for_all(int count) { mycel_serial_ask(count); }
 
+int mycel_serial_count(void) { return 1; }
+
+// For objects of g++, which call libgomp without the adapter. The setting is the calling thread's alone.
 __attribute__((constructor(101))) static void mycel_serial_start(void)
 {
     const int one = 1;
