@@ -358,13 +358,17 @@ setup_cloudpickle() {
     setup_client cloudpickle "$CLOUDPICKLE_VERSION"
 }
 
-# PyTorch and two trainers, some gigabytes, in an environment of their own; in the long cases only.
+# PyTorch and two trainers, some gigabytes, in an environment of their own.
 setup_torch() {
     [ "$(cat .cache/torch/ready 2>/dev/null)" = "$TORCH_PACKAGES" ] && return 0
     say "Fetching PyTorch, Transformers and Lightning (PyPI, 6 GB)"
     # shellcheck disable=SC2086
     .venv/bin/python -m venv .cache/torch &&
         .cache/torch/bin/pip install -q --no-compile --disable-pip-version-check "numpy==$NUMPY_VERSION" $TORCH_PACKAGES || return 1
+    # The cases import a small part of these packages, but many times, and often where they can't write bytecode.
+    PYTHONDONTWRITEBYTECODE='' .cache/torch/bin/python -c 'import evaluate, lightning, peft, torch._dynamo
+from transformers import GPT2LMHeadModel, LlamaForCausalLM
+from trl import SFTTrainer' || return 1
     echo "$TORCH_PACKAGES" >.cache/torch/ready
 }
 

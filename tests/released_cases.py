@@ -13,6 +13,7 @@ Nobody can mend a released case that fails by chance, so each failed one runs on
 .cache/tests/released-VERSION (--out) gets the same counts and logs as from tests/e2e/run.py.
 """
 import argparse
+import compileall
 import importlib
 import os
 import pathlib
@@ -86,6 +87,7 @@ def lay_out(tree: pathlib.Path, commit: str) -> None:
             (tree / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy2(ROOT / name, tree / name)
     git(tree, "checkout", "--quiet", commit, "--", *OF_THE_RELEASE)
+    compileall.compile_dir(tree / "python" / "mycel", quiet=1)  # as ./run-tests does
     for name in BUILT:
         (tree / name).symlink_to(ROOT / name)
     # A build here would compile everything again, and would install the release's fake drivers and examples over today's.
