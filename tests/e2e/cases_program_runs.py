@@ -142,6 +142,17 @@ def a_stalled_program_holds_nobody_up(world):
 
 
 @case
+def a_result_beyond_the_peers_memory_is_refused(world):
+    """The program is told the remedy, and doesn't wait for a download that can't begin."""
+    anna = world.founder("anna")
+    ben = world.member("ben", anna, "--memory", "20MB")
+    first = StandIn(world, anna, "--ballast", "3000000", "--rows", "4", "--epochs", "1")
+    first.end()
+    until(lambda: ben.closed(first.first("run")).get("state") == "done", "ben hears of the end")
+    expect("--memory" in (said := StandIn(world, ben).end(1)), said)
+
+
+@case
 def a_program_run_has_a_signed_record(world):
     """Both checkers follow it, and say that its units aren't checked. Commands that need mycel's own model refuse it."""
     anna = world.founder("anna")

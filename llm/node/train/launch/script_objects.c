@@ -233,10 +233,19 @@ static bool is_run_name(struct slice name, const struct core_hash *object)
     return name.size == size && memcmp(name.data + at, text + at, size - at) == 0;
 }
 
+// Has it the form that python/mycel/_launch_store.py gives? The owner's script-draft-2.txt hasn't.
+static bool is_draft_name(struct slice name)
+{
+    char digits[2 * NAME_BYTES + 1] = "";
+    if (name.size != strlen(DRAFT_PREFIX) + 2 * NAME_BYTES || !begins_with(name, DRAFT_PREFIX)) return false;
+    memcpy(digits, name.data + strlen(DRAFT_PREFIX), 2 * NAME_BYTES);
+    return strspn(digits, "0123456789abcdef") == 2 * NAME_BYTES;
+}
+
 static bool is_spare(const struct scripts *all, const struct core_hash *object, const struct keep_claim *claim)
 {
     char text[INVENTORY_NAME_MAX];
-    const bool is_draft = begins_with(claim->name, DRAFT_PREFIX);
+    const bool is_draft = is_draft_name(claim->name);
     if (!begins_with(claim->name, NAME_PREFIX)) return false;
     for (const struct script *s = all->first; s; s = s->next) {
         const struct slice name = name_of(&s->run, object, text);

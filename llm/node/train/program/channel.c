@@ -15,6 +15,7 @@
 #include "llm/node/train/update_shards.h"
 #include "llm/node/train/work.h"
 #include "node/clock.h"
+#include "node/compute/devices.h"
 #include "node/control/control_server.h"
 #include "node/home/self.h"
 #include "node/runtime.h"
@@ -169,6 +170,13 @@ static void hand_result(struct program_seat *seat, const struct manifest *head)
     // A member of the last round may still be applying it.
     if (!seat->fetch_ms && seat->unit) seat->fetch_ms = now_ms + FETCH_AGAIN_MS;
     if (seat->is_exchanging || run->fetching_params || now_ms < seat->fetch_ms) return;
+    const uint64_t needed = run->spec.elements * 2 * sizeof(float), budget = seat->parts->devices->memory_bytes;
+    if (needed > budget) {  // as in fetch.c
+        session_fail(seat->channel.session, CORE_ERR_NO_MEMORY, "start the peer with more --memory",
+                     "the peer needs %.0f MB for the run's result, and its budget is %.0f MB", (double)needed / 1e6,
+                     (double)budget / 1e6);
+        return;
+    }
     seat->fetch_ms = now_ms + FETCH_AGAIN_MS;
     const struct work_fetch fetch = {
         .run = run->id, .object = head->params, .finished = true, .round = head->round, .what = FETCH_PARAMS};
