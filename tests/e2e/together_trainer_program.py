@@ -91,8 +91,27 @@ def diverges() -> None:
     trainer = together(Recording(num_train_epochs=1.5, eval_strategy="steps", eval_steps=3), "diverges")
     trainer.poison = 4
     equal(trainer.train().global_step, 8, "the steps of 1.5 epochs")
+    expect(math.isfinite(trainer.logged("train_loss")[8]), "logging_nan_inf_filter has no effect")
     losses = trainer.logged("eval_loss")
     expect(len(losses) >= 2 and losses[8] < math.log(32), f"the evaluations: {losses}")
+
+
+def short_step() -> None:
+    """A member that takes only a part of an epoch gets its last step, which has two batches of three."""
+    def make() -> Any:
+        return together(Recording(per_device_train_batch_size=1, num_train_epochs=1), "short-step")
+
+    def limit_passes(*_: Any, **__: Any) -> None:
+        expect(len(second.rows) <= ROWS, f"a step is repeated: {second.rows}")
+
+    first = make()
+    first.stop = 8
+    with contextlib.suppress(KeyboardInterrupt):
+        first.train()
+    second = make()
+    second.add_callback(type("Limit", (transformers.TrainerCallback,), {"on_epoch_end": limit_passes}))
+    second.train()
+    equal(sorted(first.rows[:3 * min(second.rates)] + second.rows), list(range(ROWS)), "the epoch's rows")
 
 
 def adapter() -> None:

@@ -70,7 +70,9 @@ class Flow(transformers.TrainerCallback):  # type: ignore[misc]
                 if hasattr(self.dataset, "set_epoch"):
                     self.dataset.set_epoch(self._epoch)
             if member.unit is None or not self._has_next_step():
-                self._is_pass_over = self._trainer.control.should_epoch_stop = True
+                # The Trainer reads a step's batches ahead, and would stop after the first one of a short step.
+                self._is_pass_over = True
+                self._trainer.control.should_epoch_stop = self._served % batches.accumulate == 0
                 return
             if not member.taken:
                 member.begin_unit()
@@ -113,6 +115,7 @@ class Flow(transformers.TrainerCallback):  # type: ignore[misc]
             self._unit_loss = Mean()
             self._member.fetch()
         self._request_due(args, state, control, ("steps",))
+        control.should_epoch_stop |= self._is_pass_over
         control.should_log |= args.logging_first_step and self.whole_loss.count == 1
 
     def on_epoch_end(self, args: Any, state: Any, control: Any, **_: Any) -> None:
@@ -225,7 +228,11 @@ class SharedTrainer:
 
     def training_step(self, *arguments: Any, **options: Any) -> Any:
         loss = self._own["training_step"](*arguments, **options)
-        self._flow.step_loss += loss.detach().float()
+        counted, args = loss.detach().float(), self._trainer.args
+        if args.logging_nan_inf_filter:  # The mean so far stands for such a loss.
+            mean = self._flow.unlogged_loss if self._flow.unlogged_loss.count else self._flow.whole_loss
+            counted = counted.where(counted.isfinite(), mean.sum / max(mean.count, 1) / args.gradient_accumulation_steps)
+        self._flow.step_loss += counted
         return loss
 
     def log(self, logs: dict[str, Any], *arguments: Any, **options: Any) -> None:
