@@ -82,4 +82,7 @@ def __getattr__(name: str) -> object:
     if name != "torch":
         raise AttributeError(f"module 'mycel' has no attribute '{name}'")
     import importlib
-    return importlib.import_module("mycel.torch")
+    try:
+        return importlib.import_module("mycel.torch")
+    except ModuleNotFoundError as error:
+        raise AttributeError(f"mycel.torch can't be loaded: {error}") from error

@@ -96,8 +96,11 @@ def _command(script: pathlib.Path, modules: _launch_modules.Packages) -> Command
 
 def _first_arguments() -> list[str]:
     """The script may have taken some out of sys.argv."""
-    words = sys.orig_argv[1:]
-    return words[1:] if words[:1] == sys.argv[:1] else sys.argv[1:]
+    words, spec = sys.orig_argv[1:], sys.modules["__main__"].__spec__
+    while words and words[0].startswith("-"):  # Python's own options, such as -u and -m
+        words = words[2 if words[0] in ("-W", "-X") else 1:]
+    names = [*sys.argv[:1], *([spec.name, spec.name.removesuffix(".__main__")] if spec else [])]
+    return words[1:] if words and words[0] in names else sys.argv[1:]
 
 
 def _first_folder(script: pathlib.Path) -> pathlib.Path:

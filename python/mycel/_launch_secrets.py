@@ -12,7 +12,8 @@ WITHHELD = "withheld"  # stands for a token, so that a script which demands one 
 SHAPE = rb"hf_[A-Za-z0-9]{30,}"
 VARIABLE = re.compile(r"(.*_)?(TOKEN|SECRET|PASSWORD|API_KEY|ACCESS_KEY)")
 # --eos_token and the like are a tokenizer's.
-OPTION = re.compile(r"-*(token|(.*[-_.])?((hf|hub|huggingface|auth|access|api|wandb)[-_.]?(token|key)|secret|password))", re.IGNORECASE)
+OPTION = re.compile(r"-*(token|(.*[-_.])?((hf|hub|huggingface|auth|access|api|wandb|secret)[-_.]?(token|key)|secret|password"
+                    r"|(github|gitlab|openai|neptune|comet|mlflow|kaggle|slack|telegram)[-_.]?(token|key)))", re.IGNORECASE)
 FILE = re.compile(r"\.env(\..*)?|\.netrc|\.git|\.git-credentials|\.ssh|\.aws|token|stored_tokens|kaggle\.json")
 TOKEN_LEAST = 16  # characters; shorter values may occur by chance
 SEARCHED_MOST = 1 << 20  # bytes of a file

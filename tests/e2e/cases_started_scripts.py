@@ -11,7 +11,7 @@ from typing import Any
 
 from cases_apps import environment
 from cases_kernel_mesh import gpu_lender
-from harness import GUARD, ROOT, Peer, World, case, equal, expect, files_with, until
+from harness import GUARD, ROOT, Peer, World, case, equal, expect, files_with, shifted, until
 
 COVERS = ("llm/node/train/launch", "python", "node/task")
 TOKEN = "hf_" + "x" * 34
@@ -37,7 +37,8 @@ class Project:
             (self.top / name).write_text(text)
 
     def start(self, peer: Peer, *more: str, **settings: str) -> subprocess.Popen[bytes]:
-        words = [f"{self.environment}/bin/python", "train.py", f"--rows={self.top}/project/data/rows.txt", "--model", "org/used", "--hub_token", "sesame", *more]
+        words = [f"{self.environment}/bin/python", "-u", "train.py", f"--rows={self.top}/project/data/rows.txt", "--model", "org/used",
+                 "--hub_token", "sesame", "--secret_key=sesame", "--github_token=sesame", *more]
         variables = {**environment(self.world, peer), "HF_HUB_CACHE": f"{self.top}/hub", "HF_TOKEN": TOKEN, **settings}
         with open(self.top / "said", "ab") as said:
             self.world.processes.append(subprocess.Popen(words, cwd=self.top / "project", env=variables, stderr=said))
@@ -183,3 +184,16 @@ def a_script_gets_a_displays_card_only_if_that_is_lent(world: World) -> None:
         desk.run("lend", "--lend-display")
         until(lambda: any("task.script_started" in line and "nvidia:0" in line for line in desk.log().splitlines()), "a start on the card")
         await_state(desk, "trains")
+
+
+@case
+def only_mycels_own_drafts_expire(world: World) -> None:
+    """A stored file whose name merely begins like a draft's stays."""
+    anna = world.founder("anna")
+    own, draft = "script-draft-2.txt", "script-draft-0123456789abcdef"
+    for name in (own, draft):
+        anna.run("store", "put", world.file(name, name))
+    anna.run("down")
+    anna.up(env=shifted(world, 25 * 3600))
+    until(lambda: draft not in names(anna), "the draft goes")
+    expect(own in names(anna), "the owner's file is gone")

@@ -51,10 +51,12 @@ def main() -> None:
     parser = argparse.ArgumentParser()
     parser.add_argument("--rows", type=pathlib.Path)
     parser.add_argument("--model", default="org/unused")
-    parser.add_argument("--hub_token")
+    parser.add_argument("--hub_token", "--secret_key", "--github_token")
     parser.add_argument("--reserves", type=int, default=os.sysconf("SC_PHYS_PAGES") * mmap.PAGESIZE)
     parser.add_argument("--fails", action="store_true")
     options = parser.parse_args()
+    del sys.argv[1]  # Members get it all the same.
+    assert not hasattr(mycel, "torch")  # This environment has no PyTorch.
     os.getenv("FLOWERS_SCALE", "1")
     package = importlib.import_module("huggingface_hub")
     assert importlib.import_module("helper").ROWS == options.rows.read_text() == pathlib.Path("data/rows.txt").read_text()
