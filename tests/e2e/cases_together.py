@@ -30,7 +30,7 @@ def run_checks(world: World, peer: Peer, *checks: str, status: int = 0) -> str:
 def together_trains_and_fetches(world: World) -> None:
     """A plain loop gets each row once an epoch. The same script fetches the result, and another one is told its first difference."""
     anna = world.founder("anna")
-    said = run_checks(world, anna, "passes", "differences")
+    said = run_checks(world, anna, "passes", "cached_rows", "differences")
     expect("signed, not checked" in said, said)
     equal(result_hash(said), anna.closed("passes", round=anna.round("passes"))["params_hash"], "the result")
 
@@ -38,7 +38,7 @@ def together_trains_and_fetches(world: World) -> None:
 @case
 def together_follows_plain_loops(world: World) -> None:
     """Workers, schedulers, a divergence, GradScaler with accumulation, and loops without a loader. Without a peer, a loop keeps its bits."""
-    run_checks(world, world.founder("anna"), "workers", "schedule", "scaler", "steps", "manual")
+    run_checks(world, world.founder("anna"), "workers", "lazy_file", "schedule", "two_schedules", "scaler", "steps", "manual")
     run_checks(world, world.peer("absent"), "alone")
 
 
@@ -46,7 +46,7 @@ def together_follows_plain_loops(world: World) -> None:
 def together_refuses_by_name(world: World) -> None:
     """No loop ends with status 0 and a model that isn't the run's."""
     anna = world.founder("anna")
-    run_checks(world, anna, "refusals")
+    run_checks(world, anna, "refusals", "changed_loader")
     said = run_checks(world, anna, "unfinished", status=1)
     expect("ended after 1 of 2 whole passes" in said, said)
 
@@ -54,7 +54,7 @@ def together_refuses_by_name(world: World) -> None:
 @case
 def together_follows_a_trainer(world: World) -> None:
     """Trainer and SFTTrainer go on, log, evaluate and save by the run's steps, and PEFT opens the adapter."""
-    output_of(start(world, world.founder("anna"), "goes_on", "diverges", "adapter", "refusals", program="together_trainer_program.py"))
+    output_of(start(world, world.founder("anna"), "goes_on", "diverges", "short_step", "adapter", "refusals", program="together_trainer_program.py"))
 
 
 @case

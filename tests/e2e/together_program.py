@@ -101,6 +101,19 @@ def workers() -> None:
     equal((rows, len(processes - {os.getpid()})), (list(range(48)), 1), "the rows and the workers")
 
 
+class Lazy(TensorDataset):
+    """Each row has the process of the first read, which would open a file."""
+
+    def __getitem__(self, row: int) -> Any:
+        return self.tensors[0][row], vars(self).setdefault("opener", os.getpid())
+
+
+def lazy_file() -> None:
+    script = Script()
+    script.loader = DataLoader(Lazy(script.inputs), batch_size=5, num_workers=1, multiprocessing_context="fork")
+    expect(os.getpid() not in script.train(script.join("lazy-file", 1)), "a worker has inherited the file")
+
+
 def schedule() -> None:
     """A second script goes on with the second epoch, and repeats the round in which it diverges."""
     rates, has_diverged = {}, False
@@ -117,6 +130,21 @@ def schedule() -> None:
                 scheduler.step()
     expect(all(math.isclose(rates[step], 0.02 * 0.9 ** step) for step in range(26)), f"the rates: {rates}")
     expect(script.model.eval()(script.inputs).isfinite().all(), "NaN has reached the result")
+
+
+def two_schedules() -> None:
+    """A second script goes on with the third epoch, and keeps the decay of the first two."""
+    for epochs in (2, 3):
+        script = Script()
+        warmup, decay = lr_scheduler.LinearLR(script.optimizer, total_iters=5), lr_scheduler.StepLR(script.optimizer, 1, 0.1)
+        loader = script.join("two-schedules", 3, scheduler=warmup)
+        for _ in range(epochs):
+            for inputs, _ in loader:
+                rate = script.optimizer.param_groups[0]["lr"]
+                script.update(inputs)
+                warmup.step()
+            decay.step()
+    expect(math.isclose(rate, 0.0002), f"the third epoch's rate is {rate}")
 
 
 def scaler() -> None:
@@ -161,6 +189,22 @@ class Noisy(Dataset):
 
     def __getitem__(self, row: int) -> float:
         return self.transform(self.values[row])
+
+
+class Cached(Noisy):
+    def __init__(self) -> None:
+        super().__init__()
+        self.transform = lambda value: -value
+        self.cache: dict[int, float] = {}
+
+    def __getitem__(self, row: int) -> float:
+        return self.cache.setdefault(row, super().__getitem__(row))
+
+
+def cached_rows() -> None:
+    script = Script()
+    script.loader = DataLoader(Cached())
+    equal(script.join("cached").dataset[5], -5, "a transformed row")
 
 
 def differences() -> None:
@@ -227,6 +271,11 @@ def refusals() -> None:
     with refused("3 rounds in a row", mycel.NotFinite):
         for inputs, _ in script.join("refused"):
             script.update(inputs * math.nan)
+    with refused("3 rounds in a row", mycel.NotFinite):
+        for count, (inputs, _) in enumerate(script.join("refused")):
+            expect(count < 100, "a change that the peer drops is repeated without an end")
+            script.update(inputs)
+            script.model[0].bias.data.fill_(1e9)
 
     script = Script()
     with refused("pass scheduler="):
@@ -242,6 +291,16 @@ def refusals() -> None:
             script.update(inputs)
     with refused("per epoch"):
         script.train(script.join("epochwise", scheduler=scheduler))
+    second = lr_scheduler.ExponentialLR(script.optimizer, 0.9)
+    with refused("a second scheduler"):
+        for inputs, _ in script.join("second", scheduler=scheduler):
+            script.update(inputs)
+            scheduler.step()
+            second.step()
+    chained = lr_scheduler.ChainedScheduler([scheduler, second])
+    for inputs, _ in script.join("chained", 1, scheduler=chained):
+        script.update(inputs)
+        chained.step()
 
     for passes_before in (0, 1):
         script = Script()
@@ -268,6 +327,17 @@ def refusals() -> None:
         for inputs, _ in script.join("queue"):
             script.model.queue[3, 5] += 1
             script.update(inputs)
+
+
+def changed_loader() -> None:
+    script = Script()
+    loader = script.join("changed", 3)
+    script.train(loader)
+    loader.collate_fn = lambda rows: (torch.stack([row[0] for row in rows]), torch.tensor([-1]))
+    equal(set(script.train(loader)), {-1}, "the numbers of a new collate_fn")
+    loader.dataset.tensors = (script.inputs.repeat(2, 1), torch.arange(100))
+    with refused("changes its length"):
+        script.train(loader)
 
 
 def alone() -> None:

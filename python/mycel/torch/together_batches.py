@@ -49,6 +49,7 @@ class Batches:
         if not getattr(loader, "in_order", True):
             raise refusal("a loader with in_order=False", "remove it, since a member signs the order of its rows")
         self.accumulate = accumulate
+        self.rows = len(loader.dataset)
         self.size: int = loader.batch_sampler.batch_size
         self.drop_last: bool = loader.batch_sampler.drop_last
         self.step_rows = self.size * accumulate

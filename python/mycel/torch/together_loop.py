@@ -113,6 +113,8 @@ class Loop:
 
     def _yield_epoch(self) -> Generator[Any, None, None]:
         member = self.member
+        if self._batches and len(self._batches.original.dataset) != self._batches.rows:
+            raise refusal("a data set that changes its length", "call together with a new name for the new rows")
         if self.passes == 0:
             self.watch.schedulers = find_schedulers(self._optimizer)  # The script may have made one since `together`.
         self.watch.begin_pass()
@@ -167,10 +169,14 @@ class Loop:
         """Most loops can't bear an empty pass: they print their last loss, or divide by their number of batches."""
         self.member.say_once("a pass whose epoch is already trained yields one step, and its update is discarded")
         self.member.begin_step()
+        if schedule := self.member.schedule:
+            schedule.save()
         self.watch.begin_step()
         yield from batches.read([list(range(min(batches.step_rows, len(batches.original.dataset))))])
         self.watch.is_in_step = False
         self.member.reload()
+        if schedule:
+            schedule.restore()  # Later, that would also undo the script's change of the rate between two passes.
 
 
 class SharedLoader:
@@ -202,6 +208,12 @@ class SharedLoader:
 
     def __getattr__(self, name: str) -> Any:
         return getattr(object.__getattribute__(self, "original"), name)
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        if name in ("original", "_loop"):
+            super().__setattr__(name, value)
+        else:
+            setattr(self.original, name, value)
 
 
 class SharedSteps:

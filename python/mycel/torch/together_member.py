@@ -106,7 +106,7 @@ class Member:
     def _describe(self, training: Training) -> None:
         """A loop without a loader is dealt one epoch, with one nominal row for each step."""
         state, batches, steps = self._state, training.batches, training.steps
-        rows = outline_rows(batches.original.dataset) if batches else None
+        rows = outline_rows(batches.original) if batches else None
         sections = {**describe_pretrained(state.model), "settings": training.settings}
         self._identity = Identity(state, sections, rows, hash_base_model(state.model))
         self._order = _training.Order(
@@ -244,7 +244,7 @@ class Member:
         self._channel.deliver(0, None)
         self._divergences += 1
         if self._divergences == DIVERGENCES_MOST:
-            raise NotFinite(f"the model diverged to NaN or infinity in {DIVERGENCES_MOST} rounds in a row, so this member leaves the run "
+            raise NotFinite(f"the model diverged in {DIVERGENCES_MOST} rounds in a row, so this member leaves the run "
                             f"'{self.name}': check the data and the precision, or start a run with a lower learning rate")
         say(self.name, f"the model diverged in round {number}: this member sits it out, and its optimizer starts anew")
         self._state.model.zero_grad()

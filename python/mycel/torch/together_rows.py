@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy
 import torch
-from torch.utils.data import ConcatDataset, Subset
+from torch.utils.data import ConcatDataset, DataLoader, Subset
 
 from .together_identity import Outline, make_outline
 from .together_random import fixed_seeds
@@ -83,6 +83,8 @@ def _without_transforms(dataset: Any) -> Any:
         return dataset
     try:
         bare = copy.copy(dataset)
+        # Any of these may be a cache of transformed rows.
+        vars(bare).update({name: copy.copy(value) for name, value in vars(bare).items() if isinstance(value, dict | list | set)})
         vars(bare).update(dict.fromkeys(names, _pass_on))
         if _is_instance(bare, "torchvision.datasets", "DatasetFolder"):
             bare.loader = hash_file  # Decoding is slow, and decoders differ.
@@ -103,7 +105,18 @@ def _read(dataset: Any, rows: Sequence[int]) -> Iterator[bytes]:
         yield from (_encode(dataset[row]) for row in rows)
 
 
-def outline_rows(dataset: Any) -> Outline | None:
+def outline_rows(loader: Any) -> Outline | None:
+    """Reads in a worker if the loader has any. A data set may open its file at the first read, and later workers would share that one's position."""
+    if not loader.num_workers:
+        return _outline(loader.dataset)
+    whole: Any = [loader.dataset]
+    with fixed_seeds():
+        outlines: list[Outline | None] = list(DataLoader(whole, batch_size=None, collate_fn=_outline, num_workers=1,
+                                                         multiprocessing_context=loader.multiprocessing_context))
+    return outlines[0]
+
+
+def _outline(dataset: Any) -> Outline | None:
     """Returns None if reading the first rows twice gives different values, even with the same global seeds."""
     rows = range(len(dataset))
     with fixed_seeds():

@@ -43,6 +43,13 @@ def describe_schedulers(schedulers: list[Any], steps: int) -> dict[str, Any]:
     return {key: values[0] if len(values) == 1 else sorted(values, key=str) for key, values in sorted(found.items())}
 
 
+def _list_parts(value: Any) -> list[Any]:
+    """The schedulers in a value and those that they wrap, as SequentialLR does."""
+    if isinstance(value, list | tuple):
+        return [part for item in value for part in _list_parts(item)]
+    return [value, *_list_parts(list(vars(value).values()))] if isinstance(value, LRScheduler) else []
+
+
 class Schedule:
     """Moves a scheduler by replaying its steps, since many compute each rate from the last one.
 
@@ -51,6 +58,7 @@ class Schedule:
     def __init__(self, scheduler: Any) -> None:
         check_scheduler(scheduler)
         self._scheduler = scheduler
+        self.parts = _list_parts(scheduler)
         self._counter = scheduler if hasattr(scheduler, "last_epoch") else scheduler._schedulers[0]  # ChainedScheduler doesn't count.
         self._origin: int = self._counter.last_epoch
         self.save()
@@ -65,7 +73,8 @@ class Schedule:
         groups = [{key: group[key] for key in ("lr", "momentum", "betas") if key in group} for group in self._scheduler.optimizer.param_groups]
         self._saved = copy.deepcopy((self._scheduler.state_dict(), groups))
 
-    def _restore(self) -> None:
+    def restore(self) -> None:
+        """Returns to the saved position."""
         state, groups = copy.deepcopy(self._saved)
         self._scheduler.load_state_dict(state)
         for group, saved in zip(self._scheduler.optimizer.param_groups, groups, strict=True):
@@ -76,7 +85,7 @@ class Schedule:
     def move(self, step: int) -> None:
         """Sets the rate of the run's `step`."""
         if step < self.position:
-            self._restore()
+            self.restore()
         if step > self.position == 0:
             with warnings.catch_warnings():
                 warnings.simplefilter("ignore")  # PyTorch warns if a scheduler's first step precedes the optimizer's.

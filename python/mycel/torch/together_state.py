@@ -22,6 +22,7 @@ from mycel._training import TENSORS_MOST
 
 from .together_messages import refusal
 
+CHANGE_MOST = 127 * 2**20  # the peer drops a larger change (llm/jobs/train/program_update.c)
 # A byte of a buffer costs about as much traffic as a parameter.
 VECTOR_BYTES_MOST = 1 << 20  # of one buffer with at most one dimension
 MATRIX_BYTES_MOST = 1 << 16  # of all other buffers together
@@ -189,7 +190,8 @@ class State:
         self._check_frozen()
         for own, shared in self._pair_parameters(parameters):
             shared.copy_(shared.to(own.dtype))  # The rounding of `load` is no part of the change.
-            if not shared.sub_(own.cpu()).sum().isfinite():
+            shared.sub_(own.cpu())
+            if shared.numel() and not -CHANGE_MOST <= float(shared.min()) <= float(shared.max()) <= CHANGE_MOST:  # also NaN
                 return False
         for own, shared, place in self._pair_buffers(buffers):
             present = own.cpu()

@@ -74,6 +74,10 @@ class Watch:
         if self._schedule:
             if self._schedule.position != self._position + 1 and not self._overflow:
                 raise refusal("a scheduler= that isn't stepped once after every optimizer.step()", "leave out one that you step per epoch")
+            others = [getattr(scheduler, "last_epoch", 0) for scheduler in self.schedulers if scheduler not in self._schedule.parts]
+            if self._positions and others != self._positions:
+                raise refusal("a second scheduler that follows this member's own steps", "pass both as one ChainedScheduler or SequentialLR")
+            self._positions = others
             return
         rates = [] if self.knows_step else [float(group.get("lr") or 0) for group in self._optimizer.param_groups]
         positions = [getattr(scheduler, "last_epoch", 0) for scheduler in self.schedulers]
