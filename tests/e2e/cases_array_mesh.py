@@ -12,6 +12,7 @@ from cases_task import lenders
 from harness import GUARD, ROOT, Skipped, World, await_lending, case, equal, expect, until
 
 COVERS = ("arrays", "sched/spread.c", "node/task/workers", "examples/kernels/large_plate.cu")
+LONG_CASES = ("the_search_for_races_fits_a_full_holder",)
 HERE = os.path.dirname(os.path.abspath(__file__))
 SMALL = ("--memory", "96MiB", "--lend-share", "100")
 CACHE = {"XDG_CACHE_HOME": os.path.join(ROOT, "zig-out", "tests", "kernel-cache")}

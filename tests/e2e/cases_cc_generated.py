@@ -37,7 +37,7 @@ def generated_programs_agree(world: World) -> None:
     """On the cores, on both vendors' emulated GPUs and on a mesh; and so do the shrunk programs that once didn't."""
     places = prepare_places(world)
     start(world, *COMPARE, "--file", os.path.join(PROGRAMS, "found.txt"), *places)
-    compare_seeds(world, places, 0, 100, batch=10)
+    compare_seeds(world, places, 0, 100, batch=25)
     compare_seeds(world, places, 100, 300, batch=100)
 
 

@@ -12,8 +12,7 @@ from together_notes import Note, count_rows, parse_notes, result_hash
 
 COVERS = ("python/mycel/torch", "python/mycel/_training.py", "examples/shapes")
 MAIN_CASES = ()
-LONG_CASES = ("together_follows_plain_loops", "together_refuses_by_name", "together_follows_a_trainer", "together_survives_a_kill_and_takes_a_joiner",
-              "together_example_of_the_manual", "together_in_the_hardware_test")
+LONG_CASES = ("together_survives_a_kill_and_takes_a_joiner", "together_example_of_the_manual", "together_in_the_hardware_test")
 
 
 def output_of(script: subprocess.Popen[str], status: int = 0) -> str:
