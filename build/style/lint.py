@@ -22,6 +22,7 @@ LINTERS = ROOT / ".cache/linters/bin"  # build/setup.sh
 FIRST_RELEASE, LAST_RELEASE = "7c1afd8", "24cee108"  # tests/e2e/released.py
 # What a move changes in C: includes, the guard, and comments that name files.
 BY_A_MOVE = re.compile(r"^#include .*|\b[A-Z0-9_]+_H\b|(?<!\S)//(?! NOLINT).*|\s", re.M)
+HUNK = re.compile(r"@@ \S+ \+(\d+)(?:,(\d+))? @@")
 SKIPPED = 77
 
 C_FLAGS = ("-std=gnu11", "-D_GNU_SOURCE", "-fno-strict-aliasing", "-I.", "-Itests")
@@ -33,7 +34,7 @@ RUFF = ("check", "--quiet", "--output-format", "concise")
 
 
 def git(*arguments: str) -> list[str] | None:
-    done = subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True, check=False)
+    done = subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True, errors="replace", check=False)
     return done.stdout.splitlines() if done.returncode == 0 else None
 
 
@@ -60,6 +61,28 @@ def to_check(unchanged_too: bool) -> list[str] | None:
     names.update(name for name, origin in origins("-M30%", LAST_RELEASE).items()
                  if origin is None or (origin in checked and (unchanged_too or not only_moved(name, origin))))
     return sorted(n for n in names if (ROOT / n).is_file())
+
+
+def new_lines(suffixes: tuple[str, ...]) -> dict[str, set[int]] | None:
+    """The numbers of the lines that are new since the last release, by file; None if the clone lacks that release.
+    A line stays old if its file moves or its indentation changes."""
+    patterns = [f"*{suffix}" for suffix in suffixes]
+    diff = git("diff-index", "-U0", "-l0", "-M30%", "--ignore-space-change", "--no-prefix", "--output-indicator-new=>",
+               LAST_RELEASE, "--", *patterns)
+    if diff is None:
+        return None
+    lines: dict[str, set[int]] = {}
+    name = ""
+    for line in diff:
+        if line.startswith("+++ "):
+            name = line[4:].rstrip("\t")
+        elif hunk := HUNK.match(line):
+            first, count = int(hunk[1]), int(hunk[2] or 1)
+            lines.setdefault(name, set()).update(range(first, first + count))
+    for name in git("ls-files", "-o", "--exclude-standard", "--", *patterns) or []:
+        if (ROOT / name).is_file():
+            lines[name] = set(range(1, (ROOT / name).read_bytes().count(b"\n") + 2))
+    return lines
 
 
 def is_shell(name: str) -> bool:

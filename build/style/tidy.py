@@ -5,6 +5,7 @@
     build/style/tidy.py --format    clang-format agrees with every C file
     build/style/tidy.py --format --fix    writes what clang-format wants
 
+The rules of expressions.py apply only to lines that are new since the last release.
 Exit status 0 when everything holds, otherwise 1 with one line a finding: FILE:LINE: what, and what to do.
 """
 import hashlib
@@ -17,6 +18,8 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import circles
+import expressions
+import lint
 import terms
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
@@ -153,6 +156,12 @@ def check_names(name: str, text: str, names: set[str], folders: set[str], say: C
                 say(number, f"names {found}, which isn't there")
 
 
+def check_expressions(text: str, new_lines: set[int], say: Callable[[int, str], None]) -> None:
+    for lines, what in expressions.findings(text):
+        if not new_lines.isdisjoint(lines):
+            say(lines.start, what)
+
+
 def check_metrics() -> Iterator[str]:
     """Whatever peers count stands in the manual and on the dashboard."""
     counted = {found for folder in ("node", "llm/node") for path in (ROOT / folder).rglob("*.c")
@@ -198,6 +207,9 @@ def main() -> int:
         names = {str(path.relative_to(ROOT)) for path in every}
         folders = {name.split("/", 1)[0] for name in names}
         table = terms.read(ROOT / "build/style/terms.md")
+        new_lines = lint.new_lines(expressions.SUFFIXES)
+        if new_lines is None:
+            print("SKIPPED: this clone lacks the releases' commits, so the rules for new lines don't apply (git fetch --unshallow)")
         for path in every:
             name = str(path.relative_to(ROOT))
             try:
@@ -212,6 +224,8 @@ def main() -> int:
             check_any(name, text, say)
             if is_c(path):
                 check_c(name, text, say)
+            if new_lines and name in new_lines:
+                check_expressions(text, new_lines[name], say)
             if name.endswith(".h") and not name.startswith("tests/"):
                 check_header(text, say)
             if name.endswith((".c", ".h", ".md")) and not name.startswith("tests/") and name not in FREE_OF_TERMS:

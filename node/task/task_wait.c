@@ -88,8 +88,9 @@ bool task_lacks_workers(const struct tasks *all, const struct task_ref *ref, str
     }
     if (workers >= task_spec_workers_needed(status.spec)) return false;
     const bool awaits_values = one.why && strcmp(one.why, VARIABLES_AWAITED) == 0;
-    const bool wants = !workers && one.why && one.why[0] && task_spec_has_needs(status.spec) && !awaits_values;
-    const bool kernel = !workers && one.why && one.why[0] && task_spec_is_kernel(status.spec);
+    const bool is_declined = !workers && one.why && one.why[0];
+    const bool wants = is_declined && task_spec_has_needs(status.spec) && !awaits_values;
+    const bool kernel = is_declined && task_spec_is_kernel(status.spec);
     const char *lacking = workers ? "" : who_lacks(all, ref, names);
     *wait = (struct task_wait){.remedy = "let some peers accept tasks with 'mycel lend tasks'",
                                .lasts = lacking[0] || wants || kernel};
