@@ -1,5 +1,7 @@
 #include "gossip/reduce/blob.h"
 
+#include "gossip/reduce/sparse.h"
+
 // Numbers from a message, checked against the limits of any plan.
 static enum core_err key_fill(struct blob_key *key, const struct core_hash *run, uint64_t round, uint64_t attempt,
                               uint64_t kind, uint64_t level, uint64_t group, uint64_t shard, uint64_t slot)
@@ -38,4 +40,18 @@ bool blob_key_equal(const struct blob_key *a, const struct blob_key *b)
 {
     return hash_equal(&a->run, &b->run) && a->round == b->round && a->attempt == b->attempt && a->kind == b->kind &&
            a->level == b->level && a->group == b->group && a->shard == b->shard && a->slot == b->slot;
+}
+
+uint64_t work_input_bytes(const struct work_reduce *work, uint32_t input)
+{
+    const uint32_t bits = work->inputs[input].bits;
+    return bits == SPARSE_BITS ? sparse_bytes(work->elements, work->exact) : sum_bytes(bits, work->elements);
+}
+
+enum core_err work_reduce_compute(const struct work_reduce *work, const struct sum_input *inputs, size_t count,
+                                  uint8_t *out)
+{
+    if (count && inputs[0].bits == SPARSE_BITS)
+        return sparse_reduce(out, work->bits, inputs, count, work->elements, work->exact);
+    return sum_reduce(out, work->bits, inputs, count, work->elements);
 }

@@ -67,9 +67,16 @@ struct work_input {
 struct work_reduce {
     struct blob_key key;
     uint64_t elements;  // elements of this shard
+    uint64_t exact;     // .. and its exact ones, if the inputs have SPARSE_BITS (sparse.h)
     uint32_t bits;
     uint32_t count;
     struct work_input inputs[WORK_INPUTS_MAX];
 };
+
+struct sum_input;
+uint64_t work_input_bytes(const struct work_reduce *work, uint32_t input);
+// Computes the work from its inputs' data. Errors as sum_reduce's.
+CORE_MUST_USE enum core_err work_reduce_compute(const struct work_reduce *work, const struct sum_input *inputs,
+                                                size_t count, uint8_t *out);
 
 #endif

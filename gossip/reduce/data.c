@@ -152,6 +152,7 @@ static bool has_other(const struct reduce *r, const struct partial_sum *sum, uin
 static bool may_hold(const struct reduce *r, uint32_t slot, uint32_t shard)
 {
     if (r->self == UINT32_MAX) return false;
+    if (r->sparse) return true;
     const struct partial_sum *sum = reduce_sum(r, 0, tree_plan_group_of(&r->plan, 0, slot), shard);
     return partial_candidate(sum, r->self) || r->contributions[slot].pull[shard].tries || !has_other(r, sum, slot);
 }

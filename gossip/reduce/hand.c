@@ -42,6 +42,42 @@ bool reduce_alone(struct reduce *r)
     return true;
 }
 
+static uint64_t present_others(const struct reduce *r)
+{
+    uint64_t slots = 0;
+    for (uint32_t i = 0; i < r->member_count; i++) slots |= SLOT(r->members[i].place.slot);
+    return slots & ~r->gone & ~SLOT(r->self);
+}
+
+static uint64_t hand_over_ms(const struct reduce *r, uint32_t shard)
+{
+    const uint64_t copies = r->sparse ? r->member_count - 1 : 1;
+    return reduce_way_ms(r, reduce_shard_bytes(r, shard, reduce_own_bits(r)), copies * reduce_own_bytes(r));
+}
+
+// A sparse round's first try goes to all members. True while it waits for some of them. Those that miss it pull the
+// shard after the cut, and aren't waited for again until they are heard.
+static bool hands_to_all(struct reduce *r, uint32_t shard, uint64_t now_ms, struct outbox *out)
+{
+    struct retry *retry = &r->hand[shard];
+    const uint64_t missing = present_others(r) & ~r->acked[shard];
+    if (!retry->tries) {
+        const struct blob_key key = reduce_contribution_key(r, r->self, shard);
+        for (uint32_t i = 0; i < r->member_count; i++)
+            if (missing & SLOT(r->members[i].place.slot)) reduce_send_data(r, &key, &r->members[i].id, out);
+        const uint64_t next_ms = now_ms + reduce_backoff(r, 0, hand_over_ms(r, shard));
+        *retry = (struct retry){.next_ms = next_ms, .since_ms = now_ms, .tries = 1, .slot = r->self};
+    }
+    if (retry->tries > 1 || !(missing & ~r->silent)) return false;
+    if (now_ms < retry->next_ms) {
+        reduce_wake(r, retry->next_ms);
+        return true;
+    }
+    r->silent |= missing;
+    r->heard &= ~missing;
+    return false;
+}
+
 bool reduce_hand_over(struct reduce *r, uint64_t now_ms, struct outbox *out)
 {
     bool all = true;
@@ -49,7 +85,9 @@ bool reduce_hand_over(struct reduce *r, uint64_t now_ms, struct outbox *out)
     if (!r->handed_ms) r->handed_ms = now_ms;
     note_silent(r, now_ms);
     for (uint32_t shard = 0; shard < r->shards; shard++) {
-        if (r->member_count == 1 || r->acked[shard] || reduce_shard_elements(r, shard) == 0) continue;
+        if (r->member_count == 1 || reduce_shard_elements(r, shard) == 0) continue;
+        if (r->sparse && hands_to_all(r, shard, now_ms, out)) all = false;
+        if (r->acked[shard]) continue;
         all = false;
         struct retry *retry = &r->hand[shard];
         if (retry->tries == 0) retry->since_ms = now_ms;
@@ -59,10 +97,7 @@ bool reduce_hand_over(struct reduce *r, uint64_t now_ms, struct outbox *out)
             if (m) reduce_send_data(r, &key, &m->id, out);
             retry->slot = m ? m->place.slot : r->self;
             if (retry->tries) r->options.counts->resent++;
-            const uint32_t bits = reduce_own_bits(r);
-            const uint64_t way_ms =
-                reduce_way_ms(r, reduce_shard_bytes(r, shard, bits), sum_bytes(bits, r->options.elements));
-            retry->next_ms = now_ms + reduce_backoff(r, retry->tries++, way_ms);
+            retry->next_ms = now_ms + reduce_backoff(r, retry->tries++, hand_over_ms(r, shard));
         }
         reduce_wake(r, retry->next_ms);
     }
@@ -72,7 +107,10 @@ bool reduce_hand_over(struct reduce *r, uint64_t now_ms, struct outbox *out)
 uint64_t reduce_rate(const struct reduce *r, uint64_t now_ms)
 {
     uint64_t bytes = 0;
-    for (uint32_t shard = 0; shard < r->shards; shard++) bytes += reduce_shard_bytes(r, shard, reduce_own_bits(r));
+    for (uint32_t shard = 0; shard < r->shards; shard++) {
+        const uint64_t copies = r->sparse ? (uint64_t)__builtin_popcountll(r->acked[shard]) : 1;
+        bytes += copies * reduce_shard_bytes(r, shard, reduce_own_bits(r));
+    }
     if (bytes < REDUCE_RATE_BYTES || now_ms < r->handed_ms + REDUCE_RATE_MS) return 0;
     return bytes / (now_ms - r->handed_ms);
 }

@@ -50,7 +50,7 @@ static void pull(struct reduce *r, struct retry *retry, const struct slots *list
 static uint64_t bytes_awaited(const struct reduce *r, uint32_t shard)
 {
     const uint32_t bits = reduce_own_bits(r);
-    const uint64_t all = (uint64_t)__builtin_popcountll(r->set) * sum_bytes(bits, r->options.elements);
+    const uint64_t all = (uint64_t)__builtin_popcountll(r->set) * reduce_own_bytes(r);
     return r->sums_locally ? all : reduce_shard_bytes(r, shard, bits);
 }
 

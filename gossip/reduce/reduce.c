@@ -57,14 +57,38 @@ uint64_t reduce_shard_elements(const struct reduce *r, uint32_t shard)
     return tree_shard_range(r->options.elements, r->shards, shard, &first);
 }
 
+uint64_t reduce_shard_exact(const struct reduce *r, uint32_t shard)
+{
+    uint64_t first;
+    const uint64_t count = tree_shard_range(r->options.elements, r->shards, shard, &first);
+    return sparse_exact_within(r->options.exact, first, count);
+}
+
 uint64_t reduce_shard_bytes(const struct reduce *r, uint32_t shard, uint32_t bits)
 {
+    if (bits == SPARSE_BITS) return sparse_bytes(reduce_shard_elements(r, shard), reduce_shard_exact(r, shard));
     return sum_bytes(bits, reduce_shard_elements(r, shard));
 }
 
 uint32_t reduce_own_bits(const struct reduce *r)
 {
-    return sum_bits_of(r->options.packed, 1);
+    return r->sparse ? SPARSE_BITS : sum_bits_of(r->options.packed, 1);
+}
+
+uint64_t reduce_own_bytes(const struct reduce *r)
+{
+    const struct reduce_options *o = &r->options;
+    return r->sparse ? sparse_bytes(o->elements, o->exact) : sum_bytes(reduce_own_bits(r), o->elements);
+}
+
+bool reduce_each_alone(const struct reduce *r)
+{
+    return r->options.each_alone || r->sparse;
+}
+
+uint32_t reduce_sum_bits(const struct reduce *r, uint64_t weight)
+{
+    return sum_bits_of(r->sparse ? SPARSE_VALUE_BITS : r->options.packed, weight);
 }
 
 void reduce_line_set(struct reduce *r, uint64_t rate)
@@ -160,6 +184,7 @@ static void make_plan(struct reduce *r, uint32_t attempt)
         tree_plan_make(&r->plan, members, r->member_count, r->options.elements, &r->options.run, r->round, attempt);
     check(!err);  // distinct slots always make a plan
     r->plan_made = true;
+    if (r->sparse) r->plan.shards = r->shards;
     r->shards = r->plan.shards;
     for (uint32_t level = 0; level < r->plan.levels; level++) {
         for (uint32_t group = 0; group < r->plan.group_count[level]; group++) {
@@ -202,6 +227,13 @@ void reduce_begin(struct reduce *r, uint64_t round, const struct reduce_member *
         if (id_equal(&members[i].id, &options.self)) r->self = members[i].place.slot;
     }
     make_plan(r, 0);
+}
+
+void reduce_begin_sparse(struct reduce *r, uint32_t shards)
+{
+    check(!r->decided && !r->handed_ms && shards > 0);
+    r->sparse = r->sums_locally = true;
+    if (r->shards > shards) r->shards = r->plan.shards = shards;
 }
 
 void reduce_reopen(struct reduce *r, uint32_t attempt)
@@ -260,7 +292,7 @@ static void set_sums(struct reduce *r, uint64_t now_ms)
     for (uint32_t level = 0; level < r->plan.levels; level++) {
         for (uint32_t group = 0; group < r->plan.group_count[level]; group++) {
             const uint64_t set = set_below(r, level, group);
-            const uint32_t bits = sum_bits_of(r->options.packed, weight_of(r, set));
+            const uint32_t bits = reduce_sum_bits(r, weight_of(r, set));
             for (uint32_t shard = 0; shard < r->shards; shard++) {
                 struct partial_sum *sum = reduce_sum(r, level, group, shard);
                 sum->set = set;
@@ -307,7 +339,7 @@ void reduce_decide(struct reduce *r, uint32_t attempt, uint64_t set, bool sums_l
     if (attempt > 0) make_plan(r, attempt);
     set_weights(r);
     r->doubted = 0;
-    r->sums_locally = sums_locally || r->options.each_alone;
+    r->sums_locally = sums_locally || reduce_each_alone(r);
     search_again(r);
     set_sums(r, now_ms);
     if (attempt == 0 && !r->sums_locally) take_early(r, out);
@@ -362,7 +394,7 @@ void reduce_locally(struct reduce *r)
 
 void reduce_trust(struct reduce *r)
 {
-    r->sums_locally = r->options.each_alone;
+    r->sums_locally = reduce_each_alone(r);
 }
 
 void reduce_doubt(struct reduce *r, uint64_t slots)

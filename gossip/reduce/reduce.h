@@ -7,7 +7,8 @@
 // candidate that is present. Members that disagree on that compute the same bits. A sum is sent up to the acting owner
 // of the parent group; the result is sent down to the acting owners of the child groups, which forward it to the
 // members. Missing data is pulled, each time from the next candidate; a candidate that is asked for a sum then computes
-// it (reduce_advance).
+// it (reduce_advance). In a *sparse* round (sparse.h) a sum is larger than all its contributions, so each member hands
+// its vector to all others, and sums alone.
 //
 // Guarantees
 //   1. A sum includes the set of its contributions. It is used only if that equals the decided set below its group, and
@@ -52,6 +53,7 @@ struct reduce_options {
     uint32_t packed;  // bits of a contribution's element if all data is packed (sum.h); 0: it travels in whole bytes
     uint32_t resend_ms, bytes_per_ms;
     bool each_alone;  // every member computes all sums itself
+    uint64_t exact;   // the first elements, which a sparse contribution has in a byte each
     struct reduce_callbacks job;
     struct reduce_counts *counts;
 };
@@ -101,6 +103,7 @@ struct contribution {
 struct reduce {
     struct reduce_options options;
     uint64_t round;
+    bool sparse;
     struct reduce_member members[REDUCE_SLOTS];
     uint32_t member_count;
     uint8_t index_of[REDUCE_SLOTS];  // a slot's member; member_count and more: none
@@ -142,6 +145,8 @@ void reduce_close(struct reduce *r);
 // Starts a round with `members` (ascending by slot), and forgets the last one.
 void reduce_begin(struct reduce *r, uint64_t round, const struct reduce_member *members, uint32_t count,
                   bool sums_locally);
+// Makes the round that has just begun a sparse one, with at most `shards` shards.
+void reduce_begin_sparse(struct reduce *r, uint32_t shards);
 // `attempt` ended with an empty set: all contributions are void, and are computed again for the next attempt.
 void reduce_reopen(struct reduce *r, uint32_t attempt);
 
@@ -156,7 +161,8 @@ void reduce_own_here(struct reduce *r, bool here);
 void reduce_own_lost(struct reduce *r);
 // Whether no other member is present that could store copies of this peer's shards.
 bool reduce_alone(struct reduce *r);
-// Sends this peer's own shards to their owners; true once each has a copy on another peer.
+// Sends this peer's own shards to their owners; true once each has a copy on another peer. A sparse round waits
+// until all members have them, but for one timeout at most.
 bool reduce_hand_over(struct reduce *r, uint64_t now_ms, struct outbox *out);
 // Upload rate of reduce_hand_over in bytes a millisecond; 0: too little data.
 uint64_t reduce_rate(const struct reduce *r, uint64_t now_ms);

@@ -3,6 +3,7 @@
 #define GOSSIP_REDUCE_REDUCE_PARTS_H
 
 #include "gossip/reduce/reduce.h"
+#include "gossip/reduce/sparse.h"
 
 enum {
     REDUCE_BACKOFF = 8,             // longest interval of repetitions, in multiples of the first
@@ -19,6 +20,10 @@ void reduce_wake(struct reduce *r, uint64_t when_ms);
 void reduce_look(struct reduce *r);
 bool reduce_slot_gone(const struct reduce *r, uint32_t slot);  // true for an unused slot
 uint32_t reduce_own_bits(const struct reduce *r);              // of a contribution's element
+uint64_t reduce_own_bytes(const struct reduce *r);             // of a whole contribution
+uint32_t reduce_sum_bits(const struct reduce *r, uint64_t weight);
+bool reduce_each_alone(const struct reduce *r);
+uint64_t reduce_shard_exact(const struct reduce *r, uint32_t shard);
 uint64_t reduce_shard_bytes(const struct reduce *r, uint32_t shard, uint32_t bits);
 // Transfer time of `bytes` in ms, while this peer's line carries `all` bytes in total.
 uint64_t reduce_way_ms(const struct reduce *r, uint64_t bytes, uint64_t all);

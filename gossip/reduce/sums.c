@@ -57,7 +57,7 @@ void reduce_sum_here(struct reduce *r, uint32_t level, uint32_t group, uint32_t 
     sum->computed = computed;
     uint64_t targets = sum->waiters;
     sum->waiters = 0;
-    const bool hands_on = !r->options.each_alone;
+    const bool hands_on = !reduce_each_alone(r);
     if (hands_on && level == reduce_top_level(r)) {
         targets |= members_below(r, shard);
     } else if (hands_on && computed) {
@@ -106,6 +106,7 @@ static void ask_work(struct reduce *r, uint32_t level, uint32_t group, uint32_t 
     struct work_reduce work = {
         .key = reduce_sum_key(r, level, group, shard),
         .elements = reduce_shard_elements(r, shard),
+        .exact = reduce_shard_exact(r, shard),
         .bits = sum->bits,
     };
     if (level == 0) {
@@ -177,7 +178,7 @@ bool reduce_complete(const struct reduce *r)
 
 uint64_t reduce_result_bytes(const struct reduce *r)
 {
-    return sum_bytes(sum_bits_of(r->options.packed, r->weight), r->options.elements);
+    return sum_bytes(reduce_sum_bits(r, r->weight), r->options.elements);
 }
 
 void reduce_advance(struct reduce *r, uint64_t now_ms, struct outbox *out)
