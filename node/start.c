@@ -366,6 +366,10 @@ static void set_faults(struct self *self)
     self->fault_sum = fault && !strcmp(fault, "sum");
     self->fault_parts = fault && !strcmp(fault, "parts");
     self->fault_slow = fault && !strcmp(fault, "slow");
+    self->fault_residual = fault && !strcmp(fault, "residual");
+    self->fault_withhold = fault && !strcmp(fault, "withhold");
+    if (fault && !strncmp(fault, "step=", strlen("step=")))
+        self->fault_step_ms = (uint32_t)strtoul(strchr(fault, '=') + 1, NULL, 10);
     if (fault && !strcmp(fault, "older")) self->levels_behind = LEVEL_NOW;
     if (fault && !strcmp(fault, "level19")) self->levels_behind = LEVEL_NOW - LEVEL_0_3;
     if (fault && !strcmp(fault, "level24")) self->levels_behind = LEVEL_NOW - LEVEL_1_0;

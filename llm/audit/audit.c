@@ -1299,6 +1299,8 @@ struct member {
     uint8_t id[32];
     int slot, flags;  /* flags: it sums for others, it is fresh, it has no vote */
     uint64_t windows; /* that it reads in a step */
+    uint8_t host[32];
+    int64_t place[3]; /* distances are round trips, in microseconds */
 };
 
 /* The run's description. What isn't in it is 0. */
@@ -1322,6 +1324,7 @@ static struct {
     uint64_t epochs, epoch_windows; /* each of the text's passages is read so many times; 0: they are drawn */
     uint64_t positions;             /* passages of all epochs, or a script's steps */
     uint64_t step_rows;             /* of a user's script, whose work is only signed; 0: mycel's own trainer */
+    uint64_t updates;               /* 1: audits cover the bytes that a trainer sends; 2: these may also be sparse */
     int has_base, private_data;
     struct bytes model, settings, members, exponents, name, claims; /* of `text` */
     uint8_t text[65535];
@@ -1341,6 +1344,7 @@ struct manifest {
     uint64_t steps_done, send_time, step_time; /* of all rounds so far; ms to send, and microseconds for a step */
     double loss, held_out;
     int state, count, version;
+    int sparse; /* the next round's updates are (13) */
     struct member member[MEMBERS];
     size_t exponents; /* where they begin in `bytes` */
     struct ranges unread;
@@ -1424,6 +1428,10 @@ static void read_description(struct bytes entry)
             run.positions = run.epochs * run.epoch_windows;
             break;
         case 32: read_script(field); continue;
+        case 33:
+            run.updates = take_number(&field, 8);
+            if (run.updates < 1 || run.updates > 2 || !run.most_steps) unable("its updates follow unknown rules");
+            break;
         case 10:
         case 11:
         case 12:
@@ -1452,6 +1460,7 @@ enum { HEIGHT = 34, BEFORE = 54, LOSS = 190, MEASURED = 198, STATE = 214, FIRST_
 
 static int manifest_version(void)
 {
+    if (run.updates == 2) return 6;
     return run.most_steps ? 5 : run.most_windows ? 4 : 3;
 }
 
@@ -1483,7 +1492,9 @@ static void read_manifest(struct manifest *manifest, struct bytes from)
     for (int i = 0; i < manifest->count; i++) {
         struct member *member = manifest->member + i;
         take_hash(&from, member->id);
-        take(&from, 32 + 20); /* host and place: they decide who sums for whom */
+        take_hash(&from, member->host);
+        take(&from, 8); /* its site */
+        for (int axis = 0; axis < 3; axis++) member->place[axis] = (int32_t)take_number(&from, 4);
         member->slot = (int)take_number(&from, 1);
         take(&from, 2 + 1); /* its line's speed; for how long it has been absent */
         member->flags = (int)take_number(&from, 1);
@@ -1503,6 +1514,7 @@ static void read_manifest(struct manifest *manifest, struct bytes from)
         manifest->steps_done = take_number(&from, 8);
         manifest->send_time = take_number(&from, 4), manifest->step_time = take_number(&from, 4);
     }
+    manifest->sparse = run.updates == 2 && take_number(&from, 1);
     struct ranges *unread = &manifest->unread;
     unread->count = run.epochs ? (int)take_number(&from, 2) : 0;
     if (unread->count > RANGES) wrong("it has %d ranges of unread passages", unread->count);
@@ -1528,9 +1540,12 @@ static void make_first_manifest(struct manifest *first)
     write_little(end, run.exponents.left, 4), end += 4;
     memcpy(end, run.exponents.at, run.exponents.left), end += run.exponents.left;
     end += 8 + 8 + (manifest_version() > 3 ? 2 * run.members.at[0] : 0) + (run.most_steps ? 16 : 0);
+    end += run.updates == 2;
     if (run.epochs) { /* one range, with all positions */
         bytes[0] += 16;
-        write_little(end, 1, 2), write_little(end + 6, run.positions, 4), end += 10;
+        write_little(end, 1, 2);
+        write_little(end + 6, run.positions, 4);
+        end += 10;
     }
     struct bytes all = {bytes, (size_t)(end - bytes)};
     read_manifest(first, all);
@@ -1579,6 +1594,10 @@ struct commit {
     double loss;
     int slot, speed;
     int unit, late; /* an audit: whose part, and how many rounds late */
+    /* An update travels in shards. A sparse one adds a residual, and leaves the next. The digest covers all their hashes,
+     * and an audit has that of the other's part, or zeros if it didn't get the residual. */
+    int shards;
+    uint8_t added[32], left[32], digest[32];
 };
 
 static struct commit read_commit(struct bytes from, const struct manifest *manifest)
@@ -1606,6 +1625,16 @@ static struct commit read_commit(struct bytes from, const struct manifest *manif
     if (shards < 1 || shards > 16) wrong("a commit in it has %zu shards", shards);
     const uint8_t *shard = take(&from, 32 * shards);
     if (!commit.tokens) commit.unit = shard[0], commit.late = shard[1];
+    commit.shards = (int)shards - 2 * manifest->sparse;
+    if (commit.shards < 1) wrong("a commit in it has no shards");
+    if (manifest->sparse) {
+        memcpy(commit.added, shard + 32 * (shards - 2), 32);
+        memcpy(commit.left, shard + 32 * (shards - 1), 32);
+        name_object(commit.added);
+    }
+    if (run.updates && commit.tokens) blake(commit.digest, shard, 32 * shards);
+    if (run.updates && !commit.tokens) memcpy(commit.digest, shard, 32);
+    memset(commit.digest, 0, 2);
     const uint8_t *signature = take(&from, 64);
     take_end(&from);
     if (!(commit.loss >= -1e9 && commit.loss <= 1e9)) wrong("a commit in it has an absurd loss");
@@ -1705,10 +1734,18 @@ static void read_model(void)
  * these rules. A set of slots is a number with a bit for each.
  */
 
-/* What somebody says a part gave: its loss, the root of its update, and the hash of its trace. */
+/* What somebody says a part gave: its loss, the root of its update, and the hash of its trace; then, as a second
+ * claim, the digest of what had to be sent. */
+enum { OF_STEPS = 8 + 32 + 32, OF_SHARDS = 32 };
 struct claim {
-    uint8_t bytes[8 + 32 + 32];
+    uint8_t bytes[OF_STEPS + OF_SHARDS];
 };
+
+static int is_zero(const uint8_t hash[32])
+{
+    static const uint8_t zeros[32];
+    return !memcmp(hash, zeros, 32);
+}
 
 struct round {
     uint64_t number, members, able, first, from, trained, settled; /* sets of slots, but for the number */
@@ -1729,8 +1766,9 @@ static struct {
     struct unit unit;
     uint64_t said; /* who claimed something about it, and what */
     struct claim claim[MEMBERS];
-    uint8_t found[MEMBERS][32]; /* who was wrong in the round in progress */
+    uint8_t found[MEMBERS][32]; /* who has to leave after the round in progress */
     int found_count;
+    uint8_t withholder[32]; /* whose residual a quorum didn't get in that round; zeros: nobody's */
 } court;
 
 static struct round *find_round(uint64_t number)
@@ -1773,6 +1811,7 @@ static void begin_round(const struct manifest *manifest)
     }
     if (before) round->from = before->trained;
     court.found_count = 0, court.open = 0;
+    memset(court.withholder, 0, 32);
 }
 
 /* H(name, a zero, bytes): hashes for one purpose each */
@@ -1809,6 +1848,7 @@ static struct claim commit_claim(const struct commit *commit)
         memcpy(claim.bytes + 40, commit->trace, 32);
     else
         blake(claim.bytes + 40, commit->trace, 32);
+    memcpy(claim.bytes + OF_STEPS, commit->digest, OF_SHARDS);
     return claim;
 }
 
@@ -1839,34 +1879,63 @@ static int may_be_late(const struct commit *commit, const struct claim *claim, u
            unit->trained >> commit->unit & 1 && !same_claim(unit->claim + commit->unit, claim);
 }
 
-/* Adds what this cut's audits say of the judged unit, and finds those that a quorum contradicts. True once there is
- * one. */
+static void expel(const uint8_t id[32])
+{
+    if (!is_found(id) && court.found_count < MEMBERS) memcpy(court.found[court.found_count++], id, 32);
+}
+
+/* Those of `slots` whose claim has the same `size` bytes from `first` on as that of `slot` */
+static uint64_t agreeing(uint64_t slots, int slot, size_t first, size_t size)
+{
+    for (int i = 0; i < MEMBERS; i++)
+        if (memcmp(court.claim[i].bytes + first, court.claim[slot].bytes + first, size)) slots &= ~((uint64_t)1 << i);
+    return slots;
+}
+
+/* Finds those of `slots` that a quorum of them contradicts in these bytes. True if there is a quorum. */
+static int find_wrong(uint64_t slots, int quorum, size_t first, size_t size)
+{
+    for (int slot = 0; slot < MEMBERS; slot++) {
+        uint64_t right = agreeing(slots, slot, first, size);
+        if (count_slots(right) < quorum) continue;
+        for (int i = 0; i < MEMBERS; i++) {
+            const uint8_t *id = find_round(court.unit.round)->id[i];
+            if (!((slots & ~right) >> i & 1) || is_found(id)) continue;
+            printf("In round %llu a quorum computed slot %d again, and %s was wrong.\n",
+                   (unsigned long long)court.unit.round + 1, court.unit.slot, find_person(id)->name);
+            expel(id);
+        }
+        return 1;
+    }
+    return 0;
+}
+
+/* Adds what this cut's audits say of the judged unit; a member's first word counts. True once both claims have a
+ * quorum. */
 static int judge(const struct round *now, uint64_t heard, const struct unit *units, const struct claim *claims)
 {
     const struct round *then = find_round(court.unit.round);
+    const uint8_t *trainer = then->id[court.unit.slot];
     int members = count_slots(then->members), quorum = 1 + (run.byzantine ? 2 * members / 3 : members / 2);
+    uint64_t served = 0; /* those that got the residual */
     for (int slot = 0; slot < MEMBERS; slot++) {
-        if (!(heard >> slot & 1) || court.said >> slot & 1 || units[slot].round != court.unit.round ||
-            units[slot].slot != court.unit.slot || memcmp(then->id[slot], now->id[slot], 32))
-            continue;
-        court.said |= (uint64_t)1 << slot;
-        court.claim[slot] = claims[slot];
+        uint8_t *digest = court.claim[slot].bytes + OF_STEPS;
+        if (heard >> slot & 1 && units[slot].round == court.unit.round && units[slot].slot == court.unit.slot &&
+            !memcmp(then->id[slot], now->id[slot], 32)) {
+            if (!(court.said >> slot & 1)) court.claim[slot] = claims[slot];
+            if (is_zero(digest)) memcpy(digest, claims[slot].bytes + OF_STEPS, OF_SHARDS);
+            court.said |= (uint64_t)1 << slot;
+        }
+        if (!run.updates || !is_zero(digest)) served |= court.said & (uint64_t)1 << slot;
     }
-    for (int slot = 0; slot < MEMBERS; slot++) {
-        int agree = 0;
-        if (!(court.said >> slot & 1)) continue;
-        for (int i = 0; i < MEMBERS; i++)
-            agree += court.said >> i & 1 && same_claim(court.claim + i, court.claim + slot);
-        if (agree < quorum) continue;
-        for (int i = 0; i < MEMBERS; i++)
-            if (court.said >> i & 1 && !same_claim(court.claim + i, court.claim + slot)) {
-                const struct person *liar = find_person(then->id[i]);
-                printf("In round %llu a quorum computed slot %d again, and %s was wrong.\n",
-                       (unsigned long long)court.unit.round + 1, court.unit.slot, liar->name);
-                if (!is_found(liar->id) && court.found_count < MEMBERS)
-                    memcpy(court.found[court.found_count++], liar->id, 32);
-            }
-        return 1;
+    int steps_judged = find_wrong(court.said, quorum, 0, OF_STEPS);
+    if (find_wrong(served, quorum, OF_STEPS, OF_SHARDS)) return steps_judged;
+    uint64_t unconfirmed = court.said & ~agreeing(served, court.unit.slot, OF_STEPS, OF_SHARDS);
+    if (court.open && served != court.said && !is_found(trainer) && count_slots(unconfirmed) >= quorum) {
+        printf("A quorum didn't get the residual that %s added in round %llu.\n", find_person(trainer)->name,
+               (unsigned long long)court.unit.round + 1);
+        memcpy(court.withholder, trainer, 32);
+        expel(trainer);
     }
     return 0;
 }
@@ -1957,6 +2026,43 @@ static uint64_t windows_of(int slot)
     return (uint64_t)model.batch;
 }
 
+/* A sparse update adds no residual, or the one that its trainer left one or two rounds before. Every 32nd round begins
+ * without, and a trainer that has once withheld its residual adds none. */
+static struct {
+    struct commit last[MEMBERS];
+    uint64_t round[MEMBERS];
+    uint8_t withholders[MEMBERS][32];
+    int withholder_count;
+    int8_t *computed; /* the one that the last replayed part left (13) */
+} residuals;
+
+static void check_residual(const struct commit *commit)
+{
+    const struct commit *last = residuals.last + commit->slot;
+    uint64_t age = now.round - residuals.round[commit->slot];
+    int allowed = age <= 2 && age <= now.round % 32 && residuals.withholder_count < MEMBERS;
+    for (int i = 0; i < residuals.withholder_count; i++)
+        if (!memcmp(residuals.withholders[i], commit->trainer, 32)) allowed = 0;
+    if (is_zero(commit->added)) return;
+    if (!allowed || memcmp(last->trainer, commit->trainer, 32) || memcmp(last->left, commit->added, 32))
+        wrong("a commit in it adds another residual than its trainer's last one");
+}
+
+/* When a round closes */
+static void note_residuals(void)
+{
+    int is_new = !is_zero(court.withholder) && residuals.withholder_count < MEMBERS;
+    for (int i = 0; i < residuals.withholder_count; i++)
+        if (!memcmp(residuals.withholders[i], court.withholder, 32)) is_new = 0;
+    if (is_new) memcpy(residuals.withholders[residuals.withholder_count++], court.withholder, 32);
+    if (!now.sparse) memset(residuals.last, 0, sizeof residuals.last);
+    for (const struct commit *commit = cut.commit; commit < cut.commit + cut.count; commit++) {
+        if (!commit->tokens) continue;
+        residuals.last[commit->slot] = *commit;
+        residuals.round[commit->slot] = now.round;
+    }
+}
+
 static void read_cut(struct bytes entry, uint64_t height)
 {
     struct bytes from = entry;
@@ -1979,6 +2085,7 @@ static void read_cut(struct bytes entry, uint64_t height)
         uint64_t weight = run.step_rows ? run.step_rows : windows_of(commit->slot) * (uint64_t)model.context;
         if ((run.most_windows || run.epochs) && commit->weight != weight)
             wrong("a commit in it weighs more or less than its trainer was given");
+        check_residual(commit);
         slots |= (uint64_t)1 << commit->slot;
     }
     take_end(&from);
@@ -2010,7 +2117,8 @@ struct steps {
     uint64_t before, total, count, ramp;
 };
 
-/* In some runs a round has so many steps that they take four times as long as its sending. */
+/* In some runs a round has so many steps that they take four times as long as its sending; in newer ones 19
+ * times, as far as that leaves 16 rounds. */
 static struct steps steps_after(const struct manifest *from)
 {
     uint64_t usual = (uint64_t)settings.steps, wanted = usual, planned = run.rounds * usual;
@@ -2025,6 +2133,11 @@ static struct steps steps_after(const struct manifest *from)
     }
     if (!run.most_steps) return steps;
     if (from->step_time) wanted = (4000 * from->send_time + from->step_time - 1) / from->step_time;
+    if (from->step_time && run.updates) {
+        uint64_t more = (19000 * from->send_time + from->step_time - 1) / from->step_time;
+        if (more > planned / 16) more = planned / 16;
+        if (more > wanted || from->sparse) wanted = more;
+    }
     if (wanted > run.most_steps) wanted = run.most_steps;
     if (wanted < usual) wanted = usual;
     uint64_t left = planned > from->steps_done ? planned - from->steps_done : 0;
@@ -2075,8 +2188,21 @@ static uint64_t weight_of_cut(void)
     return total;
 }
 
+/* The longest round trip between two members' hosts, in ms */
+static uint64_t longest_round_trip(void)
+{
+    int64_t ms = 0;
+    for (const struct member *a = now.member; a < now.member + now.count; a++)
+        for (const struct member *b = now.member; b < a; b++) {
+            int64_t x = (a->place[0] - b->place[0]) / 1000, y = (a->place[1] - b->place[1]) / 1000,
+                    z = (a->place[2] - b->place[2]) / 1000;
+            while (ms < 1000 && ms * ms < x * x + y * y + z * z && memcmp(a->host, b->host, 32)) ms++;
+        }
+    return (uint64_t)ms;
+}
+
 /* Both times follow from what the commits say: a step's is the median, and sending is one update on the slowest line,
- * then the sum to everybody on the lines of those that sum. */
+ * then the sum to everybody on the lines of those that sum. If that takes long, updates become sparse and go to all. */
 static void check_times(const struct manifest *next)
 {
     uint64_t times[MEMBERS], slowest = 0, summing = 0, send = 0, members = (uint64_t)cut.count;
@@ -2096,6 +2222,10 @@ static void check_times(const struct manifest *next)
     if (members > 1 && slowest && run.byzantine) send = members * bytes_of(1) / slowest;
     if (members > 1 && slowest && !run.byzantine)
         send = bytes_of(1) / slowest + (members - 1) * bytes_of(weight_of_cut()) / (summing ? summing : members * slowest);
+    int is_thin = (now.sparse ? 16000 : 4000) * send > (uint64_t)settings.steps * next->step_time;
+    if (next->sparse != (run.updates == 2 && now.count <= 8 && is_thin)) wrong("its updates don't follow the lines");
+    if (next->sparse && slowest) send = (members - 1) * ((run.elements / 64 * 52 + 7) / 8) / slowest;
+    if (run.updates) send += 4 * longest_round_trip();
     if (next->steps_done != now.steps_done + steps) wrong("its steps aren't the sum of its rounds' steps");
     if (next->send_time != (send < UINT32_MAX ? send : UINT32_MAX) ||
         next->step_time != (step < 1 ? 1 : step < UINT32_MAX ? step : UINT32_MAX))
@@ -2238,6 +2368,7 @@ static void close_round(const struct manifest *next)
             if (!memcmp(now.member[j].id, member->id, 32) != (now.member[j].slot == member->slot))
                 wrong("%s sits in another's slot", find_person(member->id)->name);
     }
+    note_residuals();
     if (run.step_rows) {
         check_script_steps(next);
         return;
@@ -2285,16 +2416,35 @@ static void count_work(void)
 }
 
 /* The part that is to be computed again: that of `slot` in round `from.round` + 1 */
-static struct {
+static struct part {
     int found;
     struct manifest from;
     struct commit commit;
 } part;
 
+/* The parts of the wanted slot that lead to the wanted part's residual, if the record has the parameters of all */
+static struct part earlier[32 + 1];
+static int earlier_count;
+
 static unsigned long long wanted_round, wanted_slot; /* 0: the newest part whose parameters are in the record */
+
+static void note_earlier_part(const struct commit *commit)
+{
+    int begins = is_zero(commit->added) || find_object(commit->added);
+    if (begins) earlier_count = 0;
+    if (now.round + 1 == wanted_round) return;
+    if (!find_object(now.params) || !(begins || earlier_count)) {
+        earlier_count = 0;
+        return;
+    }
+    earlier[earlier_count].from = now; /* check_residual keeps a chain within 32 rounds */
+    earlier[earlier_count++].commit = *commit;
+}
 
 static void choose_part(void)
 {
+    for (int i = 0; i < cut.count && now.round < wanted_round; i++)
+        if (cut.commit[i].tokens && (unsigned)cut.commit[i].slot == wanted_slot) note_earlier_part(cut.commit + i);
     if (wanted_round ? wanted_round != now.round + 1 : !find_object(now.params)) return;
     for (int i = 0; i < cut.count; i++)
         if (cut.commit[i].tokens && (!wanted_round || (unsigned)cut.commit[i].slot == wanted_slot)) {
@@ -4089,18 +4239,123 @@ static void part_hash(const uint8_t *bytes, size_t size, uint8_t root_hash[32])
     blake_end(&hash, root_hash);
 }
 
+/* A sparse update sends 52 bits for 64 numbers: the sign of the largest of each four, and one size for all of these. If
+ * four are all zero, it lists the six largest of the block instead. What is sent is subtracted from the numbers. */
+static uint64_t sparse_word(int8_t *block)
+{
+    static const int sizes[16] = {0, 1, 2, 3, 4, 5, 6, 8, 11, 16, 23, 32, 45, 64, 91, 127};
+    int listed = 0, count = 0, sum = 0, level = 0;
+    uint64_t chosen = 0, word = 0, entry = 0;
+    for (int i = 0; i < 64; i += 4) listed |= !(block[i] | block[i + 1] | block[i + 2] | block[i + 3]);
+    int among = listed ? 64 : 4;
+    for (int k = 0; k < (listed ? 6 : 16); k++) {
+        int first = listed ? 0 : 4 * k, largest = 0, where = 0;
+        for (int i = first; i < first + among; i++) {
+            if (chosen >> i & 1 || abs(block[i]) <= largest) continue;
+            largest = abs(block[i]);
+            where = i;
+        }
+        if (largest) {
+            entry = (uint64_t)(where - first + among * (block[where] < 0));
+            chosen |= (uint64_t)1 << where;
+            sum += largest;
+            count++;
+        }
+        word |= entry << k * (listed ? 7 : 3);
+    }
+    while (level < 15 && 7 * count * sizes[level] < 8 * sum) level++;
+    for (int i = 0; i < 64; i++)
+        if (chosen >> i & 1) block[i] = (int8_t)(block[i] < 0 ? block[i] + sizes[level] : block[i] - sizes[level]);
+    return (word << 4 | (uint64_t)level) << (listed ? 4 : 0);
+}
+
+static void shard_hash(int8_t *numbers, size_t count, uint8_t hash[32])
+{
+    uint8_t *bytes = allocate(count);
+    size_t bit = 0;
+    for (size_t i = 0; i < count; i += part.from.sparse ? 64 : 1) {
+        uint64_t word = part.from.sparse ? sparse_word(numbers + i) : (uint8_t)numbers[i];
+        for (int k = 0; k < (part.from.sparse ? 52 : settings.bits); k++, bit++)
+            bytes[bit / 8] |= (uint8_t)((word >> k & 1) << bit % 8);
+    }
+    blake(hash, bytes, (bit + 7) / 8);
+    free(bytes);
+}
+
+static int within_8_bits(int number)
+{
+    if (number > 127) return 127;
+    return number < -127 ? -127 : number;
+}
+
+/* A residual: the numbers that a sparse update left unsent, their tensors' exponents, the run and the round */
+static size_t residual_size(void)
+{
+    return trained.size + (size_t)trained.tensors + 32 + 8;
+}
+
+static void residual_root(const void *residual, uint8_t root_hash[32])
+{
+    uint8_t hash[1][32];
+    part_hash(residual, residual_size(), hash[0]);
+    tree_root(hash, 1, 0, root_hash);
+}
+
+/* Adds the residual that the commit names, in this round's units. False: neither the record nor `last` is that one. */
+static int add_residual(int8_t *numbers, const int8_t *last)
+{
+    struct bytes stored = {0, 0};
+    uint8_t root_hash[32] = {0};
+    if (find_object(part.commit.added)) stored = read_part(part.commit.added, 0);
+    const int8_t *residual = stored.left == residual_size() ? (const int8_t *)stored.at : last;
+    if (residual) residual_root(residual, root_hash);
+    int is_here = residual && !memcmp(root_hash, part.commit.added, 32);
+    for (size_t i = 0; is_here && i < (size_t)trained.tensors; i++) {
+        const struct tensor *tensor = trained.tensor + i;
+        int shift = residual[trained.size + i] - numbers[trained.size + i], factor = abs(shift) < 8 ? 1 << abs(shift) : 256;
+        for (size_t j = tensor->at; j < tensor->at + (size_t)tensor->rows * (size_t)tensor->columns; j++)
+            numbers[j] = (int8_t)within_8_bits(numbers[j] + within_8_bits(shift < 0 ? residual[j] / factor : residual[j] * factor));
+    }
+    free((void *)stored.at);
+    return is_here;
+}
+
+/* Did the trainer send what its update gives? `numbers` become its next residual. */
+static void check_shards(const char *name, int8_t *numbers, const int8_t *last)
+{
+    const struct commit *commit = &part.commit;
+    uint8_t hashes[18][32], digest[32], *end = (uint8_t *)numbers + trained.size + trained.tensors;
+    size_t shards = (size_t)commit->shards, blocks = trained.size / 64;
+    memcpy(numbers + trained.size, part.from.bytes + part.from.exponents, (size_t)trained.tensors);
+    memcpy(end, run.id, 32);
+    write_little(end + 32, part.from.round, 8);
+    if (!is_zero(commit->added) && !add_residual(numbers, last)) {
+        printf("The bytes that it sent are unchecked: the record lacks its residual.\n");
+        return;
+    }
+    for (size_t i = 0; i < shards; i++)
+        shard_hash(numbers + blocks * i / shards * 64, (blocks * (i + 1) / shards - blocks * i / shards) * 64, hashes[i]);
+    memcpy(hashes[shards], commit->added, 32);
+    residual_root(numbers, hashes[shards + 1]);
+    blake(digest, hashes, 32 * (shards + 2 * (size_t)part.from.sparse));
+    at("round %llu, slot %d", (unsigned long long)part.from.round + 1, commit->slot);
+    if (memcmp(digest + 2, commit->digest + 2, 30)) wrong("%s sent other bytes than its update gives", name);
+    printf("It sent what that update gives.\n");
+}
+
 /* The root over what changed: for each parameter a whole number of the tensor's unit, a power of two. */
 static void check_update(const char *name)
 {
     uint8_t root_hash[32], (*hashes)[32] = allocate(32 * (size_t)trained.tensors);
-    float limit = (float)((1 << (settings.bits - 1)) - 1);
+    float limit = part.from.sparse ? 127 : (float)((1 << (settings.bits - 1)) - 1);
+    int8_t *numbers = allocate(residual_size());
     for (int i = 0; i < trained.tensors; i++) {
         const struct tensor *tensor = trained.tensor + i;
         size_t size = (size_t)tensor->rows * (size_t)tensor->columns;
         int exponent = (int8_t)part.from.bytes[part.from.exponents + (size_t)i];
         if (exponent < -60 || exponent > 20) wrong("a tensor's scale is 2^%d", exponent);
         float unit = float_of((uint32_t)(127 - exponent) << 23);
-        int8_t *update = allocate(size);
+        int8_t *update = numbers + tensor->at;
         for (size_t j = 0; j < size; j++) {
             float change = (trained.before[tensor->at + j] - trained.now[tensor->at + j]) * unit;
             if (!(change > -limit)) change = -limit;
@@ -4108,7 +4363,6 @@ static void check_update(const char *name)
             update[j] = (int8_t)nearest(change);
         }
         part_hash((const uint8_t *)update, size, hashes[i]);
-        free(update);
     }
     const uint8_t *committed = part.commit.root;
     if (find_object(committed)) { /* the record has what the trainer sent: we can say where it differs */
@@ -4126,6 +4380,9 @@ static void check_update(const char *name)
     if (memcmp(root_hash, committed, 32)) wrong("%s's update isn't what this work gives", name);
     free(hashes);
     printf("The same bits: its update has the hash %s.\n", hex(root_hash, 8));
+    if (run.updates) check_shards(name, numbers, residuals.computed);
+    free(residuals.computed);
+    residuals.computed = numbers;
 }
 
 static void load_parameters(void)
@@ -4156,44 +4413,33 @@ static void load_text(int windows)
     work.position = work.parent + rows, work.path_end = work.position + rows;
 }
 
-static void replay(void)
+static int windows_in(const struct part *one)
 {
-    static const char repro[] = "393f0996bb2ee6516652b759ec32493a4a67f50be1643d9abf70f2c58361a0d1";
-    static const char lesson[] = "2ec03f4e98a83b42b9926229b9ae3e269ec8f4076fd3b06d5192a4b251653ccd";
+    int windows = 0;
+    for (int i = 0; i < one->from.count; i++)
+        if (one->from.member[i].slot == one->commit.slot) windows = (int)one->from.member[i].windows;
+    if (windows > 4096) wrong("%s got %d windows", find_person(one->commit.trainer)->name, windows);
+    return windows ? windows : model.batch;
+}
+
+static void replay_part(void)
+{
     const struct commit *commit = &part.commit;
     const char *name = find_person(commit->trainer)->name;
     const struct steps round = steps_after(&part.from);
-    struct bytes base = {0, 0};
     struct blake trace;
     uint8_t digest[32], bytes[8];
     double losses = 0;
-    int windows = 0;
+    int windows = windows_in(&part);
 
     at("round %llu, slot %d", (unsigned long long)part.from.round + 1, commit->slot);
-    whole_numbers = !strcmp(hex(run.rules, 32), lesson);
-    if (!whole_numbers && strcmp(hex(run.rules, 32), repro)) unable("the run's arithmetic has other rules");
-    if (run.private_data) unable("its text never left %s's machine", name);
-    if (model.version > 2) unable("its model has parts that this program lacks");
-    if (model.biases || model.head_norms) unable("this program doesn't know biases and norms of heads (Qwen)");
-    if (settings.keeps_state) unable("its trainers keep a state of their own, which nobody else has");
-    if (!find_object(part.from.params) || !find_object(run.dataset) ||
-        (run.has_base && model.rank && !find_object(run.base)))
-        at("round %llu", (unsigned long long)part.from.round + 1),
-            unable("the record lacks its parameters, text or model");
-    for (int i = 0; i < part.from.count; i++)
-        if (part.from.member[i].slot == commit->slot) windows = (int)part.from.member[i].windows;
-    if (!windows) windows = model.batch;
-    if (windows > 4096) wrong("%s got %d windows", name, windows);
     uint64_t weight = (uint64_t)windows * (uint64_t)model.context, steps = commit->tokens / weight;
     if (commit->weight != weight || commit->tokens % weight || steps > round.count)
         wrong("%s says that it read %llu tokens", name, (unsigned long long)commit->tokens);
-    if (run.has_base && model.rank) base = read_part(run.base, 0);
-    uint64_t stored = object_size(part.from.params) / 4;
-    at("the run's description");
-    build_model(base, stored);
     load_parameters();
-    start_work(windows);
-    load_text(windows);
+    memset(trained.mean, 0, trained.size * sizeof *trained.mean);
+    memset(trained.square, 0, trained.size * sizeof *trained.square);
+    work.rows = windows * model.context;
 
     printf("\nComputing again what %s did in round %llu, slot %d: %llu steps of %d tokens.\n", name,
            (unsigned long long)part.from.round + 1, commit->slot, (unsigned long long)steps, work.rows);
@@ -4225,6 +4471,42 @@ static void replay(void)
     if (losses != commit->loss) wrong("%s says that its loss was %.9g, and it is %.9g", name, commit->loss, losses);
     if (run.audit_rate && memcmp(digest, commit->trace, 32)) wrong("the steps' losses aren't those that %s saw", name);
     check_update(name);
+}
+
+static void replay(void)
+{
+    static const char repro[] = "393f0996bb2ee6516652b759ec32493a4a67f50be1643d9abf70f2c58361a0d1";
+    static const char lesson[] = "2ec03f4e98a83b42b9926229b9ae3e269ec8f4076fd3b06d5192a4b251653ccd";
+    const struct commit *commit = &part.commit;
+    const char *name = find_person(commit->trainer)->name;
+    struct bytes base = {0, 0};
+    int windows = 0;
+
+    at("round %llu, slot %d", (unsigned long long)part.from.round + 1, commit->slot);
+    whole_numbers = !strcmp(hex(run.rules, 32), lesson);
+    if (!whole_numbers && strcmp(hex(run.rules, 32), repro)) unable("the run's arithmetic has other rules");
+    if (run.private_data) unable("its text never left %s's machine", name);
+    if (model.version > 2) unable("its model has parts that this program lacks");
+    if (model.biases || model.head_norms) unable("this program doesn't know biases and norms of heads (Qwen)");
+    if (settings.keeps_state) unable("its trainers keep a state of their own, which nobody else has");
+    int lacks_model = run.has_base && model.rank && !find_object(run.base);
+    if (!find_object(part.from.params) || !find_object(run.dataset) || lacks_model) {
+        at("round %llu", (unsigned long long)part.from.round + 1);
+        unable("the record lacks its parameters, text or model");
+    }
+    earlier[earlier_count] = part;
+    for (int i = 0; i <= earlier_count; i++)
+        if (windows_in(earlier + i) > windows) windows = windows_in(earlier + i);
+    if (run.has_base && model.rank) base = read_part(run.base, 0);
+    uint64_t stored = object_size(part.from.params) / 4;
+    at("the run's description");
+    build_model(base, stored);
+    start_work(windows);
+    load_text(windows);
+    for (int i = 0; i <= earlier_count; i++) {
+        part = earlier[i];
+        replay_part();
+    }
 }
 
 /* ---- 14  Receipts ---------------------------------------------------------------------------------------------------

@@ -90,6 +90,7 @@ static void forget(void)
     memset(&mesh, 0, sizeof mesh), memset(&history, 0, sizeof history), memset(&run, 0, sizeof run);
     memset(&court, 0, sizeof court), memset(&cut, 0, sizeof cut), memset(&part, 0, sizeof part),
         memset(&now, 0, sizeof now);
+    memset(&residuals, 0, sizeof residuals);
     memset(&model, 0, sizeof model), memset(&settings, 0, sizeof settings), memset(&trained, 0, sizeof trained);
     memset(&work, 0, sizeof work), memset(&data, 0, sizeof data), memset(&coarse, 0, sizeof coarse),
         memset(&file, 0, sizeof file);

@@ -77,3 +77,9 @@ void compress_follow_steps(struct compress_round before, struct compress_round n
     for (; fourth < 0.25 && shift > -SHIFT_MOST; shift--) fourth *= 16;
     for (uint32_t i = 0; i < tensors; i++) exponents[i] = clamped(exponents[i] + shift);
 }
+
+void compress_follow_bits(uint8_t before, uint8_t next, int8_t *exponents, uint32_t tensors)
+{
+    const int shift = (before - (before > COMPRESS_TIGHT_BITS)) - (next - (next > COMPRESS_TIGHT_BITS));
+    for (uint32_t i = 0; i < tensors; i++) exponents[i] = clamped(exponents[i] + shift);
+}

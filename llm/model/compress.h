@@ -32,5 +32,7 @@ struct compress_round {
 // the power 3/4 of its steps, between a random walk and a straight line.
 void compress_follow_steps(struct compress_round before, struct compress_round next, int8_t *exponents,
                            uint32_t tensors);
+// Fits exponents that were found for packed updates of `before` bits to those of `next` bits.
+void compress_follow_bits(uint8_t before, uint8_t next, int8_t *exponents, uint32_t tensors);
 
 #endif

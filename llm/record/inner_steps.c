@@ -16,6 +16,8 @@ enum core_err inner_steps_by(const struct inner_steps *s, struct trainer *traine
     if (spec->epochs.count && spec->epochs.windows != data_windows(s->data, &spec->model)) return CORE_ERR_MALFORMED;
     if (s->state && !spec->hyper.carry_state) inner_state_reset_moments(s->state);
     const struct dataset data = data_by_learned(s->data, &spec->model, spec->by_learned);
+    struct hyper_parameters hyper = spec->hyper;
+    hyper.bits = run_spec_update_bits(spec, s->sparse);
     struct train_task task = {.params = s->params,
                               .data = &data,
                               .retention = spec->retention,
@@ -28,7 +30,7 @@ enum core_err inner_steps_by(const struct inner_steps *s, struct trainer *traine
                               .first_step = s->steps.first,
                               .total_steps = s->steps.total,
                               .ramp = s->steps.ramp,
-                              .hyper = &spec->hyper,
+                              .hyper = &hyper,
                               .exponents = s->exponents,
                               .hook = hook,
                               .hook_context = context,

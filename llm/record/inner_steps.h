@@ -21,6 +21,7 @@ struct inner_steps {
     struct epoch_share share;       // from that manifest (epochs_share)
     const float *params;            // parameters of the manifest that the round starts from, ..
     const int8_t *exponents;        // .. and its scales
+    bool sparse;                    // as in that manifest
     struct inner_state *state;      // the state that the commit's state_in names; becomes the one that state_out names
     int8_t *update;                 // output: spec->elements values
     bool (*enough)(void *context);  // as in struct train_task

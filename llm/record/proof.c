@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "llm/jobs/train/update_code.h"
+
 static const char head[] = "mycel proof v1\n";
 enum { HEAD_SIZE = sizeof head - 1 };
 
@@ -75,22 +77,33 @@ static struct slice certificate_of(const struct record *r, const struct core_id 
 
 // ---- audits by other members ----
 
+static bool confirms_steps(const struct commit *c, const struct commit *audit)
+{
+    const struct core_hash trace = hash_bytes(audit->state_out.bytes, sizeof audit->state_out.bytes);
+    return hash_equal(&audit->update_root, &c->update_root) && hash_equal(&trace, &c->state_out) &&
+           audit->loss == c->loss;
+}
+
 // Is `a` a member's audit of the unit with another claim than the trainer's commit?
 static bool judges(const struct record_unit *unit, const struct commit *a)
 {
     const struct commit *c = &unit->commit;
     const struct manifest *m = &unit->manifest;
-    const struct core_hash trace = hash_bytes(a->state_out.bytes, sizeof a->state_out.bytes);
+    const struct core_hash digest = commit_digest(a);
+    const bool contradicts =
+        !confirms_steps(c, a) || (unit->spec.updates && update_compare(c, &digest) == SHARDS_DIFFER);
     struct audit_unit of;
     const bool names = commit_audited(a, &of) && of.slot == c->slot && a->round == c->round + 1 + of.late &&
                        hash_equal(&a->run, &c->run) && !hash_is_zero(&a->state_out);
     return names && !id_equal(&a->trainer, &c->trainer) &&
-           run_members_find(m->members, m->member_count, &a->trainer) != UINT32_MAX &&
-           !(hash_equal(&a->update_root, &c->update_root) && hash_equal(&trace, &c->state_out) && a->loss == c->loss);
+           run_members_find(m->members, m->member_count, &a->trainer) != UINT32_MAX && contradicts;
 }
 
-static bool same_claim(const struct commit *a, const struct commit *b)
+// The digests matter only if the unit's steps are right.
+static bool same_claim(const struct record_unit *unit, const struct commit *a, const struct commit *b)
 {
+    const struct core_hash digests[2] = {commit_digest(a), commit_digest(b)};
+    if (confirms_steps(&unit->commit, a) && !hash_equal(&digests[0], &digests[1])) return false;
     return hash_equal(&a->update_root, &b->update_root) && hash_equal(&a->state_out, &b->state_out) &&
            a->loss == b->loss;
 }
@@ -113,7 +126,7 @@ static uint32_t like(const struct record *r, const struct record_unit *unit, con
         for (uint32_t i = 0; i < cut->count && count < RUN_MEMBERS_MAX; i++) {
             struct commit c;
             uint32_t at = 0;
-            if (commit_read(cut->commits[i], &c) || !judges(unit, &c) || !same_claim(first, &c)) continue;
+            if (commit_read(cut->commits[i], &c) || !judges(unit, &c) || !same_claim(unit, first, &c)) continue;
             while (at < count && !id_equal(&who[at], &c.trainer)) at++;
             if (at < count) continue;
             who[count] = c.trainer;
@@ -154,7 +167,7 @@ static enum core_err read_judges(struct reader *in, struct proof *p, char why[RE
         if (p->judges == 0) first = c;
         for (uint32_t i = 0; i < p->judges; i++)
             if (id_equal(&who[i], &c.trainer)) return wrong(why, "it has a member's statement twice");
-        if (!same_claim(&first, &c)) return wrong(why, "the members in it disagree");
+        if (!same_claim(&p->unit, &first, &c)) return wrong(why, "the members in it disagree");
         who[p->judges++] = c.trainer;
     }
     return p->judges && p->judges < quorum_of(&p->unit) ? wrong(why, "its members aren't a quorum") : CORE_ERR_OK;

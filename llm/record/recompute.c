@@ -20,6 +20,7 @@ struct bench {
     struct text_index seen[2];
     float *params;
     int8_t *update;
+    int8_t *residual;  // of the last unit that was encoded; NULL: none
 };
 
 static void close_bench(struct bench *b)
@@ -31,6 +32,7 @@ static void close_bench(struct bench *b)
     for (int i = 0; i < 2; i++) text_index_free(&b->seen[i]);
     free(b->params);
     free(b->update);
+    free(b->residual);
 }
 
 static enum core_err load_params(struct record_folder *f, const struct record_unit *unit, float *params)
@@ -115,7 +117,6 @@ static enum core_err open_bench(struct bench *b, struct record_folder *f, const 
     b->params = calloc(spec->elements, sizeof *b->params);
     b->update = malloc(spec->elements);
     enum core_err err = b->params && b->update ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
-    if (!err) err = load_params(f, unit, b->params);
     if (!err) err = load_data(f, unit, b, why);
     if (!err && run_spec_frozen(spec)) err = load_base(f, unit, &b->base, why);
     if (!err && run_spec_carries(spec)) err = inner_state_open(&b->state, &spec->model);
@@ -147,6 +148,99 @@ static void find_difference(const struct record_unit *unit, const struct core_ha
     }
 }
 
+static enum core_err take_unit_steps(struct bench *b, struct record_folder *f, const struct record_unit *unit)
+{
+    const struct run_spec *spec = &unit->spec;
+    struct train_result result;
+    const struct inner_steps steps = {.spec = spec,
+                                      .data = &b->data,
+                                      .round = unit->commit.round,
+                                      .steps = manifest_steps(&unit->manifest, spec),
+                                      .slot = unit->commit.slot,
+                                      .windows = pace_windows(&unit->manifest, spec, unit->commit.slot),
+                                      .most = commit_steps(&unit->commit),
+                                      .share = epochs_share(&unit->manifest, spec, unit->commit.slot),
+                                      .params = b->params,
+                                      .exponents = unit->manifest.exponents,
+                                      .sparse = unit->manifest.sparse,
+                                      .state = b->state.m ? &b->state : NULL,
+                                      .update = b->update};
+    const enum core_err err = load_params(f, unit, b->params);
+    return err ? err : inner_steps_by(&steps, b->trainer, NULL, NULL, &result);
+}
+
+// ---- shards ----
+
+// NULL: neither the record nor the last unit has it.
+static const int8_t *find_residual(const struct bench *b, struct record_folder *f, const struct run_spec *spec,
+                                   const struct core_hash *root)
+{
+    struct object_index index;
+    struct slice bytes = {(const uint8_t *)b->residual, b->residual ? update_residual_bytes(spec) : 0};
+    if (record_has(&f->record, root)) {
+        if (record_folder_object(f, root, &index, &bytes)) return NULL;
+        object_index_free(&index);
+    }
+    return update_residual_matches(spec, bytes, root) ? (const int8_t *)bytes.data : NULL;
+}
+
+static enum core_err encode_unit(struct bench *b, struct record_folder *f, const struct record_unit *unit,
+                                 enum shards_verdict *verdict)
+{
+    struct work_train work = {0};
+    if (!update_work_of(&unit->manifest, &unit->commit, &work)) return CORE_ERR_MALFORMED;
+    struct update_code code = {.update = b->update};
+    if (!hash_is_zero(&work.residual)) {
+        code.before = find_residual(b, f, &unit->spec, &work.residual);
+        *verdict = SHARDS_LACK_RESIDUAL;
+        if (!code.before) return CORE_ERR_OK;
+    }
+    code.after = calloc(update_residual_bytes(&unit->spec), 1);
+    const enum core_err err = code.after ? update_encode(&unit->spec, &work, &code) : CORE_ERR_NO_MEMORY;
+    free(b->residual);
+    b->residual = code.after;
+    *verdict = update_compare(&unit->commit, &code.digest);
+    return err;
+}
+
+static bool lacks_residual(const struct record *r, const struct record_unit *unit)
+{
+    struct work_train work;
+    return update_work_of(&unit->manifest, &unit->commit, &work) && !hash_is_zero(&work.residual) &&
+           !record_has(r, &work.residual);
+}
+
+// Finds the same slot's last unit before `unit`, if it can be replayed.
+static bool find_earlier_unit(const struct record *r, const struct record_unit *unit, struct record_unit *earlier)
+{
+    const struct commit *c = &unit->commit;
+    for (uint64_t age = 1; age <= RESIDUAL_AGE_MOST && age <= c->round % RESIDUAL_ROUNDS; age++)
+        if (!record_unit_find(r, c->round + 1 - age, (int)c->slot, earlier))
+            return hash_equal(&earlier->commit.run, &c->run) && record_has(r, &earlier->manifest.params);
+    return false;
+}
+
+// Leaves the unit's residual in the bench, if it has to be computed and can be.
+static enum core_err repeat_earlier_units(struct bench *b, struct record_folder *f, const struct record_unit *unit)
+{
+    struct record_unit *chain = calloc(RESIDUAL_ROUNDS, sizeof *chain);  // the newest first
+    uint32_t count = 0;
+    if (!chain) return CORE_ERR_NO_MEMORY;
+    for (const struct record_unit *last = unit; lacks_residual(&f->record, last); last = &chain[count++]) {
+        if (count < RESIDUAL_ROUNDS && find_earlier_unit(&f->record, last, &chain[count])) continue;
+        count = 0;
+        break;
+    }
+    enum core_err err = CORE_ERR_OK;
+    for (enum shards_verdict verdict = SHARDS_EQUAL; count && !err && verdict == SHARDS_EQUAL; count--) {
+        chain[count - 1].spec = unit->spec;  // the bench was made for it, and a proof's record is unchecked
+        err = take_unit_steps(b, f, &chain[count - 1]);
+        if (!err) err = encode_unit(b, f, &chain[count - 1], &verdict);
+    }
+    free(chain);
+    return err;
+}
+
 enum core_err record_recompute(struct record_folder *f, const struct record_unit *unit, struct recomputed *out)
 {
     const struct run_spec *spec = &unit->spec;
@@ -154,22 +248,9 @@ enum core_err record_recompute(struct record_folder *f, const struct record_unit
     struct bench b = {0};
     *out = (struct recomputed){0};
     enum core_err err = tensors ? open_bench(&b, f, unit, out->why) : CORE_ERR_NO_MEMORY;
-    if (!err) {
-        struct train_result result;
-        const struct inner_steps steps = {.spec = spec,
-                                          .data = &b.data,
-                                          .round = unit->commit.round,
-                                          .steps = manifest_steps(&unit->manifest, spec),
-                                          .slot = unit->commit.slot,
-                                          .windows = pace_windows(&unit->manifest, spec, unit->commit.slot),
-                                          .most = commit_steps(&unit->commit),
-                                          .share = epochs_share(&unit->manifest, spec, unit->commit.slot),
-                                          .params = b.params,
-                                          .exponents = unit->manifest.exponents,
-                                          .state = b.state.m ? &b.state : NULL,
-                                          .update = b.update};
-        err = inner_steps_by(&steps, b.trainer, NULL, NULL, &result);
-    }
+    if (!err && spec->updates) err = repeat_earlier_units(&b, f, unit);
+    if (!err) err = take_unit_steps(&b, f, unit);
+    if (!err && spec->updates) err = encode_unit(&b, f, unit, &out->shards);
     if (!err) {
         out->root = tensors_hash_update(&spec->model, b.update, tensors);
         out->equal = hash_equal(&out->root, &unit->commit.update_root);

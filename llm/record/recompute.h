@@ -1,13 +1,16 @@
 // Repeats one trainer's part of a round from an exported record, on this machine's CPU. It takes as long as the
-// training did.
+// training did. A sparse unit's residual comes from the record, or else from repeating its trainer's earlier units, if
+// the record has the parameters of all of them.
 #ifndef LLM_RECORD_RECOMPUTE_H
 #define LLM_RECORD_RECOMPUTE_H
 
 #include "ledger/record/folder.h"
+#include "llm/jobs/train/update_code.h"
 #include "llm/record/story.h"
 
 struct recomputed {
-    bool equal;
+    bool equal;  // the updates are
+    enum shards_verdict shards;
     struct core_hash root;  // root of the computed update
     bool named;             // `tensor` is the first that differs, which is known if the record has the committed update
     uint32_t tensor;

@@ -23,6 +23,7 @@ struct telling {
     uint32_t people_count;
     json_t *rounds;
     json_t *wrong;     // units and audits that a quorum found wrong
+    json_t *withheld;  // units whose residual a quorum didn't get
     uint64_t tainted;  // the first round whose parameters contain a wrong unit; 0: none
 };
 
@@ -94,13 +95,22 @@ static void tell_found(struct telling *t, uint32_t before)
     const struct audited_round *of = audits_round_of(a, &a->judged_unit);
     for (uint32_t i = before; i < a->found_count; i++) {
         const uint32_t trainer = a->judged.trainer;
-        const bool unit = a->judged.verdict == AUDIT_WRONG && id_equal(&a->found[i], &of->ids[trainer]);
+        const bool unit = audits_unit_is_wrong(a) && id_equal(&a->found[i], &of->ids[trainer]);
         json_array_append_new(t->wrong,
                               json_pack("{s:s, s:I, s:i, s:o, s:o, s:I}", "what", unit ? "unit" : "audit", "round",
                                         (json_int_t)of->round + 1, "slot", (int)trainer, "id", json_id(&a->found[i]),
                                         "name", name_json(t->record, &a->found[i]), "found", (json_int_t)a->round + 1));
         if (unit && (!t->tainted || of->round < t->tainted)) t->tainted = of->round + 1;
     }
+}
+
+static void tell_withheld(struct telling *t)
+{
+    const struct audits *a = &t->history.audits;
+    const json_int_t round = (json_int_t)audits_round_of(a, &a->judged_unit)->round + 1;
+    json_array_append_new(t->withheld,
+                          json_pack("{s:I, s:i, s:o, s:o}", "round", round, "slot", (int)a->judged_unit.slot, "id",
+                                    json_id(&a->withholder), "name", name_json(t->record, &a->withholder)));
 }
 
 // The audits in the closed round: auditor, trainer and audited round. Call it after its last manifest was entered.
@@ -174,6 +184,7 @@ static enum core_err tell_entries(struct telling *t, char why[RECORD_WHY_SIZE])
     for (uint32_t height = 1; height < r->count; height++) {
         const uint64_t round = h->head.round;
         const uint32_t found = h->audits.found_count;
+        const bool withheld = h->audits.withheld;
         t->params = h->head.params;
         err = history_next(h, r->values[height], r->certificates[height]);
         if (err) {
@@ -183,6 +194,7 @@ static enum core_err tell_entries(struct telling *t, char why[RECORD_WHY_SIZE])
         if (h->head.round != round) tell_round(t);
         if (value_kind_of(r->values[height]) != VALUE_CUT) continue;
         tell_found(t, found);
+        if (h->audits.withheld && !withheld) tell_withheld(t);
         if (cut_decode(r->values[height], &t->cut)) return CORE_ERR_VERIFY_FAILED;
     }
     mark_tainted(t);
@@ -233,6 +245,7 @@ static json_t *whole_story(const struct telling *t)
     json_object_set_new(o, "objects", json_integer(r->object_count));
     json_object_set_new(o, "audits", json_real((double)s->audit_rate / RUN_AUDIT_UNIT));
     json_object_set(o, "wrong", t->wrong);
+    json_object_set(o, "withheld", t->withheld);
     json_object_set(o, "history", t->rounds);
     return o;
 }
@@ -245,6 +258,7 @@ enum core_err record_tell(const struct record *r, json_t **story, char why[RECOR
     t->record = r;
     t->rounds = json_array();
     t->wrong = json_array();
+    t->withheld = json_array();
     json_t *council = NULL;
     enum core_err err = tell_entries(t, why);
     if (!err) err = record_decided_tell(r, &t->history.spec, &t->history.run, &council, why);
@@ -253,6 +267,7 @@ enum core_err record_tell(const struct record *r, json_t **story, char why[RECOR
     json_decref(council);
     json_decref(t->rounds);
     json_decref(t->wrong);
+    json_decref(t->withheld);
     free(t->people);
     free(t);
     return err;

@@ -114,17 +114,19 @@ static enum core_err compute(struct record_folder *f, const struct record_order 
             snprintf(f->why, sizeof f->why, "it cannot be replayed: %s", r.why[0] ? r.why : core_error_text(err));
         return err;
     }
-    json_object_set_new(told, "equal", json_boolean(r.equal));
+    json_object_set_new(told, "equal", json_boolean(r.equal && r.shards != SHARDS_DIFFER));
+    json_object_set_new(told, "shards", json_pack("s?", shards_verdict_name(r.shards)));
     json_object_set_new(told, "committed", json_hash(&unit->commit.update_root));
     json_object_set_new(told, "computed", json_hash(&r.root));
     const struct tensor first = tensors_at(&unit->spec.model, r.tensor);
     const char *tensor = r.named ? first.name : NULL;
     json_object_set_new(told, "tensor", tensor ? json_string(tensor) : json_null());
-    if (r.equal) return CORE_ERR_OK;
+    if (r.equal && r.shards != SHARDS_DIFFER) return CORE_ERR_OK;
+    const char *detail =
+        tensor ? "; the first tensor that differs is " : "; it isn't in the record, so no tensor can be named";
+    if (r.equal) detail = " than its trainer sent, although the steps are right";
     snprintf(f->why, sizeof f->why, "round %llu, slot %u: computed again it gives another update%s%s",
-             (unsigned long long)unit->commit.round + 1, unit->commit.slot,
-             tensor ? "; the first tensor that differs is " : "; it isn't in the record, so no tensor can be named",
-             tensor ? tensor : "");
+             (unsigned long long)unit->commit.round + 1, unit->commit.slot, detail, tensor ? tensor : "");
     err = order->proof ? write_proof(f, order->proof, unit) : CORE_ERR_OK;
     if (err)
         snprintf(f->why + strlen(f->why), sizeof f->why - strlen(f->why), "; the proof cannot be written: %s",

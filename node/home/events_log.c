@@ -30,6 +30,7 @@ static const char *const told[] = {
     "round.refetch",
     "round.lost",
     "round.unfit",
+    "round.withheld",
     "disk.",
     "consensus.equivocation",
     "device.",

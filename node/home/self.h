@@ -36,6 +36,9 @@ struct self {
     bool fault_sum;              // its sums are wrong
     bool fault_parts;            // its results of tasks' parts are wrong
     bool fault_slow;             // its steps take 3 s longer
+    bool fault_residual;         // it changes its residuals before it adds them
+    bool fault_withhold;         // it doesn't offer them
+    uint32_t fault_step_ms;      // it waits so long in place of each step, and makes up its updates; 0: it trains
     bool fault_drowsy;           // its store hears of members by their events alone
     bool fault_begun;            // it ends once a group's operation has begun
     uint32_t levels_behind;      // it announces a level that is so much lower (gossip/level.h)

@@ -52,6 +52,8 @@ class Unit:
     members: int
     loss: float | None  # all members' mean in the last round
     steps: list[list[int]]  # the rows of each step; never empty
+    sparse: bool = False  # the round's updates are
+    speedup: dict[str, Any] | None = None  # as in docs/reference/json.md
 
     def clock(self, taken: int) -> int:
         """The place of the next step in the run's schedule."""

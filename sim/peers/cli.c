@@ -51,7 +51,7 @@ static int usage(const char *what, const char *value)
         "                 [--faults none|all|drop,delay,reorder,duplicate,partition,crash,restart,disk,pause,clock,\n"
         "                           loss,stale,empty,hostile,majority,rest] [--stranger] [--byzantine]\n"
         "                 [--older] [--beside] [--nights] [--down] [--apart 0] [--newcomer 0] [--groups]\n"
-        "                 [--reach all|star|some|homes] [--line 0] [--unit 0] [--programs]\n"
+        "                 [--reach all|star|some|homes] [--line 0] [--unit 0] [--programs] [--sparse]\n"
         "                 [--liars 0] [--audits 0] [--wrong 0] [--late] [--faster 1] [--slower 1]\n"
         "                 [--json] [-v]\n"
         "       mycel sim audits ... (mycel sim audits --help)\n"
@@ -101,11 +101,11 @@ static bool *parse_word(struct arguments *a, const char *flag)
         const char *flag;
         bool *says;
     } words[] = {
-        {"--json", &a->json},           {"--vary", &a->vary},   {"--stranger", &o->hostile},
-        {"--byzantine", &o->byzantine}, {"--older", &o->older}, {"--beside", &o->beside},
-        {"--late", &o->late},           {"-v", &o->verbose},    {"--yields", &o->yields},
-        {"--nights", &o->nights},       {"--down", &o->down},   {"--groups", &a->groups},
-        {"--programs", &o->programs},
+        {"--json", &a->json},           {"--vary", &a->vary},     {"--stranger", &o->hostile},
+        {"--byzantine", &o->byzantine}, {"--older", &o->older},   {"--beside", &o->beside},
+        {"--late", &o->late},           {"-v", &o->verbose},      {"--yields", &o->yields},
+        {"--nights", &o->nights},       {"--down", &o->down},     {"--groups", &a->groups},
+        {"--programs", &o->programs},   {"--sparse", &o->sparse},
     };
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
         if (strcmp(flag, words[i].flag) == 0) return words[i].says;
@@ -190,9 +190,9 @@ static void print_replay(const struct arguments *a, uint64_t seed, const struct 
         const char *flag;
         bool on;
     } words[] = {
-        {"late", o->late},           {"programs", o->programs}, {"stranger", o->hostile},
-        {"byzantine", o->byzantine}, {"older", o->older},       {"beside", o->beside},
-        {"yields", o->yields},       {"nights", o->nights},     {"down", o->down},
+        {"late", o->late},           {"programs", o->programs}, {"sparse", o->sparse}, {"stranger", o->hostile},
+        {"byzantine", o->byzantine}, {"older", o->older},       {"beside", o->beside}, {"yields", o->yields},
+        {"nights", o->nights},       {"down", o->down},
     };
     fprintf(to, "FAIL seed %llu: %s\nreplay: mycel sim", (unsigned long long)seed, r->what);
     if (a->vary) fprintf(to, " --vary");

@@ -21,6 +21,8 @@ static bool is_dropped(const struct blob_key *key, const void *work)
 {
     const struct work_drop *drop = work;
     if (!drop) return true;
+    if (key->kind == DISK_RESIDUAL)
+        return hash_equal(&key->run, &drop->run) && key->round + DISK_ROUNDS < drop->before_round;
     const uint32_t kept = key->kind == BLOB_PARTIAL ? drop->kept_sums : 0;
     return hash_equal(&key->run, &drop->run) && key->round < drop->before_round - kept;
 }
@@ -86,6 +88,12 @@ bool disk_decision(const struct disk *d, const struct core_hash *run, uint64_t h
     return false;
 }
 
+static bool is_in_memory(const struct blob_key *key, const void *unused)
+{
+    (void)unused;
+    return key->kind != DISK_RESIDUAL;
+}
+
 void disk_crash(struct disk *d, struct rng *rng)
 {
     uint32_t synced = d->record_count;
@@ -93,7 +101,7 @@ void disk_crash(struct disk *d, struct rng *rng)
     const uint32_t keep = synced + (uint32_t)rng_below(rng, d->record_count - synced + 1);
     for (uint32_t i = keep; i < d->record_count; i++) free((void *)(uintptr_t)d->records[i].payload.data);
     d->record_count = keep;
-    disk_drop_if(d, is_dropped, NULL);
+    disk_drop_if(d, is_in_memory, NULL);
 }
 
 void disk_forget(struct disk *d, uint32_t records)

@@ -34,7 +34,8 @@ enum {
     DISK_ROUNDS = 6,   // rounds for which parameters are kept
     DISK_PARAMS = 12,  // parameters kept for a run
     DISK_RUNS = 2,
-    DISK_BUCKETS = 256
+    DISK_BUCKETS = 256,
+    DISK_RESIDUAL = 100,  // a kind of blob that is durable, and kept as long as parameters are
 };
 
 struct disk {

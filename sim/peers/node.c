@@ -167,7 +167,7 @@ void node_boot(struct node *n)
         .observe = n->index == w->hostile,
         .availability = nights_here(n),
         .copied = n->copied && w->options.broken != BREAK_COPIED,
-        .line = w->options.slow_lines ? RUN_LINE_UNIT << n->index % 2 : 0,
+        .line = w->options.slow_lines || sim_is_sparse(&w->options) ? RUN_LINE_UNIT << n->index % 2 : 0,
         .bytes_per_ms = w->options.line,
         .runs_max = 4,
     };

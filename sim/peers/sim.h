@@ -78,6 +78,13 @@ enum sim_wrong {
     WRONG_BIT,      // one bit of the update
     WRONG_LAZY,     // it audits without computing
     WRONG_ACCUSER,  // it says that others' units are wrong
+    // These make the run a sparse one (train_updates.c).
+    WRONG_SHARD,           // it sends other bytes than its update gives
+    WRONG_RESIDUAL_ADDED,  // it adds another residual than it names
+    WRONG_RESIDUAL_LEFT,   // it names an invented one for its next round
+    WRONG_WITHHELD,        // it sends its residual to nobody
+    WRONG_PICKY,           // it sends other bytes, and its residual only to some
+    WRONG_UNSERVED,        // it says that others withhold theirs
     WRONG_KINDS,
 };
 
@@ -120,6 +127,7 @@ struct sim_options {
     uint32_t audits;       // rate of audits, in percent
     bool late;             // audit results at first arrive after the round's cut; programs join a running group
     bool slow_lines;       // rounds follow the line (llm/jobs/train/line.h); `rounds` is an estimate then
+    bool sparse;           // the same with sparse updates
     bool paced;            // faster members get more work (llm/jobs/train/pace.h); otherwise only with some seeds
     uint32_t faster;       // speed factor of node 0; 0: all similar
     uint32_t slower;       // slowdown factor of node 0; 0: as `faster`
@@ -128,6 +136,11 @@ struct sim_options {
     const struct sim_kind *kind;  // of job (sim/peers/kind.h); NULL: training
     bool verbose;                 // events of every peer on stderr
 };
+
+static inline bool sim_is_sparse(const struct sim_options *o)
+{
+    return !o->older && (o->sparse || o->wrong >= WRONG_SHARD);
+}
 
 enum { SIM_STAGES = 13, SIM_WRONG_NODE = 3 };
 
@@ -155,6 +168,8 @@ struct sim_report {
     uint64_t audits;               // done
     struct sim_draws draws;        // of audits
     uint64_t found;                // honest peers that learned of a faulty member through audits
+    uint64_t residuals;            // that trainers have added
+    uint64_t cheats_removed;       // times that the member with false shards or residuals had to leave
     uint64_t nights, held;         // times that a peer went to sleep; .. without having handed over its vote
     uint64_t round_ms_median;      // virtual time a round took
     uint64_t night_ms;             // longest time without a finished round while a member that may compute was present

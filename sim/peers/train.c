@@ -20,6 +20,10 @@ static void follow_line(const struct world *w, struct run_spec *s)
     s->steps_most = 6;
     s->rounds = 3 * w->options.rounds;
     s->elements *= 8;
+    if (!sim_is_sparse(&w->options)) return;
+    s->level = RUN_SPEC_LEVEL_SPARSE;
+    s->updates = RUN_UPDATES_BY_LINE;
+    s->rounds = w->options.rounds;
 }
 
 static void open_run(struct world *w)
@@ -60,7 +64,7 @@ static void open_run(struct world *w)
     if (w->options.line) s->elements = LINE_ELEMENTS;
     s->tensors = 5;
     s->rounds = w->options.rounds;
-    if (w->options.slow_lines) follow_line(w, s);
+    if (w->options.slow_lines || sim_is_sparse(&w->options)) follow_line(w, s);
     s->deadline_ms = 20000;
     s->val_every = 4;
     s->fault_model = w->options.byzantine ? LEDGER_BYZANTINE : LEDGER_TRUSTED;
@@ -128,10 +132,21 @@ static void found(struct node *n, const struct core_id *id)
 {
     struct world *w = n->world;
     const uint32_t at = sim_find(&w->sim, id);
-    const bool wrong = w->options.wrong && at == SIM_WRONG_NODE;
+    const bool computes_rightly = w->options.wrong == WRONG_WITHHELD || w->options.wrong == WRONG_UNSERVED;
+    const bool wrong = w->options.wrong && at == SIM_WRONG_NODE && !computes_rightly;
     if (n->hostile) return;
     w->report->found += wrong;
     if (!wrong && !w->nodes[at].hostile) world_fail(w, "audits: peer %u is honest, and was found wrong", at);
+}
+
+// Without faults every honest member's residual arrives.
+static void withheld(const struct node *n, const struct core_id *id)
+{
+    struct world *w = n->world;
+    const uint32_t at = sim_find(&w->sim, id);
+    const bool all_answer = !w->options.faults && !w->options.nights && w->options.reach == REACH_ALL;
+    if (all_answer && w->options.wrong && at != SIM_WRONG_NODE)
+        world_fail(w, "audits: peer %u is honest, and is said to withhold its residual", at);
 }
 
 static void event(struct node *n, const struct event *e)
@@ -139,6 +154,7 @@ static void event(struct node *n, const struct event *e)
     struct train_kept *kept = train_kept_of(n->world);
     if (strcmp(e->name, "round.liar") == 0 && strcmp(e->fields[2].text, evidence_kind_text(EVIDENCE_WORK)) == 0)
         found(n, e->fields[1].id);
+    if (strcmp(e->name, "round.withheld") == 0) withheld(n, e->fields[1].id);
     if (strcmp(e->name, "round.stage") != 0) return;
     for (uint32_t stage = 0; stage < SIM_STAGES; stage++) {
         if (strcmp(e->fields[2].text, round_stage_name((enum round_stage)stage)) != 0) continue;

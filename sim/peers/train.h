@@ -41,6 +41,7 @@ struct train_watch {
     uint64_t kept[WATCH_ROUNDS][RUN_MEMBERS_MAX][TREE_SHARD_MAX];  // nodes that stored the shard, in the attempt:
     uint32_t kept_attempt[WATCH_ROUNDS][RUN_MEMBERS_MAX];
     uint64_t kept_round[WATCH_ROUNDS];
+    bool sparse[WATCH_ROUNDS];
     // Each trainer's commit for its last attempt.
     struct commit commits[WATCH_ROUNDS][RUN_MEMBERS_MAX];
     bool commit_here[WATCH_ROUNDS][RUN_MEMBERS_MAX];
@@ -80,7 +81,9 @@ struct train_kept {  // world.kept
     bool trains[WORLD_NODES];                 // it isn't done yet
     struct {
         uint64_t round, since_us;
-    } late[WORLD_NODES];  // last audit whose result was held back (sim_options.late); since_us 0: none
+    } late[WORLD_NODES];           // last audit whose result was held back (sim_options.late); since_us 0: none
+    bool cheated[HURRIED_ROUNDS];  // by round: SIM_WRONG_NODE did, with its shards or residuals
+    uint64_t leaves_by;            // the round whose manifest must be without it; 0: none
 };
 
 static inline struct train_kept *train_kept_of(const struct world *w)
@@ -106,7 +109,7 @@ void train_sent(struct node *n, const struct message *m);
 void train_stored(struct node *n, const struct blob_key *key);
 bool train_spoke(const struct node *n);
 bool train_told(const struct node *n, struct slice record, uint64_t who);
-void train_trained(struct node *n, const struct work_train *work, const int8_t *update);
+void train_trained(struct node *n, const struct work_train *work, const struct core_hash *root, const int8_t *sent);
 void train_applied(struct node *n, const struct work_apply *work, const int64_t *sums, const struct core_hash *params);
 void train_keep(struct node *n, const struct keep_request *request);
 void train_end(struct world *w);
@@ -114,8 +117,14 @@ void train_end(struct world *w);
 // ---- train_work.c ----
 void train_work(struct node *n, uint32_t kind, struct slice work);
 void train_work_due(struct node *n, uint32_t kind, const void *work);
-void train_put_update(struct node *n, const struct work_train *work, const int8_t *update, struct work_result *result);
 void train_work_done(struct node *n, struct work_result *result);
+
+// ---- train_updates.c ----
+void train_put_update(struct node *n, const struct work_train *work, const int8_t *update, struct work_result *result);
+// Returns the microseconds for which the audit will wait in vain for a residual.
+uint64_t train_audit_begins(struct node *n, const struct work_train *work);
+struct core_hash train_audit_digest(const struct node *n, const struct work_train *work, const int8_t *update);
+void train_check_cheat_left(struct world *w, const struct manifest *m);
 
 // ---- train_programs.c ----
 void train_programs_describe(const struct world *w, struct run_spec *s);

@@ -27,8 +27,9 @@ void train_programs_describe(const struct world *w, struct run_spec *s)
                                       .epoch_steps = epoch_steps,
                                       .steps = 5 * epoch_steps / 2,
                                       .tensors = 2,
-                                      .sizes = {1000, 300}};
+                                      .sizes = {w->options.sparse ? 20000 : 1000, 300}};
     program_describe(s);
+    if (w->options.sparse) s->updates = RUN_UPDATES_BY_LINE;
     s->deadline_ms = 10000;
 }
 

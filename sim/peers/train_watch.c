@@ -168,6 +168,8 @@ void train_decided(struct world *w, uint64_t height, struct slice value)
         if (!hash_equal(&m.previous, &watch->head_hash)) world_fail(w, "agreement: manifests are not a chain");
         h.round = m.round;
         if (m.round == watch->head.round + 1) recompute(w, &watch->head, &m);
+        train_check_cheat_left(w, &m);
+        watch->sparse[m.round % WATCH_ROUNDS] = m.sparse;
         watch->head = m;
         watch->head_hash = h.hash;
     } else if (h.kind == VALUE_CUT && !cut_decode(h.value, &cut)) {
@@ -216,9 +218,11 @@ static void check_acknowledged(struct train_watch *watch, const struct node *n, 
         (train_spec_of(w)->yields && c->round < watch->head.round))
         return;
     if (node_job(n) && node_job(n)->requests.idle) return;  // nor do members that catch up
-    for (uint32_t shard = 0; shard < c->shard_count; shard++) {
+    if (c->round + WATCH_ROUNDS <= watch->head.round) return;
+    const uint32_t shards = c->shard_count - commit_hash_count(0, watch->sparse[at]);
+    for (uint32_t shard = 0; shard < shards && shards > 1; shard++) {
         uint64_t first;
-        if (!tree_shard_range(train_spec_of(w)->elements, c->shard_count, shard, &first)) continue;
+        if (!tree_shard_range(train_spec_of(w)->elements, shards, shard, &first)) continue;
         if (watch->kept_attempt[at][c->slot] > c->attempt) return;  // void: an old broadcast, sent on once more
         if (watch->kept_attempt[at][c->slot] < c->attempt ||
             !(watch->kept[at][c->slot][shard] & ~(UINT64_C(1) << n->index)))
@@ -239,8 +243,7 @@ static void check_word(struct train_watch *watch, const struct node *n, const st
                    (unsigned long long)c->round);
     watch->commits[at][c->slot] = *c;
     watch->commit_here[at][c->slot] = true;
-    if (cast && c->phase == COMMIT_ACKNOWLEDGED && c->shard_count > 1 && !commit_is_audit(c))
-        check_acknowledged(watch, n, c, at);
+    if (cast && c->phase == COMMIT_ACKNOWLEDGED && !commit_is_audit(c)) check_acknowledged(watch, n, c, at);
 }
 
 static void check_commit(const struct node *n, struct slice bytes, bool cast)
@@ -315,13 +318,12 @@ void train_stored(struct node *n, const struct blob_key *key)
 
 // ---- sums: each contribution of the cut, once ----
 
-void train_trained(struct node *n, const struct work_train *work, const int8_t *update)
+void train_trained(struct node *n, const struct work_train *work, const struct core_hash *root, const int8_t *sent)
 {
     struct train_watch *watch = train_watch_of(n->world);
     const uint32_t at = round_place(watch, work->round);
     if (at == UINT32_MAX) return;
     struct seen_update *c = &watch->contributions[at][work->slot];
-    const struct core_hash root = hash_bytes(update, work->elements);
     // The announced value counts; another check detects a restarted trainer that differs.
     if (c->here && (c->attempt > work->attempt || (c->attempt == work->attempt && watch->commit_here[at][work->slot] &&
                                                    watch->commits[at][work->slot].attempt == work->attempt)))
@@ -329,8 +331,8 @@ void train_trained(struct node *n, const struct work_train *work, const int8_t *
     free(c->update);
     c->update = malloc(work->elements);
     check(c->update);
-    memcpy(c->update, update, work->elements);
-    c->root = root;
+    memcpy(c->update, sent, work->elements);
+    c->root = *root;
     c->round = work->round;
     c->attempt = work->attempt;
     c->here = true;

@@ -36,10 +36,10 @@ static uint64_t unit_us(struct node *n, const struct work_train *work, uint64_t 
 {
     const uint32_t batch = train_spec_of(n->world)->model.batch, faster = n->index ? 0 : n->world->options.faster;
     const uint32_t slower = n->index ? 0 : n->world->options.slower;
-    if (n->world->options.slow_lines) batch_us = batch_us * work->steps.count / DEFAULT_STEPS;
+    if (train_spec_of(n->world)->steps_most) batch_us = batch_us * work->steps.count / DEFAULT_STEPS;
     const uint64_t us = batch_us * work->windows / batch / (faster ? faster : 1) * (slower ? slower : 1);
     if (!work->audit) train_kept_of(n->world)->took_us[n->index] = us;
-    return us;
+    return work->audit ? us + train_audit_begins(n, work) : us;
 }
 
 void train_work_done(struct node *n, struct work_result *result)
@@ -137,7 +137,8 @@ static void take_steps(const struct world *w, const struct work_train *work, uin
     struct work_train taken = *work;
     if (work->most && work->most < work->steps.count) taken.steps.count = work->most;
     toy_train(&taken, state, update, next_state);
-    for (uint64_t i = 0; i < work->elements && train_spec_of(w)->hyper.bits < 8; i++) update[i] %= 8;
+    for (uint64_t i = 0; i < work->elements && run_spec_update_bits(train_spec_of(w), work->sparse) < 8; i++)
+        update[i] %= 8;
     result->train.update_root = hash_bytes(update, work->elements);
     result->train.trace = hash_bytes(result->train.update_root.bytes, sizeof result->train.update_root.bytes);
     result->train.loss = 1.0 + result->train.update_root.bytes[0] / 256.0;
@@ -218,41 +219,13 @@ static void audit(struct node *n, const struct work_train *work)
     check(update);
     take_steps(w, work, 0, update, &state, &result);
     result.train.audit = true;
+    result.train.digest = train_audit_digest(n, work, update);
     if (does_wrong(n) && w->options.wrong == WRONG_LAZY) result.train.trace.bytes[0] ^= 1;  // the commit tells all else
     if (does_wrong(n) && w->options.wrong == WRONG_ACCUSER) result.train.update_root.bytes[0] ^= 1;
     if (!p) result.err = CORE_ERR_NOT_FOUND;
     w->report->audits += p != NULL;
     free(update);
     train_work_done(n, &result);
-}
-
-static struct core_hash put_shard(struct node *n, const struct blob_key *key, const int8_t *values, uint64_t count)
-{
-    const uint32_t bits = sum_bits_of(run_spec_wire_bits(train_spec_of(n->world)), 1);
-    uint8_t *bytes = malloc(count + 1);
-    check(bytes);
-    sum_pack(bytes, bits, values, count);
-    disk_put(&n->disk, key, bytes, sum_bytes(bits, count));
-    train_stored(n, key);
-    const struct core_hash hash = hash_bytes(bytes, sum_bytes(bits, count));
-    free(bytes);
-    return hash;
-}
-
-void train_put_update(struct node *n, const struct work_train *work, const int8_t *update, struct work_result *result)
-{
-    for (uint32_t shard = 0; shard < work->shards; shard++) {
-        uint64_t first;
-        const uint64_t count = tree_shard_range(work->elements, work->shards, shard, &first);
-        const struct blob_key key = {.run = work->run,
-                                     .round = work->round,
-                                     .attempt = work->attempt,
-                                     .kind = BLOB_CONTRIBUTION,
-                                     .shard = shard,
-                                     .slot = work->slot};
-        result->train.shards[shard] = put_shard(n, &key, update + first, count);
-    }
-    train_trained(n, work, update);
 }
 
 static void train(struct node *n, const struct work_train *work)
@@ -310,7 +283,7 @@ static void reduce(struct node *n, const struct work_reduce *work)
     uint32_t count = work->count;
     for (uint32_t i = 0; i < count; i++) {
         const struct blob *b = disk_get(&n->disk, &work->inputs[i].key);
-        if (!b || b->size != sum_bytes(work->inputs[i].bits, work->elements)) {
+        if (!b || b->size != work_input_bytes(work, i)) {
             result.err = CORE_ERR_NOT_FOUND;
             if (train_round(w) <= work->key.round) world_fail(w, "peer %u sums what it does not have", n->index);
             train_work_done(n, &result);
@@ -322,9 +295,8 @@ static void reduce(struct node *n, const struct work_reduce *work)
     const size_t size = sum_bytes(work->bits, work->elements);
     uint8_t *out = malloc(size + 1);
     check(out);
-    result.err = sum_reduce(out, work->bits, inputs, count, work->elements);
-    if (result.err && w->options.broken == BREAK_SUM)
-        result.err = sum_reduce(out, work->bits, inputs, work->count, work->elements);
+    result.err = work_reduce_compute(work, inputs, count, out);
+    if (result.err && w->options.broken == BREAK_SUM) result.err = work_reduce_compute(work, inputs, work->count, out);
     if (!result.err && traitor_tells(n, LIE_RESULT)) train_false_sum(n, work, out, size);
     if (result.err == CORE_ERR_TOO_LARGE && w->liars)
         w->report->disputes++;

@@ -66,11 +66,11 @@ def check_rows(peer, run, programs):
     return units
 
 
-def check_results(peer, run, programs):
+def check_results(peer, run, programs, within=0.1):
     results = [program.end() for program in programs]
     equal({result["result"] for result in results}, {peer.show(run)["params_hash"]}, "the programs' hashes")
     equal(len({(tuple(result["numbers"]), result["buffers"]) for result in results}), 1, "different results")
-    expect(all(abs(number - i) < 0.1 for i, number in enumerate(results[0]["numbers"])), f"nothing was learned: {results[0]}")
+    expect(all(abs(number - i) < within for i, number in enumerate(results[0]["numbers"])), f"nothing was learned: {results[0]}")
     return results[0]
 
 

@@ -3,6 +3,7 @@
 
 #include "core/check.h"
 #include "llm/jobs/train/cut.h"
+#include "llm/jobs/train/residuals.h"
 #include "jobs/statement.h"
 #include "ledger/chain/evidence.h"
 
@@ -26,6 +27,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct evidence evidence;
     struct description description;
     struct statement statement;
+    static struct residuals residuals;
+    struct reader saved = reader_over(bytes.data, bytes.size);
+    residuals_read(&saved, &residuals);
     switch (which) {
     case 0: (void)!run_spec_decode(bytes, &spec, &run); break;
     case 1:

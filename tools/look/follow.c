@@ -9,6 +9,7 @@ struct printed {
     unsigned rows;      // under the last heading
     char resting[512];  // members that rested in the last round
     bool missed;        // a trainer of a run with a seed has missed a round
+    double speedup;     // the last one that was told; 0: none
 };
 
 static void print_baselines(const json_t *baselines)
@@ -84,9 +85,45 @@ static void print_line(const json_t *plan)
     if (!json_is_object(line) || field_number(plan, "peers", 1) < 2) return;
     printf("sends      %s a peer and round, updates in %.0f bits\n",
            text_bytes(bytes, field_number(line, "round_bytes", 0)), field_number(line, "bits", 0));
+    if (field_number(plan, "sparse_bytes", 0) > 0)
+        printf("           on slow lines sparse updates, %s\n",
+               text_bytes(bytes, field_number(plan, "sparse_bytes", 0)));
     if (field_number(line, "steps_most", 0) > field_number(plan, "inner_steps", 0))
         printf("           on slow lines fewer rounds, of up to about %.0f steps\n",
                field_number(line, "steps_most", 0));
+}
+
+static const char *shared_host_note(const json_t *speedup)
+{
+    return field_true(speedup, "shared_host") ? "; less where peers share cores" : "";
+}
+
+static void print_speedup_plan(const json_t *speedup)
+{
+    char text[320], lines[64] = "", alone[96] = "";
+    const double times = field_number(speedup, "times", 0), mbits = field_number(speedup, "bits_per_s", 0) / 1e6;
+    const double even_mbits = field_number(speedup, "alone_below_bits_per_s", 0) / 1e6;
+    if (!json_is_object(speedup)) return;
+    if (mbits > 0) snprintf(lines, sizeof lines, " and send %.*f Mbit/s", mbits < 10, mbits);
+    if (times < 1)
+        snprintf(alone, sizeof alone, ". This peer alone would be quicker");
+    else if (even_mbits > 0)
+        snprintf(alone, sizeof alone, ". Alone is quicker on lines below %.*f Mbit/s", even_mbits < 10, even_mbits);
+    snprintf(text, sizeof text, "%s %.1f times as soon as this peer alone, if all are as fast%s%s%s",
+             mbits > 0 ? "about" : "at most", times, lines, shared_host_note(speedup), alone);
+    output_wrapped(stdout, 11, "speed-up   ", text);
+}
+
+bool follow_describe_speedup(char *text, size_t size, const json_t *speedup)
+{
+    const double times = field_number(speedup, "times", 0);
+    const char *fastest = field_text(speedup, "fastest", "?");
+    if (times >= 1)
+        snprintf(text, size, "together %.1f times as soon as %s alone, the fastest peer%s", times, fastest,
+                 shared_host_note(speedup));
+    else if (times > 0)
+        snprintf(text, size, "%s alone would be quicker: together they take %.1f times as long", fastest, 1 / times);
+    return times > 0;
 }
 
 static void print_test_plan(const json_t *test)
@@ -169,6 +206,7 @@ static void print_plan(const struct output *out, const json_t *plan)
     print_reading(plan);
     print_rows(plan);
     print_line(plan);
+    print_speedup_plan(json_object_get(plan, "speedup"));
     print_seed(json_object_get(plan, "seed_turned_off"));
     const json_t *name, *sent = json_object_get(plan, "sent_bytes");
     if (json_is_integer(sent))
@@ -243,6 +281,24 @@ static void print_steps(const json_t *round)
            send_s, 100 * send_s / (send_s + next * step_s));
 }
 
+static void print_sparse(const json_t *round)
+{
+    const bool next = field_true(round, "next_sparse");
+    if (next == field_true(round, "sparse") || field_number(round, "next_steps", 0) <= 0) return;
+    printf("%6s  %s\n", "", next ? "sparse updates from here, since the lines are thin" : "dense updates from here");
+}
+
+// Said once it is measured, and again when it has doubled or halved.
+static void print_speedup(const json_t *speedup, struct printed *printed)
+{
+    char text[256];
+    const double times = field_number(speedup, "times", 0);
+    const bool is_news = times > 2 * printed->speedup || 2 * times < printed->speedup;
+    if (!is_news || !follow_describe_speedup(text, sizeof text, speedup)) return;
+    printed->speedup = times;
+    output_wrapped(stdout, 8, "        ", text);
+}
+
 static void print_round(const struct output *out, const json_t *round, struct printed *printed)
 {
     char loss[TEXT_SIZE], val_loss[TEXT_SIZE], tokens[TEXT_SIZE], rate[TEXT_SIZE], sent[TEXT_SIZE], eta[TEXT_SIZE];
@@ -266,7 +322,9 @@ static void print_round(const struct output *out, const json_t *round, struct pr
     json_array_foreach(json_object_get(round, "late"), i, name) printf(
         "%6s  %s's update was not there when the round closed, and doesn't count\n", "", json_string_value(name));
     print_missed(round, printed);
+    print_sparse(round);
     print_steps(round);
+    print_speedup(json_object_get(round, "speedup"), printed);
     print_resting(round, printed);
     fflush(stdout);
 }

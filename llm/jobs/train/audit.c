@@ -114,6 +114,7 @@ void audits_open(struct audits *a, const struct run_spec *spec)
     memset(a, 0, sizeof *a);
     a->rate = spec->audit_rate;
     a->model = spec->fault_model;
+    a->covers_shards = spec->updates != RUN_UPDATES_OLDER;
 }
 
 const struct audited_round *audits_round(const struct audits *a, uint64_t round)
@@ -138,7 +139,7 @@ static void forget_found(struct audits *a)
     for (uint32_t i = 0; i < AUDIT_LATE + 2; i++) {
         struct audited_round *e = &a->rounds[i];
         for (uint32_t slot = 0; slot < RUN_MEMBERS_MAX; slot++)
-            if (e->trained & SLOT(slot) && audits_found(a, &e->ids[slot])) e->trained &= ~SLOT(slot);
+            if (e->trained & SLOT(slot) && audits_remove(a, &e->ids[slot])) e->trained &= ~SLOT(slot);
     }
 }
 
@@ -159,7 +160,7 @@ void audits_enter(struct audits *a, const struct manifest *m)
         const bool spoke = !hash_is_zero(&a->shown[slot].secret) && id_equal(&a->shown[slot].id, &now->ids[slot]);
         if (!spoke) now->first |= SLOT(slot);
     }
-    a->judging = false;
+    a->judging = a->withheld = false;
     a->found_count = 0;
 }
 
@@ -168,6 +169,27 @@ bool audits_found(const struct audits *a, const struct core_id *id)
     for (uint32_t i = 0; i < a->found_count; i++)
         if (id_equal(&a->found[i], id)) return true;
     return false;
+}
+
+bool audits_unit_is_wrong(const struct audits *a)
+{
+    return a->judged.verdict == AUDIT_WRONG || a->judged_digest.verdict == AUDIT_WRONG;
+}
+
+bool audits_remove(const struct audits *a, const struct core_id *id)
+{
+    return audits_found(a, id) || (a->withheld && id_equal(&a->withholder, id));
+}
+
+static struct core_hash digest_of(const struct audits *a, const struct commit *c)
+{
+    return a->covers_shards ? commit_digest(c) : (struct core_hash){0};
+}
+
+static bool confirms(const struct audited_round *e, uint32_t slot, const struct core_hash *claim,
+                     const struct core_hash *digest)
+{
+    return hash_equal(claim, &e->claims[slot]) && hash_equal(digest, &e->digests[slot]);
 }
 
 // A commit's claim about a unit; false: the auditor passed. A trainer's commit has the hash of the trace, an audit the
@@ -201,9 +223,23 @@ static void say_all(struct audits *a)
 {
     const struct audit_reports *h = &a->reports;
     const struct audited_round *e = audits_round_of(a, &a->judged_unit);
-    for (uint32_t slot = 0; slot < RUN_MEMBERS_MAX; slot++)
-        if (h->auditors & SLOT(slot) && same_unit(&h->units[slot], &a->judged_unit) && was_member(a, e, slot))
-            audit_say(&a->judged, slot, &h->claims[slot]);
+    for (uint32_t slot = 0; slot < RUN_MEMBERS_MAX; slot++) {
+        if (!(h->auditors & SLOT(slot)) || !same_unit(&h->units[slot], &a->judged_unit) || !was_member(a, e, slot))
+            continue;
+        audit_say(&a->judged, slot, &h->claims[slot]);
+        if (a->covers_shards && hash_is_zero(&h->digests[slot]))
+            a->unserved |= SLOT(slot);
+        else
+            audit_say(&a->judged_digest, slot, &h->digests[slot]);
+    }
+}
+
+static bool is_withheld(const struct audits *a)
+{
+    const struct audit_case *c = &a->judged_digest;
+    const uint64_t unconfirmed = (a->unserved | c->claimed) & ~who_claims(c, &c->claims[c->trainer]);
+    return a->unserved & ~c->claimed && a->judged.verdict != AUDIT_WRONG &&
+           (uint32_t)__builtin_popcountll(unconfirmed) >= c->quorum && c->verdict == AUDIT_OPEN;
 }
 
 // Does the member's claim differ from that of the unit's trainer?
@@ -212,12 +248,12 @@ static bool accuses(const struct audits *a, uint32_t slot)
     const struct audit_reports *h = &a->reports;
     if (!(h->auditors & SLOT(slot))) return false;
     const struct audited_round *e = audits_round_of(a, &h->units[slot]);
-    return was_member(a, e, slot) && !hash_equal(&h->claims[slot], &e->claims[h->units[slot].slot]);
+    return was_member(a, e, slot) && !confirms(e, h->units[slot].slot, &h->claims[slot], &h->digests[slot]);
 }
 
 static void conclude(struct audits *a)
 {
-    const uint64_t leavers = audit_leavers(&a->judged);
+    const uint64_t leavers = audit_leavers(&a->judged) | audit_leavers(&a->judged_digest);
     const struct audited_round *e = audits_round_of(a, &a->judged_unit);
     for (uint32_t slot = 0; slot < RUN_MEMBERS_MAX; slot++)
         if (leavers & SLOT(slot) && !audits_found(a, &e->ids[slot]) && a->found_count < RUN_MEMBERS_MAX)
@@ -234,8 +270,10 @@ static void judge_first(struct audits *a)
     const struct audited_round *e = audits_round_of(a, &unit);
     const uint32_t members = (uint32_t)__builtin_popcountll(e->members);
     audit_begin(&a->judged, unit.slot, &e->claims[unit.slot], e->members, ledger_quorum(a->model, members));
+    audit_begin(&a->judged_digest, unit.slot, &e->digests[unit.slot], e->members, a->judged.quorum);
+    a->unserved = 0;
     say_all(a);
-    a->judging = a->judged.verdict == AUDIT_OPEN;
+    a->judging = a->judged.verdict == AUDIT_OPEN || a->judged_digest.verdict == AUDIT_OPEN;
     conclude(a);
 }
 
@@ -257,6 +295,8 @@ static void judge(struct audits *a)
         say_all(a);
         audit_end(&a->judged);
         a->judging = false;
+        a->withheld = is_withheld(a);
+        a->withholder = audits_round_of(a, &a->judged_unit)->ids[a->judged_unit.slot];
         conclude(a);
     } else {
         judge_first(a);
@@ -301,16 +341,18 @@ static bool came_late(const struct audits *a, const struct commit *c, const stru
     if (c->attempt || !unit->late || !e || !draw || drawn / AUDIT_CHAIN != a->round / AUDIT_CHAIN) return false;
     if (!(draw->able & SLOT(c->slot)) || !was_member(a, draw, c->slot) || settled(a, drawn, c->slot)) return false;
     for (uint32_t i = 0; i < unit->late; i++) secret = before(&secret);
-    return audit_drawn(&secret, &draw->cut, draw->drawable, c->slot, a->rate, &drawn_unit) &&
-           drawn_unit == unit->slot && e->trained & SLOT(unit->slot) && claim_of(c, &claim) &&
-           !hash_equal(&claim, &e->claims[unit->slot]);
+    const struct core_hash digest = digest_of(a, c);
+    const bool was_due =
+        audit_drawn(&secret, &draw->cut, draw->drawable, c->slot, a->rate, &drawn_unit) && drawn_unit == unit->slot;
+    return was_due && e->trained & SLOT(unit->slot) && claim_of(c, &claim) && !confirms(e, unit->slot, &claim, &digest);
 }
 
 // May the author announce this audit in this round?
 static bool may_audit(const struct audits *a, const struct manifest *m, const struct commit *c, struct audit_unit *unit)
 {
     struct audit_unit due;
-    if (!commit_audited(c, unit)) return false;
+    const struct core_hash digest = commit_digest(c);
+    if (!commit_audited(c, unit) || !(a->covers_shards || hash_is_zero(&digest))) return false;
     return audits_due(a, m, c->attempt, c->slot, &c->state_in, &due) ? same_unit(unit, &due) : came_late(a, c, unit);
 }
 
@@ -340,9 +382,11 @@ uint64_t audits_cut(struct audits *a, const struct manifest *m, const struct cut
         if (!commit_is_audit(&c)) {
             now->trained |= SLOT(c.slot);
             now->claims[c.slot] = claim;
+            now->digests[c.slot] = digest_of(a, &c);
         } else if (says && may_audit(a, m, &c, &h->units[c.slot])) {
             h->auditors |= SLOT(c.slot);
             h->claims[c.slot] = claim;
+            h->digests[c.slot] = digest_of(a, &c);
         }
         a->shown[c.slot].id = c.trainer;
         a->shown[c.slot].round = c.round;

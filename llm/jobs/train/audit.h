@@ -28,9 +28,15 @@
 //   cut 0 (updates and audits) --all agree--> summed
 //                              '--one differs--> cut 1 (audits of that unit alone) --> cut 2 (updates) --> summed
 //
+// Shards. In runs with newer rules (enum run_updates) an auditor also encodes the update, and reports the digest of its
+// shards and residuals (commit.h). That is a second claim, judged like the first. For a sparse unit the auditor needs
+// its trainer's residual (residuals.h); if it doesn't get that, it reports no digest, and all members try. If no digest
+// has a quorum then, but a quorum doesn't confirm the trainer's, the residual counts as withheld. The next manifest
+// removes its trainer, but nobody calls it a liar: it may have been switched off.
+//
 // Invariants: 1. The consequences of a cut depend on decided values alone. 2. Fewer members than a quorum can't remove
-// anybody. 3. A member that reports what it computed is removed only if a quorum computed something else. 4. Audits add
-// at most two cuts to a round.
+// anybody. 3. A member that reports what it computed is called a liar only if a quorum computed something else. 4.
+// Audits add at most two cuts to a round.
 #ifndef LLM_JOBS_TRAIN_AUDIT_H
 #define LLM_JOBS_TRAIN_AUDIT_H
 
@@ -77,7 +83,7 @@ uint64_t audit_leavers(const struct audit_case *c);
 struct audit_reports {
     uint64_t auditors;                         // slots of the auditors, ..
     struct audit_unit units[RUN_MEMBERS_MAX];  // .. the units that they audited, ..
-    struct core_hash claims[RUN_MEMBERS_MAX];
+    struct core_hash claims[RUN_MEMBERS_MAX], digests[RUN_MEMBERS_MAX];
 };
 
 // A round, as it was summed.
@@ -86,7 +92,7 @@ struct audited_round {
     uint64_t round;
     uint64_t members, trained;  // slots
     struct core_id ids[RUN_MEMBERS_MAX];
-    struct core_hash claims[RUN_MEMBERS_MAX];
+    struct core_hash claims[RUN_MEMBERS_MAX], digests[RUN_MEMBERS_MAX];
     // The selection in this round: its input, the possible auditors, and the units of the round before to choose from.
     struct core_hash cut;
     uint64_t able, drawable;
@@ -99,12 +105,16 @@ struct audited_round {
 struct audits {
     uint32_t rate;  // audits in RUN_AUDIT_UNIT rounds; 0: none, and all updates of a cut are summed
     enum ledger_fault_model model;
+    bool covers_shards;                           // else all digests are zero
     uint64_t round;                               // round in progress
     struct audited_round rounds[AUDIT_LATE + 2];  // indexed by round
     struct audit_reports reports;                 // of the last cut
     bool judging;                                 // all members repeat one unit
     struct audit_unit judged_unit;                // the last unit judged in this round
-    struct audit_case judged;
+    struct audit_case judged, judged_digest;
+    uint64_t unserved;                      // slots that didn't get that unit's residual
+    bool withheld;                          // in this round a quorum didn't, ..
+    struct core_id withholder;              // .. from this trainer
     uint32_t found_count;                   // members whose claim contradicts a quorum's, ..
     struct core_id found[RUN_MEMBERS_MAX];  // .. in this round: the next manifest removes them
     struct {
@@ -121,9 +131,12 @@ void audits_enter(struct audits *a, const struct manifest *m);
 // collects again.
 uint64_t audits_cut(struct audits *a, const struct manifest *m, const struct cut *cut);
 bool audits_found(const struct audits *a, const struct core_id *id);
+bool audits_unit_is_wrong(const struct audits *a);  // the last judged one
+// Must the next manifest remove that member?
+bool audits_remove(const struct audits *a, const struct core_id *id);
 // Saves the state after all cuts before the round that has just begun, at most AUDITS_LIMIT bytes; audits_read restores
 // it after audits_open. MALFORMED.
-enum { AUDITS_LIMIT = (AUDIT_LATE + 2) * (128 + RUN_MEMBERS_MAX * 65) + RUN_MEMBERS_MAX * 72 + 16 };
+enum { AUDITS_LIMIT = (AUDIT_LATE + 2) * (128 + RUN_MEMBERS_MAX * 97) + RUN_MEMBERS_MAX * 72 + 16 };
 void audits_write(struct writer *w, const struct audits *a);
 CORE_MUST_USE enum core_err audits_read(struct reader *r, struct audits *a);
 // NULL: it is too old.

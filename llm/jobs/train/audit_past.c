@@ -2,7 +2,8 @@
 //
 //   u64 round; AUDIT_LATE + 2 times: bool, and where it is true u64 round, members, trained, able, drawable, first,
 //   settled (sets of slots), hash of the cut, u64 slots with claims, then ascending by slot each member's id, each
-//   claim and for each settled one u8 late; u64 slots with a revealed secret, for each id, u64 round, secret
+//   claim (with its digest, where audits cover shards) and for each settled one u8 late; u64 slots with a revealed
+//   secret, for each id, u64 round, secret
 #include <string.h>
 
 #include "core/signed.h"
@@ -18,7 +19,7 @@ static uint64_t claimed(const struct audited_round *e)
     return slots;
 }
 
-static void write_round(struct writer *w, const struct audited_round *e)
+static void write_round(struct writer *w, const struct audited_round *e, bool has_digests)
 {
     write_u8(w, e->here);
     if (!e->here) return;
@@ -30,6 +31,7 @@ static void write_round(struct writer *w, const struct audited_round *e)
     for (uint32_t i = 0; i < RUN_MEMBERS_MAX; i++) {
         if (e->members & SLOT(i)) write_id(w, &e->ids[i]);
         if (claims & SLOT(i)) write_hash(w, &e->claims[i]);
+        if (claims & SLOT(i) && has_digests) write_hash(w, &e->digests[i]);
         if (e->settled & SLOT(i)) write_u8(w, (uint8_t)e->late[i]);
     }
 }
@@ -40,7 +42,7 @@ void audits_write(struct writer *w, const struct audits *a)
     for (uint32_t i = 0; i < RUN_MEMBERS_MAX; i++)
         if (!hash_is_zero(&a->shown[i].secret)) shown |= SLOT(i);
     write_u64(w, a->round);
-    for (uint32_t i = 0; i < AUDIT_LATE + 2; i++) write_round(w, &a->rounds[i]);
+    for (uint32_t i = 0; i < AUDIT_LATE + 2; i++) write_round(w, &a->rounds[i], a->covers_shards);
     write_u64(w, shown);
     for (uint32_t i = 0; i < RUN_MEMBERS_MAX; i++) {
         if (!(shown & SLOT(i))) continue;
@@ -50,7 +52,7 @@ void audits_write(struct writer *w, const struct audits *a)
     }
 }
 
-static void read_round(struct reader *r, struct audited_round *e)
+static void read_round(struct reader *r, struct audited_round *e, bool has_digests)
 {
     *e = (struct audited_round){.here = read_bool(r)};
     if (!e->here) return;
@@ -61,6 +63,7 @@ static void read_round(struct reader *r, struct audited_round *e)
     for (uint32_t i = 0; i < RUN_MEMBERS_MAX; i++) {
         if (e->members & SLOT(i)) e->ids[i] = read_id(r);
         if (claims & SLOT(i)) e->claims[i] = read_hash(r);
+        if (claims & SLOT(i) && has_digests) e->digests[i] = read_hash(r);
         if (e->settled & SLOT(i)) e->late[i] = read_u8(r);
     }
 }
@@ -68,7 +71,7 @@ static void read_round(struct reader *r, struct audited_round *e)
 enum core_err audits_read(struct reader *r, struct audits *a)
 {
     a->round = read_u64(r);
-    for (uint32_t i = 0; i < AUDIT_LATE + 2; i++) read_round(r, &a->rounds[i]);
+    for (uint32_t i = 0; i < AUDIT_LATE + 2; i++) read_round(r, &a->rounds[i], a->covers_shards);
     const uint64_t shown = read_u64(r);
     for (uint32_t i = 0; i < RUN_MEMBERS_MAX; i++) {
         if (!(shown & SLOT(i))) continue;

@@ -331,6 +331,7 @@ static bool request_apply(struct run *r, const struct closed_round *closed, stru
         .shards = closed->shards,
         .bits = closed->bits,
         .tensors = r->spec.tensors,
+        .sparse = m.sparse,
     };
     memcpy(work.exponents, m.exponents, work.tensors);
     struct round *open = run_round(r, c->round);

@@ -28,6 +28,8 @@ struct work_train run_work_of(const struct run *r, const struct round *round, co
         .tensors = r->spec.tensors,
         .fresh = true,
         .share = epochs_share(manifest, &r->spec, slot),
+        .sparse = manifest->sparse,
+        .residual = residuals_next(&r->residuals, manifest, slot, &r->job->options->key->id),
     };
     memcpy(work.exponents, manifest->exponents, work.tensors);
     return work;
@@ -51,7 +53,10 @@ static void ask_train(struct run *r, struct round *round, struct outbox *out)
     struct commit before;
     const struct signed_commit *announced = &round->commits[round->sums.self];
     if (run_commit_restored(r, round, &before) || announced->here) {
-        work.most = commit_steps(announced->here ? &announced->commit : &before);
+        if (announced->here) before = announced->commit;
+        work.most = commit_steps(&before);
+        if (work.sparse && before.shard_count == round_hash_count(round))
+            work.residual = *commit_residual_before(&before);
         round->hurried = true;
     }
     round->train = STEP_RUNNING;
@@ -244,11 +249,11 @@ struct commit run_commit_of(const struct run *r, struct round *round, const stru
         .state_out = result->train.state_out,
         .update_root = result->train.update_root,
         .bandwidth = pace_report(&r->spec, *r->job->options->line, round->took_ms),
-        .shard_count = round->sums.shards,
+        .shard_count = round_hash_count(round),
         .phase = COMMIT_ANNOUNCED,
     };
     r->job->options->place_of(r->job->options->context, &c.site, c.at);
-    memcpy(c.shards, result->train.shards, round->sums.shards * sizeof c.shards[0]);
+    memcpy(c.shards, result->train.shards, c.shard_count * sizeof c.shards[0]);
     if (r->spec.program.trains) {
         const uint64_t step_us = run_lacks_program(r) ? PROGRAM_NO_STEPS_US : result->train.step_us;
         c.bandwidth = pace_encode(run_line_class(*r->job->options->line), step_us);
@@ -400,6 +405,14 @@ static uint64_t deadline(const struct run *r, bool quorum)
     return deadline < most ? deadline : most;
 }
 
+// An auditor that waits for a residual must make the cut, or withholding it would end the audit.
+static uint64_t deadline_with_audits(const struct run *r, bool quorum)
+{
+    const uint64_t ms = deadline(r, quorum);
+    const bool was_sparse = r->head.sparse || (r->before->valid && r->before->manifest.sparse);
+    return r->spec.audit_rate && was_sparse && ms != UINT64_MAX ? ms + line_residual_ms(&r->head) : ms;
+}
+
 static void propose_cut(struct run *r, struct round *round, uint64_t now_ms, struct outbox *out)
 {
     enum run_state wanted;
@@ -417,7 +430,7 @@ static void propose_cut(struct run *r, struct round *round, uint64_t now_ms, str
     const uint32_t in = (uint32_t)__builtin_popcountll(slots | idle);
     const bool quorum = in >= chain_quorum(r->job->chain),
                most = in >= ledger_quorum(r->spec.fault_model, r->head.member_count);
-    const uint64_t wait = deadline(r, most);
+    const uint64_t wait = deadline_with_audits(r, most);
     const bool late = wait != UINT64_MAX && now_ms >= round->started_ms + wait;
     // An empty cut, if no member can commit: a quorum of unable members votes for it.
     if ((slots && ((all && quorum) || late || round->cut_offered)) || (round_hopeless(round) && late)) {

@@ -6,7 +6,7 @@
 #include "core/check.h"
 #include "core/signed.h"
 
-enum { COMMIT_VERSION = 3 };
+enum { COMMIT_VERSION = 3, AUDIT_UNIT_BYTES = 2 };
 
 static const char commit_domain[] = "mycel commit v1";
 
@@ -52,8 +52,42 @@ bool commit_audited(const struct commit *c, struct audit_unit *unit)
     struct commit like = *c;
     *unit = (struct audit_unit){c->shards[0].bytes[0], c->shards[0].bytes[1]};
     commit_audits(&like, unit);
+    commit_put_digest(&like, &c->shards[0]);
     return commit_is_audit(c) && unit->slot < RUN_MEMBERS_MAX &&
            memcmp(like.shards, c->shards, c->shard_count * sizeof c->shards[0]) == 0;
+}
+
+const struct core_hash *commit_residual_before(const struct commit *c)
+{
+    check(c->shard_count >= commit_hash_count(1, true));
+    return &c->shards[c->shard_count - 2];
+}
+
+const struct core_hash *commit_residual_after(const struct commit *c)
+{
+    return commit_residual_before(c) + 1;
+}
+
+static struct core_hash without_unit(struct core_hash hash)
+{
+    memset(hash.bytes, 0, AUDIT_UNIT_BYTES);
+    return hash;
+}
+
+struct core_hash commit_digest_of(const struct core_hash *shards, uint32_t count)
+{
+    return without_unit(hash_bytes(shards, count * sizeof *shards));
+}
+
+struct core_hash commit_digest(const struct commit *c)
+{
+    return commit_is_audit(c) ? without_unit(c->shards[0]) : commit_digest_of(c->shards, c->shard_count);
+}
+
+void commit_put_digest(struct commit *audit, const struct core_hash *digest)
+{
+    memcpy(audit->shards[0].bytes + AUDIT_UNIT_BYTES, digest->bytes + AUDIT_UNIT_BYTES,
+           CORE_HASH_SIZE - AUDIT_UNIT_BYTES);
 }
 
 void commit_encode(struct writer *w, const struct commit *c, const struct core_key *trainer)

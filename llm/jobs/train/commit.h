@@ -31,14 +31,16 @@ struct commit {
     uint32_t apart;
     struct core_hash state_in, state_out;  // inner state before and after
     struct core_hash update_root;          // tensors_hash_update of the quantised update
+    // hash_bytes of each shard; in a sparse round then the roots of the residuals before and after (residuals.h)
     uint32_t shard_count;
-    struct core_hash shards[TREE_SHARD_MAX];  // hash_bytes of each shard
+    struct core_hash shards[TREE_SHARD_MAX];
     enum commit_phase phase;
 };
 
 // In runs with audits (audit.h), `state_in` is the round's secret, and `state_out` depends on the trace, which only the
 // unit's steps give: a trainer's commit has its hash, an auditor's the trace itself. An auditor's commit has no tokens
-// and no shards: the shards' hashes are zero except for the first two bytes, which name the audited unit.
+// and no shards: the shards' hashes are zero except for the first two bytes, which name the audited unit. Where
+// audits cover the shards, the rest of the first hash is the digest that the auditor computed.
 struct audit_unit {
     uint32_t slot;
     uint32_t late;  // 0: of the last round, 1: of the one before that ..
@@ -62,6 +64,19 @@ static inline uint64_t commit_sum_weight(const struct run_spec *spec, const stru
 }
 void commit_audits(struct commit *c, const struct audit_unit *unit);   // makes the commit an audit
 bool commit_audited(const struct commit *c, struct audit_unit *unit);  // false: it isn't a valid audit
+
+// The `shard_count` of a commit for so many shards.
+static inline uint32_t commit_hash_count(uint32_t shards, bool sparse)
+{
+    return sparse ? shards + 2 : shards;
+}
+const struct core_hash *commit_residual_before(const struct commit *c);  // of a sparse round; zero: none
+const struct core_hash *commit_residual_after(const struct commit *c);
+// The *digest* of a unit: one hash of all its `shards`, whose first two bytes are zero. An audit has the audited
+// unit's.
+struct core_hash commit_digest(const struct commit *c);
+struct core_hash commit_digest_of(const struct core_hash *shards, uint32_t count);
+void commit_put_digest(struct commit *audit, const struct core_hash *digest);
 
 // In runs where each trainer has its own text (run_spec.h), no inner state is kept, and the fields of the two states
 // hold claims about the text.

@@ -31,6 +31,11 @@ const struct run_member *round_member(const struct round *round, uint32_t slot)
     return index == UINT32_MAX ? NULL : &round->manifest.members[index];
 }
 
+uint32_t round_hash_count(const struct round *round)
+{
+    return commit_hash_count(round->sums.shards, round->manifest.sparse);
+}
+
 // Does a commit replace another one of its trainer? An acknowledged one replaces an announced one, a decided one any.
 static bool replaces(const struct round *round, const struct signed_commit *w, const struct commit *c,
                      enum commit_source source)
@@ -57,6 +62,7 @@ bool round_commit_holds(const struct run *r, const struct round *round, const st
 {
     static const struct core_hash nothing;
     struct commit_text text;
+    if (round == r->current && !residuals_allow(&r->residuals, &round->manifest, c)) return false;
     if (r->spec.program.trains) return program_commit_holds(&round->manifest, &r->spec, c);
     const bool audit = r->spec.audit_rate && commit_is_audit(c);
     const bool whole =
@@ -89,7 +95,7 @@ enum core_err round_commit_add(struct run *r, struct round *round, struct slice 
         return CORE_ERR_NOT_FOUND;
     const struct run_member *m = round_member(round, c.slot);
     if (!m || !id_equal(&m->id, &c.trainer)) return CORE_ERR_NOT_FOUND;
-    if (c.shard_count != round->sums.shards) return CORE_ERR_MALFORMED;
+    if (c.shard_count != round_hash_count(round)) return CORE_ERR_MALFORMED;
     // A decision of a quorum from the time of older programs stays valid.
     if (source != COMMIT_DECIDED && !round_commit_holds(r, round, &c)) return CORE_ERR_MALFORMED;
     struct signed_commit *w = &round->commits[c.slot];

@@ -51,7 +51,7 @@ enum value_kind value_kind_of(struct slice value)
     const uint8_t version = value.data[0], kind = value.data[1];
     if (kind == VALUE_CUT && version == CUT_VERSION) return VALUE_CUT;
     const uint32_t plain = version >= MANIFEST_VERSION + MANIFEST_EPOCHS ? version - MANIFEST_EPOCHS : version;
-    const bool manifest = plain >= MANIFEST_OLD_VERSION && plain <= MANIFEST_LINE_VERSION;
+    const bool manifest = plain >= MANIFEST_OLD_VERSION && plain <= MANIFEST_SPARSE_VERSION;
     return kind == VALUE_MANIFEST && manifest ? VALUE_MANIFEST : 0;
 }
 

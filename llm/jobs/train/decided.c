@@ -25,6 +25,7 @@ static void open_round(struct run *r, uint64_t now_ms)
                                                       .weight = m->weight,
                                                       .reachable = m->dialable}};
     }
+    residuals_enter(&r->residuals, &r->audits);
     audits_enter(&r->audits, &r->head);
     const struct reduce sums = round->sums;
     memset(round, 0, sizeof *round);
@@ -34,6 +35,7 @@ static void open_round(struct run *r, uint64_t now_ms)
     round->manifest = r->head;
     round_begins(r, round, now_ms);
     reduce_begin(&round->sums, round->number, members, r->head.member_count, r->distrusts_sums);
+    if (r->head.sparse) reduce_begin_sparse(&round->sums, TREE_SHARD_MAX - commit_hash_count(0, true));
     reduce_line_set(&round->sums, r->rate);
 }
 
@@ -176,7 +178,12 @@ static void enter_cut(struct run *r, const struct cut *cut, const struct core_ha
         enum core_err err = round_commit_add(r, r->current, cut->commits[i], COMMIT_DECIDED);
         check(!err);
     }
+    const bool was_judging = r->audits.judging;
     const uint64_t slots = audits_cut(&r->audits, &r->current->manifest, cut);
+    residuals_cut(&r->residuals, &r->current->manifest, cut);
+    if (was_judging && r->audits.withheld)
+        event_emit(&r->job->options->events, "round.withheld", EV_HASH("run", &r->job->run),
+                   EV_ID("peer", &r->audits.withholder), EV_U64("round", cut->round));
     for (uint32_t i = 0; i < r->audits.found_count; i++)
         chain_convict(r->job->chain, &r->audits.found[i], r->head.round);
     if (slots)
@@ -218,6 +225,7 @@ bool run_save(void *own, struct writer *w)
         write_id(w, &r->carried_states.trainers[i]);
         write_hash(w, &r->carried_states.states[i]);
     }
+    if (r->spec.updates == RUN_UPDATES_BY_LINE) residuals_write(w, &r->residuals);
     return true;
 }
 
@@ -242,6 +250,7 @@ enum core_err run_load(void *own, uint64_t height, struct slice value, const str
         r->carried_states.trainers[i] = read_id(&in);
         r->carried_states.states[i] = read_hash(&in);
     }
+    if (r->spec.updates == RUN_UPDATES_BY_LINE) residuals_read(&in, &r->residuals);
     if (!reader_finished(&in)) return CORE_ERR_MALFORMED;
     return CORE_ERR_OK;
 }

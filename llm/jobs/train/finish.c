@@ -47,6 +47,7 @@ static void ask_apply(struct run *r, struct round *round, uint64_t now_ms, struc
         .shards = round->sums.shards,
         .bits = reduce_sum(&round->sums, reduce_top_level(&round->sums), 0, 0)->bits,
         .tensors = r->spec.tensors,
+        .sparse = round->manifest.sparse,
         .keep_inner = carries && counted && round->train == STEP_DONE,
     };
     (void)evaluation_due(r, round, &work.evaluate);

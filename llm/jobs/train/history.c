@@ -28,6 +28,7 @@ static void enter(struct history *h, const struct manifest *m, bool next)
     h->head = *m;
     h->head_hash = manifest_hash(m);
     if (!next) return;
+    residuals_enter(&h->residuals, &h->audits);
     audits_enter(&h->audits, m);
     h->decided = h->cut = false;
     h->attempt = h->collecting = 0;
@@ -85,6 +86,8 @@ static enum core_err add_commits(struct history *h, const struct cut *cut)
             return wrong(h, "a commit in the cut has another weight than the manifest gives its trainer");
         if (h->spec.program.trains && !program_commit_holds(&h->head, &h->spec, &c))
             return wrong(h, "a commit in the cut names other rows than the manifest deals its trainer");
+        if (!residuals_allow(&h->residuals, &h->head, &c))
+            return wrong(h, "a commit in the cut adds another residual than its trainer's last one");
         sum += c.loss * (double)c.tokens;
         tokens += (double)c.tokens;
         h->tokens += c.tokens;
@@ -108,6 +111,7 @@ static enum core_err next_cut(struct history *h, struct slice value)
     const enum core_err err = add_commits(h, &cut);
     if (err) return err;
     h->cut = true;
+    residuals_cut(&h->residuals, &h->head, &cut);
     h->decided = audits_cut(&h->audits, &h->head, &cut) != 0;
     h->attempt = cut.attempt;
     h->slots = cut.slots;
@@ -164,7 +168,8 @@ static bool times_follow(const struct history *h, const struct manifest *m)
 {
     struct manifest next = *m;
     line_next(&h->paces, &h->spec, &h->head, &next);
-    return m->first_step == next.first_step && m->send_ms == next.send_ms && m->step_us == next.step_us;
+    return m->first_step == next.first_step && m->send_ms == next.send_ms && m->step_us == next.step_us &&
+           m->sparse == next.sparse;
 }
 
 static enum core_err round_closes(struct history *h, const struct manifest *m)
@@ -176,7 +181,7 @@ static enum core_err round_closes(struct history *h, const struct manifest *m)
     if (memcmp(&m->loss, &h->loss, sizeof m->loss) != 0)
         return wrong(h, "the manifest tells another loss than its cut's trainers did");
     for (uint32_t i = 0; i < m->member_count; i++)
-        if (audits_found(&h->audits, &m->members[i].id))
+        if (audits_remove(&h->audits, &m->members[i].id))
             return wrong(h, "the manifest keeps a member whose work a quorum found wrong");
     if (!members_follow(&h->head, m)) return wrong(h, "the manifest changes members' slots");
     if (!windows_follow(h, m)) return wrong(h, "the manifest gives members other shares than their speed does");

@@ -4,8 +4,8 @@
 #ifndef LLM_JOBS_TRAIN_HISTORY_H
 #define LLM_JOBS_TRAIN_HISTORY_H
 
-#include "llm/jobs/train/audit.h"
 #include "llm/jobs/train/pace.h"
+#include "llm/jobs/train/residuals.h"
 
 enum { HISTORY_WHY_SIZE = 200 };
 
@@ -22,6 +22,7 @@ struct history {
     uint32_t collecting;   // attempt that collects commits now
     uint64_t slots;        // of the last cut
     struct audits audits;  // state of the audits, and the members found wrong
+    struct residuals residuals;
     struct core_hash cut_hash;
     uint64_t tokens;             // tokens of its commits
     double loss;                 // their mean, weighted by tokens

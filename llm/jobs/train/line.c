@@ -1,14 +1,29 @@
 #include "llm/jobs/train/line.h"
 
 #include "core/check.h"
-#include "gossip/reduce/sum.h"
+#include "gossip/reduce/sparse.h"
 #include "llm/jobs/train/program_deal.h"
+#include "llm/jobs/train/update_code.h"
 #include "llm/model/compress.h"
 #include "llm/model/schedule.h"
+
+enum {
+    SPARSE_FROM_PART = 4,
+    SPARSE_UNTIL_PART = 16,
+    VOTES_ROUND_TRIPS = 4,  // an acknowledgement, and three messages for each of two decisions
+    ROUND_TRIP_MOST_MS = 1000,
+    RESIDUAL_SENDS = 20,  // a residual has ten times the bytes of a sparse update
+    RESIDUAL_SLACK_MS = 3000,
+};
 
 static uint64_t between(uint64_t least, uint64_t value, uint64_t most)
 {
     return value < least ? least : value > most ? most : value;
+}
+
+bool line_suits_sparse(uint64_t elements)
+{
+    return elements >= LINE_SPARSE_ELEMENTS && elements <= RUN_SPARSE_ELEMENTS_MAX;
 }
 
 void line_plan(struct run_spec *spec)
@@ -18,8 +33,11 @@ void line_plan(struct run_spec *spec)
     check(spec->hurries && spec->level >= RUN_SPEC_LEVEL_LINE);
     spec->steps_most = most > steps ? (uint32_t)most : steps;
     // Rounding would take a first factor out of retention's subspace. Tag 21 fixes the bits of private texts.
-    const bool few = run_spec_frozen(spec) && !spec->retention.general && !spec->own_text[0] && spec->member_count > 1;
+    const bool may_round = !spec->retention.general && !spec->own_text[0];
+    const bool few = run_spec_frozen(spec) && may_round && spec->member_count > 1;
     if (few && spec->hyper.bits > LINE_FEW_BITS) spec->hyper.bits = LINE_FEW_BITS;
+    if (spec->level < RUN_SPEC_LEVEL_SPARSE) return;
+    spec->updates = may_round && line_suits_sparse(spec->elements) ? RUN_UPDATES_BY_LINE : RUN_UPDATES_DENSE;
 }
 
 static uint64_t update_bytes(const struct run_spec *spec)
@@ -39,13 +57,26 @@ uint64_t line_sent(const struct run_spec *spec, uint32_t members)
     return update_bytes(spec) + result_bytes(spec, members) / members * (members - 1);
 }
 
+uint64_t line_sent_sparse(const struct run_spec *spec, uint32_t members)
+{
+    return (members - 1) * sparse_bytes(spec->elements, update_exact_elements(spec));
+}
+
 // ---- steps of a round ----
+
+// The steps with which sending takes that part of a round.
+static uint64_t steps_for_share(const struct manifest *m, uint64_t share)
+{
+    return ((share - 1) * 1000 * m->send_ms + m->step_us - 1) / m->step_us;
+}
 
 uint32_t line_wanted(const struct manifest *m, const struct run_spec *spec)
 {
     const uint32_t least = spec->hyper.inner_steps;
     if (!spec->steps_most || !m->step_us) return least;
-    const uint64_t steps = ((LINE_SHARE - 1) * 1000 * (uint64_t)m->send_ms + m->step_us - 1) / m->step_us;
+    uint64_t steps = m->sparse ? 0 : steps_for_share(m, LINE_SHARE);
+    const uint64_t affordable = (uint64_t)spec->rounds * least / LINE_ROUNDS_WANTED;
+    if (spec->updates && affordable > steps) steps = between(steps, steps_for_share(m, LINE_SHARE_WANTED), affordable);
     return (uint32_t)between(least, steps, spec->steps_most);
 }
 
@@ -69,6 +100,11 @@ uint64_t line_deadline_ms(const struct manifest *m, const struct run_spec *spec)
     return (uint64_t)spec->deadline_ms * (steps > usual ? steps : usual) / usual + m->send_ms;
 }
 
+uint64_t line_residual_ms(const struct manifest *m)
+{
+    return RESIDUAL_SLACK_MS + RESIDUAL_SENDS * (uint64_t)m->send_ms;
+}
+
 // ---- the next manifest ----
 
 static uint64_t total_weight(const struct pace_reports *reports, const struct run_spec *spec,
@@ -83,24 +119,63 @@ static uint64_t total_weight(const struct pace_reports *reports, const struct ru
     return total;
 }
 
-// 0: there is nobody to send to, or no line is measured.
-static uint64_t sending_ms(const struct pace_reports *reports, const struct run_spec *spec,
-                           const struct manifest *opened)
+// The lines of the members with a commit in the cut, in bytes a millisecond.
+struct lines {
+    uint32_t members;
+    uint64_t slowest;  // 0: there is nobody to send to, or no line is measured
+    uint64_t summing;  // of the members that sum, together
+};
+
+static struct lines lines_of(const struct pace_reports *reports, const struct run_spec *spec,
+                             const struct manifest *opened)
 {
-    uint64_t slowest = 0, summing = 0, members = 0;
+    struct lines l = {0};
     for (uint32_t i = 0; i < opened->member_count; i++) {
         const struct run_member *m = &opened->members[i];
         if (!(reports->reported >> m->slot & 1)) continue;
-        const uint64_t rate = pace_rate(reports->codes[m->slot]);
-        members++;
-        if (rate && (!slowest || rate < slowest)) slowest = rate;
-        if (m->dialable) summing += rate;
+        const uint32_t code = reports->codes[m->slot];
+        const uint64_t rate = spec->program.trains ? pace_class_rate(code) : pace_rate(code);
+        l.members++;
+        if (rate && (!l.slowest || rate < l.slowest)) l.slowest = rate;
+        if (m->dialable) l.summing += rate;
     }
-    if (members < 2 || !slowest) return 0;
-    if (spec->fault_model == LEDGER_BYZANTINE) return members * update_bytes(spec) / slowest;
-    const uint64_t result = result_bytes(spec, total_weight(reports, spec, opened));
-    // Where no member is marked, all sum.
-    return update_bytes(spec) / slowest + (members - 1) * result / (summing ? summing : members * slowest);
+    if (l.members < 2) l.slowest = 0;
+    if (!l.summing) l.summing = l.members * l.slowest;  // where no member is marked, all sum
+    return l;
+}
+
+static uint64_t dense_ms(const struct lines *l, const struct run_spec *spec, uint64_t weight)
+{
+    if (!l->slowest) return 0;
+    if (spec->fault_model == LEDGER_BYZANTINE) return l->members * update_bytes(spec) / l->slowest;
+    return update_bytes(spec) / l->slowest + (l->members - 1) * result_bytes(spec, weight) / l->summing;
+}
+
+// `steps_us`: the time of a round that no line has made longer.
+static bool choose_sparse(const struct run_spec *spec, const struct manifest *opened, uint64_t ms, uint64_t steps_us)
+{
+    const uint32_t members = opened->member_count;
+    if (spec->updates != RUN_UPDATES_BY_LINE || members > LINE_SPARSE_MEMBERS || !steps_us) return false;
+    // A program's buffers travel whole, and may outweigh its parameters.
+    if (spec->program.trains && line_sent_sparse(spec, members) >= line_sent(spec, members)) return false;
+    return 1000 * ms * (opened->sparse ? SPARSE_UNTIL_PART : SPARSE_FROM_PART) > steps_us;
+}
+
+// The longest round trip between two hosts, by their coordinates.
+static uint64_t round_trip_ms(const struct manifest *m)
+{
+    int64_t ms = 0;
+    for (const struct run_member *a = m->members; a < m->members + m->member_count; a++) {
+        for (const struct run_member *b = m->members; b < a; b++) {
+            int64_t square = 0;
+            for (uint32_t axis = 0; axis < TREE_AXES && !hash_equal(&a->host, &b->host); axis++) {
+                const int64_t apart_ms = ((int64_t)a->at[axis] - b->at[axis]) / 1000;
+                square += apart_ms * apart_ms;
+            }
+            while (ms * ms < square && ms < ROUND_TRIP_MOST_MS) ms++;
+        }
+    }
+    return (uint64_t)ms;
 }
 
 static float middle_rate(const struct run_spec *spec, struct round_steps steps)
@@ -112,16 +187,24 @@ void line_next(const struct pace_reports *reports, const struct run_spec *spec, 
                struct manifest *next)
 {
     if (!spec->steps_most) return;
+    const struct lines lines = lines_of(reports, spec, opened);
+    uint64_t send_ms = dense_ms(&lines, spec, total_weight(reports, spec, opened));
     if (spec->program.trains) {
         program_deal_next(reports, spec, opened, next);
+        next->sparse = choose_sparse(spec, opened, send_ms, (uint64_t)PROGRAM_STEPS_WANTED * next->step_us);
         return;
     }
     const struct round_steps before = manifest_steps(opened, spec);
     next->first_step = opened->first_step + before.count;
-    next->send_ms = (uint32_t)between(0, sending_ms(reports, spec, opened), UINT32_MAX);
     next->step_us = (uint32_t)between(1, pace_median_us(reports, spec) / before.count, UINT32_MAX);
+    next->sparse = choose_sparse(spec, opened, send_ms, (uint64_t)spec->hyper.inner_steps * next->step_us);
+    if (next->sparse) send_ms = line_sent_sparse(spec, lines.members) / lines.slowest;
+    if (spec->updates) send_ms += VOTES_ROUND_TRIPS * round_trip_ms(opened);
+    next->send_ms = (uint32_t)between(0, send_ms, UINT32_MAX);
     const struct round_steps after = manifest_steps(next, spec);
     compress_follow_steps((struct compress_round){before.count, middle_rate(spec, before)},
                           (struct compress_round){after.count, middle_rate(spec, after)}, next->exponents,
                           next->tensors);
+    compress_follow_bits(run_spec_update_bits(spec, opened->sparse), run_spec_update_bits(spec, next->sparse),
+                         next->exponents, next->tensors);
 }

@@ -1,15 +1,20 @@
-// Round length by bandwidth, where a run's description allows it (`steps_most`): rounds get more steps, so that sending
-// takes at most a fifth of their time. The run keeps its number of steps, and so has fewer rounds.
+// Round length and form of the updates by bandwidth, where a run's description allows it (`steps_most`). On thin lines
+// updates become sparse, and rounds get more steps. The run keeps its number of steps, and so has fewer rounds.
 //
-// A commit reports its trainer's upload rate and the time of its steps (pace.h). The next manifest holds two times that
-// follow from the cut's reports, and every reader of a manifest derives the round's steps from them.
+// A commit reports its trainer's upload rate and the time of its steps (pace.h). The next manifest holds what follows
+// from the cut's reports, and every reader of a manifest derives the round's steps from that.
 //
-//   send_ms   the slowest line hands over one update, then the summing members together send everybody the result
 //   step_us   the median trainer's time for a step
-//   wanted    the steps that take four times send_ms: at least the description's inner_steps, at most steps_most
+//   sparse    with 2 to 8 members, once dense updates would take over a quarter of the time of the description's
+//             inner_steps; until they would take under a sixteenth
+//   send_ms   dense: the slowest line hands over one update, then the summing members together send everybody the
+//             result. Sparse: the slowest line sends one update to all. Then come four round trips for the votes
+//   wanted    the steps of which send_ms is a twentieth, as far as the run keeps 16 rounds. For dense updates also
+//             those of which it is a fifth, if that is more. At least inner_steps, at most steps_most
 //   steps     the run's remaining steps, split evenly into rounds of at least `wanted`
 //
-// A member that understates its rate makes rounds longer, up to the description's limit. Pure; any thread.
+// RUN_UPDATES_OLDER knows only dense updates and the fifth, and counts no votes. A member that understates its rate
+// makes rounds sparse and longer, up to the description's limit. Pure; any thread.
 #ifndef LLM_JOBS_TRAIN_LINE_H
 #define LLM_JOBS_TRAIN_LINE_H
 
@@ -20,12 +25,20 @@ enum {
     LINE_ROUNDS_LEAST = 5,  // steps_most is this part of a run's steps, since updates have to be averaged on the way
     LINE_STEPS_MOST = 500,  // .. and at most DiLoCo's round (arXiv 2311.08105)
     LINE_FEW_BITS = 4,
+    LINE_SHARE_WANTED = 20,          // sending should take only this part of a round, ..
+    LINE_ROUNDS_WANTED = 16,         // .. but runs with fewer rounds need far more tokens
+    LINE_SPARSE_MEMBERS = 8,         // each sends to all, so more would save little
+    LINE_SPARSE_ELEMENTS = 1 << 17,  // a smaller update takes less time than the votes
 };
 
 // Lets the rounds of a description follow the line, once its length, members and retention are settled.
+// A description of RUN_SPEC_LEVEL_SPARSE gets the newer rules.
 void line_plan(struct run_spec *spec);
+// Is a run with so many elements worth sparse updates, and small enough for them?
+bool line_suits_sparse(uint64_t elements);
 // Bytes that each of `members` equal members sends in a round.
 uint64_t line_sent(const struct run_spec *spec, uint32_t members);
+uint64_t line_sent_sparse(const struct run_spec *spec, uint32_t members);
 
 // Steps that the round which `m` opens should have.
 uint32_t line_wanted(const struct manifest *m, const struct run_spec *spec);
@@ -34,9 +47,11 @@ uint64_t line_rounds(const struct manifest *m, const struct run_spec *spec, uint
 uint32_t line_steps(const struct manifest *m, const struct run_spec *spec, uint64_t left);
 // The description's deadline, which is for a round of inner_steps, for the round that `m` opens; 0: none.
 uint64_t line_deadline_ms(const struct manifest *m, const struct run_spec *spec);
+// Time that auditors in that round give a trainer to send its residual to all of them.
+uint64_t line_residual_ms(const struct manifest *m);
 
-// Writes the clock and both times into `next`, and fits its scales to its steps. `reports` are of the round that
-// `opened` began; the rest of `next` is written. Does nothing in other runs.
+// Writes the clock, both times and `sparse` into `next`, and fits its scales to its steps. `reports` are of the round
+// that `opened` began; the rest of `next` is written. Does nothing in other runs.
 void line_next(const struct pace_reports *reports, const struct run_spec *spec, const struct manifest *opened,
                struct manifest *next);
 

@@ -11,12 +11,17 @@
 #include "llm/jobs/train/program_deal.h"
 #include "llm/model/schedule.h"
 
+static uint32_t level_of(const struct run_spec *spec)
+{
+    if (spec->updates == RUN_UPDATES_BY_LINE) return 4;
+    if (spec->steps_most) return 3;
+    return spec->windows_most ? 2 : spec->level > 0;
+}
+
 void manifest_genesis(struct manifest *m, const struct run_spec *spec, const struct core_hash *run)
 {
     *m = (struct manifest){
-        .level = spec->steps_most     ? 3
-                 : spec->windows_most ? 2
-                                      : spec->level > 0,
+        .level = level_of(spec),
         .run = *run,
         .params = spec->params,
         .outer = spec->outer,
@@ -134,6 +139,7 @@ void manifest_encode(struct writer *w, const struct manifest *m)
         write_u32(w, m->send_ms);
         write_u32(w, m->step_us);
     }
+    if (m->level > 3) write_u8(w, m->sparse);
     if (m->has_epochs) write_unread(w, &m->unread);
 }
 
@@ -144,7 +150,7 @@ enum core_err manifest_decode(struct slice bytes, struct manifest *m)
     if (bytes.size > MANIFEST_LIMIT) return CORE_ERR_TOO_LARGE;
     m->has_epochs = bytes.data[0] >= MANIFEST_VERSION + MANIFEST_EPOCHS;
     const uint32_t version = bytes.data[0] - (m->has_epochs ? MANIFEST_EPOCHS : 0);
-    if (version < MANIFEST_OLD_VERSION || version > MANIFEST_LINE_VERSION) return CORE_ERR_UNKNOWN_VERSION;
+    if (version < MANIFEST_OLD_VERSION || version > MANIFEST_SPARSE_VERSION) return CORE_ERR_UNKNOWN_VERSION;
     if (bytes.data[1] != VALUE_MANIFEST) return CORE_ERR_MALFORMED;
     struct reader r = reader_over(bytes.data + 2, bytes.size - 2);
     m->level = version - MANIFEST_OLD_VERSION;
@@ -180,6 +186,7 @@ enum core_err manifest_decode(struct slice bytes, struct manifest *m)
         m->send_ms = read_u32(&r);
         m->step_us = read_u32(&r);
     }
+    if (m->level > 3) m->sparse = read_bool(&r);
     if (m->has_epochs && !read_unread(&r, &m->unread)) return CORE_ERR_MALFORMED;
     return signed_finished(&r);
 }

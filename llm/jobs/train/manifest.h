@@ -11,10 +11,11 @@ enum {
     MANIFEST_LIMIT = 16 * 1024,  // bytes
     MANIFEST_OLD_VERSION = 2,    // the first byte in runs of level 0
     MANIFEST_VERSION = 3,
-    MANIFEST_PACED_VERSION = 4,  // in runs where trainers' shares follow their speed
-    MANIFEST_LINE_VERSION = 5,   // in runs whose rounds follow the line
-    MANIFEST_EPOCHS = 16,        // added to the version in runs with epochs
-    RUN_TIME_PART = 20,          // a remaining time below this part of the run's time isn't worth a round
+    MANIFEST_PACED_VERSION = 4,   // in runs where trainers' shares follow their speed
+    MANIFEST_LINE_VERSION = 5,    // in runs whose rounds follow the line
+    MANIFEST_SPARSE_VERSION = 6,  // in runs whose updates may be sparse
+    MANIFEST_EPOCHS = 16,         // added to the version in runs with epochs
+    RUN_TIME_PART = 20,           // a remaining time below this part of the run's time isn't worth a round
 };
 
 // Type of a decided value, its second byte.
@@ -22,7 +23,7 @@ enum value_kind { VALUE_CUT = 1, VALUE_MANIFEST = 2 };
 
 struct manifest {
     // 0: the run's description has level 0, and the fields at the end don't exist; otherwise 1, 2 where `windows`
-    // exists, or 3 where the three fields behind it exist, too.
+    // exists, 3 where the three fields behind it exist, too, or 4 with `sparse`.
     uint32_t level;
     struct core_hash run;
     uint64_t height;            // height of its decision; 0 for the genesis, which the spec implies
@@ -46,6 +47,7 @@ struct manifest {
     uint16_t windows[RUN_MEMBERS_MAX];  // by slot: windows a step in the next round; 0: the model's batch (pace.h)
     uint64_t first_step;                // steps of all rounds so far
     uint32_t send_ms, step_us;          // times that set the next round's steps (line.h); 0: not measured
+    bool sparse;                        // the next round's updates are (update_code.h)
     bool has_epochs;
     struct epoch_ranges unread;  // epochs.h
 };

@@ -87,7 +87,7 @@ static void next_manifest(const struct run *r, uint64_t elapsed, struct manifest
             memcpy(member.at, c->at, sizeof member.at);
         }
         if (alone && id_equal(alone, &member.id) && member.absent == RUN_ABSENT_MAX) member.absent--;  // it stays
-        if (member.absent < RUN_ABSENT_MAX && !audits_found(&r->audits, &member.id)) {
+        if (member.absent < RUN_ABSENT_MAX && !audits_remove(&r->audits, &member.id)) {
             apart[kept] = carried;
             m->members[kept++] = member;
         }

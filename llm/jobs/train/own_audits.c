@@ -2,7 +2,9 @@
 // announced again in a later round if it accuses the trainer and missed its cut.
 #include <string.h>
 
+#include "llm/jobs/train/line.h"
 #include "llm/jobs/train/run_parts.h"
+#include "llm/jobs/train/update_code.h"
 
 const struct core_hash *run_secret(const struct run *r, struct round *round)
 {
@@ -23,7 +25,10 @@ void run_write_audit(const struct round *round, const struct work_result *result
 {
     commit_audits(c, &round->unit);
     c->state_out = result->train.trace;
-    if (!result->err) return;
+    if (!result->err) {
+        commit_put_digest(c, &result->train.digest);
+        return;
+    }
     c->update_root = c->state_out = (struct core_hash){0};
     c->loss = 0;
 }
@@ -64,6 +69,7 @@ void run_restore_audit(struct run *r, const struct commit *said)
     r->last_audit.result.train.loss = said->loss;
     r->last_audit.result.train.update_root = said->update_root;
     r->last_audit.result.train.trace = said->state_out;
+    r->last_audit.result.train.digest = commit_digest(said);
 }
 
 // ---- begin of a round ----
@@ -106,7 +112,11 @@ static void request_audit(struct run *r, struct round *round, struct outbox *out
     const uint64_t number = round->number - 1 - round->unit.late;
     if (!run_manifest(r, number, &then, &cut_height) || fetch_audit_params(r, round, &then, out)) return;
     struct work_train work = run_work_of(r, round, &then, round->unit.slot);
-    if (r->spec.hurries) work.most = run_unit_steps(r, number, round->unit.slot);
+    struct commit unit;
+    const bool has_unit = run_unit_commit(r, number, round->unit.slot, &unit) && update_work_of(&then, &unit, &work);
+    if (!has_unit && r->spec.updates) return;
+    if (has_unit && r->spec.hurries) work.most = commit_steps(&unit);
+    work.patience_ms = line_residual_ms(&round->manifest);
     work.audit = true;
     round->train = STEP_RUNNING;
     outbox_work(out, WORK_TRAIN, &work, sizeof work);

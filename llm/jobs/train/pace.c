@@ -60,6 +60,11 @@ uint64_t pace_rate(uint32_t code)
     return power ? (uint64_t)(RUN_LINE_UNIT / 8 * (8 + eighths)) << (power - 1) : 0;
 }
 
+uint64_t pace_class_rate(uint32_t code)
+{
+    return pace_rate(code & ~(uint32_t)EIGHTHS);
+}
+
 uint32_t pace_class(const struct run_spec *spec, const struct commit *c)
 {
     const uint32_t code = c->bandwidth & ((1 << CLASS_BITS) - 1);

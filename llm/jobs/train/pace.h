@@ -34,6 +34,7 @@ uint32_t pace_encode(uint32_t class, uint64_t ms);
 uint32_t pace_report(const struct run_spec *spec, uint64_t rate, uint64_t ms);
 // The rate in such a `bandwidth`, in a run whose rounds follow the line.
 uint64_t pace_rate(uint32_t code);
+uint64_t pace_class_rate(uint32_t code);  // the least of its class, for a `bandwidth` of pace_encode
 // The 12 bits of its time, and their value: at least 1.
 uint32_t pace_time_code(uint32_t bandwidth);
 uint64_t pace_time(uint32_t code);

@@ -94,6 +94,14 @@ static double stretch_to(float largest, int exponent, int8_t *digits)
     return 0;
 }
 
+double program_stretch(const int8_t *update, uint32_t tensor)
+{
+    const int8_t *digits = update + PROGRAM_STRETCH_AT + (size_t)PROGRAM_DIGITS * tensor;
+    double sum = 0;
+    for (int k = 0; k < PROGRAM_DIGITS; k++) sum += ldexp(digits[k], DIGIT_BITS * k);
+    return fmax(sum / DIGIT_ONE, 1);
+}
+
 static void round_dithered(const float *change, uint32_t count, float factor, uint32_t phase, int8_t *out)
 {
     for (uint32_t i = 0; i < count; i++) {

@@ -47,6 +47,8 @@ bool program_state_read(const struct run_program *p, const void *state, float *p
 // False: the change isn't finite or is absurdly large, and the update is empty.
 bool program_quantise(const struct run_program *p, const struct work_train *work, uint32_t steps, const void *state,
                       int8_t *update);
+// The factor by which an update, or its residual, has widened a tensor's scale.
+double program_stretch(const int8_t *update, uint32_t tensor);
 
 // An outer step in progress. The caller sets the first two fields, and zeroes the rest.
 struct program_outer {

@@ -14,7 +14,7 @@
 //      other input, except in runs of level 0 (run_spec.h), which keep moments and residual from round to round.
 //   2. The trainer quantises the difference from the round's parameters to 8 bits, with a power-of-two scale for each
 //      tensor. It signs a commit to this update and sends each shard to its owner. Once two peers hold each shard, the
-//      commit counts as acknowledged, and is broadcast.
+//      commit counts as acknowledged, and is broadcast. On thin lines the shards are sparse, and go to all (line.h).
 //   3. When the commits of all trainers that aren't confirmed dead have arrived, or at the deadline, the electorate
 //      decides the cut: the list of commits that count.
 //   4. The updates of the cut are summed exactly (gossip/reduce): the bits are the same for any order, any tree and any
@@ -60,7 +60,7 @@
 //   6. A single lying member can't stop a run for good, nor change a result of its quorum (docs/aggregation.md). Data
 //      that it only claims to have is requested from others, its sums are repeated where parameters differ, and its two
 //      signatures for one place are proof. Under the fault model byzantine no member uses another's sums at all.
-//   7. A member that reports what it computed is removed only if a quorum computed something else (audit.h).
+//   7. A member that reports what it computed is called a liar only if a quorum computed something else (audit.h).
 //
 // Files: decided.c enters decided values; values.c and next.c check and propose them; params.c dataset and parameters;
 // pace.c work of each trainer; commits.c trainers' signed commits; collect.c from training to the cut; own_audits.c
@@ -75,6 +75,7 @@
 #include "core/check.h"
 #include "llm/jobs/train/leave_notice.h"
 #include "llm/jobs/train/run_parts.h"
+#include "llm/jobs/train/update_code.h"
 #include "llm/jobs/train/voters.h"
 #include "llm/model/tensors.h"
 
@@ -105,6 +106,7 @@ static enum core_err open_round(struct round **out, struct run *r)
         .resend_ms = o->resend_ms,
         .bytes_per_ms = o->bytes_per_ms,
         .each_alone = r->spec.fault_model == LEDGER_BYZANTINE,
+        .exact = update_exact_elements(&r->spec),
         .job = {not_waited_for, run_prove, run_proves, r, away},
         .counts = &o->counts->data,
     };

@@ -8,6 +8,7 @@
 #include "llm/jobs/train/catch_up.h"
 #include "llm/jobs/train/closed_rounds.h"
 #include "llm/jobs/train/pace.h"
+#include "llm/jobs/train/residuals.h"
 #include "llm/jobs/train/runs.h"
 #include "llm/jobs/train/wire_limit.h"
 #include "llm/jobs/train/work.h"
@@ -176,6 +177,7 @@ struct run {
 
     enum program_presence program;
     struct audits audits;
+    struct residuals residuals;
     // For runs that keep state: the state with which each trainer of the last cut ended, for the round in progress.
     struct {
         uint64_t slots;
@@ -272,6 +274,7 @@ uint64_t round_committed(const struct round *round);  // slots with an acknowled
 bool round_hopeless(const struct round *round);
 uint32_t round_next_attempt(const struct round *round);                           // attempt of the next possible cut
 const struct run_member *round_member(const struct round *round, uint32_t slot);  // NULL: none
+uint32_t round_hash_count(const struct round *round);                             // a commit's `shard_count`
 // Source of a commit, which says how far it was checked.
 enum commit_source {
     COMMIT_UNCHECKED,  // its signature isn't checked
@@ -387,7 +390,7 @@ uint32_t run_waiting(const struct run *r, struct wait_entry *entries, uint32_t m
 uint32_t run_resting(const struct run *r, struct core_id ids[RUN_MEMBERS_MAX]);
 bool run_loss_decided(const struct run *r, uint64_t round, double *loss);
 bool run_manifest(const struct run *r, uint64_t round, struct manifest *manifest, uint64_t *cut_height);
-// Number of steps of a unit in the cut of `round`; 0: this peer doesn't have the cut, or it has no such slot.
-uint32_t run_unit_steps(const struct run *r, uint64_t round, uint32_t slot);
+// Gets a unit's commit from the cut of `round`. False: this peer doesn't have the cut, or it has no such slot.
+bool run_unit_commit(const struct run *r, uint64_t round, uint32_t slot, struct commit *c);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "core/check.h"
 #include "core/text.h"
+#include "gossip/reduce/sparse.h"
 #include "llm/model/compress.h"
 
 // These numbers never change; docs/reference/run-format.md lists them.
@@ -41,6 +42,7 @@ enum field {
     FIELD_PACKED = 30,
     FIELD_EPOCHS,
     FIELD_PROGRAM,  // in place of FIELD_MODEL and FIELD_EPOCHS
+    FIELD_UPDATES,
     FIELD_NAME = DESCRIPTION_SHOWN + 1,
     FIELD_HELD_OUT,
     FIELD_CLAIMS,
@@ -104,6 +106,11 @@ uint32_t run_spec_wire_bits(const struct run_spec *spec)
     return spec->steps_most ? spec->hyper.bits : 0;
 }
 
+uint8_t run_spec_update_bits(const struct run_spec *spec, bool sparse)
+{
+    return sparse ? SPARSE_VALUE_BITS : spec->hyper.bits;
+}
+
 uint32_t run_spec_places(const struct run_spec *spec)
 {
     const uint64_t others = RUN_ROUND_BYTES / spec->elements;
@@ -121,9 +128,10 @@ bool run_spec_sound(const struct run_spec *s)
 {
     char why[CONFIG_WHY_SIZE];
     const bool learns = s->program.trains ? program_fits(s) : config_learns(&s->model, run_spec_whole(s), why);
-    return learns && s->fault_model <= LEDGER_BYZANTINE && s->elements > 0 && s->elements <= UINT64_C(1) << 40 &&
-           s->rounds > 0 && s->rounds <= RUN_ROUNDS_MAX && s->tensors > 0 && s->tensors <= CONFIG_TENSORS_MAX &&
-           run_exponents_sound(s->exponents, s->tensors);
+    const bool has_size =
+        s->elements > 0 && s->elements <= UINT64_C(1) << 40 && s->tensors > 0 && s->tensors <= CONFIG_TENSORS_MAX;
+    const bool has_rules = s->fault_model <= LEDGER_BYZANTINE && s->rounds > 0 && s->rounds <= RUN_ROUNDS_MAX;
+    return learns && has_size && has_rules && run_exponents_sound(s->exponents, s->tensors);
 }
 
 static void sort_members(struct run_spec *spec)
@@ -251,6 +259,7 @@ static void put_fields(struct writer *w, const struct run_spec *spec)
         put_program(w, &spec->program);
     else
         put_rows(w, spec);
+    if (spec->updates) description_put_number(w, FIELD_UPDATES, spec->updates);
     if (spec->name[0]) description_put(w, FIELD_NAME, (struct slice){(const uint8_t *)spec->name, strlen(spec->name)});
     if (spec->held_out.tokens) put_held_out(w, spec);
     if (run_claims_any(&spec->claims)) put_claims(w, &spec->claims);
@@ -271,6 +280,7 @@ const struct core_hash *run_spec_frozen(const struct run_spec *spec)
 uint32_t run_spec_needs(const struct run_spec *spec)
 {
     if (spec->program.trains) return RUN_SPEC_LEVEL_PROGRAMS;
+    if (spec->updates) return RUN_SPEC_LEVEL_SPARSE;
     if (spec->steps_most) return RUN_SPEC_LEVEL_LINE;
     if (spec->packed || spec->epochs.count) return RUN_SPEC_LEVEL_ROWS;
     if (spec->retention.general) return RUN_SPEC_LEVEL_RETENTION;
@@ -357,6 +367,16 @@ static enum core_err read_epochs(struct reader *r, struct run_spec *spec)
     return alone && all > 0 && all <= UINT32_MAX ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }
 
+static enum core_err read_updates(struct reader *r, struct run_spec *spec)
+{
+    const uint64_t rules = read_u64(r);
+    if (rules != RUN_UPDATES_DENSE && rules != RUN_UPDATES_BY_LINE) return CORE_ERR_UNKNOWN_VERSION;
+    spec->updates = (enum run_updates)rules;
+    const bool fits_code = spec->elements <= RUN_SPARSE_ELEMENTS_MAX && spec->elements % SPARSE_BLOCK == 0;
+    const bool may_be_sparse = fits_code && !spec->retention.general && !spec->own_text[0];
+    return spec->steps_most && (rules == RUN_UPDATES_DENSE || may_be_sparse) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+}
+
 // Reads fields with their own encoding.
 static enum core_err read_parts(struct run_spec *spec, uint16_t tag, struct slice value)
 {
@@ -399,6 +419,7 @@ static enum core_err read_parts(struct run_spec *spec, uint16_t tag, struct slic
     case FIELD_PACKED: err = read_packed(&r, spec); break;
     case FIELD_EPOCHS: err = read_epochs(&r, spec); break;
     case FIELD_PROGRAM: err = program_read(&r, spec); break;
+    case FIELD_UPDATES: err = read_updates(&r, spec); break;
     case FIELD_CLAIMS: err = read_claims(&r, &spec->claims); break;
     default: return tag < DESCRIPTION_SHOWN ? CORE_ERR_UNKNOWN_VERSION : CORE_ERR_OK;
     }

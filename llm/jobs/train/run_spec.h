@@ -14,7 +14,7 @@
 // Level 17: the summing members are chosen so that the busiest line carries least. Level 24: an adapter can be trained
 // with retention (llm/model/retention.h). Level 25: rows can be packed (llm/model/data.h), a run can count epochs
 // (llm/jobs/train/epochs.h), and its rounds can follow the line (llm/jobs/train/line.h). Level 29: users' programs
-// can be the trainers (llm/jobs/train/program.h).
+// can be the trainers (llm/jobs/train/program.h), and updates can be sparse (llm/jobs/train/update_code.h).
 #ifndef LLM_JOBS_TRAIN_RUN_SPEC_H
 #define LLM_JOBS_TRAIN_RUN_SPEC_H
 
@@ -43,6 +43,7 @@ enum {
     RUN_SPEC_LEVEL_ROWS = 25,
     RUN_SPEC_LEVEL_LINE = 25,
     RUN_SPEC_LEVEL_PROGRAMS = 29,
+    RUN_SPEC_LEVEL_SPARSE = 29,
     RUN_SPEC_KIND = 1,                   // in jobs/description.h
     RUN_SPEC_OLD_VERSION = 2,            // first byte of descriptions for level 0
     RUN_SPEC_LIMIT = DESCRIPTION_LIMIT,  // bytes, signature included
@@ -59,6 +60,15 @@ enum {
     RUN_WEIGHT_MAX = 16,
     RUN_EPOCHS_MAX = 1000,
     RUN_ROUND_BYTES = 256000000,
+    RUN_SPARSE_ELEMENTS_MAX = 200000000,  // a sparse round has fewer shards, and a joiner gets each sum in one message
+};
+
+// Rules of a run whose rounds follow the line. With any but the first, audits cover the shards (audit.h), and sending
+// takes a twentieth of a round (line.h).
+enum run_updates {
+    RUN_UPDATES_OLDER,
+    RUN_UPDATES_DENSE,
+    RUN_UPDATES_BY_LINE,  // each manifest says whether its round's are sparse
 };
 
 // Claims of a run's maker about its data. Nobody has checked them; "": none.
@@ -142,6 +152,7 @@ struct run_spec {
 
     // Since level 29.
     struct run_program program;
+    enum run_updates updates;
 
     // For any level above 0, since older programs pass it over.
     bool searched;  // the result also answers from the texts that it learned from ..
@@ -172,6 +183,8 @@ uint64_t run_spec_sent(const struct run_spec *spec, uint32_t members);
 // Bits of an update's element in runs whose updates and sums travel bit-packed (gossip/reduce/sum.h); 0: in whole
 // bytes.
 uint32_t run_spec_wire_bits(const struct run_spec *spec);
+// Bits to which trainers quantise their change in a sparse or a dense round.
+uint8_t run_spec_update_bits(const struct run_spec *spec, bool sparse);
 // Maximum number of members; where members may lie, as many as keep that traffic within RUN_ROUND_BYTES.
 uint32_t run_spec_places(const struct run_spec *spec);
 // Are these scales valid for tensors? Members refuse others.

@@ -161,19 +161,18 @@ bool run_manifest(const struct run *r, uint64_t round, struct manifest *manifest
     return true;
 }
 
-uint32_t run_unit_steps(const struct run *r, uint64_t round, uint32_t slot)
+bool run_unit_commit(const struct run *r, uint64_t round, uint32_t slot, struct commit *c)
 {
     struct manifest next;
     struct cut cut;
-    struct commit c;
     uint64_t height;
     struct slice value, certificate;
     if (!run_manifest(r, round + 1, &next, &height) || !height ||
         !chain_decision(r->job->chain, height, &value, &certificate) || cut_decode(value, &cut))
-        return 0;
+        return false;
     for (uint32_t i = 0; i < cut.count; i++)
-        if (!commit_read(cut.commits[i], &c) && c.slot == slot) return commit_steps(&c);
-    return 0;
+        if (!commit_read(cut.commits[i], c) && c->slot == slot) return true;
+    return false;
 }
 
 // The loss is in the round's own manifest, the next one, or the one that ends the run. That of the initial parameters

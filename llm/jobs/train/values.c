@@ -10,9 +10,10 @@
 static bool commit_fits(const struct round *round, const struct commit *c, const struct core_hash *run)
 {
     const struct run_member *m = round_member(round, c->slot);
-    return m && id_equal(&m->id, &c->trainer) && hash_equal(&c->run, run) && c->round == round->number &&
-           c->attempt == round->sums.collecting && c->shard_count == round->sums.shards &&
-           c->phase == COMMIT_ACKNOWLEDGED;
+    const bool is_member = m && id_equal(&m->id, &c->trainer);
+    const bool has_place =
+        hash_equal(&c->run, run) && c->round == round->number && c->attempt == round->sums.collecting;
+    return is_member && has_place && c->shard_count == round_hash_count(round) && c->phase == COMMIT_ACKNOWLEDGED;
 }
 
 // Does the cut continue the chain? It must name this height and the head. It must be a first cut, a subset of the cut

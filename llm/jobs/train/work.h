@@ -25,8 +25,8 @@ enum program_presence { PROGRAM_NONE, PROGRAM_LAUNCHED, PROGRAM_BY_HAND };
 
 // Takes the round's inner steps from the parameters of manifest `round`. Afterwards the blob store has each shard s of
 // the update under (run, round, attempt, BLOB_CONTRIBUTION, 0, 0, s, slot): elements tree_shard_range(elements,
-// shards, s), as sum_pack writes them. The new inner state is pending: it is stored separately, by round, until
-// WORK_APPLY says whether it counts.
+// shards, s), as update_encode writes them. A new residual is durable before the result is reported. The new inner
+// state is pending: it is stored separately, by round, until WORK_APPLY says whether it counts.
 struct work_train {
     struct core_hash run;
     struct core_hash params_hash;
@@ -45,6 +45,12 @@ struct work_train {
     bool gives_buffers;  // all members take this program's buffers (program_update.h)
     int8_t exponents[CONFIG_TENSORS_MAX];
     struct epoch_share share;  // in a run with epochs
+    bool sparse;
+    // The residual to add; zero: none. A trainer that lacks it adds none. An auditor fetches it from `trainer` during
+    // the steps, and gives up after them, but not before `patience_ms`.
+    struct core_hash residual;
+    struct core_id trainer;
+    uint64_t patience_ms;
 };
 
 // Ends this peer's WORK_TRAIN of `round` with the steps that it has taken, but at least one.
@@ -70,6 +76,7 @@ struct work_apply {
     uint32_t shards;
     uint32_t bits;
     uint32_t tensors;
+    bool sparse;      // the updates were
     bool keep_inner;  // the pending inner state counts; false: delete it
     bool evaluate;    // measure the held-out loss, too; runs from level 1 on use WORK_MEASURE instead
     int8_t exponents[CONFIG_TENSORS_MAX];
@@ -133,7 +140,8 @@ struct work_result {
         struct {
             struct core_hash update_root;  // tensors_hash_update
             struct core_hash state_in, state_out;
-            struct core_hash shards[TREE_SHARD_MAX];  // hash_bytes of each shard's blob
+            struct core_hash shards[TREE_SHARD_MAX];  // as in the commit
+            struct core_hash digest;                  // an audit's commit_digest; zero: it didn't get the residual
             double loss;                              // mean, nats a token
             uint64_t tokens;                          // tokens of the round
             uint64_t weight;                          // tokens a step

@@ -178,6 +178,9 @@ struct restore {
 bool runs_serve_file(struct runs *runs, const struct core_hash *run, const struct model_config *config,
                      const char *name, const char *kind, uint64_t round, struct snapshot_head *head)
 {
+    struct core_hash root;
+    if (run_residual_root(name, kind, &root))
+        tensor_file_offer(runs->catalog, run, &root, name, CATALOG_RESIDUAL, round, config);
     if (strcmp(kind, "params-") || snapshot_peek(&runs->rt->home, name, head) || head->round != round) return false;
     char inner[RUN_FILE_NAME];
     run_inner_name(inner, run, round, &head->inner_hash);

@@ -148,7 +148,7 @@ bool runs_idle(const struct local_run *run);  // true: nothing reads or writes i
 void runs_name_keep(struct runs *runs, struct local_run *run, const char *name);
 void runs_restore_baselines(struct runs *runs, struct local_run *run);
 // Offers the content of a params- file, and the inner state that belongs to it, so that others can fetch them by hash.
-// False: it is another file.
+// False: it is another file; a residual is offered, too.
 bool runs_serve_file(struct runs *runs, const struct core_hash *run, const struct model_config *config,
                      const char *name, const char *kind, uint64_t round, struct snapshot_head *head);
 // Finds another run's opened text that equals this one's; false: there is none.

@@ -115,6 +115,21 @@ void run_inner_name(char out[RUN_FILE_NAME], const struct core_hash *run, uint64
     snprintf(out + n, RUN_FILE_NAME - n, "/inner-%llu-%s", (unsigned long long)round, hex);
 }
 
+void run_residual_name(char out[RUN_FILE_NAME], const struct core_hash *run, uint64_t round,
+                       const struct core_hash *root)
+{
+    char hex[2 * CORE_HASH_SIZE + 1];
+    hex_encode(hex, root->bytes, CORE_HASH_SIZE);
+    run_folder_name(out, run);
+    size_t n = strlen(out);
+    snprintf(out + n, RUN_FILE_NAME - n, "/residual-%llu-%s", (unsigned long long)round, hex);
+}
+
+bool run_residual_root(const char *name, const char *kind, struct core_hash *root)
+{
+    return strcmp(kind, "residual-") == 0 && hex_decode(root->bytes, CORE_HASH_SIZE, strrchr(name, '-') + 1);
+}
+
 void run_update_name(char out[RUN_FILE_NAME], const struct core_hash *run, uint64_t round)
 {
     run_folder_name(out, run);
@@ -287,7 +302,7 @@ enum core_err snapshot_load(const struct home *h, const struct core_hash *run, c
 void run_files_each(const struct home *h, const struct core_hash *run,
                     void (*each)(void *context, const char *name, const char *kind, uint64_t round), void *context)
 {
-    static const char *const kinds[] = {"params-", "inner-", "update-", "kept-"};
+    static const char *const kinds[] = {"params-", "inner-", "update-", "kept-", "residual-"};
     char folder[RUN_FILE_NAME], path[HOME_PATH_SIZE + 256], name[RUN_FILE_NAME + 260];
     run_folder_name(folder, run);
     home_file(h, folder, path);

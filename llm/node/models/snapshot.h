@@ -51,6 +51,10 @@ struct answer_adapter snapshot_adapter(struct snapshot *s, const struct adapter 
 // Names relative to the home, at most RUN_FILE_NAME bytes.
 void run_params_name(char out[RUN_FILE_NAME], const struct core_hash *run, uint64_t round, uint32_t attempt);
 void run_inner_name(char out[RUN_FILE_NAME], const struct core_hash *run, uint64_t round, const struct core_hash *hash);
+void run_residual_name(char out[RUN_FILE_NAME], const struct core_hash *run, uint64_t round,
+                       const struct core_hash *root);
+// The root in the name of a file of run_files_each. False: it is no residual.
+bool run_residual_root(const char *name, const char *kind, struct core_hash *root);
 void run_update_name(char out[RUN_FILE_NAME], const struct core_hash *run, uint64_t round);
 
 // Durable when they return OK.

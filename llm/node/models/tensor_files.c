@@ -7,6 +7,7 @@
 static uint32_t count_parts(const void *shape, uint64_t file_size)
 {
     const struct tensor_file *f = shape;
+    if (f->kind == CATALOG_RESIDUAL) return 1;
     if (f->kind != CATALOG_INNER) return tensors_count(&f->config);
     return file_size == inner_state_size(&f->config) ? 4 : 0;
 }
@@ -14,6 +15,11 @@ static uint32_t count_parts(const void *shape, uint64_t file_size)
 static void part_place(const void *shape, uint32_t i, uint64_t file_size, uint64_t *offset, uint64_t *size)
 {
     const struct tensor_file *f = shape;
+    if (f->kind == CATALOG_RESIDUAL) {
+        *offset = 0;
+        *size = file_size;
+        return;
+    }
     if (f->kind == CATALOG_INNER) {  // a head, then three vectors (llm/model/inner_state.h)
         uint64_t vector = tensors_elements(&f->config) * sizeof(float), head = file_size - 3 * vector;
         *offset = i == 0 ? 0 : head + (i - 1) * vector;

@@ -12,6 +12,7 @@ enum catalog_kind {
     CATALOG_MOMENTUM,  // the same, behind the parameters
     CATALOG_INNER,     // a whole inner- file: head, m, v, residual
     CATALOG_UPDATE,    // int8 tensors in an update- file, one part each
+    CATALOG_RESIDUAL,  // a whole residual- file, in one part
 };
 
 struct tensor_file {

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "llm/jobs/train/update_code.h"
 #include "node/store/shared_files.h"
 
 struct search {
@@ -14,6 +15,12 @@ struct search {
 
 // ---- finding ----
 
+static bool commit_names(const struct commit *c, const struct core_hash *root)
+{
+    const bool may_be_sparse = c->shard_count >= commit_hash_count(1, true);
+    return hash_equal(&c->update_root, root) || (may_be_sparse && hash_equal(commit_residual_before(c), root));
+}
+
 static bool cut_names(struct slice value, const struct core_hash *update)
 {
     struct cut *cut = malloc(sizeof *cut);
@@ -21,12 +28,12 @@ static bool cut_names(struct slice value, const struct core_hash *update)
     bool found = false;
     if (cut && !cut_decode(value, cut))
         for (uint32_t i = 0; i < cut->count && !found; i++)
-            found = !commit_read(cut->commits[i], &c) && hash_equal(&c.update_root, update);
+            found = !commit_read(cut->commits[i], &c) && commit_names(&c, update);
     free(cut);
     return found;
 }
 
-// Does a manifest refer to these parameters, or a cut to this update?
+// Does a manifest refer to these parameters, or a cut to this update or residual?
 static bool spoken_of(const struct search *s, const struct core_hash *root, bool update)
 {
     const struct record *r = s->record;
@@ -76,6 +83,9 @@ static void look_at(void *context, const char *name, const char *kind, uint64_t 
     const bool params = strcmp(kind, "params-") == 0 || strcmp(kind, "kept-") == 0;
     if (params && !snapshot_peek(s->here->home, name, &head) && spoken_of(s, &head.params_hash, false))
         add(s, &head.params_hash, RECORD_PARAMS, name);
+    struct core_hash residual;
+    if (s->updates && run_residual_root(name, kind, &residual) && spoken_of(s, &residual, true))
+        add(s, &residual, RECORD_RESIDUAL, name);
     if (strcmp(kind, "update-") || !s->updates) return;
     int8_t *update = read_update(s->here, name);
     if (!update) return;
@@ -157,6 +167,12 @@ enum core_err record_here_write(const struct record_here *h, uint32_t index, str
         int8_t *update = read_update(h, o->file);
         if (update) err = write_tensors(h, &o->root, update, 1, w);
         free(update);
+    } else if (o->kind == RECORD_RESIDUAL) {
+        uint8_t *bytes;
+        size_t size;
+        if (home_read(h->home, o->file, update_residual_bytes(&h->spec), &bytes, &size)) return CORE_ERR_OK;
+        err = record_write_object(w, &o->root, &(struct slice){bytes, size}, 1);
+        free(bytes);
     } else {
         struct snapshot *s;
         if (snapshot_load(h->home, &h->run, o->file, &h->spec.model, false, &s)) return CORE_ERR_OK;

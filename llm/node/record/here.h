@@ -8,12 +8,12 @@
 #include "ledger/record/write.h"
 #include "llm/record/story.h"
 
-enum record_object_kind { RECORD_PARAMS, RECORD_UPDATE, RECORD_STORED };
+enum record_object_kind { RECORD_PARAMS, RECORD_UPDATE, RECORD_RESIDUAL, RECORD_STORED };
 
 struct record_object {
     struct core_hash root;
     enum record_object_kind kind;
-    char file[RUN_FILE_NAME];  // for parameters and updates
+    char file[RUN_FILE_NAME];  // unless it is stored
 };
 
 struct record_here {
@@ -27,7 +27,8 @@ struct record_here {
     uint32_t count;
 };
 
-// Finds those that the record refers to; own updates only with `updates`. For runs on private data it finds none.
+// Finds those that the record refers to; own updates and residuals only with `updates`. For runs on private data it
+// finds none.
 CORE_MUST_USE enum core_err record_here_find(struct record_here *h, const struct record *r, bool updates);
 // Skips an object that has been deleted or damaged meanwhile.
 CORE_MUST_USE enum core_err record_here_write(const struct record_here *h, uint32_t index, struct record_writer *w);

@@ -148,8 +148,8 @@ static enum core_err apply(struct apply_job *j, struct compute *compute)
     if (j->program)
         program_outer_exponents(j->program, j->result.apply.exponents);
     else
-        compress_next_exponents(&j->spec.model, j->spec.hyper.bits, run_spec_wire_bits(&j->spec), w->exponents, largest,
-                                w->weight, j->result.apply.exponents);
+        compress_next_exponents(&j->spec.model, run_spec_update_bits(&j->spec, w->sparse), run_spec_wire_bits(&j->spec),
+                                w->exponents, largest, w->weight, j->result.apply.exponents);
     err = snapshot_save_end(&file, j->to);
     if (!err && w->evaluate) err = evaluate(j, compute);
     return err;

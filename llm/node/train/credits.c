@@ -70,7 +70,7 @@ static void look_back(struct counting *r, const struct cut *cut)
     const uint32_t found = a->found_count;
     if (cut->round != r->looks->head.round) return;
     (void)audits_cut(a, &r->looks->head, cut);
-    if (a->found_count == found || a->judged.verdict != AUDIT_WRONG) return;
+    if (a->found_count == found || !audits_unit_is_wrong(a)) return;
     const struct audited_round *e = audits_round_of(a, &a->judged_unit);
     const uint32_t slot = a->judged_unit.slot;
     count_unit(r, &e->ids[slot], r->kind, r->looks->units[e->round % (AUDIT_LATE + 2)][slot], true);

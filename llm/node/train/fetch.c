@@ -242,8 +242,9 @@ void work_fetch_start(struct work_parts *p, struct local_run *run, const struct 
         report(p, j, CORE_ERR_OK);
         return;
     }
+    const bool is_first = w->what == FETCH_PARAMS && w->round == 0;
     const bool made =
-        w->what == FETCH_PARAMS && w->round == 0 && !spec->program.trains &&
+        is_first && !spec->program.trains &&
         (!spec->continues || runs_snapshot_file(p->runs, &spec->from, spec->from_round, &w->object, j->source_name));
     const bool text = w->what == FETCH_DATASET && (spec->own_text[0] || shared_store_has(p->store, &w->object));
     if (made || text) {

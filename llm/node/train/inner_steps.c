@@ -1,6 +1,9 @@
 #include "llm/node/train/inner_steps.h"
 
+#include <unistd.h>
+
 #include "core/check.h"
+#include "core/philox.h"
 #include "core/signed.h"
 #include "node/compute/compute.h"
 #include "llm/node/models/model_kernels.h"
@@ -56,4 +59,23 @@ enum core_err inner_steps_take(struct inner_steps *s, struct compute *compute, s
     if (run_spec_whole(spec) && !compute->place.gpu) compute_leave(compute, NULL, NULL);
     s->trace = hash_end(&control.trace);
     return err;
+}
+
+enum core_err inner_steps_pretend(struct inner_steps *s, uint32_t step_ms, struct train_result *result)
+{
+    const struct run_spec *spec = s->spec;
+    const uint32_t dealt = spec->epochs.count ? s->share.steps : s->steps.count;
+    *result = (struct train_result){.loss = 1, .weight = (uint64_t)s->windows * spec->model.context};
+    do {
+        usleep((useconds_t)(UINT64_C(1000) * step_ms * s->windows / spec->model.batch));
+        if (atomic_load(s->cancelled)) return CORE_ERR_INTERRUPTED;
+    } while (++result->steps < (s->most ? s->most : dealt) && !atomic_load(s->hurried));
+    result->tokens = result->weight * result->steps;
+    struct rng rng = rng_from(s->round, s->slot);
+    for (int8_t *block = s->update; block < s->update + spec->elements; block += TENSORS_ALIGN) {
+        const uint64_t bits = rng_u64(&rng);
+        for (uint32_t i = 0; i < TENSORS_ALIGN; i++) block[i] = (int8_t)(2 * (int)(bits >> i & 7) - 7);
+    }
+    s->trace = hash_bytes(s->update, TENSORS_ALIGN);
+    return CORE_ERR_OK;
 }

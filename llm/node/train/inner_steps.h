@@ -9,5 +9,7 @@ struct compute;
 // UNKNOWN_VERSION: this program doesn't know the run's numerics profile; errors of the trainer.
 CORE_MUST_USE enum core_err inner_steps_take(struct inner_steps *s, struct compute *compute,
                                              struct train_result *result);
+// MYCEL_FAULT=step=MS: waits in place of the steps, and draws the update from the round and the slot. INTERRUPTED.
+CORE_MUST_USE enum core_err inner_steps_pretend(struct inner_steps *s, uint32_t step_ms, struct train_result *result);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include "gossip/reduce/sum.h"
 #include "gossip/reduce/tree.h"
-#include "llm/jobs/train/pace.h"
+#include "llm/jobs/train/line.h"
 #include "llm/jobs/train/runs.h"
 #include "node/control/control_server.h"
 #include "llm/node/models/run_names.h"
@@ -100,6 +100,15 @@ static void add_group(struct flows *f, uint32_t level, uint32_t group)
     }
 }
 
+// Each member sends its whole update to all others.
+static void add_sparse(struct flows *f)
+{
+    const struct manifest *m = f->status->head;
+    for (const struct run_member *to = m->members; to < m->members + m->member_count; to++)
+        for (uint32_t i = 0; i < m->member_count && !gone(f, to->slot); i++)
+            add(f, m->members[i].slot, to->slot, 0, line_sent_sparse(f->status->spec, 2));
+}
+
 static bool goes_on(const struct run_status *status)
 {
     const struct manifest *head = status->head;
@@ -150,7 +159,8 @@ enum core_err map_flows(const struct peer *peer, const struct map_runs *runs, st
         if (!peer_run_find(peer, &runs->run[f.run], &status) || !goes_on(&status)) continue;
         f.status = &status;
         f.plan = status.plan;
-        for (uint32_t level = 0; level < f.plan->levels; level++)
+        if (status.head->sparse) add_sparse(&f);
+        for (uint32_t level = 0; level < f.plan->levels && !status.head->sparse; level++)
             for (uint32_t group = 0; group < f.plan->group_count[level]; group++) add_group(&f, level, group);
     }
     return f.failed ? CORE_ERR_NO_MEMORY : CORE_ERR_OK;

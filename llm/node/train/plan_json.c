@@ -46,6 +46,12 @@ json_t *plan_line_json(const struct run_spec *spec)
                      "round_bytes", (json_int_t)line_sent(spec, spec->member_count));
 }
 
+json_t *plan_sparse_json(const struct run_spec *spec)
+{
+    if (spec->updates != RUN_UPDATES_BY_LINE || spec->member_count > LINE_SPARSE_MEMBERS) return json_null();
+    return json_integer((json_int_t)line_sent_sparse(spec, spec->member_count));
+}
+
 json_t *plan_places_json(const struct run_spec *spec)
 {
     const uint32_t places = wire_limit_places(spec, spec->member_count);

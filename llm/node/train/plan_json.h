@@ -12,6 +12,8 @@ struct run_spec;
 json_t *plan_json(const struct peer *peer, const struct local_run *run);
 // Limits of a run whose rounds follow the line; null for other runs.
 json_t *plan_line_json(const struct run_spec *spec);
+// Bytes that a member sends in a sparse round; null: these members won't have any.
+json_t *plan_sparse_json(const struct run_spec *spec);
 // The most trainers whose sums can travel; null: that is no limit.
 json_t *plan_places_json(const struct run_spec *spec);
 

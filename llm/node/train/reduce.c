@@ -25,12 +25,12 @@ static enum core_err reduce(struct reduce_job *j)
     struct sum_input inputs[WORK_INPUTS_MAX];
     for (uint32_t i = 0; i < j->work.count; i++) {
         const struct work_input *in = &j->work.inputs[i];
-        if (j->inputs[i]->size != sum_bytes(in->bits, j->work.elements)) return CORE_ERR_MALFORMED;
+        if (j->inputs[i]->size != work_input_bytes(&j->work, i)) return CORE_ERR_MALFORMED;
         inputs[i] = (struct sum_input){.data = j->inputs[i]->data, .bits = in->bits, .weight = in->weight};
     }
     j->out = blob_new(sum_bytes(j->work.bits, j->work.elements), j->slabs);
     if (!j->out) return CORE_ERR_NO_MEMORY;
-    enum core_err err = sum_reduce(j->out->data, j->work.bits, inputs, j->work.count, j->work.elements);
+    enum core_err err = work_reduce_compute(&j->work, inputs, j->work.count, j->out->data);
     if (j->parts->self->fault_sum) j->out->data[0] ^= 1;
     return err;
 }

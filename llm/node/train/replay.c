@@ -6,7 +6,7 @@
 
 #include "core/check.h"
 #include "llm/jobs/train/epochs.h"
-#include "llm/jobs/train/pace.h"
+#include "llm/jobs/train/line.h"
 #include "node/compute/devices.h"
 #include "llm/node/train/train_data.h"
 #include "node/runtime.h"
@@ -14,6 +14,7 @@
 #include "node/store/shared_store.h"
 #include "node/store/transfers.h"
 #include "llm/node/train/inner_steps.h"
+#include "llm/node/train/residual_fetch.h"
 #include "store/object.h"
 #include "llm/node/models/model_kernels.h"
 #include "llm/node/models/tensor_files.h"
@@ -33,6 +34,9 @@ struct replay {
     char params_name[RUN_FILE_NAME];               // "": in the store
     bool inner_here;                               // in the run's folder; false: in the store
     struct core_hash tensors[CONFIG_TENSORS_MAX];  // tensors of the computed update
+    bool checks_shards;
+    struct work_train unit;  // as far as its shards depend on it
+    struct residual_fetch residual;
     struct replay_result result;
 };
 
@@ -90,6 +94,14 @@ static enum core_err find_own_text(struct replay *r)
     return CORE_ERR_NOT_FOUND;
 }
 
+static enum core_err check_shards(struct replay *r, const int8_t *update)
+{
+    struct core_hash digest;
+    const enum core_err err = residual_fetch_digest(&r->residual, update, &r->job.job.cancelled, &digest);
+    if (!err) r->result.shards = update_compare(&r->task.commit, &digest);
+    return err;
+}
+
 static enum core_err take_steps(struct replay *r, struct compute *compute)
 {
     struct inner_state state = {0};
@@ -116,12 +128,14 @@ static enum core_err take_steps(struct replay *r, struct compute *compute)
                                     .share = epochs_share(&r->task.manifest, &r->spec, r->task.commit.slot),
                                     .params = params,
                                     .exponents = r->task.manifest.exponents,
+                                    .sparse = r->task.manifest.sparse,
                                     .state = carries ? &state : NULL,
                                     .update = update,
                                     .cancelled = &r->job.job.cancelled};
         err = inner_steps_take(&steps, compute, &result);
     }
     if (!err) r->result.root = tensors_hash_update(&r->spec.model, update, r->tensors);
+    if (!err && r->checks_shards) err = check_shards(r, update);
     if (!err && carries) {
         const struct core_hash left = inner_state_hash(&state);
         r->result.state_differs = !hash_equal(&left, &r->task.commit.state_out);
@@ -198,6 +212,7 @@ static void steps_finished(struct worker_job *job)
 {
     struct replay *r = (struct replay *)job;
     r->computing = false;
+    residual_fetch_end(&r->residual);
     run_text_release(&r->text);
     r->result.equal = !job->err && hash_equal(&r->result.root, &r->task.commit.update_root);
     if (job->err || r->cancelled || r->result.equal) {
@@ -221,6 +236,9 @@ static void submit(struct replay *r)
                                  .undo = steps_undo,
                                  .finished = steps_finished};
     if (r->task.run->text.state == RUN_TEXT_READY) r->text = run_text_hold(&r->task.run->text);
+    r->checks_shards = r->spec.updates && update_work_of(&r->task.manifest, &r->task.commit, &r->unit);
+    r->unit.patience_ms = line_residual_ms(&r->task.manifest);
+    if (r->checks_shards) residual_fetch_begin(&r->residual, r->parts, &r->spec, &r->unit);
     r->computing = true;
     devices_submit(r->parts->devices, &r->job);
 }

@@ -9,8 +9,7 @@
 #ifndef LLM_NODE_TRAIN_REPLAY_H
 #define LLM_NODE_TRAIN_REPLAY_H
 
-#include "llm/jobs/train/commit.h"
-#include "llm/jobs/train/manifest.h"
+#include "llm/jobs/train/update_code.h"
 #include "llm/node/train/held_out.h"
 #include "node/parts.h"
 
@@ -34,7 +33,8 @@ struct replay_result {
     char why[CONFIG_WHY_SIZE];  // details of `err`; "": none
     bool equal;                 // the updates are equal
     bool state_differs;         // for runs that keep inner state: the resulting state isn't the one in the commit
-    struct core_hash root;      // root of the update computed here
+    enum shards_verdict shards;
+    struct core_hash root;  // root of the update computed here
     // The first tensor that differs; `differs` false: unknown.
     bool differs;
     uint32_t tensor;

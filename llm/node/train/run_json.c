@@ -12,6 +12,7 @@
 #include "node/control/names.h"
 #include "llm/node/train/program/order.h"
 #include "llm/node/train/run_json.h"
+#include "llm/node/train/speedup_json.h"
 #include "llm/node/train/train_order.h"
 #include "node/net/network.h"
 #include "node/compute/devices.h"
@@ -280,6 +281,8 @@ json_t *run_json(struct runs *runs, const struct local_run *run, const struct ru
     put(o, "resting", resting_now(runs, &run->id));
     put(o, "liars", liars_json(runs, &run->id));
     put(o, "disputes", json_integer((json_int_t)status->disputes));
+    put(o, "sparse", json_boolean(head && head->sparse));
+    put(o, "speedup", speedup_json(runs, run, round));
     program_order_show(o, spec, head);
     return o;
 }
@@ -324,6 +327,9 @@ static void put_steps(json_t *o, const struct runs *runs, const struct local_run
     const bool goes_on = m->round < manifest_rounds(m, &run->spec);
     put(o, "steps", known ? json_integer(manifest_steps(&opened, &run->spec).count) : json_null());
     put(o, "next_steps", goes_on ? json_integer(manifest_steps(m, &run->spec).count) : json_null());
+    put(o, "sparse", json_boolean(known && opened.sparse));
+    put(o, "next_sparse", json_boolean(goes_on && m->sparse));
+    put(o, "speedup", speedup_json(runs, run, m->round));
     put(o, "send_s", m->send_ms ? json_number(m->send_ms / 1e3) : json_null());
     put(o, "step_s", m->step_us ? json_number(m->step_us / 1e6) : json_null());
 }

@@ -17,14 +17,14 @@
 #include "node/store/catalog.h"
 #include "node/store/shared_store.h"
 #include "llm/node/train/inner_steps.h"
-#include "llm/node/train/update_shards.h"
+#include "llm/node/train/residual_fetch.h"
 #include "llm/node/train/work.h"
 #include "llm/node/models/model_kernels.h"
 #include "llm/node/models/tensor_files.h"
 
 struct train_job {
     struct device_job device_job;
-    struct work_parts *parts;  // for a worker: home only; the rest belongs to the loop
+    struct work_parts *parts;  // for a worker: home and store only; the rest belongs to the loop
     struct work_train work;
     struct run_spec spec;
     struct run_text text;   // held
@@ -32,13 +32,13 @@ struct train_job {
     char from_name[RUN_FILE_NAME];
     struct run_inner *inner;  // output; NULL: the run keeps no inner state
     int8_t *update;           // out
-    struct blob *shards[TREE_SHARD_MAX];
-    _Atomic uint64_t began_us;  // begin of the steps; 0: not yet
-    _Atomic uint32_t taken;     // number of steps taken; ..
-    _Atomic uint64_t first_us;  // .. end of the first one, ..
-    _Atomic uint64_t last_us;   // .. and of the last one
-    _Atomic bool hurried;       // the others have finished: the steps so far are enough
-    struct buffer_pool *slabs;  // memory for the shards that peers of this host can read; NULL: not needed
+    struct update_shards shards;
+    struct residual_fetch residual;  // for an audit
+    _Atomic uint64_t began_us;       // begin of the steps; 0: not yet
+    _Atomic uint32_t taken;          // number of steps taken; ..
+    _Atomic uint64_t first_us;       // .. end of the first one, ..
+    _Atomic uint64_t last_us;        // .. and of the last one
+    _Atomic bool hurried;            // the others have finished: the steps so far are enough
     struct work_result result;
 };
 
@@ -97,6 +97,7 @@ static enum core_err train(struct train_job *j, struct compute *compute)
                                 .share = j->work.share,
                                 .params = j->from->params,
                                 .exponents = j->work.exponents,
+                                .sparse = j->work.sparse,
                                 .state = j->inner ? &j->inner->state : NULL,
                                 .update = j->update,
                                 .cancelled = &j->device_job.job.cancelled,
@@ -105,7 +106,9 @@ static enum core_err train(struct train_job *j, struct compute *compute)
                                 .step_context = j};
     struct train_result result;
     atomic_store(&j->began_us, node_clock_us());
-    err = inner_steps_take(&steps, compute, &result);
+    const uint32_t pretended_ms = j->parts->self->fault_step_ms;
+    err =
+        pretended_ms ? inner_steps_pretend(&steps, pretended_ms, &result) : inner_steps_take(&steps, compute, &result);
     if (err) return err;
     if (j->parts->self->fault_slow) sleep(3);
     if (j->parts->self->fault_update && !j->work.audit) spoil(&j->spec.model, j->update);
@@ -117,9 +120,9 @@ static enum core_err train(struct train_job *j, struct compute *compute)
     j->result.train.weight = result.weight;
     j->result.train.text_root = j->text.own_root;
     j->result.train.text_tokens = j->text.data.train_size / data_token_size(&j->spec.model);
-    return j->work.audit
-               ? CORE_ERR_OK
-               : update_shards_cut(&j->spec, &j->work, j->update, j->slabs, j->shards, j->result.train.shards);
+    if (!j->work.audit) return update_shards_cut(j->parts, &j->spec, &j->work, j->update, &j->shards);
+    if (!j->spec.updates) return CORE_ERR_OK;
+    return residual_fetch_digest(&j->residual, j->update, steps.cancelled, &j->result.train.digest);
 }
 
 static void train_run(struct device_job *device_job, struct compute *compute)
@@ -135,10 +138,7 @@ static void train_undo(struct device_job *device_job)
     j->inner = NULL;
     free(j->update);
     j->update = NULL;
-    for (int s = 0; s < TREE_SHARD_MAX; s++) {
-        blob_release(j->shards[s]);
-        j->shards[s] = NULL;
-    }
+    update_shards_release(&j->shards);
 }
 
 // ---- storing the result ----
@@ -216,9 +216,10 @@ static void train_done(struct worker_job *job)
         run->training = NULL;
         j->work.attempt = j->result.attempt = run->train_asked.attempt;
     }
+    residual_fetch_end(&j->residual);
     if (run) run->device = j->device_job.device;
     if (job->err == CORE_ERR_NO_MEMORY && run) compute_why(&j->device_job.device->compute, run->trouble);
-    if (!job->err && !j->work.audit) job->err = update_shards_put(p->blobs, &j->work, j->shards);
+    if (!job->err && !j->work.audit) job->err = update_shards_put(p, &j->spec, &j->work, &j->shards, &j->result);
     if (!job->err && run && !j->work.audit) {
         char name[RUN_FILE_NAME];
         run->trouble[0] = 0;
@@ -240,7 +241,7 @@ static void train_done(struct worker_job *job)
     if (device_job_counts(&j->device_job)) work_done(p->protocol, &j->result);
     snapshot_release(j->from);
     run_inner_release(j->inner);
-    for (int s = 0; s < TREE_SHARD_MAX; s++) blob_release(j->shards[s]);
+    update_shards_release(&j->shards);
     free(j->update);
     run_text_release(&j->text);
     free(j);
@@ -365,7 +366,7 @@ void work_train_start(struct work_parts *p, struct local_run *run, const struct 
                                         .finished = train_done};
     j->parts = p;
     j->work = *w;
-    j->slabs = p->devices->peers > 1 ? blobs_slabs(p->blobs) : NULL;
+    j->shards.slabs = p->devices->peers > 1 ? blobs_slabs(p->blobs) : NULL;
     j->spec = run->spec;
     j->text = run_text_hold(&run->text);
     j->result = failed;
@@ -373,5 +374,6 @@ void work_train_start(struct work_parts *p, struct local_run *run, const struct 
     run->training = &j->device_job.job;
     run->trained = false;
     run->train_asked = *w;
+    if (w->audit) residual_fetch_begin(&j->residual, p, &j->spec, &j->work);
     devices_submit(p->devices, &j->device_job);
 }

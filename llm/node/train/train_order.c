@@ -144,6 +144,11 @@ static double round_s(const struct devices *all, const struct run_spec *spec)
     return steps_s / USUAL_SHARE + BESIDE_STEPS_S;
 }
 
+double train_order_step_s(const struct devices *devices, const struct run_spec *spec)
+{
+    return (round_s(devices, spec) - BESIDE_STEPS_S) / spec->hyper.inner_steps;
+}
+
 static double rounds_in(const struct devices *all, const struct run_spec *spec, double seconds)
 {
     const double rounds = floor(seconds / round_s(all, spec));

@@ -16,6 +16,8 @@ bool train_order_read(struct work_parts *p, struct session *s, const struct trai
                       struct run_spec *spec);
 // The time that a run with that description is expected to take, if the other members are as fast as this peer.
 double train_order_expected_s(const struct devices *devices, const struct run_spec *spec);
+// Expected time for one step on this peer.
+double train_order_step_s(const struct devices *devices, const struct run_spec *spec);
 // Reads the request's claims about its data; none given: empty. Fails the session if they aren't valid.
 bool train_order_claims(struct session *s, const struct train_request *r, struct run_claims *claims);
 // Sets the members that would take part now. TOO_LARGE, with the numbers in `why`: members may lie, so each would have

@@ -30,6 +30,7 @@
 #include "llm/node/models/run_names.h"
 #include "llm/node/train/run_inputs.h"
 #include "llm/node/train/run_json.h"
+#include "llm/node/train/speedup_json.h"
 #include "llm/node/train/train_data.h"
 #include "llm/node/train/train_order.h"
 #include "llm/node/train/train_test.h"
@@ -132,8 +133,8 @@ static void prepare_run(struct worker_job *job, struct worker *w)
         job->err = CORE_ERR_TOO_LARGE;
         return;
     }
-    if (j->plan.follows_line) line_plan(spec);
     spec->elements = tensors_elements(&spec->model);
+    if (j->plan.follows_line) line_plan(spec);
     spec->tensors = tensors_count(&spec->model);
     float *params = calloc(spec->elements, sizeof *params);
     if (!params) {
@@ -225,6 +226,8 @@ static void answer_started(struct work_parts *p, struct session *s, struct local
     json_t *fields = json_object_get(plan, "plan");
     const double expected_s = train_order_expected_s(p->devices, &run->spec);
     json_object_set_new(fields, "line", plan_line_json(&run->spec));
+    json_object_set_new(fields, "sparse_bytes", plan_sparse_json(&run->spec));
+    json_object_set_new(fields, "speedup", speedup_plan_json(&run->spec, train_order_step_s(p->devices, &run->spec)));
     json_object_set_new(fields, "places", plan_places_json(&run->spec));
     json_object_set_new(fields, "test", run_test_json(&run->test));
     json_object_set_new(fields, "general", general_json(j));

@@ -81,7 +81,7 @@ static void ended(void *context, const struct replay_result *r)
     const char *state = v->state_breaks    ? "its initial state differs from its final state of the round before"
                         : r->state_differs ? "the replay gives a different final state than it declared"
                                            : NULL;
-    const bool equal = r->equal && !state;
+    const bool equal = r->equal && !state && r->shards != SHARDS_DIFFER;
     json_t *o = json_pack("{s:o, s:I, s:i, s:s, s:o, s:b, s:o, s:o, s:i, s:f}", "run", json_hash(&v->run->id), "round",
                           (json_int_t)v->commit.round + 1, "slot", (int)v->commit.slot, "peer", trainer_name(v, name),
                           "id", json_id(&v->commit.trainer), "equal", equal, "update_root",
@@ -95,6 +95,7 @@ static void ended(void *context, const struct replay_result *r)
         json_object_set_new(o, "tensor", json_string("unknown: the committed update can no longer be fetched"));
     }
     json_object_set_new(o, "state", state ? json_string(state) : json_null());
+    json_object_set_new(o, "shards", json_pack("s?", shards_verdict_name(r->shards)));
     session_end(v->session, equal ? 0 : core_error_exit(CORE_ERR_VERIFY_FAILED), o);
 }
 

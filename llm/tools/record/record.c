@@ -116,6 +116,13 @@ static void tell_wrong(const json_t *story)
         output_wrapped(stdout, 0, "", text);
         if (unit && (!first || round < first)) first = round;
     }
+    json_array_foreach(json_object_get(story, "withheld"), i, wrong)
+    {
+        snprintf(text, sizeof text,
+                 "Unchecked: what %s sent in round %.0f. A quorum didn't get its residual, so it had to leave.",
+                 record_member_name(wrong), field_number(wrong, "round", 0));
+        output_wrapped(stdout, 0, "", text);
+    }
     if (!first) return;
     snprintf(text, sizeof text,
              "All parameters from round %.0f on descend from wrong work; %s%.8s@%.0f goes on from before.", first,
@@ -252,6 +259,8 @@ static int verify(struct call *call, struct record_folder *f, json_t *witnesses)
         if (again)
             printf("Round %.0f, slot %.0f (%s), computed again: the same bits.\n", field_number(again, "round", 0),
                    field_number(again, "slot", 0), record_member_name(again));
+        if (strcmp(field_text(again, "shards", ""), "unchecked") == 0)
+            printf("The bytes that it sent are unchecked: the record lacks its residual.\n");
     }
     json_decref(story);
     return status;

@@ -1,6 +1,7 @@
 #include "llm/tools/record/record_proof.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "llm/record/verify.h"
@@ -38,6 +39,9 @@ static void tell(const struct call *call, const json_t *story)
     char text[LINE_SIZE];
     const char *name = field_text(story, "name", "");
     const json_t *again = json_object_get(story, "replay");
+    const char *verdict = "Computed again it gives the same bits: the proof accuses wrongly.";
+    if (strcmp(field_text(again, "shards", ""), "unchecked") == 0)
+        verdict = "Its steps give the same bits. The bytes that it sent are unchecked: the record lacks its residual.";
     char found[80] = "";
     const double judges = field_number(story, "judges", 0);
     if (judges > 0) snprintf(found, sizeof found, "%.0f members, a quorum, computed something else. ", judges);
@@ -47,7 +51,7 @@ static void tell(const struct call *call, const json_t *story)
              call->args.words[0], field_text(story, "trainer", "?"), field_text(story, "id", ""),
              field_text(story, "mesh_name", ""), field_text(story, "mesh", ""), field_number(story, "round", 0),
              field_number(story, "slot", 0), name, *name ? ", " : "", field_text(story, "run", ""), found,
-             again ? "Computed again it gives the same bits: the proof accuses wrongly."
+             again ? verdict
                    : "All signatures are right. Whether the work is wrong says --replay --objects DIR, where DIR is an "
                      "exported record of the run.");
     output_wrapped(stdout, 0, "", text);

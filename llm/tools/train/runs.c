@@ -196,6 +196,9 @@ static void print_one_run(const json_t *run, const struct output *out)
            text_count(a, field_number(run, "tokens", 0)), text_count(b, field_number(run, "tokens_per_s", 0)),
            text_things(peers, field_number(run, "peers", 0), "peer"),
            text_bytes(text, field_number(run, "bytes_sent", 0)));
+    if (field_true(run, "sparse")) printf("%-9s sparse, since the lines are thin\n", "updates");
+    if (follow_describe_speedup(text, sizeof text, json_object_get(run, "speedup")))
+        output_wrapped(stdout, 10, "speed-up  ", text);
     printf("%-9s %s\n", "params", field_text(run, "params_hash", "-"));
     print_slots(run, out);
     const json_t *idle = json_object_get(run, "not_training"), *member;
@@ -274,6 +277,10 @@ static void print_verdict(const json_t *answer, const struct output *out)
     printf("  replayed   %s\n", field_text(answer, "replayed_root", "-"));
     const char *state = field_text(answer, "state", NULL);
     if (state) printf("  its state: %s\n", state);
+    const char *shards = field_text(answer, "shards", "");
+    if (strcmp(shards, "different") == 0) printf("  it sent other bytes than these steps give\n");
+    if (strcmp(shards, "unchecked") == 0)
+        printf("  the bytes that it sent are unchecked: no member has its residual\n");
     if (equal || !field_text(answer, "tensor", NULL)) return;
     printf("  first tensor that differs: %s\n", field_text(answer, "tensor", "?"));
     printf("    committed  %s\n    replayed   %s\n", field_text(answer, "tensor_hash", "-"),

@@ -84,6 +84,7 @@ class Member:
         self.schedule: Schedule | None = None
         self._connection = connection
         self._own_steps = self._divergences = self._seed = 0
+        self._speedup = 0.0  # the last one that was said
         self._said: set[str] = set()
         self._state = State(training.model)
         self._describe(training)
@@ -194,6 +195,8 @@ class Member:
                               "change it within the loop over the loader, or evaluate after model.eval()")
         if not self.is_done:
             self.unit, self.taken = self._channel.next(), 0
+        if self.unit:
+            self._tell_lines(self.unit)
         self.reload()
         if self.unit is None and not self.is_done:
             self.is_done = True
@@ -201,6 +204,19 @@ class Member:
             say(self.name, f"done; this script took {self._own_steps:,} of {self.steps:,} steps; the result's hash is {self._channel.result}")
             if self._connection.mesh is None:
                 launch.leave()
+
+    def _tell_lines(self, unit: _training.Unit) -> None:
+        """The speed-up is said once it is measured, and again when it has doubled or halved."""
+        if unit.sparse:
+            self.say_once("the lines are thin, so the members send sparse updates")
+        if not unit.speedup or self._speedup / 2 <= unit.speedup["times"] <= 2 * self._speedup:
+            return
+        self._speedup, fastest = unit.speedup["times"], unit.speedup["fastest"]
+        if self._speedup < 1:
+            say(self.name, f"{fastest} alone would be quicker: together the members take {1 / self._speedup:.1f} times as long")
+        else:
+            shared = "; less where peers share cores" if unit.speedup["shared_host"] else ""
+            say(self.name, f"together {self._speedup:.1f} times as soon as {fastest} alone, the fastest member{shared}")
 
     def reload(self) -> None:
         """Undoes the steps since `fetch`."""

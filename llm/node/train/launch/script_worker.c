@@ -127,8 +127,8 @@ static void note_failure(struct script *s, const struct warm_channel *c)
 static bool run_goes_on(const struct script *s)
 {
     struct run_status status;
-    return peer_run_find(s->parts->protocol->peer, &s->run, &status) && status.active && !status.given_up &&
-           (!status.head || status.head->state == RUN_RUNNING);
+    if (!peer_run_find(s->parts->protocol->peer, &s->run, &status)) return false;
+    return status.active && !status.given_up && (!status.head || status.head->state == RUN_RUNNING);
 }
 
 static void ended(struct warm_channel *c)

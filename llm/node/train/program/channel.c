@@ -12,7 +12,7 @@
 #include "llm/node/train/program/order.h"
 #include "llm/node/train/program/verbs.h"
 #include "llm/node/train/run_json.h"
-#include "llm/node/train/update_shards.h"
+#include "llm/node/train/speedup_json.h"
 #include "llm/node/train/work.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
@@ -86,7 +86,8 @@ static void update_made(struct exchange *x)
     struct program_seat *seat = x->run->seat;
     seat->is_exchanging = false;
     if (seat->exchanged == seat->unit) {
-        x->result.err = x->job.err ? x->job.err : update_shards_put(x->parts->blobs, &x->work, x->shards);
+        x->result.err =
+            x->job.err ? x->job.err : update_shards_put(x->parts, &x->run->spec, &x->work, &x->shards, &x->result);
         x->result.train.step_us = seat->channel.step_us;
         seat->channel.step_us = 0;
         work_done(x->parts->protocol, &x->result);
@@ -124,11 +125,11 @@ static json_t *unit_json(const struct exchange *x, const struct manifest *head)
 {
     const struct run_spec *spec = &x->run->spec;
     const uint32_t epoch = x->work.share.positions.range[0].from / spec->program.epoch_steps;
-    return json_pack("{s:{s:I, s:I, s:I, s:I, s:i, s:o, s:I}}", "unit", "round", (json_int_t)head->round, "epoch",
-                     (json_int_t)epoch, "first", (json_int_t)head->first_step, "dealt",
+    return json_pack("{s:{s:I, s:I, s:I, s:I, s:i, s:o, s:I, s:b, s:o}}", "unit", "round", (json_int_t)head->round,
+                     "epoch", (json_int_t)epoch, "first", (json_int_t)head->first_step, "dealt",
                      (json_int_t)program_deal(head, spec).dealt, "members", (int)head->member_count, "loss",
-                     manifest_has_loss(head, spec) ? json_number(head->loss) : json_null(), "rows",
-                     (json_int_t)x->rows);
+                     manifest_has_loss(head, spec) ? json_number(head->loss) : json_null(), "rows", (json_int_t)x->rows,
+                     "sparse", head->sparse, "speedup", speedup_json(x->parts->runs, x->run, head->round));
 }
 
 static void unit_written(struct exchange *x)

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "llm/jobs/train/program_update.h"
-#include "llm/node/train/update_shards.h"
 #include "node/runtime.h"
 
 // There is room for all rows of an epoch, but only the pages that are written take memory.
@@ -46,6 +45,9 @@ static void write_state(struct worker_job *job, struct worker *w)
         job->err = snapshot_load(&x->parts->rt->home, &x->work.run, x->state_name, &spec->model, false, &x->state);
     if (job->err) return;
     program_state_write(&spec->program, x->state->params, x->memory->bytes);
+    int8_t *residual = update_shards_load_residual(x->parts, spec, &x->work);
+    if (residual) update_anticipate(spec, residual, (void *)x->memory->bytes);
+    free(residual);
     uint32_t *rows = (void *)(x->memory->bytes + x->memory->rows_at);
     const struct epoch_ranges *positions = &x->work.share.positions;
     for (uint32_t i = 0; i < positions->count; i++)
@@ -65,9 +67,11 @@ static void make_update(struct worker_job *job, struct worker *w)
     if (x->steps && program_quantise(&spec->program, &x->work, x->steps, x->memory->bytes, update)) {
         x->result.train.tokens = x->steps * x->result.train.weight;
         x->result.train.loss = x->loss;
+    } else {
+        x->work.residual = (struct core_hash){0};  // an empty update stays empty
     }
     x->result.train.update_root = tensors_hash_update(&spec->model, update, NULL);
-    job->err = update_shards_cut(spec, &x->work, update, NULL, x->shards, x->result.train.shards);
+    job->err = update_shards_cut(x->parts, spec, &x->work, update, &x->shards);
     free(update);
 }
 
@@ -78,7 +82,7 @@ static void finish(struct worker_job *job)
     struct exchange *x = (struct exchange *)job;
     snapshot_release(x->state);
     if (job->err != CORE_ERR_INTERRUPTED) x->done(x);
-    for (uint32_t s = 0; s < TREE_SHARD_MAX; s++) blob_release(x->shards[s]);
+    update_shards_release(&x->shards);
     program_memory_release(x->memory);
     x->run->users--;
     free(x);

@@ -4,6 +4,7 @@
 #define LLM_NODE_TRAIN_PROGRAM_EXCHANGE_H
 
 #include "llm/node/models/runs.h"
+#include "llm/node/train/update_shards.h"
 #include "node/compute/worker.h"
 #include "node/parts.h"
 
@@ -30,7 +31,7 @@ struct exchange {
     // ---- results ----
     uint64_t rows;
     struct work_result result;
-    struct blob *shards[TREE_SHARD_MAX];
+    struct update_shards shards;
     // ---- the job's own ----
     struct snapshot *state;
     char state_name[RUN_FILE_NAME];

@@ -406,7 +406,7 @@ static void a_split_run_is_seen_by_all(void **state)
 // nobody else is (the simulator fails where an honest one is; varied seeds have audits beside all faults).
 static void wrong_work_is_found(void **state)
 {
-    for (enum sim_wrong wrong = WRONG_STEP; wrong < WRONG_KINDS; wrong++) {
+    for (enum sim_wrong wrong = WRONG_STEP; wrong < WRONG_SHARD; wrong++) {
         struct sim_report report;
         const struct sim_options options = {.nodes = 6, .rounds = 16, .seed = 3, .audits = 50, .wrong = wrong};
         if (!sim_run(&options, &report)) print_error("kind %d: %s\n", (int)wrong, report.what);

@@ -3,6 +3,8 @@
 
 #include "unit_test.h"
 
+#include "llm/jobs/train/speedup.h"
+
 enum { HOMES = 4, ELEMENTS = 2442240 };    // an adapter of SmolLM2-135M
 enum { HOME_LINE = 2500, STEP_MS = 128 };  // 20 Mbit/s; 128 tokens at 500 GFLOP/s
 
@@ -132,6 +134,62 @@ static void only_adapters_of_several_members_get_few_bits(void **state)
     }
 }
 
+static struct run_spec newer_spec_of(uint32_t rounds)
+{
+    struct run_spec s = spec_of(rounds);
+    s.level = RUN_SPEC_LEVEL_SPARSE;
+    s.hyper.warmup_steps = 0;
+    line_plan(&s);
+    return s;
+}
+
+static void sparse_updates_take_a_twentieth_within_16_rounds(void **state)
+{
+    struct run_spec s = newer_spec_of(600);
+    s.members[3].at[0] = 12000;
+    s.members[3].at[2] = -16000;
+    struct manifest m = first_of(&s);
+    close_round(&s, &m, homes, STEP_MS);
+    assert_true(m.sparse);
+    assert_int_equal(m.send_ms, 3 * 248040 / 2304);  // all are on one host
+    m.members[3].host.bytes[0] = 1;
+    close_round(&s, &m, homes, STEP_MS);
+    assert_int_equal(m.send_ms, 322 + 4 * 20);
+    assert_in_range(line_wanted(&m, &s), 60, 64);  // 19 * 402 / 128; a reported time is up to a sixteenth short
+    s = newer_spec_of(60);
+    for (m = first_of(&s); m.round < manifest_rounds(&m, &s);) close_round(&s, &m, homes, STEP_MS);
+    assert_int_equal(m.round, 1 + 295 / (300 / 16));
+}
+
+// Dense updates take 2,594,880 bytes of each line, and five steps 640 ms.
+static void the_choice_follows_the_lines_without_flapping(void **state)
+{
+    const uint64_t rates[] = {0, 18432, 14336, 18432, 57344, 73728, 18432};
+    const bool sparse[] = {false, false, true, true, true, false, false};
+    const struct run_spec s = newer_spec_of(600);
+    struct manifest m = first_of(&s);
+    for (size_t i = 0; i < sizeof rates / sizeof *rates; i++) {
+        close_round(&s, &m, (uint64_t[]){rates[i], rates[i], rates[i], rates[i]}, STEP_MS);
+        assert_int_equal(m.sparse, sparse[i]);
+    }
+    for (uint32_t slot = HOMES; slot <= 8; slot++) {
+        m.members[m.member_count++].slot = slot;
+        close_round(&s, &m, homes, STEP_MS);
+        assert_int_equal(m.sparse, m.member_count <= 8);
+    }
+}
+
+static void the_plan_knows_when_one_is_quicker(void **state)
+{
+    const struct run_spec s = newer_spec_of(64);
+    assert_float_equal(speedup_planned(&s, 0.1, 0), 4, 0.001);
+    // 32 s of steps, two dense rounds of 1.04 s, and 15.5 sparse ones of 0.32 s.
+    assert_float_equal(speedup_planned(&s, 0.1, HOME_LINE), 4 * 32 / (32 + 2.08 + 4.99), 0.01);
+    // Steps of 5 ms leave 4.8 s for these 16.7 MB.
+    assert_in_range(speedup_break_even(&s, 0.005), 3000, 3900);
+    assert_int_equal(speedup_break_even(&s, 10), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -141,6 +199,9 @@ int main(void)
         cmocka_unit_test(a_run_with_a_time_limit_uses_it),
         cmocka_unit_test(scales_follow_the_steps),
         cmocka_unit_test(only_adapters_of_several_members_get_few_bits),
+        cmocka_unit_test(sparse_updates_take_a_twentieth_within_16_rounds),
+        cmocka_unit_test(the_choice_follows_the_lines_without_flapping),
+        cmocka_unit_test(the_plan_knows_when_one_is_quicker),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
