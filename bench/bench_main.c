@@ -13,6 +13,7 @@
 #include "bench/mesh_node.h"
 #include "bench/report.h"
 #include "bench/tasks.h"
+#include "bench/tokens.h"
 #include "bench/user_kernels.h"
 #if __has_include("bench/step.h")
 #include "bench/step.h"
@@ -50,6 +51,7 @@ static const struct entry table[] = {
 #if HAS_LEARN
     {"learn", bench_learn, false, NULL},
 #endif
+    {"tokens", bench_tokens, false, BENCH_TOKENS_PARTS},
     {"answer", bench_answer, false, BENCH_ANSWER_PARTS},
     {"kernel", bench_user_kernels, false, BENCH_USER_KERNELS_NAMES " " BENCH_USER_KERNELS_ISAS},
     {"map", bench_map, false, BENCH_MAP_PARTS},

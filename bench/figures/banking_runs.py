@@ -62,12 +62,12 @@ def phases_of(peer: Peer, run: str, number: int) -> Result:
     return {phase: mean(one[phase] for one in members) for phase in members[0]} | {"measured": min(one["measuring"] for one in members)}
 
 
-def train(peer: Peer, parts: Parts, epochs: int, rate: str, every: int) -> Result:
+def train(peer: Peer, parts: Parts, epochs: int, rate: str, every: int, **more: Any) -> Result:
     """The request of `train --epochs N --held-out FILE --no-general --no-search`, with `every` rounds between two losses over all
     held-out rows, for which the command has no flags."""
     data, rounds = banking_rows.documents(parts["train"]), []
     request = {"model": "model", "epochs": epochs, "general": False, "no_search": True, "held_out_from": len(data),
-               "val_every": every, "val_windows": len(parts["held-out"])}
+               "val_every": every, "val_windows": len(parts["held-out"])} | more
     with tempfile.TemporaryFile() as file:
         file.write(data + banking_rows.documents(parts["held-out"]))
         file.flush()
@@ -79,7 +79,7 @@ def train(peer: Peer, parts: Parts, epochs: int, rate: str, every: int) -> Resul
             if "plan" in answer:
                 began, used = time.monotonic(), processor_s(peer.pid())
             elif answer.get("round") and "loss" in answer:
-                rounds.append({key: answer.get(key) or 0 for key in ("round", "seconds", "tokens", "peers", "steps", "round_bytes")} |
+                rounds.append({key: answer.get(key) or 0 for key in ("round", "seconds", "tokens", "peers", "steps", "round_bytes", "sparse")} |
                               {"loss": answer["val_loss"]} | phases_of(peer, answer["run"], answer["round"]))
                 print(f"round {answer['round']} of {answer['rounds']}: {answer['seconds']} s, held out {answer['val_loss']}", file=sys.stderr)
     expect(answer.get("state") == "done", f"the run didn't end well: {answer}")

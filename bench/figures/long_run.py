@@ -19,7 +19,7 @@ KINDS = ("journal", "decisions", "record", "parameters", "the rest")
 def kind_of(name: str) -> str:
     """Which of KINDS a file of a home is."""
     file = os.path.basename(name)
-    if file.startswith(("params-", "kept-", "inner-", "update-")):
+    if file.startswith(("params-", "kept-", "inner-", "update-", "residual-")):
         return "parameters"
     if name.startswith("record/"):
         return "record"

@@ -64,14 +64,14 @@ def train(args: argparse.Namespace, world: World, peers: list[Peer], epochs: int
 
 def measure_loss(args: argparse.Namespace, world: World, speeds: list[float]) -> None:
     alone = train(args, world, [world.peer("none")], args.alone_epochs, [0])
-    peers = start_lab(world, len(speeds))
+    peers = world.lab_on_hosts(len(speeds), len(speeds), "--rate", args.rate) if args.thin else start_lab(world, len(speeds))
     for peer in peers:
         peer.run("lend", "models")  # the scripts are started by hand
     epochs = args.epochs or args.alone_epochs
     together = train(args, world, peers, epochs, [args.step * max(speeds) / speed for speed in speeds])
-    print_head("model", "speeds", "rows, against alone", "alone", "together", "ratio", "rounds", "shares")
+    print_head("model", "speeds", "rows, against alone", "alone", "together", "ratio", "rounds", "sparse", "shares")
     print_row(args.model, args.speeds, f"{epochs / args.alone_epochs:.1f}", f"{alone:.4f}", f"{together:.4f}", f"{together / alone:.3f}",
-              peers[0].round(args.model), shares_of(peers[0], args.model))
+              peers[0].round(args.model), peers[0].show(args.model)["sparse"], shares_of(peers[0], args.model))
 
 
 def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
@@ -80,7 +80,8 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     parser.add_argument("--step", type=float, default=0.1, help="seconds of the fastest member's step")
     parser.add_argument("--steps", type=int, default=6000, help="time: of the run")
     parser.add_argument("--parameters", type=int, default=460_800, help="time: as PEFT's default LoRA on SmolLM2-135M")
-    parser.add_argument("--rate", default="20mbit", help="time: of each line")
+    parser.add_argument("--rate", default="20mbit", help="of each line")
+    parser.add_argument("--thin", action="store_true", help="loss: on lines of --rate, so that updates become sparse; needs root")
     parser.add_argument("--model", choices=("gpt", "batchnorm", "lora"), default="gpt")
     parser.add_argument("--data", default=os.path.join(ROOT, ".cache", "data"), help="loss: the folder of the plays, Fashion-MNIST or BANKING77")
     parser.add_argument("--alone-epochs", type=int, default=5)
