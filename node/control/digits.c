@@ -1,8 +1,8 @@
 #include "node/control/digits.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #include "core/bytes.h"
 #include "core/check.h"
@@ -11,12 +11,14 @@ enum { HEX_SIZE = 2 * CORE_HASH_SIZE + 1, SHOWN = 8, MORE = 4 };
 
 bool digits_begin(const char *text, const void *hash, size_t size)
 {
-    char hex[HEX_SIZE];
-    const size_t length = strlen(text);
-    check(size <= CORE_HASH_SIZE);
-    if (length == 0 || length > 2 * size) return false;
-    hex_encode(hex, hash, size);
-    return strncasecmp(hex, text, length) == 0;
+    // Callers try every job of their queues, so this ends at the first digit that differs.
+    const uint8_t *bytes = hash;
+    size_t at = 0;
+    for (; text[at] && at < 2 * size; at++) {
+        const int digit = at % 2 ? bytes[at / 2] & 15 : bytes[at / 2] >> 4;
+        if (tolower((unsigned char)text[at]) != "0123456789abcdef"[digit]) return false;
+    }
+    return at > 0 && !text[at];
 }
 
 void digits_add(struct digits_list *list, size_t typed, const void *hash, size_t size, const char *name)

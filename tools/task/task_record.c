@@ -100,6 +100,38 @@ static size_t list_records(const char *top, const char *id, const char *command,
     return count;
 }
 
+static char *link_of(const char *top, const char *id, char out[TASK_PATH])
+{
+    snprintf(out, TASK_PATH, "%s/.by-id/%.*s", top, ID_DIGITS, id);
+    return out;
+}
+
+// An error only leaves the record to be searched for.
+static void link_record(const char *top, const char *name)
+{
+    char link[TASK_PATH], target[NAME_SIZE + sizeof "../"];
+    snprintf(target, sizeof target, "../%s", name);
+    make_folders(link_of(top, name, link));
+    if (access(link, F_OK) == 0) return;  // another command may be using it
+    (void)unlink(link);
+    (void)!symlink(target, link);
+}
+
+// False: no record's id begins with `id`, or several do.
+static bool find_record(const char *top, const char *id, char folder[TASK_PATH])
+{
+    struct core_hash whole;
+    struct entry *entries;
+    if (hex_decode(whole.bytes, CORE_HASH_SIZE, id) && access(link_of(top, id, folder), F_OK) == 0) return true;
+    const bool is_found = list_records(top, id, NULL, &entries) == 1;
+    if (is_found) {
+        snprintf(folder, TASK_PATH, "%s/%s", top, entries[0].name);
+        link_record(top, entries[0].name);
+    }
+    free(entries);
+    return is_found;
+}
+
 // A search looks at every record, so a file's time tells when the last one was.
 static bool is_sweep_due(const char *top)
 {
@@ -125,6 +157,7 @@ static void remove_old_records(const char *top)
         if (count - i < RECORDS_MAX &&
             (is_being_made || (bytes <= ALL_BYTES_MAX && entries[i].changed_s + KEPT_S > time(NULL))))
             continue;
+        (void)unlink(link_of(top, entries[i].name, path));
         snprintf(path, sizeof path, "%s/%s", top, entries[i].name);
         folder_remove(path);
     }
@@ -167,13 +200,9 @@ static bool open_files(struct task_record *r)
 bool task_record_open(const struct call *call, const char *id, struct task_record *r)
 {
     char top[TOP_SIZE], path[FILE_PATH];
-    struct entry *entries = NULL;
     *r = (struct task_record){0};
-    if (find_top(call, top) && list_records(top, id, NULL, &entries) == 1) {
-        snprintf(r->folder, sizeof r->folder, "%s/%s", top, entries[0].name);
-        r->order = json_load_file(path_of(r, "order", path), 0, NULL);
-    }
-    free(entries);
+    if (!find_top(call, top) || !find_record(top, id, r->folder)) return false;
+    r->order = json_load_file(path_of(r, "order", path), 0, NULL);
     return r->order && open_files(r);
 }
 
@@ -196,6 +225,7 @@ void task_record_begin(const struct call *call, const char *id, const char *comm
     make_folders(path);
     r->order = json_dump_file(order, path, JSON_COMPACT) == 0 ? json_incref(order) : NULL;
     if (!r->order || !open_files(r)) report_trouble(call, r);
+    if (r->order) link_record(top, strrchr(r->folder, '/') + 1);
 }
 
 void task_record_close(struct task_record *r)

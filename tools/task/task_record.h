@@ -13,6 +13,8 @@
 //              total    the text of a reduced task's total
 //              cancel   JSON: the task, if that command has ended it
 //              end      JSON: the task, once all its results were fetched
+//   .by-id/ID           a symbolic link to the record, which spares a search through all names. A record of 1.4 or
+//                       older gets it when a search has found the record
 #ifndef TOOLS_TASK_TASK_RECORD_H
 #define TOOLS_TASK_TASK_RECORD_H
 
@@ -31,7 +33,7 @@ struct task_record {
     bool cut;     // this command has added output without its middle
 };
 
-// Finds the record of the only task whose id begins so.
+// Finds the record of the only task whose id begins so. Only a whole id finds it without a search.
 bool task_record_open(const struct call *call, const char *id, struct task_record *r);
 // Opens the task's record, or creates it with `order`. `command`: its key, or NULL. Prints a note if it can't. A task
 // that `is_new` has none to look for.

@@ -37,7 +37,8 @@ static bool peer_has(const struct call *call, const char *id)
 int task_view_open(struct call *call, const char *id, struct task_view *v)
 {
     *v = (struct task_view){0};
-    if (task_record_open(call, id, &v->record) && !peer_has(call, id)) v->task = task_record_last_state(&v->record);
+    // The peer comes first, since it completes the id, and a whole id needs no search among the records.
+    if (!peer_has(call, id) && task_record_open(call, id, &v->record)) v->task = task_record_last_state(&v->record);
     v->removed = v->task;
     int status = 0;
     if (!v->removed) {
