@@ -54,7 +54,8 @@ uint32_t atlas_item_after_at(const struct atlas_item *item);
 // Sites, hosts, sockets with their memory, and GPUs. In a large mesh the hosts of a site that are alike are drawn once,
 // unless `all`.
 void atlas_boxes_hardware(struct atlas_boxes *b, const struct atlas_snapshot *s, bool all);
-// The snapshot's total around its sites, hosts and members, if it has one.
-void atlas_boxes_sum_tree(struct atlas_boxes *b, const struct atlas_snapshot *s);
+// The snapshot's total around its sites, hosts and members, if it has one. A host's title has the first digits of its
+// id, or with `names_hosts` the names of its peers.
+void atlas_boxes_sum_tree(struct atlas_boxes *b, const struct atlas_snapshot *s, bool names_hosts);
 
 #endif

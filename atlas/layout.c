@@ -251,7 +251,7 @@ enum core_err atlas_layout_make(const struct atlas_snapshot *s, const struct atl
 {
     *out = (struct atlas_layout){.devices = m->devices, .all = !m->collapse_above};
     if (m->devices) atlas_boxes_hardware(&out->boxes, s, out->all);
-    atlas_boxes_sum_tree(&out->boxes, s);
+    atlas_boxes_sum_tree(&out->boxes, s, m->names_hosts);
     if (out->boxes.failed) return CORE_ERR_NO_MEMORY;
     atlas_boxes_place(&out->boxes, m->box_columns);
     const uint32_t n = s->peer_count ? s->peer_count : 1;

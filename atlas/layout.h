@@ -15,6 +15,7 @@ struct atlas_metrics {
     double aspect;  // of the picture (atlas/arrange.h)
     uint32_t label_columns;   // maximum length of labels
     bool devices;             // the picture is the hardware, in place of the map
+    bool names_hosts;         // as for atlas_boxes_sum_tree
     uint32_t box_columns;     // width of nested boxes
     uint32_t collapse_above;  // with more peers than this, a site of more than ATLAS_FOLD peers is folded into one box;
                               // 0: never

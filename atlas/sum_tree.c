@@ -8,12 +8,13 @@
 #include "atlas/total.h"
 #include "core/bytes.h"
 
-enum { SUMS_SIZE = ATLAS_SUBTOTAL_MAX + 40 };
+enum { SUMS_SIZE = ATLAS_SUBTOTAL_MAX + 40, NAMES_COLUMNS = 24, HOST_TITLE_SIZE = NAMES_COLUMNS + 24 };
 
 struct drawing {
     struct atlas_boxes *b;
     const struct atlas_snapshot *s;
     const json_t *total;
+    bool names_hosts;
     uint32_t cursor;   // the peer that was found last; members come in the order of the peers
     uint32_t lacking;  // members without an answer, or without the subtotal that they should have
 };
@@ -52,6 +53,38 @@ static uint32_t mark_of(struct drawing *d, const json_t *member)
     return 0;
 }
 
+struct name_list {
+    char text[NAMES_COLUMNS + 1];
+    uint32_t left_out;
+};
+
+static void add_name(struct name_list *l, const char *name)
+{
+    char label[ATLAS_LABEL_MAX + 1];
+    const size_t used = strlen(l->text), size = atlas_label(label, name, ATLAS_LABEL_MAX);
+    if (l->left_out || used + strlen(", ") + size > NAMES_COLUMNS)
+        l->left_out++;
+    else
+        snprintf(l->text + used, sizeof l->text - used, "%s%s", used ? ", " : "", label);
+}
+
+// "host of p1, p2 +3". It names peers without a share, too, so that a host has one title in all sites and trees.
+static void name_host(char title[HOST_TITLE_SIZE], const struct atlas_snapshot *s, const json_t *host)
+{
+    const uint64_t id = strtoull(text_of(host, "host"), NULL, 16);
+    const json_t *members = json_object_get(host, "members");
+    struct name_list names = {0};
+    for (uint32_t i = 0; id && i < s->peer_count; i++)
+        if (s->peers[i].host == id && s->peers[i].state != ATLAS_LEFT) add_name(&names, s->peers[i].name);
+    const bool is_in_mesh = names.text[0];
+    for (size_t i = 0; !is_in_mesh && i < json_array_size(members); i++)
+        add_name(&names, text_of(json_array_get(members, i), "name"));
+    if (names.left_out)
+        snprintf(title, HOST_TITLE_SIZE, "host of %s +%u", names.text, names.left_out);
+    else
+        snprintf(title, HOST_TITLE_SIZE, "host of %s", names.text);
+}
+
 static void add_host(struct drawing *d, uint32_t site, const json_t *host, bool has_siblings)
 {
     char sums[SUMS_SIZE], name[ATLAS_LABEL_MAX + 1];
@@ -59,7 +92,12 @@ static void add_host(struct drawing *d, uint32_t site, const json_t *host, bool 
     const bool has_subtotals =
         text_of(d->total, "value")[0] && !json_is_true(json_object_get(d->total, "inconsistent"));
     const bool adds_up = has_siblings && json_array_size(members) > 1;  // else the line above or below has its sums
-    const uint32_t box = atlas_boxes_add(d->b, site, ITEM_HOST, "host %.6s%s", text_of(host, "host"),
+    char title[HOST_TITLE_SIZE];
+    if (d->names_hosts)
+        name_host(title, d->s, host);
+    else
+        snprintf(title, sizeof title, "host %.6s", text_of(host, "host"));
+    const uint32_t box = atlas_boxes_add(d->b, site, ITEM_HOST, "%s%s", title,
                                          adds_up ? sums_text(sums, d, ": ", host, "subtotal") : "");
     size_t i;
     json_array_foreach(members, i, member)
@@ -108,9 +146,9 @@ static void add_site(struct drawing *d, uint32_t total, const json_t *site)
     add_traffic(d, box, site);
 }
 
-static void add_tree(struct atlas_boxes *b, const struct atlas_snapshot *s, const json_t *total)
+static void add_tree(struct atlas_boxes *b, const struct atlas_snapshot *s, const json_t *total, bool names_hosts)
 {
-    struct drawing d = {.b = b, .s = s, .total = total};
+    struct drawing d = {.b = b, .s = s, .total = total, .names_hosts = names_hosts};
     char sums[SUMS_SIZE];
     const json_t *site;
     size_t i;
@@ -146,14 +184,14 @@ static json_t *total_of_flows(const struct atlas_snapshot *s)
     return total;
 }
 
-void atlas_boxes_sum_tree(struct atlas_boxes *b, const struct atlas_snapshot *s)
+void atlas_boxes_sum_tree(struct atlas_boxes *b, const struct atlas_snapshot *s, bool names_hosts)
 {
     if (s->total) {
-        add_tree(b, s, s->total);
+        add_tree(b, s, s->total, names_hosts);
     } else if (s->flow_count && !s->path_of[0] && !s->loop_count) {
         json_t *total = total_of_flows(s);
         b->failed |= !total;
-        if (total) add_tree(b, s, total);
+        if (total) add_tree(b, s, total, names_hosts);
         json_decref(total);
     }
 }

@@ -550,6 +550,7 @@ static enum core_err write_map(struct map *m, FILE *out)
 
 static enum core_err draw(struct map *m, FILE *out)
 {
+    if (m->o->only_tree && m->l.boxes.count) return write_boxes(m, out);
     write_legend(m, out);
     enum core_err err = m->o->devices ? CORE_ERR_OK : write_map(m, out);
     if (!err) err = write_boxes(m, out);
@@ -565,6 +566,7 @@ enum core_err atlas_text_write(const struct atlas_snapshot *s, const struct atla
     m.columns = o->columns < LEAST_COLUMNS ? LEAST_COLUMNS : o->columns > MOST_COLUMNS ? MOST_COLUMNS : o->columns;
     struct atlas_metrics metrics = atlas_metrics_text;
     metrics.devices = o->devices;
+    metrics.names_hosts = o->only_tree;
     metrics.box_columns = m.columns;
     if (o->all) metrics.collapse_above = 0;
     enum core_err err = atlas_layout_make(s, &metrics, &m.l);

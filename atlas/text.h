@@ -13,6 +13,7 @@ struct atlas_text_options {
     bool color;        // ANSI colours
     bool devices;      // the hardware, in place of the map
     bool all;          // no site is folded, and links and flows are listed one by one
+    bool only_tree;    // if there is an aggregation tree, nothing else; it calls hosts by their peers' names
 };
 
 // CORE_ERR_NO_MEMORY; write errors are in `out`.

@@ -233,10 +233,10 @@ def count_words(tour: Tour) -> None:
 
 
 def show_tree(tour: Tour) -> None:
-    """Prints the aggregation tree of the newest task, without the map around it."""
+    """Prints the aggregation tree of the newest task."""
     newest = max(tour.ask("task", "ls")["tasks"], key=lambda task: (task["created"], bool(task.get("targets"))))
     picture = tour.mycel("map", "--task", newest["id"][:8], peer=1, show=True)
-    tour.screen.write(picture[picture.index("aggregation tree"):].partition("sums of the task")[0].rstrip())
+    tour.screen.write(picture.rstrip())
 
 
 def count_primes(tour: Tour) -> None:

@@ -34,7 +34,7 @@ static bool read_account(const uint8_t *text, size_t size)
     if (is_account) subtotal_add(&twice, 1, subtotal_bytes(&told.subtotal));
     check(!is_account || (twice.size <= SUBTOTAL_BYTES_MAX && told.route_count <= ACCOUNT_ROUTES_MAX));
     struct atlas_boxes boxes = {0};
-    atlas_boxes_sum_tree(&boxes, &(struct atlas_snapshot){.total = json});
+    atlas_boxes_sum_tree(&boxes, &(struct atlas_snapshot){.total = json}, true);
     atlas_boxes_place(&boxes, 80);
     free(boxes.items);
     json_decref(json);

@@ -16,11 +16,13 @@ static const char *const forms[FORMS] = {"ascii", "svg", "png", "dot", "json"};
 static enum core_err draw(const struct call *call, const struct atlas_snapshot *s, enum form form, FILE *out, char *why)
 {
     const bool devices = args_has(&call->args, "hw"), all = args_has(&call->args, "all");
+    const bool asks_for_tree = args_has(&call->args, "task") && !devices && !all;
     const struct atlas_text_options o = {.columns = picture_columns(call),
                                          .utf8 = output_utf8(),
                                          .color = call->out.color && !args_has(&call->args, "output"),
                                          .devices = devices,
-                                         .all = all};
+                                         .all = all,
+                                         .only_tree = asks_for_tree && !args_has(&call->args, "output")};
     if (form == FORM_TEXT) return atlas_text_write(s, &o, out);
     struct atlas_metrics metrics = atlas_metrics_svg;
     struct atlas_layout l;

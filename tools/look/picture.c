@@ -43,6 +43,7 @@ static bool is_drawn(const char *path)
         size_t at;
         const char *text;
     } forms[] = {{0, "<svg xmlns=\"http://www.w3.org/2000/svg\" role=\"img\" width="},
+                 {0, "aggregation tree of "},
                  {0, "graph mesh {\nlabel="},
                  {0, "{\"schema\":1,\"mesh\":"},
                  {0, "{\"displayTimeUnit\":\"ms\",\"traceEvents\":[{\"ph\":\"M\",\"name\":\"process_name\""},
