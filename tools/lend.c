@@ -96,6 +96,8 @@ static void print_lending(const json_t *answer)
     const char *python = field_text(answer, "lend_python", "none");
     if (strcmp(python, "none") != 0) printf("python   %s\n", python);
     print_limits(answer);
+    if (json_is_false(json_object_get(answer, "shows_load")))
+        printf("load     private; members see it if you start this peer with --show load\n");
     const json_t *resting = json_object_get(answer, "resting");
     if (!json_is_object(resting)) {
         printf("It helps the others when you don't need the machine yourself.\n");

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Pictures of the page of `mycel open`, docs/pictures/open-NAME-WIDTH-THEME.webp: five machines train a small model, and SmolLM2
+"""Pictures of the chat of `mycel open`, docs/pictures/open-chat-WIDTH-THEME.webp: in a mesh of five machines, SmolLM2
 answers from a table that was attached. Called by build/pictures/shots.sh, which sees to what it needs."""
 import json
 import os
@@ -46,16 +46,10 @@ def main() -> int:
             world.member(name, first)
         until(lambda: list(first.states().values()) == ["alive"] * 5, "all are alive")
         first.run("model", "add", MODEL, guard=900)
-        first.run("train", "--data", world.file("text", "the quick brown fox. " * 20000), "--model", "small", "--name", "krume", "--rounds", "60", "--inner-steps", "1", "--detach")
         shown = Browser(find(), world.path("browser"))
         shown.look(1280, 800)
         shown.open(json.loads(next_line(world.start("--home", first.home, "open", "--no-browser", "--json").stdout))["link"])
-        shown.wait("document.querySelectorAll('#map .working').length === 5", guard=600)
-        until(lambda: first.json("runs")["runs"][0]["round"] >= 12, "12 rounds are closed", guard=900)
-        for width, dark in ((1280, False), (1280, True), (360, False)):
-            view(shown, folder, "home", width, dark)
-        first.run("runs", "cancel", first.json("runs")["runs"][0]["id"])
-        shown.look(1280, 800)
+        shown.wait("document.getElementById('rooms')?.hidden === false")
         shown.value("go('talk')")
         shown.wait("document.getElementById('model').value")
         node = shown.call("Runtime.evaluate", expression="document.getElementById('attach')")["result"]["objectId"]

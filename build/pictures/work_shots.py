@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Pictures of the screens Work and Machines, docs/pictures/open-NAME-WIDTH-light.webp: four hosts on two sites, made of network namespaces,
+"""Pictures of the screens Home, Work and Machines, docs/pictures/open-NAME-WIDTH-light.webp: four hosts on two sites, made of network namespaces,
 run a reduced task. Needs root. Called by build/pictures/shots.sh."""
 import json
 import os
@@ -44,6 +44,11 @@ def main() -> int:
             shown.value(f"go('{name}'), look()")
             for width in (1280, 390):
                 view(shown, folder, name, width, False, 1000 if name == "work" else 0)
+        for sample in range(30):
+            peers[2].run("task", "run", "--detach", "--send", "simulate.sh", "--", "sh", "simulate.sh", str(1000 + sample))
+        shown.value("go('home')")
+        shown.wait("document.getElementById('news').textContent.includes('30 jobs')")
+        view(shown, folder, "home", 1280, False, 640)
         for complaint in shown.complaints():
             print(f"the page complains: {complaint}", file=sys.stderr)
     finally:

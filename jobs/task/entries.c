@@ -213,6 +213,16 @@ bool task_entry_is_unfetched(const struct job *job, uint32_t index)
     return !job_ended(job) && (index >= q->count || q->rows[index].state <= ENTRY_OPEN);
 }
 
+enum task_entry_stage task_entry_stage(const struct job *job, uint32_t index)
+{
+    const struct task_queue *q = queue_of(job);
+    struct task_part_result result;
+    if (!task_entry_is_unfetched(job, index)) return TASK_STAGE_GONE;
+    if (index >= q->count || !task_part_result(job, index, &result)) return TASK_STAGE_UNFINISHED;
+    if (task_entry_is_ordered(&q->rows[index], TASK_ORDER_TAKE)) return TASK_STAGE_GONE;
+    return result.outcome == TASK_PART_FAILED ? TASK_STAGE_FAILED : TASK_STAGE_COMPLETE;
+}
+
 bool task_entry_may_be_held(const struct job *job, uint32_t index)
 {
     const struct task_queue *q = queue_of(job);

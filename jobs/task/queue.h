@@ -107,10 +107,14 @@ struct task_entry {
     uint32_t ended_ago;      // number of entries that have ended after it
 };
 
+// COMPLETE and FAILED entries have a result that waits to be fetched.
+enum task_entry_stage { TASK_STAGE_UNFINISHED, TASK_STAGE_COMPLETE, TASK_STAGE_FAILED, TASK_STAGE_GONE };
+
 // Indexes count the decided entries by their parts, and then the pending ones. False, NULL: there are fewer.
 bool task_entry_at(const struct job *job, uint32_t index, struct task_entry *entry);
 const struct core_hash *task_entry_id(const struct job *job, uint32_t index);
 bool task_entry_is_unfetched(const struct job *job, uint32_t index);
+enum task_entry_stage task_entry_stage(const struct job *job, uint32_t index);
 bool task_entry_may_be_held(const struct job *job, uint32_t index);  // it is HELD, or pending
 bool task_entry_is_checked(const struct job *job, uint32_t index);   // TASK_WORK_CHECK asks about it
 // The reason why the worker with this index (task_worker_at) can't run the entry; NULL: it has named none.

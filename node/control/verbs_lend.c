@@ -85,6 +85,7 @@ void verb_lend(const struct work_parts *p, struct session *s)
     json_t *answer = lending_json(p->lending);
     check(answer);
     json_object_set_new(answer, "rest", json_string(p->self->settings.rest));
+    json_object_set_new(answer, "shows_load", json_boolean(self_shows_load(p->self)));
     json_object_set_new(answer, "paused", json_boolean(p->self->settings.paused));
     json_object_set_new(answer, "resting", rest_control_json(p->rest_control));
     session_end(s, 0, answer);

@@ -223,9 +223,7 @@ void verb_status(const struct work_parts *p, struct session *s)
     json_object_set_new(o, "answer_memory_bytes", json_integer((json_int_t)devices_lend(p->devices)));
     json_object_set_new(o, "memory_used_bytes", json_integer((json_int_t)p->blobs->bytes));
     DRIVERS_EACH(p->drivers, status, row->status(own, o));
-    uint32_t omitted;
-    json_object_set_new(o, "work", work_list_json(p, &omitted));
-    json_object_set_new(o, "work_omitted", json_integer(omitted));
+    work_list_report(p, o);
     json_object_set_new(o, "record_height",
                         json_integer((json_int_t)p->drivers->runs->decisions(p->drivers->own_runs)));
     json_object_set_new(o, "tx_bytes", json_integer((json_int_t)(stats.tx_bytes[0] + stats.tx_bytes[1])));

@@ -254,3 +254,8 @@ enum core_err self_invitations_save(const struct self *self, const struct home *
     free(bytes);
     return err;
 }
+
+bool self_shows_load(const struct self *self)
+{
+    return self->options->shows_load || charter_is_cluster(&self->charter);
+}

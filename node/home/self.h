@@ -73,4 +73,7 @@ void self_close(struct self *self);  // deletes the key from memory; the home st
 // Writes HOME/invitations.
 CORE_MUST_USE enum core_err self_invitations_save(const struct self *self, const struct home *home);
 
+// May other members see this machine's load?
+bool self_shows_load(const struct self *self);
+
 #endif

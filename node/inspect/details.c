@@ -56,7 +56,7 @@ static json_t *hardware_json(const struct work_parts *p, const struct core_id *a
 {
     json_t *o = json_pack("{s:o, s:o, s:o}", "machine", hw_machine_json(p->devices->topology), "devices",
                           hw_devices_json(p->devices), "peer", hw_peer_json(p->devices, p->self->own.name));
-    const struct core_id *only = inspect_shows_load(p->self) ? NULL : asker;
+    const struct core_id *only = self_shows_load(p->self) ? NULL : asker;
     DRIVERS_EACH(p->drivers, shards, json_object_set_new(o, "shards", row->shards(own, only)));
     DRIVERS_EACH(p->drivers, arrays, json_object_set_new(o, "arrays", row->arrays(own, only)));
     DRIVERS_EACH(p->drivers, checkpoints, json_object_set_new(o, "checkpoints", row->checkpoints(own, only)));

@@ -168,7 +168,6 @@ void clocks_told(struct inspect *all, const struct core_id *from, struct slice b
 void clocks_report(const struct clocks *clocks, struct report *r);
 
 // ---- load_verb.c ----
-bool inspect_shows_load(const struct self *self);  // to other members
 void verb_load(struct inspect *all, struct session *s);
 CORE_MUST_USE enum core_err load_asked(struct inspect *all, const struct core_id *from,
                                        const struct message_inspect_ask *ask);

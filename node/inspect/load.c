@@ -71,7 +71,7 @@ static void read_traffic(struct load_meter *m, const struct work_parts *p, uint6
 // Writes the work that runs here while there is room, and returns the number of tasks' and kernels' parts among it.
 static uint64_t write_work(struct writer *w, const struct work_parts *p)
 {
-    json_t *list = work_list_json(p, NULL), *item;
+    json_t *list = work_list_json(p), *item;
     const bool is_understood = peer_common_level(p->protocol->peer) >= LEVEL_1_3;
     uint64_t parts = 0;
     size_t i;

@@ -62,11 +62,6 @@ static bool can_answer(const struct gossip_member *m)
 
 // ---- one question ----
 
-bool inspect_shows_load(const struct self *self)
-{
-    return self->options->shows_load || charter_is_cluster(&self->charter);
-}
-
 static void drop(struct inspect *all, struct load_asking *a)
 {
     struct load_asking **link = &all->loads;
@@ -93,7 +88,7 @@ static struct load_asking *add(struct inspect *all)
 static enum core_err begin(struct inspect *all, struct load_asking *a, struct slice list, uint64_t wait_ms)
 {
     static const uint64_t hidden[LOAD_SUMS] = {[LOAD_ANSWERED] = 1, [LOAD_HIDDEN] = 1};
-    const bool shown = id_is_zero(&a->parent) || inspect_shows_load(all->parts->self);
+    const bool shown = id_is_zero(&a->parent) || self_shows_load(all->parts->self);
     const struct load_meter *own = &all->meter;
     if (shown) load_meter_read(&all->meter, all->parts);
     load_tree_close(&a->tree);

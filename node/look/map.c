@@ -144,7 +144,7 @@ struct own_part {
 // `level`: that of the asking member. `asker` NULL: this peer's owner.
 static void own_part_make(struct maps *all, uint32_t level, const struct core_id *asker, struct own_part *own)
 {
-    const bool shows_load = !asker || all->self->options->shows_load || charter_is_cluster(&all->self->charter);
+    const bool shows_load = !asker || self_shows_load(all->self);
     struct writer l = writer_over(own->links, sizeof own->links), d = writer_over(own->devices, sizeof own->devices);
     write_links(all, level >= LEVEL_HIDDEN, &l);
     if (level >= LEVEL_1_4) write_exchanges(all, shows_load ? NULL : asker, &d);

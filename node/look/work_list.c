@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "core/check.h"
@@ -67,6 +68,12 @@ static json_t *count_json(bool known, uint64_t count)
     return known ? json_integer((json_int_t)(count & INT64_MAX)) : json_null();
 }
 
+static json_t *reason_json(const struct work_item *item)
+{
+    if (!item->cause) return json_null();
+    return json_pack("{s:o, s:o}", "cause", line_json(item->cause), "remedy", line_json(item->remedy));
+}
+
 static json_t *item_json(const struct work_parts *p, const struct work_item *item, const char *id)
 {
     char name[64];
@@ -82,10 +89,7 @@ static json_t *item_json(const struct work_parts *p, const struct work_item *ite
                                      count_json(item->partial ? item->is_told : !item->uncounted, item->done), "total",
                                      count_json(item->total, item->total), "failed", count_json(true, item->failed),
                                      "left_s", runs && item->left_s > 0 ? json_number(item->left_s) : json_null()));
-    json_object_set_new(o, "waiting",
-                        runs || !item->cause ? json_null()
-                                             : json_pack("{s:o, s:o}", "cause", line_json(item->cause), "remedy",
-                                                         line_json(item->remedy)));
+    json_object_set_new(o, "waiting", runs ? json_null() : reason_json(item));
     json_object_set_new(o, "cancel",
                         item->cancel_verb ? json_pack("{s:s, s:s}", "verb", item->cancel_verb, item->cancel_field, id)
                                           : json_null());
@@ -100,7 +104,7 @@ void work_list_add(struct work_list *l, const struct work_item *item)
     hex_encode(key, item->id.data, WORK_ID_SIZE);
     l->row = json_object_get(l->by_id, key);
     if (l->row && !item->partial) json_object_update_new(l->row, item_json(l->parts, item, id));
-    if (l->row || (item->state != WORK_RUNNING && l->resting++ >= WORK_RESTING_MAX)) return;
+    if (l->row || (item->state != WORK_RUNNING && l->resting++ >= l->resting_max)) return;
     json_t *row = item_json(l->parts, item, id);
     json_object_update_new(row, json_pack("{s:[], s:i, s:i, s:n}", "hosts", "host_count", 0, "busy", 0, "busy_here"));
     if (json_array_append_new(l->rows, row) == 0 && json_object_set(l->by_id, key, row) == 0) l->row = row;
@@ -132,7 +136,7 @@ void work_list_host(struct work_list *l, const struct core_id *member, uint32_t 
 
 bool work_list_has_room(const struct work_list *l)
 {
-    return l->resting < WORK_RESTING_MAX;
+    return l->resting < l->resting_max;
 }
 
 void work_list_omit(struct work_list *l, uint32_t count)
@@ -142,6 +146,40 @@ void work_list_omit(struct work_list *l, uint32_t count)
 }
 
 // ---- the list ----
+
+static struct work_list open_list(const struct work_parts *p, uint32_t resting_max)
+{
+    return (struct work_list){.parts = p, .rows = json_array(), .by_id = json_object(), .resting_max = resting_max};
+}
+
+static void close_list(struct work_list *l)
+{
+    json_decref(l->rows);
+    json_decref(l->by_id);
+    l->rows = l->by_id = l->row = NULL;
+}
+
+static uint32_t count_omitted(const struct work_list *l)
+{
+    return l->resting > l->resting_max ? l->resting - l->resting_max : 0;
+}
+
+struct work_list work_list_for_jobs(const struct work_list *l)
+{
+    check(l->is_folded && l->queued <= WORK_QUEUED_MAX);
+    return open_list(l->parts, MIN(WORK_RESTING_MAX, WORK_QUEUED_MAX - l->queued));
+}
+
+void work_list_add_queue(struct work_list *l, const struct work_item *item, uint32_t waiting, struct work_list *jobs)
+{
+    work_list_add(l, item);
+    l->queued += jobs->resting - count_omitted(jobs);
+    if (l->row)
+        json_object_update_new(l->row, json_pack("{s:s, s:s, s:o, s:i, s:O, s:i}", "kind", "queue", "unit", "job",
+                                                 "waiting", reason_json(item), "jobs_waiting", (int)waiting, "work",
+                                                 jobs->rows, "work_omitted", (int)count_omitted(jobs)));
+    close_list(jobs);
+}
 
 static const char *text_of(const json_t *row, const char *key)
 {
@@ -165,18 +203,40 @@ static int by_state_and_age(const void *a, const void *b)
     return rests ? rests : younger ? younger : strcmp(text_of(x, "id"), text_of(y, "id"));
 }
 
-json_t *work_list_json(const struct work_parts *p, uint32_t *omitted)
+// Fills the list, and returns its sorted rows. Only its counts stay valid.
+static json_t *ask_drivers(struct work_list *l)
 {
-    struct work_list l = {.parts = p, .rows = json_array(), .by_id = json_object()};
-    DRIVERS_EACH(p->drivers, list_work, row->list_work(own, &l));
-    const size_t count = json_array_size(l.rows);
+    DRIVERS_EACH(l->parts->drivers, list_work, row->list_work(own, l));
+    const size_t count = json_array_size(l->rows);
     json_t **rows = calloc(count + 1, sizeof(json_t *)), *sorted = json_array();
-    for (size_t i = 0; rows && i < count; i++) rows[i] = json_array_get(l.rows, i);
+    for (size_t i = 0; rows && i < count; i++) rows[i] = json_array_get(l->rows, i);
     if (rows) qsort(rows, count, sizeof(json_t *), by_state_and_age);
     for (size_t i = 0; rows && i < count; i++) json_array_append(sorted, rows[i]);
-    if (omitted) *omitted = l.resting > WORK_RESTING_MAX ? l.resting - WORK_RESTING_MAX : 0;
     free(rows);
-    json_decref(l.rows);
-    json_decref(l.by_id);
+    close_list(l);
     return sorted;
+}
+
+json_t *work_list_json(const struct work_parts *p)
+{
+    struct work_list l = open_list(p, WORK_RESTING_MAX);
+    return ask_drivers(&l);
+}
+
+// Sets `work` and `work_omitted`. True: there is a long queue.
+static bool report_form(const struct work_parts *p, bool is_folded, json_t *out)
+{
+    struct work_list l = open_list(p, WORK_RESTING_MAX);
+    l.is_folded = is_folded;
+    json_object_set_new(out, "work", ask_drivers(&l));
+    json_object_set_new(out, "work_omitted", json_integer(count_omitted(&l)));
+    return l.has_long_queue;
+}
+
+void work_list_report(const struct work_parts *p, json_t *status)
+{
+    const bool has_long_queue = report_form(p, false, status);
+    json_t *folded = has_long_queue ? json_object() : json_null();
+    if (has_long_queue) (void)report_form(p, true, folded);
+    json_object_set_new(status, "folded", folded);
 }

@@ -4,6 +4,9 @@
 //
 // Several drivers may report one piece of work, as when this peer leads a loop and also holds its shards. Reports with
 // one id become one row: a report that is `partial` replaces nothing, and only adds hosts that the row lacks.
+//
+// The list has two forms. In the plain one, each job of a queue is a row. In the folded one, which people see, a long
+// queue is one row that holds a list of its jobs.
 #ifndef NODE_LOOK_WORK_LIST_H
 #define NODE_LOOK_WORK_LIST_H
 
@@ -34,6 +37,8 @@ enum work_item_state {
 
 enum {
     WORK_RESTING_MAX = 100,  // rows that aren't running; further ones are only counted
+    WORK_SHORT_QUEUE = 5,    // a queue with more jobs is long
+    WORK_QUEUED_MAX = 2000,  // jobs that aren't running, within the rows of all long queues
     WORK_HOSTS_MAX = 16,     // named in a row; further ones are only counted
     WORK_ID_SIZE = 8,        // bytes of a loop's or calls' id, and the beginning of every other
     WORK_TITLE_SIZE = 200,
@@ -63,10 +68,16 @@ struct work_list {
     json_t *rows, *by_id;
     json_t *row;       // the latest one; NULL: it was only counted
     uint32_t resting;  // rows that aren't running, listed or not
+    uint32_t resting_max;
+    uint32_t queued;  // towards WORK_QUEUED_MAX
+    bool is_folded;
+    bool has_long_queue;  // set by the queues' driver; without one, both forms are equal
 };
 
-// Asks all drivers. The caller releases the array; running work comes first, then the oldest. `omitted` may be NULL.
-json_t *work_list_json(const struct work_parts *p, uint32_t *omitted);
+// Asks all drivers. The caller releases the array; running work comes first, then the oldest.
+json_t *work_list_json(const struct work_parts *p);
+// Adds both forms to the peer's status.
+void work_list_report(const struct work_parts *p, json_t *status);
 
 // ---- for drivers ----
 void work_list_add(struct work_list *l, const struct work_item *item);
@@ -75,6 +86,10 @@ void work_list_host(struct work_list *l, const struct core_id *member, uint32_t 
 // A driver with a long queue adds rows while there is room, and counts the rest by work_list_omit.
 bool work_list_has_room(const struct work_list *l);
 void work_list_omit(struct work_list *l, uint32_t count);
+// Returns an empty list for the jobs of a long queue. work_list_add_queue takes it over, in the order of its rows.
+struct work_list work_list_for_jobs(const struct work_list *l);
+// The item counts jobs, and its `cause` is that of the `waiting` ones, also while others run.
+void work_list_add_queue(struct work_list *l, const struct work_item *item, uint32_t waiting, struct work_list *jobs);
 // The command line of a process of this machine, as a title; all users here can read it, too. "": it is gone.
 void work_title_of_process(int32_t pid, char out[WORK_TITLE_SIZE]);
 

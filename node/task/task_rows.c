@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "jobs/task/spans.h"
 #include "node/clock.h"
@@ -20,6 +21,8 @@ enum {
     PACE_MS = 60000,      // the parts that have ended within this time give the task's pace
     PARTS_A_SECOND = 32,  // with more programs, their processor time is read less often
 };
+
+static const char workers_are_busy[] = "its workers are busy with other work, or are fetching its files";
 
 // ---- who works, and how fast ----
 
@@ -96,7 +99,7 @@ static enum work_item_state explain(const struct tasks *all, const struct task_r
     } else if (status->state == RUN_PAUSED) {
         snprintf(wait->cause, sizeof wait->cause, "it comes after other tasks, and its owner's peer has to start it");
     } else if (!task_lacks_workers(all, ref, wait)) {
-        const char *cause = "its workers are busy with other work, or are fetching its files";
+        const char *cause = workers_are_busy;
         if (status->counted == status->spec->parts)
             cause = status->unsettled ? "its results are being audited or compared" : "its total is being added up";
         snprintf(wait->cause, sizeof wait->cause, "%s", cause);
@@ -142,11 +145,14 @@ static void add_task(const struct tasks *all, const struct task_ref *ref, struct
         work_list_omit(l, 1);
 }
 
+// ---- queues ----
+
 struct queue_rows {
     const struct tasks *all;
     const struct job *queue;
     struct work_list *list;
-    bool has_row[TASK_QUEUE_PARTS];
+    bool has_row[TASK_QUEUE_PARTS];  // of the running entries, ..
+    struct activity running;         // .. and their sum
 };
 
 static void add_running_entry(void *context, const struct task_span *span)
@@ -158,22 +164,117 @@ static void add_running_entry(void *context, const struct task_span *span)
     struct activity a = {0};
     note_span(&a, span);
     add_row(rows->all, &ref, &a, rows->list);
+    note_span(&rows->running, span);
     rows->has_row[span->part] = true;
 }
 
-static void add_entries(const struct tasks *all, const struct job *queue, struct work_list *l)
+// Advances `*index` to an entry that doesn't run, and whose stage is `first` to `last`. False: there is none.
+static bool find_resting(const struct queue_rows *rows, enum task_entry_stage first, enum task_entry_stage last,
+                         uint32_t *index)
+{
+    for (; *index < TASK_QUEUE_PARTS && task_entry_id(rows->queue, *index); ++*index) {
+        const enum task_entry_stage stage = task_entry_stage(rows->queue, *index);
+        if (!rows->has_row[*index] && stage >= first && stage <= last) return true;
+    }
+    return false;
+}
+
+// Returns their number, with the omitted ones.
+static uint32_t add_resting_entries(const struct queue_rows *rows, enum task_entry_stage first,
+                                    enum task_entry_stage last)
 {
     static const struct activity none;
-    struct queue_rows rows = {.all = all, .queue = queue, .list = l};
     struct task_ref ref;
-    task_spans(queue, all->rt->now_ms, node_wall_ms(), add_running_entry, &rows);
-    for (uint32_t i = 0; i < TASK_QUEUE_PARTS && task_entry_id(queue, i); i++) {
-        if (rows.has_row[i] || !task_entry_is_unfetched(queue, i)) continue;
-        if (!work_list_has_room(l))
-            work_list_omit(l, 1);
-        else if (task_ref_of_entry(queue, i, &ref) && !ref.it.status.taken)
-            add_row(all, &ref, &none, l);
+    uint32_t count = 0;
+    for (uint32_t i = 0; find_resting(rows, first, last, &i); i++, count++) {
+        if (!work_list_has_room(rows->list))
+            work_list_omit(rows->list, 1);
+        else if (task_ref_of_entry(rows->queue, i, &ref))
+            add_row(rows->all, &ref, &none, rows->list);
     }
+    return count;
+}
+
+// The reason of the oldest waiting entry. It names that entry if one of the next has another reason.
+static void explain_queue(const struct queue_rows *rows, struct task_wait *oldest, char *cause, size_t size)
+{
+    char id[TASKS_DIGITS + 1] = "", which[TASKS_DIGITS + sizeof " (job )"] = "";
+    struct task_ref ref;
+    uint32_t compared = 0;
+    for (uint32_t i = 0; find_resting(rows, TASK_STAGE_UNFINISHED, TASK_STAGE_UNFINISHED, &i); i++) {
+        struct task_wait wait = {0};
+        if (compared == WORK_RESTING_MAX || !task_ref_of_entry(rows->queue, i, &ref)) break;
+        (void)explain(rows->all, &ref, &ref.it.status, false, &wait);
+        if (compared++ == 0) {
+            *oldest = wait;
+            hex_encode(id, ref.it.id.bytes, TASKS_DIGITS / 2);
+        } else if (strcmp(wait.cause, oldest->cause) != 0) {
+            snprintf(which, sizeof which, " (job %s)", id);
+            break;
+        }
+    }
+    // The usual reason is shortened, so that it fits on the queue's line.
+    const char *text = strcmp(oldest->cause, workers_are_busy) == 0 ? "workers are busy" : oldest->cause;
+    snprintf(cause, size, "%s%s%s%s", oldest->peer, oldest->peer[0] ? " " : "", text, which);
+}
+
+// Its jobs are listed as they need attention: running, waiting, failed, and then the complete ones.
+static void add_long_queue(const struct tasks *all, const struct task_ref *queue, struct work_list *l)
+{
+    char title[WORK_TITLE_SIZE], cause[sizeof(struct task_wait)];
+    struct work_list jobs = work_list_for_jobs(l);
+    struct queue_rows rows = {.all = all, .queue = queue->job, .list = &jobs};
+    struct task_wait wait = {0};
+    task_spans(queue->job, all->rt->now_ms, node_wall_ms(), add_running_entry, &rows);
+    const uint32_t waiting = add_resting_entries(&rows, TASK_STAGE_UNFINISHED, TASK_STAGE_UNFINISHED);
+    const uint32_t failed = add_resting_entries(&rows, TASK_STAGE_FAILED, TASK_STAGE_FAILED);
+    const uint32_t done = failed + add_resting_entries(&rows, TASK_STAGE_COMPLETE, TASK_STAGE_COMPLETE);
+    const uint32_t total = rows.running.busy + waiting + done;
+    const char *example = json_string_value(json_object_get(json_array_get(jobs.rows, 0), "title"));
+    snprintf(title, sizeof title, "%u jobs%s%s", total, example ? ", such as " : "", example ? example : "");
+    enum work_item_state state = WORK_RUNNING;
+    if (!rows.running.busy || queue->job->stuck) state = done == total ? WORK_READY : WORK_WAITING;
+    if (waiting) {
+        explain_queue(&rows, &wait, cause, sizeof cause);
+    } else {
+        (void)explain(all, queue, &queue->it.status, true, &wait);
+        snprintf(cause, sizeof cause, "%s", wait.cause);
+    }
+    const struct work_item item = {.kind = WORK_OF_TASK,
+                                   .id = {queue->it.id.bytes, CORE_HASH_SIZE},
+                                   .owner = &queue->it.spec.creator,
+                                   .title = title,
+                                   .state = state,
+                                   .created_s = queue->it.spec.created_ms / 1000,
+                                   .done = done,
+                                   .total = total,
+                                   .failed = failed,
+                                   .cause = cause[0] ? cause : NULL,
+                                   .remedy = wait.remedy};
+    work_list_add_queue(l, &item, waiting, &jobs);
+    for (uint32_t i = 0; i < rows.running.host_count; i++)
+        work_list_host(l, &rows.running.hosts[i].id, rows.running.hosts[i].busy);
+}
+
+static bool is_long_queue(const struct job *queue)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; count <= WORK_SHORT_QUEUE && task_entry_id(queue, i); i++)
+        count += task_entry_stage(queue, i) != TASK_STAGE_GONE;
+    return count > WORK_SHORT_QUEUE;
+}
+
+static void add_queue(const struct tasks *all, const struct task_ref *queue, struct work_list *l)
+{
+    const bool is_long = is_long_queue(queue->job);
+    l->has_long_queue |= is_long;
+    if (is_long && l->is_folded) {
+        add_long_queue(all, queue, l);
+        return;
+    }
+    struct queue_rows rows = {.all = all, .queue = queue->job, .list = l};
+    task_spans(queue->job, all->rt->now_ms, node_wall_ms(), add_running_entry, &rows);
+    (void)add_resting_entries(&rows, TASK_STAGE_UNFINISHED, TASK_STAGE_FAILED);
 }
 
 void task_rows_list(const struct tasks *all, struct work_list *l)
@@ -184,7 +285,7 @@ void task_rows_list(const struct tasks *all, struct work_list *l)
         if (job_ended(job)) continue;
         task_ref_of_job(job, &ref);
         if (ref.it.spec.tail.queue)
-            add_entries(all, job, l);
+            add_queue(all, &ref, l);
         else
             add_task(all, &ref, l);
     }

@@ -48,6 +48,7 @@ def cancel(shown):
 def watch_task(shown, anna, ben):
     anna.run("task", "run", "--each", "1-6", "--retries", "0", "--reduce", "sum", "--detach", "--", "sh", "-c", PART, "{}")
     shows(shown, "news", "Your task")
+    expect(MARKUP in text(shown, "news") and "test" in text(shown, "home-title"), "the home screen names the mesh and the task")
     room(shown, "work")
     shows(shown, "work-facts", "yours, running, 5 of 6 parts, 1 failed")
     shown.wait("document.getElementById('work-total').textContent === '12'")  # 1 + 2 + 4 + 5
@@ -66,6 +67,21 @@ def watch_task(shown, anna, ben):
     shows(shown, "work-facts", "for p2")
     expect(shown.value("document.getElementById('work-cancel').hidden"), "another member's task has no button")
     ben.run("task", "cancel", theirs)
+
+
+def watch_queue(shown, anna):
+    jobs = [anna.ask("task_run", program=["no-such-program", str(n)], parts=1, may_queue=True, detach=True)["id"] for n in range(7)]
+    shows(shown, "work-list", "7 waiting: no peer that accepts tasks has 'no-such-program'")
+    equal(text(shown, "work-list").count("waiting"), 1, "rows of the queue")
+    room(shown, "home")
+    shows(shown, "headline", "7 tasks wait")
+    accessible(shown, "home")
+    shown.click("#news button[aria-label^='7 jobs']")
+    shows(shown, "work-jobs", "no-such-program 6")
+    shown.click("#work-jobs li:nth-child(2) a")
+    shows(shown, "work-facts", jobs[1][:8])
+    cancel(shown)
+    shows(shown, "work-list", "6 waiting")
 
 
 def watch_loop(world, shown, anna):
@@ -111,6 +127,7 @@ def the_page_shows_work_and_machines(world):
         shown.wait("document.getElementById('rooms')?.hidden === false")
         watch_task(shown, anna, ben)
         watch_loop(world, shown, anna)
+        watch_queue(shown, anna)
         quiet(shown, "in the end")
     finally:
         shown.close()

@@ -10,8 +10,9 @@
 #include "tools/cli/conf.h"
 #include "tools/cli/verbs.h"
 #include "tools/doctor/bundle.h"
+#include "tools/look/restart_note.h"
 
-enum { CAUSE_INDENT = 20, LINE_SIZE = 2200 };
+enum { CAUSE_INDENT = 20, LINE_SIZE = 2200, STATUS_MS = 1000 };
 
 static enum tint tint_of(const char *state)
 {
@@ -116,6 +117,9 @@ int command_doctor(struct call *call)
     } else {
         print_all(&call->out, json_object_get(found, "checks"));
         json_decref(found);
+        json_t *status = daemon ? client_ask_quietly(call->home, "status", NULL, STATUS_MS) : NULL;
+        restart_note_print(call, status);
+        json_decref(status);
     }
     return !healthy ? core_error_exit(CORE_ERR_FAILED) : daemon ? 0 : core_error_exit(CORE_ERR_NO_DAEMON);
 }

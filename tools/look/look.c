@@ -3,6 +3,7 @@
 
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
+#include "tools/look/restart_note.h"
 #include "tools/look/status_wait.h"
 #include "tools/look/work_text.h"
 #include "tools/council.h"
@@ -278,11 +279,18 @@ static void print_work(const json_t *s)
         const json_t *row = json_array_get(all, i);
         const char *title = field_text(row, "title", ""), *kind = field_text(row, "kind", "?");
         char text[3 * WORK_TEXT_SIZE], part[WORK_TEXT_SIZE], left[TEXT_SIZE];
+        const char *lead = i ? "         " : "work     ";
+        if (work_is_queue(row)) {
+            snprintf(text, sizeof text, "queue for %s: %s", field_text(row, "by", "?"),
+                     work_text_queue(part, row, false));
+            output_wrapped(stdout, 11, lead, text);
+            continue;
+        }
         work_text_progress(part, row, false);
         snprintf(text, sizeof text, "%s %.8s  %s  %s%sfor %s%s%s", kind, field_text(row, "id", ""),
                  field_text(row, "state", "?"), part, part[0] ? " " : "", field_text(row, "by", "?"),
                  title[0] ? ": " : "", title);
-        output_wrapped(stdout, 11, i ? "         " : "work     ", text);
+        output_wrapped(stdout, 11, lead, text);
         const double left_s = field_number(row, "left_s", 0);
         if (work_text_hosts(part, row)[0]) {
             snprintf(text, sizeof text, "%s%s%s%s", part, left_s > 0 ? "; about " : "",
@@ -354,6 +362,7 @@ int command_status(struct call *call)
     printf("%-8s %s  %.8s  %s, %s%sup for %s\n", "peer", field_text(s, "name", ""), field_text(s, "id", ""),
            field_text(s, "role", "member"), up ? "" : state, up ? "" : ", ",
            text_seconds(uptime, field_number(s, "uptime_s", 0)));
+    restart_note_print(call, s);
     const char *rests = field_text(json_object_get(s, "resting"), "text", "");
     if (*rests) output_wrapped(stdout, 9, "rests    ", rests);
     if (field_true(s, "helper")) printf("%-8s others to reach each other, and does nothing else\n", "helps");
@@ -363,7 +372,7 @@ int command_status(struct call *call)
     print_network(out, s);
     print_lanes(s);
     print_served(json_object_get(s, "served"), json_object_get(s, "computes"));
-    print_work(s);
+    print_work(work_shown(s));
     print_council(json_object_get(s, "council"));
     print_lending(json_object_get(s, "lending"));
     printf("%-8s %s of %s", "memory", text_bytes(used, field_number(s, "memory_used_bytes", 0)),

@@ -14,6 +14,7 @@
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 #include "tools/look/top_log.h"
+#include "tools/look/work_text.h"
 
 enum { ASK_EVERY_MS = 1000, LOAD_EVERY_MS = 2000, ASK_GAP_MS = 400, LOAD_PATIENCE_MS = 15000 };
 enum { KEY_WAIT_MS = 50, ESCAPE_MS = 25, ESCAPE = 27, DELETE = 127 };
@@ -203,10 +204,10 @@ struct screen {
     uint64_t version;
     const char *program;
     struct top_log log;
-    bool follows;               // the log's end stays in sight
-    json_t *asked;              // the row that the user is asked about before it is cancelled; NULL: none
-    bool has_log, can_cancel;   // the selected row
-    char note[TOP_EVENT_SIZE];  // in place of the keys
+    bool follows;                        // the log's end stays in sight
+    json_t *asked;                       // the row that the user is asked about before it is cancelled; NULL: none
+    bool has_log, can_cancel, is_queue;  // the selected row
+    char note[TOP_EVENT_SIZE];           // in place of the keys
 };
 
 // Moves the selection, which follows its subject when rows change places. Returns its line; UINT32_MAX: there is none.
@@ -268,6 +269,7 @@ static void paint_foot(const struct screen *s, const struct top_lines *view, uin
 {
     const struct top_display *d = &s->display;
     char foot[TOP_LINE_SIZE] = "";
+    const char *enter = s->is_queue ? "Enter jobs  " : "Enter details  ";
     if (s->typing || d->filter[0]) top_append(foot, BOLD "/%s%s  " PLAIN, d->filter, s->typing ? "_" : "");
     if (s->asked)
         top_append(foot,
@@ -278,11 +280,9 @@ static void paint_foot(const struct screen *s, const struct top_lines *view, uin
     else if (s->typing || s->log.task[0])
         top_append(foot, DIM "%s", s->typing ? "Enter keep  Esc clear" : "Esc back  End follow  q quit");
     else
-        top_append(foot, DIM "%s%s%s%s%s? help  q quit",
-                   d->details[0]            ? "Esc back  "
-                   : selected != UINT32_MAX ? "Enter details  "
-                                            : "",
-                   s->has_log ? "l log  " : "", s->can_cancel ? "c cancel  " : "", d->details[0] ? "" : "/ filter  ",
+        top_append(foot, DIM "%s%s%s%s%s%s? help  q quit", d->details[0] || d->queue[0] ? "Esc back  " : "",
+                   !d->details[0] && selected != UINT32_MAX ? enter : "", s->has_log ? "l log  " : "",
+                   s->can_cancel ? "c cancel  " : "", d->details[0] ? "" : "/ filter  ",
                    d->tab == TOP_PEERS && !d->details[0] ? "s sort  r reverse  " : "");
     if (view->count - view->fixed > room)
         top_append(foot, "  %u-%u of %u", s->scroll + 1, s->scroll + room, view->count - view->fixed);
@@ -301,6 +301,7 @@ static void note_selection(struct screen *s)
 {
     const json_t *row = selected_work(s);
     s->has_log = strcmp(field_text(row, "kind", ""), "task") == 0;
+    s->is_queue = work_is_queue(row);
     s->can_cancel = json_is_object(json_object_get(row, "cancel"));
     memcpy(s->note, s->t->outcome, sizeof s->note);
 }
@@ -315,6 +316,7 @@ static void draw(struct screen *s)
     d->height = height > 0 ? (uint32_t)height : 1;
     d->now_ms = now();
     pthread_mutex_lock(&s->t->mutex);
+    if (!top_work_row(&s->t->data, d->queue)) d->queue[0] = 0;  // its last jobs are rows of the whole list
     top_header(&s->t->data, d, &header);
     if (s->log.task[0])
         top_log_view(&s->log, d, &view);
@@ -357,7 +359,8 @@ static bool type_filter(struct screen *s, int key)
     const size_t size = strlen(filter);
     if (key == '\n' || key == KEY_ENTER || key == ESCAPE) {
         s->typing = false;
-        return key != ESCAPE;
+        if (key == ESCAPE) filter[0] = 0;
+        return true;
     }
     if (key == KEY_BACKSPACE || key == DELETE || key == '\b')
         filter[size ? size - 1 : 0] = 0;
@@ -375,6 +378,32 @@ static void show_details(struct screen *s, bool shown)
     snprintf(s->display.details, TOP_ID_SIZE, "%s", shown ? s->display.selected : "");
     if (shown) s->tab_scroll = s->scroll;
     s->scroll = shown ? 0 : s->tab_scroll;
+}
+
+// Enter: opens the selected queue, or shows or hides the details of any other row.
+static void enter_row(struct screen *s)
+{
+    struct top_display *d = &s->display;
+    if (s->is_queue && !d->help) {
+        memcpy(d->queue, d->selected, TOP_ID_SIZE);
+        go_to_first(s);
+    } else {
+        show_details(s, !d->details[0] && d->selected[0] && !d->help);
+    }
+}
+
+// Esc: leaves the details, or else the filter, or else the open queue.
+static void go_back(struct screen *s)
+{
+    struct top_display *d = &s->display;
+    if (d->details[0] || d->help) {
+        show_details(s, false);
+    } else if (d->filter[0]) {
+        d->filter[0] = 0;
+    } else if (d->queue[0]) {
+        memcpy(d->selected, d->queue, TOP_ID_SIZE);
+        d->queue[0] = 0;
+    }
 }
 
 // The keys that act on a piece of work. False: it is none of them.
@@ -435,11 +464,8 @@ static bool take_key(struct screen *s, int key)
     case KEY_HOME: s->moves = -INT32_MAX; break;
     case KEY_END: s->moves = INT32_MAX; break;
     case '\n':
-    case KEY_ENTER: show_details(s, !d->details[0] && d->selected[0] && !d->help); break;
-    case ESCAPE:
-        if (!d->details[0] && !d->help) d->filter[0] = 0;
-        show_details(s, false);
-        break;
+    case KEY_ENTER: enter_row(s); break;
+    case ESCAPE: go_back(s); break;
     case '/': s->typing = !d->details[0]; break;
     case 's':
         d->sort = (d->sort + 1) % TOP_SORTS;
@@ -449,10 +475,11 @@ static bool take_key(struct screen *s, int key)
     default: break;
     }
     if (key != '?' && key != 'h' && key != KEY_RESIZE) d->help = false;
-    if (d->tab != before.tab) d->filter[0] = d->details[0] = 0;
+    if (d->tab != before.tab) d->filter[0] = d->details[0] = d->queue[0] = 0;
     if (d->tab != before.tab || d->help) top_log_close(&s->log);
     if (d->tab != before.tab || d->sort != before.sort || d->reversed != before.reversed) go_to_first(s);
-    s->anew = d->tab != before.tab || d->help != before.help || d->details[0] != before.details[0] || key == KEY_RESIZE;
+    const bool is_other_level = d->details[0] != before.details[0] || d->queue[0] != before.queue[0];
+    s->anew = d->tab != before.tab || d->help != before.help || is_other_level || key == KEY_RESIZE;
     return true;
 }
 
@@ -501,27 +528,6 @@ static int watch(struct call *call, struct top *t)
 
 // ---- plain text ----
 
-static void print_lines(const struct top_lines *l, uint32_t width, const struct output *out)
-{
-    for (uint32_t i = 0; i < l->count; i++) {
-        char line[TOP_LINE_SIZE];
-        const char *end = top_fit(line, l->lines[i], width);
-        for (const char *p = line; *p; p++) {  // without spaces at the end
-            if (*p == TOP_MARK && p[1] && p++) continue;
-            if (*p != ' ') end = p + 1;
-        }
-        for (const char *p = line; p < end; p++) {
-            if (*p == TOP_MARK && p[1]) {
-                const enum tint tint = (enum tint)(*++p - 1);
-                fputs(tint == TINT_NONE ? output_plain(out) : output_tint(out, tint), stdout);
-            } else {
-                putchar((unsigned char)*p < 0x20 || *p == 0x7f ? '?' : *p);
-            }
-        }
-        printf("%s\n", output_plain(out));
-    }
-}
-
 static int once(struct call *call, struct top *t)
 {
     struct top_answers answers;
@@ -535,23 +541,7 @@ static int once(struct call *call, struct top *t)
     top_data_take_load(&t->data, ask_load(t->home, NULL), NULL);
     answers = (struct top_answers){.status = client_ask_quietly(t->home, "status", NULL, LOAD_EVERY_MS)};
     top_data_take(&t->data, &answers, now());  // with the work that the members have just told
-    struct top_display display = {.width = output_columns() > OUTPUT_WIDTH ? output_columns() : OUTPUT_WIDTH,
-                                  .height = 1000,
-                                  .utf8 = output_utf8(),
-                                  .now_ms = t->data.answered_ms};
-    struct top_lines header = {0};
-    top_header(&t->data, &display, &header);
-    free(header.count ? header.lines[--header.count] : NULL);  // the tabs
-    print_lines(&header, display.width, &call->out);
-    top_lines_free(&header);
-    for (int tab = TOP_PEERS; tab < TOP_EVENTS; tab++) {
-        struct top_lines view = {0};
-        display.tab = (enum top_tab)tab;
-        top_view(&t->data, &display, &view);
-        putchar('\n');
-        print_lines(&view, display.width, &call->out);
-        top_lines_free(&view);
-    }
+    top_print(&t->data, &call->out);
     return 0;
 }
 

@@ -19,6 +19,7 @@
 
 enum top_tab { TOP_PEERS, TOP_LINKS, TOP_DEVICES, TOP_RUNS, TOP_EVENTS, TOP_TABS };
 enum { TOP_EVENTS_MAX = 200, TOP_EVENT_SIZE = 160, TOP_ID_SIZE = 65, TOP_HISTORY = 120, TOP_FILTER_SIZE = 48 };
+enum { TOP_NARROW = 76 };  // with fewer columns, tables leave out some of theirs
 
 struct top_event {
     uint64_t at_s;             // since 1970
@@ -89,6 +90,10 @@ __attribute__((format(printf, 4, 5))) void top_lines_say(struct top_lines *l, ui
 // A heading's spaces keep a column's width while its numbers change.
 void top_table_open(struct table *t, const struct table_column *columns, size_t count,
                     const struct top_display *display);
+// On a narrow screen, removes the columns of a filled table whose bits are set in `optional`. The table then points to
+// `kept`. On any screen, limits the table to its width.
+void top_table_fit(struct table *t, uint32_t optional, struct table_column kept[TABLE_COLUMNS_MAX],
+                   const struct top_display *display);
 // Adds a table's headings, and its rows that contain `filter`, and releases the table. `items`: NULL, or an object for
 // each row, whose `id` the line gets.
 void top_lines_table(struct top_lines *l, struct table *t, const json_t *items, const char *filter);
@@ -120,6 +125,7 @@ struct top_display {
     bool reversed;       // .. or the other way
     char filter[TOP_FILTER_SIZE];
     char details[TOP_ID_SIZE];   // what is shown in place of the tab; "": nothing
+    char queue[TOP_ID_SIZE];     // the queue whose jobs the tab for work lists; "": none
     char selected[TOP_ID_SIZE];  // of the tab's rows
     uint64_t now_ms;
 };
@@ -127,6 +133,9 @@ struct top_display {
 // The header (health, totals, problems, tabs), and the tab's lines below it; without memory they end early.
 void top_header(const struct top_data *d, const struct top_display *display, struct top_lines *out);
 void top_view(const struct top_data *d, const struct top_display *display, struct top_lines *out);
+
+// top_print.c: the header and all tabs but the events, on standard output and as wide as its terminal.
+void top_print(const struct top_data *d, const struct output *out);
 
 // top_peers.c
 void top_peers(const struct top_data *d, const struct top_display *display, struct top_lines *out);
@@ -137,7 +146,7 @@ void top_peer_details(const struct top_data *d, const json_t *peer, const struct
 void top_meters(const json_t *load, const struct top_display *display, struct top_lines *out);
 
 // top_work.c
-const json_t *top_work_row(const struct top_data *d, const char *id);  // in the list of work; NULL: none
+const json_t *top_work_row(const struct top_data *d, const char *id);  // also of a queue's job; NULL: none
 void top_how_to_stop(const json_t *row, char out[TOP_EVENT_SIZE]);     // for a row that `top` cannot cancel
 void top_work(const struct top_data *d, const struct top_display *display, struct top_lines *out);
 void top_work_details(const struct top_data *d, const struct top_display *display, struct top_lines *out);

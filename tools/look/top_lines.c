@@ -89,6 +89,24 @@ void top_table_open(struct table *t, const struct table_column *columns, size_t 
     t->width = display->width > OUTPUT_WIDTH ? display->width : OUTPUT_WIDTH;
 }
 
+void top_table_fit(struct table *t, uint32_t optional, struct table_column kept[TABLE_COLUMNS_MAX],
+                   const struct top_display *display)
+{
+    size_t cells = 0, columns = 0;
+    t->width = display->width;
+    if (display->width >= TOP_NARROW) return;
+    for (size_t i = 0; i < t->used; i++) {
+        if (optional >> i % t->count & 1) continue;
+        memmove(t->cells[cells], t->cells[i], sizeof *t->cells);
+        t->tints[cells++] = t->tints[i];
+    }
+    for (size_t c = 0; c < t->count; c++)
+        if (!(optional >> c & 1)) kept[columns++] = t->columns[c];
+    t->columns = kept;
+    t->count = columns;
+    t->used = cells;
+}
+
 void top_lines_table(struct top_lines *l, struct table *t, const json_t *items, const char *filter)
 {
     char *text = NULL;

@@ -16,23 +16,23 @@ enum column { NAME, STATE, CPU, HISTORY, MEMORY, GPU, DISK, SENT, RECEIVED, RTT,
 
 static const struct {
     const char *heading;
-    uint32_t widths[3];  // on a usual, a wide and a wider screen; 0: left out
+    uint32_t widths[4];  // on a narrow, a usual, a wide and a wider screen; 0: left out
     bool right;
     enum top_sort sort;  // TOP_SORTS: none
 } columns[COLUMNS] = {
-    [NAME] = {"NAME", {12, 16, 20}, false, SORT_NAME},
-    [STATE] = {"STATE", {8, 8, 8}, false, SORT_STATE},
-    [CPU] = {"CPU", {11, 13, 17}, false, SORT_CPU},
-    [HISTORY] = {"", {0, 10, 20}, false, TOP_SORTS},
-    [MEMORY] = {"MEM", {4, 11, 15}, false, SORT_MEMORY},
-    [GPU] = {"GPU", {4, 4, 15}, false, SORT_GPU},
-    [DISK] = {"DISK", {5, 5, 5}, true, SORT_DISK},
-    [SENT] = {"TX/S", {7, 7, 7}, true, SORT_SENT},
-    [RECEIVED] = {"RX/S", {0, 7, 7}, true, TOP_SORTS},
-    [RTT] = {"RTT", {0, 8, 8}, true, SORT_RTT},
-    [VERSION] = {"VER", {0, 0, 5}, false, TOP_SORTS},
-    [SITE] = {"SITE", {0, 0, 14}, false, TOP_SORTS},
-    [NOTE] = {"PROBLEM OR WORK", {1, 1, 1}, false, TOP_SORTS},
+    [NAME] = {"NAME", {12, 12, 16, 20}, false, SORT_NAME},
+    [STATE] = {"STATE", {8, 8, 8, 8}, false, SORT_STATE},
+    [CPU] = {"CPU", {4, 11, 13, 17}, false, SORT_CPU},
+    [HISTORY] = {"", {0, 0, 10, 20}, false, TOP_SORTS},
+    [MEMORY] = {"MEM", {4, 4, 11, 15}, false, SORT_MEMORY},
+    [GPU] = {"GPU", {4, 4, 4, 15}, false, SORT_GPU},
+    [DISK] = {"DISK", {5, 5, 5, 5}, true, SORT_DISK},
+    [SENT] = {"TX/S", {0, 7, 7, 7}, true, SORT_SENT},
+    [RECEIVED] = {"RX/S", {0, 0, 7, 7}, true, TOP_SORTS},
+    [RTT] = {"RTT", {0, 0, 8, 8}, true, SORT_RTT},
+    [VERSION] = {"VER", {0, 0, 0, 5}, false, TOP_SORTS},
+    [SITE] = {"SITE", {0, 0, 0, 14}, false, TOP_SORTS},
+    [NOTE] = {"PROBLEM OR WORK", {0, 1, 1, 1}, false, TOP_SORTS},
 };
 
 struct row {
@@ -55,12 +55,16 @@ static const char *state_of(const json_t *peer)
     return strcmp(state, "alive") == 0 ? field_text(peer, "health", state) : state;
 }
 
+static const char load_is_private[] = "load is private";
+
 // NULL: it shows load.
 static const char *why_no_load(const json_t *peer, const json_t *load)
 {
     if (strcmp(field_text(peer, "state", ""), "alive") != 0) return "";
     if (strcmp(field_text(peer, "health", ""), "not told") == 0) return "load is not told: older mycel";
-    return !load ? "" : json_is_null(load) ? "no answer" : field_true(load, "private") ? "load is private" : NULL;
+    if (!load) return "";
+    if (json_is_null(load)) return "no answer";
+    return field_true(load, "private") ? load_is_private : NULL;
 }
 
 // "task, calls for anna; loop for ben". False: the member tells no work, as in a mesh with members of 1.2.
@@ -121,8 +125,9 @@ static double number_of(const struct row *r, enum top_sort sort)
 
 static uint32_t width_of(enum column c, const struct top_display *display)
 {
-    if (c == RTT && display->sort == SORT_RTT) return columns[c].widths[1];
-    return columns[c].widths[(display->width >= WIDE) + (display->width >= WIDER)];
+    const uint32_t width =
+        columns[c].widths[(display->width >= TOP_NARROW) + (display->width >= WIDE) + (display->width >= WIDER)];
+    return !width && columns[c].sort == display->sort ? columns[c].widths[2] : width;
 }
 
 static void append_cell(char *cell, enum column c, const struct row *r, uint32_t width, bool utf8)
@@ -157,7 +162,9 @@ static void add_row(const struct row *r, uint32_t names, const struct top_displa
 {
     char line[TOP_LINE_SIZE], cell[TOP_LINE_SIZE];
     const char *why = why_no_load(r->peer, r->load);
+    const bool is_narrow = display->width < TOP_NARROW;
     uint32_t spanned = 0;
+    if (why == load_is_private) why = is_narrow ? "private: no --show load" : "load is private without --show load";
     line[0] = 0;
     for (enum column c = NAME; c < COLUMNS; c++) {
         const uint32_t width = c == NAME ? names : width_of(c, display);
@@ -173,6 +180,10 @@ static void add_row(const struct row *r, uint32_t names, const struct top_displa
     const uint32_t at = out->count;
     top_lines_add(out, "%s", line);
     if (out->count > at) out->ids[at] = field_text(r->peer, "id", NULL);
+    if (!is_narrow) return;
+    cell[0] = 0;
+    append_note(cell, r->peer, r->load);
+    if (cell[0]) top_lines_say(out, display->width, GAP, "%*s%s", GAP, "", cell);
 }
 
 static void add_headings(uint32_t names, const struct top_display *display, struct top_lines *out)

@@ -55,14 +55,17 @@ static void totals(const struct top_data *d, const struct top_display *display, 
         return;
     }
     const double answered = field_number(load, "answered", 0), older = field_number(load, "not_told", 0);
-    top_append(line, DIM "NET " PLAIN "%s/s out, %s/s in  %s%.0f of %.0f answered" DIM,
-               text_bytes(tx, field_number(load, "tx_bytes_per_s", 0)),
-               text_bytes(rx, field_number(load, "rx_bytes_per_s", 0)),
-               answered + older < field_number(load, "members", 0) ? WARN : DIM, answered,
-               field_number(load, "members", 0));
+    top_append(line, DIM "NET " PLAIN "%s/s out, %s/s in  ", text_bytes(tx, field_number(load, "tx_bytes_per_s", 0)),
+               text_bytes(rx, field_number(load, "rx_bytes_per_s", 0)));
+    if (display->width < TOP_NARROW) {
+        top_lines_add(out, "%s", line);
+        line[0] = 0;
+    }
+    top_append(line, "%s%.0f of %.0f answered" DIM, answered + older < field_number(load, "members", 0) ? WARN : DIM,
+               answered, field_number(load, "members", 0));
     if (field_number(load, "private", 0) > 0) top_append(line, ", %.0f private", field_number(load, "private", 0));
     if (older > 0) top_append(line, ", %.0f not told", older);
-    top_lines_add(out, "%s" PLAIN, line);
+    top_lines_say(out, display->width, 4, "%s" PLAIN, line);
 }
 
 // Models that the peer serves, with the computing members; layers that it computes for others.
@@ -100,8 +103,8 @@ static void tabs(const struct top_display *display, struct top_lines *out)
     for (int k = 0; k < TOP_TABS; k++) {
         const size_t used = strlen(text);
         const bool here = (int)display->tab == k;
-        snprintf(text + used, sizeof text - used, "%s%s%d %s%s" PLAIN "  ", here ? BOLD : DIM, here ? "[" : " ", k + 1,
-                 tab_names[k], here ? "]" : " ");
+        snprintf(text + used, sizeof text - used, "%s%s%d %s%s" PLAIN "%s", here ? BOLD : DIM, here ? "[" : " ", k + 1,
+                 tab_names[k], here ? "]" : " ", display->width < TOP_NARROW ? "" : "  ");
     }
     top_lines_add(out, "%s", text);
 }
@@ -118,8 +121,8 @@ void top_header(const struct top_data *d, const struct top_display *display, str
     char name[ATLAS_LABEL_MAX + 1], mesh[ATLAS_LABEL_MAX + 1], members[HEALTH_SUMMARY_SIZE];
     const bool healthy = field_true(s, "healthy");
     health_summary(members, json_object_get(d->last.peers, "peers"));
-    top_lines_add(out, BOLD "%s" PLAIN " %s%s" PLAIN "  " BOLD "%s" PLAIN ", %s", top_safe(name, s, "name", "?"),
-                  healthy ? GOOD : BAD, healthy ? "healthy" : "unhealthy",
+    top_lines_say(out, display->width, 2, BOLD "%s" PLAIN " %s%s" PLAIN "  " BOLD "%s" PLAIN ", %s",
+                  top_safe(name, s, "name", "?"), healthy ? GOOD : BAD, healthy ? "healthy" : "unhealthy",
                   top_safe(mesh, s, json_object_get(s, "mesh_title") ? "mesh_title" : "mesh_name", "?"), members);
     if (!display->details[0]) totals(d, display, out);
     const json_t *resting = json_object_get(s, "resting");
@@ -166,6 +169,9 @@ static void links(const struct top_data *d, const struct top_display *display, s
         table_add(&t, TINT_NONE, "%s", text_bytes(text, field_number(peer, "rx_bytes", 0)));
         table_add(&t, TINT_NONE, "%s", field_true(peer, "neighbor") ? "yes" : "");
     }
+    enum { ADDRESS = 1 << 1, BULK = 1 << 2, NEAR = 1 << 6 };
+    struct table_column kept[TABLE_COLUMNS_MAX];
+    top_table_fit(&t, ADDRESS | BULK | NEAR, kept, display);
     top_lines_table(out, &t, linked, display->filter);
     out->fixed = 1;
     json_decref(linked);
@@ -173,9 +179,10 @@ static void links(const struct top_data *d, const struct top_display *display, s
 
 static void devices(const struct top_data *d, const struct top_display *display, struct top_lines *out)
 {
-    static const struct table_column columns[] = {
+    const char *percent = display->width < TOP_NARROW ? "BUSY" : "    ";  // else the bar has that heading
+    const struct table_column columns[] = {
         {"DEVICE", false, 0}, {"MODEL", false, 32},    {"STATE  ", false, 0}, {"BUSY", false, 0},
-        {"    ", true, 0},    {"DOING    ", false, 0}, {"QUEUE", true, 0},
+        {percent, true, 0},   {"DOING    ", false, 0}, {"QUEUE", true, 0},
     };
     const json_t *lanes = json_object_get(d->last.status, "lanes");
     struct table t;
@@ -197,6 +204,9 @@ static void devices(const struct top_data *d, const struct top_display *display,
         table_add(&t, TINT_NONE, "%s", field_text(lane, "doing", "-"));
         table_add(&t, TINT_NONE, "%.0f", field_number(lane, "waiting", 0));
     }
+    enum { BUSY_BAR = 1 << 3, QUEUE = 1 << 6 };
+    struct table_column kept[TABLE_COLUMNS_MAX];
+    top_table_fit(&t, BUSY_BAR | QUEUE, kept, display);
     top_lines_table(out, &t, NULL, display->filter);
     json_array_foreach((json_t *)lanes, i, lane)
     {
@@ -225,7 +235,7 @@ static void help(const struct top_display *display, struct top_lines *out)
     } rows[] = {{"1 .. 5", "a tab"},
                 {"Tab, right, left", "the next tab, the one before"},
                 {"down, up, j, k", "a row; Page Down and Up a screen, Home and End all the way"},
-                {"Enter, Esc", "details of the row, and back"},
+                {"Enter, Esc", "details of the row or the jobs of a queue, and back"},
                 {"l", "follow the log of the selected task"},
                 {"c", "cancel the selected work, after a question"},
                 {"/", "filter the rows; Enter keeps the filter, Esc clears it"},

@@ -10,7 +10,7 @@
 #include "tools/look/top.h"
 #include "tools/look/work_text.h"
 
-enum { CURVE_MAX = 1000, WIDE = 100, INDENT = 8, OWNER_MAX = 12 };
+enum { CURVE_MAX = 1000, WIDE = 100, INDENT = 8, OWNER_MAX = 12, NARROW_OWNER_MAX = 8 };
 
 static void curve(const struct top_data *d, const struct top_display *display, struct top_lines *out)
 {
@@ -56,6 +56,14 @@ static bool matches(const json_t *row, const char *filter)
     return strcasestr(line, filter) != NULL;
 }
 
+static bool has_matching_job(const json_t *queue, const char *filter)
+{
+    const json_t *job;
+    size_t i;
+    json_array_foreach(json_object_get(queue, "work"), i, job) if (matches(job, filter)) return true;
+    return false;
+}
+
 // Below a row: the hosts that work on it, and the reason why it doesn't run.
 static void add_notes(const json_t *row, const struct top_display *display, struct top_lines *out)
 {
@@ -73,32 +81,77 @@ static void add_row(const json_t *row, struct widths w, const struct top_display
 {
     char owner[ATLAS_LABEL_MAX + 1], done[WORK_TEXT_SIZE], left[TEXT_SIZE] = "", busy[TEXT_SIZE] = "";
     const char *state = field_text(row, "state", "?");
+    char line[TOP_LINE_SIZE] = "", counts[WORK_TEXT_SIZE];
+    const bool is_narrow = display->width < TOP_NARROW;
     const uint32_t at = out->count;
     atlas_label(owner, field_text(row, "by", "?"), (size_t)w.owner);
     if (field_number(row, "left_s", 0) > 0) text_seconds(left, field_number(row, "left_s", 0));
     if (field_number(row, "host_count", 0) > 0) snprintf(busy, sizeof busy, "%.0f", field_number(row, "busy", 0));
-    top_lines_add(out, "%-6.6s  %.8s  %s%-7.7s" PLAIN "  %-*s  %*s  %4s  %5s  %s", field_text(row, "kind", "?"),
-                  field_text(row, "id", ""), top_marks[top_state_tint(state)], state, w.owner, owner, w.done,
-                  work_text_progress(done, row, true), busy, left, field_text(row, "title", ""));
+    top_append(line, "%-6.6s  %.8s  %s%-7.7s" PLAIN "  %-*s  %*s", field_text(row, "kind", "?"),
+               field_text(row, "id", ""), top_marks[top_state_tint(state)], state, w.owner, owner, w.done,
+               work_text_progress(done, row, true));
+    if (!is_narrow) top_append(line, "  %4s  %5s  ", busy, left);
+    // A command is cut at the edge, but a queue's counts and reason move below the row.
+    const bool has_counts = work_is_queue(row) && work_text_queue(counts, row, !is_narrow)[0];
+    const char *what = has_counts ? counts : field_text(row, "title", "");
+    const bool is_below = is_narrow || (has_counts && top_width(line) + top_width(what) > display->width);
+    top_lines_add(out, "%s%s", line, is_below ? "" : what);
     if (out->count > at) out->ids[at] = field_text(row, "id", NULL);
-    add_notes(row, display, out);
+    if (is_below && has_counts)
+        top_lines_say(out, display->width, INDENT, "%*s%s", INDENT, "", what);
+    else if (is_below && what[0])
+        top_lines_add(out, "%*s%s", INDENT, "", what);
 }
 
 static void add_list(const json_t *all, const struct top_display *display, struct top_lines *out)
 {
     struct widths w = {sizeof "FOR" - 1, sizeof "DONE" - 1};
+    const size_t owner_max = display->width < TOP_NARROW ? NARROW_OWNER_MAX : OWNER_MAX;
     const json_t *row;
     size_t i;
     json_array_foreach(all, i, row)
     {
         char text[WORK_TEXT_SIZE];
-        w.owner = MAX(w.owner, (int)atlas_label(text, field_text(row, "by", "?"), OWNER_MAX));
+        w.owner = MAX(w.owner, (int)atlas_label(text, field_text(row, "by", "?"), owner_max));
         w.done = MAX(w.done, (int)strlen(work_text_progress(text, row, true)));
     }
-    top_lines_add(out, DIM "KIND    ID        STATE    %-*s  %*s  BUSY   LEFT  WHAT" PLAIN, w.owner, "FOR", w.done,
-                  "DONE");
+    top_lines_add(out, DIM "KIND    ID        STATE    %-*s  %*s%s" PLAIN, w.owner, "FOR", w.done, "DONE",
+                  display->width < TOP_NARROW ? "" : "  BUSY   LEFT  WHAT");
     out->fixed = out->count;
-    json_array_foreach(all, i, row) if (matches(row, display->filter)) add_row(row, w, display, out);
+    const json_t *last_reason = NULL;
+    json_array_foreach(all, i, row)
+    {
+        if (!matches(row, display->filter) && !has_matching_job(row, display->filter)) continue;
+        const json_t *reason = json_object_get(row, "waiting");
+        // In a queue, jobs that follow each other mostly wait for the same reason.
+        const bool repeats = display->queue[0] && json_is_object(reason) && json_equal(reason, last_reason);
+        add_row(row, w, display, out);
+        if (!work_is_queue(row) && (!repeats || field_number(row, "failed", 0) > 0)) add_notes(row, display, out);
+        last_reason = reason;
+    }
+}
+
+// `list` has `work` and `work_omitted`.
+static void add_work(const json_t *list, const struct top_display *display, struct top_lines *out)
+{
+    const json_t *work = json_object_get(list, "work");
+    const double omitted = field_number(list, "work_omitted", 0);
+    if (json_array_size(work) || omitted > 0)
+        add_list(work, display, out);
+    else
+        top_lines_say(out, display->width, 2, DIM "%s",
+                      work ? "no work at present; 'mycel task run -- printenv MYCEL_WORKER' starts some"
+                           : "the running peer is an older mycel, and lists no work; restart it");
+    if (omitted > 0)
+        top_lines_say(out, display->width, 2, DIM "and %.0f more that aren't running: 'mycel task ls'" PLAIN, omitted);
+}
+
+static void add_open_queue(const json_t *queue, const struct top_display *display, struct top_lines *out)
+{
+    char owner[ATLAS_LABEL_MAX + 1], counts[WORK_TEXT_SIZE];
+    top_lines_add(out, BOLD "queue for %s" PLAIN ": %s", top_safe(owner, queue, "by", "?"),
+                  work_text_queue(counts, queue, false));
+    add_work(queue, display, out);
 }
 
 // Figures of training runs, also of ended ones; on a wide screen, also the model and the sent bytes. `filter`: NULL for
@@ -131,12 +184,18 @@ static void run_rows(const json_t *all, const char *filter, const struct top_dis
         table_add(&t, TINT_NONE, "%s", top_safe(text, run, "model", "?"));
         table_add(&t, TINT_NONE, "%s", text_bytes(number, field_number(run, "bytes_sent", 0)));
     }
+    enum { VAL = 1 << 5, TOKENS = 1 << 6, PEERS = 1 << 7 };
+    struct table_column kept[TABLE_COLUMNS_MAX];
+    top_table_fit(&t, VAL | TOKENS | PEERS, kept, display);
     top_lines_table(out, &t, filter ? all : NULL, filter ? filter : "");
 }
 
 const json_t *top_work_row(const struct top_data *d, const char *id)
 {
-    return top_find(json_object_get(d->last.status, "work"), "id", id);
+    const json_t *all = json_object_get(work_shown(d->last.status), "work"), *row = top_find(all, "id", id);
+    for (size_t i = 0; !row && i < json_array_size(all); i++)
+        row = top_find(json_object_get(json_array_get(all, i), "work"), "id", id);
+    return row;
 }
 
 // The peer only carries calls and groups, and knows another member's loop only as its worker.
@@ -146,7 +205,9 @@ void top_how_to_stop(const json_t *row, char out[TOP_EVENT_SIZE])
     const char *kind = field_text(row, "kind", "");
     const bool is_program = !strcmp(kind, "calls") || !strcmp(kind, "loop") || !strcmp(kind, "group");
     atlas_label(owner, field_text(row, "by", "its owner"), 16);
-    if (is_program)
+    if (work_is_queue(row))
+        snprintf(out, TOP_EVENT_SIZE, "Enter opens the queue, and c then cancels one job");
+    else if (is_program)
         snprintf(out, TOP_EVENT_SIZE, "top can't cancel this: stop its program on %.20s (Ctrl-C or kill)", owner);
     else
         snprintf(out, TOP_EVENT_SIZE, "you may not cancel this: ask the owner of %.20s", owner);
@@ -154,17 +215,15 @@ void top_how_to_stop(const json_t *row, char out[TOP_EVENT_SIZE])
 
 void top_work(const struct top_data *d, const struct top_display *display, struct top_lines *out)
 {
-    const json_t *work = json_object_get(d->last.status, "work"), *runs = json_object_get(d->last.runs, "runs"), *run;
+    const json_t *runs = json_object_get(d->last.runs, "runs"), *run;
     const json_t *shards = json_object_get(d->last.status, "shards");
-    const double omitted = field_number(d->last.status, "work_omitted", 0);
+    const json_t *queue = top_work_row(d, display->queue);
     size_t i;
-    if (json_array_size(work))
-        add_list(work, display, out);
-    else
-        top_lines_add(out, DIM "%s",
-                      work ? "no work at present; 'mycel task run -- printenv MYCEL_WORKER' starts some"
-                           : "the running peer is an older mycel, and lists no work; restart it");
-    if (omitted > 0) top_lines_add(out, DIM "and %.0f more that aren't running: 'mycel task ls'" PLAIN, omitted);
+    if (queue) {
+        add_open_queue(queue, display, out);
+        return;
+    }
+    add_work(work_shown(d->last.status), display, out);
     if (json_array_size(shards)) top_lines_add(out, "%s", "");
     top_shards(shards, out);
     if (!json_array_size(runs)) return;

@@ -15,6 +15,17 @@ __attribute__((format(printf, 2, 3))) static void append(char *out, const char *
     va_end(args);
 }
 
+const json_t *work_shown(const json_t *status)
+{
+    const json_t *folded = json_object_get(status, "folded");
+    return json_is_object(folded) ? folded : status;
+}
+
+bool work_is_queue(const json_t *row)
+{
+    return strcmp(field_text(row, "kind", ""), "queue") == 0;
+}
+
 char *work_text_progress(char out[WORK_TEXT_SIZE], const json_t *row, bool brief)
 {
     const double done = field_number(row, "done", -1), total = field_number(row, "total", 0);
@@ -49,5 +60,26 @@ char *work_text_reason(char out[WORK_TEXT_SIZE], const json_t *row)
     const json_t *wait = json_object_get(row, "waiting");
     const char *remedy = field_text(wait, "remedy", "");
     snprintf(out, WORK_TEXT_SIZE, "%s%s%s", field_text(wait, "cause", ""), remedy[0] ? "; " : "", remedy);
+    return out;
+}
+
+static void append_count(char *out, double count, const char *one, const char *several)
+{
+    if (count > 0) append(out, "%s%.0f %s", out[0] ? ", " : "", count, count == 1 ? one : several);
+}
+
+char *work_text_queue(char out[WORK_TEXT_SIZE], const json_t *row, bool brief)
+{
+    char reason[WORK_TEXT_SIZE];
+    const double done = field_number(row, "done", 0), failed = field_number(row, "failed", 0);
+    const double waiting = field_number(row, "jobs_waiting", 0), unfinished = field_number(row, "total", 0) - done;
+    out[0] = 0;
+    if (!brief) {
+        append_count(out, unfinished - waiting, "runs", "run");
+        append_count(out, done - failed, "ready", "ready");
+    }
+    append_count(out, failed, "failed", "failed");
+    append_count(out, waiting, "waits", "wait");
+    if (unfinished > 0 && work_text_reason(reason, row)[0]) append(out, "%s%s", out[0] ? ": " : "", reason);
     return out;
 }

@@ -8,6 +8,10 @@
 
 enum { WORK_TEXT_SIZE = 1024 };
 
+// The object whose `work` and `work_omitted` people see: the status's folded list if it has one, or else the status.
+const json_t *work_shown(const json_t *status);
+bool work_is_queue(const json_t *row);
+
 // Each returns `out`.
 // "3 of 8 parts, 1 failed", "41 steps"; with `brief` "3/8", "41". "": it isn't known.
 char *work_text_progress(char out[WORK_TEXT_SIZE], const json_t *row, bool brief);
@@ -15,5 +19,7 @@ char *work_text_progress(char out[WORK_TEXT_SIZE], const json_t *row, bool brief
 char *work_text_hosts(char out[WORK_TEXT_SIZE], const json_t *row);
 // The reason why it doesn't run, and the remedy; "": it runs.
 char *work_text_reason(char out[WORK_TEXT_SIZE], const json_t *row);
+// A queue's counts and reason: "2 run, 3 ready, 1 failed, 24 wait: workers are busy". `brief` leaves out the first two.
+char *work_text_queue(char out[WORK_TEXT_SIZE], const json_t *row, bool brief);
 
 #endif

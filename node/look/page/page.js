@@ -86,7 +86,7 @@ function showStatus() {
     ["received", bytes(s.rx_bytes)], ["memory used", `${bytes(s.memory_used_bytes)} of ${bytes(s.memory_bytes)}`],
     ["refused", count(s.refused)], ["up for", span(s.uptime_s)], ...answering(s),
     ...voting(s.council)]);
-  showWork(s.work);
+  showWork((s.folded || s).work);
   $("problems").hidden = n === 0;
   showProblems($("problem-list"), s.problems);
   showProblems($("member-problems"), (s.member_problems || []).slice(0, PROBLEM_ROWS));
@@ -382,7 +382,7 @@ function showWork(work) {
     [bar.max, bar.value, bar.hidden] = [w.total || 1, w.done || 0, !w.total];
     bar.setAttribute("aria-label", `${w.unit}s done`);
     facts(list, [...(w.done === null ? [] : [[`${w.unit}s`, w.total ? `${count(w.done)} of ${count(w.total)}` : count(w.done)]]), ["failed", count(w.failed)],
-      ["running now", count(w.busy)], ...(w.left_s ? [["left", span(Math.ceil(w.left_s))]] : [])]);
+      ["running now", count(w.busy)], ...(w.jobs_waiting ? [["waiting", count(w.jobs_waiting)]] : []), ...(w.left_s ? [["left", span(Math.ceil(w.left_s))]] : [])]);
     w.hosts.forEach((host, i) => who.append(i ? ", " : "", named(host.peer)));
     if (w.host_count > w.hosts.length) who.append(` and ${count(w.host_count - w.hosts.length)} more`);
     box.append(head, bar, list, w.waiting ? el("p", [w.waiting.cause, w.waiting.remedy].filter(Boolean).join("; "), "dim") : who);

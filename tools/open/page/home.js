@@ -1,4 +1,4 @@
-// The home screen: who is here and does what for whom, what needs attention, and a map of it.
+// The home screen: the mesh and its work, what needs attention, and a map.
 const mesh = { found: null };
 const sumOf = (kinds) => Object.values(kinds).reduce((a, b) => a + b, 0);
 
@@ -43,9 +43,15 @@ async function examine() {
   }
 }
 
+function openNews(n) {
+  go(n.room);
+  if (n.id) chooseWork(n.id);
+}
+
 function newsRow(n) {
   const node = el("li"), text = el("p");
   text.append(el("strong", n.about), ` ${n.text}`);
+  if (n.title) text.append(el("code", n.title));
   node.append(icon(n.icon), text);
   if (n.all) {
     const bar = node.appendChild(el("progress"));
@@ -53,7 +59,7 @@ function newsRow(n) {
     bar.setAttribute("aria-label", `${n.about}: ${n.done} of ${n.all}`);
   }
   if (n.room) {
-    const more = button(`${n.about}: more`, () => go(n.room), "next", true);
+    const more = button(`${n.title || n.about}: more`, () => openNews(n), "next", true);
     more.className = "quiet";
     node.append(more);
   }
@@ -64,6 +70,8 @@ async function lookAtHome() {
   const map = await peer("map", { layout: true }), { runs } = await peer("runs"), credits = await peer("credits"), { status } = now;
   const names = new Map([...credits.members, ...map.peers].map((p) => [p.id, p.name])), nameOf = (id) => names.get(id) || id.slice(0, 8);
   const all = news(status, runs, credits, nameOf), alone = map.peers.length === 1;
+  say($("home-title"), `The mesh ${status.mesh_title}`);
+  $("first-task").hidden = shownWork(status).work.length > 0;
   say($("headline"), headline(status, map.peers, runs));
   renew($("news"), all, () => all.map(newsRow));
   $("alone").hidden = !alone;

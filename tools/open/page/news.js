@@ -1,5 +1,5 @@
 // The home screen's sentences: what this machine and its friends do for whom. Pure, from the answers of the peer: each is
-// {icon, text, about, room, done, all}. Names are texts of strangers, and stay texts.
+// {icon, text, about, title, room, id, done, all}. Names are texts of strangers, and stay texts.
 function inWords(names) { return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`; }
 function many(count, one, more) { return count === 1 ? `one ${one}` : `${count} ${more}`; }
 
@@ -10,12 +10,16 @@ function newsOfRun(r, self, nameOf) {
   return { icon: "teach", about: r.name || "A model", text, room: "teach", done: r.round, all: r.rounds };
 }
 
-const NEWS_OF_WORK = 6;
+function newsText(w) {
+  if (w.kind === "queue") return `has ${queueText(w)}.`;
+  const done = progressText(w);
+  if (w.state === "running") return `runs on ${many(w.host_count, "machine", "machines")}${done && `: ${done} done`}.`;
+  return `${w.state === "ready" ? "has ended" : "waits"}: ${w.waiting?.cause}.`;
+}
 
 function newsOfWork(w) {
-  const thing = { calls: "Python program" }[w.kind] || w.kind, done = progressText(w), runs = w.state === "running";
-  const text = runs ? `runs on ${many(w.host_count, "machine", "machines")}${done && `: ${done} done`}.` : `${w.state === "ready" ? "has ended" : "waits"}: ${w.waiting?.cause}.`;
-  return { icon: "work", room: "work", about: w.own ? `Your ${thing}` : `A ${thing} of ${w.by}`, text, done: w.done, all: runs && w.total };
+  const thing = { calls: "Python program" }[w.kind] || w.kind, about = w.own ? `Your ${thing}` : `A ${thing} of ${w.by}`;
+  return { icon: "work", room: "work", id: w.id, about, title: w.title, text: newsText(w), done: w.done, all: w.state === "running" && w.total };
 }
 
 function newsOfStore(credits, self) {
@@ -29,16 +33,18 @@ function news(status, runs, credits, nameOf) {
   const served = status.served.map((s) => ({ icon: "talk", about: s.name, room: "friends",
     text: s.state !== "ready" ? `${s.state === "loading" ? "is being loaded to answer" : `can't answer: ${s.why}`}.` : `answers whoever may ask${others(s).length ? `, with the help of ${inWords(others(s))}` : ""}. ${s.questions ? `It has answered ${many(s.questions, "question", "questions")}.` : "Nobody has asked yet."}` }));
   const helps = (status.computes || []).map((c) => ({ icon: "models", about: "This machine", text: `computes a part of a model for ${c.peer}.` }));
-  const tasks = (status.work || []).filter((w) => w.kind !== "run" && w.state !== "idle").slice(0, NEWS_OF_WORK).map(newsOfWork);
-  return [...active.map((r) => newsOfRun(r, status.id, nameOf)), ...served, ...helps, ...tasks, ...newsOfStore(credits, status.id)];
+  const { work: rows, work_omitted: omitted } = shownWork(status), tasks = rows.filter((w) => w.kind !== "run" && w.state !== "idle").map(newsOfWork);
+  const more = omitted ? [{ icon: "work", about: `${omitted} more`, text: "that aren't running: mycel task ls lists them." }] : [];
+  return [...tasks, ...more, ...active.map((r) => newsOfRun(r, status.id, nameOf)), ...served, ...helps, ...newsOfStore(credits, status.id)];
 }
 
 // The first sentence of the screen.
 function headline(status, peers, runs) {
   const here = peers.filter((p) => !p.self && p.state === "alive").map((p) => p.name), away = peers.filter((p) => !p.self && ["dead", "suspect"].includes(p.state)).length;
   const inState = (state, verb) => {
-    const all = (status.work || []).filter((w) => w.kind !== "run" && w.state === state), noun = all.every((w) => w.kind === "task") ? "task" : "program";
-    return all.length > 0 && many(all.length, `${noun} ${verb}s`, `${noun}s ${verb}`);
+    const countOf = (w) => (w.kind === "queue" ? jobCounts(w)[state] : Number(w.kind !== "run" && w.state === state));
+    const all = shownWork(status).work.filter(countOf), noun = all.every((w) => ["task", "queue"].includes(w.kind)) ? "task" : "program";
+    return all.length > 0 && many(all.reduce((sum, w) => sum + countOf(w), 0), `${noun} ${verb}s`, `${noun}s ${verb}`);
   };
   const learning = runs.filter((r) => r.state === "running"), answering = status.served.filter((s) => s.state === "ready");
   const these = (all, one, more) => all.length > 0 && (all.length === 1 && all[0].name ? `${all[0].name} ${one}` : `${many(all.length, `model ${one}`, `models ${more}`)}`);

@@ -1,10 +1,12 @@
 // The screen Work: the list of work (`work` of the peer's status) and what has ended lately, and of the chosen one its time line,
 // failures, total and tree. Commands, names and logs are strangers' texts, and stay texts.
 const LISTED = 30, LOAD_PEER_MS = 30, LOAD_LEAST_MS = 2000;
-const KINDS = { task: "Task", kernel: "Kernel", loop: "Loop", calls: "Python's calls", group: "Group", run: "Training run" };
+const KINDS = { task: "Task", queue: "Queue", kernel: "Kernel", loop: "Loop", calls: "Python's calls", group: "Group", run: "Training run" };
 const work = { all: [], chosen: sessionStorage.getItem("work") || "", logs: new Map(), loadAt: 0, treeOf: "", asksForTree: false };
 const isActive = (w) => !["done", "cancelled"].includes(w.state);
 const titleOf = (w) => w.title || KINDS[w.kind] || w.kind;
+const shownWork = (status) => ({ work: [], work_omitted: 0, ...(status.folded || status) });  // a long queue is one row, with its jobs in `work`
+const jobCounts = (q) => ({ running: q.total - q.done - q.jobs_waiting, ready: q.done - q.failed, failed: q.failed, waiting: q.jobs_waiting });
 const linkTo = (id) => `#work/${id.slice(0, 16)}`;
 
 const roughly = (s) => (s < 120 ? `${Math.ceil(s)} s` : s < 7200 ? `${Math.round(s / 60)} min` : `${Math.round(s / 3600)} h`);
@@ -14,9 +16,16 @@ function progressText(w) {
   return w.total ? `${w.done} of ${w.total} ${w.unit}${w.total === 1 ? "" : "s"}` : many(w.done, w.unit, `${w.unit}s`);
 }
 
+function queueText(q) {
+  const counts = Object.entries(jobCounts(q)).filter(([, count]) => count).map(([state, count]) => `${count} ${state}`);
+  return `${counts.join(", ")}${q.done < q.total && q.waiting ? `: ${q.waiting.cause}` : ""}`;
+}
+
 function workText(w) {
+  const whose = w.own ? "yours" : `for ${w.by}`;
+  if (w.kind === "queue") return `${whose}, ${queueText(w)}`;
   const state = w.state === "ready" ? "all parts ended" : w.state, left = w.left_s && `about ${roughly(w.left_s)} left`;
-  return [w.own ? "yours" : `for ${w.by}`, state, progressText(w), w.failed && `${w.failed} failed`, left].filter(Boolean).join(", ");
+  return [whose, state, progressText(w), w.failed && `${w.failed} failed`, left].filter(Boolean).join(", ");
 }
 
 function hostsText(w) {
@@ -39,7 +48,7 @@ function workRow(w) {
     [bar.max, bar.value] = [w.total, w.done];
     bar.setAttribute("aria-hidden", "true");
   }
-  if (w.id === work.chosen) choose.setAttribute("aria-current", "true");
+  if ([w, ...(w.work || [])].some(({ id }) => id === work.chosen)) choose.setAttribute("aria-current", "true");
   node.append(choose);
   return node;
 }
@@ -90,6 +99,14 @@ function showFailures(w, failures) {
   renew($("work-failures"), [w.id, failures], () => failures.map((f) => failureRow(w, f)));
 }
 
+const rowsKey = (rows) => [work.chosen, rows.map((w) => [w.id, w.title, workText(w)])];
+
+function showJobs({ work: jobs, work_omitted: omitted }) {
+  $("work-jobs").parentNode.hidden = !jobs;
+  if (jobs) renew($("work-jobs"), rowsKey(jobs), () => jobs.map(workRow));
+  say($("jobs-omitted"), omitted ? `And ${omitted} more: mycel task ls` : "");
+}
+
 function showTotal(w, told) {
   $("work-total").parentNode.hidden = !told.preview;
   say($("total-title"), w.kind === "loop" ? "Total of the last step" : `Total of ${told.summed} of ${many(w.total, "part", "parts")}`);
@@ -129,12 +146,13 @@ async function showChosen(w) {
   say($("work-order"), titleOf(w));
   say($("work-facts"), `${KINDS[w.kind] || w.kind} ${w.id.slice(0, 8)}: ${workText(w)}.${w.failure ? ` ${w.failure}.` : ""} ${hostsText(w)}`.trim());
   say($("work-reason"), reasonText(w));
-  $("work-reason").hidden = !w.waiting;
+  $("work-reason").hidden = !w.waiting || (w.kind === "queue" && !w.waiting.remedy);  // its counts have the cause
   $("work-reason").className = w.state === "waiting" ? "waits" : "dim";
   $("work-cancel").hidden = !w.own || !w.cancel;
   $("timeline").parentNode.hidden = !told;
   $("legend").hidden = !hosts.length;
   renew($("timeline"), [hosts, span], () => timeline({ hosts, span_ms: span }, w.kind === "loop" ? ["step", "shards"] : ["part", "parts"]));
+  showJobs(w);
   showFailures(w, failures);
   showTotal(w, { preview, summed });
   showTree(w, told);
@@ -157,14 +175,15 @@ function askForOthersWork() {
 
 async function lookAtWork() {
   askForOthersWork();
-  const ended = await endedWork(), { work: active = [], work_omitted: omitted = 0 } = now.status;
-  work.all = [...active.filter((w) => !ended.some(({ id }) => id === w.id)), ...ended];
+  const ended = await endedWork(), { work: active, work_omitted: omitted } = shownWork(now.status);
+  const rows = [...active.filter((w) => !ended.some(({ id }) => id === w.id)), ...ended];
+  work.all = [...rows, ...active.flatMap((w) => w.work || []), ...(now.status.work || [])];  // the last has jobs that a queue omits
   const chosen = (work.chosen && work.all.find((w) => w.id.startsWith(work.chosen))) || work.all[0];
-  const listed = work.all.filter((w, i) => i < LISTED || isActive(w) || w === chosen), more = work.all.length - listed.length + omitted;
+  const listed = rows.filter((w, i) => i < LISTED || isActive(w) || w === chosen), more = rows.length - listed.length + omitted;
   work.chosen = chosen?.id || "";
   $("no-work").hidden = !!chosen;
   $("work-parts").hidden = !chosen;
-  renew($("work-list"), [work.chosen, listed.map((w) => [w.id, workText(w)])], () => listed.map(workRow));
+  renew($("work-list"), rowsKey(listed), () => listed.map(workRow));
   say($("work-older"), more ? `And ${more} more: mycel task ls` : "");
   if (chosen) await showChosen(chosen);
 }
