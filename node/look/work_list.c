@@ -172,12 +172,15 @@ struct work_list work_list_for_jobs(const struct work_list *l)
 
 void work_list_add_queue(struct work_list *l, const struct work_item *item, uint32_t waiting, struct work_list *jobs)
 {
+    size_t listed = json_array_size(jobs->rows);
+    while (l->queued + listed > WORK_QUEUED_MAX) json_array_remove(jobs->rows, --listed);
+    l->queued += (uint32_t)listed;
+    check(listed <= item->total);
     work_list_add(l, item);
-    l->queued += jobs->resting - count_omitted(jobs);
     if (l->row)
         json_object_update_new(l->row, json_pack("{s:s, s:s, s:o, s:i, s:O, s:i}", "kind", "queue", "unit", "job",
                                                  "waiting", reason_json(item), "jobs_waiting", (int)waiting, "work",
-                                                 jobs->rows, "work_omitted", (int)count_omitted(jobs)));
+                                                 jobs->rows, "work_omitted", (int)(item->total - listed)));
     close_list(jobs);
 }
 

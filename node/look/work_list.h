@@ -38,7 +38,7 @@ enum work_item_state {
 enum {
     WORK_RESTING_MAX = 100,  // rows that aren't running; further ones are only counted
     WORK_SHORT_QUEUE = 5,    // a queue with more jobs is long
-    WORK_QUEUED_MAX = 2000,  // jobs that aren't running, within the rows of all long queues
+    WORK_QUEUED_MAX = 2000,  // jobs within the rows of all long queues, so that the status fits a client's line
     WORK_HOSTS_MAX = 16,     // named in a row; further ones are only counted
     WORK_ID_SIZE = 8,        // bytes of a loop's or calls' id, and the beginning of every other
     WORK_TITLE_SIZE = 200,

@@ -239,7 +239,9 @@ def is_seen(peer, task):
             """The daemon may have been silent for the seconds that it is given."""
             said = peer.run(*words, status=None).out
             line = next((s for s in said.splitlines() if task[:8] in s), "")
-            return "p1" in said and "no-such-program" in said and "0/1" in line.replace(" of ", "/") and said
+            # With the other jobs it is in a long queue, whose row names it as the oldest that waits.
+            has_row = line and ("queue " in said if peer.world.others else "0/1" in line.replace(" of ", "/"))
+            return "p1" in said and "no-such-program" in said and has_row and said
 
         said = until(told, f"{command} tells of the task")
         expect("\nhealthy<" not in said and "\x1b" not in said and "\u202e" not in said, f"{command} lets a stranger's text through: {said!r}")
