@@ -1430,7 +1430,7 @@ static void read_description(struct bytes entry)
         case 32: read_script(field); continue;
         case 33:
             run.updates = take_number(&field, 8);
-            if (run.updates < 1 || run.updates > 2 || !run.most_steps) unable("its updates follow unknown rules");
+            if (run.updates != 1 || !run.most_steps) unable("its updates follow unknown rules");
             break;
         case 10:
         case 11:
@@ -1460,7 +1460,7 @@ enum { HEIGHT = 34, BEFORE = 54, LOSS = 190, MEASURED = 198, STATE = 214, FIRST_
 
 static int manifest_version(void)
 {
-    if (run.updates == 2) return 6;
+    if (run.updates) return 6;
     return run.most_steps ? 5 : run.most_windows ? 4 : 3;
 }
 
@@ -1514,7 +1514,7 @@ static void read_manifest(struct manifest *manifest, struct bytes from)
         manifest->steps_done = take_number(&from, 8);
         manifest->send_time = take_number(&from, 4), manifest->step_time = take_number(&from, 4);
     }
-    manifest->sparse = run.updates == 2 && take_number(&from, 1);
+    manifest->sparse = run.updates && take_number(&from, 1);
     struct ranges *unread = &manifest->unread;
     unread->count = run.epochs ? (int)take_number(&from, 2) : 0;
     if (unread->count > RANGES) wrong("it has %d ranges of unread passages", unread->count);
@@ -1540,7 +1540,7 @@ static void make_first_manifest(struct manifest *first)
     write_little(end, run.exponents.left, 4), end += 4;
     memcpy(end, run.exponents.at, run.exponents.left), end += run.exponents.left;
     end += 8 + 8 + (manifest_version() > 3 ? 2 * run.members.at[0] : 0) + (run.most_steps ? 16 : 0);
-    end += run.updates == 2;
+    end += run.updates;
     if (run.epochs) { /* one range, with all positions */
         bytes[0] += 16;
         write_little(end, 1, 2);
@@ -1797,7 +1797,8 @@ static void begin_round(const struct manifest *manifest)
     struct round *round = court.round + manifest->round % 6;
     for (int i = 0; i < 6; i++)
         for (int slot = 0; slot < MEMBERS; slot++)
-            if (is_found(court.round[i].id[slot])) court.round[i].trained &= ~((uint64_t)1 << slot);
+            if (is_found(court.round[i].id[slot]) && memcmp(court.round[i].id[slot], court.withholder, 32))
+                court.round[i].trained &= ~((uint64_t)1 << slot);
     memset(round, 0, sizeof *round);
     round->known = 1, round->number = manifest->round;
     memcpy(round->cut, manifest->cut, 32);
@@ -2223,7 +2224,7 @@ static void check_times(const struct manifest *next)
     if (members > 1 && slowest && !run.byzantine)
         send = bytes_of(1) / slowest + (members - 1) * bytes_of(weight_of_cut()) / (summing ? summing : members * slowest);
     int is_thin = (now.sparse ? 16000 : 4000) * send > (uint64_t)settings.steps * next->step_time;
-    if (next->sparse != (run.updates == 2 && now.count <= 8 && is_thin)) wrong("its updates don't follow the lines");
+    if (next->sparse != (run.updates && now.count <= 8 && is_thin)) wrong("its updates don't follow the lines");
     if (next->sparse && slowest) send = (members - 1) * ((run.elements / 64 * 52 + 7) / 8) / slowest;
     if (run.updates) send += 4 * longest_round_trip();
     if (next->steps_done != now.steps_done + steps) wrong("its steps aren't the sum of its rounds' steps");

@@ -91,7 +91,7 @@ static bool judges(const struct record_unit *unit, const struct commit *a)
     const struct manifest *m = &unit->manifest;
     const struct core_hash digest = commit_digest(a);
     const bool contradicts =
-        !confirms_steps(c, a) || (unit->spec.updates && update_compare(c, &digest) == SHARDS_DIFFER);
+        !confirms_steps(c, a) || (unit->spec.may_be_sparse && update_compare(c, &digest) == SHARDS_DIFFER);
     struct audit_unit of;
     const bool names = commit_audited(a, &of) && of.slot == c->slot && a->round == c->round + 1 + of.late &&
                        hash_equal(&a->run, &c->run) && !hash_is_zero(&a->state_out);

@@ -221,7 +221,8 @@ static bool find_earlier_unit(const struct record *r, const struct record_unit *
 }
 
 // Leaves the unit's residual in the bench, if it has to be computed and can be.
-static enum core_err repeat_earlier_units(struct bench *b, struct record_folder *f, const struct record_unit *unit)
+static enum core_err repeat_earlier_units(struct bench *b, struct record_folder *f, const struct record_unit *unit,
+                                          uint64_t *wrong_round)
 {
     struct record_unit *chain = calloc(RESIDUAL_ROUNDS, sizeof *chain);  // the newest first
     uint32_t count = 0;
@@ -236,6 +237,7 @@ static enum core_err repeat_earlier_units(struct bench *b, struct record_folder 
         chain[count - 1].spec = unit->spec;  // the bench was made for it, and a proof's record is unchecked
         err = take_unit_steps(b, f, &chain[count - 1]);
         if (!err) err = encode_unit(b, f, &chain[count - 1], &verdict);
+        if (verdict == SHARDS_DIFFER) *wrong_round = chain[count - 1].commit.round + 1;
     }
     free(chain);
     return err;
@@ -246,15 +248,21 @@ enum core_err record_recompute(struct record_folder *f, const struct record_unit
     const struct run_spec *spec = &unit->spec;
     struct core_hash *tensors = calloc(CONFIG_TENSORS_MAX, sizeof *tensors);
     struct bench b = {0};
+    uint64_t wrong_round = 0;
     *out = (struct recomputed){0};
     enum core_err err = tensors ? open_bench(&b, f, unit, out->why) : CORE_ERR_NO_MEMORY;
-    if (!err && spec->updates) err = repeat_earlier_units(&b, f, unit);
+    if (!err && spec->may_be_sparse) err = repeat_earlier_units(&b, f, unit, &wrong_round);
     if (!err) err = take_unit_steps(&b, f, unit);
-    if (!err && spec->updates) err = encode_unit(&b, f, unit, &out->shards);
+    if (!err && spec->may_be_sparse) err = encode_unit(&b, f, unit, &out->shards);
     if (!err) {
         out->root = tensors_hash_update(&spec->model, b.update, tensors);
         out->equal = hash_equal(&out->root, &unit->commit.update_root);
         if (!out->equal) find_difference(unit, tensors, out);
+    }
+    if (out->equal && wrong_round) {
+        snprintf(out->why, sizeof out->why, "its residual comes from round %llu, whose unit is wrong: replay that one",
+                 (unsigned long long)wrong_round);
+        err = CORE_ERR_VERIFY_FAILED;
     }
     close_bench(&b);
     free(tensors);

@@ -22,7 +22,7 @@ static void follow_line(const struct world *w, struct run_spec *s)
     s->elements *= 8;
     if (!sim_is_sparse(&w->options)) return;
     s->level = RUN_SPEC_LEVEL_SPARSE;
-    s->updates = RUN_UPDATES_BY_LINE;
+    s->may_be_sparse = true;
     s->rounds = w->options.rounds;
 }
 

@@ -29,7 +29,7 @@ void train_programs_describe(const struct world *w, struct run_spec *s)
                                       .tensors = 2,
                                       .sizes = {w->options.sparse ? 20000 : 1000, 300}};
     program_describe(s);
-    if (w->options.sparse) s->updates = RUN_UPDATES_BY_LINE;
+    s->may_be_sparse = w->options.sparse;
     s->deadline_ms = 10000;
 }
 

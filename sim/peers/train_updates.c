@@ -151,7 +151,7 @@ struct core_hash train_audit_digest(const struct node *n, const struct work_trai
 {
     const struct run_spec *spec = train_spec_of(n->world);
     struct update_code code = {.update = update};
-    if (!spec->updates) return code.digest;
+    if (!spec->may_be_sparse) return code.digest;
     code.before = fetch_residual(n, work);
     const enum core_err err =
         code.before || hash_is_zero(&work->residual) ? update_encode(spec, work, &code) : CORE_ERR_OK;

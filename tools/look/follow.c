@@ -109,8 +109,9 @@ static void print_speedup_plan(const json_t *speedup)
         snprintf(alone, sizeof alone, ". This peer alone would be quicker");
     else if (even_mbits > 0)
         snprintf(alone, sizeof alone, ". Alone is quicker on lines below %.*f Mbit/s", even_mbits < 10, even_mbits);
-    snprintf(text, sizeof text, "%s %.1f times as soon as this peer alone, if all are as fast%s%s%s",
-             mbits > 0 ? "about" : "at most", times, lines, shared_host_note(speedup), alone);
+    snprintf(text, sizeof text, "%s %.*f times as soon as this peer alone, if all are as fast%s%s%s",
+             mbits > 0 ? "about" : "at most", 1 + (times < 1) + (times < 0.1), times, lines, shared_host_note(speedup),
+             alone);
     output_wrapped(stdout, 11, "speed-up   ", text);
 }
 

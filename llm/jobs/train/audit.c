@@ -114,7 +114,7 @@ void audits_open(struct audits *a, const struct run_spec *spec)
     memset(a, 0, sizeof *a);
     a->rate = spec->audit_rate;
     a->model = spec->fault_model;
-    a->covers_shards = spec->updates != RUN_UPDATES_OLDER;
+    a->covers_shards = spec->may_be_sparse;
 }
 
 const struct audited_round *audits_round(const struct audits *a, uint64_t round)
@@ -139,7 +139,7 @@ static void forget_found(struct audits *a)
     for (uint32_t i = 0; i < AUDIT_LATE + 2; i++) {
         struct audited_round *e = &a->rounds[i];
         for (uint32_t slot = 0; slot < RUN_MEMBERS_MAX; slot++)
-            if (e->trained & SLOT(slot) && audits_remove(a, &e->ids[slot])) e->trained &= ~SLOT(slot);
+            if (e->trained & SLOT(slot) && audits_found(a, &e->ids[slot])) e->trained &= ~SLOT(slot);
     }
 }
 

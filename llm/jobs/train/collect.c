@@ -410,7 +410,8 @@ static uint64_t deadline_with_audits(const struct run *r, bool quorum)
 {
     const uint64_t ms = deadline(r, quorum);
     const bool was_sparse = r->head.sparse || (r->before->valid && r->before->manifest.sparse);
-    return r->spec.audit_rate && was_sparse && ms != UINT64_MAX ? ms + line_residual_ms(&r->head) : ms;
+    const bool may_audit = r->spec.audit_rate && (!r->current->sums.attempt || r->audits.judging);
+    return may_audit && was_sparse && ms != UINT64_MAX ? ms + line_residual_ms(&r->head) : ms;
 }
 
 static void propose_cut(struct run *r, struct round *round, uint64_t now_ms, struct outbox *out)

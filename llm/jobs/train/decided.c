@@ -145,6 +145,9 @@ static void reopen(const struct run *r, struct round *round, uint32_t attempt, u
     round->reopened = true;
     round->train = round->apply = STEP_NONE;
     round->train_retry_ms = 0;
+    // Older members would reject the longer time, and programs derive their steps from it.
+    const bool counts_void = r->spec.may_be_sparse && !r->spec.program.trains && round->number > 0;
+    if (counts_void && now_ms > round->started_ms) round->void_ms += now_ms - round->started_ms;
     round_begins(r, round, now_ms);
 }
 
@@ -225,7 +228,7 @@ bool run_save(void *own, struct writer *w)
         write_id(w, &r->carried_states.trainers[i]);
         write_hash(w, &r->carried_states.states[i]);
     }
-    if (r->spec.updates == RUN_UPDATES_BY_LINE) residuals_write(w, &r->residuals);
+    if (r->spec.may_be_sparse) residuals_write(w, &r->residuals);
     return true;
 }
 
@@ -250,7 +253,7 @@ enum core_err run_load(void *own, uint64_t height, struct slice value, const str
         r->carried_states.trainers[i] = read_id(&in);
         r->carried_states.states[i] = read_hash(&in);
     }
-    if (r->spec.updates == RUN_UPDATES_BY_LINE) residuals_read(&in, &r->residuals);
+    if (r->spec.may_be_sparse) residuals_read(&in, &r->residuals);
     if (!reader_finished(&in)) return CORE_ERR_MALFORMED;
     return CORE_ERR_OK;
 }

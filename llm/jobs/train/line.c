@@ -26,7 +26,7 @@ bool line_suits_sparse(uint64_t elements)
     return elements >= LINE_SPARSE_ELEMENTS && elements <= RUN_SPARSE_ELEMENTS_MAX;
 }
 
-void line_plan(struct run_spec *spec)
+void line_plan(struct run_spec *spec, uint32_t level)
 {
     const uint32_t steps = spec->hyper.inner_steps;
     const uint64_t most = between(1, (uint64_t)spec->rounds * steps / LINE_ROUNDS_LEAST, LINE_STEPS_MOST);
@@ -36,8 +36,10 @@ void line_plan(struct run_spec *spec)
     const bool may_round = !spec->retention.general && !spec->own_text[0];
     const bool few = run_spec_frozen(spec) && may_round && spec->member_count > 1;
     if (few && spec->hyper.bits > LINE_FEW_BITS) spec->hyper.bits = LINE_FEW_BITS;
-    if (spec->level < RUN_SPEC_LEVEL_SPARSE) return;
-    spec->updates = may_round && line_suits_sparse(spec->elements) ? RUN_UPDATES_BY_LINE : RUN_UPDATES_DENSE;
+    // Other runs stay open to older members.
+    spec->may_be_sparse =
+        level >= RUN_SPEC_LEVEL_SPARSE && spec->member_count > 1 && may_round && line_suits_sparse(spec->elements);
+    if (spec->may_be_sparse) spec->level = RUN_SPEC_LEVEL_SPARSE;
 }
 
 static uint64_t update_bytes(const struct run_spec *spec)
@@ -76,7 +78,8 @@ uint32_t line_wanted(const struct manifest *m, const struct run_spec *spec)
     if (!spec->steps_most || !m->step_us) return least;
     uint64_t steps = m->sparse ? 0 : steps_for_share(m, LINE_SHARE);
     const uint64_t affordable = (uint64_t)spec->rounds * least / LINE_ROUNDS_WANTED;
-    if (spec->updates && affordable > steps) steps = between(steps, steps_for_share(m, LINE_SHARE_WANTED), affordable);
+    if (spec->may_be_sparse && affordable > steps)
+        steps = between(steps, steps_for_share(m, LINE_SHARE_WANTED), affordable);
     return (uint32_t)between(least, steps, spec->steps_most);
 }
 
@@ -155,7 +158,7 @@ static uint64_t dense_ms(const struct lines *l, const struct run_spec *spec, uin
 static bool choose_sparse(const struct run_spec *spec, const struct manifest *opened, uint64_t ms, uint64_t steps_us)
 {
     const uint32_t members = opened->member_count;
-    if (spec->updates != RUN_UPDATES_BY_LINE || members > LINE_SPARSE_MEMBERS || !steps_us) return false;
+    if (!spec->may_be_sparse || members > LINE_SPARSE_MEMBERS || !steps_us) return false;
     // A program's buffers travel whole, and may outweigh its parameters.
     if (spec->program.trains && line_sent_sparse(spec, members) >= line_sent(spec, members)) return false;
     return 1000 * ms * (opened->sparse ? SPARSE_UNTIL_PART : SPARSE_FROM_PART) > steps_us;
@@ -199,7 +202,7 @@ void line_next(const struct pace_reports *reports, const struct run_spec *spec, 
     next->step_us = (uint32_t)between(1, pace_median_us(reports, spec) / before.count, UINT32_MAX);
     next->sparse = choose_sparse(spec, opened, send_ms, (uint64_t)spec->hyper.inner_steps * next->step_us);
     if (next->sparse) send_ms = line_sent_sparse(spec, lines.members) / lines.slowest;
-    if (spec->updates) send_ms += VOTES_ROUND_TRIPS * round_trip_ms(opened);
+    if (spec->may_be_sparse) send_ms += VOTES_ROUND_TRIPS * round_trip_ms(opened);
     next->send_ms = (uint32_t)between(0, send_ms, UINT32_MAX);
     const struct round_steps after = manifest_steps(next, spec);
     compress_follow_steps((struct compress_round){before.count, middle_rate(spec, before)},

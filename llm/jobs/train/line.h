@@ -13,7 +13,7 @@
 //             those of which it is a fifth, if that is more. At least inner_steps, at most steps_most
 //   steps     the run's remaining steps, split evenly into rounds of at least `wanted`
 //
-// RUN_UPDATES_OLDER knows only dense updates and the fifth, and counts no votes. A member that understates its rate
+// A run that may not be sparse knows only the fifth, and counts no votes. A member that understates its rate
 // makes rounds sparse and longer, up to the description's limit. Pure; any thread.
 #ifndef LLM_JOBS_TRAIN_LINE_H
 #define LLM_JOBS_TRAIN_LINE_H
@@ -32,8 +32,8 @@ enum {
 };
 
 // Lets the rounds of a description follow the line, once its length, members and retention are settled.
-// A description of RUN_SPEC_LEVEL_SPARSE gets the newer rules.
-void line_plan(struct run_spec *spec);
+// All members know `level`.
+void line_plan(struct run_spec *spec, uint32_t level);
 // Is a run with so many elements worth sparse updates, and small enough for them?
 bool line_suits_sparse(uint64_t elements);
 // Bytes that each of `members` equal members sends in a round.

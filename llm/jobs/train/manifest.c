@@ -13,7 +13,7 @@
 
 static uint32_t level_of(const struct run_spec *spec)
 {
-    if (spec->updates == RUN_UPDATES_BY_LINE) return 4;
+    if (spec->may_be_sparse) return 4;
     if (spec->steps_most) return 3;
     return spec->windows_most ? 2 : spec->level > 0;
 }

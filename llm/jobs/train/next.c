@@ -36,7 +36,7 @@ enum { ELAPSED_FACTOR = 4, ELAPSED_SLACK_MS = 10000 };
 
 static uint64_t elapsed_ms(const struct run *r)
 {
-    const uint64_t started_ms = r->current->started_ms;
+    const uint64_t started_ms = r->current->started_ms - r->current->void_ms;
     return r->spec.level > 0 && r->job->now_ms > started_ms ? r->job->now_ms - started_ms : 0;
 }
 

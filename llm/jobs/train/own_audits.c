@@ -114,7 +114,7 @@ static void request_audit(struct run *r, struct round *round, struct outbox *out
     struct work_train work = run_work_of(r, round, &then, round->unit.slot);
     struct commit unit;
     const bool has_unit = run_unit_commit(r, number, round->unit.slot, &unit) && update_work_of(&then, &unit, &work);
-    if (!has_unit && r->spec.updates) return;
+    if (!has_unit && r->spec.may_be_sparse) return;
     if (has_unit && r->spec.hurries) work.most = commit_steps(&unit);
     work.patience_ms = line_residual_ms(&round->manifest);
     work.audit = true;

@@ -56,7 +56,7 @@ void program_describe(struct run_spec *spec)
     spec->hyper.warmup_steps = solo_steps < SOLO_STEPS_MOST ? solo_steps : SOLO_STEPS_MOST;
     spec->rounds = ROUNDS_LEAST;
     spec->steps_most = LINE_STEPS_MOST;
-    if (line_suits_sparse(spec->elements)) spec->updates = RUN_UPDATES_BY_LINE;
+    spec->may_be_sparse = line_suits_sparse(spec->elements);
     spec->hurries = true;
     spec->deadline_ms = RUN_DEADLINE_MS;
     spec->val_windows = 1;

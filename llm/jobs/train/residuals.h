@@ -6,7 +6,8 @@
 // Invariants
 //   1. A commit adds no residual, or the one that its trainer's last counted update left. So an audit of each unit
 //      covers all that enters the sums, and a trainer that has lost its residual goes on without.
-//   2. That update is at most RESIDUAL_AGE_MOST rounds old, so its trainer still has the file for a late audit.
+//   2. That update is at most RESIDUAL_AGE_MOST rounds old, so its trainer still has the file for a late audit,
+//      unless its disk is short.
 //   3. No chain crosses a multiple of RESIDUAL_ROUNDS, so a stranger recomputes any residual from fewer units than
 //      that.
 //   4. A trainer that has withheld a residual from a quorum (audit.h) adds none for the rest of the run. It may have

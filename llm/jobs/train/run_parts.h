@@ -47,6 +47,7 @@ struct round {
     struct manifest manifest;  // the manifest that opened the round (a change of state keeps the first)
     uint64_t started_ms;
     uint64_t others_ms;                             // job.others_ms at the round's begin
+    uint64_t void_ms;                               // of its void attempts, where they count as elapsed
     uint64_t lent_ms;                               // growth of job.others_ms until the cut
     uint64_t last_commit_ms;                        // arrival of the last acknowledged commit
     struct signed_commit commits[RUN_MEMBERS_MAX];  // by slot

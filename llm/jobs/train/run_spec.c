@@ -42,7 +42,7 @@ enum field {
     FIELD_PACKED = 30,
     FIELD_EPOCHS,
     FIELD_PROGRAM,  // in place of FIELD_MODEL and FIELD_EPOCHS
-    FIELD_UPDATES,
+    FIELD_SPARSE,
     FIELD_NAME = DESCRIPTION_SHOWN + 1,
     FIELD_HELD_OUT,
     FIELD_CLAIMS,
@@ -259,7 +259,7 @@ static void put_fields(struct writer *w, const struct run_spec *spec)
         put_program(w, &spec->program);
     else
         put_rows(w, spec);
-    if (spec->updates) description_put_number(w, FIELD_UPDATES, spec->updates);
+    if (spec->may_be_sparse) description_put_number(w, FIELD_SPARSE, 1);
     if (spec->name[0]) description_put(w, FIELD_NAME, (struct slice){(const uint8_t *)spec->name, strlen(spec->name)});
     if (spec->held_out.tokens) put_held_out(w, spec);
     if (run_claims_any(&spec->claims)) put_claims(w, &spec->claims);
@@ -280,7 +280,7 @@ const struct core_hash *run_spec_frozen(const struct run_spec *spec)
 uint32_t run_spec_needs(const struct run_spec *spec)
 {
     if (spec->program.trains) return RUN_SPEC_LEVEL_PROGRAMS;
-    if (spec->updates) return RUN_SPEC_LEVEL_SPARSE;
+    if (spec->may_be_sparse) return RUN_SPEC_LEVEL_SPARSE;
     if (spec->steps_most) return RUN_SPEC_LEVEL_LINE;
     if (spec->packed || spec->epochs.count) return RUN_SPEC_LEVEL_ROWS;
     if (spec->retention.general) return RUN_SPEC_LEVEL_RETENTION;
@@ -367,14 +367,13 @@ static enum core_err read_epochs(struct reader *r, struct run_spec *spec)
     return alone && all > 0 && all <= UINT32_MAX ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }
 
-static enum core_err read_updates(struct reader *r, struct run_spec *spec)
+static enum core_err read_sparse(struct reader *r, struct run_spec *spec)
 {
-    const uint64_t rules = read_u64(r);
-    if (rules != RUN_UPDATES_DENSE && rules != RUN_UPDATES_BY_LINE) return CORE_ERR_UNKNOWN_VERSION;
-    spec->updates = (enum run_updates)rules;
+    spec->may_be_sparse = read_u64(r) == 1;
+    if (!spec->may_be_sparse) return CORE_ERR_UNKNOWN_VERSION;
     const bool fits_code = spec->elements <= RUN_SPARSE_ELEMENTS_MAX && spec->elements % SPARSE_BLOCK == 0;
-    const bool may_be_sparse = fits_code && !spec->retention.general && !spec->own_text[0];
-    return spec->steps_most && (rules == RUN_UPDATES_DENSE || may_be_sparse) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+    const bool may_round = !spec->retention.general && !spec->own_text[0];
+    return spec->steps_most && fits_code && may_round ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }
 
 // Reads fields with their own encoding.
@@ -419,7 +418,7 @@ static enum core_err read_parts(struct run_spec *spec, uint16_t tag, struct slic
     case FIELD_PACKED: err = read_packed(&r, spec); break;
     case FIELD_EPOCHS: err = read_epochs(&r, spec); break;
     case FIELD_PROGRAM: err = program_read(&r, spec); break;
-    case FIELD_UPDATES: err = read_updates(&r, spec); break;
+    case FIELD_SPARSE: err = read_sparse(&r, spec); break;
     case FIELD_CLAIMS: err = read_claims(&r, &spec->claims); break;
     default: return tag < DESCRIPTION_SHOWN ? CORE_ERR_UNKNOWN_VERSION : CORE_ERR_OK;
     }

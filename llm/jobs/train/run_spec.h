@@ -63,14 +63,6 @@ enum {
     RUN_SPARSE_ELEMENTS_MAX = 200000000,  // a sparse round has fewer shards, and a joiner gets each sum in one message
 };
 
-// Rules of a run whose rounds follow the line. With any but the first, audits cover the shards (audit.h), and sending
-// takes a twentieth of a round (line.h).
-enum run_updates {
-    RUN_UPDATES_OLDER,
-    RUN_UPDATES_DENSE,
-    RUN_UPDATES_BY_LINE,  // each manifest says whether its round's are sparse
-};
-
 // Claims of a run's maker about its data. Nobody has checked them; "": none.
 struct run_claims {
     char source[RUN_CLAIM_SIZE], licence[RUN_CLAIM_SIZE], brought_by[RUN_CLAIM_SIZE];
@@ -152,7 +144,8 @@ struct run_spec {
 
     // Since level 29.
     struct run_program program;
-    enum run_updates updates;
+    // Each manifest says whether its round's updates are sparse (line.h), and audits cover the shards (audit.h).
+    bool may_be_sparse;
 
     // For any level above 0, since older programs pass it over.
     bool searched;  // the result also answers from the texts that it learned from ..

@@ -46,19 +46,31 @@ static double tokens_per_ms(const struct run_spec *spec, const struct manifest *
     return 1000 * (double)c->weight * manifest_steps(opened, spec).count / (double)pace_median_us(&own, spec);
 }
 
-struct speedup speedup_measured(const struct run_spec *spec, const struct manifest *from, const struct manifest *opened,
-                                const struct cut *cut, const struct manifest *to)
+void speedup_add_cut(struct member_speeds *speeds, const struct run_spec *spec, const struct manifest *opened,
+                     const struct cut *cut)
+{
+    const bool has_speeds = spec->steps_most || spec->windows_most;
+    for (uint32_t i = 0; has_speeds && i < cut->count; i++) {
+        struct commit c;
+        const double speed = commit_read(cut->commits[i], &c) ? 0 : tokens_per_ms(spec, opened, &c);
+        if (speed <= 0) continue;
+        struct member_speed *of = &speeds->slots[c.slot];
+        if (!id_equal(&of->id, &c.trainer)) *of = (struct member_speed){.id = c.trainer};
+        of->tokens += (double)c.tokens;
+        of->ms += (double)c.tokens / speed;
+    }
+}
+
+struct speedup speedup_measured(const struct member_speeds *speeds, const struct manifest *from,
+                                const struct manifest *to)
 {
     struct speedup s = {0};
     double best = 0;
-    const bool has_speeds = spec->steps_most || spec->windows_most;
-    if (!has_speeds || opened->member_count < 2 || to->elapsed_ms <= from->elapsed_ms) return s;
-    for (uint32_t i = 0; i < cut->count; i++) {
-        struct commit c;
-        const double speed = commit_read(cut->commits[i], &c) ? 0 : tokens_per_ms(spec, opened, &c);
-        if (speed <= best) continue;
-        best = speed;
-        s.fastest = c.trainer;
+    if (to->elapsed_ms <= from->elapsed_ms) return s;
+    for (const struct member_speed *of = speeds->slots; of < speeds->slots + RUN_MEMBERS_MAX; of++) {
+        if (of->tokens <= best * of->ms) continue;
+        best = of->tokens / of->ms;
+        s.fastest = of->id;
     }
     if (best > 0) s.times = (double)(to->tokens - from->tokens) / (double)(to->elapsed_ms - from->elapsed_ms) / best;
     return s;

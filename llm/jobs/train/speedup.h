@@ -13,12 +13,22 @@ double speedup_planned(const struct run_spec *spec, double step_s, uint64_t rate
 // The rate below which that forecast is below 1; 0: there is none down to the slowest class of lines.
 uint64_t speedup_break_even(const struct run_spec *spec, double step_s);
 
+struct member_speeds {
+    struct member_speed {
+        struct core_id id;
+        double tokens, ms;
+    } slots[RUN_MEMBERS_MAX];
+};
+// Adds the round that `opened` began. One round isn't enough: its fastest member may have audited.
+void speedup_add_cut(struct member_speeds *speeds, const struct run_spec *spec, const struct manifest *opened,
+                     const struct cut *cut);
+
 struct speedup {
     double times;  // 0: unknown
     struct core_id fastest;
 };
-// Measured from the manifest `from` to `to`. The members' speeds are those of the `cut` between `opened` and `to`.
-struct speedup speedup_measured(const struct run_spec *spec, const struct manifest *from, const struct manifest *opened,
-                                const struct cut *cut, const struct manifest *to);
+// Measured from the manifest `from` to `to`.
+struct speedup speedup_measured(const struct member_speeds *speeds, const struct manifest *from,
+                                const struct manifest *to);
 
 #endif

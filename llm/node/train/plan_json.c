@@ -48,7 +48,7 @@ json_t *plan_line_json(const struct run_spec *spec)
 
 json_t *plan_sparse_json(const struct run_spec *spec)
 {
-    if (spec->updates != RUN_UPDATES_BY_LINE || spec->member_count > LINE_SPARSE_MEMBERS) return json_null();
+    if (!spec->may_be_sparse || spec->member_count > LINE_SPARSE_MEMBERS) return json_null();
     return json_integer((json_int_t)line_sent_sparse(spec, spec->member_count));
 }
 

@@ -236,7 +236,7 @@ static void submit(struct replay *r)
                                  .undo = steps_undo,
                                  .finished = steps_finished};
     if (r->task.run->text.state == RUN_TEXT_READY) r->text = run_text_hold(&r->task.run->text);
-    r->checks_shards = r->spec.updates && update_work_of(&r->task.manifest, &r->task.commit, &r->unit);
+    r->checks_shards = r->spec.may_be_sparse && update_work_of(&r->task.manifest, &r->task.commit, &r->unit);
     r->unit.patience_ms = line_residual_ms(&r->task.manifest);
     if (r->checks_shards) residual_fetch_begin(&r->residual, r->parts, &r->spec, &r->unit);
     r->computing = true;

@@ -4,7 +4,7 @@
 #include "llm/jobs/train/speedup.h"
 #include "node/control/names.h"
 
-enum { MEASURED_LEAST = 2, MEASURED_MOST = 4 };  // rounds
+enum { MEASURED_LEAST = 2, MEASURED_MOST = 4, SPEEDS_MOST = 16 };  // rounds
 
 // Peers of one host slow each other, so each would be faster alone than it is now.
 static bool share_a_host(const struct run_member *members, uint32_t count)
@@ -34,25 +34,40 @@ json_t *speedup_plan_json(const struct run_spec *spec, double step_s)
                      share_a_host(spec->members, spec->member_count));
 }
 
+// Of the last rounds up to `last`.
+static struct member_speeds speeds_of(const struct peer *peer, const struct local_run *run, uint64_t last)
+{
+    struct member_speeds speeds = {0};
+    for (uint64_t round = last > SPEEDS_MOST ? last - SPEEDS_MOST : 0; round < last; round++) {
+        struct manifest opened, closed;
+        struct slice value, certificate;
+        struct cut cut;
+        uint64_t height, unused;
+        const bool is_known = peer_run_manifest(peer, &run->id, round, &opened, &unused) &&
+                              peer_run_manifest(peer, &run->id, round + 1, &closed, &height) &&
+                              peer_run_decision(peer, &run->id, height, &value, &certificate);
+        if (is_known && !cut_decode(value, &cut)) speedup_add_cut(&speeds, &run->spec, &opened, &cut);
+    }
+    return speeds;
+}
+
 json_t *speedup_json(const struct runs *runs, const struct local_run *run, uint64_t round)
 {
     const struct peer *peer = runs->protocol->peer;
     const struct run_spec *spec = &run->spec;
     struct manifest from, opened, to;
-    struct slice value, certificate;
-    struct cut cut;
-    uint64_t height, unused;
-    if (!round || !peer_run_manifest(peer, &run->id, round, &to, &height)) return json_null();
+    uint64_t unused;
+    if (!round || !peer_run_manifest(peer, &run->id, round, &to, &unused)) return json_null();
     const bool is_last = round >= manifest_rounds(&to, spec);
     if (!is_last && round < SPEEDUP_FIRST_ROUND + MEASURED_LEAST) return json_null();
     uint64_t first = round > SPEEDUP_FIRST_ROUND + MEASURED_MOST ? round - MEASURED_MOST : SPEEDUP_FIRST_ROUND;
     if (is_last) first = 0;
     const bool is_known = peer_run_manifest(peer, &run->id, first, &from, &unused) &&
-                          peer_run_manifest(peer, &run->id, round - 1, &opened, &unused) &&
-                          peer_run_decision(peer, &run->id, height, &value, &certificate) && !cut_decode(value, &cut);
-    if (!is_known) return json_null();
+                          peer_run_manifest(peer, &run->id, round - 1, &opened, &unused);
+    if (!is_known || opened.member_count < 2) return json_null();
     const bool has_solo_steps = spec->program.trains && from.first_step < spec->hyper.warmup_steps;
-    const struct speedup s = speedup_measured(spec, &from, &opened, &cut, &to);
+    const struct member_speeds speeds = speeds_of(peer, run, round);
+    const struct speedup s = speedup_measured(&speeds, &from, &to);
     if (s.times <= 0 || (has_solo_steps && !is_last)) return json_null();
     char name[64];
     return json_pack("{s:f, s:s, s:b}", "times", s.times, "fastest", member_name(peer, &s.fastest, name), "shared_host",

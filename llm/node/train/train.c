@@ -121,7 +121,7 @@ static enum core_err train(struct train_job *j, struct compute *compute)
     j->result.train.text_root = j->text.own_root;
     j->result.train.text_tokens = j->text.data.train_size / data_token_size(&j->spec.model);
     if (!j->work.audit) return update_shards_cut(j->parts, &j->spec, &j->work, j->update, &j->shards);
-    if (!j->spec.updates) return CORE_ERR_OK;
+    if (!j->spec.may_be_sparse) return CORE_ERR_OK;
     return residual_fetch_digest(&j->residual, j->update, steps.cancelled, &j->result.train.digest);
 }
 

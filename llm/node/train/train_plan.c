@@ -143,8 +143,6 @@ static void plan_rounds(const struct planning *p, struct budget most)
     spec->hurries = grants(p, !r->seed_given, RUN_SPEC_LEVEL_HURRIES);
     p->plan->follows_line =
         grants(p, spec->hurries && !train_given(r->rounds) && !train_given(r->inner_steps), RUN_SPEC_LEVEL_LINE);
-    // A run that begins alone stays open to older members.
-    grants(p, p->plan->follows_line && spec->member_count > 1, RUN_SPEC_LEVEL_SPARSE);
     // If members may lie, no member decides alone.
     spec->yields = grants(p, spec->fault_model == LEDGER_TRUSTED, RUN_SPEC_LEVEL_YIELDS);
     // Homes with links to each other also sum, not only members that can be reached from outside.
@@ -180,7 +178,8 @@ enum core_err train_plan_make(struct train_plan *plan, const struct train_reques
     const bool general = !spec->own_text[0] && spec->has_base && has_file && !r->no_general;
     const bool packable = spec->has_base && level >= RUN_SPEC_LEVEL_ROWS;
     const uint32_t windows = train_count(r->val_windows, 0);
-    *plan = (struct train_plan){.lesson = lesson,
+    *plan = (struct train_plan){.level = level,
+                                .lesson = lesson,
                                 .retains = lesson_retention_possible(spec, level) && !spec->epochs.count,
                                 .asks_general = lesson && general,
                                 .asks = json_array_size(r->ask) > 0,
@@ -202,7 +201,7 @@ enum core_err train_plan_make(struct train_plan *plan, const struct train_reques
     if (!plan->retains || r->data) spec->retention = (struct retention){0};
     spec->by_learned = spec->hurries = spec->yields = false;
     spec->level = spec->audit_rate = spec->windows_most = spec->steps_most = 0;
-    spec->updates = RUN_UPDATES_OLDER;
+    spec->may_be_sparse = false;
     spec->val_every = train_count(r->val_every, most.every);
     uint32_t needs = run_spec_needs(spec);
     if (spec->fault_model == LEDGER_BYZANTINE && needs < RUN_SPEC_LEVEL_LIARS) needs = RUN_SPEC_LEVEL_LIARS;

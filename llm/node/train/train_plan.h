@@ -39,6 +39,7 @@ struct train_plan {
     uint32_t windows;   // held-out windows that the user asks for; 0: as many as the time allows
     bool packs;         // conversations are packed (llm/model/text/row_packer.h), except in a lesson without epochs
     uint32_t seed_off;  // set of enum seed_off
+    uint32_t level;     // that all members know
     bool follows_line;  // its rounds' steps follow the members' bandwidth (llm/jobs/train/line.h)
     struct lesson_given given;
     // ---- if there is no such run ----

@@ -134,7 +134,7 @@ static void prepare_run(struct worker_job *job, struct worker *w)
         return;
     }
     spec->elements = tensors_elements(&spec->model);
-    if (j->plan.follows_line) line_plan(spec);
+    if (j->plan.follows_line) line_plan(spec, j->plan.level);
     spec->tensors = tensors_count(&spec->model);
     float *params = calloc(spec->elements, sizeof *params);
     if (!params) {

@@ -32,8 +32,8 @@ static void each_audited_cheat_leaves(void **state)
                                                                   .audits = 35,
                                                                   .byzantine = seed % 7 == 0,
                                                                   .wrong = wrong});
-        assert_true(report.cheats_removed <= 1);  // it doesn't cheat so again
-        removed[wrong] += report.cheats_removed;
+        assert_true(report.cheats_removed <= 2);  // only its earlier units can still be drawn
+        removed[wrong] += report.cheats_removed > 0;
         convicted[wrong] += report.found > 0;
     }
     for (enum sim_wrong wrong = WRONG_SHARD; wrong < WRONG_KINDS; wrong++) {

@@ -23,7 +23,7 @@ static struct run_spec spec_of(uint32_t rounds)
                          .hurries = true};
     s.hyper.inner_steps = 5;
     for (uint32_t i = 0; i < HOMES; i++) s.members[i] = (struct run_member){.slot = i, .dialable = true};
-    line_plan(&s);
+    line_plan(&s, RUN_SPEC_LEVEL_LINE);
     return s;
 }
 
@@ -129,7 +129,8 @@ static void only_adapters_of_several_members_get_few_bits(void **state)
     s[3].model.adapter.rank = 0;
     s[4].own_text[0] = 'a';
     for (size_t i = 0; i < 5; i++) {
-        line_plan(&s[i]);
+        line_plan(&s[i], RUN_SPEC_LEVEL_SPARSE);
+        assert_int_equal(s[i].level == RUN_SPEC_LEVEL_SPARSE, i == 0 || i == 3);
         assert_int_equal(s[i].hyper.bits, i ? 8 : 4);
     }
 }
@@ -137,9 +138,8 @@ static void only_adapters_of_several_members_get_few_bits(void **state)
 static struct run_spec newer_spec_of(uint32_t rounds)
 {
     struct run_spec s = spec_of(rounds);
-    s.level = RUN_SPEC_LEVEL_SPARSE;
     s.hyper.warmup_steps = 0;
-    line_plan(&s);
+    line_plan(&s, RUN_SPEC_LEVEL_SPARSE);
     return s;
 }
 
