@@ -8,7 +8,7 @@ const system = @import("system.zig");
 const version = @import("version.zig");
 
 // python/wheel_builder.py reads these names, too.
-const own_folders = [_][]const u8{ "arrays", "toolkit" }; // beside client/
+const own_folders = [_][]const u8{ "arrays/common", "arrays/cores", "arrays/gpus", "arrays/leader", "arrays/queue", "toolkit" }; // beside client/
 const of_core = [_][]const u8{ "core/bytes.c", "core/check.c", "core/cpu.c", "core/error.c", "core/pool.c" };
 const of_sums = [_][]const u8{ "gossip/reduce/exact.c", "gossip/reduce/exchange_exact.c", "gossip/reduce/exchange_float.c", "gossip/reduce/patch.c", "gossip/reduce/tiles.c" };
 const of_kernels = [_][]const u8{ "hip/user/buffers.c", "hip/user/bundle.c", "hip/user/cpu_image.c", "hip/user/launch.c", "hip/user/printed.c", "hip/user/race_detector.c", "hip/user/reach.c", "hip/user/reach_piece.c", "hip/user/reach_spans.c", "hip/user/reach_strides.c", "hip/user/thread_races.c", "hip/gpu/driver.c", "hip/gpu/driver_lifetime.c", "hip/gpu/gpu_system.c", "hip/gpu/gpu_upload.c", "hip/launcher/gpu_list.c", "hip/launcher/gpu_session.c", "sched/cgroup.c", "sched/spread.c" };
@@ -64,15 +64,15 @@ pub fn install(c: *build.Context, steps: []const *std.Build.Step) void {
 
 fn rootOf(c: *build.Context, flags: []const []const u8, strip: bool) *std.Build.Module {
     const b = c.b;
-    const root = c.moduleFor(layers.named("toolkit"), c.target); // it sees all that the client does
+    const root = c.moduleFor(.{ .name = "client", .sees = comptime layers.named("arrays/queue").sees ++ own_folders }, c.target);
     root.strip = strip;
     for (sources.filesOf(b, layers.named("client"))) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = flags });
     for (of_core) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = flags });
     const fast = std.mem.concat(b.allocator, []const u8, &.{ flags, &.{"-O2"} }) catch @panic("OOM");
     // A program that links the static library takes whole objects. One that uses arrays needs nearly all of arrays/, so only those are joined.
-    for (own_folders) |name| sources.addModule(b, root, layers.named(name), fast, std.mem.eql(u8, name, "arrays"));
+    for (own_folders) |name| sources.addModule(b, root, layers.named(name), fast, std.mem.startsWith(u8, name, "arrays/"));
     for (of_sums ++ of_kernels) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = fast });
-    root.addCSourceFile(.{ .file = sources.stampOf(b, &.{ "arrays", "client", "core", "gossip/reduce", "hip", "hip/gpu", "hip/launcher", "hip/user", "sched", "toolkit", "toolkit/include" }), .flags = flags });
+    root.addCSourceFile(.{ .file = sources.stampOf(b, &(own_folders ++ .{ "client", "core", "gossip/reduce", "hip", "hip/gpu", "hip/launcher", "hip/user", "sched", "toolkit/include" })), .flags = flags });
     return root;
 }
 

@@ -55,9 +55,17 @@ pub const runtime = [_]Module{
     .{ .name = "hip/user", .parts = &.{"device"}, .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "hip" }, .libs = &.{ "m", "pthread" } },
     .{ .name = "hip/launcher", .light = true, .sees = &.{ "core", "gossip/reduce", "hip", "hip/user" } },
     // Arrays that kernels change: the queues of libmycel, and their holders on a mesh.
-    .{ .name = "arrays", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "arrays/common", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "arrays/cores", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays/common" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "arrays/gpus", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays/common", "arrays/cores" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "arrays/keeper", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays/common" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "arrays/holder", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays/common", "arrays/cores", "arrays/gpus" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "arrays/leader", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays/common" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "arrays/queue", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays/common", "arrays/cores", "arrays/gpus", "arrays/leader" }, .libs = &.{ "m", "pthread" } },
+    // It has no sources. Its tests and fuzzers run these parts together.
+    .{ .name = "arrays", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays/common", "arrays/cores", "arrays/gpus", "arrays/keeper", "arrays/holder", "arrays/leader", "arrays/queue" }, .libs = &.{ "m", "pthread" } },
     // The runtime and the libraries of programs that `mycel cc` builds. Only libmycel has them.
-    .{ .name = "toolkit", .parts = &.{"include"}, .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "toolkit", .parts = &.{"include"}, .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays/common", "arrays/cores", "arrays/gpus", "arrays/queue" }, .libs = &.{ "m", "pthread" } },
     .{ .name = "jobs/group", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain", "jobs" }, .libs = &.{"sodium"} },
     .{
         .name = "node",
@@ -76,7 +84,7 @@ pub const runtime = [_]Module{
         .parts = &.{ "film", "kernel", "total", "workers" },
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "ledger/record", "atlas", "hip", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays", "sandbox", "node", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "ledger/record", "atlas", "hip", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays/keeper", "sandbox", "node", "node/runs" },
     },
     // Shards in memory, and steps over them in the workers of node/task.
     .{
@@ -122,7 +130,7 @@ pub const runtime = [_]Module{
         .threads = true,
         .toolkit = true,
         .parts = &.{ "cc", "cli", "cluster", "doctor", "kernel", "look", "open", "record", "store", "task", "text" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays", "sandbox", "node", "node/task", "node/steps", "node/group", "node/council", "node/apps", "node/inspect", "node/cluster", "hip", "sched", "store", "ledger", "ledger/chain", "ledger/record", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays/common", "arrays/cores", "arrays/gpus", "arrays/holder", "arrays/queue", "sandbox", "node", "node/task", "node/steps", "node/group", "node/council", "node/apps", "node/inspect", "node/cluster", "hip", "sched", "store", "ledger", "ledger/chain", "ledger/record", "node/runs" },
         .libs = &.{ "jansson", "ncursesw", "tinfo", "pthread", "png", "z", "zstd" },
     },
     // `mycel lab`: real peers, started as a user starts them.

@@ -1,4 +1,4 @@
-// Thread pool for fork-join jobs: the language model's kernels, and users' launches (arrays/cores.h). The caller is
+// Thread pool for fork-join jobs: the language model's kernels, and users' launches (arrays/cores/cores.h). The caller is
 // thread 0, and the others are its helpers. A thread that waits spins for a while and then sleeps, so an idle pool
 // costs nothing. One caller at a time.
 //

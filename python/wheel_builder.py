@@ -45,7 +45,7 @@ def _project() -> dict[str, Any]:
 
 
 def _compile(out: pathlib.Path) -> None:
-    sources = sorted(str(file) for folder in ("arrays", "client", "toolkit") for file in (ROOT / folder).glob("*.c"))
+    sources = sorted(str(file) for folder in ("arrays/*", "client", "toolkit") for file in ROOT.glob(f"{folder}/*.c"))
     if not sources:
         raise SystemExit("mycel-mesh is built from the whole repository: clone it, and name the folder python in it")
     sources += [str(ROOT / file) for file in re.findall(r'"([\w/]+\.c)"', (ROOT / "build" / "client.zig").read_text(encoding="utf-8"))]

@@ -13,9 +13,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "arrays/cores.h"
-#include "arrays/devices.h"
-#include "arrays/queue.h"
+#include "arrays/cores/cores.h"
+#include "arrays/gpus/devices.h"
+#include "arrays/queue/queue.h"
 #include "toolkit/host_memory.h"
 
 enum {
@@ -185,7 +185,7 @@ static int open_queue(void)
     return MYCEL_HOST_OK;
 }
 
-// The handler is registered last, so that it runs while the GPUs are still there (arrays/evacuation.h).
+// The handler is registered last, so that it runs while the GPUs are still there (arrays/queue/evacuation.h).
 static int start_runtime(void)
 {
     const int error = open_queue();

@@ -11,7 +11,7 @@
 
 #include <pthread.h>
 
-#include "arrays/calls.h"
+#include "arrays/common/calls.h"
 #include "hip/user/host_calls.h"
 #include "hip/user/unit.h"
 

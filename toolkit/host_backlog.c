@@ -12,9 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "arrays/cores.h"
-#include "arrays/queue.h"
-#include "arrays/signals.h"
+#include "arrays/cores/cores.h"
+#include "arrays/queue/queue.h"
+#include "arrays/cores/signals.h"
 #include "toolkit/host_memory.h"
 
 enum { ROOM_BYTES = 32 << 20, STALL_S = 2 };

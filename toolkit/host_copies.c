@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "arrays/queue.h"
+#include "arrays/queue/queue.h"
 #include "toolkit/host_memory.h"
 
 // One side of a copy.

@@ -2,8 +2,8 @@
 //
 // A pointer that the kernel only adds to, or only takes minima or maxima with, is bound to a total. So all cores and
 // members take part, and sums of floats are exact. The total is then merged into the array. Other atomics on arrays
-// make the launch run on one GPU, or on the cores of one machine (arrays/engine_atomics.c); their floats have running
-// sums (arrays/running_sums.h).
+// make the launch run on one GPU, or on the cores of one machine (arrays/cores/engine_atomics.c); their floats have running
+// sums (arrays/cores/running_sums.h).
 #include "toolkit/host.h"
 
 #include <stdio.h>
@@ -12,8 +12,8 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "arrays/devices.h"
-#include "arrays/queue.h"
+#include "arrays/gpus/devices.h"
+#include "arrays/queue/queue.h"
 #include "hip/user/printed.h"
 #include "hip/user/queued.h"
 #include "hip/user/reach.h"

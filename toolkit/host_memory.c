@@ -8,7 +8,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "arrays/queue.h"
+#include "arrays/queue/queue.h"
 
 enum {
     SEPARATE_MOST = 1024,

@@ -4,7 +4,7 @@
 #ifndef TOOLKIT_HOST_MEMORY_H
 #define TOOLKIT_HOST_MEMORY_H
 
-#include "arrays/memory.h"
+#include "arrays/common/memory.h"
 #include "toolkit/host.h"
 
 enum { HOST_ALIGNMENT = 256 };  // as both vendors promise

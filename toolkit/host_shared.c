@@ -13,8 +13,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "arrays/devices.h"
-#include "arrays/queue.h"
+#include "arrays/gpus/devices.h"
+#include "arrays/queue/queue.h"
 #include "hip/user/queued.h"
 #include "toolkit/host_memory.h"
 #include "toolkit/written_pages.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "arrays/queue.h"
+#include "arrays/queue/queue.h"
 #include "hip/user/guards.h"
 #include "hip/user/module.h"
 #include "toolkit/host.h"

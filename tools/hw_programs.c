@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "arrays/choice.h"
+#include "arrays/gpus/choice.h"
 #include "core/file.h"
 #include "core/text.h"
 #include "hip/user/toolchain.h"

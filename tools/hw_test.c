@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "arrays/choice.h"
+#include "arrays/gpus/choice.h"
 #include "core/json_values.h"
 #include "node/clock.h"
 #include "node/compute/hw.h"

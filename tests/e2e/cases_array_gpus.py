@@ -8,7 +8,7 @@ from cases_kernel_mesh import gpu_lender
 from cases_task import lenders
 from harness import ROOT, World, case, expect
 
-COVERS = ("arrays/devices.c", "arrays/devices_launch.c", "arrays/gpu.c", "arrays/places.c", "arrays/places_room.c", "hip/launcher/gpu_session.c")
+COVERS = ("arrays/gpus/devices.c", "arrays/gpus/devices_launch.c", "arrays/gpus/gpu.c", "arrays/gpus/places.c", "arrays/gpus/places_room.c", "hip/launcher/gpu_session.c")
 MAIN_CASES = ()
 CARD = 4 << 20
 

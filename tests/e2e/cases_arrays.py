@@ -7,7 +7,8 @@ from cases_kernel_mesh import gpu_lender
 from cases_task import lenders
 from harness import GUARD, ROOT, Skipped, World, c_compiler, case, equal, expect, until
 
-COVERS = ("arrays", "python/mycel/_arrays.py", "python/mycel/_array_launch.py", "python/mycel/_slices.py", "python/mycel/_conversions.py",
+COVERS = ("arrays", "arrays/common", "arrays/cores", "arrays/gpus", "arrays/holder", "arrays/keeper", "arrays/leader", "arrays/queue",
+          "python/mycel/_arrays.py", "python/mycel/_array_launch.py", "python/mycel/_slices.py", "python/mycel/_conversions.py",
           "hip/user/queued.c", "hip/user/race_detector.c", "node/task/workers/warm_holder.c")
 MAIN_CASES = ("arrays_outlive_a_holder",)
 PYTHON = os.path.join(ROOT, ".venv", "bin", "python")

@@ -6,8 +6,8 @@ from cases_cc import start
 from cases_task import lenders
 from harness import ROOT, World, case, equal, expect
 
-COVERS = ("hip/user/thread_races.c", "arrays/trial_program.c", "arrays/stray_reads.c", "arrays/queue_warnings.c", "toolkit/host_warnings.c",
-          "hip/user/waiting.c", "arrays/waiting_blocks.c", "arrays/engine_atomics.c", "arrays/private_copies.c")
+COVERS = ("hip/user/thread_races.c", "arrays/cores/trial_program.c", "arrays/cores/stray_reads.c", "arrays/queue/queue_warnings.c", "toolkit/host_warnings.c",
+          "hip/user/waiting.c", "arrays/cores/waiting_blocks.c", "arrays/cores/engine_atomics.c", "arrays/cores/private_copies.c")
 
 COMMON = r"""#include <assert.h>
 #include <stdio.h>

@@ -6,7 +6,7 @@ from cases_cc import start
 from cases_task import lenders
 from harness import ROOT, World, case, equal, expect
 
-COVERS = ("arrays/running_sums.c", "toolkit/library.c", "toolkit/blas.c", "toolkit/blas_products.c", "toolkit/blas_vectors.c", "toolkit/blas_kernels.inc",
+COVERS = ("arrays/cores/running_sums.c", "toolkit/library.c", "toolkit/blas.c", "toolkit/blas_products.c", "toolkit/blas_vectors.c", "toolkit/blas_kernels.inc",
           "toolkit/generators.c", "toolkit/generators_kernels.inc", "toolkit/include")
 MAIN_CASES = ()
 

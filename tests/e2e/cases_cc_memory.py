@@ -5,7 +5,7 @@ from cases_cc import start
 from cases_task import lenders
 from harness import World, case, equal, expect
 
-COVERS = ("toolkit", "arrays/queue_arrays.c")
+COVERS = ("toolkit", "arrays/queue/queue_arrays.c")
 MAIN_CASES = ()
 
 

@@ -9,7 +9,7 @@ from cases_cc import start
 from cases_task import lenders
 from harness import GUARD, ROOT, World, case, equal, expect
 
-COVERS = ("hip/user/undefined.c", "hip/user/steady_loops.c", "arrays/poll_watch.c", "arrays/queue_writers.c", "arrays/trial_program.c",
+COVERS = ("hip/user/undefined.c", "hip/user/steady_loops.c", "arrays/cores/poll_watch.c", "arrays/queue/queue_writers.c", "arrays/cores/trial_program.c",
           "tools/cc/respelling.c", "toolkit/include/mycel_shifts.h", "toolkit/include/mycel_thrust")
 
 

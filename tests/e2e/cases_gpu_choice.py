@@ -16,7 +16,7 @@ from cases_gpu_checks import TEST_GUARD
 from cases_released_scripts import PRINTED, PROGRAMS
 from harness import GUARD, ROOT, Skipped, World, case, equal, expect
 
-COVERS = ("arrays/choice.c", "client/gpu_note.c", "hip/launcher/gpu_list.c", "tools/kernel/gpu_note.c", "tools/kernel/queued.c", "tools/hw_programs.c",
+COVERS = ("arrays/gpus/choice.c", "client/gpu_note.c", "hip/launcher/gpu_list.c", "tools/kernel/gpu_note.c", "tools/kernel/queued.c", "tools/hw_programs.c",
           "tools/hw_loop.c", "tools/hw_program.inc", "tools/hw_test.c")
 COMPILING = re.compile(rb"mycel: compiling .*\n")
 CACHE = {"XDG_CACHE_HOME": os.path.join(ROOT, "zig-out", "tests", "kernel-cache")}

@@ -9,7 +9,7 @@ from cases_cc import start
 from cases_gpu_launches import build, phases
 from harness import GUARD, ROOT, World, case, equal, expect, until
 
-COVERS = ("hip/gpu/driver.c", "hip/gpu/driver_lifetime.c", "arrays/evacuation.c")
+COVERS = ("hip/gpu/driver.c", "hip/gpu/driver_lifetime.c", "arrays/queue/evacuation.c")
 VENDORS = ("CUDA", "HIP")
 
 FORKS = '''import multiprocessing, mycel

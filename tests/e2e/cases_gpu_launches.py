@@ -11,7 +11,7 @@ from cases_task import lenders
 from gfx942 import on_gfx942
 from harness import ROOT, World, case, equal, expect
 
-COVERS = ("arrays/devices.c", "arrays/devices_launch.c", "arrays/devices_shares.c", "arrays/gpu_launch.c", "arrays/gpu_operands.c", "arrays/queue_here.c",
+COVERS = ("arrays/gpus/devices.c", "arrays/gpus/devices_launch.c", "arrays/gpus/devices_shares.c", "arrays/gpus/gpu_launch.c", "arrays/gpus/gpu_operands.c", "arrays/queue/queue_here.c",
           "hip/user/translation.c", "hip/user/device/sums.inc", "toolkit/host_shared.c")
 MAIN_CASES = ("launches_are_queued_on_a_gpu",)
 ON_GPU_LAUNCHES = 14  # that on_gpu.cu makes

@@ -1,24 +1,24 @@
-// The holder for callers of release 1.3, which gets an array and then any letters. No kernel is loaded, so none runs.
+// The holder for callers of release 1.3, which gets an array and then any messages. No kernel is loaded, so none runs.
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "arrays/holder.h"
-#include "arrays/letters.h"
+#include "arrays/common/messages.h"
+#include "arrays/holder/holder.h"
 #include "core/check.h"
 #include "fuzz/input.h"
 
-enum { ARRAY = 1, CODE = 3, WRITE = 8, READ = 9, TYPES = 21, SIZE = 4096, SHIFT = 12, LETTERS = 20 };
+enum { ARRAY = 1, CODE = 3, WRITE = 8, READ = 9, TYPES = 21, SIZE = 4096, SHIFT = 12, MESSAGES = 20 };
 
-struct letter {
+struct message {
     uint8_t type, state;
     uint32_t number;
     uint64_t at, count;
     struct slice bytes;
 };
 
-static void add_letter(struct array_stream *to, struct letter l)
+static void add_message(struct array_stream *to, struct message l)
 {
     uint8_t bytes[512];
     struct writer w = writer_over(bytes, sizeof bytes);
@@ -36,17 +36,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static const uint8_t padded[8] = {0, SIZE >> 8};
     struct reader in = reader_over(data, size);
     struct array_stream calls = {0};
-    add_letter(&calls, (struct letter){ARRAY, SHIFT, 1, SIZE, 0, {padded, sizeof padded}});
-    add_letter(&calls, (struct letter){WRITE, 0, 1, 8, 4, {(const uint8_t *)"four", 4}});
-    add_letter(&calls, (struct letter){READ, 0, 1, 8, 4, {0}});
-    for (int left = LETTERS; left > 0 && in.at < in.size; left--) {
-        struct letter l = {.type = read_u8(&in) % TYPES};
+    add_message(&calls, (struct message){ARRAY, SHIFT, 1, SIZE, 0, {padded, sizeof padded}});
+    add_message(&calls, (struct message){WRITE, 0, 1, 8, 4, {(const uint8_t *)"four", 4}});
+    add_message(&calls, (struct message){READ, 0, 1, 8, 4, {0}});
+    for (int left = MESSAGES; left > 0 && in.at < in.size; left--) {
+        struct message l = {.type = read_u8(&in) % TYPES};
         l.state = (uint8_t)input_number(&in, 0);
         l.number = read_u8(&in) % 4;
         l.at = input_number(&in, l.type == ARRAY ? SIZE : 0);
         l.bytes = input_bytes(&in, 255);
         l.count = input_number(&in, l.bytes.size);
-        add_letter(&calls, l);
+        add_message(&calls, l);
     }
     const struct slice sent = array_stream_pending(&calls);
     const int pipes[2] = {memfd_create("calls", 0), memfd_create("answers", 0)};

@@ -1,5 +1,5 @@
-// The first of two holders, with a fixed list of instructions. The other one, and a keeper, send any letters.
-#include "fuzz/letters.h"
+// The first of two holders, with a fixed list of instructions. The other one, and a keeper, send any messages.
+#include "fuzz/array_messages.h"
 #include "unit/arrays/kernel.h"
 
 enum { SIZE = 4 * 4096, EPOCH = 7, OTHER = 1, KEEPER = 2, EVENTS = 100 };
@@ -7,7 +7,7 @@ enum { SIZE = 4 * 4096, EPOCH = 7, OTHER = 1, KEEPER = 2, EVENTS = 100 };
 static struct array_holding holding;
 static struct mycel_code *code;
 
-static void instruct(struct array_letter l)
+static void instruct(struct array_message l)
 {
     l.from = ARRAY_LEADER;
     array_holding_take(&holding, &l);
@@ -24,8 +24,8 @@ static void instruct_run(void)
     call.values[TOTAL] = (struct mycel_value){MYCEL_VALUE_SUM, 1, NULL};
     a->number = code->number = 1;
     check(!array_launch_new(&call, &op, why) && array_run_write(&run, op));
-    instruct((struct array_letter){LETTER_RUN, .run = {.step = 1, .count = 1}, .bytes = {run.data, run.size}});
-    instruct((struct array_letter){LETTER_GATHER, .gather = {1, 1}});
+    instruct((struct array_message){MESSAGE_RUN, .run = {.step = 1, .count = 1}, .bytes = {run.data, run.size}});
+    instruct((struct array_message){MESSAGE_GATHER, .gather = {1, 1}});
     array_operation_free(op);
     array_release(a);
     free(run.data);
@@ -35,17 +35,17 @@ static void instruct_all(uint8_t choice)
 {
     static const uint8_t seats[] = {0, 0, 0, 0, 1, 0, 0, 0, 0x20, OTHER, 0, 0, 0, 0, 0, 0, 0, 0x40};
     const struct kernel_span span = {0, SIZE, 100, 4, 8};
-    instruct((struct array_letter){LETTER_EPOCH, .epoch = {EPOCH, 0}, .bytes = {seats, sizeof seats}});
-    instruct((struct array_letter){LETTER_ARRAY, .array = {1, SIZE, SIZE, 0, array_layout_plain(SIZE)}});
-    instruct((struct array_letter){LETTER_CODE, .code = {1}, .bytes = code->bytes});
-    instruct((struct array_letter){LETTER_ROOM, .room = {1 << 20}});
-    if (choice & 1) instruct((struct array_letter){LETTER_LOAD, .load = {1, 5, KEEPER, span}});
-    if (choice & 2) instruct((struct array_letter){LETTER_SAVE, .save = {1, 6, KEEPER, {0, SIZE}}});
-    if (choice & 4) instruct((struct array_letter){LETTER_TRAP, .trap = {1, 1, 4}});
-    if (!(choice & 4) && choice & 8) instruct((struct array_letter){LETTER_TAKE, .take = {1, OTHER, span}});
-    if (choice & 16) instruct((struct array_letter){LETTER_AWAIT, .await = {OTHER}});
+    instruct((struct array_message){MESSAGE_EPOCH, .epoch = {EPOCH, 0}, .bytes = {seats, sizeof seats}});
+    instruct((struct array_message){MESSAGE_ARRAY, .array = {1, SIZE, SIZE, 0, array_layout_plain(SIZE)}});
+    instruct((struct array_message){MESSAGE_CODE, .code = {1}, .bytes = code->bytes});
+    instruct((struct array_message){MESSAGE_ROOM, .room = {1 << 20}});
+    if (choice & 1) instruct((struct array_message){MESSAGE_LOAD, .load = {1, 5, KEEPER, span}});
+    if (choice & 2) instruct((struct array_message){MESSAGE_SAVE, .save = {1, 6, KEEPER, {0, SIZE}}});
+    if (choice & 4) instruct((struct array_message){MESSAGE_TRAP, .trap = {1, 1, 4}});
+    if (!(choice & 4) && choice & 8) instruct((struct array_message){MESSAGE_TAKE, .take = {1, OTHER, span}});
+    if (choice & 16) instruct((struct array_message){MESSAGE_AWAIT, .await = {OTHER}});
     instruct_run();
-    instruct((struct array_letter){.type = LETTER_MEET});
+    instruct((struct array_message){.type = MESSAGE_MEET});
 }
 
 // The work's one thread writes the array's last byte, which the other holder owns.
@@ -67,16 +67,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
     static const uint64_t usual[4] = {0, 4096, SIZE, 656};
     struct reader in = reader_over(bytes, size);
     struct array_stream stream = {.epoch = EPOCH};
-    struct array_letter l;
+    struct array_message l;
     if (!code) code = make_code(PROVEN);
     holding = (struct array_holding){0};
     instruct_all(read_u8(&in));
     for (uint32_t events = 0; events < EVENTS && in.at < in.size; events++) {
-        for (int turn = 0; turn < 2; turn++) (void)array_holding_advance(&holding, events), work();
-        input_letter(&in, &stream, read_u8(&in) < 200 ? OTHER : KEEPER, usual);
+        for (int turn = 0; turn < 2; turn++) {
+            (void)array_holding_advance(&holding, events);
+            work();
+        }
+        input_message(&in, &stream, read_u8(&in) < 200 ? OTHER : KEEPER, usual);
         while (array_stream_next(&stream, &l))
             if (l.from != ARRAY_LEADER) array_holding_take(&holding, &l);
-        drop_letters(&holding.out);
+        drop_messages(&holding.out);
     }
     check(!holding.failure);  // another member can't end it
     array_holding_free(&holding);

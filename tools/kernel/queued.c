@@ -1,14 +1,14 @@
 // Commands for libmycel and Python: `kernel compile` makes bundles for queues (client/kernel_compile.h), and `kernel
-// describe` prints a signature. A peer starts `kernel holder` in its sandbox (arrays/holder.h).
+// describe` prints a signature. A peer starts `kernel holder` in its sandbox (arrays/holder/holder.h).
 #include "hip/user/queued.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "arrays/choice.h"
-#include "arrays/holder.h"
-#include "arrays/operation.h"
+#include "arrays/gpus/choice.h"
+#include "arrays/holder/holder.h"
+#include "arrays/common/operation.h"
 #include "core/file.h"
 #include "hip/launcher/gpu_list.h"
 #include "hip/user/cpu_image.h"

@@ -1,4 +1,4 @@
-// Running sums on a GPU, with the bits of arrays/running_sums.h: an element always has its exact total, rounded. The
+// Running sums on a GPU, with the bits of arrays/cores/running_sums.h: an element always has its exact total, rounded. The
 // rest lies in its entry, which the address table finds. A total is two doubles while these are exact, and beyond that
 // a magnitude in fixed point, with the sign of its rounded value.
 //

@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
-#include "arrays/keeper_files.h"
+#include "arrays/keeper/keeper_files.h"
 #include "client/refusal.h"
 #include "node/clock.h"
 #include "node/control/names.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "arrays/private_copies.h"
+#include "arrays/cores/private_copies.h"
 #include "hip/user/device/operations.inc"
 #include "native_kernel.h"
 

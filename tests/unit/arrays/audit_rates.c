@@ -11,11 +11,11 @@ static uint64_t count_audits(uint64_t seed, struct standing standing, uint64_t i
     const struct member *holder = holder_at(0);
     heat(1, true);
     run_intervals(intervals);
-    const uint64_t audits = w.leader.audit.passes - 1;
+    const uint64_t audits = w.leader.counts.audits - 1;
     run_until(w.now_ns + 100 * MS, false);
-    assert_int_equal(holder->notes[WARM_AUDIT_PASSED], w.leader.audit.passes);
+    assert_int_equal(holder->notes[WARM_AUDIT_PASSED], w.leader.counts.audits);
     assert_ptr_equal(holder, holder_at(0));
-    assert_int_equal(w.leader.changes + w.leader.rollbacks, 0);
+    assert_int_equal(w.leader.counts.changes + w.leader.counts.rollbacks, 0);
     world_close();
     return audits;
 }
@@ -46,7 +46,7 @@ static void audits_repeat_under_a_tenth_of_40_intervals(void **state)
         const uint32_t holders = seed % 2 ? 4 : 1;
         world_open(seed, 4, true, SMALL, 40 * MS * holders / BLOCKS);
         set_audits(seed, holders, 5);
-        while (w.leader.checkpoints < 40) {
+        while (w.leader.counts.checkpoints < 40) {
             heat(10, false);
             run_all();
         }

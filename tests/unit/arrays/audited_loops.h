@@ -2,7 +2,8 @@
 #ifndef TESTS_UNIT_ARRAYS_AUDITED_LOOPS_H
 #define TESTS_UNIT_ARRAYS_AUDITED_LOOPS_H
 
-#include "arrays/leader_parts.h"
+#include "arrays/leader/checkpoints.h"
+#include "arrays/leader/plan.h"
 #include "caller.h"
 
 // Each of four holders has blocks and pages of a SMALL plate. A TINY one is quicker for a single holder.
@@ -12,9 +13,9 @@ static uint64_t launched;  // in this world
 
 static void set_audits(uint64_t seed, uint32_t holders, uint32_t percent)
 {
-    w.leader.spread.forced = holders;
-    w.leader.audit.rate = percent * PERCENT;
-    memcpy(w.leader.audit.secret, &seed, sizeof seed);
+    leader_force_holders(&w.leader, holders, true);
+    w.leader.audit_rate = percent * PERCENT;
+    memcpy(w.leader.secret, &seed, sizeof seed);
     launched = 0;
 }
 
@@ -49,10 +50,10 @@ static void run_intervals(uint64_t count)
     for (; count && !w.failure[0]; count--) {
         heat(1, false);
         run_all();
-        w.leader.wants_checkpoint = true;
+        leader_request_checkpoint(&w.leader);
         transfer(ARRAY_FILL, 2, 0, 4, 0, 0);
         run_all();
-        while (w.leader.saving.state) tick();
+        while (leader_is_saving(&w.leader)) tick();
     }
 }
 
@@ -61,7 +62,7 @@ static struct member *holder_at(uint32_t place)
 {
     transfer(ARRAY_FILL, 2, 0, 4, 0, 0);
     run_all();
-    return w.nodes[w.leader.spread.plan.holders[place]].member;
+    return w.nodes[leader_rank_at(&w.leader, place)].member;
 }
 
 #endif

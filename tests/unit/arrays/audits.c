@@ -1,5 +1,10 @@
 // Audits of loops in a simulated world (world.h), in which members may compute wrongly. The caller compares each value
 // with a serial run.
+#include "arrays/leader/audits.h"
+#include "arrays/leader/checkpoints.h"
+#include "arrays/leader/directory.h"
+#include "arrays/leader/log.h"
+#include "arrays/leader/plan.h"
 #include "audited_loops.h"
 #include "hip/user/queued.h"
 #include "programs.h"
@@ -55,9 +60,9 @@ static void sound_members_are_never_blamed(void **state)
         run_random_program();
         conclude();
         if (w.failure[0] || w.reports) fail_msg("seed %llu: %s%s", (unsigned long long)seed, w.failure, w.report);
-        assert_true(w.leader.audit.passes > 0);
-        passes += w.leader.audit.passes;
-        rollbacks += w.leader.rollbacks;
+        assert_true(w.leader.counts.audits > 0);
+        passes += w.leader.counts.audits;
+        rollbacks += w.leader.counts.rollbacks;
         world_close();
     }
     assert_true((rollbacks > 0 || getenv("MYCEL_SAMPLE")) && passes > scaled(10));
@@ -76,7 +81,7 @@ static void a_member_that_is_always_wrong_spoils_no_value(void **state)
         if (w.failure[0]) fail_msg("seed %llu: %s", (unsigned long long)seed, w.failure);
         for (const struct member *m = w.members; m < w.members + w.count; m++)
             assert_int_equal(leader_has_outvoted(&w.leader, m->who.id), m == wrong && m->mistakes);
-        verdicts += w.leader.audit.verdicts;
+        verdicts += w.leader.counts.verdicts;
         world_close();
     }
     assert_true(verdicts >= scaled(10) * 3 / 4);
@@ -89,7 +94,7 @@ static void a_member_that_adds_wrongly_spoils_no_audited_loop(void **state)
     for (uint64_t seed = 0; seed < scaled(6); seed++) {
         const uint32_t members = 3 + seed % 2;
         open_random_world(seed, members, members - seed / 2 % 2);
-        w.leader.audit.rate = AUDIT_UNIT;
+        w.leader.audit_rate = AUDIT_UNIT;
         w.counts_wrong_values = true;
         struct member *wrong = holder_at(0);
         wrong->excess = 1;
@@ -98,7 +103,7 @@ static void a_member_that_adds_wrongly_spoils_no_audited_loop(void **state)
         if (w.wrong_values && !w.failure[0]) fail_msg("seed %llu has a wrong value", (unsigned long long)seed);
         for (const struct member *m = w.members; m < w.members + w.count; m++)
             assert_true(m == wrong || !leader_has_outvoted(&w.leader, m->who.id));
-        verdicts += w.leader.audit.verdicts;
+        verdicts += w.leader.counts.verdicts;
         world_close();
     }
     assert_true(verdicts >= scaled(6) / 2);
@@ -110,7 +115,7 @@ static void a_member_that_is_wrong_at_times_spoils_no_audited_loop(void **state)
     uint64_t verdicts = 0;
     for (uint64_t seed = 0; seed < scaled(8); seed++) {
         open_random_world(seed, 4, 1 + seed % 4);
-        w.leader.audit.rate = AUDIT_UNIT;
+        w.leader.audit_rate = AUDIT_UNIT;
         w.counts_wrong_values = true;
         struct member *wrong = holder_at(0);
         wrong->wrong_odds = 2 + below(20);
@@ -119,13 +124,13 @@ static void a_member_that_is_wrong_at_times_spoils_no_audited_loop(void **state)
         if (w.wrong_values && !w.failure[0]) fail_msg("seed %llu has a wrong value", (unsigned long long)seed);
         for (const struct member *m = w.members; m < w.members + w.count; m++)
             assert_true(m == wrong || !leader_has_outvoted(&w.leader, m->who.id));
-        verdicts += w.leader.audit.verdicts;
+        verdicts += w.leader.counts.verdicts;
         world_close();
     }
     assert_true(verdicts > 0);
 }
 
-static void garbled_letters_end_no_leader(void **state)
+static void garbled_messages_end_no_leader(void **state)
 {
     for (uint64_t seed = 0; seed < scaled(8); seed++) {
         open_with_audits(seed, 3, 1 + seed % 3, ELEMENTS, 50);
@@ -195,7 +200,7 @@ static void an_undivided_launch_is_repeated_on_another_member(void **state)
     run_all();
     assert_true(wrong->mistakes);
     for (int i = 0; i < 2; i++)
-        w.leader.entries[w.arrays[i]->number]->layout = (struct array_layout){4 * (int64_t)SMALL, 4, 2, 0};
+        leader_entry(&w.leader, w.arrays[i])->layout = (struct array_layout){4 * (int64_t)SMALL, 4, 2, 0};
     conclude();
     assert_says(w.failure, "launch 1 of kernel k gave different bits");
     world_close();
@@ -208,10 +213,10 @@ static void holders_get_calls_during_a_long_audit(void **state)
     set_audits(1, 1, 100);
     heat(1, false);
     run_all();
-    const struct leader_post *first = &w.leader.posts[w.leader.spread.plan.holders[0]];
+    const struct leader_rank *first = &w.leader.ranks[leader_rank_at(&w.leader, 0)];
     const uint64_t began_ns = w.now_ns;
     run_until(began_ns + 140000 * MS, false);
-    assert_true(w.leader.audit.state == AUDIT_REPEATING && !first->is_listed);
+    assert_true(leader_is_repeating(&w.leader) && !first->is_listed);
     assert_true(first->heard_ns > began_ns + 100000 * MS);
     world_close();
 }
@@ -223,8 +228,8 @@ static void a_holder_rests_while_its_loop_waits_for_an_auditor(void **state)
     w.members[1].away_until_ns = 10000 * MS;
     heat(1, true);
     run_until(5000 * MS, false);
-    assert_true(w.leader.pending && w.leader.lack == LACKS_AUDITORS);
-    assert_true(w.nodes[w.leader.spread.plan.holders[0]].holding.is_marked);
+    assert_true(leader_log_pending(&w.leader) && w.leader.lack == LACKS_AUDITORS);
+    assert_true(w.nodes[leader_rank_at(&w.leader, 0)].holding.is_marked);
     finish();
     assert_string_equal(w.failure, "");
     world_close();
@@ -235,7 +240,7 @@ static void a_difference_is_bisected_to_its_launch(void **state)
 {
     for (uint32_t holders = 1; holders <= 3; holders += 2) {
         open_with_audits(holders, 3, holders, SMALL, 100);
-        w.leader.saving_ns_per_byte = 1e9;  // no checkpoint is due by its time
+        leader_note_saving_speed(&w.leader, 1e9);  // no checkpoint is due by its time
         w.counts_wrong_values = true;
         struct member *wrong = holder_at(holders - 1);
         heat(1, true);
@@ -307,7 +312,7 @@ static void a_checkpoint_does_not_hide_the_last_launches(void **state)
         wrong->wrong_from = 4;
         heat(5, true);
         run_all();
-        w.leader.wants_checkpoint = true;
+        leader_request_checkpoint(&w.leader);
         finish();
         assert_verdict(wrong, 4);
         assert_says(w.failure, "a value that the program has already read has changed");
@@ -325,7 +330,7 @@ static void a_wrong_successor_changes_no_value(void **state)
     kill_member(first, UINT64_MAX, false);
     run_until(w.now_ns + 10 * MS, false);
     struct spread_plan next;
-    assert_true(spread_least(&w.leader.spread, 1, &next));
+    assert_true(spread_least(leader_spread(&w.leader), 1, &next));
     struct member *wrong = w.nodes[next.holders[0]].member;
     wrong->wrong_odds = 1;
     heat(2, true);
@@ -376,9 +381,9 @@ static void a_mistake_that_does_not_come_again_is_undone(void **state)
         assert_true(wrong->mistakes && !w.failure[0]);
         assert_says(w.report, "the work from launch 1 of kernel k to launch 3 of kernel k gave");
         assert_only_outvoted(holders == 1 ? wrong : NULL);
-        const uint64_t passes = w.leader.audit.passes;
+        const uint64_t passes = w.leader.counts.audits;
         run_intervals(10);
-        assert_int_equal(w.leader.audit.passes - passes >= 10, holders > 1);
+        assert_int_equal(w.leader.counts.audits - passes >= 10, holders > 1);
         world_close();
     }
 }
@@ -397,7 +402,7 @@ static void work_that_is_beyond_the_log_fails_the_loop(void **state)
     run_until(w.now_ns + 100 * MS, false);
     assert_int_equal(w.reports, 0);
     kill_member(wrong, 10000 * MS, false);
-    w.leader.audit.rate = AUDIT_UNIT;
+    w.leader.audit_rate = AUDIT_UNIT;
     run_intervals(2);
     run_until(w.now_ns + 11000 * MS, false);
     run_intervals(3);
@@ -485,7 +490,7 @@ int main(void)
         cmocka_unit_test(a_member_that_is_always_wrong_spoils_no_value),
         cmocka_unit_test(a_member_that_is_wrong_at_times_spoils_no_audited_loop),
         cmocka_unit_test(a_member_that_adds_wrongly_spoils_no_audited_loop),
-        cmocka_unit_test(garbled_letters_end_no_leader),
+        cmocka_unit_test(garbled_messages_end_no_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #ifndef TESTS_UNIT_ARRAYS_CALLER_H
 #define TESTS_UNIT_ARRAYS_CALLER_H
 
+#include "arrays/leader/plan.h"
 #include "world.h"
 
 // ---- operations ----
@@ -143,13 +144,15 @@ static void world_open(uint64_t seed, uint32_t count, bool is_forced, uint64_t e
         memset(w.arrivals[k < 2 * count ? k : CALLER], 0, sizeof *w.arrivals);
     }
     w.rng = rng_from(seed, 0);
-    w.count = count, w.elements = elements, w.block_ns = block_ns;
+    w.count = count;
+    w.elements = elements;
+    w.block_ns = block_ns;
     w.now_ns = 1;
     l->room = w.memory = UINT64_C(1) << 30;
     l->calls = (struct leader_calls){on_finished, on_failed, NULL, on_warned, on_reported};
     l->patience_ns = 600000 * MS;
-    l->spread.forced = is_forced ? count : 0;
-    l->awaits_more = is_forced;
+    assert_true(leader_open(l));
+    leader_force_holders(l, is_forced ? count : 0, is_forced);
     w.nodes[CALLER].member = &w.caller;
     for (uint32_t k = 0; k < count; k++) {
         w.members[k] = (struct member){
@@ -189,7 +192,8 @@ static void world_close(void)
 // More with --full, fewer under a sanitizer.
 static inline uint64_t scaled(uint64_t usual)
 {
-    return getenv("MYCEL_FULL") ? 20 * usual : getenv("MYCEL_SAMPLE") ? usual / 4 : usual;
+    if (getenv("MYCEL_FULL")) return 20 * usual;
+    return getenv("MYCEL_SAMPLE") ? usual / 4 : usual;
 }
 
 #endif

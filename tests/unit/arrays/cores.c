@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "arrays/calls.h"
-#include "arrays/cores.h"
+#include "arrays/common/calls.h"
+#include "arrays/cores/cores.h"
 #include "core/pool.h"
 #include "hip/user/buffers.h"
 #include "native_kernel.h"

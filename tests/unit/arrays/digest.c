@@ -1,5 +1,5 @@
 // Digests of arrays: they add up over any pieces, show each wrong bit, and don't show which device made a NaN.
-#include "arrays/digest.h"
+#include "arrays/common/digest.h"
 
 #include <string.h>
 

@@ -1,11 +1,11 @@
 // A holder's answers to its leader, without a world around it.
 #include "unit_test.h"
 
-#include "arrays/holding.h"
+#include "arrays/holder/holding.h"
 
-static void instruct(struct array_holding *h, enum array_letter_type type)
+static void instruct(struct array_holding *h, enum array_message_type type)
 {
-    array_holding_take(h, &(struct array_letter){type, .from = ARRAY_LEADER});
+    array_holding_take(h, &(struct array_message){type, .from = ARRAY_LEADER});
 }
 
 static uint32_t count_last_frames(const struct array_holding *h)
@@ -23,10 +23,10 @@ static uint32_t count_last_frames(const struct array_holding *h)
 static void a_new_epoch_leaves_no_call_open(void **state)
 {
     struct array_holding h = {0};
-    instruct(&h, LETTER_MARK);
-    instruct(&h, LETTER_MARK);
-    instruct(&h, LETTER_EPOCH);
-    instruct(&h, LETTER_MARK);
+    instruct(&h, MESSAGE_MARK);
+    instruct(&h, MESSAGE_MARK);
+    instruct(&h, MESSAGE_EPOCH);
+    instruct(&h, MESSAGE_MARK);
     (void)array_holding_advance(&h, 1);
     assert_null(h.failure);
     assert_int_equal(count_last_frames(&h), 3);

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "arrays/holding.h"
+#include "arrays/holder/holding.h"
 #include "core/check.h"
 
 enum { FROM, TO, N, REPEATS, WX, WY, WR, W0, RX, RY, RR, R0, APART, TOTAL, PARAMETERS };
@@ -162,7 +162,10 @@ static inline enum thread_end step_thread(struct array_holding *h, const struct 
         if (!writes) t->values[t->stage] = *element;
         if (writes) *element = mix(t->values[0], t->values[1], x + y + r + salt) + (t->stage == 2);
         if (t->stage == 3) *total += *element;
-        if (t->stage == 2 && t->next % 64 == 0) return t->stage++, THREAD_GOES_ON;
+        if (t->stage == 2 && t->next % 64 == 0) {
+            t->stage++;
+            return THREAD_GOES_ON;
+        }
     }
     t->stage = 0;
     t->next++;

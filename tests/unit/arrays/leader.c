@@ -1,13 +1,14 @@
 // The leader, its holdings and its keepers in a simulated world (world.h): random programs without races, whose
-// accesses change, equal a serial run whatever the order of letters and threads, and whoever is lost or joins.
+// accesses change, equal a serial run whatever the order of messages and threads, and whoever is lost or joins.
+#include "arrays/leader/checkpoints.h"
 #include "programs.h"
 
 static void random_programs_equal_a_serial_run(void **state)
 {
-    static const enum array_letter_type wanted[] = {LETTER_PATCH,   LETTER_ANSWER, LETTER_LAYOUT,
-                                                    LETTER_PROCEED, LETTER_LOAD,   LETTER_RELEASE};
+    static const enum array_message_type wanted[] = {MESSAGE_PATCH,   MESSAGE_ANSWER, MESSAGE_LAYOUT,
+                                                     MESSAGE_PROCEED, MESSAGE_LOAD,   MESSAGE_RELEASE};
     const char *only = getenv("MYCEL_SEED");
-    uint64_t refusals = 0, rollbacks = 0, checkpoints = 0, changes = 0, letters[LETTER_TYPES] = {0};
+    uint64_t refusals = 0, rollbacks = 0, checkpoints = 0, changes = 0, messages[MESSAGE_TYPES] = {0};
     for (uint64_t seed = only ? strtoull(only, NULL, 10) : 0; seed < scaled(60) || only; seed++) {
         const uint32_t count = (uint32_t[]){1, 2, 3, 7, 3}[seed % 5];
         world_open(seed, count, seed % 5 < 4, ELEMENTS, 0);
@@ -25,16 +26,18 @@ static void random_programs_equal_a_serial_run(void **state)
         const bool is_refused = w.is_tight && strstr(w.failure, "than a holder has room for");  // that is a few pages
         refusals += is_refused;
         if (w.failure[0] && !is_refused) fail_msg("seed %llu: %s", (unsigned long long)seed, w.failure);
-        rollbacks += w.leader.rollbacks, checkpoints += w.leader.checkpoints, changes += w.leader.changes;
-        for (int type = 0; type < LETTER_TYPES; type++) letters[type] += w.letters[type];
+        rollbacks += w.leader.counts.rollbacks;
+        checkpoints += w.leader.counts.checkpoints;
+        changes += w.leader.counts.changes;
+        for (int type = 0; type < MESSAGE_TYPES; type++) messages[type] += w.messages[type];
         world_close();
         if (only) return;
     }
     assert_true(rollbacks && checkpoints && changes && refusals <= scaled(60) / 30);
-    for (size_t k = 0; k < sizeof wanted / sizeof *wanted; k++) assert_true(letters[wanted[k]]);
+    for (size_t k = 0; k < sizeof wanted / sizeof *wanted; k++) assert_true(messages[wanted[k]]);
 }
 
-static void garbled_letters_harm_only_results(void **state)
+static void garbled_messages_harm_only_results(void **state)
 {
     for (uint64_t seed = 0; seed < scaled(40); seed++) {
         world_open(seed, 3, true, ELEMENTS, 0);
@@ -56,11 +59,11 @@ static void write_all(void)
 static uint64_t warm_bytes(enum proof proof, struct shape s, bool swaps)
 {
     for (int round = 0; round < 2; round++) {
-        w.leader.exchanged = 0;
+        w.leader.counts.exchanged = 0;
         for (int k = 0; k < 4; k++) launch(proof, swaps && k % 2, !(swaps && k % 2), s, 0, false);
         run_all();
     }
-    const uint64_t bytes = w.leader.exchanged / 4;
+    const uint64_t bytes = w.leader.counts.exchanged / 4;
     read_whole(1);
     run_all();
     assert_string_equal(w.failure, "");
@@ -69,7 +72,7 @@ static uint64_t warm_bytes(enum proof proof, struct shape s, bool swaps)
 
 static void only_what_is_read_travels(void **state)
 {
-    enum { SIDE = 512, ROW = 4 * SIDE, HOLDERS = 4, BORDERS = 2 * (HOLDERS - 1), HEADS = 100 * HOLDERS };
+    enum { SIDE = 512, ROW = 4 * SIDE, HOLDERS = 4, HALOS = 2 * (HOLDERS - 1), HEADS = 100 * HOLDERS };
     const struct shape strided = {{4096, 1},
                                   {[REPEATS] = SIDE * SIDE / 4096, [WX] = 1, [WR] = 4096, [RX] = 1, [RR] = 4096}};
     const struct shape columns = {
@@ -82,12 +85,12 @@ static void only_what_is_read_travels(void **state)
         bool swaps;
         uint64_t least, most;
     } loops[] = {
-        {PROVEN, stencil(SIDE, SIDE), true, (uint64_t)BORDERS * ROW, BORDERS * ROW + HEADS},
+        {PROVEN, stencil(SIDE, SIDE), true, (uint64_t)HALOS * ROW, HALOS * ROW + HEADS},
         {PROVEN, stencil(SIDE, SIDE), false, 0, 0},
-        {PROVEN, columns, true, (uint64_t)BORDERS * ROW, BORDERS * ROW + HEADS},
+        {PROVEN, columns, true, (uint64_t)HALOS * ROW, HALOS * ROW + HEADS},
         {PROVEN, strided, true, 0, 0},
         {PROVEN, across, true, 0, SIDE * ROW / HOLDERS * (HOLDERS - 1) + 10 * HEADS},
-        {WRITES_PROVEN, stencil(SIDE, SIDE), true, (uint64_t)BORDERS * ROW, BORDERS * (ROW + ARRAY_PAGE) + 10 * HEADS},
+        {WRITES_PROVEN, stencil(SIDE, SIDE), true, (uint64_t)HALOS * ROW, HALOS * (ROW + ARRAY_PAGE) + 10 * HEADS},
         {WRITES_PROVEN, stencil(SIDE, SIDE), false, 0, 0},
     };
     for (size_t k = 0; k < sizeof loops / sizeof *loops; k++) {
@@ -116,7 +119,7 @@ static void copies_fit_the_memory(void **state)
         read_whole(1);
         run_all();
         assert_string_equal(w.failure, "");
-        assert_true(w.letters[LETTER_RUN] > 2 * HOLDERS + HOLDERS);
+        assert_true(w.messages[MESSAGE_RUN] > 2 * HOLDERS + HOLDERS);
         assert_true(w.most_held <= w.memory + w.memory / 9);
         world_close();
     }
@@ -178,7 +181,7 @@ static void each_piece_lies_on_two_hosts_and_old_ones_go(void **state)
     w.leader.room = 0;
     write_all();
     run_all();
-    assert_int_equal(w.leader.checkpoints, 0);  // a large write causes none
+    assert_int_equal(w.leader.counts.checkpoints, 0);  // a large write causes none
     for (int k = 0; k < 5; k++) heat_and_save();
     for (const struct member *m = w.members; m < w.members + w.count; m++) {
         stored += m->stored;
@@ -202,7 +205,7 @@ static void writes_leave_no_more_than_twice_the_arrays(void **state)
 {
     world_open(8, 2, true, ELEMENTS, 0);
     w.leader.room = 0;
-    w.leader.saving_ns_per_byte = 1e6;  // no checkpoint is due by its time
+    leader_note_saving_speed(&w.leader, 1e6);  // no checkpoint is due by its time
     for (int k = 0; k < 20; k++) {
         write_all();
         run_all();
@@ -256,7 +259,7 @@ static void a_full_disk_costs_no_array(void **state)
     w.members[1].is_full = true;
     write_all();
     for (int k = 0; k < 2; k++) heat_and_save();
-    assert_true(w.leader.checkpoints > 0);
+    assert_true(w.leader.counts.checkpoints > 0);
     kill_member(&w.members[0], UINT64_MAX, true);
     read_whole(0);
     run_all();
@@ -275,15 +278,18 @@ static void a_cancelled_loop_leaves_a_finished_launch(void **state)
             if (k) launch(PROVEN, !(k % 2), k % 2, stencil(240, 256), 0, false);
             for (int i = 0; i < 2; i++) memcpy(states[k][i], w.twins[i], BYTES);
         }
-        for (drive_leader(); w.leader.launches < 1 + seed % 3;) tick();
-        const uint64_t finished = w.leader.launches;
+        for (drive_leader(); w.leader.counts.launches < 1 + seed % 3;) tick();
+        const uint64_t finished = w.leader.counts.launches;
         if (seed % 2) kill_member(w.members, 1000 * MS, true);
         leader_fail(&w.leader, QUEUE_DROPS, MYCEL_CANCELLED, "cancelled");
         snprintf(wanted, sizeof wanted, "cancelled; the arrays are as launch %llu of kernel k left them",
                  (unsigned long long)finished);
         if (finished < 6) assert_string_equal(w.failure, wanted);
         w.failure[0] = 0;
-        for (int i = 0; i < 2; i++) memcpy(w.twins[i], states[finished][i], BYTES), read_whole(i);
+        for (int i = 0; i < 2; i++) {
+            memcpy(w.twins[i], states[finished][i], BYTES);
+            read_whole(i);
+        }
         run_all();
         assert_string_equal(w.failure, "");
         world_close();
@@ -304,7 +310,7 @@ int main(void)
         cmocka_unit_test(a_damaged_copy_counts_as_missing),
         cmocka_unit_test(a_full_disk_costs_no_array),
         cmocka_unit_test(a_cancelled_loop_leaves_a_finished_launch),
-        cmocka_unit_test(garbled_letters_harm_only_results),
+        cmocka_unit_test(garbled_messages_harm_only_results),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
 // The addresses of arrays.
 #include "unit_test.h"
 
-#include "arrays/memory.h"
+#include "arrays/common/memory.h"
 
 enum { OPEN = 200, TURNS = 3000, SIZE = 4 << 20 };
 

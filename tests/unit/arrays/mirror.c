@@ -1,5 +1,5 @@
 // The map of an array's places, beside a twin with a mask for each byte.
-#include "arrays/mirror.h"
+#include "arrays/gpus/mirror.h"
 
 #include "core/philox.h"
 #include "unit_test.h"

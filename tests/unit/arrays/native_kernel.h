@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "arrays/engine_parts.h"
-#include "arrays/queue.h"
+#include "arrays/cores/engine_parts.h"
+#include "arrays/queue/queue.h"
 #include "core/check.h"
 #include "hip/user/queued.h"
 

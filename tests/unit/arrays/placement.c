@@ -5,7 +5,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "arrays/placement.h"
+#include "arrays/cores/placement.h"
 #include "native_kernel.h"
 #include "sched/topology.h"
 
@@ -42,9 +42,9 @@ static void each_socket_gets_a_row_of_threads_and_its_part_of_an_array(void **st
             assert_int_equal(plan.nodes[k].end, (k + 1) * t->cpus_count / sockets);
             for (const struct sched_cpu *cpu = t->cpus; cpu < t->cpus + t->cpus_count; cpu++)
                 assert_int_equal(!!CPU_ISSET(cpu->os_index, &plan.nodes[k].cpus), cpu->node == node);
-            assert_int_equal(array_placement_border(&plan, k, 0, 64 * MIB), (k + 1) * 64 * MIB / sockets);
+            assert_int_equal(array_placement_halo(&plan, k, 0, 64 * MIB), (k + 1) * 64 * MIB / sockets);
         }
-        assert_int_equal(array_placement_border(&plan, 0, 4096, 64 * MIB), 64 * MIB / sockets - 4096);
+        assert_int_equal(array_placement_halo(&plan, 0, 4096, 64 * MIB), 64 * MIB / sockets - 4096);
         sched_topology_close(t);
     }
 }
@@ -66,7 +66,7 @@ static void threads_stay_on_the_cpus_of_a_batch_job(void **state)
     }
     CPU_OR(&both, &plan.nodes[0].cpus, &plan.nodes[1].cpus);
     assert_true(CPU_EQUAL(&both, &job) && plan.nodes[0].end == 12 && plan.nodes[1].end == 16);
-    assert_int_equal(array_placement_border(&plan, 0, 0, 64 * MIB), 48 * MIB);
+    assert_int_equal(array_placement_halo(&plan, 0, 0, 64 * MIB), 48 * MIB);
     array_placement_plan(&plan, 4, &job, -1);
     assert_true(plan.count == 2 && plan.nodes[0].end == 3 && plan.nodes[1].end == 4);
     array_placement_plan(&plan, 1, &job, -1);

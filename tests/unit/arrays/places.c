@@ -1,10 +1,10 @@
 // Arrays on emulated GPUs that are too small for them, beside a twin with the right bytes.
-#include "arrays/places.h"
+#include "arrays/gpus/places.h"
 
 #include <string.h>
 #include <sys/mman.h>
 
-#include "arrays/devices.h"
+#include "arrays/gpus/devices.h"
 #include "core/philox.h"
 #include "fake/fake.h"
 #include "unit_test.h"
@@ -37,7 +37,10 @@ static void world_open(struct world *w)
 static void world_close(struct world *w)
 {
     array_places_close(&w->places);
-    for (uint32_t i = 0; i < ARRAYS; i++) array_release(w->arrays[i]), free(w->twins[i]);
+    for (uint32_t i = 0; i < ARRAYS; i++) {
+        array_release(w->arrays[i]);
+        free(w->twins[i]);
+    }
 }
 
 // Reads one range and fills another on a GPU, as a launch would. Both lie in the first `part` of their arrays.

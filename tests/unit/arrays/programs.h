@@ -2,6 +2,7 @@
 #ifndef TESTS_UNIT_ARRAYS_PROGRAMS_H
 #define TESTS_UNIT_ARRAYS_PROGRAMS_H
 
+#include "arrays/leader/checkpoints.h"
 #include "caller.h"
 
 enum { ELEMENTS = 61441, BYTES = 4 * ELEMENTS };  // a prime, so each stride is a permutation
@@ -52,7 +53,7 @@ static void run_random_program(void)
 {
     for (int loop = 0; loop < 16 && !w.failure[0]; loop++) {
         add_random_loop();
-        w.leader.wants_checkpoint |= !below(3);
+        if (!below(3)) leader_request_checkpoint(&w.leader);
         if (!below(3)) run_all();
         if (!below(3)) run_until(w.now_ns + below(below(4) ? 20 * MS : 3000 * MS), false);
     }

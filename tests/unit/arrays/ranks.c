@@ -8,9 +8,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "arrays/holder.h"
-#include "arrays/keeper.h"
-#include "arrays/keeper_files.h"
+#include "arrays/holder/holder.h"
+#include "arrays/keeper/keeper.h"
+#include "arrays/keeper/keeper_files.h"
 
 enum { HOLDER, KEEPER, EPOCH = 9, BLOB = 5, SIZE = 3 * ARRAY_BLOCK + 100, BYTE = 0x5c };
 
@@ -41,7 +41,7 @@ static void *run_holder(void *unused)
 }
 
 // `from`: the rank that it seems to come from.
-static void pass(int to, uint32_t from, struct array_letter l)
+static void pass(int to, uint32_t from, struct array_message l)
 {
     struct array_stream s = {.epoch = EPOCH};
     array_stream_put(&s, from, &l);
@@ -49,16 +49,16 @@ static void pass(int to, uint32_t from, struct array_letter l)
     array_stream_free(&s);
 }
 
-static void tell(int to, struct array_letter l)
+static void tell(int to, struct array_message l)
 {
     pass(to, ARRAY_LEADER, l);
 }
 
 // Skips reports of other types.
-static struct array_letter await_letter(int from, enum array_letter_type type)
+static struct array_message await_message(int from, enum array_message_type type)
 {
     struct array_stream *s = &ranks[from].stream;
-    struct array_letter l;
+    struct array_message l;
     for (;;) {
         while (array_stream_next(s, &l))
             if (l.type == type) return l;
@@ -72,8 +72,8 @@ static struct array_letter await_letter(int from, enum array_letter_type type)
 // Passes a GET on, and the blocks that answer it.
 static void pass_blob(int from, int to)
 {
-    pass(from, (uint32_t)to, await_letter(to, LETTER_GET));
-    for (uint64_t k = 0; k < array_blob_blocks(SIZE); k++) pass(to, (uint32_t)from, await_letter(from, LETTER_BLOCK));
+    pass(from, (uint32_t)to, await_message(to, MESSAGE_GET));
+    for (uint64_t k = 0; k < array_blob_blocks(SIZE); k++) pass(to, (uint32_t)from, await_message(from, MESSAGE_BLOCK));
 }
 
 static void start_keeper(void)
@@ -82,7 +82,7 @@ static void start_keeper(void)
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) | fcntl(ends[1], F_SETFL, O_NONBLOCK), 0);
     ranks[KEEPER] = (struct rank){.in = ends[0], .out = ends[0], .theirs = {ends[1]}};
     assert_int_equal(pthread_create(&ranks[KEEPER].thread, NULL, run_keeper, NULL), 0);
-    tell(KEEPER, (struct array_letter){LETTER_EPOCH, .epoch = {EPOCH, 0}});
+    tell(KEEPER, (struct array_message){MESSAGE_EPOCH, .epoch = {EPOCH, 0}});
 }
 
 static void stop_keeper(void)
@@ -104,8 +104,8 @@ static void start_holder(void)
 static void begin_epoch(void)
 {
     static const uint8_t seat[] = {HOLDER, 0, 0, 0, 1, 0, 0, 0, 0x40};
-    tell(HOLDER, (struct array_letter){LETTER_EPOCH, .epoch = {EPOCH, 0}, .bytes = {seat, sizeof seat}});
-    tell(HOLDER, (struct array_letter){LETTER_ARRAY, .array = {1, SIZE, SIZE, 0, array_layout_plain(SIZE)}});
+    tell(HOLDER, (struct array_message){MESSAGE_EPOCH, .epoch = {EPOCH, 0}, .bytes = {seat, sizeof seat}});
+    tell(HOLDER, (struct array_message){MESSAGE_ARRAY, .array = {1, SIZE, SIZE, 0, array_layout_plain(SIZE)}});
 }
 
 // The first block stays zeros.
@@ -119,8 +119,8 @@ static void fill_array(void)
     assert_int_equal(array_transfer_new(ARRAY_FILL, (struct array_operand){.array = a}, NULL, SIZE, 0, &op, why), 0);
     op->byte = BYTE;
     assert_true(array_run_write(&run, op));
-    tell(HOLDER, (struct array_letter){LETTER_RUN, .run = {.first = ARRAY_BLOCK, .count = SIZE - ARRAY_BLOCK},
-                                       .bytes = {run.data, run.size}});
+    tell(HOLDER, (struct array_message){MESSAGE_RUN, .run = {.first = ARRAY_BLOCK, .count = SIZE - ARRAY_BLOCK},
+                                        .bytes = {run.data, run.size}});
     array_operation_free(op);
     array_release(a);
     free(run.data);
@@ -128,10 +128,10 @@ static void fill_array(void)
 
 static bool save_array(uint64_t blob)
 {
-    tell(HOLDER, (struct array_letter){LETTER_SAVE, .save = {1, blob, KEEPER, {0, SIZE}}});
-    tell(KEEPER, (struct array_letter){LETTER_FETCH, .fetch = {blob, SIZE, HOLDER}});
+    tell(HOLDER, (struct array_message){MESSAGE_SAVE, .save = {1, blob, KEEPER, {0, SIZE}}});
+    tell(KEEPER, (struct array_message){MESSAGE_FETCH, .fetch = {blob, SIZE, HOLDER}});
     pass_blob(HOLDER, KEEPER);
-    return !await_letter(KEEPER, LETTER_KEPT).kept.has_failed;
+    return !await_message(KEEPER, MESSAGE_KEPT).kept.has_failed;
 }
 
 static void a_checkpoint_outlives_its_holders_epoch_and_its_keeper(void **state)
@@ -149,13 +149,13 @@ static void a_checkpoint_outlives_its_holders_epoch_and_its_keeper(void **state)
 
     start_keeper();
     begin_epoch();
-    tell(HOLDER, (struct array_letter){LETTER_LOAD, .load = {1, BLOB, KEEPER, span_solid(0, SIZE)}});
+    tell(HOLDER, (struct array_message){MESSAGE_LOAD, .load = {1, BLOB, KEEPER, span_solid(0, SIZE)}});
     pass_blob(KEEPER, HOLDER);
-    tell(HOLDER, (struct array_letter){LETTER_READ, .read = {1, {ARRAY_BLOCK - 1, ARRAY_BLOCK + 2}}});
-    assert_memory_equal(await_letter(HOLDER, LETTER_DATA).bytes.data, ((uint8_t[]){0, BYTE, BYTE}), 3);
+    tell(HOLDER, (struct array_message){MESSAGE_READ, .read = {1, {ARRAY_BLOCK - 1, ARRAY_BLOCK + 2}}});
+    assert_memory_equal(await_message(HOLDER, MESSAGE_DATA).bytes.data, ((uint8_t[]){0, BYTE, BYTE}), 3);
 
-    tell(KEEPER, (struct array_letter){LETTER_RETAIN, .bytes = {(const uint8_t[8]){BLOB + 2}, 8}});
-    assert_int_equal(await_letter(KEEPER, LETTER_LACKS).lacks.blob, BLOB + 2);
+    tell(KEEPER, (struct array_message){MESSAGE_RETAIN, .bytes = {(const uint8_t[8]){BLOB + 2}, 8}});
+    assert_int_equal(await_message(KEEPER, MESSAGE_LACKS).lacks.blob, BLOB + 2);
     assert_int_equal(claimed, 0);
     stop_keeper();
     close(ranks[HOLDER].out);

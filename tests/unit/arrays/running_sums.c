@@ -1,5 +1,5 @@
 // Running sums, against the exact sums of gossip/reduce, which have another method.
-#include "arrays/running_sums.h"
+#include "arrays/cores/running_sums.h"
 
 #include <float.h>
 #include <math.h>

@@ -1,5 +1,7 @@
 // The real protocol with up to 256 holders in a simulated world (world.h). Its times are the model's, so they don't
 // depend on this machine. MYCEL_SHOW=1 prints them.
+#include "arrays/leader/checkpoints.h"
+#include "arrays/leader/plan.h"
 #include "caller.h"
 
 enum { WIDTH = 2048, STEP_NS = 2000000 };  // a row has 8 kB
@@ -13,19 +15,22 @@ static double run_model(uint32_t holders, uint64_t steps, uint64_t caller_ns)
     w.caller_ns = caller_ns;
     w.leader.room = 0;
     for (uint64_t k = 0; k < 100 + steps; k++) launch(PROVEN, (int)(k % 2), !(k % 2), stencil(WIDTH, height), 0, false);
-    for (drive_leader(); w.leader.launches < 100;) tick();
-    const uint64_t began_ns = w.now_ns, first = w.leader.launches;
+    for (drive_leader(); w.leader.counts.launches < 100;) tick();
+    const uint64_t began_ns = w.now_ns, first = w.leader.counts.launches;
     w.to_caller = 0;
     // The first one comes in the middle of a shorter run.
     for (uint64_t due_ns = began_ns + MIN(checkpoint_ns, steps * STEP_NS) / 2; w.finished < w.serial; tick())
-        if (w.now_ns >= due_ns) w.leader.wants_checkpoint = true, due_ns += checkpoint_ns;
+        if (w.now_ns >= due_ns) {
+            leader_request_checkpoint(&w.leader);
+            due_ns += checkpoint_ns;
+        }
     const double ran = (double)(100 + steps - first),
                  efficiency = ran * (double)(block_ns * blocks) / (double)(w.now_ns - began_ns);
     print_message("%u holders, the caller %llu ms away: %.1f %% over %llu steps with %llu checkpoints; the caller gets "
                   "%.0f bytes a holder and step\n",
                   holders, (unsigned long long)(2 * caller_ns / MS), 100 * efficiency, (unsigned long long)steps,
-                  (unsigned long long)w.leader.checkpoints, (double)w.to_caller / ran / holders);
-    assert_true(w.leader.checkpoints >= 1 && !w.leader.rollbacks);
+                  (unsigned long long)w.leader.counts.checkpoints, (double)w.to_caller / ran / holders);
+    assert_true(w.leader.counts.checkpoints >= 1 && !w.leader.counts.rollbacks);
     assert_true((double)w.to_caller < 1000 * ran * holders);
     world_close();
     return efficiency;
@@ -55,7 +60,7 @@ static void many_holders_give_one_result_through_losses(void **state)
         for (int k = 0; k < 12; k++) {
             launch(k % 5 == 4 ? WRITES_PROVEN : PROVEN, k % 2, !(k % 2), stencil(SIDE, (uint64_t)SIDE * holders), 0,
                    k % 3 == 0);
-            w.leader.wants_checkpoint |= k % 4 == 1;
+            if (k % 4 == 1) leader_request_checkpoint(&w.leader);
             if (k % 4 < 3) continue;
             run_until(w.now_ns + (1 + below(300)) * MS, true);
             kill_member(&w.members[below(holders)], below(200 * MS), false);
@@ -63,7 +68,7 @@ static void many_holders_give_one_result_through_losses(void **state)
         read_whole(0);
         run_all();
         assert_string_equal(w.failure, "");
-        assert_true(w.leader.rollbacks > 0 && w.leader.shares.count >= holders - 3);
+        assert_true(w.leader.counts.rollbacks > 0 && leader_places(&w.leader) >= holders - 3);
         world_close();
     }
 }
@@ -71,16 +76,16 @@ static void many_holders_give_one_result_through_losses(void **state)
 // Two sites have 20 holders each, and the caller is in the first.
 static void totals_cross_between_sites_once(void **state)
 {
-    enum { HOLDERS = 40, LAUNCHES = 5, LETTER_MOST = 40 };
+    enum { HOLDERS = 40, LAUNCHES = 5, MESSAGE_MOST = 40 };
     world_open(1, HOLDERS, true, (uint64_t)64 * 64 * HOLDERS, 0);
     w.caller.who.site = w.leader.site = 1;
     for (uint32_t k = 0; k < HOLDERS; k++) w.members[k].who.site = 1 + k % 2;
     for (int k = 0; k < LAUNCHES; k++) launch(PROVEN, k % 2, !(k % 2), stencil(64, (uint64_t)64 * HOLDERS), 0, true);
     run_all();
     assert_string_equal(w.failure, "");
-    assert_int_equal(w.letters[LETTER_TOTALS], LAUNCHES * HOLDERS);
-    assert_in_range(w.between_sites[LETTER_TOTALS], LAUNCHES, LAUNCHES * LETTER_MOST);
-    assert_in_range(w.between_sites[LETTER_DATA], LAUNCHES, LAUNCHES * 2 * (4 * 64 + LETTER_MOST));  // one border
+    assert_int_equal(w.messages[MESSAGE_TOTALS], LAUNCHES * HOLDERS);
+    assert_in_range(w.between_sites[MESSAGE_TOTALS], LAUNCHES, LAUNCHES * MESSAGE_MOST);
+    assert_in_range(w.between_sites[MESSAGE_DATA], LAUNCHES, LAUNCHES * 2 * (4 * 64 + MESSAGE_MOST));  // one halo
     world_close();
 }
 

@@ -7,16 +7,16 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "arrays/signals.h"
+#include "arrays/cores/signals.h"
 
-static char trace[16];  // a letter for each handler that ran
+static char trace[16];  // a message for each handler that ran
 static bool is_own_fault;
 static struct sigaction before_chaining;
 
-static void note(char letter)
+static void note(char message)
 {
     const size_t size = strlen(trace);
-    if (size + 1 < sizeof trace) trace[size] = letter;
+    if (size + 1 < sizeof trace) trace[size] = message;
 }
 
 static bool own(int number, const siginfo_t *info)
@@ -78,8 +78,8 @@ static void tell_mask(int number)
 {
     sigset_t blocked;
     pthread_sigmask(SIG_BLOCK, NULL, &blocked);
-    const char letter = (char)('0' + sigismember(&blocked, SIGTRAP) + 2 * sigismember(&blocked, SIGUSR1));
-    if (write(notes, &letter, 1) != 1) _exit(1);
+    const char message = (char)('0' + sigismember(&blocked, SIGTRAP) + 2 * sigismember(&blocked, SIGUSR1));
+    if (write(notes, &message, 1) != 1) _exit(1);
 }
 
 // A child sets the action, and gets two foreign signals. Returns the handlers' notes, and then how it ended.

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "arrays/patches.h"
+#include "arrays/holder/patches.h"
 #include "core/philox.h"
 
 enum { SIZE = 600, TURNS = 3000 };
@@ -53,8 +53,10 @@ static void each_byte_has_one_owner(void **state)
         struct array_layout layout = {(int64_t)rng_below(&rng, 200) - 100, 1 + rng_below(&rng, 40), rng_below(&rng, 30),
                                       0};
         uint8_t owners[SIZE] = {0};
-        if (turn % 2)
-            layout.period = 1 + rng_below(&rng, SIZE), layout.origin = (int64_t)rng_below(&rng, layout.period);
+        if (turn % 2) {
+            layout.period = 1 + rng_below(&rng, SIZE);
+            layout.origin = (int64_t)rng_below(&rng, layout.period);
+        }
         for (uint32_t place = shares.count, end = 1 << ARRAY_SHARE_BITS; place-- > 0;
              end = (uint32_t)rng_below(&rng, end + 1))
             shares.ends[place] = end;
@@ -87,7 +89,7 @@ static void two_patches_never_tear_a_number(void **state)
     assert_int_equal(number, 256);
 }
 
-static void the_largest_patch_fits_a_letter(void **state)
+static void the_largest_patch_fits_a_message(void **state)
 {
     static uint8_t before[ARRAY_PATCHED_MAX], now[ARRAY_PATCHED_MAX], bytes[ARRAY_BLOCK];
     for (uint32_t gap = 2; gap < 5; gap++) {
@@ -108,7 +110,7 @@ int main(void)
         cmocka_unit_test(spans_count_and_walk_their_bytes),
         cmocka_unit_test(each_byte_has_one_owner),
         cmocka_unit_test(two_patches_never_tear_a_number),
-        cmocka_unit_test(the_largest_patch_fits_a_letter),
+        cmocka_unit_test(the_largest_patch_fits_a_message),
     };
     rng = rng_from(1, 0);
     return cmocka_run_group_tests(tests, NULL, NULL);

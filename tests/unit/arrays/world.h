@@ -1,15 +1,19 @@
 // A simulated world for the real leader, holdings and keepers. It plays the peers, the links and the crew. Each member
 // has at most one holder and one keeper. Pages have their real rights.
 //
-// Links either delay each letter by chance, or are a model: every member, and the caller, has one gigabit port.
+// Links either delay each message by chance, or are a model: every member, and the caller, has one gigabit port.
 #ifndef TESTS_UNIT_ARRAYS_WORLD_H
 #define TESTS_UNIT_ARRAYS_WORLD_H
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "arrays/keeper.h"
-#include "arrays/leader.h"
+#include "arrays/keeper/keeper.h"
+#include "arrays/leader/audits.h"
+#include "arrays/leader/checkpoints.h"
+#include "arrays/leader/leader.h"
+#include "arrays/leader/pieces.h"
+#include "arrays/leader/plan.h"
 #include "core/philox.h"
 #include "kernel.h"
 #include "unit_test.h"
@@ -21,7 +25,7 @@ enum { NS_PER_BYTE = 8, LATENCY_NS = 100000, MESSAGE_BYTES = 150, QUEUED_NS = 20
 struct stored_blob {
     struct stored_blob *next;
     uint64_t blob, count;
-    struct array_letter *blocks;  // each with its own bytes
+    struct array_message *blocks;  // each with its own bytes
 };
 
 struct member {
@@ -85,7 +89,7 @@ static struct world {
     uint32_t *twins[ARRAYS];
     struct expected *expected;
     uint64_t elements, now_ns, order, serial, finished;
-    uint64_t to_caller, between_sites[LETTER_TYPES], letters[LETTER_TYPES], most_held;  // the first two are bytes
+    uint64_t to_caller, between_sites[MESSAGE_TYPES], messages[MESSAGE_TYPES], most_held;  // the first two are bytes
     enum queue_loss loss;
     uint64_t wrong_values, reports, worked_blocks;
     char failure[ARRAY_WHY_SIZE], report[ARRAY_WHY_SIZE], warning[ARRAY_WHY_SIZE];
@@ -141,12 +145,15 @@ static struct stored_blob *find_blob(const struct member *m, uint64_t blob)
     return b;
 }
 
-static bool write_block(void *member, const struct array_letter *block)
+static bool write_block(void *member, const struct array_message *block)
 {
     struct member *m = member;
     struct stored_blob *b = find_blob(m, block->block.blob);
     if (m->is_full) return false;
-    if (!b) *(b = malloc(sizeof *b)) = (struct stored_blob){.next = m->blobs, .blob = block->block.blob}, m->blobs = b;
+    if (!b) {
+        *(b = malloc(sizeof *b)) = (struct stored_blob){.next = m->blobs, .blob = block->block.blob};
+        m->blobs = b;
+    }
     if (block->block.index < b->count) return true;
     b->blocks = realloc(b->blocks, ++b->count * sizeof *block);
     b->blocks[b->count - 1] = *block;
@@ -155,10 +162,12 @@ static bool write_block(void *member, const struct array_letter *block)
     return true;
 }
 
-static bool read_block(void *member, struct array_letter *block, uint8_t room[ARRAY_BLOCK])
+static bool read_block(void *member, struct array_message *block, uint8_t room[ARRAY_BLOCK])
 {
     const struct stored_blob *b = find_blob(member, block->block.blob);
-    return b && block->block.index < b->count && (*block = b->blocks[block->block.index], true);
+    if (!b || block->block.index >= b->count) return false;
+    *block = b->blocks[block->block.index];
+    return true;
 }
 
 static bool has_blob(void *member, uint64_t blob)
@@ -174,8 +183,10 @@ static void retain_blobs(void *member, struct slice blobs)
             at = &b->next;
             continue;
         }
-        for (uint64_t k = 0; k < b->count; k++)
-            m->stored -= b->blocks[k].block.size, free((void *)(uintptr_t)b->blocks[k].bytes.data);
+        for (uint64_t k = 0; k < b->count; k++) {
+            m->stored -= b->blocks[k].block.size;
+            free((void *)(uintptr_t)b->blocks[k].bytes.data);
+        }
         *at = b->next;
         free(b->blocks);
         free(b);
@@ -190,7 +201,7 @@ static void join(struct member *m, bool keeps)
     struct node *n = &w.nodes[rank];
     assert_in_range(rank, 0, CALLER - 1);
     *n = (struct node){.member = m, .life = n->life + 1, .is_alive = true, .keeps = keeps};
-    n->holding.greeting = (struct array_letter){LETTER_GREETING, .greeting = {1, w.memory, 0}};
+    n->holding.greeting = (struct array_message){MESSAGE_GREETING, .greeting = {1, w.memory, 0}};
     n->keeper.storage = (struct keeper_storage){write_block, read_block, has_blob, retain_blobs, m};
 }
 
@@ -217,7 +228,7 @@ static void kill_member(struct member *m, uint64_t away_ns, bool wipes)
 static void lose(uint32_t rank)
 {
     struct node *n = &w.nodes[rank];
-    const bool is_garbled = w.leader.posts[rank].is_garbled;
+    const bool is_garbled = w.leader.ranks[rank].is_garbled;
     kill_node((int)rank, 0);
     n->life++;
     n->member->ranks[n->keeps] = -1;
@@ -235,15 +246,14 @@ static bool recruit(void)
         if (!is_there) wake(CALLER, m->away_until_ns);
         away += !is_there && m->away_until_ns < UINT64_MAX;
         if (is_there && m->ranks[0] < 0 && !leader_has_outvoted(l, m->who.id)) join(m, false);
-        if (is_there && m->ranks[1] < 0 && !m->has_no_keeper && (leader_needs_keepers(l) || l->piece_count))
-            join(m, true);
-        coming += m->ranks[0] >= 0 && l->posts[m->ranks[0]].state < POST_READY;
-        joining += m->ranks[1] >= 0 && l->posts[m->ranks[1]].state < POST_READY;
+        const bool needs_keeper = leader_needs_keepers(l) || leader_has_pieces(l);
+        if (is_there && m->ranks[1] < 0 && !m->has_no_keeper && needs_keeper) join(m, true);
+        coming += m->ranks[0] >= 0 && l->ranks[m->ranks[0]].state < RANK_READY;
+        joining += m->ranks[1] >= 0 && l->ranks[m->ranks[1]].state < RANK_READY;
     }
-    const bool settles = l->awaits_more && !coming,
-               has_keepers = l->seeks_keepers && leader_needs_keepers(l) && !joining;
+    const bool settles = leader_awaits_holders(l) && !coming, has_keepers = leader_seeks_keepers(l) && !joining;
     if (settles) leader_settle(l);
-    if (has_keepers) l->seeks_keepers = false;
+    if (has_keepers) leader_seek_keepers(l, false);
     const bool is_undecided = l->lack == LACKS_THIRD_MEMBER && !coming && !away;
     if (is_undecided) leader_fail_dispute(l, "there is no third member");
     return settles || has_keepers || is_undecided;
@@ -282,13 +292,14 @@ static void pass_port(struct event e)
 static uint64_t weigh_frame(const struct node *from, const struct node *to, struct slice frame)
 {
     struct array_stream one = {.frames = {(uint8_t *)(uintptr_t)frame.data, frame.size, frame.size, false}};
-    struct array_letter l = {0};
+    struct array_message l = {0};
     const bool is_routed = frame.data[WARM_HEAD - 1] == WARM_ROUTED;
     if (!w.garbles && (is_routed || frame.size < 1000)) (void)array_stream_next(&one, &l);
-    free(one.letter.data);
-    const uint64_t hidden = l.type == LETTER_BLOCK ? l.block.size : l.type == LETTER_DATA ? l.data.size : 0;
+    free(one.message.data);
+    const uint64_t data = l.type == MESSAGE_DATA ? l.data.size : 0;
+    const uint64_t hidden = l.type == MESSAGE_BLOCK ? l.block.size : data;
     const uint64_t bytes = frame.size + (w.block_ns && !l.bytes.size ? hidden : 0);
-    w.letters[l.type]++;
+    w.messages[l.type]++;
     if (from->member->who.site != to->member->who.site) w.between_sites[l.type] += bytes;
     if (to == &w.nodes[CALLER]) w.to_caller += bytes;
     return bytes;
@@ -393,7 +404,7 @@ static void begin_work(struct node *n)
 static void go_on_working(uint32_t rank)
 {
     struct node *n = &w.nodes[rank];
-    const uint64_t salt = w.has_race ? w.leader.rollbacks : n->error;
+    const uint64_t salt = w.has_race ? w.leader.counts.rollbacks : n->error;
     bool can_go_on = false, is_done = true;
     for (struct thread *t = n->threads; t < n->threads + THREADS; t++) {
         enum thread_end end = THREAD_GOES_ON;
@@ -441,7 +452,10 @@ static void add_frames(struct array_stream *s, struct slice frames)
 static void take_roster(struct node *n, struct reader r)
 {
     const uint64_t epoch = read_u64(&r);
-    if (epoch != n->epoch) memset(n->broken, 0, sizeof n->broken), memset(n->listed, 0, sizeof n->listed);
+    if (epoch != n->epoch) {
+        memset(n->broken, 0, sizeof n->broken);
+        memset(n->listed, 0, sizeof n->listed);
+    }
     n->epoch = epoch;
     for (size_t at = WARM_ROUTE_HEAD; at < r.size; at += 32) n->listed[(at - WARM_ROUTE_HEAD) / 32] = r.data[at + 31];
 }
@@ -449,14 +463,14 @@ static void take_roster(struct node *n, struct reader r)
 static void deliver(const struct event *e)
 {
     struct node *n = &w.nodes[e->to];
-    struct array_letter l;
+    struct array_message l;
     if (e->to == CALLER) {
         struct array_stream *in = &w.nodes[e->from].at_leader;
         add_frames(in, (struct slice){e->frames.data, e->frames.size});
         while (array_stream_next(in, &l)) {
             leader_take(&w.leader, e->from, &l, w.now_ns);
-            if (w.leader.posts[e->from].is_garbled && !w.garbles)
-                fail_msg("rank %u sent an invalid letter of type %d", e->from, l.type);
+            if (w.leader.ranks[e->from].is_garbled && !w.garbles)
+                fail_msg("rank %u sent an invalid message of type %d", e->from, l.type);
         }
         if (in->has_failed) lose(e->from);
         return;
@@ -470,10 +484,10 @@ static void deliver(const struct event *e)
     }
     add_frames(&n->in, (struct slice){e->frames.data, e->frames.size});
     while (array_stream_next(&n->in, &l)) {
-        const bool is_new = l.from != ARRAY_LEADER && l.type != LETTER_BROKEN && l.from_epoch == w.leader.epoch;
+        const bool is_new = l.from != ARRAY_LEADER && l.type != MESSAGE_BROKEN && l.from_epoch == w.leader.epoch;
         if (is_new && !w.garbles && (n->epoch != l.from_epoch || !n->listed[l.from]))
             fail_msg("rank %u sent type %d before %u had the roster", l.from, l.type, e->to);
-        if (l.type == LETTER_EPOCH && l.from == ARRAY_LEADER && n->is_busy) end_work(n, MYCEL_CANCELLED);
+        if (l.type == MESSAGE_EPOCH && l.from == ARRAY_LEADER && n->is_busy) end_work(n, MYCEL_CANCELLED);
         if (n->keeps) array_keeper_take(&n->keeper, &l);
         if (!n->keeps) array_holding_take(&n->holding, &l);
     }
@@ -484,17 +498,20 @@ static void drive_leader(void)
     for (bool goes_on = true; goes_on;) {
         wake(CALLER, leader_advance(&w.leader, w.now_ns));
         goes_on = recruit();
-        for (uint32_t rank = 0; rank < w.leader.spread.count; rank++) {
-            struct leader_post *p = &w.leader.posts[rank];
+        for (uint32_t rank = 0; rank < w.leader.rank_count; rank++) {
+            struct leader_rank *p = &w.leader.ranks[rank];
             const bool was_full = array_stream_is_full(&p->out);
-            if (p->state == POST_DISMISSED) lose(rank), goes_on = true;
-            if (p->state != POST_FREE && array_stream_pending(&p->out).size)
+            if (p->state == RANK_DISMISSED) {
+                lose(rank);
+                goes_on = true;
+            }
+            if (p->state != RANK_FREE && array_stream_pending(&p->out).size)
                 goes_on |= transmit(CALLER, rank, &p->out) && was_full;
         }
     }
 }
 
-// The leader looks at most every 50 microseconds, as if it took all letters that have come meanwhile.
+// The leader looks at most every 50 microseconds, as if it took all messages that have come meanwhile.
 static void tick(void)
 {
     struct event e = next_event();
@@ -518,18 +535,22 @@ static void tick(void)
         drive(e.to);
 }
 
+static bool has_ended(void)
+{
+    return w.finished == w.serial || w.failure[0];
+}
+
 static void run_until(uint64_t until_ns, bool stops_when_done)
 {
     drive_leader();
-    while (w.events && w.heap->at_ns < until_ns && !(stops_when_done && (w.finished == w.serial || w.failure[0])))
-        tick();
+    while (w.events && w.heap->at_ns < until_ns && !(stops_when_done && has_ended())) tick();
     if (!stops_when_done) w.now_ns = until_ns;
 }
 
 static void run_all(void)
 {
     run_until(w.now_ns + (w.garbles ? 10000 : 600000) * MS, true);
-    if (w.garbles) leader_fail(&w.leader, QUEUE_DROPS, MYCEL_CANCELLED, "a letter never came");
+    if (w.garbles) leader_fail(&w.leader, QUEUE_DROPS, MYCEL_CANCELLED, "a message never came");
     assert_true(w.finished == w.serial || w.failure[0]);
 }
 

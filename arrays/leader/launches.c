@@ -1,0 +1,453 @@
+#include "arrays/leader/launches.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "arrays/leader/audits.h"
+#include "arrays/leader/directory.h"
+#include "arrays/leader/plan.h"
+#include "arrays/leader/steps.h"
+
+enum {
+    KEY_WORDS = 8 + ARRAY_HOLDERS_MAX + 7 * KERNEL_PARAMETERS_MAX,
+    SEARCHES_FIRST = 16,     // partitions of a kernel; of the later ones only a few search for the best axis
+    TRAPPED_RUN_LEAST = 16,  // chunks in each run of a trapped array's layout
+    TRAPPED_CHUNKS = 8192,
+    LEADER_PARTITIONS = 64,
+};
+
+struct partition_key {
+    uint32_t count;
+    uint64_t words[KEY_WORDS];
+};
+
+struct leader_partition {
+    struct array_partition *partition;
+    struct partition_key key;
+};
+
+struct leader_launches {
+    struct leader_code *codes;  // by number
+    uint32_t code_room;
+    struct leader_partition *partitions[LEADER_PARTITIONS];  // the latest first
+};
+
+struct leader_launches *leader_launches_new(void)
+{
+    return calloc(1, sizeof(struct leader_launches));
+}
+
+static void free_partition(struct leader_partition *c)
+{
+    if (c) array_partition_free(c->partition);
+    free(c);
+}
+
+static void forget_partitions(struct leader *l)
+{
+    for (uint32_t k = 0; k < LEADER_PARTITIONS; k++) {
+        free_partition(l->launches->partitions[k]);
+        l->launches->partitions[k] = NULL;
+    }
+}
+
+void leader_forget_launches(struct leader *l)
+{
+    forget_partitions(l);
+    for (uint32_t number = 0; number < l->launches->code_room; number++) l->launches->codes[number].is_known = false;
+}
+
+void leader_launches_clear(struct leader *l)
+{
+    for (uint32_t number = 0; number < l->launches->code_room; number++) leader_unload(l, &l->launches->codes[number]);
+    free(l->launches->codes);
+}
+
+// ---- kernels ----
+
+struct leader_code *leader_code_of(const struct leader *l, const struct array_operation *op)
+{
+    return op->code && op->code->number ? &l->launches->codes[op->code->number] : NULL;
+}
+
+double leader_alone_ns(const struct leader *l, const struct array_operation *op)
+{
+    return op->code && op->code->number ? l->launches->codes[op->code->number].alone_block_ns * op->blocks : 0;
+}
+
+// NULL: no memory.
+static struct leader_code *entry_of_code(struct leader *l, struct mycel_code *code)
+{
+    uint32_t number = 1;
+    if (code->number) return &l->launches->codes[code->number];
+    while (number < l->launches->code_room && l->launches->codes[number].code) number++;
+    if (number >= l->launches->code_room) {
+        struct leader_code *grown = realloc(l->launches->codes, 2 * (size_t)number * sizeof *grown);
+        if (!grown) return NULL;
+        memset(grown + l->launches->code_room, 0, (2 * number - l->launches->code_room) * sizeof *grown);
+        l->launches->codes = grown;
+        l->launches->code_room = 2 * number;
+    }
+    code->number = number;
+    code->users++;
+    l->launches->codes[number] = (struct leader_code){.code = code, .numbers = kernel_reach_numbers(&code->bundle)};
+    return &l->launches->codes[number];
+}
+
+void leader_unload(struct leader *l, struct leader_code *c)
+{
+    if (!c || !c->code) return;
+    if (c->is_known) leader_tell_holders(l, (struct array_message){MESSAGE_UNLOAD, .unload = {c->code->number}});
+    forget_partitions(l);
+    c->code->number = 0;
+    array_code_release(c->code);
+    *c = (struct leader_code){0};
+}
+
+// ---- partitions ----
+
+static uint64_t magnitude(double number)
+{
+    return number < 1 ? 0 : 1 + (uint64_t)(63 - __builtin_clzll((uint64_t)MIN(number, 1e18)));
+}
+
+// Arrays of the same size and layout have the same key, so a loop that swaps two has one partition.
+static void make_key(const struct partition_order *order, const struct leader_code *code, struct partition_key *key)
+{
+    const struct array_operation *op = order->op;
+    uint64_t *word = key->words;
+    *word++ = order->division ? 1 + order->division->axis : 0;
+    for (uint32_t place = 0; order->division && place < order->shares->count; place++)
+        *word++ = order->division->ends[place];
+    *word++ = (uint64_t)(code ? op->code->number : 0) << 32 | op->flags << 8 | op->kind;
+    *word++ =
+        (uint64_t)order->passes << 32 | magnitude((double)order->spare) << 8 | (magnitude(order->block_bytes) + 2) / 3;
+    for (int axis = 0; axis < 3; axis++) *word++ = code ? op->over[axis] : op->size;
+    for (uint32_t i = 0; i < op->count; i++) {
+        const struct array_operand *o = &op->operands[i];
+        uint32_t alias = 0;
+        while (op->operands[alias].array != o->array) alias++;
+        *word++ = o->array ? alias + 1 : 0;
+        *word++ = o->array || (code && code->numbers >> i & 1) ? o->number : 0;
+        if (!o->array) continue;
+        *word++ = o->array->memory.size;
+        word = (uint64_t *)memcpy(word, &order->layouts[i], sizeof *order->layouts) + sizeof *order->layouts / 8;
+    }
+    key->count = (uint32_t)(word - key->words);
+}
+
+static bool has_key(const struct leader_partition *c, const struct partition_key *key)
+{
+    return c->key.count == key->count && memcmp(c->key.words, key->words, key->count * sizeof *key->words) == 0;
+}
+
+static struct leader_partition *make_partition(struct partition_order *order, struct leader_code *code,
+                                               const struct partition_key *key)
+{
+    struct leader_partition *c = malloc(sizeof *c);
+    if (!c) return NULL;
+    const bool searches = !code || ++code->partitions <= SEARCHES_FIRST || !(code->partitions & (code->partitions - 1));
+    if (!searches) order->choice = code->choice;
+    *c = (struct leader_partition){array_partition_make(order), *key};
+    if (!c->partition) {
+        free(c);
+        return NULL;
+    }
+    if (code && c->partition->choice.is_made) code->choice = c->partition->choice;
+    return c;
+}
+
+struct partition_terms leader_partition_terms(const struct leader *l)
+{
+    return (struct partition_terms){leader_facts_at(l, 0)->bytes_per_ns, leader_has_gpus(l)};
+}
+
+// NULL: no memory.
+static const struct array_partition *find_partition(struct leader *l, const struct array_operation *op,
+                                                    struct leader_code *code)
+{
+    const bool is_traced = leader_has_dispute(l);
+    const struct partition_terms terms = is_traced ? leader_traced_terms(l) : leader_partition_terms(l);
+    struct partition_order order = {
+        .op = op, .shares = leader_shares(l), .spare = leader_spare_bytes(l), .needs_ranges = terms.needs_ranges};
+    struct partition_key key;
+    uint32_t k = 0;
+    if (code) order.passes = code->passes;
+    if (leader_repeats_shares(l)) order.division = op->division;
+    if (code) order.block_bytes = op->code->block_ns * terms.bytes_per_ns;
+    for (uint32_t i = 0; i < op->count; i++)
+        if (op->operands[i].array) order.layouts[i] = leader_entry(l, op->operands[i].array)->layout;
+    make_key(&order, code, &key);
+    while (k + 1 < LEADER_PARTITIONS && l->launches->partitions[k] && !has_key(l->launches->partitions[k], &key)) k++;
+    struct leader_partition *c = l->launches->partitions[k];
+    if (!c || !has_key(c, &key) || c->partition->need > leader_spare_bytes(l)) {
+        if (!(c = make_partition(&order, is_traced ? NULL : code, &key))) {
+            l->has_failed = true;
+            return NULL;
+        }
+        free_partition(l->launches->partitions[k]);
+    }
+    memmove((void *)(l->launches->partitions + 1), (void *)l->launches->partitions, k * sizeof(void *));
+    l->launches->partitions[0] = c;
+    return c->partition;
+}
+
+// ---- layouts ----
+
+// An array that launches write follows only their wishes. True: a layout has changed.
+static bool grant_wishes(struct leader *l, const struct array_operation *op, const struct array_partition *partition,
+                         bool of_loaded)
+{
+    bool has_moved = false;
+    for (uint32_t i = 0; i < op->count && !leader_has_dispute(l); i++) {
+        const struct partition_operand *o = &partition->operands[i];
+        struct leader_entry *e = leader_entry(l, op->operands[i].array);
+        const bool computes = op->code && op->written >> i & 1;
+        if (!o->waste || (!computes && (e->is_computed || leader_has_current_copy(e, o->digest)))) continue;
+        // Each holder would have to read all pieces of a checkpoint that has another period.
+        const bool is_free = e->state == ENTRY_UNLOADED && (!e->pieces || o->wish.period == e->layout.period);
+        if (of_loaded ? (e->waste += o->waste) >> MIN(e->moves, 40) < o->move : !is_free) continue;
+        has_moved |= leader_move(l, e, &o->wish);
+        e->moves += of_loaded;
+        e->waste = 0;
+    }
+    return has_moved;
+}
+
+// A chunk that a holder owns in part is fetched before each launch, so there must be few.
+static bool suits_traps(struct leader *l, struct leader_entry *e)
+{
+    const uint64_t size = e->array->memory.size, chunk = MAX(size / TRAPPED_CHUNKS, ARRAY_PAGE);
+    const struct array_layout plain = array_layout_plain(size);
+    if (!e->layout.period || e->layout.period / leader_places(l) >= TRAPPED_RUN_LEAST * chunk) return true;
+    e->must_be_plain = true;
+    if (!leader_move(l, e, &plain)) leader_replan(l);
+    return false;
+}
+
+// Returns the entry after `*number` that the operation may use; NULL: there is no more.
+static struct leader_entry *next_entry(const struct leader *l, const struct array_operation *op, uint32_t *number)
+{
+    if (op->flags & MYCEL_CALL_STORED_POINTERS) {
+        struct leader_entry *e = leader_entry_after(l, *number);
+        while (e && !e->is_open) e = leader_next_entry(l, e);
+        if (e) *number = e->array->number;
+        return e;
+    }
+    while (*number < op->count) {
+        const uint32_t k = (*number)++;
+        struct leader_entry *e = leader_entry(l, op->operands[k].array);
+        for (uint32_t i = 0; e && i < k; i++)
+            if (op->operands[i].array == e->array) e = NULL;
+        if (e && e->is_open) return e;
+    }
+    return NULL;
+}
+
+// The partition's view of an array, over all operands that alias.
+static struct partition_operand use_of(const struct array_operation *op, const struct array_partition *partition,
+                                       const struct leader_entry *e)
+{
+    struct partition_operand use = {0};
+    if (op->flags & MYCEL_CALL_STORED_POINTERS)
+        return (struct partition_operand){true, true, 1, .written = {0, e->array->memory.size}};
+    for (uint32_t i = 0; i < op->count; i++) {
+        if (op->operands[i].array != e->array) continue;
+        use.is_trapped = partition->operands[i].is_trapped;
+        use.granule = partition->operands[i].granule;
+        use.writes_remotely |= partition->operands[i].writes_remotely;
+        use.written = array_range_join(use.written, partition->operands[i].written);
+    }
+    return use;
+}
+
+static bool load_arrays(struct leader *l, const struct array_operation *op)
+{
+    const struct array_operand *o = op->operands;
+    const bool replaces = !op->code && op->size == o->array->memory.size && (op->count == 1 || o[1].array != o->array);
+    uint32_t number = 0;
+    for (struct leader_entry *e; (e = next_entry(l, op, &number));)
+        if (e->array != o->array && !leader_load(l, e, false)) return false;
+    return !op->count || !o->array || leader_load(l, leader_entry(l, o->array), replaces);
+}
+
+// NULL: it must wait.
+static const struct array_partition *prepare_arrays(struct leader *l, const struct array_operation *op,
+                                                    struct leader_code *code)
+{
+    const struct array_partition *partition;
+    bool is_loaded = true;
+    uint32_t number = 0;
+    for (struct leader_entry *e; (e = next_entry(l, op, &number));) is_loaded &= e->state != ENTRY_UNLOADED;
+    if (!is_loaded && (partition = find_partition(l, op, code))) (void)grant_wishes(l, op, partition, false);
+    if (!load_arrays(l, op) || !(partition = find_partition(l, op, code))) return NULL;
+    for (bool has_moved = grant_wishes(l, op, partition, true);; has_moved = false) {
+        if (has_moved && !(partition = find_partition(l, op, code))) return NULL;
+        number = 0;
+        for (struct leader_entry *e; !leader_coming_plan(l) && (e = next_entry(l, op, &number));)
+            has_moved |= use_of(op, partition, e).is_trapped && !suits_traps(l, e);
+        if (leader_coming_plan(l)) return NULL;
+        if (!has_moved) return partition;
+        if (!(partition = find_partition(l, op, code))) return NULL;
+    }
+}
+
+// ---- instructions ----
+
+// Frees what is in the way of the pass's copies, and of its caches, which get at least half of the memory.
+// Returns a bit for each operand whose copies must travel.
+static uint32_t make_way(struct leader *l, const struct array_operation *op, const struct array_partition *partition)
+{
+    uint64_t need = partition->need;
+    uint32_t missing = 0, number = 0;
+    bool traps = false;
+    for (struct leader_entry *e; (e = next_entry(l, op, &number));) {
+        uint32_t added = 0;
+        uint64_t known = 0;
+        for (uint32_t i = 0; i < op->count; i++) {
+            bool is_new = op->operands[i].array == e->array && partition->operands[i].digest;
+            for (uint32_t k = 0; is_new && k < e->copy_count; k++)
+                if (e->copies[k].digest == partition->operands[i].digest) {
+                    is_new = false;
+                    known += partition->operands[i].resident;
+                }
+            added += is_new;
+        }
+        traps |= use_of(op, partition, e).is_trapped;
+        if (partition->passes > 1 || use_of(op, partition, e).is_trapped || e->copy_count + added > ENTRY_COPIES)
+            leader_release_copies(l, e);
+        else
+            need -= MIN(need, known);
+    }
+    if (leader_copied_bytes(l) + need > (traps ? leader_spare_bytes(l) / 2 : leader_spare_bytes(l))) {
+        leader_release_all_copies(l);
+        need = partition->need;
+    }
+    leader_make_room(l, need);
+    for (uint32_t i = 0; i < op->count; i++) {
+        const struct partition_operand *o = &partition->operands[i];
+        struct leader_entry *e = leader_entry(l, op->operands[i].array);
+        if (!e || (partition->passes == 1 && (!o->digest || leader_has_current_copy(e, o->digest)))) continue;
+        missing |= 1u << i;
+        if (e->copy_count < ENTRY_COPIES) leader_note_copy(l, e, o);
+    }
+    return missing;
+}
+
+static void send_transfer(struct leader *l, const struct array_operation *op, const struct array_partition *partition,
+                          const struct partition_transfer *t)
+{
+    const uint32_t array = op->operands[t->operand].array->number, granule = partition->operands[t->operand].granule;
+    struct leader_rank *user = leader_holder(l, t->user), *owner = leader_holder(l, t->owner);
+    if (t->is_patch) {
+        leader_tell(l, user,
+                    (struct array_message){MESSAGE_TWIN, .twin = {array, t->owner, granule, t->is_contested, t->span}});
+        leader_tell(l, owner, (struct array_message){MESSAGE_AWAIT, .await = {t->user}});
+    } else {
+        leader_tell(l, owner, (struct array_message){MESSAGE_SEND, .send = {array, t->user, t->span}});
+        leader_tell(l, user, (struct array_message){MESSAGE_TAKE, .take = {array, t->owner, t->span}});
+    }
+}
+
+static void send_pass(struct leader *l, const struct array_operation *op, const struct array_partition *partition,
+                      uint32_t pass, size_t *next)
+{
+    const uint32_t missing = make_way(l, op, partition);
+    uint32_t number = 0;
+    for (struct leader_entry *e; (e = next_entry(l, op, &number));) {
+        const struct partition_operand use = use_of(op, partition, e);
+        const uint32_t granule = use.writes_remotely ? use.granule : 0;
+        if (use.is_trapped)
+            leader_tell_holders(l,
+                                (struct array_message){MESSAGE_TRAP, .trap = {e->array->number, e->version, granule}});
+    }
+    while (*next < partition->transfer_count && partition->transfers[*next].pass == pass) {
+        const struct partition_transfer *t = &partition->transfers[(*next)++];
+        if (t->is_patch || missing >> t->operand & 1) send_transfer(l, op, partition, t);
+    }
+    for (uint32_t place = 0; place < leader_places(l); place++) {
+        const struct partition_share *s = &partition->shares[(size_t)pass * leader_places(l) + place];
+        leader_tell(l, leader_holder(l, place),
+                    (struct array_message){MESSAGE_RUN,
+                                           .run = {leader_last_step(l) + 1, s->first, s->count, s->length, s->period,
+                                                   s->inner, s->inner_count},
+                                           .bytes = {l->scratch.data, l->scratch.size}});
+    }
+    number = 0;
+    for (struct leader_entry *e; (e = next_entry(l, op, &number));) {
+        const struct kernel_range written = use_of(op, partition, e).written;
+        if (written.end) leader_note_write(l, e, written, op->serial);
+    }
+}
+
+static void send_partition(struct leader *l, const struct array_operation *op, const struct array_partition *partition)
+{
+    size_t transfer = 0;
+    uint32_t number = 0;
+    for (struct leader_entry *e; (e = next_entry(l, op, &number));)
+        if (use_of(op, partition, e).written.end) leader_await_readers(l, e);
+    for (uint32_t pass = 0; pass < partition->passes; pass++) send_pass(l, op, partition, pass, &transfer);
+    number = 0;
+    for (struct leader_entry *e; (e = next_entry(l, op, &number));) {
+        const struct partition_operand use = use_of(op, partition, e);
+        if (use.is_trapped && !use.writes_remotely)
+            e->trapped_step = leader_last_step(l) + 1;  // patches end with a meeting
+        e->is_computed |= op->code && use.written.end;
+    }
+}
+
+static bool may_write(const struct array_operation *op, const struct leader_entry *e)
+{
+    bool writes = op->flags & MYCEL_CALL_STORED_POINTERS;
+    for (uint32_t i = 0; i < op->count; i++) writes |= op->operands[i].array == e->array && op->written >> i & 1;
+    return writes;
+}
+
+// One holder has all bytes, so nothing needs to be partitioned.
+static void send_whole(struct leader *l, const struct array_operation *op)
+{
+    uint32_t number = 0;
+    leader_tell_holders(
+        l, (struct array_message){MESSAGE_RUN,
+                                  .run = {.step = leader_last_step(l) + 1, .count = op->code ? op->blocks : op->size},
+                                  .bytes = {l->scratch.data, l->scratch.size}});
+    for (struct leader_entry *e; (e = next_entry(l, op, &number));) {
+        const uint64_t begin = op->code ? 0 : op->operands->number, size = op->code ? e->array->memory.size : op->size;
+        if (may_write(op, e)) leader_note_write(l, e, (struct kernel_range){begin, begin + size}, op->serial);
+    }
+}
+
+bool leader_send_run(struct leader *l, struct array_operation *op)
+{
+    struct leader_code *code = op->code ? entry_of_code(l, op->code) : NULL;
+    const struct array_partition *partition = NULL;
+    uint32_t number = 0;
+    l->has_failed |= op->code && !code;
+    if (l->has_failed) return false;
+    if (leader_places(l) > 1) partition = prepare_arrays(l, op, code);
+    const bool is_prepared = leader_places(l) > 1 ? partition != NULL : load_arrays(l, op);
+    if (!is_prepared) return false;
+    if (!leader_admit_work(l, op, partition)) return false;
+    if (!array_run_write(&l->scratch, op)) {
+        l->has_failed = true;
+        return false;
+    }
+    if (code && !code->is_known)
+        leader_tell_holders(l,
+                            (struct array_message){MESSAGE_CODE, .code = {op->code->number}, .bytes = op->code->bytes});
+    if (code) code->is_known = true;
+    if (partition)
+        send_partition(l, op, partition);
+    else
+        send_whole(l, op);
+    for (struct leader_entry *e; (e = next_entry(l, op, &number));) {
+        e->used_serial = MAX(e->used_serial, op->serial);
+        if (l->audit_rate && may_write(op, e)) leader_note_result(l, e);
+    }
+    if (!op->has_totals) return true;
+    const uint64_t key = l->audit_rate && partition ? op->serial + 1 : 0;
+    leader_tell_holders(l, (struct array_message){MESSAGE_GATHER, .gather = {leader_last_step(l) + 1, key}});
+    for (uint32_t place = 0; place < leader_places(l); place++) op->answers += leader_holder(l, place)->tells_totals;
+    return true;
+}

@@ -1,0 +1,526 @@
+#include "arrays/leader/steps.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "arrays/common/digest.h"
+#include "arrays/common/totals.h"
+#include "arrays/leader/audits.h"
+#include "arrays/leader/checkpoints.h"
+#include "arrays/leader/directory.h"
+#include "arrays/leader/launches.h"
+#include "arrays/leader/log.h"
+#include "arrays/leader/pieces.h"
+#include "arrays/leader/plan.h"
+#include "core/check.h"
+
+enum {
+    FIRST_WINDOW = 4,  // steps in flight, until a run of the epoch has finished
+    LAST_WINDOW = 1024,
+    RING = 2 * LAST_WINDOW,
+    FLIGHT_WEIGHT_MOST = 8 << 20,
+    BYTES_PER_NS = 4,
+    PASSES_GROWTH = 4,
+};
+#define RECENT 0.95  // the weight that earlier reports keep at each new one
+
+struct leader_steps {
+    struct array_operation *by_step[RING];  // NULL: the step ends no operation
+    uint64_t last, confirmed;               // that was sent; that all holders have reported
+    uint64_t met;                           // the last one in front of a MEET
+    uint32_t window;
+    bool is_midway;     // the log's next operation was sent in part
+    uint64_t streamed;  // its bytes that were
+    bool owes_step;     // a LOAD or LAYOUT was sent since the last STEP
+    struct {
+        uint64_t step;  // 0: there is none
+        bool is_full;
+        char why[ARRAY_WHY_SIZE];
+    } fault;
+    uint64_t progress_ns;
+    double recent_ns, recent_runs;  // for the mean time of a step
+};
+
+struct leader_steps *leader_steps_new(void)
+{
+    return calloc(1, sizeof(struct leader_steps));
+}
+
+void leader_begin_steps(struct leader *l)
+{
+    l->steps->window = FIRST_WINDOW;
+    l->steps->recent_ns = l->steps->recent_runs = 0;
+}
+
+void leader_forget_steps(struct leader *l)
+{
+    memset((void *)l->steps->by_step, 0, sizeof l->steps->by_step);
+    l->steps->confirmed = l->steps->met = l->steps->last;
+    l->steps->streamed = l->steps->fault.step = 0;
+    l->steps->is_midway = l->steps->owes_step = false;
+}
+
+// ---- steps ----
+
+uint64_t leader_last_step(const struct leader *l)
+{
+    return l->steps->last;
+}
+
+uint64_t leader_confirmed_step(const struct leader *l)
+{
+    return l->steps->confirmed;
+}
+
+uint64_t leader_passed_step(const struct leader *l)
+{
+    return MAX(l->steps->confirmed, l->steps->met);
+}
+
+bool leader_is_midway(const struct leader *l)
+{
+    return l->steps->is_midway;
+}
+
+bool leader_is_streaming(const struct leader *l)
+{
+    return l->steps->streamed > 0;
+}
+
+bool leader_has_fault(const struct leader *l)
+{
+    return l->steps->fault.step > 0;
+}
+
+bool leader_is_steady(const struct leader *l)
+{
+    return !leader_is_saving(l) && l->steps->window != FIRST_WINDOW;
+}
+
+uint64_t leader_progress_ns(const struct leader *l)
+{
+    return l->steps->progress_ns;
+}
+
+void leader_note_progress(struct leader *l)
+{
+    l->steps->progress_ns = l->now_ns;
+}
+
+void leader_owe_step(struct leader *l)
+{
+    l->steps->owes_step = true;
+}
+
+void leader_meet(struct leader *l)
+{
+    leader_tell_holders(l, (struct array_message){.type = MESSAGE_MEET});
+    l->steps->met = l->steps->last;
+}
+
+uint64_t leader_step(struct leader *l, struct array_operation *op)
+{
+    for (uint32_t place = 0; place < leader_places(l); place++)
+        if (leader_holder(l, place)->done == l->steps->last) leader_holder(l, place)->heard_ns = l->now_ns;
+    l->steps->by_step[++l->steps->last % RING] = op;
+    l->steps->owes_step = false;
+    leader_tell_holders(l, (struct array_message){MESSAGE_STEP, .step = {l->steps->last}});
+    if (!leader_places(l)) l->steps->confirmed = l->steps->last;
+    return l->steps->last;
+}
+
+bool leader_drain(struct leader *l)
+{
+    if (l->steps->owes_step) (void)leader_step(l, NULL);
+    return l->steps->confirmed == l->steps->last;
+}
+
+static void deliver_next(struct leader *l)
+{
+    const struct array_operation *op = leader_log_pending(l);
+    check(!leader_holds_back(l, op));
+    if (op->kind <= ARRAY_READ && !op->is_saved) l->setbacks = 0;
+    l->counts.launches += op->kind == ARRAY_LAUNCH;
+    if (op->pieces) leader_note_kept_write(l, op);
+    leader_log_deliver(l);
+}
+
+// ---- writes and reads ----
+
+// An array that the log doesn't use is read and written in the caller's checkpoint, and that needn't run again.
+bool leader_serve_at_once(struct leader *l, struct array_operation *op)
+{
+    struct leader_entry *e = op->count ? leader_entry(l, op->operands->array) : NULL;
+    if (op->kind == ARRAY_ADMIT) leader_add_entry(l, op->operands->array);
+    if (op->kind == ARRAY_READ && (e->written_serial <= leader_kept_serial(l) || !op->size)) {
+        if (op->size && e->kept) memcpy(op->data, e->kept + op->operands->number, op->size);
+        if (op->size && !e->kept) memset(op->data, 0, op->size);
+        op->is_saved = true;
+    } else if (op->kind == ARRAY_WRITE) {
+        const bool is_unused = e->used_serial <= leader_kept_serial(l) && e->state == ENTRY_UNLOADED;
+        op->is_saved = !op->size || (is_unused && leader_has_room(l) &&
+                                     leader_keep_bytes(e, op->operands->number, (struct slice){op->data, op->size}));
+    }
+    if (l->has_failed || (op->kind < ARRAY_ADMIT && !op->is_saved)) return false;
+    deliver_next(l);
+    return true;
+}
+
+// The log needs a write's bytes: in the operation, or without room there as pieces at the keepers.
+static bool send_write(struct leader *l, struct array_operation *op)
+{
+    struct leader_entry *e = leader_entry(l, op->operands->array);
+    const struct kernel_range range = {op->operands->number, op->operands->number + op->size};
+    const bool is_logged = op->room || op->copy, is_repeated = op->pieces;
+    if (!is_logged && !is_repeated && !l->steps->streamed && leader_has_room(l)) {
+        if (!leader_drain(l)) return false;  // then it may be served at once
+        if ((op->copy = malloc(op->size))) {
+            op->data = memcpy(op->copy, op->data, op->size);
+            op->weight += op->size;
+        }
+        if (!op->copy) l->room = 0;
+    }
+    const bool needs_keepers = !op->room && !op->copy && !is_repeated;
+    if (needs_keepers && leader_awaits_keepers(l)) return false;
+    if (needs_keepers && !leader_has_keeper(l)) {
+        l->lack = LACKS_STORAGE;
+        return false;
+    }
+    if (!leader_can_load(l, op->pieces) || !leader_load(l, e, op->size == e->array->memory.size)) return false;
+    leader_await_readers(l, e);
+    if (is_repeated)
+        leader_load_pieces(l, e, op->pieces);
+    else if (!leader_stream(l, e, range, op->data, &l->steps->streamed))
+        return false;
+    if (needs_keepers) leader_save(l, e, range, &op->pieces);
+    leader_note_write(l, e, range, op->serial);
+    e->used_serial = MAX(e->used_serial, op->serial);
+    return true;
+}
+
+void leader_ask_for_bytes(struct leader *l, const struct leader_entry *e, struct leader_read read,
+                          struct kernel_range range, uint32_t *answers)
+{
+    for (uint32_t place = 0; place < leader_places(l); place++) {
+        const struct kernel_span part = span_clip(leader_part(l, e, place), range);
+        struct leader_rank *p = leader_holder(l, place);
+        if (!span_size(&part)) continue;
+        struct leader_read *r = malloc(sizeof *r);
+        l->has_failed |= !r;
+        if (!r) return;
+        *r = (struct leader_read){NULL, read.op, answers, {part, part, 0}, span_size(&part), range.begin, read.to};
+        *(p->reads ? &p->last_read->next : &p->reads) = r;
+        p->last_read = r;
+        ++*answers;
+        leader_tell(l, p, (struct array_message){MESSAGE_READ, .read = {e->array->number, range}});
+    }
+}
+
+static bool send_read(struct leader *l, struct array_operation *op)
+{
+    struct leader_entry *e = leader_entry(l, op->operands->array);
+    const struct kernel_range range = {op->operands->number, op->operands->number + op->size};
+    if (!leader_load(l, e, false)) return false;
+    e->used_serial = MAX(e->used_serial, op->serial);
+    leader_ask_for_bytes(l, e, (struct leader_read){.op = op, .to = !leader_is_delivered(l, op) ? op->data : NULL},
+                         range, &op->answers);
+    return true;
+}
+
+// ---- sending ----
+
+// Holders have work for some reports and round trips. A plan can't change until all of it is done.
+static bool has_room_in_flight(struct leader *l, struct array_operation *op)
+{
+    double round_trip_ns = 0;
+    for (uint32_t place = 0; place < leader_places(l); place++)
+        round_trip_ns = MAX(round_trip_ns, leader_facts_at(l, place)->round_trip_ns);
+    const double ahead_ns = 3 * (double)HOLDING_REPORT_NS + 2 * round_trip_ns;
+    const double work_ns = op->code ? op->code->block_ns * op->blocks : (double)op->size / BYTES_PER_NS;
+    const double step_ns = l->steps->recent_ns / (l->steps->recent_runs + 1);
+    op->expected_ns = (uint64_t)MAX(op->code && work_ns <= 0 ? ahead_ns / 4 : work_ns / leader_places(l), step_ns);
+    const struct leader_flight flight = leader_log_flight(l);
+    if (flight.count < 2) return true;
+    const bool is_little = (double)flight.expected_ns < ahead_ns && flight.weight < FLIGHT_WEIGHT_MOST;
+    return is_little && l->steps->last - l->steps->confirmed < l->steps->window && !leader_is_backed_up(l);
+}
+
+static bool send_instructions(struct leader *l, struct array_operation *op)
+{
+    if (op->kind == ARRAY_WRITE) return send_write(l, op);
+    return op->kind == ARRAY_READ ? send_read(l, op) : leader_send_run(l, op);
+}
+
+static bool send_to_holders(struct leader *l, struct array_operation *op)
+{
+    if (!leader_has_plan(l) || (!l->steps->is_midway && !has_room_in_flight(l, op))) return false;
+    struct kernel_launch launch;
+    if (op->has_totals && !op->totals) {
+        array_launch_describe(op, &launch);
+        if (!(op->totals = malloc(array_totals_offset(&launch, launch.count)))) {
+            l->has_failed = true;
+            return false;
+        }
+    }
+    if (op->has_totals) {
+        array_launch_describe(op, &launch);
+        array_totals_reset(&launch, op->totals);
+    }
+    op->answers = 0;
+    op->new_digest = 0;
+    op->took_ns = 0;
+    l->steps->is_midway = true;
+    if (!send_instructions(l, op)) return false;
+    l->steps->streamed = 0;
+    l->counts.overlaps += leader_log_flight(l).count && leader_places(l) > 1 && op->kind == ARRAY_LAUNCH;
+    leader_note_sent(l, op);
+    (void)leader_step(l, op);
+    return true;
+}
+
+static bool begin_operation(struct leader *l, struct array_operation *op)
+{
+    op->expected_ns = 0;
+    if (op->is_saved) return true;
+    if (op->kind < ARRAY_RESERVE) return send_to_holders(l, op);
+    if (op->kind == ARRAY_RESERVE) {
+        const bool fits = leader_is_delivered(l, op) || op->concludes || leader_lent_memory(l) >= MAX(op->size, 1);
+        if (!fits && op == leader_log_pending(l)) {
+            l->lack = LACKS_MEMORY;
+            l->needed = op->size;
+        }
+        return fits;
+    }
+    if (op->kind == ARRAY_ADMIT) leader_add_entry(l, op->operands->array);
+    if (op->count) leader_open_entry(l, leader_entry(l, op->operands->array), op->kind == ARRAY_ADMIT);
+    leader_unload(l, leader_code_of(l, op));
+    return !l->has_failed;
+}
+
+bool leader_send_next(struct leader *l)
+{
+    struct array_operation *op = leader_log_next(l);
+    if (!begin_operation(l, op)) return false;
+    l->steps->is_midway = false;
+    if (!leader_log_flight(l).count) l->steps->progress_ns = l->now_ns;
+    op->step = l->steps->last + 1;  // 0 means that it wasn't sent
+    leader_log_send(l);
+    return true;
+}
+
+// ---- answers ----
+
+static struct array_operation *operation_at(const struct leader *l, uint64_t step)
+{
+    return step > l->steps->confirmed && step <= l->steps->last ? l->steps->by_step[step % RING] : NULL;
+}
+
+static bool take_data(struct leader *l, struct leader_rank *p, const struct array_message *message)
+{
+    struct leader_read *read = p->reads;
+    const uint8_t *bytes = message->bytes.size ? message->bytes.data : NULL;
+    if (!read || message->data.size > read->left || (bytes && message->bytes.size != message->data.size)) return false;
+    for (uint64_t left = message->data.size, size; left; left -= size) {
+        const struct kernel_range r = span_walk_next(&read->walk, left);
+        uint8_t *to = read->to ? read->to + (r.begin - read->origin) : NULL;
+        size = r.end - r.begin;
+        if (to && bytes) memcpy(to, bytes, size);
+        if (to && !bytes && read->op) memset(to, 0, size);  // a checkpoint's memory is new
+        if (read->op && bytes) leader_note_value(l, read->op, p, array_digest(bytes, r, leader_value_key(l, read->op)));
+        if (bytes) bytes += size;
+    }
+    if ((read->left -= message->data.size)) return true;
+    --*read->answers;
+    p->reads = read->next;
+    free(read);
+    return true;
+}
+
+static bool take_totals(struct leader *l, struct leader_rank *p, const struct array_message *message)
+{
+    struct array_operation *op = operation_at(l, message->totals.step);
+    struct kernel_launch launch;
+    if (!op || !op->has_totals || !p->tells_totals || message->totals.step <= p->totals_step) return false;
+    array_launch_describe(op, &launch);
+    if (!array_totals_join(&launch, &p->totals, message->bytes)) return false;
+    if (!message->totals.is_last) return true;
+    array_totals_merge(&launch, op->totals, p->totals.data);
+    p->totals_step = message->totals.step;
+    p->totals.size = 0;
+    if (--op->answers) return true;
+    // Rounding the sums takes time, which only an audit is worth.
+    const struct kernel_range all = {0, array_totals_offset(&launch, launch.count)};
+    const uint64_t key = leader_value_key(l, op);
+    leader_note_value(l, op, NULL,
+                      l->audit_rate ? array_totals_digest(&launch, op->totals, key)
+                                    : array_digest(op->totals, all, key));
+    return true;
+}
+
+// A holder sends an operation's results before it reports its step.
+static bool take_done(struct leader *l, struct leader_rank *p, const struct array_message *message)
+{
+    struct reader times = reader_over(message->bytes.data, message->bytes.size);
+    const uint64_t step = message->done.step ? message->done.step : p->done;
+    if (step < p->done || step > l->steps->last) return false;
+    while (p->done < step) {
+        struct array_operation *op = operation_at(l, ++p->done);
+        const uint64_t claimed_ns = array_number_read(&times);
+        const double took_ns = (double)MIN(claimed_ns, leader_unsaved_ns(l) + HOLDING_HEARTBEAT_NS);
+        const bool owes_totals = op && op->has_totals && p->tells_totals && p->totals_step < p->done;
+        if (owes_totals || (op && p->reads && p->reads->op == op)) return false;
+        if (op) op->took_ns += took_ns;
+        if (leader_is_steady(l)) leader_measure_holder(l, (uint32_t)(p - l->ranks), took_ns);
+    }
+    p->held = message->done.held;
+    l->counts.exchanged += message->done.received - p->received;
+    p->received = message->done.received;
+    l->steps->confirmed = l->steps->last;
+    for (uint32_t place = 0; place < leader_places(l); place++)
+        l->steps->confirmed = MIN(l->steps->confirmed, leader_holder(l, place)->done);
+    return reader_finished(&times);
+}
+
+static void quote_member(const struct leader_rank *p, struct slice text, char why[ARRAY_WHY_SIZE])
+{
+    snprintf(why, ARRAY_WHY_SIZE, "%.*s (on %s)", (int)MIN(text.size, 500), text.size ? (const char *)text.data : "",
+             p->member.name);
+    for (char *c = why; *c; c++)
+        if ((unsigned char)*c < ' ' || (unsigned char)*c > '~') *c = '?';  // they are a member's words
+}
+
+static bool take_warning(const struct leader *l, const struct leader_rank *p, const struct array_message *message)
+{
+    char text[ARRAY_WHY_SIZE];
+    quote_member(p, message->bytes, text);
+    if (l->calls.warned) l->calls.warned(l->calls.context, text);
+    return true;
+}
+
+// Another holder may still find a fault in an earlier operation.
+static bool take_fault(struct leader *l, const struct leader_rank *p, const struct array_message *message)
+{
+    const struct array_operation *op = operation_at(l, message->fault.step);
+    if (!op || op->kind > ARRAY_COPY || message->fault.step <= p->done) return false;
+    if (message->fault.is_full && !op->code) return false;
+    if (l->steps->fault.step && l->steps->fault.step <= message->fault.step) return true;
+    l->steps->fault.step = message->fault.step;
+    l->steps->fault.is_full = message->fault.is_full;
+    quote_member(p, message->bytes, l->steps->fault.why);
+    return true;
+}
+
+bool leader_take_result(struct leader *l, struct leader_rank *p, const struct array_message *message)
+{
+    switch (message->type) {
+    case MESSAGE_DONE: return take_done(l, p, message);
+    case MESSAGE_DATA: return take_data(l, p, message);
+    case MESSAGE_TOTALS: return take_totals(l, p, message);
+    case MESSAGE_FAULT: return take_fault(l, p, message);
+    case MESSAGE_PROBED: return leader_take_probe(l, p, message);
+    case MESSAGE_WARNING: return take_warning(l, p, message);
+    default: return false;
+    }
+}
+
+// ---- finishing ----
+
+// A kernel whose twins have filled a holder runs again in more passes.
+static void handle_fault(struct leader *l)
+{
+    const struct array_operation *op = leader_log_running(l);
+    struct leader_code *code = leader_code_of(l, op);
+    char name[2 * KERNEL_NAME_SIZE], why[ARRAY_WHY_SIZE];
+    if (l->steps->fault.is_full && (!code || code->passes < MIN(op->blocks, PARTITION_PASSES_MAX))) {
+        if (code) code->passes = MIN(MAX(code->passes, 1) * PASSES_GROWTH, PARTITION_PASSES_MAX);
+        leader_roll_back(l);
+    } else if (l->steps->fault.is_full) {
+        array_operation_name(op, name);
+        snprintf(why, sizeof why, "%s reaches more of other holders' bytes in one block than a holder has room for",
+                 name);
+        leader_fault(l, QUEUE_DROPS, MYCEL_LIMIT, why);
+    } else {
+        leader_fault(l, QUEUE_INVALIDATES, MYCEL_FAULT, memcpy(why, l->steps->fault.why, sizeof why));
+    }
+}
+
+// False: it has failed.
+static bool check_result(struct leader *l, struct array_operation *op)
+{
+    const bool is_repeated = leader_is_delivered(l, op);
+    struct kernel_launch launch;
+    char name[2 * KERNEL_NAME_SIZE], why[ARRAY_WHY_SIZE];
+    if (!op->has_totals && (op->kind != ARRAY_READ || op->is_saved)) return true;
+    if (op->has_totals) {
+        array_launch_describe(op, &launch);
+        if (!is_repeated) array_totals_deliver(op, &launch, op->totals);
+        free(op->totals);
+        op->totals = NULL;
+    }
+    leader_measure_wait(l);
+    if (!is_repeated) op->digest = op->new_digest;
+    if (op->digest == op->new_digest) return true;
+    array_operation_name(op, name);
+    if (leader_audit_change(l, name)) return true;
+    if (l->audit_rate)
+        leader_explain_change(l, name, why);
+    else
+        snprintf(why, sizeof why, "%s gave another result when it ran again after a loss: a kernel has a race", name);
+    leader_fault(l, QUEUE_INVALIDATES, MYCEL_FAULT, why);
+    return false;
+}
+
+static void note_times(struct leader *l, const struct array_operation *op)
+{
+    const double block_ns = (op->took_ns + 1) / op->blocks, alone_ns = leader_alone_ns(l, op);
+    struct mycel_code *code = op->code;
+    if (leader_is_steady(l)) leader_measure_run(l, alone_ns > 0 ? alone_ns : op->took_ns);
+    if (!code) return;
+    code->block_ns = code->block_ns > 0 ? (3 * code->block_ns + block_ns) / 4 : block_ns;
+    if (leader_places(l) == 1 && code->number) leader_code_of(l, op)->alone_block_ns = code->block_ns;
+}
+
+// False: it hasn't run yet, or the epoch has ended.
+static bool finish_running(struct leader *l)
+{
+    struct array_operation *op = leader_log_running(l);
+    const bool is_new_write = op->pieces && !leader_is_delivered(l, op),
+               has_step = op->kind < ARRAY_RESERVE && !op->is_saved;
+    if (has_step && op->step - 1 == l->steps->fault.step) {
+        handle_fault(l);
+        return false;
+    }
+    if (op->step - 1 > l->steps->confirmed || (has_step && op->answers)) return false;
+    if ((is_new_write && leader_is_fetching(l)) || leader_holds_back(l, op)) return false;
+    if (is_new_write && !leader_are_pieces_kept(op->pieces)) {
+        leader_roll_back(l);
+        return false;
+    }
+    if (!check_result(l, op)) return false;
+    if (op->kind <= ARRAY_COPY && !leader_is_repeating(l)) note_times(l, op);
+    leader_log_finish(l);
+    if (op == leader_log_pending(l) && op->kind <= ARRAY_COPY)
+        for (uint32_t rank = 0; leader_has_losses(l) && rank < l->rank_count; rank++) l->ranks[rank].blames = 0;
+    if (op == leader_log_pending(l)) deliver_next(l);
+    return true;
+}
+
+void leader_finish_operations(struct leader *l)
+{
+    uint32_t runs = 0;
+    while (leader_log_flight(l).count && !l->has_failed) {
+        const bool is_run = leader_log_running(l)->kind <= ARRAY_COPY;
+        if (!finish_running(l)) break;
+        runs += is_run;
+    }
+    if (!runs || !leader_places(l)) return;
+    if (leader_is_steady(l)) {
+        l->steps->recent_ns = l->steps->recent_ns * RECENT + (double)(l->now_ns - l->steps->progress_ns);
+        l->steps->recent_runs = l->steps->recent_runs * RECENT + runs;
+    }
+    l->steps->window = MIN(l->steps->window + 2 * runs, LAST_WINDOW);
+    leader_note_progress(l);
+    leader_measure_progress(l);
+}
