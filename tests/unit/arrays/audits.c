@@ -16,11 +16,6 @@ static void finish(void)
     if (!w.failure[0]) conclude();
 }
 
-static void assert_says(const char *text, const char *part)
-{
-    if (!strstr(text, part)) fail_msg("'%s' lacks '%s'", text, part);
-}
-
 static void assert_only_outvoted(const struct member *wrong)
 {
     for (const struct member *m = w.members; m < w.members + w.count; m++) {
@@ -57,7 +52,7 @@ static void sound_members_are_never_blamed(void **state)
         open_random_world(seed, (uint32_t[]){2, 2, 3, 5, 4}[seed % 5], (uint32_t[]){1, 2, 3, 4, 2}[seed % 5]);
         if (seed % 10 == 2) w.memory = (ARRAYS + 2.0) * BYTES / 3 + 100000;
         w.is_tight = w.memory < 10 * (uint64_t)BYTES;
-        run_random_program();
+        run_random_program(16);
         conclude();
         if (w.failure[0] || w.reports) fail_msg("seed %llu: %s%s", (unsigned long long)seed, w.failure, w.report);
         assert_true(w.leader.counts.audits > 0);
@@ -76,7 +71,7 @@ static void a_member_that_is_always_wrong_spoils_no_value(void **state)
         open_random_world(seed, (uint32_t[]){4, 3, 3, 4, 3}[seed % 5], (uint32_t[]){4, 2, 3, 3, 1}[seed % 5]);
         struct member *wrong = &w.members[below(w.count)];
         wrong->wrong_odds = 1;
-        run_random_program();
+        run_random_program(16);
         conclude();
         if (w.failure[0]) fail_msg("seed %llu: %s", (unsigned long long)seed, w.failure);
         for (const struct member *m = w.members; m < w.members + w.count; m++)
@@ -98,7 +93,7 @@ static void a_member_that_adds_wrongly_spoils_no_audited_loop(void **state)
         w.counts_wrong_values = true;
         struct member *wrong = holder_at(0);
         wrong->excess = 1;
-        run_random_program();
+        run_random_program(16);
         if (!w.failure[0]) conclude();
         if (w.wrong_values && !w.failure[0]) fail_msg("seed %llu has a wrong value", (unsigned long long)seed);
         for (const struct member *m = w.members; m < w.members + w.count; m++)
@@ -119,7 +114,7 @@ static void a_member_that_is_wrong_at_times_spoils_no_audited_loop(void **state)
         w.counts_wrong_values = true;
         struct member *wrong = holder_at(0);
         wrong->wrong_odds = 2 + below(20);
-        run_random_program();
+        run_random_program(16);
         if (!w.failure[0]) conclude();
         if (w.wrong_values && !w.failure[0]) fail_msg("seed %llu has a wrong value", (unsigned long long)seed);
         for (const struct member *m = w.members; m < w.members + w.count; m++)
@@ -136,7 +131,7 @@ static void garbled_messages_end_no_leader(void **state)
         open_with_audits(seed, 3, 1 + seed % 3, ELEMENTS, 50);
         w.garbles = true;
         w.leader.room *= seed % 2;
-        run_random_program();
+        run_random_program(16);
         world_close();
     }
 }

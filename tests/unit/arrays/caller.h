@@ -12,6 +12,7 @@ static void on_finished(void *context, uint64_t serial)
 {
     assert_true(serial > w.finished);
     w.finished = serial;
+    recruiter_note_progress(&w.recruiter);
     for (struct expected **at = &w.expected, *e; (e = *at);) {
         if (e->serial != serial) {
             at = &e->next;
@@ -153,6 +154,8 @@ static void world_open(uint64_t seed, uint32_t count, bool is_forced, uint64_t e
     l->patience_ns = 600000 * MS;
     assert_true(leader_open(l));
     leader_force_holders(l, is_forced ? count : 0, is_forced);
+    w.recruiter.leader = l;
+    w.recruiter.hooks = (struct recruiter_hooks){list_members, open_channel, close_channel, on_waiting, NULL};
     w.nodes[CALLER].member = &w.caller;
     for (uint32_t k = 0; k < count; k++) {
         w.members[k] = (struct member){
@@ -171,6 +174,7 @@ static void world_close(void)
             if (m->ranks[keeps] >= 0) lose((uint32_t)m->ranks[keeps]);
         retain_blobs(m, (struct slice){0});
     }
+    recruiter_free(&w.recruiter);
     leader_free(&w.leader);
     for (int i = 0; i < ARRAYS && w.arrays[i]; i++) {
         assert_int_equal(w.arrays[i]->users, 1);
@@ -187,6 +191,11 @@ static void world_close(void)
     }
     while (w.events) free(w.heap[--w.events].frames.data);
     free(w.heap);
+}
+
+static inline void assert_says(const char *text, const char *part)
+{
+    if (!strstr(text, part)) fail_msg("'%s' lacks '%s'", text, part);
 }
 
 // More with --full, fewer under a sanitizer.

@@ -22,7 +22,7 @@ static void random_programs_equal_a_serial_run(void **state)
             w.memory = (ARRAYS + 2.0) * BYTES / count + 100000;
         w.is_tight = w.memory < 10 * (uint64_t)BYTES;
         if (getenv("MYCEL_SHOW")) print_message("seed %llu\n", (unsigned long long)seed);
-        run_random_program();
+        run_random_program(16);
         const bool is_refused = w.is_tight && strstr(w.failure, "than a holder has room for");  // that is a few pages
         refusals += is_refused;
         if (w.failure[0] && !is_refused) fail_msg("seed %llu: %s", (unsigned long long)seed, w.failure);
@@ -43,7 +43,7 @@ static void garbled_messages_harm_only_results(void **state)
         world_open(seed, 3, true, ELEMENTS, 0);
         w.garbles = true;
         w.leader.room *= seed % 2;
-        run_random_program();
+        run_random_program(16);
         world_close();
     }
 }

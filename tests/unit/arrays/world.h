@@ -1,5 +1,6 @@
-// A simulated world for the real leader, holdings and keepers. It plays the peers, the links and the crew. Each member
-// has at most one holder and one keeper. Pages have their real rights.
+// A simulated world for the real leader, holdings and keepers. It plays the peers and the links. Each member has at
+// most one holder and one keeper. The real recruiter asks for them, or else all join at once. Pages have their real
+// rights.
 //
 // Links either delay each message by chance, or are a model: every member, and the caller, has one gigabit port.
 #ifndef TESTS_UNIT_ARRAYS_WORLD_H
@@ -14,6 +15,7 @@
 #include "arrays/leader/leader.h"
 #include "arrays/leader/pieces.h"
 #include "arrays/leader/plan.h"
+#include "arrays/leader/recruiter.h"
 #include "core/philox.h"
 #include "kernel.h"
 #include "unit_test.h"
@@ -33,7 +35,9 @@ struct member {
     int ranks[2];  // of its holder and its keeper; -1: none
     uint64_t away_until_ns, sending_ns, receiving_ns, stored;
     struct stored_blob *blobs;
+    uint64_t busy_until_ns;  // it has no slot for a holder
     bool is_full, has_no_keeper;
+    bool is_mute;  // its holder gets no message, although its peer answers
     // It computes wrongly in each launch with a number from `wrong_from` to `wrong_until`, by the odds; 0: never.
     uint64_t wrong_odds, wrong_from, wrong_until, mistakes;
     uint64_t excess;                          // that it adds to its subtotal of each launch, whichever blocks it has
@@ -74,11 +78,13 @@ static struct world {
     uint64_t block_ns;   // not 0: links are the model, and blocks take so long without computing anything
     uint64_t caller_ns;  // further latency of the caller
     bool garbles, has_race, wipes;
+    bool recruits;             // with the real recruiter
     bool counts_wrong_values;  // in `wrong_values`; otherwise they fail the test
     bool is_tight;             // the holders have little room for copies, so all launches are proven, and none scatters
     // ----
     struct rng rng;
     struct leader leader;
+    struct recruiter recruiter;
     struct member members[MEMBERS_MAX], caller;
     struct node nodes[NODES];
     uint64_t arrivals[NODES][NODES];
@@ -92,7 +98,7 @@ static struct world {
     uint64_t to_caller, between_sites[MESSAGE_TYPES], messages[MESSAGE_TYPES], most_held;  // the first two are bytes
     enum queue_loss loss;
     uint64_t wrong_values, reports, worked_blocks;
-    char failure[ARRAY_WHY_SIZE], report[ARRAY_WHY_SIZE], warning[ARRAY_WHY_SIZE];
+    char failure[ARRAY_WHY_SIZE], report[ARRAY_WHY_SIZE], warning[ARRAY_WHY_SIZE], waiting[ARRAY_WHY_SIZE];
 } w;
 
 static uint64_t below(uint64_t bound)
@@ -193,16 +199,21 @@ static void retain_blobs(void *member, struct slice blobs)
     }
 }
 
-// ---- the crew ----
+// ---- recruiting ----
 
-static void join(struct member *m, bool keeps)
+static void start_node(struct member *m, bool keeps, int rank)
 {
-    const int rank = m->ranks[keeps] = leader_join(&w.leader, &m->who, keeps);
+    m->ranks[keeps] = rank;
     struct node *n = &w.nodes[rank];
     assert_in_range(rank, 0, CALLER - 1);
     *n = (struct node){.member = m, .life = n->life + 1, .is_alive = true, .keeps = keeps};
     n->holding.greeting = (struct array_message){MESSAGE_GREETING, .greeting = {1, w.memory, 0}};
     n->keeper.storage = (struct keeper_storage){write_block, read_block, has_blob, retain_blobs, m};
+}
+
+static void join(struct member *m, bool keeps)
+{
+    start_node(m, keeps, leader_join(&w.leader, &m->who, keeps));
 }
 
 // The leader hears of it later.
@@ -225,19 +236,80 @@ static void kill_member(struct member *m, uint64_t away_ns, bool wipes)
     wake(CALLER, m->away_until_ns);
 }
 
-static void lose(uint32_t rank)
+static void list_members(void *context)
+{
+    recruiter_forget_members(&w.recruiter);
+    for (const struct member *m = w.members; m < w.members + w.count; m++) {
+        struct mycel_member found = {.name = m->who.name,
+                                     .alive = w.now_ns >= m->away_until_ns,
+                                     .level = 29,
+                                     .round_trip_us = 100 + m->who.id[0],
+                                     .host = m->who.host,
+                                     .site = m->who.site};
+        memcpy(found.id, m->who.id, sizeof found.id);
+        recruiter_note_member(&w.recruiter, &found, true);
+    }
+}
+
+static const char *open_channel(void *context, uint32_t rank)
+{
+    const struct leader_rank *p = &w.leader.ranks[rank];
+    struct member *m = &w.members[p->member.id[0]];
+    if (w.now_ns < m->away_until_ns) return "can't be reached";
+    start_node(m, p->keeps, (int)rank);
+    return NULL;
+}
+
+static void close_channel(void *context, uint32_t rank)
 {
     struct node *n = &w.nodes[rank];
-    const bool is_garbled = w.leader.ranks[rank].is_garbled;
     kill_node((int)rank, 0);
     n->life++;
     n->member->ranks[n->keeps] = -1;
     array_stream_free(&n->at_leader);
-    leader_lose(&w.leader, rank, is_garbled ? "is garbled" : NULL);
 }
 
-// True: the leader has news.
-static bool recruit(void)
+static void on_waiting(void *context, const char *why)
+{
+    snprintf(w.waiting, sizeof w.waiting, "%s", why);
+}
+
+static void lose(uint32_t rank)
+{
+    const struct leader_rank *p = &w.leader.ranks[rank];
+    w.recruiter.now_ns = w.now_ns;
+    if (w.recruits) {
+        recruiter_close_channel(&w.recruiter, rank, p->state == RANK_DISMISSED ? p->offence : "can't be reached",
+                                p->is_garbled);
+        return;
+    }
+    close_channel(NULL, rank);
+    leader_lose(&w.leader, rank, p->is_garbled ? "is garbled" : NULL);
+}
+
+// A worker gets its messages once it has a slot.
+static bool has_started(uint32_t rank)
+{
+    const struct node *n = &w.nodes[rank];
+    const struct array_message notice = {MESSAGE_NOTICE, .notice.state = NOTICE_STARTED,
+                                         .bytes = {(const uint8_t *)"cpu", 3}};
+    if (!w.recruits || w.recruiter.channels[rank].has_started) return true;
+    if (!n->keeps && w.now_ns < n->member->busy_until_ns) return false;
+    recruiter_take_notice(&w.recruiter, rank, &notice);
+    return true;
+}
+
+// True, as in the next one: the leader has news.
+static bool run_recruiter(void)
+{
+    w.recruiter.now_ns = w.now_ns;
+    w.recruiter.is_awaited = w.finished < w.serial;
+    const uint64_t due_ns = recruiter_advance(&w.recruiter);
+    if (due_ns) wake(CALLER, due_ns);
+    return !due_ns;
+}
+
+static bool join_all(void)
 {
     struct leader *l = &w.leader;
     uint32_t coming = 0, joining = 0, away = 0;
@@ -475,6 +547,7 @@ static void deliver(const struct event *e)
         if (in->has_failed) lose(e->from);
         return;
     }
+    if (n->member->is_mute && !n->keeps) return;
     for (struct reader r = reader_over(e->frames.data, e->frames.size); e->from == CALLER && r.at < r.size;) {
         const uint32_t size = read_u32(&r);
         const uint8_t kind = read_u8(&r);
@@ -497,7 +570,7 @@ static void drive_leader(void)
 {
     for (bool goes_on = true; goes_on;) {
         wake(CALLER, leader_advance(&w.leader, w.now_ns));
-        goes_on = recruit();
+        goes_on = w.recruits ? run_recruiter() : join_all();
         for (uint32_t rank = 0; rank < w.leader.rank_count; rank++) {
             struct leader_rank *p = &w.leader.ranks[rank];
             const bool was_full = array_stream_is_full(&p->out);
@@ -505,7 +578,7 @@ static void drive_leader(void)
                 lose(rank);
                 goes_on = true;
             }
-            if (p->state != RANK_FREE && array_stream_pending(&p->out).size)
+            if (p->state != RANK_FREE && array_stream_pending(&p->out).size && has_started(rank))
                 goes_on |= transmit(CALLER, rank, &p->out) && was_full;
         }
     }
